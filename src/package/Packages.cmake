@@ -37,7 +37,7 @@ set(CPACK_DEBIAN_RUNTIME_PACKAGE_DEPENDS ${mpi_runtime})
 set(CPACK_DEBIAN_RUNTIME_PACKAGE_RECOMMENDS libfabric1) # cairn-fabric loads it by dlopen
 set(CPACK_DEBIAN_RUNTIME_PACKAGE_SUGGESTS "libcairn-dev, slurm-client")
 set(CPACK_COMPONENT_RUNTIME_DESCRIPTION "${what_cairn_does}
-This package has the command cairn, which runs jobs, and on x86-64 checkpoints unmodified programs; \
+This package has the command cairn, which runs jobs, and checkpoints unmodified programs; \
 the jobs scan (groups, sums and filters over CSV and HDF5 files), heat, bank and coord; \
 batch scripts for Slurm, and examples.")
 set(CPACK_DEBIAN_DEVELOPMENT_PACKAGE_NAME libcairn-dev)

@@ -49,6 +49,11 @@ add_executable(cairn_loader transparent/image/loader/main.c transparent/image/de
 cairn_without_sanitizers(cairn_loader)
 set_target_properties(cairn_loader PROPERTIES POSITION_INDEPENDENT_CODE OFF)
 target_compile_options(cairn_loader PRIVATE -ffreestanding -fno-pie -fno-stack-protector)
+include(CheckCCompilerFlag)
+check_c_compiler_flag(-mbranch-protection=none CAIRN_HAVE_BRANCH_PROTECTION)
+if(CAIRN_HAVE_BRANCH_PROTECTION) # its keys change while it runs
+  target_compile_options(cairn_loader PRIVATE -mbranch-protection=none)
+endif()
 include(CheckLinkerFlag)
 check_linker_flag(C "-no-pie;LINKER:-Ttext-segment=0x100000" CAIRN_HAVE_TEXT_SEGMENT)
 target_link_options(cairn_loader PRIVATE -static -nostdlib

@@ -19,7 +19,8 @@ cairn_status cairn_companion_find(char path[CAIRN_PATH_BYTES], cairn_error *erro
 #ifdef CAIRN_ARCH_PORT
         return cairn_fail(error, CAIRN_E_INVALID, "--transparent: this Cairn was built with CAIRN_TRANSPARENT=OFF");
 #else
-        return cairn_fail(error, CAIRN_E_INVALID, "--transparent: process images exist for x86-64 Linux only");
+        return cairn_fail(error, CAIRN_E_INVALID,
+                          "--transparent: process images exist only for Linux on x86-64 and aarch64");
 #endif
     }
     for (size_t i = 0; i < CAIRN_COUNT_OF(directories); i++) {
@@ -40,9 +41,10 @@ cairn_status cairn_companion_find(char path[CAIRN_PATH_BYTES], cairn_error *erro
 cairn_status cairn_undo_files_check(cairn_program *program, cairn_error *error)
 {
     if (!CAIRN_HAVE_TRANSPARENT) {
-        return cairn_fail(error, CAIRN_E_INVALID,
-                          "--undo-files needs the file journal, which exists for x86-64 Linux, in a Cairn that was "
-                          "built with CAIRN_TRANSPARENT=ON");
+        return cairn_fail(
+            error, CAIRN_E_INVALID,
+            "--undo-files needs the file journal, which exists for Linux on x86-64 and aarch64, in a Cairn that was "
+            "built with CAIRN_TRANSPARENT=ON");
     }
     if (program->kind == CAIRN_PROGRAM_UNMODIFIED) {
         return cairn_fail(error, CAIRN_E_INVALID,

@@ -33,13 +33,12 @@ static inline cairn_arch_call cairn_arch_common_call(long number, const long a[s
 static inline bool cairn_arch_is_before_restart(const ucontext_t *context);
 /* Whether a system call has just returned, perhaps because of the signal. */
 static inline bool cairn_arch_is_after_call(const ucontext_t *context);
-/* In either case: the call. After a call its number may be unknown. */
+/* In either case: the call. After a call its result has replaced the number or the first argument;
+ * CAIRN_ARCH_KEEPS_FIRST_ARGUMENT tells which. */
 static inline cairn_arch_call cairn_arch_call_of(const ucontext_t *context);
 static inline long cairn_arch_result_of(const ucontext_t *context);
 /* Before a restart: the call returns this instead. */
 static inline void cairn_arch_cancel_restart(ucontext_t *context, long result);
-/* After a call: later signals will not find the thread after that call. */
-static inline void cairn_arch_forget_call(ucontext_t *context);
 /* For a call that a seccomp filter has turned into SIGSYS. */
 static inline void cairn_arch_set_result(ucontext_t *context, long result);
 
@@ -50,10 +49,14 @@ static inline void cairn_arch_continue_at(ucontext_t *context, uintptr_t address
 static inline siginfo_t *cairn_arch_signal_info(ucontext_t *context);
 
 static inline uint64_t cairn_arch_thread_pointer(void);
-/* A function that returns with another thread pointer must have no stack protector. */
+/* A function that changes the thread pointer must have no stack protector, and must not use
+ * thread-local storage itself: the compiler takes the pointer for a constant. */
 static inline long cairn_arch_set_thread_pointer(uint64_t pointer);
 /* The same without a system call, if cairn_arch_try_pointer has succeeded. */
 static inline void cairn_arch_write_thread_pointer(uint64_t pointer);
+
+/* Lets all cores execute the code that this process has written there. It must be readable. */
+static inline void cairn_arch_flush_code(uintptr_t start, size_t bytes);
 
 /* ---------------------------------------------------------------- sigreturn.c */
 
@@ -77,7 +80,7 @@ typedef struct cairn_arch_rest {
 } cairn_arch_rest;
 
 /* For a thread before a restart or after a call. */
-cairn_arch_rest cairn_arch_begin_rest(const ucontext_t *context, long number);
+cairn_arch_rest cairn_arch_begin_rest(const ucontext_t *context, const cairn_arch_call *call);
 /* Sets the thread before a restart of the call with these arguments. */
 void cairn_arch_take_step(ucontext_t *context, cairn_arch_rest *rest, const long arguments[static 6]);
 /* Returns from the call to the program. */
@@ -85,6 +88,9 @@ void cairn_arch_end_rest(ucontext_t *context, cairn_arch_rest *rest, long result
 /* NULL unless the thread is just before a step, or just after one. */
 cairn_arch_rest *cairn_arch_rest_before_step(const ucontext_t *context);
 cairn_arch_rest *cairn_arch_rest_after_step(const ucontext_t *context);
+/* After a step: later signals will not find the thread after it. The same holds after a call of the
+ * program, if the port has a register in which to note that. */
+void cairn_arch_forget_call(ucontext_t *context);
 /* After a call: its number, or -1 if neither the registers nor the program's code show it. */
 long cairn_arch_find_number(const ucontext_t *context, bool (*is_readable)(const void *data, size_t bytes));
 
@@ -99,7 +105,7 @@ extern _Thread_local volatile uint64_t cairn_interruptions;
  * inherits the upper half of `descriptor`. */
 long cairn_arch_gate(uint64_t descriptor, long second, long third, long fourth, uint64_t interruptions, long number);
 /* Counts an interruption, and sets a thread that is between the test and the call back to the test.
- * If the call has begun, its descriptor loses an upper half that equals `mark`. */
+ * No call is restarted or continued with an upper half of its descriptor that equals `mark`. */
 void cairn_arch_interrupt_gate(ucontext_t *context, uint32_t mark);
 
 /* Returns -ERESTART unless *word is still `expected`. */
@@ -153,6 +159,8 @@ typedef void cairn_arch_require(long result, const char *step);
 void cairn_arch_start_frames(void);
 void cairn_arch_save_frames(void);
 void cairn_arch_restore_frames(cairn_arch_require *require);
+/* After cairn_arch_save_frames, in each thread: what it has that cannot be saved, or NULL. */
+const char *cairn_arch_check_frame(const ucontext_t *context);
 /* Prepares a restored thread for the return from this frame. */
 void cairn_arch_restore_frame(const ucontext_t *context, cairn_arch_require *require);
 /* The last step of a handler that may have lived through a restore, with all signals blocked. It
@@ -161,6 +169,15 @@ void cairn_arch_fit_frame(ucontext_t *context);
 /* Copies a frame to where the kernel would put it below `top`. Returns NULL if it would reach
  * `limit`. */
 ucontext_t *cairn_arch_move_frame(ucontext_t *context, uintptr_t top, uintptr_t limit);
+
+/* ---------------------------------------------------------------- agent/keys.c, outside/keys.c */
+
+/* A processor may sign pointers with keys that only the kernel has. An image has
+ * CAIRN_ARCH_KEY_WORDS for those of each process, which are zeros if they are off. */
+bool cairn_arch_keys_are_off(void);
+/* These are for the owner, and return 0 or an errno. The thread or loader must be waiting. */
+int cairn_arch_read_keys(pid_t thread, uint64_t *words);
+int cairn_arch_write_keys(pid_t loader, const uint64_t *words);
 
 /* ---------------------------------------------------------------- guest_host.c */
 
@@ -207,14 +224,14 @@ void cairn_arch_write_vdso_stub(unsigned char *code, uint64_t at, uint64_t funct
 /* These are for a thread that ptrace has stopped in a system call. */
 typedef struct cairn_arch_traced {
     cairn_arch_call call;
-    long result;
-    uint32_t audit; /* AUDIT_ARCH_..., as a seccomp filter sees it */
+    bool may_restart; /* a signal has ended it, and the handler's SA_RESTART decides */
+    uint32_t audit;   /* AUDIT_ARCH_..., as a seccomp filter sees it */
 } cairn_arch_traced;
 
 /* Returns false if the thread is gone. */
 bool cairn_arch_read_traced(pid_t thread, cairn_arch_traced *traced);
-/* After the call. */
-void cairn_arch_set_traced_result(pid_t thread, long result);
+/* With `may_restart`: the call restarts, whatever the handler's flags are. */
+void cairn_arch_restart_traced(pid_t thread);
 /* These prevent the call: the thread returns to its instruction, or gets this result. */
 void cairn_arch_repeat_traced(pid_t thread);
 void cairn_arch_skip_traced(pid_t thread, long result);
@@ -225,6 +242,10 @@ void cairn_arch_skip_traced(pid_t thread, long result);
  * code by the processor's features when they start, so a restored program needs all that it had. */
 
 #define CAIRN_CPU_NAMES_BYTES 300
+#define CAIRN_CPU_DAMAGED     "the image's description of the processor is damaged"
+#define CAIRN_CPU_LACKS                                                                                                \
+    "this host's processor lacks features that the program may use:%s; if it uses none of them, resume with "          \
+    "--ignore-cpu-features"
 
 struct cairn_pack;
 

@@ -29,17 +29,16 @@ enum {
 #if defined(__x86_64__) && defined(__LP64__)
 #include "foundation/arch/x86_64/core.h"
 #define CAIRN_ARCH_PORT "foundation/arch/x86_64/arch.h"
+#elif defined(__aarch64__) && defined(__LP64__) && defined(__AARCH64EL__)
+#include "foundation/arch/aarch64/core.h"
+#define CAIRN_ARCH_PORT "foundation/arch/aarch64/arch.h"
 #else
 
 /* The address at which a signal has interrupted a thread, from its ucontext_t; 0: unknown. */
-#ifdef __aarch64__
-#define CAIRN_ARCH_INSTRUCTION(context) ((uintptr_t)(context)->uc_mcontext.pc)
-#else
 #define CAIRN_ARCH_INSTRUCTION(context) ((void)(context), (uintptr_t)0)
-#endif
 
 /* The processor's clock, or the argument where it has none. */
-#define CAIRN_ARCH_TICKS_OR(otherwise) (otherwise)
+#define CAIRN_ARCH_TICKS_OR(otherwise)  (otherwise)
 
 /* For each round of a loop that waits for another core. */
 static inline void cairn_arch_pause(void)

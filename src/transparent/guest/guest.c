@@ -155,6 +155,7 @@ static void replace(void *function, const replacement *by)
         fail(by->name, strerror(errno));
     }
     memcpy(function, jump, sizeof jump);
+    cairn_arch_flush_code((uintptr_t)function, sizeof jump);
     (void)mprotect(page, bytes, PROT_READ | PROT_EXEC);
 }
 

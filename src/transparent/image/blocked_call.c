@@ -1,5 +1,6 @@
 #include "transparent/image/blocked_call.h"
 
+#include "foundation/arch/arch.h"
 #include "foundation/base/parse.h"
 #include "foundation/os/proc.h"
 
@@ -8,7 +9,7 @@
 /* The file has "running", or "-1" outside a call, or the number and then the words. */
 void cairn_blocked_call_describe(pid_t thread, siginfo_t *info)
 {
-    char *text = cairn_proc_read(thread, "syscall", NULL);
+    char *text = CAIRN_ARCH_KEEPS_FIRST_ARGUMENT ? cairn_proc_read(thread, "syscall", NULL) : NULL;
     const char *at = text;
     uint64_t words[CAIRN_BLOCKED_CALL_WORDS];
     uint32_t number = 0;

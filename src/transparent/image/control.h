@@ -214,7 +214,8 @@ typedef struct cairn_stopped_process {
     uint32_t restores;
     char executable[4096];
 
-    uint32_t has_guest_table; /* older agents have zeros here as padding, and nothing behind it */
+    uint16_t has_guest_table; /* older agents have zeros here as padding, and nothing behind it */
+    uint16_t has_keys;        /* with which it signs pointers */
     uint64_t guest_table;     /* the address of its cairn_guest_table */
 } cairn_stopped_process;
 

@@ -155,8 +155,9 @@ static const char *check_mappings(cursor *at, const cairn_image_process *process
             !avoids_loader(mapping->start, mapping->end)) {
             return "the address of a mapping";
         }
-        if (mapping->protection > (PROT_READ | PROT_WRITE | PROT_EXEC) || mapping->advice >> CAIRN_ADVICE_COUNT != 0 ||
-            mapping->offset % CAIRN_PAGE_BYTES != 0 || mapping->offset > INT64_MAX || !has_source(at->image, mapping) ||
+        if ((mapping->protection & ~(PROT_READ | PROT_WRITE | PROT_EXEC | CAIRN_ARCH_PROT_LANDING_PADS)) != 0 ||
+            mapping->advice >> CAIRN_ADVICE_COUNT != 0 || mapping->offset % CAIRN_PAGE_BYTES != 0 ||
+            mapping->offset > INT64_MAX || !has_source(at->image, mapping) ||
             (mapping->kind == CAIRN_MAPPING_VDSO && mapping->start != process->first_vdso)) {
             return "the kind of a mapping";
         }

@@ -114,6 +114,7 @@ typedef struct cairn_image_process {
     uint64_t limits[CAIRN_IMAGE_LIMITS][2];
     uint64_t auxv[96];
     char directory[4096];
+    uint64_t keys[CAIRN_ARCH_KEY_WORDS]; /* x86-64 has none */
 } cairn_image_process;
 
 typedef struct cairn_image_thread {

@@ -74,6 +74,7 @@ bool cairn_maps_next(char **at, cairn_maps_entry *entry)
             entry->has_key = cairn_leading_u64(line, 0) != 0;
         } else if (cairn_take_text(&line, "VmFlags:")) {
             entry->flags = line;
+            entry->protection |= cairn_maps_has_flag(entry, "bt") ? CAIRN_ARCH_PROT_LANDING_PADS : 0;
         }
     }
     return true;

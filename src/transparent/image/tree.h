@@ -1,5 +1,5 @@
 /* A process tree that can be saved as an image, and restored from one. It needs no privilege and
- * knows nothing of MPI. x86-64 Linux only.
+ * knows nothing of MPI.
  *
  * The tree is a program and all its descendants, so a wrapper script is saved with what it runs.
  * The caller, its owner, stays outside. When the owner dies, the whole tree is killed.

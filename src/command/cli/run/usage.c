@@ -28,7 +28,7 @@ static const cairn_usage_row rows[] = {
                    "number of ranks, also -np N (default: the slots of the batch job, or the physical cores)"),
     INTEGER("np", ranks, "N", 1, 1e6, NULL),
     USAGE_BOOL("transparent", 0, run_settings, transparent,
-               "checkpoint an unmodified program: its processes, files and standard output (x86-64 Linux)"),
+               "checkpoint an unmodified program: its processes, files and standard output"),
     PATTERN("interval", interval, "TIME", "auto off",
             "time between snapshots, as in 90, 10m or 1h30m; 0: back to back; off: none; auto (default): by their "
             "cost, at least 30 s"),
@@ -85,7 +85,7 @@ static const cairn_usage_row rows[] = {
     USAGE_BOOL(
         "undo-files", 0, run_settings, undo_files,
         "roll the files and standard output of a program that names its state back with its snapshots, so that they "
-        "end as in an undisturbed run (x86-64 Linux)"),
+        "end as in an undisturbed run"),
     FLAG("final-snapshot", final_snapshot,
          "take a snapshot of the job's last safe point, so that the finished run can be extended with --from. The "
          "state is copied at each safe point near the end, as cairn_progress shows it, or else at every one"),

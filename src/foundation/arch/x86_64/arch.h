@@ -17,6 +17,7 @@
 #define CAIRN_ARCH_RSEQ_SIGNATURE 0x53053053        /* glibc's */
 /* The version of a symbol that has changed in this release of glibc. */
 #define CAIRN_ARCH_GLIBC(release) "GLIBC_" release
+#define CAIRN_ARCH_GLIBC_2_34     "GLIBC_2.34"
 /* Gives a function a symbol with a version. Those of the agent must be in agent/versions.map. */
 #define CAIRN_ARCH_VERSIONED(function, name) __asm__(".symver " #function ", " name)
 
@@ -24,6 +25,12 @@
 #define CAIRN_ARCH_STUB_BYTES      16
 #define CAIRN_ARCH_JUMP_BYTES      5
 #define CAIRN_ARCH_VDSO_STUB_BYTES 32
+
+#define CAIRN_ARCH_KEEPS_FIRST_ARGUMENT true
+#define CAIRN_ARCH_LIBRARY_FLAGS        ((unsigned)CAIRN_SA_RESTORER)
+#define CAIRN_ARCH_CONTEXT_FLAGS        0U
+#define CAIRN_ARCH_PROT_LANDING_PADS    0U
+#define CAIRN_ARCH_KEY_WORDS            0
 
 /* In a handler: whether the kernel has called it. It puts the context behind the return address. */
 #define CAIRN_ARCH_IS_OWN_FRAME(context) ((context) == (void **)__builtin_frame_address(0) + 2)
@@ -109,6 +116,12 @@ static inline long cairn_system_call(long number, long a, long b, long c, long d
     return number;
 }
 
+/* The processor keeps its instruction cache coherent. */
+static inline void cairn_arch_flush_code(uintptr_t start, size_t bytes)
+{
+    (void)start, (void)bytes;
+}
+
 /* ---------------------------------------------------------------- interrupted threads */
 
 #define X86_SYSCALL_BYTES 2 /* of the instruction */
@@ -153,11 +166,6 @@ static inline void cairn_arch_cancel_restart(ucontext_t *context, long result)
 {
     context->uc_mcontext.gregs[REG_RIP] += X86_SYSCALL_BYTES;
     cairn_arch_set_result(context, result);
-}
-
-static inline void cairn_arch_forget_call(ucontext_t *context)
-{
-    context->uc_mcontext.gregs[REG_RCX] = 0;
 }
 
 static inline uintptr_t cairn_arch_stack_pointer(const ucontext_t *context)

@@ -6,6 +6,7 @@
 #include "foundation/os/host/peek.h"
 #include "foundation/os/proc.h"
 
+#include <pthread.h>
 #include <stdint.h>
 #include <stdlib.h>
 #include <string.h>
@@ -20,11 +21,11 @@ extern int filebuf_sync(void *filebuf) OPTIONAL("_ZNSt13basic_filebufIcSt11char_
 extern void *standard_cout[] OPTIONAL("_ZSt4cout");
 extern void *ostream_flush(void *ostream) OPTIONAL("_ZNSo5flushEv");
 
-/* The beginning of a std::filebuf in the ABI of libstdc++.so.6, on x86-64. */
+/* The beginning of a std::filebuf in the ABI of libstdc++.so.6. */
 typedef struct filebuf_head {
     uintptr_t vtable;
     uintptr_t streambuf[7];
-    uintptr_t lock[5];
+    pthread_mutex_t lock;
     uintptr_t stream;
 } filebuf_head;
 #define VTABLE_START 2 /* the index of its first function */

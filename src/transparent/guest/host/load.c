@@ -114,7 +114,7 @@ static long make_stack(const char *const paths[2], const char *const *environmen
     const uint64_t vector[] = {
         AT_PHDR, base + loader->e_phoff, AT_PHENT, sizeof(Elf64_Phdr), AT_PHNUM, loader->e_phnum,
         AT_ENTRY, base + loader->e_entry, AT_PAGESZ, CAIRN_PAGE_BYTES, AT_SYSINFO_EHDR, guest.table->vdso,
-        AT_RANDOM, getauxval(AT_RANDOM), AT_CLKTCK, getauxval(AT_CLKTCK), AT_SECURE, 0,
+        AT_RANDOM, getauxval(AT_RANDOM), AT_CLKTCK, getauxval(AT_CLKTCK), AT_HWCAP, getauxval(AT_HWCAP), AT_SECURE, 0,
         AT_PLATFORM, (uint64_t)CAIRN_ARCH_PLATFORM, GUEST_AT_HOST, (uint64_t)guest_system_call, AT_NULL, 0,
     };
     /* clang-format on */

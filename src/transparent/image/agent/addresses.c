@@ -1,6 +1,7 @@
 /* Lets a program go on using the addresses of an earlier host for TCP (image/addresses.h). A bind
  * to such an address always goes to its alias. A connection does so if the program has ever bound
  * that port; any other port belongs to a server that has stayed on the earlier host. */
+#include "transparent/image/agent/continue.h"
 #include "transparent/image/agent/parts.h"
 
 #include <ifaddrs.h>
@@ -177,11 +178,16 @@ CAIRN_WRAPPER int listen(int fd, int backlog)
     return result;
 }
 
+static int connect_named(int fd, __CONST_SOCKADDR_ARG address, socklen_t bytes)
+{
+    return CAIRN_NAMED(SYS_connect, fd, address.__sockaddr__, CAIRN_NEXT(connect)(fd, address, bytes));
+}
+
 /* The kernel repeats a call that a snapshot has interrupted, and a restore has finished its work. */
 CAIRN_WRAPPER int connect(int fd, __CONST_SOCKADDR_ARG address, socklen_t bytes)
 {
     const uint32_t restores = cairn_agent_restores();
-    const int result = call_with_address(CAIRN_NEXT(connect), true, fd, address, bytes);
+    const int result = call_with_address(connect_named, true, fd, address, bytes);
 
     return result != 0 && errno == EISCONN && cairn_agent_restores() != restores ? 0 : result;
 }
@@ -226,14 +232,17 @@ CAIRN_WRAPPER int accept(int fd, __SOCKADDR_ARG address, socklen_t *bytes)
 {
     const socklen_t capacity = capacity_of(address, bytes);
 
-    return hide_alias(CAIRN_NEXT(accept)(fd, address, bytes), address, capacity, bytes);
+    return hide_alias(CAIRN_NAMED(SYS_accept, fd, address.__sockaddr__, CAIRN_NEXT(accept)(fd, address, bytes)),
+                      address, capacity, bytes);
 }
 
 CAIRN_WRAPPER int accept4(int fd, __SOCKADDR_ARG address, socklen_t *bytes, int flags)
 {
     const socklen_t capacity = capacity_of(address, bytes);
 
-    return hide_alias(CAIRN_NEXT(accept4)(fd, address, bytes, flags), address, capacity, bytes);
+    return hide_alias(
+        CAIRN_NAMED(SYS_accept4, fd, address.__sockaddr__, CAIRN_NEXT(accept4)(fd, address, bytes, flags)), address,
+        capacity, bytes);
 }
 
 /* Gloo binds to its host's address, and then fails unless it finds the interface of that address.

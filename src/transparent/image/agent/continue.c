@@ -24,7 +24,7 @@ _Thread_local volatile cairn_named_call cairn_current_call;
 _Thread_local volatile long cairn_cut_result;
 _Thread_local volatile bool cairn_is_watched;
 
-/* ---------------------------------------------------------------- the number of a call */
+/* ---------------------------------------------------------------- what a call was */
 
 void cairn_continue_learn(const siginfo_t *info)
 {
@@ -32,10 +32,23 @@ void cairn_continue_learn(const siginfo_t *info)
     seen_by_owner.checksum = (uint32_t)((uintptr_t)info->si_value.sival_ptr >> 32);
 }
 
-static long number_of_call(const ucontext_t *context)
+/* The result has replaced the first argument, which only a wrapper knows for certain. What the
+ * owner has seen may be of an earlier call that differs in nothing else. */
+static long name_first_argument(cairn_arch_call *call)
 {
     const cairn_named_call named = cairn_current_call;
-    const cairn_arch_call call = cairn_arch_call_of(context);
+
+    if (named.number - 1 != call->number || (int)named.second != (int)call->arguments[1]) {
+        return NO_NUMBER;
+    }
+    call->arguments[0] = named.first;
+    return call->number;
+}
+
+/* The result has replaced the number. */
+static long find_number(const ucontext_t *context, const cairn_arch_call *call)
+{
+    const cairn_named_call named = cairn_current_call;
     const long found = cairn_arch_find_number(context, cairn_is_readable);
     uint64_t words[CAIRN_BLOCKED_CALL_WORDS] = {[6] = cairn_arch_stack_pointer(context),
                                                 CAIRN_ARCH_INSTRUCTION(context)};
@@ -43,18 +56,18 @@ static long number_of_call(const ucontext_t *context)
     if (found != NO_NUMBER) {
         return found;
     }
-    if (named.number != 0 && (int)named.first == (int)call.arguments[0] && named.second == call.arguments[1]) {
+    if (named.number != 0 && (int)named.first == (int)call->arguments[0] && named.second == call->arguments[1]) {
         return named.number - 1;
     }
-    memcpy(words, call.arguments, sizeof call.arguments);
+    memcpy(words, call->arguments, sizeof call->arguments);
     return seen_by_owner.checksum == cairn_blocked_call_checksum(words) ? seen_by_owner.number - 1 : NO_NUMBER;
 }
 
 /* ---------------------------------------------------------------- continuations */
 
-static cairn_arch_rest *begin(const ucontext_t *context, long number)
+static cairn_arch_rest *begin(const ucontext_t *context, const cairn_arch_call *made)
 {
-    const cairn_arch_rest rest = cairn_arch_begin_rest(context, number);
+    const cairn_arch_rest rest = cairn_arch_begin_rest(context, made);
     cairn_continuation *call = &continuations[0];
 
     for (cairn_continuation *other = call; other < continuations + CONTINUATIONS; other++) {
@@ -96,7 +109,10 @@ static void continue_returned(ucontext_t *context)
         return;
     }
     if (rest == NULL) {
-        rest = begin(context, number_of_call(context));
+        cairn_arch_call call = cairn_arch_call_of(context);
+
+        call.number = CAIRN_ARCH_KEEPS_FIRST_ARGUMENT ? find_number(context, &call) : name_first_argument(&call);
+        rest = begin(context, &call);
     }
     rest->done += result > 0 ? result : 0;
     proceed(context, rest);
@@ -109,10 +125,11 @@ void cairn_continue_after_cut(ucontext_t *context)
     if (rest != NULL) {
         proceed(context, rest);
     } else if (cairn_arch_is_before_restart(context)) {
-        const cairn_arch_call call = cairn_arch_call_of(context);
+        cairn_arch_call call = cairn_arch_call_of(context);
 
+        call.number = CAIRN_ARCH_KEEPS_FIRST_ARGUMENT ? call.number : name_first_argument(&call);
         if (cairn_reads_timed_terminal(call.number, call.arguments[0])) {
-            proceed(context, begin(context, call.number));
+            proceed(context, begin(context, &call));
         }
     } else if (cairn_arch_is_after_call(context)) {
         continue_returned(context);
@@ -123,30 +140,32 @@ static void interrupt(ucontext_t *context, bool restarts)
 {
     cairn_arch_rest *rest = cairn_arch_rest_before_step(context);
 
-    if (rest != NULL) {
-        if (!restarts || rest->done > 0 || !cairn_reads_timed_terminal(rest->number, rest->arguments[0])) {
-            cairn_arch_end_rest(context, rest, -EINTR);
-        }
-        return;
-    }
-    if (!restarts) {
+    if (rest == NULL && !restarts) {
         cairn_cancel_restart(context);
     }
-    if (cairn_arch_is_after_call(context)) {
-        cairn_arch_forget_call(context);
+    if (rest != NULL &&
+        (!restarts || rest->done > 0 || !cairn_reads_timed_terminal(rest->number, rest->arguments[0]))) {
+        cairn_arch_end_rest(context, rest, -EINTR);
     }
 }
 
+/* A cut that comes as the handler returns must not take the end of the call for its own doing. Not
+ * every port can note that in a register, so the wrappers' word is withdrawn too. */
 cairn_interrupted cairn_continue_before_handler(ucontext_t *context, bool restarts)
 {
-    const cairn_interrupted outer = {cairn_current_call, cairn_is_watched};
+    cairn_interrupted outer = {cairn_current_call, cairn_is_watched};
     const int error_number = errno;
 
     cairn_current_call.number = 0;
     cairn_is_watched = false;
     cairn_cut_result = 0;
-    cairn_gate_interrupt(context);
     interrupt(context, restarts);
+    cairn_gate_interrupt(context);
+    if (cairn_arch_is_after_call(context)) {
+        cairn_arch_forget_call(context);
+        outer.call.number = 0;
+        outer.is_watched = outer.is_watched && cairn_arch_result_of(context) != -EINTR;
+    }
     errno = error_number;
     return outer;
 }

@@ -36,8 +36,8 @@ void cairn_continue_learn(const siginfo_t *info);
 /* Just before the handler of a cut returns, while all signals are blocked. */
 void cairn_continue_after_cut(ucontext_t *context);
 
-/* From glibc 2.41 on, all calls that may wait share one instruction, so the code does not show
- * their numbers. Wrappers name the common ones. */
+/* The result of a call replaces its number or its first argument, depending on the processor. The
+ * code may not show either, so the wrappers name both. */
 typedef struct cairn_named_call {
     long number, first, second; /* the number plus 1, or 0; two arguments */
 } cairn_named_call;

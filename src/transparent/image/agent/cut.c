@@ -184,6 +184,7 @@ static _Noreturn void continue_thread(const cairn_thread_state *thread)
     const uint32_t round = control->round;
 
     cairn_paths_restore();
+    cairn_agent_require(cairn_arch_set_thread_pointer(thread->shown.thread_pointer), "cannot set a thread pointer");
     cairn_state_restore_thread(thread);
     const long parent = CAIRN_SYSTEM_CALL(SYS_getppid);
     (void)CAIRN_SYSTEM_CALL(SYS_prctl, PR_SET_PDEATHSIG, parent == control->keeper ? thread->death_signal : 0);

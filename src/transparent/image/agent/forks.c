@@ -86,6 +86,7 @@ bool cairn_forks_call(long number, const long arguments[6], long *result)
         return false;
     }
     cairn_before_child();
-    *result = after_copy(CAIRN_SYSTEM_CALL(number, arguments[0], arguments[1], arguments[2], arguments[3]));
+    *result =
+        after_copy(CAIRN_SYSTEM_CALL(number, arguments[0], arguments[1], arguments[2], arguments[3], arguments[4]));
     return true;
 }

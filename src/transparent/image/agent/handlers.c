@@ -116,7 +116,7 @@ static bool is_of_go(int signal, const cairn_kernel_action *action)
     const uint64_t never_blocked = CAIRN_SIGNAL_BIT(SIGKILL) | CAIRN_SIGNAL_BIT(SIGSTOP) |
                                    CAIRN_SIGNAL_BIT(CAIRN_CANCEL_SIGNAL) | CAIRN_SIGNAL_BIT(CAIRN_CUT_SIGNAL);
 
-    return signal == SIGURG && action->flags == (SA_SIGINFO | SA_ONSTACK | SA_RESTART | CAIRN_SA_RESTORER) &&
+    return signal == SIGURG && action->flags == (SA_SIGINFO | SA_ONSTACK | SA_RESTART | CAIRN_ARCH_LIBRARY_FLAGS) &&
            (action->mask | never_blocked) == UINT64_MAX;
 }
 
@@ -140,7 +140,7 @@ static cairn_kernel_action wrap(int signal, cairn_kernel_action action)
         action.mask |= CAIRN_SIGNAL_BIT(CAIRN_CUT_SIGNAL);
         action.restorer = (uint64_t)cairn_arch_sigreturn;
     }
-    action.flags |= SA_RESTART | (is_fault ? SA_SIGINFO : 0U);
+    action.flags |= SA_RESTART | CAIRN_ARCH_CONTEXT_FLAGS | (is_fault ? SA_SIGINFO : 0U);
     action.handler = (uint64_t)cairn_arch_handler_entry;
     return action;
 }
@@ -233,11 +233,11 @@ static int change(int signal, struct sigaction *action, struct sigaction *old)
     if (action != NULL && owns_memory) {
         const cairn_kernel_action kernel =
             wrap(signal, (cairn_kernel_action){.handler = (uint64_t)action->sa_handler,
-                                               .flags = (unsigned)action->sa_flags | CAIRN_SA_RESTORER,
+                                               .flags = (unsigned)action->sa_flags | CAIRN_ARCH_LIBRARY_FLAGS,
                                                .mask = action->sa_mask.__val[0]});
 
         action->sa_handler = (sighandler_t)kernel.handler;
-        action->sa_flags = (int)kernel.flags;
+        action->sa_flags = (int)(kernel.flags & ~(uint64_t)CAIRN_SA_RESTORER); /* the C library's choice */
         action->sa_mask.__val[0] = kernel.mask;
     }
     const int result = CAIRN_NEXT(sigaction)(signal, action, old);
@@ -249,8 +249,9 @@ static int change(int signal, struct sigaction *action, struct sigaction *old)
         old->sa_flags = (int)(((unsigned)old->sa_flags & ~own_flags) | (before.flags & own_flags));
         old->sa_mask.__val[0] &= before.mask;
     } else if (result == 0 && old->sa_handler == SIG_DFL &&
-               ((unsigned)old->sa_flags & before.flags & SA_RESETHAND) != 0 && (before.flags & SA_RESTART) == 0) {
-        old->sa_flags &= ~SA_RESTART; /* the kernel has reset the handler, and kept the flags */
+               ((unsigned)old->sa_flags & before.flags & SA_RESETHAND) != 0) {
+        /* The kernel has reset the handler, and kept the flags. */
+        old->sa_flags &= (int)(before.flags | ~(SA_RESTART | CAIRN_ARCH_CONTEXT_FLAGS));
     }
     if (owns_memory) {
         is_changing = false;

@@ -145,6 +145,7 @@ static uint64_t save_process(void)
     (void)CAIRN_SYSTEM_CALL(SYS_prctl, PR_GET_CHILD_SUBREAPER, &is_subreaper);
     refuse(cairn_settings_save(NULL));
     cairn_arch_save_frames();
+    cairn_shown_process.has_keys = !cairn_arch_keys_are_off();
     cairn_paths_save();
     cairn_objects_save();
     cairn_tallies_drop();
@@ -195,7 +196,7 @@ void cairn_state_restore_process(void)
 static void save_rseq(cairn_thread_state *thread)
 {
     thread->rseq = cairn_this_thread.rseq.area != 0 ? cairn_this_thread.rseq : cairn_library_rseq();
-    if (thread->rseq.area == 0 && CAIRN_SYSTEM_CALL(CAIRN_SYS_RSEQ, UINT64_C(1) << 63, RSEQ_BYTES) == -EINVAL) {
+    if (thread->rseq.area == 0 && CAIRN_SYSTEM_CALL(CAIRN_SYS_RSEQ, UINT64_MAX << 55, RSEQ_BYTES) == -EINVAL) {
         refuse("has registered restartable sequences (rseq) without the C library");
     }
 }
@@ -231,13 +232,13 @@ void cairn_state_save(cairn_thread_state *thread, bool is_first)
     thread->shown.library_id = library_id > 0 ? library_id : thread->shown.id;
     refuse(thread->exit_word == NULL && !thread->is_main ? "has a thread that the C library has not created" : NULL);
     refuse(cairn_settings_save(&thread->settings));
+    refuse(cairn_arch_check_frame(thread->context));
     save_rseq(thread);
 }
 
 /* glibc keeps the thread's old id, because the locks that it holds name their owner by it. */
 void cairn_state_restore_thread(const cairn_thread_state *thread)
 {
-    cairn_agent_require(cairn_arch_set_thread_pointer(thread->shown.thread_pointer), "cannot set a thread pointer");
     cairn_arch_restore_thread(&thread->registers);
     cairn_this_thread.real_id = (int32_t)CAIRN_SYSTEM_CALL(SYS_set_tid_address, thread->exit_word);
     cairn_this_thread.library_id = thread->shown.library_id;

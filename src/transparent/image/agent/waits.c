@@ -1,7 +1,6 @@
 /* Calls that a signal handler ends early, even with SA_RESTART. They continue after a cut, with
  * the time that is left. Calls with absolute deadlines are in deadlines.c, and continue.h is for
  * those that have no wrapper. */
-#include "transparent/image/agent/continue.h"
 #include "transparent/image/agent/parts.h"
 #include "transparent/image/agent/timing.h"
 
@@ -9,8 +8,6 @@
 #include <poll.h>
 #include <sys/epoll.h>
 #include <sys/select.h>
-#include <sys/socket.h>
-#include <sys/uio.h>
 #include <threads.h>
 #include <unistd.h>
 
@@ -232,31 +229,4 @@ CAIRN_WRAPPER int aio_suspend(const struct aiocb *const list[], int count, const
 CAIRN_WRAPPER int aio_suspend64(const struct aiocb64 *const list[], int count, const struct timespec *timeout)
 {
     return aio_suspend((const struct aiocb *const *)(const void *)list, count, timeout);
-}
-
-/* ---------------------------------------------------------------- calls that the cut continues */
-
-CAIRN_WRAPPER ssize_t read(int fd, void *data, size_t bytes)
-{
-    return CAIRN_NAMED(SYS_read, fd, data, CAIRN_NEXT(read)(fd, data, bytes));
-}
-
-CAIRN_WRAPPER ssize_t recv(int fd, void *data, size_t bytes, int flags)
-{
-    return CAIRN_NAMED(SYS_recvfrom, fd, data, CAIRN_NEXT(recv)(fd, data, bytes, flags));
-}
-
-CAIRN_WRAPPER ssize_t recvfrom(int fd, void *data, size_t bytes, int flags, __SOCKADDR_ARG address, socklen_t *length)
-{
-    return CAIRN_NAMED(SYS_recvfrom, fd, data, CAIRN_NEXT(recvfrom)(fd, data, bytes, flags, address, length));
-}
-
-CAIRN_WRAPPER ssize_t send(int fd, const void *data, size_t bytes, int flags)
-{
-    return CAIRN_NAMED(SYS_sendto, fd, data, CAIRN_NEXT(send)(fd, data, bytes, flags));
-}
-
-CAIRN_WRAPPER ssize_t sendmsg(int fd, const struct msghdr *message, int flags)
-{
-    return CAIRN_NAMED(SYS_sendmsg, fd, message, CAIRN_NEXT(sendmsg)(fd, message, flags));
 }

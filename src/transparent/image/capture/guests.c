@@ -6,7 +6,7 @@
 static bool read_address(cairn_tree *tree, size_t index, uint64_t *address)
 {
     cairn_stopped_thread thread = {0};
-    uint32_t has_table = 0;
+    uint16_t has_table = 0;
     size_t slot = 0;
 
     while (slot < tree->thread_count && !(tree->threads[slot].is_listed && tree->threads[slot].process == index)) {

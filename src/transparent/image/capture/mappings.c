@@ -53,6 +53,9 @@ static const char *obstacle(const cairn_maps_entry *entry)
     if (cairn_maps_has_flag(entry, "ss")) {
         return "a shadow stack (GLIBC_TUNABLES=glibc.cpu.hwcaps=-SHSTK turns it off)";
     }
+    if (cairn_maps_has_flag(entry, "mt")) {
+        return "memory with tags (MTE; GLIBC_TUNABLES=glibc.mem.tagging=0 turns them off for malloc)";
+    }
     if (entry->has_key && entry->protection != PROT_EXEC) {
         return "memory with a protection key";
     }

@@ -182,6 +182,12 @@ static cairn_status describe_running(cairn_image_capture *capture, size_t index,
     if (status != CAIRN_OK) {
         return status;
     }
+    const int failure = shown.has_keys ? cairn_arch_read_keys(live, process->keys) : 0;
+    if (failure != 0) {
+        return cairn_tree_fail(capture->error, failure == ESRCH ? CAIRN_E_AGAIN : CAIRN_E_STATE,
+                               capture->tree->processes[index].pid,
+                               "has keys for pointer authentication that ptrace cannot read: %s", strerror(failure));
+    }
     char *auxv = cairn_proc_read(live, "auxv", &bytes);
     if (auxv == NULL || !cairn_tree_read_stat(live, &stat) || !read_limits(capture->tree, live, process)) {
         status = cairn_capture_fail_reading(capture, index, "attributes");

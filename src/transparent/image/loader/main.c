@@ -131,6 +131,9 @@ static long execute(const cairn_order *order)
         return 0;
     case CAIRN_ORDER_POINTER:
         return cairn_arch_set_thread_pointer(with[0]);
+    case CAIRN_ORDER_FLUSH:
+        cairn_arch_flush_code(with[0], with[1]);
+        return 0;
     case CAIRN_ORDER_ENTER:
         (void)CAIRN_SYSTEM_CALL(SYS_close, owner);
         ((void (*)(uint64_t, uint64_t))with[0])(with[1], with[2]);

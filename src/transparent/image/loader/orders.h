@@ -33,7 +33,8 @@ typedef enum cairn_order_kind {
     CAIRN_ORDER_JOIN,        /* container/holder.h, with two indexes as for MAP */
     CAIRN_ORDER_DESCRIPTORS, /* descriptors/receive.h; no reply follows */
     CAIRN_ORDER_ENTER,       /* a function and its two arguments; no reply follows */
-    CAIRN_ORDER_POINTER      /* sets the thread pointer */
+    CAIRN_ORDER_POINTER,     /* sets the thread pointer */
+    CAIRN_ORDER_FLUSH        /* address, bytes: code that has been filled */
 } cairn_order_kind;
 
 typedef struct cairn_order {

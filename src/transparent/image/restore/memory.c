@@ -13,6 +13,12 @@ static void protect(cairn_batch *batch, uint64_t start, uint64_t bytes, uint32_t
     CAIRN_BATCH_CALL(batch, "cannot protect its memory", SYS_mprotect, start, bytes, protection);
 }
 
+/* While it is still writable. The kernel flushes a page only when that first becomes executable. */
+static void flush_code(cairn_batch *batch, uint64_t start, uint64_t bytes)
+{
+    cairn_batch_add(batch, "", (cairn_order){CAIRN_ORDER_FLUSH, 0, {start, bytes}});
+}
+
 /* ---------------------------------------------------------------- the vDSO */
 
 /* The addresses are those of its first part. */
@@ -59,12 +65,14 @@ static void redirect_vdso(cairn_image_restore *restore, const cairn_image_proces
         if (process->vdso_functions[i] != 0) {
             protect(batch, process->first_vdso, pages, READ_WRITE);
             cairn_batch_fill(batch, function, jumps[i], sizeof jumps[i]);
+            flush_code(batch, function, sizeof jumps[i]);
             protect(batch, process->first_vdso, pages, PROT_READ | PROT_EXEC);
         }
     }
     cairn_restore_map(restore,
                       &(cairn_image_mapping){.start = page, .end = process->first_vdso, .protection = READ_WRITE});
     cairn_batch_fill(batch, page, stubs, sizeof stubs);
+    flush_code(batch, page, sizeof stubs);
     protect(batch, page, CAIRN_PAGE_BYTES, PROT_READ | PROT_EXEC);
     (void)cairn_batch_execute(batch);
 }
@@ -79,6 +87,9 @@ static void fill(cairn_image_restore *restore, const cairn_image_mapping *mappin
         protect(&restore->batch, start, end - start, READ_WRITE);
     }
     cairn_restore_fill(restore, mapping, start, end);
+    if ((mapping->protection & PROT_EXEC) != 0) {
+        flush_code(&restore->batch, start, end - start);
+    }
     if (!is_writable) {
         protect(&restore->batch, start, end - start, mapping->protection);
     }

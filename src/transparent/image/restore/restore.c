@@ -196,6 +196,21 @@ static void enter_directory(cairn_batch *batch, const char *directory)
     }
 }
 
+/* The loader itself signs nothing, so its keys can change at any time. */
+static void set_keys(cairn_batch *batch, pid_t loader, const cairn_image_process *saved)
+{
+    const int failure = batch->status == CAIRN_OK ? cairn_arch_write_keys(loader, saved->keys) : 0;
+
+    if (failure == ESRCH) {
+        batch->status = cairn_fail(batch->error, CAIRN_E_PEER, "a process has ended while it was restored");
+    } else if (failure != 0) {
+        batch->status = cairn_fail(batch->error, CAIRN_E_MISMATCH,
+                                   "the program cannot be restored on this host: ptrace cannot set its keys for "
+                                   "pointer authentication: %s",
+                                   strerror(failure));
+    }
+}
+
 static void load_process(cairn_image_restore *restore, size_t index, size_t running_index, const pid_t *pids)
 {
     const cairn_image_process *saved = &restore->image.processes[index];
@@ -203,6 +218,7 @@ static void load_process(cairn_image_restore *restore, size_t index, size_t runn
     cairn_batch *batch = &restore->batch;
 
     cairn_batch_select(batch, process->socket);
+    set_keys(batch, process->pid, saved);
     cairn_restore_join_container(restore, index);
     enter_directory(batch, saved->directory);
     const uint64_t vdso = cairn_restore_memory(restore, index);

@@ -10,6 +10,7 @@
 typedef void handler(int signal, siginfo_t *info, void *context);
 
 static _Atomic uint64_t handlers[SIGNALS + 1];
+static uint64_t added_flags[SIGNALS + 1];
 
 /* A thread raises the others itself, between its calls. The last two are the C library's. */
 static bool is_asynchronous(int signal)
@@ -24,8 +25,7 @@ bool jn_action_interrupts(int signal, const jn_action *action)
     return is_asynchronous(signal) && action->handler > (uint64_t)SIG_IGN && (action->flags & SA_RESTART) == 0;
 }
 
-/* The kernel passes the context also without SA_SIGINFO. A child process can read this action, and
- * may call it as a function. */
+/* A child process can read this action, and may call it as a function. */
 static void enter(int signal, siginfo_t *info, void *context)
 {
     if (CAIRN_ARCH_IS_OWN_FRAME(context)) {
@@ -44,9 +44,10 @@ static void set(int signal, jn_action action)
     if (jn_action_interrupts(signal, &action)) {
         if (action.handler != (uint64_t)enter) {
             handlers[signal] = action.handler;
+            added_flags[signal] = (SA_RESTART | CAIRN_ARCH_CONTEXT_FLAGS) & ~action.flags;
         }
         action.handler = (uint64_t)enter;
-        action.flags |= SA_RESTART;
+        action.flags |= SA_RESTART | CAIRN_ARCH_CONTEXT_FLAGS;
     }
     (void)exchange(signal, &action, NULL);
 }
@@ -79,7 +80,7 @@ bool jn_actions_answer(const jn_channel *channel, const jn_call *call)
     }
     if (before.handler == (uint64_t)enter) {
         before.handler = handlers[signal];
-        before.flags &= ~(uint64_t)SA_RESTART;
+        before.flags &= ~added_flags[signal];
     }
     if (old != NULL) {
         *old = before;

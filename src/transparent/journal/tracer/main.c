@@ -33,9 +33,6 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#define ERESTARTSYS    512 /* the kernel's: restart if the handler has SA_RESTART */
-#define ERESTARTNOINTR 513 /* restart in any case */
-
 static bool is_beside_listener;
 static pid_t forking; /* the process whose threads are traced only until they fork */
 
@@ -159,11 +156,11 @@ static void restart_call(pid_t thread)
 {
     cairn_arch_traced traced;
 
-    if (!cairn_arch_read_traced(thread, &traced) || traced.result != -ERESTARTSYS) {
+    if (!cairn_arch_read_traced(thread, &traced) || !traced.may_restart) {
         return;
     }
     if (is_uninterruptible(thread, cairn_arch_common_call(traced.call.number, traced.call.arguments))) {
-        cairn_arch_set_traced_result(thread, -ERESTARTNOINTR);
+        cairn_arch_restart_traced(thread);
     }
 }
 

@@ -40,16 +40,15 @@ __asm__(".pushsection .text\n"
         ".popsection\n");
 
 /* RCX has the address behind the instruction. */
-cairn_arch_rest cairn_arch_begin_rest(const ucontext_t *context, long number)
+cairn_arch_rest cairn_arch_begin_rest(const ucontext_t *context, const cairn_arch_call *call)
 {
     const greg_t *registers = context->uc_mcontext.gregs;
-    const cairn_arch_call call = cairn_arch_call_of(context);
     cairn_arch_rest rest = {.return_address = registers[REG_RCX],
                             .kept = registers[REG_RBX],
-                            .number = number,
+                            .number = call->number,
                             .stack = registers[REG_RSP]};
 
-    memcpy(rest.arguments, call.arguments, sizeof rest.arguments);
+    memcpy(rest.arguments, call->arguments, sizeof rest.arguments);
     return rest;
 }
 
@@ -72,6 +71,11 @@ void cairn_arch_take_step(ucontext_t *context, cairn_arch_rest *rest, const long
     registers[REG_RIP] = (greg_t)cairn_continue_step;
     registers[REG_RCX] = (greg_t)cairn_continue_result;
     registers[REG_R11] = registers[REG_EFL];
+}
+
+void cairn_arch_forget_call(ucontext_t *context)
+{
+    context->uc_mcontext.gregs[REG_RCX] = 0;
 }
 
 void cairn_arch_end_rest(ucontext_t *context, cairn_arch_rest *rest, long result)

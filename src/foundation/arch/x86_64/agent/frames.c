@@ -123,6 +123,12 @@ void cairn_arch_save_frames(void)
     permitted |= now;
 }
 
+const char *cairn_arch_check_frame(const ucontext_t *context)
+{
+    (void)context;
+    return NULL;
+}
+
 /* No thread has an alternate stack yet, so none can be too small for the permission. */
 void cairn_arch_restore_frames(cairn_arch_require *require)
 {

@@ -285,13 +285,10 @@ cairn_status cairn_cpu_check(const void *section, size_t bytes, bool ignores_fea
     xsave_layout saved;
 
     if (!read_section(section, bytes, &saved, lacking)) {
-        return cairn_fail(error, CAIRN_E_CORRUPT, "the image's description of the processor is damaged");
+        return cairn_fail(error, CAIRN_E_CORRUPT, CAIRN_CPU_DAMAGED);
     }
     if (lacking[0] != '\0' && !ignores_features) {
-        return cairn_fail(error, CAIRN_E_MISMATCH,
-                          "this host's processor lacks features that the program may use:%s; if it uses none of them, "
-                          "resume with --ignore-cpu-features",
-                          lacking);
+        return cairn_fail(error, CAIRN_E_MISMATCH, CAIRN_CPU_LACKS, lacking);
     }
     return check_layout(&saved, error);
 }

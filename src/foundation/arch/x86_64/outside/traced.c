@@ -5,7 +5,9 @@
 #include <sys/ptrace.h>
 #include <sys/user.h>
 
-#define USER64_CS 0x33
+#define USER64_CS      0x33
+#define ERESTARTSYS    512 /* the kernel's: restart if the handler has SA_RESTART */
+#define ERESTARTNOINTR 513 /* restart in any case */
 
 bool cairn_arch_read_traced(pid_t thread, cairn_arch_traced *traced)
 {
@@ -20,14 +22,14 @@ bool cairn_arch_read_traced(pid_t thread, cairn_arch_traced *traced)
 
     *traced = (cairn_arch_traced){
         .call = {(long)r.orig_rax, {(long)r.rdi, (long)r.rsi, (long)r.rdx, (long)r.r10, (long)r.r8, (long)r.r9}},
-        .result = (long)r.rax,
+        .may_restart = (long)r.rax == -ERESTARTSYS,
         .audit = is_native ? AUDIT_ARCH_X86_64 : AUDIT_ARCH_I386};
     return true;
 }
 
-void cairn_arch_set_traced_result(pid_t thread, long result)
+void cairn_arch_restart_traced(pid_t thread)
 {
-    (void)ptrace(PTRACE_POKEUSER, thread, (void *)offsetof(struct user, regs.rax), (void *)result);
+    (void)ptrace(PTRACE_POKEUSER, thread, (void *)offsetof(struct user, regs.rax), (void *)-ERESTARTNOINTR);
 }
 
 void cairn_arch_repeat_traced(pid_t thread)

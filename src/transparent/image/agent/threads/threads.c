@@ -265,7 +265,7 @@ static int32_t restored_id(pthread_t thread)
 CAIRN_WRAPPER int cairn_old_pthread_kill(pthread_t thread, int signal);
 CAIRN_WRAPPER int cairn_new_pthread_kill(pthread_t thread, int signal);
 CAIRN_ARCH_VERSIONED(cairn_old_pthread_kill, "pthread_kill@" CAIRN_ARCH_GLIBC("2.2.5"));
-CAIRN_ARCH_VERSIONED(cairn_new_pthread_kill, "pthread_kill@@" CAIRN_ARCH_GLIBC("2.34"));
+CAIRN_ARCH_VERSIONED(cairn_new_pthread_kill, "pthread_kill@@" CAIRN_ARCH_GLIBC_2_34);
 
 int cairn_old_pthread_kill(pthread_t thread, int signal)
 {

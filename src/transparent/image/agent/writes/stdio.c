@@ -1,5 +1,5 @@
-/* stdio calls glibc's own `write`, which no wrapper can hide. But it does so through a table of
- * functions, in which this file replaces one entry. No code is changed, and where the table is not
+/* stdio calls glibc's own `read` and `write`, which no wrapper can hide. But it does so through a table of
+ * functions, in which this file replaces two entries. No code is changed, and where the table is not
  * as expected, the journal's listener gets these writes, as it does those of wide streams. */
 #include "transparent/image/agent/writes/writes.h"
 
@@ -7,13 +7,20 @@
 #include <stdio.h>
 #include <sys/mman.h>
 
+#define READ_ENTRY      14
 #define WRITE_ENTRY     15
 #define NO_CANCELLATION 2 /* in _flags2: the mode "c" of fopen */
 
 /* NOLINTBEGIN(readability-identifier-naming): glibc's */
+ssize_t _IO_file_read(FILE *stream, void *data, ssize_t bytes);
 ssize_t _IO_file_write(FILE *stream, const void *data, ssize_t bytes);
 extern void *_IO_file_jumps[];
 /* NOLINTEND(readability-identifier-naming) */
+
+static ssize_t read_stream(FILE *stream, void *data, ssize_t bytes)
+{
+    return CAIRN_NAMED(SYS_read, stream->_fileno, data, CAIRN_NEXT(_IO_file_read)(stream, data, bytes));
+}
 
 /* Returns how much was written. glibc's own function makes the rest of a short write. */
 static ssize_t write_stream(FILE *stream, const void *data, ssize_t bytes)
@@ -40,20 +47,31 @@ static bool is_writable(void *word)
                              FUTEX_OP(FUTEX_OP_ADD, 0, FUTEX_OP_CMP_EQ, 0)) >= 0;
 }
 
+static void replace(void **entry, const void *expected, void *function)
+{
+    const uintptr_t page = (uintptr_t)entry / CAIRN_PAGE_BYTES * CAIRN_PAGE_BYTES;
+
+    if (*entry != expected) {
+        return;
+    }
+    if (is_writable((void *)entry)) {
+        *entry = function;
+    } else if (CAIRN_SYSTEM_CALL(SYS_mprotect, page, CAIRN_PAGE_BYTES, PROT_READ | PROT_WRITE) == 0) {
+        *entry = function;
+        (void)CAIRN_SYSTEM_CALL(SYS_mprotect, page, CAIRN_PAGE_BYTES, PROT_READ);
+    }
+}
+
+/* A read needs a wrapper only where a cut could not tell its descriptor. */
 void cairn_stdio_redirect(void)
 {
     void **functions = *CAIRN_NEXT(_IO_file_jumps);
 
-    if (functions == NULL || functions[WRITE_ENTRY] != (void *)CAIRN_NEXT(_IO_file_write)) {
+    if (functions == NULL) {
         return;
     }
-    void **entry = &functions[WRITE_ENTRY];
-    const uintptr_t page = (uintptr_t)entry / CAIRN_PAGE_BYTES * CAIRN_PAGE_BYTES;
-
-    if (is_writable((void *)entry)) {
-        *entry = (void *)write_stream;
-    } else if (CAIRN_SYSTEM_CALL(SYS_mprotect, page, CAIRN_PAGE_BYTES, PROT_READ | PROT_WRITE) == 0) {
-        *entry = (void *)write_stream;
-        (void)CAIRN_SYSTEM_CALL(SYS_mprotect, page, CAIRN_PAGE_BYTES, PROT_READ);
+    replace(&functions[WRITE_ENTRY], (void *)CAIRN_NEXT(_IO_file_write), (void *)write_stream);
+    if (!CAIRN_ARCH_KEEPS_FIRST_ARGUMENT) {
+        replace(&functions[READ_ENTRY], (void *)CAIRN_NEXT(_IO_file_read), (void *)read_stream);
     }
 }
