@@ -11,6 +11,8 @@
  *     orphan    a new program whose parent has ended
  *
  * With CONFINED_RAW set, the timer's handler is installed by a raw system call. */
+#include "../support/raw_call.h"
+
 #ifdef NAMED
 #include <cairn/mpi.h>
 #endif
@@ -28,10 +30,9 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#define LINES        200
-#define PERIOD_US    500
-#define POLL_US      20000
-#define HAS_RESTORER 0x04000000
+#define LINES     200
+#define PERIOD_US 500
+#define POLL_US   20000
 
 static void must(int holds, const char *what)
 {
@@ -46,27 +47,16 @@ static void on_signal(int signal)
     (void)signal;
 }
 
-#ifdef __x86_64__
-void confined_return(void);
-__asm__(".pushsection .text\n.globl confined_return\nconfined_return: movq $15, %rax\nsyscall\n.popsection\n");
-#endif
+RAW_RESTORER();
 
 static void install_handler(void)
 {
-#ifdef __x86_64__
     if (getenv("CONFINED_RAW") != NULL) {
-        long result = SYS_rt_sigaction;
-        const uint64_t action[] = {(uintptr_t)on_signal, HAS_RESTORER, (uintptr_t)confined_return, 0};
-        register long bytes __asm__("r10") = sizeof(uint64_t);
+        const uint64_t action[] = RAW_ACTION(on_signal);
 
-        __asm__ volatile("syscall"
-                         : "+a"(result)
-                         : "D"(SIGALRM), "S"(action), "d"(0), "r"(bytes)
-                         : "rcx", "r11", "memory");
-        must(result == 0, "rt_sigaction");
+        must(raw_call(SYS_rt_sigaction, SIGALRM, (long)action, 0, sizeof *action) == 0, "rt_sigaction");
         return;
     }
-#endif
     must(sigaction(SIGALRM, &(struct sigaction){.sa_handler = on_signal}, NULL) == 0, "sigaction");
 }
 

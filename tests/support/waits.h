@@ -241,7 +241,7 @@ static int by_socket(int ms)
     return outcome_of(recv(socket_with_timeout(ends[0], ms), &(char){0}, 1, 0));
 }
 
-/* No wrapper sees the next three. */
+/* The next ones have no wrapper that repeats them. */
 static int by_stream(int ms)
 {
     int ends[2] = {-1, -1};
@@ -250,6 +250,7 @@ static int by_stream(int ms)
     return outcome_of(fgetc(fdopen(socket_with_timeout(ends[0], ms), "r")));
 }
 
+#ifdef __x86_64__
 static int by_raw_sleep(int ms)
 {
     const struct timespec *duration = DURATION(ms);
@@ -262,6 +263,12 @@ static int by_raw_sleep(int ms)
 static int by_poll_by_number(int ms)
 {
     return outcome_of(syscall(SYS_poll, NULL, 0, ms));
+}
+#endif
+
+static int by_ppoll_by_number(int ms)
+{
+    return outcome_of(syscall(SYS_ppoll, NULL, 0, DURATION(ms), NULL, 0));
 }
 
 static int by_pause(int ms)
@@ -316,8 +323,11 @@ static const wait_kind WAITS[] = {
 #endif
     {"socket", by_socket, ORDINARY},
     {"stream", by_stream, ORDINARY},
+#ifdef __x86_64__
     {"raw sleep", by_raw_sleep, ORDINARY},
     {"poll by number", by_poll_by_number, ORDINARY},
+#endif
+    {"ppoll by number", by_ppoll_by_number, ORDINARY},
     {"pause", by_pause, CLOCK_MONOTONIC, false, true},
     {"sigsuspend", by_sigsuspend, CLOCK_MONOTONIC, false, true},
 };

@@ -72,7 +72,11 @@ static void write_in_all_ways(void)
     MUST(pwrite(opened("a", O_WRONLY | O_APPEND), "at the end", 10, 0) == 10);
     MUST(fallocate(opened("nothing", O_WRONLY), 0, 0, 5000) == 0);
     MUST(truncate("c", 100) == 0 && ftruncate(opened("d/f", O_WRONLY), 7) == 0 && truncate("d/f", 90000) == 0);
+#ifdef SYS_open
     MUST(syscall(SYS_creat, "d/e/g", 0644) >= 0 && syscall(SYS_open, "b", O_WRONLY | O_TRUNC) >= 0);
+#else
+    MUST(creat("d/e/g", 0644) >= 0 && open("b", O_WRONLY | O_TRUNC) >= 0);
+#endif
     MUST(syscall(437, AT_FDCWD, "by-openat2", (uint64_t[]){O_WRONLY | O_CREAT, 0600, 0}, 24) >= 0 || errno == ENOSYS);
 }
 
@@ -162,7 +166,7 @@ static void fail_in_all_ways(void)
     MUST(renameat2(AT_FDCWD, "b", AT_FDCWD, "c", RENAME_NOREPLACE) < 0 && rename("a", "hard") == 0);
     MUST(open("absent/file", O_WRONLY | O_CREAT, 0600) < 0 && open("directory/", O_WRONLY | O_CREAT, 0600) < 0);
     MUST(syscall(SYS_write, fd, 8, 100) < 0 && ftruncate(fd, -1) < 0 && write(opened("b", O_RDONLY), "x", 1) < 0);
-    MUST(write(999, "x", 1) < 0 && syscall(SYS_unlink, 8) < 0 && write(fd, "x", 1) == 1);
+    MUST(write(999, "x", 1) < 0 && syscall(SYS_unlinkat, AT_FDCWD, 8, 0) < 0 && write(fd, "x", 1) == 1);
 
     /* Writes that fail, and that fall short, as on a full disk. */
     MUST(signal(SIGXFSZ, SIG_IGN) != SIG_ERR && setrlimit(RLIMIT_FSIZE, &(struct rlimit){1001, 1001}) == 0);

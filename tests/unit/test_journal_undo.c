@@ -1,6 +1,7 @@
 /* The undo on real processes: after SIGKILL, beside a user who changes files, interrupted at every
  * step, and with a damaged journal. */
 
+#include "foundation/arch/arch.h"
 #include "foundation/os/path.h"
 #include "support/journal_bed.h"
 
@@ -8,7 +9,6 @@
 #include <sys/mman.h>
 #include <sys/ptrace.h>
 #include <sys/un.h>
-#include <sys/user.h>
 
 #define SETUP              "mkdir d; for f in log state old d/f; do seq -f \"$f %g\" 300 >$f; done"
 #define FIRST              ((cairn_journal_position){.attempt = 1, .generation = 1})
@@ -230,33 +230,35 @@ static void force_with_copies(void)
     bed_end();
 }
 
-static bool is_change(const struct user_regs_struct *r)
+static bool is_change(const cairn_arch_call *call)
 {
-    static const unsigned long calls[] = {SYS_write,    SYS_pwritev,  SYS_ftruncate, SYS_renameat2, SYS_linkat,
-                                          SYS_unlinkat, SYS_fchmodat, SYS_mkdirat,   SYS_symlinkat, SYS_utimensat};
-    bool found = r->orig_rax == SYS_openat && (r->rdx & O_CREAT) != 0;
+    static const long calls[] = {SYS_write,    SYS_pwritev,  SYS_ftruncate, SYS_renameat2, SYS_linkat,
+                                 SYS_unlinkat, SYS_fchmodat, SYS_mkdirat,   SYS_symlinkat, SYS_utimensat};
+    bool found = call->number == SYS_openat && (call->arguments[2] & O_CREAT) != 0;
 
     for (size_t i = 0; i < sizeof calls / sizeof calls[0]; i++) {
-        found |= r->orig_rax == calls[i];
+        found |= call->number == calls[i];
     }
-    return found && (long)r->rax == -ENOSYS;
+    return found;
 }
 
 /* Kills an undo just before its change number `count`. Returns false if it has made fewer. */
 static bool interrupt_undo(int count)
 {
     const pid_t pid = cairn_fork(SIGKILL);
-    struct user_regs_struct registers;
+    cairn_arch_traced traced;
     int status;
 
     if (pid == 0) {
         MUST(ptrace(PTRACE_TRACEME, 0, NULL, NULL) == 0 && raise(SIGSTOP) == 0);
         _exit(bed_undo(FIRST) != CAIRN_OK && puts(bed.error.text) >= 0 && fflush(stdout) == 0);
     }
-    while (waitpid(pid, &status, 0) == pid && WIFSTOPPED(status)) {
-        MUST(ptrace(PTRACE_GETREGS, pid, NULL, &registers) == 0);
-        MUST((is_change(&registers) && --count == 0 ? kill(pid, SIGKILL) : ptrace(PTRACE_SYSCALL, pid, NULL, NULL)) ==
-             0);
+    /* After the signal, it stops before and after each call. */
+    for (int stop = 0; waitpid(pid, &status, 0) == pid && WIFSTOPPED(status);
+         stop += stop == 0 || WSTOPSIG(status) == SIGTRAP) {
+        MUST(cairn_arch_read_traced(pid, &traced));
+        MUST((stop % 2 == 1 && is_change(&traced.call) && --count == 0 ? kill(pid, SIGKILL)
+                                                                       : ptrace(PTRACE_SYSCALL, pid, NULL, NULL)) == 0);
     }
     CU_ASSERT_TRUE(WIFSIGNALED(status) || status == 0);
     return WIFSIGNALED(status);

@@ -1,9 +1,24 @@
 /* System calls of a tree continue over cuts and restores (trees/calls.c). */
 #include "support/tree_bed.h"
 
+/* Up to Linux 6.12 at least, the first cut in recvmmsg leaves an error in the socket, which defers
+ * that snapshot. */
 static void transfers(void)
 {
-    bed_run_case("transfers");
+    tree_bed bed;
+
+    for (int translates = 0; translates < 2; translates++) {
+        bed_start(&bed, SUBJECT("transfers"));
+        bed.options.translates_ids = translates;
+        CU_ASSERT_FATAL(bed_await_gate(&bed));
+        const cairn_status status = bed_save(&bed);
+
+        CU_ASSERT(status == CAIRN_OK || bed_is(&bed, status, CAIRN_E_AGAIN, "a socket with an error"));
+        cairn_tree_resume(bed.tree);
+        bed_open_gate(&bed);
+        bed_cycle(&bed);
+        CU_ASSERT_EQUAL(bed_finish(&bed), 0);
+    }
 }
 
 /* A timeout that each cut begins anew never ends. */

@@ -50,7 +50,8 @@ static void step(const char *phase)
 
     (void)close(fd);
     (void)snprintf(fired, sizeof fired, "%s.fired", order);
-    if (is_ordered && ++steps >= strtol(line + strlen(phase), NULL, 10) && syscall(SYS_rename, order, fired) == 0) {
+    if (is_ordered && ++steps >= strtol(line + strlen(phase), NULL, 10) &&
+        syscall(SYS_renameat, AT_FDCWD, order, AT_FDCWD, fired) == 0) {
         (void)kill(getpid(), SIGKILL);
     }
 }

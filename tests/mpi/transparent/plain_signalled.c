@@ -1,5 +1,6 @@
 /* Writes a file under signals, with a handler from each of the ways to install one. It prints
  * whether it is traced before and after the last, which bypasses the C library. */
+#include "../../support/raw_call.h"
 #include "../../support/signalled.h"
 
 #include <stdint.h>
@@ -7,14 +8,11 @@
 
 #pragma GCC diagnostic ignored "-Wdeprecated-declarations"
 
-#define SA_RESTORER 0x04000000
-
-void return_from_handler(void);
-__asm__(".pushsection .text\nreturn_from_handler: movq $15, %rax; syscall\n.popsection");
+RAW_RESTORER();
 
 int main(void)
 {
-    const uint64_t raw[] = {(uint64_t)count_signal, SA_RESTORER, (uint64_t)return_from_handler, 0};
+    const uint64_t raw[] = RAW_ACTION(count_signal);
 
     MUST(sigaction(SIGTERM, &(struct sigaction){.sa_handler = count_signal}, NULL) == 0);
     write_under_signal(SIGTERM);

@@ -1,6 +1,8 @@
 /* plain_writes GATES MODE: writes that pass the journal's filter, for transparent_writes.sh. It
  * prints "phase N:" and then waits for the file GATES/N. No change of a file may be repeated
  * without its undo. */
+#include "../../support/raw_call.h"
+
 #include <errno.h>
 #include <fcntl.h>
 #include <pthread.h>
@@ -35,9 +37,17 @@ static void require(bool is_done, const char *what)
 /* No wrapper of the agent sees it. */
 static long raw(long number, long first, long second, long third)
 {
-    __asm__ volatile("syscall" : "+a"(number) : "D"(first), "S"(second), "d"(third) : "rcx", "r11", "memory");
-    return number;
+    return raw_call(number, first, second, third, 0);
 }
+
+/* The older calls, where the processor has them. */
+#ifdef SYS_open
+#define DUPLICATE_CALL        SYS_dup2
+#define OPEN_RAW(name, flags) raw(SYS_open, (long)(name), flags, 0)
+#else
+#define DUPLICATE_CALL        SYS_dup3
+#define OPEN_RAW(name, flags) raw(SYS_openat, AT_FDCWD, (long)(name), flags)
+#endif
 
 static bool is_open(int phase)
 {
@@ -142,7 +152,7 @@ static void pass_descriptor(const int sockets[2], int fd, bool is_raw)
 
 static void *duplicate(void *pair)
 {
-    (void)raw(SYS_dup2, ((int *)pair)[0], ((int *)pair)[1], 0);
+    (void)raw(DUPLICATE_CALL, ((int *)pair)[0], ((int *)pair)[1], 0);
     return NULL;
 }
 
@@ -153,7 +163,7 @@ static void use_in_child(int device, int fd)
     const pid_t child = vfork();        // NOLINT(clang-analyzer-security.insecureAPI.vfork): it is what is tested
 
     if (child == 0) {
-        (void)raw(SYS_dup2, device, fd, 0); // NOLINT(clang-analyzer-unix.Vfork): as above
+        (void)raw(DUPLICATE_CALL, device, fd, 0); // NOLINT(clang-analyzer-unix.Vfork): as above
         (void)raw(SYS_ftruncate, -1, 0, 0);
         write_lines(fd, 2);
         _exit(0);
@@ -170,11 +180,11 @@ static void replace(change how, int fd, int victim, const char *name, const int 
         require(pthread_create(&thread, NULL, duplicate, (int[]){victim, fd}) == 0, "pthread_create");
         (void)pthread_join(thread, NULL);
     } else if (how == DUP2 || how == DUP3 || how == VFORK) {
-        (void)raw(how == DUP3 ? SYS_dup3 : SYS_dup2, victim, fd, 0);
+        (void)raw(how == DUP3 ? SYS_dup3 : DUPLICATE_CALL, victim, fd, 0);
     } else if (raw(SYS_close, fd, 0, 0) == 0 && (how == RECEIVE || how == RAW_RECEIVE)) {
         pass_descriptor(sockets, victim, how == RAW_RECEIVE);
     } else {
-        (void)(how == REOPEN ? raw(SYS_open, (long)name, O_WRONLY | O_APPEND, 0)
+        (void)(how == REOPEN ? OPEN_RAW(name, O_WRONLY | O_APPEND)
                              : raw(how == DUP ? SYS_dup : SYS_fcntl, victim, F_DUPFD, 0));
     }
 }

@@ -2,6 +2,7 @@
  * which its start goes wrong. */
 #include "transparent/guest/guest.h"
 
+#include "../../support/raw_call.h"
 #include "request.h"
 
 #include <dlfcn.h>
@@ -107,9 +108,7 @@ static void misbehave(void)
 /* The C library's functions for this would end the guest. */
 static void signal_self(long signal)
 {
-    long number = SYS_tkill;
-
-    __asm__ volatile("syscall" : "+a"(number) : "D"(syscall(SYS_gettid)), "S"(signal) : "rcx", "r11", "memory");
+    (void)raw_call(SYS_tkill, syscall(SYS_gettid), signal, 0, 0);
 }
 
 static void spin(test_request *request)

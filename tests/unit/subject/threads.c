@@ -304,8 +304,14 @@ static void *read_clocks(void *unused)
 
 typedef double four __attribute__((vector_size(32)));
 
-/* The sums are in vector registers and on the x87 stack all the time. */
-static __attribute__((target_clones("avx", "default"))) void compute(void)
+#ifdef __x86_64__
+#define WIDEST_VECTORS __attribute__((target_clones("avx", "default")))
+#else
+#define WIDEST_VECTORS
+#endif
+
+/* The sums are in vector registers, and on x86-64 on the x87 stack, all the time. */
+static WIDEST_VECTORS void compute(void)
 {
     four sum = {0};
     long double extended = 0;

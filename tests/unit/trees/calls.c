@@ -113,6 +113,7 @@ static long send_file(int fd, char *data)
     return sendfile(fd, file, &(off_t){0}, LARGE);
 }
 
+#ifdef __x86_64__
 /* Only the kernel knows its number. The program's registers must come back unchanged. */
 static long write_raw(int fd, char *data)
 {
@@ -129,6 +130,14 @@ static long write_raw(int fd, char *data)
     CHECK(data == text && bytes == LARGE && kept == 77);
     return result;
 }
+#else
+/* trees/aarch64.c has the program's own instruction. */
+static long write_raw(int fd, char *data)
+{
+    (void)data;
+    return syscall(SYS_write, fd, text, LARGE);
+}
+#endif
 
 static long receive_messages(int fd, char *data)
 {
@@ -183,6 +192,7 @@ static void transfers(void)
         CHECK(socketpair(AF_UNIX, SOCK_STREAM, 0, c->ends) == 0);
         start_call(c);
     }
+    gate();
     gate();
     for (call *c = readers; c < readers + COUNT(readers); c++) {
         CHECK(write(c->ends[1], text + 4, 8) == 8);

@@ -216,13 +216,15 @@ static void case_raw(void)
     siginfo_t info;
     sigset_t set;
 
-    CHECK(raw(SYS_readlink, (long)"/proc/self/exe", (long)before, sizeof before - 1) > 0 && pipe(release) == 0);
+    CHECK(CAIRN_SYSTEM_CALL(SYS_readlinkat, AT_FDCWD, "/proc/self/exe", before, sizeof before - 1) > 0 &&
+          pipe(release) == 0);
     CHECK(sigemptyset(&set) == 0 && sigaddset(&set, SIGCHLD) == 0 && sigprocmask(SIG_BLOCK, &set, NULL) == 0);
     const pid_t child = start_child();
     const pthread_t thread = start_thread(keep_id, NULL);
     gate();
     CHECK(raw(SYS_getpid, 0, 0, 0) == pid && raw(SYS_getppid, 0, 0, 0) == parent && !has_capabilities());
-    CHECK(raw(SYS_readlink, (long)"/proc/self/exe", (long)now, sizeof now - 1) > 0 && strcmp(now, before) == 0);
+    CHECK(CAIRN_SYSTEM_CALL(SYS_readlinkat, AT_FDCWD, "/proc/self/exe", now, sizeof now - 1) > 0 &&
+          strcmp(now, before) == 0);
     CHECK(close(release[1]) == 0 && sigwaitinfo(&set, &info) == SIGCHLD && info.si_pid == child && reap(child) == 0);
     CHECK(join_thread(thread) == NULL);
     CHECK(mkdir("first", 0700) == 0 && renameat(directory, "first", AT_FDCWD, "second") == 0 && rmdir("second") == 0);
@@ -314,9 +316,9 @@ static void case_own_deaths(void)
         CHECK(reap(pid) == statuses[way]);
     }
     CHECK(wait(&status) > 0 && status == SIGKILL);
-    const long unseen = raw(SYS_fork, 0, 0, 0); /* as in Go */
+    const long unseen = raw(SYS_clone, SIGCHLD, 0, 0); /* as in Go */
     if (unseen == 0) {
-        _exit((int)raw(SYS_pause, 0, 0, 0));
+        _exit((int)raw(SYS_ppoll, 0, 0, 0));
     }
     CHECK(unseen > 0 && raw(SYS_kill, unseen, SIGKILL, 0) == 0 && reap((pid_t)unseen) == SIGKILL);
     gate();
@@ -325,7 +327,7 @@ static void case_own_deaths(void)
 /* The child is in the state of one that has met a stop's signal in a raw execve. */
 static void case_cut_in_exec(void)
 {
-    const long pid = raw(SYS_fork, 0, 0, 0);
+    const long pid = raw(SYS_clone, SIGCHLD, 0, 0);
     siginfo_t info;
 
     if (pid == 0) {

@@ -1,8 +1,8 @@
 /* Programs for which the kernel keeps something, and threads that the C library starts itself. */
+#include "../../support/raw_call.h"
 #include "../subject/subject.h"
 
 #include <aio.h>
-#include <asm/ldt.h>
 #include <linux/filter.h>
 #include <linux/seccomp.h>
 #include <mqueue.h>
@@ -238,7 +238,9 @@ static void children_without_fork(void)
 
     CHECK(pipe(ends) == 0);
     children[0] = clone(await_byte, stack + sizeof stack, SIGCHLD, ends);
+#ifdef SYS_fork
     children[1] = await_byte_in(syscall(SYS_fork), ends);
+#endif
     children[2] = await_byte_in(syscall(SYS_clone, (long)SIGCHLD, 0L, 0L, 0L, 0L), ends);
     children[3] = await_byte_in(syscall(435, of_clone3, sizeof of_clone3), ends); /* from Linux 5.3 on */
 #if __GLIBC_PREREQ(2, 34)
@@ -311,17 +313,11 @@ static void filter(void)
                prctl(PR_SET_SECCOMP, (long)SECCOMP_MODE_FILTER, &(struct sock_fprog){1, &allow}) == 0);
 }
 
-static long call_raw(long number, long first)
-{
-    __asm__ volatile("syscall" : "+a"(number) : "D"(first), "S"(0L) : "rcx", "r11", "memory");
-    return number;
-}
-
 static void landlock(void)
 {
     const long rules = syscall(444, &(uint64_t){1 << 11 /* making block devices */}, sizeof(uint64_t), 0);
 
-    refused_if(rules >= 0 && prctl(PR_SET_NO_NEW_PRIVS, 1L, 0L, 0L, 0L) == 0 && call_raw(446, rules) == 0 &&
+    refused_if(rules >= 0 && prctl(PR_SET_NO_NEW_PRIVS, 1L, 0L, 0L, 0L) == 0 && raw_call(446, rules, 0, 0, 0) == 0 &&
                close((int)rules) == 0);
 }
 
@@ -333,9 +329,11 @@ static void late_landlock(void)
 
 static void descriptor_table(void)
 {
-    const struct user_desc segment = {.limit = 1, .seg_32bit = 1};
+#ifdef SYS_modify_ldt
+    const uint32_t segment[] = {0, 0, 1, 1}; /* a struct user_desc with a limit, for 32 bits */
 
-    refused_if(syscall(SYS_modify_ldt, 1, &segment, sizeof segment) == 0);
+    refused_if(syscall(SYS_modify_ldt, 1, segment, sizeof segment) == 0);
+#endif
 }
 
 int main(int argc, char **argv)

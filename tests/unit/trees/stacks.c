@@ -1,6 +1,8 @@
 /* Programs that would notice a signal frame of the agent's, or its alternate stack. All cases but
  * for their gates hold without the agent too. */
+#include "../../support/raw_call.h"
 #include "../subject/subject.h"
+#include "foundation/arch/arch.h"
 
 #include <setjmp.h>
 #include <sys/resource.h>
@@ -8,6 +10,8 @@
 
 #define PATTERN    0x5a
 #define AUTODISARM INT32_MIN
+/* That sigaltstack accepts. */
+#define SMALLEST_STACK (sizeof(ucontext_t) > 4096 ? 5120 : 2048)
 
 void __longjmp_chk(sigjmp_buf target, int value); // NOLINT(readability-identifier-naming): glibc's
 
@@ -52,19 +56,13 @@ static void handle(int signal, void (*handler)(int, siginfo_t *, void *), int fl
 
 /* ---------------------------------------------------------------- untouched memory */
 
-static long bare_call(long number, long fd, const char *data, long bytes)
-{
-    __asm__ volatile("syscall" : "+a"(number) : "D"(fd), "S"(data), "d"(bytes) : "rcx", "r11", "memory");
-    return number;
-}
-
 /* The gate, with next to no stack. */
 static void bare_gate(void)
 {
     static char byte;
 
-    (void)bare_call(SYS_write, STDOUT_FILENO, "gate\n", 5);
-    (void)bare_call(SYS_read, STDIN_FILENO, &byte, 1);
+    (void)raw_call(SYS_write, STDOUT_FILENO, (long)"gate\n", 5, 0);
+    (void)raw_call(SYS_read, STDIN_FILENO, (long)&byte, 1, 0);
 }
 
 static void *wait_on_small_stack(void *unused)
@@ -103,7 +101,7 @@ static void case_untouched(void)
     CHECK(reap(child) == 0 && alternate_flags() == SS_DISABLE);
 
     memset(alternate, PATTERN, sizeof alternate);
-    set_alternate(alternate + sizeof alternate - 2048, 2048, 0);
+    set_alternate(alternate + sizeof alternate - SMALLEST_STACK, SMALLEST_STACK, 0);
     (void)wait_on_small_stack(NULL);
     CHECK(is_untouched(alternate, sizeof alternate));
 
@@ -123,7 +121,7 @@ static void case_dropped(void)
 static void expect_ordinary(int signal, siginfo_t *info, void *context)
 {
     CHECK(info->si_signo == signal && !is_on_alternate());
-    CHECK((uintptr_t)((ucontext_t *)context)->uc_mcontext.gregs[REG_RSP] - (uintptr_t)context < (1 << 14));
+    CHECK(cairn_arch_stack_pointer(context) - (uintptr_t)context < (1 << 14));
     handled++;
 }
 

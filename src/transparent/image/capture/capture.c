@@ -1,5 +1,6 @@
 /* Describes a stopped tree: all of its image but the bulk, of which it notes where it lies. */
 #include "foundation/base/array.h"
+#include "foundation/os/proc.h"
 #include "transparent/image/capture/parts.h"
 #include "transparent/image/host/files.h"
 #include "transparent/image/host/limit.h"
@@ -159,7 +160,7 @@ static cairn_status make_image(cairn_image_capture *capture, cairn_tree_image **
 }
 
 /* A process that is killed meanwhile causes all kinds of errors, of which none is the program's
- * fault. */
+ * fault. Older kernels deny access to a process that has no memory any more. */
 static cairn_status blame_death(cairn_tree *tree, cairn_status status, cairn_error *error)
 {
     char byte = 0;
@@ -169,7 +170,7 @@ static cairn_status blame_death(cairn_tree *tree, cairn_status status, cairn_err
 
         if (tree->threads[slot].is_listed && tree->threads[slot].id == tree->processes[index].live &&
             !cairn_tree_read(tree, index, &byte, tree->control->slots[slot], 1) &&
-            (errno == ESRCH || errno == ENOENT)) {
+            (errno == ESRCH || errno == ENOENT || cairn_proc_has_ended(tree->processes[index].pid))) {
             return cairn_capture_fail_death(index, error);
         }
     }
