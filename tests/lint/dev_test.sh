@@ -8,7 +8,7 @@ trap 'rm -rf "$work"' EXIT
 cd "$work"
 mkdir -p tree/.ci tree/tests tree/build basic
 cp "$top/dev" tree && cp "$top/.ci/install" tree/.ci && cp "$top/tests/plan" tree/tests
-for tool in bash cat cut dirname env grep nproc sed; do
+for tool in bash cat cut dirname env grep nproc sed uname; do
     ln -s "$(command -v $tool)" basic
 done
 
@@ -108,10 +108,21 @@ if grep -qsE '^1[23][.]' /etc/debian_version; then
     lacks calls sudo
 fi
 
+machine "aarch64 needs no packages of x86-64, and its demo is the same" bin/{cmake,mpicc,pkg-config}
+tool bin/uname 'echo aarch64'
+sed -i 's,^\(lint  *\)/usr/,\1/absent/,; /^PATH=/d' tree/.ci/install
+! env -i PATH="$work/bin:$work/basic" tree/.ci/install wide sites lint >out 2>&1 || fail "nothing is missing"
+has out 'apt-get install .*clang-tidy'
+lacks out 'x86|aarch64|-cross'
+mkdir -p tree/src/foundation/arch/aarch64
+tool bin/cmake 'exit 1'
+dev 1 demo
+has calls '^cmake --preset local .*-DCAIRN_SCAN=OFF'
+
 # This sudo runs nothing, and the PATH has neither tee, chmod nor rm. The file's path is the test's own.
 machine "servers are installed through sudo"
 tool bin/sudo "case \$2 in tee) cat >$work/policy ;; esac"
-sed -i "s,/usr/sbin/policy-rc.d,$work/absent/policy-rc.d,g; /^PATH=/d" tree/.ci/install
+sed -i "s,/usr/sbin/policy-rc.d,$work/absent/policy-rc.d,g" tree/.ci/install
 : >calls
 env -i PATH="$work/bin:$work/basic" tree/.ci/install sites >out 2>&1 </dev/null || fail "status $?"
 has policy '^exit 101$'
