@@ -1,6 +1,15 @@
 # shellcheck shell=bash disable=SC2154 # the variables are those of make.sh and collect.bash
 # Refuses a $tree that would not run on another machine, or would bring libraries into a user's program.
 
+# The archive is for kernels of any page size. patchelf adds segments, and aligns them by itself.
+check_segments() {
+    local offset address alignment
+    while read -r offset address alignment; do
+        ((alignment >= largest_page && (address - offset) % largest_page == 0)) ||
+            die "${1#"$tree"/} cannot be loaded with pages of $largest_page bytes"
+    done < <(readelf -lW "$1" | awk '$1 == "LOAD" { print $2, $3, $NF }')
+}
+
 check_file() {
     local name=${1#"$tree"/} library newest paths path
     newest=$(readelf -V "$1" | sed -n 's/.*Name: GLIBC_\([^ ]*\) *Flags:.*/\1/p' | sort -V | tail -n 1)
@@ -25,6 +34,7 @@ check() {
     local file
     for file in $(elf_files "$tree"); do
         check_file "$file"
+        check_segments "$file"
     done
     for file in libcairn-front-{openmpi,mpich,standard}.so cairn-fabric; do
         [ -f "$tree/libexec/cairn/transparent/$file" ] || die "$file was not built"

@@ -1,7 +1,7 @@
 # shellcheck shell=bash disable=SC2154 # the variables are those of make.sh
 # Fills $tree with Cairn's files, what they need of conda-forge's packages, and the licences.
 
-glibc='^(ld-linux-x86-64|lib(c|m|dl|rt|util|pthread|resolv))\.so\.[0-9]+$'
+glibc='^(ld-linux-(x86-64|aarch64)|lib(c|m|dl|rt|util|pthread|resolv))\.so\.[0-9]+$'
 taken=() # the files of $conda that are in the archive
 
 # elf_files DIRECTORY

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Makes DIRECTORY/cairn-VERSION-linux-x86_64.tar.gz, which docs/reference/archive.md describes.
+# Makes DIRECTORY/cairn-VERSION-linux-PROCESSOR.tar.gz, which docs/reference/archive.md describes.
 #
 #   make.sh DIRECTORY [CMAKE_OPTION...]
 #
@@ -10,7 +10,9 @@ export LC_ALL=C
 here=$(cd "$(dirname "$0")" && pwd)
 top=$(cd "$here/../.." && pwd)
 
-tools=(gcc_linux-64=14 sysroot_linux-64=2.28 cmake ninja pkg-config 'patchelf>=0.18' perl jq)
+processor=$(uname -m)
+platform=linux-${processor/x86_/} # as conda-forge calls it
+tools=("gcc_$platform=14" "sysroot_$platform=2.28" cmake ninja pkg-config 'patchelf>=0.18' perl jq)
 libraries=(openmpi=5.0 'hdf5=1.14.*=nompi*' libfabric libhwloc jansson xxhash zstd zlib elfutils)
 libraries+=(libxml2-devel liblzma-devel) # pkg-config asks for these
 carrier=libexec/cairn/carrier
@@ -50,7 +52,11 @@ build() {
 }
 
 [ $# -gt 0 ] || die "usage: $0 DIRECTORY [CMAKE_OPTION...]"
-[ "$(uname -sm)" = "Linux x86_64" ] || die "the archive can be made only on x86-64 Linux"
+case "$(uname -s) $processor" in
+'Linux x86_64') largest_page=4096 ;;
+'Linux aarch64') largest_page=65536 ;;
+*) die "the archive can be made only on Linux, on x86-64 or aarch64" ;;
+esac
 command -v micromamba >/dev/null ||
     die "micromamba is not in PATH. It is a single program, which needs no root: get it as the Mamba project's" \
         "manual says under \"Micromamba Installation\", or by: conda install -c conda-forge micromamba"
@@ -58,7 +64,7 @@ mkdir -p "$1/archive"
 output=$(cd "$1" && pwd -P)
 work=$output/archive
 conda=$work/conda
-cc=$conda/bin/x86_64-conda-linux-gnu-gcc
+cc=$conda/bin/$processor-conda-linux-gnu-gcc
 [[ $work$top != *[[:space:]]* ]] || die "conda-forge's compilers do not work in a path with a space: $work"
 
 say "fetching conda-forge's packages"
@@ -84,7 +90,7 @@ umask 022
 collect
 check
 
-archive=$output/$name-linux-x86_64.tar.gz
+archive=$output/$name-linux-$processor.tar.gz
 tar -C "$work/stage" --sort=name --owner=0 --group=0 --numeric-owner --mode=go-w,a+rX -czf "$archive.new" "$name"
 mv "$archive.new" "$archive"
 echo "$archive"

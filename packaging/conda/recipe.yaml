@@ -62,7 +62,7 @@ tests:
   - script:
       - cairn --version
       - cairn run -n 2 -- heat --steps 10
-      - if: x86_64
+      - if: x86_64 or aarch64
         then: cairn run --transparent -n 1 -- true
 
 about:

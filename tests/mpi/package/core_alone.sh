@@ -6,7 +6,7 @@
 # alone, and against glibc 2.28. It recovers a killed rank: with named state, and of a program of
 # this machine's MPI (archive/user.sh). What was left out says so.
 . "$(dirname "$0")/../common.sh"
-[ "$(uname -m)" = x86_64 ] || skip "the archive is for x86-64"
+[ -d "$top/src/foundation/arch/$(uname -m)" ] || skip "there is no archive for this processor"
 command -v micromamba >/dev/null || skip "micromamba is not installed"
 cd "$room" || exit
 

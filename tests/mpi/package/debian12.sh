@@ -13,7 +13,8 @@ if [ "${1-}" = --root ]; then
     cd /usr/share/cairn || exit 1
     CAIRN_KILL_WAITS=1 cairn run -n 4 --interval 0.3 --kill 2@50% --dir /tmp/scan -- \
         scan --read-rate 300K "${query[@]}" data/flights || exit 1
-    [ "$(uname -m)" != x86_64 ] || [ "$(cairn run --transparent -n 1 --dir /tmp/cat -- cat <<<input)" = input ]
+    [[ $(uname -m) != @(x86_64|aarch64) ]] ||
+        [ "$(cairn run --transparent -n 1 --dir /tmp/cat -- cat <<<input)" = input ]
     exit
 fi
 . "$(dirname "$0")/../common.sh"

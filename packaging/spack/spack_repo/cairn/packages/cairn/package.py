@@ -18,12 +18,13 @@ class Cairn(CMakePackage):
     version("0.3.0")
 
     variant("shared", default=False, description="Build a shared libcairn")
-    variant(
-        "transparent",
-        default=True,
-        description="Checkpoint unmodified programs",
-        when="platform=linux target=x86_64:",
-    )
+    for family in ("x86_64", "aarch64"):
+        variant(
+            "transparent",
+            default=True,
+            description="Checkpoint unmodified programs",
+            when=f"platform=linux target={family}:",
+        )
     variant(
         "other_front",
         default=True,
