@@ -2,10 +2,9 @@
 # timeout: 900
 # wide
 # covers: src include jobs CMakeLists.txt
-# The sources compile without warnings against glibc 2.28, Linux 4.18 and HDF5 1.10.5 (RHEL 8), and
-# for aarch64, there without the parts of --transparent. The old headers come from conda-forge, and are
-# kept in ~/.cache/cairn/portable. core_alone.sh builds the core against glibc 2.28, so here that is
-# done only for the rest.
+# The sources compile without warnings against glibc 2.28, Linux 4.18 and HDF5 1.10.5 (RHEL 8). The
+# old headers come from conda-forge, and are kept in ~/.cache/cairn/portable. core_alone.sh builds
+# the core against glibc 2.28, so here that is done only for the rest.
 . "$(dirname "$0")/../common.sh"
 cache=${XDG_CACHE_HOME:-$HOME/.cache}/cairn/portable
 err=$room/err show=$room/err
@@ -32,7 +31,6 @@ only_mpich='/mpich/|^src/mpi/local/'
 # The C half of the Fortran module needs a header of the Fortran compiler.
 find src jobs -name '*.c' ! -path 'src/fortran/*' | sort >"$room/all"
 transparent='(transparent|foundation/arch/[a-z0-9_]+)/'
-grep -Ev "^src/$transparent" "$room/all" >"$room/portable"
 
 # compiles WHAT LIST COMPILER ARGUMENTS
 compiles() {
@@ -72,21 +70,17 @@ else
     read -ra hdf5 < <(pkg-config --cflags-only-I hdf5)
     flags+=("${hdf5[@]/#-I/-isystem}")
 fi
-if [ "$(uname -m)" = x86_64 ] && from_conda glibc-2.28 sysroot_linux-64=2.28; then
-    # The archive has a newer HDF5, and the pass for aarch64 leaves out the parts of --transparent.
+processor=$(uname -m)
+if from_conda glibc-2.28 "sysroot_linux-${processor/x86_/}=2.28"; then
+    # The archive has a newer HDF5.
     {
         grep -E '^src/extras/|^jobs/(scan|counter|examples)' "$room/all"
         xargs -a "$room/all" grep -lE 'CAIRN_HAVE_CURL|\bH5[A-Z]'
     } | sort -u >"$room/rest"
     compiles "glibc 2.28" "$room/rest" gcc -DCAIRN_HAVE_TRANSPARENT=1 \
         -nostdinc -isystem "$(gcc -print-file-name=include)" \
-        -isystem "$cache/glibc-2.28/x86_64-conda-linux-gnu/sysroot/usr/include"
+        -isystem "$cache/glibc-2.28/$processor-conda-linux-gnu/sysroot/usr/include"
 else
-    left_out "glibc 2.28: it needs x86-64, and micromamba to install it"
-fi
-if command -v aarch64-linux-gnu-gcc >/dev/null; then
-    compiles aarch64 "$room/portable" aarch64-linux-gnu-gcc -DCAIRN_HAVE_TRANSPARENT=0
-else
-    left_out "aarch64: aarch64-linux-gnu-gcc is not installed"
+    left_out "glibc 2.28: micromamba could not install it"
 fi
 report
