@@ -117,11 +117,12 @@ comes_back() {
     finish_run
 }
 
+write_call=$(call_number write)
 # A process of the host is held in write(1, ...), or one line too many has got through.
 is_writing() {
     local id
     for id in $(processes_on "$1"); do
-        ! grep -qs '^1 0x1 ' "/proc/$id/syscall" || return 0
+        ! grep -qs "^$write_call 0x1 " "/proc/$id/syscall" || return 0
     done
     has_lines "$work/followed" . $((opened + 1))
 }

@@ -145,6 +145,11 @@ skip() {
     exit 77
 }
 
+# call_number NAME: prints the number of a system call on this processor.
+call_number() {
+    cc -E -P -include sys/syscall.h -x c - <<<"SYS_$1" | tail -n 1
+}
+
 # small_disk SIZE: one at $room/small, or false, where none can be made.
 small_disk() {
     mkdir -p "$room/small"

@@ -5,12 +5,15 @@
 # out, so a resumed run reads everything else, and is then refused. A second sample has an image of
 # version 2, with sockets, a terminal, a System V queue, a mapped file and a temporary one. A third
 # has version 3, with a forked child, a System V segment and a memfd. A fourth has version 4, with
-# a container of bubblewrap.
+# a container of bubblewrap. All are of x86-64, so another processor refuses their images by name.
 in_memory=yes
 # shellcheck source=tests/mpi/common.sh
 . "$(dirname "$0")/../mpi/common.sh"
 [ -x "$build/libexec/cairn/cairn-companion" ] || skip "this build has no --transparent"
 cd "$room" || exit 1
+
+refusal='(copy|processor)'
+[ "$(uname -m)" = x86_64 ] || refusal="the program ran on x86_64 with pages of 4 KiB, and this host is $(uname -m) "
 
 unpack() {
     rm -rf transparent
@@ -39,7 +42,7 @@ for version in 2 3 4; do
     unpack "-$version"
     resume
     expect_code 66 "resuming version $version"
-    expect_text "$err" 'cannot be resumed \(rank 0 on .*(copy|processor)' "resuming version $version"
+    expect_text "$err" "cannot be resumed \(rank 0 on .*$refusal" "resuming version $version"
 done
 
 echo "- run.json, the companion's states, the image, the input and the output"
@@ -50,7 +53,7 @@ expect_text "$err" 'started with --transparent -n 1' "another number of ranks"
 resume
 expect_code 66 "resuming"
 # The processor is checked after the image has been read, and before the copies.
-expect_text "$err" 'cannot be resumed \(rank 0 on .*(copy|processor)' "resuming"
+expect_text "$err" "cannot be resumed \(rank 0 on .*$refusal" "resuming"
 expect_no_text "$err" 'newer Cairn|warning' "resuming"
 [ "$(cat "$out")" = first ] || show=$out fail "an empty file does not get the earlier output"
 

@@ -21,6 +21,7 @@ build_release() {
         cp -R "$room/source/build/"{bin,libexec} "$cached.new" && mv "$cached.new" "$cached"
 }
 
+[ "$(uname -m)" = x86_64 ] || skip "that release has --transparent only for x86-64"
 [ -d "$cached" ] || git -C "$top" cat-file -e "$release^{commit}" 2>/dev/null || skip "this tree has no history"
 if [ ! -d "$cached" ] && ! build_release >"$room/build.log" 2>&1; then
     show=$room/build.log give_up "the release cannot be built"

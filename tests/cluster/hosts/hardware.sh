@@ -9,6 +9,12 @@ give_gpus() {
         "$room/dev" || fail "no GPUs on $1"
 }
 
+can_mock_processors() {
+    [ "$(uname -m)" != x86_64 ] || return 0
+    left_out "two kinds of processor: the mock is only for x86-64"
+    return 1
+}
+
 # give_older_processor HOST: to Cairn, its processor lacks the feature rdtscp and is otherwise the
 # same. CPUID cannot be changed for one host, so the host sees copies of Cairn's programs whose
 # table of features has the name of a commoner one in that place. Its /proc/cpuinfo agrees.

@@ -83,6 +83,7 @@ kinds_none() {
     took "$what"
 }
 
+can_mock_processors || return 0
 together
 for name in kinds_requeue kinds_chain kinds_none; do
     beside "$name"

@@ -31,4 +31,4 @@ site_processors() {
 }
 
 beside site_limits
-beside site_processors
+! can_mock_processors || beside site_processors

@@ -124,7 +124,8 @@ if has_ordinary_user "$cairn"; then
 fi
 
 echo "- a full disk"
-if small_disk 600k; then
+# Each of the run's dozen small files takes a page.
+if small_disk $((552 * 1024 + 12 * $(getconf PAGESIZE))); then
     # 0.7 MB of state does not fit
     run "$cairn" run --dir "$room/large" -n 2 --interval off -- "${large[@]}"
     cp "$out" "$room/expected"

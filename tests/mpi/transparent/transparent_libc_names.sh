@@ -12,6 +12,7 @@ here=$(cd "$(dirname "$0")" && pwd)/libc
 
 agent=$build/libexec/cairn/libcairn-agent.so
 [ -f "$agent" ] || skip "this build has no --transparent"
+[ "$(uname -m)" = x86_64 ] || skip "its list of glibc's functions and versions is only for x86-64"
 unpack_newest_debian
 export LC_ALL=C
 cd "$room" || exit 1

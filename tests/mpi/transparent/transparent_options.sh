@@ -106,18 +106,28 @@ expect_no_text "$err" 'from-finished' "a new run"
 echo "- on a lesser host it resumes on request, and each warning comes once"
 fresh
 mv "$room/a tree" "$room/better"
-LC_ALL=C sed -i 's/sse4_2/sse9_9/' "$room/better/libexec/cairn/cairn-companion" # a feature that no host has
-cairn=$room/better/bin/cairn begin_transparent -n 2 --interval off -- "$program" gate=1
+# The first host has a feature that no host has. An image of x86-64 holds the features' names, and
+# one of aarch64 the words of hardware capabilities.
+if [ "$(uname -m)" = x86_64 ]; then
+    feature=sse9_9 mock=
+    LC_ALL=C sed -i "s/sse4_2/$feature/" "$room/better/libexec/cairn/cairn-companion"
+else
+    feature=hwcap3.63 mock=$room/preload_better.so
+    cc -shared -fPIC -x c -o "$mock" - <<<'unsigned long __getauxval(unsigned long);
+        unsigned long getauxval(unsigned long type) { return __getauxval(type) | (type == 29 ? 1UL << 63 : 0); }' ||
+        give_up "no mock of a better processor"
+fi
+LD_PRELOAD=$mock cairn=$room/better/bin/cairn begin_transparent -n 2 --interval off -- "$program" gate=1
 await_text "$err" '^at 1$'
 kill -TERM "$pid" && finish
 touch "$work/1"
 run_transparent -n 2 -- "$program" gate=1
 expect_code 66 "a missing feature"
-expect_text "$err" 'lacks features .* sse9_9; .* --ignore-cpu-features' "a missing feature"
+expect_text "$err" "lacks features .* $feature; .* --ignore-cpu-features" "a missing feature"
 run "${as_user[@]}" prlimit --nofile=500 "$cairn" run --transparent --dir "$dir" -n 2 --ignore-cpu-features -- \
     "$program" gate=1
 expect_code 0 "a lesser host"
-for warning in 'started with: sse9_9' '(ulimit -n) is 500 here'; do
+for warning in "started with: $feature" '(ulimit -n) is 500 here'; do
     [ "$(grep -cF "$warning" "$err")" -eq 1 ] || fail "a lesser host: '$warning' is not said once"
 done
 

@@ -47,9 +47,10 @@ for file in "$work"/numbers-{0,1}-{0,1}; do
         fail "$what: the shared file has wrong lines of ${file##*/}"
 done
 
+write_call=$(call_number write)
 # The program's next write waits for the listener.
 has_stopped_writing() {
-    grep -q '^1 0x' "/proc/$1/syscall" && grep -q seccomp "/proc/$1/wchan"
+    grep -q "^$write_call 0x" "/proc/$1/syscall" && grep -q seccomp "/proc/$1/wchan"
 }
 
 # expect_refusal TEXT: then takes the user's change back.
