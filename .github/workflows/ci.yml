@@ -1,4 +1,5 @@
 # A push or a pull request gets .ci/run. Every night, and by hand, `./dev test all` runs in shards.
+# An ARM machine always runs the demo and `./dev test`, and with the shards it tests its archive.
 name: CI
 
 on:
@@ -18,15 +19,15 @@ concurrency:
 
 jobs:
   test:
-    name: ${{ matrix.shard && format('all, shard {0}', matrix.shard) || 'change' }}
+    name: ${{ matrix.shard == 'arm' && 'arm' || matrix.shard && format('all, shard {0}', matrix.shard) || 'change' }}
     strategy:
       fail-fast: false
       matrix:
         # 0 stands for .ci/run.
         shard: >-
           ${{ fromJSON((github.event_name == 'push' || github.event_name == 'pull_request')
-          && '[0]' || '[1, 2, 3, 4, 5, 6]') }}
-    runs-on: ubuntu-24.04
+          && '[0, "arm"]' || '[1, 2, 3, 4, 5, 6, "arm"]') }}
+    runs-on: ${{ matrix.shard == 'arm' && 'ubuntu-24.04-arm' || 'ubuntu-24.04' }}
     timeout-minutes: 45 # This only ends what hangs.
     container:
       image: debian:12
@@ -56,10 +57,10 @@ jobs:
           path: |
             ~/.cache/ccache
             ~/.cache/cairn
-          key: debian12-${{ matrix.shard }}-${{ github.sha }}
+          key: debian12-${{ runner.arch }}-${{ matrix.shard }}-${{ github.sha }}
           restore-keys: |
-            debian12-${{ matrix.shard }}-
-            debian12-
+            debian12-${{ runner.arch }}-${{ matrix.shard }}-
+            debian12-${{ runner.arch }}-
       - name: Test the change
         if: ${{ !matrix.shard }}
         env:
@@ -69,8 +70,14 @@ jobs:
             || !github.event.created && !github.event.forced && github.event.before || '' }}
         run: .ci/run
       - name: Test one shard of everything
-        if: ${{ matrix.shard }}
-        run: ./dev test all --shard ${{ matrix.shard }}/${{ strategy.job-total }}
+        if: ${{ matrix.shard && matrix.shard != 'arm' }}
+        run: ./dev test all --shard ${{ matrix.shard }}/6
+      - name: Run the demo and the tests on ARM
+        if: ${{ matrix.shard == 'arm' }}
+        run: ./dev demo && ./dev test
+      - name: Make and test the archive for ARM
+        if: ${{ matrix.shard == 'arm' && github.event_name != 'push' && github.event_name != 'pull_request' }}
+        run: ctest --test-dir build --output-on-failure --no-tests=error -R '^mpi[.]core_alone$'
       - uses: actions/upload-artifact@v4
         if: ${{ always() }}
         with:
