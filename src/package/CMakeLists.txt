@@ -33,6 +33,7 @@ add_custom_command(OUTPUT ${manual}/man/man1/cairn.1 VERBATIM
           -DTO=${manual} -P ${CMAKE_CURRENT_SOURCE_DIR}/Manual.cmake
   DEPENDS cairn_command ${jobs} ${completion} Manual.cmake)
 add_custom_target(cairn_manual ALL DEPENDS ${manual}/man/man1/cairn.1)
+set_target_properties(cairn_manual PROPERTIES EXCLUDE_FROM_ALL ${CMAKE_CROSSCOMPILING})
 install(DIRECTORY ${manual}/man/ DESTINATION ${CMAKE_INSTALL_MANDIR} COMPONENT runtime)
 install(DIRECTORY ${manual}/bash-completion DESTINATION ${CMAKE_INSTALL_DATADIR} COMPONENT runtime)
 

@@ -194,15 +194,42 @@ static void lower_limits(void)
     bed_in_child(with_lower_limits);
 }
 
-static char *feature_of(const tree_bed *bed, const char *name)
+/* These look at a feature that all processors have, and replace it by a known or an unknown one. */
+#ifdef __x86_64__
+#define UNKNOWN_FEATURE "sse9"
+
+static char *basic_feature(const tree_bed *bed)
 {
     size_t bytes = 0;
     unsigned char *section = section_of(bed, CAIRN_SECTION_CPU, &bytes);
 
-    return memmem(section, bytes, name, strlen(name));
+    return memmem(section, bytes, " sse2 ", strlen(" sse2 "));
 }
 
-/* The program starts where sse2 is missing, and this host is the newer node. */
+static void replace_feature(const tree_bed *bed, bool is_known)
+{
+    memcpy(basic_feature(bed), is_known ? " cmov " : " sse9 ", strlen(" cmov "));
+}
+#else
+#define UNKNOWN_FEATURE "hwcap3.63"
+
+static char *basic_feature(const tree_bed *bed)
+{
+    char *section = (char *)section_of(bed, CAIRN_SECTION_CPU, &(size_t){0});
+
+    return (section[0] & 1) != 0 ? section : NULL;
+}
+
+static void replace_feature(const tree_bed *bed, bool is_known)
+{
+    char *capabilities = basic_feature(bed);
+
+    capabilities[0] ^= 1;
+    capabilities[23] = is_known ? 0 : (char)0x80;
+}
+#endif
+
+/* The program starts where a feature is missing, and this host is the newer node. */
 static void a_stay_on_a_newer_node(void)
 {
     tree_bed bed;
@@ -210,15 +237,15 @@ static void a_stay_on_a_newer_node(void)
     bed_start(&bed, CAIRN_ARGV("sh", "-c", "./image_subject gate; ./image_subject gate"));
     CU_ASSERT_FATAL(bed_await_gate(&bed));
     BED_OK(&bed, bed_save(&bed));
-    memcpy(feature_of(&bed, " sse2 "), " cmov ", strlen(" cmov "));
+    replace_feature(&bed, true);
     bed_restore(&bed);
     BED_OK(&bed, bed_save(&bed));
-    CU_ASSERT(feature_of(&bed, " sse2 ") == NULL);
+    CU_ASSERT(basic_feature(&bed) == NULL);
     bed_restore(&bed);
     bed_open_gate(&bed);
     CU_ASSERT_FATAL(bed_await_gate(&bed));
     BED_OK(&bed, bed_save(&bed));
-    CU_ASSERT(feature_of(&bed, " sse2 ") != NULL); /* the second program has started here */
+    CU_ASSERT(basic_feature(&bed) != NULL); /* the second program has started here */
     bed_free(&bed);
 }
 
@@ -227,12 +254,12 @@ static void a_missing_feature(void)
     tree_bed bed;
 
     start_and_save(&bed, "gate");
-    memcpy(feature_of(&bed, " sse2 "), " sse9 ", strlen(" sse9 "));
+    replace_feature(&bed, false);
     CU_ASSERT(bed_is(&bed, cairn_tree_check(&bed.options, MEMORY_SOURCE(bed.image), bed.bytes, &bed.error),
-                     CAIRN_E_MISMATCH, "sse9; if it uses none of them, resume with --ignore-cpu-features"));
+                     CAIRN_E_MISMATCH, UNKNOWN_FEATURE "; if it uses none of them, resume with --ignore-cpu-features"));
     bed.options.ignores_cpu_features = true;
     bed_restore(&bed);
-    CU_ASSERT(strstr(bed.warnings, "started with: sse9.") != NULL);
+    CU_ASSERT(strstr(bed.warnings, "started with: " UNKNOWN_FEATURE ".") != NULL);
     CU_ASSERT_EQUAL(bed_finish(&bed), 0);
 }
 

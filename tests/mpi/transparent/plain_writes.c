@@ -35,7 +35,7 @@ static void require(bool is_done, const char *what)
 }
 
 /* No wrapper of the agent sees it. */
-static long raw(long number, long first, long second, long third)
+__attribute__((noinline)) static long raw(long number, long first, long second, long third)
 {
     return raw_call(number, first, second, third, 0);
 }

@@ -240,6 +240,8 @@ static void children_without_fork(void)
     children[0] = clone(await_byte, stack + sizeof stack, SIGCHLD, ends);
 #ifdef SYS_fork
     children[1] = await_byte_in(syscall(SYS_fork), ends);
+#else
+    children[1] = await_byte_in(fork(), ends);
 #endif
     children[2] = await_byte_in(syscall(SYS_clone, (long)SIGCHLD, 0L, 0L, 0L, 0L), ends);
     children[3] = await_byte_in(syscall(435, of_clone3, sizeof of_clone3), ends); /* from Linux 5.3 on */

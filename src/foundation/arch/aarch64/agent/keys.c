@@ -17,12 +17,14 @@ static char read_after(const char *path, const char *label)
     size_t matched = 0;
 
     (void)cairn_system_call(SYS_close, fd < 0 ? -1 : fd, 0, 0, 0, 0, 0);
+    // NOLINTBEGIN(clang-analyzer-core.*): the kernel has filled the text, and memset cannot be called
     for (long i = 0; i < bytes; i++) {
         if (label[matched] == '\0') {
-            return text[i]; // NOLINT(clang-analyzer-core.uninitialized.UndefReturn): the kernel has written it
+            return text[i];
         }
         matched = text[i] == label[matched] ? matched + 1 : 0;
     }
+    // NOLINTEND(clang-analyzer-core.*)
     return 0;
 }
 
