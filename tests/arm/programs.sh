@@ -17,7 +17,7 @@ compile_nbody() {
 # undisturbed COMMAND...: its output and its files are the reference.
 undisturbed() {
     run "${as_user[@]}" "$@"
-    expect_code 0 "$what, undisturbed"
+    [ "$code" -eq 0 ] || give_up "$what: status $code without Cairn"
     mv "$work" "$room/expected" && mv "$out" "$room/expected.out" && fresh
     lines=$(wc -l <"$room/expected/progress")
 }
@@ -83,7 +83,7 @@ lammps() {
 
 python() {
     undisturbed python3 "$top/tests/arm/threads.py"
-    survive 1 run --transparent -n 1 -- python3 "$top/tests/arm/threads.py"
+    survive 1 python3 "$top/tests/arm/threads.py"
     expect_same
 }
 

@@ -311,13 +311,17 @@ static long dispatch(long number, const long *a, bool is_library)
 
 bool cairn_system_v_syscall(long number, const long arguments[6], long *result)
 {
-    /* The numbers are consecutive. shmdt is among them, and takes no id. */
-    if ((number < SYS_shmget || number > SYS_shmctl) && number != SYS_semtimedop &&
-        (number < SYS_semget || number > SYS_msgctl || number == SYS_shmdt)) {
+    /* clang-format off */
+    switch (number) { /* shmdt takes no id */
+    case SYS_shmget: case SYS_shmctl: case SYS_shmat:
+    case SYS_msgget: case SYS_msgctl: case SYS_msgsnd: case SYS_msgrcv:
+    case SYS_semget: case SYS_semctl: case SYS_semop: case SYS_semtimedop:
+        *result = cairn_agent_result(dispatch(number, arguments, false));
+        return true;
+    default:
         return false;
     }
-    *result = cairn_agent_result(dispatch(number, arguments, false));
-    return true;
+    /* clang-format on */
 }
 
 CAIRN_WRAPPER int shmget(key_t key, size_t bytes, int flags)
