@@ -8,6 +8,11 @@
 . "$(dirname "$0")/../mpi/transparent/common.sh"
 what=$1
 
+# To start a program takes a guest about 50 ms, so the usual polling would take most of its time.
+nap() {
+    read -rt 0.5 -u "$never" || true
+}
+
 # compile_nbody [MPICC]: with signed return addresses. Fewer stars suit an emulator.
 compile_nbody() {
     sed 's/^#define STARS  *960/#define STARS 240/' "$top/jobs/examples/nbody.c" >"$room/nbody.c"
