@@ -27,41 +27,50 @@ undisturbed() {
     lines=$(wc -l <"$room/expected/progress")
 }
 
-# Waits for up to an eighth more of the lines of the file `progress`.
+# Waits for up to a tenth more of the lines of the file `progress`.
 advance() {
-    reached=$((${reached:-0} + 1 + RANDOM % (lines / 8)))
-    await "line $reached of $lines" has_lines "$work/progress" '' "$reached"
+    local more=$((1 + RANDOM % (lines / 10))) now=()
+    [ ! -e "$work/progress" ] || mapfile now <"$work/progress"
+    await "$more more of $lines lines" has_lines "$work/progress" '' $((${#now[@]} + more))
 }
 
-# disturb COMMAND...: twice takes a snapshot, and later runs this.
-disturb() {
-    local round
-    for round in 1 2; do
-        advance
-        "${as_user[@]}" "$cairn" snapshot "$dir" >/dev/null || give_up "$what: no snapshot"
-        advance
-        "$@" "$round"
-    done
+# A stop makes sure of a snapshot, which a short program could otherwise outrun.
+stop_at_random() {
+    advance
+    kill -TERM "$pid"
+    finish
+    [ "$code" -eq 85 ] || give_up "$what: status $code after a stop"
 }
 
-# kill_rank RANKS ROUND: the run is in $dir, or in its newest step.
+# kill_rank RANKS: the run is in $dir, or in its newest step.
 kill_rank() {
-    local dir=$dir
-    [ ! -d "$dir/steps" ] || dir=$(find "$dir/steps" -maxdepth 1 -name '0*' | sort | tail -n 1)
+    local dir=$dir life step
+    for step in "$dir"/steps/0*; do
+        [ ! -d "$step" ] || dir=$step
+    done
+    life=$(next_life)
     kill_program $((RANDOM % $1))
-    await_text "$dir/log/mpirun.log" 'recovered in place|restarted from snapshot' "$2"
+    await "the recovery" has_computed "$life"
 }
 
-# survive RANKS OPTION... COMMAND...
+# survive RANKS OPTION... COMMAND...: is stopped, and later loses a rank and then all its processes.
 survive() {
-    begin "${as_user[@]}" "$cairn" --dir "$dir" "${@:2}"
-    disturb kill_rank "$1"
+    local command=("${as_user[@]}" "$cairn" --dir "$dir" "${@:2}")
+    begin "${command[@]}"
+    stop_at_random
+    begin "${command[@]}"
+    advance
+    kill_rank "$1"
+    advance
+    kill_job
+    begin "${command[@]}"
     finish
     expect_code 0 "$what"
+    expect_text "$err" 'resum' "$what"
 }
 
 expect_same() {
-    diff "$room/expected.out" "$out" && diff -r "$@" "$room/expected" "$work" || fail "$what: another result"
+    diff "$room/expected.out" "$out" && diff -r "$room/expected" "$work" || fail "$what: another result"
 }
 
 demo() {
@@ -92,33 +101,21 @@ python() {
     expect_same
 }
 
-# The whole job dies, once in each step, and the same command resumes it.
-kill_and_repeat() {
-    kill_job
-    "${as_user[@]}" "$cairn" --dir "$dir" "$room/job.sh" >>"$out" 2>"$err" </dev/null &
-    pid=$!
-    started+=("$pid")
-    reached=$((reached + lines / 4))
-}
-
 script() {
     compile_nbody
     cat >"$room/job.sh" <<JOB
 #!/bin/bash
 set -e
 mkdir results
-for steps in 150 160; do
-    mpirun -n 2 $room/nbody /dev/stdout \$steps >>progress
-    sort -r progress | sed -n 1,3p | tee results/\$steps | gzip -n >>all.gz
+for run in 'first 20' 'progress 400'; do
+    mpirun -n 2 $room/nbody \$run >>energies
+    sort -r energies | sed -n 1,3p | tee "results/\$run" | gzip -n >>all.gz
 done
 mv results done && cat done/*
 JOB
     chmod +x "$room/job.sh"
     undisturbed "$room/job.sh"
-    begin "${as_user[@]}" "$cairn" --dir "$dir" "$room/job.sh"
-    disturb kill_and_repeat
-    finish
-    expect_code 0 "$what"
+    survive 2 "$room/job.sh"
     expect_same
 }
 
@@ -137,10 +134,7 @@ leave() {
     use_fixed_paths
     mkdir -p "$work" && cp -R "$room"/{nbody,expected} /tmp/moved && give /tmp/moved
     begin "${as_user[@]}" "$cairn" run --transparent -n 1 --dir "$dir" -- ../nbody progress 200
-    advance
-    kill -TERM "$pid"
-    finish
-    expect_code 85 "the stop"
+    stop_at_random
     tar -C /tmp -cf "/shared/$1.new" moved && mv "/shared/$1."{new,tar}
 }
 

@@ -4,7 +4,7 @@ import queue
 import threading
 import time
 
-ROUNDS = 200
+ROUNDS = 400
 
 
 def work(number: int, tasks: queue.Queue, results: queue.Queue) -> None:
