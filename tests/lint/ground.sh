@@ -86,6 +86,7 @@ memory src/transparent/image/agent/ids/ids.c wraps the C library's process_vm_re
 memory src/transparent/image/agent/lend.c opens its own memory in a signal handler, without the library
 memory src/transparent/image/introduce.h opens its own memory in the agent and the loader, without the library
 memory src/foundation/arch/x86_64/outside/traced.c reads one instruction of a traced thread
+memory src/foundation/arch/aarch64/outside/traced.c reads one instruction of a traced thread
 variables src/command/cli/run/usage.c names them in its help
 variables src/command/cli/sbatch/usage.c names them in its man page
 variables src/extras/tables/cli/kv/kv.c names them in its man page
