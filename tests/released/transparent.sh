@@ -5,7 +5,8 @@
 # out, so a resumed run reads everything else, and is then refused. A second sample has an image of
 # version 2, with sockets, a terminal, a System V queue, a mapped file and a temporary one. A third
 # has version 3, with a forked child, a System V segment and a memfd. A fourth has version 4, with
-# a container of bubblewrap. All are of x86-64, so another processor refuses their images by name.
+# a container of bubblewrap. These are of x86-64, so another processor refuses their images by name.
+# The last is of aarch64, with pages of 16 KiB and keys for pointer authentication.
 in_memory=yes
 # shellcheck source=tests/mpi/common.sh
 . "$(dirname "$0")/../mpi/common.sh"
@@ -23,7 +24,7 @@ resume() {
     run "$cairn" run --transparent -n "${1:-1}" --dir transparent -- ./tiny
 }
 
-for sample in '' -2 -3 -4; do
+for sample in '' -2 -3 -4 -arm; do
     echo "- the parts, the journal and the lists of mapped files of transparent$sample"
     unpack "$sample"
     run "$cairn" list transparent
@@ -44,6 +45,14 @@ for version in 2 3 4; do
     expect_code 66 "resuming version $version"
     expect_text "$err" "cannot be resumed \(rank 0 on .*$refusal" "resuming version $version"
 done
+
+echo "- an image of aarch64"
+unpack -arm
+resume
+expect_code 66 "resuming an image of aarch64"
+foreign='the program ran on aarch64 with pages of 16 KiB, and this host is'
+[ "$(uname -m) $(getconf PAGESIZE)" != "aarch64 16384" ] || foreign='(copy|processor)'
+expect_text "$err" "cannot be resumed \(rank 0 on .*$foreign" "resuming an image of aarch64"
 
 echo "- run.json, the companion's states, the image, the input and the output"
 unpack
