@@ -3,6 +3,7 @@
 #
 #   programs.sh demo|mpich|lammps|python|script   killed at random, and equal to an undisturbed run
 #   programs.sh leave NAME                        stops a run, and stores it as /shared/NAME.tar
+#   programs.sh stay NAME NEXT                    resumes that run, and stores it again as NEXT
 #   programs.sh arrive NAME [REFUSAL]             resumes that run in another guest, or is refused
 # shellcheck source=../mpi/transparent/common.sh
 . "$(dirname "$0")/../mpi/transparent/common.sh"
@@ -128,19 +129,34 @@ use_fixed_paths() {
     rm -rf /tmp/moved
 }
 
+stop_and_store() {
+    stop_at_random
+    tar -C /tmp -cf "/shared/$1.tar" moved
+}
+
 leave() {
     compile_nbody
-    undisturbed mpirun -n 1 "$room/nbody" progress 200
+    undisturbed mpirun -n 1 "$room/nbody" progress 400
     use_fixed_paths
     mkdir -p "$work" && cp -R "$room"/{nbody,expected} /tmp/moved && give /tmp/moved
-    begin "${as_user[@]}" "$cairn" run --transparent -n 1 --dir "$dir" -- ../nbody progress 200
-    stop_at_random
-    tar -C /tmp -cf "/shared/$1.new" moved && mv "/shared/$1."{new,tar}
+    begin "${as_user[@]}" "$cairn" run --transparent -n 1 --dir "$dir" -- ../nbody progress 400
+    stop_and_store "$1"
+}
+
+unpack() {
+    use_fixed_paths
+    tar -C /tmp -xf "/shared/$1.tar" || give_up "no run has left as $1"
+    lines=$(wc -l </tmp/moved/expected/progress)
+}
+
+stay() {
+    unpack "$1"
+    begin "${as_user[@]}" "$cairn" resume "$dir"
+    stop_and_store "$2"
 }
 
 arrive() {
-    use_fixed_paths
-    tar -C /tmp -xf "/shared/$1.tar" || give_up "no run has left as $1"
+    unpack "$1"
     run "${as_user[@]}" "$cairn" resume "$dir"
     if [ $# -eq 1 ]; then
         expect_code 0 "$1"

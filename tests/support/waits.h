@@ -18,6 +18,7 @@
 #include <sys/timerfd.h>
 #include <threads.h>
 #include <unistd.h>
+#include <wchar.h>
 
 #define WAIT_UNUSED_SIGNAL SIGUSR2
 
@@ -250,6 +251,14 @@ static int by_stream(int ms)
     return outcome_of(fgetc(fdopen(socket_with_timeout(ends[0], ms), "r")));
 }
 
+static int by_wide_stream(int ms)
+{
+    int ends[2] = {-1, -1};
+
+    (void)socketpair(AF_UNIX, SOCK_STREAM, 0, ends);
+    return outcome_of(fgetwc(fdopen(socket_with_timeout(ends[0], ms), "r")) == WEOF ? -1 : 0);
+}
+
 #ifdef __x86_64__
 static int by_raw_sleep(int ms)
 {
@@ -283,6 +292,15 @@ static int by_sigsuspend(int ms)
 
     (void)ms;
     return outcome_of(sigsuspend(&mask));
+}
+
+static int by_sigpause(int ms)
+{
+    (void)ms;
+#pragma GCC diagnostic push
+#pragma GCC diagnostic ignored "-Wdeprecated-declarations"
+    return outcome_of(sigpause(WAIT_UNUSED_SIGNAL));
+#pragma GCC diagnostic pop
 }
 
 typedef struct wait_kind {
@@ -323,6 +341,7 @@ static const wait_kind WAITS[] = {
 #endif
     {"socket", by_socket, ORDINARY},
     {"stream", by_stream, ORDINARY},
+    {"wide stream", by_wide_stream, ORDINARY},
 #ifdef __x86_64__
     {"raw sleep", by_raw_sleep, ORDINARY},
     {"poll by number", by_poll_by_number, ORDINARY},
@@ -330,6 +349,7 @@ static const wait_kind WAITS[] = {
     {"ppoll by number", by_ppoll_by_number, ORDINARY},
     {"pause", by_pause, CLOCK_MONOTONIC, false, true},
     {"sigsuspend", by_sigsuspend, CLOCK_MONOTONIC, false, true},
+    {"sigpause", by_sigpause, CLOCK_MONOTONIC, false, true},
 };
 
 #endif

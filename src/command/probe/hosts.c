@@ -20,7 +20,13 @@ static const char *read_model(char *text, size_t capacity)
     (void)cairn_file_read_start("/proc/cpuinfo", text, capacity);
     char *const line = strstr(text, "model name");
     char *const colon = line != NULL ? strstr(line, ": ") : NULL;
+    char *const part = strstr(text, "CPU part\t: "); /* ARM's kernels give only a number */
 
+    if (colon == NULL && part != NULL) {
+        part[strlen("CPU part")] = ' ';
+        part[strcspn(part, "\n")] = '\0';
+        return part;
+    }
     if (colon == NULL) {
         return "unknown model";
     }

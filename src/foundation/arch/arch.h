@@ -29,6 +29,8 @@ static inline long cairn_system_call(long number, long a, long b, long c, long d
  * only: it lacks the times and timeouts of an older call. */
 static inline cairn_arch_call cairn_arch_common_call(long number, const long a[static 6]);
 
+/* First in a handler: removes what cairn_arch_restart_traced may have left in the frame. */
+static inline void cairn_arch_clean_frame(ucontext_t *context);
 /* Whether the kernel has set the thread back to a system call, to restart it afterwards. */
 static inline bool cairn_arch_is_before_restart(const ucontext_t *context);
 /* Whether a system call has just returned, perhaps because of the signal. */

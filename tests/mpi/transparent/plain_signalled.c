@@ -1,7 +1,8 @@
 /* Writes a file under signals, with a handler from each of the ways to install one. It prints
- * whether it is traced before and after the last, which bypasses the C library. */
+ * whether it is traced before and after the one that bypasses the C library. */
 #include "../../support/raw_call.h"
 #include "../../support/signalled.h"
+#include "foundation/arch/arch.h"
 
 #include <stdint.h>
 #include <sys/syscall.h>
@@ -9,6 +10,14 @@
 #pragma GCC diagnostic ignored "-Wdeprecated-declarations"
 
 RAW_RESTORER();
+
+/* What the tracer does to restart a call must not show. */
+static void check_address(int signal, siginfo_t *info, void *context)
+{
+    (void)info;
+    MUST(CAIRN_ARCH_INSTRUCTION((ucontext_t *)context) < CAIRN_USER_END);
+    count_signal(signal);
+}
 
 int main(void)
 {
@@ -23,6 +32,8 @@ int main(void)
     printf("traced: %d", is_traced());
     MUST(syscall(SYS_rt_sigaction, SIGXCPU, raw, NULL, sizeof raw[3]) == 0);
     write_under_signal(SIGXCPU);
+    MUST(sigaction(SIGINT, &(struct sigaction){.sa_sigaction = check_address, .sa_flags = SA_SIGINFO}, NULL) == 0);
+    write_under_signal(SIGINT);
     printf(" %d\n", is_traced());
     return 0;
 }

@@ -55,7 +55,6 @@ enum {
     ARM_GET_SVE_LENGTH = 51,
     ARM_SET_TAGGED_ADDRESSES = 55,
     ARM_GET_TAGGED_ADDRESSES = 56,
-    ARM_SET_ENABLED_KEYS = 60,
     ARM_GET_ENABLED_KEYS = 61,
     ARM_SET_SME_LENGTH = 63,
     ARM_GET_SME_LENGTH = 64,
@@ -158,6 +157,9 @@ static inline void cairn_arch_flush_code(uintptr_t start, size_t bytes)
     __asm__ volatile("dsb ish; isb" : : : "memory");
 }
 
+/* prctl(PR_PAC_SET_ENABLED_KEYS, ARM_ALL_KEYS, 0, 0, 0) */
+#define ARM_TURN_KEYS_OFF "mov x0, 60; mov x1, 15; mov x2, 0; mov x3, 0; mov x4, 0; mov x8, 167; svc 0\n"
+
 /* Removes the signature from a return address. The hint is xpaclri. */
 static inline uint64_t arm_strip(uint64_t address)
 {
@@ -168,6 +170,13 @@ static inline uint64_t arm_strip(uint64_t address)
 }
 
 /* ---------------------------------------------------------------- interrupted threads */
+
+#define ARM_RESTART_TAG (UINT64_C(1) << 56U) /* outside/traced.c */
+
+static inline void cairn_arch_clean_frame(ucontext_t *context)
+{
+    context->uc_mcontext.pc &= ~ARM_RESTART_TAG;
+}
 
 /* `svc` leaves no mark in any register, so the code itself is read. The signal may be a jump to a
  * bad address; rt_sigprocmask reads its set before it finds the operation invalid. */

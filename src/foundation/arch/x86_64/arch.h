@@ -135,6 +135,11 @@ static inline bool x86_is_at_call(const greg_t *registers, int ahead)
            ((registers[REG_R11] ^ registers[REG_EFL]) & ~resume_flag) == 0;
 }
 
+static inline void cairn_arch_clean_frame(ucontext_t *context)
+{
+    (void)context;
+}
+
 static inline bool cairn_arch_is_before_restart(const ucontext_t *context)
 {
     return x86_is_at_call(context->uc_mcontext.gregs, X86_SYSCALL_BYTES);

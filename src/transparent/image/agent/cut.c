@@ -133,6 +133,7 @@ static bool stop(uint32_t slot, const ucontext_t *context)
 
 static void on_signal(int signal, siginfo_t *info, void *context)
 {
+    cairn_arch_clean_frame(context);
     if (cairn_arch_thread_pointer() == cairn_guest.thread_pointer) {
         cairn_guest_on_signal(signal, info, context);
     } else if (info->si_code == SI_QUEUE) {

@@ -71,6 +71,7 @@ static ucontext_t *deliver(int signal, ucontext_t *context) // NOLINT(misc-no-re
 
 ucontext_t *cairn_handler_place(int signal, ucontext_t *context)
 {
+    cairn_arch_clean_frame(context);
     if (is_filtered(signal) && cairn_signal_filter_drops(cairn_arch_signal_info(context))) {
         const int error_number = errno;
 

@@ -198,6 +198,16 @@ CAIRN_WRAPPER int sigsuspend(const sigset_t *set)
     return mask_end(&mask, CAIRN_REPEAT(CAIRN_NEXT(sigsuspend)(mask.set)));
 }
 
+/* sigpause as X/Open defines it. The C library's would call its own sigsuspend. */
+int __xpg_sigpause(int signal); // NOLINT(readability-identifier-naming): the C library's name
+
+CAIRN_WRAPPER int __xpg_sigpause(int signal) // NOLINT(readability-identifier-naming): as above
+{
+    sigset_t set;
+
+    return sigprocmask(SIG_BLOCK, NULL, &set) != 0 || sigdelset(&set, signal) != 0 ? -1 : sigsuspend(&set);
+}
+
 CAIRN_WRAPPER int sigtimedwait(const sigset_t *set, siginfo_t *info, const struct timespec *timeout)
 {
     cairn_countdown countdown = CAIRN_COUNTDOWN(timeout);

@@ -3,8 +3,18 @@
  * thread's. Otherwise it kills the process. */
 #include "foundation/arch/arch.h"
 
+#include <sys/auxv.h>
+
 /* Of asm/sigcontext.h, where old headers lack most. */
-enum { EXTRA_RECORD = 0x45585401, SVE_RECORD = 0x53564501, ZA_RECORD = 0x54366345, TPIDR2_RECORD = 0x54504902 };
+enum {
+    EXTRA_RECORD = 0x45585401,
+    SVE_RECORD = 0x53564501,
+    ZA_RECORD = 0x54366345,
+    TPIDR2_RECORD = 0x54504902,
+    FPMR_RECORD = 0x46504d52,
+    POE_RECORD = 0x504f4530,
+    IGNORED_RECORD = 0x45535201 /* the cause of a fault, which the kernel does not read back */
+};
 #define SVE_IS_STREAMING 1U
 
 /* The start of each record. All have a multiple of 16 bytes. */
@@ -24,6 +34,13 @@ typedef struct extra_record {
     uint32_t bytes;
 } extra_record;
 
+/* The records that only some processors have, with the word and the bit of their capability. */
+static const struct {
+    uint32_t magic, word, bit;
+} optional[] = {
+    {SVE_RECORD, 0, 22}, {ZA_RECORD, 1, 23}, {TPIDR2_RECORD, 1, 23}, {FPMR_RECORD, 1, 48}, {POE_RECORD, 1, 63}};
+
+static uint64_t first_capabilities[2]; /* of the processor on which the process has started */
 static uint64_t process_signature;
 
 /* The extra space begins behind the terminator that follows its record. */
@@ -82,6 +99,8 @@ static uint64_t signature(void)
 
 void cairn_arch_start_frames(void)
 {
+    first_capabilities[0] = getauxval(AT_HWCAP);
+    first_capabilities[1] = getauxval(AT_HWCAP2);
 }
 
 void cairn_arch_save_frames(void)
@@ -121,12 +140,21 @@ static long fit_length(const ucontext_t *context, uint32_t magic, int setting)
 /* A program may have kept its vector length in memory, so it keeps that length on any processor. */
 void cairn_arch_restore_frame(const ucontext_t *context, cairn_arch_require *require)
 {
+    cairn_arch_fit_frame((ucontext_t *)(uintptr_t)context);
     require(fit_length(context, SVE_RECORD, ARM_SVE_LENGTH), "cannot set its SVE vector length");
     require(fit_length(context, ZA_RECORD, ARM_SME_LENGTH), "cannot set its SME vector length");
 }
 
-/* The kernel accepts a frame that lacks the records of newer registers. */
+/* A stay on a newer processor leaves empty records for registers that the process does not know of.
+ * They would keep it from moving back, and every kernel accepts a frame without them. */
 void cairn_arch_fit_frame(ucontext_t *context)
 {
-    (void)context;
+    for (size_t i = 0; i < sizeof optional / sizeof *optional; i++) {
+        const bool is_known = (first_capabilities[optional[i].word] >> optional[i].bit & 1U) != 0;
+        frame_record *record = is_known ? NULL : find_record(context, optional[i].magic);
+
+        if (record != NULL && record->bytes == sizeof *record) {
+            record->magic = IGNORED_RECORD;
+        }
+    }
 }

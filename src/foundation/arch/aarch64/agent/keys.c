@@ -40,13 +40,15 @@ static bool keys_are_off(void)
     return arm_control(ARM_GET_ENABLED_KEYS, 0, 0) == 0;
 }
 
-/* Each frame has the address of its caller's frame and the return address. This one is the first. */
+/* Each frame has the address of its caller's frame and the return address. This one is the first.
+ * The keys go off last, and here, because a function that did it could not return. */
 __attribute__((used)) static bool (*choose_at_start(void))(void)
 {
-    if (must_turn_off() && arm_control(ARM_SET_ENABLED_KEYS, ARM_ALL_KEYS, 0) == 0) {
+    if (must_turn_off()) {
         for (volatile uint64_t *frame = __builtin_frame_address(0); frame != NULL; frame = (uint64_t *)frame[0]) {
             frame[1] = arm_strip(frame[1]);
         }
+        __asm__ volatile(ARM_TURN_KEYS_OFF : : : "x0", "x1", "x2", "x3", "x4", "x8", "memory");
     }
     return keys_are_off;
 }

@@ -18,7 +18,7 @@ static const char *const NAMES[CAPABILITY_WORDS] = {
     "sveaes2 svebfscale sve2p2 sme2p2 smesbitperm smeaes smesfexpa smestmop smesmop4 ",
     "dcpodp sve2 sveaes svepmull svebitperm svesha3 svesm4 flagm2 frint svei8mm svef32mm svef64mm svebf16 i8mm bf16 - "
     "rng bti mte ecv afp rpres mte3 sme smei16i64 smef64f64 smei8i32 smef16f32 smeb16f32 smef32f32 smefa64 wfxt ebf16 "
-    "sveebf16 cssc - sve2p1 sme2 sme2p1 smei16i32 smebi32i32 smeb16b16 smef16f16 mops - sveb16b16 lrcpc3 lse128 fpmr "
+    "sveebf16 cssc - sve2p1 sme2 sme2p1 smei16i32 smebi32i32 smeb16b16 smef16f16 mops hbc sveb16b16 lrcpc3 lse128 fpmr "
     "lut faminmax f8cvt f8fma f8dp4 f8dp2 f8e4m3 f8e5m2 smelutv2 smef8f16 smef8f32 smesf8fma smesf8dp4 smesf8dp2 poe ",
     "mtefar mtestoreonly lsfe "};
 

@@ -40,13 +40,13 @@ bool cairn_arch_read_traced(pid_t thread, cairn_arch_traced *traced)
 }
 
 /* The kernel takes the restart back only if the tracer has left the program counter as it was. The
- * processor ignores the highest byte of an address, so a bit there changes nothing else. */
+ * processor ignores the highest byte of an address, so a bit there shows only in the signal frame. */
 void cairn_arch_restart_traced(pid_t thread)
 {
     struct user_regs_struct r;
 
     if (get(thread, &r) == sizeof r) {
-        r.pc |= UINT64_C(1) << 56U;
+        r.pc |= ARM_RESTART_TAG;
         set(thread, &r);
     }
 }

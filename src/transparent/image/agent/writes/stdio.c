@@ -1,5 +1,5 @@
 /* stdio calls glibc's own `read` and `write`, which no wrapper can hide. But it does so through a table of
- * functions, in which this file replaces two entries. No code is changed, and where the table is not
+ * functions, in which this file replaces entries. No code is changed, and where the table is not
  * as expected, the journal's listener gets these writes, as it does those of wide streams. */
 #include "transparent/image/agent/writes/writes.h"
 
@@ -15,11 +15,17 @@
 ssize_t _IO_file_read(FILE *stream, void *data, ssize_t bytes);
 ssize_t _IO_file_write(FILE *stream, const void *data, ssize_t bytes);
 extern void *_IO_file_jumps[];
+extern void *_IO_wfile_jumps[];
 /* NOLINTEND(readability-identifier-naming) */
 
 static ssize_t read_stream(FILE *stream, void *data, ssize_t bytes)
 {
     return CAIRN_NAMED(SYS_read, stream->_fileno, data, CAIRN_NEXT(_IO_file_read)(stream, data, bytes));
+}
+
+static ssize_t write_named(FILE *stream, const void *data, ssize_t bytes)
+{
+    return CAIRN_NAMED(SYS_write, stream->_fileno, data, CAIRN_NEXT(_IO_file_write)(stream, data, bytes));
 }
 
 /* Returns how much was written. glibc's own function makes the rest of a short write. */
@@ -30,14 +36,14 @@ static ssize_t write_stream(FILE *stream, const void *data, ssize_t bytes)
 
     if (bytes <= 0 || (stream->_flags2 & NO_CANCELLATION) != 0 ||
         !cairn_write_try(&(cairn_write){SYS_write, stream->_fileno, &part, 1, 0, part.iov_len}, &done)) {
-        return CAIRN_NEXT(_IO_file_write)(stream, data, bytes);
+        return write_named(stream, data, bytes);
     }
     if (cairn_agent_result(done) < 0) {
         stream->_flags |= _IO_ERR_SEEN;
         return 0;
     }
     stream->_offset += stream->_offset >= 0 ? done : 0;
-    return done == bytes ? done : done + CAIRN_NEXT(_IO_file_write)(stream, (const char *)data + done, bytes - done);
+    return done == bytes ? done : done + write_named(stream, (const char *)data + done, bytes - done);
 }
 
 /* The kernel adds 0 to the word. */
@@ -47,13 +53,16 @@ static bool is_writable(void *word)
                              FUTEX_OP(FUTEX_OP_ADD, 0, FUTEX_OP_CMP_EQ, 0)) >= 0;
 }
 
-static void replace(void **entry, const void *expected, void *function)
+static void replace(void **functions, int index, void *function)
 {
-    const uintptr_t page = (uintptr_t)entry / CAIRN_PAGE_BYTES * CAIRN_PAGE_BYTES;
+    const void *expected = index == READ_ENTRY ? (void *)CAIRN_NEXT(_IO_file_read) : (void *)CAIRN_NEXT(_IO_file_write);
 
-    if (*entry != expected) {
+    if (functions == NULL || functions[index] != expected) {
         return;
     }
+    void **entry = &functions[index];
+    const uintptr_t page = (uintptr_t)entry / CAIRN_PAGE_BYTES * CAIRN_PAGE_BYTES;
+
     if (is_writable((void *)entry)) {
         *entry = function;
     } else if (CAIRN_SYSTEM_CALL(SYS_mprotect, page, CAIRN_PAGE_BYTES, PROT_READ | PROT_WRITE) == 0) {
@@ -62,16 +71,13 @@ static void replace(void **entry, const void *expected, void *function)
     }
 }
 
-/* A read needs a wrapper only where a cut could not tell its descriptor. */
+/* The last three only name their calls, where a cut could not tell the descriptor (continue.h). */
 void cairn_stdio_redirect(void)
 {
-    void **functions = *CAIRN_NEXT(_IO_file_jumps);
-
-    if (functions == NULL) {
-        return;
-    }
-    replace(&functions[WRITE_ENTRY], (void *)CAIRN_NEXT(_IO_file_write), (void *)write_stream);
+    replace(*CAIRN_NEXT(_IO_file_jumps), WRITE_ENTRY, (void *)write_stream);
     if (!CAIRN_ARCH_KEEPS_FIRST_ARGUMENT) {
-        replace(&functions[READ_ENTRY], (void *)CAIRN_NEXT(_IO_file_read), (void *)read_stream);
+        replace(*CAIRN_NEXT(_IO_file_jumps), READ_ENTRY, (void *)read_stream);
+        replace(*CAIRN_NEXT(_IO_wfile_jumps), READ_ENTRY, (void *)read_stream);
+        replace(*CAIRN_NEXT(_IO_wfile_jumps), WRITE_ENTRY, (void *)write_named);
     }
 }
