@@ -343,7 +343,8 @@ static const char *save(int kind, cairn_settings *saved)
 {
     for (size_t i = 0; lists[kind][i].get != NULL; i++) {
         const setting *which = &lists[kind][i];
-        const long inherited = cairn_self.control->inherited[kind][i];
+        /* No exec passes registrations on. Before Linux 6.3 a restored agent has noted its own. */
+        const long inherited = which->get == get_barriers ? 0 : cairn_self.control->inherited[kind][i];
         const long value = which->get(which);
         /* Only a loss of rights counts: in a user namespace root gains some by executing a
          * program. */
