@@ -18,7 +18,7 @@ option(CAIRN_JOBS "build the jobs: heat, scan and others" ${PROJECT_IS_TOP_LEVEL
 option(CAIRN_INSTALL "cmake --install installs Cairn" ${PROJECT_IS_TOP_LEVEL})
 include(CMakeDependentOption)
 cmake_dependent_option(CAIRN_TRANSPARENT "cairn run --transparent (Linux on x86-64 or aarch64)" ON
-  "CMAKE_SYSTEM_NAME STREQUAL Linux;IS_DIRECTORY ${PROJECT_SOURCE_DIR}/src/foundation/arch/${CMAKE_SYSTEM_PROCESSOR};CMAKE_SIZEOF_VOID_P EQUAL 8" OFF)
+  "CMAKE_SYSTEM_NAME STREQUAL Linux;CMAKE_SYSTEM_PROCESSOR MATCHES \"^(x86_64|aarch64)$\";CMAKE_SIZEOF_VOID_P EQUAL 8" OFF)
 option(CAIRN_SCAN "optional part: cairn scan and cairn data" ON)
 option(CAIRN_TABLES "optional part: replicated tables, transactions, cairn kv and cairn lab" ON)
 option(CAIRN_VIEWERS "optional part: cairn trace and cairn scale" ON)

@@ -1,5 +1,5 @@
 /* On x86-64, a signal handler sees the arguments of the system call that it has interrupted, but
- * not its number. So the owner reads that in /proc, and sends it along with the signal of the cut. */
+ * not its number. So the owner reads that in /proc, and sends it with the signal of the cut. */
 #ifndef CAIRN_IMAGE_BLOCKED_CALL_H
 #define CAIRN_IMAGE_BLOCKED_CALL_H
 

@@ -14,8 +14,9 @@
     {                                                                                                                  \
         return CAIRN_NAMED(call, a, b, CAIRN_NEXT(name)(a, b, __VA_ARGS__));                                           \
     }
-#define WRAP_VECTOR(name, call) WRAP(ssize_t, name, call, (int a, const struct iovec *b, int c, off_t d), c, d)
-#define WRAP_FLAGS(name, call)  WRAP(ssize_t, name, call, (int a, const struct iovec *b, int c, off_t d, int e), c, d, e)
+#define VECTOR                  int a, const struct iovec *b, int c
+#define WRAP_VECTOR(name, call) WRAP(ssize_t, name, call, (VECTOR, off_t d), c, d)
+#define WRAP_FLAGS(name, call)  WRAP(ssize_t, name, call, (VECTOR, off_t d, int e), c, d, e)
 #define WRAP_COPY(name, call)                                                                                          \
     WRAP(ssize_t, name, call, (int a, off64_t *b, int c, off64_t *d, size_t e, unsigned f), c, d, e, f)
 
@@ -24,7 +25,7 @@
 WRAP(ssize_t, read, SYS_read, (int a, void *b, size_t c), c)
 WRAP(ssize_t, pread, SYS_pread64, (int a, void *b, size_t c, off_t d), c, d)
 WRAP(ssize_t, pread64, SYS_pread64, (int a, void *b, size_t c, off_t d), c, d)
-WRAP(ssize_t, readv, SYS_readv, (int a, const struct iovec *b, int c), c)
+WRAP(ssize_t, readv, SYS_readv, (VECTOR), c)
 WRAP_VECTOR(preadv, SYS_preadv)
 WRAP_VECTOR(preadv64, SYS_preadv)
 WRAP_FLAGS(preadv2, SYS_preadv2)

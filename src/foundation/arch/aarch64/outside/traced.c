@@ -40,7 +40,7 @@ bool cairn_arch_read_traced(pid_t thread, cairn_arch_traced *traced)
 }
 
 /* The kernel takes the restart back only if the tracer has left the program counter as it was. The
- * processor ignores the highest byte of an address, so a bit there shows only in the signal frame. */
+ * processor ignores the highest byte of an address, so only the signal frame shows a bit there. */
 void cairn_arch_restart_traced(pid_t thread)
 {
     struct user_regs_struct r;

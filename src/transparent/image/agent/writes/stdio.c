@@ -1,6 +1,7 @@
-/* stdio calls glibc's own `read` and `write`, which no wrapper can hide. But it does so through a table of
- * functions, in which this file replaces entries. No code is changed, and where the table is not
- * as expected, the journal's listener gets these writes, as it does those of wide streams. */
+/* stdio calls glibc's own `read` and `write`, which no wrapper can hide. But it does so through a
+ * table of functions, in which this file replaces entries. No code is changed, and where the table
+ * is not as expected, the journal's listener gets these writes, as it does those of wide streams.
+ * */
 #include "transparent/image/agent/writes/writes.h"
 
 #include <linux/futex.h>
