@@ -7,7 +7,7 @@ work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
 cd "$work"
 mkdir -p tree/.ci tree/tests tree/build basic
-cp "$top/dev" tree && cp "$top/.ci/install" tree/.ci && cp "$top/tests/plan" tree/tests
+cp "$top/dev" tree && cp "$top"/.ci/{cores,install} tree/.ci && cp "$top/tests/plan" tree/tests
 for tool in bash cat cut dirname env grep nproc sed uname; do
     ln -s "$(command -v $tool)" basic
 done

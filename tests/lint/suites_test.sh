@@ -7,7 +7,7 @@ trap 'rm -rf "$work"' EXIT
 unset GIT_DIR GIT_WORK_TREE GIT_INDEX_FILE CAIRN_BUILD CAIRN_CI_BASE
 export HOME=$work GIT_CONFIG_NOSYSTEM=1 GIT_{AUTHOR,COMMITTER}_{NAME=test,EMAIL=test@example.org}
 mkdir -p "$work"/tree/{build/{tests,asan},src/{one,one_more,core},tests/{mpi/a,sites,sim/toy}} "$work/bin"
-(cd "$top" && cp --parents .gitignore .ci/{changes,skips} tests/{plan,plan.awk,run,report} "$work/tree")
+(cd "$top" && cp --parents .gitignore .ci/{changes,cores,skips} tests/{plan,plan.awk,run,report} "$work/tree")
 cd "$work/tree"
 
 fail() {
