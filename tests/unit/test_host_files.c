@@ -1,7 +1,10 @@
 /* image/host/files.h: copies of mapped files. */
+#include "foundation/os/host/file_time.h"
+#include "foundation/os/time.h"
 #include "support/open_files.h"
 #include "transparent/image/host/copies.h"
 #include "transparent/image/host/files.h"
+#include "transparent/image/host/identity.h"
 
 #include <sched.h>
 #include <sys/inotify.h>
@@ -135,6 +138,14 @@ static size_t count_events(int fd, const char *ending)
     return count;
 }
 
+static bool is_settled(const char *name)
+{
+    struct stat about;
+
+    MUST(stat(name, &about) == 0);
+    return cairn_file_time_is_settled(cairn_file_identity_of(&about).changed_ns, cairn_wall_ns());
+}
+
 static void updated_library(void)
 {
     begin_anew();
@@ -144,6 +155,9 @@ static void updated_library(void)
     CU_ASSERT_EQUAL(restore(OLD_LIBRARY), inode_of("library"));
     CU_ASSERT_EQUAL(count_events(reads, ""), 0);
 
+    while (!is_settled(copy_of(OLD_LIBRARY))) {
+        cairn_sleep(0.05);
+    }
     install("library", NEW_LIBRARY);
     CU_ASSERT_EQUAL(restore(OLD_LIBRARY), inode_of(copy_of(OLD_LIBRARY)));
     const int reads_of_copy = watch(copy_of(OLD_LIBRARY), IN_ACCESS);
@@ -155,6 +169,27 @@ static void updated_library(void)
     CU_ASSERT_EQUAL(keep(capture("library")), CAIRN_OK);
     CU_ASSERT_EQUAL(count_copies(), 1);
     CU_ASSERT_EQUAL(cairn_copies_verify("copies", NULL), CAIRN_OK);
+}
+
+/* A second store into a dirty page leaves the file's times as they are, as does a second write
+ * within a second on Lustre. */
+static void changed_within_a_second(void)
+{
+    const size_t bytes = strlen(NEW_LIBRARY);
+    cairn_digest digest;
+
+    begin_anew();
+    const int fd = open("library", O_RDWR);
+    char *mapped = mmap(NULL, bytes, PROT_READ | PROT_WRITE, MAP_SHARED, fd, 0);
+    MUST(mapped != MAP_FAILED);
+    mapped[bytes - 1] = '0';
+    cairn_sleep(0.03); /* longer than a tick */
+    CU_ASSERT_EQUAL(keep(capture("library")), CAIRN_OK);
+    const bool may_be_remembered = is_settled("library");
+    mapped[bytes - 1] = '2';
+    MUST(cairn_file_identity_digest(fd, "library", &digest, NULL) == CAIRN_OK);
+    CU_ASSERT(may_be_remembered || cairn_digest_equal(digest, cairn_digest_of(NEW_LIBRARY, bytes)));
+    MUST(munmap(mapped, bytes) == 0 && close(fd) == 0);
 }
 
 static void replaced_early(void)
@@ -321,6 +356,6 @@ static void small_noexec_disk(void)
 }
 
 UNIT_MAIN("host files", {"begin", bed_enter}, {"an updated library", updated_library},
-          {"replaced early", replaced_early}, {"damage", damage}, {"data files", data_files},
-          {"many ranks", many_ranks}, {"interrupted copies", interrupted_copies},
+          {"changed within a second", changed_within_a_second}, {"replaced early", replaced_early}, {"damage", damage},
+          {"data files", data_files}, {"many ranks", many_ranks}, {"interrupted copies", interrupted_copies},
           {"a small noexec disk", small_noexec_disk})

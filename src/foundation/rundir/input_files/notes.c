@@ -8,6 +8,7 @@
 #include "foundation/os/durable.h"
 #include "foundation/os/file.h"
 #include "foundation/os/host.h"
+#include "foundation/os/host/file_time.h"
 #include "foundation/os/line_log.h"
 #include "foundation/os/time.h"
 #include "foundation/rundir/claim/contents.h"
@@ -32,8 +33,6 @@
 #define LARGE_FILE_BYTES ((uint64_t)256 << 20)
 #define ALL_FILES_BYTES  ((uint64_t)1 << 30)
 #define SMALL_FILE_BYTES ((uint64_t)1 << 20)
-/* Some file systems count whole seconds, so a write this soon after another one may not show. */
-#define TIME_RESOLUTION_NS UINT64_C(2000000000)
 
 /* ---------------------------------------------------------------- files */
 
@@ -78,7 +77,7 @@ int cairn_input_measure(const char *path, uint64_t digest_bytes, cairn_input_not
 
     note->size = (uint64_t)about.st_size;
     note->modified_ns = nanoseconds(about.st_mtim);
-    note->changed_ns = nanoseconds(about.st_ctim) + TIME_RESOLUTION_NS < now ? nanoseconds(about.st_ctim) : 0;
+    note->changed_ns = cairn_file_time_is_settled(nanoseconds(about.st_ctim), now) ? nanoseconds(about.st_ctim) : 0;
     return failure;
 }
 

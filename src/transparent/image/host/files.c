@@ -9,6 +9,7 @@
 #include "foundation/base/fail.h"
 #include "foundation/os/durable.h"
 #include "foundation/os/file.h"
+#include "foundation/os/host/file_time.h"
 #include "foundation/os/host/filesystem.h"
 #include "foundation/os/time.h"
 #include "transparent/image/container/paths.h"
@@ -28,15 +29,13 @@
 #include <unistd.h>
 
 #define LARGE_BYTES ((uint64_t)256 << 20) /* glibc's archive of all locales is smaller */
-/* Some file systems count whole seconds, so a write this soon after another one may not show. */
-#define TIME_RESOLUTION_NS UINT64_C(2000000000)
 
 enum { STORED_WRITTEN = 2 };
 
 typedef struct mapped_file {
     char *path;
     cairn_file_identity identity;
-    bool recent, is_written;
+    bool recent, is_written, is_settled;
     int fd; /* keeps the contents reachable if the file is replaced before it is copied, or -1 */
 } mapped_file;
 
@@ -136,7 +135,7 @@ static bool is_recent(const cairn_file_identity *identity)
     uint64_t none = 0;
 
     (void)atomic_compare_exchange_strong(&first_capture, &none, cairn_wall_ns());
-    return identity->modified_ns + TIME_RESOLUTION_NS > first_capture;
+    return !cairn_file_time_is_settled(identity->modified_ns, first_capture);
 }
 
 static bool has_descriptors_to_spare(int newest)
@@ -178,6 +177,7 @@ cairn_status cairn_mapped_files_add(cairn_tree_files *files, const char *path, u
     }
     file->identity = identity;
     file->recent = is_recent(&identity);
+    file->is_settled = cairn_file_time_is_settled(identity.changed_ns, cairn_wall_ns());
     file->fd = fd;
     *index = files->count - 1;
     return CAIRN_OK;
@@ -312,7 +312,7 @@ cairn_status cairn_tree_files_keep(cairn_tree_files *files, cairn_error *error)
         status = status == CAIRN_OK ? keep_all(files, digests, error) : status;
     }
     for (uint32_t i = 0; i < files->count && status == CAIRN_OK; i++) {
-        if (!cairn_digest_equal(digests[i], NOT_COPIED)) {
+        if (files->items[i].is_settled && !cairn_digest_equal(digests[i], NOT_COPIED)) {
             cairn_file_identity_remember(&files->items[i].identity, digests[i]);
         }
     }

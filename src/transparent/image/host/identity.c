@@ -3,12 +3,11 @@
 #include "foundation/base/array.h"
 #include "foundation/base/fail.h"
 #include "foundation/os/host.h"
+#include "foundation/os/host/file_time.h"
 #include "foundation/os/time.h"
 
 #include <errno.h>
 #include <pthread.h>
-
-#define LONGEST_TICK_NS 20000000
 
 static pthread_once_t once = PTHREAD_ONCE_INIT;
 static uint64_t this_host;
@@ -101,8 +100,7 @@ cairn_status cairn_file_identity_digest(int fd, const char *path, cairn_digest *
     if (cairn_file_identity_recall(&identity, digest)) {
         return CAIRN_OK;
     }
-    /* Before Linux 6.13, another change within the same tick gets the same time. */
-    const bool is_settled = (uint64_t)cairn_wall_ns() - identity.changed_ns > LONGEST_TICK_NS;
+    const bool is_settled = cairn_file_time_is_settled(identity.changed_ns, cairn_wall_ns());
     const cairn_status status = cairn_digest_fd(fd, 0, digest, NULL, path, error);
     if (status == CAIRN_OK && is_settled) {
         cairn_file_identity_remember(&identity, *digest);

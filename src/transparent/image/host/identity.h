@@ -7,7 +7,8 @@
 
 #include <sys/stat.h>
 
-/* No program can set the change time back, so equal identities mean equal contents. */
+/* No program can set the change time back, so equal identities mean equal contents, once that
+ * time has settled (foundation/os/host/file_time.h). Remember no digest that was read earlier. */
 typedef struct cairn_file_identity {
     uint64_t host, device, inode, size, modified_ns, changed_ns;
 } cairn_file_identity;
