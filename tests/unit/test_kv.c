@@ -457,11 +457,12 @@ static void *end_sessions(void *unused)
 /* The command is not killed, but the loss is said and the status tells it. */
 static void kv_says_that_a_lock_is_lost(void)
 {
+    const char *command = "until grep -q 'lock is lost' \"$CAIRN_DIR/err.txt\"; do sleep 0.02; done; echo done";
     pthread_t thread;
 
     begin();
     CU_ASSERT_EQUAL_FATAL(pthread_create(&thread, NULL, end_sessions, NULL), 0);
-    CU_ASSERT_EQUAL(run("lock", "l", "--ttl", "0.3", "--", "sh", "-c", "sleep 0.6; echo done", NULL), 75);
+    CU_ASSERT_EQUAL(run("lock", "l", "--ttl", "0.3", "--", "sh", "-c", command, NULL), 75);
     (void)pthread_join(thread, NULL);
     CU_ASSERT_STRING_EQUAL(out, "done\n");
     CU_ASSERT_TRUE(has(err, "the lock is lost; the command continues"));

@@ -96,12 +96,12 @@ static uint32_t poll_for(cairn_tether *t, uint64_t patience)
     uint64_t end = now() + patience;
     uint32_t who = CAIRN_TETHER_NONE;
 
-    while (who == CAIRN_TETHER_NONE && now() < end) {
+    do {
         struct pollfd ready = {.fd = cairn_tether_fd(t), .events = POLLIN};
 
         (void)poll(&ready, 1, 10);
         who = cairn_tether_poll(t, now());
-    }
+    } while (who == CAIRN_TETHER_NONE && now() < end);
     return who;
 }
 
