@@ -39,6 +39,19 @@ bool translation_restores(const cairn_translation *t, const char *variable)
     return is_found;
 }
 
+const char *const *translation_defaults(const cairn_translation *t)
+{
+    static const char *const none[] = {NULL};
+    const char *const *const defaults = t->call.dialect->survey_defaults;
+
+    for (const char *const *at = defaults; at != NULL && *at != NULL; at++) {
+        if (cairn_strings_find(&t->request->environment, *at) != NULL) {
+            return none;
+        }
+    }
+    return defaults != NULL ? defaults : none;
+}
+
 void translation_environment(const cairn_translation *t, cairn_command *command)
 {
     cairn_strings_add(&command->environment, "*");
@@ -68,6 +81,9 @@ static void set_environment(const cairn_translation *t, cairn_command *command)
     }
     if (dialect->survey_variable != NULL && t->present.is_allocated) {
         cairn_strings_add(environment, "%s", dialect->survey_variable);
+    }
+    for (const char *const *at = translation_defaults(t); *at != NULL; at++) {
+        cairn_strings_add(environment, "%s", *at);
     }
     /* mpirun's daemons must not wait for the steps that carry other ranks. */
     if (!dialect->starts_job_step && t->present.is_allocated && overlap != NULL) {

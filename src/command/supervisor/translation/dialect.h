@@ -73,6 +73,8 @@ typedef struct cairn_dialect {
     const char *for_root;                       /* an option that lets root run it, or NULL */
     const char *const *always, *const *relaxed; /* more options for each survey, and for a relaxed one */
     const char *survey_variable;                /* "NAME=VALUE" for each survey, and not for its tasks; or NULL */
+    /* The same as a list, or NULL. A script that sets one of these itself gets none of them. */
+    const char *const *survey_defaults;
     /* It follows getopt_long: "-n4", "-lu" and abbreviations. Otherwise any name has one dash or
      * two. */
     bool uses_getopt;

@@ -85,5 +85,8 @@ const cairn_dialect cairn_dialect_mpirun = {
     .default_input = "0",
     .for_root = "--allow-run-as-root",
     .always = (const char *const[]){NULL},
+    /* An mpirun that forks from threads can miss the exit of a task, and then never ends. */
+    .survey_defaults =
+        (const char *const[]){"OMPI_MCA_odls_base_max_threads=0", "PRTE_MCA_odls_base_max_threads=0", NULL},
     .relaxed = (const char *const[]){"--map-by", "slot:OVERSUBSCRIBE", "--bind-to", "none", NULL},
 };

@@ -70,6 +70,8 @@ void translation_environment(const cairn_translation *t, cairn_command *command)
 /* The survey's command. A relaxed one needs t->counts. The program `itself` is not replaced. */
 cairn_status translation_command(const cairn_translation *t, uint32_t itself, cairn_command *command,
                                  cairn_error *error);
+/* The dialect's survey_defaults that apply to this step, as a list that ends with NULL. */
+const char *const *translation_defaults(const cairn_translation *t);
 /* Whether tasks get the script's value of a variable that the survey has not had. */
 bool translation_restores(const cairn_translation *t, const char *variable);
 

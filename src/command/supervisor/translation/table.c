@@ -95,10 +95,19 @@ static void add_nodes(cairn_translation *t)
 
 /* ---------------------------------------------------------------- one task */
 
+static bool is_listed(const char *const *list, const char *variable)
+{
+    while (*list != NULL && strcmp(*list, variable) != 0) {
+        list++;
+    }
+    return *list != NULL;
+}
+
 /* Paths are made from the job's id, so the program sees the one that the script knows. */
 static void restore_variables(const cairn_translation *t, cairn_step_task *task)
 {
     const cairn_strings *const of_script = &t->request->environment;
+    const char *const *const defaults = translation_defaults(t);
     cairn_step_task kept = {.has_failed = task->has_failed};
 
     for (size_t i = 0; i < task->count; i++) {
@@ -118,7 +127,7 @@ static void restore_variables(const cairn_translation *t, cairn_step_task *task)
 
         if (own != NULL) {
             cairn_task_add(&kept, TASK_VARIABLE, "%s", own);
-        } else if (!is_dropped) {
+        } else if (!is_dropped && (field != TASK_VARIABLE || !is_listed(defaults, variable))) {
             cairn_strings_add(&kept, "%s", task->items[i]);
         }
     }

@@ -394,6 +394,8 @@ static void build(const cairn_launch_plan *plan, const cairn_scratch *scratch, c
     add_default(&b, openmpi->raw_output[0], openmpi->raw_output);
     /* The ranks of a failed job have nothing to clean up, but get 2 s for it by default. */
     add_launcher_parameter(&b, openmpi->kill_timeout, "0");
+    /* A daemon that forks from threads can miss the exit of a rank, and then never ends. */
+    add_launcher_parameter(&b, "odls_base_max_threads", "0");
     if (cairn_run_tolerates_failures(plan->options)) {
         add_failure_tolerance(&b);
     }
