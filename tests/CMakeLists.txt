@@ -75,7 +75,10 @@ function(cairn_without_commit target)
   target_link_libraries(${target} PRIVATE cairn_no_commit)
 endfunction()
 
-foreach(directory unit lint sim fuzz mpi released cluster sites bench)
+# `./dev test` builds this target, and runs the tests that have the label "basic".
+add_custom_target(basic_tests)
+
+foreach(directory unit lint sim fuzz basic mpi released cluster sites bench)
   add_subdirectory(${directory})
 endforeach()
 if(CAIRN_SANITIZE) # what takes longer to optimise than it runs

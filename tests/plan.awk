@@ -14,7 +14,7 @@ function declare(name, its_lane, its_labels, its_seconds) {
 
 function is_in_suite(name) {
     if (has(name, "main") || (has(name, "long") && !long)) return 0
-    if (suite == "basic") return name != "lint" && !has(name, "wide") && !has(name, "sites")
+    if (suite == "host") return name != "lint" && !has(name, "basic") && !has(name, "wide") && !has(name, "sites")
     return suite == "all" || has(name, suite)
 }
 
@@ -121,7 +121,8 @@ END {
         print "tests/plan: no test is chosen" >"/dev/stderr"
         exit 1
     }
-    printf "# This is expected to take %d s.\n", duration(shard)
+    # ./dev has announced the time of the basic suite before the build.
+    if (suite != "basic") printf "# This is expected to take %d s.\n", duration(shard)
     if (long_ones != "") print "# Left to ./dev test all long:" long_ones
     for (i = count; i >= 1; i--) {
         name = names[i]

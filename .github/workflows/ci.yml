@@ -1,5 +1,6 @@
 # A push or a pull request gets .ci/run. Every night, and by hand, `./dev test all` runs in shards.
 # An ARM machine always runs the demo and `./dev test`, and with the shards it tests its archive.
+# The job "unprivileged" runs those two commands in containers with Docker's default restrictions.
 name: CI
 
 on:
@@ -82,6 +83,40 @@ jobs:
         if: ${{ always() }}
         with:
           name: results-${{ matrix.shard }}
+          path: build/results
+          retention-days: 30
+          overwrite: true
+
+  unprivileged:
+    name: unprivileged, ${{ matrix.image }}, ${{ matrix.user }}
+    strategy:
+      fail-fast: false
+      matrix:
+        include:
+          - { image: 'debian:12', user: root }
+          - { image: 'debian:13', user: reader }
+    runs-on: ubuntu-24.04
+    timeout-minutes: 30 # This only ends what hangs.
+    # The first process of this container reaps nothing, and /dev/shm has 64 MB.
+    container:
+      image: ${{ matrix.image }}
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          persist-credentials: false
+      - name: Add an ordinary user, and the packages that only root can install
+        if: ${{ matrix.user != 'root' }}
+        run: |
+          useradd --create-home reader
+          chown -R reader .
+          .ci/install build test
+      # Without the variable CI, a test may skip what the container forbids.
+      - name: Run the demo and the tests
+        run: runuser -u ${{ matrix.user }} -- env -u CI sh -c './dev demo && ./dev test'
+      - uses: actions/upload-artifact@v4
+        if: ${{ always() }}
+        with:
+          name: results-unprivileged-${{ matrix.user }}
           path: build/results
           retention-days: 30
           overwrite: true

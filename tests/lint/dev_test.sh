@@ -55,21 +55,20 @@ lacks() {
 }
 
 machine "nothing is there"
-for command in build demo; do
+for command in build demo test; do
     dev 1 $command
     has out '^  conda create -n cairn .*conda-forge .*hdf5.* && conda activate cairn$'
     has out '^  sudo apt-get install '
-    lacks out 'cunit|mpich|microhttpd'
+    lacks out 'mpich|microhttpd'
     lacks calls apt-get
 done
-dev 1 test
-has out '^  sudo apt-get install .*strace'
+head -n 1 out | grep -qE '^./dev test will take about [0-9]+ minutes' || fail "the first line has no time"
 
 machine "CMake misses a library in an active environment" bin/{micromamba,pkg-config}
 tool bin/cmake 'echo no jansson; exit 1'
 dev 1 build CONDA_PREFIX="$work/conda" CONDA_DEFAULT_ENV=mine
 has out '^no jansson$'
-has out '^  micromamba install .* zlib$'
+has out '^  micromamba install .* zlib cunit$'
 
 machine "modules, without Ninja or zlib" bin/{cmake,mpicc}
 tool bin/pkg-config 'exit 1'
@@ -91,6 +90,16 @@ dev 0 build CONDA_PREFIX="$work/conda"
 has calls '^cmake --preset local -G Ninja -DBUILD_TESTING=OFF -DCAIRN_DEV'
 has calls "^$work/conda/bin/x86_64-conda-linux-gnu-cc in $work/conda and $work/conda/lib/pkgconfig"
 lacks calls sudo
+
+what="the tests in a conda environment"
+tool tree/tests/run
+dev 0 test CONDA_PREFIX="$work/conda"
+has calls '^cmake --preset local -G Ninja -DBUILD_TESTING=ON'
+has calls '^run basic$'
+lacks calls sudo
+echo CUNIT:FILEPATH=CUNIT-NOTFOUND >tree/build/CMakeCache.txt
+dev 1 test CONDA_PREFIX="$work/conda"
+has out 'the tests need CUnit'
 
 machine "sudo without a password, and a newer compiler" bin/{cmake,ninja,pkg-config,sudo}
 tool bin/gcc 'echo 99'

@@ -57,7 +57,8 @@ echo 'file src/core/core.c' >tests/sim/toy/mutants.txt
 echo 'subdirs(tests)' >build/CTestTestfile.cmake
 echo 'add_test(unit.a true)' >build/asan/CTestTestfile.cmake
 echo '# seconds' >tests/times
-add unit.a unit 3 true
+add unit.a 'unit;basic' 3 true
+add mpi.here mpi 3 true
 add mpi.quick 'mpi;wide' 100 bash "$PWD/tests/mpi/a/quick.sh"
 add mpi.slow 'mpi;wide' 300 bash "$PWD/tests/mpi/a/slow.sh"
 add main.slow 'mpi;main' 30 bash "$PWD/tests/mpi/a/slow.sh" short
@@ -69,9 +70,10 @@ git rev-parse HEAD >.ci/passed
 git add -A && git commit -qm second
 
 chooses unit.a basic
+chooses mpi.here host
 chooses 'mpi.quick mpi.slow sanitizers sim.toy_mutants' wide
 chooses 'sites.disk sites.disk.all' sites long
-chooses 'lint mpi.quick mpi.slow sanitizers sim.toy_mutants sites.disk unit.a' all
+chooses 'lint mpi.here mpi.quick mpi.slow sanitizers sim.toy_mutants sites.disk unit.a' all
 for words in 'all --shard 3/2' 'all --shard' 'all --shard 9/9' 'wide long' 'changed --budget soon' none; do
     # shellcheck disable=SC2086 # several words
     ! tests/plan $words >"$work/out" 2>&1 || fail "$words was accepted"
@@ -102,8 +104,9 @@ for victim in tests/mpi/a/quick.sh build/sim_toy tests/sites/disk.sh "$work/bin/
     program "$victim" 'exit 1'
     ! tests/run all >"$work/out" 2>&1 || fail "$victim has failed, but the run has not"
     grep -q '^== FAILED: ' "$work/out" || fail "the failure of $victim is not shown"
-    [ "$(cut -d' ' -f1 build/results/all/verdicts | sort | uniq -c | xargs)" = '1 failed 6 passed' ] ||
+    [ "$(cut -d' ' -f1 build/results/all/verdicts | sort | uniq -c | xargs)" = '1 failed 7 passed' ] ||
         fail "the verdicts when $victim fails: $(cat build/results/all/verdicts)"
+    tail -n 1 "$work/out" | grep -qE '^[0-9]+ passed, ' || fail "the last line does not have the counts"
     cp "$work/saved" "$victim"
 done
 

@@ -206,3 +206,11 @@ set(longest paxos paxos_core detector snapshot recovery match kept journal "(sus
 list(JOIN longest "|" longest)
 list(FILTER wide_tests INCLUDE REGEX "mutants|^sim[.](${longest})$")
 set_property(TEST ${wide_tests} APPEND PROPERTY LABELS wide)
+
+# `./dev test` has the short simulations of the protocols on which a restart depends.
+foreach(name snapshot paxos_core recovery supervisor journal commit deadlock)
+  if(TARGET sim_${name})
+    set_property(TEST sim.${name}_determinism APPEND PROPERTY LABELS basic)
+    add_dependencies(basic_tests sim_${name})
+  endif()
+endforeach()

@@ -1,11 +1,11 @@
 # shellcheck shell=bash disable=SC2034,SC2154 # the variables are shared with ../common.sh and the tests
 # Read by the tests of --transparent, instead of ../common.sh. Their runs are an ordinary user's,
-# with $work as the working directory and $dir as DIR.
+# with $work as the working directory and $dir as DIR. With as_caller=yes, root stays root.
 # shellcheck source=tests/mpi/common.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../common.sh"
 
 [ -x "$build/libexec/cairn/cairn-companion" ] || skip "this build has no --transparent"
-has_ordinary_user /bin/sh || skip "there is no ordinary user"
+[ -n "${as_caller-}" ] || has_ordinary_user /bin/sh || skip "there is no ordinary user"
 work=$room/work
 dir=$room/state/run
 input=/dev/null # of the runs
