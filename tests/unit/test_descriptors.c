@@ -2,6 +2,7 @@
 #include "support/open_files.h"
 
 #include "foundation/base/array.h"
+#include "foundation/os/memory/group.h"
 #include "foundation/os/path.h"
 #include "foundation/os/proc.h"
 #include "transparent/image/descriptors/kinds.h"
@@ -599,6 +600,37 @@ static void many_descriptors(void)
     bed_round_trip(open_many, check_many);
 }
 
+#define PAIRS 200
+
+static void open_pairs(void)
+{
+    make_file("input", "");
+    for (int i = 0; i < PAIRS; i++) {
+        put(open("input", O_RDONLY), 100 + i);
+        put(dup(100 + i), 600 - i);
+    }
+}
+
+static void check_pairs(void)
+{
+    for (int i = 0; i < PAIRS; i++) {
+        MUST(lseek(100 + i, 1, SEEK_CUR) == 1 && lseek(600 - i, 0, SEEK_CUR) == 1);
+        MUST((fcntl(100 + i, F_GETFL) & O_NONBLOCK) == 0);
+    }
+}
+
+/* Comparing each with each would take more than 600 reads for a pair. */
+static void many_duplicates(void)
+{
+    uint64_t before = 0;
+    uint64_t after = 0;
+
+    (void)cairn_counter_read("/proc/thread-self", "io", "syscr", &before);
+    bed_round_trip(open_pairs, check_pairs);
+    (void)cairn_counter_read("/proc/thread-self", "io", "syscr", &after);
+    CU_ASSERT((after - before) / PAIRS < 200);
+}
+
 static void open_everything(void)
 {
     open_pipes();
@@ -642,6 +674,8 @@ static void on_an_old_kernel(void)
     pipes();
     sockets();
     events();
+    spent_watches();
+    many_duplicates();
 }
 
 UNIT_MAIN("descriptors", {"begin", bed_enter}, {"named files", named_files}, {"shared by fork", shared_by_fork},

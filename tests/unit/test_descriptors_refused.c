@@ -156,6 +156,32 @@ static void watch_closed(void)
     put(eventfd(0, 0), 11);
 }
 
+static void watch_closed_and_open(void)
+{
+    watch_closed();
+    MUST(epoll_ctl(10, EPOLL_CTL_ADD, 11, &(struct epoll_event){EPOLLIN, {0}}) == 0);
+}
+
+static void check_not_watched(void)
+{
+    MUST(epoll_ctl(10, EPOLL_CTL_DEL, 11, NULL) != 0 && errno == ENOENT);
+}
+
+static void closed_watches(void)
+{
+    bed b = {.prepare = watch_closed, .check = check_not_watched};
+
+    bed_expect(&b, bed_save(&b, true), CAIRN_E_STATE, "watches the closed descriptor 11");
+    free(b.section);
+    bed_refuses(watch_closed_and_open, "watches the closed descriptor 11");
+}
+
+static void without_kcmp(void)
+{
+    bed_imitate_old_kernel();
+    closed_watches();
+}
+
 static void open_other_process(void)
 {
     char path[64];
@@ -207,7 +233,7 @@ static void others(void)
     bed_defers(open_terminal, NULL, "whose other end is not open in the program");
     bed_refuses(open_message_queue, "is the POSIX message queue /cairn-test-");
     bed_refuses(open_inotify, "is an inotify instance that watches a file whose path is unknown,");
-    bed_refuses(watch_closed, "watches the closed descriptor 11");
+    closed_watches();
     bed_refuses(open_other_process, "of another program");
     bed_refuses(open_removed_directory, "a directory that is no longer at its path");
     bed_refuses(link_temporary_file, "linked to an unknown name");
@@ -329,4 +355,5 @@ static void lower_limit(void)
 }
 
 UNIT_MAIN("descriptors refused", {"begin", bed_enter}, {"sockets", sockets}, {"pipes", pipes}, {"others", others},
-          {"changed files", changed_files}, {"a foreign lock", foreign_lock}, {"a lower limit", lower_limit})
+          {"changed files", changed_files}, {"a foreign lock", foreign_lock}, {"a lower limit", lower_limit},
+          {"without kcmp", without_kcmp})

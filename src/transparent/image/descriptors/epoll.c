@@ -12,16 +12,65 @@
 #include <sys/syscall.h>
 #include <unistd.h>
 
-/* The watched file, if the process of `set` still has it under the number by which it was added. */
+typedef struct watch_probe {
+    int set, target; /* borrowed */
+    int number;
+} watch_probe;
+
+/* The key of an entry is the description with its number, so adding it again fails with EEXIST.
+ * This runs in a child, where that number can be taken. */
+static int add_again(void *context)
+{
+    const watch_probe *probe = context;
+    const int set = probe->set == probe->number ? dup(probe->set) : probe->set;
+
+    if (set < 0 || dup2(probe->target, probe->number) < 0) {
+        return errno;
+    }
+    if (epoll_ctl(set, EPOLL_CTL_ADD, probe->number, &(struct epoll_event){0}) == 0) {
+        return epoll_ctl(set, EPOLL_CTL_DEL, probe->number, NULL) == 0 ? ENOENT : errno;
+    }
+    /* The last three mean that this set cannot watch such a file. */
+    return errno == EEXIST ? 0 : errno == EPERM || errno == EINVAL || errno == ELOOP ? ENOENT : errno;
+}
+
+/* Returns 0 if the set watches this very description, ENOENT if not, or another errno. The inode
+ * tells that only for a socket: all eventfds have the same one. */
+static int check_watched(const fd_scan *scan, const fd_entry *set, const fd_entry *target)
+{
+    struct kcmp_epoll_slot slot = {.efd = (uint32_t)set->number, .tfd = (uint32_t)target->number};
+    const long order = syscall(SYS_kcmp, set->pid, set->pid, KCMP_EPOLL_TFD, target->number, &slot);
+
+    if (order >= 0 || S_ISSOCK(target->mode)) {
+        return order > 0 ? ENOENT : 0;
+    }
+    watch_probe probe = {cairn_fd_borrow(scan, set), cairn_fd_borrow(scan, target), target->number};
+    const int result = probe.set >= 0 && probe.target >= 0 ? cairn_fd_call_in_child(add_again, &probe, 0) : EBADF;
+
+    cairn_close(&probe.set);
+    cairn_close(&probe.target);
+    return result;
+}
+
+/* Several entries may have one number, but the open descriptor can be the target of only one. */
+static bool is_described(const cairn_descriptors *model, const fd_entry *set, uint32_t number)
+{
+    for (size_t i = 0; i < model->watch_count; i++) {
+        const fd_watch *watch = &model->watches[i];
+
+        if (watch->process == set->process && watch->set == (uint32_t)set->number && watch->target == number) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* The descriptor with this number and inode in the process of `set`, or NULL. */
 static const fd_entry *find_target(const fd_scan *scan, const fd_entry *set, uint32_t number, uint64_t inode)
 {
-    struct kcmp_epoll_slot slot = {.efd = (uint32_t)set->number, .tfd = number};
-
     for (const fd_entry *entry = scan->entries; entry < scan->entries + scan->count; entry++) {
         if (entry->process == set->process && set->process != FD_IN_TRANSIT && entry->number == (int)number) {
-            return entry->inode == inode && syscall(SYS_kcmp, set->pid, set->pid, KCMP_EPOLL_TFD, number, &slot) <= 0
-                       ? entry
-                       : NULL;
+            return entry->inode == inode ? entry : NULL;
         }
     }
     return NULL;
@@ -118,10 +167,15 @@ cairn_status cairn_fd_describe_watches(fd_scan *scan, const fd_entry *entries, s
             const fd_entry *found =
                 set == NULL || holder->process < set->process ? find_target(scan, holder, watch.target, inode) : NULL;
 
-            set = found != NULL ? holder : set;
-            target = found != NULL ? found : target;
+            errno = found != NULL ? check_watched(scan, holder, found) : ENOENT;
+            if (errno == 0) {
+                set = holder;
+                target = found;
+            } else if (errno != ENOENT) {
+                return cairn_fd_fail(holder, "identify its entries without kcmp", error);
+            }
         }
-        if (set == NULL || target == NULL) {
+        if (set == NULL || target == NULL || is_described(model, set, watch.target)) {
             return cairn_fd_refuse(entries, error, "an epoll set that watches the closed descriptor %u", watch.target);
         }
         watch.process = set->process;

@@ -10,10 +10,13 @@
 
 #include <errno.h>
 #include <linux/kcmp.h>
+#include <sched.h>
+#include <signal.h>
 #include <stdio.h>
 #include <sys/stat.h>
 #include <sys/syscall.h>
 #include <sys/sysmacros.h>
+#include <sys/wait.h>
 #include <unistd.h>
 
 #define NAME_BYTES 80
@@ -130,13 +133,28 @@ int cairn_fd_open_entry(const fd_entry *entry, int flags)
     return cairn_fd_open_own(cairn_proc_path(path, entry->pid, "fd/%d", entry->number), flags, entry->mode);
 }
 
-/* Reads the entry's information, also again. Returns false with errno set. */
+int cairn_fd_call_in_child(int (*function)(void *), void *context, int shared)
+{
+    _Alignas(16) char stack[32768];
+    sigset_t all;
+    sigset_t before;
+    int status = 0;
+
+    (void)sigfillset(&all);
+    (void)pthread_sigmask(SIG_SETMASK, &all, &before);
+    const pid_t child = clone(function, stack + sizeof stack, CLONE_VM | CLONE_VFORK | shared, context);
+    const bool has_run = child > 0 && waitpid(child, &status, __WALL) == child;
+
+    (void)pthread_sigmask(SIG_SETMASK, &before, NULL);
+    return has_run && WIFEXITED(status) ? WEXITSTATUS(status) : ECHILD;
+}
+
+/* Reads the entry's information. Returns false with errno set. */
 static bool read_information(fd_entry *entry)
 {
     char path[CAIRN_PATH_BYTES];
     int64_t position = 0;
 
-    free(entry->info);
     if (cairn_file_read(cairn_proc_path(path, entry->pid, "fdinfo/%d", entry->number), SIZE_MAX, &entry->info, NULL,
                         NULL) != CAIRN_OK) {
         return false;
@@ -272,44 +290,99 @@ static bool group_by_kcmp(fd_entry *entries, size_t begin, size_t end)
     return !failed;
 }
 
-static bool may_be_same(const fd_entry *a, const fd_entry *b)
+/* Entries of an inode that differ in this order have different descriptions. */
+static int by_appearance(const void *left, const void *right)
 {
-    return ((a->flags ^ b->flags) & ~(uint32_t)O_CLOEXEC) == 0 && (a->flags & O_PATH) == 0 &&
-           strcmp(a->link, b->link) == 0;
+    const fd_entry *a = left;
+    const fd_entry *b = right;
+    const int order = ORDER(a->flags | O_CLOEXEC, b->flags | O_CLOEXEC);
+
+    return order != 0 ? order : strcmp(a->link, b->link);
 }
 
-/* Moves the entries that share the description of entries[first] behind it, and sets *next to the
- * entry after them. A flag that is changed through one descriptor shows in all that share it. */
-static cairn_status gather_by_flag(fd_scan *scan, size_t first, size_t end, size_t *next, cairn_error *error)
+static int by_first(const void *left, const void *right)
 {
-    fd_entry *entries = scan->entries;
-    const int flags = (int)entries[first].flags;
+    return ORDER(((const fd_entry *)left)->first, ((const fd_entry *)right)->first);
+}
+
+/* A description is marked by inverting its O_NONBLOCK, which shows in all of its descriptors. */
+static bool set_mark(const fd_entry *entry, int fd, bool is_marked)
+{
+    return fcntl(fd, F_SETFL, (int)entry->flags ^ (is_marked ? O_NONBLOCK : 0)) == 0;
+}
+
+static bool read_mark(const fd_entry *entry, bool *is_marked)
+{
+    fd_entry now = {.pid = entry->pid, .number = entry->number};
+    const bool ok = read_information(&now);
+
+    *is_marked = ((now.flags ^ entry->flags) & O_NONBLOCK) != 0;
+    free(now.info);
+    return ok;
+}
+
+/* Numbers the descriptions of entries that look alike, in their fields `first`. An entry that shows
+ * no mark yet has a new description, which is borrowed and marked. The marks then spell out the
+ * numbers, one bit in each round, so the cost is n log n. */
+static cairn_status number_by_marks(const fd_scan *scan, fd_entry *entries, size_t count, cairn_error *error)
+{
+    int *const borrowed = malloc(count * sizeof *borrowed);
+    size_t found = 0;
+    bool is_marked = false;
     bool ok = true;
-    int fd = -1;
 
-    entries[first].first = first;
-    *next = first + 1;
-    for (size_t i = first + 1; i < end && ok; i++) {
-        if (!may_be_same(&entries[first], &entries[i])) {
-            continue;
-        }
-        if (fd < 0) {
-            fd = cairn_fd_borrow(scan, &entries[first]);
-            ok = fd >= 0 && fcntl(fd, F_SETFL, flags ^ O_NONBLOCK) == 0;
-        }
-        ok = ok && read_information(&entries[i]);
-        if (ok && !may_be_same(&entries[first], &entries[i])) {
-            fd_entry same = entries[i];
-
-            same.flags ^= O_NONBLOCK;
-            same.first = first;
-            entries[i] = entries[*next];
-            entries[(*next)++] = same;
+    if (borrowed == NULL) {
+        return cairn_fd_no_memory(error);
+    }
+    for (size_t i = 0; i < count && ok; i++) {
+        entries[i].first = 0;
+        ok = read_mark(&entries[i], &is_marked);
+        if (ok && !is_marked) {
+            entries[i].first = found;
+            borrowed[found] = cairn_fd_borrow(scan, &entries[i]);
+            ok = borrowed[found] >= 0 && set_mark(entries, borrowed[found++], true);
         }
     }
-    ok = (fd < 0 || fcntl(fd, F_SETFL, flags) == 0) && ok;
-    cairn_close(&fd);
-    return ok ? CAIRN_OK : cairn_fd_fail(&entries[first], "find its duplicates without kcmp", error);
+    for (size_t bit = 1; bit < found && found < count; bit *= 2) {
+        for (size_t i = 0; i < found && ok; i++) {
+            ok = set_mark(entries, borrowed[i], (i & bit) != 0);
+        }
+        for (size_t i = 0; i < count && ok; i++) {
+            ok = read_mark(&entries[i], &is_marked);
+            entries[i].first |= is_marked ? bit : 0;
+        }
+    }
+    for (size_t i = 0; i < found; i++) {
+        ok = set_mark(entries, borrowed[i], false) && ok;
+        cairn_close(&borrowed[i]);
+    }
+    free(borrowed);
+    return ok ? CAIRN_OK : cairn_fd_fail(entries, "find its duplicates without kcmp", error);
+}
+
+/* Containers forbid kcmp. A descriptor with O_PATH takes no mark, and has no state to share. */
+static cairn_status group_by_marks(fd_scan *scan, size_t begin, size_t end, cairn_error *error)
+{
+    fd_entry *const entries = scan->entries;
+    cairn_status status = CAIRN_OK;
+
+    qsort(entries + begin, end - begin, sizeof *entries, by_appearance);
+    for (size_t from = begin, to = begin + 1; from < end && status == CAIRN_OK; from = to++) {
+        while (to < end && (entries[from].flags & O_PATH) == 0 && by_appearance(&entries[from], &entries[to]) == 0) {
+            to++;
+        }
+        if (to - from > 1) {
+            status = number_by_marks(scan, entries + from, to - from, error);
+            qsort(entries + from, to - from, sizeof *entries, by_first);
+        }
+        for (size_t i = from, previous = 0; i < to; i++) {
+            const size_t number = entries[i].first;
+
+            entries[i].first = i > from && number == previous ? entries[i - 1].first : i;
+            previous = number;
+        }
+    }
+    return status;
 }
 
 static cairn_status group(fd_scan *scan, cairn_error *error)
@@ -324,9 +397,7 @@ static cairn_status group(fd_scan *scan, cairn_error *error)
             end++;
         }
         if (!group_by_kcmp(scan->entries, begin, end)) {
-            for (size_t first = begin; first < end && status == CAIRN_OK;) {
-                status = gather_by_flag(scan, first, end, &first, error);
-            }
+            status = group_by_marks(scan, begin, end, error);
         }
     }
     return status;

@@ -42,6 +42,9 @@ bool cairn_fd_take_octal(const char **at, uint32_t *value);
  * a new one for the same file. */
 int cairn_fd_borrow(const fd_scan *scan, const fd_entry *entry);
 int cairn_fd_open_entry(const fd_entry *entry, int flags);
+/* Calls a function in a child that shares this process's memory, and what the flags of clone(2) in
+ * `shared` name. It must be async-signal-safe. Returns its result, which is 0 or an errno. */
+int cairn_fd_call_in_child(int (*function)(void *), void *context, int shared);
 
 /* Fails with CAIRN_E_STATE: "descriptor 5 of lmp (process 77) is WHAT, which cannot be saved". */
 #define cairn_fd_refuse(...) cairn_fd_reject(CAIRN_E_STATE, __VA_ARGS__)

@@ -8,10 +8,8 @@
 
 #include <errno.h>
 #include <sched.h>
-#include <signal.h>
 #include <stdio.h>
 #include <sys/stat.h>
-#include <sys/wait.h>
 #include <unistd.h>
 
 static const fd_address unnamed = {.bytes = sizeof(sa_family_t), .local = {.sun_family = AF_UNIX}};
@@ -58,21 +56,10 @@ static int bind_in_directory(void *context)
 /* A relative name is bound by a child that shares all but the working directory. */
 static bool try_bind(binding b)
 {
-    _Alignas(16) char stack[32768];
-    sigset_t all;
-    sigset_t before;
-    int status = 0;
-
     if (!cairn_address_is_path(b.name) || b.name->local.sun_path[0] == '/') {
         return bind(b.fd, &b.name->any, b.name->bytes) == 0;
     }
-    (void)sigfillset(&all);
-    (void)pthread_sigmask(SIG_SETMASK, &all, &before);
-    const pid_t child = clone(bind_in_directory, stack + sizeof stack, CLONE_VM | CLONE_VFORK | CLONE_FILES, &b);
-    const bool has_run = child > 0 && waitpid(child, &status, __WALL) == child;
-
-    (void)pthread_sigmask(SIG_SETMASK, &before, NULL);
-    errno = has_run && WIFEXITED(status) ? WEXITSTATUS(status) : ECHILD;
+    errno = cairn_fd_call_in_child(bind_in_directory, &b, CLONE_FILES);
     return errno == 0;
 }
 
