@@ -33,7 +33,7 @@ static void prepare(void)
     char base[CAIRN_PATH_BYTES];
     uint64_t seed = 1;
 
-    model_directory(dir);
+    sample_memory_directory(dir);
     (void)atexit(clean_up);
     rank = model_new(1, 3);
     rank.head.vector = clock;

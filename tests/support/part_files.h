@@ -282,13 +282,4 @@ static inline size_t model_files_beside(const char *path)
     return count;
 }
 
-/* The directory is in memory if that is possible, since these tests sync hundreds of files. */
-static inline void model_directory(char dir[CAIRN_PATH_BYTES])
-{
-    (void)cairn_path_format(dir, NULL, "/dev/shm/cairn-test-XXXXXX");
-    if (mkdtemp(dir) == NULL) {
-        sample_folder(dir);
-    }
-}
-
 #endif

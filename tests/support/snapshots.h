@@ -13,6 +13,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
+#include <sys/statvfs.h>
 #include <unistd.h>
 
 #define SAMPLE_RUN     "0123456789abcdef"
@@ -39,6 +40,18 @@ static inline void sample_folder(char path[PATH_ROOM])
     if (mkdtemp(path) == NULL) {
         perror(path);
         exit(2);
+    }
+}
+
+/* For tests that sync hundreds of files: a new directory in memory, if a GiB is free there. A
+ * container has only 64 MiB for all tests together. */
+static inline void sample_memory_directory(char path[PATH_ROOM])
+{
+    struct statvfs space;
+
+    (void)snprintf(path, PATH_ROOM, "/dev/shm/cairn-test-XXXXXX");
+    if (statvfs("/dev/shm", &space) != 0 || space.f_bavail * space.f_frsize < 1 << 30 || mkdtemp(path) == NULL) {
+        sample_folder(path);
     }
 }
 

@@ -20,7 +20,7 @@ static uint64_t seed = 1;
 
 static void begin(size_t count, cairn_state state)
 {
-    model_directory(dir);
+    sample_memory_directory(dir);
     (void)model_path(base, dir, 0);
     number = 0;
     rank_count = count;

@@ -418,12 +418,17 @@ static void what_cannot_be_undone(void)
     bed_resume(START);
     CU_ASSERT_TRUE(bed_shows(picture));
 
-    CALL(use_io_uring);
-    SHELL("echo on >>log");
-    CU_ASSERT_TRUE(refuses_cut("io_uring") && bed_contains(bed.warning, "cannot be rolled back any more"));
-    CU_ASSERT_TRUE(bed_refuses(START, CAIRN_E_MISMATCH, "io_uring"));
-    USER("touch $JOURNAL/force");
-    bed_resume(START);
+    /* A container's filter refuses the call before the journal's filter can report it. */
+    if (prctl(PR_GET_SECCOMP) != 0 && syscall(426, -1, 0, 0, 0, NULL, 0) < 0 && (errno == EPERM || errno == ENOSYS)) {
+        (void)puts("\nSKIPPED: journal_undo: a seccomp filter forbids io_uring");
+    } else {
+        CALL(use_io_uring);
+        SHELL("echo on >>log");
+        CU_ASSERT_TRUE(refuses_cut("io_uring") && bed_contains(bed.warning, "cannot be rolled back any more"));
+        CU_ASSERT_TRUE(bed_refuses(START, CAIRN_E_MISMATCH, "io_uring"));
+        USER("touch $JOURNAL/force");
+        bed_resume(START);
+    }
     CALL(use_x32);
     CU_ASSERT_TRUE(refuses_cut("32-bit") && bed_refuses(START, CAIRN_E_MISMATCH, "32-bit"));
     free(picture);

@@ -36,8 +36,7 @@ static void open_output(void)
 
 static void begin_on(int out)
 {
-    (void)setenv("TMPDIR", "/dev/shm", 0); /* every batch is synced */
-    sample_folder(directory);
+    sample_memory_directory(directory);
     console = (cairn_console){.out = out, .err = memfd_create("err", 0)};
     options = (cairn_run_options){.ranks = RANKS};
     memset(written, 0, sizeof written);

@@ -339,8 +339,7 @@ static bool try_case(int calls, int lost, bool has_foreign_end)
 
 static void make_directory(void)
 {
-    (void)setenv("TMPDIR", "/dev/shm", 0);
-    sample_folder(paths[LOG]);
+    sample_memory_directory(paths[LOG]);
     CU_ASSERT_PTR_NOT_NULL_FATAL(realpath(paths[LOG], directory));
     (void)cairn_path_join(paths[LOG], directory, "log");
     (void)cairn_rundir_child(paths[BATCH], directory, RUNDIR_BATCH, 0, NULL);

@@ -30,7 +30,7 @@ static void begin(uint64_t rows, uint64_t image_bytes)
                                                {.from = 3, .stream = 1, .sequence = 5, .lamport = 8},
                                                {.from = 69998, .sequence = 1, .bytes = 3, .payload = "you"}};
 
-    model_directory(dir);
+    sample_memory_directory(dir);
     for (uint32_t i = 0; i < RANKS; i++) {
         model_rank *rank = &ranks[i];
 

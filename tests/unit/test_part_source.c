@@ -136,7 +136,7 @@ static void add(const char *name, cairn_state_kind kind, size_t bytes)
 /* The names are not in their order, and one sorts behind the image. */
 static void begin(writer_kind kind)
 {
-    model_directory(dir);
+    sample_memory_directory(dir);
     rank = model_new(0, 1);
     add("h", CAIRN_STATE_BYTES, (5 * MIB) + 3);
     add("c", CAIRN_STATE_BYTES, MIB + 70001);

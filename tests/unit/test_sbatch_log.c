@@ -21,8 +21,7 @@ static int errors = -1; /* the test's own standard error */
 /* The log becomes standard error. */
 static void begin(const char *text)
 {
-    (void)setenv("TMPDIR", "/dev/shm", 0);
-    sample_folder(directory);
+    sample_memory_directory(directory);
     int fd = open(cairn_path_join(log_path, directory, "all.log"), O_WRONLY | O_CREAT | O_APPEND, 0600);
 
     errors = dup(STDERR_FILENO);
