@@ -58,7 +58,7 @@ static void by_system_calls(void)
     memcpy(section, &origin, sizeof origin);
     bed_restore(&bed);
     if (!bed.tree->control->namespace.is_active) {
-        (void)printf("\nSKIPPED: real ids: %s", bed.warnings);
+        (void)printf("\nSKIPPED: tree_ids: real ids: cannot %s\n", bed.tree->control->namespace.step);
         bed_free(&bed);
         return;
     }
@@ -80,7 +80,7 @@ static void a_state_in_place_of_an_id(void)
     size_t bytes = 0;
     tree_bed bed;
 
-    start_and_save(&bed, "gate");
+    start_and_save(&bed, "like_go");
     unsigned char *threads = section_of(&bed, CAIRN_SECTION_THREADS, &bytes);
     memcpy(threads + offsetof(cairn_image_thread, library), &joinable, sizeof joinable);
     bed_restore(&bed);
@@ -95,7 +95,19 @@ static void without_mounts(void)
     bed_refuse_call(SYS_mount, EPERM);
     start_and_save(&bed, "gate");
     bed_restore(&bed);
+    CU_ASSERT_STRING_EQUAL(bed.warnings, "");
+    CU_ASSERT_EQUAL(bed_finish(&bed), 0);
+
+    start_and_save(&bed, "like_go");
+    bed_restore(&bed);
     CU_ASSERT(strstr(bed.warnings, "process ids are emulated (cannot ") != NULL);
+    CU_ASSERT_EQUAL(bed_finish(&bed), 0);
+
+    bed_start(&bed, CAIRN_ARGV("sh", "-c", "install image_subject tail; echo rustix >>tail; exec ./tail gate"));
+    CU_ASSERT_FATAL(bed_await_gate(&bed));
+    BED_OK(&bed, bed_save(&bed));
+    bed_restore(&bed);
+    CU_ASSERT(strstr(bed.warnings, "tail may make system calls") != NULL);
     CU_ASSERT_EQUAL(bed_finish(&bed), 0);
 }
 

@@ -82,21 +82,9 @@ static void write_log(const cairn_run_options *options, json_t *results)
     json_decref(log);
 }
 
-void cairn_probe_log(const cairn_run_options *options, const cairn_launcher_traits *traits, cairn_console *console)
+static void warn_of(const json_t *results, size_t first, cairn_console *console)
 {
-    /* The limits of a login node say nothing about the ranks. */
-    const bool has_ranks_here = traits->is_local || options->allocation.nodes.count > 0;
-    json_t *const results = json_array();
-
-    (void)cairn_probe_try_memory(results, 0);
-    const size_t first_shown = has_ranks_here ? 0 : json_array_size(results);
-
-    if (mode_of(options) != SITE_NAMED) {
-        cairn_probe_judge_kernel(results, traits->host_lacks, SITE_BIT(mode_of(options)));
-    }
-    (void)cairn_probe_try_space(results, options->dir, 0);
-    write_log(options, results);
-    for (size_t i = first_shown; i < json_array_size(results); i++) {
+    for (size_t i = first; i < json_array_size(results); i++) {
         const json_t *const result = json_array_get(results, i);
 
         if (cairn_probe_verdict_of(result) != SITE_OK) {
@@ -105,5 +93,32 @@ void cairn_probe_log(const cairn_run_options *options, const cairn_launcher_trai
                                 cairn_probe_text(result, "cure"));
         }
     }
+}
+
+void cairn_probe_log(const cairn_run_options *options, const cairn_launcher_traits *traits, cairn_console *console)
+{
+    /* The limits of a login node say nothing about the ranks. */
+    const bool has_ranks_here = traits->is_local || options->allocation.nodes.count > 0;
+    const unsigned modes = SITE_BIT(mode_of(options));
+    json_t *const results = json_array();
+    json_t *const announced = json_array();
+
+    (void)cairn_probe_try_memory(results, 0);
+    if (has_ranks_here) {
+        (void)json_array_extend(announced, results);
+    }
+    if (mode_of(options) != SITE_NAMED) {
+        cairn_probe_judge_kernel(results, traits->host_lacks, modes);
+        cairn_probe_judge_kernel(announced, cairn_features_announced(traits->host_lacks), modes);
+    }
+    const size_t first_of_space = json_array_size(results);
+
+    (void)cairn_probe_try_space(results, options->dir, 0);
+    write_log(options, results);
+    if (!options->kind.is_step) { /* since the script has started, only the space can have changed */
+        warn_of(announced, 0, console);
+    }
+    warn_of(results, first_of_space, console);
+    json_decref(announced);
     json_decref(results);
 }

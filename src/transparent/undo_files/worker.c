@@ -13,6 +13,7 @@
 #include "foundation/os/file.h"
 #include "foundation/os/notify.h"
 #include "foundation/os/path.h"
+#include "foundation/os/rank/launcher_numbers.h"
 #include "foundation/os/thread.h"
 #include "foundation/rundir/claim/contents.h"
 #include "foundation/rundir/config.h"
@@ -196,7 +197,9 @@ static void set_apart(task *t)
     if (status == CAIRN_E_STATE) {
         (void)snprintf(text, sizeof text, "%s, so --undo-files releases the program's fcntl locks: use flock",
                        t->error.text);
-        warn(NULL, text);
+        if (cairn_launcher_numbers_read().local_rank == 0) {
+            warn(NULL, text);
+        }
     } else if (status != CAIRN_OK) {
         files_fail(worker.process, &t->error);
     }

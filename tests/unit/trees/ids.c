@@ -364,6 +364,12 @@ static void case_daemon(void)
     gate();
 }
 
+static void case_like_go(void)
+{
+    (void)signal(SIGURG, _exit);
+    gate();
+}
+
 int main(int argc, char **argv)
 {
     static const struct {
@@ -372,7 +378,7 @@ int main(int argc, char **argv)
     } cases[] = {{"library", case_library},         {"owners", case_owners}, {"file", case_attributes_of_a_file},
                  {"cut_in_exec", case_cut_in_exec}, {"raw", case_raw},       {"sessions", case_sessions},
                  {"own_deaths", case_own_deaths},   {"daemon", case_daemon}, {"container", case_container},
-                 {"traced", case_traced},           {"gate", gate}};
+                 {"traced", case_traced},           {"gate", gate},          {"like_go", case_like_go}};
 
     for (size_t i = 0; argc == 2 && i < sizeof cases / sizeof *cases; i++) {
         if (strcmp(argv[1], cases[i].name) == 0) {

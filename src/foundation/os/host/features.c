@@ -199,7 +199,8 @@ static const struct {
                                 "there is no seccomp listener",
                                 {NULL, "ptrace takes its place: writes to files are slower, and no debugger can attach",
                                  "ptrace takes its place: writes to files are slower, and no debugger can attach"},
-                                "use Linux 5.5 or later, outside a container that has its own listener"},
+                                "use Linux 5.5 or later. If you do, a container or WSL's mirrored networking has taken "
+                                "the only listener: run outside it, or set networkingMode=nat in .wslconfig"},
     [CAIRN_FEATURE_PTRACE] = {"ptrace",
                               can_trace,
                               true,
@@ -260,6 +261,13 @@ static bool lacks(uint32_t lacking, cairn_feature feature)
     return (lacking & (1U << (unsigned)feature)) != 0;
 }
 
+uint32_t cairn_features_announced(uint32_t lacking)
+{
+    const uint32_t fallback = lacks(lacking, CAIRN_FEATURE_LISTENER) ? 1U << CAIRN_FEATURE_PTRACE : 0;
+
+    return lacking & (1U << CAIRN_FEATURE_LISTENER | 1U << CAIRN_FEATURE_RESTORE | fallback);
+}
+
 cairn_feature_verdict cairn_feature_judge(uint32_t lacking, cairn_feature feature, cairn_feature_mode mode)
 {
     cairn_feature_verdict verdict = {
@@ -276,7 +284,7 @@ cairn_feature_verdict cairn_feature_judge(uint32_t lacking, cairn_feature featur
         (void)snprintf(setting, sizeof setting, " (kernel.yama.ptrace_scope is %u)", cairn_yama_scope());
     }
     verdict.level = has_no_filter || feature == CAIRN_FEATURE_RESTORE ? CAIRN_FEATURE_IMPOSSIBLE : CAIRN_FEATURE_WEAKER;
-    verdict.cure = has_no_filter ? YAMA_CURE ", or use Linux 5.5 or later" : verdict.cure;
+    verdict.cure = has_no_filter ? YAMA_CURE ", or use Linux 5.5 or later with a free listener" : verdict.cure;
     (void)snprintf(verdict.text, sizeof verdict.text, "%s%s%s, so %s", features[feature].lack,
                    has_no_filter ? " and ptrace is forbidden" : "", setting,
                    has_no_filter ? "changes of files cannot be rolled back" : consequence);

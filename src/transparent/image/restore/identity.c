@@ -1,5 +1,6 @@
 /* Gives a restored tree what /proc has shown of it: ids, start times and executables. */
 #include "foundation/base/parse.h"
+#include "foundation/os/debug_log.h"
 #include "foundation/os/file.h"
 #include "foundation/os/path.h"
 #include "foundation/os/proc.h"
@@ -9,9 +10,11 @@
 #include <stdio.h>
 #include <sys/mman.h>
 #include <sys/prctl.h>
+#include <sys/stat.h>
 
 #define LOWEST_NEW_ID  300 /* the kernel begins here after it has wrapped around */
 #define DEFAULT_ID_MAX 32768
+#define SEARCHED_BYTES (16 << 20) /* of an executable */
 /* With glibc 2.43, the agents of earlier releases have stored a state of the thread in place of the
  * id that glibc knows. */
 #define HIGHEST_STATE 3
@@ -124,36 +127,80 @@ void cairn_restore_executable(cairn_image_restore *restore, size_t index)
     cairn_close(&executable);
 }
 
-/* Go is known by its handler for this signal. */
-static bool has_go(const cairn_image_restore *restore)
+/* Programs in Rust, such as Ubuntu's coreutils, make raw system calls through this crate. */
+static bool has_rustix(const char *executable)
 {
+    static const char name[] = "rustix";
+    const size_t length = sizeof name - 1;
+    char piece[1 << 16];
+    int fd = open(executable, O_RDONLY | O_CLOEXEC | O_NONBLOCK);
+    ssize_t bytes = sizeof piece;
     bool is_found = false;
 
-    for (size_t i = 0; i < restore->image.process_count && !is_found; i++) {
-        is_found = cairn_proc_catches(restore->processes[i].pid, SIGURG);
+    for (uint64_t at = 0; at < SEARCHED_BYTES && bytes == sizeof piece && !is_found; at += sizeof piece - length) {
+        bytes = cairn_pread_all(fd, piece, sizeof piece, at);
+        is_found = bytes > 0 && memmem(piece, (size_t)bytes, name, length) != NULL;
     }
+    cairn_close(&fd);
     return is_found;
 }
 
-/* With a container every resume translates the ids, so only a program that will notice is told. */
+/* The name of a program that is likely to bypass the C library, or NULL. Go is known by its handler
+ * for SIGURG. */
+static const char *find_raw_caller(const cairn_image_restore *restore)
+{
+    for (size_t i = 0; i < restore->image.process_count; i++) {
+        const char *const executable = restore->origin.processes[i].executable;
+
+        if (cairn_proc_catches(restore->processes[i].pid, SIGURG) || has_rustix(executable)) {
+            return cairn_path_base(executable);
+        }
+    }
+    return NULL;
+}
+
+static bool has_own_clocks(pid_t pid)
+{
+    char path[CAIRN_PATH_BYTES];
+    struct stat own;
+    struct stat other;
+
+    return stat(cairn_proc_path(path, 0, "ns/time"), &own) == 0 &&
+           (stat(cairn_proc_path(path, pid, "ns/time"), &other) != 0 || own.st_ino != other.st_ino);
+}
+
+/* Many systems allow no namespaces, so only a program that may notice is told. */
+static void warn_of_clocks(const cairn_image_restore *restore)
+{
+    const char *const program = find_raw_caller(restore);
+
+    if (program != NULL) {
+        cairn_restore_warn(
+            restore,
+            "no time namespace can be made. %.64s may read clocks without the C library, and then sees them jump",
+            program);
+    }
+}
+
 static void warn_of_translation(const cairn_image_restore *restore)
 {
     const cairn_tree_control_namespace *request = &restore->tree->control->namespace;
+    const char *const program = find_raw_caller(restore);
     char cause[128] = "an earlier resume has translated them";
 
-    if (restore->container_count > 0 && !has_go(restore)) {
-        return;
-    }
     if (restore->container_count > 0) {
         (void)snprintf(cause, sizeof cause, "it has a container");
     } else if (request->parent_id != 0) {
         (void)snprintf(cause, sizeof cause, "cannot %.*s: %s", (int)sizeof request->step, request->step,
                        strerror(request->error));
     }
-    cairn_restore_warn(restore,
-                       "the program's old process ids are emulated (%s). System calls that bypass the C library, as "
-                       "those of Go do, see new ids and this host's clocks",
-                       cause);
+    CAIRN_DEBUG(DEBUG_RESTORE, "process ids are translated: %s", cause);
+    if (program != NULL) {
+        cairn_restore_warn(restore,
+                           "the program's old process ids are emulated (%s). %.64s may make system calls without the C "
+                           "library, which see new ids and this host's clocks",
+                           cause, program);
+    }
 }
 
 void cairn_restore_identities(cairn_image_restore *restore)
@@ -176,6 +223,9 @@ void cairn_restore_identities(cairn_image_restore *restore)
     control->session = restore->origin.tree.session;
     if (control->namespace.is_active) {
         control->id_count = 0;
+        if (!has_own_clocks(restore->processes[0].pid)) {
+            warn_of_clocks(restore);
+        }
     } else if (!restore->options->translates_ids) {
         warn_of_translation(restore);
     }

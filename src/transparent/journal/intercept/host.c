@@ -43,7 +43,7 @@ void jn_warn_of_host(const cairn_journal_options *options, const char *tools)
     }
     is_done = true;
     const uint32_t known = (uint32_t)cairn_config_number(CONFIG_HOST_LACKS, 0);
-    const uint32_t lacking = ask_tracer(tools);
+    const uint32_t lacking = cairn_features_announced(ask_tracer(tools));
 
     for (unsigned feature = 0; feature < CAIRN_FEATURES; feature++) {
         const cairn_feature_verdict verdict = cairn_feature_judge(lacking, (cairn_feature)feature, mode);
