@@ -11,6 +11,7 @@
 #include "foundation/base/build.h"
 #include "foundation/base/text.h"
 #include "foundation/os/shell.h"
+#include "foundation/os/thread.h"
 #include "foundation/rundir/config.h"
 #include "foundation/rundir/preloads.h"
 
@@ -189,6 +190,7 @@ CAIRN_BEFORE_LIBRARIES(shed_preloads_in_job);
 int main(int argc, char **argv)
 {
     reserve_standard_streams();
+    cairn_thread_limit_stacks();
     list_commands();
     if (argc < 2) {
         fprintf(stderr, "cairn: no command: expected one to run, as in `cairn mpirun -n 4 ./solver`, or one of ");

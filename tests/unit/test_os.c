@@ -141,6 +141,28 @@ static void more_than_a_pipe_holds(void)
     cairn_close(&ends[0]);
 }
 
+static _Thread_local volatile char private_array[2 * CAIRN_STACK_BYTES];
+
+static void *measure_stack(void *bytes)
+{
+    pthread_attr_t attributes;
+
+    if (private_array[0] == 0 && pthread_getattr_np(pthread_self(), &attributes) == 0) {
+        (void)pthread_attr_getstacksize(&attributes, bytes);
+        (void)pthread_attr_destroy(&attributes);
+    }
+    return NULL;
+}
+
+static void stack_beside_local_variables(void)
+{
+    pthread_t thread;
+    size_t bytes = 0;
+
+    CU_ASSERT(cairn_thread_start(&thread, measure_stack, &bytes) == 0 && pthread_join(thread, NULL) == 0);
+    CU_ASSERT(bytes >= 3 * CAIRN_STACK_BYTES && bytes < 4 * CAIRN_STACK_BYTES);
+}
+
 static bool is_not_c(const char *name)
 {
     return strcmp(name, "c") != 0;
@@ -231,4 +253,4 @@ static void shell_words(void)
 
 UNIT_MAIN("os", {"paths", paths}, {"a long path", long_path_names_no_file}, {"files", files},
           {"a pipe", more_than_a_pipe_holds}, {"directories", directories}, {"times", times}, {"cores", cores},
-          {"shell words", shell_words})
+          {"shell words", shell_words}, {"a stack", stack_beside_local_variables})

@@ -1,6 +1,7 @@
 #include "foundation/os/thread.h"
 
 #include <errno.h>
+#include <link.h>
 #include <signal.h>
 #include <stdlib.h>
 #include <sys/prctl.h>
@@ -21,9 +22,39 @@ static void *run_named(void *allocated)
     return task.run(task.argument);
 }
 
+static int add_local_storage(struct dl_phdr_info *object, size_t size, void *bytes)
+{
+    (void)size;
+    for (size_t i = 0; i < object->dlpi_phnum; i++) {
+        *(size_t *)bytes += object->dlpi_phdr[i].p_type == PT_TLS ? object->dlpi_phdr[i].p_memsz : 0;
+    }
+    return 0;
+}
+
+/* glibc takes a thread's local variables out of its stack, and a program's threadprivate arrays may
+ * be of any size. */
+static void init_attributes(pthread_attr_t *attributes)
+{
+    size_t bytes = CAIRN_STACK_BYTES;
+
+    (void)dl_iterate_phdr(add_local_storage, &bytes);
+    (void)pthread_attr_init(attributes);
+    (void)pthread_attr_setstacksize(attributes, bytes);
+}
+
+void cairn_thread_limit_stacks(void)
+{
+    pthread_attr_t attributes;
+
+    init_attributes(&attributes);
+    (void)pthread_setattr_default_np(&attributes);
+    (void)pthread_attr_destroy(&attributes);
+}
+
 int cairn_thread_start(pthread_t *thread, void *(*run)(void *), void *argument)
 {
     thread_task *const task = malloc(sizeof *task);
+    pthread_attr_t attributes;
     sigset_t all;
     sigset_t before;
 
@@ -31,10 +62,12 @@ int cairn_thread_start(pthread_t *thread, void *(*run)(void *), void *argument)
         return ENOMEM;
     }
     *task = (thread_task){.run = run, .argument = argument};
+    init_attributes(&attributes);
     (void)sigfillset(&all);
     (void)pthread_sigmask(SIG_SETMASK, &all, &before);
-    const int failure = pthread_create(thread, NULL, run_named, task);
+    const int failure = pthread_create(thread, &attributes, run_named, task);
 
+    (void)pthread_attr_destroy(&attributes);
     (void)pthread_sigmask(SIG_SETMASK, &before, NULL);
     if (failure != 0) {
         free(task);

@@ -6,6 +6,7 @@
 #include "foundation/base/parse.h"
 #include "foundation/os/notify.h"
 #include "foundation/os/proc.h"
+#include "foundation/os/thread.h"
 #include "foundation/rundir/config.h"
 #include "foundation/rundir/paths.h"
 #include "foundation/rundir/preloads.h"
@@ -22,6 +23,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/prctl.h>
+#include <sys/resource.h>
 #include <sys/timerfd.h>
 #include <unistd.h>
 
@@ -365,6 +367,18 @@ static companion *new_companion(char **command)
     return c;
 }
 
+/* The program inherits the user's limit, which MPI's threads in this process do not need. */
+static void set_stack_sizes(void)
+{
+    struct rlimit limit;
+
+    cairn_thread_limit_stacks();
+    if (cairn_config_is_set(CONFIG_SCRIPT_STACK) && getrlimit(RLIMIT_STACK, &limit) == 0) {
+        limit.rlim_cur = cairn_leading_u64(cairn_config_text(CONFIG_SCRIPT_STACK), limit.rlim_cur);
+        (void)setrlimit(RLIMIT_STACK, &limit);
+    }
+}
+
 CAIRN_SHEDS_PRELOADS;
 
 int main(int argc, char **argv)
@@ -382,6 +396,7 @@ int main(int argc, char **argv)
         cairn_notify(CAIRN_ERROR, "out of memory");
         return CAIRN_EXIT_FAILURE;
     }
+    set_stack_sizes();
     cairn_preloads_withhold();
     cairn_stacks_delegate();
     const cairn_status status = cairn_init(&c->process, &argc, &argv);

@@ -12,4 +12,19 @@ expect_code 0 "$what"
 expect_count "$err" 'warning' 1
 expect_text "$err" 'warning: .* no seccomp listener.*WSL' "$what"
 expect_text "$dir/log/site.json" 'no time namespace' "$what"
+
+what="no second stack of the program's size fits into the address space"
+(ulimit -S -s 4000000 -v 4000000) 2>/dev/null || { left_out "a large stack: the hard limit is lower" && report; }
+write_job <<'JOB'
+ulimit -s
+sh -c "$gated" waiting
+ulimit -s
+JOB
+fresh
+as_user+=(prlimit --stack=4096000000: --as=4096000000:)
+begin_transparent --script --interval off -- "$job"
+await_text "$out" 'waiting begins' && take_snapshot && kill_program 0
+open_ranks && finish
+expect_code 0 "$what"
+expect_count "$out" '^4000000$' 2
 report
