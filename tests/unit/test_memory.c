@@ -192,6 +192,26 @@ static void a_polled_limit(void)
     CU_ASSERT(setrlimit(RLIMIT_RSS, &before) == 0);
 }
 
+static void cpu_quotas(void)
+{
+    put("proc/self/mountinfo", "40 36 0:36 / /both rw - cgroup cgroup rw,cpu,cpuacct\n"
+                               "41 36 0:37 / /sets rw - cgroup cgroup rw,cpuset\n");
+    put("proc/self/cgroup", "0::/pod/box\n");
+    put("sys/fs/cgroup/pod/box/cpu.max", "max 100000\n");
+    CU_ASSERT(cairn_group_processors(root, 64) == 64);
+    put("sys/fs/cgroup/pod/cpu.max", "250000 100000\n");
+    CU_ASSERT(cairn_group_processors(root, 64) == 3 && cairn_group_processors(root, 2) == 2);
+    put("sys/fs/cgroup/pod/box/cpu.max", "1000 100000\n");
+    CU_ASSERT(cairn_group_processors(root, 64) == 1);
+
+    put("proc/self/cgroup", "6:cpuset:/other\n5:cpu,cpuacct:/box\n0::/pod/box\n");
+    put("both/box/cpu.cfs_period_us", "50000\n");
+    put("both/box/cpu.cfs_quota_us", "-1\n");
+    CU_ASSERT(cairn_group_processors(root, 64) == 64);
+    put("both/box/cpu.cfs_quota_us", "200000\n");
+    CU_ASSERT(cairn_group_processors(root, 64) == 4);
+}
+
 static void end(void)
 {
     CU_ASSERT(cairn_memory_available("") > 0);
@@ -200,4 +220,5 @@ static void end(void)
 
 UNIT_MAIN("memory", {"a folder", begin}, {"a bare host", a_bare_host}, {"groups of version 2", groups_of_version_2},
           {"groups of version 1", groups_of_version_1}, {"other mount points", other_mount_points},
-          {"margins", margins}, {"kills", kills}, {"a polled limit", a_polled_limit}, {"this host, and the end", end})
+          {"margins", margins}, {"kills", kills}, {"a polled limit", a_polled_limit}, {"CPU quotas", cpu_quotas},
+          {"this host, and the end", end})

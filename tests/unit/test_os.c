@@ -5,6 +5,7 @@
 #include "foundation/os/durable.h"
 #include "foundation/os/file.h"
 #include "foundation/os/host.h"
+#include "foundation/os/memory/group.h"
 #include "foundation/os/path.h"
 #include "foundation/os/shell.h"
 #include "foundation/os/thread.h"
@@ -219,7 +220,7 @@ static void cores(void)
     cpu_set_t all;
     cpu_set_t one;
 
-    CU_ASSERT(cairn_cpu_cores() >= 1 && cairn_cpu_cores() <= cairn_host_threads());
+    CU_ASSERT(cairn_cpu_cores() >= 1 && cairn_group_processors("", cairn_cpu_cores()) <= cairn_host_threads());
     CPU_ZERO(&one);
     CPU_SET((size_t)sched_getcpu(), &one);
     CU_ASSERT(sched_getaffinity(0, sizeof all, &all) == 0 && sched_setaffinity(0, sizeof one, &one) == 0);

@@ -19,7 +19,7 @@ uint64_t cairn_place_host(void);
 uint64_t cairn_place(void);
 /* An id of the kernel and the network namespace: processes with the same one share a loopback. */
 uint64_t cairn_place_network(void);
-/* The hardware threads on which this process may run, at least 1. os/cpu/cores.h counts cores. */
+/* The hardware threads that affinity and CPU quota allow, at least 1. See also os/cpu/cores.h. */
 uint32_t cairn_host_threads(void);
 /* Fills `data` from the kernel's generator. It is good for ids and for secrets. `error` may be NULL. */
 cairn_status cairn_random(void *data, size_t bytes, cairn_error *error);

@@ -1,6 +1,7 @@
 #include "foundation/os/host.h"
 
 #include "foundation/os/file.h"
+#include "foundation/os/memory/group.h"
 
 #include <errno.h>
 #include <sched.h>
@@ -70,7 +71,7 @@ uint32_t cairn_host_threads(void)
     const bool known = sched_getaffinity(0, sizeof allowed, &allowed) == 0;
     const long count = known ? CPU_COUNT(&allowed) : sysconf(_SC_NPROCESSORS_ONLN);
 
-    return count > 0 ? (uint32_t)count : 1;
+    return count > 0 ? cairn_group_processors("", (uint32_t)count) : 1;
 }
 
 cairn_status cairn_random(void *data, size_t bytes, cairn_error *error)

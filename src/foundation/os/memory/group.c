@@ -43,10 +43,10 @@ static char *read_table(const char *root, const char *file)
     return text;
 }
 
-static bool lists_memory(char *list)
+static bool lists(char *list, const char *controller)
 {
     for (const char *word; (word = strsep(&list, ",")) != NULL;) {
-        if (strcmp(word, "memory") == 0) {
+        if (strcmp(word, controller) == 0) {
             return true;
         }
     }
@@ -55,7 +55,7 @@ static bool lists_memory(char *list)
 
 /* Of the lines "4:cpu,memory:/path", and "0::/path" for version 2. A controller that version 1 has
  * is missing in version 2. Returns the version. */
-static int find_membership(char *table, const char **path)
+static int find_membership(char *table, const char *controller, const char **path)
 {
     int version = 0;
 
@@ -64,7 +64,7 @@ static int find_membership(char *table, const char **path)
         char *controllers = strsep(&line, ":");
         const bool is_unified = line != NULL && controllers[0] == '\0';
 
-        if (is_unified || (line != NULL && lists_memory(controllers))) {
+        if (is_unified || (line != NULL && lists(controllers, controller))) {
             version = is_unified ? 2 : 1;
             *path = line;
         }
@@ -95,12 +95,12 @@ typedef struct group_mount {
 } group_mount;
 
 /* Of a line "40 36 0:36 TOP POINT rw,relatime - cgroup cgroup rw,memory". */
-static bool parse_mount(char *line, int version, group_mount *mount)
+static bool parse_mount(char *line, int version, const char *controller, group_mount *mount)
 {
     char *fields[5];
     char *type = strstr(line, version == 1 ? " - cgroup " : " - cgroup2 ");
 
-    if (type == NULL || (version == 1 && !lists_memory(strrchr(type, ' ') + 1))) {
+    if (type == NULL || (version == 1 && !lists(strrchr(type, ' ') + 1, controller))) {
         return false;
     }
     for (size_t i = 0; i < 5; i++) {
@@ -120,19 +120,20 @@ static const char *path_below(const char *path, const char *top)
     return strncmp(path, top, bytes) == 0 && (path[bytes] == '/' || path[bytes] == '\0') ? path + bytes : NULL;
 }
 
-cairn_memory_group cairn_memory_group_find(const char *root)
+/* `usual` is the mount point of the controller in version 1, in case the table shows none. */
+static cairn_memory_group find_group(const char *root, const char *controller, const char *usual)
 {
     char *memberships = read_table(root, "proc/self/cgroup");
     const char *path = "";
-    cairn_memory_group group = {.version = find_membership(memberships, &path)};
+    cairn_memory_group group = {.version = find_membership(memberships, controller, &path)};
     char *mounts = group.version == 0 ? NULL : read_table(root, "proc/self/mountinfo");
-    const char *point = group.version == 1 ? "/sys/fs/cgroup/memory" : "/sys/fs/cgroup";
+    const char *point = group.version == 1 ? usual : "/sys/fs/cgroup";
     const char *below = NULL;
 
     /* The mount that shows the most groups above this one; of equal ones, the last. */
     for (char *rest = mounts, *line; (line = strsep(&rest, "\n")) != NULL;) {
         group_mount mount;
-        const char *end = parse_mount(line, group.version, &mount) ? path_below(path, mount.top) : NULL;
+        const char *end = parse_mount(line, group.version, controller, &mount) ? path_below(path, mount.top) : NULL;
 
         if (end != NULL && (below == NULL || end <= below)) {
             below = end;
@@ -151,6 +152,11 @@ cairn_memory_group cairn_memory_group_find(const char *root)
     return group;
 }
 
+cairn_memory_group cairn_memory_group_find(const char *root)
+{
+    return find_group(root, "memory", "/sys/fs/cgroup/memory");
+}
+
 void cairn_memory_group_ascend(cairn_memory_group *group)
 {
     char *slash = strrchr(group->path, '/');
@@ -160,4 +166,33 @@ void cairn_memory_group_ascend(cairn_memory_group *group)
     } else {
         group->version = 0;
     }
+}
+
+/* Without a quota, version 1 has "-1", and version 2 "max PERIOD". */
+static bool read_quota(const cairn_memory_group *group, uint64_t *quota, uint64_t *period)
+{
+    char path[CAIRN_PATH_BYTES];
+    char text[64];
+    const char *at = text;
+
+    if (group->version == 1) {
+        return cairn_counter_read(group->path, "cpu.cfs_quota_us", NULL, quota) &&
+               cairn_counter_read(group->path, "cpu.cfs_period_us", NULL, period);
+    }
+    (void)cairn_file_read_start(cairn_path_join(path, group->path, "cpu.max"), text, sizeof text);
+    return cairn_take_u64(&at, quota) && cairn_take_spaces(&at) && cairn_take_u64(&at, period);
+}
+
+uint32_t cairn_group_processors(const char *root, uint32_t count)
+{
+    for (cairn_memory_group at = find_group(root, "cpu", "/sys/fs/cgroup/cpu"); at.version != 0;
+         cairn_memory_group_ascend(&at)) {
+        uint64_t quota = 0;
+        uint64_t period = 0;
+
+        if (read_quota(&at, &quota, &period) && quota > 0 && period > 0 && (quota - 1) / period < count) {
+            count = (uint32_t)((quota - 1) / period) + 1;
+        }
+    }
+    return count;
 }

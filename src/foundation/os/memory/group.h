@@ -1,4 +1,4 @@
-/* The control groups that account for this process's memory, and their files. */
+/* The control groups that account for this process's memory and processor time, and their files. */
 #ifndef CAIRN_OS_MEMORY_GROUP_H
 #define CAIRN_OS_MEMORY_GROUP_H
 
@@ -19,6 +19,9 @@ typedef struct cairn_memory_group {
 cairn_memory_group cairn_memory_group_find(const char *root);
 /* Moves to the group above. At the mount point, `version` becomes 0. */
 void cairn_memory_group_ascend(cairn_memory_group *group);
+
+/* How many of `count` processors the CPU quotas of this process's groups allow, rounded up. */
+uint32_t cairn_group_processors(const char *root, uint32_t count);
 
 /* Reads the number in a file of the kernel: the one after `name` at the beginning of a line, or
  * with NULL the first. false: there is none, or it is "max". */

@@ -3,6 +3,7 @@
 #include "rank/runtime/runtime_parts.h"
 
 #include "foundation/base/array.h"
+#include "foundation/os/memory/group.h"
 #include "rank/channel/launched.h"
 
 #include <stdlib.h>
@@ -335,7 +336,8 @@ static bool has_own_core(const cairn_process *p)
 {
     const uint32_t here = cairn_launcher_numbers_read().local_count;
 
-    return (here > 0 && here < p->count ? here : p->count) <= sysconf(_SC_NPROCESSORS_ONLN); /* spares sleep */
+    return (here > 0 && here < p->count ? here : p->count) <=
+           cairn_group_processors("", (uint32_t)sysconf(_SC_NPROCESSORS_ONLN)); /* spares sleep */
 }
 
 cairn_status cairn_channels_open(cairn_process *p, bool vectors)

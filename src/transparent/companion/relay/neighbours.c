@@ -5,6 +5,7 @@
 #include "foundation/base/array.h"
 #include "foundation/os/file.h"
 #include "foundation/os/host.h"
+#include "foundation/os/memory/group.h"
 #include "foundation/rundir/config.h"
 #include "rank/runtime/idle.h"
 
@@ -149,7 +150,8 @@ cairn_status relay_meet(cairn_relay *relay, uint64_t passed)
     free(all);
     if (status == CAIRN_OK) {
         list_lanes(relay);
-        header->is_oversubscribed = relay->local_count > sysconf(_SC_NPROCESSORS_ONLN);
+        header->is_oversubscribed =
+            relay->local_count > cairn_group_processors("", (uint32_t)sysconf(_SC_NPROCESSORS_ONLN));
         relay->polls_link = cairn_idle_needs_polling(relay->process);
         header->needs_polling = relay->neighbour_count + 1 < relay->count || relay->polls_link;
     }
