@@ -186,6 +186,19 @@ has_ordinary_user() {
     return 1
 }
 
+# inspect COMMAND...: it reads private files in /proc of the ordinary user's processes. Root needs
+# CAP_SYS_PTRACE for that, and lacks it in a container.
+inspect() {
+    local name bits
+    while read -r name bits && [ "$name" != CapEff: ]; do :; done </proc/self/status
+    if ((0x$bits >> 19 & 1)); then "$@"; else "${ordinary[@]}" "$@"; fi
+}
+
+# A moved run needs these namespaces.
+need_user_namespaces() {
+    "${ordinary[@]}" unshare --user --map-current-user --mount true 2>/dev/null || skip "the user can make no namespace"
+}
+
 # Run a command: its output goes to $out, its errors to $err, its status to $code. A limit of time, in seconds of a good machine, since
 # a hang is a failure.
 limit=60
@@ -438,7 +451,7 @@ grown() {
         case " $* " in
         *" $(sed 's/.*history-\([0-9]*\)-.*/\1/' <<<"$file") "*) continue ;;
         esac
-        [ -d "/proc/${file##*-}" ] || continue
+        ! is_dead "${file##*-}" || continue
         [ "$(stat -c %s "$file")" -gt $((size + ${enough:-1000})) ] || return 1
     done < <(grep -v ' total$' "$room/mark")
 }

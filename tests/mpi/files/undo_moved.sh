@@ -3,7 +3,7 @@
 plain_environment=yes
 # shellcheck source=tests/mpi/files/common.sh
 . "$(dirname "$0")/common.sh"
-unshare --user --map-current-user --mount true 2>/dev/null || skip "the user can make no namespace"
+need_user_namespaces
 writer=$tools/layer_writer
 reference plain 2 "$writer" 40
 

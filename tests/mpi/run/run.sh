@@ -146,7 +146,7 @@ run "$cairn" run --dir "$dir" -n 3 -- "$fake" --ms 50
 expect_code 0 "going on after a killed supervisor"
 expect_text "$err" 'resuming the unfinished run' "going on after a killed supervisor"
 for rank in $ranks; do
-    until_true 20 [ ! -e "/proc/$rank" ] || fail "a rank of the killed supervisor lives on"
+    until_true 20 is_dead "$rank" || fail "a rank of the killed supervisor lives on"
 done
 fresh
 begin_lasting 50000 "$cairn" run --dir "$dir" -n 2 -- "$fake" --ms 50

@@ -3,6 +3,7 @@
 # A copy warns of an open file that it cannot follow.
 # shellcheck source=tests/mpi/script/common.sh
 . "$(dirname "$0")/common.sh"
+need_user_namespaces
 
 export data=$room/home/data open=$room/open
 write_job <<'EOF'

@@ -170,7 +170,7 @@ until_true "$limit" test -s "$room/other"
 pass end
 resume
 expect_code 0 "$what"
-[ "$(readlink /proc/"$neighbour"/fd/9)" = "$work/lock" ] || fail "$what: the lock file was replaced"
+[ "$(inspect readlink /proc/"$neighbour"/fd/9)" = "$work/lock" ] || fail "$what: the lock file was replaced"
 pass other
 wait "$neighbour" || fail "$what: the other job has failed"
 expect_lines "$work/all.txt" "$what" own other

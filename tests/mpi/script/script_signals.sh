@@ -40,7 +40,7 @@ SCRIPT
 slow_commands() {
     local id
     for id in $(processes_of 0); do
-        ! grep -q libslow "/proc/$id/maps" || echo "$id"
+        ! inspect grep -q libslow "/proc/$id/maps" || echo "$id"
     done 2>/dev/null
 }
 have_all_started() { [ "$(slow_commands | wc -l)" -eq 4 ]; }

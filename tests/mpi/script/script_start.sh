@@ -6,7 +6,8 @@ unset HWLOC_PLUGINS_PATH HWLOC_COMPONENTS
 
 # settings_of PID
 settings_of() {
-    tr '\0' '\n' <"/proc/$1/environ" | grep -E '^(HWLOC_|PMIX_MCA_gds=|CAIRN_HOST_LACKS=)' | sort | paste -s -d ' '
+    inspect grep -zE '^(HWLOC_|PMIX_MCA_gds=|CAIRN_HOST_LACKS=)' "/proc/$1/environ" | tr '\0' '\n' |
+        sort | paste -s -d ' '
 }
 
 echo "- companions look for no devices, and programs keep their environment"

@@ -26,7 +26,7 @@ pid_of() {
 none_of() {
     local id
     for id in $1; do
-        ! kill -0 "$id" 2>/dev/null || return 1
+        is_dead "$id" || return 1
     done
 }
 

@@ -220,8 +220,8 @@ job_processes() {
 }
 
 left_over() {
-    grep -lzxF "TEST_OWNER=$room" /proc/[0-9]*/environ 2>/dev/null | cut -d/ -f3
-    find /proc/[0-9]*/cwd -maxdepth 0 \( -lname "$work" -o -lname "$work/*" \) 2>/dev/null | cut -d/ -f3
+    inspect grep -lzxF "TEST_OWNER=$room" /proc/[0-9]*/environ 2>/dev/null | cut -d/ -f3
+    inspect find /proc/[0-9]*/cwd -maxdepth 0 \( -lname "$work" -o -lname "$work/*" \) 2>/dev/null | cut -d/ -f3
 }
 
 is_none_left() {

@@ -45,4 +45,4 @@ expect_untouched() {
     describe "$1" | diff "$room/before" - >"$room/differences" || show=$room/differences fail "$what: $1 was changed"
 }
 
-"${ordinary[@]}" unshare --user --map-current-user --mount true 2>/dev/null || skip "the user can make no namespace"
+need_user_namespaces

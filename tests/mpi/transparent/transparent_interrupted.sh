@@ -23,7 +23,7 @@ shut_gate() {
 # has_open RANK PATTERN: its companion has.
 has_open() {
     local companion
-    companion=$(companion_of "$1") && find "/proc/$companion/fd" -lname "$2" | grep -q .
+    companion=$(companion_of "$1") && inspect find "/proc/$companion/fd" -lname "$2" | grep -q .
 }
 
 afresh "during a snapshot, with 16 MiB a rank"

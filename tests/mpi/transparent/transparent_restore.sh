@@ -28,7 +28,7 @@ damage() {
 }
 
 has_open() {
-    find "/proc/$(companion_of "$1")/fd" -lname "$2" | grep -q .
+    inspect find "/proc/$(companion_of "$1")/fd" -lname "$2" | grep -q .
 }
 
 afresh "relaunched; damaged between the check and the read"

@@ -17,7 +17,7 @@ begin_storm() {
 # With lanes, rank 0's program has mapped its own port, and two parts of each other one.
 uses_way() {
     local program maps
-    program=$(program_of 0) && maps=$(<"/proc/$program/maps") || return
+    program=$(program_of 0) && maps=$(inspect cat "/proc/$program/maps") || return
     if [ "$(grep -c 'memfd:cairn-disposable' <<<"$maps")" -ge 5 ]; then
         [ "$1" = lanes ]
     elif [[ $maps == *libfabric* ]]; then

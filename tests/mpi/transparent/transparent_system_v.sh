@@ -18,7 +18,8 @@ expect_objects_left() {
     open_gates
     finish
     expect_code 0 "$what"
-    ipcrm -Q "$key" -S "$key" -Q $((key + 1)) -S $((key + 1)) || fail "$what: the program's objects are gone"
+    "${ordinary[@]}" ipcrm -Q "$key" -S "$key" -Q $((key + 1)) -S $((key + 1)) ||
+        fail "$what: the program's objects are gone"
 }
 
 has_ended() {

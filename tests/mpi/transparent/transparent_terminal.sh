@@ -49,7 +49,7 @@ is_paused() {
 }
 
 is_writing() {
-    grep -Eq 'pipe_w|^0$' "/proc/$(supervisor)/wchan"
+    inspect grep -Eq 'pipe_w|^0$' "/proc/$(supervisor)/wchan"
 }
 
 pause() {

@@ -50,7 +50,7 @@ done
 write_call=$(call_number write)
 # The program's next write waits for the listener.
 has_stopped_writing() {
-    grep -q "^$write_call 0x" "/proc/$1/syscall" && grep -q seccomp "/proc/$1/wchan"
+    inspect grep -q "^$write_call 0x" "/proc/$1/syscall" && inspect grep -q seccomp "/proc/$1/wchan"
 }
 
 # expect_refusal TEXT: then takes the user's change back.
@@ -76,7 +76,8 @@ what="a frozen companion admits no writes"
 begin_transparent "${command[@]}"
 await "the rollback" test "$work/log" -nt "$room/log"
 program=$(program_of 0) && companion=$(companion_of 0) && kill -STOP "$companion"
-if [ "$(cat "/proc/$program/wchan" 2>/dev/null)" != "" ] && cat "/proc/$program/syscall" >/dev/null 2>&1; then
+if [ "$(inspect cat "/proc/$program/wchan" 2>/dev/null)" != "" ] &&
+    inspect cat "/proc/$program/syscall" >/dev/null 2>&1; then
     await "the end of the writes" has_stopped_writing "$program"
 fi
 kill -CONT "$companion"
