@@ -45,8 +45,15 @@ reach 4 && kill_program 0 && await_recoveries 1
 reach 5 && take_snapshot
 reach 6 && kill_job
 collect_output
-run "$cairn" verify "$dir"
+run "${as_user[@]}" "$cairn" verify "$dir"
 expect_code 0 "$what: cairn verify"
+expect_text "$out" "^warning: .* not checked, since the directory $work/locked-6 is unreadable" "$what"
+[ "$(stat -c %a "$work/locked-6")" = 0 ] || fail "$what: cairn verify has changed a mode"
+chmod 500 "$work"/locked-6{,/in}
+run "${as_user[@]}" "$cairn" verify "$dir"
+expect_code 0 "$what: cairn verify of readable directories"
+expect_no_text "$out" 'not checked' "$what"
+chmod 300 "$work/locked-6/in" && chmod 0 "$work/locked-6"
 rm -r "$scratch"
 begin_transparent "${command[@]}"
 expect_completion

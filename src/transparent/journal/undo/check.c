@@ -5,8 +5,10 @@
 #include "foundation/os/time.h"
 #include "transparent/journal/undo/undo.h"
 
+#include <errno.h>
 #include <stdio.h>
 #include <string.h>
+#include <unistd.h>
 
 static jn_reach reach(void *context, const jn_entry *root)
 {
@@ -192,6 +194,35 @@ static cairn_status check_revoked(const jn_undo *u)
     return CAIRN_OK;
 }
 
+/* A dry run changes no mode, so it cannot look into a directory that the undo would unlock
+ * (store/permissions.c). Returns whether that has ended the check. */
+static bool warn_if_locked_out(const jn_undo *u)
+{
+    const jn_fault *fault = &u->plan.fault;
+    char path[CAIRN_PATH_BYTES];
+    struct stat about;
+
+    if (!u->is_dry || fault->error != EACCES || fault->path == NULL) {
+        return false;
+    }
+    (void)snprintf(path, sizeof path, "%s", fault->path);
+    while (lstat(path, &about) != 0 || !S_ISDIR(about.st_mode) || about.st_uid != geteuid() ||
+           (~about.st_mode & (S_IRUSR | S_IXUSR)) == 0) {
+        char *slash = strrchr(path, '/');
+
+        if (slash == NULL) {
+            return false;
+        }
+        *slash = '\0';
+    }
+    char text[sizeof path + 100];
+
+    (void)snprintf(text, sizeof text, "the program's files were not checked, since the directory %s is unreadable",
+                   path);
+    jn_warn(u, text, "a resume makes it readable, and checks them then");
+    return true;
+}
+
 static cairn_status check(jn_undo *u)
 {
     cairn_journal *journal = u->journal;
@@ -240,7 +271,7 @@ static cairn_status check(jn_undo *u)
     }
     if (!is_possible) {
         jn_debug_refused(u);
-        return jn_explain(u);
+        return warn_if_locked_out(u) ? CAIRN_OK : jn_explain(u);
     }
     if (check_revoked(u) != CAIRN_OK) {
         return CAIRN_E_MISMATCH;

@@ -18,7 +18,8 @@ typedef struct cairn_dry_run {
     void *context;
 } cairn_dry_run;
 
-/* Fails as cairn_journal_undo would, with the same text. */
+/* Fails as cairn_journal_undo would, with the same text. If only a change of a directory's mode
+ * would let it find out, it warns and succeeds. */
 cairn_status cairn_journal_dry_run(const cairn_dry_run *run, cairn_error *error);
 
 #endif
