@@ -421,6 +421,9 @@ void jn_create_place(jn_request *request, const jn_place *place, jn_creation cre
         }
         is_added = request->failure == 0 && running.path != NULL && jn_add_running(request->journal, running);
     }
+    if (is_added && running.is_temporary) {
+        jn_begin_creation(request->journal, place->path);
+    }
     free(is_added ? NULL : running.path);
     free(parent);
 }

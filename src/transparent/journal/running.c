@@ -97,11 +97,12 @@ static bool finish(cairn_journal *journal, size_t index, bool has_returned)
         outcome = JN_UNKNOWN; /* it may have returned since the counters were read */
     }
     if (call.path != NULL) {
-        /* Without the result, the undo accepts an empty file in the slot. */
-        (void)jn_created(&journal->recorder, call.path, &call.creation);
+        /* This comes first, since the undo ends only the creations that lack their result. */
         if (call.is_temporary) {
             jn_own(journal, call.path);
         }
+        /* Without the result, the undo accepts an empty file in the slot. */
+        (void)jn_created(&journal->recorder, call.path, &call.creation);
         free(call.path);
     } else {
         jn_finish(&journal->recorder, call.file, outcome);

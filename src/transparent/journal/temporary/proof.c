@@ -22,7 +22,11 @@ enum {
     STATE = 16, /* an inode had this size and time */
     WRITING,    /* it was being written in this second, or was mapped, and had or got this size */
     LENGTH,     /* a node had this size */
-    CHMOD       /* a step has changed the mode of an inode since its snapshot */
+    CHMOD,      /* a step has changed the mode of an inode since its snapshot */
+    /* Of these three, the one that was stored last holds. */
+    CREATING,        /* the run is about to make a node with this name in this directory */
+    NOT_CREATING,    /* that creation has ended */
+    CREATING_NOTHING /* all creations have ended */
 };
 
 /* ---------------------------------------------------------------- nodes */
@@ -98,7 +102,7 @@ static void remember(cairn_journal *journal, const void *data, size_t bytes)
 
     for (size_t at = 0; at + sizeof digest <= bytes; at += sizeof digest) {
         memcpy(&digest, (const char *)data + at, sizeof digest);
-        (void)jn_table_set(&journal->temporary.facts.digests, digest, 0, 1);
+        (void)jn_remember_fact(&journal->temporary.facts, digest);
     }
 }
 
@@ -115,6 +119,9 @@ static void store(cairn_journal *journal, const void *data, size_t bytes, const 
 
     if (journal->temporary.facts.is_loaded) {
         remember(journal, data, bytes);
+    }
+    if (journal->temporary.scratch.is_dry) {
+        return;
     }
     if (journal->temporary.scratch.is_on) {
         jn_scratch_store_facts(journal, data, bytes, made);
@@ -143,17 +150,67 @@ void jn_add_fact(cairn_journal *journal, const jn_found *found, jn_fact fact)
     store(journal, &digest, sizeof digest, NULL);
 }
 
+/* Identifies a name in a directory, even after that was renamed. Returns 0 if there is no such
+ * directory, and outside a job script. */
+static uint64_t slot_of(const cairn_journal *journal, const char *path)
+{
+    const char *name = cairn_path_base(path);
+    char parent[CAIRN_PATH_BYTES];
+    struct statx about;
+    uint64_t key = 0;
+
+    return journal->temporary.scratch.is_on && jn_identify(journal, cairn_path_parent(parent, path), &about, &key) == 0
+               ? key + journal->disk.files.digest(name, strlen(name))
+               : 0;
+}
+
+static void store_creation(cairn_journal *journal, const char *path, uint64_t kind)
+{
+    const uint64_t slot = slot_of(journal, path);
+    const uint64_t digest = digest_of(journal, kind, slot, 0, 0);
+
+    if (slot != 0) {
+        store(journal, &digest, sizeof digest, kind == CREATING ? path : NULL);
+    }
+}
+
+void jn_begin_creation(cairn_journal *journal, const char *path)
+{
+    store_creation(journal, path, CREATING);
+}
+
+void jn_end_creation(cairn_journal *journal, const char *path)
+{
+    store_creation(journal, path, NOT_CREATING);
+}
+
+void jn_end_all_creations(cairn_journal *journal)
+{
+    const uint64_t digest = digest_of(journal, CREATING_NOTHING, 0, 0, 0);
+
+    store(journal, &digest, sizeof digest, NULL);
+}
+
 void jn_add_made(cairn_journal *journal, const char *path, bool is_appended)
 {
     jn_found found;
 
-    if (jn_find_node(journal, path, &found) == 0) {
-        const bool is_directory = S_ISDIR(found.about.stx_mode);
-        const uint64_t digests[] = {digest_of_fact(journal, &found, JN_FACT_MADE),
-                                    digest_of_fact(journal, &found, is_directory ? JN_FACT_MODE : JN_FACT_APPENDED)};
-
-        store(journal, digests, is_directory || is_appended ? sizeof digests : sizeof digests[0], path);
+    if (jn_find_node(journal, path, &found) != 0) {
+        jn_end_creation(journal, path);
+        return;
     }
+    const bool is_directory = S_ISDIR(found.about.stx_mode);
+    const uint64_t slot = slot_of(journal, path);
+    uint64_t digests[3] = {digest_of_fact(journal, &found, JN_FACT_MADE)};
+    size_t count = 1;
+
+    if (is_directory || is_appended) {
+        digests[count++] = digest_of_fact(journal, &found, is_directory ? JN_FACT_MODE : JN_FACT_APPENDED);
+    }
+    if (slot != 0) {
+        digests[count++] = digest_of(journal, NOT_CREATING, slot, 0, 0);
+    }
+    store(journal, digests, count * sizeof *digests, path);
 }
 
 static void load_file(cairn_journal *journal, const char *path)
@@ -177,7 +234,7 @@ static void load(cairn_journal *journal, bool of_all_ranks)
     }
     facts->is_loaded = true;
     if (journal->temporary.scratch.is_on) {
-        (void)jn_scratch_read_made(journal, &facts->digests, NULL, NULL);
+        (void)jn_scratch_read_made(journal, facts, NULL, NULL);
     } else if (!of_all_ranks) {
         load_file(journal, own_file(path, journal));
     } else {
@@ -189,10 +246,16 @@ static void load(cairn_journal *journal, bool of_all_ranks)
     }
 }
 
-static bool has(cairn_journal *journal, uint64_t digest)
+/* Returns 0 if the fact has no record. */
+static uint32_t last_record(cairn_journal *journal, uint64_t digest)
 {
     load(journal, true);
-    return jn_table_get(&journal->temporary.facts.digests, digest, 0) != 0;
+    return jn_table_get(&journal->temporary.facts.digests, digest, 0);
+}
+
+static bool has(cairn_journal *journal, uint64_t digest)
+{
+    return last_record(journal, digest) != 0;
 }
 
 void jn_forget_facts(jn_facts *facts)
@@ -392,7 +455,7 @@ static bool load_steps(cairn_journal *journal)
 
 /* ---------------------------------------------------------------- questions */
 
-bool jn_has_fact(cairn_journal *journal, const jn_found *found, jn_fact fact)
+static bool has_fact(cairn_journal *journal, const jn_found *found, jn_fact fact)
 {
     const uint64_t digest = digest_of_fact(journal, found, fact);
 
@@ -404,6 +467,28 @@ bool jn_has_fact(cairn_journal *journal, const jn_found *found, jn_fact fact)
         return has(journal, fact == JN_FACT_MODE ? digest_of(journal, CHMOD, found->about.stx_ino, 0, 0) : digest);
     }
     return fact == JN_FACT_MADE && has(journal, found->key); /* as release 67d0f18d has stored it */
+}
+
+/* The call may never have run, so a file with contents counts only if the run has written to it.
+ * What a directory holds needs facts of its own. */
+static bool is_being_created(cairn_journal *journal, const jn_found *found)
+{
+    const struct statx *about = &found->about;
+    const uint64_t slot = about->stx_uid == geteuid() ? slot_of(journal, found->path) : 0;
+    const uint32_t begun = last_record(journal, digest_of(journal, CREATING, slot, 0, 0));
+
+    return begun > last_record(journal, digest_of(journal, NOT_CREATING, slot, 0, 0)) &&
+           begun > last_record(journal, digest_of(journal, CREATING_NOTHING, 0, 0, 0)) &&
+           (!S_ISREG(about->stx_mode) || about->stx_size == 0 || has_fact(journal, found, JN_FACT_APPENDED) ||
+            has_fact(journal, found, JN_FACT_REWRITTEN));
+}
+
+bool jn_has_fact(cairn_journal *journal, const jn_found *found, jn_fact fact)
+{
+    if (fact == JN_FACT_MADE && !has_fact(journal, found, fact) && is_being_created(journal, found)) {
+        jn_add_made(journal, found->path, false);
+    }
+    return has_fact(journal, found, fact);
 }
 
 bool jn_is_proven(cairn_journal *journal, const jn_found *found)

@@ -3,7 +3,11 @@
  * has made a node, and that it has left a file in a state in which all bytes were its own.
  *
  * A fact is stored as its digest, in `made-R` of the journal, or in `made-HOST` of a job script.
- * These files are not synced. Without its facts a file is treated as somebody else's. */
+ * These files are not synced. Without its facts a file is treated as somebody else's.
+ *
+ * A kill may come between the creation of a node and its fact. A step's files are rebuilt before
+ * its undo could remove that node. So in a job script one more fact precedes each creation, and
+ * stands for JN_FACT_MADE until a later one ends it. */
 #ifndef CAIRN_JOURNAL_TEMPORARY_PROOF_H
 #define CAIRN_JOURNAL_TEMPORARY_PROOF_H
 
@@ -33,15 +37,27 @@ typedef enum jn_fact {
 
 typedef struct jn_facts {
     bool is_loaded, has_steps;
-    jn_table digests;
+    jn_table digests; /* the number of the last record of each */
+    uint32_t records;
 } jn_facts;
+
+static inline bool jn_remember_fact(jn_facts *facts, uint64_t digest)
+{
+    return jn_table_set(&facts->digests, digest, 0, ++facts->records);
+}
 
 /* Tells the node at a path from later ones with its inode. These two return 0 or an errno. */
 int jn_identify(const cairn_journal *journal, const char *path, struct statx *about, uint64_t *key);
 int jn_find_node(const cairn_journal *journal, const char *path, jn_found *found);
 
 void jn_add_fact(cairn_journal *journal, const jn_found *found, jn_fact fact);
-/* The run has just made this node. */
+/* Nothing has this path, and the run is about to make a node there. */
+void jn_begin_creation(cairn_journal *journal, const char *path);
+/* What gets this path from now on is not the result of that creation. */
+void jn_end_creation(cairn_journal *journal, const char *path);
+/* Ends all creations that have begun on this host. */
+void jn_end_all_creations(cairn_journal *journal);
+/* The run has just made this node, if there is one. That ends its creation. */
 void jn_add_made(cairn_journal *journal, const char *path, bool is_appended);
 /* All bytes of this file are the run's, or it has set the mode of this directory. */
 void jn_vouch(cairn_journal *journal, const char *path);
@@ -50,7 +66,8 @@ void jn_vouch(cairn_journal *journal, const char *path);
 void jn_vouch_known(cairn_journal *journal, const jn_known *known, cairn_pack *facts);
 void jn_store_facts(cairn_journal *journal, const cairn_pack *facts);
 
-/* These load the facts, which stay until jn_forget_facts. */
+/* These load the facts, which stay until jn_forget_facts. A node that turns out to be the result of
+ * an unfinished creation gets its facts now. */
 bool jn_has_fact(cairn_journal *journal, const jn_found *found, jn_fact fact);
 /* Whether the run has made the node, and nobody else's bytes are in it or on their way. */
 bool jn_is_proven(cairn_journal *journal, const jn_found *found);

@@ -38,6 +38,21 @@ static void note_shortened(const jn_undo *u)
     }
 }
 
+/* The undo may give the name of an unfinished creation back to a node that the run has not made. */
+static void end_creations(const jn_undo *u)
+{
+    for (uint32_t at = 1; at <= u->plan.slot_count; at++) {
+        const jn_slot *slot = &u->plan.slots[at];
+        const bool is_here = u->plan.nodes[slot->parent].state.mode != 0;
+        char *path = slot->creating > 0 && is_here ? jn_slot_path(&u->plan, at) : NULL;
+
+        if (path != NULL && jn_is_temporary(u->journal, path)) {
+            jn_end_creation(u->journal, path);
+        }
+        free(path);
+    }
+}
+
 static cairn_status apply(jn_undo *u)
 {
     cairn_journal *journal = u->journal;
@@ -57,6 +72,7 @@ static cairn_status apply(jn_undo *u)
     }
     jn_debug_plan(u);
     note_shortened(u);
+    end_creations(u);
     const bool ok = (u->plan.node_count == 0 && u->plan.ahead.count == 0) ||
                     (jn_plan_apply(&u->plan, &u->log->log) && jn_plan_guard(&u->plan, &journal->recorder));
 

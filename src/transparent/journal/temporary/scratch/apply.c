@@ -202,9 +202,12 @@ static bool may_be_common(const jn_scratch_item *item)
 static int make_node(rebuilding *r, const jn_scratch_item *item, cairn_status *status)
 {
     const jn_files *files = r->files;
+
+    jn_begin_creation(r->journal, item->path);
     int failure = files->make(files->context, item->path, (item->mode & S_IFMT) | OWNER_ALL, jn_item_target(item));
 
     if (failure != 0) {
+        jn_end_creation(r->journal, item->path);
         r->was_overtaken = failure == EEXIST;
         return failure;
     }
@@ -305,6 +308,9 @@ static void clear(rebuilding *r, const jn_scratch_items *parents)
             !jn_has_fact(r->journal, &present, JN_FACT_MADE)) {
             jn_sweep(&r->clearing, present.path);
         }
+    }
+    if (parents != NULL && parents->count > 0) { /* the sweep has met all that earlier sessions made */
+        jn_end_all_creations(r->journal);
     }
     for (size_t i = r->set->count; i-- > 0;) {
         const jn_scratch_item *item = &r->set->items[i];

@@ -1,4 +1,4 @@
-/* A record is the digest of a fact (proof.h), and a path with a NUL. If the run has made a node,
+/* A record is the digest of a fact (proof.h), and a path with a NUL. If the run makes a node,
  * that is the path of its directory, unless this process's last such record has it. Otherwise it is
  * empty. Only one host appends to the file, so appending is atomic. */
 #include "foundation/os/file.h"
@@ -39,7 +39,7 @@ void jn_scratch_store_facts(cairn_journal *journal, const void *digests, size_t 
     free(records.data);
 }
 
-cairn_status jn_scratch_read_made(const cairn_journal *journal, jn_table *keys, jn_scratch_items *parents,
+cairn_status jn_scratch_read_made(const cairn_journal *journal, jn_facts *facts, jn_scratch_items *parents,
                                   cairn_error *error)
 {
     char path[CAIRN_PATH_BYTES];
@@ -53,7 +53,7 @@ cairn_status jn_scratch_read_made(const cairn_journal *journal, jn_table *keys, 
         uint64_t key;
 
         memcpy(&key, data + at, sizeof key);
-        ok = (keys == NULL || jn_table_set(keys, key, 0, 1)) &&
+        ok = (facts == NULL || jn_remember_fact(facts, key)) &&
              (parents == NULL || parent[0] != '/' ||
               jn_items_put(parents, &(jn_scratch_item){0}, cairn_journal_present_path(journal, parent, path), ""));
         at += sizeof key + strlen(parent) + 1;

@@ -44,6 +44,7 @@
 #include "foundation/os/path.h"
 #include "transparent/journal/journal.h"
 #include "transparent/journal/store/segment.h"
+#include "transparent/journal/temporary/proof.h"
 
 #include <sys/stat.h>
 
@@ -138,10 +139,10 @@ bool jn_item_is_alike(const jn_scratch_item *item, const struct statx *about);
 cairn_status jn_scratch_no_memory(cairn_error *error);
 
 /* made.c */
-/* Appends digests. `made` is the path of the node that the first says was made, or NULL. */
+/* Appends digests. `made` is the path of the new node that the first is about, or NULL. */
 void jn_scratch_store_facts(cairn_journal *journal, const void *digests, size_t bytes, const char *made);
-/* Either `keys` gets the digests, or `parents` the directories in which nodes were made. */
-cairn_status jn_scratch_read_made(const cairn_journal *journal, jn_table *keys, jn_scratch_items *parents,
+/* Either `facts` gets the digests, or `parents` the directories in which nodes were made. */
+cairn_status jn_scratch_read_made(const cairn_journal *journal, jn_facts *facts, jn_scratch_items *parents,
                                   cairn_error *error);
 
 /* packs.c */
