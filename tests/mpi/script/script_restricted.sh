@@ -5,9 +5,11 @@
 
 what="an old kernel has no listener and no time namespace"
 write_job <<'JOB'
-mpirun -n 2 true
+mpirun -n 2 sh -c "$gated" step
 JOB
-LD_PRELOAD=$(reachable "$tools/preload_linux_4_18.so") run_transparent --script -- "$job"
+LD_PRELOAD=$(reachable "$tools/preload_linux_4_18.so") begin_transparent --script -- "$job"
+await_text "$out" 'step begins' && kill_program 0
+open_ranks && finish
 expect_code 0 "$what"
 expect_count "$err" 'warning' 1
 expect_text "$err" 'warning: .* no seccomp listener.*WSL' "$what"
@@ -20,7 +22,7 @@ ulimit -s
 sh -c "$gated" waiting
 ulimit -s
 JOB
-fresh
+fresh && rm "$room/open"
 as_user+=(prlimit --stack=4096000000: --as=4096000000:)
 begin_transparent --script --interval off -- "$job"
 await_text "$out" 'waiting begins' && take_snapshot && kill_program 0

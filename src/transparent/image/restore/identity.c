@@ -5,6 +5,7 @@
 #include "foundation/os/path.h"
 #include "foundation/os/proc.h"
 #include "transparent/image/restore/parts.h"
+#include "transparent/image/standin.h"
 
 #include <fcntl.h>
 #include <stdio.h>
@@ -146,14 +147,16 @@ static bool has_rustix(const char *executable)
 }
 
 /* The name of a program that is likely to bypass the C library, or NULL. Go is known by its handler
- * for SIGURG. */
+ * for SIGURG, which Cairn's stand-in has too. */
 static const char *find_raw_caller(const cairn_image_restore *restore)
 {
     for (size_t i = 0; i < restore->image.process_count; i++) {
         const char *const executable = restore->origin.processes[i].executable;
+        const char *const name = cairn_path_base(executable);
 
-        if (cairn_proc_catches(restore->processes[i].pid, SIGURG) || has_rustix(executable)) {
-            return cairn_path_base(executable);
+        if (strcmp(name, CAIRN_STANDIN_NAME) != 0 &&
+            (cairn_proc_catches(restore->processes[i].pid, SIGURG) || has_rustix(executable))) {
+            return name;
         }
     }
     return NULL;
