@@ -5,6 +5,7 @@
 #include "foundation/base/text.h"
 #include "foundation/os/file.h"
 #include "foundation/os/host/descendants.h"
+#include "foundation/os/proc.h"
 #include "foundation/os/shell.h"
 #include "foundation/os/time.h"
 #include "foundation/rundir/events.h"
@@ -183,6 +184,12 @@ static void kill_orphans(const char *step)
     cairn_run_record_free(record);
 }
 
+/* In a container without an init, a zombie stays for ever. /proc may hide other users. */
+static bool has_ended(pid_t pid)
+{
+    return kill(pid, 0) == 0 ? pid > 0 && cairn_proc_has_ended(pid) : errno == ESRCH;
+}
+
 static cairn_status await_lock(cairn_dir_lock *lock, const char *path, const cairn_run_options *options,
                                const cairn_identity *identity, cairn_console *console, cairn_error *error)
 {
@@ -196,7 +203,7 @@ static cairn_status await_lock(cairn_dir_lock *lock, const char *path, const cai
 
     while ((status = try_lock(lock, options, &other, error)) == CAIRN_E_BUSY || status == CAIRN_E_AGAIN) {
         other = read_holder(path);
-        const bool is_orphaned = other.process.is_local && kill(other.process.pid, 0) != 0 && errno == ESRCH;
+        const bool is_orphaned = other.process.is_local && has_ended(other.process.pid);
         const double now = cairn_monotonic();
         const double waited = now - started;
 
