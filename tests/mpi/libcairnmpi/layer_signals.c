@@ -109,6 +109,7 @@ int main(int argc, char **argv)
     }
     if (strcmp(argv[2], "exit") != 0) {
         MPI_Finalize();
+        (void)fputs("finalized\n", stderr);
     }
     return 0;
 }

@@ -110,4 +110,13 @@ terminate_all
 finish
 expect_code 85 "$what"
 expect_no_text "$err" '^got USR2' "$what"
+
+# Here mpirun is always suspended before the ranks get their signal. Above, that is a race.
+what="an unmodified program gets through MPI_Finalize during a stop"
+echo "- $what"
+start before finalize
+"$cairn" stop --timeout 0 "$dir" >/dev/null
+finish
+expect_code 85 "$what"
+expect_count "$err" '^finalized$' 2
 report

@@ -190,7 +190,8 @@ static void forward_sigusr1(const cairn_monitor *m)
 
 /* Stops ranks that have nothing to save like any program: with SIGTERM and time to clean up. mpirun
  * would give them none, and would kill the others as soon as one has ended. So it is suspended
- * until no rank is left on this host, and then ends those on other hosts. */
+ * until no rank is left on this host, and then ends those on other hosts. It continues earlier if
+ * all that are left wait for it, as they do in MPI_Finalize. */
 static void terminate_ranks(cairn_monitor *m)
 {
     const cairn_launch_plan *const plan = m->evidence.plan;
@@ -257,6 +258,9 @@ static void advance_shutdown(cairn_monitor *m, double now)
         if (plan->options->launcher->wraps_ranks ? m->evidence.report.ended_count >= cairn_plan_ranks(plan)
                                                  : cairn_processes_signal_ranks(cairn_run_key_of(plan), 0) == 0) {
             shutdown->phase = CAIRN_SHUTDOWN_FORCED;
+        } else if (cairn_processes_ranks_await_launcher(cairn_run_key_of(plan))) {
+            CAIRN_DEBUG(DEBUG_LAUNCH, "the launcher continues, since all ranks of this host wait for it");
+            (void)kill(m->launch->pid, SIGCONT);
         } else if (m->evidence.ranks.joined == 0) {
             cairn_processes_end_late_ranks(cairn_run_key_of(plan));
         }

@@ -2,6 +2,7 @@
 
 #include "foundation/base/array.h"
 #include "foundation/base/limits.h"
+#include "foundation/base/parse.h"
 #include "foundation/os/pid_handle.h"
 #include "foundation/os/proc.h"
 #include "foundation/os/rank/launcher_numbers.h"
@@ -10,6 +11,7 @@
 #include "foundation/rundir/requests/run_request.h"
 #include "foundation/rundir/workdir.h"
 
+#include <netinet/tcp.h>
 #include <signal.h>
 #include <string.h>
 #include <sys/stat.h>
@@ -156,6 +158,63 @@ void cairn_processes_end_late_ranks(cairn_run_key run)
             (void)cairn_pid_signal(&s.found, SIGTERM);
         }
     }
+}
+
+/* Reads "A:B" in hexadecimal, and keeps B. */
+static bool take_second(const char **at, uint64_t *value)
+{
+    return cairn_take_spaces(at) && cairn_take_hex(at, value) && cairn_take_text(at, ":") && cairn_take_hex(at, value);
+}
+
+/* The number of connections to a local port that have data which their server has not read. */
+static size_t count_unread(uint64_t server_port)
+{
+    char *const table = cairn_proc_read(getpid(), "net/tcp", NULL);
+    size_t count = 0;
+
+    for (const char *at = table; at != NULL && (at = strchr(at, '\n')) != NULL && (at = strchr(at, ':')) != NULL;) {
+        uint64_t port = 0;
+        uint64_t peer_port = 0;
+        uint64_t state = 0;
+        uint64_t unread = 0;
+
+        at++;
+        if (take_second(&at, &port) && take_second(&at, &peer_port) && cairn_take_spaces(&at) &&
+            cairn_take_hex(&at, &state) && take_second(&at, &unread)) {
+            count += port == server_port && state == TCP_ESTABLISHED && unread > 0;
+        }
+    }
+    free(table);
+    return count;
+}
+
+/* A rank may have several processes, of which one is connected to mpirun's PMIx server. */
+bool cairn_processes_ranks_await_launcher(cairn_run_key run)
+{
+    char server[CAIRN_PATH_BYTES] = ""; /* "NAME;tcp4://127.0.0.1:PORT" */
+    uint32_t *ranks = NULL;
+    size_t count = 0;
+    size_t capacity = 0;
+    bool is_known = true;
+
+    for (search s = search_for(run, true); find_next(&s);) {
+        uint32_t rank = 0;
+        size_t i = 0;
+
+        is_known = is_known && cairn_launcher_rank_of(s.found.pid, &rank) &&
+                   cairn_proc_getenv(s.found.pid, "PMIX_SERVER_URI21", server, sizeof server) &&
+                   CAIRN_RESERVE(ranks, capacity, count + 1);
+        while (i < count && ranks[i] != rank) {
+            i++;
+        }
+        if (is_known && i == count) {
+            ranks[count++] = rank;
+        }
+    }
+    free(ranks);
+    const char *const colon = is_known ? strrchr(server, ':') : NULL;
+
+    return colon != NULL && count_unread(cairn_leading_u64(colon + 1, 0)) >= count;
 }
 
 /* Loading may take long on a busy file system, and Cairn's mark is missing meanwhile. So a process

@@ -26,7 +26,7 @@ bool cairn_processes_exist(cairn_run_key run);
  * otherwise keep writing into DIR beside the next launch. */
 void cairn_processes_kill(cairn_run_key run);
 
-/* These three concern the ranks and their children, but not the launcher. */
+/* These concern the ranks and their children, but not the launcher. */
 
 /* Returns the number of processes. Signal 0 only counts them. */
 unsigned cairn_processes_signal_ranks(cairn_run_key run, int signal);
@@ -34,6 +34,8 @@ unsigned cairn_processes_signal_ranks(cairn_run_key run, int signal);
 bool cairn_processes_ranks_catch(cairn_run_key run, int signal);
 /* Ends the ranks that the suspended launcher was still starting when the others got SIGTERM. */
 void cairn_processes_end_late_ranks(cairn_run_key run);
+/* Whether there are ranks, and each has sent a request that the suspended mpirun has not read. */
+bool cairn_processes_ranks_await_launcher(cairn_run_key run);
 
 /* What has been loaded into the processes other than the launcher. */
 typedef struct cairn_survey {
