@@ -5,6 +5,7 @@
 #include "foundation/base/parse.h"
 #include "foundation/os/notify.h"
 #include "foundation/os/proc.h"
+#include "foundation/os/rank/relocations.h"
 
 #include <dlfcn.h>
 #include <netinet/in.h>
@@ -129,6 +130,52 @@ void link_hasten_finalize(void)
             (void)setsockopt(fd, IPPROTO_TCP, TCP_NODELAY, &(int){1}, sizeof(int));
         }
     }
+}
+
+static int (*add_event)(void *event, const struct timeval *timeout);
+static int (*fd_of_event)(const void *event);
+
+/* After a failed write the TCP transport closes the socket, and then still asks libevent to watch
+ * it. If the next send comes before libevent has noticed, it initialises that event anew while it
+ * is in a list, which becomes a cycle. Another thread may have opened a file under that number. */
+static int add_event_if_open(void *event, const struct timeval *timeout)
+{
+    const int fd = fd_of_event(event);
+
+    if (fd >= 0 && getsockopt(fd, IPPROTO_TCP, TCP_NODELAY, &(int){0}, &(socklen_t){sizeof(int)}) != 0) {
+        return -1;
+    }
+    return add_event(event, timeout);
+}
+
+static void *choose_guard(const char *name, const ElfW(Sym) * symbol, const uintptr_t *entry, void *context)
+{
+    /* Open MPI renames the functions of its own copy of libevent. */
+    const bool is_bundled = strcmp(name, "opal_libevent2022_event_add") == 0;
+
+    (void)symbol;
+    (void)entry;
+    (void)context;
+    if (!is_bundled && strcmp(name, "event_add") != 0) {
+        return NULL;
+    }
+    *(void **)&add_event = dlsym(RTLD_DEFAULT, name);
+    *(void **)&fd_of_event = dlsym(RTLD_DEFAULT, is_bundled ? "opal_libevent2022_event_get_fd" : "event_get_fd");
+    return add_event != NULL && fd_of_event != NULL ? (void *)(uintptr_t)add_event_if_open : NULL;
+}
+
+static int guard_module(struct dl_phdr_info *library, size_t size, void *context)
+{
+    (void)size;
+    if (strstr(library->dlpi_name, "/mca_btl_tcp.so") != NULL) {
+        cairn_relocations_rebind(library, choose_guard, context);
+    }
+    return 0;
+}
+
+void link_guard_tcp(void)
+{
+    (void)dl_iterate_phdr(guard_module, NULL);
 }
 
 void cairn_link_abort(cairn_link *link, int code)

@@ -216,6 +216,8 @@ transport link_find_transport(void);
 void link_prepare_finalize(void);
 /* Saves MPI_Finalize a wait of 40 ms for its launcher. */
 void link_hasten_finalize(void);
+/* Keeps Open MPI 4.1 from looping for ever after a failed write to a TCP connection. */
+void link_guard_tcp(void);
 /* With Open MPI's fault tolerance, a probe for any source fails until this is called after a failure. */
 void link_acknowledge_failures(const cairn_link *link);
 

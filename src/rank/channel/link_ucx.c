@@ -54,6 +54,7 @@ static int redirect_module(struct dl_phdr_info *library, size_t size, void *cont
 
 void cairn_link_tolerate_breaks(void)
 {
+    link_guard_tcp();
     *(void **)&ucx_handler = dlsym(RTLD_DEFAULT, HANDLER_NAME);
     if (ucx_handler != NULL) {
         (void)dl_iterate_phdr(redirect_module, NULL);

@@ -8,6 +8,7 @@
 #include <cairn/coord.h>
 
 #include <fcntl.h>
+#include <mpi.h>
 #include <pthread.h>
 #include <signal.h>
 #include <sys/wait.h>
@@ -355,8 +356,9 @@ static bool is_ended_by_closed_pipe(bool in_other_thread)
 }
 
 /* A neighbour kills the victim, and sends to it before MPI can have noticed. Over TCP that raises
- * SIGPIPE, which must end a rank only where the program's own write is the cause. */
-static void case_unnoticed(cairn_process *p)
+ * SIGPIPE, which must end a rank only where the program's own write is the cause. The first
+ * `burst` messages go out without a turn of Open MPI's event loop between them. */
+static void send_unnoticed(cairn_process *p, int burst)
 {
     const uint32_t neighbour = victim ^ 1U;
     pid_t pid = getpid();
@@ -371,6 +373,11 @@ static void case_unnoticed(cairn_process *p)
         CHECK(kill(pid, SIGKILL) == 0);
         while (!cairn_proc_has_ended(pid)) {
             (void)usleep(100);
+        }
+        for (int i = 0; i < burst; i++) {
+            static MPI_Request requests[SMALL]; /* they never complete */
+
+            (void)MPI_Isend(NULL, 0, MPI_BYTE, (int)victim, 0, MPI_COMM_WORLD, &requests[i]);
         }
         cairn_mpi_end(p);
         for (uint32_t i = 0; i < SMALL; i++) {
@@ -387,6 +394,17 @@ static void case_unnoticed(cairn_process *p)
     talk(p);
 }
 
+static void case_unnoticed(cairn_process *p)
+{
+    send_unnoticed(p, 0);
+}
+
+/* The first message resets the connection, the second fails, and the third connects again. */
+static void case_burst(cairn_process *p)
+{
+    send_unnoticed(p, SMALL);
+}
+
 /* A job's own failure is the end of all. */
 static void case_failure(cairn_process *p)
 {
@@ -401,11 +419,13 @@ static void case_failure(cairn_process *p)
 
 int main(int argc, char **argv)
 {
-    static const program_test cases[] = {
-        {"received", case_received},     {"torn", case_torn},       {"sent", case_sent},
-        {"collective", case_collective}, {"serve", case_serve},     {"snapshot", case_snapshot},
-        {"leaving", case_leaving},       {"late", case_leaving},    {"stopped", case_stopped},
-        {"unready", case_unready},       {"failure", case_failure}, {"unnoticed", case_unnoticed}};
+    static const program_test cases[] = {{"received", case_received}, {"torn", case_torn},
+                                         {"sent", case_sent},         {"collective", case_collective},
+                                         {"serve", case_serve},       {"snapshot", case_snapshot},
+                                         {"leaving", case_leaving},   {"late", case_leaving},
+                                         {"stopped", case_stopped},   {"unready", case_unready},
+                                         {"failure", case_failure},   {"unnoticed", case_unnoticed},
+                                         {"burst", case_burst}};
     const char *name = argc > 2 ? argv[2] : "";
     int code;
 

@@ -42,6 +42,9 @@ done
 [ $# -eq 0 ] || report
 echo "- sends over TCP to a rank that has just died"
 CAIRN_SHARED_MEMORY=0 OMPI_MCA_btl=self,tcp lose 4 unnoticed 3
+if [[ $(mpirun --version) == *'(Open MPI) 4.'* ]]; then # later ones fail the program's own sends
+    CAIRN_SHARED_MEMORY=0 OMPI_MCA_btl=self,tcp lose 4 burst 3
+fi
 
 survive() {
     run "$cairn" run --survive -n 4 --dir "$room/run" -- "$tools/program_lost" 4 "$@"
