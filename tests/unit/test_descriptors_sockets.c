@@ -413,7 +413,7 @@ static void send_pipe_before_accept(void)
 
 static void passing_states(void)
 {
-    bed_defers(send_pipe_before_accept, NULL, NULL);
+    bed_defers(send_pipe_before_accept, NULL, "may be in a connection that is not yet accepted");
     bed_defers(fill_connection, check_full_connection, "than that end can take");
     noted[0] = abstract;
     bed_defers(send_before_accept, check_early_data, "has not yet accepted");

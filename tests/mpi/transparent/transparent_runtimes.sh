@@ -21,6 +21,9 @@ compile() {
 is_always_saved() {
     under_mpirun
     survives "${KILLS:-2}"
+    # The first request waits, with its pipes, until Python's fork server has started. Snapshots are
+    # put off meanwhile, and Cairn says so if that takes seconds.
+    [ "$name" != forkserver ] || sed -i '/may be in a connection that is not yet accepted/d' "$err"
     expect_no_text "$err" 'cannot be saved' "$name"
 }
 

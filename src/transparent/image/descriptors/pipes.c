@@ -2,6 +2,7 @@
 #include "foundation/base/fail.h"
 #include "foundation/os/file.h"
 #include "transparent/image/descriptors/kinds.h"
+#include "transparent/image/descriptors/sockets/sockets.h"
 
 #include <errno.h>
 #include <poll.h>
@@ -75,6 +76,10 @@ cairn_status cairn_fd_describe_pipe(fd_scan *scan, const fd_entry *entries, size
     }
     /* Any process may open the missing end of a FIFO later. */
     if (!(is_read && is_written) && (named || !is_other_end_closed(entries, is_read ? O_RDONLY : O_WRONLY))) {
+        if (!named && cairn_fd_may_hide_transits(scan)) {
+            return cairn_fd_defer(entries, error,
+                                  "a pipe whose other end may be in a connection that is not yet accepted");
+        }
         return cairn_fd_refuse(entries, error, "%s%s whose other end is outside the program",
                                entries->link[0] == '/' ? "the FIFO " : "a pipe",
                                entries->link[0] == '/' ? entries->link : "");
