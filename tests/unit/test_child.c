@@ -75,6 +75,8 @@ static void failed_exec_is_reported(void)
     for (int i = 0; i < CAIRN_CHILD_FDS; i++) { /* these are the numbers of the pipe for the report */
         child.fds[i] = (cairn_child_fd){3 + i, CAIRN_CHILD_NULL};
     }
+    /* A directory in PATH that this user may not search would make the error EACCES. */
+    CU_ASSERT_EQUAL(setenv("PATH", "/usr/bin:/bin", 1), 0);
     CU_ASSERT_EQUAL(cairn_child_start(&child, &pid, &error), CAIRN_E_NOT_FOUND);
     CU_ASSERT(errno == ENOENT && pid == 0);
     CU_ASSERT_STRING_EQUAL(error.text, "no-such-program: cannot be started: No such file or directory");

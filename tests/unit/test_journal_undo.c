@@ -404,6 +404,17 @@ static void use_x32(void)
     (void)syscall(0x40000000 | SYS_getpid);
 }
 
+/* A container's filter may refuse a call before the journal's filter can report it. */
+static bool may_be_called(long number, const char *name)
+{
+    if (prctl(PR_GET_SECCOMP) != 0 && syscall(number, -1, 0, 0, 0, NULL, 0) < 0 &&
+        (errno == EPERM || errno == ENOSYS)) {
+        (void)printf("\nSKIPPED: journal_undo: calls of %s are refused under this system's seccomp filter\n", name);
+        return false;
+    }
+    return true;
+}
+
 static void what_cannot_be_undone(void)
 {
     bed_begin(0, SETUP);
@@ -418,10 +429,7 @@ static void what_cannot_be_undone(void)
     bed_resume(START);
     CU_ASSERT_TRUE(bed_shows(picture));
 
-    /* A container's filter refuses the call before the journal's filter can report it. */
-    if (prctl(PR_GET_SECCOMP) != 0 && syscall(426, -1, 0, 0, 0, NULL, 0) < 0 && (errno == EPERM || errno == ENOSYS)) {
-        (void)puts("\nSKIPPED: journal_undo: a seccomp filter forbids io_uring");
-    } else {
+    if (may_be_called(426, "io_uring")) {
         CALL(use_io_uring);
         SHELL("echo on >>log");
         CU_ASSERT_TRUE(refuses_cut("io_uring") && bed_contains(bed.warning, "cannot be rolled back any more"));
@@ -429,8 +437,10 @@ static void what_cannot_be_undone(void)
         USER("touch $JOURNAL/force");
         bed_resume(START);
     }
-    CALL(use_x32);
-    CU_ASSERT_TRUE(refuses_cut("32-bit") && bed_refuses(START, CAIRN_E_MISMATCH, "32-bit"));
+    if (may_be_called(0x40000000 | SYS_getpid, "x32")) {
+        CALL(use_x32);
+        CU_ASSERT_TRUE(refuses_cut("32-bit") && bed_refuses(START, CAIRN_E_MISMATCH, "32-bit"));
+    }
     free(picture);
     bed_end();
 }
