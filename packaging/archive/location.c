@@ -10,6 +10,7 @@
 #include <string.h>
 #include <unistd.h>
 
+/* src/transparent/remote/openmpi/components.c knows this library by this name. */
 char *cairn_carrier_getenv(const char *name);
 
 /* This library is in DESTINATION/carrier/lib, and their prefix has been changed to /carrier. */

@@ -197,7 +197,10 @@ static int limit_library(struct dl_phdr_info *object, size_t size, void *context
 
     (void)size;
     (void)context;
-    if (finds_components || cairn_symbols_find(&library, "pmix_mca_base_component_find") != NULL) {
+    /* The archive's Open MPI, with which `cairn check` makes its trial, calls getenv only through
+     * the library of packaging/archive/location.c. */
+    if (finds_components || cairn_symbols_find(&library, "pmix_mca_base_component_find") != NULL ||
+        cairn_symbols_find(&library, "cairn_carrier_getenv") != NULL) {
         cairn_relocations_rebind(object, replacement_of, NULL);
     }
     for (size_t i = 0; i < count; i++) {
