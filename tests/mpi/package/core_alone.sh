@@ -2,9 +2,11 @@
 # timeout: 900
 # wide
 # covers: CMakeLists.txt src/CMakeLists.txt src/package packaging/archive tests/mpi/package/archive
+# covers: docs/guide tests/mpi/package/manual.sh jobs/examples src/command/cli src/command/probe
 # The archive of `./dev package` is made from a source tree without src/extras, so the core builds
 # alone, and against glibc 2.28. It recovers a killed rank: with named state, and of a program of
-# this machine's MPI (archive/user.sh). What was left out says so.
+# this machine's MPI (archive/user.sh). The guide's commands work with it. What was left out says
+# so.
 . "$(dirname "$0")/../common.sh"
 [ -d "$top/src/foundation/arch/$(uname -m)" ] || skip "there is no archive for this processor"
 command -v micromamba >/dev/null || skip "micromamba is not installed"
@@ -37,7 +39,10 @@ for spares in '' --spares=1; do
     grep checksum "$out" | cmp -s - expected || fail "heat $spares: another answer"
 done
 
-bash "$top/tests/mpi/package/archive/user.sh" "$archive" || fail "a user of the archive"
+TMPDIR=$outside bash "$top/tests/mpi/package/archive/user.sh" "$archive" || fail "a user of the archive"
+
+echo "- the guide"
+TMPDIR=$outside bash "$top/tests/mpi/package/manual.sh" --archive "$archive" || fail "a reader of the guide"
 
 echo "- what was left out"
 for pair in scan:SCAN data:SCAN kv:TABLES lab:TABLES trace:VIEWERS scale:VIEWERS serve:SERVE; do

@@ -2,10 +2,13 @@
 # timeout: 240
 # wide
 # covers: README.md docs/guide docs/reference docs/extras jobs/examples src/command/cli
-# main: README.md first-run stop-and-resume own-source will-it-work cost questions
+# main: README.md own-source
 # The examples of the manual run, and print what their page shows. Its links work, also once it is
-# installed. manual_names.sh compares the manual with the code.
+# installed. manual_names.sh compares the manual with the code. The guide's readers have the
+# archive, so its pages are left to core_alone.sh, which makes one. Only own-source needs a build.
 #
+#   manual.sh --archive FILE [PAGE...]
+#                       the guide, with this archive, as an ordinary user with default settings
 #   manual.sh PAGE...   only the examples of these pages, as docs/reference/running.md or running
 #   manual.sh --fast    only links, anchors, line lengths and sizes: docs/site/check, which needs no
 #                       build and runs nothing
@@ -18,11 +21,38 @@
 #                            lines, and "..." at the end of a line for the rest of that line
 #   ```text output varies    is compared likewise, except for its numbers
 [ "${1-}" != --fast ] || exec "$(dirname "$0")/../../../docs/site/check"
-in_memory=yes
+archive=
+if [ "${1-}" = --archive ]; then
+    archive=$(realpath -e "${2-}") || exit 2
+    shift 2
+    plain_environment=yes
+else
+    in_memory=yes
+fi
 . "$(dirname "$0")/../common.sh"
 
 export OMPI_ALLOW_RUN_AS_ROOT=1 OMPI_ALLOW_RUN_AS_ROOT_CONFIRM=1 # readers are ordinary users
 cd "$top" || exit 1
+prefix=$room/prefix
+reader=() # precedes the commands of a page
+
+is_for_archive() {
+    [[ $1 == docs/guide/* && $1 != */own-source.md ]]
+}
+
+# Installs the archive by the guide's own two lines, which name that for x86-64.
+unpack_archive() {
+    local lines name=${archive##*/}
+    has_ordinary_user /bin/sh || exit 77
+    mkdir -m 777 "$room/home"
+    reader=("${ordinary[@]}" env -C "$room/home" "HOME=$room/home")
+    install -m 644 "$archive" "$room/home/${name%-*}-x86_64.tar.gz"
+    lines=$(grep -A 1 '^tar xf ' docs/guide/install.md)
+    run "${reader[@]}" bash -ec "$lines; command -v cairn"
+    prefix=$(<"$out")
+    prefix=${prefix%/bin/cairn}
+    [[ $prefix == "$room"/home/* ]] || give_up "docs/guide/install.md does not install the archive"
+}
 
 # A page becomes a script, page.sh, which notes in page.at the block that it is at, and the outputs
 # that are expected: page.N.expected.
@@ -93,7 +123,7 @@ compare() {
 }
 
 install_once() {
-    [ -d "$room/prefix" ] || cmake --install "$build" --prefix "$room/prefix" >"$room/install" 2>&1 ||
+    [ -d "$prefix" ] || cmake --install "$build" --prefix "$prefix" >"$room/install" 2>&1 ||
         show=$room/install give_up "cmake --install"
 }
 
@@ -137,16 +167,16 @@ prepare() {
     printf '#!/bin/sh\n' >"$base/path/cmake" && chmod +x "$base/path/cmake" # what ./dev would build is built
     if grep -q '^at .*/empty' "$base.sh"; then
         install_once
-        pkgconfig=$(find "$room/prefix" -name cairn.pc -printf '%h' -quit)
+        pkgconfig=$(find "$prefix" -name cairn.pc -printf '%h' -quit)
     fi
     cat - "$base.sh" >"$base.page" <<TEXT
 set -e -o pipefail
-export PKG_CONFIG_PATH='$pkgconfig' CMAKE_PREFIX_PATH='$room/prefix'
+export PKG_CONFIG_PATH='$pkgconfig' CMAKE_PREFIX_PATH='$prefix'
 at() {
     echo "\$1" >'$base.at'
     exec >>'$base'."\$1".got 2>&1
     cd "\$2"
-    case \$2 in */empty) PATH='$room/prefix/bin:$base/python:$PATH' ;; *) PATH='$base/path:$build/bin:$PATH' ;; esac
+    case \$2 in */empty) PATH='$prefix/bin:$base/python:$PATH' ;; *) PATH='$base/path:$build/bin:$PATH' ;; esac
 }
 TEXT
     echo wait >>"$base.page"
@@ -154,8 +184,9 @@ TEXT
 
 # run_pages AT-ONCE GREP-OPTION: the pages that run nbody (-l), or the others (-L).
 run_pages() {
-    find "$room" -maxdepth 1 -name 'page-*.page' -exec grep -ZE "$2" 'nbody|dev demo' {} + |
-        xargs -0 -r -P "$1" -I '{}' sh -c 'timeout -k 5 "$0" bash "$1" </dev/null 2>"$1.error"; echo $? >"$1.status"' \
+    find "$room/pages" -maxdepth 1 -name 'page-*.page' -exec grep -ZE "$2" 'nbody|dev demo' {} + |
+        xargs -0 -r -P "$1" -I '{}' "${reader[@]}" \
+            sh -c 'timeout -k 5 "$0" bash "$1" </dev/null 2>"$1.error"; echo $? >"$1.status"' \
             "$((limit * slowness))" '{}'
 }
 
@@ -164,15 +195,16 @@ run_examples() {
     local page base others
     for page in "$@"; do
         base=${page%.md}
-        prepare "$page" "$room/page-${base//\//-}"
+        prepare "$page" "$room/pages/page-${base//\//-}"
     done
+    [ "${#ordinary[@]}" -eq 0 ] || chown -hR 65534:65534 "$room/pages"
     run_pages 2 -L &
     others=$!
     run_pages 1 -l
     wait "$others"
     for page in "$@"; do
         base=${page%.md}
-        base=$room/page-${base//\//-}
+        base=$room/pages/page-${base//\//-}
         [ -f "$base.page" ] || continue
         [ "$(cat "$base.page.status")" -eq 0 ] || show=$base.$(cat "$base.at").got \
             fail "$page:$(cat "$base.at"): the example ended with status $(cat "$base.page.status")"
@@ -180,6 +212,7 @@ run_examples() {
     done
 }
 
+[ -z "$archive" ] || unpack_archive
 if [ $# -gt 0 ]; then
     asked=()
     for page in "$@"; do
@@ -193,12 +226,24 @@ if [ $# -gt 0 ]; then
     report
 fi
 
+of_archive=(tests/mpi/package/archive/guide.md) of_build=()
+while read -r page; do
+    if is_for_archive "$page"; then
+        of_archive+=("$page")
+    else
+        of_build+=("$page")
+    fi
+done < <(grep -rlE --include='*.md' '^ *```sh example' ./*.md slurm data docs | sed 's,^\./,,' | sort)
+if [ -n "$archive" ]; then
+    run_examples "${of_archive[@]}"
+    report
+fi
+
 run docs/site/check
 [ "$code" -eq 0 ] || show=$out fail "docs/site/check"
 install_once
-run docs/site/check "$room/prefix/share/doc/cairn"
+run docs/site/check "$prefix/share/doc/cairn"
 [ "$code" -eq 0 ] || show=$out fail "the links of the installed manual"
 
-mapfile -t pages < <(grep -rlE --include='*.md' '^ *```sh example' ./*.md slurm data docs | sed 's,^\./,,' | sort)
-run_examples "${pages[@]}"
+run_examples "${of_build[@]}"
 report
