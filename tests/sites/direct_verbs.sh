@@ -80,9 +80,10 @@ count() {
 }
 
 # Soft-RoCE needs a write for each send, which a card does not. The other calls are those of
-# waiting, whose number depends on the emulator's speed.
+# waiting, whose number depends on the emulator's speed. The companion sends up to 35 heartbeats a
+# second: 15 of the consensus, 10 replies to the other rank, and 10 summaries to the supervisor.
 calls() {
-    local trips=100 name sends
+    local trips=100 name sends ms
     launch "system calls and context switches of $trips round trips" -n 2 -- site_pingpong "$gate" "$trips"
     expect_verbs batch
     vm_root_all 'count-calls start' a
@@ -95,7 +96,9 @@ calls() {
     sends=$(count site_pingpong verbs)
     echo "  $sends writes to the device"
     ((sends >= trips && sends < trips * 5 / 4)) || fail "$what: not one write for a message"
-    [ "$(count cairn-companion '20|44|46')" -lt $((trips / 4)) ] || fail "$what: the companion sends the messages"
+    sends=$(count cairn-companion '20|44|46') ms=$(count site_pingpong ms)
+    echo "  $sends sends of the companion in $ms ms"
+    ((sends - 35 * ms / 1000 < trips / 4)) || fail "$what: the companion sends the messages"
     conclude
 }
 
