@@ -3,6 +3,8 @@
 #include "foundation/base/duration.h"
 #include "foundation/base/fail.h"
 #include "foundation/base/text.h"
+#include "foundation/os/file.h"
+#include "foundation/os/long_wait.h"
 #include "foundation/os/time.h"
 #include "foundation/rundir/paths.h"
 #include "foundation/rundir/requests/stop_request.h"
@@ -24,6 +26,22 @@ const char *const cairn_run_phase_names[] = {NULL,       "starting", "computing"
 static void add_note(cairn_run_status *s, const char *text)
 {
     (void)cairn_text_append(s->note, sizeof s->note, "%s%s", s->note[0] != '\0' ? "; " : "", text);
+}
+
+bool cairn_run_status_note_wait(cairn_run_status *status, const char *dir, uint64_t step)
+{
+    char path[CAIRN_PATH_BYTES];
+    char text[CAIRN_LONG_WAIT_BYTES];
+
+    (void)cairn_rundir_path(path, dir, RUNDIR_WAITING, NULL);
+    if (status->state != RUN_RUNNING || !cairn_file_read_line(path, text, sizeof text) || text[0] == '\0') {
+        return false;
+    }
+    add_note(status, text);
+    if (step > 0) {
+        (void)cairn_text_append(status->note, sizeof status->note, ", in step %llu", (unsigned long long)step);
+    }
+    return true;
 }
 
 /* ---------------------------------------------------------------- whether it runs */
@@ -392,6 +410,7 @@ cairn_status cairn_run_status_read(const char *dir, unsigned flags, cairn_run_st
     }
     find_warning(status);
     find_outlook(status);
+    (void)cairn_run_status_note_wait(status, dir, 0);
     return CAIRN_OK;
 }
 

@@ -11,7 +11,7 @@
  *                  "paused"
  *   reason?        why it has failed or stopped
  *   warning?       why work is not, or was not, saved
- *   note?          what could not be found out, and why
+ *   note?          what could not be found out, and why; or the helper process that is awaited
  *   started?, ended?, exit_status?, supervisor?, slurm_job?, launches
  *   progress       {fraction?, done?, total?, step?, seconds_left?}
  *   ranks?, spares?, hosts?, host_names?
@@ -121,6 +121,9 @@ enum {
 /* CAIRN_E_NOT_FOUND: `dir` is not the directory of a run. Also the errors of cairn_run_record_read.
  * After a failure there is nothing to free. */
 cairn_status cairn_run_status_read(const char *dir, unsigned flags, cairn_run_status *status, cairn_error *error);
+/* If the supervisor of `dir` has long been waiting for a helper process, adds that to the note and
+ * returns true. `dir` belongs to the step with that number, or with 0 to the run itself. */
+bool cairn_run_status_note_wait(cairn_run_status *status, const char *dir, uint64_t step);
 void cairn_run_status_free(cairn_run_status *status);
 void cairn_run_steps_free(cairn_run_steps *steps);
 

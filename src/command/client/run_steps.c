@@ -107,6 +107,7 @@ cairn_status cairn_run_steps_read(cairn_run_status *status, unsigned flags, size
     size_t count = 0;
     size_t capacity = 0;
     bool has_memory = true;
+    bool has_wait = false; /* a sweep may have hundreds, so only one is noted */
 
     (void)cairn_rundir_path(path, status->dir, RUNDIR_STEPS, NULL);
     (void)cairn_rundir_list(path, RUNDIR_STEP, &numbers, &count, NULL);
@@ -135,6 +136,7 @@ cairn_status cairn_run_steps_read(cairn_run_status *status, unsigned flags, size
             *step = (cairn_run_step){.number = numbers[i]};
             has_memory = read_step(step, path, status, flags, result);
             adopt_warning(status, step);
+            has_wait = has_wait || (!has_ended && cairn_run_status_note_wait(status, path, numbers[i]));
         }
     }
     free(numbers);

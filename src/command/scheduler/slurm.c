@@ -325,9 +325,9 @@ static cairn_requeue_reply requeue(const char *id, bool holds)
 
 static pid_t set_comment(const char *id, const char *text)
 {
-    static const char script[] = "old=$(timeout $1 squeue --noheader --jobs=\"$2\" --format=%k) || exit; "
+    static const char script[] = "old=$(timeout -k $1 $1 squeue --noheader --jobs=\"$2\" --format=%k) || exit; "
                                  "case $old in '' | '(null)' | 'cairn: '*) "
-                                 "exec timeout $1 scontrol update JobId=\"$2\" Comment=\"cairn: $3\" ;; esac";
+                                 "exec timeout -k $1 $1 scontrol update JobId=\"$2\" Comment=\"cairn: $3\" ;; esac";
     char timeout[16];
     pid_t pid = 0;
 

@@ -22,6 +22,7 @@
 #include "command/supervisor/summary.h"
 #include "command/supervisor/transparent.h"
 #include "foundation/base/array.h"
+#include "foundation/os/long_wait.h"
 #include "foundation/os/time.h"
 #include "foundation/rundir/claim/owner.h"
 #include "foundation/rundir/config.h"
@@ -157,6 +158,10 @@ static cairn_status claim_directory(supervisor *s, const cairn_identity *identit
         return status;
     }
     cairn_rundir_clear_status(dir);
+    if (!s->options.kind.is_step) { /* a step has done so before its survey */
+        (void)cairn_rundir_path(path, dir, RUNDIR_WAITING, NULL);
+        cairn_long_wait_report_to(s->console.err, path);
+    }
     return cairn_console_open_log(&s->console, dir, error);
 }
 
@@ -485,6 +490,7 @@ int cairn_supervise(const cairn_run_options *options)
     if (is_step && exit_status == CAIRN_EXIT_OK) {
         cairn_step_discard_state(options->dir);
     }
+    cairn_long_wait_report_to(is_step ? CAIRN_STEP_NOTICES : STDERR_FILENO, "");
     cairn_dir_lock_release(&s.lock);
     cairn_console_close_log(&s.console);
     cairn_run_record_free(s.run.record);

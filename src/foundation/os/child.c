@@ -4,6 +4,7 @@
 #include "foundation/base/pack.h"
 #include "foundation/base/parse.h"
 #include "foundation/os/file.h"
+#include "foundation/os/long_wait.h"
 #include "foundation/os/time.h"
 
 #include <dirent.h>
@@ -229,26 +230,33 @@ static bool add_default(cairn_child *child, int target, int source)
 }
 
 /* Reads the pipe to its end, and waits until the child can be reaped. Returns an errno, or 0. */
-static int collect(pid_t pid, int fd, double deadline, cairn_pack *output)
+static int collect(const char *name, pid_t pid, int fd, double deadline, cairn_pack *output)
 {
     struct pollfd readable = {.fd = fd, .events = POLLIN};
     siginfo_t ended = {0};
+    cairn_long_wait wait = {.is_quiet = !isinf(deadline)};
+    double pause = 0.0001; /* a child that has closed its output is usually about to exit */
     char chunk[8192];
 
     while (cairn_pack_ok(output) && cairn_monotonic() < deadline) {
-        if (readable.fd >= 0 && poll(&readable, 1, cairn_ms_until(deadline)) > 0) {
+        const int left_ms = cairn_ms_until(deadline);
+
+        cairn_long_wait_tick(&wait, name, pid, "to exit");
+        if (readable.fd >= 0 && poll(&readable, 1, left_ms >= 0 && left_ms < 1000 ? left_ms : 1000) > 0) {
             const ssize_t got = TEMP_FAILURE_RETRY(read(fd, chunk, sizeof chunk));
 
             cairn_pack_bytes(output, got > 0 ? chunk : "", got > 0 ? (size_t)got : 1);
             readable.fd = got > 0 ? fd : -1;
         } else if (readable.fd < 0) {
-            if (isinf(deadline) || waitid(P_PID, (id_t)pid, &ended, WEXITED | WNOHANG | WNOWAIT) != 0 ||
-                ended.si_pid != 0) {
+            if (waitid(P_PID, (id_t)pid, &ended, WEXITED | WNOHANG | WNOWAIT) != 0 || ended.si_pid != 0) {
+                cairn_long_wait_end(&wait);
                 return 0;
             }
-            cairn_sleep(0.001);
+            cairn_sleep(pause);
+            pause *= pause < 0.01 ? 2 : 1;
         }
     }
+    cairn_long_wait_end(&wait);
     return cairn_pack_ok(output) ? ETIMEDOUT : ENOMEM;
 }
 
@@ -266,7 +274,8 @@ int cairn_child_run(const cairn_child *child, bool with_stderr, double timeout, 
         (void)fail_start(child, errno, error);
     } else if (cairn_child_start(&piped, &pid, error) == CAIRN_OK) {
         cairn_close(&ends[1]);
-        const int failure = collect(pid, ends[0], timeout > 0 ? cairn_monotonic() + timeout : INFINITY, &text);
+        const int failure =
+            collect(child->argv[0], pid, ends[0], timeout > 0 ? cairn_monotonic() + timeout : INFINITY, &text);
         if (failure != 0) {
             (void)kill(child->new_group || child->new_session ? -pid : pid, SIGKILL);
         }

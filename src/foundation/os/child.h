@@ -54,7 +54,7 @@ int cairn_child_wait(pid_t pid);
  * `with_stderr` its standard error too, as a string that the caller frees; `output` may be NULL.
  * Otherwise descriptors 0 and 2 are /dev/null, unless `fds` sets them.
  * Returns -1, with *output NULL and `error` set, if the program cannot be started or if it runs for
- * longer than `timeout` seconds (0: no limit). It is then killed, with its group if it has its own. */
+ * longer than `timeout` seconds (0: no limit, see long_wait.h). It and its own group are killed. */
 int cairn_child_run(const cairn_child *child, bool with_stderr, double timeout, char **output, cairn_error *error);
 
 /* Replaces this process with the program at `path`. Returns only after a failure. */

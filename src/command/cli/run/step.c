@@ -13,6 +13,7 @@
 #include "command/supervisor/supervisor.h"
 #include "command/supervisor/translation/translation.h"
 #include "foundation/os/file.h"
+#include "foundation/os/long_wait.h"
 #include "foundation/os/shell.h"
 #include "foundation/rundir/debug.h"
 #include "foundation/rundir/paths.h"
@@ -133,8 +134,11 @@ static int supervise(cairn_run_options *options, const cairn_step_request *reque
 {
     const bool has_begun = cairn_rundir_has(options->dir, RUNDIR_RECORD);
     cairn_translation *translation = NULL;
+    char waiting[CAIRN_PATH_BYTES];
     cairn_error error;
 
+    (void)cairn_rundir_path(waiting, options->dir, RUNDIR_WAITING, NULL);
+    cairn_long_wait_report_to(CAIRN_STEP_NOTICES, waiting);
     if (cairn_step_request_is_command(request)) {
         return execute(options, request);
     }

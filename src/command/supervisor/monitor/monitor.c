@@ -24,6 +24,7 @@
 #include "foundation/base/text.h"
 #include "foundation/os/debug_log.h"
 #include "foundation/os/file.h"
+#include "foundation/os/long_wait.h"
 #include "foundation/os/memory/available.h"
 #include "foundation/os/time.h"
 #include "foundation/rundir/ending.h"
@@ -61,6 +62,7 @@ struct cairn_monitor {
     cairn_hydra_watch hydra;
     cairn_crash_watch crashes;
     cairn_stall_watch stall;
+    cairn_long_wait for_launcher;
     cairn_launch_events_watch history;
     cairn_deadlock_watch *deadlock; /* NULL without --watch */
 
@@ -393,6 +395,22 @@ static void pass_signals(cairn_monitor *m, double now)
     }
 }
 
+/* Companions join at once, and exit with their programs. Other ranks may work for any time before
+ * they join and after they finish. */
+static void report_slow_launcher(cairn_monitor *m)
+{
+    const cairn_run_options *const options = m->evidence.plan->options;
+    const cairn_ranks *const ranks = &m->evidence.ranks;
+    const bool is_starting = ranks->joined < ranks->count && !m->history.is_computing;
+
+    if (options->kind.saves_processes && (is_starting || ranks->ended >= ranks->count)) {
+        cairn_long_wait_tick(&m->for_launcher, options->launcher->name, m->launch->pid,
+                             is_starting ? "to start the ranks" : "to exit after its ranks");
+    } else {
+        cairn_long_wait_end(&m->for_launcher);
+    }
+}
+
 static void tick(cairn_monitor *m, double now)
 {
     const cairn_lookout *const lookout = &m->lookout;
@@ -429,6 +447,7 @@ static void tick(cairn_monitor *m, double now)
         kill_launch(m);
     }
     advance_shutdown(m, now);
+    report_slow_launcher(m);
     cairn_filter_poll(&m->filter, now);
     if (m->evidence.plan->program->kind == CAIRN_PROGRAM_UNKNOWN) { /* a script need not run a job of Cairn's */
         m->progress->is_unmodified = m->evidence.ranks.joined == 0 && now - m->launch->started > SCRIPT_SECONDS;
@@ -541,7 +560,8 @@ static void discount_suspension(cairn_monitor *m)
 {
     double *const times[] = {
         &m->evidence.ranks.active_at, &m->evidence.started,        &m->failures.since, &m->hydra.over_since,
-        &m->stall.changed_at,         &m->startup.abnormal_end_at, &m->aborted_at,     &m->signalled_at};
+        &m->stall.changed_at,         &m->startup.abnormal_end_at, &m->aborted_at,     &m->signalled_at,
+        &m->for_launcher.since};
 
     for (size_t i = 0; i < CAIRN_COUNT_OF(times); i++) {
         *times[i] += *times[i] > 0 ? m->control->suspension.seconds : 0;
@@ -686,6 +706,7 @@ cairn_verdict cairn_monitor_watch(cairn_monitor *monitor, cairn_launch *launch)
             abort_launch(monitor, now, "the stop is forced, or has nothing more to wait for");
         }
     }
+    cairn_long_wait_end(&monitor->for_launcher);
     monitor->evidence.ended = (double)cairn_wall_ms() / 1000;
     drain(monitor);
     if (monitor->evidence.report.is_mpich) {

@@ -7,6 +7,7 @@
 #include "foundation/os/child.h"
 #include "foundation/os/durable.h"
 #include "foundation/os/file.h"
+#include "foundation/os/long_wait.h"
 #include "foundation/os/notify.h"
 #include "foundation/os/proc.h"
 #include "foundation/os/time.h"
@@ -73,12 +74,15 @@ static bool record(const cairn_step_watch *watch, int output)
 }
 
 /* A stop waits for the command until it is forced, or until the effect is recorded. */
-static cairn_status await_command(const char *step, pid_t pid, const cairn_step_watch *watch, int output, int *result)
+static cairn_status await_command(const char *step, const char *name, pid_t pid, const cairn_step_watch *watch,
+                                  int output, int *result)
 {
     int wait_status = SIGKILL; /* if the wait fails */
     bool is_recorded = false;
+    cairn_long_wait wait = {.is_quiet = true}; /* `sbatch --wait` lasts as long as its job */
 
     while (waitpid(pid, &wait_status, WNOHANG) == 0) {
+        cairn_long_wait_tick(&wait, name, pid, "to exit");
         is_recorded = is_recorded || record(watch, output);
         const int ending = cairn_step_poll_signals(step, pid);
 
@@ -86,10 +90,12 @@ static cairn_status await_command(const char *step, pid_t pid, const cairn_step_
             (is_recorded ? await_signal(SIGUSR2, WAIT_SECONDS) : await_signal(CAIRN_STEP_FORCE, POLL_SECONDS)) > 0) {
             (void)kill(pid, SIGKILL);
             (void)cairn_child_wait(pid);
+            cairn_long_wait_end(&wait);
             *result = SIGNAL_STATUS + ending;
             return ending != 0 ? CAIRN_OK : CAIRN_E_STOPPED;
         }
     }
+    cairn_long_wait_end(&wait);
     *result = WIFEXITED(wait_status) ? WEXITSTATUS(wait_status) : IN_DOUBT;
     return CAIRN_OK;
 }
@@ -125,7 +131,7 @@ static cairn_status run(const char *step, const cairn_step_request *request, con
     if (status == CAIRN_OK && (status = cairn_child_start(&child, &pid, error)) != CAIRN_OK) {
         (void)unlink(begun);
     }
-    status = status == CAIRN_OK ? await_command(step, pid, watch, output, result) : status;
+    status = status == CAIRN_OK ? await_command(step, request->launcher, pid, watch, output, result) : status;
     if (lseek(errors_fd, 0, SEEK_SET) == 0) {
         (void)cairn_file_read_fd(errors_fd, "its standard error", ERRORS_MAX, errors, NULL, NULL);
     }

@@ -7,6 +7,7 @@
 #include "command/supervisor/steps/child.h"
 #include "command/supervisor/steps/files.h"
 #include "foundation/base/fail.h"
+#include "foundation/os/long_wait.h"
 #include "foundation/os/time.h"
 #include "foundation/rundir/state.h"
 #include "foundation/rundir/steps/floor.h"
@@ -54,14 +55,18 @@ void cairn_steps_confirm(cairn_steps *steps, uint64_t snapshot)
 static cairn_status end_step(cairn_steps *steps, const step *s, const char *path, cairn_error *error)
 {
     const double deadline = cairn_monotonic() + PATIENCE_SECONDS;
-    int wait_status = 0;
+    cairn_long_wait wait = {0};
 
     if (s->life.state == CAIRN_STEP_RUNNING || cairn_rundir_is_held(path, false, NULL)) {
         (void)cairn_part_signals_append(path, (cairn_part_signal){CAIRN_SIGNAL_ENDS, SIGKILL}, NULL);
     }
     if (s->life.state == CAIRN_STEP_RUNNING) {
         (void)kill(s->child, CAIRN_STEP_FORCE);
-        (void)TEMP_FAILURE_RETRY(waitpid(s->child, &wait_status, 0));
+        while (waitpid(s->child, NULL, WNOHANG) == 0) {
+            cairn_long_wait_tick(&wait, "the supervisor of a step", s->child, "to exit");
+            cairn_sleep(POLL_SECONDS);
+        }
+        cairn_long_wait_end(&wait);
         cairn_steps_pass_notices(steps);
     }
     while (cairn_rundir_is_held(path, true, NULL)) {

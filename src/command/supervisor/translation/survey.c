@@ -10,6 +10,8 @@
 #include "foundation/os/dir.h"
 #include "foundation/os/durable.h"
 #include "foundation/os/file.h"
+#include "foundation/os/long_wait.h"
+#include "foundation/os/notify.h"
 #include "foundation/os/time.h"
 #include "foundation/rundir/paths.h"
 
@@ -22,6 +24,7 @@
 #define TICK_SECONDS    0.2
 #define EXIT_SECONDS    0.002 /* between two looks at a launcher that has closed its streams */
 #define RELEASE_SECONDS 5.0   /* for srun to end its step */
+#define LINGER_SECONDS  30.0  /* for a launcher to exit after all its tasks have reported */
 #define LOOK_SECONDS    2.0   /* between two looks for reports whose notices have not come */
 #define SIGNAL_STATUS   128
 
@@ -176,6 +179,23 @@ static bool has_ended(cairn_launcher_survey *survey)
     return survey->pid == 0;
 }
 
+/* Tasks that hold resources end with their input. An srun that still waits for them needs a
+ * signal. */
+static void release(cairn_launcher_survey *survey)
+{
+    const double until = cairn_monotonic() + RELEASE_SECONDS;
+
+    cairn_close(&survey->input);
+    if (survey->pid > 0 && survey->tasks == NULL) {
+        (void)kill(survey->pid, SIGTERM);
+    }
+    while (survey->pid > 0 && !has_ended(survey)) {
+        if (cairn_monotonic() > until) {
+            (void)kill(survey->pid, SIGKILL);
+        }
+    }
+}
+
 /* ---------------------------------------------------------------- its result */
 
 static cairn_survey_outcome disturbed(cairn_launcher_survey *survey, const cairn_error *error)
@@ -263,21 +283,25 @@ cairn_survey_outcome cairn_survey_run(cairn_launcher_survey *survey, const cairn
                                       const cairn_command *command, bool holds)
 {
     double next_look = cairn_monotonic() + LOOK_SECONDS;
+    cairn_long_wait wait = {.is_quiet = holds}; /* srun may queue behind other steps for hours */
+    bool is_complete = false;
     cairn_error error;
 
     if (start(survey, request, command, holds, &error) != CAIRN_OK) {
         return disturbed(survey, &error);
     }
-    while (cairn_survey_stop_status(survey->step) == 0 && !has_ended(survey)) {
-        if (survey->notices > 0 && survey->notices >= survey->count) {
-            return read_reports(survey);
-        }
-        if (holds && cairn_monotonic() > next_look) {
-            if (has_all_reports(survey, cairn_dialect_of(request))) {
-                return read_reports(survey);
-            }
+    while (!is_complete && cairn_survey_stop_status(survey->step) == 0 && !has_ended(survey)) {
+        cairn_long_wait_tick(&wait, command->arguments.items[0], survey->pid,
+                             holds ? "to get the step's resources" : "to place the ranks");
+        is_complete = survey->notices > 0 && survey->notices >= survey->count;
+        if (!is_complete && holds && cairn_monotonic() > next_look) {
+            is_complete = has_all_reports(survey, cairn_dialect_of(request));
             next_look = cairn_monotonic() + LOOK_SECONDS;
         }
+    }
+    cairn_long_wait_end(&wait);
+    if (is_complete) {
+        return read_reports(survey);
     }
     if (cairn_survey_stop_status(survey->step) != 0) {
         return SURVEY_STOPPED;
@@ -290,9 +314,20 @@ cairn_survey_outcome cairn_survey_run(cairn_launcher_survey *survey, const cairn
 
 void cairn_survey_await(cairn_launcher_survey *survey)
 {
-    while (survey->input < 0 && survey->pid > 0 && cairn_survey_stop_status(survey->step) == 0) {
-        (void)has_ended(survey);
+    const double until = cairn_monotonic() + LINGER_SECONDS;
+    cairn_long_wait wait = {.is_quiet = true};
+
+    while (survey->input < 0 && survey->pid > 0 && cairn_survey_stop_status(survey->step) == 0 && !has_ended(survey)) {
+        cairn_long_wait_tick(&wait, "the launcher", survey->pid, "to exit after placing the ranks");
+        if (cairn_monotonic() > until) {
+            cairn_notify_to(CAIRN_STEP_NOTICES, CAIRN_NOTE,
+                            "the launcher has not exited %g s after placing the ranks, so Cairn ends it and continues",
+                            LINGER_SECONDS);
+            (void)kill(-survey->pid, SIGTERM); /* it may be a wrapper with children */
+            release(survey);
+        }
     }
+    cairn_long_wait_end(&wait);
 }
 
 /* srun tells of its tasks' end at once, but may take seconds to exit. */
@@ -321,23 +356,6 @@ cairn_status cairn_survey_begin(cairn_launcher_survey *survey, const char *step,
     *survey = (cairn_launcher_survey){.step = step, .input = -1, .pipes = {-1, -1}};
     (void)cairn_rundir_numbered(survey->directory, step, RUNDIR_SURVEY, (uint64_t)cairn_wall_ms(), NULL);
     return cairn_make_directories_unsynced(survey->directory, &(unsigned){0}, error);
-}
-
-/* Tasks that hold resources end with their input. An srun that still waits for them needs a
- * signal. */
-static void release(cairn_launcher_survey *survey)
-{
-    const double until = cairn_monotonic() + RELEASE_SECONDS;
-
-    cairn_close(&survey->input);
-    if (survey->pid > 0 && survey->tasks == NULL) {
-        (void)kill(survey->pid, SIGTERM);
-    }
-    while (survey->pid > 0 && !has_ended(survey)) {
-        if (cairn_monotonic() > until) {
-            (void)kill(survey->pid, SIGKILL);
-        }
-    }
 }
 
 void cairn_survey_end(cairn_launcher_survey *survey)

@@ -37,7 +37,7 @@ cairn_status cairn_survey_begin(cairn_launcher_survey *survey, const char *step,
  * has its whole environment. Returns as soon as all tasks have reported. With `holds` they stay. */
 cairn_survey_outcome cairn_survey_run(cairn_launcher_survey *survey, const cairn_step_request *request,
                                       const cairn_command *command, bool holds);
-/* Waits for the end of a launcher that holds nothing, or for a stop. */
+/* Waits for the end of a launcher that holds nothing, or for a stop. One that lingers is ended. */
 void cairn_survey_await(cairn_launcher_survey *survey);
 /* Waits a moment, and returns whether a launcher that holds resources has ended. */
 bool cairn_survey_has_ended(cairn_launcher_survey *survey);

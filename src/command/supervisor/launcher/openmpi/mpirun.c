@@ -16,7 +16,8 @@
 #include <strings.h>
 #include <unistd.h>
 
-#define VARIABLE_BYTES 128
+#define VARIABLE_BYTES  128
+#define VERSION_SECONDS 120.0 /* the first start from a busy shared file system is slow */
 
 static bool is_in_environment(const cairn_launcher_traits *traits, const char *prefix, const char *parameter)
 {
@@ -46,7 +47,7 @@ static char *read_version(const char *path, cairn_error *error)
     const cairn_child mpirun = {.program = path, .argv = CAIRN_ARGV("mpirun", "--version")};
     char *output = NULL;
 
-    if (cairn_child_run(&mpirun, true, 0, &output, error) >= 0) {
+    if (cairn_child_run(&mpirun, true, VERSION_SECONDS, &output, error) >= 0) {
         const char *const own = strstr(output, "(Open MPI) "); /* a wrapper may print more */
 
         output[own != NULL ? (size_t)(own - output) + strcspn(own, "\n") : strcspn(output, "\n")] = '\0';
