@@ -17,6 +17,8 @@
 #include <unistd.h>
 
 #define VARIABLE_BYTES  128
+#define DEFAULT_WIDTH   64U   /* of the tree of daemons */
+#define WIDTH           512U  /* mpirun needs a descriptor for each, and often has only 1,024 */
 #define VERSION_SECONDS 120.0 /* the first start from a busy shared file system is slow */
 
 static bool is_in_environment(const cairn_launcher_traits *traits, const char *prefix, const char *parameter)
@@ -328,6 +330,29 @@ static void add_one_host(const builder *b, const cairn_scratch *scratch)
     }
 }
 
+/* mpirun watches only the daemons that it starts itself. It takes the loss of another for a failed
+ * start, and names no host. A lost daemon also takes along those that it has started. */
+static void widen_tree(const builder *b)
+{
+    const cairn_openmpi *const openmpi = b->openmpi;
+    const uint32_t hosts = b->plan->placement.hosts.count;
+    const bool attaches = openmpi->attach_daemons != NULL && cairn_run_tolerates_failures(b->plan->options);
+    char number[16];
+
+    /* A remote shell lasts as long as its daemon, so the user's limit may not allow a wider tree.
+     * Version 5 also accepts the names of version 4. */
+    if (hosts <= DEFAULT_WIDTH || user_sets(b, openmpi->shells_at_once) || user_sets(b, "plm_rsh_num_concurrent")) {
+        return;
+    }
+    if (!user_sets(b, "routed_radix")) {
+        (void)snprintf(number, sizeof number, "%u", WIDTH);
+        add_launcher_parameter(b, openmpi->tree_width, number);
+    }
+    /* mpirun refuses to attach more daemons than this, whatever the tree. */
+    (void)snprintf(number, sizeof number, "%u", attaches && hosts > WIDTH ? hosts : WIDTH);
+    add_launcher_parameter(b, openmpi->shells_at_once, number);
+}
+
 static void add_several_hosts(const builder *b)
 {
     char session[CAIRN_PATH_BYTES];
@@ -335,6 +360,7 @@ static void add_several_hosts(const builder *b)
     if (b->plan->options->kind.is_part) {
         add_launcher_parameter(b, b->openmpi->session_directory, cairn_scratch_of_user(session));
     }
+    widen_tree(b);
     /* A host that is cut off is noticed after 20 s of silence instead of 480 s. */
     add_launcher_parameter(b, "oob_tcp_keepalive_time", "10");
     add_launcher_parameter(b, "oob_tcp_keepalive_intvl", "2");

@@ -21,10 +21,12 @@ typedef struct cairn_openmpi {
     const char *ulfm;        /* keeps a rank running when its TCP connection to another one breaks */
     const char *shared_memory_directory, *session_directory;
     const char *default_hostfile, *binding_policy;
-    const char *kill_timeout; /* seconds from SIGTERM to SIGKILL for the ranks of a failed job */
-    const char *launch_agent; /* the command that starts a daemon on another host */
-    const char *remote_shell; /* runs that command there */
-    const char *no_tree;      /* mpirun starts all daemons itself, and they leave their remote shell */
+    const char *kill_timeout;   /* seconds from SIGTERM to SIGKILL for the ranks of a failed job */
+    const char *launch_agent;   /* the command that starts a daemon on another host */
+    const char *remote_shell;   /* runs that command there */
+    const char *no_tree;        /* mpirun starts all daemons itself, and they leave their remote shell */
+    const char *tree_width;     /* how many daemons mpirun starts and watches itself */
+    const char *shells_at_once; /* how many remote shells it runs at a time */
 
     /* Values of parameters. */
     const char *end_reports_level;
