@@ -7,6 +7,7 @@
 #   STARTS   the number of starts; 4
 #   RANKS    the numbers of ranks, which take turns; "32 64 128"
 #   HOSTS    the numbers of hosts, which take turns; "1 2". With "1" it needs no root.
+#   EVERY    one of so many starts is disturbed; 10. With 0 none is.
 #   COMMAND  the path of another bin/cairn, such as that of an unpacked archive
 plain_environment=yes
 # shellcheck source=tests/mpi/script/common.sh
@@ -90,8 +91,9 @@ start_and_disturb() {
     results | diff "$room/plain-$ranks" - || fail "$what: the results are not those of the plain run"
 }
 
+every=${EVERY:-10}
 for ((start = 0; start < ${STARTS:-4} && failures == 0; start++)); do
-    turn=$((start / 10 + start % 10)) # so the disturbed starts go through all combinations too
+    turn=$((every > 0 ? start / every + start % every : start)) # disturbed starts take turns too
     hosts=${host_counts[turn % ${#host_counts[@]}]}
     ranks=${rank_counts[turn / ${#host_counts[@]} % ${#rank_counts[@]}]}
     what="start $((start + 1)), ranks $ranks, hosts $hosts" began=$SECONDS
@@ -101,7 +103,7 @@ for ((start = 0; start < ${STARTS:-4} && failures == 0; start++)); do
         placement=(--host "$(seq -s , -f 'node%g' "$hosts")" --map-by node)
     fi
     line=("${as_user[@]}" "$cairn" mpirun --oversubscribe "${placement[@]}" -n "$ranks" "$program" "$gates")
-    if ((start % 10 == 0)); then
+    if ((every > 0 && start % every == 0)); then
         what+=", disturbed"
         start_and_disturb
     else

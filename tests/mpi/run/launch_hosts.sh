@@ -6,6 +6,7 @@
 # shellcheck source=tests/mpi/script/common.sh
 . "$(dirname "$0")/../script/common.sh"
 use_named_hosts
+export OMPI_MCA_if_base_do_not_resolve=1 # no name server knows these hosts
 export OMPI_ALLOW_RUN_AS_ROOT=1 OMPI_ALLOW_RUN_AS_ROOT_CONFIRM=1
 as_user=(env -C "$work" "TEST_OWNER=$room") # only root can make hosts
 
