@@ -50,6 +50,7 @@ requirements:
     - liblzma-devel # libdw.pc names it
   run:
     - openmpi <5.1
+    - openssh # Open MPI 4 does not start without it, even on one host
     - libfabric # loaded at run time
   ignore_run_exports:
     from_package: [liblzma-devel, libxml2-devel] # neither is linked

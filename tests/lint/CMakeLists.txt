@@ -2,7 +2,7 @@
 if(CAIRN_SANITIZE) # sanitizers add calls of their own
   return()
 endif()
-find_program(CAIRN_NM nm REQUIRED)
+set(CAIRN_NM ${CMAKE_NM})
 
 function(cairn_lint name)
   add_test(NAME lint.${name} COMMAND sh ${CMAKE_CURRENT_SOURCE_DIR}/${name}.sh ${ARGN} COMMAND_EXPAND_LISTS)

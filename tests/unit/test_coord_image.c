@@ -234,7 +234,8 @@ static void image_for_people(void)
     bool key = false, value = false;
 
     if (system("h5dump --version >/dev/null 2>&1") != 0) {
-        return; /* HDF5's tools are not here */
+        (void)puts("\nSKIPPED: coord_image: there is no h5dump");
+        return;
     }
     sample_folder(folder);
     write_image(1, 3);
