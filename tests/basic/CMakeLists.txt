@@ -5,7 +5,7 @@ if(NOT CAIRN_MPI)
 endif()
 
 # They need all that is installed, and no other test's program.
-foreach(target cairn cairnmpi cairn_fortran cairn_manual cairn_check_programs cairn_rank_program transparent)
+foreach(target cairn cairnmpi cairn_fortran cairn_manual cairn_check_programs transparent)
   if(TARGET ${target})
     add_dependencies(basic_tests ${target})
   endif()
