@@ -377,7 +377,7 @@ static void h5dump_shows_the_global_array(void)
     (void)strcat(path, "/snapshot.h5");
     status = run_program(arguments);
     if (status == 127) {
-        printf("\n    SKIPPED: no h5dump (Debian: hdf5-tools) ...");
+        printf("\nSKIPPED: cli: no h5dump (Debian: hdf5-tools)\n");
         end();
         return;
     }

@@ -434,7 +434,7 @@ static void full_disk(void)
     begin();
     outcome = in_child(check_full_disk);
     if (outcome == 77) {
-        printf("\n    SKIPPED: a full disk needs root, to mount a small one ...");
+        printf("\nSKIPPED: damage: a full disk: no small one can be mounted here\n");
         outcome = 0;
     }
     CU_ASSERT_EQUAL(outcome, 0);

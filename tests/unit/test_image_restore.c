@@ -192,7 +192,7 @@ static void as_another_host(void)
 {
     if (mount("proc", "/proc", "proc", MS_NOSUID | MS_NODEV | MS_NOEXEC, NULL) != 0 ||
         mount("tmpfs", "/run", "tmpfs", 0, NULL) != 0) {
-        (void)puts("\nSKIPPED: another host: cannot mount /proc and /run");
+        (void)puts("\nSKIPPED: image_restore: another host: cannot mount /proc and /run");
         return;
     }
     with_repeated_ids();
@@ -216,7 +216,7 @@ static void in_namespaces(void)
 
     if (!has_them || write(groups, "deny", 4) != 4 || !map_id("/proc/self/uid_map", user) ||
         !map_id("/proc/self/gid_map", group)) {
-        (void)puts("\nSKIPPED: another host: no user namespaces");
+        (void)puts("\nSKIPPED: image_restore: another host: no user namespaces");
         return;
     }
     bed_in_child(as_another_host);

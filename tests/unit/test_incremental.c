@@ -292,7 +292,7 @@ static void unusable_bases(void)
         CU_ASSERT_TRUE(model_reads_back(file.path, ranks, 1) && model_files_beside(file.path) == 1);
         CU_ASSERT_PTR_NOT_NULL(strstr(file.outcome.warning.text, "hard link"));
     } else {
-        printf("\n    SKIPPED: a failing hard link needs two file systems ...");
+        printf("\nSKIPPED: incremental: a failing hard link needs two file systems\n");
     }
     sample_remove(other);
     end();

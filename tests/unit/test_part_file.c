@@ -364,7 +364,7 @@ static void run_in_child(int (*check)(void))
     }
     CU_ASSERT_TRUE(waitpid(child, &status, 0) == child && WIFEXITED(status));
     if (WEXITSTATUS(status) == SKIPPED) {
-        printf("\n    SKIPPED: a full disk needs root, to mount a small one ...");
+        printf("\nSKIPPED: part_file: a full disk: no small one can be mounted here\n");
     } else {
         CU_ASSERT_EQUAL(WEXITSTATUS(status), 0);
     }

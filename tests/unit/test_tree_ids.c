@@ -175,7 +175,7 @@ static void check_refusal(const char *name, const char *text)
     if (bed_await_gate(&bed)) {
         CU_ASSERT(bed_is(&bed, bed_save(&bed), CAIRN_E_STATE, text));
     } else {
-        (void)printf("\nSKIPPED: %s: this host does not allow it\n", name);
+        (void)printf("\nSKIPPED: tree_ids: %s: this host does not allow it\n", name);
     }
     bed_free(&bed);
 }
