@@ -128,7 +128,12 @@ static void readable_by_hdf5(void)
         uint32_t skipped = 1;
 
         CU_ASSERT_TRUE_FATAL(H5Dget_chunk_storage_size(dataset, &at, &stored) >= 0 && stored < 2 * CHUNK_BYTES);
-        CU_ASSERT_TRUE(H5Dread_chunk(dataset, H5P_DEFAULT, &at, &skipped, frame) >= 0 && skipped == 0);
+#if H5_VERSION_GE(2, 0, 0)
+        CU_ASSERT_TRUE(H5Dread_chunk2(dataset, H5P_DEFAULT, &at, &skipped, frame, &(size_t){stored}) >= 0);
+#else
+        CU_ASSERT_TRUE(H5Dread_chunk(dataset, H5P_DEFAULT, &at, &skipped, frame) >= 0);
+#endif
+        CU_ASSERT_EQUAL(skipped, 0);
         CU_ASSERT_EQUAL(ZSTD_getFrameContentSize(frame, stored), CHUNK_BYTES);
         CU_ASSERT_EQUAL(ZSTD_decompress(plain, CHUNK_BYTES, frame, stored), CHUNK_BYTES);
         CU_ASSERT_EQUAL(memcmp(plain, data + at, bytes - at < CHUNK_BYTES ? bytes - at : CHUNK_BYTES), 0);
