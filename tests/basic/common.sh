@@ -44,9 +44,9 @@ stop_run() {
 
 # --- The rest is for solver.c and train.py, which write the file $results. ---
 
-# compile_solver [OPTION...]
+# compile_solver OPTION...
 compile_solver() {
-    what="compiling" must mpicc -O2 "$top/tests/basic/solver.c" -o solver "$@"
+    what="compiling" must mpicc "$top/tests/basic/solver.c" -o solver "$@"
 }
 
 count_results() {

@@ -5,7 +5,7 @@
 
 what="64 ranks" dir=$work/cairn-solver
 line=("${mpirun[@]}" -n 64 ./solver)
-compile_solver
+compile_solver -O2
 start cairn "${line[@]}" results.txt 0
 await_progress
 stop_run

@@ -4,6 +4,6 @@
 . "$(dirname "$0")/common.sh"
 
 dir=$work/cairn-solver
-compile_solver
+compile_solver -O2
 survives_everything 1 1 "${mpirun[@]}" -n 2 ./solver
 report

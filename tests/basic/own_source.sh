@@ -10,7 +10,7 @@ PATH=$room/installed/bin:$PATH
 must "PKG_CONFIG_PATH=$room/installed/lib/pkgconfig:$room/installed/lib64/pkgconfig:${PKG_CONFIG_PATH-}" \
     pkg-config --cflags --libs cairnmpi
 read -ra flags <"$said"
-compile_solver -DNAMED "${flags[@]}"
+compile_solver -DNAMED -O2 "${flags[@]}"
 
 what="a killed rank"
 start cairn run -n 3 -- ./solver results.txt 0
@@ -33,6 +33,6 @@ let_finish
 
 # Without --undo-files, the steps that were computed again are in the file twice.
 sort -u "$results" | sort -k 2,2n -o "$results"
-compile_solver
+compile_solver -O2
 expect_results_of "${mpirun[@]}" -n 3 ./solver
 report

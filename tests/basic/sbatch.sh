@@ -14,7 +14,7 @@ allocate() {
 }
 
 what="a preemption" dir=$work/.cairn/7
-compile_solver
+compile_solver -O2
 cat >"$work/job.sh" <<END
 #!/bin/bash
 #SBATCH --time=1-0

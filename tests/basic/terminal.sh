@@ -19,16 +19,16 @@ type_line() {
     started+=("$pid")
 }
 
-line="cairn ${mpirun[*]} -n 2 ./solver results.txt 0"
-compile_solver
-type_line "$line"
+typed="cairn ${mpirun[*]} -n 2 ./solver results.txt 0"
+compile_solver -O2
+type_line "$typed"
 await_text "$out" '^step 5 '
 printf '\003' >&"$keyboard"
 finish
 expect_code 85 "$what"
-expect_text "$out" "stopped at snapshot [0-9]+[.] To resume: $line" "$what"
+expect_text "$out" "stopped at snapshot [0-9]+[.] To resume: $typed" "$what"
 expect_saved
-type_line "$line"
+type_line "$typed"
 let_finish
 expect_results_of "${mpirun[@]}" -n 2 ./solver
 expect_text "$out" "$(tail -n 1 "$results")" "the screen"
