@@ -222,6 +222,8 @@ static void foreign_files(void)
     begin();
     file = H5Fcreate(part_path, H5F_ACC_TRUNC, H5P_DEFAULT, H5P_DEFAULT);
     CU_ASSERT_TRUE(H5Fclose(file) >= 0);
+    /* An empty file of HDF5 2 is shorter than a seal, and would be reported as truncated. */
+    CU_ASSERT_EQUAL(truncate(part_path, 2048), 0);
     CU_ASSERT_EQUAL(open_part(part_path, NULL, &error), CAIRN_E_CORRUPT);
     CU_ASSERT_PTR_NOT_NULL(strstr(error.text, "not written by Cairn"));
     CU_ASSERT_EQUAL(use_of(CAIRN_DEPTH_SEALS, why), CAIRN_USE_DAMAGED);

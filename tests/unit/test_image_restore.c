@@ -92,6 +92,10 @@ static void wrapper_scripts(void)
 
     check_script(CAIRN_ARGV("bash", "-c", script), expected);
     check_script(CAIRN_ARGV("sh", "-c", script), expected);
+    if (access("/usr/bin/python3", X_OK) != 0) {
+        (void)puts("\nSKIPPED: image_restore: a wrapper in Python: there is no /usr/bin/python3");
+        return;
+    }
     check_script(CAIRN_ARGV("python3", "-c",
                             "import multiprocessing, os, subprocess\n"
                             "with multiprocessing.get_context('fork').Pool(2) as pool:\n"
