@@ -66,7 +66,7 @@ tr ' ' '\n' >"$room/others" <<'TEXT'
 --app --bind --cleanenv --cwd --die-with-parent --env --env-file --fakeroot --home --mount --net
 --no-eval --no-home --no-init --no-mount --no-umask --nv --overlay --pwd --rocm --scratch
 --unshare-user --unsquash --userns --writable-tmpfs
---gpus --leg --nodelist --nproc-per-node --overlap --partition --standalone
+--archive --cpus --gpus --leg --nodelist --nproc-per-node --overlap --partition --standalone
 TEXT
 options_in "$room/help" >"$room/offered"
 options_in "${for_users[@]}" >"$room/documented"
