@@ -131,7 +131,9 @@ static cairn_status run(const char *step, const cairn_step_request *request, con
     if (status == CAIRN_OK && (status = cairn_child_start(&child, &pid, error)) != CAIRN_OK) {
         (void)unlink(begun);
     }
-    status = status == CAIRN_OK ? await_command(step, request->launcher, pid, watch, output, result) : status;
+    if (status == CAIRN_OK) {
+        status = await_command(step, request->launcher, pid, watch, output, result);
+    }
     if (lseek(errors_fd, 0, SEEK_SET) == 0) {
         (void)cairn_file_read_fd(errors_fd, "its standard error", ERRORS_MAX, errors, NULL, NULL);
     }
