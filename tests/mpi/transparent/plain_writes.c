@@ -11,6 +11,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/inotify.h>
 #include <sys/resource.h>
 #include <sys/socket.h>
 #include <sys/syscall.h>
@@ -377,7 +378,20 @@ static void run_storm(const char *rank)
 
 /* ---------------------------------------------------------------- "log" and "fill" */
 
-/* It never pauses for long enough that its tally is closed. */
+/* Stops the process after the kernel has made a write, and before the agent has counted it. */
+static void stop_in_write(int fd)
+{
+    const int events = inotify_init();
+
+    require(events >= 0 && fcntl(events, F_SETOWN, getpid()) == 0 &&
+                fcntl(events, F_SETFL, O_ASYNC) == 0 && fcntl(events, F_SETSIG, SIGSTOP) == 0,
+            "inotify");
+    write_lines(fd, MANY);
+    require(inotify_add_watch(events, "log", IN_MODIFY | IN_ONESHOT) >= 0, "inotify_add_watch");
+    write_lines(fd, 1);
+}
+
+/* It never pauses for long enough that its tally is closed. Gate 0 makes it stop in a write. */
 static void run_log(void)
 {
     const int fd = create("log", O_APPEND);
@@ -385,6 +399,9 @@ static void run_log(void)
     await_gate(1);
     write_lines(fd, MANY);
     announce(2);
+    if (is_open(0)) {
+        stop_in_write(fd);
+    }
     while (!is_open(2)) {
         write_lines(fd, 1);
         (void)usleep(200);

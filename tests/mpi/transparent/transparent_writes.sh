@@ -53,24 +53,36 @@ has_stopped_writing() {
     inspect grep -q "^$write_call 0x" "/proc/$1/syscall" && inspect grep -q seccomp "/proc/$1/wchan"
 }
 
-# expect_refusal TEXT: then takes the user's change back.
-expect_refusal() {
+# Changes the last line but one of the log, tries to resume, and takes the change back.
+expect_edit_refused() {
+    cp -p "$work/log" "$room/log"
+    printf X | dd of="$work/log" bs=1 seek=$(($(stat -c %s "$work/log") - 20)) conv=notrunc status=none
     cp "$work/log" "$room/changed"
+    : >"$gates/2" # so that the program ends if it is wrongly resumed
     run_transparent "${command[@]}"
+    rm "$gates/2"
     expect_code 66 "$what"
-    expect_text "$err" "/log has $1 than the job left" "$what"
+    expect_text "$err" "/log has other contents than the job left" "$what"
     cmp "$room/changed" "$work/log" || fail "$what: the refused resume has changed the file"
     cp -p "$room/log" "$work/log"
 }
 
-afresh "the user changes a file that was being written"
+afresh "the user changes a file after a kill in the middle of a write"
 command=(-n 1 --interval off -- "${writes[@]}" log)
 begin_transparent "${command[@]}"
 reach 1 && take_snapshot
+program=$(program_of 0)
+touch "$gates"/{0,1}
+await "the stop in a write" grep -q '^State:.T' "/proc/$program/status"
+kill_job
+rm "$gates/0"
+expect_edit_refused
+
+afresh "the user changes a file that was being written"
+begin_transparent "${command[@]}"
+reach 1 && take_snapshot
 reach 2 && kill_job
-cp -p "$work/log" "$room/log"
-printf X | dd of="$work/log" bs=1 seek=$(($(stat -c %s "$work/log") - 20)) conv=notrunc status=none
-expect_refusal "other contents"
+expect_edit_refused
 
 what="a frozen companion admits no writes"
 begin_transparent "${command[@]}"

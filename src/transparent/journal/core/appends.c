@@ -193,6 +193,19 @@ static bool has_old_beginning(const tail *t)
             digest == first->digest);
 }
 
+/* Whether the rank's earlier appends end at the offset of this one. An entry with a digest, and a
+ * run, has seen that size. A write that was under way in a tally has not. But if the file has
+ * changed since that write began, and ends where it would, the last bytes are taken for an append
+ * behind the run, which leaves no room for another job's line within the run. */
+static bool bounds_earlier(const tail *t, const append *a)
+{
+    const jn_entry *entry = &a->item->entry;
+    const bool is_run = entry->mode != 0;
+    const bool fills_rest = entry->offset + a->length == t->range.to && t->node->state.mtime > entry->mtime;
+
+    return !has(entry, JN_OVERLAPPED) && (a->has_digest || is_run || fills_rest);
+}
+
 /* What a rank has seen after an append limits where that can be. */
 static bool find_bounds(tail *t)
 {
@@ -204,7 +217,7 @@ static bool find_bounds(tail *t)
         const jn_entry *entry = &a->item->entry;
         const uint32_t index = jn_table_get(&later, a->item->source, 0);
         const append *next = index != 0 ? &t->appends[index - 1] : NULL;
-        const bool is_followed = next != NULL && next->has_digest && !has(&next->item->entry, JN_OVERLAPPED);
+        const bool is_followed = next != NULL && bounds_earlier(t, next);
 
         a->is_last = next == NULL;
         a->bound = is_settled(entry) ? entry->size : is_followed ? next->item->entry.offset : t->range.to;
