@@ -214,6 +214,11 @@ static cairn_status await_lock(cairn_dir_lock *lock, const char *path, const cai
                                 "%s was in use by %s: checking for up to %.0f s whether it still is", options->dir,
                                 other.process.text, CAIRN_LOCK_DIR_TIMEOUT);
         }
+        if (is_orphaned && now - busy_since > PROBE_SECONDS && !has_explained) {
+            has_explained = true;
+            cairn_console_print(console, CAIRN_NOTE, "waiting for the processes of the killed run in %s to end",
+                                options->dir);
+        }
         if (options->take_over > 0 && waited > PROBE_SECONDS && !has_asked) {
             if (check_resumable(options, identity, console, error) != CAIRN_OK) {
                 return CAIRN_E_STATE;

@@ -229,7 +229,8 @@ static bool add_default(cairn_child *child, int target, int source)
     return unused != NULL;
 }
 
-/* Reads the pipe to its end, and waits until the child can be reaped. Returns an errno, or 0. */
+/* Reads the pipe, if any, to its end, and waits until the child can be reaped. Returns an errno,
+ * or 0. */
 static int collect(const char *name, pid_t pid, int fd, double deadline, cairn_pack *output)
 {
     struct pollfd readable = {.fd = fd, .events = POLLIN};
@@ -258,6 +259,14 @@ static int collect(const char *name, pid_t pid, int fd, double deadline, cairn_p
     }
     cairn_long_wait_end(&wait);
     return cairn_pack_ok(output) ? ETIMEDOUT : ENOMEM;
+}
+
+int cairn_child_wait_reported(pid_t pid, const char *name)
+{
+    cairn_pack no_output = {0};
+
+    (void)collect(name, pid, -1, INFINITY, &no_output);
+    return cairn_child_wait(pid);
 }
 
 int cairn_child_run(const cairn_child *child, bool with_stderr, double timeout, char **output, cairn_error *error)

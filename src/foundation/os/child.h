@@ -49,6 +49,8 @@ typedef struct cairn_child {
 cairn_status cairn_child_start(const cairn_child *child, pid_t *pid, cairn_error *error);
 /* Waits for a child. Returns its exit status, 128 + the signal that killed it, or -1 with errno set. */
 int cairn_child_wait(pid_t pid);
+/* The same for a helper that may hang: a long wait is reported with this name (long_wait.h). */
+int cairn_child_wait_reported(pid_t pid, const char *name);
 
 /* Runs a program to its end, and returns as cairn_child_wait. *output is its standard output, and with
  * `with_stderr` its standard error too, as a string that the caller frees; `output` may be NULL.

@@ -9,7 +9,11 @@ command=("$cairn" run --dir "$dir" -n 1 -- sh -c "echo begun; [ -e '$room/open' 
 begin sh -c "\"\$@\" & exec sleep $patience" sh "${command[@]}"
 until_true 20 grep -q begun "$out" || give_up "the job does not start"
 must_kill "$(pgrep -P "$pid")"
-flock "$dir/lock" sh -c ": >'$room/open'; sleep 1" & # like a launcher that is slow to end
+{ # This holds the lock like a launcher that is slow to end.
+    flock 9 && : >"$room/open"
+    until_true 20 grep -q 'waiting for the processes of the killed run' "$err"
+} 9<"$dir/lock" &
+started+=("$!")
 until_true 20 test -e "$room/open" || give_up "the launcher does not end"
 run "${command[@]}"
 expect_code 0 "the run after a killed one"

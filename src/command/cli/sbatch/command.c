@@ -611,7 +611,7 @@ static int show_help(call *c)
         if (fields_get(&c->line.seen, *option + 2) != NULL) {
             return cairn_child_start(&(cairn_child){.argv = CAIRN_ARGV(submitter()->command, *option)}, &pid, &error) ==
                            CAIRN_OK
-                       ? cairn_child_wait(pid)
+                       ? cairn_child_wait_reported(pid, submitter()->command)
                        : fail("", error.text);
         }
     }

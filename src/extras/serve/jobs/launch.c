@@ -334,7 +334,7 @@ int serve_run_program(const char *program, const char *const *argv, int output, 
     if ((program == NULL && !cairn_proc_program(0, self)) || cairn_child_start(&child, &pid, NULL) != CAIRN_OK) {
         return -1;
     }
-    return cairn_child_wait(pid);
+    return cairn_child_wait_reported(pid, argv[0]);
 }
 
 int serve_memory_file(serve_request *r)

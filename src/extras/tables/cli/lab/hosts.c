@@ -35,7 +35,7 @@ static bool run(const char *const *argv)
         fprintf(stderr, "cairn: lab: %s\n", error.text);
         return false;
     }
-    return cairn_child_wait(child) == 0;
+    return cairn_child_wait_reported(child, argv[0]) == 0;
 }
 
 /* In the network of the host whose first process is pid; 0: here. */
