@@ -244,7 +244,9 @@ static cairn_status take_values(cairn_call *call, cairn_call_option option, cons
                                 cairn_error *error)
 {
     if (option.row == NULL) {
-        return cairn_fail(error, CAIRN_E_INVALID, "%s is no option that Cairn knows", option.name);
+        return cairn_fail(error, CAIRN_E_INVALID,
+                          "%s is no option of the launcher that Cairn knows (its own go directly after `cairn`)",
+                          option.name);
     }
     if (attached != NULL && option.row->values == 0 && option.row->role != OPTION_REFUSED) {
         return cairn_fail(error, CAIRN_E_INVALID, "%s takes no value", option.name);
