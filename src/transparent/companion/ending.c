@@ -9,6 +9,7 @@
 #include "rank/membership/membership.h"
 #include "transparent/companion/task.h"
 
+#include <errno.h>
 #include <inttypes.h>
 #include <signal.h>
 #include <string.h>
@@ -105,6 +106,15 @@ cairn_status ending_confirm(companion *c)
     return status;
 }
 
+/* Advice for a refusal that a lack of resources has caused, or "". */
+static const char *cure_of(const cairn_error *cause)
+{
+    if (cause->status == CAIRN_E_FULL) {
+        return "; free some space and resume again";
+    }
+    return strstr(cause->text, strerror(EMFILE)) != NULL ? "; resume with a higher `ulimit -Hn`" : "";
+}
+
 cairn_ending ending_of_refusal(const companion *c, const cairn_error *cause)
 {
     const int status = cairn_exit_code(cause->status);
@@ -114,8 +124,8 @@ cairn_ending ending_of_refusal(const companion *c, const cairn_error *cause)
 
     (void)snprintf(ending.text, sizeof ending.text,
                    "snapshot %" PRIu64
-                   " cannot be resumed (rank %u on %s): %s. It is kept; to discard it: --start-over",
-                   c->snapshot, c->rank, cairn_host_name(host), cause->text);
+                   " cannot be resumed (rank %u on %s): %s%s. It is kept; to discard it: --start-over",
+                   c->snapshot, c->rank, cairn_host_name(host), cause->text, cure_of(cause));
     return ending;
 }
 

@@ -15,6 +15,30 @@ expect_count "$err" 'warning' 1
 expect_text "$err" 'warning: .* no seccomp listener.*WSL' "$what"
 expect_text "$dir/log/site.json" 'no time namespace' "$what"
 
+what="the processes together have more files open than one of them may"
+write_job <<'JOB'
+for name in a b c; do
+    bash -c 'for i in {1..150}; do exec {fd}</etc/passwd; done; exec sh -c "$gated" "$0"' $name &
+done
+wait
+JOB
+fresh && rm "$room/open"
+unlimited=("${as_user[@]}")
+as_user+=(prlimit --nofile=400)
+begin_transparent --script --interval off -- "$job"
+for name in a b c; do
+    await_text "$out" "$name begins"
+done
+take_snapshot && kill -TERM "$pid" && finish
+expect_count "$err" 'warning: .* a resume may need .ulimit -Hn' 1
+open_ranks
+run_transparent --script --interval off -- "$job"
+expect_code 74 "$what"
+expect_text "$err" 'resume with a higher .ulimit -Hn' "$what"
+as_user=("${unlimited[@]}")
+run_transparent --script --interval off -- "$job"
+expect_code 0 "$what"
+
 what="no second stack of the program's size fits into the address space"
 (ulimit -S -s 4000000 -v 4000000) 2>/dev/null || { left_out "a large stack: the hard limit is lower" && report; }
 write_job <<'JOB'

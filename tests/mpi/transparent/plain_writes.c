@@ -383,8 +383,8 @@ static void stop_in_write(int fd)
 {
     const int events = inotify_init();
 
-    require(events >= 0 && fcntl(events, F_SETOWN, getpid()) == 0 &&
-                fcntl(events, F_SETFL, O_ASYNC) == 0 && fcntl(events, F_SETSIG, SIGSTOP) == 0,
+    require(events >= 0 && fcntl(events, F_SETOWN, getpid()) == 0 && fcntl(events, F_SETFL, O_ASYNC) == 0 &&
+                fcntl(events, F_SETSIG, SIGSTOP) == 0,
             "inotify");
     write_lines(fd, MANY);
     require(inotify_add_watch(events, "log", IN_MODIFY | IN_ONESHOT) >= 0, "inotify_add_watch");

@@ -1,5 +1,6 @@
 #include "foundation/base/array.h"
 #include "foundation/os/host/filesystem.h"
+#include "foundation/os/notify.h"
 #include "foundation/os/proc.h"
 #include "transparent/image/descriptors/kinds.h"
 #include "transparent/image/descriptors/section.h"
@@ -8,6 +9,8 @@
 
 #include <sys/stat.h>
 #include <sys/sysmacros.h>
+
+#define OWN_DESCRIPTORS 100 /* an estimate of what the restoring process needs for itself */
 
 #define MEMORY_DEVICES 1 /* the major number of /dev/null and its kin */
 
@@ -208,6 +211,22 @@ static cairn_status describe_all(fd_scan *scan, cairn_error *error)
     return status == CAIRN_OK ? cairn_fd_check_unshared(scan, error) : status;
 }
 
+/* A restore opens the files of all processes in one. */
+static void warn_of_limit(const cairn_descriptors *model)
+{
+    static bool has_warned;
+    const uint32_t needed = model->description_count + OWN_DESCRIPTORS;
+    struct rlimit limit;
+
+    if (has_warned || getrlimit(RLIMIT_NOFILE, &limit) != 0 || needed <= limit.rlim_max) {
+        return;
+    }
+    has_warned = true;
+    cairn_notify(CAIRN_WARNING,
+                 "the program's processes have %u files open, so a resume may need `ulimit -Hn` to be %u or more",
+                 model->description_count, needed);
+}
+
 cairn_status cairn_descriptors_describe(cairn_descriptors **out, const cairn_descriptors_tree *tree, cairn_error *error)
 {
     fd_scan scan = {.tree = tree, .model = calloc(1, sizeof *scan.model)};
@@ -235,6 +254,7 @@ cairn_status cairn_descriptors_describe(cairn_descriptors **out, const cairn_des
         cairn_descriptors_free(scan.model);
         return status;
     }
+    warn_of_limit(scan.model);
     *out = scan.model;
     return CAIRN_OK;
 }

@@ -306,9 +306,13 @@ static int by_first(const void *left, const void *right)
 }
 
 /* A description is marked by inverting its O_NONBLOCK, which shows in all of its descriptors. */
-static bool set_mark(const fd_entry *entry, int fd, bool is_marked)
+static bool set_mark(const fd_scan *scan, const fd_entry *entry, bool is_marked)
 {
-    return fcntl(fd, F_SETFL, (int)entry->flags ^ (is_marked ? O_NONBLOCK : 0)) == 0;
+    int fd = cairn_fd_borrow(scan, entry); /* one at a time, since all may exceed `ulimit -n` */
+    const bool ok = fd >= 0 && fcntl(fd, F_SETFL, (int)entry->flags ^ (is_marked ? O_NONBLOCK : 0)) == 0;
+
+    cairn_close(&fd);
+    return ok;
 }
 
 static bool read_mark(const fd_entry *entry, bool *is_marked)
@@ -322,16 +326,16 @@ static bool read_mark(const fd_entry *entry, bool *is_marked)
 }
 
 /* Numbers the descriptions of entries that look alike, in their fields `first`. An entry that shows
- * no mark yet has a new description, which is borrowed and marked. The marks then spell out the
- * numbers, one bit in each round, so the cost is n log n. */
+ * no mark yet has a new description, which is marked. The marks then spell out the numbers,
+ * one bit in each round, so the cost is n log n. */
 static cairn_status number_by_marks(const fd_scan *scan, fd_entry *entries, size_t count, cairn_error *error)
 {
-    int *const borrowed = malloc(count * sizeof *borrowed);
+    size_t *const marked = malloc(count * sizeof *marked); /* one entry of each description */
     size_t found = 0;
     bool is_marked = false;
     bool ok = true;
 
-    if (borrowed == NULL) {
+    if (marked == NULL) {
         return cairn_fd_no_memory(error);
     }
     for (size_t i = 0; i < count && ok; i++) {
@@ -339,13 +343,13 @@ static cairn_status number_by_marks(const fd_scan *scan, fd_entry *entries, size
         ok = read_mark(&entries[i], &is_marked);
         if (ok && !is_marked) {
             entries[i].first = found;
-            borrowed[found] = cairn_fd_borrow(scan, &entries[i]);
-            ok = borrowed[found] >= 0 && set_mark(entries, borrowed[found++], true);
+            marked[found++] = i;
+            ok = set_mark(scan, &entries[i], true);
         }
     }
     for (size_t bit = 1; bit < found && found < count; bit *= 2) {
         for (size_t i = 0; i < found && ok; i++) {
-            ok = set_mark(entries, borrowed[i], (i & bit) != 0);
+            ok = set_mark(scan, &entries[marked[i]], (i & bit) != 0);
         }
         for (size_t i = 0; i < count && ok; i++) {
             ok = read_mark(&entries[i], &is_marked);
@@ -353,10 +357,9 @@ static cairn_status number_by_marks(const fd_scan *scan, fd_entry *entries, size
         }
     }
     for (size_t i = 0; i < found; i++) {
-        ok = set_mark(entries, borrowed[i], false) && ok;
-        cairn_close(&borrowed[i]);
+        ok = set_mark(scan, &entries[marked[i]], false) && ok;
     }
-    free(borrowed);
+    free(marked);
     return ok ? CAIRN_OK : cairn_fd_fail(entries, "find its duplicates without kcmp", error);
 }
 
