@@ -247,7 +247,9 @@ void cairn_summary_stopped(const cairn_run *run, const cairn_shutdown *shutdown,
         unsaved.text = failure;
         cairn_console_event(run->console, &unsaved, "%s while the job was stopping", unsaved.text);
     }
-    describe_loss(loss, sizeof loss, run, snapshot, unsaved.text);
+    if (!shutdown->is_saved || unsaved.text != NULL) {
+        describe_loss(loss, sizeof loss, run, snapshot, unsaved.text);
+    }
     if (loss[0] != '\0') {
         end.warning = loss;
         cairn_console_print(run->console, CAIRN_WARNING, "%s", loss);

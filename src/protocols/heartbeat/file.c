@@ -27,11 +27,13 @@ static const struct piece {
     {0, 0},
     {AT(report.own.transfer), AT(report.all)},
     {AT(report.all.transfer), AT(history)},
-    {AT(history.schedule), AT(shortage)},
+    {AT(history.schedule), AT(history.stop_snapshot)},
+    {0, 0},
+    {AT(history.stop_snapshot), AT(shortage)},
     {0, 0},
 };
 
-#define FILE_BYTES (MAGIC_BYTES + sizeof(beat_publication) + (3 * sizeof(uint64_t)))
+#define FILE_BYTES (MAGIC_BYTES + sizeof(beat_publication) + (4 * sizeof(uint64_t)))
 
 _Static_assert(AT(report) + (2 * offsetof(beat_summary, transfer)) + offsetof(launch_history, schedule) == 1128,
                "another layout of the first section needs another MAGIC");

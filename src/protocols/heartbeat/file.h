@@ -1,10 +1,10 @@
 /* The reports that ranks publish in DIR (beat_relay.h): RUNDIR_SUMMARY is the root's, and a
  * detached rank has a RUNDIR_DETACHED until it hears from its parent again.
  *
- * A file is "CAIRNHB3" and three sections of a beat_publication, each followed by a checksum of all
- * before it. Release 0.2.0 reads and writes only the first. The second is the shortage, and the
- * third has the transfers and the schedule. Like a heartbeat the file is opened, overwritten and
- * closed, which NFS shows to the next reader. */
+ * A file is "CAIRNHB3" and four sections of a beat_publication, each followed by a checksum of all
+ * before it. Release 0.2.0 reads and writes only the first. The second is the shortage, the third
+ * has the transfers and the schedule, and the fourth the snapshot of a stop. Like a heartbeat the
+ * file is opened, overwritten and closed, which NFS shows to the next reader. */
 #ifndef CAIRN_HEARTBEAT_FILE_H
 #define CAIRN_HEARTBEAT_FILE_H
 

@@ -71,6 +71,7 @@ typedef struct launch_history {
     /* Ranks of released versions lack the rest, which a reader then finds zero. */
     beat_schedule schedule;
     uint64_t written_bytes; /* by all ranks, for the commits */
+    uint64_t stop_snapshot; /* the last snapshot, after which the ranks have stopped; 0: none */
 } launch_history;
 
 #endif

@@ -109,3 +109,8 @@ void cairn_launch_history_wrote(uint64_t bytes)
 {
     state.history.written_bytes += bytes;
 }
+
+void cairn_launch_history_stopped(uint64_t snapshot)
+{
+    state.history.stop_snapshot = snapshot;
+}

@@ -30,5 +30,7 @@ void cairn_launch_history_scheduled(double period);
 void cairn_launch_history_planned(beat_schedule schedule);
 /* The ranks have written this much for a snapshot that is being committed. */
 void cairn_launch_history_wrote(uint64_t bytes);
+/* The ranks stop, since their last snapshot is committed. */
+void cairn_launch_history_stopped(uint64_t snapshot);
 
 #endif

@@ -177,6 +177,7 @@ void cairn_snapshot_ended(cairn_process *p, bool committed, bool failed, uint64_
         return;
     }
     if (own->stop_begun && own->recorded_at >= own->stop_requested_at) {
+        cairn_launch_history_stopped(attempt);
         cairn_stop_all(p);
     }
     cairn_commit_prune(p);

@@ -125,6 +125,18 @@ finish
 expect_code 85 "SIGTERM"
 has_committed "$dir" || fail "SIGTERM: no last snapshot"
 rm -rf "$dir"
+what="the supervisor gets the signal after the ranks' last snapshot"
+# shellcheck disable=SC2016 # the wrapper lasts until the supervisor has begun to stop
+CAIRN_TERM=60 begin "$cairn" run --dir "$dir" -n 2 --interval off -- \
+    sh -c '"$@"; status=$?; until grep -q "stopping after" "$0"; do sleep 0.05; done; exit $status' "$err" "${job[@]}"
+until_true 30 rank_shows "$dir" 1 'phase running.* done [1-9]' || fail "$what: it does not run"
+kill -TERM "$(pid_of 1)"
+until_true 30 grep -q '"event":"snapshot"' "$dir/log/events.jsonl" || fail "$what: there is none"
+kill -TERM "$pid"
+finish
+expect_code 85 "$what"
+expect_no_text "$err" 'warning' "$what"
+rm -rf "$dir"
 CAIRN_TERM=0.2 begin "$cairn" run --survive --dir "$dir" -n 2 --interval off -- "$tools/program_compute" 2 5
 until_true 30 all_run || fail "SIGTERM to one that computes: it does not run"
 kill -TERM "$(pid_of 1)"

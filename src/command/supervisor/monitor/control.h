@@ -35,6 +35,7 @@ typedef struct cairn_shutdown {
     bool by_step;         /* a step of the script has stopped, or cannot continue */
     uint64_t received;    /* a bit for each signal that has asked for it */
     bool nothing_to_save; /* the ranks were ended by SIGTERM, without a snapshot */
+    bool is_saved;        /* the ranks have reported a last snapshot, perhaps before the request */
 } cairn_shutdown;
 
 /* Why the run stops, for its record: "requested by `cairn stop`". */

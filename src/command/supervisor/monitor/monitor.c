@@ -631,6 +631,7 @@ static void drain(cairn_monitor *m)
     cairn_filter_finish(&m->filter);
     cairn_ranks_read_all(&m->evidence.ranks, m->requests.dir, cairn_monotonic());
     cairn_launch_events_update(&m->history, &m->evidence, true);
+    m->control->shutdown.is_saved = m->evidence.ranks.published.history.stop_snapshot > 0;
     cairn_progress_assess(m->progress, &m->evidence, true);
     cairn_progress_record(m->progress, &m->evidence.ranks, cairn_monotonic());
     cairn_console_erase_bar(m->console);
