@@ -74,7 +74,8 @@ same_results() {
 # Each of these two makes the results that `survives` expects.
 under_mpirun() {
     fresh_directories
-    start mpirun --oversubscribe "${raw[@]}" -n "$ranks" "${command[@]}"
+    # Its waiting ranks yield to any busy process of their session, which can slow them 16 times.
+    start setsid --wait mpirun --oversubscribe "${raw[@]}" -n "$ranks" "${command[@]}"
     collect mpirun
     expected=mpirun
 }
