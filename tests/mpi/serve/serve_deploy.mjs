@@ -223,24 +223,22 @@ export async function continued() {
         ask('POST', `/services/sim/slots/${slot}`, { body: { name: slot, ...heat, ...more } });
     assert.equal((await ask('POST', '/services', { body: { name: 'sim' } })).status, 201);
     assert.equal((await fill('staging', { from: 'production' })).status, 409, 'nothing is there');
-    const old = await done(await fill('production', { arguments: ['--steps', '100000000000', '--size', '32'] }));
-    await until(`/jobs/${old}/snapshots`, (json) =>
-        json.snapshots.some((/** @type {any} */ one) => one.usable === 'yes'),
+    const slowly = ['--size', '32', '--work', '1000'];
+    // With this interval, no newer snapshot takes the place of the requested one.
+    const old = await done(
+        await fill('production', { arguments: ['--steps', '100000000000', ...slowly], interval: 3600 }),
     );
+    await until(`/jobs/${old}`, (json) => Number(json.done) > 1);
     const taken = await ask('POST', `/jobs/${old}/snapshots`);
-    let whole;
-    do {
-        const { answer } = await until(location(taken), (json) => json.status === 'Succeeded');
-        whole = await ask('GET', `/${answer}`);
-    } while (whole.status === 404); // newer ones have taken its place meanwhile
-    assert.equal(whole.status, 200);
+    const { answer } = await until(location(taken), (json) => json.status === 'Succeeded');
+    assert.equal((await ask('GET', `/${answer}`)).status, 200);
     const { jobs: all } = (await ask('GET', '/jobs')).json;
     assert.equal(all.find((/** @type {any} */ one) => one.id === old).percent, 0);
     const { done: steps, total, started, links } = (await ask('GET', `/jobs/${old}`)).json;
     assert.ok(Number(steps) > 0 && total === '100000000000' && Date.parse(started) > 0);
     assert.equal((await ask('GET', `/${links.processes}`)).status, 200);
     const next = await done(
-        await fill('staging', { arguments: ['--steps', '90000000000', '--size', '32'], from: 'production' }),
+        await fill('staging', { arguments: ['--steps', '90000000000', ...slowly], from: 'production' }),
     );
     await until(`/jobs/${next}/snapshots`, (json) => json.snapshots.length > 1);
     let output;
