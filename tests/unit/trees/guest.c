@@ -57,7 +57,8 @@ typedef struct traits {
 static traits read_traits(void)
 {
     static const char *const labels[] = {"Threads", "SigBlk", "SigIgn", "SigCgt", "Cpus_allowed:", "Seccomp"};
-    FILE *status = fopen("/proc/self/status", "r");
+    /* /proc/self has the mask of the first thread, which blocks all signals in pthread_create. */
+    FILE *status = fopen("/proc/thread-self/status", "r");
     char line[200];
     size_t bytes = 0;
     traits now;
@@ -284,6 +285,10 @@ static void case_signals_in_calls(void)
 {
     start();
     (void)join_thread(start_thread(take_signals, NULL));
+    /* The kernel counts a thread for a moment after it was joined. */
+    while (strstr(read_traits().status, "Threads:\t1\n") == NULL) {
+        (void)usleep(1000);
+    }
     cairn_agent_guest_table()->can_write_pointer = false; /* as before Linux 5.9 */
     (void)join_thread(start_thread(take_signals, NULL));
     gate();
