@@ -21,23 +21,12 @@ over() {
     ! has_fabric || expect_no_text "$err" "$fallback" "$1"
 }
 
-# with_library SHARED_MEMORY CASE...
+# with_library SHARED_MEMORY
 with_library() {
     fresh
     CAIRN_SHARED_MEMORY=$1 run env -C "$work" "$build/bin/cairn" run --mpi=yes -n "$ranks" --dir "$dir" \
-        --interval off --restarts 0 -- "$program" "${@:2}"
-    expect_cases "libcairnmpi, shared memory $1" "${@:2}"
-}
-
-# The case $flood leaves thousands of messages unmatched. It runs without the check of invariants,
-# as for users, since that check visits all of them at each arrival.
-all_with_library() {
-    local shared others
-    mapfile -t others < <(printf '%s\n' "${cases[@]}" | grep -vx "${flood-}")
-    for shared in 1 0; do
-        with_library "$shared" "${others[@]}"
-        [ -z "${flood-}" ] || CAIRN_CHECK=0 with_library "$shared" "$flood"
-    done
+        --interval off --restarts 0 -- "$program" "${cases[@]}"
+    expect_cases "libcairnmpi, shared memory $1" "${cases[@]}"
 }
 
 # killed WAY RANK
@@ -67,7 +56,7 @@ run_sections() {
             mpi_compile mpich "$room/of_mpich" -O1 -D_GNU_SOURCE -w "$top/tests/mpi/transparent/$name.c"
             over lanes "$room/of_mpich"
             ;;
-        libcairnmpi) all_with_library ;;
+        libcairnmpi) with_library 1; with_library 0 ;;
         kill) killed lanes 1; killed fabric 0 ;;
         *) fail "there is no section $section" ;;
         esac

@@ -11,5 +11,5 @@ in_memory=yes
 # shellcheck source=tests/mpi/transparent/cases.bash
 . "$(dirname "$0")/cases.bash"
 
-name=plain_nonblocking ranks=4 cases=(long congested others) flood=congested
+name=plain_nonblocking ranks=4 cases=(long congested others)
 run_sections "$@"
