@@ -176,6 +176,28 @@ wait "$neighbour" || fail "$what: the other job has failed"
 expect_lines "$work/all.txt" "$what" own other
 expect_lines "$work/results/other" "$what" other
 
+# The new directory is made before the old one goes, so that it cannot get the same inode.
+begin_case "the job's new directory is removed, and another job makes it again"
+write_job <<'EOF'
+mkdir -p results/deep
+echo own >>results/deep/own
+gate end
+EOF
+begin_transparent --script --interval off -- "$job"
+await_text "$out" 'at end' && kill_job
+"${as_user[@]}" sh -c 'cp -r results new && rm -r results && mv new results'
+other results/deep/other other
+pass end
+resume
+expect_code 66 "$what, with a copy of the job's file"
+expect_text "$err" 'results/deep/own was replaced by a copy' "$what"
+expect_lines "$work/results/deep/own" "$what, with a copy of the job's file" own
+rm "$work/results/deep/own"
+resume
+expect_code 0 "$what"
+expect_lines "$work/results/deep/own" "$what" own
+expect_lines "$work/results/deep/other" "$what" other
+
 for condition in '[ -e table.txt ]' false; do
     begin_case "a header after \`$condition ||\`"
     write_job <<EOF

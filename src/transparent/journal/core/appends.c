@@ -463,6 +463,29 @@ static bool is_later_than_pending(const tail *t)
     return has_pending && t->node->state.mtime - PENDING_NS > newest;
 }
 
+/* Whether the file has taken the place of one that the job has created, and holds an append to that
+ * one. If it stayed as another job's, the job would append those bytes a second time. */
+static bool is_copy_of_own(tail *t)
+{
+    const jn_plan *plan = t->plan;
+    const uint32_t creation = plan->slots[t->node->slot].creation;
+    const uint32_t own = creation != 0 ? plan->items[creation].node : 0;
+
+    if (own == 0 || &plan->nodes[own] == t->node) {
+        return false;
+    }
+    for (uint32_t at = plan->nodes[own].first_item; at != 0; at = plan->items[at].next) {
+        const jn_entry *entry = &plan->items[at].entry;
+        const bool is_write = entry->kind == JN_CHANGE && has(entry, JN_WRITE) && entry->length > 0;
+        append a = {.item = &plan->items[at], .length = entry->length};
+
+        if (at > creation && is_write && has(entry, JN_DIGEST) && search(t, &a, 0)) {
+            return true;
+        }
+    }
+    return false;
+}
+
 static bool judge(tail *t, const char **why)
 {
     jn_plan *plan = t->plan;
@@ -472,6 +495,10 @@ static bool judge(tail *t, const char **why)
     const bool is_used = has_work && (jn_ahead_find(&plan->ahead, t->path, JN_ANY_RANK) != NULL ||
                                       (plan->is_shared != NULL && plan->is_shared(plan->context, t->path)));
 
+    if (t->is_for_appending && is_copy_of_own(t)) {
+        *why = "was replaced by a copy";
+        return true;
+    }
     if (!is_used && (!t->is_for_appending || (is_verified && t->is_chain && !t->has_distant))) {
         node->is_appended = t->is_for_appending && t->truncation == NULL;
         return true;

@@ -48,6 +48,20 @@ bool jn_leave_directory(jn_plan *plan, uint32_t index)
     return ok || jn_no_memory(plan);
 }
 
+bool jn_adopt_remade_directory(jn_plan *plan, const jn_slot *slot, jn_id found)
+{
+    const uint32_t index = slot->creation != 0 ? plan->items[slot->creation].node : 0;
+    const jn_node *made = &plan->nodes[index];
+
+    if (index == 0 || slot->target != 0 || jn_type(found) != S_IFDIR || made->id.volume != found.volume) {
+        return true;
+    }
+    if (made->is_target || made->state.mode != 0 || jn_table_get(&plan->by_id, found.volume, found.inode) != 0) {
+        return true;
+    }
+    return jn_add_adoption(plan, made->id, found, 0);
+}
+
 /* If the removal has failed, a later undo may have given the job's own another time. */
 bool jn_is_made_again(const jn_plan *plan, const jn_slot *slot, const jn_state *state)
 {

@@ -69,7 +69,7 @@ enum {
     JN_TOUCHED_BY_OTHER = 1 << 23,
     JN_MIXED = 1 << 24,    /* it has replaced entries that were more than writes at offsets */
     JN_LINKED = 1 << 25,   /* a guard of what JN_KEPT keeps; void if the job changes the file */
-    JN_ADOPTED = 1 << 26,  /* a forced undo has found the new node in the old one's place */
+    JN_ADOPTED = 1 << 26,  /* an undo has found the new node in the old one's place */
     JN_HOLE = 1 << 27,     /* the zeros take no space, and may have any length */
     JN_OMITTED = 1 << 28,  /* the contents of a temporary file do not follow */
     JN_UNMAPPED = 1 << 29, /* a guard that was taken when the rank's mappings were gone */

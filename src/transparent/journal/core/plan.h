@@ -240,6 +240,9 @@ bool jn_collect_ahead(jn_plan *plan);
  * new directory above it. It then stays if others use it. */
 bool jn_may_stay(const jn_plan *plan, uint32_t index);
 bool jn_leave_directory(jn_plan *plan, uint32_t index);
+/* Takes an unknown directory in this slot for the one that the job has made there, so that its
+ * contents decide about it. Another job may have made it again after the disk was cleaned. */
+bool jn_adopt_remade_directory(jn_plan *plan, const jn_slot *slot, jn_id found);
 /* Whether the job has made and removed a directory or a lock file here, and this is
  * another job's. */
 bool jn_is_made_again(const jn_plan *plan, const jn_slot *slot, const jn_state *state);

@@ -184,6 +184,9 @@ static bool locate_in(jn_plan *plan, uint32_t at)
     if (!slot->is_changed && !adopt(plan, slot->seen, &state)) {
         return false;
     }
+    if (!jn_adopt_remade_directory(plan, slot, id)) {
+        return false;
+    }
     slot->occupant = slot->is_changed ? jn_node_of(plan, id) : jn_table_get(&plan->by_id, id.volume, id.inode);
     /* After a disk was cleaned, a new directory may have the inode of any node that was there. */
     if (!slot->is_changed && slot->occupant != slot->seen && has_copy(plan, jn_slot_path(plan, at))) {
