@@ -16,6 +16,7 @@
 #include <sys/prctl.h>
 #include <sys/resource.h>
 #include <sys/socket.h>
+#include <sys/syscall.h>
 #include <sys/wait.h>
 #include <time.h>
 #include <unistd.h>
@@ -192,6 +193,35 @@ static void who_is_stopped_has_not_ended_and_exists(void)
     cairn_tether_close(t);
 }
 
+static bool connects_to_itself;
+
+static void bind_again(int fd, const struct sockaddr *at, socklen_t bytes)
+{
+    CU_ASSERT_EQUAL(setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &(int){1}, sizeof(int)), 0);
+    CU_ASSERT_EQUAL(bind(fd, at, bytes), 0);
+}
+
+/* Replaces connect(2), to force the source port that the kernel chooses only by chance. */
+int steered_connect(int fd, const struct sockaddr *to, socklen_t bytes) __asm__("connect");
+int steered_connect(int fd, const struct sockaddr *to, socklen_t bytes)
+{
+    if (connects_to_itself) {
+        bind_again(fd, to, bytes);
+    }
+    return (int)syscall(SYS_connect, fd, to, bytes);
+}
+
+/* Returns a socket that refuses connections, and keeps other programs from getting the port. */
+static int reserve_port(const cairn_tether_address *address)
+{
+    const struct sockaddr_in at = {
+        .sin_family = AF_INET, .sin_port = htons((uint16_t)address->port), .sin_addr = {.s_addr = address->hosts[0]}};
+    const int fd = socket(AF_INET, SOCK_STREAM, 0);
+
+    bind_again(fd, (const struct sockaddr *)&at, sizeof at);
+    return fd;
+}
+
 /* Without a tether: the kernel refuses for one that has ended, and it was there before. */
 static void who_answered_and_does_not_any_more(void)
 {
@@ -201,10 +231,16 @@ static void who_answered_and_does_not_any_more(void)
     CU_ASSERT_EQUAL(cairn_tether_meet(t, 0, &c.address), CAIRN_OK);
     CU_ASSERT_EQUAL(ask_for(t, 0, CAIRN_TETHER_EXISTS, PATIENCE_US), CAIRN_TETHER_EXISTS);
     end_child(&c);
+    const int reserved = reserve_port(&c.address);
+
     CU_ASSERT_EQUAL(ask_for(t, 0, CAIRN_TETHER_UNREACHABLE, PATIENCE_US), CAIRN_TETHER_UNREACHABLE);
     CU_ASSERT_EQUAL(cairn_tether_meet(t, 1, &c.address), CAIRN_OK); /* this one has never answered */
     CU_ASSERT_EQUAL(ask_for(t, 1, CAIRN_TETHER_UNREACHABLE, WATCHED_US), CAIRN_TETHER_UNKNOWN);
+    connects_to_itself = true;
+    CU_ASSERT_EQUAL(ask_for(t, 1, CAIRN_TETHER_EXISTS, WATCHED_US), CAIRN_TETHER_UNKNOWN);
+    connects_to_itself = false;
     CU_ASSERT_EQUAL(poll_for(t, 1000), CAIRN_TETHER_NONE); /* nobody was held: nothing is certain */
+    (void)close(reserved);
     cairn_tether_close(t);
 }
 

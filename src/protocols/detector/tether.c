@@ -438,6 +438,17 @@ bool cairn_tether_holds(const cairn_tether *t, uint32_t who)
     return who < t->used && t->peer[who].state == LINE_TIED;
 }
 
+/* If nobody has a port of this host, the kernel may choose it as the source of a connection to it.
+ * TCP then connects the socket to itself, which would pass for an answer of the dead peer. */
+static bool is_own_target(int fd, const struct sockaddr_in *to)
+{
+    struct sockaddr_in from = {0};
+    socklen_t bytes = sizeof from;
+
+    return getsockname(fd, (struct sockaddr *)&from, &bytes) == 0 && from.sin_port == to->sin_port &&
+           from.sin_addr.s_addr == to->sin_addr.s_addr;
+}
+
 /* A socket that is on its way to an address of the peer; -1: it is not, and errno says why. */
 static int begin_connect(const peer *p, uint32_t address)
 {
@@ -446,6 +457,10 @@ static int begin_connect(const peer *p, uint32_t address)
 
     if (fd >= 0 && connect(fd, (struct sockaddr *)&to, sizeof to) != 0 && errno != EINPROGRESS) {
         close_fd(&fd);
+    }
+    if (fd >= 0 && is_own_target(fd, &to)) {
+        close_fd(&fd);
+        errno = ECONNREFUSED;
     }
     return fd;
 }
