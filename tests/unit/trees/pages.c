@@ -32,12 +32,23 @@ static unsigned char first_value(size_t page)
     return page < FILE_PAGES ? FILE_BYTE : 0;
 }
 
+/* The kernel gives out the highest or the lowest free addresses. With room on both sides, a small
+ * buffer of the agent never lands in a page that the test has unmapped. */
+static unsigned char *map_between_gaps(size_t bytes)
+{
+    const size_t gap = 16 * MIB;
+    unsigned char *all = map(gap + bytes + gap, MAP_PRIVATE, -1);
+
+    CHECK(munmap(all, gap) == 0 && munmap(all + gap + bytes, gap) == 0);
+    return all + gap;
+}
+
 static void begin(size_t pages)
 {
     const int fd = open("table", O_RDWR | O_CREAT | O_TRUNC, 0600);
 
     page_count = pages;
-    table = map(pages * PAGE, MAP_PRIVATE, -1);
+    table = map_between_gaps(pages * PAGE);
     memset(table, FILE_BYTE, FILE_PAGES * PAGE);
     memset(values, FILE_BYTE, FILE_PAGES);
     CHECK(write(fd, table, FILE_PAGES * PAGE) == (ssize_t)(FILE_PAGES * PAGE));
