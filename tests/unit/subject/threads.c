@@ -130,7 +130,8 @@ void case_thread_ids(void)
     long id = 0;
 
     begin();
-    (void)signal(SIGUSR1, note_thread);
+    /* With SA_RESTART, glibc 2.41 loses a cancellation that arrives before the handler returns. */
+    CHECK(sigaction(SIGUSR1, &(struct sigaction){.sa_handler = note_thread}, NULL) == 0);
     const pthread_t thread = start_waiting(wait_for_good, &id);
     CHECK(pthread_setname_np(thread, "before") == 0);
     gate();
