@@ -24,12 +24,6 @@ undoing() {
     cp "$out" "$PWD.out"
 }
 
-# expect_no_warning WHAT: a busy machine may need more than 2 s from the start of a rank to its first
-# safe point. Cairn rightly warns of that, so this one warning is no failure.
-expect_no_warning() {
-    ! grep warning "$err" | grep -v 'has waited 2 s for this rank to reach a safe point' || fail "$1: a warning"
-}
-
 # reference NAME RANKS PROGRAM ARGS: an undisturbed run without the option.
 reference() {
     enter "$1"

@@ -9,7 +9,7 @@ enter killed
 EVENTS=kill@0,kill@setup,kill@restored, undoing --kill 0@30% --kill 1@60% -- "${writer[@]}"
 expect_restarts 5 "kills before the first snapshot and after it"
 expect_same plain "kills before the first snapshot and after it"
-expect_no_warning "kills"
+expect_no_text "$err" "warning" "kills"
 
 enter stopped
 EVENTS=stop@20, undoing -- "${writer[@]}"

@@ -17,6 +17,6 @@ for language in fortran cxx; do
     undoing --kill 1@30% --kill 0@65% -- "$room/$language"
     expect_restarts 2 "$language"
     expect_same "plain-$language" "$language"
-    expect_no_warning "$language"
+    expect_no_text "$err" "warning" "$language"
 done
 report

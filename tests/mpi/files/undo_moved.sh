@@ -11,7 +11,7 @@ expect_result() {
     cp "$out" "$PWD.out" # a regular file gets all output
     rm -r D
     expect_same plain "$1"
-    expect_no_warning "$1"
+    expect_no_text "$err" warning "$1"
 }
 
 enter case

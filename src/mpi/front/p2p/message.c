@@ -424,27 +424,6 @@ static bool is_in_slot(const back_message *m)
     return m->bytes <= sizeof slot && m->deferred == NULL;
 }
 
-/* A check walks all kept messages, which would take quadratic time in a flood. So the next one is
- * put off by one arrival for every 1,024 messages that are kept. */
-static bool check_matching(const match *core, const char **broken)
-{
-    static size_t arrivals_to_wait;
-    size_t kept = 0;
-
-    if (arrivals_to_wait > 0) {
-        arrivals_to_wait--;
-        return true;
-    }
-    if (!match_check(core, broken)) {
-        return false;
-    }
-    for (const match_message *k = match_first(core); k != NULL; k = k->next) {
-        kept++;
-    }
-    arrivals_to_wait = kept / 1024;
-    return true;
-}
-
 /* Matches a message that has come. */
 static void take_in(back_message *m)
 {
@@ -497,7 +476,7 @@ static void take_in(back_message *m)
         message_keep(&head, label, m->bytes, data, m);
         note_unmatched(&head, true);
     }
-    CAIRN_CHECK_CORE(check_matching, message_core);
+    CAIRN_CHECK_CORE(match_check, message_core);
 }
 
 /* Other messages are taken in meanwhile, so that their handshakes overlap. */
