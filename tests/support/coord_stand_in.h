@@ -43,6 +43,7 @@ typedef struct stand_in {
     cairn_server *servers[STAND_IN_PROCESSES];
     atomic_int modes[STAND_IN_PROCESSES];
     atomic_int asked[STAND_IN_PROCESSES];
+    atomic_int gone;            /* connections that clients have closed */
     cairn_state_machine *state; /* under mutex, as all below */
     stand_in_open open[STAND_IN_OPEN_MAX];
     size_t open_count;
@@ -156,6 +157,9 @@ static void stand_in_take(stand_in *s, int process)
 
         if (frame->what == CAIRN_SERVER_ASKED) {
             atomic_fetch_add(&s->asked[process], 1);
+        }
+        if (frame->what == CAIRN_SERVER_GONE) {
+            atomic_fetch_add(&s->gone, 1);
         }
         if (frame->what == CAIRN_SERVER_ASKED && atomic_load(&s->modes[process]) != STAND_IN_SILENT) {
             stand_in_request(s, process, frame);

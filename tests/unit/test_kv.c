@@ -11,6 +11,7 @@
 
 static char dir[PATH_ROOM];
 static char cairn[PATH_ROOM];
+static char clock_file[PATH_ROOM]; /* empty if the commands have the real clock */
 static char out[200000];
 static char err[20000];
 static size_t out_bytes;
@@ -31,6 +32,55 @@ static void end(void)
 {
     stand_in_end(&service);
     sample_remove(dir);
+    clock_file[0] = '\0';
+}
+
+/* From now on no time passes for the commands, except by set_clock. */
+static void stop_clock(void)
+{
+    (void)snprintf(clock_file, sizeof clock_file, "%.4000s/clock", dir);
+    sample_save(clock_file, "", 0);
+}
+
+static void set_clock(off_t milliseconds)
+{
+    CU_ASSERT_EQUAL_FATAL(truncate(clock_file, milliseconds), 0);
+}
+
+static int ranks_asked(void)
+{
+    int count = 0;
+
+    for (int i = 0; i < STAND_IN_PROCESSES; i++) {
+        count += atomic_load(&service.asked[i]) > 0;
+    }
+    return count;
+}
+
+static int connections_closed(void)
+{
+    return atomic_load(&service.gone);
+}
+
+static int requests_waiting(void)
+{
+    (void)pthread_mutex_lock(&service.mutex);
+    const int count = (int)service.open_count;
+
+    (void)pthread_mutex_unlock(&service.mutex);
+    return count;
+}
+
+/* Waits until the count is positive, which it must become before the command ends. */
+static void await_any(int (*count)(void), pid_t command)
+{
+    siginfo_t ended = {0};
+
+    while (count() == 0) {
+        CU_ASSERT_EQUAL_FATAL(waitid(P_PID, (id_t)command, &ended, WEXITED | WNOHANG | WNOWAIT), 0);
+        CU_ASSERT_EQUAL_FATAL(ended.si_pid, 0);
+        (void)usleep(1000);
+    }
 }
 
 static size_t read_back(const char *name, char *text, size_t room)
@@ -72,6 +122,11 @@ static pid_t start(const char *first, va_list rest)
     child = fork();
     if (child == 0) {
         (void)setenv("CAIRN_DIR", dir, 1);
+        if (clock_file[0] != '\0') {
+            (void)setenv("MANUAL_CLOCK", clock_file, 1);
+            (void)setenv("ASAN_OPTIONS", "verify_asan_link_order=0", 1);
+            (void)setenv("LD_PRELOAD", CAIRN_MANUAL_CLOCK, 1);
+        }
         if (!redirect("in.txt", stdin, "r") && !redirect("/dev/null", stdin, "r")) {
             _exit(126);
         }
@@ -351,12 +406,26 @@ static void kv_says_what_it_waited_for(void)
     for (int i = 0; i < STAND_IN_PROCESSES; i++) {
         atomic_store(&service.modes[i], STAND_IN_SILENT);
     }
-    CU_ASSERT_EQUAL(run("get", "k", "--timeout", "0.9", NULL), 75);
+    stop_clock();
+    pid_t child = run_beside("get", "k", "--timeout", "0.9", NULL);
+
+    await_any(ranks_asked, child);
+    set_clock(800);
+    await_any(connections_closed, child);
+    set_clock(901);
+    CU_ASSERT_EQUAL(finish(child), 75);
     CU_ASSERT_TRUE(has(err, "k: no answer within 0.9 s; rank ") && has(err, "does not respond"));
+    end();
+
+    begin();
     for (int i = 0; i < STAND_IN_PROCESSES; i++) {
         atomic_store(&service.modes[i], STAND_IN_LEFT);
     }
-    CU_ASSERT_EQUAL(run("get", "k", "--timeout", "0.3", NULL), 75);
+    stop_clock();
+    child = run_beside("get", "k", "--timeout", "0.3", NULL);
+    await_any(connections_closed, child);
+    set_clock(301);
+    CU_ASSERT_EQUAL(finish(child), 75);
     CU_ASSERT_TRUE(has(err, "has left the service"));
     end();
 }
@@ -439,7 +508,11 @@ static void kv_holds_a_lock(void)
     CU_ASSERT_EQUAL(run("leader", "e", NULL), 1);
     CU_ASSERT_TRUE(has(err, "no leader"));
     /* Held by somebody else: not granted in time, and waited for no more. */
-    CU_ASSERT_EQUAL(run("lock", "l", "--", cairn, "kv", "lock", "l", "--timeout", "0.3", NULL), 75);
+    stop_clock();
+    const pid_t child = run_beside("lock", "l", "--", cairn, "kv", "lock", "l", "--timeout", "0.3", NULL);
+    await_any(requests_waiting, child);
+    set_clock(301);
+    CU_ASSERT_EQUAL(finish(child), 75);
     CU_ASSERT_TRUE(has(err, "l: not granted within 0.3 s"));
     CU_ASSERT_EQUAL(sessions(), 0);
     end();
@@ -475,7 +548,11 @@ static void kv_meets_at_a_barrier(void)
 
     begin();
     CU_ASSERT_EQUAL(run("barrier", "b", "1", NULL), 0);
-    CU_ASSERT_EQUAL(run("barrier", "b", "2", "--timeout", "0.2", NULL), 75);
+    stop_clock();
+    child = run_beside("barrier", "b", "2", "--timeout", "0.2", NULL);
+    await_any(requests_waiting, child);
+    set_clock(201);
+    CU_ASSERT_EQUAL(finish(child), 75);
     CU_ASSERT_TRUE(has(err, "b: fewer than 2 clients reached the barrier within 0.2 s"));
     child = run_beside("barrier", "b", "2", NULL);
     CU_ASSERT_EQUAL(run("barrier", "b", "2", NULL), 0);
