@@ -47,9 +47,11 @@ web=$build/web
 [ -e "$web/node_modules/openapi-fetch" ] || web=
 
 echo "- paths, methods, rights, deployments; two servers that share nothing but the job"
-WEB=$web run node "$top/tests/mpi/serve/serve.mjs" running
-expect_code 0 "with a job"
-cat "$out" "$err"
+for part in running deployments stores jobs; do
+    WEB=$web run node "$top/tests/mpi/serve/serve.mjs" "$part"
+    expect_code 0 "with a job: $part"
+    cat "$out" "$err"
+done
 
 echo "- transactions over tables"
 for table in north south; do
