@@ -66,7 +66,8 @@ void cairn_absence_drive(cairn_process *p, double now)
         own->absence.awaited_since = 0.0;
         return;
     }
-    limit = cl_seen(own->core) ? limit : FIRST_WAIT_SECONDS;
+    /* A snapshot that was restored shows that the program has safe points. */
+    limit = cl_seen(own->core) || own->stats.last > 0 ? limit : FIRST_WAIT_SECONDS;
     if (own->absence.awaited_since <= 0.0) {
         own->absence.awaited_since = now;
     } else if (now - own->absence.awaited_since > limit) {

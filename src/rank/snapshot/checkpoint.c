@@ -148,6 +148,7 @@ void cairn_checkpoint_restore_files(cairn_process *p, const cairn_restored *rest
 {
     if (p->checkpoint->files != NULL) {
         p->checkpoint->files->restored(p, restored);
+        p->checkpoint->absence.awaited_since = 0.0; /* their rollback is not the program's delay */
     }
 }
 

@@ -159,6 +159,7 @@ static cairn_status pass_step(cairn_process *p, uint64_t step)
     }
     if (__builtin_expect(p->checkpoint->files != NULL, 0)) {
         p->checkpoint->files->arrive(p, step);
+        p->checkpoint->absence.awaited_since = 0.0; /* a rollback of files is not the program's delay */
     }
     cairn_note_step(p, step);
     /* A job that is always inside calls leaves the driver thread no way in; and while the

@@ -31,4 +31,15 @@ cp -p "$room/series.1" series.1
 EVENTS=kill@setup,kill@restored, undoing -- "${writer[@]}"
 expect_restarts 2 "kills in the repeated setup"
 expect_same plain "a stop, and kills in the repeated setup"
+
+# The journal saves and rolls back what a repeated setup writes, which takes long on a slow disk.
+enter slow
+EVENTS=stop@20, undoing -- "${writer[@]}"
+begin_gated '*after.0' "$cairn" run --undo-files --quiet -n 2 --dir "$PWD.dir" --interval 0 -- "${writer[@]}"
+until_true 30 test -x "$room/gate" || fail "the rollback does not open the file"
+nap 2.1 # a rank that takes this long to its first safe point gets a warning
+open_gate
+finish
+expect_code 0 "a slow rollback"
+expect_no_text "$err" "warning" "a slow rollback"
 report

@@ -1,11 +1,13 @@
 /* Preloaded into a program: it waits after it has opened a file whose path matches the pattern
  * GATE_AT, as long as the file GATE exists. A test can then act in a phase that is otherwise short.
  * Of openat, only calls count that open an existing file for writing.
- * GATE_AT=loading holds the program before its own constructors. */
+ * GATE_AT=loading holds the program before its own constructors. GATE becomes executable when a
+ * process waits. */
 #include <fcntl.h>
 #include <fnmatch.h>
 #include <stdarg.h>
 #include <stdlib.h>
+#include <sys/stat.h>
 #include <sys/syscall.h>
 #include <time.h>
 #include <unistd.h>
@@ -17,6 +19,7 @@ static void wait_at_gate(const char *path)
     const char *gate = getenv("GATE");
 
     while (pattern != NULL && gate != NULL && fnmatch(pattern, path, 0) == 0 && access(gate, F_OK) == 0) {
+        (void)chmod(gate, 0755);
         (void)nanosleep(&moment, NULL);
     }
 }
