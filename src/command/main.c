@@ -61,6 +61,9 @@ static const cairn_usage_row last_rows[] = {
     USAGE_COMMAND("help", NULL, "show the help of a command"),
     USAGE_COMMAND("version", NULL, "print the version"),
     USAGE_HEADING("Options"),
+    USAGE_TERM("--interval TIME", "time between snapshots, as in 10m (default: by their cost)"),
+    USAGE_TERM("--dir DIR", "where the snapshots go (default: ./cairn-NAME)"),
+    USAGE_TERM("--start-over", "discard a stopped run of this command, and begin again"),
     USAGE_HELP('h'),
     USAGE_FLAG("version", 'V', 'V', "print the version"),
     USAGE_END,
@@ -214,7 +217,7 @@ int main(int argc, char **argv)
         return finish("version", CAIRN_EXIT_OK);
     }
     if (strcmp(argv[1], "--help") == 0 || strcmp(argv[1], "-h") == 0 || (strcmp(argv[1], "help") == 0 && argc == 2)) {
-        return help(NULL);
+        return help(cairn_usage_form(argv[1], NULL));
     }
     if (strncmp(argv[1], "--help=", 7) == 0) {
         return help(argv[1] + 7);

@@ -27,7 +27,7 @@ static bool read_option(cli_options *o)
     }
     o->id = getopt_long(o->argc, o->argv, o->takes.letters, o->takes.options, &index);
     if (o->id == 'h') {
-        o->code = cairn_usage_help(o->usage, optarg);
+        o->code = cairn_usage_help(o->usage, cairn_usage_form(o->argv[optind - 1], optarg));
     } else if (o->id == '?' || o->id == ':') {
         o->code = cairn_cli_option_error(o->usage->name, o->takes.options, o->id, o->argv);
     }
@@ -76,7 +76,7 @@ int cairn_cli_no_subcommand(const cairn_usage *usage, const char *word, const ch
     const char *form = word;
 
     if (strcmp(word, "--help") == 0 || strcmp(word, "-h") == 0) {
-        return cairn_usage_help(usage, NULL);
+        return cairn_usage_help(usage, cairn_usage_form(word, NULL));
     }
     if (cairn_take_text(&form, "--help=")) {
         return cairn_usage_help(usage, form);

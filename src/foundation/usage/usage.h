@@ -2,7 +2,7 @@
  * shell completes are all made of it, so that they cannot disagree:
  *
  *   getopt.c  the arrays for getopt_long
- *   help.c    --help, at most 80 columns wide
+ *   help.c    --help, at most 80 columns wide; -h, which also fits 24 lines
  *   page.c    --help=man: the page for man(1)
  *   shell.c   --help=bash: what completion.bash reads
  *   nearest.c what was meant by a name that does not exist
@@ -164,6 +164,8 @@ const char *cairn_usage_part(const cairn_usage *usage, const char *name);
 /* Whether only Cairn itself gives this option: it has no text, and is no alias of the row before. */
 bool cairn_usage_is_internal(const cairn_usage_row *row);
 
+/* The form of help that this word of the command line asks for; `value` is that of --help=FORM. */
+const char *cairn_usage_form(const char *word, const char *value);
 /* Follow --help, or --help=FORM (NULL: none was said). Returns the exit status. */
 int cairn_usage_help(const cairn_usage *usage, const char *form);
 

@@ -73,6 +73,17 @@ variables=$(grep -oE 'CAIRN_[A-Z_]+' "$out" | xargs)
 [ "$variables" = 'CAIRN_LOG CAIRN_LIVENESS_PORTS CAIRN_LIVENESS_INTERFACE CAIRN_LOST_AFTER CAIRN_ELECTION' ] ||
     fail "cairn run --help names $variables"
 
+echo "- -h fits one screen"
+for name in "" $("$cairn" --help | sed -n '/^Commands:/,/^Help:/s/^  \([a-z]\+\) .*/\1/p'); do
+    # For qsub -h holds the job, and scan is a job, which has only long options.
+    [[ $name != qsub && $name != scan ]] || continue
+    run "$cairn" ${name:+"$name"} -h
+    expect_code 0 "cairn $name -h"
+    expect_text "$out" "^Usage: cairn $name" "cairn $name -h"
+    [ "$(wc -l <"$out")" -lt 24 ] || show=$out fail "cairn $name -h is too long"
+    [ "$(wc -L <"$out")" -le 80 ] || show=$out fail "cairn $name -h is too wide"
+done
+
 echo "- how many processes"
 for given in "-np 2" "-np2" "-np=2" "--np 2" "--np=2" "-n 2" "-n2" "--processes 2"; do
     # shellcheck disable=SC2086

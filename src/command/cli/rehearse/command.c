@@ -145,7 +145,8 @@ static int read_options(rehearse_settings *settings, int argc, char **argv)
         if (strcmp(argv[i], "-h") == 0 || strcmp(argv[i], "--help") == 0 || cairn_starts_with(argv[i], "--help=")) {
             const char *const equals = strchr(argv[i], '=');
 
-            return cairn_usage_help(&cairn_rehearse_usage, equals != NULL ? equals + 1 : NULL);
+            return cairn_usage_help(&cairn_rehearse_usage,
+                                    cairn_usage_form(argv[i], equals != NULL ? equals + 1 : NULL));
         }
     }
     const int status = run_read_options(&settings->run, argc, argv, NULL);

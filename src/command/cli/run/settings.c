@@ -140,8 +140,11 @@ int run_read_options(run_settings *settings, int argc, char **argv, const char *
         if (id == -1) {
             break;
         }
-        if (id == 'h' || id == '?' || id == ':') {
-            return id == 'h' ? cairn_usage_help(settings->usage, optarg) : refuse_option(settings, &known, id, argv);
+        if (id == 'h') {
+            return cairn_usage_help(settings->usage, cairn_usage_form(argv[optind - 1], optarg));
+        }
+        if (id == '?' || id == ':') {
+            return refuse_option(settings, &known, id, argv);
         }
         status = run_take_option(settings, cairn_usage_option(settings->usage, id), optarg);
     }

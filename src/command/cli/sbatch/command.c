@@ -642,7 +642,9 @@ static int run_steps(const cairn_usage *usage, const char *const *words)
 
 int cairn_cli_sbatch(int argc, char **argv)
 {
-    (void)argc;
+    if (argc > 1 && strcmp(argv[1], "-h") == 0) {
+        return cairn_usage_help(&cairn_sbatch_usage, cairn_usage_form(argv[1], NULL));
+    }
     (void)submitter_choose("sbatch");
     return run_steps(&cairn_sbatch_usage, (const char *const *)argv + 1);
 }
