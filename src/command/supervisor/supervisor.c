@@ -32,11 +32,7 @@
 #include "foundation/rundir/steps/step.h"
 
 #include <errno.h>
-#include <sys/resource.h>
 #include <unistd.h>
-
-/* With less, the kernel would allow a smaller environment than the user may have. */
-#define LAUNCHER_STACK_BYTES ((rlim_t)24 << 20)
 
 #define HANG_TIMEOUT_DEFAULT 600.0
 
@@ -357,25 +353,6 @@ static int supervise_launch(supervisor *s, cairn_monitor *monitor, cairn_launch 
     return cairn_conclude_launch(s, monitor, cairn_mistakes_report(&s->options, verdict, &s->console));
 }
 
-/* The launcher of a script is Cairn's own, and each of its threads would take a stack of the size
- * that is meant for the program. So it gets a lower limit, which the companion raises again. */
-static cairn_status start_launch(supervisor *s, cairn_launch *launch, const cairn_launch_plan *plan, cairn_error *error)
-{
-    struct rlimit limit;
-
-    if (!s->options.kind.is_script || getrlimit(RLIMIT_STACK, &limit) != 0 || limit.rlim_cur == RLIM_INFINITY ||
-        limit.rlim_cur <= LAUNCHER_STACK_BYTES) {
-        return cairn_launch_start(launch, plan, &s->console, error);
-    }
-    cairn_config_set_number(CONFIG_SCRIPT_STACK, limit.rlim_cur);
-    (void)setrlimit(RLIMIT_STACK, &(struct rlimit){LAUNCHER_STACK_BYTES, limit.rlim_max});
-    const cairn_status status = cairn_launch_start(launch, plan, &s->console, error);
-
-    (void)setrlimit(RLIMIT_STACK, &limit);
-    (void)unsetenv(cairn_config_name(CONFIG_SCRIPT_STACK));
-    return status;
-}
-
 static int launch_once(supervisor *s)
 {
     cairn_monitor *monitor = NULL;
@@ -397,7 +374,7 @@ static int launch_once(supervisor *s)
     cairn_status status = count_launch(s, &error);
     if (status == CAIRN_OK) {
         monitor = cairn_monitor_new(&plan, s->run.newest_snapshot, &s->control, &s->progress);
-        status = monitor != NULL ? start_launch(s, &launch, &plan, &error)
+        status = monitor != NULL ? cairn_launch_start(&launch, &plan, &s->console, &error)
                                  : cairn_fail(&error, CAIRN_E_NOMEM, "a launch of %u ranks", s->options.ranks);
     }
     const int exit_status =

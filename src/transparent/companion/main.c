@@ -23,7 +23,6 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/prctl.h>
-#include <sys/resource.h>
 #include <sys/timerfd.h>
 #include <unistd.h>
 
@@ -367,16 +366,22 @@ static companion *new_companion(char **command)
     return c;
 }
 
-/* The program inherits the user's limit, which MPI's threads in this process do not need. */
-static void set_stack_sizes(void)
+/* A singleton of Open MPI 5 has no parameter for its session directory, and would leave it in the
+ * script's TMPDIR. The journal needs the true value of that variable afterwards. */
+static cairn_status init_runtime(companion *c, int *argc, char ***argv)
 {
-    struct rlimit limit;
+    const char *const session = c->is_script ? getenv("OMPI_MCA_orte_tmpdir_base") : NULL;
+    const char *const tmpdir = getenv("TMPDIR");
 
-    cairn_thread_limit_stacks();
-    if (cairn_config_is_set(CONFIG_SCRIPT_STACK) && getrlimit(RLIMIT_STACK, &limit) == 0) {
-        limit.rlim_cur = cairn_leading_u64(cairn_config_text(CONFIG_SCRIPT_STACK), limit.rlim_cur);
-        (void)setrlimit(RLIMIT_STACK, &limit);
+    if (session != NULL) {
+        (void)setenv("TMPDIR", session, 1);
     }
+    const cairn_status status = cairn_init(&c->process, argc, argv);
+
+    if (session != NULL) {
+        (void)(tmpdir != NULL ? setenv("TMPDIR", tmpdir, 1) : unsetenv("TMPDIR"));
+    }
+    return status;
 }
 
 CAIRN_SHEDS_PRELOADS;
@@ -396,10 +401,10 @@ int main(int argc, char **argv)
         cairn_notify(CAIRN_ERROR, "out of memory");
         return CAIRN_EXIT_FAILURE;
     }
-    set_stack_sizes();
+    cairn_thread_limit_stacks(); /* the user's limit is meant for the program */
     cairn_preloads_withhold();
     cairn_stacks_delegate();
-    const cairn_status status = cairn_init(&c->process, &argc, &argv);
+    const cairn_status status = init_runtime(c, &argc, &argv);
     if (status != CAIRN_OK) {
         return cairn_exit_code(status);
     }

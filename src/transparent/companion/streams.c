@@ -1,6 +1,7 @@
 #include "transparent/companion/streams.h"
 
 #include "foundation/base/pack.h"
+#include "foundation/base/parse.h"
 #include "foundation/os/durable.h"
 #include "foundation/os/file.h"
 #include "foundation/os/thread.h"
@@ -340,6 +341,15 @@ void cairn_streams_close(cairn_streams *streams)
     free(streams);
 }
 
+/* A serial command has a terminal where the user has one, and a rank where its launcher gives it. */
+static bool is_terminal(unsigned outlet)
+{
+    if (cairn_config_flag(CONFIG_SCRIPT)) {
+        return (cairn_leading_u64(cairn_config_text(CONFIG_NO_TERMINAL), 0) >> outlet & 1) == 0;
+    }
+    return outlet == 0 && isatty(STDOUT_FILENO);
+}
+
 cairn_status cairn_streams_begin(cairn_streams *streams, cairn_tree_externals *externals, cairn_error *error)
 {
     cairn_streams *const s = streams;
@@ -348,8 +358,7 @@ cairn_status cairn_streams_begin(cairn_streams *streams, cairn_tree_externals *e
     (void)pthread_mutex_lock(&s->mutex);
     inlet_begin(&s->inlet, s->states[0].input, &s->error);
     for (unsigned i = 0; i < s->outlet_count; i++) {
-        outlet_begin(&s->outlets[i], s->states[i].output, is_repeated, i == 0 && !cairn_config_flag(CONFIG_NO_TERMINAL),
-                     &s->error);
+        outlet_begin(&s->outlets[i], s->states[i].output, is_repeated, is_terminal(i), &s->error);
         s->states[i] = (saved_state){.streams = s, .outlet = i};
     }
     /* Only one connection keeps the order in which two streams were written. */

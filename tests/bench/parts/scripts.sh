@@ -9,14 +9,6 @@ script_round() {
     sample inside "($(cat "$work/took")) / $count"
 }
 
-# launch_round cairn|plain
-launch_round() {
-    local command=(mpirun -n 2 true) begun=$EPOCHREALTIME
-    [ "$1" = plain ] || command=("$cairn" run --transparent --dir "$dir" -- "${command[@]}")
-    cpu_timed "${command[@]}"
-    sample time "$EPOCHREALTIME - $begun"
-}
-
 bench_scripts() {
     local text count=1 step="${launch[*]} -n 2"
     section 'Job scripts' 'The baseline is the same script under plain bash. Steps have 2 ranks, and all options of
@@ -34,9 +26,6 @@ bench_scripts() {
     row 'an empty step: mpirun -n 2 true' s none cairn:inside plain:inside
     row 'the same, absolute' s '<=0.2' cairn:inside
     count=1
-    measure launch_round cairn plain
-    row 'a whole run of that command' s none cairn:time plain:time
-    row 'the same, processor time' s none cairn:cpu plain:cpu
     write_melt 0
     text="$step lmp -log none -in '$work/melt.in'"
     measure script_round cairn plain

@@ -28,6 +28,15 @@ expect_reference
 as_user=("${as_user[@]:0:${#as_user[@]}-${#allocation[@]}-1}")
 rm "$room/bin/"{squeue,sinfo,scontrol,srun}
 
+what="a serial command starts no mpirun, finds no files of MPI in TMPDIR, and does not ignore SIGPIPE"
+printf '#!/bin/sh\nexit 1\n' | write mpirun
+"${as_user[@]}" mkdir "$work/empty"
+run "${as_user[@]}" "TMPDIR=$work/empty" "$cairn" --dir "$dir-alone" bash -c \
+    'ls -A "$TMPDIR"; yes | true; echo "${PIPESTATUS[0]}"; ps -o comm= $(ps -o ppid= $(ps -o ppid= $PPID))'
+expect_code 0 "$what"
+[ "$(xargs <"$out")" = "141 cairn" ] || show=$out fail "$what"
+rm -r "$room/bin/mpirun" "$work/empty"
+
 write serial <<SCRIPT
 #!/bin/bash
 ulimit -c 0

@@ -45,12 +45,9 @@ static void add_rank_command(const cairn_launch_plan *plan, bool is_spawned, cai
     }
 }
 
-/* Without a launcher before it, cairn-rank is the command itself (script.c). */
 static void add_rank_program(const cairn_launch_plan *plan, cairn_command *command)
 {
-    if (plan->options->launcher->wraps_ranks) {
-        cairn_command_add(command, CAIRN_ARGV(plan->traits->rank_program));
-    }
+    cairn_command_add(command, CAIRN_ARGV(plan->traits->rank_program));
     if (plan->program->preload_list != NULL) {
         cairn_strings_add(&command->arguments, "LD_PRELOAD=%s", plan->program->preload_list);
     }
@@ -66,8 +63,10 @@ static bool build_command(const cairn_launch_plan *plan, const cairn_scratch *sc
     if (user_arguments == NULL) {
         return false;
     }
-    cairn_command_add(command,
-                      CAIRN_ARGV(options->launcher->needs_own_path ? plan->traits->path : options->launcher->name));
+    if (!options->launcher->is_the_rank) {
+        cairn_command_add(command,
+                          CAIRN_ARGV(options->launcher->needs_own_path ? plan->traits->path : options->launcher->name));
+    }
     options->launcher->build(plan, scratch, command);
     cairn_preload_add_arguments(plan->program, user_arguments, &command->arguments);
     if (plan->traits->rank_program[0] != '\0') {
@@ -183,6 +182,17 @@ static cairn_child_fd inherit_lock(int lock)
     return lock >= 0 ? (cairn_child_fd){lock, lock} : (cairn_child_fd){0};
 }
 
+/* A launcher does this for its ranks. The supervisor itself ignores SIGPIPE. */
+static int reset_signals(void *unused)
+{
+    (void)unused;
+    (void)signal(SIGPIPE, SIG_DFL);
+    (void)signal(SIGINT, SIG_DFL);
+    (void)signal(SIGTERM, SIG_DFL);
+    (void)signal(SIGHUP, SIG_DFL);
+    return 0;
+}
+
 static cairn_status start_launcher(cairn_launch *launch, const cairn_launch_plan *plan, const cairn_command *command,
                                    const cairn_console *console, cairn_error *error)
 {
@@ -216,6 +226,7 @@ static cairn_status start_launcher(cairn_launch *launch, const cairn_launch_plan
                     inherit_lock(launch->scratch.shared_memory.lock)},
             .new_group = true,
             .blocked = &blocked,
+            .before_exec = plan->options->launcher->is_the_rank ? reset_signals : NULL,
             .death_signal = launch->end_signal, /* a job must not run on without its supervisor */
         };
 
@@ -231,12 +242,12 @@ static cairn_status start_launcher(cairn_launch *launch, const cairn_launch_plan
 }
 
 /* Hydra passes other signals on to the ranks. Its proxies kill them once it is gone. */
-static int end_signal_of(const cairn_launcher_traits *traits)
+static int end_signal_of(const cairn_launch_plan *plan)
 {
-    if (traits->rank_program[0] != '\0') {
+    if (plan->options->launcher->wraps_ranks || plan->options->launcher->is_the_rank) {
         return SIGKILL;
     }
-    return traits->blocks_sigterm ? SIGINT : SIGTERM;
+    return plan->traits->blocks_sigterm ? SIGINT : SIGTERM;
 }
 
 cairn_status cairn_launch_start(cairn_launch *launch, const cairn_launch_plan *plan, cairn_console *console,
@@ -245,8 +256,7 @@ cairn_status cairn_launch_start(cairn_launch *launch, const cairn_launch_plan *p
     cairn_command command = {0};
     cairn_status status;
 
-    *launch =
-        (cairn_launch){.end_signal = end_signal_of(plan->traits), .out = -1, .err = -1, .scratch = CAIRN_SCRATCH_NONE};
+    *launch = (cairn_launch){.end_signal = end_signal_of(plan), .out = -1, .err = -1, .scratch = CAIRN_SCRATCH_NONE};
     if (plan->output != NULL && (status = cairn_ending_clear(plan->options->dir, error)) != CAIRN_OK) {
         return status;
     }

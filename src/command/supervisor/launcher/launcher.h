@@ -47,6 +47,8 @@ typedef struct cairn_launch_plan {
 
 typedef struct cairn_launcher {
     const char *name; /* of the executable, and for --launcher */
+    /* There is no launcher, and the process that the supervisor starts is the only rank. */
+    bool is_the_rank;
     /* The tasks in Slurm's messages are the ranks, and not the launcher's daemons. */
     bool tasks_are_ranks;
     /* It passes SIGTERM on to the ranks and gives them time to exit. */

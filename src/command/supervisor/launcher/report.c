@@ -451,3 +451,12 @@ void cairn_report_parse_line(cairn_report *report, const char *line)
     parse_start_failure(report, line);
     report->lock_failures += strstr(line, "Please set max locked memory") != NULL;
 }
+
+void cairn_report_only_rank(cairn_report *report, int wait_status)
+{
+    if (wait_status != 0) {
+        report->failed_rank = 0;
+        report->signal = WIFSIGNALED(wait_status) ? WTERMSIG(wait_status) : -1;
+        report->exit_status = WIFEXITED(wait_status) ? WEXITSTATUS(wait_status) : -1;
+    }
+}

@@ -84,5 +84,7 @@ void cairn_report_parse_bypass(cairn_report *report, const char *text, size_t by
 /* Parses a message between two rules of dashes. Returns false if it should be shown to the user,
  * because it is the job's own or concerns the options of the launch. */
 bool cairn_report_parse_block(cairn_report *report, const char *block, size_t bytes);
+/* Enters what a launcher would have said about the end of a rank that was started without one. */
+void cairn_report_only_rank(cairn_report *report, int wait_status);
 
 #endif

@@ -1,8 +1,7 @@
 #include "command/supervisor/launcher/script.h"
 
 #include "command/supervisor/launcher/carrier.h"
-#include "command/supervisor/launcher/openmpi/light_start.h"
-#include "command/supervisor/launcher/openmpi/versions.h"
+#include "command/supervisor/launcher/openmpi/archive.h"
 #include "foundation/base/array.h"
 #include "foundation/base/fail.h"
 #include "foundation/base/text.h"
@@ -75,7 +74,7 @@ static void pack_environment(cairn_pack *words, const char *dir)
     }
 }
 
-/* The command bypasses mpirun, which would add variables, and split the arguments at ":". */
+/* The script gets the user's environment, and not the companion's. */
 static cairn_status write_command(const cairn_run_options *options, const cairn_program *program, cairn_error *error)
 {
     /* Only a process with the agent replaces a launcher by its stand-in. */
@@ -108,20 +107,20 @@ static cairn_status write_command(const cairn_run_options *options, const cairn_
 static cairn_status probe(const cairn_run_options *options, const cairn_program *program, cairn_launcher_traits *traits,
                           cairn_error *error)
 {
-    const cairn_status status = cairn_mpirun.probe(options, program, traits, error);
+    *traits = (cairn_launcher_traits){.is_local = true};
+    const cairn_status status = cairn_archive_probe(program, traits, error);
 
-    traits->is_local = true;
-    traits->follows_hostfile = false;
     return status == CAIRN_OK ? write_command(options, program, error) : status;
 }
 
-/* ---------------------------------------------------------------- mpirun's command */
+/* ---------------------------------------------------------------- the companion's environment */
 
 /* The parameters that begin with mca_ tell Open MPI where it is installed. */
 static bool is_for_steps(const char *variable)
 {
     static const char *const prefixes[] = {"OMPI_MCA_", "PRTE_MCA_",  "PMIX_MCA_",       "OMPI_COMM_WORLD_",
-                                           "PMI_",      "PMIX_RANK=", "PMIX_NAMESPACE=", "MPI_LOCAL"};
+                                           "PMI_",      "PMIX_RANK=", "PMIX_NAMESPACE=", "PMIX_SERVER_",
+                                           "PMIX_ID=",  "MPI_LOCAL"};
     bool found = cairn_scheduler_is_seen_by_mpi(variable);
 
     for (size_t i = 0; i < CAIRN_COUNT_OF(prefixes); i++) {
@@ -174,64 +173,55 @@ static void set_environment(const cairn_launch_plan *plan, cairn_command *comman
     name_log(STDERR_FILENO, CONFIG_SCRIPT_ERRORS, command);
     cairn_command_setenv(command, cairn_config_name(CONFIG_SCRIPT_COMMAND), "%s",
                          cairn_proc_path(text, getpid(), "fd/%d", command_file));
-    cairn_command_setenv(command, cairn_config_name(CONFIG_NO_TERMINAL), "%d", !isatty(STDOUT_FILENO));
+    cairn_command_setenv(command, cairn_config_name(CONFIG_NO_TERMINAL), "%d",
+                         (isatty(STDOUT_FILENO) ? 0 : 1) | (isatty(STDERR_FILENO) ? 0 : 2));
 }
 
-static void add_parameter(const cairn_openmpi *openmpi, const char *name, const char *value, cairn_command *command)
+/* Each version of Open MPI ignores the parameters of the other. */
+static void isolate_open_mpi(const cairn_scratch *scratch, cairn_command *command)
 {
-    if (name != NULL && value != NULL) {
-        cairn_command_add(command, CAIRN_ARGV(openmpi->launcher_option, name, value));
+    static const char *const settings[][2] = {
+        /* Version 4 would start a daemon, or take the companion for a task of the batch system. */
+        {"OMPI_MCA_ess_singleton_isolated", "1"},
+        {"OMPI_MCA_schizo", "^alps,flux,jsm,slurm"},
+        /* One process needs no network, no tuned collectives and no map of the host. */
+        {"OMPI_MCA_pml", "ob1"},
+        {"OMPI_MCA_btl", "self"},
+        {"OMPI_MCA_coll", "^adapt,han,hcoll,inter,monitoring,sm,sync,tuned,ucc"},
+        {"OMPI_MCA_osc", "^monitoring,pt2pt,rdma,ucx"},
+        {"OMPI_MCA_accelerator", "null"},
+        {"PMIX_MCA_gds", "hash"},
+        {"HWLOC_PLUGINS_PATH", ""},
+        {"HWLOC_COMPONENTS", "synthetic,stop"},
+        {"HWLOC_SYNTHETIC", "package:1 core:1 pu:1"},
+    };
+
+    for (size_t i = 0; i < CAIRN_COUNT_OF(settings); i++) {
+        cairn_command_setenv(command, settings[i][0], "%s", settings[i][1]);
+    }
+    /* All singletons of a user would share one directory. The companion tells version 5 of this. */
+    if (scratch->session.lock >= 0) {
+        cairn_command_setenv(command, "OMPI_MCA_orte_tmpdir_base", "%s", scratch->session.path);
     }
 }
 
 static void build(const cairn_launch_plan *plan, const cairn_scratch *scratch, cairn_command *command)
 {
-    const cairn_openmpi *const openmpi = plan->traits->openmpi;
-
     set_environment(plan, command);
-    cairn_openmpi_start_lightly(plan, command);
-    if (geteuid() == 0) {
-        cairn_command_add(command, CAIRN_ARGV("--allow-run-as-root"));
+    if (!cairn_carrier.is_mpich) {
+        isolate_open_mpi(scratch, command);
     }
-    cairn_command_add(command,
-                      CAIRN_ARGV("-n", "1", "--bind-to", "none", "--mca", "pml", "ob1", "--mca", "btl", "self"));
-    cairn_command_add(command, openmpi->raw_output);
-    add_parameter(openmpi, openmpi->default_hostfile, "none", command);
-    add_parameter(openmpi, openmpi->kill_timeout, "0", command);
-    add_parameter(openmpi, "plm", openmpi->local_plm, command);
-    add_parameter(openmpi, openmpi->session_directory, scratch->session.lock >= 0 ? scratch->session.path : NULL,
-                  command);
 }
 
-static const cairn_launcher launcher = {.name = "mpirun", .probe = probe, .build = build};
-
-/* ---------------------------------------------------------------- without a launcher
- * A process of MPICH needs none to be a job of one rank. */
-
-static cairn_status probe_alone(const cairn_run_options *options, const cairn_program *program,
-                                cairn_launcher_traits *traits, cairn_error *error)
-{
-    *traits = (cairn_launcher_traits){.is_local = true};
-    const cairn_status status = cairn_find_rank_program(traits->path, error);
-
-    memcpy(traits->rank_program, traits->path, sizeof traits->path);
-    return status == CAIRN_OK ? write_command(options, program, error) : status;
-}
-
-static void build_alone(const cairn_launch_plan *plan, const cairn_scratch *scratch, cairn_command *command)
-{
-    (void)scratch;
-    set_environment(plan, command);
-}
-
-static const cairn_launcher alone = {.name = "cairn-rank", .probe = probe_alone, .build = build_alone};
+static const cairn_launcher no_launcher = {
+    .name = "cairn-companion", .is_the_rank = true, .probe = probe, .build = build};
 
 cairn_run_options cairn_script_options(const cairn_run_options *of_run)
 {
     cairn_run_options own = *of_run;
 
     own.cannot_pause = !cairn_launcher_can_pause(of_run->launcher, of_run->hostfile == NULL && !cairn_in_batch_job());
-    own.launcher = cairn_carrier.is_mpich ? &alone : &launcher;
+    own.launcher = &no_launcher;
     own.launcher_arguments = NULL;
     own.container = NULL;
     own.hostfile = NULL;

@@ -202,7 +202,7 @@ static void terminate_ranks(cairn_monitor *m)
     CAIRN_DEBUG(DEBUG_LAUNCH, "the ranks have nothing to save, and are terminated; %u have joined",
                 m->evidence.ranks.joined);
     shutdown->nothing_to_save = true;
-    if (plan->options->launcher->terminates_gently) {
+    if (plan->options->launcher->terminates_gently || plan->options->launcher->is_the_rank) {
         shutdown->phase = CAIRN_SHUTDOWN_FORCED;
         return;
     }
@@ -710,7 +710,9 @@ cairn_verdict cairn_monitor_watch(cairn_monitor *monitor, cairn_launch *launch)
     cairn_long_wait_end(&monitor->for_launcher);
     monitor->evidence.ended = (double)cairn_wall_ms() / 1000;
     drain(monitor);
-    if (monitor->evidence.report.is_mpich) {
+    if (monitor->evidence.plan->options->launcher->is_the_rank) {
+        cairn_report_only_rank(&monitor->evidence.report, monitor->evidence.wait_status);
+    } else if (monitor->evidence.report.is_mpich) {
         monitor->evidence.wait_status =
             cairn_hydra_wait_status(&monitor->evidence.report, monitor->evidence.wait_status);
     }

@@ -23,20 +23,26 @@ void stream_disconnect(stream_connection *c)
     cairn_close(&c->theirs);
 }
 
-/* Under mpirun a program prints to a terminal that changes no byte, so stdio flushes each line. */
-bool stream_open_terminal(stream_connection *c)
+/* The size is for a rank that cannot learn the user's. With none, tqdm would draw nothing. */
+static bool set_defaults(int terminal)
 {
     struct termios modes;
 
-    if (tcgetattr(STDOUT_FILENO, &modes) != 0) {
+    if (tcgetattr(terminal, &modes) != 0) {
         return false;
     }
-    modes.c_oflag &= ~(tcflag_t)OPOST;
+    modes.c_oflag &= ~(tcflag_t)OPOST; /* no byte of the output changes */
+    return tcsetattr(terminal, TCSANOW, &modes) == 0 &&
+           ioctl(terminal, TIOCSWINSZ, &(struct winsize){.ws_row = 24, .ws_col = 80}) == 0;
+}
+
+bool stream_open_terminal(stream_connection *c)
+{
     c->ours = posix_openpt(O_RDWR | O_NOCTTY | O_NONBLOCK | O_CLOEXEC);
     /* If the peer were opened with O_CLOEXEC, /proc would show that flag for the program's copies
      * too, and a restore would set it. */
     if (c->ours < 0 || unlockpt(c->ours) != 0 || (c->theirs = ioctl(c->ours, TIOCGPTPEER, O_RDWR | O_NOCTTY)) < 0 ||
-        fcntl(c->theirs, F_SETFD, FD_CLOEXEC) != 0 || tcsetattr(c->theirs, TCSANOW, &modes) != 0) {
+        fcntl(c->theirs, F_SETFD, FD_CLOEXEC) != 0 || !set_defaults(c->theirs)) {
         stream_disconnect(c); /* mpirun also takes a pipe when the terminals run out */
     }
     return c->ours >= 0;

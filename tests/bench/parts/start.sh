@@ -1,0 +1,27 @@
+# shellcheck shell=bash disable=SC2154 # tests/bench/run and measure.sh set the variables
+# What `cairn COMMAND` takes for a command that does nothing.
+
+# start_round cairn|plain: runs the words of $empty.
+start_round() {
+    local command=("${empty[@]}") begun=$EPOCHREALTIME
+    [ "$1" = plain ] || command=("$cairn" --dir "$dir" "${command[@]}")
+    cpu_timed "${command[@]}"
+    sample time "$EPOCHREALTIME - $begun"
+}
+
+bench_start() {
+    local empty=(true)
+    section 'Starting and ending' 'Each row is a whole run of a command that does nothing. The baseline is the same
+        command without Cairn.'
+    if [ ! -e "$build/libexec/cairn/cairn-companion" ]; then
+        not_measured all 'Cairn was built without --transparent'
+        return
+    fi
+    measure start_round cairn
+    row 'cairn true' s '<=0.1' cairn:time
+    row 'cairn true, processor time' s none cairn:cpu
+    empty=(mpirun -n 2 true)
+    measure start_round cairn plain
+    row 'cairn mpirun -n 2 true' s '<=3' cairn:time plain:time
+    row 'cairn mpirun -n 2 true, processor time' s none cairn:cpu plain:cpu
+}
