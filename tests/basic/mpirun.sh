@@ -5,5 +5,5 @@
 
 dir=$work/cairn-solver
 compile_solver -O2
-survives_everything 1 1 "${mpirun[@]}" -n 2 ./solver
+survives_everything 0 1 "${mpirun[@]}" -n 2 ./solver
 report

@@ -62,7 +62,7 @@ start_briefly() {
     empty_work
     run "${line[@]}" 0
     expect_code 0 "$what"
-    ! grep -s '"event":"failure"' "$work"/*/steps/*/log/events.jsonl || fail "$what: it needed a relaunch"
+    ! grep -s '"event":"failure"' "$work"/*/log/events.jsonl || fail "$what: it needed a relaunch"
     local logs=("$work"/log.*)
     ((${#logs[@]} == ranks)) || fail "$what: ${#logs[@]} ranks have run"
 }
@@ -78,7 +78,7 @@ start_and_disturb() {
     touch "$gates/1"
     await_text "$out" '^phase 2'
     kill_one_program
-    await_step 1 2
+    await_step 0 2
     timeout "$patience" "${as_user[@]}" "$cairn" stop "$dir" >/dev/null
     finish
     expect_code 85 "$what: the stop"

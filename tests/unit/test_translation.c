@@ -114,7 +114,7 @@ static cairn_status resume(const char *environment, const char *line)
     add_words(&request.environment, environment);
     add_words(&request.arguments, line);
     request.launcher = strdup(request.arguments.items[0]);
-    t = (cairn_translation){.request = &request, .step = root, .tool = "TOOL", .files = -1};
+    t = (cairn_translation){.request = &request, .caller = {.home = root}, .tool = "TOOL", .files = -1};
     CU_ASSERT_EQUAL(cairn_make_directories("tasks", NULL), CAIRN_OK);
     CU_ASSERT_EQUAL(cairn_present_open(&t.present, root, NULL, &request.environment, NULL), CAIRN_OK);
     (void)cairn_present_find_lost(&t.present, root, false);

@@ -2,7 +2,6 @@
 #include "command/cli/cli.h"
 #include "command/cli/common.h"
 #include "command/cli/options.h"
-#include "command/cli/run/detect.h"
 #include "command/cli/snapshots/steps.h"
 #include "foundation/base/duration.h"
 #include "foundation/os/time.h"
@@ -176,7 +175,7 @@ static size_t request_of_steps(const char *dir, const uint64_t *steps, size_t co
 }
 
 /* A step that has ended meanwhile needs no snapshot. */
-static int await_step(const part *step, double deadline, double timeout, uint64_t *number)
+static int await_step(const part *step, double deadline, double timeout)
 {
     const cairn_snapshot_reply reply = await_reply(step->dir, step->reply, deadline - cairn_monotonic());
 
@@ -184,7 +183,6 @@ static int await_step(const part *step, double deadline, double timeout, uint64_
            cairn_rundir_is_held(step->dir, false, NULL)) {
         cairn_sleep(POLL_SECONDS);
     }
-    *number = reply.result == CAIRN_REPLY_COMMITTED ? reply.snapshot : *number;
     return reply.result == CAIRN_REPLY_COMMITTED || caught != 0 ||
                    cairn_step_result_read(step->dir, &(int){0}, NULL) == CAIRN_OK
                ? CAIRN_EXIT_OK
@@ -202,15 +200,13 @@ static int await_all(const part *parts, size_t count, double timeout, int status
         }
     }
     cairn_snapshot_reply reply = await_reply(parts[0].dir, parts[0].reply, timeout);
-    uint64_t of_step = reply.snapshot;
 
     for (size_t i = 0; i < count; i++) {
         if (i > 0 && status == CAIRN_EXIT_OK && reply.result == CAIRN_REPLY_COMMITTED) {
-            status = await_step(&parts[i], deadline, timeout, &of_step);
+            status = await_step(&parts[i], deadline, timeout);
         }
         (void)unlink(parts[i].reply);
     }
-    reply.snapshot = run_is_one_step(parts[0].dir) ? of_step : reply.snapshot;
     if (caught != 0) {
         (void)signal(caught, SIG_DFL);
         (void)raise(caught);

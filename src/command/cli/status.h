@@ -18,8 +18,4 @@ void cairn_cli_status_table(const cli_run *runs, size_t count, cairn_pack *out);
 /* Prints the ranks' stacks, and returns the exit status. Without `is_full`, they fit a screen. */
 int cairn_cli_status_stacks(const char *dir, double timeout, bool is_json, bool is_full);
 
-/* The ranks and snapshots of `cairn mpirun ...` are those of its only step. For any other run this
- * returns `s`. */
-const cairn_run_status *cairn_cli_status_of_program(const cairn_run_status *s);
-
 #endif

@@ -1,7 +1,6 @@
 #include "command/cli/sbatch/submitter.h"
 #include "command/cli/status.h"
 
-#include "command/cli/run/detect.h"
 #include "command/client/run_steps.h"
 #include "command/client/run_transfer.h"
 #include "foundation/base/duration.h"
@@ -56,11 +55,6 @@ static const char *percent(char text[TEXT_BYTES], double share, int decimals)
 static const char *progress(char text[TEXT_BYTES], const cairn_run_status *s, int decimals)
 {
     return percent(text, (double)s->done / (double)s->total, s->done >= s->total ? 0 : decimals);
-}
-
-const cairn_run_status *cairn_cli_status_of_program(const cairn_run_status *s)
-{
-    return s->script.count == 1 && run_is_one_step(s->dir) ? &s->script.of[0].status : s;
 }
 
 static const char *resume_command(char text[CAIRN_SHELL_COMMAND_BYTES], const cairn_run_status *s)
@@ -347,7 +341,6 @@ static void print_steps(const cairn_run_steps *steps, bool is_full, cairn_pack *
 
 void cairn_cli_status_report(const cairn_run_status *status, bool is_full, cairn_pack *out)
 {
-    const cairn_run_status *const program = cairn_cli_status_of_program(status);
     char resume[CAIRN_SHELL_COMMAND_BYTES];
 
     print_headline(status, out);
@@ -355,19 +348,17 @@ void cairn_cli_status_report(const cairn_run_status *status, bool is_full, cairn
         cairn_pack_printf(out, LABEL "%s\n", "WARNING", status->warning);
     }
     print_progress(status, out);
-    print_snapshots(status->state == RUN_FINISHED ? status : program, out);
-    print_outlook(program, false, out);
+    print_snapshots(status, out);
+    print_outlook(status, false, out);
     print_command(status, out);
-    print_ranks(program, out);
+    print_ranks(status, out);
     print_supervisor(status, out);
     if (status->events.count > 0) {
         print_origin(status, out);
-        print_times(program->events.count > 0 ? program : status, out);
-        print_failures(program, is_full, out);
+        print_times(status, out);
+        print_failures(status, is_full, out);
     }
-    if (program == status) {
-        print_steps(&status->script, is_full, out);
-    }
+    print_steps(&status->script, is_full, out);
     if (status->note[0] != '\0') {
         cairn_pack_printf(out, LABEL "%s\n", "note", status->note);
     }
@@ -388,14 +379,12 @@ static const char *number_if(char text[TEXT_BYTES], bool is_known, uint64_t valu
 
 static void print_row(const cairn_run_status *s, int width, cairn_pack *out)
 {
-    const cairn_run_status *const program = cairn_cli_status_of_program(s);
-    const cairn_run_snapshot *const snapshot = &program->snapshot;
-    const cairn_run_account *const account = &program->account;
+    const cairn_run_snapshot *const snapshot = &s->snapshot;
+    const cairn_run_account *const account = &s->account;
 
     cairn_pack_printf(out, ROW, width, s->dir, cairn_run_state_names[s->state],
                       s->total > 0 ? progress(TEXT, s, 0) : "-", s->left > 0 ? duration(TEXT, s->left) : "-",
-                      number_if(TEXT, program->ranks > 0, program->ranks),
-                      number_if(TEXT, snapshot->number > 0, snapshot->number),
+                      number_if(TEXT, s->ranks > 0, s->ranks), number_if(TEXT, snapshot->number > 0, snapshot->number),
                       snapshot->time > 0 ? duration(TEXT, s->now - snapshot->time) : "-",
                       number_if(TEXT, s->events.count > 0, cairn_run_failure_count(s)),
                       account->availability >= 0 ? percent(TEXT, account->availability, 1) : "-");

@@ -3,7 +3,6 @@
 #include "command/cli/common.h"
 #include "command/cli/options.h"
 #include "command/cli/remote.h"
-#include "command/cli/run/detect.h"
 #include "command/cli/sbatch/chain.h"
 #include "command/cli/status.h"
 #include "command/client/run_status.h"
@@ -99,16 +98,13 @@ static int report_end(const char *dir, double seconds, bool is_strict)
     if (cairn_run_status_read(dir, RUN_STATUS_WAITS | RUN_STATUS_CHECKS_PARTS, &status, &error) != CAIRN_OK) {
         return cairn_cli_fail("stop", &error);
     }
-    if (run_is_one_step(dir)) {
-        (void)cairn_run_steps_read(&status, 0, 0, NULL);
-    }
     if (status.warning[0] != '\0') {
         fprintf(stderr, "cairn: stop: %s: WARNING: %s\n", dir, status.warning);
     }
     if (status.state == RUN_FAILED && status.reason != NULL) {
         fprintf(stderr, "cairn: stop: %s: WARNING: the run has failed instead of stopping: %s\n", dir, status.reason);
     }
-    const uint64_t snapshot = cairn_cli_status_of_program(&status)->shared_snapshot.number;
+    const uint64_t snapshot = status.shared_snapshot.number;
 
     if (status.state == RUN_FINISHED) {
         (void)cairn_stop_clear(dir);

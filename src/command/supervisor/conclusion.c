@@ -7,7 +7,6 @@
 #include "command/supervisor/restart/back.h"
 #include "command/supervisor/steps/end.h"
 #include "command/supervisor/steps/lost.h"
-#include "command/supervisor/steps/standin.h"
 #include "command/supervisor/summary.h"
 #include "command/supervisor/transparent.h"
 #include "foundation/base/invariant.h"
@@ -114,16 +113,11 @@ static int finish(supervisor *s, const cairn_evidence *evidence, const cairn_ver
                                 : "it cannot be extended");
     }
     const bool is_finished = !s->options.kind.is_step && cairn_run_finish(&s->run);
-    cairn_error error;
 
     if (is_finished && s->options.kind.saves_processes) {
         cairn_transparent_finish(&s->run);
     }
     cairn_monitor_control_await_steps(&s->control, true);
-    if (cairn_transparent_correct_output(&s->run, s->output, &s->control, is_finished, &error) != CAIRN_OK) {
-        cairn_console_print(&s->console, CAIRN_ERROR, "%s", error.text);
-        return CAIRN_EXIT_IO;
-    }
     if (s->options.kind.ranks_keep_journal) { /* its journal stays, for `cairn resume --from` */
         cairn_undo_files_check_used(&s->run);
     }
@@ -140,7 +134,7 @@ static void announce_stop(supervisor *s, const cairn_verdict *verdict)
     const cairn_steps_outcome steps = cairn_steps_get_outcome(s->control.steps);
 
     if (steps.failed > 0) {
-        cairn_summary_step_failed(&s->run, steps.failed, steps.exit_status);
+        cairn_summary_step_failed(&s->run, steps.failed);
     } else {
         cairn_summary_stopped(&s->run, &s->control.shutdown, s->end.names_failure ? verdict->text : NULL, steps.loss);
     }
@@ -217,11 +211,6 @@ static int act(supervisor *s, const cairn_monitor *monitor, const cairn_verdict 
     case CAIRN_END_RECORD_FAILURE:
         cairn_transparent_fail(&s->run, s->output);
         return 0;
-    case CAIRN_END_LEAVE_RESUMABLE:
-        cairn_output_allow_repeats(s->output, false);
-        (void)cairn_supervisor_sync_output(s, verdict->exit_status);
-        cairn_standin_await_output(s->options.step);
-        return 0;
     case CAIRN_END_SYNC_OUTPUT:
         return cairn_supervisor_sync_output(s, CAIRN_EXIT_OK);
     case CAIRN_END_TELL_SCRIPT:
@@ -251,7 +240,7 @@ static int act(supervisor *s, const cairn_monitor *monitor, const cairn_verdict 
         cairn_summary_gave_up(&s->run, s->restarts.count);
         return 0;
     case CAIRN_END_CHECK_HOSTS:
-        return s->options.layout == NULL || cairn_step_relaunches(&s->options, &s->hosts);
+        return !s->options.kind.is_step || cairn_step_relaunches(&s->options, &s->hosts);
     case CAIRN_END_PAUSE:
         cairn_console_print(&s->console, CAIRN_NOTE, "no rank started running; waiting %u s before the next launch",
                             s->end.backoff);
@@ -278,7 +267,6 @@ static cairn_end_facts facts_of(const supervisor *s, const cairn_monitor *monito
         .is_stopping = shutdown->phase != CAIRN_SHUTDOWN_NONE,
         .is_forced = shutdown->phase == CAIRN_SHUTDOWN_FORCED,
         .has_nothing_to_save = shutdown->nothing_to_save,
-        .outlasts_failure = verdict->is_own && !verdict->is_requested && cairn_step_outlasts_failure(&s->run),
         .has_run =
             evidence != NULL && cairn_ranks_in_phases(&evidence->ranks, CAIRN_PHASE_RUNNING, CAIRN_PHASE_FINISHED) > 0,
         .is_cluster_at_fault = s->hosts.lost.count > 0 || (evidence != NULL && evidence->report.start_failed),
@@ -324,8 +312,10 @@ int cairn_conclude_launch(supervisor *s, const cairn_monitor *monitor, cairn_ver
         return CAIRN_EXIT_CANNOT_WRITE;
     }
     blame_cluster(s, evidence, &verdict);
-    verdict = cairn_step_judge_tasks(&s->run, verdict);
-    verdict.is_own = verdict.is_own || (s->options.kind.is_step && cairn_step_is_failure_final(&s->run, &verdict));
+    verdict.is_own = verdict.is_own || (s->options.layout != NULL && cairn_step_is_failure_final(&s->run, &verdict));
+    if (s->options.kind.is_launcher) {
+        verdict = cairn_step_judge_tasks(&s->run, verdict);
+    }
     if (s->output != NULL) {
         verdict.is_own = verdict.is_own || (s->options.kind.ranks_keep_journal &&
                                             verdict.outcome == CAIRN_OUTCOME_FAILED && !verdict.is_of_output);

@@ -29,7 +29,6 @@ typedef struct cairn_console {
     bool shows_bar;
     uint32_t bar_step; /* whose bar is shown; 0: this supervisor's */
     double bar_step_at;
-    bool has_saved_step;             /* the step of `cairn mpirun ...` has reported its first snapshot in DIR */
     bool out_mid_line, err_mid_line; /* the job's last line on this stream is incomplete */
     uint64_t out_bytes, err_bytes;   /* that have passed through here, without the bar */
     bool notes_first_output;         /* in RUNDIR_PASSED_FILE (output/passed.h) */

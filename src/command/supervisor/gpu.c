@@ -61,7 +61,7 @@ static bool find_request(const cairn_run_options *options, char request[REQUEST_
     char **const words =
         options->launcher_arguments != NULL ? cairn_shell_split_leniently(options->launcher_arguments) : NULL;
     bool is_found = find_in_words((const char *const *)words, request) ||
-                    (options->kind.adopts_step && find_in_words(options->job, request));
+                    (options->kind.is_launcher && find_in_words(options->job, request));
 
     free((void *)words);
     for (char **variable = environ; !is_found && *variable != NULL; variable++) {
@@ -73,7 +73,7 @@ static bool find_request(const cairn_run_options *options, char request[REQUEST_
 
 static const char *describe_saving(const cairn_program *program, const cairn_run_options *options)
 {
-    if (options->kind.is_script && !options->kind.adopts_step) {
+    if (options->kind.is_script) {
         return "A command that has opened one begins again after an interruption, so its work on the GPU is lost. If "
                "it is part of a shell script, the other commands and the files are saved. " NO_DEVICE_BUFFERS;
     }

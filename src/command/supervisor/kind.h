@@ -12,17 +12,16 @@ typedef struct cairn_run_kind {
     bool has_journal;
     /* The ranks keep that journal themselves, beside their named state. */
     bool ranks_keep_journal;
-    /* It is a part of a job script's run (foundation/rundir/steps/step.h). */
+    /* It is one of the next three. The arguments, environment and standard error of its programs
+     * bypass the launcher that starts the companions. */
     bool is_part;
     /* It is one rank on this host, whose launchers become steps. */
     bool is_script;
     /* The script's supervisor has checked DIR, the host and the inputs, and keeps what the whole
      * run has once. A stand-in within the script awaits the output and the result. */
     bool is_step;
-    /* The user sees this script's only step as the run: its output, snapshots and failure. */
-    bool adopts_step;
-    /* It is that step. */
-    bool is_adopted;
+    /* The command is one call of a launcher, whose ranks are the run's (launcher_run.h). */
+    bool is_launcher;
 } cairn_run_kind;
 
 extern const cairn_run_kind cairn_named_run;       /* `cairn run`; all properties are false */
@@ -31,6 +30,5 @@ extern const cairn_run_kind cairn_transparent_run; /* with --transparent */
 extern const cairn_run_kind cairn_script_run;      /* with --script, or `cairn sbatch` */
 extern const cairn_run_kind cairn_launcher_run;    /* `cairn mpirun ...`, or the like */
 extern const cairn_run_kind cairn_script_step;
-extern const cairn_run_kind cairn_launcher_step;
 
 #endif

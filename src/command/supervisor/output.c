@@ -24,7 +24,6 @@ struct cairn_job_output {
     uint32_t ranks;
     cairn_output_slot slots[CAIRN_OUTPUT_STREAMS];
     bool has_ended;
-    bool defers_catch_up;
 
     bool passes_others;
     char line[256]; /* of the launcher's standard output */
@@ -144,7 +143,7 @@ cairn_status cairn_output_sync(cairn_job_output *output, const cairn_console *co
 
         /* A pipe can fail only in a write, which has been reported. */
         status = status == CAIRN_OK && d != NULL && d->is_file ? settled : status;
-        if (output->slots[i].left_path[0] != '\0' && !output->defers_catch_up) {
+        if (output->slots[i].left_path[0] != '\0') {
             cairn_output_slot_catch_up(&output->slots[i], output->has_ended);
         }
     }
@@ -182,20 +181,6 @@ cairn_status cairn_output_check_end(cairn_job_output *output, bool has_failed, c
         cairn_console_print(output->console, CAIRN_WARNING, "%s", error->text);
     }
     return has_failed ? CAIRN_OK : status;
-}
-
-void cairn_output_defer_catch_up(cairn_job_output *output, bool is_deferred)
-{
-    output->defers_catch_up = is_deferred;
-}
-
-void cairn_output_adopt_step(cairn_job_output *output, const char *dir)
-{
-    for (const cairn_output_slot *slot = output->slots; slot < output->slots + CAIRN_OUTPUT_STREAMS; slot++) {
-        if (slot->stream != NULL) {
-            cairn_output_slot_adopt_step(slot, dir);
-        }
-    }
 }
 
 void cairn_output_allow_repeats(cairn_job_output *output, bool is_other_attempt)

@@ -55,12 +55,6 @@ cairn_status cairn_output_sync(cairn_job_output *output, const cairn_console *co
 /* After the run has ended, warns if what was shown is not its exact output. CAIRN_E_MISMATCH: that
  * was binary data, and the program has not failed. */
 cairn_status cairn_output_check_end(cairn_job_output *output, bool has_failed, cairn_error *error);
-/* Whether a sync leaves to a later one the file that the run has left for a pipe. */
-void cairn_output_defer_catch_up(cairn_job_output *output, bool is_deferred);
-/* For a finished script in `dir` that has printed nothing but the output of its only step. If that
- * has differed after a rollback, the script's output rolls back to its beginning, and becomes the
- * step's exact one. Show it again afterwards, which corrects a file. */
-void cairn_output_adopt_step(cairn_job_output *output, const char *dir);
 /* A resumed run shall show all that follows its snapshot. After a failure of the program's own,
  * that is either the same error message or new output in its place. With `is_other_attempt` there
  * is nothing to resume, so what was shown stays in a file, as it would without Cairn. */

@@ -246,11 +246,24 @@ static void announce_resume(const cairn_run *run, cairn_restart_point point)
     diversion->is_on = was_on;
 }
 
+/* The journal is removed when a program fails without a snapshot (transparent.c). */
+static bool has_nothing_to_undo(const cairn_run *run)
+{
+    char journal[CAIRN_PATH_BYTES];
+
+    (void)cairn_rundir_of_run(journal, run->options->dir, run->record->run, RUNDIR_JOURNAL, NULL);
+    return run->record->launches == 0 || access(journal, F_OK) != 0;
+}
+
 static cairn_status resume(cairn_run *run, const cairn_identity *identity, cairn_error *error)
 {
     const char *const dir = run->options->dir;
     const cairn_restart_point point = cairn_restart_point_of(dir, run->record->run);
 
+    /* The user may have corrected a host file, so that the launcher now starts other ranks. */
+    if (run->options->kind.is_launcher && !point.may_exist && run->record->local == NULL && has_nothing_to_undo(run)) {
+        return begin(run, identity, error);
+    }
     if (!cairn_identity_same_arguments(identity, run->record)) {
         if (point.may_exist) {
             cairn_identity_print_other(run->record, dir, "holds an unfinished run", run->console);

@@ -4,6 +4,7 @@
 
 #include "command/supervisor/cores/launch_end.h"
 #include "command/supervisor/costs.h"
+#include "command/supervisor/launcher_run.h"
 #include "command/supervisor/lock.h"
 #include "command/supervisor/monitor/monitor.h"
 #include "command/supervisor/output.h"
@@ -26,6 +27,7 @@ typedef struct supervisor {
     cairn_dir_lock lock;
     cairn_run run;
     cairn_move move;
+    cairn_launcher_call call;
     cairn_monitor_control control;
     cairn_progress_display progress;
     cairn_costs costs;

@@ -40,8 +40,8 @@ void cairn_summary_resumed(const cairn_run *run)
 {
     const cairn_run_event *const end = cairn_run_events_last(&run->console->record.events, RUN_EVENT_END);
 
-    if (run->options->kind.is_script && !run->options->kind.adopts_step && run->newest_snapshot > 0 && end != NULL &&
-        end->state == RUN_FAILED && end->exit_status != 0 && !is_cairns_status(end->exit_status)) {
+    if (run->options->kind.is_script && run->newest_snapshot > 0 && end != NULL && end->state == RUN_FAILED &&
+        end->exit_status != 0 && !is_cairns_status(end->exit_status)) {
         cairn_console_print(run->console, CAIRN_WARNING,
                             "this run had failed with exit status %llu, and the script resumes from its last "
                             "snapshot. Steps that "
@@ -210,22 +210,6 @@ static void describe_loss(char *text, size_t capacity, const cairn_run *run, uin
     append_cost(text, capacity, run, snapshot);
 }
 
-/* The user knows the snapshots of `cairn mpirun ...` by the numbers of its step. */
-static uint64_t number_for_user(const cairn_run *run, uint64_t own)
-{
-    char step[CAIRN_PATH_BYTES];
-    cairn_run_record *record = NULL;
-    uint64_t number = 0;
-
-    if (run->options->kind.adopts_step &&
-        cairn_rundir_numbered(step, run->options->dir, RUNDIR_STEP, 1, NULL) == CAIRN_OK &&
-        cairn_run_record_read(step, &record, NULL) == CAIRN_OK) {
-        number = cairn_restart_point_of(step, record->run).snapshot;
-    }
-    cairn_run_record_free(record);
-    return number > 0 ? number : own;
-}
-
 void cairn_summary_stopped(const cairn_run *run, const cairn_shutdown *shutdown, const char *failure,
                            const char *of_steps)
 {
@@ -258,8 +242,7 @@ void cairn_summary_stopped(const cairn_run *run, const cairn_shutdown *shutdown,
     print_account(run, snapshot);
     if (snapshot > 0) {
         cairn_console_event(run->console, &end, "stopped at snapshot %llu%s. To resume: %s",
-                            (unsigned long long)number_for_user(run, snapshot), requeue,
-                            cairn_run_repeat_command(options));
+                            (unsigned long long)snapshot, requeue, cairn_run_repeat_command(options));
     } else {
         cairn_console_event(run->console, &end, "stopped without a snapshot%s. To %s: %s", requeue,
                             cairn_run_uses_resume_arguments(run) ? "resume with the arguments of --resume-with"
@@ -268,18 +251,11 @@ void cairn_summary_stopped(const cairn_run *run, const cairn_shutdown *shutdown,
     }
 }
 
-void cairn_summary_step_failed(const cairn_run *run, uint64_t step, int exit_status)
+void cairn_summary_step_failed(const cairn_run *run, uint64_t step)
 {
     cairn_console_forget(run->console);
-    if (run->options->kind.adopts_step) {
-        cairn_console_print(run->console, CAIRN_ERROR,
-                            "the run has failed with exit status %d; --start-over begins a new one. To resume: %s",
-                            exit_status, cairn_run_repeat_command(run->options));
-    } else {
-        cairn_console_print(run->console, CAIRN_ERROR,
-                            "step %llu cannot continue, so the run has stopped. To resume: %s",
-                            (unsigned long long)step, run->options->resume_command);
-    }
+    cairn_console_print(run->console, CAIRN_ERROR, "step %llu cannot continue, so the run has stopped. To resume: %s",
+                        (unsigned long long)step, run->options->resume_command);
 }
 
 /* The launcher may have refused an option, which a plain `cairn resume` would repeat. */
@@ -291,6 +267,9 @@ static void suggest_without(const cairn_run *run)
         cairn_console_print(run->console, CAIRN_NOTE,
                             "a rank's container must see Cairn and DIR at the host's paths, have the "
                             "same MPI, and share the host's process ids and network");
+    }
+    if (options->layout != NULL) { /* its arguments and hosts are those of a translation */
+        return;
     }
     if (options->launcher_arguments != NULL && options->launcher_arguments[0] != '\0') {
         cairn_console_print(run->console, CAIRN_NOTE,
@@ -379,6 +358,14 @@ void cairn_summary_gave_up(const cairn_run *run, uint32_t count)
     (void)cairn_rundir_path(log, run->options->dir, RUNDIR_LAUNCHER_LOG, NULL);
     cairn_console_event(run->console, &end, "the full output is in %s. To resume: %s", log,
                         cairn_run_repeat_command(run->options));
+}
+
+void cairn_summary_unlaunched(const cairn_run *run, int exit_status)
+{
+    const cairn_run_event end = end_event(run, run->record->finished ? RUN_FINISHED : RUN_FAILED, exit_status,
+                                          run->newest_snapshot, "the launcher has started no ranks");
+
+    cairn_event_log_add(&run->console->record, &end);
 }
 
 void cairn_summary_exit(const cairn_run *run, int exit_status)

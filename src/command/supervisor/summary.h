@@ -26,6 +26,8 @@ void cairn_summary_gave_up(const cairn_run *run, uint32_t count);
 /* Call it last: records the end, if none of the above has. */
 void cairn_summary_exit(const cairn_run *run, int exit_status);
 /* A step has ended without a result, and so has ended the run. */
-void cairn_summary_step_failed(const cairn_run *run, uint64_t step, int exit_status);
+void cairn_summary_step_failed(const cairn_run *run, uint64_t step);
+/* The launcher of `cairn mpirun` has ended without starting ranks, and has said why. */
+void cairn_summary_unlaunched(const cairn_run *run, int exit_status);
 
 #endif

@@ -59,9 +59,8 @@ static int examine(supervisor *s)
     }
     /* Images need nothing of the program's file, which may have been replaced or removed. */
     const bool resumes_images = options->kind.saves_processes && cairn_transparent_resumes(options);
-    /* Only the container has the program, or the translation of a step has examined its
-     * programs. */
-    const bool is_elsewhere = options->container != NULL || options->layout != NULL;
+    /* Only the container has the program, or a translation examines the programs. */
+    const bool is_elsewhere = options->container != NULL || options->layout != NULL || options->kind.is_launcher;
     if (resumes_images) {
         s->program.name = options->job[0];
         s->program.kind = CAIRN_PROGRAM_TRANSPARENT;
@@ -79,7 +78,7 @@ static int examine(supervisor *s)
                                        : cairn_preload_choose(&s->program, options, &s->console, &error)) != CAIRN_OK) {
         return fail(s, &error, CAIRN_EXIT_USAGE);
     }
-    if (options->launcher->probe(options, &s->program, &s->traits, &error) != CAIRN_OK) {
+    if (!options->kind.is_launcher && options->launcher->probe(options, &s->program, &s->traits, &error) != CAIRN_OK) {
         return fail(s, &error, CAIRN_EXIT_FAILURE);
     }
     if (options->has_rank_per_core && options->ranks > 1 && s->program.may_be_serial && !resumes_images &&
@@ -96,7 +95,7 @@ static int examine(supervisor *s)
     if (options->kind.ranks_keep_journal && cairn_undo_files_check(&s->program, &error) != CAIRN_OK) {
         return fail(s, &error, CAIRN_EXIT_USAGE);
     }
-    if (cairn_probe_examine(options, &s->traits, &error) != CAIRN_OK) {
+    if (!options->kind.is_launcher && cairn_probe_examine(options, &s->traits, &error) != CAIRN_OK) {
         return fail(s, &error, CAIRN_EXIT_USAGE);
     }
     if (options->from != NULL && s->program.kind == CAIRN_PROGRAM_UNMODIFIED) {
@@ -206,7 +205,86 @@ static cairn_status prepare_steps(supervisor *s, cairn_error *error)
                : status;
 }
 
-static int set_up(supervisor *s)
+static int fail_setup(supervisor *s, cairn_status status, const cairn_error *error)
+{
+    const bool is_misuse = status == CAIRN_E_STATE || status == CAIRN_E_INVALID;
+
+    return fail(s, error, is_misuse ? CAIRN_EXIT_USAGE : cairn_exit_code(status));
+}
+
+/* From here on the run obeys signals, and other commands know of this start. */
+static int open_run(supervisor *s)
+{
+    const cairn_run_options *const options = &s->options;
+    cairn_error error;
+
+    s->control = (cairn_monitor_control){.options = options, .console = &s->console, .lease = s->lock.lease};
+    if (prepare_steps(s, &error) != CAIRN_OK || cairn_monitor_control_open(&s->control, &error) != CAIRN_OK) {
+        return fail_setup(s, error.status, &error);
+    }
+    if (!options->kind.is_step) { /* a step's streams are files of DIR already */
+        cairn_output_copy_begin(&s->console.copy, s->run.record->launches == 0);
+        remember_invocation(s);
+    }
+    if (cairn_event_log_open(&s->console.record, options->dir, s->run.record->run, s->lock.lease, &error) != CAIRN_OK) {
+        cairn_console_print(&s->console, CAIRN_NOTE, "%s; nothing is recorded for `cairn status`", error.text);
+    }
+    return CONTINUE;
+}
+
+/* `result` is that of cairn_translate. */
+static int end_unplaced(supervisor *s, int result)
+{
+    const int exit_status = result & ~CAIRN_OF_LAUNCHER;
+
+    if (result == CAIRN_EXIT_STOPPED) {
+        (void)cairn_monitor_control_read_signals(&s->control, cairn_monotonic());
+        (void)cairn_monitor_control_poll(&s->control, true, cairn_monotonic());
+        s->control.shutdown.nothing_to_save = true;
+        cairn_summary_stopped(&s->run, &s->control.shutdown, NULL, "");
+        return exit_status;
+    }
+    if (exit_status == CAIRN_EXIT_OK) { /* as with --version */
+        (void)cairn_run_finish(&s->run);
+    }
+    cairn_console_forget(&s->console);
+    cairn_summary_unlaunched(&s->run, exit_status);
+    return exit_status;
+}
+
+/* Asks the user's launcher for the ranks, and examines what depends on them. srun may wait for a
+ * long time, so a new run is recorded first. */
+static int place_ranks(supervisor *s)
+{
+    cairn_run_options *const options = &s->options;
+    cairn_error error;
+
+    if ((s->run.record->launches == 0 && cairn_run_record_write(options->dir, s->run.record, &error) != CAIRN_OK) ||
+        cairn_launcher_call_open(&s->call, &s->run, &error) != CAIRN_OK) {
+        return fail_setup(s, error.status, &error);
+    }
+    const int result = cairn_launcher_call_place(&s->call, &s->run, options, &s->program);
+
+    if (result != CAIRN_TRANSLATED) {
+        return end_unplaced(s, result);
+    }
+    if (options->launcher->probe(options, &s->program, &s->traits, &error) != CAIRN_OK) {
+        return fail(s, &error, CAIRN_EXIT_FAILURE);
+    }
+    return cairn_probe_examine(options, &s->traits, &error) == CAIRN_OK ? CONTINUE : fail(s, &error, CAIRN_EXIT_USAGE);
+}
+
+static int open_output(supervisor *s)
+{
+    cairn_error error;
+    const cairn_status status = s->options.kind.has_journal ? cairn_transparent_prepare(&s->run, &s->output, &error)
+                                                            : cairn_undo_files_check_absent(&s->run, &error);
+
+    return status == CAIRN_OK ? CONTINUE : fail_setup(s, status, &error);
+}
+
+/* Takes DIR, and begins a run in it or finds the one to resume. */
+static int choose_run(supervisor *s)
 {
     const cairn_run_options *const options = &s->options;
     const cairn_identity identity = cairn_identity_of(options->job, &s->program, &s->input);
@@ -222,7 +300,6 @@ static int set_up(supervisor *s)
     cairn_summary_start(&s->console);
     s->is_forced = status == CAIRN_OK && options->force && !options->kind.is_step;
     status = s->is_forced ? cairn_force_begin(options->dir, &error) : status;
-    status = status == CAIRN_OK ? list_hosts(s, &error) : status;
     status =
         status == CAIRN_OK ? cairn_run_resume_or_begin(&s->run, &identity, s->lock.previous_holder, &error) : status;
     if (status == CAIRN_OK && s->run.record->finished) {
@@ -231,34 +308,21 @@ static int set_up(supervisor *s)
     status = status == CAIRN_OK ? cairn_check_before_resume(&s->run, &error) : status;
     status = status == CAIRN_OK ? cairn_move_begin(&s->move, &s->run, &s->options, &error) : status;
     status = status == CAIRN_OK ? cairn_input_choose(&s->input, &s->run, &error) : status;
-    if (status == CAIRN_OK) {
-        status = options->kind.has_journal ? cairn_transparent_prepare(&s->run, &s->output, &error)
-                                           : cairn_undo_files_check_absent(&s->run, &error);
-    }
-    s->control = (cairn_monitor_control){.options = options, .console = &s->console, .lease = s->lock.lease};
+    return status == CAIRN_OK ? CONTINUE : fail_setup(s, status, &error);
+}
+
+static int prepare_launches(supervisor *s)
+{
+    const cairn_run_options *const options = &s->options;
+    cairn_error error;
+
     s->control.suspension.is_impossible =
         options->cannot_pause || !cairn_launcher_can_pause(options->launcher, s->traits.is_local);
-    status = status == CAIRN_OK ? prepare_steps(s, &error) : status;
-    status = status == CAIRN_OK ? cairn_monitor_control_open(&s->control, &error) : status;
-    if (status != CAIRN_OK) {
-        const bool is_misuse = status == CAIRN_E_STATE || status == CAIRN_E_INVALID;
-
-        return fail(s, &error, is_misuse ? CAIRN_EXIT_USAGE : cairn_exit_code(status));
-    }
-    if (!options->kind.is_step) { /* a step's streams are files of DIR already */
-        cairn_output_copy_begin(&s->console.copy, s->run.record->launches == 0);
-    }
     if (s->output == NULL) {
         cairn_output_check_passed(options->dir, s->run.record->launches == 0, &s->console);
     }
-    if (!options->kind.is_step) {
-        remember_invocation(s);
-    }
-    if (cairn_inputs_note_start(&s->run, &s->program, &error) != CAIRN_OK) {
+    if (list_hosts(s, &error) != CAIRN_OK || cairn_inputs_note_start(&s->run, &s->program, &error) != CAIRN_OK) {
         return fail(s, &error, cairn_exit_code(error.status));
-    }
-    if (cairn_event_log_open(&s->console.record, options->dir, s->run.record->run, s->lock.lease, &error) != CAIRN_OK) {
-        cairn_console_print(&s->console, CAIRN_NOTE, "%s; nothing is recorded for `cairn status`", error.text);
     }
     cairn_summary_resumed(&s->run);
     s->restarts = cairn_restarts_begin(&s->run);
@@ -277,6 +341,22 @@ static int set_up(supervisor *s)
         return fail(s, &error, cairn_exit_code(error.status));
     }
     return CONTINUE;
+}
+
+typedef int setup_stage(supervisor *s);
+
+/* The output has a file for each rank, so that of a launcher's run must await its ranks. */
+static int set_up(supervisor *s)
+{
+    static setup_stage *const usual[] = {choose_run, open_output, open_run, prepare_launches, NULL};
+    static setup_stage *const of_launcher[] = {choose_run, open_run, place_ranks, open_output, prepare_launches, NULL};
+    setup_stage *const *stage = s->options.kind.is_launcher ? of_launcher : usual;
+    int exit_status = CONTINUE;
+
+    for (; *stage != NULL && exit_status == CONTINUE; stage++) {
+        exit_status = (*stage)(s);
+    }
+    return exit_status;
 }
 
 /* ---------------------------------------------------------------- a launch */
@@ -388,8 +468,10 @@ static int launch_once(supervisor *s)
 static int conclude_part(supervisor *s, int exit_status)
 {
     const bool is_routine = exit_status == CAIRN_EXIT_STOPPED && s->has_launched;
+    /* A launcher would have said which rank has failed. */
+    const bool is_explained = s->end.has_result && !(s->options.kind.is_launcher && exit_status != CAIRN_EXIT_OK);
 
-    if (!s->end.has_result && !is_routine) {
+    if (!is_explained && !is_routine) {
         cairn_console_release(&s->console);
     }
     return s->options.kind.is_step && s->end.has_result ? cairn_step_end(&s->run, exit_status) : exit_status;
@@ -408,7 +490,7 @@ int cairn_supervise(const cairn_run_options *options)
                     .err = STDERR_FILENO,
                     .is_terminal = is_terminal,
                     .timestamps = in_allocation && !is_terminal && !is_step,
-                    .diversion = {.is_on = is_step || (options->kind.is_script && !is_terminal),
+                    .diversion = {.is_on = is_step || (options->kind.is_part && !is_terminal),
                                   .step = options->step,
                                   .user = CAIRN_STEP_NOTICES}},
         .input = {.file = -1, .earlier = {.data = -1, .sums = -1}},
@@ -448,6 +530,7 @@ int cairn_supervise(const cairn_run_options *options)
     exit_status = conclude_part(&s, exit_status);
     cairn_steps_close(s.control.steps);
     cairn_output_close(s.output);
+    cairn_launcher_call_close(&s.call, &s.run);
     cairn_output_copy_end(&s.console.copy);
     if (s.end.is_refused) {
         cairn_earlier_put_back(&s.run);

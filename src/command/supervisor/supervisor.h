@@ -5,6 +5,7 @@
  *   conclusion.c   carries out what follows the end of a launch
  *   cores/         decide that, and the life of a step, without any I/O
  *   kind.h         what differs between the kinds of run
+ *   launcher_run.c finds the ranks of `cairn mpirun`, with translation/
  *   check/         finds out whether a stopped run can be resumed, also for `cairn verify`
  *   launcher/      turns a launch plan into a running mpirun or srun, and reads what that prints
  *   monitor/       watches one launch, and gives a verdict on it

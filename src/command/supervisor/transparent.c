@@ -219,26 +219,6 @@ static cairn_status show_all(cairn_job_output *output, cairn_monitor_control *co
     return status;
 }
 
-/* No snapshot fits the script's output afterwards, so the run must be unable to go back. */
-cairn_status cairn_transparent_correct_output(const cairn_run *run, cairn_job_output *output,
-                                              cairn_monitor_control *control, bool is_finished, cairn_error *error)
-{
-    if (!run->options->kind.adopts_step) {
-        return CAIRN_OK;
-    }
-    cairn_output_defer_catch_up(output, false);
-    if (is_finished && !cairn_store_has_kept(run->options->dir, run->record->run)) {
-        cairn_output_adopt_step(output, run->options->dir);
-    }
-    cairn_status status = show_all(output, control, CAIRN_OUTPUT_ENDED, true, error);
-
-    if (status == CAIRN_E_STOPPED) {
-        return cairn_fail(error, CAIRN_E_IO, "standard output is not being read");
-    }
-    status = status == CAIRN_OK ? cairn_output_check_end(output, false, error) : status;
-    return status == CAIRN_OK ? cairn_output_sync(output, run->console, error) : status;
-}
-
 cairn_verdict cairn_transparent_show_rest(cairn_job_output *output, cairn_monitor_control *control,
                                           cairn_verdict verdict)
 {
@@ -248,16 +228,11 @@ cairn_verdict cairn_transparent_show_rest(cairn_job_output *output, cairn_monito
     cairn_status status =
         show_all(output, control, CAIRN_OUTPUT_PAUSED, verdict.outcome != CAIRN_OUTCOME_RESTART, &error);
 
-    /* The last words of a step that has ended the run may lack a newline. */
-    if (status == CAIRN_OK &&
-        (has_ended || (control->options->kind.adopts_step && cairn_steps_get_outcome(control->steps).failed > 0))) {
+    if (status == CAIRN_OK && has_ended) {
         status = show_all(output, control, CAIRN_OUTPUT_ENDED, true, &error);
     }
-    const bool is_checked_later = verdict.outcome == CAIRN_OUTCOME_DONE && control->options->kind.adopts_step;
-
-    cairn_output_defer_catch_up(output, is_checked_later);
     /* A script gets this status like a failure of its program, since a resume cannot fix it. */
-    if (status == CAIRN_OK && has_ended && !is_checked_later &&
+    if (status == CAIRN_OK && has_ended &&
         cairn_output_check_end(output, verdict.outcome != CAIRN_OUTCOME_DONE, &error) != CAIRN_OK) {
         verdict = cairn_verdict_failed(CAIRN_EXIT_IO, "%s", error.text);
         verdict.outcome = CAIRN_OUTCOME_ENDED;
@@ -304,12 +279,10 @@ void cairn_transparent_fail(const cairn_run *run, cairn_job_output *output)
     const bool has_nothing_to_resume = !point.may_exist && run->record->local == NULL;
 
     cairn_output_allow_repeats(output, has_nothing_to_resume);
-    if (run->options->kind.adopts_step && !run->options->quiet) {
-        cairn_console_print(run->console, CAIRN_NOTE, "the launcher has ended, so the same line starts a new run");
-    } else if (point.snapshot > 0 && !run->options->quiet) {
+    if (point.snapshot > 0 && !run->options->quiet) {
         cairn_console_print(run->console, CAIRN_NOTE,
                             "to resume from snapshot %llu: %s (--start-over begins a new run)",
-                            (unsigned long long)point.snapshot, run->options->resume_command);
+                            (unsigned long long)point.snapshot, cairn_run_repeat_command(run->options));
     }
     /* With nothing to resume, the next attempt finds the files as the program and the user have
      * left them, as it would without Cairn. */

@@ -34,9 +34,5 @@ cairn_verdict cairn_transparent_show_rest(cairn_job_output *output, cairn_monito
 void cairn_transparent_finish(const cairn_run *run);
 /* The program has failed by itself. */
 void cairn_transparent_fail(const cairn_run *run, cairn_job_output *output);
-/* After `cairn mpirun ...` has succeeded, gives a file the exact output of the step. For any other
- * run it does nothing. `is_finished`: DIR has recorded the end. */
-cairn_status cairn_transparent_correct_output(const cairn_run *run, cairn_job_output *output,
-                                              cairn_monitor_control *control, bool is_finished, cairn_error *error);
 
 #endif

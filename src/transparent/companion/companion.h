@@ -126,6 +126,7 @@ typedef struct companion {
     char script_dir[CAIRN_PATH_BYTES]; /* then the real path of DIR */
     cairn_strings renewals;            /* and what its commands get anew (rundir/steps/renewal.h) */
     bool is_step;
+    bool has_task; /* the user's launcher has described the program (task.h) */
     const char *const *argv;
     const char *const *environment; /* from before cairn_init */
     unsigned long timer_slack;      /* likewise */

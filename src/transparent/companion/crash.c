@@ -103,7 +103,7 @@ bool crash_is_own_kill(companion *c, int signal)
     program *const own = &c->program;
 
     own->has_lacked_memory =
-        signal == SIGKILL && (c->is_script || c->is_step) && cairn_memory_kills_read("").count > own->memory_kills;
+        signal == SIGKILL && (c->is_script || c->has_task) && cairn_memory_kills_read("").count > own->memory_kills;
     own->is_kill_own = own->has_lacked_memory && crash_count(c) > 1;
     if (!own->is_kill_own) {
         return false;

@@ -100,7 +100,7 @@ static cairn_tree_options options_of(companion *c)
                                 .files = c->mapped,
                                 .has_signal_filter = c->has_signal_filter,
                                 .script_dir = c->is_script ? c->script_dir : NULL,
-                                .is_step = c->is_step,
+                                .is_step = c->has_task,
                                 .renewals = (const char *const *)c->renewals.items,
                                 .notes_reads = true,
                                 .starts_containers = true,
@@ -167,7 +167,7 @@ cairn_status program_launch(companion *c, cairn_error *error)
     own->effort = (effort){0};
     own->born_at = cairn_monotonic() - 1e-3 * (double)c->saved.age_ms;
     own->memory = c->image_bytes;
-    own->memory_kills = c->is_script || c->is_step ? cairn_memory_kills_read("").count : 0;
+    own->memory_kills = c->is_script || c->has_task ? cairn_memory_kills_read("").count : 0;
     own->has_lacked_memory = false;
     own->is_kill_own = false;
 

@@ -246,7 +246,7 @@ static cairn_status read_layout(cairn_streams *s, const char *dir, const char *r
 
     cairn_output_name(&s->outlets[0].file, dir, run, rank);
     cairn_output_name_errors(&s->outlets[1].file, dir, run, rank);
-    if (is_step || cairn_config_flag(CONFIG_SCRIPT)) {
+    if (cairn_config_flag(CONFIG_TASKS) || cairn_config_flag(CONFIG_SCRIPT)) {
         const cairn_status status = cairn_stream_layout_read(s->outlets[0].file.directory, &layout, error);
 
         if (status != CAIRN_OK) {

@@ -8,6 +8,7 @@
 #include "foundation/rundir/config.h"
 #include "foundation/rundir/paths.h"
 #include "foundation/rundir/preloads.h"
+#include "foundation/rundir/steps/home.h"
 #include "foundation/rundir/steps/outside.h"
 #include "foundation/rundir/steps/task.h"
 #include "transparent/companion/cores.h"
@@ -68,11 +69,12 @@ static void build_command(void)
 cairn_status task_adopt(companion *c, cairn_error *error)
 {
     char path[CAIRN_PATH_BYTES];
+    char home[CAIRN_PATH_BYTES];
 
-    if (!cairn_config_is_set(CONFIG_STEP)) {
+    if (!c->has_task) {
         return CAIRN_OK;
     }
-    (void)cairn_rundir_path(path, c->process->dir, RUNDIR_TASK_TABLE, NULL);
+    (void)cairn_rundir_path(path, cairn_call_own_home(home, c->process->dir), RUNDIR_TASK_TABLE, NULL);
     const cairn_status status = cairn_task_read(path, c->rank, &task, NULL, error);
 
     if (status != CAIRN_OK) {
@@ -143,7 +145,8 @@ bool task_is_overdue(const companion *c, cairn_ending *ending)
         return false;
     }
     *ending = (cairn_ending){.status = (int)status, .is_own = true};
-    (void)snprintf(ending->text, sizeof ending->text, "the step has reached its time limit of %u s", seconds);
+    (void)snprintf(ending->text, sizeof ending->text, "the %s has reached its time limit of %u s",
+                   c->is_step ? "step" : "job", seconds);
     return true;
 }
 
@@ -163,12 +166,13 @@ int task_status_without_memory(void)
 bool task_ends_alone(const companion *c, int exit_status)
 {
     char path[CAIRN_PATH_BYTES];
+    char home[CAIRN_PATH_BYTES];
     char text[16];
 
     if (cairn_task_get(&task, TASK_ENDS_ALONE) == NULL) {
         return false;
     }
-    (void)cairn_rundir_numbered(path, c->process->dir, RUNDIR_TASK_STATUS, c->rank, NULL);
+    (void)cairn_rundir_numbered(path, cairn_call_own_home(home, c->process->dir), RUNDIR_TASK_STATUS, c->rank, NULL);
     if (exit_status == 0 && access(path, F_OK) != 0) {
         return true;
     }

@@ -19,6 +19,7 @@
 #include "foundation/os/rank/launcher_numbers.h"
 #include "foundation/rundir/paths.h"
 #include "foundation/rundir/preloads.h"
+#include "foundation/rundir/steps/home.h"
 #include "foundation/rundir/steps/outside.h"
 #include "foundation/rundir/steps/task.h"
 #include "transparent/task/holder.h"
@@ -179,12 +180,13 @@ static int report(char *const *words)
 static int enter(const char *step, char *const *command)
 {
     char path[CAIRN_PATH_BYTES];
+    char home[CAIRN_PATH_BYTES];
     char host[CAIRN_HOST_NAME_BYTES];
     char program[CAIRN_PATH_BYTES];
     cairn_step_task task = {0};
 
     (void)find_program(command[0], NULL, program);
-    (void)cairn_rundir_path(path, step, RUNDIR_TASK_TABLE, NULL);
+    (void)cairn_rundir_path(path, cairn_call_own_home(home, step), RUNDIR_TASK_TABLE, NULL);
     if (cairn_task_read(path, cairn_launcher_numbers_read().rank, &task, NULL, NULL) == CAIRN_OK) {
         const bool has_holder = cairn_task_get(&task, TASK_HOLDER) != NULL &&
                                 strcmp(cairn_task_get(&task, TASK_HOST), cairn_host_name(host)) == 0;

@@ -28,7 +28,7 @@ whole_member() (
 
 # The program is the only step of its run. The snapshots of the launcher's line do not count.
 whole_snapshots() {
-    cat "$dir"/cairn/*/steps/*/log/events.jsonl 2>/dev/null |
+    cat "$dir"/cairn/*/log/events.jsonl 2>/dev/null |
         awk '/"event":"snapshot"/ && sub(/.*"count":/, "") { sum += $0 } END { print sum + 0 }' || true
 }
 
@@ -57,7 +57,7 @@ whole_round() {
         snapshots=$(whole_snapshots)
     done
     # Cairn's standard output is some seconds behind the rank's own file.
-    last=$(($(whole_lap "$dir"/plain/out "$dir"/cairn/*/steps/*/transparent/*/output/rank-*) + 3))
+    last=$(($(whole_lap "$dir"/plain/out "$dir"/cairn/*/transparent/*/output/rank-*) + 3))
     whole_set_last "$last"
     wait "$plain" && wait "$ours" || exit
     if [ "$(whole_lap "$dir/plain/out") $(whole_lap "$dir/cairn/out")" != "$last $last" ]; then

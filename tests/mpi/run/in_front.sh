@@ -62,12 +62,6 @@ expect_text "$out" '^  ranks  *2 on 1 host' "$what"
 expect_no_text "$out" 'script itself' "$what"
 typed list
 expect_text "$out" "^\\* 0*$number .* 2 .* yes\$" "$what"
-for words in "keep $number" "resume --from $number"; do
-    # shellcheck disable=SC2086 # several words
-    typed $words
-    expect_code 2 "cairn $words"
-    expect_text "$err" 'the ranks of a launcher cannot go back' "cairn $words"
-done
 [ "$line" = "cairn --grace $patience mpirun -n 2 sh a.sh" ] || fail "$what: the advice is '$line'"
 typed mpirun -n 1 sh a.sh --start-over
 expect_code 2 "$what with other arguments"
@@ -125,7 +119,6 @@ expect_no_text "$err" 'to resume' "$what"
 typed WORD=one mpirun -n 1 sh -c 'echo "$WORD"'
 expect_code 0 "$what"
 expect_lines "$out" "$what" one
-expect_text "$err" 'failed before its program was saved; a new one starts' "$what"
 
 # fails_and_resumes COPIES WORD...: the command fails after a snapshot, until its cause is cured.
 fails_and_resumes() {
@@ -152,7 +145,7 @@ EOF
     expect_code 7 "$what"
     expect_text "$out" 'no space' "$what"
     expect_text "$err" 'giving up' "$what"
-    [ "$1" != mpirun ] || expect_text "$err" 'status 7; --start-over begins a new one. To resume: cairn ' "$what"
+    [ "$1" != mpirun ] || expect_text "$err" 'to resume from snapshot [0-9]+: cairn ' "$what"
     : >"$room/cured"
     "${as_user[@]}" cairn "$@" >>"$out" 2>>"$err" </dev/null || fail "$what: the same line has failed"
     for line in 'a.sh begins' 'a.sh ends' '^done'; do

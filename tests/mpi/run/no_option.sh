@@ -6,7 +6,6 @@ plain_environment=yes
 . "$(dirname "$0")/../transparent/steps.bash"
 line=("${as_user[@]}" "$cairn" mpirun --oversubscribe -n 2 "${steps[@]}")
 dir=$work/cairn-plain_steps
-step=$dir/steps/000001
 
 make_reference 2
 afresh "a killed rank"
@@ -14,8 +13,8 @@ begin "${line[@]}"
 reach 2
 "${as_user[@]}" "$cairn" snapshot >/dev/null || give_up "$what: no snapshot"
 reach 3
-dir=$step kill_program 1
-dir=$step await "the relaunch" has_computed 2
+kill_program 1
+await "the relaunch" has_computed 2
 reach 4
 
 what="a stop"
@@ -26,7 +25,7 @@ expect_code 85 "$what"
 what="the same line"
 open_gates
 run "${line[@]}"
-expect_count "$step/log/events.jsonl" '"event":"computing".*"snapshot":[1-9]' 2
+expect_count "$dir/log/events.jsonl" '"event":"computing".*"snapshot":[1-9]' 2
 expect_code 0 "$what"
 diff "$room/reference.out" "$out" || fail "$what: the output differs"
 diff -rq -x "${dir##*/}" "$room/reference" "$work" || fail "$what: the files differ"

@@ -5,7 +5,6 @@
 #include "foundation/base/text.h"
 #include "foundation/os/child.h"
 #include "foundation/os/file.h"
-#include "foundation/rundir/invocation.h"
 #include "foundation/scheduler/scheduler.h"
 
 #include <ctype.h>
@@ -442,14 +441,4 @@ const char *run_script_name_of(const char *const *job)
         }
     }
     return name;
-}
-
-bool run_is_one_step(const char *dir)
-{
-    cairn_invocation invocation = {0};
-    const bool is_one = cairn_invocation_read(dir, &invocation, NULL) == CAIRN_OK && invocation.in_front != 0 &&
-                        invocation.job.count > 0 && run_is_launcher((const char *const *)invocation.job.items);
-
-    cairn_invocation_free(&invocation);
-    return is_one;
 }

@@ -15,10 +15,6 @@ run_mode run_detect_mode(const char *const *job, bool may_guess);
 
 /* Whether the job is one call of a launcher, perhaps behind a command such as env or time. */
 bool run_is_launcher(const char *const *job);
-/* Whether the run in DIR is `cairn mpirun ...`, or the like: a script whose only step is the job. */
-bool run_is_one_step(const char *dir);
-#define RUN_ONE_STEP_CANNOT_GO_BACK                                                                                    \
-    "the ranks of a launcher cannot go back to an earlier snapshot; those of `cairn -n N PROGRAM` can"
 /* The program and its arguments, behind a launcher and such commands. */
 const char *const *run_program_of(const char *const *job);
 

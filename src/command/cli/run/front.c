@@ -9,6 +9,7 @@
 #include "command/cli/suggest.h"
 #include "command/supervisor/launcher/inspect.h"
 #include "command/supervisor/launcher/program.h"
+#include "command/supervisor/translation/typed.h"
 #include "foundation/base/parse.h"
 #include "foundation/os/child.h"
 #include "foundation/os/shell.h"
@@ -177,6 +178,9 @@ static int choose_mode(run_settings *settings)
     const cairn_run_options *const options = &settings->run;
     int status = RUN_CONTINUE;
 
+    if (!settings->script && cairn_typed_launcher(options->job) != NULL) {
+        return run_take_option(settings, run_find_option("transparent"), NULL);
+    }
     if (options->ranks == 0 && !settings->script && needs_rank(settings)) {
         status = run_take_option(settings, run_find_option("processes"), "1");
     }

@@ -101,7 +101,7 @@ static int resolve_dir(command_line *line)
 static cairn_run_kind kind_of(const run_settings *settings)
 {
     if (settings->script) {
-        return settings->is_in_front && run_is_launcher(settings->run.job) ? cairn_launcher_run : cairn_script_run;
+        return cairn_script_run;
     }
     if (settings->transparent) { /* that includes --undo-files */
         return cairn_transparent_run;
@@ -109,11 +109,33 @@ static cairn_run_kind kind_of(const run_settings *settings)
     return settings->undo_files ? cairn_undo_files_run : cairn_named_run;
 }
 
+/* Only the supervisor's survey finds the number of ranks of a new run. */
+static bool resolve_launcher_run(run_settings *settings)
+{
+    cairn_run_options *const options = &settings->run;
+    const bool has_number = cairn_strings_find(&settings->given, "processes") != NULL;
+    uint32_t ranks = 0;
+
+    if (!settings->transparent || settings->script || !run_takes_launcher(options, settings->is_in_front, &ranks) ||
+        (has_number && options->ranks > 1 && options->ranks != ranks)) {
+        return false;
+    }
+    if (has_number && options->ranks == 1 && !options->is_resume) {
+        fprintf(stderr, "cairn: warning: -n 1 starts the launcher once; it still chooses the number of ranks\n");
+    }
+    options->kind = cairn_launcher_run;
+    options->ranks = ranks;
+    return true;
+}
+
 static int resolve_kind(command_line *line)
 {
     run_settings *const settings = &line->settings;
     cairn_run_options *const options = &settings->run;
 
+    if (resolve_launcher_run(settings)) {
+        return CONTINUE;
+    }
     if (settings->script && options->ranks > 1) {
         return REFUSE("-n %u does not work with --script: the script runs once, and its mpirun or srun has the number "
                       "of ranks",
@@ -129,10 +151,6 @@ static int resolve_kind(command_line *line)
     settings->script = settings->script || line->implies_script;
     options->kind = kind_of(settings);
     if (options->kind.is_script) {
-        if (options->kind.adopts_step && cairn_strings_find(&settings->given, "processes") != NULL) {
-            fprintf(stderr, "cairn: %s: warning: -n 1 starts the launcher once; it still chooses the number of ranks\n",
-                    line->settings.usage->name);
-        }
         options->ranks = 1;
         return CONTINUE;
     }
@@ -142,20 +160,6 @@ static int resolve_kind(command_line *line)
     return is_one_of(":", options->job) || (line->resume_arguments != NULL && is_one_of(":", options->resume_arguments))
                ? REFUSE("the job has an argument ':', which mpirun takes for the start of another program")
                : CONTINUE;
-}
-
-static int leave_failed_launcher(command_line *line)
-{
-    cairn_run_options *const options = &line->settings.run;
-
-    if (line->settings.is_in_front && !options->start_over && options->back_to == 0 && run_is_over(options->dir)) {
-        options->start_over = true;
-        if (!options->quiet) {
-            fprintf(stderr, "cairn: %s: the earlier run in %s failed before its program was saved; a new one starts\n",
-                    line->settings.usage->name, options->dir);
-        }
-    }
-    return CONTINUE;
 }
 
 /* A script that has requeued its own job expects to begin again. */
@@ -189,9 +193,6 @@ static int resolve_from(command_line *line)
     }
     if (from[strspn(from, "0123456789")] != '\0') {
         return CONTINUE;
-    }
-    if (run_is_one_step(options->dir)) {
-        return REFUSE("--from %s: " RUN_ONE_STEP_CANNOT_GO_BACK, from);
     }
     options->from = NULL;
     if (!cairn_cli_number(from, INT64_MAX, &options->back_to)) {
@@ -292,7 +293,7 @@ static int check_snapshots(command_line *line)
     if (has_copies && !cairn_copies_kind(options->copies, &group_size)) {
         return REFUSE("--copies %s: must be partner, xor, xor=G (2 to 16) or none", options->copies);
     }
-    if (has_copies && (!options->in_place || (options->ranks < 2 && !options->kind.is_script))) {
+    if (has_copies && (!options->in_place || (options->ranks < 2 && !options->kind.is_part))) {
         return REFUSE("--copies %s needs --spares and at least two ranks", options->copies);
     }
     if (options->final_snapshot && options->no_copy) {
@@ -416,8 +417,7 @@ static int check_others(command_line *line)
     if (options->trace_size > 0 && !options->trace && !cairn_config_is_set(CONFIG_TRACE)) {
         return REFUSE("--trace-size is for --trace");
     }
-    for (uint32_t i = 0; i < options->kill_count && !options->kind.is_script;
-         i++) { /* a script passes them to its steps */
+    for (uint32_t i = 0; i < options->kill_count && !options->kind.is_part; i++) { /* its ranks are not known yet */
         if (options->kills[i].rank >= options->ranks) {
             return REFUSE("--kill: there is no rank %u; the ranks are 0 to %u", options->kills[i].rank,
                           options->ranks - 1);
@@ -454,7 +454,7 @@ static int redirect_job_files(command_line *line)
 {
     cairn_run_options *const options = &line->settings.run;
 
-    if (!options->kind.is_script) {
+    if (!options->kind.is_part) {
         return CONTINUE;
     }
     if (!cairn_job_files_redirect(&options->job_files, options->dir, options->job)) {
@@ -480,10 +480,10 @@ static int take_steps(command_line *line, line_step *const *steps, size_t count)
 /* Sets *is_changed if the job is to be started again, in the new *mode. */
 static int start(const run_settings *settings, run_mode *mode, bool *is_changed)
 {
-    static line_step *const steps[] = {
-        resolve_job,           resolve_dir,           resolve_from,      resolve_kind,      follow_origin,
-        resolve_launcher,      check_snapshots,       check_transparent, check_undo_files,  check_others,
-        leave_failed_launcher, leave_requeued_script, describe,          redirect_job_files};
+    static line_step *const steps[] = {resolve_job,       resolve_dir,      resolve_from,          resolve_kind,
+                                       follow_origin,     resolve_launcher, check_snapshots,       check_transparent,
+                                       check_undo_files,  check_others,     leave_requeued_script, describe,
+                                       redirect_job_files};
     command_line line = {.settings = *settings, .mode = *mode};
     int status = take_steps(&line, steps, CAIRN_COUNT_OF(steps));
 

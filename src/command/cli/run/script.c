@@ -2,9 +2,8 @@
 
 #include "command/cli/run/detect.h"
 #include "command/supervisor/record.h"
-#include "command/supervisor/steps/end.h"
+#include "command/supervisor/translation/typed.h"
 #include "foundation/os/file.h"
-#include "foundation/rundir/ending.h"
 #include "foundation/rundir/paths.h"
 #include "foundation/rundir/steps/guess.h"
 
@@ -40,19 +39,27 @@ run_mode run_choose_mode(const cairn_run_options *options)
     return mode;
 }
 
-bool run_is_over(const char *dir)
+bool run_takes_launcher(const cairn_run_options *options, bool may_begin, uint32_t *ranks)
 {
-    char step[CAIRN_PATH_BYTES];
+    char path[CAIRN_PATH_BYTES];
     cairn_run_record *record = NULL;
-    cairn_ending ending;
-    const bool is_over =
-        cairn_run_record_read(dir, &record, NULL) == CAIRN_OK && record->script && !record->finished &&
-        record->launches > 0 && record->argument_count > 0 && run_is_launcher((const char *const *)record->arguments) &&
-        cairn_ending_read(dir, record->launches - 1, &ending) && ending.is_own && ending.status != 0 &&
-        cairn_rundir_numbered(step, dir, RUNDIR_STEP, 1, NULL) == CAIRN_OK && cairn_step_has_ended(step);
 
+    *ranks = 1;
+    if (cairn_typed_launcher(options->job) == NULL) {
+        return false;
+    }
+    const bool is_open = !options->start_over && cairn_run_record_read(options->dir, &record, NULL) == CAIRN_OK &&
+                         (!record->finished || options->back_to > 0);
+    const bool is_script = is_open && record->script && run_is_launcher((const char *const *)record->arguments);
+    const bool is_launcher = is_open && cairn_is_launcher_record(record);
+    const bool is_saved =
+        is_launcher && (record->local != NULL || cairn_restart_point_of(options->dir, record->run).may_exist);
+
+    if (is_launcher) {
+        *ranks = record->transparent;
+    }
     cairn_run_record_free(record);
-    return is_over;
+    return is_saved || (!is_script && (may_begin || is_launcher) && cairn_typed_find(options->job, path));
 }
 
 bool run_may_change_mode(const cairn_run_options *options)

@@ -9,9 +9,9 @@
 run_mode run_choose_mode(const cairn_run_options *options);
 /* Whether the script in DIR is still one on a guess. */
 bool run_has_guessed(const char *dir);
-/* Whether the run in DIR is one call of a launcher that has failed before its first snapshot.
- * Its step has ended, so a resume could only repeat the exit status. */
-bool run_is_over(const char *dir);
+/* Whether the ranks of the job's launcher are the run's own (supervisor/launcher_run.h). An unfinished
+ * run stays what it is, and otherwise this needs `may_begin`. *ranks is that run's number, or 1. */
+bool run_takes_launcher(const cairn_run_options *options, bool may_begin, uint32_t *ranks);
 /* After a refusal: whether the ranks have met a launcher, or a guessed script MPI_Init, and the
  * files are rolled back. Standard input is then ready to be read again. */
 bool run_may_change_mode(const cairn_run_options *options);

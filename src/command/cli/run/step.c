@@ -2,7 +2,6 @@
  * starts it (supervisor/steps/child.h). OPTIONS are those of the run. */
 #include "command/cli/cli.h"
 #include "command/cli/common.h"
-#include "command/cli/run/detect.h"
 #include "command/cli/run/settings.h"
 #include "command/cli/sbatch/script/call.h"
 #include "command/cli/sbatch/submission.h"
@@ -60,19 +59,6 @@ static void inherit(run_settings *settings)
     options->launcher_arguments = uses_srun ? settings->srun_args : settings->mpirun_args;
     options->in_place = options->spares != NO_SPARES;
     options->spares = options->in_place ? options->spares : 0;
-}
-
-/* The run's options are meant for its large steps. */
-static void fit_to_ranks(cairn_run_options *options)
-{
-    uint32_t kept = 0;
-
-    for (uint32_t i = 0; i < options->kill_count; i++) {
-        options->kills[kept] = options->kills[i];
-        kept += options->kills[i].rank < options->ranks;
-    }
-    options->kill_count = kept;
-    options->copies = options->ranks > 1 ? options->copies : NULL;
 }
 
 /* The launcher has refused the request, or had nothing to launch. */
@@ -145,10 +131,9 @@ static int supervise(cairn_run_options *options, const cairn_step_request *reque
     if (!has_begun && open_streams(options->dir, request, &error) != CAIRN_OK) {
         return fail(options, &error);
     }
-    int status = cairn_translate(request, job_kind(options->dir), options, &translation);
+    int status = cairn_translate(request, options->dir, job_kind(options->dir), options, &translation);
 
     if (status == CAIRN_TRANSLATED) {
-        fit_to_ranks(options);
         status = !has_begun || open_streams(options->dir, request, &error) == CAIRN_OK ? cairn_supervise(options)
                                                                                        : fail(options, &error);
     } else if (status != CAIRN_EXIT_CANNOT_WRITE && status != CAIRN_EXIT_STOPPED && status != CAIRN_EXIT_GAVE_UP &&
@@ -193,7 +178,7 @@ int cairn_cli_run_step(int argc, char **argv)
         options->dir = step;
         options->step = (uint32_t)number;
         start_debug_log(dir, options->step);
-        options->kind = number == 1 && run_is_one_step(dir) ? cairn_launcher_step : cairn_script_step;
+        options->kind = cairn_script_step;
         inherit(&settings);
         status = cairn_step_request_read(step, &request, &error) == CAIRN_OK &&
                          cairn_translate_paths(step, &request, &error) == CAIRN_OK

@@ -1,7 +1,6 @@
 /* cairn keep: protects a snapshot from pruning, or releases it. */
 #include "command/cli/cli.h"
 #include "command/cli/common.h"
-#include "command/cli/run/detect.h"
 #include "command/supervisor/restart/files.h"
 #include "foundation/rundir/claim/owner.h"
 #include "protocols/snapshot/store/aside.h"
@@ -132,9 +131,6 @@ int cairn_cli_keep(int argc, char **argv)
     }
     if (code >= 0 || which.release) {
         return code >= 0 ? code : release(which.dir, which.number);
-    }
-    if (run_is_one_step(which.dir)) {
-        return cairn_cli_usage_error("keep", RUN_ONE_STEP_CANNOT_GO_BACK);
     }
     (void)cairn_run_record_read(which.dir, &record, NULL);
 

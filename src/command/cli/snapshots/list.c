@@ -3,7 +3,6 @@
 #include "command/cli/common.h"
 #include "command/cli/options.h"
 #include "command/cli/remote.h"
-#include "command/cli/run/detect.h"
 #include "command/cli/snapshots/steps.h"
 #include "foundation/rundir/paths.h"
 #include "protocols/snapshot/store/aside.h"
@@ -346,20 +345,6 @@ out:
     return code;
 }
 
-/* The program of `cairn mpirun ...` is saved by the run's only step. */
-static void choose_step(char dir[CAIRN_PATH_BYTES])
-{
-    char step[CAIRN_PATH_BYTES];
-    size_t count = 0;
-    uint64_t *const numbers = run_is_one_step(dir) ? cairn_cli_unfinished_steps(dir, &count) : NULL;
-
-    if (count > 0 && cairn_rundir_numbered(step, dir, RUNDIR_STEP, numbers[0], NULL) == CAIRN_OK) {
-        fprintf(stderr, "cairn: list: the program's snapshots are in %s\n", step);
-        (void)cairn_path_format(dir, NULL, "%s", step);
-    }
-    free(numbers);
-}
-
 int cairn_cli_list(int argc, char **argv)
 {
     list_options options = {0};
@@ -378,7 +363,6 @@ int cairn_cli_list(int argc, char **argv)
     code = cairn_cli_dir_operand("list", argv[optind], dir);
     if (code < 0) {
         cairn_cli_explain_private("list", dir);
-        choose_step(dir);
     }
     return code >= 0 ? code : list(dir, options.quick ? CAIRN_DEPTH_SEALS : CAIRN_DEPTH_FULL, options.json);
 }

@@ -8,6 +8,8 @@
 #include "protocols/snapshot/store/store.h"
 
 #if CAIRN_HAVE_TRANSPARENT
+#include "command/supervisor/translation/typed.h"
+#include "foundation/rundir/steps/allocations.h"
 #include "transparent/journal/undo/dry_run.h"
 #endif
 
@@ -136,7 +138,8 @@ static void check_output(cairn_check *check, const checked_part *part)
     cairn_status status = cairn_format_check_directory(output, CAIRN_OUTPUT_FORMAT, &error);
 
     /* A new layout would not fit the images, and would empty the files of `srun --output`. */
-    if (status == CAIRN_OK && part->script != NULL && part->record->launches > 0) {
+    if (status == CAIRN_OK && (part->script != NULL || cairn_is_launcher_record(part->record)) &&
+        part->record->launches > 0) {
         status = cairn_stream_layout_read(output, &layout, &error);
     }
     if (status != CAIRN_OK) {
@@ -159,6 +162,50 @@ static void check_output(cairn_check *check, const checked_part *part)
     }
 }
 
+cairn_status check_read_tasks(const char *path, cairn_error *error)
+{
+    cairn_status status = CAIRN_OK;
+
+    for (uint32_t i = 0, count = 1; status == CAIRN_OK && i < count; i++) {
+        cairn_step_task task = {0};
+
+        status = cairn_task_read(path, i, &task, &count, error);
+        cairn_strings_free(&task);
+    }
+    return status;
+}
+
+static cairn_status read_call(const cairn_check *check, const char *home, cairn_error *error)
+{
+    char path[CAIRN_PATH_BYTES];
+    cairn_step_request request;
+    cairn_status status = cairn_step_request_read(home, &request, error);
+
+    cairn_step_request_free(&request);
+    if (status == CAIRN_E_ACCESS && check_reads_all(check)) { /* it is another user's */
+        status = CAIRN_OK;
+    }
+    for (uint32_t i = cairn_allocations_count(home); status == CAIRN_OK && i-- > 0;) {
+        (void)cairn_rundir_numbered(path, home, RUNDIR_ALLOCATION, i, NULL);
+        status = check_read_tasks(path, error);
+    }
+    (void)cairn_rundir_path(path, home, RUNDIR_TASK_TABLE, NULL);
+    return status == CAIRN_OK ? check_read_tasks(path, error) : status;
+}
+
+/* Without its table, `cairn mpirun` might get other ranks than it has saved. */
+static void check_call(cairn_check *check, const checked_part *part)
+{
+    char home[CAIRN_PATH_BYTES];
+    cairn_error error;
+
+    (void)cairn_rundir_of_run(home, part->dir, part->record->run, RUNDIR_CALL, NULL);
+    if (cairn_is_launcher_record(part->record) && part->record->launches > 0 &&
+        read_call(check, home, &error) != CAIRN_OK) {
+        check_refuse_file(check, 0, &error);
+    }
+}
+
 cairn_status check_part(cairn_check *check, checked_part *part, cairn_error *error)
 {
     const bool is_stopped = check->condition == CAIRN_RUN_STOPPED && part->record != NULL;
@@ -170,6 +217,7 @@ cairn_status check_part(cairn_check *check, checked_part *part, cairn_error *err
     }
     check_consensus(check, part);
     check_output(check, part);
+    check_call(check, part);
     if (check_reads_all(check) && check_choice(check, part) && cairn_files_have_journal(part->dir, part->record)) {
 #if CAIRN_HAVE_TRANSPARENT
         check_files(check, part);

@@ -56,6 +56,8 @@ cairn_status check_choose_snapshot(const cairn_check *check, checked_part *part,
 void check_consensus(cairn_check *check, const checked_part *part);
 
 /* --- part.c --- */
+/* Reads a whole file of tasks. */
+cairn_status check_read_tasks(const char *path, cairn_error *error);
 cairn_status check_part(cairn_check *check, checked_part *part, cairn_error *error);
 
 /* --- inventory.c --- */

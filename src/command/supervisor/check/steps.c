@@ -33,19 +33,6 @@ static bool has(const checked_step *step, cairn_rundir_entry entry)
     return access(path_of(path, step, entry), F_OK) == 0;
 }
 
-static cairn_status read_tasks(const char *path, cairn_error *error)
-{
-    cairn_status status = CAIRN_OK;
-
-    for (uint32_t i = 0, count = 1; status == CAIRN_OK && i < count; i++) {
-        cairn_step_task task = {0};
-
-        status = cairn_task_read(path, i, &task, &count, error);
-        cairn_strings_free(&task);
-    }
-    return status;
-}
-
 /* Without an inventory, only what the script has read is known of the streams. */
 static void check_streams(const checked_step *step)
 {
@@ -107,7 +94,7 @@ static cairn_status read_unfinished(const checked_step *step, cairn_run_record *
         cairn_step_request_free(&request);
     }
     (void)cairn_rundir_path(path, step->dir, RUNDIR_TASK_TABLE, NULL);
-    return status == CAIRN_OK && access(path, F_OK) == 0 ? read_tasks(path, error) : status;
+    return status == CAIRN_OK && access(path, F_OK) == 0 ? check_read_tasks(path, error) : status;
 }
 
 static cairn_status check_unfinished(const checked_step *step, cairn_error *error)
@@ -185,7 +172,7 @@ static void check_allocations(cairn_check *check, const checked_part *script)
     (void)cairn_rundir_list(path, RUNDIR_ALLOCATION, &numbers, &count, NULL);
     for (uint64_t number = 0; count > 0 && number <= numbers[0]; number++) {
         (void)cairn_rundir_numbered(path, script->dir, RUNDIR_ALLOCATION, number, NULL);
-        if (read_tasks(path, &error) != CAIRN_OK) {
+        if (check_read_tasks(path, &error) != CAIRN_OK) {
             check_refuse_file(check, 0, &error);
             break;
         }

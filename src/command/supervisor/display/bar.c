@@ -14,7 +14,6 @@
 #define WIDTH_MIN    6
 #define WIDTH_SHARE  6 /* of the terminal's columns */
 #define FRAME_BYTES  3 /* the brackets and a space */
-#define SAVED        "\rsaved\n"
 #define LINE_BYTES   256
 #define STEP_SECONDS 2.0 /* a step that has not renewed its bar for so long may have been killed */
 
@@ -106,11 +105,6 @@ static void take_bar(cairn_console *console, const char *data, size_t bytes)
     draw(console, percent / 100.0, text);
 }
 
-void cairn_bar_report_saved(const cairn_console *console)
-{
-    (void)cairn_write_all(console->diversion.user, SAVED, strlen(SAVED));
-}
-
 void cairn_bar_take_notices(cairn_console *console, bool is_quiet, const char *data, size_t bytes)
 {
     for (size_t length; bytes > 0; data += length, bytes -= length) {
@@ -120,8 +114,6 @@ void cairn_bar_take_notices(cairn_console *console, bool is_quiet, const char *d
         if (data[0] != '\r') {
             cairn_console_log(console, data, length);
             cairn_console_tell_user(console, data, length);
-        } else if (length == strlen(SAVED) && memcmp(data, SAVED, length) == 0) {
-            console->has_saved_step = true;
         } else if (!is_quiet) {
             take_bar(console, data, length);
         }

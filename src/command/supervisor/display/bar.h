@@ -12,7 +12,5 @@
 void cairn_bar_show(cairn_console *console, double fraction, const char *text);
 /* Takes whole lines from the steps: shows their bars unless `is_quiet`, and logs and prints the others. */
 void cairn_bar_take_notices(cairn_console *console, bool is_quiet, const char *data, size_t bytes);
-/* A step tells the script's supervisor of its first snapshot, by the same way. */
-void cairn_bar_report_saved(const cairn_console *console);
 
 #endif

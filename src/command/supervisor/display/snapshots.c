@@ -1,6 +1,5 @@
 #include "command/supervisor/display/snapshots.h"
 
-#include "command/supervisor/display/bar.h"
 #include "foundation/base/duration.h"
 #include "foundation/os/time.h"
 
@@ -88,35 +87,12 @@ static bool is_of_this_supervisor(const cairn_run_events *events, const cairn_ru
     return start != NULL && event > start;
 }
 
-/* The script of `cairn mpirun ...` is saved at once, but the program only by its step's snapshot. */
-static void announce_one_step(cairn_snapshot_display *display, const cairn_run_options *options, cairn_console *console)
-{
-    const cairn_run_events *const events = &console->record.events;
-
-    if (options->kind.is_step) {
-        const cairn_run_event *const newest = cairn_run_events_last(events, RUN_EVENT_SNAPSHOT);
-
-        display->has_announced = newest != NULL && newest->level == RUN_LEVEL_SHARED;
-        if (display->has_announced && is_of_this_supervisor(events, newest)) {
-            cairn_bar_report_saved(console);
-        }
-    } else if (console->has_saved_step && !options->quiet && !console->diversion.is_on &&
-               !cairn_console_is_mid_line(console)) {
-        display->has_announced = true;
-        cairn_console_print(console, CAIRN_NOTE, PROTECTED "in %s", options->dir);
-    }
-}
-
 /* The log of a script gets its diverted notes when the run fails, so it is not given this one. */
 void cairn_snapshot_display_announce(cairn_snapshot_display *display, const cairn_run_options *options,
                                      cairn_console *console)
 {
     const cairn_run_events *const events = &console->record.events;
 
-    if ((options->kind.adopts_step || options->kind.is_adopted) && !display->has_announced) {
-        announce_one_step(display, options, console);
-        return;
-    }
     if (display->has_announced || options->quiet || console->diversion.is_on) {
         return;
     }

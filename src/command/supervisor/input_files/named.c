@@ -211,6 +211,7 @@ cairn_status cairn_inputs_note_start(const cairn_run *run, const cairn_program *
     }
     if (status == CAIRN_OK && (options->kind.saves_processes || notes.lines.bytes > 0)) {
         add_log(&notes);
+        add_step_outputs(&notes, options);
     }
     return store(&notes, status, error);
 }

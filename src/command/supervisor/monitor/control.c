@@ -101,7 +101,7 @@ cairn_status cairn_monitor_control_open(cairn_monitor_control *control, cairn_er
     (void)sigaddset(&handled, SIGTERM);
     (void)sigaddset(&handled, SIGUSR1);
     (void)sigaddset(&handled, SIGUSR2);
-    if (control->options->kind.is_part) {
+    if (control->options->kind.is_script || control->options->kind.is_step) {
         (void)sigaddset(&handled, control->options->kind.is_script ? SIGRTMIN : CAIRN_STEP_FORCE);
     }
     add_unless_ignored(&handled, SIGHUP); /* as under nohup */
@@ -170,8 +170,8 @@ static void request_shutdown(cairn_monitor_control *control, double now)
 static bool is_forcing(const cairn_monitor_control *control, uint32_t signal, double now)
 {
     const cairn_shutdown *const shutdown = &control->shutdown;
-    const bool is_expected = control->options->kind.is_script ? (shutdown->received & UINT64_C(1) << signal) == 0
-                                                              : shutdown->by_time_limit && !shutdown->by_signal;
+    const bool is_expected = control->options->kind.is_part ? (shutdown->received & UINT64_C(1) << signal) == 0
+                                                            : shutdown->by_time_limit && !shutdown->by_signal;
 
     if (control->options->kind.is_step) {
         return signal == CAIRN_STEP_FORCE;

@@ -74,29 +74,6 @@ static void name_steps(const char *dir, cairn_pack *names)
     cairn_pack_printf(names, "%s%s", names->bytes > 0 && found[0] != '\0' ? " and " : "", found);
 }
 
-/* The stand-in has copied all of the step's stream, so a file of the same size has nothing else.
- * After a failure the step's exact output stays where it is, and a warning names it. */
-void cairn_output_slot_adopt_step(const cairn_output_slot *slot, const char *dir)
-{
-    char exact[CAIRN_PATH_BYTES];
-    char stream[CAIRN_PATH_BYTES];
-    cairn_output_file own = {.fd = -1, .is_errors = slot->is_errors};
-    struct stat of_step;
-    struct stat of_script;
-
-    (void)cairn_rundir_numbered(exact, dir, slot->is_errors ? RUNDIR_STEP_EXACT_ERRORS : RUNDIR_STEP_EXACT_OUTPUT, 1,
-                                NULL);
-    (void)cairn_rundir_numbered(stream, dir, slot->is_errors ? RUNDIR_STEP_ERRORS : RUNDIR_STEP_OUTPUT, 1, NULL);
-    (void)cairn_path_format(own.directory, NULL, "%s", slot->directory);
-    (void)cairn_rundir_child(own.path, slot->directory, RUNDIR_RANK_OUTPUT, 0, NULL);
-    if (access(exact, F_OK) == 0 && stat(stream, &of_step) == 0 && stat(own.path, &of_script) == 0 &&
-        of_step.st_size == of_script.st_size &&
-        cairn_output_write_rollback(slot->directory, 0, (cairn_output_position){0}, &own.epoch, NULL) == CAIRN_OK) {
-        cairn_output_note_synced(&own, (cairn_output_position){0});
-        (void)rename(exact, own.path);
-    }
-}
-
 /* The script's supervisor reports text that has differed, in one line for all steps. */
 static cairn_status end_step(cairn_output_slot *slot, bool may_correct, cairn_error *error)
 {

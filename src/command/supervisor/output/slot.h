@@ -30,7 +30,5 @@ void cairn_output_slot_catch_up(cairn_output_slot *slot, bool has_ended);
  * only stores that, for its script to report, or with `may_correct` for its stand-in.
  * CAIRN_E_MISMATCH: the output is binary data, or the exact one cannot be kept. */
 cairn_status cairn_output_slot_report(cairn_output_slot *slot, bool may_correct, cairn_error *error);
-/* See cairn_output_adopt_step. */
-void cairn_output_slot_adopt_step(const cairn_output_slot *slot, const char *dir);
 
 #endif

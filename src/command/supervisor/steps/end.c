@@ -6,6 +6,7 @@
 #include "foundation/os/shell.h"
 #include "foundation/rundir/paths.h"
 #include "foundation/rundir/requests/news.h"
+#include "foundation/rundir/steps/home.h"
 #include "foundation/rundir/steps/step.h"
 #include "protocols/snapshot/store/files.h"
 #include "protocols/snapshot/store/store.h"
@@ -65,14 +66,6 @@ bool cairn_step_is_failure_final(const cairn_run *run, const cairn_verdict *verd
            (verdict->exit_status == NOT_EXECUTABLE || verdict->exit_status == NOT_FOUND);
 }
 
-bool cairn_step_outlasts_failure(const cairn_run *run)
-{
-    const cairn_run_options *const options = run->options;
-
-    return options->kind.is_adopted && (cairn_restart_point_of(options->dir, run->record->run).may_exist ||
-                                        (run->record->local != NULL && run->newest_snapshot > 0));
-}
-
 /* A launcher dies of the signals that it does not catch. */
 static int status_on_signal(cairn_launcher_family family, int signal)
 {
@@ -111,25 +104,31 @@ void cairn_step_report(const cairn_run *run, const char *failure)
 
 /* Tasks may have failed one by one. srun exits with their highest status, and names them. Hydra
  * combines the bits of all. */
-static int add_failed_tasks(const cairn_run *run, int result, bool reports)
+static int add_failed_tasks(const cairn_run *run, int result)
 {
+    char buffer[CAIRN_PATH_BYTES];
+    const char *const home = cairn_call_home(buffer, run->options->dir, run->record->run, run->options->kind.is_step);
     char path[CAIRN_PATH_BYTES];
     char text[NAME_BYTES];
     uint64_t *tasks = NULL;
     size_t count = 0;
 
-    (void)cairn_rundir_path(path, run->options->dir, RUNDIR_TASKS, NULL);
+    (void)cairn_rundir_path(path, home, RUNDIR_TASKS, NULL);
     (void)cairn_rundir_list(path, RUNDIR_TASK_STATUS, &tasks, &count, NULL);
-    const bool is_slurm = count > 0 && family_of(run->options->dir) == LAUNCHER_SLURM;
+    const bool is_slurm = count > 0 && family_of(home) == LAUNCHER_SLURM;
 
     while (count-- > 0) {
-        (void)cairn_rundir_numbered(path, run->options->dir, RUNDIR_TASK_STATUS, tasks[count], NULL);
+        (void)cairn_rundir_numbered(path, home, RUNDIR_TASK_STATUS, tasks[count], NULL);
         const int status = cairn_file_read_line(path, text, sizeof text) ? (int)cairn_leading_u64(text, 1) : 1;
 
-        if (status != 0 && is_slurm && reports) {
+        if (status != 0 && is_slurm) {
             (void)snprintf(text, sizeof text, "task %llu ended with exit status %d", (unsigned long long)tasks[count],
                            status);
-            cairn_step_report(run, text);
+            if (run->options->kind.is_step) {
+                cairn_step_report(run, text);
+            } else {
+                cairn_console_print(run->console, CAIRN_NOTE, "%s", text);
+            }
         }
         result = !is_slurm ? result | status : status > result ? status : result;
     }
@@ -139,11 +138,14 @@ static int add_failed_tasks(const cairn_run *run, int result, bool reports)
 
 cairn_verdict cairn_step_judge_tasks(const cairn_run *run, cairn_verdict verdict)
 {
-    const int status =
-        verdict.outcome == CAIRN_OUTCOME_DONE && cairn_step_outlasts_failure(run) ? add_failed_tasks(run, 0, false) : 0;
+    if (verdict.is_own) {
+        verdict.exit_status = add_failed_tasks(run, verdict.exit_status);
+        return verdict;
+    }
+    const int status = verdict.outcome == CAIRN_OUTCOME_DONE ? add_failed_tasks(run, 0) : 0;
 
     if (status != 0) {
-        verdict = cairn_verdict_failed(status, "a task ended with exit status %d", status);
+        verdict = cairn_verdict_failed(status, "the program ended with exit status %d", status);
         verdict.outcome = CAIRN_OUTCOME_ENDED;
         verdict.is_own = true;
     }
@@ -155,7 +157,7 @@ int cairn_step_end(cairn_run *run, int result)
     const char *const step = run->options->dir;
     cairn_error error;
 
-    result = add_failed_tasks(run, result, true);
+    result = add_failed_tasks(run, result);
     if (cairn_step_result_write(step, result, &error) != CAIRN_OK) {
         cairn_console_print(run->console, CAIRN_ERROR, "its end cannot be recorded: %s", error.text);
         return CAIRN_EXIT_CANNOT_WRITE;

@@ -255,13 +255,26 @@ static cairn_status set_hosts(cairn_translation *t, cairn_run_options *options, 
     for (uint32_t i = 0; i < pool->nodes.count; i++) {
         cairn_pack_printf(&lines, "%s slots=%u\n", pool->nodes.names[i], pool->tasks[i]);
     }
-    (void)cairn_rundir_path(t->hostfile, t->step, RUNDIR_TASK_POOL, NULL);
+    (void)cairn_rundir_path(t->hostfile, t->caller.home, RUNDIR_TASK_POOL, NULL);
     const cairn_status status = cairn_pack_ok(&lines) ? cairn_replace_file(t->hostfile, lines.data, lines.bytes, error)
                                                       : cairn_fail(error, CAIRN_E_NOMEM, "no memory for the hosts");
 
     options->hostfile = t->hostfile;
     free(lines.data);
     return status;
+}
+
+/* The options of a script's run are meant for its large steps. */
+static void fit_to_ranks(cairn_run_options *options)
+{
+    uint32_t kept = 0;
+
+    for (uint32_t i = 0; i < options->kill_count; i++) {
+        options->kills[kept] = options->kills[i];
+        kept += options->kills[i].rank < options->ranks;
+    }
+    options->kill_count = kept;
+    options->copies = options->ranks > 1 ? options->copies : NULL;
 }
 
 cairn_status translation_carry(cairn_translation *t, const cairn_step_task *tasks, uint32_t count,
@@ -281,5 +294,6 @@ cairn_status translation_carry(cairn_translation *t, const cairn_step_task *task
     options->ranks = count;
     options->cores = cairn_cpu_cores();
     options->layout = &t->layout;
+    fit_to_ranks(options);
     return set_hosts(t, options, error);
 }

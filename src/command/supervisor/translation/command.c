@@ -132,7 +132,7 @@ static cairn_status add_file(const cairn_translation *t, const cairn_call_option
     cairn_pack text = {0};
     cairn_pack value = {0};
 
-    (void)cairn_rundir_numbered(path, t->step, RUNDIR_TASK_HOSTS, number, NULL);
+    (void)cairn_rundir_numbered(path, t->caller.home, RUNDIR_TASK_HOSTS, number, NULL);
     cairn_present_rename(&t->present, option->file, &text);
     const cairn_status status = cairn_pack_ok(&text) ? cairn_replace_file(path, text.data, text.bytes, error)
                                                      : cairn_fail(error, CAIRN_E_NOMEM, "no memory for %s", given);
@@ -258,7 +258,7 @@ static cairn_status add_machines_left(const cairn_translation *t, cairn_command 
     list_hosts_left(t, CAIRN_ANY_PROGRAM, '\n', &hosts);
     if (hosts.bytes > 0 || !cairn_pack_ok(&hosts)) {
         cairn_pack_u8(&hosts, '\n');
-        (void)cairn_rundir_numbered(path, t->step, RUNDIR_TASK_HOSTS, t->call.option_count, NULL);
+        (void)cairn_rundir_numbered(path, t->caller.home, RUNDIR_TASK_HOSTS, t->call.option_count, NULL);
         status = cairn_pack_ok(&hosts) ? cairn_replace_file(path, hosts.data, hosts.bytes, error)
                                        : cairn_fail(error, CAIRN_E_NOMEM, "no memory for the hosts");
         add_option(t, has_own_slots ? "-f" : "-machinefile", path, command);

@@ -3,6 +3,7 @@
  *   dialect_*.c    the options of each launcher
  *   dialect.c      finds a dialect, and its options
  *   call.c         parses the command line
+ *   typed.c        makes a request of a command that the user has typed
  *   preview.c      finds refused options in the text of a script
  *   moved.c        the paths of a script that was moved, outside its view
  *   present.c      the present allocation, and the names of earlier ones
@@ -25,8 +26,8 @@
 
 struct cairn_translation {
     const cairn_step_request *request;
-    const char *step;
-    char dir[CAIRN_PATH_BYTES];  /* the script's */
+    cairn_caller caller;
+    char dir[CAIRN_PATH_BYTES];  /* of the whole run */
     char tool[CAIRN_PATH_BYTES]; /* cairn-task */
     cairn_workdir workdir;       /* the script may know it under an old path */
     char view[CAIRN_PATH_BYTES]; /* what precedes the tool then, or "" */

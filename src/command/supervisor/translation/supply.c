@@ -14,7 +14,8 @@
 
 static bool is_pending(const cairn_translation *t, const char *tool)
 {
-    return cairn_child_run(&(cairn_child){.argv = CAIRN_ARGV(tool, "pending", t->step)}, false, 0, NULL, NULL) == 1;
+    return cairn_child_run(&(cairn_child){.argv = CAIRN_ARGV(tool, "pending", t->caller.home)}, false, 0, NULL, NULL) ==
+           1;
 }
 
 /* All hosts at once. It is run as a survey, so that a stop ends it. */
@@ -23,7 +24,7 @@ static void supply_job(cairn_translation *t, const char *tool)
     const cairn_step_request srun = {.launcher = (char[]){"srun"}, .umask = t->request->umask};
     cairn_command command = {0};
 
-    if (cairn_survey_begin(&t->survey, t->step, NULL) == CAIRN_OK) {
+    if (cairn_survey_begin(&t->survey, &t->caller, NULL) == CAIRN_OK) {
         cairn_command_add(&command, CAIRN_ARGV("srun", "--overlap", "--mpi=none", "--chdir=/", "--input=none",
                                                "--ntasks-per-node=1", "--cpus-per-task=1"));
         cairn_strings_add(&command.arguments, "--nodes=%u", t->present.whole.nodes.count);
@@ -43,7 +44,7 @@ static void supply_step(cairn_translation *t, const char *tool)
 
     memcpy(task, t->tool, sizeof task);
     (void)cairn_path_format(t->tool, NULL, "%s", tool);
-    if (cairn_survey_begin(&t->survey, t->step, &error) == CAIRN_OK &&
+    if (cairn_survey_begin(&t->survey, &t->caller, &error) == CAIRN_OK &&
         translation_command(t, TRANSLATION_NO_PROGRAM, &command, &error) == CAIRN_OK) {
         (void)cairn_survey_run(&t->survey, t->request, &command, false);
     }
@@ -61,7 +62,7 @@ int translation_supply(cairn_translation *t, uint32_t step)
     if (!is_pending(t, tool)) {
         return CAIRN_TRANSLATED;
     }
-    (void)cairn_rundir_child(path, t->step, RUNDIR_STEP_REFUSAL, 0, NULL);
+    (void)cairn_rundir_child(path, t->caller.home, RUNDIR_STEP_REFUSAL, 0, NULL);
     (void)unlink(path);
     if (cairn_scheduler_has_job() && t->present.lost.count == 0) {
         supply_job(t, tool);
@@ -69,12 +70,12 @@ int translation_supply(cairn_translation *t, uint32_t step)
     if (is_pending(t, tool)) {
         supply_step(t, tool);
     }
-    cairn_fs_refresh(AT_FDCWD, t->step);
+    cairn_fs_refresh(AT_FDCWD, t->caller.home);
     if (cairn_file_read_start(path, text, sizeof text) >= 0) {
         cairn_notify_to(CAIRN_STEP_NOTICES, CAIRN_ERROR, "step %u: %s", step, text);
         return CAIRN_EXIT_NO_SNAPSHOT;
     }
-    if (unlink(cairn_path_join(path, t->step, "force")) == 0) {
+    if (unlink(cairn_path_join(path, t->caller.home, "force")) == 0) {
         cairn_notify_to(CAIRN_STEP_NOTICES, CAIRN_WARNING,
                         "step %u: as --force demands, temporary files may be missing or wrong", step);
     }

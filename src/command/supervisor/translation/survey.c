@@ -14,6 +14,7 @@
 #include "foundation/os/notify.h"
 #include "foundation/os/time.h"
 #include "foundation/rundir/paths.h"
+#include "foundation/rundir/requests/stop_request.h"
 
 #include <fcntl.h>
 #include <poll.h>
@@ -50,27 +51,39 @@ static const char *const disturbances[] = {
     "Unable to run bstrap_proxy",
 };
 
-int cairn_survey_stop_status(const char *step)
+static bool is_pending(int signal)
 {
     sigset_t pending;
 
-    if (sigpending(&pending) == 0 && (sigismember(&pending, SIGUSR2) == 1 || sigismember(&pending, SIGTERM) == 1 ||
-                                      sigismember(&pending, CAIRN_STEP_FORCE) == 1)) {
-        return CAIRN_EXIT_STOPPED;
-    }
-    const int signal = cairn_step_poll_signals(step, 0);
-
-    return signal != 0 ? cairn_step_verdict_on_signal(step, signal).exit_status : 0;
+    return sigpending(&pending) == 0 && sigismember(&pending, signal) == 1;
 }
 
-bool cairn_survey_pause(const char *step, double seconds)
+int cairn_survey_stop_status(const cairn_caller *caller)
+{
+    char by[128];
+
+    if (is_pending(SIGUSR2) || is_pending(SIGTERM) || is_pending(CAIRN_STEP_FORCE)) {
+        return CAIRN_EXIT_STOPPED;
+    }
+    if (caller->step == 0) {
+        const bool is_stopped =
+            is_pending(SIGINT) || is_pending(SIGHUP) || cairn_stop_read(caller->dir, by, sizeof by) != CAIRN_STOP_NONE;
+
+        return is_stopped ? CAIRN_EXIT_STOPPED : 0;
+    }
+    const int signal = cairn_step_poll_signals(caller->dir, 0);
+
+    return signal != 0 ? cairn_step_verdict_on_signal(caller->dir, signal).exit_status : 0;
+}
+
+bool cairn_survey_pause(const cairn_caller *caller, double seconds)
 {
     const double until = cairn_monotonic() + seconds;
 
-    while (cairn_survey_stop_status(step) == 0 && cairn_monotonic() < until) {
+    while (cairn_survey_stop_status(caller) == 0 && cairn_monotonic() < until) {
         (void)poll(NULL, 0, cairn_ms_until(cairn_monotonic() + TICK_SECONDS));
     }
-    return cairn_survey_stop_status(step) == 0;
+    return cairn_survey_stop_status(caller) == 0;
 }
 
 /* ---------------------------------------------------------------- the launcher */
@@ -290,7 +303,7 @@ cairn_survey_outcome cairn_survey_run(cairn_launcher_survey *survey, const cairn
     if (start(survey, request, command, holds, &error) != CAIRN_OK) {
         return disturbed(survey, &error);
     }
-    while (!is_complete && cairn_survey_stop_status(survey->step) == 0 && !has_ended(survey)) {
+    while (!is_complete && cairn_survey_stop_status(survey->caller) == 0 && !has_ended(survey)) {
         cairn_long_wait_tick(&wait, command->arguments.items[0], survey->pid,
                              holds ? "to get the step's resources" : "to place the ranks");
         is_complete = survey->notices > 0 && survey->notices >= survey->count;
@@ -303,7 +316,7 @@ cairn_survey_outcome cairn_survey_run(cairn_launcher_survey *survey, const cairn
     if (is_complete) {
         return read_reports(survey);
     }
-    if (cairn_survey_stop_status(survey->step) != 0) {
+    if (cairn_survey_stop_status(survey->caller) != 0) {
         return SURVEY_STOPPED;
     }
     if (survey->status == 0 && survey->notices == 0) {
@@ -317,10 +330,11 @@ void cairn_survey_await(cairn_launcher_survey *survey)
     const double until = cairn_monotonic() + LINGER_SECONDS;
     cairn_long_wait wait = {.is_quiet = true};
 
-    while (survey->input < 0 && survey->pid > 0 && cairn_survey_stop_status(survey->step) == 0 && !has_ended(survey)) {
+    while (survey->input < 0 && survey->pid > 0 && cairn_survey_stop_status(survey->caller) == 0 &&
+           !has_ended(survey)) {
         cairn_long_wait_tick(&wait, "the launcher", survey->pid, "to exit after placing the ranks");
         if (cairn_monotonic() > until) {
-            cairn_notify_to(CAIRN_STEP_NOTICES, CAIRN_NOTE,
+            cairn_notify_to(survey->caller->notices, CAIRN_NOTE,
                             "the launcher has not exited %g s after placing the ranks, so Cairn ends it and continues",
                             LINGER_SECONDS);
             (void)kill(-survey->pid, SIGTERM); /* it may be a wrapper with children */
@@ -341,6 +355,22 @@ bool cairn_survey_has_ended(cairn_launcher_survey *survey)
     return survey->pid == 0;
 }
 
+void cairn_survey_rename(cairn_launcher_survey *survey, const char *tool, const char *name)
+{
+    const char *rest = cairn_pack_string(&survey->printed[1]);
+    cairn_pack text = {0};
+
+    if (rest == NULL) {
+        return;
+    }
+    for (const char *found; (found = strstr(rest, tool)) != NULL; rest = found + strlen(tool)) {
+        cairn_pack_printf(&text, "%.*s%s", (int)(found - rest), rest, name);
+    }
+    cairn_pack_printf(&text, "%s", rest);
+    free(survey->printed[1].data);
+    survey->printed[1] = text;
+}
+
 void cairn_survey_print(const cairn_launcher_survey *survey)
 {
     (void)cairn_write_all(STDOUT_FILENO, survey->printed[0].data, survey->printed[0].bytes);
@@ -350,11 +380,11 @@ void cairn_survey_print(const cairn_launcher_survey *survey)
 /* ---------------------------------------------------------------- beginning and end */
 
 /* A new name, since other hosts may have cached what was under an earlier one. */
-cairn_status cairn_survey_begin(cairn_launcher_survey *survey, const char *step, cairn_error *error)
+cairn_status cairn_survey_begin(cairn_launcher_survey *survey, const cairn_caller *caller, cairn_error *error)
 {
     cairn_survey_end(survey);
-    *survey = (cairn_launcher_survey){.step = step, .input = -1, .pipes = {-1, -1}};
-    (void)cairn_rundir_numbered(survey->directory, step, RUNDIR_SURVEY, (uint64_t)cairn_wall_ms(), NULL);
+    *survey = (cairn_launcher_survey){.caller = caller, .input = -1, .pipes = {-1, -1}};
+    (void)cairn_rundir_numbered(survey->directory, caller->home, RUNDIR_SURVEY, (uint64_t)cairn_wall_ms(), NULL);
     return cairn_make_directories_unsynced(survey->directory, &(unsigned){0}, error);
 }
 

@@ -17,9 +17,17 @@ typedef enum cairn_survey_outcome {
     SURVEY_STOPPED    /* see cairn_survey_stop_status */
 } cairn_survey_outcome;
 
+/* The step, or the run of `cairn mpirun`, for which a launcher is called. */
+typedef struct cairn_caller {
+    const char *dir;
+    const char *home; /* rundir/steps/home.h */
+    uint32_t step;    /* 0: it is none */
+    int notices;      /* the descriptor that reaches the user */
+} cairn_caller;
+
 /* All zeros is one that has not run. */
 typedef struct cairn_launcher_survey {
-    const char *step;
+    const cairn_caller *caller;
     char directory[CAIRN_PATH_BYTES]; /* of the reports */
     pid_t pid;
     int input, pipes[2];
@@ -32,7 +40,7 @@ typedef struct cairn_launcher_survey {
 } cairn_launcher_survey;
 
 /* Ends an earlier survey, and makes the directory for the next. */
-cairn_status cairn_survey_begin(cairn_launcher_survey *survey, const char *step, cairn_error *error);
+cairn_status cairn_survey_begin(cairn_launcher_survey *survey, const cairn_caller *caller, cairn_error *error);
 /* Runs the launcher in this process's directory, with the request's umask and limits. The command
  * has its whole environment. Returns as soon as all tasks have reported. With `holds` they stay. */
 cairn_survey_outcome cairn_survey_run(cairn_launcher_survey *survey, const cairn_step_request *request,
@@ -43,6 +51,8 @@ void cairn_survey_await(cairn_launcher_survey *survey);
 bool cairn_survey_has_ended(cairn_launcher_survey *survey);
 /* Passes on what the launcher has printed, to descriptors 1 and 2. */
 void cairn_survey_print(const cairn_launcher_survey *survey);
+/* Puts `name` in the place of `tool` in what the launcher has complained of. */
+void cairn_survey_rename(cairn_launcher_survey *survey, const char *tool, const char *name);
 /* Releases the resources, and frees the tasks. */
 void cairn_survey_end(cairn_launcher_survey *survey);
 
@@ -54,8 +64,8 @@ bool cairn_survey_has_collided(const cairn_launcher_survey *survey);
 
 /* CAIRN_EXIT_STOPPED if the run is to stop; the signal that says so stays pending. The step's
  * result if the script has ended it. Otherwise 0. */
-int cairn_survey_stop_status(const char *step);
+int cairn_survey_stop_status(const cairn_caller *caller);
 /* Waits, and returns false as soon as that is not 0. */
-bool cairn_survey_pause(const char *step, double seconds);
+bool cairn_survey_pause(const cairn_caller *caller, double seconds);
 
 #endif

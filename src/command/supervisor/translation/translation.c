@@ -34,7 +34,11 @@ static int fail(const cairn_translation *t, const cairn_run_options *options, co
         cairn_notify(CAIRN_ERROR, "%s: %s", cairn_path_base(t->request->arguments.items[0]), error->text);
         return CAIRN_EXIT_USAGE;
     }
-    cairn_notify_to(CAIRN_STEP_NOTICES, CAIRN_ERROR, "step %u: %s", options->step, error->text);
+    if (options->kind.is_step) {
+        cairn_notify_to(CAIRN_STEP_NOTICES, CAIRN_ERROR, "step %u: %s", options->step, error->text);
+    } else {
+        cairn_notify(CAIRN_ERROR, "%s", error->text);
+    }
     return error->status == CAIRN_E_STATE ? CAIRN_EXIT_GAVE_UP : CAIRN_EXIT_CANNOT_WRITE;
 }
 
@@ -63,6 +67,12 @@ static int pass_on_result(const cairn_translation *t)
 
 /* ---------------------------------------------------------------- surveys */
 
+/* The steps of a script have their allocations in common. */
+static const char *dir_of_allocations(const cairn_translation *t)
+{
+    return t->caller.step != 0 ? t->dir : t->caller.home;
+}
+
 static cairn_survey_outcome survey(cairn_translation *t, bool is_relaxed, uint32_t itself)
 {
     cairn_command command = {0};
@@ -70,7 +80,7 @@ static cairn_survey_outcome survey(cairn_translation *t, bool is_relaxed, uint32
     cairn_error error;
 
     t->is_relaxed = is_relaxed;
-    cairn_status status = cairn_survey_begin(&t->survey, t->step, &error);
+    cairn_status status = cairn_survey_begin(&t->survey, &t->caller, &error);
 
     if (t->call.informs) {
         translation_environment(t, &command);
@@ -83,6 +93,10 @@ static cairn_survey_outcome survey(cairn_translation *t, bool is_relaxed, uint32
             cairn_survey_run(&t->survey, t->request, &command, t->call.dialect->starts_job_step && !t->call.informs);
     } else {
         cairn_pack_printf(&t->survey.printed[1], "%s\n", error.text);
+    }
+    if (outcome != SURVEY_DONE && !t->call.informs) { /* its words do not tell several programs apart */
+        cairn_survey_rename(&t->survey, t->view[0] != '\0' ? t->view : t->tool,
+                            t->call.program_count == 1 ? t->call.programs[0].items[0] : "(one of the programs)");
     }
     cairn_command_free(&command);
     return outcome == SURVEY_DONE && t->survey.count == 0 ? SURVEY_REFUSED : outcome;
@@ -218,9 +232,9 @@ static cairn_survey_outcome survey_until_done(cairn_translation *t, const cairn_
     unsigned collisions = 0;
     double backoff = 0;
 
-    (void)cairn_present_find_lost(&t->present, t->dir, true);
+    (void)cairn_present_find_lost(&t->present, dir_of_allocations(t), true);
     for (uint32_t failures = 0;;) {
-        if (!cairn_step_continues_without(t->step, t->layout.job, &t->present.lost)) {
+        if (!cairn_step_continues_without(t->caller.home, t->layout.job, &t->present.lost)) {
             return SURVEY_STOPPED;
         }
         const cairn_survey_outcome outcome = survey_programs(t, options);
@@ -233,20 +247,20 @@ static cairn_survey_outcome survey_until_done(cairn_translation *t, const cairn_
         if (cairn_survey_has_collided(&t->survey) && collisions++ < COLLISIONS_MAX) {
             continue;
         }
-        if (cairn_present_find_lost(&t->present, t->dir, true)) {
+        if (cairn_present_find_lost(&t->present, dir_of_allocations(t), true)) {
             continue;
         }
         if (is_refused && (!in_job || cairn_scheduler_job_runs())) {
             if (was_refused || !in_job) {
-                return cairn_survey_stop_status(t->step) != 0 ? SURVEY_STOPPED : SURVEY_REFUSED;
+                return cairn_survey_stop_status(&t->caller) != 0 ? SURVEY_STOPPED : SURVEY_REFUSED;
             }
             was_refused = true;
             continue;
         }
         was_refused = false;
         backoff = fmin(fmax(2 * backoff, 1), BACKOFF_SECONDS_MAX);
-        if (failures++ >= options->restarts || !cairn_survey_pause(t->step, backoff)) {
-            return cairn_survey_stop_status(t->step) != 0 ? SURVEY_STOPPED : SURVEY_DISTURBED;
+        if (failures++ >= options->restarts || !cairn_survey_pause(&t->caller, backoff)) {
+            return cairn_survey_stop_status(&t->caller) != 0 ? SURVEY_STOPPED : SURVEY_DISTURBED;
         }
     }
 }
@@ -257,12 +271,13 @@ static cairn_survey_outcome survey_until_done(cairn_translation *t, const cairn_
  * are for the user. */
 static cairn_status check_programs(const cairn_translation *t, const cairn_run_options *options, cairn_error *error)
 {
-    cairn_console console = {.out = -1, .err = CAIRN_STEP_NOTICES};
+    cairn_console console = {.out = -1, .err = t->caller.notices};
     cairn_run_options own = *options;
     cairn_program program = {0};
     char outside[CAIRN_PATH_BYTES];
     cairn_status status = cairn_companion_find(program.companion, error);
 
+    own.kind = cairn_script_step; /* the job's request for a GPU has had its warning */
     for (uint32_t i = 0; status == CAIRN_OK && i < t->survey.count; i++) {
         const cairn_step_task *const task = &t->survey.tasks[i];
         const bool is_resolved = t->call.configuration == NULL && cairn_task_get(task, TASK_FOUND) != NULL;
@@ -305,13 +320,28 @@ static cairn_status read_stored(cairn_translation *t, const char *table, cairn_e
     return status;
 }
 
+/* Sets t->dir. The allocation of a step has been recorded by its script. */
+static cairn_status find_run(cairn_translation *t, const cairn_run_options *options, cairn_error *error)
+{
+    cairn_run_options at_home = *options;
+
+    if (options->kind.is_step) {
+        return cairn_step_locate(options->dir, t->dir, &(uint64_t){0})
+                   ? CAIRN_OK
+                   : cairn_fail(error, CAIRN_E_IO, "%s is no step", options->dir);
+    }
+    (void)cairn_path_format(t->dir, NULL, "%s", options->dir);
+    at_home.dir = t->caller.home;
+    return cairn_layout_record_allocation(&at_home, error);
+}
+
 static cairn_status open_parts(cairn_translation *t, const cairn_run_options *options, const char *table,
                                cairn_error *error)
 {
     char path[CAIRN_PATH_BYTES];
 
-    if (!cairn_step_locate(t->step, t->dir, &(uint64_t){0}) || cairn_companion_find(path, error) != CAIRN_OK) {
-        return cairn_fail(error, CAIRN_E_IO, "%s is no step, or Cairn's tools are gone", t->step);
+    if (cairn_companion_find(path, error) != CAIRN_OK) {
+        return cairn_fail(error, CAIRN_E_IO, "Cairn's tools are gone");
     }
     (void)cairn_path_join(t->tool, cairn_path_parent(path, path), CAIRN_TASK_TOOL);
     if (mkdir(cairn_path_parent(path, table), 0700) != 0 && errno != EEXIST) { /* environments are private */
@@ -326,12 +356,12 @@ static cairn_status open_parts(cairn_translation *t, const cairn_run_options *op
         t->stored_count == 0) {
         return cairn_fail(error, CAIRN_E_INVALID, "%s: %s", t->request->workdir, strerror(errno));
     }
-    status = status == CAIRN_OK ? cairn_call_parse(&t->call, t->request, t->step, &t->workdir, error) : status;
+    status = status == CAIRN_OK ? cairn_call_parse(&t->call, t->request, t->caller.home, &t->workdir, error) : status;
     if (status == CAIRN_OK && (t->counts = calloc(2 * (size_t)t->call.program_count, sizeof *t->counts)) == NULL) {
         return cairn_fail(error, CAIRN_E_NOMEM, "no memory for the programs");
     }
-    if (status == CAIRN_OK &&
-        cairn_present_open(&t->present, t->dir, options->hostfile, &t->request->environment, error) != CAIRN_OK) {
+    if (status == CAIRN_OK && cairn_present_open(&t->present, dir_of_allocations(t), options->hostfile,
+                                                 &t->request->environment, error) != CAIRN_OK) {
         error->status = CAIRN_E_STATE;
         return error->status;
     }
@@ -344,6 +374,10 @@ static cairn_status check_allocation(const cairn_translation *t, cairn_error *er
     if (!t->call.dialect->starts_job_step || (cairn_scheduler_has_job() && cairn_scheduler_current() == &cairn_slurm)) {
         return CAIRN_OK;
     }
+    if (t->caller.step == 0) {
+        return cairn_fail(error, CAIRN_E_INVALID,
+                          "Cairn can run it only within a job: get one with salloc, or use `cairn sbatch`");
+    }
     return cairn_value_in(&t->present.known, cairn_scheduler_variable_name(SCHEDULER_JOB_ID)) != NULL
                ? cairn_fail(error, CAIRN_E_STATE, "the script calls srun, so it must be resumed in a Slurm job")
                : cairn_fail(error, CAIRN_E_INVALID,
@@ -353,7 +387,7 @@ static cairn_status check_allocation(const cairn_translation *t, cairn_error *er
 /* A recovery in place may move a rank to another host, away from the files of earlier steps. */
 static void rule_out_spares(cairn_translation *t, cairn_run_options *options)
 {
-    if (options->in_place && cairn_step_has_files_elsewhere(t->step)) {
+    if (options->in_place && cairn_step_has_files_elsewhere(t->caller.home)) {
         options->in_place = false;
         options->spares = 0;
         cairn_strings_add(&t->layout.notes, "--spares is ignored, since steps have temporary files on their hosts");
@@ -403,7 +437,7 @@ static void renew_job_step(void *context)
     }
     cairn_error error;
 
-    (void)cairn_rundir_path(table, t->step, RUNDIR_TASK_TABLE, NULL);
+    (void)cairn_rundir_path(table, t->caller.home, RUNDIR_TASK_TABLE, NULL);
     if (translation_complete(t, &error) == CAIRN_OK) {
         (void)cairn_tasks_write(table, t->survey.tasks, t->survey.count, &error);
     }
@@ -444,7 +478,7 @@ static int carry_surveyed(cairn_translation *t, cairn_run_options *options, cons
     return status == CAIRN_OK ? CAIRN_TRANSLATED : fail(t, options, &error);
 }
 
-int cairn_translate(const cairn_step_request *request, cairn_job_kind job, cairn_run_options *options,
+int cairn_translate(const cairn_step_request *request, const char *home, cairn_job_kind job, cairn_run_options *options,
                     cairn_translation **translation)
 {
     cairn_translation *const t = *translation = calloc(1, sizeof *t);
@@ -458,25 +492,30 @@ int cairn_translate(const cairn_step_request *request, cairn_job_kind job, cairn
     t->files = -1;
     t->request = request;
     t->layout.job = job;
-    t->step = options->dir;
-    (void)cairn_rundir_path(table, t->step, RUNDIR_TASK_TABLE, NULL);
-    if (open_parts(t, options, table, &error) != CAIRN_OK) {
+    t->caller = (cairn_caller){.dir = options->dir,
+                               .home = home,
+                               .step = options->step,
+                               .notices = options->kind.is_step ? CAIRN_STEP_NOTICES : STDERR_FILENO};
+    (void)cairn_rundir_path(table, t->caller.home, RUNDIR_TASK_TABLE, NULL);
+    if (find_run(t, options, &error) != CAIRN_OK || open_parts(t, options, table, &error) != CAIRN_OK) {
         return fail(t, options, &error);
     }
     if (t->call.informs) {
-        return survey(t, false, TRANSLATION_NO_PROGRAM) == SURVEY_STOPPED ? cairn_survey_stop_status(t->step)
+        return survey(t, false, TRANSLATION_NO_PROGRAM) == SURVEY_STOPPED ? cairn_survey_stop_status(&t->caller)
                                                                           : pass_on_result(t);
     }
     t->layout.entry_tool = t->call.dialect->starts_job_step ? t->tool : NULL;
     if (check_allocation(t, &error) != CAIRN_OK) {
         return t->stored_count > 0 ? carry_stored(t, options, "this is no Slurm job") : fail(t, options, &error);
     }
-    const int supplied = translation_supply(t, options->step);
+    if (options->kind.is_step) { /* any other run has its temporary files in its snapshots */
+        const int supplied = translation_supply(t, options->step);
 
-    if (supplied != CAIRN_TRANSLATED) {
-        return supplied;
+        if (supplied != CAIRN_TRANSLATED) {
+            return supplied;
+        }
+        rule_out_spares(t, options);
     }
-    rule_out_spares(t, options);
     switch (survey_until_done(t, options)) {
     case SURVEY_DONE:
         return carry_surveyed(t, options, table);
@@ -489,7 +528,7 @@ int cairn_translate(const cairn_step_request *request, cairn_job_kind job, cairn
     case SURVEY_STOPPED:
         break;
     }
-    const int status = cairn_survey_stop_status(t->step);
+    const int status = cairn_survey_stop_status(&t->caller);
 
     return status != 0 ? status : CAIRN_EXIT_STOPPED;
 }

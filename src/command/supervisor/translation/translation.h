@@ -14,10 +14,9 @@
 
 typedef struct cairn_translation cairn_translation;
 
-/* Call it in the step's own supervisor, at each start and each resume of the step, while the
- * process still has the environment of the script's supervisor: that describes the present
- * allocation. It changes the process's environment and directory. It waits for as long as srun
- * would.
+/* The supervisor of a step or of `cairn mpirun` calls this at each start and each resume, while its
+ * environment still describes the present allocation. It changes the process's environment and
+ * directory. It waits for as long as srun would. `home` is as in rundir/steps/home.h.
  *
  * On entry `options` has what the step inherits from the command line of the run, and `dir` is the
  * step's directory. This sets the job, its ranks, hosts and streams. They are valid until
@@ -29,7 +28,7 @@ typedef struct cairn_translation cairn_translation;
  * Anything else, without CAIRN_OF_LAUNCHER, is the step's result: an option was refused, the
  * launcher has failed, or there was nothing to launch. The text for the script has then been
  * written to descriptors 1 and 2. */
-int cairn_translate(const cairn_step_request *request, cairn_job_kind job, cairn_run_options *options,
+int cairn_translate(const cairn_step_request *request, const char *home, cairn_job_kind job, cairn_run_options *options,
                     cairn_translation **translation);
 /* For a run that was moved: gives the request those present paths that no translation needs to keep.
  * A command such as sbatch gets all, since what it starts does not have the script's view. */

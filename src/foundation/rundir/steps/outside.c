@@ -45,7 +45,7 @@ void cairn_outside_warn(const char *step, const cairn_step_task *task, bool is_u
         }
         return;
     }
-    if (is_unexpected && cairn_step_locate(step, dir, &(uint64_t){0}) && is_first_warning(dir)) {
+    if (is_unexpected && is_first_warning(cairn_step_locate(step, dir, &(uint64_t){0}) ? dir : step)) {
         cairn_notify(CAIRN_WARNING, "ranks cannot be started inside the job step of their srun. They run with the "
                                     "limits of the whole job, and Slurm does not book them to that step");
     }

@@ -3,6 +3,7 @@
 #include "foundation/base/array.h"
 #include "foundation/base/format.h"
 #include "foundation/base/parse.h"
+#include "foundation/base/text.h"
 #include "foundation/os/durable.h"
 #include "foundation/os/file.h"
 #include "foundation/rundir/checked_text.h"
@@ -150,10 +151,12 @@ cairn_launcher_family cairn_step_request_family(const cairn_step_request *reques
     const char *const name = cairn_path_base(request->launcher);
     char path[CAIRN_PATH_BYTES];
 
+    (void)cairn_path_format(path, NULL, "%.*shydra_bstrap_proxy", (int)(name - request->launcher), request->launcher);
+    if (cairn_starts_with(name, "mpi") && access(path, F_OK) == 0) {
+        return LAUNCHER_INTEL;
+    }
     if (strcmp(name, "mpiexec.hydra") == 0) {
-        (void)cairn_path_format(path, NULL, "%.*shydra_bstrap_proxy", (int)(name - request->launcher),
-                                request->launcher);
-        return access(path, F_OK) == 0 ? LAUNCHER_INTEL : LAUNCHER_HYDRA;
+        return LAUNCHER_HYDRA;
     }
     return strcmp(name, "srun") == 0 || strcmp(cairn_path_base(request->arguments.items[0]), "srun") == 0
                ? LAUNCHER_SLURM

@@ -45,7 +45,7 @@ static const char *const of_archive[] = {"OMPI_MCA_",        "OMPI_VERSION=",   
 typedef enum number { RANK, SIZE, LOCAL_RANK, LOCAL_SIZE } number;
 
 /* Those of mpirun and of Hydra are always set, since the program's MPI is not known yet. The others
- * are corrected. A step has only those of the script's own launcher. */
+ * are corrected. A task has only those of the user's own launcher. */
 static const struct {
     const char *prefix;
     number value;
@@ -155,7 +155,7 @@ char **cairn_relay_environment(const cairn_relay *relay, const char *const *orig
                                [LOCAL_RANK] = relay->local_rank,
                                [LOCAL_SIZE] = relay->local_count};
     const char *preloaded = find(original, PRELOAD);
-    const bool is_step = cairn_config_is_set(CONFIG_STEP);
+    const bool has_task = cairn_config_flag(CONFIG_TASKS);
     const bool has_held = find(original, CAIRN_HELD_PREFIX "=") != NULL;
     cairn_pack text = {0};
 
@@ -167,7 +167,7 @@ char **cairn_relay_environment(const cairn_relay *relay, const char *const *orig
         }
     }
     for (size_t i = 0; i < CAIRN_COUNT_OF(numbered); i++) {
-        if ((numbered[i].is_always_set && !is_step) || find(original, numbered[i].prefix) != NULL) {
+        if ((numbered[i].is_always_set && !has_task) || find(original, numbered[i].prefix) != NULL) {
             cairn_pack_printf(&text, "%s%u", numbered[i].prefix, values[numbered[i].value]);
             cairn_pack_u8(&text, 0);
         }

@@ -27,7 +27,9 @@ else
     chmod 777 "$room/remote"
 fi
 user_directory "$work"
-log=$work/run/steps/000001/log/mpirun.log
+ranks=run
+[ "$2" != slurm ] || ranks=run/steps/000001
+log=$work/$ranks/log/mpirun.log
 if [ "$2" = slurm ]; then
     printf '#!/bin/sh\n#SBATCH -N2 --ntasks-per-node=1 -o output -e errors\nmpirun ./steps gates 3\n' >job.sh
     begin as_cluster_user "$work" cairn sbatch --cairn-dir=run --cairn-interval=0.5 --wait job.sh
@@ -41,7 +43,7 @@ await() {
 }
 : >gates/1
 await grep -q '^phase 2:' "$output"
-await has_committed run/steps/000001
+await has_committed "$ranks"
 for process in /proc/[0-9]*; do
     if [ "$process/exe" -ef steps ] && grep -qzx OMPI_COMM_WORLD_RANK=1 "$process/environ"; then
         expect_text "$process/maps" '/libfabric\.so' "rank 1"

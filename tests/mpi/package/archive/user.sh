@@ -72,9 +72,9 @@ rm gates/*
 protected=(CAIRN_SHARED_MEMORY=0 cairn --spares 1 --interval 0.5 --grace "$patience" --dir "$PWD/run")
 start protected "${protected[@]}"
 reach 1 && observe protected
-reach 2 && await has_committed run/steps/000001
+reach 2 && await has_committed run
 process=$(rank_1) && must_kill "${process#/proc/}"
-await grep -q 'rank 1 recovered in place' run/steps/000001/log/mpirun.log
+await grep -q 'rank 1 recovered in place' run/log/mpirun.log
 reach 3
 "${user[@]}" cairn stop run >stopped 2>&1 || show=stopped fail "cairn stop"
 finish
@@ -83,8 +83,8 @@ touch gates/{1..4}
 start protected "${protected[@]}"
 finish
 expect_code 0 "the resumed run"
-expect_text run/steps/000001/log/mpirun.log 'restarted from snapshot' "the resumed run"
-expect_no_text run/steps/000001/log/mpirun.log 'go through the companions' "libfabric"
+expect_text run/log/mpirun.log 'restarted from snapshot' "the resumed run"
+expect_no_text run/log/mpirun.log 'go through the companions' "libfabric"
 cmp -s expected "$out" || show=$out fail "the output is not that of the undisturbed run"
 diff -r plain protected || fail "the files are not those of the undisturbed run"
 
