@@ -190,6 +190,7 @@ static void isolate_open_mpi(const cairn_scratch *scratch, cairn_command *comman
         {"OMPI_MCA_coll", "^adapt,han,hcoll,inter,monitoring,sm,sync,tuned,ucc"},
         {"OMPI_MCA_osc", "^monitoring,pt2pt,rdma,ucx"},
         {"OMPI_MCA_accelerator", "null"},
+        {"UCX_MEM_EVENTS", "no"}, /* a linked UCX would spin for 0.3 s while it patches the C library */
         {"PMIX_MCA_gds", "hash"},
         {"HWLOC_PLUGINS_PATH", ""},
         {"HWLOC_COMPONENTS", "synthetic,stop"},
