@@ -688,16 +688,31 @@ static void a_step_shows_prompts_while_its_input_is_open(void)
     print(1, "a\nvalue? ");
     CU_ASSERT(shows(" 1%: a\n 1%: value? "));
     (void)close(open_file(RUNDIR_STEP_INPUT_END, 0));
-    print(1, "ok\n\r1 of 2");
+    print(1, "ok\n1 of 2");
     CU_ASSERT(shows("ok\n"));
     const cairn_output_position snapshot = written[1];
-    print(1, "\r2 of 2, 9.5 s");
+    print(1, "; 2 of 2, 9.5 s");
     show_rest(CAIRN_OUTPUT_PAUSED);
     roll_back(1, snapshot);
-    print(1, "\r2 of 2, 10.5 s");
+    print(1, "; 2 of 2, 10.5 s");
     show_rest(CAIRN_OUTPUT_ENDED);
-    CU_ASSERT(shows(" 1%: \r1 of 2\r2 of 2, 10.5 s"));
+    CU_ASSERT(shows(" 1%: 1 of 2; 2 of 2, 10.5 s"));
     CU_ASSERT_STRING_EQUAL(take(console.err), "");
+    end();
+}
+
+static void a_bar_is_shown_and_holds_up_nobody(void)
+{
+    begin_step((cairn_stream_options){0});
+    (void)close(open_file(RUNDIR_STEP_INPUT_END, 0));
+    print(1, "a line of DOS\r");
+    CU_ASSERT(shows(""));
+    print(1, "\n\r1 of 2");
+    CU_ASSERT(shows("a line of DOS\r\n\r1 of 2"));
+    print(0, "other\n");
+    CU_ASSERT(shows("other\n"));
+    print(1, "\r2 of 2");
+    CU_ASSERT(shows("\r2 of 2"));
     end();
 }
 
@@ -899,5 +914,6 @@ UNIT_MAIN("output", {"a difference in a pipe", a_pipe_is_told_of_a_difference_on
           {"the hash", the_hash_does_not_depend_on_the_pieces},
           {"a step's exact output", a_step_keeps_its_exact_output},
           {"prompts and labels", a_step_shows_prompts_while_its_input_is_open},
-          {"files of a step", a_step_may_have_files_of_its_own}, {"stored formats", stored_formats_are_read},
-          {"stored pieces", stored_pieces_are_read}, {"random histories", random_histories})
+          {"a progress bar", a_bar_is_shown_and_holds_up_nobody}, {"files of a step", a_step_may_have_files_of_its_own},
+          {"stored formats", stored_formats_are_read}, {"stored pieces", stored_pieces_are_read},
+          {"random histories", random_histories})

@@ -78,10 +78,10 @@ set -x
 echo out
 mpirun -n 1 $program text=half gate=1 text=rest 2>errors
 { set +x; } 2>/dev/null
-printf ' and \\r1 of 2'
+printf ' and 1 of 2'
 touch waits
 gate 2
-printf '\\r2 of 2\\n'
+printf ', 2 of 2\\n'
 mpirun -n 1 sh -c 'echo a; echo b >&2; echo c; echo d >/dev/stderr'
 cp $log copy
 exec 5<$log
@@ -108,7 +108,7 @@ begin_logged
 finish
 expect_code 0 "one log"
 lines=('+ echo out' out "+ mpirun -n 1 $program text=half gate=1 text=rest" 'slurmstepd: first' 'slurmstepd: second'
-    $'halfrest and \r1 of 2\r2 of 2' a b c d)
+    'halfrest and 1 of 2, 2 of 2' a b c d)
 expect_lines "$work/copy" "the script's copy" "${lines[@]}"
 expect_lines "$log" "one log" "${lines[@]}" 'by its name' more
 

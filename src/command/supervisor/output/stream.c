@@ -260,6 +260,14 @@ static bool shows_incomplete(cairn_stream *s)
            (s->phase == CAIRN_OUTPUT_RUNNING && (s->destination.is_terminal || s->setup.is_watched || s->may_prompt));
 }
 
+/* Whether this end of an incomplete line redraws it, as a progress bar does. Such a line may last
+ * for hours, so it is shown anywhere, and no other rank waits for it. A first carriage return that
+ * nothing follows may be half of a line's end. */
+static bool is_bar(const char *text, size_t bytes, bool begins_line)
+{
+    return bytes > 0 && memchr(text, '\r', bytes - begins_line) != NULL && count_binary(text, bytes) == 0;
+}
+
 /* Leaves out what the chunk repeats, and sets the part of it that is to be shown. `is_all`: it has
  * all that the file has. */
 static void take_chunk(cairn_stream *s, uint32_t rank, size_t bytes, bool is_all)
@@ -276,12 +284,14 @@ static void take_chunk(cairn_stream *s, uint32_t rank, size_t bytes, bool is_all
         return;
     }
     const char *const newline = memrchr(s->chunk + start, '\n', bytes - start);
-    const bool shows_part = shows_incomplete(s);
+    const size_t rest = newline != NULL ? (size_t)(newline + 1 - s->chunk) : start;
+    const bool has_bar = is_bar(s->chunk + rest, bytes - rest, newline != NULL || reader->read.column == 0);
+    const bool shows_part = shows_incomplete(s) || (has_bar && s->phase == CAIRN_OUTPUT_RUNNING);
 
     s->chunk_rank = rank;
     s->chunk_at = start;
     if (newline != NULL) {
-        s->chunk_end = (size_t)(newline + 1 - s->chunk);
+        s->chunk_end = rest;
     } else {
         const bool is_long = bytes == CHUNK_BYTES && start == 0;
 
@@ -353,7 +363,7 @@ static cairn_status write_some(cairn_stream *s, size_t capacity, double now, cai
     d->agreed[s->chunk_rank] = reader->shown = reader->read;
     s->chunk_at += bytes;
     s->open_rank = reader->read.column > 0 ? s->chunk_rank : NO_RANK;
-    s->open_until = now + OPEN_LINE_SECONDS;
+    s->open_until = s->open_rank != NO_RANK && is_bar(data, bytes, from.column == 0) ? now : now + OPEN_LINE_SECONDS;
     return cairn_destination_add(d, s->chunk_rank, from, start, error);
 }
 
