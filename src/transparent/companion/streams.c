@@ -10,6 +10,7 @@
 #include "foundation/rundir/paths.h"
 #include "foundation/rundir/steps/streams.h"
 #include "transparent/companion/streams/parts.h"
+#include "transparent/image/terminal.h"
 
 #include <cairn/snapshot.h>
 #include <errno.h>
@@ -19,8 +20,9 @@
 #include <sys/eventfd.h>
 #include <unistd.h>
 
-#define STATE_FORMAT 1
-#define OUTLETS_MAX  2
+#define STATE_FORMAT    1
+#define TERMINAL_FORMAT 2 /* the same, followed by a cairn_terminal_state */
+#define OUTLETS_MAX     2
 /* More than a pipe or a terminal holds, so that a drain ends even if the program still prints. */
 #define DRAIN_BYTES ((uint64_t)4 << 20)
 /* After so little output the thread pauses, or it would take the program's core for every line. */
@@ -31,12 +33,14 @@
 #define LOOK_GAP_SECONDS 0.005
 #define LOOK_GAP_FACTOR  20
 
-/* Each outlet has a state in snapshots, and the first also has the position of the input. */
+/* Each outlet has a state in snapshots, and the first also has those of the input and /dev/tty. */
 typedef struct saved_state {
     cairn_streams *streams;
     unsigned outlet;
     cairn_output_position output; /* as loaded */
     uint64_t input;               /* bytes that the program has read */
+    bool has_terminal;
+    cairn_terminal_state terminal;
 } saved_state;
 
 struct cairn_streams {
@@ -44,7 +48,7 @@ struct cairn_streams {
     double notice_interval;
     cairn_errors_mode errors;
     char logs[OUTLETS_MAX][CAIRN_PATH_BYTES]; /* of a script, or "" */
-    cairn_tree_external externals[3];
+    cairn_tree_external externals[4];
     saved_state states[OUTLETS_MAX];
     unsigned outlet_count;
     int failed, wake; /* eventfds */
@@ -59,6 +63,7 @@ struct cairn_streams {
     bool is_broken;                     /* it has had one, so the outlets keep what they hold */
     double next_look;
     stream_inlet inlet;
+    stream_terminal terminal;
     char chunk[STREAM_CHUNK_BYTES];
 };
 
@@ -193,17 +198,21 @@ static cairn_status save(void *context, cairn_sink *sink)
     (void)pthread_mutex_lock(&s->mutex);
     /* The program was whole when it stopped, and has printed nothing since. */
     const cairn_tree *const tree = s->tree;
+    const bool has_terminal = state->outlet == 0 && s->terminal.connection.ours >= 0;
 
     s->tree = NULL;
     s->is_broken = false;
     drain(s);
     s->tree = tree;
-    cairn_pack_u32(&pack, STATE_FORMAT);
+    cairn_pack_u32(&pack, has_terminal ? TERMINAL_FORMAT : STATE_FORMAT);
     cairn_pack_u64(&pack, o->written.bytes);
     cairn_pack_u64(&pack, o->written.lines);
     cairn_pack_u64(&pack, o->written.column);
     cairn_pack_u64(&pack, o->written.hash);
     cairn_pack_u64(&pack, state->outlet == 0 ? inlet_position(&s->inlet, &s->error) : 0);
+    if (has_terminal) {
+        cairn_terminal_state_pack(&pack, cairn_terminal_state_of(s->terminal.connection.ours));
+    }
     cairn_status status = unlock(s, NULL);
     if (status == CAIRN_OK) {
         status = cairn_pack_ok(&pack) ? cairn_sink_write(sink, pack.data, pack.bytes) : CAIRN_E_NOMEM;
@@ -217,10 +226,11 @@ static cairn_status load(void *context, const void *data, size_t bytes, uint32_t
     saved_state *const loaded = context;
     cairn_unpack unpack = {.data = data, .bytes = bytes};
     saved_state state = *loaded;
+    const uint32_t format = cairn_unpack_u32(&unpack);
 
     (void)old_process;
     (void)old_count;
-    if (cairn_unpack_u32(&unpack) > STATE_FORMAT) {
+    if (format > TERMINAL_FORMAT) {
         return CAIRN_E_VERSION;
     }
     state.output.bytes = cairn_unpack_u64(&unpack);
@@ -228,6 +238,10 @@ static cairn_status load(void *context, const void *data, size_t bytes, uint32_t
     state.output.column = cairn_unpack_u64(&unpack);
     state.output.hash = cairn_unpack_u64(&unpack);
     state.input = cairn_unpack_u64(&unpack);
+    state.has_terminal = format == TERMINAL_FORMAT;
+    if (state.has_terminal) {
+        state.terminal = cairn_terminal_state_unpack(&unpack);
+    }
     if (unpack.bad || cairn_unpack_left(&unpack) > 0 || state.output.bytes > INT64_MAX) {
         return CAIRN_E_CORRUPT;
     }
@@ -303,7 +317,7 @@ cairn_status cairn_streams_open(cairn_streams **out, cairn_process *process, cai
     s->process = process;
     s->notice_interval = cairn_output_notice_interval(cairn_count(process));
     s->failed = s->wake = s->inlet.feed.copy.data = s->inlet.feed.copy.sums = -1;
-    s->inlet.connection = (stream_connection){-1, -1};
+    s->inlet.connection = s->terminal.connection = (stream_connection){-1, -1};
     for (unsigned i = 0; i < OUTLETS_MAX; i++) {
         s->outlets[i] = (stream_outlet){.connection = {-1, -1}, .file.fd = -1};
         s->states[i] = (saved_state){.streams = s, .outlet = i};
@@ -335,6 +349,7 @@ void cairn_streams_close(cairn_streams *streams)
         outlet_close(&streams->outlets[i]);
     }
     inlet_close(&streams->inlet);
+    stream_disconnect(&streams->terminal.connection);
     cairn_close(&streams->failed);
     cairn_close(&streams->wake);
     (void)pthread_mutex_destroy(&streams->mutex);
@@ -354,13 +369,15 @@ cairn_status cairn_streams_begin(cairn_streams *streams, cairn_tree_externals *e
 {
     cairn_streams *const s = streams;
     const bool is_repeated = cairn_incarnation(s->process) > 0;
+    const saved_state first = s->states[0];
 
     (void)pthread_mutex_lock(&s->mutex);
-    inlet_begin(&s->inlet, s->states[0].input, &s->error);
+    inlet_begin(&s->inlet, first.input, &s->error);
     for (unsigned i = 0; i < s->outlet_count; i++) {
         outlet_begin(&s->outlets[i], s->states[i].output, is_repeated, is_terminal(i), &s->error);
         s->states[i] = (saved_state){.streams = s, .outlet = i};
     }
+    terminal_begin(&s->terminal, first.has_terminal ? &first.terminal : NULL, s->outlets);
     /* Only one connection keeps the order in which two streams were written. */
     const int errors =
         s->errors == CAIRN_ERRORS_PASSED ? STDERR_FILENO : s->outlets[s->outlet_count - 1].connection.theirs;
@@ -368,7 +385,8 @@ cairn_status cairn_streams_begin(cairn_streams *streams, cairn_tree_externals *e
     s->externals[0] = (cairn_tree_external){STDIN_FILENO, s->inlet.connection.theirs};
     s->externals[1] = (cairn_tree_external){STDOUT_FILENO, s->outlets[0].connection.theirs};
     s->externals[2] = (cairn_tree_external){STDERR_FILENO, errors};
-    *externals = (cairn_tree_externals){s->externals, sizeof s->externals / sizeof s->externals[0]};
+    s->externals[3] = (cairn_tree_external){CAIRN_TERMINAL_EXTERNAL, s->terminal.connection.theirs};
+    *externals = (cairn_tree_externals){s->externals, s->terminal.connection.theirs >= 0 ? 4 : 3};
     ring(s->wake);
     return unlock(s, error);
 }
@@ -393,6 +411,9 @@ cairn_status cairn_streams_drain(cairn_streams *streams, cairn_error *error)
 void cairn_streams_watch(cairn_streams *streams, const cairn_tree *tree)
 {
     (void)pthread_mutex_lock(&streams->mutex);
+    if (tree != NULL) {
+        terminal_announce_size(&streams->terminal);
+    }
     streams->tree = tree;
     streams->is_broken = false;
     ring(streams->wake);

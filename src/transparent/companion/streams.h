@@ -21,8 +21,8 @@ cairn_status cairn_streams_open(cairn_streams **out, cairn_process *process, cai
 void cairn_streams_close(cairn_streams *streams);
 
 /* Rolls back to the state that was loaded since the last call, or else to the start. Returns
- * externals 0 to 2 for a new tree, which are valid until the next call. The earlier tree must be
- * gone. */
+ * externals 0 to 2 for a new tree, and its terminal if the user has one. They are valid until the
+ * next call. The earlier tree must be gone. */
 cairn_status cairn_streams_begin(cairn_streams *streams, cairn_tree_externals *externals, cairn_error *error);
 
 /* Becomes readable when a stream has failed; cairn_streams_drain then says why. It never

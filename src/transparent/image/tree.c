@@ -12,9 +12,11 @@
 #include "foundation/os/proc.h"
 #include "transparent/image/container/service.h"
 #include "transparent/image/ipc/ipc.h"
+#include "transparent/image/terminal.h"
 #include "transparent/image/tree_parts.h"
 
 #include <errno.h>
+#include <fcntl.h>
 #include <linux/futex.h>
 #include <stdio.h>
 #include <sys/mman.h>
@@ -137,10 +139,21 @@ static int write_command(const char *const *argv, const char *const *environment
     return fd;
 }
 
+/* In the background of the owner's terminal, a program that reads it would be suspended for good. */
+static bool owner_has_terminal(void)
+{
+    int fd = open("/dev/tty", O_RDONLY | O_NONBLOCK | O_CLOEXEC);
+    const bool has_one = fd >= 0;
+
+    cairn_close(&fd);
+    return has_one;
+}
+
 cairn_status cairn_tree_launch(cairn_tree *tree, const cairn_tree_options *options, const char *const *argv,
                                const char *const *environment, const int streams[3], cairn_error *error)
 {
     char keeper[CAIRN_PATH_BYTES];
+    const int terminal = cairn_tree_find_external(options->externals, CAIRN_TERMINAL_EXTERNAL);
     int command = write_command(argv, environment);
     int ends[2] = {-1, -1};
     cairn_status status = CAIRN_OK;
@@ -161,9 +174,11 @@ cairn_status cairn_tree_launch(cairn_tree *tree, const cairn_tree_options *optio
                                            {STDERR_FILENO, streams[2]},
                                            {CAIRN_KEEPER_SOCKET, ends[1]},
                                            {CAIRN_KEEPER_CONTROL, tree->control_fd},
-                                           {CAIRN_KEEPER_COMMAND, command}},
+                                           {CAIRN_KEEPER_COMMAND, command},
+                                           {CAIRN_KEEPER_TERMINAL, terminal}},
                                    .close_others = true,
                                    .new_group = true,
+                                   .new_session = terminal >= 0 || owner_has_terminal(),
                                    .blocked = &all,
                                    .death_signal = SIGKILL,
                                    .before_exec = options->before_exec,

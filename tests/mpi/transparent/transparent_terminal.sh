@@ -5,40 +5,10 @@
 # shellcheck disable=SC2016 # other shells expand these words
 in_memory=yes
 . "$(dirname "$0")/common.sh"
-command -v script >/dev/null || skip "util-linux's script is missing"
-
-screen=$room/screen err=$room/screen show=$room/screen
 heat=$(reachable "$jobs/heat")
-mkfifo "$room/keyboard"
-"${as_user[@]}" env --default-signal SHELL=/bin/sh TERM=dumb "PATH=${cairn%/*}:$PATH" "D=$dir" \
-    script -qfc 'bash --norc --noediting +o history -i' /dev/null <"$room/keyboard" >"$screen" 2>&1 &
-pid=$!
-started+=("$pid")
-exec {keyboard}>"$room/keyboard"
-
-press() {
-    printf %b "$1" >&"$keyboard"
-}
-
-enter() {
-    printf '%s\n' "$1" >&"$keyboard"
-}
-
-# start WORD...: types the command, and has the shell print its status.
-commands=0
-start() {
-    commands=$((commands + 1))
-    enter "$*; echo \"status $commands: \$?.\""
-}
-
-expect_status() {
-    await_text "$screen" "status $commands: [0-9]+\."
-    expect_text "$screen" "status $commands: $1\." "$what"
-}
-
-supervisor() {
-    sed -n 's/^process \([0-9]*\) on .*/\1/p' "$dir/lock"
-}
+shell='bash --norc --noediting +o history -i'
+# shellcheck source-path=SCRIPTDIR source=keyboard.bash
+. "$(dirname "$0")/keyboard.bash"
 
 # Supervisors, launchers, ranks and programs. A keeper only waits, and so does a shell in vfork.
 is_paused() {

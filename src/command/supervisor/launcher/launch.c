@@ -3,6 +3,7 @@
 #include "command/supervisor/launcher/exports.h"
 #include "command/supervisor/launcher/layout.h"
 #include "command/supervisor/launcher/preload.h"
+#include "command/supervisor/terminal/relay.h"
 #include "foundation/base/text.h"
 #include "foundation/os/debug_log.h"
 #include "foundation/os/durable.h"
@@ -272,6 +273,9 @@ cairn_status cairn_launch_start(cairn_launch *launch, const cairn_launch_plan *p
     if (plan->options->kind.saves_processes) {
         cairn_obstacle_write(plan->options->dir, plan->number, "");
     }
+    if (plan->options->kind.saves_processes && !plan->options->kind.is_step) {
+        cairn_terminal_begin(plan->options->dir, console);
+    }
     if (plan->program->has_guard) {
         cairn_guard_prepare(plan->options->dir);
     }
@@ -303,6 +307,7 @@ cairn_status cairn_launch_start(cairn_launch *launch, const cairn_launch_plan *p
 
 void cairn_launch_close(cairn_launch *launch)
 {
+    cairn_terminal_end();
     cairn_close(&launch->out);
     cairn_close(&launch->err);
     cairn_scratch_remove(&launch->scratch);

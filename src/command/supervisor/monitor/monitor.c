@@ -20,6 +20,7 @@
 #include "command/supervisor/steps/end.h"
 #include "command/supervisor/steps/signals.h"
 #include "command/supervisor/steps/standin.h"
+#include "command/supervisor/terminal/relay.h"
 #include "foundation/base/array.h"
 #include "foundation/base/text.h"
 #include "foundation/os/debug_log.h"
@@ -573,7 +574,7 @@ static void discount_suspension(cairn_monitor *m)
 static void handle_events(cairn_monitor *m, double deadline)
 {
     cairn_job_output *const output = m->evidence.plan->output;
-    struct pollfd fds[5 + CAIRN_OUTPUT_STREAMS + CAIRN_STREAM_FDS] = {{.fd = m->control->signals, .events = POLLIN},
+    struct pollfd fds[6 + CAIRN_OUTPUT_STREAMS + CAIRN_STREAM_FDS] = {{.fd = m->control->signals, .events = POLLIN},
                                                                       {.fd = m->launch->err, .events = POLLIN},
                                                                       {.fd = m->launch->out, .events = POLLIN},
                                                                       cairn_steps_poll(m->control->steps)};
@@ -584,8 +585,10 @@ static void handle_events(cairn_monitor *m, double deadline)
     cairn_error error;
 
     *bell = (struct pollfd){.fd = m->lookout.bell, .events = POLLIN};
+    bell[1] = (struct pollfd){.fd = cairn_terminal_descriptor(), .events = POLLIN};
     (void)cairn_output_watch(m->output_has_failed ? NULL : output, cairn_monotonic(), &fds[4]);
     (void)poll(fds, sizeof fds / sizeof fds[0], cairn_ms_until(fmin(deadline, input_due)));
+    cairn_terminal_serve();
     const double now = cairn_monotonic();
     if (fds[1].revents != 0 || fds[2].revents != 0) {
         pass_output(m, now);

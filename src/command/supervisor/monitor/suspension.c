@@ -1,5 +1,6 @@
 #include "command/supervisor/monitor/suspension.h"
 
+#include "command/supervisor/terminal/relay.h"
 #include "foundation/os/file.h"
 #include "foundation/os/host/descendants.h"
 #include "foundation/os/host/suspend.h"
@@ -79,6 +80,7 @@ double cairn_suspend(cairn_suspension *suspension, const char *dir, const cairn_
     }
     (void)kill(getpid(), SIGTSTP);
     cairn_console_erase_bar(console);
+    cairn_terminal_release();
     if (suspension->is_impossible) {
         obey_pending_signal();
     } else {

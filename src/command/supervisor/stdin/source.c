@@ -1,5 +1,6 @@
 #include "command/supervisor/stdin/source.h"
 
+#include "command/supervisor/terminal/relay.h"
 #include "foundation/base/checksum.h"
 #include "foundation/base/fail.h"
 #include "foundation/os/file.h"
@@ -145,6 +146,15 @@ static bool may_read(const cairn_input_source *source)
     return foreground < 0 ? errno == ENOTTY : foreground == getpgrp();
 }
 
+/* An answer for /dev/tty may be a password, which must not get into the copy. */
+static bool has_typed_input(const cairn_input_source *source)
+{
+    if (poll(&(struct pollfd){.fd = source->fd, .events = POLLIN}, 1, 0) <= 0) {
+        return false;
+    }
+    return tcgetpgrp(source->fd) < 0 || !cairn_terminal_claims_keys();
+}
+
 cairn_status cairn_input_source_look(cairn_input_source *source, cairn_error *error)
 {
     if (source->has_ended) {
@@ -154,6 +164,9 @@ cairn_status cairn_input_source_look(cairn_input_source *source, cairn_error *er
         return peek(source, error);
     }
     if (source->bytes > 0 || !may_read(source)) {
+        return CAIRN_OK;
+    }
+    if (source->kind == CAIRN_SOURCE_TERMINAL && !has_typed_input(source)) {
         return CAIRN_OK;
     }
     source->is_full = true;

@@ -7,6 +7,7 @@
 #include "foundation/os/rank/mpi_family.h"
 #include "foundation/rundir/output.h"
 #include "foundation/rundir/stdin/feed.h"
+#include "foundation/rundir/terminal.h"
 
 #include <stdatomic.h>
 
@@ -49,6 +50,18 @@ void outlet_note_synced(stream_outlet *o, cairn_output_position synced, cairn_er
 void outlet_flush(stream_outlet *o, cairn_error *error);
 void outlet_notify(stream_outlet *o, cairn_error *error);
 void outlet_close(stream_outlet *o);
+
+/* --- terminal.c: the program's /dev/tty --- */
+typedef struct stream_terminal {
+    stream_connection connection; /* not open unless the user's terminal is on this host */
+    bool is_restored;
+    cairn_terminal_state saved;
+} stream_terminal;
+
+/* Makes a new connection after the outlets have theirs. `saved` is the snapshot's state, or NULL. */
+void terminal_begin(stream_terminal *t, const cairn_terminal_state *saved, const stream_outlet outlets[static 2]);
+/* Sends SIGWINCH to a program that has just been restored, if the size is not the snapshot's. */
+void terminal_announce_size(const stream_terminal *t);
 
 /* --- log.c: these need no mutex --- */
 /* The regular file that a script's supervisor has as this descriptor, or "". */

@@ -1,4 +1,5 @@
 #include "foundation/base/array.h"
+#include "foundation/os/file.h"
 #include "foundation/os/host/filesystem.h"
 #include "foundation/os/notify.h"
 #include "foundation/os/proc.h"
@@ -6,7 +7,9 @@
 #include "transparent/image/descriptors/section.h"
 #include "transparent/image/descriptors/sockets/sockets.h"
 #include "transparent/image/host/limit.h"
+#include "transparent/image/terminal.h"
 
+#include <sys/ioctl.h>
 #include <sys/stat.h>
 #include <sys/sysmacros.h>
 
@@ -66,6 +69,22 @@ static cairn_status add_external(fd_scan *scan, const fd_entry *external, bool r
     return CAIRN_OK;
 }
 
+/* /dev/tty has an inode of its own. Returns the external that such an entry leads to, or NULL. */
+static const fd_entry *find_owners_terminal(const fd_scan *scan, const fd_entry *entry)
+{
+    const fd_entry *const external = find_external(scan->entries, scan->count, CAIRN_TERMINAL_EXTERNAL);
+    unsigned device = 0;
+
+    if (entry->special != makedev(5, 0) || external == NULL || external->id != CAIRN_TERMINAL_EXTERNAL) {
+        return NULL;
+    }
+    int fd = cairn_fd_borrow(scan, entry);
+    const bool is_same = fd >= 0 && ioctl(fd, TIOCGDEV, &device) == 0 && device == external->special;
+
+    cairn_close(&fd);
+    return is_same ? external : NULL;
+}
+
 /* Appends the object of a description that is not an external's, unless its inode has one. */
 static cairn_status find_object(fd_scan *scan, inode_group *group, const fd_entry *entry, uint32_t *object,
                                 cairn_error *error)
@@ -94,7 +113,9 @@ static cairn_status find_object(fd_scan *scan, inode_group *group, const fd_entr
         return cairn_fd_add_socket(scan, entry, error);
     }
     if (cairn_fd_is_terminal(entry)) {
-        return cairn_fd_add_terminal(scan, entry, error);
+        const fd_entry *const owners = find_owners_terminal(scan, entry);
+
+        return owners != NULL ? add_external(scan, owners, true, error) : cairn_fd_add_terminal(scan, entry, error);
     }
     if (is_message_queue(entry)) {
         return cairn_fd_refuse(entry, error, "the POSIX message queue %s", entry->link);

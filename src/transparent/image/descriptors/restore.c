@@ -9,6 +9,7 @@
 #include "transparent/image/descriptors/request.h"
 #include "transparent/image/descriptors/sockets/sockets.h"
 #include "transparent/image/host/limit.h"
+#include "transparent/image/terminal.h"
 
 #include <errno.h>
 #include <inttypes.h>
@@ -47,6 +48,10 @@ static cairn_status open_external(const fd_object *object, cairn_tree_externals 
 
     for (size_t i = 0; i < externals.count; i++) {
         fd = externals.items[i].id == object->external.id ? externals.items[i].fd : fd;
+    }
+    if (fd < 0 && object->external.id == CAIRN_TERMINAL_EXTERNAL) {
+        description->fd = cairn_fd_open("/dev/null", (int)description->flags);
+        return adjust(object, description, error);
     }
     if (fd < 0) {
         return cairn_fail(error, CAIRN_E_MISMATCH, "the image needs the external file %" PRIu64 ", which is not given",

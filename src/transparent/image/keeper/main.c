@@ -15,6 +15,7 @@
 #include "transparent/image/keeper/broker.h"
 #include "transparent/image/keeper/namespace.h"
 #include "transparent/image/shield.h"
+#include "transparent/image/terminal.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -22,8 +23,10 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/ioctl.h>
 #include <sys/mman.h>
 #include <sys/prctl.h>
+#include <sys/resource.h>
 #include <sys/signalfd.h>
 #include <sys/socket.h>
 #include <sys/wait.h>
@@ -77,11 +80,12 @@ static char **split_command(char *text, size_t bytes, char ***environment)
     return words;
 }
 
-/* For a program that has no agent. */
 static int before_exec(void *unused)
 {
     (void)unused;
-    cairn_introduce(false);
+    cairn_introduce(false); /* for a program that has no agent */
+    (void)setpgid(0, 0);
+    (void)tcsetpgrp(CAIRN_KEEPER_TERMINAL, getpgrp());
     return 0;
 }
 
@@ -235,6 +239,19 @@ static void kill_tree(pid_t program, int signals)
     }
 }
 
+/* Linux may schedule each session as a group, against which the user's `nice` would not count. */
+static void lead_session(void)
+{
+    const int niceness = getpriority(PRIO_PROCESS, 0);
+    int group = niceness > 0 ? open("/proc/self/autogroup", O_WRONLY | O_CLOEXEC) : -1;
+
+    if (group >= 0) {
+        (void)dprintf(group, "%d", niceness);
+        cairn_close(&group);
+    }
+    (void)ioctl(CAIRN_KEEPER_TERMINAL, TIOCSCTTY, 0);
+}
+
 static void enter_namespace(keeper *self)
 {
     self->first = self->broker >= 0 ? cairn_namespace_enter(&self->control->namespace) : -1;
@@ -265,6 +282,7 @@ static bool start(keeper *self)
         (void)close(fd);
     }
     (void)close(CAIRN_KEEPER_COMMAND);
+    (void)close(CAIRN_KEEPER_TERMINAL);
     if (!is_outside(self)) {
         notify_owner();
     }
@@ -287,6 +305,9 @@ int main(void)
     (void)sigprocmask(SIG_SETMASK, &set, NULL);
     cairn_introduce(true);
     (void)signal(SIGCHLD, SIG_DFL);
+    if (getsid(0) == getpid()) {
+        lead_session();
+    }
     self.broker = cairn_broker_open(&control->namespace);
     if (control->namespace.parent_id != 0) {
         enter_namespace(&self);

@@ -6,6 +6,7 @@
 #include "foundation/os/file.h"
 #include "transparent/image/introduce.h"
 #include "transparent/image/next_id.h"
+#include "transparent/image/terminal.h"
 #include "transparent/image/tree_clocks.h"
 
 #include <errno.h>
@@ -148,7 +149,7 @@ static void be_first_process(cairn_tree_control_namespace *request, uid_t user, 
         return;
     }
     cairn_close(&ready);
-    for (int fd = 0; fd <= CAIRN_KEEPER_COMMAND; fd++) {
+    for (int fd = 0; fd <= CAIRN_KEEPER_TERMINAL; fd++) {
         (void)close(fd);
     }
     _exit(parent > 0 ? cairn_child_wait(parent) : CAIRN_EXIT_FAILURE);

@@ -5,10 +5,12 @@
 #include "foundation/os/path.h"
 #include "transparent/image/restore/parts.h"
 #include "transparent/image/system_call.h"
+#include "transparent/image/terminal.h"
 
 #include <errno.h>
 #include <fcntl.h>
 #include <sched.h>
+#include <sys/ioctl.h>
 #include <sys/resource.h>
 #include <sys/wait.h>
 #include <unistd.h>
@@ -19,6 +21,12 @@
 static bool has_namespace(const cairn_image_restore *restore)
 {
     return restore->tree->control->namespace.is_active;
+}
+
+/* The loaders have it as their standard error. -1: there is none. */
+static int owners_terminal(const cairn_image_restore *restore)
+{
+    return cairn_tree_find_external(restore->options->externals, CAIRN_TERMINAL_EXTERNAL);
 }
 
 static int32_t stable_id(const cairn_image_restore *restore, size_t index)
@@ -72,9 +80,9 @@ static void start_first_loader(cairn_image_restore *restore)
     first->socket = ends[0];
     options.before_exec = before_keeper;
     options.context = restore;
-    batch->status = cairn_tree_launch(tree, &options,
-                                      (const char *[]){cairn_path_join(loader, options.tools, CAIRN_LOADER_NAME), NULL},
-                                      (const char *[]){NULL}, (const int[]){ends[1], batch->pipe[0], -1}, batch->error);
+    batch->status = cairn_tree_launch(
+        tree, &options, (const char *[]){cairn_path_join(loader, options.tools, CAIRN_LOADER_NAME), NULL},
+        (const char *[]){NULL}, (const int[]){ends[1], batch->pipe[0], owners_terminal(restore)}, batch->error);
     cairn_close(&ends[1]);
     tree->control->ids[restore->image.thread_count].real = tree->control->keeper;
     if (!cairn_batch_greet(batch, first->socket, &greeting, &first->pid)) {
@@ -267,6 +275,10 @@ static void create_process(cairn_image_restore *restore, size_t index, cairn_res
     control->namespace.outer_program = restore->tree->program = restore->processes[0].pid;
     if (names_group(restore, index) && !leads_session(restore, index)) {
         CAIRN_BATCH_CALL(batch, "cannot create a process group", SYS_setpgid, 0);
+    }
+    if (index == 0 && owners_terminal(restore) >= 0) {
+        cairn_batch_fill(batch, CAIRN_LOADER_SCRATCH, &process->inner_id, sizeof process->inner_id);
+        CAIRN_BATCH_TRY(batch, SYS_ioctl, STDERR_FILENO, TIOCSPGRP, CAIRN_LOADER_SCRATCH);
     }
     create_children(restore, index);
     if (leads_session(restore, index)) {

@@ -1,0 +1,79 @@
+#include "command/supervisor/terminal/question.h"
+
+#include "command/supervisor/terminal/modes.h"
+#include "foundation/os/file.h"
+#include "foundation/os/host/descendants.h"
+#include "foundation/os/proc.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/ioctl.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#define NAME_BYTES 32
+
+/* Linux admits one reader at a time, and turns away even one that wants no byte. */
+static bool has_blocked_reader(int master)
+{
+    int slave = ioctl(master, TIOCGPTPEER, O_RDONLY | O_NONBLOCK | O_NOCTTY | O_CLOEXEC);
+    const bool is_taken = slave >= 0 && read(slave, &(char){0}, 0) < 0 && errno == EAGAIN;
+
+    cairn_close(&slave);
+    return is_taken;
+}
+
+/* The mode of a link in /proc shows how its file was opened. Shells keep the terminal open for
+ * reading and writing without any question, so such a descriptor counts only after a prompt. A
+ * restored descriptor has the name of the pseudo-terminal. */
+static bool has_opened_to_read(pid_t pid, const char *name, bool has_prompted)
+{
+    char path[CAIRN_PATH_BYTES];
+
+    CAIRN_DIR_EACH(entry, cairn_proc_path(path, pid, "fd")) {
+        char target[NAME_BYTES] = "";
+        struct stat link;
+
+        (void)!readlinkat(entry.fd, entry.name, target, sizeof target - 1);
+        if (strcmp(target, "/dev/tty") != 0 && strcmp(target, name) != 0) {
+            continue;
+        }
+        if (fstatat(entry.fd, entry.name, &link, AT_SYMLINK_NOFOLLOW) != 0 || (link.st_mode & S_IRUSR) == 0) {
+            continue;
+        }
+        if (has_prompted || (link.st_mode & S_IWUSR) == 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* This finds a process that waits in poll, that is about to read, or that a snapshot has stopped. */
+static bool has_other_reader(int master, bool has_prompted)
+{
+    char name[NAME_BYTES];
+    pid_t keeper = 0;
+    size_t count = 0;
+    bool is_found = false;
+
+    if (ioctl(master, TIOCGSID, &keeper) != 0 || ptsname_r(master, name, sizeof name) != 0) {
+        return false;
+    }
+    pid_t *const pids = cairn_descendants(keeper, &count);
+
+    for (size_t i = 0; i < count && !is_found; i++) {
+        is_found = has_opened_to_read(pids[i], name, has_prompted);
+    }
+    free(pids);
+    return is_found;
+}
+
+bool cairn_question_is_open(int master, bool has_prompted)
+{
+    cairn_modes_off off = {0};
+
+    cairn_modes_collect(&off, master);
+    return (off.local & (ECHO | ICANON)) != 0 || has_blocked_reader(master) || has_other_reader(master, has_prompted);
+}

@@ -1,0 +1,14 @@
+/* A tree's controlling terminal is a pseudo-terminal of its owner's. The keeper leads the session,
+ * and the program's process group is in the foreground. */
+#ifndef CAIRN_IMAGE_TERMINAL_H
+#define CAIRN_IMAGE_TERMINAL_H
+
+#include "transparent/image/control.h"
+
+/* The id of its slave among the externals. Without that the tree cannot open /dev/tty, and a
+ * restore connects the descriptors that were open to /dev/null. */
+#define CAIRN_TERMINAL_EXTERNAL 3
+/* The keeper's descriptor for it, which is /dev/null if there is none. */
+#define CAIRN_KEEPER_TERMINAL (CAIRN_KEEPER_COMMAND + 1)
+
+#endif
