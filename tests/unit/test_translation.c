@@ -421,7 +421,7 @@ static void tasks_are_completed(void)
     expect_fields("srun --mpi=pmi2 p", " ePMI_RANK=0 ePMI_SIZE=2 ");
     expect_fields("mpiexec.hydra -outfile /o.%h.%p%% -errfile /e%g%%.%r p", " 1/o.a.0% E/e0%%.%t$");
     expect_fields("mpiexec.hydra -output-from 1 p", " 1/dev/null 2/dev/null$");
-    expect_fields("mpiexec.hydra -prepend-pattern %h p", "%h is not supported in a checkpointed script on several");
+    expect_fields("mpiexec.hydra -prepend-pattern %h p", "%h is not supported under Cairn on several");
     expect_fields("mpiexec.hydra -l -outfile o.%r p", "together with -prepend-rank");
     expect_fields("mpirun --stdin 2 p", "--stdin 2: must be a rank");
     expect_fields("mpirun --output timestamp p", "--output timestamp");

@@ -7,6 +7,7 @@
 #include "command/supervisor/restart/back.h"
 #include "command/supervisor/steps/end.h"
 #include "command/supervisor/steps/lost.h"
+#include "command/supervisor/steps/standin.h"
 #include "command/supervisor/summary.h"
 #include "command/supervisor/transparent.h"
 #include "foundation/base/invariant.h"
@@ -170,6 +171,20 @@ static bool is_input_unchanged(supervisor *s, const cairn_verdict *verdict)
     return false;
 }
 
+/* Returns whether the job is relaunched. A log that gets no notes must still tell of a lost host. */
+static bool check_hosts(supervisor *s)
+{
+    if (s->options.kind.is_step) {
+        return cairn_step_relaunches(&s->options, &s->hosts);
+    }
+    while (s->options.kind.is_launcher && s->console.diversion.is_on && s->warned_hosts < s->hosts.lost.count) {
+        cairn_console_print(&s->console, CAIRN_WARNING,
+                            "host %s was lost, so its ranks share the other hosts and their disks",
+                            s->hosts.lost.names[s->warned_hosts++]);
+    }
+    return true;
+}
+
 /* Carries out an action that needs the monitor of the launch, and returns its answer. */
 static int act_on_launch(supervisor *s, const cairn_monitor *monitor, const cairn_verdict *verdict)
 {
@@ -211,6 +226,11 @@ static int act(supervisor *s, const cairn_monitor *monitor, const cairn_verdict 
     case CAIRN_END_RECORD_FAILURE:
         cairn_transparent_fail(&s->run, s->output);
         return 0;
+    case CAIRN_END_LEAVE_RESUMABLE:
+        cairn_output_allow_repeats(s->output, false);
+        (void)cairn_supervisor_sync_output(s, verdict->exit_status);
+        cairn_standin_await_output(s->options.step);
+        return 0;
     case CAIRN_END_SYNC_OUTPUT:
         return cairn_supervisor_sync_output(s, CAIRN_EXIT_OK);
     case CAIRN_END_TELL_SCRIPT:
@@ -240,7 +260,7 @@ static int act(supervisor *s, const cairn_monitor *monitor, const cairn_verdict 
         cairn_summary_gave_up(&s->run, s->restarts.count);
         return 0;
     case CAIRN_END_CHECK_HOSTS:
-        return !s->options.kind.is_step || cairn_step_relaunches(&s->options, &s->hosts);
+        return check_hosts(s);
     case CAIRN_END_PAUSE:
         cairn_console_print(&s->console, CAIRN_NOTE, "no rank started running; waiting %u s before the next launch",
                             s->end.backoff);
@@ -267,6 +287,7 @@ static cairn_end_facts facts_of(const supervisor *s, const cairn_monitor *monito
         .is_stopping = shutdown->phase != CAIRN_SHUTDOWN_NONE,
         .is_forced = shutdown->phase == CAIRN_SHUTDOWN_FORCED,
         .has_nothing_to_save = shutdown->nothing_to_save,
+        .outlasts_failure = verdict->is_own && !verdict->is_requested && cairn_step_outlasts_failure(&s->run),
         .has_run =
             evidence != NULL && cairn_ranks_in_phases(&evidence->ranks, CAIRN_PHASE_RUNNING, CAIRN_PHASE_FINISHED) > 0,
         .is_cluster_at_fault = s->hosts.lost.count > 0 || (evidence != NULL && evidence->report.start_failed),
@@ -313,7 +334,7 @@ int cairn_conclude_launch(supervisor *s, const cairn_monitor *monitor, cairn_ver
     }
     blame_cluster(s, evidence, &verdict);
     verdict.is_own = verdict.is_own || (s->options.layout != NULL && cairn_step_is_failure_final(&s->run, &verdict));
-    if (s->options.kind.is_launcher) {
+    if (s->options.kind.is_launcher || (!verdict.is_own && cairn_step_outlasts_failure(&s->run))) {
         verdict = cairn_step_judge_tasks(&s->run, verdict);
     }
     if (s->output != NULL) {

@@ -12,14 +12,16 @@ typedef struct cairn_run_kind {
     bool has_journal;
     /* The ranks keep that journal themselves, beside their named state. */
     bool ranks_keep_journal;
-    /* It is one of the next three. The arguments, environment and standard error of its programs
-     * bypass the launcher that starts the companions. */
+    /* It is a script, a step or a launcher's run. The arguments, environment and standard error of
+     * its programs bypass the launcher that starts the companions. */
     bool is_part;
     /* It is one rank on this host, whose launchers become steps. */
     bool is_script;
     /* The script's supervisor has checked DIR, the host and the inputs, and keeps what the whole
      * run has once. A stand-in within the script awaits the output and the result. */
     bool is_step;
+    /* No script would act on this step's failure, so that keeps its snapshots (steps/end.h). */
+    bool outlasts_failure;
     /* The command is one call of a launcher, whose ranks are the run's (launcher_run.h). */
     bool is_launcher;
 } cairn_run_kind;

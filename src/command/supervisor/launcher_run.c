@@ -47,6 +47,11 @@ int cairn_launcher_call_place(cairn_launcher_call *call, cairn_run *run, cairn_r
         if (run->has_state) {
             cairn_companion_recall(program, options);
         }
+    } else if ((status & CAIRN_OF_LAUNCHER) != 0) { /* the user has seen it, and DIR is to have it too */
+        const char *const complaint = cairn_translation_complaint(call->translation);
+
+        cairn_console_log(run->console, complaint, strlen(complaint));
+        cairn_output_copy_add(&run->console->copy, complaint, strlen(complaint));
     }
     options->job = typed;
     if (options->kill_count < kills) {

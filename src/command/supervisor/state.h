@@ -23,6 +23,7 @@ typedef struct supervisor {
     cairn_job_input input;
     cairn_job_output *output; /* with --transparent or --undo-files */
     cairn_hosts hosts;
+    uint32_t warned_hosts; /* of the lost ones */
     char allocation_hostfile[CAIRN_PATH_BYTES];
     cairn_dir_lock lock;
     cairn_run run;

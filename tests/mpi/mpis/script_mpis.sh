@@ -46,4 +46,14 @@ open_gates
 run_transparent -- "$mpi_prefix/bin/mpiexec" -l -n 2 "$room/bin/steps_impi" "$gates" 1
 expect_code 0 "$what"
 expect_count "$out" '^\[0\] phase 1:' 1
+
+for mpi in impi ompi5; do
+    what="cairn mpirun of $mpi is one run"
+    fresh
+    conda_mpi $mpi
+    run "${as_user[@]}" "$cairn" --dir "$dir" "PATH=$mpi_prefix/bin:$PATH" "I_MPI_ROOT=$mpi_prefix" mpirun -n 2 echo ran
+    expect_code 0 "$what"
+    expect_count "$out" '^ran$' 2
+    expect_text "$dir/run.json" '"transparent": ?2' "$what"
+done
 report

@@ -2,6 +2,7 @@
  * starts it (supervisor/steps/child.h). OPTIONS are those of the run. */
 #include "command/cli/cli.h"
 #include "command/cli/common.h"
+#include "command/cli/run/detect.h"
 #include "command/cli/run/settings.h"
 #include "command/cli/sbatch/script/call.h"
 #include "command/cli/sbatch/submission.h"
@@ -146,6 +147,18 @@ static int supervise(cairn_run_options *options, const cairn_step_request *reque
     return status;
 }
 
+/* Whether the user has typed one call of a launcher, which runs as a script because of a wrapper, or
+ * because an earlier release has begun it. */
+static bool is_only_wrapped(const char *dir)
+{
+    cairn_invocation invocation = {0};
+    const bool is_one = cairn_invocation_read(dir, &invocation, NULL) == CAIRN_OK && invocation.in_front != 0 &&
+                        invocation.job.count > 0 && run_is_launcher((const char *const *)invocation.job.items);
+
+    cairn_invocation_free(&invocation);
+    return is_one;
+}
+
 /* The script's supervisor has checked the topics. */
 static void start_debug_log(const char *dir, uint32_t step)
 {
@@ -179,6 +192,7 @@ int cairn_cli_run_step(int argc, char **argv)
         options->step = (uint32_t)number;
         start_debug_log(dir, options->step);
         options->kind = cairn_script_step;
+        options->kind.outlasts_failure = number == 1 && is_only_wrapped(dir);
         inherit(&settings);
         status = cairn_step_request_read(step, &request, &error) == CAIRN_OK &&
                          cairn_translate_paths(step, &request, &error) == CAIRN_OK

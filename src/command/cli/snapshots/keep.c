@@ -3,6 +3,7 @@
 #include "command/cli/common.h"
 #include "command/supervisor/restart/files.h"
 #include "foundation/rundir/claim/owner.h"
+#include "foundation/rundir/steps/step.h"
 #include "protocols/snapshot/store/aside.h"
 
 #include <inttypes.h>
@@ -91,7 +92,7 @@ static void warn_of_files(const char *dir, const cairn_run_record *record, uint6
         fprintf(stderr, "cairn: keep: warning: it is of an earlier run, so the program's files cannot go back to it\n");
     } else if (cairn_files_reach(dir, record, number, &cause) != CAIRN_OK) {
         fprintf(stderr, "cairn: keep: warning: the run cannot go back to it: %s\n", cause.text);
-    } else if (record->script) {
+    } else if (record->script && cairn_step_count(dir) > 0) {
         fprintf(stderr, "cairn: keep: warning: a job script can go back to it only until it starts another step, and "
                         "its steps do not go back\n");
     } else {

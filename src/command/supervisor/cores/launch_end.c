@@ -26,7 +26,8 @@ static cairn_end_action take_sequel(cairn_launch_end *end)
     return sequel;
 }
 
-/* A step's failure is final, unless a stop may have caused it. */
+/* A step's failure is final, unless a stop may have caused it, or the step is the whole run and can
+ * be resumed. */
 static cairn_end_action fail_by_itself(cairn_launch_end *end, const cairn_end_facts *facts, cairn_end_action sequel)
 {
     end->sequel = sequel;
@@ -39,6 +40,9 @@ static cairn_end_action fail_by_itself(cairn_launch_end *end, const cairn_end_fa
     }
     if (facts->is_stopping) {
         return stop(end, true, "the stop may have caused the program's failure");
+    }
+    if (facts->outlasts_failure) {
+        return because(end, CAIRN_END_LEAVE_RESUMABLE, "the step is the whole run, and has a snapshot");
     }
     return because(end, CAIRN_END_SYNC_OUTPUT, "the program's failure is the step's result");
 }
@@ -130,6 +134,7 @@ static cairn_end_action next_action(cairn_launch_end *end, const cairn_end_facts
     case CAIRN_END_SYNC_OUTPUT:
         return after_sync(end, facts, answer);
     case CAIRN_END_RECORD_FAILURE:
+    case CAIRN_END_LEAVE_RESUMABLE:
     case CAIRN_END_TELL_SCRIPT:
     case CAIRN_END_ANNOUNCE_STOP:
         return take_sequel(end);

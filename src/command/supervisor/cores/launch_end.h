@@ -24,6 +24,7 @@
     X(COUNT_COSTS, "count the costs")                                                                                  \
     X(ANNOUNCE_FAILURE, "announce the failure")                                                                        \
     X(RECORD_FAILURE, "record the program's failure")                                                                  \
+    X(LEAVE_RESUMABLE, "leave the step without a result")                                                              \
     X(SYNC_OUTPUT, "make the output durable") /* an exit status */                                                     \
     X(TELL_SCRIPT, "tell the script of the failure")                                                                   \
     X(SUGGEST, "suggest an older snapshot, if it has crashed")                                                         \
@@ -49,6 +50,7 @@ typedef struct cairn_end_facts {
     const cairn_run_kind *kind;
     const cairn_verdict *verdict;
     bool is_stopping, is_forced, has_nothing_to_save; /* as in cairn_shutdown */
+    bool outlasts_failure;                            /* as in steps/end.h */
     bool has_run;                                     /* a rank has got as far as running the job */
     bool is_cluster_at_fault;                         /* a host is lost, or the launcher could not start */
 } cairn_end_facts;

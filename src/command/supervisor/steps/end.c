@@ -66,6 +66,14 @@ bool cairn_step_is_failure_final(const cairn_run *run, const cairn_verdict *verd
            (verdict->exit_status == NOT_EXECUTABLE || verdict->exit_status == NOT_FOUND);
 }
 
+bool cairn_step_outlasts_failure(const cairn_run *run)
+{
+    const cairn_run_options *const options = run->options;
+
+    return options->kind.outlasts_failure && (cairn_restart_point_of(options->dir, run->record->run).may_exist ||
+                                              (run->record->local != NULL && run->newest_snapshot > 0));
+}
+
 /* A launcher dies of the signals that it does not catch. */
 static int status_on_signal(cairn_launcher_family family, int signal)
 {

@@ -11,7 +11,10 @@ bool cairn_step_has_ended(const char *step);
 /* Whether a failure that is not the program's own goes to the script nevertheless, as it would
  * without Cairn: the program cannot be started. */
 bool cairn_step_is_failure_final(const cairn_run *run, const cairn_verdict *verdict);
-/* For `cairn mpirun`, which has no result: adds the tasks that have failed alone to the verdict. */
+/* Whether a failure of the program leaves the step without a result, so that it can be resumed: its
+ * script is only a wrapper, as in `cairn nice mpirun ...`, and it has a snapshot. */
+bool cairn_step_outlasts_failure(const cairn_run *run);
+/* For such a step and for `cairn mpirun`: adds the tasks that have failed alone to the verdict. */
 cairn_verdict cairn_step_judge_tasks(const cairn_run *run, cairn_verdict verdict);
 /* The script has ended the step with this signal. */
 cairn_verdict cairn_step_verdict_on_signal(const char *step, int signal);

@@ -6,9 +6,13 @@
 #include "foundation/rundir/requests/news.h"
 #include "foundation/rundir/steps/awaited.h"
 
+#include <poll.h>
 #include <stdlib.h>
 #include <sys/stat.h>
 #include <unistd.h>
+
+#define STUCK_SECONDS 10.0
+#define LOOK_MS       10
 
 bool cairn_standin_exists(uint64_t step, pid_t launcher, cairn_pid_handle *last)
 {
@@ -73,4 +77,31 @@ void cairn_standin_tell_of_output(uint64_t step)
     }
     told_output = output;
     told_errors = errors;
+}
+
+static uint64_t size_of_streams(void)
+{
+    struct stat output;
+    struct stat errors;
+
+    if (fstat(STDOUT_FILENO, &output) != 0 || fstat(STDERR_FILENO, &errors) != 0) {
+        return 0;
+    }
+    return (uint64_t)(output.st_size + (errors.st_ino == output.st_ino ? 0 : errors.st_size));
+}
+
+void cairn_standin_await_output(uint64_t step)
+{
+    const uint64_t total = size_of_streams();
+    double deadline = cairn_monotonic() + STUCK_SECONDS;
+    cairn_awaited_step mark;
+
+    cairn_standin_tell(step, CAIRN_NEWS_OF_STEP);
+    for (uint64_t read = 0; read < total && cairn_monotonic() < deadline && cairn_mark_find(own_standin.pid, &mark);) {
+        if (mark.offsets[0] + mark.offsets[1] > read) {
+            read = mark.offsets[0] + mark.offsets[1];
+            deadline = cairn_monotonic() + STUCK_SECONDS;
+        }
+        (void)poll(NULL, 0, LOOK_MS);
+    }
 }

@@ -113,7 +113,7 @@ static cairn_status read_file(cairn_call *call, const char *option, const char *
         return CAIRN_OK;
     }
     if (cairn_starts_with(path, "/dev/fd/") || strcmp(path, "/dev/stdin") == 0 || strstr(path, "/self/fd/") != NULL) {
-        return cairn_fail(error, CAIRN_E_INVALID, "%s %s: a step cannot read the script's descriptors: write a file",
+        return cairn_fail(error, CAIRN_E_INVALID, "%s %s: Cairn cannot read this from descriptors: write a file",
                           option, path);
     }
     (void)cairn_rundir_numbered(copy, call->step, RUNDIR_TASK_FILE, call->files++, NULL);
@@ -149,7 +149,7 @@ static cairn_status read_named_file(cairn_call *call, cairn_call_option *option,
 static cairn_status refuse(cairn_call *call, const char *name, const char *why, cairn_error *error)
 {
     call->is_unsupported = true;
-    return cairn_fail(error, CAIRN_E_INVALID, "%s is not supported in a checkpointed script: %s", name, why);
+    return cairn_fail(error, CAIRN_E_INVALID, "%s is not supported under Cairn: %s", name, why);
 }
 
 static const cairn_option_row *row_of_variable(const cairn_dialect *dialect, const char *name)
@@ -189,7 +189,7 @@ static cairn_status add_option(cairn_call *call, cairn_call_option option, cairn
     const bool is_variable = call->step == NULL && option.values[0] != NULL && option.values[0][0] == '$';
 
     if (role == OPTION_WAIT && !is_variable && !cairn_parse_u32(option.values[0], 0, 0, &(uint32_t){0})) {
-        return refuse(call, option.name, "a step waits for all its tasks; -K ends them when one fails", error);
+        return refuse(call, option.name, "Cairn waits for all tasks; -K ends them when one fails", error);
     }
     call->informs |= role == OPTION_INFORMS ||
                      (role == OPTION_MPI && option.values[0] != NULL && strcmp(option.values[0], "list") == 0);

@@ -6,7 +6,7 @@ static const char by_files[] = "the ranks' output goes through Cairn: redirect t
 static const char by_cairn[] = "Cairn itself starts, ends and restarts the ranks";
 static const char of_others[] = "it would not describe the mpirun that runs the ranks";
 static const char no_peers[] = "a checkpointed program cannot connect to other jobs";
-static const char not_local[] = "a resumed step would not find the files: put them on a shared file system";
+static const char not_local[] = "a resumed run would not find the files: put them on a shared file system";
 static const char no_debugger[] = "a process that is being debugged cannot be saved";
 
 static const cairn_option_row options[] = {

@@ -3,7 +3,7 @@
 #include "command/supervisor/translation/dialect.h"
 
 static const char own_job[] = "a step runs in the job's own allocation, as its user";
-static const char not_local[] = "a resumed step would not find the copy: put the program on a shared file system";
+static const char not_local[] = "a resumed run would not find the copy: put the program on a shared file system";
 static const char no_container[] = "start the container by `srun apptainer exec IMAGE PROGRAM`";
 static const char no_terminal[] = "a connection to a terminal or a display cannot be saved";
 

@@ -33,8 +33,8 @@ static bool differs_by_host(const expander *e, const char *pattern)
 
 static cairn_status refuse(const cairn_call_option *option, const char *when, cairn_error *error)
 {
-    return cairn_fail(error, CAIRN_E_INVALID, "%s %s is not supported in a checkpointed script%s", option->name,
-                      option->values[0], when);
+    return cairn_fail(error, CAIRN_E_INVALID, "%s %s is not supported under Cairn%s", option->name, option->values[0],
+                      when);
 }
 
 static cairn_status check(const cairn_call_option *option, cairn_error *error)

@@ -5,12 +5,31 @@
 
 #define OPERATORS ";&|(`"
 
+static const cairn_dialect *const of_mpi[] = {&cairn_dialect_mpirun, &cairn_dialect_hydra, &cairn_dialect_intel, NULL};
+
+int cairn_preview_count_values(const char *launcher, const char *option)
+{
+    static const cairn_dialect *const of_slurm[] = {&cairn_dialect_srun, NULL};
+    const cairn_dialect *const *dialect = strcmp(launcher, cairn_dialect_srun.name) == 0 ? of_slurm : of_mpi;
+    int count = -1;
+
+    for (; *dialect != NULL; dialect++) { /* where they differ, the fewest count */
+        const cairn_option_row *const row = cairn_dialect_find(*dialect, option + strspn(option, "-"));
+
+        if (row != NULL && row->role == OPTION_VARIABLE) { /* "NAME=VALUE" may be one word */
+            return 1;
+        }
+        if (row != NULL && (count < 0 || row->values < count)) {
+            count = row->values > 0 ? row->values : 0;
+        }
+    }
+    return count > 0 ? count : 0;
+}
+
 /* The name does not tell which MPI an mpirun belongs to. So its option is refused if one dialect
  * refuses it, and none accepts it. */
 static bool is_refused(const char *launcher, char *const *words, cairn_error *refusal)
 {
-    static const cairn_dialect *const of_mpi[] = {&cairn_dialect_mpirun, &cairn_dialect_hydra, &cairn_dialect_intel,
-                                                  NULL};
     bool is_found = false;
     cairn_error error;
 

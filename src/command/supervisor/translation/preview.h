@@ -9,5 +9,7 @@
 /* Whether a line, joined with its continuations, plainly calls a launcher with such an option.
  * `refusal` then names it. */
 bool cairn_preview_finds_refusal(const char *line, cairn_error *refusal);
+/* How many of the words after this option of a launcher are its values; 0 if it is not known. */
+int cairn_preview_count_values(const char *launcher, const char *option);
 
 #endif

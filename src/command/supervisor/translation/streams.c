@@ -156,8 +156,8 @@ static cairn_status add_output(cairn_translation *t, const cairn_call_option *op
         return CAIRN_OK;
     }
     if (option->program > 0 || (is_labelled && (is_for_each || is_by_host))) {
-        return cairn_fail(error, CAIRN_E_INVALID, "%s %s is not supported in a checkpointed script %s", option->name,
-                          name, option->program > 0 ? "after ':'" : "together with --label");
+        return cairn_fail(error, CAIRN_E_INVALID, "%s %s is not supported under Cairn %s", option->name, name,
+                          option->program > 0 ? "after ':'" : "together with --label");
     }
     if (is_number || is_by_host || (is_for_each && appends(&t->call))) {
         add_own_files(t, name, is_errors ? TASK_OWN_ERRORS : TASK_OWN_OUTPUT);
@@ -222,8 +222,7 @@ static cairn_status parse_style(const cairn_call *call, bool *labels, bool *merg
             *merges = true;
         } else if (strncasecmp(at, "raw", length) != 0) {
             return cairn_fail(error, CAIRN_E_INVALID,
-                              "--output %s: a checkpointed step supports only tag, merge-stderr-to-stdout and raw",
-                              style);
+                              "--output %s: Cairn supports only tag, merge-stderr-to-stdout and raw", style);
         }
     }
     return CAIRN_OK;

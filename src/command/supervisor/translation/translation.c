@@ -194,7 +194,7 @@ static cairn_survey_outcome survey_to_fit(cairn_translation *t)
     if (outcome == SURVEY_DONE) {
         cairn_strings_add(&t->layout.notes,
                           "placement relaxed: the options for hosts, mapping and binding are ignored, and the %u "
-                          "ranks may share cores. As the step was requested, %s",
+                          "ranks may share cores. As it was requested, %s",
                           t->survey.count, reason);
     }
     return outcome;
@@ -531,6 +531,13 @@ int cairn_translate(const cairn_step_request *request, const char *home, cairn_j
     const int status = cairn_survey_stop_status(&t->caller);
 
     return status != 0 ? status : CAIRN_EXIT_STOPPED;
+}
+
+const char *cairn_translation_complaint(cairn_translation *translation)
+{
+    const char *const text = cairn_pack_string(&translation->survey.printed[1]);
+
+    return text != NULL ? text : "";
 }
 
 void cairn_translation_free(cairn_translation *translation)

@@ -33,6 +33,8 @@ int cairn_translate(const cairn_step_request *request, const char *home, cairn_j
 /* For a run that was moved: gives the request those present paths that no translation needs to keep.
  * A command such as sbatch gets all, since what it starts does not have the script's view. */
 cairn_status cairn_translate_paths(const char *step, cairn_step_request *request, cairn_error *error);
+/* What the launcher has last written to standard error, or "". */
+const char *cairn_translation_complaint(cairn_translation *translation);
 void cairn_translation_free(cairn_translation *translation);
 
 #endif
