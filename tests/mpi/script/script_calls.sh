@@ -69,7 +69,7 @@ refused() {
     expect_text "$err" "$2" "$1"
     [ ! -e "$work/continued" ] || fail "$1: the script has continued"
 }
-refused "a launcher in a step" 'mpirun was called by a rank of a step' "mpirun -n 1 sh -c 'mpirun -n 1 true; true'"
+refused "a launcher in a step" 'mpirun was called by a rank of another launcher' "mpirun -n 1 sh -c 'mpirun -n 1 true; true'"
 mkdir "$site/pals"
 for launcher in mpirun_rsh pals/mpiexec; do
     cp /bin/true "$site/$launcher"

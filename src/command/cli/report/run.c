@@ -19,6 +19,7 @@
 #define CHILDREN_DESCRIBED 8U
 #define BODY_BYTES_MAX     REPORT_KIB(768) /* beyond it, no further step or task is described */
 #define HOSTS_READ         64
+#define RANKS_WITH_ERRORS  1024 /* whose standard error is searched */
 #define CHECK_SECONDS      20
 
 static const char *program_of(const cairn_run_record *record)
@@ -258,13 +259,15 @@ static void add_messages(report_document *document, const char *dir, const cairn
     report_end_section(document, "messages of Cairn and the launcher", REPORT_KIB(64));
     if (is_step) {
         (void)cairn_rundir_child(path, dir, RUNDIR_STEP_ERRORS, 0, NULL);
-    } else if (record != NULL) {
-        (void)cairn_rundir_of_run(errors, dir, record->run, RUNDIR_ERRORS, NULL);
-        (void)cairn_rundir_child(path, errors, RUNDIR_RANK_OUTPUT, 0, NULL);
-    } else {
+        report_print_messages(document, path, program);
+    } else if (record == NULL) {
         return;
     }
-    report_print_messages(document, path, program);
+    for (uint32_t rank = 0; !is_step && rank < record->transparent && rank < RANKS_WITH_ERRORS; rank++) {
+        (void)cairn_rundir_of_run(errors, dir, record->run, RUNDIR_ERRORS, NULL);
+        (void)cairn_rundir_child(path, errors, RUNDIR_RANK_OUTPUT, rank, NULL);
+        report_print_messages(document, path, program);
+    }
     report_end_section(document, "such messages on standard error", REPORT_KIB(16));
 }
 

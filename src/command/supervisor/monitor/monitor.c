@@ -169,6 +169,8 @@ static void announce_shutdown(cairn_monitor *m)
     cairn_ranks_update(ranks, m->requests.dir, CAIRN_RANKS_SUMMARY, cairn_monotonic());
     if (m->evidence.plan->program->kind == CAIRN_PROGRAM_UNMODIFIED) {
         plan = "stopping without a snapshot, since the program protects no state";
+    } else if (ranks->joined == 0 && cairn_program_is_native(m->evidence.plan->program)) {
+        plan = "stopping"; /* they may yet join, and be saved */
     } else if (ranks->joined == 0) {
         plan = "stopping without a snapshot, since no rank has joined the job";
     } else if (cairn_ranks_lack_consensus(ranks)) {

@@ -5,6 +5,7 @@
 #include "foundation/base/text.h"
 #include "foundation/os/child.h"
 #include "foundation/os/elf.h"
+#include "foundation/scheduler/scheduler.h"
 
 #include <errno.h>
 #include <sys/resource.h>
@@ -81,14 +82,16 @@ static bool find_executable(const char *const *job, char path[CAIRN_PATH_BYTES])
     return false;
 }
 
-/* Intel's mpirun is a script, which passes its arguments to the Hydra beside it. */
+/* Intel's mpirun is a script, which passes its arguments to the Hydra beside it. Under Grid Engine it
+ * adds a host file, which the translation has to see. */
 bool cairn_typed_find(const char *const *job, char path[CAIRN_PATH_BYTES])
 {
     char found[CAIRN_PATH_BYTES];
     const cairn_step_request call = {.launcher = path, .arguments = {.items = (char *[]){found, NULL}, .count = 1}};
+    const bool adds_hosts = strcmp(cairn_scheduler_current()->name, "Grid Engine") == 0;
 
     return find_executable(job, found) && realpath(found, path) != NULL &&
-           (is_launcher_itself(path) || cairn_step_request_family(&call) == LAUNCHER_INTEL);
+           (is_launcher_itself(path) || (!adds_hosts && cairn_step_request_family(&call) == LAUNCHER_INTEL));
 }
 
 cairn_status cairn_typed_request(const char *const *job, cairn_step_request *request, cairn_error *error)

@@ -274,9 +274,9 @@ __attribute__((constructor(101))) static void replace_launcher(int argc, char **
                "Intel MPI) or Slurm's srun");
     }
     if (control->script.is_step) {
-        refuse(CAIRN_EXIT_USAGE, name,
-               "was called by a rank of a step: only the job script itself can start steps. Call it there, and "
-               "not through another launcher");
+        refuse(
+            CAIRN_EXIT_USAGE, name,
+            "was called by a rank of another launcher, which Cairn cannot save. Call it directly, or in a job script");
     }
     if (control->script.dir[0] == '\0') {
         cairn_self.control->is_script_after_all = true;
