@@ -44,6 +44,7 @@ cat >"$work/mixed" <<'END'
 read -r line && echo "input: ${#line}"
 read -r -t 1000 -p 'name? ' line </dev/tty && echo "name: ${#line}"
 read -r -n 1 -p 'key? ' line </dev/tty && echo "key: $line"
+read -r -s -n 1 line <&2 && echo "pager: $line"
 cat </dev/tty | wc -c
 END
 
@@ -93,6 +94,9 @@ enter Ada
 await_text "$screen" 'key\? '
 press y
 await_text "$screen" 'key: y'
+await "no echo in a pager" is_silent
+press q
+await_text "$screen" 'pager: q'
 await "a reader" program_of 0 cat
 grep -rq ordinary "$dir" || fail "$what: standard input is not in DIR"
 ! grep -r swordfish "$dir" "$screen" || fail "$what: the password is shown or stored"

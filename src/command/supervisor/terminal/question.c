@@ -16,7 +16,7 @@
 #define NAME_BYTES 32
 
 /* Linux admits one reader at a time, and turns away even one that wants no byte. */
-static bool has_blocked_reader(int master)
+bool cairn_question_has_reader(int master)
 {
     int slave = ioctl(master, TIOCGPTPEER, O_RDONLY | O_NONBLOCK | O_NOCTTY | O_CLOEXEC);
     const bool is_taken = slave >= 0 && read(slave, &(char){0}, 0) < 0 && errno == EAGAIN;
@@ -75,5 +75,6 @@ bool cairn_question_is_open(int master, bool has_prompted)
     cairn_modes_off off = {0};
 
     cairn_modes_collect(&off, master);
-    return (off.local & (ECHO | ICANON)) != 0 || has_blocked_reader(master) || has_other_reader(master, has_prompted);
+    return (off.local & (ECHO | ICANON)) != 0 || cairn_question_has_reader(master) ||
+           has_other_reader(master, has_prompted);
 }

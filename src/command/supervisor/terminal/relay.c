@@ -28,6 +28,7 @@ typedef struct program {
     int socket; /* until the masters have arrived */
     int masters[CAIRN_TERMINAL_MASTERS];
     bool has_prompted;
+    size_t input; /* the master that gets the keys, and whose modes count */
     /* The user's terminal has echoed these keys already, so the second echo is left out. */
     char echo[LINE_BYTES];
     size_t echo_at, echo_end;
@@ -89,6 +90,29 @@ static void follow_size(void)
     }
 }
 
+static bool has_own_modes(int master)
+{
+    cairn_modes_off off = {0};
+
+    cairn_modes_collect(&off, master);
+    return off.local != 0;
+}
+
+/* less reads its keys from the terminal of standard error, and keeps them until it restores the
+ * modes. The modes alone prove nothing, since curses sets them too, but reads standard input. */
+static void choose_input(program *p, bool has_keys)
+{
+    if (p->input > 0 && has_own_modes(p->masters[p->input])) {
+        return;
+    }
+    p->input = 0;
+    for (size_t i = 1; i < CAIRN_TERMINAL_MASTERS && p->masters[i] >= 0; i++) {
+        if ((has_keys || has_own_modes(p->masters[i])) && cairn_question_has_reader(p->masters[i])) {
+            p->input = i;
+        }
+    }
+}
+
 static void follow_modes(void)
 {
     cairn_modes_off off = {0};
@@ -97,7 +121,10 @@ static void follow_modes(void)
         return;
     }
     for (size_t i = 0; i < relay.count; i++) {
-        cairn_modes_collect(&off, relay.programs[i].masters[0]);
+        program *const p = &relay.programs[i];
+
+        choose_input(p, false);
+        cairn_modes_collect(&off, p->masters[p->input]);
     }
     cairn_modes_follow(relay.keyboard, off);
 }
@@ -188,7 +215,8 @@ static program *find_asker(void)
     for (size_t i = 0; i < relay.count; i++) {
         program *const p = &relay.programs[i];
 
-        if (p->masters[0] >= 0 && cairn_question_is_open(p->masters[0], p->has_prompted)) {
+        choose_input(p, true);
+        if (p->input > 0 || cairn_question_is_open(p->masters[0], p->has_prompted)) {
             return p;
         }
     }
@@ -206,20 +234,21 @@ static bool has_keys(void)
 /* Passes on one line, since the next may be meant for standard input. */
 static void answer(program *p)
 {
+    const int master = p->masters[p->input];
     char keys[LINE_BYTES];
     struct termios modes;
     const ssize_t got = read(relay.keyboard, keys, sizeof keys);
 
-    if (got < 0 || tcgetattr(p->masters[0], &modes) != 0) {
+    if (got < 0 || tcgetattr(master, &modes) != 0) {
         return;
     }
     show_prompt();
     p->has_prompted = false;
-    (void)!write(p->masters[0], keys, (size_t)got);
+    (void)!write(master, keys, (size_t)got);
     if ((modes.c_lflag & ICANON) != 0 && (got == 0 || keys[got - 1] != '\n')) { /* Ctrl-D has ended the read */
-        (void)!write(p->masters[0], &modes.c_cc[VEOF], 1);
+        (void)!write(master, &modes.c_cc[VEOF], 1);
     }
-    if ((modes.c_lflag & ECHO) != 0 && got > 0) {
+    if ((modes.c_lflag & ECHO) != 0 && got > 0 && p->input == 0) {
         memcpy(p->echo, keys, (size_t)got);
         p->echo_at = 0;
         p->echo_end = (size_t)got;
@@ -268,10 +297,7 @@ static bool receive_masters(program *p)
 
 static void remove_program(program *p)
 {
-    cairn_modes_off off = {0};
-
-    cairn_modes_collect(&off, p->masters[0]);
-    if (off.local != 0) {
+    if (has_own_modes(p->masters[p->input])) {
         cairn_terminal_release();
     }
     close_watched(&p->socket);
