@@ -22,8 +22,10 @@ await_text "$out" 'first begins'
 await_step 1
 for part in "$dir" "$(step_dir 1)"; do
     settings=$(settings_of "$(dir=$part companion_of 0)")
-    [ "$settings" = 'HWLOC_COMPONENTS=-linux:pci,-linux:io HWLOC_PLUGINS_PATH= PMIX_MCA_gds=hash' ] ||
-        fail "the companion of $part has '$settings'"
+    hwloc='HWLOC_COMPONENTS=-linux:pci,-linux:io HWLOC_PLUGINS_PATH='
+    [ "$part" != "$dir" ] ||
+        hwloc='HWLOC_COMPONENTS=synthetic,stop HWLOC_PLUGINS_PATH= HWLOC_SYNTHETIC=package:1 core:1 pu:1'
+    [ "$settings" = "$hwloc PMIX_MCA_gds=hash" ] || fail "the companion of $part has '$settings'"
     settings=$(settings_of "$(dir=$part program_of 0)")
     [ -z "$settings" ] || fail "the program of $part has $settings"
 done
@@ -36,7 +38,7 @@ echo "- a program without a script inherits from its companion, so that one sees
 fresh
 run_transparent -n 1 -- env
 expect_code 0 "env"
-! grep -E '^(HWLOC_|PMIX_MCA_gds=)' "$out" || fail "the program has settings of its companion"
+! grep -E '^(HWLOC_|PMIX_MCA_gds=|UCX_MEM_EVENTS=)' "$out" || fail "the program has settings of its companion"
 
 echo "- MPI_Finalize does not wait for a delayed acknowledgement"
 command -v strace >/dev/null || { left_out "MPI_Finalize: there is no strace" && report; }
