@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
 # On a terminal, Ctrl-C saves a snapshot, and the line that Cairn then prints continues from it.
+# That costs three messages in all, and a recovery one.
 # shellcheck source=tests/basic/common.sh
 . "$(dirname "$0")/common.sh"
 
@@ -29,7 +30,16 @@ expect_code 85 "$what"
 expect_text "$out" "stopped at snapshot [0-9]+[.] To resume: $typed" "$what"
 expect_saved
 type_line "$typed"
+await_progress
+expect_count "$out" 'cairn: ' 3
+
+what="a killed rank"
+kill_program 1
+await_text "$out" 'cairn: rank 1 was killed .*, from snapshot [0-9]+'
 let_finish
+expect_count "$out" 'cairn: ' 5
+expect_text "$out" 'cairn: done in .* 1 restart' "$what"
+expect_no_text "$out" 'cairn: .*(step|script|run:)' "$what"
 expect_results_of "${mpirun[@]}" -n 2 ./solver
 expect_text "$out" "$(tail -n 1 "$results")" "the screen"
 report

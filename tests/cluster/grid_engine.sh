@@ -90,5 +90,5 @@ expect_no_text "$work/log" 'Forwarding|warning' "$what"
 begin_case "qrsh is refused"
 submit "cairn --script sh -c 'qrsh -inherit -V \$HOSTNAME true'" -pe mpi 2
 expect_status 2
-expect_text "$work/log" 'qrsh cannot start the steps of a job script' "$what"
+expect_text "$work/log" 'qrsh is a launcher that Cairn does not support' "$what"
 report

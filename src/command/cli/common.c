@@ -3,6 +3,7 @@
 #include "command/cli/run/task.h"
 #include "command/cli/sbatch/chain.h"
 #include "command/cli/sbatch/index.h"
+#include "command/cli/suggest.h"
 #include "foundation/base/parse.h"
 #include "foundation/rundir/claim/owner.h"
 #include "foundation/rundir/config.h"
@@ -19,7 +20,8 @@
 
 int cairn_cli_fail(const char *command, const cairn_error *error)
 {
-    fprintf(stderr, "cairn: %s: %s\n", command, error->text);
+    cairn_cli_begin_message(command);
+    fprintf(stderr, "%s\n", error->text);
     return cairn_exit_code(error->status);
 }
 

@@ -9,11 +9,27 @@
 #include <stdio.h>
 #include <string.h>
 
+static bool is_command_implied;
+
+void cairn_cli_imply_command(void)
+{
+    is_command_implied = true;
+}
+
+void cairn_cli_begin_message(const char *command)
+{
+    if (is_command_implied) {
+        (void)fputs("cairn: ", stderr);
+    } else {
+        fprintf(stderr, "cairn: %s: ", command);
+    }
+}
+
 int cairn_cli_usage_error(const char *command, const char *format, ...)
 {
     va_list arguments;
 
-    fprintf(stderr, "cairn: %s: ", command);
+    cairn_cli_begin_message(command);
     va_start(arguments, format);
     (void)vfprintf(stderr, format, arguments);
     va_end(arguments);

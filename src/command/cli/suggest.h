@@ -19,4 +19,9 @@ bool cairn_cli_refuse_reserved(const char *word, const char *const *commands);
 /* For a word that is neither a command nor a program. Returns CAIRN_EXIT_USAGE. */
 int cairn_cli_no_such_command(const char *word, const char *const *commands);
 
+/* The user has typed `cairn PROGRAM`, so messages must not name the command that serves it. */
+void cairn_cli_imply_command(void);
+/* Prints "cairn: COMMAND: " on standard error, or only "cairn: " if the command is implied. */
+void cairn_cli_begin_message(const char *command);
+
 #endif

@@ -14,6 +14,7 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <fnmatch.h>
 #include <limits.h>
 #include <poll.h>
 #include <signal.h>
@@ -242,8 +243,31 @@ void cairn_console_forget(cairn_console *console)
 
 /* ---------------------------------------------------------------- lines */
 
+/* Whether a line of the ranks only adds details to another line about the same event. */
+static bool is_detail(const char *data, size_t bytes)
+{
+    static const char *const patterns[] = {"cairn: restarted from snapshot *", "cairn: snapshots: *",
+                                           "cairn: snapshots without a whole copy: *",
+                                           "cairn: rank *: the program was killed (*"};
+    char line[256];
+
+    if (bytes >= sizeof line || memchr(data, '\n', bytes) != data + bytes - 1) {
+        return false;
+    }
+    (void)snprintf(line, sizeof line, "%.*s", (int)bytes, data);
+    for (size_t i = 0; i < CAIRN_COUNT_OF(patterns); i++) {
+        if (fnmatch(patterns[i], line, 0) == 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
 void cairn_console_write_err(cairn_console *console, const char *data, size_t bytes)
 {
+    if (console->is_terse && is_detail(data, bytes)) {
+        return; /* the log has it */
+    }
     if (console->diversion.is_on && bytes > strlen(CAIRN_NOTIFY_PREFIX) &&
         memcmp(data, CAIRN_NOTIFY_PREFIX, strlen(CAIRN_NOTIFY_PREFIX)) == 0) {
         divert(console, cairn_notify_level_of(data, bytes), data, bytes);
@@ -257,11 +281,14 @@ static void print_line(cairn_console *console, cairn_notify_line *line, cairn_no
                        va_list arguments)
 {
     cairn_notify_format(line, level, SOURCE, format, arguments);
+    char shown[sizeof line->text];
+
+    (void)stpcpy(stpcpy(shown, console->is_terse ? CAIRN_NOTIFY_PREFIX : OWN_PREFIX), line->text + line->message);
     if (console->diversion.is_on) {
-        divert(console, level, line->text, line->bytes);
+        divert(console, level, shown, strlen(shown));
     } else {
         end_open_line(console);
-        write_err(console, line->text, line->bytes);
+        write_err(console, shown, strlen(shown));
     }
 }
 

@@ -26,6 +26,7 @@ typedef struct cairn_console {
     FILE *log;        /* DIR/log/mpirun.log; NULL until it is open */
     bool timestamps;  /* in a batch job, Cairn's lines on standard error begin with the time */
     bool is_terminal; /* standard error is one */
+    bool is_terse;    /* the user has typed `cairn COMMAND`: see "Messages" in command-line.md */
     bool shows_bar;
     uint32_t bar_step; /* whose bar is shown; 0: this supervisor's */
     double bar_step_at;
@@ -44,7 +45,8 @@ void cairn_console_close_log(cairn_console *console);
 /* Appends to the log only. */
 void cairn_console_log(cairn_console *console, const char *data, size_t bytes);
 
-/* Prints the line "cairn: run: ..." on standard error and appends it to the log. */
+/* Prints the line "cairn: run: ..." on standard error, without "run: " if the console is terse, and
+ * appends it to the log. */
 void cairn_console_print(cairn_console *console, cairn_notify_level level, const char *format, ...) CAIRN_PRINTF(3, 4);
 /* Records an event of the run with this line as its message, and prints it as a note. An event
  * without a message goes straight to `record`. */

@@ -253,11 +253,11 @@ static void end_at_once(void *context)
         (void)kill(job[i], SIGKILL);
     }
     if (other.process.pid == 0 || (other.process.is_local && other.process.pid == getpid())) {
-        (void)dprintf(lock->messages, "cairn: run: the lease of %s was removed or taken over: the job is killed\n",
+        (void)dprintf(lock->messages, "cairn: the lease of %s was removed or taken over: the job is killed\n",
                       lock->path);
     } else {
         (void)dprintf(lock->messages,
-                      "cairn: run: another `cairn run` (%s) has taken over %s while this one seemed dead: "
+                      "cairn: another `cairn run` (%s) has taken over %s while this one seemed dead: "
                       "the job is killed here, and continues there\n",
                       other.text, lock->path);
     }

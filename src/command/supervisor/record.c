@@ -22,8 +22,13 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-const char *cairn_run_describe_start(const cairn_run *run, cairn_restart_point point)
+const char *cairn_run_describe_start(char text[CAIRN_START_TEXT_BYTES], const cairn_run *run, cairn_restart_point point)
 {
+    /* The ranks warn if they cannot use this one. A snapshot on the hosts may be newer. */
+    if (point.snapshot > 0 && run->console->is_terse && run->record->local == NULL) {
+        (void)snprintf(text, CAIRN_START_TEXT_BYTES, ", from snapshot %llu", (unsigned long long)point.snapshot);
+        return text;
+    }
     if (point.may_exist) {
         return "";
     }
@@ -237,10 +242,14 @@ static void announce_resume(const cairn_run *run, cairn_restart_point point)
     if (options->kind.has_journal && fstat(run->console->out, &out) == 0 && S_ISFIFO(out.st_mode)) {
         (void)cairn_rundir_of_run(output, options->dir, run->record->run, RUNDIR_OUTPUT, NULL);
     }
-    diversion->is_on = options->quiet || options->kind.is_step || (was_on && cairn_identity_is_resubmitted(options));
+    /* `cairn resume` has named the command, and there is nothing to add. */
+    const bool is_known = run->console->is_terse && options->is_resume && point.may_exist && output[0] == '\0';
+
+    diversion->is_on =
+        is_known || options->quiet || options->kind.is_step || (was_on && cairn_identity_is_resubmitted(options));
     cairn_console_print(
         run->console, CAIRN_NOTE, "resuming the unfinished run in %s%s%s%s", options->dir,
-        cairn_run_describe_start(run, point),
+        cairn_run_describe_start((char[CAIRN_START_TEXT_BYTES]){0}, run, point),
         output[0] != '\0' ? ". The pipe gets only new lines, so append them, as with `tee -a`; all output is in " : "",
         output);
     diversion->is_on = was_on;

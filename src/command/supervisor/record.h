@@ -48,7 +48,9 @@ static inline bool cairn_run_uses_resume_arguments(const cairn_run *run)
 }
 
 /* For the end of a message: what the next launch begins with, or "" if that is a snapshot. */
-const char *cairn_run_describe_start(const cairn_run *run, cairn_restart_point point);
+#define CAIRN_START_TEXT_BYTES 48
+const char *cairn_run_describe_start(char text[CAIRN_START_TEXT_BYTES], const cairn_run *run,
+                                     cairn_restart_point point);
 
 /* Checks, before anything is written, that DIR holds no run of another user (CAIRN_E_ACCESS), and
  * that it has no other files under Cairn's names if it is new (CAIRN_E_STATE). */

@@ -42,11 +42,11 @@ void cairn_summary_resumed(const cairn_run *run)
 
     if (run->options->kind.is_script && run->newest_snapshot > 0 && end != NULL && end->state == RUN_FAILED &&
         end->exit_status != 0 && !is_cairns_status(end->exit_status)) {
-        cairn_console_print(run->console, CAIRN_WARNING,
-                            "this run had failed with exit status %llu, and the script resumes from its last "
-                            "snapshot. Steps that "
-                            "have ended are not run again, even if they failed; to begin anew, add --start-over",
-                            (unsigned long long)end->exit_status);
+        cairn_console_print(
+            run->console, CAIRN_WARNING,
+            "this run had failed with exit status %llu, and resumes from its last snapshot. Programs "
+            "that had ended by then are not run again, even if they failed; to begin anew, add --start-over",
+            (unsigned long long)end->exit_status);
     }
 }
 

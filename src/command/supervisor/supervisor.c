@@ -406,7 +406,7 @@ static void announce_restart(supervisor *s, const cairn_launch_plan *plan)
     s->is_failure_unannounced = false;
     (void)snprintf(note, sizeof note, "%s; restart %u of %u%s%s", s->failure.text, s->restarts.count,
                    s->options.restarts, s->hosts.lost.count > 0 ? ", without the hosts that were lost" : "",
-                   cairn_run_describe_start(&s->run, point));
+                   cairn_run_describe_start((char[CAIRN_START_TEXT_BYTES]){0}, &s->run, point));
     cairn_summary_launch(&s->run, plan, point.snapshot, note);
 }
 
@@ -489,6 +489,7 @@ int cairn_supervise(const cairn_run_options *options)
         .console = {.out = STDOUT_FILENO,
                     .err = STDERR_FILENO,
                     .is_terminal = is_terminal,
+                    .is_terse = options->invocation != NULL && options->invocation->in_front != 0,
                     .timestamps = in_allocation && !is_terminal && !is_step,
                     .diversion = {.is_on = is_step || (options->kind.is_part && !is_terminal),
                                   .step = options->step,

@@ -125,7 +125,8 @@ cairn_status cairn_transparent_prepare(const cairn_run *run, cairn_job_output **
     if (status == CAIRN_OK && inherits) {
         cairn_output_allow_repeats(*output, false);
     }
-    if (status == CAIRN_OK && !run->options->quiet && isatty(run->console->out) && cairn_output_has_shown(*output)) {
+    if (status == CAIRN_OK && !run->options->quiet && !run->console->is_terse && isatty(run->console->out) &&
+        cairn_output_has_shown(*output)) {
         cairn_console_print(run->console, CAIRN_NOTE, "the run's earlier output is in %s", path);
     }
     return status;

@@ -114,7 +114,7 @@ void cairn_run_events_conclude(cairn_run_events *events)
     const double time = events->of[events->count - 1].time;
     char cause[400];
 
-    (void)snprintf(cause, sizeof cause, "`cairn run` (%.300s) was killed, or its host has failed",
+    (void)snprintf(cause, sizeof cause, "cairn (%.300s) was killed, or its host has failed",
                    start != NULL && start->text != NULL ? start->text : "unknown process");
     (void)cairn_run_events_add(events, &(cairn_run_event){.kind = RUN_EVENT_FAILURE,
                                                           .time = time,

@@ -153,7 +153,7 @@ static bool is_log(void *context, const char *path)
 static void before_open(void *context, const char *path)
 {
     if (!cairn_streams_before_open(((companion *)context)->streams, path)) {
-        warn(context, "the script has opened its own log, which may still lack the last lines");
+        warn(context, "the job has opened its own log, which may still lack the last lines");
     }
 }
 

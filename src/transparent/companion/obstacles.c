@@ -27,7 +27,7 @@ static void publish(const companion *c, uint32_t rank, const char *cause)
     char text[WARNING_BYTES] = "";
 
     if (cause != NULL && c->is_script) {
-        (void)snprintf(text, sizeof text, "a command of the script cannot be saved: %s", cause);
+        (void)snprintf(text, sizeof text, "a command cannot be saved: %s", cause);
     } else if (cause != NULL) {
         (void)snprintf(text, sizeof text, "rank %u cannot be saved: %s", rank, cause);
     }
@@ -71,8 +71,8 @@ static void report_for_part(const companion *c, const cairn_refusal *found)
     }
     if (c->is_script) {
         cairn_notify(CAIRN_WARNING,
-                     "a command of the script cannot be saved: %s. If the job is interrupted while such a command "
-                     "runs, the script returns to its last snapshot before it, with its files and its log, and "
+                     "a command cannot be saved: %s. If the job is interrupted while such a command "
+                     "runs, it returns to its last snapshot before it, with its files and its log, and "
                      "repeats what came after. The work before that is kept",
                      found->cause.text);
     } else {

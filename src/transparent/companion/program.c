@@ -487,7 +487,7 @@ static program_state judge_script(companion *c)
         return PROGRAM_DONE_WITHOUT_MPI;
     }
     own->failure = (cairn_ending){.status = exit_status, .is_own = true};
-    (void)snprintf(own->failure.text, sizeof own->failure.text, "the script ended with exit status %d", exit_status);
+    (void)snprintf(own->failure.text, sizeof own->failure.text, "the command ended with exit status %d", exit_status);
     return PROGRAM_FAILED;
 }
 

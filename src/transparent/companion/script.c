@@ -131,8 +131,8 @@ static void warn_of_filter(companion *c, const char *name)
     char text[WARNING_BYTES];
 
     (void)snprintf(text, sizeof text,
-                   "%s, which reads from a pipe, was killed %.0f s after the script had ended, so its output "
-                   "may be incomplete. To let it finish, wait for it in the script",
+                   "%s, which reads from a pipe, was killed %.0f s after the command had ended, so its output "
+                   "may be incomplete. To let it finish, the command must wait for it",
                    name, FILTER_SECONDS);
     obstacles_warn(c, CAIRN_WARNING, text);
 }

@@ -42,7 +42,7 @@ static cairn_status read_options(broadcast *b, int argc, char **argv, cairn_erro
     for (int option; (option = getopt_long(argc, argv, "C::F:fj:ps:t:v", options, NULL)) != -1;) {
         if (option == '?' || (option == OPTION_SEND_LIBS && (optarg == NULL || optarg[0] != 'n')) ||
             (option == 'j' && (job == NULL || strcmp(optarg, job) != 0))) {
-            return cairn_fail(error, CAIRN_E_INVALID, "the option %s is not supported in a checkpointed script",
+            return cairn_fail(error, CAIRN_E_INVALID, "the option %s is not supported under Cairn",
                               option == '?'   ? argv[optind - 1]
                               : option == 'j' ? "--jobid"
                                               : "--send-libs");

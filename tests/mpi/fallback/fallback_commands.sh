@@ -14,9 +14,9 @@ begin_case "two commands on a GPU, with a stop and a kill" first second <<'EOF'
 "$gpu" second
 EOF
 await_command first
-await_text "$err" "a command of the script cannot be saved: .*$device.* The work before that is kept$"
+await_text "$err" "a command cannot be saved: .*$device.* The work before that is kept$"
 interrupt stop
-expect_text "$room/stop.err" "no last snapshot was taken: a command of the script cannot be saved: .*$device" "$what"
+expect_text "$room/stop.err" "no last snapshot was taken: a command cannot be saved: .*$device" "$what"
 await_again first
 open_gate first
 await_command second
@@ -78,7 +78,7 @@ begin_case "one obstacle follows another" first second <<'EOF'
 "$unforeseen" second
 EOF
 await_command first
-await_text "$err" 'a command of the script cannot be saved: .*netlink'
+await_text "$err" 'a command cannot be saved: .*netlink'
 open_gate first
 await_command second
 rm "$room/gate-first" # it would hang if it ran again

@@ -90,9 +90,9 @@ pattern_of() {
 # Progress is printed when a run takes long, and a notice when a recovery takes more than a second.
 # That a run is protected is said only if it lasts beyond its first snapshot.
 seen() {
-    sed -E '/^cairn: run: +([0-9]+%|step [0-9])/d; s/[[:space:]]+$//
-        /^cairn: run: this run is protected: /d
-        /^cairn: run: rank [0-9]+ died; the job is relaunched unless /d' "$1"
+    sed -E '/^cairn:( run:)? +([0-9]+%|step [0-9])/d; s/[[:space:]]+$//
+        /^cairn:( run:)? this run is protected: /d
+        /^cairn:( run:)? rank [0-9]+ died; the job is relaunched unless /d' "$1"
 }
 
 # A sign, a plural and the unit of a time or a size vary with their number.

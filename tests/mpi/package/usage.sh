@@ -28,7 +28,7 @@ says 2 'status: this command of Cairn goes before its options' --dir x status
 says 2 'the command is missing' -n 2 A=1
 says 2 'CAIRN_INTERVAL=5: Cairn'"'s own variables go before" CAIRN_INTERVAL=5 true
 says 2 'module: this is a command of your shell' module load x
-says 2 '--intervl: no such option; did you mean --interval?' --intervl 3 true
+says 2 'cairn: --intervl: no such option; did you mean --interval?' --intervl 3 true
 says 2 'frobnicate: no such command (' frobnicate
 says 2 '--intervl: no such option; did you mean --interval?' run --intervl 3 -- true
 says 2 '--s: ambiguous; it could be --spares, --script, --start-over, --survive, --srun-args' run --s -- true

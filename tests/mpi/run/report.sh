@@ -60,7 +60,7 @@ find "$dir" -printf '%p %s %T@ %C@\n' >"$room/before"
 make_report "failed" "$dir"
 find "$dir" -printf '%p %s %T@ %C@\n' | cmp - "$room/before" || fail "the report has changed DIR"
 for wanted in "$("$cairn" --version | tr '()' '..')" "^kernel: $(uname -r | tr + .)" '^Max open files' \
-    '^setting: CAIRN_KEEP=3' 'the script ended with exit status 139' '^step 1: failed with exit status 139' \
+    '^setting: CAIRN_KEEP=3' 'the command ended with exit status 139' '^step 1: failed with exit status 139' \
     'mpirun -n 1 -x password=\.\.\. \./crash \[2 words left out\]' '^cairn: run: rank 0 crashed \(signal 11' \
     '"event":"failure"' '^the run resumes from snapshot' ' snapshots/[0-9]+/snapshot.h5$'; do
     expect_text "$file" "$wanted" "failed"

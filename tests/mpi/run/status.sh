@@ -78,7 +78,7 @@ until_true 10 awk -v t="$(date +%s)" -F '[:,]' '{ exit !($4 > t + 1) }' cairn-he
 must_kill "$pid"
 after=$(date -u +%FT%T.999)
 await_status cairn-heat '"state":"failed"'
-expect_status cairn-heat "\"cause\":\".cairn run. \\(process $pid on [^)]*\\) was killed" '"exit_status":null' \
+expect_status cairn-heat "\"cause\":\"cairn \\(process $pid on [^)]*\\) was killed" '"exit_status":null' \
     '"resume":"[^"]*cairn resume cairn-heat"'
 ended=$(sed 's/.*"ended":"\([^Z]*\).*/\1/' "$room/json")
 [[ $before < $ended && ! $after < $ended ]] || fail "$what: at $ended, and not between $before and $after"

@@ -73,7 +73,7 @@ refused "a launcher in a step" 'mpirun was called by a rank of another launcher'
 mkdir "$site/pals"
 for launcher in mpirun_rsh pals/mpiexec; do
     cp /bin/true "$site/$launcher"
-    refused "$launcher" "$launcher cannot start the steps of a job script" "$site/$launcher -n 1 true"
+    refused "$launcher" "$launcher is a launcher that Cairn does not support" "$site/$launcher -n 1 true"
 done
 
 what="a script that cannot be saved, with a step that can"

@@ -37,7 +37,7 @@ what="a script that has failed"
 touch "$gates/success"
 run_transparent -- "$job"
 expect_code 0 "$what"
-expect_text "$err" 'warning: .*Steps that have ended are not run again' "$what"
+expect_text "$err" 'warning: .*Programs that had ended by then are not run again' "$what"
 [ "$(cat "$work"/*=*/log.0 | wc -l)" = 60 ] || fail "$what: a step has run twice"
 [ "$(du -sk "$dir/steps" | cut -f1)" -lt 300 ] || fail "$what: the steps have left $(du -a "$dir/steps")"
 

@@ -137,7 +137,7 @@ for launcher in pbsdsh 'qrsh -V' blaunch jsrun 'flux run'; do
     write_job <<<"$launcher -n 1 true; touch continued"
     run_transparent --script -- "$job"
     expect_code 2 "$launcher"
-    expect_text "$err" "${launcher% *} cannot start the steps of a job script" "$launcher"
+    expect_text "$err" "${launcher% *} is a launcher that Cairn does not support" "$launcher"
     [ ! -e "$work/continued" ] || fail "$launcher: the script has continued"
 done
 

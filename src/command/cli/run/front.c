@@ -193,6 +193,8 @@ int cairn_cli_front(int argc, char **argv, const char *const *commands)
 {
     run_settings settings = run_default_settings(&cairn_run_usage);
     cairn_strings job = {0};
+
+    cairn_cli_imply_command();
     int status = run_read_options(&settings, argc, argv, NULL);
 
     if (status == RUN_CONTINUE) {

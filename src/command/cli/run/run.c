@@ -8,6 +8,7 @@
 #include "command/cli/run/script.h"
 #include "command/cli/run/task.h"
 #include "command/cli/sbatch/contents.h"
+#include "command/cli/suggest.h"
 #include "command/supervisor/launcher/carrier.h"
 #include "command/supervisor/launcher/script.h"
 #include "command/supervisor/restart/origin.h"
@@ -173,7 +174,7 @@ static int leave_requeued_script(command_line *line)
         return CONTINUE;
     }
     if (cairn_requeued_read(options->dir, &requeued, &error) != CAIRN_OK) {
-        fprintf(stderr, "cairn: %s: %s\n", line->settings.usage->name, error.text);
+        (void)cairn_cli_fail(line->settings.usage->name, &error);
         return CAIRN_EXIT_NO_SNAPSHOT;
     }
     options->start_over = requeued.is_pending;
@@ -539,8 +540,8 @@ int run_start(const run_settings *settings)
             cairn_debug_end();
             return status;
         }
-        fprintf(stderr, "cairn: %s: starting again %s\n", settings->usage->name,
-                mode == RUN_AS_SCRIPT ? "with --script" : "in every rank");
+        cairn_cli_begin_message(settings->usage->name);
+        fprintf(stderr, "starting again %s\n", mode == RUN_AS_SCRIPT ? "with --script" : "in every rank");
         next.run.has_changed_mode = true;
     }
 }

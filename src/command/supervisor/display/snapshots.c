@@ -103,9 +103,11 @@ void cairn_snapshot_display_announce(cairn_snapshot_display *display, const cair
         return;
     }
     const cairn_run_event *const first = &events->of[display->searched];
+    const cairn_run_event *const stop = cairn_run_events_last(events, RUN_EVENT_STOP);
 
     display->has_announced = true;
-    if (!is_of_this_supervisor(events, first)) {
+    /* A stop reports its snapshot itself. */
+    if (!is_of_this_supervisor(events, first) || (stop != NULL && is_of_this_supervisor(events, stop))) {
         return;
     }
     if (first->level == RUN_LEVEL_SHARED) {

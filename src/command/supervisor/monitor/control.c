@@ -57,7 +57,7 @@ bool cairn_monitor_control_forbids_start(const cairn_run_options *options, cairn
                             options->dir);
         return true;
     }
-    if (kind == CAIRN_STOP_FOR_GOOD) {
+    if (kind == CAIRN_STOP_FOR_GOOD && !console->is_terse) {
         cairn_console_print(console, CAIRN_NOTE, "cleared an earlier stop request from `cairn stop` (%s)", by);
     }
     return false;

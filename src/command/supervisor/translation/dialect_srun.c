@@ -54,9 +54,9 @@ static const cairn_option_row options[] = {
     {OPTION_REFUSED, 0, " pty x11 ", no_terminal},
     {OPTION_REFUSED, 0, " container container-id runtime ", no_container},
     {OPTION_REFUSED, 0, " container-image container-name singularity-container ", no_container}, /* of plugins */
-    {OPTION_REFUSED, 0, " async parsable ", "a step lasts as long as its srun: start that with &"},
-    {OPTION_REFUSED, 0, " ignore-signals ", "Cairn passes the script's signals on to the step"},
-    {OPTION_REFUSED, 0, " signal ", "Cairn stops and resumes the step at the time limit, without a signal"},
+    {OPTION_REFUSED, 0, " async parsable ", "the tasks last as long as their srun: start that with &"},
+    {OPTION_REFUSED, 0, " ignore-signals ", "Cairn passes signals on to the tasks"},
+    {OPTION_REFUSED, 0, " signal ", "Cairn stops and resumes the tasks at the time limit, without a signal"},
     {0},
 };
 

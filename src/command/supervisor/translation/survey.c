@@ -305,7 +305,7 @@ cairn_survey_outcome cairn_survey_run(cairn_launcher_survey *survey, const cairn
     }
     while (!is_complete && cairn_survey_stop_status(survey->caller) == 0 && !has_ended(survey)) {
         cairn_long_wait_tick(&wait, command->arguments.items[0], survey->pid,
-                             holds ? "to get the step's resources" : "to place the ranks");
+                             holds ? "to get the resources" : "to place the ranks");
         is_complete = survey->notices > 0 && survey->notices >= survey->count;
         if (!is_complete && holds && cairn_monotonic() > next_look) {
             is_complete = has_all_reports(survey, cairn_dialect_of(request));

@@ -379,9 +379,9 @@ static cairn_status check_allocation(const cairn_translation *t, cairn_error *er
                           "Cairn can run it only within a job: get one with salloc, or use `cairn sbatch`");
     }
     return cairn_value_in(&t->present.known, cairn_scheduler_variable_name(SCHEDULER_JOB_ID)) != NULL
-               ? cairn_fail(error, CAIRN_E_STATE, "the script calls srun, so it must be resumed in a Slurm job")
+               ? cairn_fail(error, CAIRN_E_STATE, "the run uses srun, so it must be resumed in a Slurm job")
                : cairn_fail(error, CAIRN_E_INVALID,
-                            "a checkpointed script can call srun only within a job: submit it with `cairn sbatch`");
+                            "under Cairn, srun works only within a job: use salloc, or `cairn sbatch`");
 }
 
 /* A recovery in place may move a rank to another host, away from the files of earlier steps. */

@@ -269,9 +269,10 @@ __attribute__((constructor(101))) static void replace_launcher(int argc, char **
     }
     const char *const name = basename(argv[0]);
     if (kind == UNSUPPORTED) {
-        refuse(CAIRN_EXIT_USAGE, strcmp(name, basename(path)) == 0 ? path : name, /* qrsh is a link to qsh */
-               "cannot start the steps of a job script: use Open MPI's mpirun, Hydra's mpiexec.hydra (MPICH, MVAPICH, "
-               "Intel MPI) or Slurm's srun");
+        refuse(
+            CAIRN_EXIT_USAGE, strcmp(name, basename(path)) == 0 ? path : name, /* qrsh is a link to qsh */
+            "is a launcher that Cairn does not support: use Open MPI's mpirun, Hydra's mpiexec.hydra (MPICH, MVAPICH, "
+            "Intel MPI) or Slurm's srun");
     }
     if (control->script.is_step) {
         refuse(

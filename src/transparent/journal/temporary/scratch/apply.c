@@ -266,7 +266,7 @@ static cairn_status create(rebuilding *r, const jn_scratch_item *item)
     }
     return failure == 0 ? status
                         : cairn_fail(r->error, CAIRN_E_BUSY,
-                                     "the temporary %s %s cannot be restored on %s: %s. The script remembers that "
+                                     "the temporary %s %s cannot be restored on %s: %s. The job remembers that "
                                      "name, so resume where it can be created",
                                      S_ISDIR(item->mode) ? "directory" : "file", item->path, cairn_host_name(host),
                                      strerror(failure));

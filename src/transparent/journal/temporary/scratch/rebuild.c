@@ -92,7 +92,7 @@ static cairn_status make_site_directories(const rebuilding *r)
 
         if (failure != 0 && scratch->place == JN_SCRIPT_PLACE) {
             status = jn_scratch_object(r->journal, r->force, r->error,
-                                       "the script remembers the directory %.200s of its first job, which cannot be "
+                                       "the job remembers the directory %.200s of its first job, which cannot be "
                                        "created on %.40s: %s. Have it created",
                                        directory, cairn_host_name(host), strerror(failure));
         }
