@@ -4,6 +4,7 @@
 #include "foundation/os/host/features.h"
 #include "foundation/os/proc.h"
 #include "foundation/os/time.h"
+#include "foundation/rundir/originals.h"
 #include "transparent/journal/intercept/actions.h"
 #include "transparent/journal/intercept/forks.h"
 #include "transparent/journal/intercept/memory.h"
@@ -30,9 +31,16 @@ static void warn(const cairn_journal *journal, const char *reason, const char *c
 }
 
 /* Gives up rolling back to the last cut, and tells the user. Returns 0, or an errno if not even
- * that can be recorded. */
+ * that can be recorded. A rehearsal never gives up, since it must put all files back. */
 static int give_up(cairn_journal *journal, const char *reason)
 {
+    if (cairn_is_rehearsed(journal->directory)) {
+        if (!atomic_load(&journal->is_halted)) {
+            (void)cairn_fail(&journal->halt, CAIRN_E_ACCESS, "%s, so the rehearsal could not put files back", reason);
+            atomic_store(&journal->is_halted, true);
+        }
+        return EPERM;
+    }
     if (journal->writer->is_broken) {
         return 0;
     }

@@ -5,6 +5,7 @@
 #include "foundation/base/array.h"
 #include "foundation/base/parse.h"
 #include "foundation/base/text.h"
+#include "foundation/rundir/originals.h"
 
 #include <strings.h>
 #include <unistd.h>
@@ -135,7 +136,8 @@ static void add_own_files(cairn_translation *t, const char *name, cairn_task_fie
         cairn_pack_u8(&path, (uint8_t)field);
         expand(&t->survey.tasks[i], is_number ? "/dev/null" : name, false, false, &path);
         /* The task reports what is wrong with the file. */
-        if (!is_number && !appends(&t->call) && cairn_pack_string(&path) != NULL) {
+        if (!is_number && !appends(&t->call) && cairn_pack_string(&path) != NULL &&
+            cairn_originals_save_output(t->dir, (const char *)path.data + 1, &(cairn_error){0}) == CAIRN_OK) {
             (void)!truncate(cairn_workdir_outside(&t->workdir, (const char *)path.data + 1, outside), 0);
         }
         cairn_strings_take(&t->survey.tasks[i], &path);

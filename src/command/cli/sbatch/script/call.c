@@ -1,6 +1,7 @@
 #include "command/cli/sbatch/script/call.h"
 
 #include "command/cli/sbatch/script/parts.h"
+#include "foundation/rundir/originals.h"
 
 #include <strings.h>
 
@@ -46,6 +47,9 @@ cairn_status script_call_execute(const char *step, const cairn_step_request *req
     script_call call = {.step = step, .request = request, .start = cairn_scheduler_this_start()};
     cairn_status status;
 
+    if (cairn_is_rehearsed(step)) {
+        return cairn_fail(error, CAIRN_E_ACCESS, "the script calls %s, which a rehearsal could not take back", name);
+    }
     (void)cairn_step_locate(step, call.dir, &(uint64_t){0});
     (void)fields_read(call.dir, RUNDIR_SBATCH_STATE, &call.state, NULL);
     if (fields_equal(&call.state, "job", call.start.id)) {
