@@ -1,40 +1,55 @@
 /* `cairn rehearse`: its options, which include those of `cairn run`, and its help. */
 #include "command/cli/cli.h"
-#include "command/cli/rehearse/rehearse.h"
+#include "command/cli/rehearse/unmodified/unmodified.h"
+#include "command/cli/run/detect.h"
 #include "command/supervisor/launcher/inspect.h"
+#include "command/supervisor/launcher/program.h"
 #include "foundation/base/array.h"
 #include "foundation/os/child.h"
+#include "foundation/os/file.h"
+
+#include <sys/stat.h>
 
 #define STEP_MAX    1e18
 #define REFUSE(...) cairn_cli_usage_error("rehearse", __VA_ARGS__)
 
 static const cairn_usage_row rows[] = {
+    USAGE_TIME("time", 0, rehearse_settings, seconds, 1e-3, 1e9,
+               "end each run after this time (default 1m; for named state, see --until)"),
+    USAGE_STRING("ignore", 0, rehearse_settings, ignore, "NAMES", USAGE_TEXT,
+                 "do not compare these files, as in '*.log,tmp', or these named states"),
+    USAGE_STRING("ignore-lines", 0, rehearse_settings, ignore_lines, "REGEX", USAGE_TEXT,
+                 "do not compare the lines that match"),
+    USAGE_BOOL("keep-files", 0, rehearse_settings, keep_files, "keep the output and the results of the runs"),
+    USAGE_BOOL("restore", 0, rehearse_settings, restore,
+               "only put back the files of a rehearsal that a crash has ended"),
+    USAGE_BOOL("json", 0, rehearse_settings, json, "print the result as JSON"),
+    USAGE_HELP('h'),
+
+    USAGE_HEADING("For named state"),
     USAGE_UNSIGNED("at", 0, rehearse_settings, at, "STEP", 0, STEP_MAX,
                    "restart from this step and from the next one (default: halfway to the last step)"),
     USAGE_UNSIGNED("until", 0, rehearse_settings, until, "STEP", 1, STEP_MAX,
                    "the last step that is compared (default: after 1000 steps or 5 s, counted from --at, but at least "
                    "6 steps; or the program's last one)"),
-    USAGE_TIME("time", 0, rehearse_settings, seconds, 1e-3, 1e9, "take the last step after this time instead"),
     USAGE_UNSIGNED("restart-ranks", 0, rehearse_settings, restart_ranks, "N", 1, 1e6,
                    "restart on this number of ranks; only slabs and replicated values are compared then"),
-    USAGE_STRING("ignore", 0, rehearse_settings, ignore, "NAMES", USAGE_TEXT,
-                 "do not compare these states, such as timers; separated by commas"),
-    USAGE_BOOL("keep-files", 0, rehearse_settings, keep_files, "keep the snapshots and the output of the runs"),
-    USAGE_BOOL("json", 0, rehearse_settings, json, "print the result as JSON"),
-    USAGE_HELP('h'),
     USAGE_END,
 };
 
 static const cairn_usage_status statuses[] = {
-    {VERDICT_EXACT, "the restart is exact"},
-    {VERDICT_DIFFERS, "the restart differs, or fails"},
+    {VERDICT_EXACT, "the resumed job gives the same results"},
+    {VERDICT_DIFFERS, "the resumed job differs or fails, or the job cannot be saved"},
     {CAIRN_EXIT_USAGE, "wrong usage"},
-    {VERDICT_UNREPEATABLE, "two undisturbed runs differ already"},
-    {VERDICT_UNKNOWN, "no result: the program fails, has too few steps, or names no state"},
+    {VERDICT_UNREPEATABLE, "some results cannot be judged, as when two undisturbed runs differ already"},
+    {VERDICT_UNKNOWN, "no result: the job fails, is too short, or leaves nothing to compare"},
+    {VERDICT_UNFINISHED, "no difference so far, but the job has not ended within --time"},
+    {VERDICT_UNRESTORED, "not all files were put back; see --restore"},
     {0, NULL},
 };
 
 static const cairn_usage_entry examples[] = {
+    {"cairn rehearse mpirun -n 4 ./solver small.dat", "Find out whether an unmodified program works with Cairn:"},
     {"cairn rehearse -n 4 -- ./solver input.dat", "Check that the solver names all of its state:"},
     {"cairn rehearse -n 4 --restart-ranks 3 --at 50 --until 200 -- heat", "Choose the steps, and restart on 3 ranks:"},
     {NULL, NULL},
@@ -42,13 +57,14 @@ static const cairn_usage_entry examples[] = {
 
 const cairn_usage cairn_rehearse_usage = {
     .name = "rehearse",
-    .summary = "check that a program restarts exactly, and so names all its state",
-    .synopsis = "cairn rehearse [OPTIONS] -- JOB [ARGS]",
-    .about = "Run the job to a later step twice, restart it from two snapshots on the way, and compare all named state "
-             "bit by bit. This finds a forgotten array, buffers that are swapped without cairn_region_move, and a "
-             "random generator that is not saved. It cannot find state that does not affect the named state within "
-             "these steps.\n"
-             "The job starts up to four times in the current directory, and writes its own files each time.",
+    .summary = "kill and resume a job, and compare it with an undisturbed one",
+    .synopsis = "cairn rehearse [OPTIONS] COMMAND [ARGS]\ncairn rehearse [OPTIONS] -- JOB [ARGS]",
+    .about =
+        "Run COMMAND three times, and kill and resume it in the second run. Then compare the exit status, standard "
+        "output and files, except for timings. The files that it changes are put back after each run.\n"
+        "A JOB with named state is restarted from two snapshots instead, and that state is compared bit by bit, which "
+        "finds what the program has forgotten to name. It starts up to four times, and its files are NOT put back. "
+        "After -n or --, a script or a serial program is taken for such a job, unless you give --transparent.",
     .rows = rows,
     .notes = "The options of `cairn run` are accepted too. Those for intervals, failures and resuming do not apply. "
              "The runs use a temporary directory beside DIR, or in the current one; DIR itself is not touched.",
@@ -103,8 +119,8 @@ static void choose_passed(rehearse_settings *settings)
                                       "spares", "copies", "survive", "kill", "start-over", "other-input", "grace",
                                       "obey-stop", "take-over", "unless-done", "costs", "resume-with", "undo-files"))) {
             (void)cairn_text_append(unused, sizeof unused, " --%.*s", (int)strcspn(item, "="), item);
-        } else if (!has_name(item, CAIRN_ARGV("at", "until", "time", "restart-ranks", "ignore", "keep-files", "json",
-                                              "dir", "quiet"))) {
+        } else if (!has_name(item, CAIRN_ARGV("at", "until", "time", "restart-ranks", "ignore", "ignore-lines",
+                                              "keep-files", "json", "dir", "quiet"))) {
             cairn_strings_add(&settings->passed, "%s", item);
         }
     }
@@ -113,15 +129,84 @@ static void choose_passed(rehearse_settings *settings)
     }
 }
 
-static int check(const rehearse_settings *settings)
+static cairn_inspection inspect_program(const char *const *job)
+{
+    const char *const name = *run_program_of(job);
+    char path[CAIRN_PATH_BYTES];
+    char here[CAIRN_PATH_BYTES];
+    const bool is_found = cairn_find_in_path(name, path) ||
+                          cairn_find_in_path(cairn_path_join(here, ".", name), path) || cairn_find_own_job(name, path);
+
+    return cairn_inspect(is_found ? path : name, &(cairn_elf){0});
+}
+
+/* The Python module loads libcairn only when the script runs. */
+static bool imports_cairn(const char *path)
+{
+    char text[16384];
+    struct stat about;
+
+    return stat(path, &about) == 0 && S_ISREG(about.st_mode) && cairn_file_read_start(path, text, sizeof text) > 0 &&
+           (strstr(text, "import cairn") != NULL || strstr(text, "from cairn ") != NULL);
+}
+
+static bool has_options_for_steps(const rehearse_settings *settings)
+{
+    return settings->at != NO_STEP || settings->until != NO_STEP || settings->restart_ranks > 0 ||
+           settings->run.run.from != NULL || settings->run.run.from_finished;
+}
+
+/* A wrapper may hide a program with named state. So where the job shows nothing, the form of the
+ * command line decides: -n and "--" are those of `cairn run`. */
+static bool is_unmodified(const rehearse_settings *settings, bool is_separated)
+{
+    const char *const *const job = settings->run.run.job;
+
+    if (settings->run.transparent || settings->run.script || run_detect_mode(job, false) == RUN_AS_SCRIPT) {
+        return true;
+    }
+    const cairn_inspection found = inspect_program(job);
+
+    if (found.uses_cairn || found.uses_mpi) {
+        return !found.uses_cairn;
+    }
+    for (const char *const *word = job; *word != NULL; word++) {
+        if (imports_cairn(*word)) {
+            return false;
+        }
+    }
+    return !is_separated && settings->run.run.ranks == 0 && !has_options_for_steps(settings);
+}
+
+static int check_unmodified(rehearse_settings *settings)
+{
+    const char *const *const job = settings->run.run.job;
+    char why[120];
+
+    if (inspect_program(job).uses_cairn) {
+        return REFUSE("%s is linked with Cairn, and saves its own state: cairn rehearse -n N -- JOB [ARGS]",
+                      *run_program_of(job));
+    }
+    if (has_options_for_steps(settings)) {
+        return REFUSE("--at, --until, --restart-ranks and --from are for programs with named state");
+    }
+    const int failure = settings->ignore_lines != NULL
+                            ? regcomp(&settings->ignored_lines, settings->ignore_lines, REG_EXTENDED | REG_NOSUB)
+                            : 0;
+
+    if (failure != 0) {
+        (void)regerror(failure, &settings->ignored_lines, why, sizeof why);
+        return REFUSE("--ignore-lines %s: %s", settings->ignore_lines, why);
+    }
+    return RUN_CONTINUE;
+}
+
+static int check_named(const rehearse_settings *settings)
 {
     const cairn_run_options *const options = &settings->run.run;
 
-    if (options->job[0] == NULL) {
-        return REFUSE("the job is missing: cairn rehearse [OPTIONS] -- JOB [ARGS]");
-    }
-    if (settings->run.transparent || settings->run.script) {
-        return REFUSE("--transparent saves whole processes, so there is no named state to check");
+    if (settings->ignore_lines != NULL) {
+        return REFUSE("--ignore-lines is for unmodified programs: add --transparent if this is one");
     }
     if (options->from_finished) {
         return REFUSE("--from-finished: a rehearsal does not use DIR; give --from DIR");
@@ -132,16 +217,25 @@ static int check(const rehearse_settings *settings)
     if (settings->until != NO_STEP && settings->seconds > 0.0) {
         return REFUSE("give --until or --time, not both");
     }
-    const cairn_inspection found = cairn_inspect(options->job[0], &(cairn_elf){0});
+    return RUN_CONTINUE;
+}
 
-    return found.uses_mpi && !found.uses_cairn
-               ? REFUSE("%s is not linked with Cairn, so it names no state", options->job[0])
-               : RUN_CONTINUE;
+/* Whether the word is an option whose value is the next word. */
+static bool takes_value(const cairn_usage *usage, const char *word)
+{
+    for (const cairn_usage_row *row = usage->rows; cairn_starts_with(word, "--") && row->kind != USAGE_IS_END; row++) {
+        if (row->kind == USAGE_IS_OPTION && strcmp(row->name, word + 2) == 0) {
+            return row->value != NULL;
+        }
+    }
+    return strcmp(word, "-n") == 0 || strcmp(word, "-np") == 0;
 }
 
 static int read_options(rehearse_settings *settings, int argc, char **argv)
 {
-    for (int i = 1; i < argc && strcmp(argv[i], "--") != 0; i++) {
+    /* The help omits the options of `cairn run`. A -h after the command is the command's. */
+    for (int i = 1; i < argc && argv[i][0] == '-' && strcmp(argv[i], "--") != 0;
+         i += takes_value(settings->run.usage, argv[i]) ? 2 : 1) {
         if (strcmp(argv[i], "-h") == 0 || strcmp(argv[i], "--help") == 0 || cairn_starts_with(argv[i], "--help=")) {
             const char *const equals = strchr(argv[i], '=');
 
@@ -151,8 +245,20 @@ static int read_options(rehearse_settings *settings, int argc, char **argv)
     }
     const int status = run_read_options(&settings->run, argc, argv, NULL);
 
+    if (status != RUN_CONTINUE) {
+        return status;
+    }
     settings->run.run.job = (const char *const *)argv + optind;
-    return status == RUN_CONTINUE ? check(settings) : status;
+    if (settings->restore) {
+        settings->is_unmodified = true;
+        return optind < argc || settings->json ? REFUSE("--restore takes no command, and prints no JSON")
+                                               : RUN_CONTINUE;
+    }
+    if (optind == argc) {
+        return REFUSE("the command is missing: cairn rehearse [OPTIONS] COMMAND [ARGS]");
+    }
+    settings->is_unmodified = is_unmodified(settings, strcmp(argv[optind - 1], "--") == 0);
+    return settings->is_unmodified ? check_unmodified(settings) : check_named(settings);
 }
 
 int cairn_cli_rehearse(int argc, char **argv)
@@ -171,7 +277,10 @@ int cairn_cli_rehearse(int argc, char **argv)
         fprintf(stderr, "cairn: rehearse: out of memory\n");
         status = VERDICT_UNKNOWN;
     }
-    status = status == RUN_CONTINUE ? rehearse(&settings) : status;
+    if (status == RUN_CONTINUE) {
+        status = settings.is_unmodified ? rehearse_unmodified(&settings) : rehearse(&settings);
+    }
+    regfree(&settings.ignored_lines);
     cairn_strings_free(&settings.passed);
     cairn_strings_free(&settings.run.given);
     free(all);

@@ -43,6 +43,32 @@ int rehearse_caught_signal(void)
     return caught;
 }
 
+int rehearse_await(pid_t child)
+{
+    running = (sig_atomic_t)child;
+    if (caught != 0) {
+        pass_on(caught);
+    }
+    const int status = cairn_child_wait(child);
+
+    running = 0;
+    return status;
+}
+
+const char *rehearse_parent(char parent[CAIRN_PATH_BYTES], const rehearse_settings *settings)
+{
+    const char *const given = settings->run.run.dir != NULL ? settings->run.run.dir : cairn_config_text(CONFIG_DIR);
+    char dir[CAIRN_PATH_BYTES] = "";
+
+    if (given != NULL && realpath(given, dir) == NULL) {
+        (void)cairn_path_format(dir, NULL, "%s", given);
+    }
+    for (size_t length = strlen(dir); length > 1 && dir[length - 1] == '/';) {
+        dir[--length] = '\0';
+    }
+    return cairn_path_parent(parent, dir);
+}
+
 static void build_command(const rehearsal *r, const trial *t, cairn_strings *words)
 {
     const rehearse_settings *const settings = r->settings;
@@ -74,7 +100,7 @@ static void build_command(const rehearsal *r, const trial *t, cairn_strings *wor
     }
 }
 
-static void read_last_lines(int fd, char *text, size_t capacity)
+void rehearse_read_last_lines(int fd, char *text, size_t capacity)
 {
     const off_t end = lseek(fd, 0, SEEK_END);
     const off_t begin = end > (off_t)capacity - 1 ? end - ((off_t)capacity - 1) : 0;
@@ -125,13 +151,8 @@ static cairn_status execute(const rehearsal *r, trial *t, const cairn_strings *w
     (void)lseek(STDIN_FILENO, r->input_offset, SEEK_SET);
     status = status == CAIRN_OK ? cairn_child_start(&child, &pid, error) : status;
     if (status == CAIRN_OK) {
-        running = (sig_atomic_t)pid;
-        if (caught != 0) {
-            pass_on(caught);
-        }
-        t->exit_status = cairn_child_wait(pid);
-        running = 0;
-        read_last_lines(errors, t->errors, sizeof t->errors);
+        t->exit_status = rehearse_await(pid);
+        rehearse_read_last_lines(errors, t->errors, sizeof t->errors);
     }
     cairn_close(&output);
     cairn_close(&errors);

@@ -24,7 +24,6 @@
 #define SECONDS_DEFAULT 5.0
 #define NEIGHBOURS      4
 #define NEVER           (NO_STEP - 1)
-#define SIGNAL_STATUS   128
 
 /* The snapshots of the second run that restarts begin from and are compared with. */
 typedef struct references {
@@ -344,26 +343,12 @@ static void run_restarts(rehearsal *r, const trial *second, const references *ch
 
 /* ---------------------------------------------------------------- the whole */
 
-/* The directory lies beside --dir, which all hosts can reach. */
 static bool make_directory(rehearsal *r)
 {
-    const char *const given =
-        r->settings->run.run.dir != NULL ? r->settings->run.run.dir : cairn_config_text(CONFIG_DIR);
-    char parent[CAIRN_PATH_BYTES] = ".";
+    char parent[CAIRN_PATH_BYTES];
     cairn_error error;
 
-    if (given != NULL) {
-        char dir[CAIRN_PATH_BYTES];
-
-        if (realpath(given, dir) == NULL) {
-            (void)cairn_path_format(dir, NULL, "%s", given);
-        }
-        for (size_t length = strlen(dir); length > 1 && dir[length - 1] == '/';) {
-            dir[--length] = '\0';
-        }
-        (void)cairn_path_parent(parent, dir);
-    }
-    (void)cairn_path_join(r->dir, parent, "rehearsal-XXXXXX");
+    (void)cairn_path_join(r->dir, rehearse_parent(parent, r->settings), "rehearsal-XXXXXX");
     return mkdtemp(r->dir) != NULL ||
            succeeds(r, cairn_fail_errno(&error, errno, parent, "create a directory in it"), &error);
 }

@@ -1,30 +1,44 @@
-/* `cairn rehearse` runs a program several times, each time by `cairn run` with a plan of snapshots
- * (rank/snapshot/rehearsal.c), and compares the snapshots of equal steps.
+/* `cairn rehearse` runs a program with named state several times, each time by `cairn run` with a
+ * plan of snapshots (rank/snapshot/rehearsal.c), and compares the snapshots of equal steps.
  *
  *   launch.c    one run, and its snapshots
  *   compare.c   the named state of two snapshots
  *   report.c    the result, as text or JSON
  *   rehearse.c  which runs there are, and what is compared
- *   command.c   the options and the help */
+ *   command.c   the options and the help
+ *
+ * unmodified/ rehearses all other jobs. */
 #ifndef CAIRN_CLI_REHEARSE_H
 #define CAIRN_CLI_REHEARSE_H
 
 #include "command/cli/common.h"
 #include "command/cli/run/settings.h"
 
-#define NO_STEP      UINT64_MAX /* of event style, and of an option that was not given */
-#define RESTARTS_MAX 2          /* from neighbouring steps, for buffers that alternate */
+#include <regex.h>
+
+#define SIGNAL_STATUS 128
+#define NO_STEP       UINT64_MAX /* of event style, and of an option that was not given */
+#define RESTARTS_MAX  2          /* from neighbouring steps, for buffers that alternate */
 
 /* The exit statuses. */
-typedef enum verdict { VERDICT_EXACT = 0, VERDICT_DIFFERS = 1, VERDICT_UNREPEATABLE = 4, VERDICT_UNKNOWN = 5 } verdict;
+typedef enum verdict {
+    VERDICT_EXACT = 0,
+    VERDICT_DIFFERS = 1,
+    VERDICT_UNREPEATABLE = 4,
+    VERDICT_UNKNOWN = 5,
+    VERDICT_UNFINISHED = 6, /* these two are for unmodified jobs */
+    VERDICT_UNRESTORED = 7
+} verdict;
 
 typedef struct rehearse_settings {
     run_settings run; /* first, since the options of `cairn run` are stored by their offsets */
     uint64_t at, until;
     double seconds;
     uint32_t restart_ranks;
-    const char *ignore;
-    bool json, keep_files;
+    const char *ignore, *ignore_lines;
+    regex_t ignored_lines;
+    bool json, keep_files, restore;
+    bool is_unmodified;
     cairn_strings passed; /* to every `cairn run`: "NAME" or "NAME=VALUE" */
 } rehearse_settings;
 
@@ -83,6 +97,11 @@ typedef struct trial {
 /* From now on a signal ends the current run, and CAIRN_E_STOPPED is returned. */
 void rehearse_catch_signals(void);
 int rehearse_caught_signal(void); /* 0: none */
+/* As cairn_child_wait. A caught signal reaches the child as SIGTERM. */
+int rehearse_await(pid_t child);
+void rehearse_read_last_lines(int fd, char *text, size_t capacity);
+/* Writes and returns where a rehearsal has its directory: beside --dir, which all hosts reach. */
+const char *rehearse_parent(char parent[CAIRN_PATH_BYTES], const rehearse_settings *settings);
 /* Succeeds whatever the run's exit status is. Free the trial in either case. */
 cairn_status trial_run(const rehearsal *r, trial *t, cairn_error *error);
 void trial_free(const rehearsal *r, trial *t);
@@ -100,6 +119,7 @@ cairn_status rehearse_compare(snapshot_at expected, snapshot_at found, const cha
 state_result *rehearse_find(const state_results *results, const char *name);
 
 /* --- report.c --- */
+const char *rehearse_verdict_name(verdict result);
 /* Returns the exit status. */
 int rehearse_report(const rehearsal *r);
 

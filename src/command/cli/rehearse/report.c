@@ -137,12 +137,17 @@ static json_t *json_difference(const state_result *d)
                      "largest", has_largest ? json_real(d->largest) : json_null());
 }
 
+const char *rehearse_verdict_name(verdict result)
+{
+    static const char *const names[] = {
+        [VERDICT_EXACT] = "exact",     [VERDICT_DIFFERS] = "differs",       [VERDICT_UNREPEATABLE] = "nondeterministic",
+        [VERDICT_UNKNOWN] = "unknown", [VERDICT_UNFINISHED] = "unfinished", [VERDICT_UNRESTORED] = "unrestored"};
+
+    return names[result];
+}
+
 static json_t *json_result(const rehearsal *r)
 {
-    static const char *const names[] = {[VERDICT_EXACT] = "exact",
-                                        [VERDICT_DIFFERS] = "differs",
-                                        [VERDICT_UNREPEATABLE] = "nondeterministic",
-                                        [VERDICT_UNKNOWN] = "unknown"};
     json_t *const restarts = json_array();
     json_t *const differences = json_array();
 
@@ -152,7 +157,7 @@ static json_t *json_result(const rehearsal *r)
     for (size_t i = 0; i < r->differences.count; i++) {
         (void)json_array_append_new(differences, json_difference(&r->differences.items[i]));
     }
-    return json_pack("{s:s, s:o, s:o, s:o, s:o, s:o, s:o, s:o}", "result", names[r->verdict], "reason",
+    return json_pack("{s:s, s:o, s:o, s:o, s:o, s:o, s:o, s:o}", "result", rehearse_verdict_name(r->verdict), "reason",
                      r->reason.text[0] != '\0' ? cairn_json_text(r->reason.text) : json_null(), "restarts", restarts,
                      "until", cairn_cli_json_step(r->until), "changing", json_names(r, SELECT_CHANGING), "constant",
                      json_names(r, SELECT_CONSTANT), "not_compared", json_names(r, SELECT_SKIPPED), "differences",
