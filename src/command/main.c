@@ -27,14 +27,15 @@
 
 /* The core's commands, followed by those of the optional parts. */
 static cairn_subcommand commands[COMMANDS_MAX] = {
-    {&cairn_run_usage, cairn_cli_run},           {&cairn_resume_usage, cairn_cli_resume},
-    {&cairn_sbatch_usage, cairn_cli_sbatch},     {&cairn_qsub_usage, cairn_cli_qsub},
-    {&cairn_status_usage, cairn_cli_status},     {&cairn_stop_usage, cairn_cli_stop},
-    {&cairn_snapshot_usage, cairn_cli_snapshot}, {&cairn_list_usage, cairn_cli_list},
-    {&cairn_show_usage, cairn_cli_show},         {&cairn_verify_usage, cairn_cli_verify},
-    {&cairn_keep_usage, cairn_cli_keep},         {&cairn_prune_usage, cairn_cli_prune},
-    {&cairn_rehearse_usage, cairn_cli_rehearse}, {&cairn_check_usage, cairn_cli_check},
-    {&cairn_report_usage, cairn_cli_report},
+    {&cairn_run_usage, cairn_cli_run},       {&cairn_resume_usage, cairn_cli_resume},
+    {&cairn_sbatch_usage, cairn_cli_sbatch}, {&cairn_qsub_usage, cairn_cli_qsub},
+    {&cairn_status_usage, cairn_cli_status}, {&cairn_stop_usage, cairn_cli_stop},
+    {&cairn_ls_usage, cairn_cli_ls},         {&cairn_tail_usage, cairn_cli_tail},
+    {&cairn_rm_usage, cairn_cli_rm},         {&cairn_snapshot_usage, cairn_cli_snapshot},
+    {&cairn_list_usage, cairn_cli_list},     {&cairn_show_usage, cairn_cli_show},
+    {&cairn_verify_usage, cairn_cli_verify}, {&cairn_keep_usage, cairn_cli_keep},
+    {&cairn_prune_usage, cairn_cli_prune},   {&cairn_rehearse_usage, cairn_cli_rehearse},
+    {&cairn_check_usage, cairn_cli_check},   {&cairn_report_usage, cairn_cli_report},
 };
 static size_t core_count, command_count;
 static const char *names[2 + COMMANDS_MAX + 1] = {"help", "version"};
@@ -112,7 +113,7 @@ static int help(const char *form)
         .rows = rows,
         .notes = "PROGRAM runs once, unless -n is given, and takes the OPTIONS of `cairn run`. Its snapshots are in "
                  "./cairn-NAME, and are removed after exit status 0. Put -- before a program that has the name of a "
-                 "command, or one such as kill, rm or ls. With one run in the directory, no command needs its DIR.\n"
+                 "command, or one such as kill or ps. With one run in the directory, no command needs its DIR.\n"
                  "Results go to stdout, progress and errors to stderr.",
         .statuses = statuses,
         .operands = USAGE_NOTHING,

@@ -30,6 +30,8 @@ exec {leash}> >(trap '' INT TERM HUP && exec >/dev/null 2>&1 && cat && rm -rf "$
 # One mpirun that ends takes away the folder that all share in /tmp while another one begins there, which then fails. And what
 # is left by those that are killed goes with the rest.
 mkdir -m 1777 "$room/tmp" && export TMPDIR=$room/tmp
+# The runs of a test are not for the `cairn ls --all` of whoever runs it.
+export XDG_STATE_HOME=$room/index-of-runs
 
 # With plain_environment=yes, set before this file is read, a test runs as a user's job does. It has
 # no variable that configures Cairn, MPI or their libraries, and gets no option from these files.

@@ -25,10 +25,14 @@ int cairn_cli_verify(int argc, char **argv);
 int cairn_cli_keep(int argc, char **argv);
 int cairn_cli_prune(int argc, char **argv);
 int cairn_cli_stop(int argc, char **argv);
+int cairn_cli_ls(int argc, char **argv);
+int cairn_cli_rm(int argc, char **argv);
+int cairn_cli_tail(int argc, char **argv);
 
 /* What they take. */
 extern const cairn_usage cairn_run_usage, cairn_resume_usage, cairn_status_usage, cairn_snapshot_usage,
     cairn_list_usage, cairn_show_usage, cairn_verify_usage, cairn_keep_usage, cairn_prune_usage, cairn_stop_usage,
-    cairn_rehearse_usage, cairn_check_usage, cairn_report_usage, cairn_sbatch_usage, cairn_qsub_usage;
+    cairn_rehearse_usage, cairn_check_usage, cairn_report_usage, cairn_sbatch_usage, cairn_qsub_usage, cairn_ls_usage,
+    cairn_rm_usage, cairn_tail_usage;
 
 #endif

@@ -2,8 +2,10 @@
 #include "command/cli/options.h"
 #include "command/cli/run/task.h"
 #include "command/cli/sbatch/chain.h"
+#include "command/cli/sbatch/contents.h"
 #include "command/cli/sbatch/index.h"
 #include "command/cli/suggest.h"
+#include "command/client/run_status.h"
 #include "foundation/base/parse.h"
 #include "foundation/rundir/claim/owner.h"
 #include "foundation/rundir/config.h"
@@ -106,29 +108,66 @@ cairn_names cairn_cli_default_dirs(void)
     return dirs;
 }
 
-/* The runs of colleagues count only if the user has none. */
-static void prefer_own(cairn_names *dirs)
+/* Keeps only the DIRs that are wanted, if there are any. Returns whether there are. */
+static bool prefer(cairn_names *dirs, bool (*is_wanted)(const char *dir))
 {
-    size_t own = 0;
+    size_t wanted = 0;
 
-    for (size_t i = 0; i < dirs->count && dirs->count > 1; i++) {
+    for (size_t i = 0; i < dirs->count; i++) {
         char *const name = dirs->names[i];
 
-        if (cairn_rundir_check_owner(name, NULL) == CAIRN_OK) {
-            dirs->names[i] = dirs->names[own];
-            dirs->names[own++] = name;
+        if (is_wanted(name)) {
+            dirs->names[i] = dirs->names[wanted];
+            dirs->names[wanted++] = name;
         }
     }
-    while (own > 0 && dirs->count > own) {
+    while (wanted > 0 && dirs->count > wanted) {
         free(dirs->names[--dirs->count]);
     }
+    return wanted > 0;
 }
 
-bool cairn_cli_default_dir(const char *command, char dir[CAIRN_PATH_BYTES])
+static bool is_own(const char *dir)
+{
+    return cairn_rundir_check_owner(dir, NULL) == CAIRN_OK;
+}
+
+static bool is_running(const char *dir)
+{
+    cairn_run_status status;
+
+    if (!cairn_rundir_is_held(dir, false, NULL)) {
+        return false;
+    }
+    /* The lease may be that of a host which has crashed. */
+    if (cairn_run_status_read(dir, RUN_STATUS_WAITS, &status, NULL) != CAIRN_OK) {
+        return true;
+    }
+    const bool is = status.state == RUN_RUNNING;
+
+    cairn_run_status_free(&status);
+    return is;
+}
+
+static bool is_resumable(const char *dir)
+{
+    return cairn_rundir_has(dir, RUNDIR_RECORD) && !contents_is_finished(dir) && !is_running(dir);
+}
+
+/* The runs of colleagues count only if the user has none. */
+static cairn_names list_candidates(void)
 {
     cairn_names dirs = cairn_cli_default_dirs();
 
-    prefer_own(&dirs);
+    if (dirs.count > 1) {
+        (void)prefer(&dirs, is_own);
+    }
+    return dirs;
+}
+
+/* Frees the list. */
+static bool take_only(const char *command, cairn_names dirs, char dir[CAIRN_PATH_BYTES])
+{
     const size_t count = dirs.count;
     cairn_pack names = {0};
 
@@ -147,6 +186,37 @@ bool cairn_cli_default_dir(const char *command, char dir[CAIRN_PATH_BYTES])
     free(names.data);
     cairn_names_free(&dirs);
     return count == 1;
+}
+
+bool cairn_cli_default_dir(const char *command, char dir[CAIRN_PATH_BYTES])
+{
+    return take_only(command, list_candidates(), dir);
+}
+
+bool cairn_cli_running_dir(const char *command, char dir[CAIRN_PATH_BYTES])
+{
+    cairn_names dirs = list_candidates();
+
+    if (cairn_config_is_set(CONFIG_DIR) || prefer(&dirs, is_running)) {
+        return take_only(command, dirs, dir);
+    }
+    /* What a trial has left in ./cairn-* must not hide a batch job. */
+    cairn_names submitted = list_submitted();
+    const bool has_job = prefer(&submitted, is_own) && prefer(&submitted, is_running);
+
+    cairn_names_free(has_job ? &dirs : &submitted);
+    return take_only(command, has_job ? submitted : dirs, dir);
+}
+
+/* A mistyped command leaves an unfinished run too, but no snapshot. */
+bool cairn_cli_resumable_dir(const char *command, char dir[CAIRN_PATH_BYTES])
+{
+    cairn_names dirs = list_candidates();
+
+    if (dirs.count > 1 && prefer(&dirs, is_resumable)) {
+        (void)prefer(&dirs, cairn_store_has_committed);
+    }
+    return take_only(command, dirs, dir);
 }
 
 char *cairn_cli_job_dir(const char *argument)

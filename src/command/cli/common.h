@@ -28,6 +28,9 @@ cairn_names cairn_cli_default_dirs(void);
 /* The only one of them. If there is none or several, reports that and returns false; the command
  * then exits with CAIRN_EXIT_USAGE. */
 bool cairn_cli_default_dir(const char *command, char dir[CAIRN_PATH_BYTES]);
+/* The same, but of several runs only those count that are running, or that can be resumed. */
+bool cairn_cli_running_dir(const char *command, char dir[CAIRN_PATH_BYTES]);
+bool cairn_cli_resumable_dir(const char *command, char dir[CAIRN_PATH_BYTES]);
 
 /* If the argument is the id of a Slurm job with a DIR, and no directory has that name, returns that
  * DIR, which stays valid. Otherwise returns the argument, which may be NULL. */

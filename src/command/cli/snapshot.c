@@ -245,7 +245,7 @@ int cairn_cli_snapshot(int argc, char **argv)
     if (argc - optind > 1) {
         return cairn_cli_usage_error("snapshot", "give one DIR");
     }
-    if (argc == optind && !cairn_cli_default_dir("snapshot", default_dir)) {
+    if (argc == optind && !cairn_cli_running_dir("snapshot", default_dir)) {
         return CAIRN_EXIT_USAGE;
     }
     const char *const dir = argc == optind ? default_dir : cairn_cli_job_dir(argv[optind]);

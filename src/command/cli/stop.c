@@ -72,7 +72,7 @@ const cairn_usage cairn_stop_usage = {
     .about =
         "Ask the `cairn run` that uses DIR to take a last snapshot and exit with status 85, and wait until it has. "
         "Cairn's batch scripts then do not requeue the job. The request is the file DIR/stop, so it works from any "
-        "host that shares DIR.\n"
+        "host that shares DIR. Without DIR, it is the only run here, or the only running one.\n"
         "If nothing is running in DIR, the request remains, and a queued or requeued job exits as soon as it "
         "starts. Running `cairn run` or sbatch yourself clears the request; an automatic requeue does not.",
     .rows = rows,
@@ -96,7 +96,11 @@ static int report_end(const char *dir, double seconds, bool is_strict)
     cairn_error error;
 
     if (cairn_run_status_read(dir, RUN_STATUS_WAITS | RUN_STATUS_CHECKS_PARTS, &status, &error) != CAIRN_OK) {
-        return cairn_cli_fail("stop", &error);
+        if (error.status != CAIRN_E_NOT_FOUND) {
+            return cairn_cli_fail("stop", &error);
+        }
+        printf("%s: the run has ended, and its directory was removed\n", dir);
+        return CAIRN_EXIT_OK;
     }
     if (status.warning[0] != '\0') {
         fprintf(stderr, "cairn: stop: %s: WARNING: %s\n", dir, status.warning);
@@ -244,7 +248,7 @@ int cairn_cli_stop(int argc, char **argv)
         return cairn_cli_usage_error("stop", "give one DIR, or --url URL without --withdraw");
     }
     char default_dir[CAIRN_PATH_BYTES];
-    if (argc == optind && !cairn_cli_default_dir("stop", default_dir)) {
+    if (argc == optind && !(settings.withdraw ? cairn_cli_default_dir : cairn_cli_running_dir)("stop", default_dir)) {
         return CAIRN_EXIT_USAGE;
     }
     const char *const dir = argc == optind ? default_dir : cairn_cli_job_dir(argv[optind]);

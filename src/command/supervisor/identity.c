@@ -137,8 +137,10 @@ cairn_status cairn_identity_check_mode(const cairn_run_record *record, const cai
 bool cairn_identity_refuses_input(const cairn_identity *identity, const cairn_run_record *record,
                                   const cairn_run_options *options)
 {
+    /* In a requeued script, `cairn COMMAND` with other input is another stage. */
+    const bool is_in_front = options->invocation != NULL && options->invocation->in_front != 0 && !options->is_resume;
     const bool is_accepted =
-        options->other_input || (!identity->is_relaunch && (options->force || is_automatic(options)));
+        options->other_input || (!identity->is_relaunch && (options->force || (is_automatic(options) && !is_in_front)));
 
     return cairn_identity_input_difference(identity, record) != NULL && !is_accepted &&
            !(record->transparent > 0 && is_empty(identity->input));

@@ -76,6 +76,9 @@ typedef struct cairn_run_options {
     double unless_done;  /* do nothing if the run finished at this Unix time or later; < 0: unset */
     /* Is called when the run has finished, while DIR is still held; or NULL. */
     void (*free_finished)(const char *dir);
+    /* Is called before a launch, once run.json has the run with this id; or NULL. */
+    cairn_status (*on_launch)(void *context, const char *run, bool has_state, cairn_error *error);
+    void *launch_context;
 
     /* Passed on to the ranks. A number is 0 if its option was not given. */
     const char *interval, *local, *files, *clock, *copies, *watch;

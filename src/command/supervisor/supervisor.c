@@ -252,6 +252,15 @@ static int end_unplaced(supervisor *s, int result)
     return exit_status;
 }
 
+static cairn_status report_launch(const supervisor *s, cairn_error *error)
+{
+    const cairn_run_options *const options = &s->options;
+
+    return options->on_launch != NULL
+               ? options->on_launch(options->launch_context, s->run.record->run, s->run.has_state, error)
+               : CAIRN_OK;
+}
+
 /* Asks the user's launcher for the ranks, and examines what depends on them. srun may wait for a
  * long time, so a new run is recorded first. */
 static int place_ranks(supervisor *s)
@@ -260,7 +269,7 @@ static int place_ranks(supervisor *s)
     cairn_error error;
 
     if ((s->run.record->launches == 0 && cairn_run_record_write(options->dir, s->run.record, &error) != CAIRN_OK) ||
-        cairn_launcher_call_open(&s->call, &s->run, &error) != CAIRN_OK) {
+        report_launch(s, &error) != CAIRN_OK || cairn_launcher_call_open(&s->call, &s->run, &error) != CAIRN_OK) {
         return fail_setup(s, error.status, &error);
     }
     const int result = cairn_launcher_call_place(&s->call, &s->run, options, &s->program);
@@ -389,6 +398,7 @@ static cairn_status count_launch(supervisor *s, cairn_error *error)
 
     if (status == CAIRN_OK && s->failure_count == 0) {
         cairn_transparent_remove_earlier(&s->run);
+        return report_launch(s, error);
     }
     if (status == CAIRN_E_FULL && s->failure_count > 0) {
         cairn_console_print(&s->console, CAIRN_NOTE, "restarting, although that cannot be recorded: %s", error->text);

@@ -10,6 +10,9 @@ in_memory=yes
 command=(run --script --interval off --unless-done 0 --grace "$patience" -- sh -c
     'n=$SLURM_ARRAY_TASK_ID/$START; echo begun; until [ -e go ]; do sleep 0.1; done; echo "$n"')
 
+# One only shows which start has begun a run, and the other is for the mock of scontrol.
+export CAIRN_IGNORE_VARIABLES=START,THROTTLE
+
 # task NUMBER: the prefix of a cairn command in that task, in $in_task.
 task() {
     in_task=("${as_user[@]}" "SLURM_ARRAY_TASK_ID=$1" "SLURM_SUBMIT_DIR=$work" "$cairn")

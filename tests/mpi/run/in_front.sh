@@ -63,7 +63,7 @@ expect_no_text "$out" 'script itself' "$what"
 typed list
 expect_text "$out" "^\\* 0*$number .* 2 .* yes\$" "$what"
 [ "$line" = "cairn --grace $patience mpirun -n 2 sh a.sh" ] || fail "$what: the advice is '$line'"
-typed mpirun -n 1 sh a.sh --start-over
+typed --dir "$dir" mpirun -n 1 sh a.sh --start-over
 expect_code 2 "$what with other arguments"
 expect_text "$err" 'start-over is passed to mpirun' "$what with other arguments"
 expect_text "$err" 'holds an unfinished run with different arguments' "$what with other arguments"
@@ -203,11 +203,12 @@ echo "- $what run only after --; a script needs its x bit, but no ./"
 fresh
 begin tail -f /dev/null
 touch "$work/file"
-for words in "kill $pid" "rm file" "ls" "--quiet rm file" "A=1 rm file" "lsit"; do
+for words in "kill $pid" "rm file" "ls file" "ps" "--quiet rm file" "A=1 rm file" "lsit"; do
     # shellcheck disable=SC2086 # several words
     run env -C "$work" cairn $words
     expect_code 2 "cairn $words"
-    expect_text "$err" 'no such command; did you mean cairn (stop|prune|list)\?' "cairn $words"
+    expect_text "$err" 'did you mean cairn (stop|ls|list)\?|not the directory of a run|no operands|put -- before' \
+        "cairn $words"
 done
 still_lives "$pid" && [ "$(ls "$work")" = file ] || fail "$what: one has acted"
 kill "$pid"

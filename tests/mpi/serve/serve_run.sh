@@ -98,6 +98,24 @@ done
 end_server "$server"
 end_server "$first"
 
+echo "- Resume continues the file to which the run has printed"
+for form in "" "run -n 1 --"; do
+    [ -n "$form" ] || [ -x "$build/libexec/cairn/cairn-companion" ] || continue
+    rm -rf cairn-sh && ln -s held hold
+    # shellcheck disable=SC2086 # several words
+    begin "$cairn" $form sh -c 'echo first; while [ -L hold ]; do sleep 0.1; done; echo last'
+    until_true 30 grep -q first "$out" || give_up "cairn $form does not start"
+    "$cairn" stop cairn-sh >/dev/null 2>&1
+    finish
+    rm hold
+    serve_for_browser "$room/cairn-sh"
+    ask POST jobs/current >/dev/null
+    await jobs/current '"state":"finished"'
+    until_true 30 test -e cairn-sh/serve.resume/exit
+    [ "$(uniq "$out" | xargs)" = "first last" ] || show=$out fail "cairn $form: the file is not whole"
+    end_server "$server"
+done
+
 echo "- root does not accept the tokens of another user"
 if [ "$(id -u)" -eq 0 ] && chown 65534 "$dir/serve.tokens"; then
     limit=5 run "$cairn" serve --dir "$dir" --socket "$room/root.sock"

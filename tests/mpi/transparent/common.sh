@@ -26,7 +26,7 @@ if ! "${ordinary[@]}" test -x "$cairn"; then
 fi
 
 # The prefix of a command that the user runs. The variable marks its processes for expect_none_left.
-as_user=("${ordinary[@]}" env -C "$work" "HOME=$room/home" "TEST_OWNER=$room")
+as_user=("${ordinary[@]}" env -C "$work" -u XDG_STATE_HOME "HOME=$room/home" "TEST_OWNER=$room")
 
 # give PATH...: they become the user's.
 give() {

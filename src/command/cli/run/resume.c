@@ -84,7 +84,7 @@ static int read_command_line(resumption *r, int argc, char **argv)
     }
     r->job = optind < argc ? (const char *const *)argv + optind : NULL;
     operand = operand != NULL ? operand : r->settings.run.dir;
-    if (operand == NULL && !cairn_cli_default_dir("resume", default_dir)) {
+    if (operand == NULL && !cairn_cli_resumable_dir("resume", default_dir)) {
         return CAIRN_EXIT_USAGE;
     }
     if (!cairn_cli_locate("resume", operand != NULL ? operand : default_dir, dir, NULL) ||

@@ -1,12 +1,11 @@
 /* `cairn run`: checks and completes the settings, and calls the supervisor. */
 #include "command/cli/cli.h"
 #include "command/cli/common.h"
-#include "command/cli/run/default_dir.h"
 #include "command/cli/run/detect.h"
 #include "command/cli/run/line.h"
 #include "command/cli/run/remember.h"
 #include "command/cli/run/script.h"
-#include "command/cli/run/task.h"
+#include "command/cli/runs/choice.h"
 #include "command/cli/sbatch/contents.h"
 #include "command/cli/suggest.h"
 #include "command/supervisor/launcher/carrier.h"
@@ -77,17 +76,9 @@ static int resolve_job(command_line *line)
 static int resolve_dir(command_line *line)
 {
     cairn_run_options *const options = &line->settings.run;
-    char named_after_job[CAIRN_PATH_BYTES];
-    const char *const given = options->dir != NULL ? options->dir : named_after_job;
+    const char *const given = options->dir;
     cairn_error error;
 
-    if (options->dir == NULL) {
-        run_default_dir(named_after_job, &line->settings);
-    }
-    if (options->dir == NULL && run_choose_task_dir(named_after_job, options->job) && !options->quiet &&
-        !options->has_changed_mode) {
-        fprintf(stderr, "cairn: run: the default DIR is another run's, so this task of the array uses %s\n", given);
-    }
     if (given[0] == '\0') {
         return REFUSE("--dir '': the name is empty");
     }
@@ -520,7 +511,7 @@ int run_check_for_script(const run_settings *settings)
 }
 
 /* The mode changes at most twice: from a guessed script to ranks, and from those to a script. */
-int run_start(const run_settings *settings)
+static int start_in_dir(const run_settings *settings)
 {
     run_settings next = *settings;
     run_mode mode = RUN_AS_RANKS;
@@ -544,6 +535,19 @@ int run_start(const run_settings *settings)
         fprintf(stderr, "starting again %s\n", mode == RUN_AS_SCRIPT ? "with --script" : "in every rank");
         next.run.has_changed_mode = true;
     }
+}
+
+int run_start(const run_settings *settings)
+{
+    run_settings placed = *settings;
+    runs_choice choice;
+    int status = runs_choice_begin(&choice, &placed);
+
+    if (status == CONTINUE) {
+        status = start_in_dir(&placed);
+    }
+    runs_choice_end(&choice, status);
+    return status;
 }
 
 int cairn_cli_run(int argc, char **argv)

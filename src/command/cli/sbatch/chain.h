@@ -17,7 +17,7 @@
  *              job/clock.h; longest: the longest time limit of all starts
  *
  * RUNDIR_SBATCH_QUEUED has the `token`, the `system` and the `job` of the newest submission, and
- * `array` if that is one. */
+ * `array` if that is one. Each `word` is one of the command that `cairn ls` shows. */
 #ifndef CAIRN_CLI_SBATCH_CHAIN_H
 #define CAIRN_CLI_SBATCH_CHAIN_H
 

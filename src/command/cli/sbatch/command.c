@@ -3,6 +3,7 @@
 #include "command/cli/cli.h"
 #include "command/cli/common.h"
 #include "command/cli/run/remember.h"
+#include "command/cli/runs/directory.h"
 #include "command/cli/sbatch/chain.h"
 #include "command/cli/sbatch/contents.h"
 #include "command/cli/sbatch/index.h"
@@ -211,7 +212,7 @@ static int recall_script(call *c)
     const char *const named = fields_get(&c->line.seen, "resume");
     const char *const resumed = named[0] != '\0' ? named : only;
 
-    if (resumed == only && !cairn_cli_default_dir(submitter()->command, only)) {
+    if (resumed == only && !cairn_cli_resumable_dir(submitter()->command, only)) {
         return CAIRN_EXIT_USAGE;
     }
     if (cairn_scheduler_plain_id(resumed, given) && access(resumed, F_OK) != 0 && !index_find(resumed, given)) {
@@ -556,9 +557,17 @@ static void note_job(const call *c, const char *id, char dir[CAIRN_PATH_BYTES])
     if (fields_get(&c->seen, "array") != NULL) {
         fields_set(&queued, "array", "1");
     }
+    cairn_strings_add(&queued, "word=%s", submitter()->command);
+    if (fields_get(&c->submission, "name") != NULL) {
+        cairn_strings_add(&queued, "word=%s", fields_get(&c->submission, "name"));
+    }
+    FIELDS_EACH(argument, &c->submission, "argument") {
+        cairn_strings_add(&queued, "word=%s", argument);
+    }
     if ((given != NULL || access(cairn_path_parent(workdir, parent), F_OK) == 0) &&
         cairn_rundir_make(dir, NULL) == CAIRN_OK) {
         (void)fields_write(dir, RUNDIR_SBATCH_QUEUED, &queued, &(cairn_error){0});
+        runs_directory_publish(dir);
     }
     index_add(fields_get(&c->submission, "index"), id, dir);
     cairn_strings_free(&queued);

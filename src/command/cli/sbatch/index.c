@@ -1,17 +1,22 @@
 #include "command/cli/sbatch/index.h"
 
 #include "command/cli/sbatch/submitter.h"
+#include "foundation/base/checksum.h"
 #include "foundation/os/dir.h"
 #include "foundation/os/durable.h"
+#include "foundation/os/host.h"
 #include "foundation/rundir/claim/owner.h"
 #include "foundation/rundir/paths.h"
 
+#include <errno.h>
 #include <fnmatch.h>
 #include <stdio.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
-#define PARENT ".cairn"
+#define PARENT         ".cairn"
+#define RUNS           ".runs"
+#define RUN_NAME_BYTES (CAIRN_DIGEST_TEXT_BYTES + CAIRN_HOST_NAME_BYTES)
 
 static const char *personal_parent(char parent[CAIRN_PATH_BYTES], const char *workdir)
 {
@@ -162,4 +167,74 @@ bool index_find(const char *given, char dir[CAIRN_PATH_BYTES])
     }
     return cairn_scheduler_read_job(id, &job) && job.workdir[0] == '/' &&
            (find_in_workdir(job.workdir, id, dir) || find_by_name(job.workdir, id, dir));
+}
+
+/* ---------------------------------------------------------------- all runs */
+
+/* A home directory is not created, nor is another user's written to, as it would be under sudo. */
+static bool index_of_runs(char path[CAIRN_PATH_BYTES])
+{
+    const char *const home = getenv("HOME");
+    struct stat about;
+
+    if (!index_root(path) ||
+        (home != NULL && cairn_path_is_within(path, home) && (stat(home, &about) != 0 || about.st_uid != geteuid()))) {
+        return false;
+    }
+    return cairn_path_format(path, NULL, "%s/" RUNS, path) == CAIRN_OK;
+}
+
+/* The name has the host, since only that can tell whether a DIR is gone or just not mounted. */
+static const char *name_of_run(char name[RUN_NAME_BYTES], const char *dir)
+{
+    char digest[CAIRN_DIGEST_TEXT_BYTES];
+    char host[CAIRN_HOST_NAME_BYTES];
+
+    cairn_digest_print(cairn_digest_of(dir, strlen(dir)), digest);
+    (void)snprintf(name, RUN_NAME_BYTES, "%.16s-%s", digest, cairn_host_name(host));
+    return name;
+}
+
+void index_add_run(const char *dir)
+{
+    char path[CAIRN_PATH_BYTES];
+    char name[RUN_NAME_BYTES];
+
+    if (index_of_runs(path)) {
+        index_link(path, name_of_run(name, dir), dir);
+    }
+}
+
+void index_remove_run(const char *dir)
+{
+    char path[CAIRN_PATH_BYTES];
+    char name[RUN_NAME_BYTES];
+
+    if (index_of_runs(path)) {
+        (void)unlink(cairn_path_join(path, path, name_of_run(name, dir)));
+    }
+}
+
+void index_list(cairn_strings *links)
+{
+    char root[CAIRN_PATH_BYTES];
+    char path[CAIRN_PATH_BYTES];
+
+    if (!index_root(root)) {
+        return;
+    }
+    CAIRN_DIR_EACH(cluster, root) {
+        CAIRN_DIR_EACH(link, cairn_path_join(path, root, cluster.name)) {
+            char target[CAIRN_PATH_BYTES] = "";
+
+            if (readlinkat(link.fd, link.name, target, sizeof target - 1) <= 0) {
+                continue;
+            }
+            if (access(target, F_OK) == 0) {
+                cairn_strings_add(links, "%s/%s", path, link.name);
+            } else if (errno == ENOENT) {
+                index_remove_run(target);
+            }
+        }
+    }
 }

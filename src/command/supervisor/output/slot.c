@@ -4,6 +4,7 @@
 #include "foundation/base/fail.h"
 #include "foundation/base/text.h"
 #include "foundation/os/file.h"
+#include "foundation/rundir/config.h"
 #include "foundation/rundir/paths.h"
 
 #include <errno.h>
@@ -225,8 +226,10 @@ static void tell(const cairn_output_slot *slot, const char *path, bool is_contin
 static bool continue_left(cairn_output_slot *slot, const cairn_output_file_record *record)
 {
     const int own = slot->setup.fd;
-    int fd = cairn_output_fd_is_file(own) || record->is_of_other_place ? -1 : open_left(record->path);
-    const bool is_left = fd >= 0 && !isatty(own);
+    const bool is_redirected = !isatty(own) && !cairn_config_is_set(CONFIG_UNREDIRECTED);
+    int fd =
+        (is_redirected && cairn_output_fd_is_file(own)) || record->is_of_other_place ? -1 : open_left(record->path);
+    const bool is_left = fd >= 0 && is_redirected;
 
     if (is_left) {
         (void)cairn_path_format(slot->left_path, NULL, "%s", record->path);

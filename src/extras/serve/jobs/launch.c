@@ -1,5 +1,6 @@
 #include "extras/serve/jobs/launch.h"
 
+#include "command/supervisor/output/file.h"
 #include "extras/serve/kv/idempotency.h"
 #include "foundation/base/array.h"
 #include "foundation/base/fail.h"
@@ -9,6 +10,7 @@
 #include "foundation/os/file.h"
 #include "foundation/os/proc.h"
 #include "foundation/os/time.h"
+#include "foundation/rundir/config.h"
 #include "foundation/rundir/invocation.h"
 #include "foundation/scheduler/scheduler.h"
 
@@ -127,6 +129,29 @@ static int lock_keeper(serve_request *r, const char *dir, short type)
     return -1;
 }
 
+/* A run without exact output has only passed it on, and `cairn resume >>FILE` continues that file.
+ * Returns -1 if there is none, or if it is not this run's any more. */
+static int open_passed_output(const char *dir)
+{
+    char path[CAIRN_PATH_BYTES];
+    cairn_output_file_record record;
+    cairn_invocation last = {0};
+    int fd = -1;
+
+    (void)cairn_rundir_path(path, dir, RUNDIR_PASSED_FILE, NULL);
+    cairn_output_file_recall(path, &record);
+    if (record.path[0] != '\0' && cairn_invocation_read(dir, &last, NULL) == CAIRN_OK && realpath(dir, path) != NULL &&
+        strcmp(path, last.dir) == 0) {
+        fd = open(record.path[0] == '/' ? record.path : cairn_path_join(path, last.workdir, record.path),
+                  O_RDWR | O_APPEND | O_NONBLOCK | O_NOCTTY | O_CLOEXEC);
+    }
+    cairn_invocation_free(&last);
+    if (!cairn_output_fd_is_file(fd) || !cairn_output_extent_is_in(&record.first, fd)) {
+        cairn_close(&fd);
+    }
+    return fd;
+}
+
 /* `command` has the arguments of `cairn run`, each followed by a NUL. Without any, this
  * starts `cairn resume`. */
 static bool spawn(serve_request *r, const char *dir, int keeper, const char *marker, const char *command, size_t bytes)
@@ -169,14 +194,20 @@ static bool spawn(serve_request *r, const char *dir, int keeper, const char *mar
     }
     int output = open(serve_job_launch_file(path, dir, RUNDIR_JOB_OUTPUT), O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC,
                       bytes == 0 ? 0600 : CAIRN_FILE_MODE);
-    const cairn_child child = {.argv = argv,
-                               .program = "/bin/sh",
-                               .fds = {{0, CAIRN_CHILD_NULL}, {1, output}, {2, output}, {KEEPER_FD, keeper}},
-                               .new_session = true};
+    int passed = bytes == 0 ? open_passed_output(dir) : -1;
+
+    (void)cairn_path_format(path, NULL, "%s=1", cairn_config_name(CONFIG_UNREDIRECTED));
+    const cairn_child child = {
+        .argv = argv,
+        .program = "/bin/sh",
+        .env = bytes == 0 ? CAIRN_ARGV(path) : NULL,
+        .fds = {{0, CAIRN_CHILD_NULL}, {1, passed >= 0 ? passed : output}, {2, output}, {KEEPER_FD, keeper}},
+        .new_session = true};
     const bool started =
         output >= 0 && cairn_proc_program(0, self) && cairn_child_start(&child, &shell, NULL) == CAIRN_OK;
 
     cairn_close(&output);
+    cairn_close(&passed);
     if (!started) {
         return fail_to_start(r, errno);
     }

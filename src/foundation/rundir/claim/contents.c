@@ -12,6 +12,7 @@
 #include "foundation/rundir/state.h"
 
 #include <errno.h>
+#include <fnmatch.h>
 #include <inttypes.h>
 #include <limits.h>
 #include <stdio.h>
@@ -43,6 +44,7 @@ static const char *signature_of(cairn_rundir_entry entry)
     } signatures[] = {
         {RUNDIR_RECORD, "\"launches\":"},
         {RUNDIR_LOCK, ""},
+        {RUNDIR_CHOICE_LOCK, "process "},
         {RUNDIR_FLOOR, ""},
         {RUNDIR_SESSION, ""},
         {RUNDIR_INVOCATION, "\"format\":"},
@@ -103,7 +105,7 @@ static bool is_own_file(const char *path, cairn_rundir_entry entry)
 }
 
 /* After a power cut the lock may be empty, but its lease is there. */
-static bool was_used(const char *dir)
+bool cairn_rundir_was_used(const char *dir)
 {
     static const cairn_rundir_entry entries[] = {RUNDIR_RECORD, RUNDIR_WORKDIR, RUNDIR_LAST_NUMBER, RUNDIR_LOCK};
     char path[CAIRN_PATH_BYTES];
@@ -291,13 +293,13 @@ cairn_status cairn_rundir_check_unused(const char *dir, cairn_error *error)
     char path[CAIRN_PATH_BYTES];
     cairn_rundir_entry entry;
 
-    if (was_used(dir)) {
+    if (cairn_rundir_was_used(dir)) {
         return CAIRN_OK;
     }
     CAIRN_DIR_EACH(child, dir) {
         if (cairn_rundir_identify(child.name, NULL, &entry) && is_used_by_run(entry) &&
             check_new(cairn_path_join(path, dir, child.name), entry, error) != CAIRN_OK) {
-            return was_used(dir) ? CAIRN_OK : CAIRN_E_STATE; /* a run may have begun meanwhile */
+            return cairn_rundir_was_used(dir) ? CAIRN_OK : CAIRN_E_STATE; /* a run may have begun meanwhile */
         }
     }
     return CAIRN_OK;
@@ -335,6 +337,87 @@ cairn_status cairn_rundir_remove(const char *path, cairn_rundir_entry entry, cai
     }
     (void)rmdir(path); /* unless it has other files */
     return status;
+}
+
+/* A job may also write into the directories of DIR that a run never cleans up. */
+static bool is_own_child(cairn_rundir_entry parent, const char *name)
+{
+    cairn_rundir_entry entry;
+
+    switch (parent) {
+    case RUNDIR_TRACE:
+        return fnmatch("[0-9]*.[0-9]*.h5", name, 0) == 0 || fnmatch("[0-9]*.[0-9]*.tail", name, 0) == 0;
+    case RUNDIR_SPILL:
+        return fnmatch("*-[0-9]*.run", name, 0) == 0;
+    case RUNDIR_DEADLOCK:
+        return cairn_rundir_match(name, RUNDIR_PART, NULL);
+    case RUNDIR_INPUT_COPIES:
+        return cairn_run_is_id(name);
+    case RUNDIR_SERVE_RESUME:
+    case RUNDIR_ARRAY_SHARED:
+        return true;
+    default:
+        return strcmp(name, "format") == 0 || cairn_rundir_identify(name, &parent, &entry);
+    }
+}
+
+static cairn_status remove_from_top(const char *path, cairn_rundir_entry entry, cairn_error *error)
+{
+    char below[CAIRN_PATH_BYTES];
+    struct stat file;
+
+    if (is_listed(entry)) {
+        return cairn_rundir_remove(path, entry, error);
+    }
+    if (lstat(path, &file) != 0 || !S_ISDIR(file.st_mode)) {
+        const bool is_own = IS_ONE_OF(entry, RUNDIR_INVOCATION_INPUT, RUNDIR_VARIABLES, RUNDIR_SOCKET, RUNDIR_SIGNALS,
+                                      RUNDIR_DEADLOCK_PAGE, RUNDIR_SERVE_TOKENS) ||
+                            is_own_file(path, entry);
+
+        return is_own ? cairn_rundir_remove(path, entry, error) : CAIRN_OK;
+    }
+    CAIRN_DIR_EACH(child, path) {
+        if (is_own_child(entry, child.name) &&
+            cairn_remove_tree(cairn_path_join(below, path, child.name), error) != CAIRN_OK) {
+            return error->status;
+        }
+    }
+    (void)rmdir(path); /* unless it has other files */
+    return CAIRN_OK;
+}
+
+/* Some names are Cairn's only in the DIR of an array, or of a launcher's ranks. */
+static bool is_removed_with_run(const char *dir, cairn_rundir_entry entry)
+{
+    switch (entry) {
+    case RUNDIR_ARRAY_SHARED:
+        return cairn_rundir_has(dir, RUNDIR_SBATCH_QUEUED) && !cairn_rundir_has(dir, RUNDIR_SBATCH_STATE) &&
+               !cairn_rundir_has(dir, RUNDIR_RECORD);
+    case RUNDIR_SIGNALS:
+        return cairn_rundir_has(dir, RUNDIR_TASK_TABLE);
+    case RUNDIR_SERVE_TOKENS:
+        return !cairn_rundir_has(dir, RUNDIR_SERVE_SOCKET);
+    default:
+        return !IS_ONE_OF(entry, RUNDIR_LOCK, RUNDIR_LEASE, RUNDIR_CHOICE_LOCK, RUNDIR_UNCLAIMED, RUNDIR_JOBS);
+    }
+}
+
+/* What shows the kind of DIR is removed last, so that an interrupted removal can be repeated. */
+cairn_status cairn_rundir_remove_run(const char *dir, cairn_error *error)
+{
+    char path[CAIRN_PATH_BYTES];
+    cairn_rundir_entry entry;
+
+    for (int pass = 0; pass < 2; pass++) {
+        CAIRN_DIR_EACH(child, dir) {
+            if (cairn_rundir_identify(child.name, NULL, &entry) && is_removed_with_run(dir, entry) &&
+                IS_ONE_OF(entry, RUNDIR_RECORD, RUNDIR_SBATCH, RUNDIR_TASKS) == (pass == 1) &&
+                remove_from_top(cairn_path_join(path, dir, child.name), entry, error) != CAIRN_OK) {
+                return error->status;
+            }
+        }
+    }
+    return CAIRN_OK;
 }
 
 bool cairn_rundir_keep_other(const char *dir, cairn_rundir_entry entry, cairn_error *warning)

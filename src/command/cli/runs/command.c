@@ -1,0 +1,233 @@
+#include "command/cli/runs/command.h"
+
+#include "command/supervisor/stdin/source.h"
+#include "foundation/base/text.h"
+#include "foundation/os/file.h"
+#include "foundation/os/path.h"
+#include "foundation/os/time.h"
+#include "foundation/rundir/state.h"
+#include "foundation/rundir/stdin/copy.h"
+#include "foundation/scheduler/scheduler.h"
+
+#include <poll.h>
+#include <stdio.h>
+
+#define PIPE_SECONDS 1.0 /* a pipe may stay silent for ever, as under ssh */
+
+static CAIRN_PRINTF(2, 3) runs_difference differs(runs_likeness likeness, const char *format, ...)
+{
+    runs_difference difference = {.likeness = likeness};
+    va_list arguments;
+
+    va_start(arguments, format);
+    (void)vsnprintf(difference.text, sizeof difference.text, format, arguments);
+    va_end(arguments);
+    return difference;
+}
+
+/* ---------------------------------------------------------------- arguments */
+
+/* A node file has another path in each job, so the name of its variable stands for it. The record
+ * has a path that ends with that name (supervisor/launcher/job_files.h). */
+static const char *portable_word(const char *word)
+{
+    for (const char *const *name = cairn_scheduler_current()->job_files; *name != NULL; name++) {
+        const char *const path = getenv(*name);
+
+        if ((path != NULL && strcmp(word, path) == 0) || strcmp(cairn_path_base(word), *name) == 0) {
+            return *name;
+        }
+    }
+    return word;
+}
+
+uint64_t runs_command_hash_arguments(const runs_command *command)
+{
+    uint64_t hash = 0;
+
+    for (const char *const *word = command->job; *word != NULL; word++) {
+        const char *const text = portable_word(*word);
+
+        hash = (hash * 31) + cairn_digest_of(text, strlen(text)).low;
+    }
+    return hash;
+}
+
+runs_difference runs_command_compare_arguments(const runs_command *command, const cairn_run_record *record)
+{
+    const char *const *const job = command->job;
+    uint32_t i = 0;
+
+    while (i < record->argument_count && job[i] != NULL &&
+           strcmp(portable_word(job[i]), portable_word(record->arguments[i])) == 0) {
+        i++;
+    }
+    const char *const word = i < record->argument_count ? record->arguments[i] : job[i];
+
+    if (word != NULL) {
+        const size_t length = strcspn(word, "=\n"); /* a value may be a secret */
+        const int shown = length < 60 ? (int)length : 60;
+
+        return differs(RUNS_OTHER, "its arguments (it %s '%.*s%s')", i < record->argument_count ? "has" : "lacks",
+                       shown, word, word[shown] != '\0' ? "..." : "");
+    }
+    if (command->ranks > 0 && record->transparent > 0 && command->ranks != record->transparent) {
+        return differs(RUNS_OTHER, "its number of ranks (it has %u)", record->transparent);
+    }
+    return (runs_difference){0};
+}
+
+/* ---------------------------------------------------------------- standard input */
+
+static const char *digest_of_file(runs_command *command)
+{
+    const cairn_input_source *const source = cairn_input_source_get();
+    cairn_digest digest;
+
+    if (command->input[0] == '\0' && source->kind == CAIRN_SOURCE_FILE &&
+        cairn_digest_fd(source->fd, source->start, &digest, NULL, "", NULL) == CAIRN_OK) {
+        cairn_digest_print(digest, command->input);
+    }
+    return command->input;
+}
+
+uint64_t runs_command_hash_rest(runs_command *command)
+{
+    const char *const input = digest_of_file(command);
+
+    return runs_variables_hash(&command->variables) + cairn_digest_of(input, strlen(input)).low + command->ranks;
+}
+
+/* Shows the beginning of a file or a pipe. It waits a moment for more than `wanted` bytes. */
+static const cairn_input_source *look(runs_command *command, uint64_t wanted)
+{
+    cairn_input_source *const source = cairn_input_source_get();
+
+    if (command->silent_at <= 0) {
+        command->silent_at = cairn_monotonic() + PIPE_SECONDS;
+    }
+    while ((source->is_peeking || source->kind == CAIRN_SOURCE_FILE) &&
+           cairn_input_source_look(source, NULL) == CAIRN_OK && !source->has_ended && !source->is_full &&
+           source->bytes <= wanted && cairn_monotonic() < command->silent_at) {
+        (void)poll(&(struct pollfd){.fd = cairn_input_source_descriptor(source), .events = POLLIN}, 1,
+                   cairn_ms_until(command->silent_at));
+    }
+    return source;
+}
+
+/* A run has its own copy, so a user need not repeat the input. A script always does. */
+static runs_likeness without_input(const cairn_input_source *source)
+{
+    return source->has_ended && cairn_scheduler_was_requeued() ? RUNS_OTHER : RUNS_ALIKE;
+}
+
+static bool has_digest(const char *digest, const void *data, size_t bytes)
+{
+    char text[CAIRN_DIGEST_TEXT_BYTES];
+
+    cairn_digest_print(cairn_digest_of(data, bytes), text);
+    return strcmp(text, digest) == 0;
+}
+
+static runs_likeness compare_with_digest(runs_command *command, const char *digest)
+{
+    if (strcmp(digest_of_file(command), digest) == 0) {
+        return RUNS_SAME;
+    }
+    const bool had_none = has_digest(digest, "", 0);
+    const cairn_input_source *const source = look(command, had_none ? 0 : UINT64_MAX);
+
+    if (source->bytes == 0) {
+        return had_none ? RUNS_SAME : without_input(source);
+    }
+    if (had_none || source->kind == CAIRN_SOURCE_FILE) {
+        return RUNS_OTHER;
+    }
+    if (!source->has_ended) {
+        return RUNS_ALIKE;
+    }
+    return has_digest(digest, source->data, source->bytes) ? RUNS_SAME : RUNS_OTHER;
+}
+
+static runs_likeness compare_with_copy(runs_command *command, const cairn_input_copy *copy, const char *dir)
+{
+    const cairn_input_source *const source = look(command, copy->bytes);
+    char block[CAIRN_INPUT_BLOCK_BYTES];
+
+    if (source->bytes == 0) {
+        return copy->bytes == 0 || copy->is_typed ? RUNS_SAME : without_input(source);
+    }
+    if ((source->has_ended && source->bytes < copy->bytes) || (copy->is_complete && source->bytes > copy->bytes)) {
+        return RUNS_OTHER;
+    }
+    if (copy->bytes == 0) { /* a case that has just been started may not have got its input yet */
+        return cairn_rundir_is_held(dir, true, NULL) ? RUNS_OTHER : RUNS_ALIKE;
+    }
+    for (size_t at = 0, bytes = 0; at < source->bytes && at < copy->bytes; at += bytes) {
+        if (cairn_input_copy_read(copy, at, block, &bytes, NULL) != CAIRN_OK) {
+            return RUNS_ALIKE;
+        }
+        if (memcmp(block, source->data + at, bytes < source->bytes - at ? bytes : source->bytes - at) != 0) {
+            return RUNS_OTHER;
+        }
+    }
+    return RUNS_SAME;
+}
+
+/* The supervisor compares what is not seen here, and refuses a difference. */
+static runs_likeness compare_input(runs_command *command, const char *dir, const cairn_run_record *record)
+{
+    char path[CAIRN_PATH_BYTES];
+    cairn_input_copy copy;
+
+    if (record->input[0] == '\0') { /* an earlier release has begun the run */
+        return RUNS_ALIKE;
+    }
+    if (strcmp(record->input, CAIRN_INPUT_IS_COPIED) != 0) {
+        return compare_with_digest(command, record->input);
+    }
+    cairn_input_copy_init(&copy, cairn_input_copy_dir(path, dir, record->run));
+    const runs_likeness likeness = cairn_input_copy_refresh(&copy, NULL) == CAIRN_OK && copy.sums >= 0
+                                       ? compare_with_copy(command, &copy, dir)
+                                       : RUNS_ALIKE;
+
+    cairn_input_copy_close(&copy);
+    return likeness;
+}
+
+/* ---------------------------------------------------------------- the whole */
+
+runs_difference runs_command_compare_variables(const runs_command *command, const char *dir,
+                                               const cairn_run_record *record)
+{
+    runs_variables stored;
+    const cairn_status status = runs_variables_read(dir, record->run, &stored, NULL);
+    runs_difference difference = {.likeness = RUNS_ALIKE}; /* earlier releases have stored none */
+
+    if (status == CAIRN_OK) {
+        difference = runs_variables_compare(&stored, &command->variables);
+    } else if (status != CAIRN_E_NOT_FOUND) {
+        difference = differs(RUNS_DOUBTFUL, "ways that are unknown, since its list of variables cannot be read");
+    }
+    cairn_strings_free(&stored.list);
+    return difference;
+}
+
+runs_difference runs_command_compare(runs_command *command, const char *dir, const cairn_run_record *record)
+{
+    runs_difference difference = runs_command_compare_arguments(command, record);
+
+    if (difference.likeness == RUNS_OTHER) {
+        return difference;
+    }
+    const runs_likeness input = compare_input(command, dir, record);
+
+    if (input == RUNS_OTHER && !command->takes_any_input) {
+        return differs(RUNS_OTHER, "its standard input");
+    }
+    difference = runs_command_compare_variables(command, dir, record);
+    if (input != RUNS_SAME && difference.likeness == RUNS_SAME) {
+        difference.likeness = RUNS_ALIKE;
+    }
+    return difference;
+}

@@ -1,0 +1,97 @@
+#include "command/cli/runs/session.h"
+
+#include "foundation/base/checksum.h"
+#include "foundation/base/parse.h"
+#include "foundation/os/host.h"
+#include "foundation/os/proc.h"
+#include "foundation/scheduler/scheduler.h"
+
+#include <stdlib.h>
+#include <unistd.h>
+
+#define PARENT_FIELD "\nPPid:\t"
+
+/* Returns 0 if there is none. */
+static pid_t parent_of(pid_t pid)
+{
+    char *const status = cairn_proc_read(pid, "status", NULL);
+    const char *const field = status != NULL ? strstr(status, PARENT_FIELD) : NULL;
+    const uint64_t parent = field != NULL ? cairn_leading_u64(field + strlen(PARENT_FIELD), 0) : 0;
+
+    free(status);
+    return (pid_t)parent;
+}
+
+static bool is_in_session(pid_t pid, const char *job)
+{
+    char path[CAIRN_PATH_BYTES];
+
+    if (pid <= 0 || getsid(pid) != getsid(0)) {
+        return false;
+    }
+    return job != NULL ? cairn_proc_has_env(pid, cairn_scheduler_variable_name(SCHEDULER_JOB_ID), job)
+                       : access(cairn_proc_path(path, pid, "environ"), R_OK) == 0;
+}
+
+/* Every batch system has the job's id in the path of its copy, which an interpreter gets as its
+ * first operand. */
+static bool runs_script_of(pid_t pid, const char *job)
+{
+    size_t bytes = 0;
+    char *const words = cairn_proc_read(pid, "cmdline", &bytes);
+
+    if (words == NULL) {
+        return false;
+    }
+    size_t at = strlen(words) + 1;
+
+    while (at < bytes && words[at] == '-') {
+        at += strlen(words + at) + 1;
+    }
+    const bool runs = at < bytes && words[at] == '/' && strstr(words + at, job) != NULL;
+
+    free(words);
+    return runs;
+}
+
+/* The kernel's leader is known also where it is another user's process, or no ancestor any more. */
+static uint64_t identify(pid_t first, const char *job)
+{
+    const pid_t leader = getsid(0) > 0 ? getsid(0) : first;
+    cairn_proc_stat about = {0};
+
+    (void)cairn_proc_read_stat(leader, leader, &about);
+    const uint64_t identity[] = {cairn_place(), (uint64_t)leader, about.started,
+                                 job != NULL ? cairn_digest_of(job, strlen(job)).low : 0,
+                                 cairn_scheduler_number(SCHEDULER_RESTARTS)};
+
+    return cairn_digest_of(identity, sizeof identity).low >> 1;
+}
+
+runs_session runs_session_find(void)
+{
+    const char *const job = cairn_scheduler_getenv(SCHEDULER_JOB_ID);
+    pid_t first = getpid();
+
+    for (pid_t parent = getppid(); is_in_session(parent, job); parent = parent_of(parent)) {
+        first = parent;
+    }
+    runs_session session = {.id = identify(first, job),
+                            .has_script = job != NULL && first != getpid() && runs_script_of(first, job)};
+
+    session.environment = cairn_proc_read(first, "environ", &session.bytes);
+    return session;
+}
+
+bool runs_session_has_inherited(const runs_session *session, const char *variable)
+{
+    if (session->environment == NULL) {
+        return true;
+    }
+    for (size_t at = 0; at < session->bytes; at += strlen(session->environment + at) + 1) {
+        if (strcmp(session->environment + at, variable) == 0) {
+            return true;
+        }
+    }
+    return false;
+}

@@ -1,0 +1,357 @@
+/* A variable is described as "NAME=EEEEEEEEPPPPPPPPo". E is a checksum of its exact value, and P one
+ * of the value without the parts that depend on the place of the job. The last letter is 's' if the
+ * variable was set in the session, and 'i' if that has inherited it. */
+#include "command/cli/runs/variables.h"
+
+#include "command/cli/runs/session.h"
+#include "foundation/base/array.h"
+#include "foundation/base/checksum.h"
+#include "foundation/base/parse.h"
+#include "foundation/base/text.h"
+#include "foundation/os/host.h"
+#include "foundation/rundir/config.h"
+#include "foundation/rundir/paths.h"
+#include "foundation/rundir/requests/command_file.h"
+#include "foundation/scheduler/scheduler.h"
+
+#include <ctype.h>
+#include <fnmatch.h>
+#include <inttypes.h>
+#include <stdio.h>
+#include <unistd.h>
+
+#define NAME_BYTES 128
+#define SUM_DIGITS ((size_t)8)
+#define NAMED_MAX  3
+
+/* A name here is never seen to differ, so no pattern may cover a likely parameter of a program. */
+static const char *const ignored[] = {
+    /* Shells and logins. */
+    "_ __* PWD OLDPWD SHLVL SHELL SHELLOPTS BASHOPTS BASH_* ZSH* ZDOTDIR FPATH PS[0-4] PROMPT_COMMAND HISTSIZE "
+    "HISTFILE* HISTCONTROL HISTTIMEFORMAT HOME USER USERNAME LOGNAME MAIL HOSTNAME HOSTTYPE REMOTEHOST MOTD_SHOWN "
+    "TMPDIR LANG LC_* SSH_* SUDO_* MOSH_* KRB5CCNAME GPG_* XDG_* DBUS_* SYSTEMD_* INVOCATION_ID JOURNAL_STREAM "
+    "MANAGERPID MEMORY_PRESSURE_* SELINUX_* EDITOR VISUAL PAGER BROWSER LESS LESSOPEN LESSCLOSE MANPATH INFOPATH "
+    "ATUIN_* STARSHIP_* DIRENV_* P9K_* _P9K_* FNM_* DEBUGINFOD_URLS",
+    /* Terminals and desktops. */
+    "TERM TERM_PROGRAM* TERM_SESSION_ID TERMCAP TERMINFO* TERMINAL_EMULATOR TERMINATOR_* COLORTERM COLORFGBG "
+    "LS_COLORS COLUMNS LINES TTY TMUX TMUX_* STY ZELLIJ* BYOBU_* DISPLAY WAYLAND_DISPLAY XAUTHORITY WINDOWID "
+    "WINDOWPATH SESSION_MANAGER DESKTOP_* GDMSESSION GNOME_* GIO_* GTK_* KDE_* KONSOLE_* SHELL_SESSION_ID VTE_* "
+    "XTERM_* KITTY_* ALACRITTY_* WEZTERM_* GHOSTTY_* TILIX_* ITERM_* WT_SESSION WT_PROFILE_ID WSL* SWAYSOCK I3SOCK "
+    "VSCODE_* GIT_ASKPASS INSIDE_EMACS NVIM JPY_* JUPYTER*",
+    /* Containers and clouds. */
+    "container container_uuid CONTAINER_ID CONTAINER_NAME APPTAINER_* SINGULARITY_* ENROOT_* KUBERNETES_* POD_NAME "
+    "POD_IP *_SERVICE_HOST *_SERVICE_PORT* *_PORT_[0-9]*_TCP* ECS_* AWS_CONTAINER_* AWS_BATCH_JOB_ID "
+    "AWS_BATCH_JOB_ATTEMPT",
+    /* Allocations, besides what the rows of the batch systems have, and tools that start commands. */
+    "SBATCH_* SALLOC_* ENVIRONMENT _CONDOR_* ALPS_* PALS_* SLINGSHOT_* XALT_* MASTER_ADDR MASTER_PORT PARALLEL_PID "
+    "PARALLEL_JOBSLOT PARALLEL_TMP MAKEFLAGS MFLAGS MAKELEVEL MAKE_TERM* _ModuleTable* _LMFILES_* LMOD_* *_modshare "
+    "CONDA_SHLVL CONDA_PREFIX_[0-9]*",
+    /* The settings of Cairn and of its transport, which a resumed run takes anew. */
+    "CAIRN_* OMPI_* OPAL_* PRTE_* PMIX_* PMI_* HYDRA_* I_MPI_HYDRA_* MPIR_* HWLOC_* FI_* UCX_*",
+    /* Credentials are renewed, and not even a checksum of them is to be stored. */
+    "*PASSWORD* *PASSWD* *PASSPHRASE* *SECRET* *API_KEY* *ACCESS_KEY* *_SESSION_TOKEN *_ACCESS_TOKEN *_AUTH_TOKEN",
+};
+
+/* A new session changes these, but a user may also do so to get another result. */
+static const char volatile_names[] = "PATH TZ LANGUAGE *_TOKEN *_SESSION *_SESSION_ID *_SOCK *_SOCKET *_PID "
+                                     "*_VISIBLE_DEVICES GPU_DEVICE_ORDINAL ZE_AFFINITY_MASK";
+
+static bool matches(const char *name, const char *patterns)
+{
+    char pattern[NAME_BYTES];
+
+    while (patterns != NULL && *patterns != '\0') {
+        const size_t length = strcspn(patterns, " ,");
+
+        if (*patterns == *name || strchr("*?[", *patterns) != NULL) {
+            (void)snprintf(pattern, sizeof pattern, "%.*s", (int)length, patterns);
+            if (fnmatch(pattern, name, 0) == 0) {
+                return true;
+            }
+        }
+        patterns += length + (patterns[length] != '\0');
+    }
+    return false;
+}
+
+static const char *name_of(char name[NAME_BYTES], const char *variable)
+{
+    (void)snprintf(name, NAME_BYTES, "%.*s", (int)strcspn(variable, "="), variable);
+    return name;
+}
+
+static bool is_ignored(const char *name, const char *variable)
+{
+    for (size_t i = 0; i < CAIRN_COUNT_OF(ignored); i++) {
+        if (matches(name, ignored[i])) {
+            return true;
+        }
+    }
+    /* These could be parameters, unless GNU screen or Grid Engine has set them. */
+    if ((matches(name, "WINDOW") && getenv("STY") != NULL) ||
+        (matches(name, "TMP TEMP") && variable[strlen(name) + 1] == '/')) {
+        return true;
+    }
+    return cairn_scheduler_is_of_job(variable) ||
+           (cairn_scheduler_is_seen_by_mpi(variable) && (!matches(name, "FLUX_*") || getenv("FLUX_URI") != NULL));
+}
+
+/* ---------------------------------------------------------------- values */
+
+static bool begins_with_word(const char *text, const char *word)
+{
+    return word != NULL && word[0] != '\0' && cairn_starts_with(text, word) &&
+           !isalnum((unsigned char)text[strlen(word)]);
+}
+
+/* Writes a path or a list of paths with a mark for each part that depends on the job's place. */
+static void mask_places(cairn_pack *text, const char *value, const char *host)
+{
+    const char *const places[] = {getenv("PWD"), getenv("TMPDIR"), cairn_scheduler_getenv(SCHEDULER_JOB_ID), host};
+
+    for (const char *at = value; *at != '\0';) {
+        size_t i = at == value || !isalnum((unsigned char)at[-1]) ? 0 : CAIRN_COUNT_OF(places);
+
+        while (i < CAIRN_COUNT_OF(places) && !begins_with_word(at, places[i])) {
+            i++;
+        }
+        if (i < CAIRN_COUNT_OF(places)) {
+            cairn_pack_printf(text, "\1%zu", i);
+            at += strlen(places[i]);
+        } else {
+            cairn_pack_u8(text, (uint8_t)*at++);
+        }
+    }
+}
+
+/* A nested shell reads the profile again, and so repeats the entries of search paths. */
+static void drop_repeated_entries(cairn_pack *text, const char *list)
+{
+    for (const char *entry = list; *entry != '\0'; entry += strcspn(entry, ":"), entry += *entry == ':') {
+        const size_t length = strcspn(entry, ":");
+        const char *first = list;
+
+        while (strcspn(first, ":") != length || strncmp(first, entry, length) != 0) {
+            first += strcspn(first, ":") + 1;
+        }
+        if (first == entry) {
+            cairn_pack_printf(text, "%.*s:", (int)length, entry);
+        }
+    }
+}
+
+static uint32_t sum_of(const char *text)
+{
+    return (uint32_t)cairn_digest_of(text, strlen(text)).low;
+}
+
+static uint32_t portable_sum_of(const char *name, const char *value, const char *host)
+{
+    const char *const cpus = cairn_scheduler_getenv(SCHEDULER_CPUS_PER_TASK);
+    cairn_pack text = {0};
+
+    if (strcmp(value, host) == 0 || (matches(name, "*_NUM_THREADS") && cpus != NULL && strcmp(value, cpus) == 0)) {
+        return 0;
+    }
+    if (value[0] != '/') {
+        return sum_of(value);
+    }
+    mask_places(&text, value, host);
+    const uint32_t sum = sum_of(cairn_pack_string(&text) != NULL ? (const char *)text.data : value);
+
+    free(text.data);
+    return sum;
+}
+
+runs_variables runs_variables_describe(void)
+{
+    const char *const job = cairn_scheduler_getenv(SCHEDULER_JOB_ID);
+    const runs_session session = runs_session_find();
+    runs_variables variables = {
+        .session = session.id, .job = job != NULL ? sum_of(job) + UINT64_C(1) : 0, .has_script = session.has_script};
+    char host[CAIRN_HOST_NAME_BYTES];
+    char name[NAME_BYTES];
+
+    (void)cairn_host_name(host);
+    for (char **variable = environ; variable != NULL && *variable != NULL; variable++) {
+        const char *value = strchr(*variable, '=');
+        cairn_pack entries = {0};
+
+        if (value == NULL || is_ignored(name_of(name, *variable), *variable) ||
+            matches(name, cairn_config_text(CONFIG_IGNORE_VARIABLES))) {
+            continue;
+        }
+        value++;
+        if (matches(name, "*PATH")) {
+            drop_repeated_entries(&entries, value);
+            value = cairn_pack_string(&entries) != NULL ? (const char *)entries.data : value;
+        }
+        cairn_strings_add(&variables.list, "%s=%08" PRIx32 "%08" PRIx32 "%c", name, sum_of(value),
+                          portable_sum_of(name, value, host),
+                          runs_session_has_inherited(&session, *variable) ? 'i' : 's');
+        free(entries.data);
+    }
+    free(session.environment);
+    return variables;
+}
+
+uint64_t runs_variables_hash(const runs_variables *variables)
+{
+    uint64_t hash = 0;
+
+    for (size_t i = 0; i < variables->list.count; i++) {
+        const char *const item = variables->list.items[i];
+
+        hash += cairn_digest_of(item, strcspn(item, "=") + 1 + SUM_DIGITS).low;
+    }
+    return hash;
+}
+
+/* ---------------------------------------------------------------- comparing */
+
+static const char *sums_of(const char *item)
+{
+    return item + strcspn(item, "=") + 1;
+}
+
+static bool is_equal(const char *a, const char *b)
+{
+    return a != NULL && b != NULL &&
+           (memcmp(sums_of(a), sums_of(b), SUM_DIGITS) == 0 ||
+            memcmp(sums_of(a) + SUM_DIGITS, sums_of(b) + SUM_DIGITS, SUM_DIGITS) == 0);
+}
+
+static bool was_set(const char *item)
+{
+    return item != NULL && sums_of(item)[2 * SUM_DIGITS] == 's';
+}
+
+typedef struct comparison {
+    const runs_variables *stored, *present;
+    runs_difference difference;
+    size_t count; /* of the variables that have its likeness */
+} comparison;
+
+/* What it means that a variable differs. One of `before` and `now` may be NULL. */
+static runs_likeness judge(const comparison *c, const char *name, const char *before, const char *now)
+{
+    const bool is_same_session = c->stored->session == c->present->session;
+    const bool is_same_job = c->present->job != 0 && c->stored->job == c->present->job;
+
+    if (matches(name, volatile_names)) {
+        return is_same_session ? RUNS_DOUBTFUL : RUNS_ALIKE;
+    }
+    if (is_same_session || was_set(now)) {
+        return RUNS_OTHER;
+    }
+    /* The user may have forgotten to load a module after a new login, but a script forgets nothing. */
+    if (c->stored->job == 0 || c->present->job == 0) {
+        return RUNS_DOUBTFUL;
+    }
+    if (was_set(before)) {
+        return RUNS_OTHER;
+    }
+    /* All starts of a job inherit the same from the user, so the rest is the allocation's. */
+    if (is_same_job && c->stored->has_script != 0 && c->present->has_script != 0) {
+        return RUNS_ALIKE;
+    }
+    /* That is how a sweep is submitted: SEED=2 sbatch job.sh. */
+    return !is_same_job && before != NULL && now != NULL ? RUNS_OTHER : RUNS_DOUBTFUL;
+}
+
+static void compare_one(comparison *c, const char *before, const char *now)
+{
+    runs_difference *const difference = &c->difference;
+    char name[NAME_BYTES];
+
+    if (is_equal(before, now) ||
+        matches(name_of(name, now != NULL ? now : before), cairn_config_text(CONFIG_IGNORE_VARIABLES))) {
+        return;
+    }
+    const runs_likeness likeness = judge(c, name, before, now);
+
+    if (likeness > difference->likeness) {
+        *difference = (runs_difference){.likeness = likeness};
+        c->count = 0;
+    }
+    if (likeness == RUNS_OTHER && before != NULL && now != NULL) {
+        difference->has_other_value = true;
+    }
+    if (likeness == difference->likeness && ++c->count <= NAMED_MAX) {
+        (void)cairn_text_append(difference->text, sizeof difference->text, "%s$%.50s", c->count > 1 ? ", " : "", name);
+    }
+}
+
+/* Two environments mostly have the same order. */
+static const char *find_item(const cairn_strings *list, const char *item, size_t likely)
+{
+    return likely < list->count && strncmp(list->items[likely], item, strcspn(item, "=") + 1) == 0
+               ? list->items[likely]
+               : cairn_strings_find(list, item);
+}
+
+runs_difference runs_variables_compare(const runs_variables *stored, const runs_variables *present)
+{
+    comparison c = {.stored = stored, .present = present};
+
+    for (size_t i = 0; i < present->list.count; i++) {
+        compare_one(&c, find_item(&stored->list, present->list.items[i], i), present->list.items[i]);
+    }
+    for (size_t i = 0; i < stored->list.count; i++) {
+        if (find_item(&present->list, stored->list.items[i], i) == NULL) {
+            compare_one(&c, stored->list.items[i], NULL);
+        }
+    }
+    if (c.count > NAMED_MAX) {
+        (void)cairn_text_append(c.difference.text, sizeof c.difference.text, " and %zu more", c.count - NAMED_MAX);
+    }
+    return c.difference;
+}
+
+/* ---------------------------------------------------------------- the file */
+
+typedef struct stored_variables {
+    char *run;
+    cairn_strings variables;
+    uint64_t session, job, has_script;
+} stored_variables;
+
+#define MEMBER(type, field) CAIRN_MEMBER(stored_variables, type, field)
+
+static const cairn_member members[] = {MEMBER(TEXT, run), MEMBER(NUMBER, session), MEMBER(NUMBER, job),
+                                       MEMBER(NUMBER, has_script), MEMBER(LIST, variables)};
+static const cairn_command_layout layout = {.format = 1, .members = members, .count = CAIRN_COUNT_OF(members)};
+
+cairn_status runs_variables_read(const char *dir, const char *run, runs_variables *variables, cairn_error *error)
+{
+    char path[CAIRN_PATH_BYTES];
+    stored_variables stored = {0};
+
+    (void)cairn_rundir_path(path, dir, RUNDIR_VARIABLES, NULL);
+    const cairn_status status = cairn_command_file_read(path, &layout, &stored, error);
+    const bool is_of_run = stored.run != NULL && strcmp(stored.run, run) == 0;
+
+    free(stored.run);
+    *variables = (runs_variables){stored.variables, stored.session, stored.job, stored.has_script};
+    if (status != CAIRN_OK) {
+        return status;
+    }
+    for (size_t i = 0; i < variables->list.count; i++) {
+        const char *const item = variables->list.items[i];
+
+        if (strchr(item, '=') == NULL || strlen(sums_of(item)) != (2 * SUM_DIGITS) + 1) {
+            return cairn_fail(error, CAIRN_E_CORRUPT, "%s: a variable is malformed", path);
+        }
+    }
+    return is_of_run ? CAIRN_OK : cairn_fail(error, CAIRN_E_NOT_FOUND, "%s belongs to an earlier run", path);
+}
+
+cairn_status runs_variables_write(const char *dir, const char *run, const runs_variables *variables, cairn_error *error)
+{
+    const stored_variables stored = {(char *)run, variables->list, variables->session, variables->job,
+                                     variables->has_script};
+    char path[CAIRN_PATH_BYTES];
+
+    (void)cairn_rundir_path(path, dir, RUNDIR_VARIABLES, NULL);
+    return cairn_command_file_write(path, &layout, &stored, error);
+}

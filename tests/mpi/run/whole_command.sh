@@ -1,0 +1,81 @@
+#!/usr/bin/env bash
+# A run belongs to its arguments, its standard input and the user's variables.
+# shellcheck disable=SC2016 # the user's shell expands the lines
+# shellcheck source=tests/mpi/run/runs.bash
+. "$(dirname "$0")/runs.bash"
+
+# sweep DIFFERENCE LINE: case 2 of a loop is stopped, and the loop is typed again after a new login.
+sweep() {
+    local loop="for s in 1 2 3; do $2 >res\$s; done"
+    section "$2"
+    stopped 2 "$loop"
+    expect_case 3 "$work/res3" 1
+    expect_count "$err" "stopped run in cairn-sim differs in $1.* new run in cairn-sim-" 1
+    typed "$loop" SSH_TTY=/dev/pts/9 TMUX=/tmp/tmux,1,0 TERM=screen HOSTNAME=f00
+    expect_case 1 "$work/res1" 2
+    expect_case 2 "$work/res2" 1
+    expect_dirs 1
+}
+sweep '.SEED' 'SEED=$s cairn ./sim'
+sweep "its arguments .it has '2'" 'cairn ./sim $s'
+sweep 'its standard input' 'echo $s | cairn ./sim'
+sweep 'its standard input' 'echo $s >in$s; cairn mpirun -n 1 ./sim <in$s'
+
+section "cases that start at once, and resume in another order"
+ln -s held "$work/hold-2" && ln -s held "$work/hold-3"
+running 1 'seq 3 | xargs -P3 -I@ env SEED=@ cairn ./sim'
+until_true 30 test -s "$work/starts-2" -a -s "$work/starts-3" || give_up "$what: not all begin"
+typed 'SEED=2 cairn ./sim'
+expect_text "$err" 'is in use' "$what: the same command again"
+typed 'for d in cairn-*; do cairn stop $d; done'
+finish
+rm "$work"/hold-*
+for seed in 3 1 2; do
+    typed "SEED=$seed cairn ./sim" "PATH=$PATH:/of/this/login"
+    expect_case "$seed" "$out" 1
+done
+
+section "what is refused discards nothing, and shows no value"
+stopped 1 'SEED=1 LICENCE=hunter2 cairn ./sim' SITE_TICKET=a
+typed 'SEED=1 LICENCE=hunter2 cairn ./sim' SITE_TICKET=b
+expect_code 2 "$what: a variable of unknown origin"
+expect_text "$err" 'in .SITE_TICKET\..*cairn resume cairn-sim' "$what"
+typed 'SEED=1 cairn ./sim' SITE_TICKET=a
+expect_code 2 "$what: a variable that was forgotten"
+for form in 'cairn' 'cairn run --script'; do
+    typed "SEED=1 LICENCE=hunter3 $form --dir cairn-sim ./sim" SITE_TICKET=a
+    expect_code 2 "$what: $form --dir"
+    expect_text "$err" 'in .LICENCE\.' "$what"
+done
+! grep hunter "$err" "$work"/cairn-sim/invocation.* || fail "$what: a value is shown"
+typed 'SEED=2 cairn --start-over ./sim; cairn --copies 7 ./sim 3; cairn ./missing'
+expect_dirs 1
+typed 'SEED=1 LICENCE=hunter2 cairn ./sim' SITE_TICKET=b 'CAIRN_IGNORE_VARIABLES=X,SITE_*'
+expect_case 1 "$out" 1
+
+section "a list of variables that is damaged, or is another run's"
+stopped 1 'SEED=1 cairn ./sim'
+truncate -s 50 "$work/cairn-sim/invocation.variables"
+typed 'SEED=1 cairn ./sim'
+expect_code 2 "$what"
+cat "$top/tests/released/invocation.variables" >"$work/cairn-sim/invocation.variables"
+typed 'SEED=1 cairn ./sim'
+expect_case 1 "$out" 1
+
+section "a requeued script whose first stage had finished"
+printf '%s\n' 'export SCRATCH=$TMPDIR/x' 'cairn ./sim <in1 >res1' 'cairn ./sim <in2 >res2' exit >"$room/job4711"
+echo 1 >"$work/in1" && echo 2 >"$work/in2" && mkdir -m 777 "$room/tmp2"
+job=("exec bash $room/job4711" SLURM_JOB_ID=4711 "SLURM_SUBMIT_DIR=$work")
+stopped 2 "${job[@]}" SITE_RACK=1
+expect_no_text "$err" 'local to this node' "$what"
+typed 'cairn stop --withdraw'
+typed 'cairn --dir cairn-sim ./sim <in1' "${job[@]:1}" SITE_RACK=1 "SCRATCH=$TMPDIR/x" SLURM_RESTART_COUNT=1
+expect_text "$err" 'different standard input' "$what, with --dir"
+typed "${job[@]}" SITE_RACK=2 SLURM_RESTART_COUNT=1 "TMPDIR=$room/tmp2"
+expect_case 1 "$work/res1" 2
+expect_case 2 "$work/res2" 1
+expect_text "$err" 'continues, although .* in .SITE_RACK$' "$what"
+typed 'cd $TMPDIR && cairn true' "${job[@]:1}"
+expect_text "$err" 'warning: .*local to this node.*--dir' "a DIR that ends with the job"
+expect_none_left "the end"
+report
