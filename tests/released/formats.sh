@@ -132,6 +132,10 @@ expect_text "$out" 'by 1 Paxos message' "a trace of version 3"
 run "$cairn" trace check trace-3/crash
 expect_text "$out" '^not received: .* with tag 5' "the tail of a trace"
 expect_text "$out" '^unfinished: 2 traces' "the tail of a trace"
+zstd -dqc "$top/tests/released/trace-transparent.tar.zst" | tar -x --no-same-owner # plain_watched traffic
+run "$cairn" trace check trace-transparent
+expect_code 0 "the trace of a transparent program"
+expect_text "$out" '^snapshots: 1 cut, crossed by [1-9]' "the trace of a transparent program"
 run "$cairn" kv check "$samples/history.jsonl" --model linearizable
 expect_text "$out" '^linearizable: kept by 6 operations' "a history"
 unpack local

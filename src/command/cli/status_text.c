@@ -81,6 +81,12 @@ static void print_headline(const cairn_run_status *s, cairn_pack *out)
         cairn_pack_printf(out, " %s ago, at %s", duration(TEXT, s->now - s->ended), date(TEXT, s->ended));
     }
     cairn_pack_printf(out, "\n");
+    if (s->phase == RUN_PHASE_DEADLOCKED) {
+        char command[CAIRN_SHELL_COMMAND_BYTES];
+
+        cairn_pack_printf(out, LABEL "%s\n", "DEADLOCK", s->deadlock);
+        cairn_pack_printf(out, LABEL "%s\n", "to see where", cairn_shell_command(command, "status --stacks", s->dir));
+    }
     if (s->reason != NULL) {
         cairn_pack_printf(out, LABEL "%s", "reason", s->reason);
         if (s->state == RUN_FAILED && s->exit_status > 0 && strstr(s->reason, "status") == NULL) {
@@ -419,6 +425,9 @@ void cairn_cli_status_table(const cli_run *runs, size_t count, cairn_pack *out)
             cairn_pack_printf(out, "%s%s: %s. To resume: %s\n", gap, s->dir,
                               s->state == RUN_FAILED && s->reason != NULL ? s->reason : cairn_run_state_names[s->state],
                               resume_command(resume, s));
+            gap = "";
+        } else if (runs[i].error.status == CAIRN_OK && s->phase == RUN_PHASE_DEADLOCKED) {
+            cairn_pack_printf(out, "%s%s: DEADLOCK: %s\n", gap, s->dir, s->deadlock);
             gap = "";
         } else if (runs[i].error.status == CAIRN_OK && s->phase == RUN_PHASE_SILENT) {
             cairn_pack_printf(out, "%s%s: no heartbeat for %s\n", gap, s->dir, duration(TEXT, s->now - s->seen));

@@ -2,6 +2,7 @@
 
 #include "foundation/base/duration.h"
 #include "foundation/base/fail.h"
+#include "foundation/base/parse.h"
 #include "foundation/base/text.h"
 #include "foundation/os/file.h"
 #include "foundation/os/long_wait.h"
@@ -21,7 +22,7 @@
 #define LEASE_SECONDS   3.0   /* more than a live holder takes to renew it */
 
 const char *const cairn_run_phase_names[] = {NULL,       "starting", "computing", "recovering",
-                                             "stopping", "silent",   "paused"};
+                                             "stopping", "silent",   "paused",    "deadlocked"};
 
 static void add_note(cairn_run_status *s, const char *text)
 {
@@ -314,6 +315,29 @@ static void find_outlook(cairn_run_status *s)
     }
 }
 
+/* The supervisor has looked for it, so the ranks need not be asked. */
+static void find_deadlock(cairn_run_status *s)
+{
+    char path[CAIRN_PATH_BYTES];
+    const char *run = NULL;
+    const char *headline = NULL;
+    json_int_t launch = 0;
+
+    if (s->phase != RUN_PHASE_COMPUTING || s->record == NULL) {
+        return;
+    }
+    (void)cairn_rundir_path(path, s->dir, RUNDIR_DEADLOCK_REPORT, NULL);
+    json_t *const report = json_load_file(path, 0, NULL);
+
+    if (json_unpack(report, "{s:s, s:I, s:s}", "run", &run, "launch", &launch, "deadlock", &headline) == 0 &&
+        strcmp(run, s->record->run) == 0 && launch == (json_int_t)s->record->launches - 1) {
+        (void)cairn_take_text(&headline, "deadlock: ");
+        (void)snprintf(s->deadlock, sizeof s->deadlock, "%s", headline);
+        s->phase = RUN_PHASE_DEADLOCKED;
+    }
+    json_decref(report);
+}
+
 /* ---------------------------------------------------------------- the whole */
 
 static cairn_status read_record(cairn_run_status *s, cairn_error *error)
@@ -410,6 +434,7 @@ cairn_status cairn_run_status_read(const char *dir, unsigned flags, cairn_run_st
     }
     find_warning(status);
     find_outlook(status);
+    find_deadlock(status);
     (void)cairn_run_status_note_wait(status, dir, 0);
     return CAIRN_OK;
 }

@@ -7,8 +7,9 @@
  *
  *   dir, run?, command[], transparent
  *   state          "running", "stopped", "failed" or "finished"
- *   phase?         while running: "starting", "computing", "recovering", "stopping", "silent" or
- *                  "paused"
+ *   phase?         while running: "starting", "computing", "recovering", "stopping", "silent",
+ *                  "paused" or "deadlocked"
+ *   deadlock?      in that phase: which ranks wait for which
  *   reason?        why it has failed or stopped
  *   warning?       why work is not, or was not, saved
  *   note?          what could not be found out, and why; or the helper process that is awaited
@@ -46,7 +47,8 @@ typedef enum cairn_run_phase {
     RUN_PHASE_RECOVERING,
     RUN_PHASE_STOPPING,
     RUN_PHASE_SILENT, /* DIR is locked, but the supervisor has written no heartbeat for a minute */
-    RUN_PHASE_PAUSED  /* by Ctrl-Z */
+    RUN_PHASE_PAUSED, /* by Ctrl-Z */
+    RUN_PHASE_DEADLOCKED
 } cairn_run_phase;
 
 extern const char *const cairn_run_phase_names[]; /* NULL for RUN_PHASE_NONE */
@@ -85,6 +87,7 @@ typedef struct cairn_run_status {
     cairn_run_phase phase;
     const char *reason;
     char warning[600];
+    char deadlock[700];
     char note[CAIRN_LOCK_TEXT_BYTES + 400];
     double started, ended;
     double seen;     /* the supervisor's last heartbeat */

@@ -188,6 +188,7 @@ json_t *cairn_run_status_json(const cairn_run_status *status)
         {"dir", string_of(status->dir)},
         {"state", json_string(cairn_run_state_names[status->state])},
         {"phase", optional_text(cairn_run_phase_names[status->phase])},
+        {"deadlock", optional_text(status->deadlock)},
         {"reason", optional_text(status->reason)},
         {"warning", optional_text(status->warning)},
         {"note", optional_text(status->note)},

@@ -87,6 +87,14 @@ static void adopt_warning(cairn_run_status *script, const cairn_run_step *step)
     }
 }
 
+static void adopt_deadlock(cairn_run_status *script, const cairn_run_step *step)
+{
+    if (script->phase == RUN_PHASE_COMPUTING && step->status.phase == RUN_PHASE_DEADLOCKED) {
+        script->phase = RUN_PHASE_DEADLOCKED;
+        memcpy(script->deadlock, step->status.deadlock, sizeof script->deadlock);
+    }
+}
+
 static int by_number(const void *left, const void *right)
 {
     return cairn_descending_u64(&((const cairn_run_step *)right)->number, &((const cairn_run_step *)left)->number);
@@ -136,6 +144,7 @@ cairn_status cairn_run_steps_read(cairn_run_status *status, unsigned flags, size
             *step = (cairn_run_step){.number = numbers[i]};
             has_memory = read_step(step, path, status, flags, result);
             adopt_warning(status, step);
+            adopt_deadlock(status, step);
             has_wait = has_wait || (!has_ended && cairn_run_status_note_wait(status, path, numbers[i]));
         }
     }

@@ -1,16 +1,11 @@
-/* The detector needs two samples of the waits, so the ranks are asked twice. */
 #include "command/client/stacks.h"
 
 #include "command/client/run_status.h"
-#include "command/diagnosis/diagnosis.h"
+#include "command/diagnosis/inquiry.h"
 #include "foundation/base/json.h"
-#include "foundation/os/host/filesystem.h"
 #include "foundation/os/time.h"
 #include "foundation/rundir/paths.h"
 #include "foundation/rundir/requests/run_request.h"
-
-#include <fcntl.h>
-#include <stdlib.h>
 
 #define POLL_SECONDS   0.1
 #define HEADLINE_BYTES 700
@@ -19,12 +14,7 @@ typedef struct survey {
     const char *dir;
     double timeout;
     uint32_t launch, count;
-    /* For each rank. */
-    cairn_stack_reply *replies;
-    cairn_blocked *earlier, *latest;
-    bool *is_awaited;
-    uint8_t *stuck;
-    uint32_t *cycle;
+    cairn_inquiry inquiry;
 } survey;
 
 /* Sets the launch and the number of ranks, or checks that they are still the same. */
@@ -65,40 +55,15 @@ static uint32_t requests_so_far(const survey *s)
     return request.stacks;
 }
 
-/* Reads the new replies, and the waits of their ranks. Returns how many are still awaited. */
-static uint32_t read_replies(survey *s, uint32_t previous_request, cairn_blocked *sample)
-{
-    char path[CAIRN_PATH_BYTES];
-    uint32_t awaited = 0;
-
-    (void)cairn_rundir_path(path, s->dir, RUNDIR_STATUS, NULL);
-    cairn_fs_refresh(AT_FDCWD, path);
-    for (uint32_t rank = 0; rank < s->count; rank++) {
-        cairn_stack_reply reply;
-
-        if (s->is_awaited[rank] && cairn_stack_reply_read(s->dir, rank, &reply) && reply.launch == s->launch &&
-            reply.request > previous_request) {
-            s->is_awaited[rank] = false;
-            s->replies[rank] = reply;
-            (void)cairn_rundir_numbered(path, s->dir, RUNDIR_BLOCKED, rank, NULL);
-            (void)cairn_blocked_read(path, s->launch, s->count, &sample[rank]);
-        }
-        awaited += s->is_awaited[rank];
-    }
-    return awaited;
-}
-
 /* The awaited ranks that do not reply become silent. */
-static cairn_status ask(survey *s, cairn_blocked *sample, cairn_error *error)
+static cairn_status ask(survey *s, cairn_error *error)
 {
     const uint32_t previous_request = requests_so_far(s);
     const double deadline = cairn_monotonic() + s->timeout;
     cairn_status status = cairn_stacks_request_make(s->dir, error);
 
-    for (uint32_t rank = 0; rank < s->count; rank++) {
-        s->replies[rank] = s->is_awaited[rank] ? (cairn_stack_reply){0} : s->replies[rank];
-    }
-    while (status == CAIRN_OK && read_replies(s, previous_request, sample) > 0 && cairn_monotonic() < deadline) {
+    while (status == CAIRN_OK && cairn_inquiry_collect(&s->inquiry, previous_request) > 0 &&
+           cairn_monotonic() < deadline) {
         cairn_sleep(POLL_SECONDS);
         status = find_launch(s, error);
     }
@@ -113,29 +78,18 @@ static cairn_status ask(survey *s, cairn_blocked *sample, cairn_error *error)
 
 static cairn_status ask_twice(survey *s, cairn_error *error)
 {
-    bool does_any_wait = false;
+    cairn_inquiry_begin(&s->inquiry);
+    const cairn_status status = ask(s, error);
 
-    for (uint32_t rank = 0; rank < s->count; rank++) {
-        s->is_awaited[rank] = true;
-    }
-    const cairn_status status = ask(s, s->earlier, error);
-    for (uint32_t rank = 0; rank < s->count; rank++) {
-        s->is_awaited[rank] = s->earlier[rank].serial != 0;
-        does_any_wait = does_any_wait || s->is_awaited[rank];
-    }
-    return status == CAIRN_OK && does_any_wait ? ask(s, s->latest, error) : status;
+    return status == CAIRN_OK && cairn_inquiry_confirm(&s->inquiry) ? ask(s, error) : status;
 }
 
-static json_t *explain(const survey *s)
+static json_t *explain(survey *s)
 {
-    const cairn_deadlock_look earlier = {.blocked = s->earlier, .outside = true};
-    const cairn_deadlock_look latest = {.blocked = s->latest, .outside = true};
-    cairn_diagnosis d = {
-        .count = s->count, .blocked = s->latest, .stuck = s->stuck, .cycle = s->cycle, .replies = s->replies};
+    const cairn_diagnosis d = cairn_inquiry_conclude(&s->inquiry);
     char headline[HEADLINE_BYTES];
 
-    if (cairn_deadlock_find(&earlier, &latest, s->count, s->stuck) > 0) {
-        d.cycle_length = cairn_deadlock_cycle(s->latest, s->stuck, s->count, s->cycle);
+    if (d.cycle_length > 0) {
         cairn_diagnosis_headline(&d, headline, sizeof headline);
     }
     json_t *picture = json_pack("{s:o, s:o}", "dir", cairn_json_text(s->dir), "deadlock",
@@ -157,29 +111,14 @@ cairn_status cairn_stacks_take(const char *dir, double timeout, json_t **picture
     if (status != CAIRN_OK || s.count == 0) {
         return status;
     }
-    s.replies = calloc(s.count, sizeof *s.replies);
-    s.earlier = calloc(s.count, sizeof *s.earlier);
-    s.latest = calloc(s.count, sizeof *s.latest);
-    s.is_awaited = calloc(s.count, sizeof *s.is_awaited);
-    s.stuck = calloc(s.count, sizeof *s.stuck);
-    s.cycle = calloc(s.count, sizeof *s.cycle);
-    const bool has_memory = s.replies != NULL && s.earlier != NULL && s.latest != NULL && s.is_awaited != NULL &&
-                            s.stuck != NULL && s.cycle != NULL;
+    const bool has_memory = cairn_inquiry_open(&s.inquiry, dir, s.launch, s.count);
+
     if (has_memory) {
         status = ask_twice(&s, error);
     }
     if (status == CAIRN_OK && (!has_memory || (*picture = explain(&s)) == NULL)) {
         status = cairn_fail(error, CAIRN_E_NOMEM, "the stacks of %u ranks", s.count);
     }
-    for (uint32_t rank = 0; has_memory && rank < s.count; rank++) {
-        cairn_blocked_free(&s.earlier[rank]);
-        cairn_blocked_free(&s.latest[rank]);
-    }
-    free(s.replies);
-    free(s.earlier);
-    free(s.latest);
-    free(s.is_awaited);
-    free(s.stuck);
-    free(s.cycle);
+    cairn_inquiry_close(&s.inquiry);
     return status;
 }

@@ -93,10 +93,37 @@ static void print_costs(const cairn_costs *costs, double response, cairn_console
                         cairn_format_bytes(sizes[1], costs->bytes));
 }
 
+/* The messages of a script are those of its steps. */
+static void add_steps(cairn_costs *costs, const char *dir)
+{
+    char step[CAIRN_PATH_BYTES];
+    char path[CAIRN_PATH_BYTES];
+    uint64_t *numbers = NULL;
+    size_t count = 0;
+
+    (void)cairn_rundir_path(path, dir, RUNDIR_STEPS, NULL);
+    (void)cairn_rundir_list(path, RUNDIR_STEP, &numbers, &count, NULL);
+    for (size_t i = 0; i < count; i++) {
+        (void)cairn_rundir_numbered(step, dir, RUNDIR_STEP, numbers[i], NULL);
+        (void)cairn_rundir_path(path, step, RUNDIR_COSTS, NULL);
+        json_t *const own = json_load_file(path, 0, NULL);
+
+        costs->messages += (uint64_t)json_integer_value(json_object_get(own, "messages"));
+        costs->bytes += (uint64_t)json_integer_value(json_object_get(own, "bytes"));
+        json_decref(own);
+    }
+    free(numbers);
+}
+
 void cairn_costs_report(const cairn_costs *costs, double response, uint32_t restarts, const cairn_run_options *options,
                         cairn_console *console)
 {
-    char *const json = format_json(costs, response, options->ranks, restarts);
+    cairn_costs total = *costs;
+
+    if (options->kind.is_script) {
+        add_steps(&total, options->dir);
+    }
+    char *const json = format_json(&total, response, options->ranks, restarts);
     char path[CAIRN_PATH_BYTES];
     cairn_error error;
 
@@ -109,11 +136,17 @@ void cairn_costs_report(const cairn_costs *costs, double response, uint32_t rest
         cairn_replace_file(path, json, strlen(json), &error) != CAIRN_OK) {
         cairn_console_print(console, CAIRN_NOTE, "%s", error.text);
     }
+    if (options->kind.is_step) { /* its script reports the sum */
+        free(json);
+        return;
+    }
     if (options->json) {
         cairn_console_write_err(console, json, strlen(json));
         cairn_console_write_err(console, "\n", 1);
     } else {
-        print_costs(costs, response, console);
+        cairn_console_forget(console);
+        print_costs(&total, response, console);
+        cairn_console_release(console);
     }
     free(json);
 }

@@ -131,7 +131,9 @@ cairn_verdict cairn_mistakes_report(const cairn_run_options *options, cairn_verd
     }
     if (found.count > 0) {
         qsort(found.all, found.count, sizeof *found.all, compare_findings);
+        cairn_console_forget(console);
         count = print_mistakes(&found, options->ranks, console);
+        cairn_console_release(console);
     }
     free(found.all);
     free(contents);

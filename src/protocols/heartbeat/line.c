@@ -30,8 +30,9 @@ beat_line beat_line_open(const char *dir, const char *run, uint32_t launch, bool
 static bool has_other_ranks(const beat_summary *a, const beat_summary *b)
 {
     return a->ranks != b->ranks || a->silent != b->silent || a->hidden != b->hidden || a->lost != b->lost ||
-           memcmp(a->in_phase, b->in_phase, sizeof a->in_phase) != 0 || (a->blocked > 0) != (b->blocked > 0) ||
-           a->lacks_consensus != b->lacks_consensus || a->snapshot != b->snapshot;
+           memcmp(a->in_phase, b->in_phase, sizeof a->in_phase) != 0 ||
+           (a->blocked == a->ranks) != (b->blocked == b->ranks) || a->lacks_consensus != b->lacks_consensus ||
+           a->snapshot != b->snapshot;
 }
 
 bool beat_has_event(const beat_publication *now, const beat_publication *before)

@@ -67,6 +67,10 @@ typedef struct cairn_trace_event {
 #define TRACE_ANY_SOURCE 1U /* it would have taken a message of anybody */
 #define TRACE_ANY_TAG    2U
 
+/* In the stream of a milestone: a companion has written this trace for its program. The messages
+ * that cross a cut are then within the images, so the file has no TRACE_STATE. */
+#define TRACE_BY_PROXY 1U
+
 /* In the file only, of a receive: stream 0, and it took a message of whomever. */
 #define TRACE_STREAM_ANY 2
 
@@ -76,6 +80,11 @@ typedef struct cairn_trace_event {
 static inline bool cairn_trace_moves_clock(const cairn_trace_event *e)
 {
     return e->kind == TRACE_LOCAL || e->kind == TRACE_SEND || e->kind == TRACE_RECEIVE;
+}
+
+static inline bool cairn_trace_is_milestone(cairn_trace_kind kind)
+{
+    return kind == TRACE_JOIN || kind == TRACE_RECORD || kind == TRACE_RECOVERY;
 }
 
 static inline bool cairn_trace_is_access(const cairn_trace_event *e)

@@ -162,8 +162,9 @@ static void *flush_always(void *context)
 
 /* ---------------------------------------------------------------- putting */
 
-/* What is left of this piece stays empty, and the next one begins. */
-static void next_piece(cairn_trace *t)
+/* What is left of this piece stays empty, and the next one begins. No event of a piece can be older
+ * than its head, so that is dated back to `first_steps` if those have passed. */
+static void next_piece(cairn_trace *t, uint64_t first_steps)
 {
     uint64_t at = atomic_load_explicit(&t->head, memory_order_relaxed);
     uint64_t begin = (at + t->piece_bytes - 1) & ~(t->piece_bytes - 1);
@@ -173,6 +174,10 @@ static void next_piece(cairn_trace *t)
     (void)pthread_mutex_lock(&t->mutex);
     if (begin + t->piece_bytes - t->written > t->ring_bytes) {
         flush(t);
+    }
+    if (first_steps < head.steps) {
+        head.time -= (uint64_t)((double)(head.steps - first_steps) * t->front.tail->step_ns);
+        head.steps = first_steps;
     }
     (void)pthread_mutex_unlock(&t->mutex);
     memcpy(t->ring + (begin & (t->ring_bytes - 1)), &head, sizeof head);
@@ -201,7 +206,7 @@ static void put(cairn_trace *t, const cairn_trace_event *event, const uint64_t *
     uint64_t at = atomic_load_explicit(&t->head, memory_order_relaxed);
 
     if (__builtin_expect(at >= t->limit, 0)) {
-        next_piece(t);
+        next_piece(t, UINT64_MAX);
         at = atomic_load_explicit(&t->head, memory_order_relaxed);
     }
     uint8_t *to = t->ring + (at & (t->ring_bytes - 1));
@@ -237,6 +242,14 @@ void cairn_trace_put(cairn_trace *t, cairn_trace_kind kind, uint32_t peer, uint3
     if (__builtin_expect(kind == TRACE_RECOVERY || kind == TRACE_RECORD, 0)) {
         note_snapshot(t, kind, number);
     }
+}
+
+void cairn_trace_put_timed(cairn_trace *t, const cairn_trace_event *event)
+{
+    if (atomic_load_explicit(&t->head, memory_order_relaxed) >= t->limit) {
+        next_piece(t, event->time > t->packer.steps ? event->time : t->packer.steps);
+    }
+    put(t, event, NULL);
 }
 
 void cairn_trace_set_unmatched(cairn_trace *t, const cairn_trace_unmatched *message, bool is_unmatched)

@@ -45,6 +45,9 @@ uint32_t cairn_trace_label(cairn_trace *t, const char *text);
 void cairn_trace_put(cairn_trace *t, cairn_trace_kind kind, uint32_t peer, uint32_t stream, uint64_t number,
                      uint64_t lamport, const uint64_t *vector);
 
+/* An event that another process of this host has timed with cairn_trace_steps. Not with vectors. */
+void cairn_trace_put_timed(cairn_trace *t, const cairn_trace_event *event);
+
 /* An MPI message begins or ceases to wait for a receive. That is no event: only those that still
  * wait when the trace ends are recorded. */
 void cairn_trace_set_unmatched(cairn_trace *t, const cairn_trace_unmatched *message, bool is_unmatched);

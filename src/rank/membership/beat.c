@@ -21,6 +21,7 @@
 #include "rank/membership/result.h"
 #include "rank/membership/transfer_meter.h"
 #include "rank/runtime/allowance.h"
+#include "rank/runtime/proxy.h"
 
 #include <errno.h>
 #include <math.h>
@@ -104,8 +105,8 @@ static void update(cairn_process *p, cairn_phase phase, int exit_status)
     beat->phase = phase;
     beat->activity = p->activity;
     beat->step = p->step;
-    beat->messages = p->sent;
-    beat->bytes = p->sent_bytes;
+    beat->messages = cairn_proxy.is_on ? cairn_proxy.messages : p->sent;
+    beat->bytes = cairn_proxy.is_on ? cairn_proxy.bytes : p->sent_bytes;
     if (phase == CAIRN_PHASE_FINISHING && beat->took == 0) {
         beat->took = (uint64_t)fmax(1.0, 1e6 * (cairn_monotonic() - own->job_began));
     }
@@ -197,7 +198,8 @@ static bool place_relay(const cairn_process *p)
 static beat_report report_now(const cairn_process *p)
 {
     const double now = cairn_monotonic();
-    beat_summary own = beat_summary_of(&p->membership->beat, milliseconds(now - state.active_at), p->stands_still);
+    beat_summary own = beat_summary_of(&p->membership->beat, milliseconds(now - state.active_at),
+                                       p->stands_still || cairn_proxy.is_stalled);
 
     own.gained_mib = state.gained_mib;
     own.transfer = cairn_transfer_now();

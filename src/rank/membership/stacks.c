@@ -4,6 +4,7 @@
 
 #include "foundation/os/rank/sample.h"
 #include "rank/membership/membership.h"
+#include "rank/runtime/proxy.h"
 #include "rank/runtime/standstill.h"
 
 /* All of these count from the request. */
@@ -13,17 +14,11 @@
 #define RECORD_SECONDS  30.0 /* waits are recorded for so long */
 
 static struct {
-    bool is_delegated;
     uint32_t request, replied;
     double requested_at;
     uint64_t activity; /* of the process at the request */
     uint32_t drives_inside, drives_outside;
 } state;
-
-void cairn_stacks_delegate(void)
-{
-    state.is_delegated = true;
-}
 
 uint32_t cairn_stacks_pending(const cairn_process *p)
 {
@@ -72,7 +67,7 @@ static void observe(const cairn_process *p, double seconds)
 
 void cairn_stacks_drive(cairn_process *p, double now)
 {
-    const uint32_t request = state.is_delegated ? 0 : cairn_stacks_pending(p);
+    const uint32_t request = cairn_proxy.is_on ? 0 : cairn_stacks_pending(p);
 
     if (request == 0) {
         return;

@@ -4,6 +4,7 @@
 #include "foundation/os/thread.h"
 #include "foundation/rundir/config.h"
 #include "foundation/rundir/paths.h"
+#include "rank/runtime/proxy.h"
 #include "rank/runtime/runtime_parts.h"
 
 #include <stdlib.h>
@@ -43,7 +44,7 @@ cairn_status cairn_standstill_open(cairn_process *p)
     if (p->standstill == NULL) {
         return cairn_fail(&p->error, CAIRN_E_NOMEM, "watching for deadlocks");
     }
-    p->standstill->is_watched = is_watched;
+    p->standstill->is_watched = is_watched && !cairn_proxy.is_on;
     p->standstill->timeout = p->deadline;
     return CAIRN_OK;
 }

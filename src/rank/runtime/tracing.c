@@ -42,7 +42,7 @@ cairn_status cairn_tracing_start(cairn_process *p)
                                    .run = p->run,
                                    .job = p->job,
                                    .processes = p->count,
-                                   .vectors = p->vector != NULL,
+                                   .vectors = p->vector != NULL && !cairn_proxy.is_on,
                                    .bytes = (uint64_t)(mib * MIB)};
     status = cairn_trace_open(&p->trace, &options, &p->error);
     /* A spare has nothing to tell before it carries a process. */
@@ -59,6 +59,7 @@ void cairn_tracing_restored(cairn_process *p, uint64_t snapshot)
         cairn_tracing_end(p);
         return;
     }
+    cairn_proxy.lamport = snapshot != 0 ? p->lamport : 0;
     if (snapshot != 0) {
         cairn_note(p, TRACE_RECOVERY, 0, 0, snapshot);
     }
@@ -67,7 +68,7 @@ void cairn_tracing_restored(cairn_process *p, uint64_t snapshot)
 void cairn_tracing_end(cairn_process *p)
 {
     if (p->trace != NULL) {
-        cairn_trace_put_unmatched(p->trace, p->lamport, p->vector);
+        cairn_trace_put_unmatched(p->trace, cairn_proxy.is_on ? cairn_proxy.lamport : p->lamport, p->vector);
     }
     cairn_trace_close(p->trace);
     p->trace = NULL;

@@ -3,6 +3,7 @@
 #define CAIRN_PROCESS_RUNTIME_TRACING_H
 
 #include "protocols/trace/trace.h"
+#include "rank/runtime/proxy.h"
 #include "rank/runtime/runtime.h"
 
 /* CAIRN_UNTRACED is a build without the trace, against which ./dev bench holds what it costs when
@@ -20,7 +21,12 @@ static inline bool cairn_is_traced(const cairn_process *p)
 /* An event of this process, whose clock is as it was left by it. */
 static inline void cairn_note(cairn_process *p, cairn_trace_kind kind, uint32_t peer, uint32_t stream, uint64_t number)
 {
-    if (cairn_is_traced(p)) {
+    if (!cairn_is_traced(p)) {
+        return;
+    }
+    if (cairn_proxy.is_on) {
+        cairn_proxy_note(p->trace, kind, peer, stream, number);
+    } else {
         cairn_trace_put(p->trace, kind, peer, stream, number, p->lamport, p->vector);
     }
 }
@@ -28,7 +34,7 @@ static inline void cairn_note(cairn_process *p, cairn_trace_kind kind, uint32_t 
 /* A message was received. That is written down when there is time for it (cairn_note_due). */
 static inline void cairn_note_receive(cairn_process *p, uint32_t from, uint32_t stream, uint64_t number)
 {
-    if (cairn_is_traced(p)) {
+    if (cairn_is_traced(p) && !cairn_proxy.is_on) {
         if (p->vector == NULL) {
             cairn_trace_receive(p->trace, from, stream, number, p->lamport);
         } else {

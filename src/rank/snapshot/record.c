@@ -152,6 +152,10 @@ static void record_with_captured(cairn_process *p, cut *c, uint64_t attempt)
 {
     const cairn_status status = cairn_captured_begin(p, c, attempt);
 
+    if (c != NULL) { /* only now is a companion's program stopped */
+        cairn_note(p, TRACE_RECORD, 0, 0, attempt);
+        c->head.lamport = cairn_proxy.is_on && cairn_is_traced(p) ? cairn_proxy.lamport : c->head.lamport;
+    }
     if (c != NULL && status == CAIRN_OK && !list_states(p, c)) {
         c->dead = true;
     }
@@ -178,12 +182,12 @@ void cairn_record(cairn_process *p, uint64_t attempt, uint64_t step)
     own->cut = c;
     if (c != NULL) {
         cairn_record_head(p, c, attempt, step);
-        cairn_note(p, TRACE_RECORD, 0, 0, attempt);
     }
     if (own->captured != NULL) {
         record_with_captured(p, c, attempt);
-    } else if (c != NULL && !record_states(p, c)) {
-        c->dead = true;
+    } else if (c != NULL) {
+        cairn_note(p, TRACE_RECORD, 0, 0, attempt);
+        c->dead = !record_states(p, c) || c->dead;
     }
     if (c == NULL) {
         return; /* said to the core when the part would be written */

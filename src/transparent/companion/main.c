@@ -11,7 +11,7 @@
 #include "foundation/rundir/paths.h"
 #include "foundation/rundir/preloads.h"
 #include "foundation/rundir/steps/renewal.h"
-#include "rank/membership/stacks.h"
+#include "rank/runtime/proxy.h"
 #include "transparent/companion/cores.h"
 #include "transparent/companion/part.h"
 #include "transparent/companion/task.h"
@@ -307,6 +307,7 @@ static cairn_status run(companion *c)
             status = serve_program(c);
         }
         (void)program_end(c, NULL); /* output that is lost here is printed again after a rollback */
+        cairn_relay_end(c->relay);
         cairn_journal_unwatch(c->journal);
         if (status == CAIRN_OK) {
             sync_if_finished(c);
@@ -404,7 +405,7 @@ int main(int argc, char **argv)
     }
     cairn_thread_limit_stacks(); /* the user's limit is meant for the program */
     cairn_preloads_withhold();
-    cairn_stacks_delegate();
+    cairn_proxy.is_on = true;
     const cairn_status status = init_runtime(c, &argc, &argv);
     if (status != CAIRN_OK) {
         return cairn_exit_code(status);

@@ -262,6 +262,7 @@ static cairn_status act_on_program(loop *l)
     case PROGRAM_DONE_WITHOUT_MPI:
         return finish_program(l);
     case PROGRAM_KILLED:
+        cairn_relay_observe(c->relay);
         note_commit(c);
         if (!step_has_died_of_signal(c, &l->signals)) {
             ending_die(c);
@@ -303,6 +304,7 @@ static cairn_status tick(loop *l)
     (void)program_observe(c);
     note_commit(c);
     obstacles_review(c);
+    cairn_relay_observe(c->relay);
     stacks_serve(c);
     if (c->is_script) {
         script_serve(c, &l->for_signals);

@@ -41,7 +41,8 @@ static void write_reply(companion *c, const cairn_pack *described)
         cairn_blocked_unpack(
             &(cairn_unpack){.data = described->data, .bytes = described->bytes, .at = CAIRN_SITE_BYTES}, &wait);
     wait.launch = p->launch;
-    wait.incarnation = c->incarnation;
+    /* The program has put its session there. Ranks in different MPI programs are no deadlock. */
+    wait.incarnation += c->incarnation << 16U;
     if (!waits || !cairn_blocked_write(path, &wait)) {
         cairn_blocked_clear(path);
     }

@@ -33,15 +33,18 @@ typedef enum port_piece_kind {
     PIECE_OFFER,   /* a message without its bytes; value: its length; body: the offer's number */
     PIECE_REQUEST, /* with a rank of 0.2.0, for an offer's bytes; body: the value for PIECE_PAYLOAD */
     PIECE_PAYLOAD, /* the start of an offer's bytes; value: the offer's number */
-    PIECE_CREDIT,  /* word 1: its body is a frame of flow control (protocols/flow) */
+    PIECE_CREDIT,  /* word 1: its body is a frame of flow control (protocols/flow); word 0: see events.h */
     PIECE_WINDOW,  /* before the first offer; a rank of 0.2.0 requests offers up to value bytes */
     PIECE_PROBE,   /* of a rank of 0.2.0, which looks for a cycle of waits */
     PIECE_FINAL,   /* of the barrier in MPI_Finalize; word: the round */
-    PIECE_LABEL,   /* to the rank's own companion; body: an event for the trace */
+    PIECE_LABEL,   /* to the rank's own companion; body: an event for the trace, from an older image */
     PIECE_STACK,   /* the same; word: the stack_request; value: the bytes that follow in further pieces */
     /* These two are not counted. */
     PIECE_NOTICE, /* to the rank's own companion; body: a warning; word 1: a rank's death may be the cause */
-    PIECE_LANE    /* word: a kept_step; value: the key of the frames; number: `taken`; body: an endpoint_address */
+    PIECE_LANE,   /* word: a kept_step; value: the key of the frames; number: `taken`; body: an endpoint_address */
+    /* To the rank's own companion; word 1: a warning; value: the ranks of its two calls; body: its
+     * kind, its text, and each call's function and site, as strings with their zeros. */
+    PIECE_FINDING
 } port_piece_kind;
 
 /* PIECE_LANE has its session less this, so that the code of an older image drops it as stale. */
@@ -67,6 +70,8 @@ typedef struct port_address {
 
 typedef enum port_phase { PORT_NO_MPI, PORT_INITIALIZED, PORT_FINALIZED, PORT_ABORTED, PORT_EXITED } port_phase;
 
+#define PORT_STALLED 1U /* the program has waited or polled since its last message */
+
 typedef struct port_header {
     /* The companion writes these before it starts or restores the program. */
     uint64_t magic;
@@ -82,6 +87,7 @@ typedef struct port_header {
     bool is_oversubscribed; /* there are more ranks than processors */
     bool needs_polling;     /* some messages arrive only while the companion polls MPI */
     bool is_traced;
+    uint8_t watch; /* a back_watch; older images ignore it */
     /* The companion sets this at any time (transparent/remote/stacks.c). 0: none. Older images
      * ignore it. */
     _Atomic uint32_t stack_request;
@@ -99,6 +105,11 @@ typedef struct port_header {
 
     /* The program writes these too. */
     _Alignas(STAMPED_LINE) _Atomic uint64_t clock;
+    /* Older images leave the rest of this line alone, and no snapshot has it. */
+    _Atomic uint64_t pulse;           /* it changes with each message; its low bit is PORT_STALLED */
+    _Atomic uint64_t messages, bytes; /* sent, and added now and then */
+    _Atomic uint64_t lamport;         /* events.h has these three */
+    _Atomic uint32_t events_put, events_taken;
     _Alignas(STAMPED_LINE) _Atomic uint32_t sleeps; /* a futex (channel/bell.h) */
     _Atomic uint32_t parked; /* another, of transparent/remote/background.c; a restore clears it */
     /* A robust mutex that the companion holds (port_is_orphaned). Older images ignore it. */
@@ -111,6 +122,9 @@ typedef struct port_header {
     char scratch[CAIRN_PATH_BYTES]; /* back_scratch_directory */
 } port_header;
 _Static_assert(offsetof(port_header, phase) == STAMPED_LINE && offsetof(port_header, clock) == (size_t)2 * STAMPED_LINE,
+               "stored images expect them there");
+_Static_assert(offsetof(port_header, stack_request) == STAMPED_LINE - sizeof(uint32_t) &&
+                   offsetof(port_header, sleeps) == (size_t)3 * STAMPED_LINE,
                "stored images expect them there");
 _Static_assert(offsetof(port_header, up) == (size_t)4 * STAMPED_LINE, "stored images expect it there");
 

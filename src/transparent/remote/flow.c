@@ -102,7 +102,7 @@ void flow_control(uint32_t from, const port_piece *piece, const void *body)
         uint32_t origin, rest[3];
     } old_probe;
 
-    if (piece->kind == PIECE_CREDIT && piece->word != 0) {
+    if (piece->kind == PIECE_CREDIT) {
         memcpy(&frame, body, sizeof frame);
         acquaintances[from] = PEER_SENDS_FRAMES;
         fc_take_frame(&core, from, &frame);

@@ -11,6 +11,7 @@
 typedef struct queued_message {
     struct queued_message *next;
     back_message message;
+    uint64_t sent_at;
     bool is_complete;
 } queued_message;
 
@@ -18,6 +19,7 @@ typedef struct source {
     uint32_t pieces;   /* taken so far */
     uint32_t head;     /* of its lane, as last seen */
     uint64_t messages; /* that have left the lanes */
+    uint64_t sent_at;  /* the Lamport time of the next one, in a traced run */
     /* Where PIECE_MORE goes. */
     char *at;
     uint64_t left;
@@ -88,7 +90,7 @@ static __attribute__((noinline)) queued_message *enqueue(source *s, const back_m
 {
     queued_message *l = memory_alloc(sizeof *l + (message->deferred == NULL ? message->bytes : 0));
 
-    *l = (queued_message){.message = *message, .is_complete = message->deferred != NULL};
+    *l = (queued_message){.message = *message, .sent_at = s->sent_at, .is_complete = message->deferred != NULL};
     *(s->first == NULL ? &s->first : &s->last->next) = l;
     s->last = l;
     make_ready(s);
@@ -108,11 +110,12 @@ void inbox_add_own(uint32_t word, const void *data, size_t bytes)
 }
 
 /* Describes the message to the claim, and decides whether it takes the message, and to where. */
-static inline char *present(claim *wanted, const back_message *message)
+static inline char *present(claim *wanted, const back_message *message, uint64_t sent_at)
 {
     const back_target *target = wanted->target;
 
     *wanted->message = *message;
+    wanted->sent_at = sent_at;
     wanted->is_described = true;
     wanted->is_placed = message->deferred == NULL && target != NULL && message->bytes <= target->capacity &&
                         ((message->word ^ target->word) & target->mask) == 0;
@@ -145,7 +148,7 @@ void inbox_claim_queued(claim *wanted)
     if (l == NULL) {
         return;
     }
-    char *data = present(wanted, &l->message);
+    char *data = present(wanted, &l->message, l->sent_at);
 
     if (!wanted->is_taken) {
         return;
@@ -228,7 +231,7 @@ static inline __attribute__((always_inline)) bool start_message(uint32_t from, c
                                   .deferred = piece->kind == PIECE_OFFER ? flow_offered(from, piece, piece + 1) : NULL};
 
     if (wanted != NULL && !wanted->is_described && (wanted->from == from || wanted->from == BACK_ANY)) {
-        char *data = present(wanted, &message);
+        char *data = present(wanted, &message, s->sent_at);
 
         if (!wanted->is_taken) {
             return false;
@@ -288,8 +291,14 @@ static inline __attribute__((always_inline)) bool take_piece(uint32_t from, cons
         has_body = true;
         break;
     }
-    case PIECE_REQUEST:
     case PIECE_CREDIT:
+        if (piece->word == 0) {
+            s->sent_at = piece->value;
+        } else {
+            flow_control(from, piece, piece + 1);
+        }
+        break;
+    case PIECE_REQUEST:
     case PIECE_WINDOW:
     case PIECE_PROBE:
         flow_control(from, piece, piece + 1);

@@ -22,8 +22,12 @@ void back_init(int *argc, char ***argv, bool threads, const void *caller, const 
     flow_open();
     inbox_open();
     direct_open(&(direct_user){.taken = inbox_taken, .relay = routes_relay}, routes_session());
+    pulse_open();
+    events_open();
+    messages_open(events);
     stacks_open(events, threads);
     lone_begin(argc, argv, threads);
+    stacks_adopt_threads();
 }
 
 /* A rank closes its endpoint after the barrier, so before that nothing may depend on the fabric. */
@@ -65,9 +69,12 @@ void back_finalize(void)
         return; /* a forked child runs its parent's exit handlers */
     }
     background_end();
+    findings_close();
+    pulse_flush();
     stacks_finalizing();
     await_acknowledgements();
     await_all();
+    pulse_moved();
     direct_close();
     routes_close();
     remote_detach();
@@ -138,46 +145,10 @@ void back_rouse(void)
     }
 }
 
-void back_trace_call(const char *function)
-{
-    if (remote_port.header != NULL && remote_port.header->is_traced) {
-        remote_enter();
-        outbox_post(back_rank(), PIECE_LABEL, 0, 0, function, strlen(function) + 1);
-        remote_leave();
-    }
-}
-
-/* The trace has the companions' messages, whose numbers the program does not know. */
-bool back_trace_match(const back_match *match)
-{
-    (void)match;
-    return false;
-}
-
-bool back_trace_unmatched(const back_match *message, bool is_unmatched)
-{
-    (void)message;
-    (void)is_unmatched;
-    return false;
-}
-
 /* back_refuse follows, and names the function. */
 void back_report_missing(const char *function)
 {
     (void)function;
-}
-
-/* `cairn run` refuses --watch with --transparent. */
-back_watch back_watched(void)
-{
-    return BACK_WATCH_NOTHING;
-}
-
-/* The journal would take back what the program writes to a file. */
-bool back_record_finding(const back_finding *finding)
-{
-    (void)finding;
-    return false;
 }
 
 bool back_is_replaying(void)

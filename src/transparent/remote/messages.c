@@ -2,8 +2,15 @@
 #include "transparent/remote/remote.h"
 
 #include "foundation/arch/core.h"
+#include "foundation/os/time.h"
 
 static bool has_alternatives; /* back_await_any_of */
+static const back_events *front;
+
+void messages_open(const back_events *events)
+{
+    front = events;
+}
 
 static inline void leave(void)
 {
@@ -21,13 +28,14 @@ static void await_sending(const back_sending *sending)
         wait_step(&w);
     }
     wait_end(&w);
+    pulse_moved();
 }
 
 /* Counts a message. Returns false if it is for this rank, which then has it. */
 static inline __attribute__((always_inline)) bool must_leave(uint32_t to, uint32_t word, const void *data, size_t bytes)
 {
     wait_hit();
-    stacks_count_sent(to);
+    pulse_send(to, bytes);
     if (to == back_rank()) {
         inbox_add_own(word, data, bytes);
         return false;
@@ -109,7 +117,7 @@ back_sending *back_send_deferred(uint32_t to, uint32_t word, const void *data, s
 {
     remote_enter();
     wait_hit();
-    stacks_count_sent(to);
+    pulse_send(to, bytes);
     back_sending *sending = flow_offer(to, word, data, NULL, bytes);
 
     leave();
@@ -135,6 +143,7 @@ bool back_send_complete(back_sending **sending, bool wait)
 
     if (is_done) {
         wait_hit();
+        pulse_moved();
         free(s);
         *sending = NULL;
     }
@@ -172,8 +181,9 @@ bool back_is_congested(uint32_t to, size_t bytes)
 /* ---------------------------------------------------------------- receiving */
 
 /* `from` is the rank whose message is needed. */
-static bool receive(claim *wanted, uint32_t from, bool waits)
+static bool receive(claim *wanted, uint32_t from, back_wait wait)
 {
+    const bool waits = wait != BACK_POLL;
     waiter w = {.awaited = from, .has_alternatives = has_alternatives, .wanted = wanted};
 
     has_alternatives = false;
@@ -189,11 +199,17 @@ static bool receive(claim *wanted, uint32_t from, bool waits)
             wait_hit();
         } else {
             wait_missed(NULL);
+            (void)front->release_sends();
         }
     }
+    const double since = events_are_on() && waits && !wanted->is_complete ? cairn_monotonic() : 0;
+
     while (!wanted->is_complete && (waits || wanted->is_described)) {
         w.awaited = wanted->is_described ? wanted->message->from : from;
         wait_step(&w);
+        if (wait == BACK_WAIT_ANY && w.since > 0 && !wanted->is_described && front->release_sends()) {
+            break;
+        }
     }
     wait_end(&w);
     if (wanted->is_complete) {
@@ -201,6 +217,13 @@ static bool receive(claim *wanted, uint32_t from, bool waits)
     }
     if (wanted->is_taken) {
         flow_received(wanted->message);
+        pulse_moved();
+        if (events_are_on()) {
+            events_receive(wanted);
+        }
+    }
+    if (since > 0) {
+        events_wait(since);
     }
     routes_settle(false);
     leave();
@@ -212,14 +235,14 @@ bool back_receive(uint32_t from, back_wait wait, void *data, size_t capacity, ba
     claim wanted = {
         .from = wait == BACK_WAIT ? from : BACK_ANY, .data = data, .capacity = capacity, .message = message};
 
-    return receive(&wanted, from, wait != BACK_POLL);
+    return receive(&wanted, from, wait);
 }
 
 bool back_receive_into(uint32_t from, const back_target *target, void *data, size_t capacity, back_message *message)
 {
     claim wanted = {.from = from, .target = target, .data = data, .capacity = capacity, .message = message};
 
-    (void)receive(&wanted, from, true);
+    (void)receive(&wanted, from, BACK_WAIT);
     return wanted.is_placed;
 }
 
@@ -248,7 +271,7 @@ void back_fetch(const back_message *message, void *data)
     if (message->deferred != NULL) {
         fetch_deferred(message->deferred, data);
     } else {
-        (void)receive(&wanted, message->from, true);
+        (void)receive(&wanted, message->from, BACK_WAIT);
     }
 }
 
@@ -286,7 +309,7 @@ back_sending *back_send_pieces(uint32_t to, uint32_t word, cairn_copier *copier,
 
     remote_enter();
     wait_hit();
-    stacks_count_sent(to);
+    pulse_send(to, bytes);
     if (defers) {
         kept = flow_offer(to, word, NULL, copier, bytes);
     } else {

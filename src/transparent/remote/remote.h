@@ -14,10 +14,13 @@
  *   outbox.c      sends that are cut into pieces, and wait for space
  *   flow.c        flow control
  *   inbox.c       taking pieces in order, into the program's buffer or a queue
- *   stacks.c      the reply to `cairn status --stacks`
+ *   events.c      the events for --trace
+ *   pulse.c       counting messages, and showing whether they flow
+ *   stacks.c      telling the companion what the program waits for
  *   wait.c        spinning and sleeping
  *   background.c  the thread that continues sends while the program computes
  *   messages.c    the calls of back.h that send and receive
+ *   findings.c    the mistakes that --watch finds
  *   job.c         the others */
 #ifndef CAIRN_MPI_REMOTE_REMOTE_H
 #define CAIRN_MPI_REMOTE_REMOTE_H
@@ -145,6 +148,7 @@ typedef struct claim {
     void *data;
     size_t capacity;
     back_message *message;
+    uint64_t sent_at;  /* the Lamport time of its message, in a traced run */
     bool is_described; /* it has its message, whose bytes may still be arriving */
     bool is_taken;     /* the message has left its channel */
     bool is_placed;    /* in the target */
@@ -173,10 +177,37 @@ bool inbox_has_final(uint32_t round);
 uint64_t inbox_visit(uint32_t from, void (*visit)(const back_message *message, const void *data, void *context),
                      void *context);
 
+/* ---------------------------------------------------------------- events.c */
+
+/* A rank's later MPI programs would number their messages from 1 again. */
+static inline bool events_are_on(void)
+{
+    return __builtin_expect(remote_port.header->is_traced, 0) && routes_session() == 1;
+}
+
+void events_open(void);
+/* Call it just before the message is put. */
+void events_send(uint32_t to, uint64_t number);
+void events_receive(const claim *taken);
+void events_wait(double since);
+
+/* ---------------------------------------------------------------- pulse.c */
+
+void pulse_open(void);
+/* Call it just before each message is put. */
+void pulse_send(uint32_t to, size_t bytes);
+uint64_t pulse_sent_to(uint32_t rank);
+/* A message is received or a send is complete; or the program has nothing to do but wait. */
+void pulse_moved(void);
+void pulse_stalled(void);
+/* Passes the newest counts to the companion. */
+void pulse_flush(void);
+
 /* ---------------------------------------------------------------- stacks.c */
 
 void stacks_open(const back_events *front, bool has_threads);
-void stacks_count_sent(uint32_t to);
+/* The threads that were started since stacks_open are the MPI library's. */
+void stacks_adopt_threads(void);
 void stacks_finalizing(void);
 /* Call it repeatedly while the program waits, but not for the rest of a message that it has begun to
  * receive. Returns true if the next call should come soon. */
@@ -214,5 +245,10 @@ void wait_idle(void);
 void remote_enter(void);
 void remote_leave(void);
 void background_end(void);
+
+/* ---------------------------------------------------------------- messages.c, findings.c */
+
+void messages_open(const back_events *events);
+void findings_close(void);
 
 #endif

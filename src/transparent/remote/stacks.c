@@ -1,10 +1,12 @@
-/* The program's part in `cairn status --stacks`. Its companion sets a word of the port, which the
- * program reads only when it has nothing to do but wait. It then sends back what it is waiting for,
- * or its call site if no wait lasts. */
+/* The program's part in `cairn status --stacks` and in the search for deadlocks. Its companion sets a
+ * word of the port, which the program reads only when it has nothing to do but wait. It then sends
+ * back what it is waiting for, or its call site if no wait lasts. */
 #include "transparent/remote/remote.h"
 
+#include "foundation/os/rank/asleep.h"
 #include "foundation/os/thread.h"
 #include "foundation/rundir/blocked.h"
+#include "transparent/image/agent/agent.h"
 
 #define LOOK_SECONDS    0.1 /* a wait lasts if the front sees it twice */
 #define OBSERVE_SECONDS 0.4
@@ -12,26 +14,50 @@
 
 static struct {
     const back_events *front;
-    bool has_threads;
+    cairn_sleepers *sleepers; /* with MPI_THREAD_MULTIPLE; otherwise NULL */
     bool is_finalizing;
-    uint64_t *sent; /* messages to each rank */
     uint64_t serial;
     uint32_t request, replied;
     uint32_t looks;
     double requested_at, looked_at;
 } state;
 
+/* No image may have a descriptor of a thread's files in /proc, so each look at them defers stops. */
 void stacks_open(const back_events *front, bool has_threads)
 {
     state.front = front;
-    state.has_threads = has_threads;
-    state.sent = memory_zeroed(back_size() * sizeof *state.sent);
     state.serial = 1;
+    if (has_threads) {
+        cairn_agent_defer();
+        state.sleepers = cairn_sleepers_begin();
+        cairn_agent_allow();
+        memory_require(state.sleepers != NULL);
+    }
 }
 
-void stacks_count_sent(uint32_t to)
+void stacks_adopt_threads(void)
 {
-    state.sent[to]++;
+    cairn_agent_defer();
+    const bool has_memory = state.sleepers == NULL || cairn_sleepers_adopt(state.sleepers);
+
+    cairn_agent_allow();
+    memory_require(has_memory);
+}
+
+/* Whether a thread outside MPI may still make the call that ends a wait. */
+static bool has_active_thread(const cairn_blocked *b)
+{
+    if (state.sleepers == NULL || state.is_finalizing) {
+        return false;
+    }
+    for (uint32_t i = 0; i < b->waits.count; i++) {
+        cairn_sleepers_except(state.sleepers, (pid_t)b->waits.items[i].thread);
+    }
+    cairn_agent_defer();
+    const bool do_all_sleep = cairn_sleepers_check(state.sleepers);
+
+    cairn_agent_allow();
+    return !do_all_sleep;
 }
 
 void stacks_finalizing(void)
@@ -55,10 +81,10 @@ static void add_channels(cairn_blocked *b)
     for (uint32_t peer = 0; peer < back_size(); peer++) {
         const uint64_t consumed = inbox_visit(peer, add_queued, b);
 
-        if (consumed > 0 || state.sent[peer] > 0) {
+        if (consumed > 0 || pulse_sent_to(peer) > 0) {
             memory_require(CAIRN_RESERVE(b->channels.items, b->channels.capacity, b->channels.count + 1));
             b->channels.items[b->channels.count++] =
-                (cairn_blocked_channel){.peer = peer, .sent = {state.sent[peer]}, .consumed = {consumed}};
+                (cairn_blocked_channel){.peer = peer, .sent = {pulse_sent_to(peer)}, .consumed = {consumed}};
         }
     }
 }
@@ -78,8 +104,9 @@ static bool describe(cairn_blocked *b)
     }
     b->serial = state.serial;
     b->count = back_size();
-    /* A thread outside MPI may end the wait, and so may a message that has only partly left. */
-    b->is_active |= (state.has_threads && !state.is_finalizing) || !outbox_is_empty();
+    b->incarnation = routes_session();
+    /* A message that has only partly left may end the wait. */
+    b->is_active = b->is_active != 0 || !outbox_is_empty() || has_active_thread(b);
     add_channels(b);
     return true;
 }
@@ -110,6 +137,7 @@ bool stacks_answer(double now)
 {
     const uint32_t request = atomic_load(&remote_port.header->stack_request);
 
+    pulse_stalled();
     if (request == 0 || request == state.replied) {
         return false;
     }
@@ -127,7 +155,7 @@ bool stacks_answer(double now)
     const bool lasts = describe(&wait);
 
     state.looked_at = now;
-    if (lasts || (++state.looks >= LOOKS_MIN && now - state.requested_at > OBSERVE_SECONDS)) {
+    if ((lasts && wait.is_active == 0) || (++state.looks >= LOOKS_MIN && now - state.requested_at > OBSERVE_SECONDS)) {
         send_reply(lasts ? &wait : NULL);
     }
     cairn_blocked_free(&wait);

@@ -256,7 +256,7 @@ void *back_segment_map(uint32_t rank, const back_segment *segment, size_t bytes)
 bool back_direct_begin(uint32_t rank)
 {
     cairn_agent_defer();
-    if (is_neighbour(rank) || rank == back_rank()) {
+    if (rank == back_rank() || (is_neighbour(rank) && !remote_port.header->is_traced)) { /* a trace needs messages */
         return true;
     }
     cairn_agent_allow();

@@ -8,6 +8,7 @@
 #include <pthread.h>
 #include <semaphore.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <time.h>
 
@@ -32,10 +33,10 @@ typedef enum call {
 
 static int rank;
 
-/* Long enough for a false alarm. */
+/* Long enough for a false alarm, which would take longer in a transparent run. */
 static void compute(void)
 {
-    (void)nanosleep(&(struct timespec){1, 200000000}, NULL);
+    (void)nanosleep(&(struct timespec){getenv("COMPUTE_LONGER") != NULL ? 8 : 1, 200000000}, NULL);
 }
 
 static void send_to(int to, int tag)

@@ -15,10 +15,12 @@ refuses() {
 }
 
 echo "- options that cannot work are refused, with a reason"
-for option in --survive '--watch deadlock' '--wait-timeout 5' '--hang-timeout 5' --costs '--kill 0@50%' '--mpi yes' \
-    '--resume-with x' --from-finished; do
+for option in --survive '--hang-timeout 5' '--kill 0@50%' '--mpi yes' '--resume-with x' --from-finished; do
     read -ra words <<<"$option"
     refuses "${words[0]}.* does not work with --transparent: [A-Za-z]" -n 2 "${words[@]}" -- "$program"
+    run "${as_user[@]}" "$cairn" --dir "$dir" "${words[@]}" mpirun -n 2 "$program"
+    expect_code 2 "$option before mpirun"
+    expect_no_text "$err" transparent "$option before mpirun"
 done
 refuses "mpirun's --tag-output does not work" --mpirun-args '--map-by node --tag-output' -- "$program"
 run "$cairn" run --ignore-cpu-features --dir "$dir" -- "$program"

@@ -371,23 +371,25 @@ static int check_transparent(command_line *line)
         const char *option, *reason;
     } conflicts[] = {
         {options->survive, "--survive", "an MPI program cannot continue without a rank; use --spares"},
-        {options->watch != NULL, "--watch", "Cairn does not see what the program waits for"},
-        {options->wait_timeout > 0, "--wait-timeout", "Cairn does not see what the program waits for"},
-        {options->hang_timeout > 0, "--hang-timeout", "Cairn cannot tell a hang from a long computation"},
+        {options->hang_timeout > 0, "--hang-timeout",
+         "the program reports no progress, so a hang looks like a long computation; use --watch deadlock or "
+         "--wait-timeout"},
         {options->final_snapshot, "--final-snapshot", "a saved process cannot be given more steps"},
-        {options->costs, "--costs", "messages within a host are not counted"},
         {kills_by_progress, "--kill RANK@PERCENT%", "the program reports no progress; use RANK@SECONDS"},
         {line->settings.mpi != NULL, "--mpi", "the program's MPI calls always go through Cairn"},
         {options->resume_arguments != NULL, "--resume-with", "a restored program keeps its arguments"},
         {options->from != NULL, "--from PATH", "a new run cannot begin with the processes of another"},
         {options->from_finished, "--from-finished", "a new run cannot begin with the processes of another"},
     };
+    const char *const mode =
+        line->settings.is_in_front || options->kind.is_script ? "snapshots of whole processes" : "--transparent";
+
     for (size_t i = 0; i < CAIRN_COUNT_OF(conflicts); i++) {
         if (conflicts[i].is_given) {
-            return REFUSE("%s does not work with --transparent: %s", conflicts[i].option, conflicts[i].reason);
+            return REFUSE("%s does not work with %s: %s", conflicts[i].option, mode, conflicts[i].reason);
         }
     }
-    return check_streams(line, "--transparent");
+    return check_streams(line, mode);
 }
 
 static int check_others(command_line *line)

@@ -104,7 +104,8 @@ static const cairn_usage_row rows[] = {
     TIME("hang-timeout", hang_timeout, 0, 1e9,
          "restart when no rank has sent, received, passed a safe point or reported progress for this long "
          "(default 600; 0: never)"),
-    TIME("wait-timeout", wait_timeout, 1e-3, 1e9, "how long a call of the job waits for a message (default 600)"),
+    TIME("wait-timeout", wait_timeout, 1e-3, 1e9,
+         "how long a call of the job waits for a message (default 600; for an unmodified program, no limit)"),
     USAGE_OPTION("kill", 0, OPTION_KILL, "R@TIME", USAGE_TEXT,
                  "for testing: send SIGKILL to rank R this long after the start, or"),
     USAGE_OPTION("kill", 0, OPTION_KILL, "R@PERCENT%", USAGE_TEXT,

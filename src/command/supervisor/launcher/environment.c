@@ -59,7 +59,8 @@ static void pass_options(const cairn_run_options *options, cairn_command *comman
     pass_number(command, CONFIG_KEEP, options->keep);
     pass_number(command, CONFIG_NO_COPY, options->no_copy);
     pass_text(command, CONFIG_INCREMENTAL, options->incremental);
-    pass_number(command, CONFIG_WAIT_TIMEOUT, options->wait_timeout);
+    /* The supervisor times the waits of a transparent program itself. */
+    pass_number(command, CONFIG_WAIT_TIMEOUT, options->kind.saves_processes ? 0 : options->wait_timeout);
     pass_number(command, CONFIG_TRACE, options->trace);
     pass_number(command, CONFIG_TRACE_SIZE, options->trace_size);
     pass_number(command, CONFIG_QUIET, options->quiet);

@@ -105,9 +105,16 @@ void cairn_deadlock_report_states(const cairn_deadlock *deadlock, const char *di
 
 /* ---------------------------------------------------------------- the files */
 
-static bool write_json(json_t *details, uint64_t snapshot, const char *path)
+/* "snapshot" comes first, which tells the file from one of the user's. */
+static bool write_json(const cairn_deadlock *deadlock, json_t *details, const cairn_launch_plan *plan,
+                       uint64_t snapshot, const char *path)
 {
-    json_t *const all = json_pack("{s:o}", "snapshot", snapshot > 0 ? json_integer((json_int_t)snapshot) : json_null());
+    char headline[HEADLINE_BYTES];
+
+    cairn_deadlock_describe(deadlock, headline, sizeof headline);
+    json_t *const all =
+        json_pack("{s:o, s:s, s:I, s:o}", "snapshot", snapshot > 0 ? json_integer((json_int_t)snapshot) : json_null(),
+                  "run", plan->run_id, "launch", (json_int_t)plan->number, "deadlock", cairn_json_text(headline));
     char *const text = json_object_update(all, details) != 0 ? NULL : json_dumps(all, JSON_INDENT(1));
     const bool is_written = text != NULL && cairn_replace_file(path, text, strlen(text), NULL) == CAIRN_OK;
 
@@ -171,9 +178,11 @@ static void report_page(const cairn_deadlock *deadlock, const json_t *details, c
     free(data);
 }
 
+/* The console of a step holds notes back, and keeps only the last few. */
 static void print_line(void *console, const char *line)
 {
     cairn_console_print(console, CAIRN_NOTE, "  %s", line);
+    cairn_console_release(console);
 }
 
 void cairn_deadlock_report(const cairn_deadlock *deadlock, const cairn_launch_plan *plan, uint64_t snapshot,
@@ -188,12 +197,12 @@ void cairn_deadlock_report(const cairn_deadlock *deadlock, const cairn_launch_pl
     cairn_diagnosis_print(details, DIAGNOSIS_LINES_MAX, print_line, console);
     cairn_diagnosis_advice(&diagnosis, advice, sizeof advice);
     cairn_console_print(console, CAIRN_NOTE, "%s", advice);
-    if (deadlock->states == NULL) {
+    if (deadlock->states == NULL && !plan->options->kind.saves_processes) {
         char command[CAIRN_SHELL_COMMAND_BYTES];
 
         cairn_console_print(console, CAIRN_NOTE, "snapshot %llu has the deadlocked state. To inspect it: %s",
                             (unsigned long long)snapshot, cairn_shell_command(command, "show", dir));
-    } else {
+    } else if (deadlock->states != NULL) {
         if (snapshot > 0) {
             cairn_console_print(console, CAIRN_NOTE,
                                 "snapshot %llu predates the deadlock, since not all ranks wait at safe points",
@@ -202,12 +211,42 @@ void cairn_deadlock_report(const cairn_deadlock *deadlock, const cairn_launch_pl
         cairn_deadlock_report_states(deadlock, dir, console);
     }
     cairn_run_keep_other(dir, RUNDIR_DEADLOCK_REPORT, console);
-    if (cairn_rundir_path(path, dir, RUNDIR_DEADLOCK_REPORT, NULL) == CAIRN_OK && write_json(details, snapshot, path)) {
+    if (cairn_rundir_path(path, dir, RUNDIR_DEADLOCK_REPORT, NULL) == CAIRN_OK &&
+        write_json(deadlock, details, plan, snapshot, path)) {
         cairn_console_print(console, CAIRN_NOTE, "%s has the wait of each rank and the message counts of all channels",
                             path);
     }
     if (plan->options->trace) {
         report_page(deadlock, details, plan, console);
     }
+    json_decref(details);
+}
+
+void cairn_deadlock_announce(const cairn_deadlock *deadlock, const cairn_launch_plan *plan, uint64_t snapshot,
+                             cairn_console *console)
+{
+    char headline[HEADLINE_BYTES];
+
+    cairn_deadlock_describe(deadlock, headline, sizeof headline);
+    cairn_console_forget(console);
+    cairn_console_print(console, CAIRN_WARNING, "%s. The job is left running; --watch deadlock would end it", headline);
+    cairn_deadlock_report(deadlock, plan, snapshot, console);
+    cairn_console_release(console);
+}
+
+void cairn_deadlock_withdraw(const cairn_launch_plan *plan)
+{
+    char path[CAIRN_PATH_BYTES];
+
+    if (cairn_rundir_path(path, plan->options->dir, RUNDIR_DEADLOCK_REPORT, NULL) == CAIRN_OK) {
+        (void)unlink(path);
+    }
+}
+
+void cairn_deadlock_print_waits(const cairn_diagnosis *diagnosis, cairn_console *console)
+{
+    json_t *const details = cairn_diagnosis_json(diagnosis);
+
+    cairn_diagnosis_print(details, DIAGNOSIS_LINES_MAX, print_line, console);
     json_decref(details);
 }

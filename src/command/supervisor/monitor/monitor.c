@@ -14,6 +14,7 @@
 #include "command/supervisor/monitor/processes.h"
 #include "command/supervisor/monitor/stall.h"
 #include "command/supervisor/monitor/startup.h"
+#include "command/supervisor/monitor/waits.h"
 #include "command/supervisor/output.h"
 #include "command/supervisor/output/file.h"
 #include "command/supervisor/restart/crashes.h"
@@ -65,7 +66,8 @@ struct cairn_monitor {
     cairn_stall_watch stall;
     cairn_long_wait for_launcher;
     cairn_launch_events_watch history;
-    cairn_deadlock_watch *deadlock; /* NULL without --watch */
+    cairn_deadlock_watch *deadlock; /* with --watch, for ranks that record their waits; or NULL */
+    cairn_waits_watch *waits;       /* for transparent programs; or NULL */
 
     bool has_ended;        /* the launcher has */
     double aborted_at;     /* when the launcher was asked to end; 0: it was not */
@@ -77,6 +79,15 @@ struct cairn_monitor {
     bool output_has_failed, input_has_failed, has_warned_of_watch, has_warned_of_locking;
     pid_t module_child; /* 0: none is running */
 };
+
+/* Returns false if there is no memory. A script has no waits, and each of its steps has a monitor. */
+static bool watch_waits(cairn_monitor *m, const cairn_run_options *options)
+{
+    if (options->kind.saves_processes) {
+        return options->kind.is_script || (m->waits = cairn_waits_watch_new(&m->evidence, &m->requests)) != NULL;
+    }
+    return options->watch == NULL || (m->deadlock = cairn_deadlock_watch_new(&m->evidence, &m->requests)) != NULL;
+}
 
 cairn_monitor *cairn_monitor_new(const cairn_launch_plan *plan, uint64_t newest_snapshot,
                                  cairn_monitor_control *control, cairn_progress_display *progress)
@@ -101,7 +112,7 @@ cairn_monitor *cairn_monitor_new(const cairn_launch_plan *plan, uint64_t newest_
     m->requests = (cairn_requests){.dir = options->dir, .console = m->console, .sent.launch = plan->number};
     if (!cairn_ranks_init(&m->evidence.ranks, plan->number, options->ranks, newest_snapshot, options->hang_timeout) ||
         !cairn_report_init(&m->evidence.report, cairn_plan_ranks(plan), options->launcher->tasks_are_ranks) ||
-        (options->watch != NULL && (m->deadlock = cairn_deadlock_watch_new(&m->evidence, &m->requests)) == NULL)) {
+        !watch_waits(m, options)) {
         cairn_monitor_free(m);
         return NULL;
     }
@@ -119,6 +130,7 @@ void cairn_monitor_free(cairn_monitor *monitor)
 {
     if (monitor != NULL) {
         cairn_deadlock_watch_free(monitor->deadlock);
+        cairn_waits_watch_free(monitor->waits);
         cairn_startup_free(&monitor->startup);
         cairn_report_free(&monitor->evidence.report);
         cairn_ranks_free(&monitor->evidence.ranks);
@@ -133,7 +145,7 @@ const cairn_evidence *cairn_monitor_evidence(const cairn_monitor *monitor)
 
 const cairn_deadlock *cairn_monitor_deadlock(const cairn_monitor *monitor)
 {
-    return cairn_deadlock_found(monitor->deadlock);
+    return monitor->waits != NULL ? cairn_waits_deadlock(monitor->waits) : cairn_deadlock_found(monitor->deadlock);
 }
 
 /* ---------------------------------------------------------------- ending the launch */
@@ -329,9 +341,14 @@ static cairn_verdict run_watchdogs(cairn_monitor *m, double now)
     }
     verdict = verdict.outcome != CAIRN_OUTCOME_NONE ? verdict : cairn_crashes_check(&m->crashes, evidence);
     verdict = verdict.outcome != CAIRN_OUTCOME_NONE ? verdict : confirmed(m, check_failures, now);
+    /* Ranks that wait for a dead one are about to hear of its failure. */
+    const bool is_undisturbed = m->failures.since <= 0 && evidence->shutdown->phase == CAIRN_SHUTDOWN_NONE;
+
+    if (verdict.outcome == CAIRN_OUTCOME_NONE && m->waits != NULL && is_undisturbed) {
+        verdict = cairn_waits_check(m->waits, now);
+    }
     if (verdict.outcome == CAIRN_OUTCOME_NONE && m->deadlock != NULL) {
-        /* Ranks that wait for a dead one are about to hear of its failure. */
-        if (m->failures.since <= 0 && evidence->shutdown->phase == CAIRN_SHUTDOWN_NONE) {
+        if (is_undisturbed) {
             verdict = cairn_deadlock_check(m->deadlock, now);
             if (cairn_deadlock_is_saving(m->deadlock)) {
                 evidence->ranks.active_at = now; /* this is not a hang */

@@ -66,6 +66,7 @@ export function show(summary) {
     const hasTimes = seconds.total !== null;
     const reason = summary.reason && `${summary.state === 'failed' ? 'Failed' : 'Stopped'}: ${summary.reason}`;
     return [
+        summary.deadlock && make('p', { class: 'alert', 'data-key': 'deadlock' }, `Deadlock: ${summary.deadlock}`),
         summary.warning && make('p', { class: 'alert', 'data-key': 'warning' }, `Warning: ${summary.warning}`),
         reason && make('p', { class: summary.state === 'failed' ? 'alert' : null, 'data-key': 'reason' }, reason),
         summary.phase === 'silent' &&

@@ -26,6 +26,9 @@ typedef struct cairn_trace_set {
 CAIRN_MUST_CHECK cairn_status cairn_trace_read(cairn_trace_set *set, const char *dir, const char *run,
                                                cairn_error *error);
 void cairn_trace_set_free(cairn_trace_set *set); /* safe on zeros */
+/* Adds the messages that cross the cuts of a transparent run, before the roles are separated. false:
+ * no memory. */
+bool cairn_trace_add_crossing(cairn_trace_set *set);
 /* Sets the `keys` of the set and of its lines. false: no memory. */
 bool cairn_trace_find_keys(cairn_trace_set *set);
 

@@ -112,7 +112,7 @@ cairn_status cairn_trace_read(cairn_trace_set *set, const char *dir, const char 
     if (status == CAIRN_OK && set->line_count == 0) {
         status = cairn_fail(error, CAIRN_E_NOT_FOUND, "%s: no trace of its run (cairn run --trace makes one)", dir);
     }
-    if (status == CAIRN_OK && (!separate_roles(set) || !cairn_trace_find_keys(set))) {
+    if (status == CAIRN_OK && (!cairn_trace_add_crossing(set) || !separate_roles(set) || !cairn_trace_find_keys(set))) {
         status = cairn_fail(error, CAIRN_E_NOMEM, "%s", folder);
     }
     if (status != CAIRN_OK) {

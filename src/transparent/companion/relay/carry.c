@@ -87,10 +87,12 @@ static cairn_status send_piece(cairn_relay *relay, const port_piece *piece, cons
         return RELAY_FAIL(relay, CAIRN_E_NOMEM, "no memory for the program's messages");
     }
     if (piece->kind == PIECE_LABEL) {
-        char label[64];
-
-        (void)snprintf(label, sizeof label, "%.*s", (int)(record->bytes - sizeof *piece), (const char *)(piece + 1));
-        cairn_event_labelled(relay->process, label);
+        relay_take_label(relay, (const char *)(piece + 1), record->bytes - sizeof *piece);
+    } else if (piece->kind == PIECE_FINDING) {
+        if (!relay_take_finding(relay, piece, record->bytes - sizeof *piece)) {
+            return RELAY_FAIL(relay, CAIRN_E_IO, "a mistake in the use of MPI cannot be recorded in %s",
+                              relay->process->dir);
+        }
     } else if (piece->kind == PIECE_NOTICE) {
         (void)snprintf(relay->notice, sizeof relay->notice, "%.*s", (int)(record->bytes - sizeof *piece),
                        (const char *)(piece + 1));
@@ -127,6 +129,7 @@ static cairn_status forward(cairn_relay *relay)
     cairn_status status = CAIRN_OK;
     stamped_record record;
 
+    relay_collect_events(relay);
     while (status == CAIRN_OK && stamped_peek(&relay->own.up, relay->cursor, &record) != STAMPED_EMPTY) {
         const port_piece *piece = (const port_piece *)(const void *)record.data;
 

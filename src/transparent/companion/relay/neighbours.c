@@ -93,13 +93,12 @@ static void list_lanes(cairn_relay *relay)
     }
 }
 
-/* A trace has only the messages that pass the companions. */
 static cairn_status prepare_fabric(cairn_relay *relay, const cairn_cards *cards, uint64_t key)
 {
     port_header *header = relay->own.header;
 
     cairn_close(&relay->fabric_fd);
-    const cairn_status status = header->is_traced ? CAIRN_OK : relay_fabric_settings(relay, cards, &relay->fabric_fd);
+    const cairn_status status = relay_fabric_settings(relay, cards, &relay->fabric_fd);
 
     if (status == CAIRN_OK && relay->fabric_fd >= 0 && relay->neighbour_count + 1 < relay->count) {
         header->fabric_fd = relay->fabric_fd;
@@ -122,7 +121,7 @@ static uint64_t find_near_cards(cairn_cards *cards)
 cairn_status relay_meet(cairn_relay *relay, uint64_t passed)
 {
     port_header *header = relay->own.header;
-    const bool has_lanes = !header->is_traced && !cairn_config_equals(CONFIG_SHARED_MEMORY, "0");
+    const bool has_lanes = !cairn_config_equals(CONFIG_SHARED_MEMORY, "0");
     cairn_cards cards;
     const rank_address own = {.host = cairn_place_host(),
                               .place = has_lanes ? cairn_place() : 0,

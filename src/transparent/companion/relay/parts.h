@@ -3,6 +3,7 @@
  *   cards.c        the provider of libfabric for the job, and the warning of an unused card
  *   fabric.c       the settings of the program's endpoint for other hosts
  *   neighbours.c   the ranks of this host: their ports, and the stamps of the lanes between them
+ *   observe.c      the program's events, counts and mistakes
  *   carry.c        pieces from `up` into the channels, and from these into `down`
  *   state.c        the state "messages"
  *   environment.c  the program's environment
@@ -58,6 +59,10 @@ struct cairn_relay {
     int fabric_fd;
     bool polls_link; /* the frames of some companion wake nobody */
 
+    /* observe.c */
+    uint64_t pulse; /* of the program, as last seen */
+    double pulse_at;
+
     /* carry.c */
     uint32_t cursor; /* in `up`: all before it is sent */
     relay_send *sends;
@@ -108,6 +113,13 @@ cairn_status relay_fabric_settings(cairn_relay *relay, const cairn_cards *cards,
 cairn_status relay_meet(cairn_relay *relay, uint64_t passed);
 void relay_forget_neighbours(cairn_relay *relay);
 void relay_stamp(cairn_relay *relay, uint64_t attempt);
+
+/* --- observe.c --- */
+void relay_observe_begin(cairn_relay *relay);
+void relay_collect_events(cairn_relay *relay);
+/* These take a PIECE_LABEL and a PIECE_FINDING with a body of `bytes`. false: a mistake is not recorded. */
+void relay_take_label(cairn_relay *relay, const char *text, size_t bytes);
+bool relay_take_finding(const cairn_relay *relay, const port_piece *piece, size_t bytes);
 
 /* --- carry.c --- */
 /* Drops all pieces and sends, which the runtime has made void, for a new port. */

@@ -212,6 +212,7 @@ cairn_status cairn_relay_begin(cairn_relay *relay)
         (void)stamped_stamp(&header->down, side, header->epoch);
     }
     relay_stamp(relay, passed_attempt(relay->process));
+    relay_observe_begin(relay);
     return CAIRN_OK;
 }
 

@@ -37,6 +37,11 @@ void cairn_relay_offer(cairn_relay *relay, int fd);
 /* The rank records this attempt. Call it for every attempt, after stopping the program. */
 void cairn_relay_cut(cairn_relay *relay, uint64_t attempt);
 
+/* Brings the trace and the heartbeat up to date with the program. Call it a few times a second. */
+void cairn_relay_observe(cairn_relay *relay);
+/* Does so for the last time, when the program is gone. */
+void cairn_relay_end(cairn_relay *relay);
+
 /* For cairn_handlers.on_message, with the relay's tags. */
 cairn_status cairn_relay_receive(cairn_relay *relay, const cairn_message *message, const void *payload);
 /* For cairn_handlers.on_idle, and the only place where a companion waits. It carries messages until

@@ -5,6 +5,7 @@
 #include "extras/viewers/cli/trace/parts.h"
 #include "foundation/base/array.h"
 #include "foundation/base/parse.h"
+#include "foundation/rundir/paths.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -128,8 +129,35 @@ static int parse(trace_options *o, const struct action *action, int argc, char *
     return given.code;
 }
 
-static int look(const struct action *action, const char *dir, char **events, const trace_options *o)
+/* The messages of a job script are those of its steps. Returns the last step that has a trace, or
+ * else DIR itself. */
+static const char *find_traced(char step[CAIRN_PATH_BYTES], const char *dir)
 {
+    char path[CAIRN_PATH_BYTES];
+    uint64_t *numbers = NULL;
+    size_t count = 0;
+    size_t traced = 0;
+
+    (void)cairn_rundir_path(path, dir, RUNDIR_STEPS, NULL);
+    (void)cairn_rundir_list(path, RUNDIR_STEP, &numbers, &count, NULL);
+    for (size_t i = 0; i < count; i++) {
+        (void)cairn_rundir_numbered(path, dir, RUNDIR_STEP, numbers[i], NULL);
+        if (cairn_rundir_has(path, RUNDIR_TRACE) && traced++ == 0) {
+            memcpy(step, path, sizeof path);
+        }
+    }
+    free(numbers);
+    if (traced > 1) {
+        fprintf(stderr, "cairn: trace: this is %s, the last of %zu steps; for another, give its directory\n", step,
+                traced);
+    }
+    return traced > 0 ? step : dir;
+}
+
+static int look(const struct action *action, const char *given, char **events, const trace_options *o)
+{
+    char step[CAIRN_PATH_BYTES];
+    const char *const dir = find_traced(step, given);
     cairn_run_record *record = NULL;
     cairn_trace_set set = {0};
     cairn_past history = {0};
