@@ -50,7 +50,8 @@ cairn_status cairn_original_look(const char *path, struct stat *found, cairn_err
     return CAIRN_OK;
 }
 
-static bool parse(const char *at, cairn_original *original)
+/* Sets all but the path, to which *path points in the text. */
+static bool parse(const char *at, cairn_original *original, const char **path)
 {
     int64_t seconds = 0;
     uint32_t nanoseconds = 0;
@@ -69,8 +70,8 @@ static bool parse(const char *at, cairn_original *original)
     }
     (void)snprintf(original->host, sizeof original->host, "%.*s", (int)(end - at), at);
     original->modified = (struct timespec){seconds, nanoseconds};
-    original->path = strdup(end + 1);
-    return original->path != NULL;
+    *path = end + 1;
+    return true;
 }
 
 static const char *name_of(char name[CAIRN_DIGEST_TEXT_BYTES], const char *host, const char *path)
@@ -87,6 +88,7 @@ cairn_status cairn_original_read(const char *directory, cairn_original *original
     char path[CAIRN_PATH_BYTES];
     char text[ABOUT_BYTES];
     char name[CAIRN_DIGEST_TEXT_BYTES];
+    const char *of = NULL;
     const bool has_data = access(cairn_path_join(path, directory, CAIRN_ORIGINAL_DATA), F_OK) == 0;
 
     *original = (cairn_original){0};
@@ -99,12 +101,11 @@ cairn_status cairn_original_read(const char *directory, cairn_original *original
     if (cairn_format_check(path, cairn_format_after(text, PREFIX), VERSION, error) != CAIRN_OK) {
         return CAIRN_E_VERSION;
     }
-    if (parse(text, original) && has_data == (S_ISREG(original->mode) || S_ISLNK(original->mode)) &&
-        strcmp(name_of(name, original->host, original->path), cairn_path_base(directory)) == 0) {
-        return CAIRN_OK;
+    if (parse(text, original, &of) && has_data == (S_ISREG(original->mode) || S_ISLNK(original->mode)) &&
+        strcmp(name_of(name, original->host, of), cairn_path_base(directory)) == 0) {
+        original->path = strdup(of);
+        return original->path != NULL ? CAIRN_OK : cairn_fail_errno(error, ENOMEM, path, "read");
     }
-    free(original->path);
-    original->path = NULL;
     return cairn_fail(error, CAIRN_E_CORRUPT, "%s is damaged", directory);
 }
 

@@ -81,6 +81,8 @@ finish
 expect_code 7 "$what"
 until_true "$limit" is_dead "$supervisor"
 echo later >result
+run "$cairn" --dir "$room/real" true
+expect_text "$err" 'warning: a rehearsal has not yet put back' 'a run after the crash'
 run "${ordinary[@]}" "$cairn" rehearse true
 expect_code 7 'the next rehearsal'
 run "${ordinary[@]}" "$cairn" rehearse --restore

@@ -20,6 +20,7 @@
 #include "foundation/os/shell.h"
 #include "foundation/rundir/config.h"
 #include "foundation/rundir/debug.h"
+#include "foundation/rundir/originals.h"
 #include "foundation/rundir/steps/requeued.h"
 #include "protocols/snapshot/interval.h"
 
@@ -521,6 +522,11 @@ static int start_in_dir(const run_settings *settings)
 
     if (cairn_rundir_debug_start("supervisor", &error) != CAIRN_OK) {
         return cairn_cli_usage_error(settings->usage->name, "%s", error.text);
+    }
+    if (access(CAIRN_REHEARSAL_NAME, F_OK) == 0 &&
+        (settings->run.dir == NULL || !cairn_is_rehearsed(settings->run.dir))) {
+        fprintf(stderr, "cairn: warning: a rehearsal has not yet put back the files that it has changed here. If it "
+                        "has crashed, `cairn rehearse --restore` does that\n");
     }
     CAIRN_DEBUG(DEBUG_LAUNCH, "cairn %s begins as process %d (commit %s)", settings->usage->name, (int)getpid(),
                 cairn_source_commit);

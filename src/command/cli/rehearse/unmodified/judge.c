@@ -37,7 +37,7 @@ static void read_warnings(job_rehearsal *r, version which)
     FILE *const errors = fopen(r->runs[which].errors, "re");
     char line[2 * sizeof r->obstacle];
 
-    while (errors != NULL && r->obstacle[0] == '\0' && fgets(line, sizeof line, errors) != NULL) {
+    while (errors != NULL && fgets(line, sizeof line, errors) != NULL) {
         const char *const warning = cairn_starts_with(line, "cairn: ") ? strstr(line, "warning: ") : NULL;
 
         if (warning != NULL && strstr(warning, "cannot be saved") != NULL) {
