@@ -16,8 +16,8 @@ set -e
 . ../gate.sh
 [ "\$OMPI_COMM_WORLD_RANK" = 0 ] || { gate; echo other rank; exit; }
 date
-cat >result
-echo more >>twin
+echo new >result
+cat >twin
 echo new >link
 echo new >$room/user/outside/absolute
 mv old older
@@ -36,7 +36,7 @@ mkdir -p new/closed
 echo new >"new/closed/\$(date +%s%N)"
 chmod 500 new/closed
 echo "elapsed \$(date +%N) s"
-cat result
+grep deck result
 END
 echo deck >deck
 input=deck rehearses 0 'all kinds of changes' mpirun --oversubscribe -n 2 sh job.sh -h
