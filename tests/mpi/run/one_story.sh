@@ -48,6 +48,11 @@ all_agree() {
     has_values '*sorted(s["number"] for s in j if s["whole"])' "$numbers"
     says "^0*$newest  whole" verify "$newest"
     [ "$1" = running ] || says "resumes from snapshot $newest\$" verify
+    says . ls --json
+    has_values 'len(j), j[0]["state"], j[0]["snapshot"]' "1 $1 $newest"
+    says '^passed' tail --no-follow --lines 100
+    grep '^passed' "$said" | cmp -s - "$out" || show=$said fail "$what: cairn tail has other output"
+    ! "${as_user[@]}" "$cairn" rm "$dir" >"$said" 2>&1 </dev/null || show=$said fail "$what: cairn rm has not asked"
     has_serve || return 0
     await "the server ($what)" serves_state "$1"
     has_values "$summary" "$1 $ranks $newest $2 0"
@@ -71,6 +76,7 @@ pass_gate() {
     await_text "$out" "^passed $1" "$ranks"
     says '^[0-9]+$' snapshot
     newest=$(cat "$said")
+    await_text "$dir/log/output" "^passed $1" "$ranks" # the copy for `cairn tail` is saved once a second
 }
 
 # tells_one_story RANKS WORD...: the words come before the program.
@@ -130,6 +136,8 @@ END
     [ "$(sort "$out" | uniq -c | xargs)" = "$(echo "$ranks passed "{1..4})" ] || show=$out fail "$what: its output"
     [ "$(sort "$work"/file-* | uniq -c | xargs)" = "$(echo "$ranks "{1..4})" ] || fail "$what: its files"
     says ': finished' status
+    says . rm --force "$dir"
+    [ ! -e "$dir" ] || fail "$what: cairn rm has left $(ls -A "$dir")"
 }
 
 tells_one_story 2 mpirun -n 2
