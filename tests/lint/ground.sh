@@ -64,6 +64,7 @@ slurm src/command/cli/run/detect.c knows each launcher's variables for a rank
 slurm jobs/options.h knows each launcher's variables for a rank
 slurm src/transparent/companion/relay/fabric.c lists the variables that libfabric reads
 slurm src/command/cli/run/usage.c names a variable in its help
+slurm src/command/cli/runs/variables.c lists the variables that are no part of a command
 slurm src/command/cli/suggest.c suggests `cairn sbatch`
 slurm src/command/cli/report/run.c shows the submission that `cairn sbatch` has stored
 proc src/transparent/port/port.c opens another process's memfd

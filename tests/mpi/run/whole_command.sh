@@ -62,6 +62,17 @@ cat "$top/tests/released/invocation.variables" >"$work/cairn-sim/invocation.vari
 typed 'SEED=1 cairn ./sim'
 expect_case 1 "$out" 1
 
+section "a stage overwrites a file that the stopped one has written"
+echo 'if [ $1 = 1 ]; then echo a >data; else echo b >>data; ./sim 2; echo c >>data; fi' >"$work/stage"
+stages='cairn sh stage 1; cairn sh stage 2'
+stopped 2 "$stages"
+typed "$stages"
+expect_code 2 "$what"
+expect_text "$err" 'data was overwritten' "$what"
+typed "$stages" SLURM_JOB_ID=4711 SLURM_RESTART_COUNT=1
+[ "$(xargs <"$work/data")" = "a b c" ] || fail "$what: the requeued job has left $(xargs <"$work/data")"
+has_committed "$work/cairn-stage" || fail "$what: the stopped run is discarded"
+
 section "a requeued script whose first stage had finished"
 printf '%s\n' 'export SCRATCH=$TMPDIR/x' 'cairn ./sim <in1 >res1' 'cairn ./sim <in2 >res2' exit >"$room/job4711"
 echo 1 >"$work/in1" && echo 2 >"$work/in2" && mkdir -m 777 "$room/tmp2"

@@ -6,6 +6,7 @@
 #include "command/cli/run/detect.h"
 #include "command/cli/run/task.h"
 #include "command/cli/runs/directory.h"
+#include "command/cli/runs/overwritten.h"
 #include "command/supervisor/identity.h"
 #include "command/supervisor/restart/point.h"
 #include "foundation/base/text.h"
@@ -30,6 +31,7 @@ typedef struct occupant {
     bool has_run, is_finished, has_same_arguments;
     bool is_running, has_work;
     runs_difference difference;
+    char overwritten[CAIRN_PATH_BYTES]; /* a file that keeps the command's own run from resuming, or "" */
 } occupant;
 
 /* Besides snapshots in DIR there may be some on the hosts, or the program's own restart files. */
@@ -72,6 +74,11 @@ static occupant examine(runs_choice *c, const char *dir, bool is_thorough)
     if (o.difference.likeness == RUNS_DOUBTFUL &&
         (!o.has_work || c->settings->run.start_over || cairn_rundir_is_held(dir, true, NULL))) {
         o.difference.likeness = RUNS_OTHER;
+    }
+    /* A requeued job has nobody to ask, and computes the stage again as it would without Cairn. */
+    if (o.has_work && o.difference.likeness <= RUNS_ALIKE && !c->settings->run.start_over && !c->settings->run.force &&
+        runs_find_overwritten(dir, record->run, o.overwritten)) {
+        o.difference.likeness = cairn_scheduler_was_requeued() ? RUNS_OTHER : RUNS_DOUBTFUL;
     }
     cairn_run_record_free(record);
     return o;
@@ -147,6 +154,13 @@ static int refuse(const occupant *o)
 {
     char command[CAIRN_SHELL_COMMAND_BYTES];
 
+    if (o->overwritten[0] != '\0') {
+        cairn_notify(CAIRN_ERROR,
+                     "%s was overwritten while the run in %s was stopped. To begin anew, add --start-over; to continue "
+                     "with the file as it is, add --force",
+                     o->overwritten, o->dir);
+        return CAIRN_EXIT_USAGE;
+    }
     cairn_notify(CAIRN_ERROR,
                  "the unfinished run in %s differs from this command in %s. For a new run, give another --dir; to "
                  "continue that one: %s",
@@ -214,6 +228,9 @@ static int try_dir(runs_choice *c, const char *dir)
     if (!o.is_running && is_usual && means_usual(c->settings)) {
         return c->settings->run.start_over ? RUN_CONTINUE : refuse(&o);
     }
+    if (!o.is_running) {
+        runs_watch_files(dir);
+    }
     unlock(c);
     return TRY_NEXT;
 }
@@ -223,7 +240,16 @@ static void name_stopped(runs_choice *c, const char *dir)
 {
     const occupant o = examine(c, dir, true);
 
-    if (o.has_work && !o.is_running && o.difference.likeness == RUNS_OTHER) {
+    if (!o.has_work || o.is_running || o.difference.likeness != RUNS_OTHER) {
+        return;
+    }
+    runs_watch_files(dir);
+    if (o.overwritten[0] != '\0') {
+        cairn_notify(
+            CAIRN_WARNING,
+            "%s was overwritten while the run in %s was stopped; that run is kept, and this is a new one in %s",
+            o.overwritten, dir, c->dir);
+    } else {
         cairn_notify(CAIRN_NOTE, "the stopped run in %s differs in %s and is kept; this is a new run in %s", dir,
                      o.difference.text, c->dir);
     }
@@ -265,6 +291,17 @@ static int choose_default(runs_choice *c)
     return status;
 }
 
+static void warn_if_overwritten(const char *dir)
+{
+    char name[CAIRN_PATH_BYTES];
+    cairn_run_record *record = NULL;
+
+    if (cairn_run_record_read(dir, &record, NULL) == CAIRN_OK && runs_find_overwritten(dir, record->run, name)) {
+        cairn_notify(CAIRN_WARNING, "%s was overwritten while the run was stopped, so the results may be wrong", name);
+    }
+    cairn_run_record_free(record);
+}
+
 /* The supervisor compares the arguments and the input. `cairn run --dir` is also the command of
  * batch scripts and servers, whose environments vary, so only a changed value counts there. */
 static int check_given(runs_choice *c)
@@ -274,6 +311,9 @@ static int check_given(runs_choice *c)
     cairn_run_record *record = NULL;
     occupant o = {.has_same_arguments = true};
 
+    if (!options->start_over) {
+        warn_if_overwritten(c->dir);
+    }
     if (options->is_resume || options->start_over || options->force ||
         (!is_in_front && (options->obey_stop || cairn_identity_means_to_resume(options))) ||
         cairn_rundir_check_owner(c->dir, NULL) != CAIRN_OK ||
@@ -355,15 +395,19 @@ int runs_choice_begin(runs_choice *choice, run_settings *settings)
     return status;
 }
 
+static bool is_beside_usual(const runs_choice *c)
+{
+    return c->usual[0] != '\0' && strcmp(c->dir, c->usual) != 0;
+}
+
 /* Otherwise a sweep would leave a DIR for each case. After a rollback, messages may have named files
  * in DIR, and some options ask for files there. */
 static bool is_spent(const runs_choice *c, int exit_status)
 {
     const cairn_run_options *const options = &c->settings->run;
 
-    return exit_status == CAIRN_EXIT_OK && c->settings->is_in_front && c->usual[0] != '\0' &&
-           strcmp(c->dir, c->usual) != 0 && !wants_finished(options) && options->spares == NO_SPARES &&
-           !cairn_rundir_has(c->dir, RUNDIR_TRACE) && !cairn_config_is_set(CONFIG_LOG);
+    return exit_status == CAIRN_EXIT_OK && c->settings->is_in_front && is_beside_usual(c) && !wants_finished(options) &&
+           options->spares == NO_SPARES && !cairn_rundir_has(c->dir, RUNDIR_TRACE) && !cairn_config_is_set(CONFIG_LOG);
 }
 
 void runs_choice_end(runs_choice *choice, int exit_status)
@@ -371,6 +415,8 @@ void runs_choice_end(runs_choice *choice, int exit_status)
     unlock(choice);
     if (choice->run[0] == '\0' ? choice->has_made_dir : is_spent(choice, exit_status)) {
         runs_directory_remove_unneeded(choice->dir, choice->run);
+    } else if (choice->run[0] != '\0' && is_beside_usual(choice)) { /* later commands may not look at this DIR */
+        runs_watch_files(choice->dir);
     }
     cairn_strings_free(&choice->command.variables.list);
 }

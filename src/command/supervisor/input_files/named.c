@@ -224,7 +224,7 @@ void cairn_inputs_note_end(const cairn_run *run)
 
     if (options->kind.saves_processes && !options->kind.is_step && !run->record->finished) {
         note_left(run);
-        cairn_outputs_note(run);
+        cairn_outputs_note(options->dir, run->record->run, CAIRN_NOTED_LEFT);
     }
     if (options->kind.saves_processes || run->record->finished) {
         return;

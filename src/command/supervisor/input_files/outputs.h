@@ -5,9 +5,13 @@
 #define CAIRN_SUPERVISOR_INPUT_FILES_OUTPUTS_H
 
 #include "command/supervisor/record.h"
+#include "foundation/rundir/input_files/notes.h"
 
-/* Writes RUNDIR_OUTPUT_NOTES, as far as it can. */
-void cairn_outputs_note(const cairn_run *run);
+/* Notes of this kind have checksums, since another run may write the files (cli/runs/overwritten.h). */
+#define CAIRN_OUTPUT_WATCHED CAIRN_NOTED_WRITTEN
+
+/* Adds notes of that kind or of CAIRN_NOTED_LEFT to RUNDIR_OUTPUT_NOTES, as far as it can. */
+void cairn_outputs_note(const char *dir, const char *run_id, cairn_input_kind kind);
 void cairn_outputs_review(const char *dir, const char *run_id, const char *workdir, cairn_console *console);
 
 #endif
