@@ -87,7 +87,7 @@ what=finished
 CAIRN_IGNORE_VARIABLES='LINGER*,LD_PRELOAD' run "$cairn" run "${heat[@]}"
 expect_code 0 "$what"
 expect_status cairn-heat '"state":"finished"' '"exit_status":0' '"fraction":1\.0' '"resume":null' \
-    "\"time\":\"${ended}Z\",\"cause\":\".cairn run"
+    "\"time\":\"${ended}Z\",\"cause\":\"cairn .process"
 expect_report cairn-heat '^cairn-heat: finished' 'failures +2$' 'not counting .* between jobs'
 
 what="the job's own failure"
