@@ -5,6 +5,7 @@
 # --transparent on several hosts, without a batch system: an ordinary user's LAMMPS moves between
 # hosts and loses some, and its files are those of an undisturbed run. hosts.sh says what the hosts
 # are. `bash transparent_hosts.sh NAME...` runs only those of the functions at the end.
+readme_form=yes
 # shellcheck source-path=SCRIPTDIR source=../mpi/transparent/common.sh
 . "$(dirname "$0")/../mpi/transparent/common.sh"
 # shellcheck source=transparent/melt.sh
@@ -63,7 +64,7 @@ moves() {
     fail_all
     start 'reed:3'
     catch_up
-    expect_text "$err" 'restarted from snapshot' "$what"
+    expect_text "$notes" 'restarted from snapshot' "$what"
     advance
     expect_hosts 'reed reed reed'
     fail_all
@@ -82,12 +83,12 @@ ranks_are_lost() {
     for id in $(processes_on moss); do
         grep -qsxE 'orted|prted|sh' "/proc/$id/comm" || kill -KILL "$id" 2>/dev/null
     done
-    await_text "$err" 'rank 1 recovered in place on a spare'
+    await_text "$notes" 'rank 1 recovered in place on a spare'
     catch_up
     expect_hosts 'stone reed fern'
     advance
     finish_run
-    expect_no_text "$err" 'restart [0-9]' "$what"
+    expect_unsaid 'restart [0-9]' "$what"
 }
 
 # The host hangs. When it runs again, DIR is in its reach, and its follower finds a gate open. Its
@@ -100,7 +101,7 @@ comes_back() {
     signal_hosts STOP fern
     signal_hosts STOP fern # what was being forked
     cut_off fern
-    await_text "$err" 'rank 2 recovered in place on a spare'
+    await_text "$notes" 'rank 2 recovered in place on a spare'
     catch_up
     expect_hosts 'stone moss reed'
     await_text "$work/followed" "^$opened$"

@@ -99,9 +99,11 @@ mpi_launcher() {
     esac
 }
 
-# under_mpiexec MPI: as under_mpirun of ../transparent/kills.bash, with that MPI alone.
+# under_mpiexec MPI: as under_mpirun of ../transparent/kills.bash, with that MPI alone. The runs
+# that follow put `cairn` before the same launcher.
 under_mpiexec() {
     mpi_launcher "$1"
+    typed_launcher=("${mpiexec[@]}")
     fresh_directories
     cp "$tools/preload_yielding.so" "$room/"
     start LD_PRELOAD="$room/preload_yielding.so" "${mpiexec[@]}" -n "$ranks" "${command[@]}"

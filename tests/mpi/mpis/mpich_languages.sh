@@ -3,6 +3,7 @@
 # Programs of Debian's MPICH in Fortran (mpif.h, mpi, mpi_f08) and C++ print the same under
 # --transparent as with MPICH alone, and one is killed. KILLS=N kills it N times.
 in_memory=yes
+readme_form=yes
 # shellcheck source-path=SCRIPTDIR source=../transparent/common.sh
 . "$(dirname "$0")/../transparent/common.sh"
 # shellcheck source-path=SCRIPTDIR source=languages.bash

@@ -3,6 +3,7 @@
 # The program of all calls, built with MPICH, is killed under --transparent, and prints what it
 # prints on MPICH alone.
 in_memory=yes
+readme_form=yes
 # shellcheck source-path=SCRIPTDIR source=../transparent/common.sh
 . "$(dirname "$0")/../transparent/common.sh"
 # shellcheck source-path=SCRIPTDIR source=../transparent/kills.bash

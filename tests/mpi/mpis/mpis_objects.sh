@@ -3,6 +3,7 @@
 # The objects and files of the local half give what MPICH's give. MPI-IO programs that are built
 # with MPICH survive a kill.
 in_memory=yes
+readme_form=yes
 # shellcheck source-path=SCRIPTDIR source=../transparent/common.sh
 . "$(dirname "$0")/../transparent/common.sh"
 # shellcheck source-path=SCRIPTDIR source=../transparent/kills.bash
@@ -16,6 +17,7 @@ mpi_compile "$mpi" "$room/objects" "$top/tests/mpi/mpis/local_objects.c"
 mpi_compile "$mpi" "$room/files" "$top/tests/mpi/transparent/plain_files.c"
 mpi_compile "$mpi" "$room/two_phase" "$top/tests/mpi/transparent/plain_two_phase.c"
 mpi_launcher "$mpi"
+typed_launcher=("${mpiexec[@]}")
 
 # In MPICH 5 a call succeeds once the program's handler has returned. Cairn returns the error.
 # MPICH 5 also initialises MPI_T for itself.

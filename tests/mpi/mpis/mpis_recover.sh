@@ -2,6 +2,7 @@
 # A program of MPICH survives deaths under --transparent, on a spare and by a relaunch, with the
 # output and files of an undisturbed run under MPICH's own launcher.
 plain_environment=yes
+readme_form=yes
 # shellcheck source=tests/mpi/transparent/steps.bash
 . "$(dirname "$0")/../transparent/steps.bash"
 # shellcheck source=tests/mpi/mpis/common.sh
@@ -10,6 +11,7 @@ plain_environment=yes
 steps[0]=$room/steps
 mpi_compile mpich "${steps[0]}" -D_GNU_SOURCE "$top/tests/mpi/transparent/plain_steps.c"
 mpi_launcher mpich
+typed_launcher=("${mpiexec[@]}")
 afresh "under MPICH alone"
 open_gates
 run "${as_user[@]}" "${mpiexec[@]}" -n 2 "${steps[@]}"
@@ -24,7 +26,7 @@ for spares in 1 0; do
     reach 2 && take_snapshot
     reach 4 && kill_program 1 && await_recoveries 1
     expect_completion
-    expect_count "$err" 'recovered in place' "$spares"
-    expect_count "$err" 'restarted from snapshot 1 ' $((1 - spares))
+    expect_count "$notes" 'recovered in place' "$spares"
+    expect_count "$notes" 'restarted from snapshot 1 ' $((1 - spares))
 done
 report

@@ -63,6 +63,6 @@ expect_restores standard
 
 for test in calls large_counts objects; do
     echo "- mpis_$test.sh"
-    bash "$top/tests/mpi/mpis/mpis_$test.sh" standard || fail "mpis_$test.sh"
+    FORM=run bash "$top/tests/mpi/mpis/mpis_$test.sh" standard || fail "mpis_$test.sh"
 done
 report

@@ -18,7 +18,7 @@ over() {
     fresh
     by_way "$1" run_transparent -n "$ranks" --interval off --restarts 0 -- "$2" "${cases[@]}"
     expect_cases "${2##*/}, $1" "${cases[@]}"
-    ! has_fabric || expect_no_text "$err" "$fallback" "$1"
+    ! has_fabric || expect_unsaid "$fallback" "$1"
 }
 
 # with_library SHARED_MEMORY
@@ -40,7 +40,7 @@ killed() {
     : >"$work/go"
     finish
     expect_cases "a kill, $1" paused
-    expect_text "$err" 'from snapshot' "a kill, $1"
+    expect_text "$notes" 'from snapshot' "a kill, $1"
 }
 
 # run_sections [SECTION...]

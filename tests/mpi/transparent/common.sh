@@ -26,7 +26,8 @@ if ! "${ordinary[@]}" test -x "$cairn"; then
 fi
 
 # The prefix of a command that the user runs. The variable marks its processes for expect_none_left.
-as_user=("${ordinary[@]}" env -C "$work" -u XDG_STATE_HOME "HOME=$room/home" "TEST_OWNER=$room")
+# `input=FILE begin_transparent` exports that variable, and Cairn would see another command.
+as_user=("${ordinary[@]}" env -u input -C "$work" -u XDG_STATE_HOME "HOME=$room/home" "TEST_OWNER=$room")
 
 # give PATH...: they become the user's.
 give() {
@@ -40,12 +41,63 @@ fresh() {
 }
 fresh
 
-# begin_transparent OPTION... -- PROGRAM ARG...: as `begin`. $pid is that of `cairn run`.
+# --- the form of the command ---
+
+# A test types `cairn run --transparent`, unless it sets readme_form=yes before it reads this file.
+# Then it types `cairn mpirun -n N PROGRAM`, or `cairn SCRIPT`. FORM=run overrides that.
+# `cairn mpirun` repeats no line of standard error after a rollback, and its companions keep their
+# first environment. So a test that counts such lines, or changes a mock's variable, cannot use it.
+[ "${FORM-}" != run ] || readme_form=
+typed_launcher=(mpirun --oversubscribe)
+
+# The file $notes has Cairn's notes, such as "restarted from snapshot". The README's form writes
+# them only to its log. Warnings, errors and the program's own lines are always in $err.
+[ -n "${readme_form-}" ] || declare -n notes=err
+
+# compose OPTION... -- PROGRAM ARG...: sets the array $cairn_line to the command in the test's form.
+compose() {
+    local placement=()
+    if [ -z "${readme_form-}" ]; then
+        cairn_line=("$cairn" run --transparent --dir "$dir" "$@")
+        return
+    fi
+    notes=$dir/log/mpirun.log
+    cairn_line=("$cairn" --dir "$dir")
+    while [ "$1" != -- ]; do
+        # mpirun would bind a single rank to one core, where its threads never run at once.
+        [ "$1 $2" != '-n 1' ] || placement+=(--bind-to none)
+        case $1 in
+        -n) placement+=("$1" "$2") && shift ;;
+        --script) ;;
+        *) cairn_line+=("$1") ;;
+        esac
+        shift
+    done
+    [ "${#placement[@]}" -eq 0 ] || cairn_line+=("${typed_launcher[@]}" "${placement[@]}")
+    cairn_line+=("${@:2}")
+}
+
+# The notes of an earlier command must not be taken for those of the next.
+forget_notes() {
+    [ ! -f "$notes" ] || : >"$notes"
+}
+
+# expect_unsaid PATTERN WHAT: no message has it, of whatever level.
+expect_unsaid() {
+    expect_no_text "$err" "$@"
+    [ "$notes" != "$err" ] || return 0
+    [ -s "$notes" ] || fail "$2: there is no log"
+    show=$notes expect_no_text "$notes" "$@"
+}
+
+# begin_transparent OPTION... -- PROGRAM ARG...: as `begin`. $pid is that of `cairn`.
 begin_transparent() {
     check_environment
     out=$room/out err=$room/err
     : >"$out" && : >"$err"
-    "${as_user[@]}" "$cairn" run --transparent --dir "$dir" "${long_grace[@]}" "$@" >"$out" 2>"$err" <"$input" &
+    compose "${long_grace[@]}" "$@"
+    forget_notes
+    "${as_user[@]}" "${cairn_line[@]}" >"$out" 2>"$err" <"$input" &
     pid=$!
     started+=("$pid")
     show=$err
@@ -135,9 +187,9 @@ take_snapshot() {
     await "the requested snapshot" has_snapshot_above "$before"
 }
 
-# await_recoveries COUNT: so many deaths of this `cairn run` are over, in place or by a relaunch.
+# await_recoveries COUNT: so many deaths of this command are over, in place or by a relaunch.
 await_recoveries() {
-    await_text "$err" '; restart [0-9]+ of |recovered in place' "$1"
+    await_text "$notes" '; restart [0-9]+ of |recovered in place' "$1"
 }
 
 # A launch, and a recovery in place, each begin a new life of the ranks. The supervisor records that

@@ -24,7 +24,7 @@ without_undo() {
     ways=("${ways[@]/#in_undo/in_snapshot}")
 }
 declare -A kills_by_way=()
-run_options=() # further ones of each `cairn run`
+run_options=() # further options of Cairn
 
 # program NAME RANKS COMMAND...: the subject of the checks that follow. It runs in a copy of
 # $room/inputs/NAME. A function mask_NAME, if there is one, removes the times from its results.
@@ -50,9 +50,8 @@ start() {
 
 # start_transparent OPTION...
 start_transparent() {
-    start LD_PRELOAD="$room/preload_trip.so" CAIRN_OWN_PRELOAD=preload_trip TRIP="$trip" HOLD="$hold" \
-        "$cairn" run --transparent --dir "$dir" -n "$ranks" --interval "${interval:-0.1}" --restarts 1000 \
-        "${run_options[@]}" "$@" -- "${command[@]}"
+    compose -n "$ranks" --interval "${interval:-0.1}" --restarts 1000 "${run_options[@]}" "$@" -- "${command[@]}"
+    start LD_PRELOAD="$room/preload_trip.so" CAIRN_OWN_PRELOAD=preload_trip TRIP="$trip" HOLD="$hold" "${cairn_line[@]}"
 }
 
 # collect KIND: awaits the end, and moves the masked results to $room/KIND.
@@ -84,7 +83,7 @@ undisturbed() {
     fresh_directories
     interval=0.5 start_transparent
     collect undisturbed
-    expect_deaths 0 "$name, undisturbed"
+    err=$notes expect_deaths 0 "$name, undisturbed"
     expected=undisturbed
 }
 
@@ -115,7 +114,7 @@ has_snapshot_after() {
 # Whether the run has resumed since `note_messages`. Sets $resumed_how and $resumed_from.
 has_resumed() {
     local line lines pattern='(recovered in place|restarted).* from snapshot ([0-9]+)'
-    mapfile -t -s "$known_lines" lines <"$err"
+    mapfile -t -s "$known_lines" lines <"$notes"
     resumed_how=
     for line in "${lines[@]}"; do
         [[ ! $line =~ $pattern ]] || resumed_how=${BASH_REMATCH[1]} resumed_from=${BASH_REMATCH[2]}
@@ -124,7 +123,7 @@ has_resumed() {
 }
 
 note_messages() {
-    known_lines=$(wc -l <"$err")
+    known_lines=$(wc -l <"$notes")
 }
 
 # ---------------------------------------------------------------- killing

@@ -2,6 +2,7 @@
 # A program that talks to itself on its host's addresses is saved, also on a host that lacks them.
 # The two hosts are network namespaces.
 in_memory=yes
+readme_form=yes
 # shellcheck source-path=SCRIPTDIR source=common.sh
 . "$(dirname "$0")/common.sh"
 PATH=$PATH:/usr/sbin:/sbin
@@ -52,7 +53,7 @@ go() {
 stop() {
     kill -TERM "$pid" && finish
     expect_code 85 "$what"
-    expect_no_text "$err" 'cannot be saved' "$what"
+    expect_unsaid 'cannot be saved' "$what"
 }
 
 # serve HOST PORT...: a server on these ports greets each client. Sets $server.

@@ -1,9 +1,10 @@
 #!/usr/bin/env bash
 # timeout: 300
-# All calls of libcairnmpi under `cairn run --transparent`, with kills at random moments: messages,
+# All calls of libcairnmpi under `cairn mpirun`, with kills at random moments: messages,
 # collectives, communicators, windows and MPI-IO give what they give undisturbed. KILLS=N kills
 # more.
 in_memory=yes
+readme_form=yes
 # shellcheck source-path=SCRIPTDIR source=common.sh
 . "$(dirname "$0")/common.sh"
 # shellcheck source-path=SCRIPTDIR source=kills.bash

@@ -4,6 +4,7 @@
 # user has changed stops the resume, and a full DIR stops the run.
 # shellcheck disable=SC2016 # the script is for an inner shell
 in_memory=yes
+readme_form=yes
 # shellcheck source=tests/mpi/transparent/steps.bash
 . "$(dirname "$0")/steps.bash"
 

@@ -3,13 +3,14 @@
 # wide
 # covers: src/transparent src/mpi/front tests/mpi/transparent/inputs
 # main: lmp
-# Programs from Debian's packages under `cairn run --transparent`, as an ordinary user. Undisturbed
+# Programs from Debian's packages under `cairn mpirun`, as an ordinary user. Undisturbed
 # or killed in five ways, they print and write what they do under mpirun.
 #
 #   transparent_foreign.sh [lmp gmx pw hpcc python]
 #
 # KILLS=200 is the long form. The kills are divided among the programs; the default is 5 for each.
 in_memory=yes
+readme_form=yes
 # shellcheck source-path=SCRIPTDIR source=common.sh
 . "$(dirname "$0")/common.sh"
 # shellcheck source-path=SCRIPTDIR source=kills.bash

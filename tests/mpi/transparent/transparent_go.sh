@@ -2,8 +2,9 @@
 # timeout: 300
 # wide
 # covers: src/transparent
-# A dynamically linked Go program under `cairn run --transparent`, with kills at random moments.
+# A dynamically linked Go program under `cairn mpirun`, with kills at random moments.
 in_memory=yes
+readme_form=yes
 # shellcheck source-path=SCRIPTDIR source=common.sh
 . "$(dirname "$0")/common.sh"
 # shellcheck source-path=SCRIPTDIR source=kills.bash

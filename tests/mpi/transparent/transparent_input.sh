@@ -5,6 +5,7 @@
 # shellcheck source-path=SCRIPTDIR source=common.sh
 # shellcheck disable=SC2016 # other shells expand these words
 plain_environment=yes
+readme_form=yes
 . "$(dirname "$0")/common.sh"
 
 command=(-n 1 --interval off -- bash -c 'while read -r line; do echo "$line" >>seen; done; echo end >>seen')
@@ -59,7 +60,7 @@ for other in 'one\ntwo\nTHREE\nfour\n' 'one\ntwo\n'; do
     expect_text "$err" 'started with different standard input' "$what"
 done
 begin_on_pipe "${command[@]}"
-await_text "$err" 'restarted from snapshot'
+await_text "$notes" 'restarted from snapshot'
 echo late >&"$writer"
 finish
 exec {writer}>&-

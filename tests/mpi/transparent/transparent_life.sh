@@ -3,6 +3,7 @@
 # rank, stop, go back and resume. The output and the files are those of an undisturbed run.
 # timeout: 120
 plain_environment=yes
+readme_form=yes
 # shellcheck source=tests/mpi/transparent/steps.bash
 . "$(dirname "$0")/steps.bash"
 
@@ -18,6 +19,7 @@ expect_state() {
 
 # From another working directory.
 begin_resume() {
+    forget_notes
     begin "${as_user[@]}" env -C / "$cairn" resume "$dir" "$@"
 }
 
@@ -62,7 +64,7 @@ open_gates
 begin_resume --from "$first"
 finish
 expect_code 0 "$what"
-expect_text "$err" "restarted from snapshot $first " "$what"
+expect_text "$notes" "restarted from snapshot $first " "$what"
 cmp "$room/reference.out" "$out" || fail "$what: the output differs"
 diff -rq "$room/reference" "$work" || fail "$what: the files differ"
 expect_state finished

@@ -3,6 +3,7 @@
 # /dev/shm was cleaned. A writer outside the job, an edit after a stop, and a hard link that a
 # restore would not find are refused.
 # shellcheck disable=SC2016 # the scripts are for inner shells
+readme_form=yes
 # shellcheck source=tests/mpi/transparent/steps.bash
 . "$(dirname "$0")/steps.bash"
 

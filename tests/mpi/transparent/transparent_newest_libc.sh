@@ -39,7 +39,7 @@ for name; do
     began=$SECONDS
     case $name in
     unit.*) command=("$build/bin/unit_${name#unit.}") ;;
-    *) command=(bash "$top"/tests/mpi/*/"${name#mpi.}.sh") ;;
+    *) command=(env FORM=run bash "$top"/tests/mpi/*/"${name#mpi.}.sh") ;;
     esac
     show=$room/log
     in_root "${command[@]}" >"$show" 2>&1 </dev/null {leash}>&- || fail "$name"

@@ -2,6 +2,7 @@
 # A restore reads the image in pieces: the companion never holds it, after a relaunch, on a spare or
 # in a rollback from disk. Damage leads to the previous snapshot, also if it comes during the read.
 in_memory=yes
+readme_form=yes
 # shellcheck source=tests/mpi/transparent/steps.bash
 . "$(dirname "$0")/steps.bash"
 mib=64
@@ -37,15 +38,15 @@ as_user+=("LD_PRELOAD=$room/preload_gate.so" "GATE=$room/gate" "GATE_AT=${steps[
 begin_transparent -n 2 --interval off --no-incremental -- "${steps[@]}"
 as_user=("${plain_user[@]}")
 reach 1 && take_snapshot
-reach 2 && kill_program 0 && await_text "$err" 'restarted from snapshot 1 '
+reach 2 && kill_program 0 && await_text "$notes" 'restarted from snapshot 1 '
 expect_no_copy
 reach 3 && take_snapshot
 second=$(newest_snapshot)
 : >"$room/gate" && kill_program 0
 await "the check of the image" has_open 1 "${steps[0]}"
 damage "$(part_of 1)" && open_gate
-await_text "$err" 'restarted from snapshot 1 ' 2
-expect_text "$err" "rank 1 cannot read snapshot $second: .*checksum does not match" "$what"
+await_text "$notes" 'restarted from snapshot 1 ' 2
+expect_text "$notes" "rank 1 cannot read snapshot $second: .*checksum does not match" "$what"
 expect_text "$err" "snapshot $second not used: .*checksum does not match" "$what"
 expect_completion
 
@@ -59,6 +60,6 @@ rm "$(part_of 0)"
 reach 4 && kill_program 1 && await_recoveries 2
 reach 5 && expect_no_copy
 expect_completion
-expect_count "$err" 'recovered in place' 2
-expect_count "$err" '; restart ' 0
+expect_count "$notes" 'recovered in place' 2
+expect_count "$notes" '; restart ' 0
 report

@@ -2,9 +2,10 @@
 # timeout: 600
 # wide
 # covers: src/transparent/image src/transparent/journal src/transparent/guard
-# Python's process pools, Go and Java with their default options under `cairn run --transparent`,
+# Python's process pools, Go and Java with their default options under `cairn mpirun`,
 # with kills at random moments. KILLS=N kills each program N times.
 in_memory=yes
+readme_form=yes
 # shellcheck source-path=SCRIPTDIR source=common.sh
 . "$(dirname "$0")/common.sh"
 # shellcheck source-path=SCRIPTDIR source=kills.bash
@@ -23,8 +24,8 @@ is_always_saved() {
     survives "${KILLS:-2}"
     # The first request waits, with its pipes, until Python's fork server has started. Snapshots are
     # put off meanwhile, and Cairn says so if that takes seconds.
-    [ "$name" != forkserver ] || sed -i '/may be in a connection that is not yet accepted/d' "$err"
-    expect_no_text "$err" 'cannot be saved' "$name"
+    [ "$name" != forkserver ] || sed -i '/may be in a connection that is not yet accepted/d' "$err" "$notes"
+    expect_unsaid 'cannot be saved' "$name"
 }
 
 if [ -x /usr/bin/python3 ]; then

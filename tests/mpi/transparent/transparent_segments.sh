@@ -11,7 +11,8 @@ cp "$tools/plain_segments" "$tools/preload_placement.so" "$room/"
 # placed PLACEMENT OPTION...: on the hosts that tests/mpi/preload/placement.c feigns.
 placed() {
     what="placement $1"
-    local as_user=("${as_user[@]}" "PLACEMENT=$1" "LD_PRELOAD=$room/preload_placement.so")
+    local as_user=("${as_user[@]}" "PLACEMENT=$1" CAIRN_IGNORE_VARIABLES=PLACEMENT
+        "LD_PRELOAD=$room/preload_placement.so")
     begin_transparent -n 3 --interval off --restarts 100 "${@:2}" -- "$room/plain_segments"
 }
 

@@ -2,6 +2,7 @@
 # By default a large image shares its unchanged blocks with earlier snapshots, if they are at least
 # half of it. Without hard links, or with --no-incremental, snapshots are whole.
 in_memory=yes
+readme_form=yes
 # shellcheck source=tests/mpi/transparent/steps.bash
 . "$(dirname "$0")/steps.bash"
 make_reference 2
@@ -74,7 +75,7 @@ as_user=("${plain_user[@]}")
 reach 1 && take_snapshot && take_snapshot
 expect_links 0 "little has changed"
 expect_completion
-expect_no_text "$err" 'hard link' "$what"
+expect_unsaid 'hard link' "$what"
 
 # await_step LIFE: the ranks of the script's step compute.
 await_step() {

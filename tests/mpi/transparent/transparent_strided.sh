@@ -8,6 +8,7 @@
 # covers: src/rank/channel/link_pieces.c src/rank/channel/link_long.c src/rank/runtime/messages/fetch.c
 # covers: src/transparent/remote tests/mpi/transparent/plain_strided.c
 in_memory=yes
+readme_form=yes
 # shellcheck source=tests/mpi/transparent/cases.bash
 . "$(dirname "$0")/cases.bash"
 

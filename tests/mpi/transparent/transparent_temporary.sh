@@ -2,6 +2,7 @@
 # Temporary files come back after their directory was cleaned. A foreign file in the way, and one
 # that was too large to be saved, are named. The program's output is not copied.
 # shellcheck disable=SC2016 # the script is for an inner shell
+readme_form=yes
 # shellcheck source=tests/mpi/transparent/steps.bash
 . "$(dirname "$0")/steps.bash"
 

@@ -1,8 +1,9 @@
 #!/usr/bin/env bash
 # timeout: 300
-# Windows of MPI_Win_allocate_shared under `cairn run --transparent`: their ranks stop together, and
+# Windows of MPI_Win_allocate_shared in a transparent run: their ranks stop together, and
 # are never restored on different hosts. KILLS=N kills more.
 in_memory=yes
+readme_form=yes
 # shellcheck source-path=SCRIPTDIR source=common.sh
 . "$(dirname "$0")/common.sh"
 # shellcheck source-path=SCRIPTDIR source=kills.bash
@@ -14,12 +15,14 @@ program windows 3 "$room/plain_windows" 4 3
 without_undo
 under_mpirun
 survives "${KILLS:-2}"
+readme_form= # a resumed `cairn mpirun` would keep its first PLACEMENT
 
 # placed PLACEMENT OPTION...: two pairs of ranks, on the hosts that tests/mpi/preload/placement.c
 # feigns.
 placed() {
     what="placement $1"
-    local as_user=("${as_user[@]}" "PLACEMENT=$1" "LD_PRELOAD=$room/preload_placement.so")
+    local as_user=("${as_user[@]}" "PLACEMENT=$1" CAIRN_IGNORE_VARIABLES=PLACEMENT
+        "LD_PRELOAD=$room/preload_placement.so")
     begin_transparent -n 4 --interval off "${@:2}" -- "$room/plain_windows" 4 2
 }
 

@@ -3,6 +3,7 @@
 # changed in any way, at cuts and kills at any moment, and on a full disk. The user's changes to
 # their files are noticed, even if the job was killed while it wrote.
 in_memory=yes
+readme_form=yes
 # shellcheck source=tests/mpi/transparent/steps.bash
 . "$(dirname "$0")/steps.bash"
 
