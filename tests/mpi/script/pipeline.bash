@@ -49,8 +49,8 @@ reach() {
 # start OPTION...: starts or resumes the script. Its output is appended, as in a batch job.
 start() {
     out=$room/all.out err=$room/all.err
-    "${as_user[@]}" "$cairn" run --transparent --dir "$dir" --grace "$patience" "$@" -- "$job" \
-        >>"$out" 2>>"$err" </dev/null &
+    compose --grace "$patience" "$@" -- "$job"
+    "${as_user[@]}" "${cairn_line[@]}" >>"$out" 2>>"$err" </dev/null &
     pid=$!
     started+=("$pid")
     show=$err

@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # What --force rolls back of a step's file is kept where the warning says, also when the step has
 # ended. If DIR has no space for it, nothing is taken away.
+readme_form=yes
 # shellcheck source=tests/mpi/script/common.sh
 . "$(dirname "$0")/common.sh"
 

@@ -2,6 +2,7 @@
 # timeout: 180
 # Signals of the script to a launcher reach its step once. Those from outside do not.
 plain_environment=yes
+readme_form=yes
 # shellcheck source=tests/mpi/script/common.sh
 . "$(dirname "$0")/common.sh"
 

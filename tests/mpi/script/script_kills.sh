@@ -2,6 +2,7 @@
 # A kill rolls back only its own part of a job script. script_random.sh has kills at other moments.
 # wide
 # covers: src/command/supervisor/steps src/transparent/task src/command/supervisor/restart
+readme_form=yes
 # shellcheck source=tests/mpi/script/pipeline.bash
 . "$(dirname "$0")/pipeline.bash"
 

@@ -2,6 +2,7 @@
 # A script that is restored alone keeps what it had open, although a step has changed, replaced or
 # removed that since its snapshot. It also keeps a working directory that a step has removed.
 # script_files.sh has the files that are open for writing, and foreign changes.
+readme_form=yes
 # shellcheck source=tests/mpi/script/common.sh
 . "$(dirname "$0")/common.sh"
 

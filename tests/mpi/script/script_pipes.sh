@@ -4,6 +4,7 @@
 # covers: src/command/supervisor/steps src/transparent/task src/command/supervisor/stdin
 # covers: src/command/supervisor/output
 # The standard streams of a launcher in a script: files, pipes, and what it leaves of its input.
+readme_form=yes
 # shellcheck source=tests/mpi/script/common.sh
 . "$(dirname "$0")/common.sh"
 

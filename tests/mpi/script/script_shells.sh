@@ -1,6 +1,7 @@
 #!/bin/bash
 # Job scripts in several languages do what they do without Cairn, across kills and stops.
 in_memory=yes
+readme_form=yes
 # shellcheck source=tests/mpi/script/phases.bash
 . "$(dirname "$0")/phases.bash"
 

@@ -4,6 +4,7 @@
 # wide
 # covers: src/command/supervisor/steps src/transparent/task src/command/supervisor/restart
 # covers: src/foundation/rundir/steps
+readme_form=yes
 # shellcheck source=tests/mpi/script/pipeline.bash
 . "$(dirname "$0")/pipeline.bash"
 

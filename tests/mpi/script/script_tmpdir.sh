@@ -1,6 +1,7 @@
 #!/bin/bash
 # A script finds none of Cairn's files in its TMPDIR, and may empty or remove that while a step
 # runs.
+readme_form=yes
 # shellcheck source=tests/mpi/script/common.sh
 . "$(dirname "$0")/common.sh"
 

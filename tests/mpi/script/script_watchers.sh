@@ -2,6 +2,7 @@
 # wide
 # covers: src/transparent/image/descriptors/inotify src/transparent/image/agent/tail.c
 # A script's tail and inotifywait are saved, and show each line and each new file once.
+readme_form=yes
 # shellcheck source=tests/mpi/script/common.sh
 . "$(dirname "$0")/common.sh"
 
