@@ -2,9 +2,10 @@
 # timeout: 600
 # wide
 # covers: src/transparent/image src/transparent/remote src/mpi/front/fortran
-# Fortran (mpif.h, mpi, mpi_f08), C++ and Python under `cairn run --transparent`, with OpenMP,
+# Fortran (mpif.h, mpi, mpi_f08), C++ and Python under `cairn mpirun`, with OpenMP,
 # threads and child processes, and with kills at random moments. KILLS=N kills each program N times.
 in_memory=yes
+readme_form=yes
 # shellcheck source-path=SCRIPTDIR source=common.sh
 . "$(dirname "$0")/common.sh"
 # shellcheck source-path=SCRIPTDIR source=kills.bash
