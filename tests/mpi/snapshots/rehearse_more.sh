@@ -24,6 +24,10 @@ expect_text "$out" 'the restarted run has failed' 'a crash'
 rehearses 5 'too few steps' -- "$walk" 2
 expect_text "$err" 'no result: too few steps' 'too few steps'
 
+echo "exec $walk 2" >"$room/wrapper"
+run "$cairn" rehearse sh "$room/wrapper"
+expect_text "$err" 'no result: too few steps' 'a wrapper without -n and --'
+
 begin "$cairn" rehearse -n 2 --until 1000000 -- "$walk" 10000000 slow
 until_true 20 compgen -G 'rehearsal-*/first/snapshots/*/snapshot.h5' || give_up 'the rehearsal does not begin'
 kill -TERM "$pid"

@@ -9,6 +9,7 @@
 #include "foundation/os/file.h"
 
 #include <sys/stat.h>
+#include <unistd.h>
 
 #define STEP_MAX    1e18
 #define REFUSE(...) cairn_cli_usage_error("rehearse", __VA_ARGS__)
@@ -129,9 +130,8 @@ static void choose_passed(rehearse_settings *settings)
     }
 }
 
-static cairn_inspection inspect_program(const char *const *job)
+static cairn_inspection inspect_program(const char *name)
 {
-    const char *const name = *run_program_of(job);
     char path[CAIRN_PATH_BYTES];
     char here[CAIRN_PATH_BYTES];
     const bool is_found = cairn_find_in_path(name, path) ||
@@ -140,14 +140,29 @@ static cairn_inspection inspect_program(const char *const *job)
     return cairn_inspect(is_found ? path : name, &(cairn_elf){0});
 }
 
-/* The Python module loads libcairn only when the script runs. */
-static bool imports_cairn(const char *path)
+/* Whether this word of the command, or the text of the file that it names, imports the Python module
+ * or has the path of a program that links Cairn. */
+static bool shows_cairn(const char *word)
 {
+    static const char separators[] = " \t\n\"';&|()=";
     char text[16384];
+    char *rest = NULL;
     struct stat about;
 
-    return stat(path, &about) == 0 && S_ISREG(about.st_mode) && cairn_file_read_start(path, text, sizeof text) > 0 &&
-           (strstr(text, "import cairn") != NULL || strstr(text, "from cairn ") != NULL);
+    if (stat(word, &about) != 0 || !S_ISREG(about.st_mode) || cairn_file_read_start(word, text, sizeof text) <= 0 ||
+        cairn_starts_with(text, "\177ELF")) {
+        (void)snprintf(text, sizeof text, "%s", word);
+    }
+    if (strstr(text, "import cairn") != NULL || strstr(text, "from cairn ") != NULL) {
+        return true;
+    }
+    for (const char *path = strtok_r(text, separators, &rest); path != NULL; path = strtok_r(NULL, separators, &rest)) {
+        if (strchr(path, '/') != NULL && stat(path, &about) == 0 && S_ISREG(about.st_mode) && access(path, X_OK) == 0 &&
+            inspect_program(path).uses_cairn) {
+            return true;
+        }
+    }
+    return false;
 }
 
 static bool has_options_for_steps(const rehearse_settings *settings)
@@ -165,13 +180,13 @@ static bool is_unmodified(const rehearse_settings *settings, bool is_separated)
     if (settings->run.transparent || settings->run.script || run_detect_mode(job, false) == RUN_AS_SCRIPT) {
         return true;
     }
-    const cairn_inspection found = inspect_program(job);
+    const cairn_inspection found = inspect_program(*run_program_of(job));
 
     if (found.uses_cairn || found.uses_mpi) {
         return !found.uses_cairn;
     }
     for (const char *const *word = job; *word != NULL; word++) {
-        if (imports_cairn(*word)) {
+        if (shows_cairn(*word)) {
             return false;
         }
     }
@@ -183,7 +198,7 @@ static int check_unmodified(rehearse_settings *settings)
     const char *const *const job = settings->run.run.job;
     char why[120];
 
-    if (inspect_program(job).uses_cairn) {
+    if (inspect_program(*run_program_of(job)).uses_cairn) {
         return REFUSE("%s is linked with Cairn, and saves its own state: cairn rehearse -n N -- JOB [ARGS]",
                       *run_program_of(job));
     }
