@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# On a terminal, Ctrl-C saves a snapshot, and the line that Cairn then prints continues from it.
+# On a terminal, Ctrl-C saves a snapshot, and the same line continues from it.
 # That costs three messages in all, and a recovery one.
 # shellcheck source=tests/basic/common.sh
 . "$(dirname "$0")/common.sh"
@@ -27,7 +27,7 @@ await_text "$out" '^step 5 '
 printf '\003' >&"$keyboard"
 finish
 expect_code 85 "$what"
-expect_text "$out" "stopped at snapshot [0-9]+[.] To resume: $typed" "$what"
+expect_text "$out" "stopped at snapshot [0-9]+[.] To resume: cairn resume .*cairn-solver" "$what"
 expect_saved
 type_line "$typed"
 await_progress

@@ -11,7 +11,8 @@ static void names_are_distinct(void)
             CU_ASSERT_STRING_NOT_EQUAL(cairn_config_name(a), cairn_config_name(b));
         }
         const bool is_of_command = a == CONFIG_TOKEN || a == CONFIG_LOCK_TOKEN || a == CONFIG_RUN_OPTIONS ||
-                                   a == CONFIG_GRACE || a == CONFIG_GUARD || a == CONFIG_REQUEUES;
+                                   a == CONFIG_GRACE || a == CONFIG_GUARD || a == CONFIG_REQUEUES ||
+                                   a == CONFIG_IGNORE_VARIABLES || a == CONFIG_UNREDIRECTED;
 
         CU_ASSERT_EQUAL(cairn_config_is_forwarded(a), !is_of_command);
     }

@@ -44,7 +44,6 @@ typedef struct cairn_run_options {
     const char *const *job;              /* the program and its arguments; ends with NULL */
     const char *const *resume_arguments; /* replace the arguments in a relaunch; NULL: they stay */
     const char *resume_command;          /* the command line that resumes this run, for messages */
-    const char *repeat_command;          /* the line that the user has typed, if that is better advice; or NULL */
     const char *hint;                    /* ends a message about a program that is not saved; or NULL */
     const char *program;                 /* its path, instead of a search for job[0] */
     cairn_invocation *invocation;        /* is completed, and stored in DIR */
@@ -113,12 +112,6 @@ typedef struct cairn_run_options {
     cairn_stream_options streams;
     bool quiet, costs, json;
 } cairn_run_options;
-
-/* For a message that says how to resume the run, and appends no option. */
-static inline const char *cairn_run_repeat_command(const cairn_run_options *options)
-{
-    return options->repeat_command != NULL ? options->repeat_command : options->resume_command;
-}
 
 /* Whether a launch continues after one of its ranks has failed. The launcher's exit status then
  * means nothing, and the launcher may never exit by itself. */

@@ -242,12 +242,12 @@ void cairn_summary_stopped(const cairn_run *run, const cairn_shutdown *shutdown,
     print_account(run, snapshot);
     if (snapshot > 0) {
         cairn_console_event(run->console, &end, "stopped at snapshot %llu%s. To resume: %s",
-                            (unsigned long long)snapshot, requeue, cairn_run_repeat_command(options));
+                            (unsigned long long)snapshot, requeue, options->resume_command);
     } else {
         cairn_console_event(run->console, &end, "stopped without a snapshot%s. To %s: %s", requeue,
                             cairn_run_uses_resume_arguments(run) ? "resume with the arguments of --resume-with"
                                                                  : "start from the beginning",
-                            cairn_run_repeat_command(options));
+                            options->resume_command);
     }
 }
 
@@ -357,7 +357,7 @@ void cairn_summary_gave_up(const cairn_run *run, uint32_t count)
     const cairn_run_event end = end_event(run, RUN_FAILED, CAIRN_EXIT_GAVE_UP, snapshot, reason);
     (void)cairn_rundir_path(log, run->options->dir, RUNDIR_LAUNCHER_LOG, NULL);
     cairn_console_event(run->console, &end, "the full output is in %s. To resume: %s", log,
-                        cairn_run_repeat_command(run->options));
+                        run->options->resume_command);
 }
 
 void cairn_summary_unlaunched(const cairn_run *run, int exit_status)

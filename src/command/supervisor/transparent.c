@@ -283,7 +283,7 @@ void cairn_transparent_fail(const cairn_run *run, cairn_job_output *output)
     if (point.snapshot > 0 && !run->options->quiet) {
         cairn_console_print(run->console, CAIRN_NOTE,
                             "to resume from snapshot %llu: %s (--start-over begins a new run)",
-                            (unsigned long long)point.snapshot, cairn_run_repeat_command(run->options));
+                            (unsigned long long)point.snapshot, run->options->resume_command);
     }
     /* With nothing to resume, the next attempt finds the files as the program and the user have
      * left them, as it would without Cairn. */

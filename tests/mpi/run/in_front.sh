@@ -62,7 +62,7 @@ expect_text "$out" '^  ranks  *2 on 1 host' "$what"
 expect_no_text "$out" 'script itself' "$what"
 typed list
 expect_text "$out" "^\\* 0*$number .* 2 .* yes\$" "$what"
-[ "$line" = "cairn --grace $patience mpirun -n 2 sh a.sh" ] || fail "$what: the advice is '$line'"
+[[ $line == "cairn resume "*cairn-a.sh ]] || fail "$what: the advice is '$line'"
 typed --dir "$dir" mpirun -n 1 sh a.sh --start-over
 expect_code 2 "$what with other arguments"
 expect_text "$err" 'start-over is passed to mpirun' "$what with other arguments"

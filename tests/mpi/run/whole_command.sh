@@ -21,6 +21,20 @@ sweep "its arguments .it has '2'" 'cairn ./sim $s'
 sweep 'its standard input' 'echo $s | cairn ./sim'
 sweep 'its standard input' 'echo $s >in$s; cairn mpirun -n 1 ./sim <in$s'
 
+section "input that is empty or late, and a variable with the name of a terminal's"
+stopped 1 'echo 1 | cairn ./sim'
+typed ': >empty; cairn ./sim <empty; true | cairn ./sim'
+expect_count "$out" '^result $' 2
+typed '(until grep -qs waiting said; do sleep 0.1; done; echo 2) | cairn ./sim 2>said'
+expect_case 2 "$out" 1
+stopped 3 'for n in 1 2; do LINES=$n cairn ./sim 3; done'
+expect_text "$err" 'differs from this command in .LINES' "$what"
+
+section "a run without a snapshot does not begin again without its variable"
+typed 'SEED=1 cairn sh -c "exit \$SEED"; cairn resume'
+expect_code 2 "$what"
+expect_text "$err" 'would differ in .SEED' "$what"
+
 section "cases that start at once, and resume in another order"
 ln -s held "$work/hold-2" && ln -s held "$work/hold-3"
 running 1 'seq 3 | xargs -P3 -I@ env SEED=@ cairn ./sim'
@@ -42,11 +56,9 @@ expect_code 2 "$what: a variable of unknown origin"
 expect_text "$err" 'in .SITE_TICKET\..*cairn resume cairn-sim' "$what"
 typed 'SEED=1 cairn ./sim' SITE_TICKET=a
 expect_code 2 "$what: a variable that was forgotten"
-for form in 'cairn' 'cairn run --script'; do
-    typed "SEED=1 LICENCE=hunter3 $form --dir cairn-sim ./sim" SITE_TICKET=a
-    expect_code 2 "$what: $form --dir"
-    expect_text "$err" 'in .LICENCE\.' "$what"
-done
+typed "SEED=1 LICENCE=hunter3 cairn --dir cairn-sim ./sim" SITE_TICKET=a
+expect_code 2 "$what: --dir"
+expect_text "$err" 'in .LICENCE\.' "$what"
 ! grep hunter "$err" "$work"/cairn-sim/invocation.* || fail "$what: a value is shown"
 typed 'SEED=2 cairn --start-over ./sim; cairn --copies 7 ./sim 3; cairn ./missing'
 expect_dirs 1

@@ -21,8 +21,7 @@ readme_form= # a resumed `cairn mpirun` would keep its first PLACEMENT
 # feigns.
 placed() {
     what="placement $1"
-    local as_user=("${as_user[@]}" "PLACEMENT=$1" CAIRN_IGNORE_VARIABLES=PLACEMENT
-        "LD_PRELOAD=$room/preload_placement.so")
+    local as_user=("${as_user[@]}" "PLACEMENT=$1" "LD_PRELOAD=$room/preload_placement.so")
     begin_transparent -n 4 --interval off "${@:2}" -- "$room/plain_windows" 4 2
 }
 
@@ -46,6 +45,7 @@ expect_code 66 "$what"
 expect_text "$err" "cannot be resumed .*: $separated" "$what"
 placed bbbb && finish
 expect_code 0 "$what"
+expect_text "$err" 'warning: .* continues, although it differs .* in .PLACEMENT' "$what"
 expect_text "$err" 'restarted from snapshot' "$what"
 
 echo "- an abandoned attempt lets the ranks resume; a spare on another host causes a relaunch"

@@ -199,8 +199,8 @@ int cairn_cli_front(int argc, char **argv, const char *const *commands)
 
     if (status == RUN_CONTINUE) {
         settings.is_in_front = true;
-        settings.is_separated = strcmp(argv[optind - 1], "--") == 0;
-        status = read_job(&job, argv + optind, settings.is_separated ? NULL : commands);
+        const bool is_separated = strcmp(argv[optind - 1], "--") == 0;
+        status = read_job(&job, argv + optind, is_separated ? NULL : commands);
     }
     settings.run.job = (const char *const *)job.items;
     status = status == RUN_CONTINUE && is_in_script() ? pass_to_script(&settings) : status;

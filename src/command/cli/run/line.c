@@ -1,7 +1,6 @@
 #include "command/cli/run/line.h"
 
 #include "command/cli/run/detect.h"
-#include "command/cli/run/remember.h"
 #include "foundation/base/text.h"
 #include "foundation/os/child.h"
 #include "foundation/os/shell.h"
@@ -9,8 +8,6 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/stat.h>
-#include <unistd.h>
 
 static bool has_name(const char *option, const char *name)
 {
@@ -38,8 +35,7 @@ void run_line_of_run(cairn_pack *line, const char *cairn, const cairn_strings *o
     cairn_shell_join(line, job);
 }
 
-void run_line_in_front(cairn_pack *line, const char *cairn, const cairn_strings *options, const char *const *job,
-                       bool is_separated)
+void run_line_in_front(cairn_pack *line, const char *cairn, const cairn_strings *options, const char *const *job)
 {
     const bool has_ranks = cairn_strings_find(options, "processes") != NULL;
 
@@ -53,18 +49,17 @@ void run_line_in_front(cairn_pack *line, const char *cairn, const cairn_strings 
             add_option(line, option);
         }
     }
-    cairn_pack_printf(line, is_separated && strchr(job[0], '/') == NULL && !run_is_launcher(job) ? " -- " : " ");
+    cairn_pack_printf(line, strchr(job[0], '/') == NULL && !run_is_launcher(job) ? " -- " : " ");
     cairn_shell_join(line, job);
 }
 
 /* Frees the options. Returns NULL if the line does not fit, or is more than one. */
-static const char *format(char text[RUN_LINE_BYTES], const char *start, cairn_strings *options, const char *const *job,
-                          bool is_separated)
+static const char *format(char text[RUN_LINE_BYTES], const char *start, cairn_strings *options, const char *const *job)
 {
     cairn_pack line = {0};
 
     cairn_pack_printf(&line, "%s", start);
-    run_line_in_front(&line, cairn_program_name(), options, job, is_separated);
+    run_line_in_front(&line, cairn_program_name(), options, job);
     const char *const whole = options->has_failed ? NULL : cairn_pack_string(&line);
     const bool fits =
         whole != NULL && strchr(whole, '\n') == NULL && snprintf(text, RUN_LINE_BYTES, "%s", whole) < RUN_LINE_BYTES;
@@ -72,25 +67,6 @@ static const char *format(char text[RUN_LINE_BYTES], const char *start, cairn_st
     free(line.data);
     cairn_strings_free(options);
     return fits ? text : NULL;
-}
-
-const char *run_line_to_repeat(char text[RUN_LINE_BYTES], const run_settings *settings)
-{
-    cairn_strings options = {0};
-    struct stat input;
-
-    if (!settings->is_in_front || settings->run.is_resume || !isatty(STDOUT_FILENO) ||
-        fstat(STDIN_FILENO, &input) != 0 || !S_ISCHR(input.st_mode)) {
-        return NULL;
-    }
-    for (size_t i = 0; i < settings->given.count; i++) {
-        const char *const option = settings->given.items[i];
-
-        if (has_name(option, "dir") || !run_is_one_time(run_find_option(option))) {
-            cairn_strings_add(&options, "%s", option);
-        }
-    }
-    return format(text, "", &options, settings->run.job, settings->is_separated);
 }
 
 /* The line keeps the options that say where the job runs. Others may not work in a transparent run. */
@@ -109,7 +85,7 @@ const char *run_line_hint(char text[RUN_LINE_BYTES], const run_settings *setting
             cairn_strings_add(&options, "%s", option);
         }
     }
-    return format(text, "; to checkpoint it, leave out `run`: ", &options, settings->run.job, true) != NULL
+    return format(text, "; to checkpoint it, leave out `run`: ", &options, settings->run.job) != NULL
                ? text
                : "; to checkpoint it, leave out `run`";
 }

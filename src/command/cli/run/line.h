@@ -10,12 +10,8 @@
 /* Appends "CAIRN run OPTIONS -- JOB". */
 void run_line_of_run(cairn_pack *line, const char *cairn, const cairn_strings *options, const char *const *job);
 /* Appends "CAIRN OPTIONS JOB", without the options that this form implies. */
-void run_line_in_front(cairn_pack *line, const char *cairn, const cairn_strings *options, const char *const *job,
-                       bool is_separated);
+void run_line_in_front(cairn_pack *line, const char *cairn, const cairn_strings *options, const char *const *job);
 
-/* Writes and returns what the user has typed, without the options for one start. Returns NULL where
- * `cairn resume` is the better advice: for another form, a long line, or one with redirections. */
-const char *run_line_to_repeat(char text[RUN_LINE_BYTES], const run_settings *settings);
 /* Writes and returns the end of a message about a job that `cairn run` cannot save. */
 const char *run_line_hint(char text[RUN_LINE_BYTES], const run_settings *settings);
 

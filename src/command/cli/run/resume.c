@@ -411,7 +411,7 @@ static void announce(const resumption *r)
         cairn_pack_printf(&line, " ");
     }
     if (r->settings.is_in_front) {
-        run_line_in_front(&line, "cairn", options, r->settings.run.job, true);
+        run_line_in_front(&line, "cairn", options, r->settings.run.job);
     } else {
         run_line_of_run(&line, "cairn", options, r->settings.run.job);
     }

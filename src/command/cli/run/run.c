@@ -38,7 +38,7 @@ typedef struct command_line {
     run_settings settings;
     char dir[CAIRN_PATH_BYTES];
     char resume_command[CAIRN_SHELL_COMMAND_BYTES];
-    char repeat_command[RUN_LINE_BYTES], hint[RUN_LINE_BYTES];
+    char hint[RUN_LINE_BYTES];
     cairn_invocation invocation;
     char **resume_arguments;
     cairn_origin origin;
@@ -427,7 +427,6 @@ static int describe(command_line *line)
     cairn_error error;
 
     options->resume_command = cairn_shell_command(line->resume_command, "resume", options->dir);
-    options->repeat_command = run_line_to_repeat(line->repeat_command, &line->settings);
     options->hint = run_line_hint(line->hint, &line->settings);
     options->free_finished = line->settings.is_in_front ? contents_remove_snapshots : NULL;
     options->invocation = &line->invocation;

@@ -19,8 +19,7 @@ typedef struct run_settings {
     const char *launcher, *mpirun_args, *srun_args;
     const char *workdir;
 
-    bool is_in_front;  /* the run has the form `cairn COMMAND` (front.c), also if it is being resumed */
-    bool is_separated; /* the user has typed "--" before that command */
+    bool is_in_front; /* the run has the form `cairn COMMAND` (front.c), also if it is being resumed */
 
     const cairn_usage *usage; /* of the command */
     cairn_strings given;      /* all options in their order, as "NAME" or "NAME=VALUE"; the caller frees it */

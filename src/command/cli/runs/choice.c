@@ -302,8 +302,28 @@ static void warn_if_overwritten(const char *dir)
     cairn_run_record_free(record);
 }
 
-/* The supervisor compares the arguments and the input. `cairn run --dir` is also the command of
- * batch scripts and servers, whose environments vary, so only a changed value counts there. */
+/* Without a snapshot, `cairn resume` starts the program anew, and DIR has no values for its variables. */
+static int check_resume(const runs_choice *c)
+{
+    cairn_run_record *record = NULL;
+    runs_difference difference = {0};
+
+    if (cairn_run_record_read(c->dir, &record, NULL) == CAIRN_OK && !record->finished && !has_work(c->dir, record)) {
+        difference = runs_command_compare_variables(&c->command, c->dir, record);
+    }
+    cairn_run_record_free(record);
+    if (difference.likeness <= RUNS_ALIKE) {
+        return RUN_CONTINUE;
+    }
+    cairn_notify(CAIRN_ERROR,
+                 "the run in %s has no snapshot, and a new start from here would differ in %s. Repeat its command "
+                 "line, or add --force",
+                 c->dir, difference.text);
+    return CAIRN_EXIT_USAGE;
+}
+
+/* The supervisor compares the arguments and the input. Batch scripts and servers rely on
+ * `cairn run --dir` to resume in any environment, so a changed value only gets a warning there. */
 static int check_given(runs_choice *c)
 {
     const cairn_run_options *const options = &c->settings->run;
@@ -313,6 +333,9 @@ static int check_given(runs_choice *c)
 
     if (!options->start_over) {
         warn_if_overwritten(c->dir);
+    }
+    if (options->is_resume && is_in_front && !options->start_over && !options->force) {
+        return check_resume(c);
     }
     if (options->is_resume || options->start_over || options->force ||
         (!is_in_front && (options->obey_stop || cairn_identity_means_to_resume(options))) ||
@@ -328,7 +351,10 @@ static int check_given(runs_choice *c)
     }
     cairn_run_record_free(record);
     if (!is_in_front) {
-        return o.has_work && o.difference.has_other_value ? refuse(&o) : RUN_CONTINUE;
+        if (o.difference.has_other_value) {
+            warn_of_kept_variables(c, &o);
+        }
+        return RUN_CONTINUE;
     }
     if (o.difference.likeness <= RUNS_ALIKE) {
         warn_of_kept_variables(c, &o);

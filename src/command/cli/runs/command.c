@@ -3,6 +3,7 @@
 #include "command/supervisor/stdin/source.h"
 #include "foundation/base/text.h"
 #include "foundation/os/file.h"
+#include "foundation/os/notify.h"
 #include "foundation/os/path.h"
 #include "foundation/os/time.h"
 #include "foundation/rundir/state.h"
@@ -11,8 +12,12 @@
 
 #include <poll.h>
 #include <stdio.h>
+#include <sys/stat.h>
+#include <unistd.h>
 
-#define PIPE_SECONDS 1.0 /* a pipe may stay silent for ever, as under ssh */
+/* A pipe may stay silent for ever, as under ssh. */
+#define PIPE_SECONDS       1.0
+#define FIRST_BYTE_SECONDS 60.0 /* if the run that it is compared with has had input */
 
 static CAIRN_PRINTF(2, 3) runs_difference differs(runs_likeness likeness, const char *format, ...)
 {
@@ -108,16 +113,32 @@ static const cairn_input_source *look(runs_command *command, uint64_t wanted)
     }
     while ((source->is_peeking || source->kind == CAIRN_SOURCE_FILE) &&
            cairn_input_source_look(source, NULL) == CAIRN_OK && !source->has_ended && !source->is_full &&
-           source->bytes <= wanted && cairn_monotonic() < command->silent_at) {
+           source->bytes <= wanted) {
+        const double until = command->silent_at + (wanted > 0 && source->bytes == 0 ? FIRST_BYTE_SECONDS : 0);
+        const bool is_late = cairn_monotonic() >= command->silent_at;
+
+        if (cairn_monotonic() >= until) {
+            break;
+        }
+        if (is_late && !command->has_said_wait) {
+            command->has_said_wait = true;
+            cairn_notify(CAIRN_NOTE, "waiting for standard input, to compare it with that of an unfinished run");
+        }
         (void)poll(&(struct pollfd){.fd = cairn_input_source_descriptor(source), .events = POLLIN}, 1,
-                   cairn_ms_until(command->silent_at));
+                   cairn_ms_until(is_late ? until : command->silent_at));
     }
     return source;
 }
 
-/* A run has its own copy, so a user need not repeat the input. A script always does. */
+/* A run has its own copy, so a user need not repeat the input. A script always does. An empty
+ * file or pipe is an input like any other. */
 static runs_likeness without_input(const cairn_input_source *source)
 {
+    struct stat input;
+
+    if (fstat(STDIN_FILENO, &input) == 0 && !S_ISCHR(input.st_mode)) {
+        return source->has_ended ? RUNS_OTHER : RUNS_DOUBTFUL;
+    }
     return source->has_ended && cairn_scheduler_was_requeued() ? RUNS_OTHER : RUNS_ALIKE;
 }
 
@@ -151,7 +172,7 @@ static runs_likeness compare_with_digest(runs_command *command, const char *dige
 
 static runs_likeness compare_with_copy(runs_command *command, const cairn_input_copy *copy, const char *dir)
 {
-    const cairn_input_source *const source = look(command, copy->bytes);
+    const cairn_input_source *const source = look(command, copy->is_typed ? 0 : copy->bytes);
     char block[CAIRN_INPUT_BLOCK_BYTES];
 
     if (source->bytes == 0) {
@@ -220,12 +241,15 @@ runs_difference runs_command_compare(runs_command *command, const char *dir, con
     if (difference.likeness == RUNS_OTHER) {
         return difference;
     }
+    difference = runs_command_compare_variables(command, dir, record);
+    if (difference.likeness == RUNS_OTHER) {
+        return difference;
+    }
     const runs_likeness input = compare_input(command, dir, record);
 
-    if (input == RUNS_OTHER && !command->takes_any_input) {
-        return differs(RUNS_OTHER, "its standard input");
+    if (input > RUNS_ALIKE && !command->takes_any_input) {
+        return differs(input, "its standard input");
     }
-    difference = runs_command_compare_variables(command, dir, record);
     if (input != RUNS_SAME && difference.likeness == RUNS_SAME) {
         difference.likeness = RUNS_ALIKE;
     }

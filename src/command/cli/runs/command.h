@@ -15,6 +15,7 @@ typedef struct runs_command {
     runs_variables variables;
     char input[CAIRN_DIGEST_TEXT_BYTES]; /* the checksum of a file, once it was needed */
     double silent_at;                    /* when the wait for a pipe ends */
+    bool has_said_wait;
 } runs_command;
 
 /* Hashes of the arguments, and of as much of the rest as is known without waiting. */

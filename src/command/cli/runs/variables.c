@@ -29,12 +29,14 @@ static const char *const ignored[] = {
     /* Shells and logins. */
     "_ __* PWD OLDPWD SHLVL SHELL SHELLOPTS BASHOPTS BASH_* ZSH* ZDOTDIR FPATH PS[0-4] PROMPT_COMMAND HISTSIZE "
     "HISTFILE* HISTCONTROL HISTTIMEFORMAT HOME USER USERNAME LOGNAME MAIL HOSTNAME HOSTTYPE REMOTEHOST MOTD_SHOWN "
-    "TMPDIR LANG LC_* SSH_* SUDO_* MOSH_* KRB5CCNAME GPG_* XDG_* DBUS_* SYSTEMD_* INVOCATION_ID JOURNAL_STREAM "
+    "TMPDIR LANG SSH_* SUDO_* MOSH_* KRB5CCNAME GPG_* XDG_* DBUS_* SYSTEMD_* INVOCATION_ID JOURNAL_STREAM "
     "MANAGERPID MEMORY_PRESSURE_* SELINUX_* EDITOR VISUAL PAGER BROWSER LESS LESSOPEN LESSCLOSE MANPATH INFOPATH "
     "ATUIN_* STARSHIP_* DIRENV_* P9K_* _P9K_* FNM_* DEBUGINFOD_URLS",
+    "LC_ALL LC_CTYPE LC_COLLATE LC_MESSAGES LC_MONETARY LC_NUMERIC LC_TIME LC_ADDRESS LC_IDENTIFICATION "
+    "LC_MEASUREMENT LC_NAME LC_PAPER LC_TELEPHONE LC_TERMINAL* LC_BYOBU",
     /* Terminals and desktops. */
     "TERM TERM_PROGRAM* TERM_SESSION_ID TERMCAP TERMINFO* TERMINAL_EMULATOR TERMINATOR_* COLORTERM COLORFGBG "
-    "LS_COLORS COLUMNS LINES TTY TMUX TMUX_* STY ZELLIJ* BYOBU_* DISPLAY WAYLAND_DISPLAY XAUTHORITY WINDOWID "
+    "LS_COLORS TTY TMUX TMUX_* STY ZELLIJ* BYOBU_* DISPLAY WAYLAND_DISPLAY XAUTHORITY WINDOWID "
     "WINDOWPATH SESSION_MANAGER DESKTOP_* GDMSESSION GNOME_* GIO_* GTK_* KDE_* KONSOLE_* SHELL_SESSION_ID VTE_* "
     "XTERM_* KITTY_* ALACRITTY_* WEZTERM_* GHOSTTY_* TILIX_* ITERM_* WT_SESSION WT_PROFILE_ID WSL* SWAYSOCK I3SOCK "
     "VSCODE_* GIT_ASKPASS INSIDE_EMACS NVIM JPY_* JUPYTER*",
@@ -43,7 +45,7 @@ static const char *const ignored[] = {
     "POD_IP *_SERVICE_HOST *_SERVICE_PORT* *_PORT_[0-9]*_TCP* ECS_* AWS_CONTAINER_* AWS_BATCH_JOB_ID "
     "AWS_BATCH_JOB_ATTEMPT",
     /* Allocations, besides what the rows of the batch systems have, and tools that start commands. */
-    "SBATCH_* SALLOC_* ENVIRONMENT _CONDOR_* ALPS_* PALS_* SLINGSHOT_* XALT_* MASTER_ADDR MASTER_PORT PARALLEL_PID "
+    "SBATCH_* SALLOC_* _CONDOR_* ALPS_* PALS_* SLINGSHOT_* XALT_* MASTER_ADDR MASTER_PORT PARALLEL_PID "
     "PARALLEL_JOBSLOT PARALLEL_TMP MAKEFLAGS MFLAGS MAKELEVEL MAKE_TERM* _ModuleTable* _LMFILES_* LMOD_* *_modshare "
     "CONDA_SHLVL CONDA_PREFIX_[0-9]*",
     /* The settings of Cairn and of its transport, which a resumed run takes anew. */
@@ -53,8 +55,9 @@ static const char *const ignored[] = {
 };
 
 /* A new session changes these, but a user may also do so to get another result. */
-static const char volatile_names[] = "PATH TZ LANGUAGE *_TOKEN *_SESSION *_SESSION_ID *_SOCK *_SOCKET *_PID "
-                                     "*_VISIBLE_DEVICES GPU_DEVICE_ORDINAL ZE_AFFINITY_MASK";
+static const char volatile_names[] =
+    "PATH TZ LINES COLUMNS LANGUAGE *_TOKEN *_SESSION *_SESSION_ID *_SOCK *_SOCKET *_PID "
+    "*_VISIBLE_DEVICES GPU_DEVICE_ORDINAL ZE_AFFINITY_MASK";
 
 static bool matches(const char *name, const char *patterns)
 {
@@ -87,8 +90,8 @@ static bool is_ignored(const char *name, const char *variable)
             return true;
         }
     }
-    /* These could be parameters, unless GNU screen or Grid Engine has set them. */
-    if ((matches(name, "WINDOW") && getenv("STY") != NULL) ||
+    /* These could be parameters, unless GNU screen or a batch system has set them. */
+    if ((matches(name, "WINDOW") && getenv("STY") != NULL) || strcmp(variable, "ENVIRONMENT=BATCH") == 0 ||
         (matches(name, "TMP TEMP") && variable[strlen(name) + 1] == '/')) {
         return true;
     }

@@ -22,7 +22,7 @@
 static const char *name_of(char name[NAME_BYTES], const checked_part *part)
 {
     (void)snprintf(name, NAME_BYTES, "step %" PRIu64, part->point.step);
-    return part->point.step > 0 ? name : part->script != NULL ? "the script" : "the run";
+    return part->point.step > 0 ? name : "the run";
 }
 
 /* Returns whether the part's point has a snapshot with a commit record, or its beginning, and no
