@@ -7,6 +7,8 @@
 #include "foundation/os/time.h"
 #include "foundation/rundir/config.h"
 #include "foundation/rundir/input_files/changes.h"
+#include "foundation/rundir/paths.h"
+#include "foundation/rundir/run_record.h"
 #include "foundation/rundir/steps/step.h"
 #include "transparent/image/reads.h"
 #include "transparent/journal/core/sets.h"
@@ -28,6 +30,7 @@ struct cairn_inputs {
     const char *tools;
     cairn_input_list earlier; /* read during a restore, if it needs them */
     bool has_earlier;
+    cairn_input_list foreign; /* RUNDIR_FOREIGN_NOTES, sorted by name */
 
     pthread_t thread;
     atomic_bool is_ending;
@@ -89,6 +92,52 @@ static bool is_written(const cairn_inputs *inputs, const char *name)
         }
     }
     return false;
+}
+
+static int compare_names(const void *a, const void *b)
+{
+    return strcmp(((const cairn_input_note *)a)->name, ((const cairn_input_note *)b)->name);
+}
+
+static void read_foreign(cairn_inputs *inputs)
+{
+    cairn_input_list *const list = &inputs->foreign;
+    char path[CAIRN_PATH_BYTES];
+
+    (void)cairn_rundir_child(path, inputs->notes.directory, RUNDIR_FOREIGN_NOTES, 0, NULL);
+    (void)cairn_input_list_add_file(list, path, NULL);
+    if (list->count > 0) {
+        qsort(list->items, list->count, sizeof *list->items, compare_names);
+    }
+}
+
+cairn_status cairn_inputs_check_write(const cairn_inputs *inputs, const char *path, cairn_error *error)
+{
+    const cairn_input_list *const list = &inputs->foreign;
+    char buffer[CAIRN_PATH_BYTES];
+    cairn_run_record *record = NULL;
+
+    if (list->count == 0 || strstr(path, PYTHON_CACHE) != NULL) {
+        return CAIRN_OK;
+    }
+    const cairn_input_note key = {.name = cairn_input_name_of(&inputs->notes, path, buffer)};
+    const cairn_input_note *const note = bsearch(&key, list->items, list->count, sizeof key, compare_names);
+
+    if (note == NULL) {
+        return CAIRN_OK;
+    }
+    /* The other run may have finished or been removed since this one began. */
+    (void)cairn_path_join(buffer, inputs->notes.workdir, note->target);
+    const bool is_needed = cairn_run_record_read(buffer, &record, NULL) == CAIRN_OK && !record->finished;
+
+    cairn_run_record_free(record);
+    if (!is_needed) {
+        return CAIRN_OK;
+    }
+    return cairn_fail(error, CAIRN_E_ACCESS,
+                      "%s belongs to the stopped run in %s. Resume that run, remove it with `cairn rm`, or add "
+                      "--force to overwrite its files",
+                      note->name, note->target);
 }
 
 /* A file that exists may have a note as an input, so this one must be stored before the change. If
@@ -378,6 +427,7 @@ cairn_status cairn_inputs_open(cairn_inputs **out, const char *dir, const char *
         return status;
     }
     inputs->tools = tools;
+    read_foreign(inputs);
     (void)pthread_mutex_init(&inputs->examining, NULL);
     (void)pthread_mutex_init(&inputs->lock, NULL);
     *out = inputs;

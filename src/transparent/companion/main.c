@@ -134,6 +134,11 @@ static void recall_input(void *context, const char *path)
     cairn_inputs_recall_deck(((companion *)context)->inputs, path);
 }
 
+static cairn_status check_change(void *context, const char *path, cairn_error *error)
+{
+    return cairn_inputs_check_write(((companion *)context)->inputs, path, error);
+}
+
 static void before_change(void *context, const char *path, bool exists)
 {
     cairn_inputs_note_write(((companion *)context)->inputs, path, exists);
@@ -207,6 +212,7 @@ static cairn_status open_parts(companion *c, cairn_error *error)
         .is_exempt = c->is_script ? is_log : NULL,
         .before_open = c->is_script ? before_open : NULL,
         .before_read = before_read,
+        .check_change = check_change,
         .before_change = before_change,
         .before_append = before_append,
         .before_watch = cairn_descriptors_note_watch,

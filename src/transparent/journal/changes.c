@@ -66,25 +66,38 @@ static void announce(const jn_request *request, const char *path, bool exists)
     }
 }
 
-/* In a rehearsal, a call runs only if the originals of its paths are saved. */
-static bool saves_original(jn_request *request, const char *path, cairn_path_change change)
+static bool is_refused(const cairn_journal *journal, const char *path, cairn_error *error)
+{
+    const cairn_journal_options *options = &journal->options;
+
+    return options->check_change != NULL && options->check_change(options->context, path, error) != CAIRN_OK;
+}
+
+/* A call runs only if the owner of the journal allows it, and in a rehearsal only if the originals
+ * of its paths are saved. */
+static bool may_change(jn_request *request, const char *path, cairn_path_change change)
 {
     cairn_journal *journal = request->journal;
     cairn_error error;
 
-    if (path != NULL && cairn_originals_save(journal->directory, path, change, &error) != CAIRN_OK) {
+    if (path == NULL) {
+        return is_active(request);
+    }
+    if ((change != CAIRN_PATH_APPEND && is_refused(journal, path, &error)) ||
+        cairn_originals_save(journal->directory, path, change, &error) != CAIRN_OK) {
         journal->channel.obstacle = error;
         request->failure = EPERM;
     }
     return is_active(request);
 }
 
-static bool saves_renamed(jn_request *request, const jn_place *from, const jn_place *to)
+static bool may_rename(jn_request *request, const jn_place *from, const jn_place *to)
 {
     cairn_journal *journal = request->journal;
     cairn_error error;
 
-    if (cairn_originals_save_rename(journal->directory, from->path, to->path, &error) != CAIRN_OK) {
+    if (is_refused(journal, from->path, &error) || is_refused(journal, to->path, &error) ||
+        cairn_originals_save_rename(journal->directory, from->path, to->path, &error) != CAIRN_OK) {
         journal->channel.obstacle = error;
         request->failure = EPERM;
     }
@@ -214,7 +227,7 @@ static void note_change(jn_request *request, jn_target *target, jn_entry change,
     const jn_known *known = jn_knows(&journal->recorder, &target->state);
     const char *const path = target->path != NULL || named == NULL ? target->path : named->path;
 
-    if (!saves_original(request, path, (change.flags & JN_APPEND) != 0 ? CAIRN_PATH_APPEND : CAIRN_PATH_WRITE)) {
+    if (!may_change(request, path, (change.flags & JN_APPEND) != 0 ? CAIRN_PATH_APPEND : CAIRN_PATH_WRITE)) {
         return;
     }
     if ((change.flags & JN_UNTIMED) == 0) {
@@ -437,7 +450,7 @@ void jn_create_place(jn_request *request, const jn_place *place, jn_creation cre
     const bool is_known = jn_know(recorder, NULL, &place->directory, (jn_id){0}, 0) != NULL;
 
     if ((is_known || is_writable(parent)) && claims(request, place->path, JN_CLAIM_WRITE) &&
-        may_note(request, place->path) && saves_original(request, place->path, CAIRN_PATH_WRITE)) {
+        may_note(request, place->path) && may_change(request, place->path, CAIRN_PATH_WRITE)) {
         request->failure = jn_note_create(recorder, SPOT(place), &running.creation);
         if (request->failure == 0) {
             request->failure = jn_confirm_create(recorder, place->path, &running.creation);
@@ -502,7 +515,7 @@ void jn_remove_place(jn_request *request, const jn_place *place)
 {
     if (place->state.mode != 0 && place->link[0] == '\0' && is_named(request, place) &&
         claims(request, place->path, JN_CLAIM_WRITE) && may_note(request, place->path) &&
-        saves_original(request, place->path, CAIRN_PATH_REMOVE)) {
+        may_change(request, place->path, CAIRN_PATH_REMOVE)) {
         announce(request, S_ISDIR(place->state.mode) ? NULL : place->path, true); /* that fails unless it is empty */
         jn_count_names(request->journal, &place->state, false);
         (void)jn_track(request->journal, place->path, JN_USAGE_REMOVES);
@@ -537,8 +550,8 @@ void jn_rename_place(jn_request *request, const jn_place *from, const jn_place *
         jn_remove_place(request, to);
     } else if (jn_succeeds(request, remember_if_long(request->journal, to)) &&
                claims(request, from->path, JN_CLAIM_WRITE) && claims(request, to->path, JN_CLAIM_WRITE) &&
-               may_note(request, from->path) && saves_renamed(request, from, to) &&
-               ((flags & RENAME_EXCHANGE) == 0 || saves_renamed(request, to, from))) {
+               may_note(request, from->path) && may_rename(request, from, to) &&
+               ((flags & RENAME_EXCHANGE) == 0 || may_rename(request, to, from))) {
         announce(request, from->path, true);
         announce(request, to->path, to->state.mode != 0);
         (void)jn_track(request->journal, from->path,
@@ -559,8 +572,8 @@ void jn_link_place(jn_request *request, const jn_place *from, const jn_place *to
 {
     if (from->state.mode != 0 && to->state.mode == 0 && is_named(request, to) &&
         claims(request, from->path, JN_CLAIM_READ) && claims(request, to->path, JN_CLAIM_WRITE) &&
-        may_note(request, to->path) && saves_original(request, from->path, CAIRN_PATH_WRITE) &&
-        saves_original(request, to->path, CAIRN_PATH_WRITE)) {
+        may_note(request, to->path) && may_change(request, from->path, CAIRN_PATH_WRITE) &&
+        may_change(request, to->path, CAIRN_PATH_WRITE)) {
         jn_state state = from->state;
 
         if (from->path != NULL || jn_succeeds(request, jn_look_through(from->link, true, &state))) {
@@ -580,7 +593,7 @@ void jn_chmod_place(jn_request *request, const jn_place *place)
 {
     if (place->state.mode != 0 && !S_ISLNK(place->state.mode) && is_named(request, place) &&
         claims(request, place->path, JN_CLAIM_WRITE) && may_note(request, place->path) &&
-        saves_original(request, place->path, CAIRN_PATH_WRITE)) {
+        may_change(request, place->path, CAIRN_PATH_WRITE)) {
         (void)jn_track(request->journal, place->path, JN_USAGE_CHANGES);
         request->failure = jn_note_mode(&request->journal->recorder, place->path);
     }

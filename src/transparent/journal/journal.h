@@ -49,6 +49,9 @@ typedef struct cairn_journal_options {
     void (*before_open)(void *context, const char *path);
     /* The same for an open for reading of anything but software, with an absolute path. */
     void (*before_read)(void *context, const char *path);
+    /* Decides on any change of this real path but an append. A failure ends the program before the
+     * change. It may be NULL, and must not call the journal. */
+    cairn_status (*check_change)(void *context, const char *path, cairn_error *error);
     /* Precedes a call that creates, writes, moves or removes what has this real path. It may be NULL,
      * and must not call the journal. */
     void (*before_change)(void *context, const char *path, bool exists);

@@ -65,7 +65,7 @@ expect_text refusal 'is in use by another' "resuming a run that is active"
 what="stop"
 stop
 status_has '"state": "stopped"' '"resume": ".*cairn resume '
-run "$cairn" run -n 2 -- heat --steps 7
+run "$cairn" run -n 2 --dir "$dir" -- heat --steps 7
 expect_code 2 "other arguments"
 expect_text "$err" "different arguments \\(${job[*]} --steps 400\\)" "other arguments"
 expect_text "$err" "resume it with: $cairn resume " "other arguments"

@@ -74,11 +74,24 @@ cat "$top/tests/released/invocation.variables" >"$work/cairn-sim/invocation.vari
 typed 'SEED=1 cairn ./sim'
 expect_case 1 "$out" 1
 
+section "a case that was killed before its first snapshot is still undone"
+running 1 'cairn --interval off ./sim 1'
+kill_job
+rm "$work/hold-1"
+typed 'cairn ./sim 2; cairn ./sim 1 >res1'
+expect_case 1 "$work/res1" 1
+
 section "a stage overwrites a file that the stopped one has written"
 echo 'if [ $1 = 1 ]; then echo a >data; else echo b >>data; ./sim 2; echo c >>data; fi' >"$work/stage"
 stages='cairn sh stage 1; cairn sh stage 2'
 stopped 2 "$stages"
-typed "$stages"
+typed 'cairn sh stage 1'
+expect_code 73 "$what"
+expect_text "$err" 'data belongs to the stopped run in cairn-stage[.]' "$what"
+typed 'cairn mpirun -n 1 sh stage 1'
+expect_code 73 "$what, under mpirun"
+[ "$(xargs <"$work/data")" = "a b" ] || fail "$what: the file is not protected"
+typed 'cairn --force sh stage 1; cairn sh stage 2'
 expect_code 2 "$what"
 expect_text "$err" 'data was overwritten' "$what"
 typed "$stages" SLURM_JOB_ID=4711 SLURM_RESTART_COUNT=1

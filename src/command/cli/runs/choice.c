@@ -30,6 +30,7 @@ typedef struct occupant {
     char dir[CAIRN_PATH_BYTES];
     bool has_run, is_finished, has_same_arguments;
     bool is_running, has_work;
+    bool has_journal; /* its next start undoes its changes to files, even without a snapshot */
     runs_difference difference;
     char overwritten[CAIRN_PATH_BYTES]; /* a file that keeps the command's own run from resuming, or "" */
 } occupant;
@@ -45,6 +46,13 @@ static bool has_work(const char *dir, const cairn_run_record *record)
 
     cairn_invocation_free(&last);
     return has;
+}
+
+static bool has_journal(const char *dir, const cairn_run_record *record)
+{
+    char path[CAIRN_PATH_BYTES];
+
+    return cairn_rundir_of_run(path, dir, record->run, RUNDIR_JOURNAL, NULL) == CAIRN_OK && access(path, F_OK) == 0;
 }
 
 /* These options are about a run that may have finished. */
@@ -66,6 +74,7 @@ static occupant examine(runs_choice *c, const char *dir, bool is_thorough)
     if (!record->finished || o.is_running || wants_finished(&c->settings->run)) {
         o.has_run = true;
         o.is_finished = record->finished;
+        o.has_journal = is_thorough && !record->finished && record->launches > 0 && has_journal(dir, record);
         o.has_same_arguments = runs_command_compare_arguments(&c->command, record).likeness == RUNS_SAME;
         o.difference = runs_command_compare(&c->command, dir, record);
         o.has_work = (is_thorough || o.difference.likeness != RUNS_OTHER) && has_work(dir, record);
@@ -221,7 +230,7 @@ static int try_dir(runs_choice *c, const char *dir)
     if (o.difference.likeness == RUNS_DOUBTFUL) {
         return refuse(&o);
     }
-    if (!o.is_running && !o.has_work) {
+    if (!o.is_running && !o.has_work && !(o.has_journal && c->settings->is_in_front)) {
         replace_run(c, &o);
         return RUN_CONTINUE;
     }
@@ -369,10 +378,36 @@ static int check_given(runs_choice *c)
 
 /* ---------------------------------------------------------------- during and after the run */
 
-/* A run that resumes keeps the variables with which it began. */
-static cairn_status on_launch(void *context, const char *run, bool resumes, cairn_error *error)
+static bool is_stopped_beside(const runs_choice *c, const char *dir)
 {
-    runs_choice *const c = context;
+    const size_t length = strlen(c->usual);
+    cairn_run_record *record = NULL;
+
+    if (!cairn_starts_with(dir, c->usual) || strcmp(dir, c->dir) == 0 ||
+        (dir[length] != '\0' && (dir[length] != '-' || strlen(dir + length + 1) != HASH_DIGITS + HASH_DIGITS))) {
+        return false;
+    }
+    const bool is_stopped = cairn_run_record_read(dir, &record, NULL) == CAIRN_OK && has_work(dir, record) &&
+                            !cairn_rundir_is_held(dir, true, NULL);
+
+    cairn_run_record_free(record);
+    return is_stopped;
+}
+
+/* A mistyped line must not destroy the files of the run that it was meant to resume. */
+static cairn_status protect_stopped_runs(const runs_choice *c, cairn_error *error)
+{
+    CAIRN_DIR_EACH(entry, ".") {
+        if (is_stopped_beside(c, entry.name) && runs_protect_files(c->dir, c->run, entry.name, error) != CAIRN_OK) {
+            return error->status;
+        }
+    }
+    return CAIRN_OK;
+}
+
+/* A run that resumes keeps the variables with which it began. */
+static cairn_status publish_run(runs_choice *c, const char *run, bool resumes, cairn_error *error)
+{
     const bool is_default = c->usual[0] != '\0';
     cairn_status status = CAIRN_OK;
 
@@ -391,6 +426,21 @@ static cairn_status on_launch(void *context, const char *run, bool resumes, cair
     return status;
 }
 
+/* A launcher's run calls this twice, and clears its notes of files in between. */
+static cairn_status on_launch(void *context, const char *run, bool resumes, cairn_error *error)
+{
+    runs_choice *const c = context;
+    const cairn_status status = publish_run(c, run, resumes, error);
+
+    if (status != CAIRN_OK || !(c->settings->transparent || c->settings->script)) {
+        return status;
+    }
+    if (c->may_overwrite) {
+        return runs_protect_files(c->dir, run, NULL, error);
+    }
+    return c->usual[0] != '\0' && !resumes ? protect_stopped_runs(c, error) : CAIRN_OK;
+}
+
 int runs_choice_begin(runs_choice *choice, run_settings *settings)
 {
     cairn_run_options *const options = &settings->run;
@@ -398,6 +448,7 @@ int runs_choice_begin(runs_choice *choice, run_settings *settings)
                            !run_is_launcher(options->job);
 
     *choice = (runs_choice){.settings = settings,
+                            .may_overwrite = options->force || options->start_over || cairn_scheduler_was_requeued(),
                             .command = {.job = options->job,
                                         .ranks = has_ranks ? options->ranks : 0,
                                         .takes_any_input = options->other_input || options->force,

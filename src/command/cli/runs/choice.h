@@ -16,6 +16,7 @@ typedef struct runs_choice {
     cairn_lock *lock; /* keeps other commands from choosing DIR until it shows whose it is */
     bool has_made_dir;
     char run[CAIRN_RUN_BYTES]; /* that has been launched, or "" */
+    bool may_overwrite;        /* the files of stopped runs; a requeued job has nobody to ask */
 } runs_choice;
 
 /* Gives the settings their DIR, or checks the one that they have. They point into the choice

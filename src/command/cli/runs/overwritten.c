@@ -66,3 +66,42 @@ bool runs_find_overwritten(const char *dir, const char *run, char name[CAIRN_PAT
     cairn_input_list_free(&list);
     return name[0] != '\0';
 }
+
+/* The target of each note is the DIR that needs the file. */
+static void add_files_of(cairn_input_notes *notes, const char *other)
+{
+    cairn_run_record *record = NULL;
+
+    runs_watch_files(other);
+    if (cairn_run_record_read(other, &record, NULL) != CAIRN_OK) {
+        return;
+    }
+    cairn_input_list list = read_notes(other, record->run);
+
+    for (size_t i = 0; i < list.count; i++) {
+        if (list.items[i].kind == CAIRN_OUTPUT_WATCHED) {
+            list.items[i].target = other;
+            cairn_input_notes_add(notes, &list.items[i]);
+        }
+    }
+    cairn_input_list_free(&list);
+    cairn_run_record_free(record);
+}
+
+cairn_status runs_protect_files(const char *dir, const char *run, const char *other, cairn_error *error)
+{
+    cairn_input_notes notes;
+    cairn_status status = cairn_input_notes_open(&notes, dir, run, false, error);
+
+    if (status == CAIRN_OK) {
+        (void)cairn_rundir_child(notes.path, notes.directory, RUNDIR_FOREIGN_NOTES, 0, NULL);
+        if (other == NULL) {
+            (void)unlink(notes.path);
+        } else {
+            add_files_of(&notes, other);
+            status = cairn_input_notes_flush(&notes, error);
+        }
+    }
+    cairn_input_notes_close(&notes);
+    return status;
+}
