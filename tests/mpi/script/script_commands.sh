@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # timeout: 120
 # sbatch, scancel and scontrol take effect at most once, whatever happens to the script.
+readme_form=yes
 # shellcheck source=tests/mpi/script/common.sh
 . "$(dirname "$0")/common.sh"
 

@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
 # Steps on the hosts of a hostfile: their mapping, a recovery in place, and a host that is lost.
+readme_form=yes
 # shellcheck source=tests/mpi/script/common.sh
 . "$(dirname "$0")/common.sh"
 use_named_hosts

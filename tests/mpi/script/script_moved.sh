@@ -2,6 +2,7 @@
 # A stopped job script is copied and moved with its working directory. It has the old path in its
 # variables, for an unfinished step and for those that start afterwards.
 plain_environment=yes
+readme_form=yes
 # shellcheck source-path=SCRIPTDIR source=common.sh
 . "$(dirname "$0")/common.sh"
 # shellcheck source-path=SCRIPTDIR source=../transparent/moved.bash

@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # A moved run gets back a file outside its directory, which it has removed since its snapshot.
 # A copy warns of an open file that it cannot follow.
+readme_form=yes
 # shellcheck source=tests/mpi/script/common.sh
 . "$(dirname "$0")/common.sh"
 need_user_namespaces

@@ -1,6 +1,7 @@
 #!/bin/bash
 # A job is killed after it has created temporary files, and before the journal has learnt of that.
 # The resume knows them as the job's, but not the user's file that gets such a name back.
+readme_form=yes
 # shellcheck source=tests/mpi/script/scratch.bash
 . "$(dirname "$0")/scratch.bash"
 

@@ -2,6 +2,7 @@
 # Tasks print to one file, and read and lock files that the others append to.
 # shellcheck disable=SC2016 # the jobs are scripts
 in_memory=yes
+readme_form=yes
 # shellcheck source=tests/mpi/script/common.sh
 . "$(dirname "$0")/common.sh"
 gates=$room/state

@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # `cairn status` shows a job script with its steps.
 in_memory=yes
+readme_form=yes
 # shellcheck source-path=SCRIPTDIR source=common.sh
 . "$(dirname "$0")/common.sh"
 

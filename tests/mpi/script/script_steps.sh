@@ -1,6 +1,7 @@
 #!/bin/bash
 # How steps end: statuses, the script's signals, the script's own end, and what stays in DIR.
 # timeout: 200
+readme_form=yes
 # shellcheck source=tests/mpi/script/common.sh
 . "$(dirname "$0")/common.sh"
 
