@@ -24,4 +24,9 @@ bench_start() {
     measure start_round cairn plain
     row 'cairn mpirun -n 2 true' s '<=3' cairn:time plain:time
     row 'cairn mpirun -n 2 true, processor time' s none cairn:cpu plain:cpu
+    printf '#include <mpi.h>\nint main(void) { return MPI_Init(0, 0) || MPI_Finalize(); }\n' >"$work/empty.c"
+    mpicc -O2 "$work/empty.c" -o "$work/empty"
+    empty=(mpirun -n 2 "$work/empty")
+    measure start_round cairn plain
+    row 'the same with MPI_Init and MPI_Finalize' s '<=3' cairn:time plain:time
 }
