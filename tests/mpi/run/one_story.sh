@@ -127,6 +127,7 @@ END
     life=$(next_life)
     start resume --from "$kept"
     await_step 0 "$life"
+    await "the restored program" program_of 0 # The files go back after that event, and before this one.
     [ "$(sort -u "$work"/file-*)" = 1 ] || fail "$what: its files have not gone back"
     kill_step 0
     touch "$room"/state/{2,3,4}
