@@ -35,6 +35,13 @@ typed 'SEED=1 cairn sh -c "exit \$SEED"; cairn resume'
 expect_code 2 "$what"
 expect_text "$err" 'would differ in .SEED' "$what"
 
+section "cairn run --dir names a changed value after a new login too"
+line='cairn run --transparent -n 1 --dir cairn-sim -- ./sim'
+stopped 1 "$line" SEED=1
+typed "$line" SEED=2
+expect_case 1 "$out" 1
+expect_text "$err" 'warning: .* continues, although .* in .SEED$' "$what"
+
 section "cases that start at once, and resume in another order"
 ln -s held "$work/hold-2" && ln -s held "$work/hold-3"
 running 1 'seq 3 | xargs -P3 -I@ env SEED=@ cairn ./sim'

@@ -54,10 +54,11 @@ static bool runs_script_of(pid_t pid, const char *job)
     return runs;
 }
 
-/* The kernel's leader is known also where it is another user's process, or no ancestor any more. */
-static uint64_t identify(pid_t first, const char *job)
+/* The kernel's leader is known also where it is another user's process, or no ancestor any more.
+ * One outside this pid namespace has no id here, so the namespace's first process stands for it. */
+static uint64_t identify(const char *job)
 {
-    const pid_t leader = getsid(0) > 0 ? getsid(0) : first;
+    const pid_t leader = getsid(0) > 0 ? getsid(0) : 1;
     cairn_proc_stat about = {0};
 
     (void)cairn_proc_read_stat(leader, leader, &about);
@@ -76,7 +77,7 @@ runs_session runs_session_find(void)
     for (pid_t parent = getppid(); is_in_session(parent, job); parent = parent_of(parent)) {
         first = parent;
     }
-    runs_session session = {.id = identify(first, job),
+    runs_session session = {.id = identify(job),
                             .has_script = job != NULL && first != getpid() && runs_script_of(first, job)};
 
     session.environment = cairn_proc_read(first, "environ", &session.bytes);

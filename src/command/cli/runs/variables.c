@@ -277,7 +277,7 @@ static void compare_one(comparison *c, const char *before, const char *now)
         *difference = (runs_difference){.likeness = likeness};
         c->count = 0;
     }
-    if (likeness == RUNS_OTHER && before != NULL && now != NULL) {
+    if (likeness > RUNS_ALIKE && before != NULL && now != NULL) {
         difference->has_other_value = true;
     }
     if (likeness == difference->likeness && ++c->count <= NAMED_MAX) {

@@ -19,7 +19,7 @@ typedef enum runs_likeness {
 
 typedef struct runs_difference {
     runs_likeness likeness;
-    bool has_other_value; /* both commands have some variable, which the user has changed */
+    bool has_other_value; /* both commands have some variable, which the user may have changed */
     char text[200];       /* completes "differs in"; "": there is nothing to tell the user */
 } runs_difference;
 
