@@ -12,7 +12,7 @@ said=$room/said
 says() {
     "${as_user[@]}" "$cairn" "${@:2}" >"$said" 2>&1 </dev/null || show=$said fail "$what: cairn ${*:2} has failed"
     show=$said expect_text "$said" "$1" "$what: cairn ${*:2}"
-    show=$said expect_no_text "$said" '\<script\>|step [0-9]|/steps/' "$what: cairn ${*:2}"
+    show=$said expect_no_text "$said" '\<script\>|step [-0-9]|/steps/' "$what: cairn ${*:2}"
 }
 
 # has_values 'EXPRESSION OF j' VALUES: of the JSON in $said.
@@ -42,6 +42,9 @@ all_agree() {
     numbers=$(grep -Eo '^. [0-9]{6}' "$said" | sed 's/^. 0*//' | sort -n | xargs)
     says . list --json
     has_values '*[s["number"] for s in j if s["kept"]]' "$kept"
+    says '^command ' show
+    local command
+    command=$(sed -n 's/^command //p' "$said")
     says . show --json
     has_values 'j["number"], len(j["parts"])' "$newest $ranks"
     says . verify --json
@@ -50,6 +53,7 @@ all_agree() {
     [ "$1" = running ] || says "resumes from snapshot $newest\$" verify
     says . ls --json
     has_values 'len(j), j[0]["state"], j[0]["snapshot"]' "1 $1 $newest"
+    has_values '*j[0]["command"]' "$command"
     says '^passed' tail --no-follow --lines 100
     grep '^passed' "$said" | cmp -s - "$out" || show=$said fail "$what: cairn tail has other output"
     ! "${as_user[@]}" "$cairn" rm "$dir" >"$said" 2>&1 </dev/null || show=$said fail "$what: cairn rm has not asked"

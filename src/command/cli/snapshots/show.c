@@ -48,13 +48,14 @@ const cairn_usage cairn_show_usage = {
 
 static void print_record(const cairn_commit *commit, const char *path)
 {
-    char step[24];
-
-    cairn_cli_step(step, commit->step);
     printf("snapshot %06" PRIu64 " in %s\n", commit->number, path);
     printf("job %s, run %s, launch %" PRIu32 ", committed %s\n", commit->job, commit->run, commit->incarnation,
            commit->committed);
-    printf("processes %" PRIu32 ", step %s\ncommand", commit->count, step);
+    printf("processes %" PRIu32, commit->count);
+    if (commit->step != UINT64_MAX) {
+        printf(", step %" PRIu64, commit->step);
+    }
+    printf("\ncommand");
     for (uint32_t i = 0; i < commit->argument_count; i++) {
         printf(" %s", commit->arguments[i]);
     }
@@ -123,7 +124,20 @@ static int show_part(const char *dir, const cairn_commit *commit, uint32_t proce
     return CAIRN_EXIT_OK;
 }
 
-static int show(const char *dir, uint64_t number, bool json)
+/* A commit record has the ranks' command. A run behind a launcher is known by the whole line. */
+static cairn_commit with_typed_command(const cairn_commit *commit, const cairn_run_record *record)
+{
+    cairn_commit shown = *commit;
+
+    if (record != NULL && record->transparent > 0 && strcmp(record->run, commit->run) == 0) {
+        shown.arguments = record->arguments;
+        shown.argument_count = record->argument_count;
+    }
+    return shown;
+}
+
+/* `record` is that of the run, or NULL. */
+static int show(const char *dir, const cairn_run_record *record, uint64_t number, bool json)
 {
     char path[CAIRN_PATH_BYTES];
     cairn_commit *commit = NULL;
@@ -140,8 +154,10 @@ static int show(const char *dir, uint64_t number, bool json)
         }
         return cairn_cli_fail("show", &error);
     }
+    const cairn_commit shown = with_typed_command(commit, record);
+
     if (!json) {
-        print_record(commit, path);
+        print_record(&shown, path);
     }
     for (uint32_t i = 0; i < commit->count; i++) {
         int this_code = show_part(dir, commit, i, parts, json);
@@ -149,7 +165,7 @@ static int show(const char *dir, uint64_t number, bool json)
         code = code == CAIRN_EXIT_OK || this_code == CAIRN_EXIT_DAMAGED ? this_code : code;
     }
     if (json) {
-        int printed = cairn_cli_print_json("show", json_record(commit, parts));
+        int printed = cairn_cli_print_json("show", json_record(&shown, parts));
 
         code = code == CAIRN_EXIT_OK ? printed : code;
     }
@@ -191,6 +207,11 @@ int cairn_cli_show(int argc, char **argv)
     if (which.number == 0 && newest(which.dir, &which.number, &error) != CAIRN_OK) {
         return cairn_cli_fail("show", &error);
     }
+    cairn_run_record *record = NULL;
+
+    (void)cairn_run_record_read(which.dir, &record, NULL); /* a snapshot can be shown without it */
     (void)cairn_store_home(which.dir, which.dir, which.number);
-    return show(which.dir, which.number, which.json);
+    code = show(which.dir, record, which.number, which.json);
+    cairn_run_record_free(record);
+    return code;
 }

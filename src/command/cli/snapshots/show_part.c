@@ -112,13 +112,15 @@ static size_t count_channel(const cairn_part *part, size_t at, uint64_t *bytes)
 void cairn_show_print_part(cairn_part *part, uint64_t file_bytes)
 {
     const cairn_part_head *head = cairn_part_get_head(part);
-    char step[24];
     char bytes[16];
     size_t end;
 
-    cairn_cli_step(step, head->step);
     cairn_format_bytes(bytes, file_bytes);
-    printf("process %" PRIu32 ": step %s, Lamport clock %" PRIu64 ", %s\n", head->process, step, head->lamport, bytes);
+    printf("process %" PRIu32 ": ", head->process);
+    if (head->step != UINT64_MAX) {
+        printf("step %" PRIu64 ", ", head->step);
+    }
+    printf("Lamport clock %" PRIu64 ", %s\n", head->lamport, bytes);
     if (head->waits != NULL) {
         printf("  %s\n", head->waits);
     }
