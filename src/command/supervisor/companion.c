@@ -133,7 +133,7 @@ cairn_status cairn_companion_choose(cairn_program *program, const cairn_run_opti
         program->kind = CAIRN_PROGRAM_UNMODIFIED;
         program->static_cure = cure;
         cairn_console_print(console, CAIRN_WARNING,
-                            "%s is linked statically, so --transparent cannot save it: it runs without snapshots, and "
+                            "%s is linked statically, so Cairn cannot save it: it runs without snapshots, and "
                             "%s after a failure. To have it saved, %s",
                             name, options->restarts > 0 ? "starts from the beginning" : "is not restarted", cure);
         return CAIRN_OK;

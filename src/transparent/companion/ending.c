@@ -46,7 +46,7 @@ void ending_write(const companion *c)
     /* `cairn run` reports a DIR that is gone. With status 0 it reports only that the run is
      * done. */
     if ((status != CAIRN_OK && status != CAIRN_E_NOT_FOUND) || c->ending.status == 0) {
-        cairn_notify(CAIRN_ERROR, "%s", c->ending.text);
+        cairn_notify(c->ending.status == 0 ? CAIRN_WARNING : CAIRN_ERROR, "%s", c->ending.text);
     }
 }
 

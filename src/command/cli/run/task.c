@@ -115,7 +115,7 @@ bool run_choose_task_dir(char dir[CAIRN_PATH_BYTES], const char *const *job)
     }
     if (access(own, F_OK) != 0 && continues_chain(dir, job)) {
         fprintf(stderr,
-                "cairn: run: warning: the array runs one task at a time, so this one continues the run in %s. "
+                "cairn: warning: the array runs one task at a time, so this one continues the run in %s. "
                 "If each task is a case of its own, give each a --dir\n",
                 dir);
         return false;

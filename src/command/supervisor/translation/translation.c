@@ -271,7 +271,7 @@ static cairn_survey_outcome survey_until_done(cairn_translation *t, const cairn_
  * are for the user. */
 static cairn_status check_programs(const cairn_translation *t, const cairn_run_options *options, cairn_error *error)
 {
-    cairn_console console = {.out = -1, .err = t->caller.notices};
+    cairn_console console = {.out = -1, .err = t->caller.notices, .is_terse = t->caller.step == 0};
     cairn_run_options own = *options;
     cairn_program program = {0};
     char outside[CAIRN_PATH_BYTES];
@@ -348,24 +348,29 @@ static cairn_status open_parts(cairn_translation *t, const cairn_run_options *op
         return cairn_fail_errno(error, errno, path, "cannot be created");
     }
     t->files = open(path, O_PATH | O_CLOEXEC);
-    cairn_status status = translation_find_workdir(t, error);
-
-    status = status == CAIRN_OK ? read_stored(t, table, error) : status;
+    if (translation_find_workdir(t, error) != CAIRN_OK) {
+        return error->status;
+    }
+    if (read_stored(t, table, error) != CAIRN_OK) {
+        return error->status;
+    }
     /* The script may have removed the directory of a step that has begun. */
-    if (status == CAIRN_OK && chdir(cairn_workdir_outside(&t->workdir, t->request->workdir, path)) != 0 &&
-        t->stored_count == 0) {
+    if (chdir(cairn_workdir_outside(&t->workdir, t->request->workdir, path)) != 0 && t->stored_count == 0) {
         return cairn_fail(error, CAIRN_E_INVALID, "%s: %s", t->request->workdir, strerror(errno));
     }
-    status = status == CAIRN_OK ? cairn_call_parse(&t->call, t->request, t->caller.home, &t->workdir, error) : status;
-    if (status == CAIRN_OK && (t->counts = calloc(2 * (size_t)t->call.program_count, sizeof *t->counts)) == NULL) {
+    if (cairn_call_parse(&t->call, t->request, t->caller.home, &t->workdir, error) != CAIRN_OK) {
+        return error->status;
+    }
+    t->counts = calloc(2 * (size_t)t->call.program_count, sizeof *t->counts);
+    if (t->counts == NULL) {
         return cairn_fail(error, CAIRN_E_NOMEM, "no memory for the programs");
     }
-    if (status == CAIRN_OK && cairn_present_open(&t->present, dir_of_allocations(t), options->hostfile,
-                                                 &t->request->environment, error) != CAIRN_OK) {
+    if (cairn_present_open(&t->present, dir_of_allocations(t), options->hostfile, &t->request->environment, error) !=
+        CAIRN_OK) {
         error->status = CAIRN_E_STATE;
         return error->status;
     }
-    return status;
+    return CAIRN_OK;
 }
 
 /* Outside an allocation, srun would submit a job of its own. */
