@@ -4,6 +4,7 @@
 # covers: src/command/supervisor/steps src/transparent/standin src/transparent/journal/adopt.c
 # covers: src/transparent/journal/sources.c src/foundation/rundir/steps/provisional.c
 # Steps that begin while the script cannot be saved are undone with it, and run again.
+readme_form=yes
 # shellcheck source=tests/mpi/fallback/common.sh
 . "$(dirname "$0")/common.sh"
 

@@ -28,7 +28,8 @@ dir=$work/old/cairn-a.sh
 begin "${as_user[@]}" sh -c 'cd old && echo input | "$@"' - "$cairn" --grace "$patience" A=a mpirun --hostfile hosts \
     --tag-output --stdin 1 -n 1 -x B=b sh a.sh one : -n 1 -x B=c sh a.sh two
 await_text "$out" 'a.sh begins' 2
-[ ! -e "$dir/steps" ] && [ "$(job_processes | xargs ps -o comm= -p | grep -cx cairn)" = 1 ] || fail "$what: it has steps"
+[ ! -e "$dir/steps" ] && [ "$(job_processes | xargs ps -o comm= -p | grep -cx cairn)" = 1 ] ||
+    fail "$what: it has steps"
 stop_run
 table=$(echo "$dir"/transparent/*/call/tasks/table)
 mv "$table" "$room/table"

@@ -3,6 +3,7 @@
 # wide
 # covers: src/command/supervisor/steps src/transparent/task src/command/supervisor/translation
 # A launcher becomes a step however the script calls it, and is refused where it cannot.
+readme_form=yes
 # shellcheck source=tests/mpi/script/common.sh
 . "$(dirname "$0")/common.sh"
 
@@ -55,7 +56,7 @@ expect_none_left "$what"
 
 what="a launcher in a rank"
 fresh
-run_transparent -n 2 -- sh -c 'mpi""run -n 1 true; touch continued'
+readme_form='' run_transparent -n 2 -- sh -c 'mpi""run -n 1 true; touch continued'
 expect_code 2 "$what"
 expect_text "$err" 'job script.*--script' "$what"
 [ ! -e "$work/continued" ] || fail "$what: the rank has continued"
@@ -69,7 +70,8 @@ refused() {
     expect_text "$err" "$2" "$1"
     [ ! -e "$work/continued" ] || fail "$1: the script has continued"
 }
-refused "a launcher in a step" 'mpirun was called by a rank of another launcher' "mpirun -n 1 sh -c 'mpirun -n 1 true; true'"
+refused "a launcher in a step" 'mpirun was called by a rank of another launcher' \
+    "mpirun -n 1 sh -c 'mpirun -n 1 true; true'"
 mkdir "$site/pals"
 for launcher in mpirun_rsh pals/mpiexec; do
     cp /bin/true "$site/$launcher"

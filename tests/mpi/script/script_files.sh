@@ -5,6 +5,7 @@
 # wide
 # covers: src/command/supervisor/steps src/transparent/task src/transparent/journal
 # shellcheck disable=SC2016 # for the job scripts
+readme_form=yes
 # shellcheck source=tests/mpi/script/common.sh
 . "$(dirname "$0")/common.sh"
 
@@ -33,8 +34,8 @@ EOF
 # start OPTION...: starts or resumes the run. Snapshots are taken only on demand.
 start() {
     out=$room/out err=$room/all.err
-    "${as_user[@]}" "${wrapper[@]}" "$cairn" run --transparent --script --dir "$dir" --grace "$patience" \
-        --interval off "$@" -- "$job" >"$out" 2>>"$err" </dev/null &
+    compose --script --grace "$patience" --interval off "$@" -- "$job"
+    "${as_user[@]}" "${wrapper[@]}" "${cairn_line[@]}" >"$out" 2>>"$err" </dev/null &
     pid=$!
     started+=("$pid")
     show=$err

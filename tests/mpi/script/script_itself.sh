@@ -5,6 +5,7 @@
 # shellcheck disable=SC2016 # the mocks and the jobs expand their variables
 # A script's own requeue and its `sbatch --wait`, with the crashes and the replies that a real Slurm
 # does not give on demand. tests/cluster/slurm/itself.sh has the rest.
+readme_form=yes
 # shellcheck source=tests/mpi/script/common.sh
 . "$(dirname "$0")/common.sh"
 

@@ -5,6 +5,7 @@
 # A log that is appended to has each line once, although supervisors are killed at random moments
 # and another process appends its own lines. SEED=n repeats the choices, and KILLS=n makes more.
 in_memory=yes
+readme_form=yes
 # shellcheck source=tests/mpi/script/common.sh
 . "$(dirname "$0")/common.sh"
 program=$(reachable "$tools/plain_streams")
@@ -25,8 +26,8 @@ EOF
 # begin_logged ERRORS OPTION... -- PROGRAM ARG...
 begin_logged() {
     out=$log err=$1 show=$1
-    "${as_user[@]}" "$cairn" run --transparent --dir "$dir" --unless-done 0 --interval 0.3 "${@:2}" \
-        >>"$log" 2>>"$err" </dev/null &
+    compose --unless-done 0 --interval 0.3 "${@:2}"
+    "${as_user[@]}" "${cairn_line[@]}" >>"$log" 2>>"$err" </dev/null &
     pid=$!
     started+=("$pid")
 }

@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # Another job appends to the same files and works in the same directories. A rollback takes nothing
 # of it away, and the job's own lines are there once.
+readme_form=yes
 # shellcheck source=tests/mpi/script/common.sh
 . "$(dirname "$0")/common.sh"
 

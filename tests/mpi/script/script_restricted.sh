@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
 # A restricted system is normal: a run starts there, and warns only of what affects it.
+readme_form=yes
 # shellcheck source=tests/mpi/script/common.sh
 . "$(dirname "$0")/common.sh"
 

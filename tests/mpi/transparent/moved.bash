@@ -18,6 +18,8 @@ at() {
 # begin_resume [ARGUMENT...]: as begin_transparent, with `cairn resume D`.
 begin_resume() {
     : >"$out" && : >"$err"
+    [ -z "${readme_form-}" ] || notes=$dir/log/mpirun.log
+    forget_notes
     "${as_user[@]}" "$cairn" resume D "$@" >"$out" 2>"$err" </dev/null &
     pid=$!
     started+=("$pid")

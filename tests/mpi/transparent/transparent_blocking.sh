@@ -19,7 +19,8 @@ deadlocks() {
     expect_code 86 "$3"
     expect_text "$out" '^no deadlock so far$' "$3"
     expect_no_text "$out" 'has returned' "$3"
-    [ "$(grep -c '"for_ever": true' "$dir/deadlock.json")" -eq "$2" ] || fail "$3: other ranks are stuck than those that wait"
+    [ "$(grep -c '"for_ever": true' "$dir/deadlock.json")" -eq "$2" ] ||
+        fail "$3: other ranks are stuck than those that wait"
 }
 
 deadlocks 14 13 ring file

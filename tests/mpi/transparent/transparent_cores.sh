@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # Spares change no rank's cores: not at the launch, and not when one replaces a rank.
 in_memory=yes
+readme_form=yes
 # shellcheck source=tests/mpi/transparent/common.sh
 . "$(dirname "$0")/common.sh"
 [ "$(lscpu -p=core | grep -v '^#' | sort -u | wc -l)" -ge 2 ] && [ "$(nproc)" -eq "$(nproc --all)" ] ||

@@ -2,6 +2,7 @@
 # An obstacle is reported long before the first snapshot is due, and `cairn status` warns for as
 # long as nothing is saved.
 in_memory=yes
+readme_form=yes
 # shellcheck source=tests/mpi/transparent/common.sh
 . "$(dirname "$0")/common.sh"
 
@@ -47,8 +48,9 @@ echo 'char go[] __attribute__((section(".go.buildinfo"))) = "x";' >>"$room/watch
 gcc -static "$room/watcher.c" -o "$room/static" || { left_out "a static program: none can be linked" && report; }
 fresh
 begin_transparent -n 1 -- "$room/static"
-await "the warning" warns 'the program is linked statically.*CGO_ENABLED=1'
+await "the warning" warns '.*(linked statically|statically linked).*CGO_ENABLED=1'
 expect_text "$err" 'static is linked statically.*CGO_ENABLED=1 and -ldflags=-linkmode=external' "a static program"
+[ -z "$readme_form" ] || expect_no_text "$err" 'run: |--transparent' "a static program"
 touch "$work"/{1,2,3} && finish
 expect_code 0 "a static program"
 report

@@ -5,6 +5,7 @@
 # Failures under --transparent at the worst moments: during a snapshot, during a recovery, during
 # the undo; frozen processes; a spare that is unfit; a full DIR; a snapshot of another layout.
 in_memory=yes
+readme_form=yes
 # shellcheck source=tests/mpi/transparent/steps.bash
 . "$(dirname "$0")/steps.bash"
 make_reference 3
@@ -33,7 +34,7 @@ reach 2 && shut_gate && kill -USR1 "$pid"
 await "the writer of rank 1" has_open 1 '*/process-000001.h5.tmp'
 reach 3 && kill_program 1 && await_recoveries 1
 open_gate
-expect_text "$err" 'recovered in place .* from snapshot 1,' "$what"
+expect_text "$notes" 'recovered in place .* from snapshot 1,' "$what"
 reach 4 && take_snapshot
 expect_completion
 
@@ -48,7 +49,7 @@ must_kill "$(companion_of 2)"
 open_gate
 await_recoveries 3
 expect_completion
-expect_count "$err" '; restart ' 0
+expect_count "$notes" '; restart ' 0
 
 afresh "the whole job during the undo"
 command=(-n 3 --interval off -- "${steps[@]}")
@@ -57,7 +58,7 @@ reach 1 && take_snapshot
 reach 3 && shut_gate && kill_program 1
 await "the undo" has_open 0 '*/log.2'
 kill_job && collect_output && open_gate
-begin_transparent "${command[@]}"
+begin_with_gate '*/log.2' "${command[@]}"
 expect_completion
 
 afresh "a frozen companion with its tree, and a frozen program"
@@ -70,7 +71,7 @@ for id in "${frozen[@]}"; do
     is_dead "$id" || fail "$what: process id $id has outlived its replacement"
 done
 kill -STOP "$(program_of 2)" && await_recoveries 2
-expect_text "$err" 'rank 2: the program is frozen' "$what"
+expect_text "$notes" 'rank 2: the program is frozen' "$what"
 expect_completion
 
 afresh "crashes at different places, on one rank"
@@ -82,7 +83,7 @@ reach 3 && nap $(($(sed 's/.* until //' "$dir"/transparent/*/crash) / 1000 + 1))
 take_snapshot && reach 4 && kill -BUS "$(program_of 0)" && await_recoveries 3
 open_gates && finish
 expect_code 0 "$what"
-expect_count "$err" 'the program crashed' 3
+expect_count "$notes" 'the program crashed' 3
 expect_count "$out" '^phase' "$phases"
 
 afresh "a temporary obstacle that lasts: a child outlives its script"
@@ -97,7 +98,7 @@ afresh "MPI_Abort with 0"
 open_gates
 run_transparent -n 3 --spares 1 -- "${steps[@]}" 2@2:abort=0
 expect_code 0 "$what"
-expect_count "$err" '; restart |recovered' 0
+expect_count "$notes" '; restart |recovered' 0
 expect_count "$out" '^phase' 2
 expect_count "$err" 'rank 2 called MPI_Abort with error code 0' 1
 
@@ -111,8 +112,8 @@ begin_transparent -n 1 --spares 1 --interval off -- "${steps[@]}" 0@1:raise=9
 reach 1 && take_snapshot
 open_gates && finish
 expect_code 69 "$what"
-expect_count "$err" 'the program was killed' 9
-expect_count "$err" '^cairn: run: rank 0 was killed .* 10 deaths without a new snapshot' 1
+expect_count "$notes" 'the program was killed' 9
+expect_count "$err" '^cairn: (run: )?rank 0 was killed .* 10 deaths without a new snapshot' 1
 
 afresh "--kill"
 begin_transparent -n 3 --interval 0.2 --kill 1@1 -- "${steps[@]}"
@@ -127,18 +128,20 @@ reach 1 && take_snapshot && reach 2
 mv "$room/input" "$room/hidden"
 kill_program 1 && finish && collect_output
 expect_code 66 "$what"
-expect_count "$err" '^cairn: the spare cannot restore rank 1: .*input' 1
-expect_count "$err" '; restart ' 1
-expect_count "$err" '^cairn: run: snapshot 1 cannot be resumed \(rank 1 on ' 1
+expect_count "$notes" '^cairn: the spare cannot restore rank 1: .*input' 1
+expect_count "$notes" '; restart ' 1
+expect_count "$err" '^cairn: (run: )?snapshot 1 cannot be resumed \(rank 1 on ' 1
 mv "$room/hidden" "$room/input"
 
 what="a snapshot of another layout"
 mkdir -p "$room/other/bin" && cp "$cairn" "$room/other/bin/" && cp -R "$build/libexec" "$room/other/"
 cp "$tools/mutant_companion" "$room/other/libexec/cairn/cairn-companion" && chmod -R a+rX "$room/other"
-cairn=$room/other/bin/cairn run_transparent "${command[@]}"
+own=$cairn cairn=$room/other/bin/cairn
+run_transparent "${command[@]}"
+cairn=$own
 expect_code 66 "$what"
 expect_count "$err" '^cairn: .*another release of Cairn' 1
-expect_count "$err" '; restart ' 0
+expect_count "$notes" '; restart ' 0
 
 what="damage in the only snapshot"
 part=$dir/snapshots/000001/process-000002.h5
@@ -146,7 +149,7 @@ cp -p "$part" "$room/part" && printf x | dd of="$part" bs=1 seek=9000 conv=notru
 run_transparent "${command[@]}"
 expect_code 66 "$what"
 expect_count "$err" 'no snapshot of 1 can be used' 1
-expect_count "$err" '; restart |beginning' 0
+expect_count "$notes" '; restart |beginning' 0
 cp -p "$room/part" "$part"
 
 what="resumed after the refusals"

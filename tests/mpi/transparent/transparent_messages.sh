@@ -2,6 +2,7 @@
 # The message path of --transparent without deaths: flow control, progress, threads, several MPI
 # programs in a rank, the environment and the trace. plain_messages.c describes the cases.
 in_memory=yes
+readme_form=yes
 # shellcheck source-path=SCRIPTDIR source=common.sh
 . "$(dirname "$0")/common.sh"
 
@@ -37,7 +38,8 @@ expect_cases "a slow receiver" buffered
 # The spare is no rank.
 fresh
 # shellcheck disable=SC2016 # the program expands it
-MINE='a b' OMPI_MCA_io=ompio SLURM_PROCID=9 LD_PRELOAD=libm.so.6 run_transparent -n 2 --spares 1 --interval off -- \
+readme_form='' MINE='a b' OMPI_MCA_io=ompio SLURM_PROCID=9 LD_PRELOAD=libm.so.6 \
+    run_transparent -n 2 --spares 1 --interval off -- \
     sh -c 'env >"env.$OMPI_COMM_WORLD_RANK"'
 expect_code 0 "the environment"
 for rank in 0 1; do

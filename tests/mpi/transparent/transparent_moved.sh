@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
 # A stopped run of two ranks is moved and copied with its working directory, as an ordinary user's.
+readme_form=yes
 # shellcheck source-path=SCRIPTDIR source=steps.bash
 . "$(dirname "$0")/steps.bash"
 # shellcheck source-path=SCRIPTDIR source=moved.bash
@@ -31,7 +32,7 @@ begin_resume --spares 1
 reach 2
 kill_program 1
 await_recoveries 1
-expect_text "$err" 'recovered in place' "$what"
+expect_text "$notes" 'recovered in place' "$what"
 reach 3
 take_snapshot
 expect_no_text "$err" 'warning' "$what"
@@ -76,11 +77,11 @@ user 'rm -r top; mkdir new; mv second new/third; cp -a --no-preserve=links new/t
 cp "$room/shown" "$room/shown.before"
 at new/third
 begin_resume
-await_text "$err" 'restarted from snapshot'
+await_text "$notes" 'restarted from snapshot'
 original=$pid out=$room/out.copy err=$room/err.copy
 at new/copy
 begin_resume
-await_text "$err" 'restarted from snapshot'
+await_text "$notes" 'restarted from snapshot'
 expect_result
 cp "$room/shown.before" "$room/shown"
 pid=$original out=$room/out err=$room/err

@@ -3,6 +3,7 @@
 # Snapshots of --transparent in the store: stop, list, show, verify, prune, modes, flipped bits, the
 # other levels, copies in memory, and a full disk.
 in_memory=yes
+readme_form=yes
 # shellcheck source-path=SCRIPTDIR source=common.sh
 . "$(dirname "$0")/common.sh"
 
@@ -120,7 +121,7 @@ expect_text "$room/tool" 'damaged: .*process-000001.h5' "$what"
 begin_transparent -n 2 --interval off --keep 2 -- "${steps[@]}"
 advance
 expect_text "$err" "snapshot $last not used" "$what"
-expect_text "$err" 'restarted from snapshot' "$what"
+expect_text "$notes" 'restarted from snapshot' "$what"
 
 what="the journal reaches back to the oldest snapshot that is kept"
 echo "- $what"
@@ -145,7 +146,7 @@ kill_program 1
 await_recoveries 1
 advance
 end_run
-expect_text "$err" 'restarted from snapshot' "$what"
+expect_text "$notes" 'restarted from snapshot' "$what"
 
 for copies in partner xor; do
     new_run "snapshots in memory, copies: $copies" --spares 1 --copies "$copies" --interval shared=off,memory=0.2
@@ -158,7 +159,7 @@ for copies in partner xor; do
     kill_program 1 # its replacement is spawned
     await_recoveries 2
     end_run
-    has_lines "$err" 'recovered in place .*from the memory' 2 || fail "$what: not from memory"
+    has_lines "$notes" 'recovered in place .*from the memory' 2 || fail "$what: not from memory"
 done
 
 if small_disk 64m; then
@@ -175,7 +176,7 @@ if small_disk 64m; then
     kill_program 0
     await_recoveries 1
     end_run
-    expect_text "$err" 'restarted from snapshot' "$what"
+    expect_text "$notes" 'restarted from snapshot' "$what"
 fi
 expect_none_left "the end"
 report
