@@ -220,7 +220,7 @@ static bool stays(const jn_plan *plan, uint32_t inode)
     for (uint32_t i = 1; i <= plan->node_count; i++) {
         const jn_node *found = &plan->nodes[i];
 
-        if (found->stays && (inode == 0 ? S_ISREG(found->state.mode) : found->state.inode % MOUNT_STEP == inode)) {
+        if (jn_stays(found) && (inode == 0 ? S_ISREG(found->state.mode) : found->state.inode % MOUNT_STEP == inode)) {
             return true;
         }
     }
@@ -330,7 +330,7 @@ static bool damage_link(const snapshot *goal)
     for (uint32_t i = jn_plan_check(&plan) ? plan.node_count : 0; i > 0 && !is_damaged; i--) {
         const jn_node *kept = &plan.nodes[i];
 
-        is_damaged = kept->is_kept && kept->survives && kept->slot == 0 && !kept->is_modified &&
+        is_damaged = kept->is_kept && jn_survives(kept) && kept->slot == 0 && kept->edit == JN_EDIT_NONE &&
                      kept->state.mode != 0 && kept->state.size < FILE_BYTES;
         if (is_damaged) {
             tell("the user changes %s", kept->path);
@@ -423,11 +423,11 @@ static bool takes_in_doubt(const jn_plan *plan, const jn_node *file, uint64_t of
     for (size_t i = 0; i < file->piece_count; i++) {
         is_overwritten |= file->pieces[i].range.from <= offset && offset < file->pieces[i].range.to;
     }
-    if (!file->survives) {
-        return file->is_assumed && !file->is_foreign && plan->slots[file->slot].is_changed;
+    if (!jn_survives(file)) {
+        return jn_is_assumed(file) && !jn_is_foreign(file) && plan->slots[file->slot].is_changed;
     }
-    return file->has_size && (file->is_assumed || file->is_foreign ? is_overwritten || offset >= file->size
-                                                                   : is_overwritten && !is_announced);
+    return file->has_size && (jn_is_assumed(file) || jn_is_foreign(file) ? is_overwritten || offset >= file->size
+                                                                         : is_overwritten && !is_announced);
 }
 
 /* The user overwrites or appends one byte of a file. */
@@ -451,8 +451,9 @@ static void try_keeping(const snapshot *goal)
     plan.force = one_in(2);
     for (uint32_t i = jn_plan_check(&plan) ? plan.node_count : 0; i > 0; i--) {
         const jn_node *file = &plan.nodes[i];
-        const bool is_kept = file->is_unclaimed &&
-                             (!file->survives || jn_ranges_overlap(&file->unclaimed, (jn_range){offset, offset + 1}));
+        const bool is_kept =
+            file->is_unclaimed &&
+            (!jn_survives(file) || jn_ranges_overlap(&file->unclaimed, (jn_range){offset, offset + 1}));
 
         if (S_ISREG(file->state.mode) && file->state.inode % MOUNT_STEP == inode && !is_kept &&
             takes_in_doubt(&plan, file, offset)) {

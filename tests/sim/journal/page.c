@@ -230,9 +230,9 @@ static void put_plan(const jn_plan *plan)
         char *path = jn_node_path(plan, i);
 
         put("node #%" PRIu64 "     %s%s%s%s%s%s", n->id.inode, n->state.mode != 0 ? path : "not found",
-            n->is_fixed ? ", fixed" : "", n->is_kept ? ", kept" : "", n->is_freed ? ", freed" : "",
-            n->is_born ? ", born" : "", n->survives ? ", survives" : "");
-        if (n->survives && n->has_size) {
+            n->origin == JN_ORIGIN_FIXED ? ", fixed" : "", n->is_kept ? ", kept" : "", jn_is_freed(n) ? ", freed" : "",
+            n->is_born ? ", born" : "", jn_survives(n) ? ", survives" : "");
+        if (jn_survives(n) && n->has_size) {
             put(" with size %" PRIu64 ", pieces: %zu", n->size, n->piece_count);
         }
         put("\n");

@@ -86,7 +86,7 @@ static bool set_mode(jn_plan *plan, uint32_t index, uint32_t mode)
  * lacks. */
 static uint32_t missing_permissions(const jn_plan *plan, const jn_node *node)
 {
-    bool is_changed = S_ISREG(node->state.mode) && node->survives && node->has_size;
+    bool is_changed = S_ISREG(node->state.mode) && jn_survives(node) && node->has_size;
 
     if (S_ISDIR(node->state.mode)) {
         is_changed = node->slot != 0 && is_wrong(&plan->slots[node->slot]);
@@ -101,9 +101,11 @@ static uint32_t missing_permissions(const jn_plan *plan, const jn_node *node)
  * it. */
 static void spread_foreign(jn_plan *plan, uint32_t index)
 {
-    while (plan->nodes[index].is_foreign && !plan->nodes[index].survives && plan->nodes[index].slot != 0) {
+    while (jn_is_foreign(&plan->nodes[index]) && !jn_survives(&plan->nodes[index]) && plan->nodes[index].slot != 0) {
         index = plan->slots[plan->nodes[index].slot].parent;
-        plan->nodes[index].is_foreign |= !plan->nodes[index].survives;
+        if (!jn_survives(&plan->nodes[index])) {
+            JN_RAISE(plan->nodes[index].verdict, JN_NODE_FOREIGN);
+        }
     }
 }
 
@@ -113,12 +115,13 @@ static void vouch_for(const jn_plan *plan, uint32_t index)
 {
     const jn_node *node = &plan->nodes[index];
 
-    if (node->slot == 0 || node->is_foreign || node->is_appended || (!node->may_be_new && node->lost_until == 0)) {
+    if (node->slot == 0 || jn_is_foreign(node) || jn_is_appended(node) ||
+        (!jn_may_be_new(node) && node->lost_until == 0)) {
         return;
     }
     put_slot(plan, node->slot, JN_SEEN, 0, node->id);
     if (S_ISREG(node->state.mode)) {
-        const uint32_t flags = JN_SETTLED | (node->survives ? 0 : JN_BORN);
+        const uint32_t flags = JN_SETTLED | (jn_survives(node) ? 0 : JN_BORN);
 
         (void)put(plan, jn_entry_of(JN_CHANGE, flags, node->id, &node->state), NULL, 0);
     }
@@ -129,8 +132,8 @@ static bool is_replaceable(const jn_plan *plan, const jn_slot *slot)
 {
     const jn_node *target = &plan->nodes[slot->target];
 
-    return slot->target != 0 && target->survives && target->state.mode != 0 && !S_ISDIR(target->state.mode) &&
-           plan->nodes[slot->parent].survives;
+    return slot->target != 0 && jn_survives(target) && target->state.mode != 0 && !S_ISDIR(target->state.mode) &&
+           jn_survives(&plan->nodes[slot->parent]);
 }
 
 /* A move would change ids that are derived from paths. No such node is needed elsewhere. */
@@ -139,7 +142,7 @@ static bool is_removed_in_place(const jn_plan *plan, uint32_t at)
     const jn_slot *slot = &plan->slots[at];
     const jn_node *node = &plan->nodes[slot->occupant];
 
-    return is_wrong(slot) && slot->occupant != 0 && jn_is_by_path(plan, node) && !node->is_foreign;
+    return is_wrong(slot) && slot->occupant != 0 && jn_is_by_path(plan, node) && !jn_is_foreign(node);
 }
 
 /* It keeps its name until it is removed, since others may put files into it at any time. */
@@ -172,7 +175,7 @@ static void put_separation(const jn_plan *plan, const jn_node *node)
                             .parent = node->id,
                             .offset = 1};
 
-    if (node->old_inode != 0 && node->survives) {
+    if (node->old_inode != 0 && jn_survives(node)) {
         (void)put(plan, alias, NULL, 0);
     }
 }
@@ -194,10 +197,10 @@ static bool announce(jn_plan *plan, uint32_t slots, spares *beside)
     }
     for (uint32_t at = 1; at <= slots; at++) {
         const jn_node *node = &plan->nodes[plan->slots[at].occupant];
-        const bool is_foreign = node->is_foreign && !node->survives;
+        const bool is_foreign = jn_is_foreign(node) && !jn_survives(node);
 
         if (is_wrong(&plan->slots[at]) && plan->slots[at].occupant != 0 && !is_removed_in_place(plan, at) &&
-            !holds_new_directory(plan, at) && (node->is_target || is_foreign || S_ISDIR(node->state.mode)) &&
+            !holds_new_directory(plan, at) && (jn_is_target(node) || is_foreign || S_ISDIR(node->state.mode)) &&
             (beside[at].aside = add_slot_beside(plan, at, is_foreign)) == 0) {
             return false;
         }
@@ -310,9 +313,10 @@ static bool recreate(jn_plan *plan, uint32_t index, uint32_t at)
         jn_id_in(files, jn_volume_flags(plan, node), plan->nodes[slot->parent].id, slot->name, &node->state);
 
     if (!jn_is_by_path(plan, node)) { /* otherwise the next plan creates it once more */
-        (void)put(plan,
-                  (jn_entry){.kind = JN_ALIAS, .flags = node->is_freed ? JN_FREES : 0, .node = node->id, .parent = id},
-                  NULL, 0);
+        (void)put(
+            plan,
+            (jn_entry){.kind = JN_ALIAS, .flags = jn_is_freed(node) ? JN_FREES : 0, .node = node->id, .parent = id},
+            NULL, 0);
     }
     if (type == S_IFREG) {
         (void)put(plan, (jn_entry){.kind = JN_CHANGE, .flags = JN_UNTIMED, .node = id}, NULL, 0);
@@ -331,7 +335,7 @@ static bool fill(jn_plan *plan, uint32_t at, uint32_t staging)
     const uint32_t index = slot->is_changed ? slot->target : slot->occupant;
     jn_node *node = &plan->nodes[index];
 
-    if (index == 0 || !node->survives) {
+    if (index == 0 || !jn_survives(node)) {
         return true;
     }
     if (slot->occupant == index) {
@@ -364,7 +368,7 @@ static bool is_left_over(const jn_plan *plan, uint32_t at)
     const jn_node *node = &plan->nodes[slot->occupant];
 
     return holds_new_directory(plan, at) ||
-           (slot->is_aside && slot->occupant != 0 && (node->survives ? node->slot != at : !node->is_foreign));
+           (slot->is_aside && slot->occupant != 0 && (jn_survives(node) ? node->slot != at : !jn_is_foreign(node)));
 }
 
 /* Empties the chosen slots, the deepest first. */
@@ -489,7 +493,7 @@ static bool cut_back(jn_plan *plan, uint32_t index)
 {
     const jn_files *files = plan->files;
     jn_node *node = &plan->nodes[index];
-    const uint64_t size = node->survives ? node->size : 0;
+    const uint64_t size = jn_survives(node) ? node->size : 0;
     const jn_entry step = {
         .kind = JN_CHANGE, .flags = JN_UNTIMED, .node = node->id, .offset = size, .size = node->state.size};
     const uint64_t place = put(plan, step, NULL, 0);
@@ -499,18 +503,18 @@ static bool cut_back(jn_plan *plan, uint32_t index)
     }
     char *path = jn_node_path(plan, index);
     int failure =
-        path == NULL ? ENOMEM : files->cut_back(files->context, path, &node->state, node->survives ? size : JN_END);
+        path == NULL ? ENOMEM : files->cut_back(files->context, path, &node->state, jn_survives(node) ? size : JN_END);
 
     if (failure == EAGAIN) {
         failure = files->look(files->context, path, true, &node->state);
         return jn_end_step(plan, failure, "examine", path) && jn_leave_appended(plan, index);
     }
-    failure = failure == 0 && node->survives ? files->look(files->context, path, true, &node->state) : failure;
+    failure = failure == 0 && jn_survives(node) ? files->look(files->context, path, true, &node->state) : failure;
     if (failure == 0) {
         node->state.size = size; /* what others append from now on is not for the later steps to cut off */
         (void)put(plan, jn_entry_of(JN_CHANGE, JN_SETTLED, node->id, &node->state), NULL, place);
     }
-    if (failure == 0 && !node->survives) {
+    if (failure == 0 && !jn_survives(node)) {
         plan->slots[node->slot].occupant = 0;
         node->slot = node->state.mode = 0;
     }
@@ -525,8 +529,8 @@ static bool cut_back_all(jn_plan *plan)
     for (uint32_t i = 1; ok && i <= plan->node_count; i++) {
         const jn_node *node = &plan->nodes[i];
 
-        if (node->is_appended && !node->stays && !node->is_foreign &&
-            (!node->survives || (node->has_size && node->state.size > node->size))) {
+        if (node->sharing == JN_SHARING_APPENDED && !jn_is_foreign(node) &&
+            (!jn_survives(node) || (node->has_size && node->state.size > node->size))) {
             ok = cut_back(plan, i);
         }
     }
@@ -539,7 +543,7 @@ static bool record_ahead(jn_plan *plan)
     bool ok = true;
 
     for (uint32_t i = 1; ok && i <= plan->node_count; i++) {
-        ok = !plan->nodes[i].stays || sync_node(plan, i);
+        ok = !jn_stays(&plan->nodes[i]) || sync_node(plan, i);
     }
     return ok && (!jn_ahead_put(&plan->ahead, plan->log) || commit(plan, true));
 }

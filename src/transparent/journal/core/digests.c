@@ -89,7 +89,7 @@ static bool compare_doubtful(review *r, size_t i)
     const jn_entry *below = change_below(r, i);
     const jn_range range = jn_range_of(write);
     const jn_range tail = {jn_max(range.from, (range.to - 1) / JN_SECTOR * JN_SECTOR), range.to};
-    const bool is_first = below == NULL && r->node->survives && range.to <= r->node->size;
+    const bool is_first = below == NULL && jn_survives(r->node) && range.to <= r->node->size;
     const bool is_repeated = below != NULL && below != write && has(below, JN_DONE) && has(below, JN_DIGEST) &&
                              below->offset == write->offset && below->length == write->length &&
                              tail.from == range.from;
@@ -177,7 +177,7 @@ bool jn_review_rest(review *r, const char **why, bool *is_all_compared)
     bool differs = false;
     jn_range parts[2];
 
-    if (first == NULL || first->kind != JN_FILE || !has(first, JN_DIGEST) || r->is_shared || !node->survives ||
+    if (first == NULL || first->kind != JN_FILE || !has(first, JN_DIGEST) || r->is_shared || !jn_survives(node) ||
         (node->has_size && first->size != node->size)) {
         return true;
     }

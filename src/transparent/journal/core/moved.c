@@ -35,7 +35,7 @@ static bool is_found(const jn_plan *plan, uint32_t index)
 
 static bool take_for(jn_plan *plan, uint32_t index, jn_id id)
 {
-    plan->nodes[index].is_copy = true;
+    JN_RAISE(plan->nodes[index].match, JN_MATCH_COPY);
     return jn_add_adoption(plan, plan->nodes[index].id, id, JN_COPIED);
 }
 
@@ -94,15 +94,18 @@ bool jn_find_workdir(jn_plan *plan)
             return jn_no_memory(plan);
         }
         for (size_t k = 0; k < plan->name_count; k++) {
-            node->is_workdir |= strcmp(path, plan->names[k]) == 0;
-            node->is_above_workdir |= is_above(path, plan->names[k]);
+            if (strcmp(path, plan->names[k]) == 0) {
+                node->role = JN_ROLE_WORKDIR;
+            } else if (is_above(path, plan->names[k])) {
+                JN_RAISE(node->role, JN_ROLE_ABOVE_WORKDIR);
+            }
         }
         free(path);
     }
     for (uint32_t i = 1; ok && i <= plan->node_count; i++) {
         const jn_node *node = &plan->nodes[i];
 
-        ok = !node->is_workdir || node->root_item == 0 ||
+        ok = node->role != JN_ROLE_WORKDIR || node->root_item == 0 ||
              plan->reach(plan->context, &plan->items[node->root_item].entry) != JN_HERE || anchor(plan, i);
     }
     return ok;
@@ -199,7 +202,8 @@ static uint32_t add_duplicate(jn_plan *plan, jn_id id)
     const uint32_t index = jn_node_of(plan, id);
 
     if (index != 0) {
-        plan->nodes[index].is_born = plan->nodes[index].may_be_new = true;
+        plan->nodes[index].is_born = true;
+        plan->nodes[index].creation = JN_CREATION_OPEN;
     }
     return index;
 }
@@ -236,7 +240,7 @@ bool jn_has_lost_links(const jn_plan *plan, const jn_node *node)
     while (at != 0 && plan->items[at].entry.kind != JN_FILE) {
         at = plan->items[at].next;
     }
-    return at != 0 && node->survives && (node->is_modified || node->is_guarded) &&
+    return at != 0 && jn_survives(node) && (node->edit != JN_EDIT_NONE || node->is_guarded) &&
            plan->items[at].entry.mode > node->state.links + node->duplicates + node->is_kept;
 }
 
@@ -251,7 +255,7 @@ bool jn_recognise(jn_plan *plan, uint32_t at, const jn_state *state)
     if (state->mode == 0 || S_ISSOCK(state->mode) || jn_is_by_path(plan, &plan->nodes[slot->parent])) {
         return true;
     }
-    const bool is_on_way = slot->seen != 0 && plan->nodes[slot->seen].is_above_workdir && holder == 0;
+    const bool is_on_way = slot->seen != 0 && plan->nodes[slot->seen].role == JN_ROLE_ABOVE_WORKDIR && holder == 0;
 
     if (!(is_on_way || jn_is_in_copy(plan, &plan->nodes[slot->parent])) ||
         (is_found(plan, holder) && plan->nodes[holder].state.inode == state->inode)) {

@@ -64,7 +64,7 @@ bool jn_find_pieces(jn_plan *plan, jn_node *node, bool *is_whole)
     bool ok = true;
 
     find_size(plan, node);
-    for (uint32_t at = node->first_item; ok && at != 0 && node->survives; at = plan->items[at].next) {
+    for (uint32_t at = node->first_item; ok && at != 0 && jn_survives(node); at = plan->items[at].next) {
         const jn_item *item = &plan->items[at];
         const jn_source *source = &plan->sources[item->source];
         const jn_range range = {item->entry.offset, jn_min(item->entry.offset + item->entry.length, node->size)};

@@ -7,6 +7,7 @@
 #define CAIRN_JOURNAL_CORE_PLAN_H
 
 #include "transparent/journal/core/ahead.h"
+#include "transparent/journal/core/node.h"
 #include "transparent/journal/core/recorder.h"
 
 /* One file of the journal: a segment, with the entries of one rank after one cut, or an undo's
@@ -50,6 +51,7 @@ typedef struct jn_slot {
     uint32_t parent, next;
     uint32_t target, occupant; /* nodes: at the snapshot, and now */
     uint32_t seen;             /* the node of its oldest JN_SEEN */
+    uint32_t first_name;       /* its oldest JN_NAME */
     uint32_t creation;         /* its newest JN_NAME, if that creates a node */
     uint32_t left, arrived;    /* its newest JN_NAME entries with JN_BY_PATH */
     uint32_t last_item;        /* its newest JN_SEEN or JN_NAME */
@@ -63,60 +65,11 @@ typedef struct jn_slot {
     int64_t lost_until;        /* entries about it may be lost, of changes before this time */
 } jn_slot;
 
-/* Bytes to write back: a range of a JN_BYTES item. */
-typedef struct jn_piece {
-    jn_range range;
-    uint32_t item;
-} jn_piece;
-
 typedef enum jn_reach {
     JN_HERE,
     JN_ELSEWHERE, /* another process undoes it */
     JN_NOWHERE    /* it is on the disk of a host that takes no part */
 } jn_reach;
-
-typedef struct jn_node {
-    jn_id id;
-    uint64_t old_inode; /* if it has given up its id to a new node, and else 0 */
-    uint32_t first_item, last_item, first_slot;
-    uint32_t root_item; /* of its volume */
-    uint32_t hint;      /* a slot that has held it */
-    bool is_target;     /* a changed slot held it at the snapshot */
-    bool is_fixed;      /* a slot that the job has not changed held it */
-    bool is_kept, is_freed, is_born, is_nameless, is_guarded, is_contended, is_ambiguous;
-    bool is_described; /* by a JN_FILE, other than the guard of a link */
-    bool is_saved;     /* it has lost a name, and the journal has all to create it anew */
-    bool is_modified;  /* its contents or mode, by the job */
-    bool is_split;     /* it is a copy, and the modified original still has another name */
-    bool has_changed_slot, has_mode;
-    uint32_t mode;
-    const char *link_text; /* of a symbolic link */
-
-    /* Where it is now. */
-    jn_state state; /* `mode` is 0 if it was not found */
-    uint32_t slot;  /* if 0, `path` */
-    char *path;
-    uint32_t duplicates;               /* in a copy: its other names that have become files of their own */
-    uint32_t names;                    /* changed slots and links of the journal that hold it */
-    bool is_adopted;                   /* `force` has taken another inode under its name for it */
-    bool is_copy;                      /* a file of a copy is taken for it (moved.c) */
-    bool is_workdir, is_above_workdir; /* of a run that was moved */
-    bool may_be_new;                   /* its slot has a creation whose result is unknown */
-    int64_t lost_until;
-
-    /* What becomes of it. */
-    bool survives, is_foreign, is_assumed;
-    bool is_unclaimed;   /* it may not be the job's, so the driver saves it before jn_plan_apply */
-    jn_ranges unclaimed; /* the bytes to save, if it survives */
-    bool is_replaced;    /* it is gone, and left to its copy */
-    bool is_appended;    /* others may append to it at any time */
-    bool stays;          /* as it is, since others use it too */
-    bool has_size;
-    uint64_t size;
-    int64_t mtime;
-    jn_piece *pieces;
-    size_t piece_count, piece_capacity;
-} jn_node;
 
 typedef struct jn_fault {
     int error;       /* an errno, or 0 for a change that is not the job's */
@@ -232,7 +185,7 @@ const char *jn_read_piece(jn_plan *plan, const jn_piece *piece);
 bool jn_verify(jn_plan *plan, uint32_t node, const char **why);
 /* Follows that. Clears *why if others have only appended, and may let the file stay. */
 bool jn_review_appends(jn_plan *plan, uint32_t index, const char **why);
-/* Lets a file with `is_appended` stay after all. */
+/* Lets a file with JN_SHARING_APPENDED stay after all. */
 bool jn_leave_appended(jn_plan *plan, uint32_t index);
 /* Begins plan->ahead with what earlier undos have left. */
 bool jn_collect_ahead(jn_plan *plan);

@@ -226,21 +226,32 @@ static bool add_to_slot(jn_plan *plan, jn_item *item, uint32_t index, jn_table *
     if (entry->kind == JN_NAME && !slot->is_changed) {
         slot->is_changed = plan->nodes[parent].has_changed_slot = true;
         slot->target = index;
-        node->is_target = true;
+        slot->first_name = slot->last_item;
+        node->origin = JN_ORIGIN_TARGET;
         node->hint = item->slot;
     }
     if ((entry->flags & JN_CREATES) != 0) {
         slot->is_contended = slot->creating > 0 && (slot->is_contended || entry->kind == JN_NAME);
         slot->creating += entry->kind == JN_NAME ? 1 : -1;
-        node->is_contended |= slot->is_contended && (entry->flags & JN_RESIZE) != 0;
+        if (slot->is_contended && (entry->flags & JN_RESIZE) != 0) {
+            node->creation = JN_CREATION_CONTENDED;
+        }
     }
     if (entry->kind == JN_NAME && source->is_distant && jn_deadline(source) > slot->lost_until) {
         slot->lost_until = jn_deadline(source);
     }
     node->hint = node->hint != 0 ? node->hint : item->slot;
-    node->is_saved |= (entry->flags & JN_REMOVES) != 0;
-    node->is_freed |= (entry->flags & JN_FREES) != 0;
+    if ((entry->flags & JN_REMOVES) != 0 && !jn_is_freed(node)) {
+        node->removal = (entry->flags & JN_FREES) != 0 ? JN_REMOVAL_FREED : JN_REMOVAL_SAVED;
+    }
     return true;
+}
+
+static bool is_edit(const jn_entry *entry)
+{
+    const bool only_saves = (entry->flags & JN_REMOVES) != 0 && entry->replaced.to == 0;
+
+    return (entry->kind == JN_MODE || entry->kind == JN_CHANGE) && !only_saves;
 }
 
 /* `saved` has the newest JN_BYTES of each node and source, and what link_to_birth adds. */
@@ -265,18 +276,18 @@ static bool add_item(jn_plan *plan, uint32_t at, jn_table *saved)
     item->node = index;
     item->next = 0;
     item->saved = jn_table_get(saved, index, item->source);
-    node->is_modified |= (entry->kind == JN_MODE || entry->kind == JN_CHANGE) &&
-                         ((entry->flags & JN_REMOVES) == 0 || entry->replaced.to != 0) &&
-                         !plan->sources[item->source].is_undo;
+    if (is_edit(entry) && !plan->sources[item->source].is_undo) {
+        JN_RAISE(node->edit, JN_EDIT_MADE);
+    }
     node->is_born |= (entry->flags & JN_BORN) != 0;
     if (entry->kind == JN_MODE && !node->has_mode) {
         node->has_mode = true;
         node->mode = entry->mode & 07777;
-    } else if (entry->kind == JN_FILE) {
-        node->is_described |= (entry->flags & JN_LINKED) == 0;
-        node->is_nameless |= (entry->flags & JN_NAMELESS) != 0;
-        node->is_guarded |=
-            (entry->flags & (JN_GUARD | JN_LINKED)) == JN_GUARD && plan->sources[item->source].attempt == plan->attempt;
+    } else if (entry->kind == JN_FILE && (entry->flags & JN_LINKED) == 0) {
+        const jn_node_access access = (entry->flags & JN_NAMELESS) != 0 ? JN_ACCESS_NAMELESS : JN_ACCESS_NAMED;
+
+        JN_RAISE(node->access, access);
+        node->is_guarded |= (entry->flags & JN_GUARD) != 0 && plan->sources[item->source].attempt == plan->attempt;
     } else if (entry->kind == JN_BYTES) {
         node->link_text = item->text != NULL ? item->text : node->link_text;
         return jn_table_set(saved, index, item->source, at) || jn_no_memory(plan);
@@ -287,8 +298,10 @@ static bool add_item(jn_plan *plan, uint32_t at, jn_table *saved)
 /* From a slot that has held the node. Its creation there may be among the lost entries. */
 static void inherit(jn_node *node, const jn_slot *slot)
 {
-    node->is_fixed |= !slot->is_changed;
-    if (!node->is_target && slot->lost_until > node->lost_until) {
+    if (!slot->is_changed) {
+        JN_RAISE(node->origin, JN_ORIGIN_FIXED);
+    }
+    if (!jn_is_target(node) && slot->lost_until > node->lost_until) {
         node->lost_until = slot->lost_until;
     }
 }
@@ -302,9 +315,14 @@ static bool add_alias(jn_plan *plan, const jn_entry *entry)
         return true;
     }
     node->old_inode = 0;
-    node->is_split |= node->is_modified && (entry->flags & (JN_FREES | JN_ADOPTED)) == 0;
-    node->is_adopted |= (entry->flags & (JN_ADOPTED | JN_COPIED)) == JN_ADOPTED;
-    node->is_copy |= (entry->flags & JN_COPIED) != 0;
+    if (node->edit == JN_EDIT_MADE && (entry->flags & (JN_FREES | JN_ADOPTED)) == 0) {
+        node->edit = JN_EDIT_SPLIT;
+    }
+    if ((entry->flags & JN_COPIED) != 0) {
+        JN_RAISE(node->match, JN_MATCH_COPY);
+    } else if ((entry->flags & JN_ADOPTED) != 0) {
+        node->match = JN_MATCH_ADOPTED;
+    }
     return jn_swap_ids(plan, entry->node, entry->parent);
 }
 
@@ -415,7 +433,7 @@ bool jn_build_from_sources(jn_plan *plan)
     for (uint32_t i = 1; i <= plan->node_count; i++) {
         const jn_node *node = &plan->nodes[i];
 
-        is_reordered |= node->is_target && node->is_freed &&
+        is_reordered |= jn_is_target(node) && jn_is_freed(node) &&
                         (jn_volume_flags(plan, node) & (JN_REMOTE | JN_BY_PATH)) == JN_REMOTE &&
                         jn_reorder_reuse(plan, i);
     }

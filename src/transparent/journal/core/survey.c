@@ -30,13 +30,13 @@ char *jn_known_path(const jn_plan *plan, uint32_t index)
 {
     const jn_node *node = &plan->nodes[index];
 
-    return node->slot == 0 && node->is_target ? jn_slot_path(plan, node->hint) : jn_node_path(plan, index);
+    return node->slot == 0 && jn_is_target(node) ? jn_slot_path(plan, node->hint) : jn_node_path(plan, index);
 }
 
 static void blame(jn_plan *plan, uint32_t node, const char *why)
 {
-    if (!plan->nodes[node].is_foreign) {
-        plan->nodes[node].is_foreign = true;
+    if (!jn_is_foreign(&plan->nodes[node])) {
+        plan->nodes[node].verdict = JN_NODE_FOREIGN;
         report(plan, &plan->fault, node, why, jn_known_path(plan, node));
     }
 }
@@ -63,7 +63,7 @@ static void give_up(jn_plan *plan, uint32_t index, const char *why)
     if (!plan->force) {
         blame(plan, index, why);
     }
-    plan->nodes[index].is_foreign = true;
+    plan->nodes[index].verdict = JN_NODE_LOST;
     plan->lost.is_gone |= plan->lost.count == 0 && gone != 0;
     report(plan, &plan->lost, index, gone != 0 ? "is gone, and has files that must be rolled back" : why,
            jn_known_path(plan, gone != 0 ? gone : index));
@@ -77,11 +77,11 @@ static bool adopt(jn_plan *plan, uint32_t index, const jn_state *state)
     const jn_id id = jn_id_of(node->id, state);
     const uint32_t other = jn_table_get(&plan->by_id, id.volume, id.inode);
 
-    if (!plan->force || index == 0 || index == other || node->state.mode != 0 || node->is_freed ||
+    if (!plan->force || index == 0 || index == other || node->state.mode != 0 || jn_is_freed(node) ||
         id.volume != node->id.volume || S_ISLNK(state->mode) || plan->nodes[other].state.mode != 0) {
         return true;
     }
-    node->is_adopted = true;
+    node->match = JN_MATCH_ADOPTED;
     return jn_add_adoption(plan, node->id, id, 0);
 }
 
@@ -121,8 +121,15 @@ static bool supersede(jn_plan *plan, uint32_t at)
 
     free(path);
     if (is_superseded && slot->is_changed && slot->target != 0) {
-        plan->nodes[slot->target].is_target = false;
-        plan->nodes[slot->target].is_born = true;
+        jn_node *node = &plan->nodes[slot->target];
+
+        node->origin = JN_ORIGIN_NONE;
+        node->is_born = true;
+        for (uint32_t item = node->first_item; item != 0; item = plan->items[item].next) {
+            if (plan->items[item].slot != 0 && plan->slots[plan->items[item].slot].first_name == 0) {
+                node->origin = JN_ORIGIN_FIXED;
+            }
+        }
     }
     slot->is_changed &= !is_superseded;
     return is_superseded;
@@ -158,7 +165,7 @@ static bool locate_in(jn_plan *plan, uint32_t at)
     jn_slot *slot = &plan->slots[at];
     jn_state state = {0};
 
-    if (!slot->is_changed && slot->seen != 0 && plan->nodes[slot->seen].is_workdir) {
+    if (!slot->is_changed && slot->seen != 0 && plan->nodes[slot->seen].role == JN_ROLE_WORKDIR) {
         return true;
     }
     if (!look(plan, jn_slot_path(plan, at), &state) || !jn_recognise(plan, at, &state)) {
@@ -205,7 +212,9 @@ static bool locate_in(jn_plan *plan, uint32_t at)
     }
     node->names += slot->is_changed;
     node->is_born |= has_arrived(plan, slot, &state);
-    node->may_be_new |= slot->creating > 0;
+    if (slot->creating > 0) {
+        node->creation = JN_CREATION_OPEN;
+    }
     node->lost_until = jn_later(node->lost_until, slot->lost_until);
     if (slot->left != 0 || slot->arrived != 0) { /* the writers of a moved file are not known */
         node->lost_until = jn_later(node->lost_until, plan->any_lost_until);
@@ -214,7 +223,7 @@ static bool locate_in(jn_plan *plan, uint32_t at)
         node->state = state;
         node->slot = at;
     }
-    if (node->is_freed && !slot->is_changed) { /* a stranger has the inode of a node that is gone */
+    if (jn_is_freed(node) && !slot->is_changed) { /* a stranger has the inode of a node that is gone */
         blame(plan, slot->occupant, "was created by something other than the job");
     }
     return !S_ISDIR(state.mode) || enqueue(plan, slot->occupant);
@@ -304,7 +313,8 @@ static bool locate(jn_plan *plan)
 
 static bool can_recreate(const jn_node *node)
 {
-    return node->is_saved && node->has_mode && (jn_type(node->id) != S_IFLNK || node->link_text != NULL);
+    return node->removal != JN_REMOVAL_NONE && node->has_mode &&
+           (jn_type(node->id) != S_IFLNK || node->link_text != NULL);
 }
 
 /* Lists the nodes of the snapshot's tree in plan->order. It begins with the mount points, and with
@@ -317,21 +327,23 @@ static bool find_survivors(jn_plan *plan)
     for (uint32_t i = 1; ok && i <= plan->node_count; i++) {
         jn_node *node = &plan->nodes[i];
 
-        node->survives = node->state.mode != 0 && node->path != NULL &&
-                         (jn_type(node->id) == S_IFDIR || (node->is_nameless && !node->is_target));
-        ok = !node->survives || enqueue(plan, i);
+        const bool needs_no_slot =
+            jn_type(node->id) == S_IFDIR || (node->access == JN_ACCESS_NAMELESS && !jn_is_target(node));
+
+        node->fate = node->state.mode != 0 && node->path != NULL && needs_no_slot ? JN_FATE_SURVIVES : JN_FATE_GOES;
+        ok = !jn_survives(node) || enqueue(plan, i);
     }
     for (uint32_t i = 0; ok && i < plan->order_count; i++) {
         for (uint32_t at = plan->nodes[plan->order[i]].first_slot; ok && at != 0; at = plan->slots[at].next) {
             const uint32_t index = plan->slots[at].is_changed ? plan->slots[at].target : plan->slots[at].occupant;
             jn_node *node = &plan->nodes[index];
 
-            if (index != 0 && node->survives && jn_type(node->id) == S_IFDIR) { /* a directory has one name */
+            if (index != 0 && jn_survives(node) && jn_type(node->id) == S_IFDIR) { /* a directory has one name */
                 blame(plan, index, "was moved by something other than the job");
                 plan->slots[at].target = 0;
                 plan->slots[at].is_changed = true;
-            } else if (index != 0 && !node->survives && (node->state.mode != 0 || can_recreate(node))) {
-                node->survives = true;
+            } else if (index != 0 && !jn_survives(node) && (node->state.mode != 0 || can_recreate(node))) {
+                node->fate = JN_FATE_SURVIVES;
                 ok = enqueue(plan, index);
             }
         }
@@ -351,7 +363,7 @@ static bool leave_used_directories(jn_plan *plan)
         if (slot->is_changed || slot->occupant == 0 || !jn_may_stay(plan, slot->parent)) {
             continue;
         }
-        for (uint32_t index = slot->parent; !plan->nodes[index].survives;) {
+        for (uint32_t index = slot->parent; !jn_survives(&plan->nodes[index]);) {
             const uint32_t own = plan->nodes[index].slot;
 
             if (plan->slots[own].is_changed && !jn_leave_directory(plan, index)) {
@@ -370,14 +382,15 @@ static bool is_needed(const jn_plan *plan, const jn_node *node)
 {
     const bool is_shared = (jn_volume_flags(plan, node) & JN_PRIVATE) == 0;
 
-    return node->is_target || (node->is_fixed && (node->is_described || (node->has_changed_slot && is_shared)));
+    return jn_is_target(node) || (node->origin == JN_ORIGIN_FIXED &&
+                                  (node->access != JN_ACCESS_NONE || (node->has_changed_slot && is_shared)));
 }
 
 /* Whether the file was empty when the job first saw it, or has a name that the undo leaves. */
 static bool may_discard(const jn_node *node)
 {
     return node->is_born || (node->has_size ? node->size : node->state.size) == 0 ||
-           (node->may_be_new && node->state.size == 0) || node->state.links > node->names;
+           (jn_may_be_new(node) && node->state.size == 0) || node->state.links > node->names;
 }
 
 /* Why a node of the snapshot cannot be brought back, as far as its names and its size tell. */
@@ -388,28 +401,29 @@ static const char *find_loss(const jn_plan *plan, const jn_node *node, bool is_w
     if (node->is_ambiguous) {
         return "was removed, and the clocks of the hosts differ too much to tell its changes from a new file's";
     }
-    if (!node->survives && is_needed(plan, node)) {
+    if (!jn_survives(node) && is_needed(plan, node)) {
         return is_found        ? "was put there or moved by something other than the job"
                : node->is_kept ? LINK_CHANGED
                                : "was removed, moved or replaced by something other than the job";
     }
-    if (node->survives && (node->is_split || (!is_found && node->is_modified && !node->is_freed))) {
+    if (jn_survives(node) &&
+        (node->edit == JN_EDIT_SPLIT || (!is_found && node->edit != JN_EDIT_NONE && !jn_is_freed(node)))) {
         return "was changed and removed by the job, and has another hard link that the journal cannot find";
     }
-    return node->survives && !is_whole ? "was shortened or removed by something other than the job" : NULL;
+    return jn_survives(node) && !is_whole ? "was shortened or removed by something other than the job" : NULL;
 }
 
 /* A link of the journal may have outlived the directory of its file. */
 static bool leave_to_copy(jn_plan *plan, uint32_t index)
 {
     jn_node *node = &plan->nodes[index];
-    const bool is_gone = node->state.mode == 0 || (node->slot == 0 && !node->survives);
+    const bool is_gone = node->state.mode == 0 || (node->slot == 0 && !jn_survives(node));
 
-    node->is_replaced = is_gone && has_copy(plan, jn_known_path(plan, index));
-    if (node->is_replaced) {
-        node->survives = node->has_size = node->has_mode = node->has_changed_slot = node->is_guarded = false;
+    if (is_gone && has_copy(plan, jn_known_path(plan, index))) {
+        node->fate = JN_FATE_REPLACED;
+        node->has_size = node->has_mode = node->has_changed_slot = node->is_guarded = false;
     }
-    return node->is_replaced;
+    return node->fate == JN_FATE_REPLACED;
 }
 
 static bool check_node(jn_plan *plan, uint32_t index)
@@ -421,10 +435,10 @@ static bool check_node(jn_plan *plan, uint32_t index)
     bool is_whole = true;
 
     node->lost_until = jn_later(node->lost_until, plan->lost_until);
-    if (node->is_copy) {
+    if (node->match == JN_MATCH_COPY || (node->match == JN_MATCH_ADOPTED && plan->is_copy)) {
         jn_refine_time(plan, node);
     }
-    if (is_regular && (is_found || node->survives) && !jn_find_pieces(plan, node, &is_whole)) {
+    if (is_regular && (is_found || jn_survives(node)) && !jn_find_pieces(plan, node, &is_whole)) {
         return false;
     }
     const char *loss = find_loss(plan, node, is_whole);
@@ -432,17 +446,17 @@ static bool check_node(jn_plan *plan, uint32_t index)
     if (loss != NULL && leave_to_copy(plan, index)) {
         return true;
     }
-    if (loss == NULL && is_found && is_regular && (node->survives || node->slot != 0) &&
+    if (loss == NULL && is_found && is_regular && (jn_survives(node) || node->slot != 0) &&
         !(jn_verify(plan, index, &why) && jn_review_appends(plan, index, &why))) {
         return false;
     }
-    plan->slots[node->slot].may_be_shared |= node->is_appended;
-    if (node->stays) {
+    plan->slots[node->slot].may_be_shared |= jn_is_appended(node);
+    if (jn_stays(node)) {
         return true;
     }
     const bool is_unexplained =
-        is_found && !node->survives && node->slot != 0 && !node->is_appended &&
-        ((node->first_item == 0 && !node->may_be_new && !node->is_born) || (is_regular && !may_discard(node)));
+        is_found && !jn_survives(node) && node->slot != 0 && !jn_is_appended(node) &&
+        ((node->first_item == 0 && !jn_may_be_new(node) && !node->is_born) || (is_regular && !may_discard(node)));
 
     const int64_t first_time =
         node->has_size ? node->mtime : node->state.mtime; /* other ranks may have written since */
@@ -450,18 +464,19 @@ static bool check_node(jn_plan *plan, uint32_t index)
     if (why == NULL && is_unexplained && first_time > node->lost_until) {
         why = "was created or replaced by something other than the job";
     }
-    if (why == NULL && node->is_assumed && jn_is_in_copy(plan, node)) { /* the user may have edited it */
+    if (why == NULL && jn_is_assumed(node) && jn_is_in_copy(plan, node)) { /* the user may have edited it */
         why = "is no exact copy of what the job left";
     }
     if (why == NULL && is_found && jn_is_in_copy(plan, node) && jn_has_lost_links(plan, node)) {
         why = "had another hard link, which the copy lacks (rsync keeps them with -H)";
     }
-    if (node->is_adopted && is_regular && (loss != NULL || why != NULL || node->is_assumed)) {
+    if (node->match == JN_MATCH_ADOPTED && is_regular &&
+        (loss != NULL || why != NULL || node->verdict != JN_NODE_OWN)) {
         node->has_size = node->has_mode = node->is_guarded = false; /* it is the user's file */
         loss = "was replaced by a file with other contents or another time";
-    } else if (why != NULL && node->survives && node->is_kept && node->slot == 0) {
+    } else if (why != NULL && jn_survives(node) && node->is_kept && node->slot == 0) {
         loss = LINK_CHANGED;
-    } else if (why == NULL && node->is_adopted && is_regular) {
+    } else if (why == NULL && node->match == JN_MATCH_ADOPTED && is_regular) {
         why = "was replaced by a copy";
     }
     if (loss != NULL) {
@@ -490,7 +505,7 @@ static bool check_name(void *argument, const char *name)
     }
     char *directory = jn_node_path(plan, list->directory);
 
-    plan->nodes[list->directory].is_foreign = true;
+    JN_RAISE(plan->nodes[list->directory].verdict, JN_NODE_FOREIGN);
     report(plan, &plan->fault, list->directory, "is not the job's, and lies in a directory that the job has created",
            directory == NULL ? NULL : jn_join(directory, name));
     free(directory);
@@ -504,9 +519,9 @@ static bool check_directory(jn_plan *plan, uint32_t index)
     const jn_node *node = &plan->nodes[index];
     const jn_slot *slot = &plan->slots[node->slot];
     const bool is_reused =
-        node->is_freed && slot->creation != 0 && plan->items[slot->creation].node == index && slot->target != index;
+        jn_is_freed(node) && slot->creation != 0 && plan->items[slot->creation].node == index && slot->target != index;
 
-    if (!S_ISDIR(node->state.mode) || (node->survives && !is_reused) || node->names == 0) {
+    if (!S_ISDIR(node->state.mode) || (jn_survives(node) && !is_reused) || node->names == 0) {
         return true;
     }
     char *path = jn_node_path(plan, index);
@@ -533,7 +548,7 @@ static bool find_unclaimed(jn_plan *plan)
             return false;
         }
         if (node->is_unclaimed) {
-            report(plan, node->is_foreign ? &plan->forced : &plan->assumed, i, "is not as the journal last saw it",
+            report(plan, jn_is_foreign(node) ? &plan->forced : &plan->assumed, i, "is not as the journal last saw it",
                    jn_known_path(plan, i));
         }
     }
@@ -561,8 +576,8 @@ bool jn_plan_check(jn_plan *plan)
         const jn_reach reach = reach_of(plan, node);
 
         ok = reach == JN_ELSEWHERE || check_node(plan, i);
-        if (ok && reach == JN_NOWHERE && !node->is_foreign && !node->is_replaced && !node->is_fixed &&
-            !node->is_freed && node->hint != 0) {
+        if (ok && reach == JN_NOWHERE && !jn_is_foreign(node) && node->fate != JN_FATE_REPLACED &&
+            node->origin != JN_ORIGIN_FIXED && !jn_is_freed(node) && node->hint != 0) {
             report(plan, &plan->skipped, i, "stays", jn_node_path(plan, i));
         }
     }

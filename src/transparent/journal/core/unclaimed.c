@@ -131,32 +131,32 @@ static bool inquire(inquiry *q)
     jn_node *node = q->node;
 
     /* After a loss, jn_verify may have neither a time nor a finished write that shows a change. */
-    if (!node->is_assumed && !node->is_foreign) {
+    if (node->verdict == JN_NODE_OWN) {
         if (!explain(q, true) || !add_overwritten(q)) {
             return false;
         }
         if (node->unclaimed.count == 0) {
             return true;
         }
-        node->is_assumed = true;
+        node->verdict = JN_NODE_ASSUMED;
     }
     if (!explain(q, false) || !add_overwritten(q) ||
-        !add_unexplained(q, (jn_range){node->survives ? node->size : 0, JN_END}, NULL)) {
+        !add_unexplained(q, (jn_range){jn_survives(node) ? node->size : 0, JN_END}, NULL)) {
         return false;
     }
     node->is_unclaimed = node->unclaimed.count > 0;
 
     /* What has the inode of a file that the job has removed is another file, and is kept whole. */
-    return !node->is_unclaimed || !node->is_freed || jn_ranges_add(&node->unclaimed, (jn_range){0, node->state.size}) ||
-           jn_no_memory(q->plan);
+    return !node->is_unclaimed || !jn_is_freed(node) ||
+           jn_ranges_add(&node->unclaimed, (jn_range){0, node->state.size}) || jn_no_memory(q->plan);
 }
 
 bool jn_find_unclaimed(jn_plan *plan, uint32_t index)
 {
     jn_node *node = &plan->nodes[index];
-    const bool is_removed = !node->survives && !node->is_foreign && plan->slots[node->slot].is_changed;
-    const bool is_rewritten = node->survives && node->has_size && !node->is_adopted;
-    const bool may_differ = node->is_assumed || node->is_foreign || has_lost_writer(plan, node);
+    const bool is_removed = !jn_survives(node) && !jn_is_foreign(node) && plan->slots[node->slot].is_changed;
+    const bool is_rewritten = jn_survives(node) && node->has_size && node->match != JN_MATCH_ADOPTED;
+    const bool may_differ = jn_is_assumed(node) || jn_is_foreign(node) || has_lost_writer(plan, node);
 
     node->is_unclaimed &= is_removed && (S_ISREG(node->state.mode) || S_ISLNK(node->state.mode));
     if (node->is_unclaimed || !S_ISREG(node->state.mode) || !(is_removed || is_rewritten) || !may_differ) {

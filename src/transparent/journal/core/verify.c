@@ -38,7 +38,7 @@ static void add_writer(review *r, const jn_entry *entry, const jn_source *source
 static bool collect(review *r)
 {
     const jn_plan *plan = r->plan;
-    const bool has_guards = r->node->survives || !jn_is_by_path(plan, r->node);
+    const bool has_guards = jn_survives(r->node) || !jn_is_by_path(plan, r->node);
     const uint32_t late = !has_guards && plan->slots[r->node->slot].creation == 0 ? JN_CREATES : 0;
 
     for (uint32_t at = r->node->first_item; at != 0; at = plan->items[at].next) {
@@ -52,7 +52,7 @@ static bool collect(review *r)
         const jn_entry *entry = &plan->items[at].entry;
         const bool is_own =
             has(entry, JN_LINKED)
-                ? !r->has_rank && r->undo == NULL && r->node->survives
+                ? !r->has_rank && r->undo == NULL && jn_survives(r->node)
                 : !r->has_rank || (!r->is_shared && plan->sources[plan->items[at].source].rank == r->rank);
 
         if ((announces_change(entry) && !has(entry, late)) ||
@@ -156,7 +156,7 @@ static bool review_writers(review *r, bool is_chain)
     jn_table seen = {0};
     uint64_t appends = 0;
     uint64_t era = 0; /* of the last change; calls of earlier launches have returned */
-    bool all_settled = !r->node->may_be_new;
+    bool all_settled = !jn_may_be_new(r->node);
     bool has_size = false;
     bool has_time = false;
     bool ok = true;
@@ -187,7 +187,7 @@ static bool review_writers(review *r, bool is_chain)
             all_settled && !r->is_remote ? !has_time : state->mtime > r->deadline && !(r->flags & JN_UNTIMED);
     }
     const bool is_ordered = (r->flags & (JN_APPEND | JN_MIXED | JN_FREES | JN_RESIZE | JN_MAPPED)) == 0 &&
-                            !r->node->is_contended && !r->node->may_be_new;
+                            r->node->creation == JN_CREATION_CLEAR;
 
     return ok && (!is_ordered || jn_review_disjoint(r));
 }
@@ -260,22 +260,22 @@ bool jn_verify(jn_plan *plan, uint32_t index, const char **why)
         review_undo(&r);
     } else if (ok && r.count > 0) {
         is_chain =
-            !r.has_rank || (!r.is_shared && (r.flags & JN_OVERLAPPED) == 0 && !node->is_contended && !node->may_be_new);
+            !r.has_rank || (!r.is_shared && (r.flags & JN_OVERLAPPED) == 0 && node->creation == JN_CREATION_CLEAR);
 
         ok = review_writers(&r, is_chain) && (!is_chain || review_chain(&r));
-        is_all_compared = is_chain && !node->survives && r.verified == node->state.size;
+        is_all_compared = is_chain && !jn_survives(node) && r.verified == node->state.size;
     }
     ok = ok && jn_review_rest(&r, why, &is_all_compared);
 
     /* A new time alone is no change if every byte is as the job left it. */
     const char *found = r.why != NULL ? r.why : r.has_other_time && !is_all_compared ? MODIFIED : NULL;
-    const bool is_empty_new = (node->may_be_new || node->is_freed) && node->state.size == 0;
+    const bool is_empty_new = (jn_may_be_new(node) || jn_is_freed(node)) && node->state.size == 0;
 
     ok = ok && (found == NULL || !r.has_rank || r.count == 0 || r.undo != NULL || review_lag(&r, is_chain, &is_behind));
     const bool is_lost = is_behind || node->state.mtime <= r.open_until ||
                          (node->state.mtime <= r.lost_until && (!r.is_too_long || (r.flags & JN_MIXED) != 0));
 
-    plan->nodes[index].is_assumed = found != NULL && !is_empty_new && is_lost;
+    jn_set_assumed(&plan->nodes[index], found != NULL && !is_empty_new && is_lost);
     *why = *why != NULL || is_empty_new || is_lost ? *why : found;
     free(r.items);
     free(r.path);

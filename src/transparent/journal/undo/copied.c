@@ -118,7 +118,7 @@ static char *find_outside(const jn_undo *u)
                          : NULL;
 
         if (path != NULL && !jn_is_in_workdir(u->journal, path) &&
-            (!jn_is_temporary(u->journal, path) || (node->survives && !plan->has_copy(plan->context, path)))) {
+            (!jn_is_temporary(u->journal, path) || (jn_survives(node) && !plan->has_copy(plan->context, path)))) {
             return path;
         }
         free(path);

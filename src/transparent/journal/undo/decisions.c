@@ -44,9 +44,9 @@ static void describe_occupant(file_lines *lines, uint32_t at)
     const uint32_t index = plan->slots[at].occupant;
     const char *fate = "removing it: the job has created it after the snapshot";
 
-    if (plan->nodes[index].survives) {
+    if (jn_survives(&plan->nodes[index])) {
         fate = "removing this name: the file got it after the snapshot";
-    } else if (plan->nodes[index].is_foreign) {
+    } else if (jn_is_foreign(&plan->nodes[index])) {
         fate = "renaming it to NAME.cairn-aside-*: it is in the way, and is not the job's";
     } else if (jn_may_stay(plan, index)) {
         fate = "removing it unless others use it: the job has created this directory after the snapshot";
@@ -120,7 +120,7 @@ void jn_debug_plan(const jn_undo *u)
         if (is_wrong && slot->occupant != 0) {
             describe_occupant(&lines, at);
         }
-        if (is_wrong && slot->target != 0 && plan->nodes[slot->target].survives) {
+        if (is_wrong && slot->target != 0 && jn_survives(&plan->nodes[slot->target])) {
             describe_target(&lines, at);
         }
     }
@@ -135,7 +135,7 @@ void jn_debug_kept(const jn_undo *u)
     file_lines lines = {.plan = &u->plan};
 
     for (uint32_t i = 1; CAIRN_DEBUG_IS_ON(DEBUG_JOURNAL) && i <= u->plan.node_count; i++) {
-        if (u->plan.nodes[i].stays) {
+        if (jn_stays(&u->plan.nodes[i])) {
             add_line(&lines, jn_known_path(&u->plan, i), "it is kept as it is: others use it too");
         }
     }
@@ -150,7 +150,7 @@ void jn_debug_refused(const jn_undo *u)
         return;
     }
     for (uint32_t i = 1; i <= u->plan.node_count; i++) {
-        if (u->plan.nodes[i].is_foreign) {
+        if (jn_is_foreign(&u->plan.nodes[i])) {
             add_line(&lines, jn_known_path(&u->plan, i), "the rollback is refused: a change of it is not the job's");
         }
     }

@@ -74,7 +74,7 @@ static void warn_of_mappings(const jn_undo *u)
     for (uint32_t i = 1; u->mapped.count > 0 && i <= u->plan.node_count; i++) {
         const jn_node *node = &u->plan.nodes[i];
         const uint32_t source = jn_table_get(&u->mapped, node->id.volume, node->id.inode);
-        char *path = source != 0 && node->survives && (jn_volume_flags(&u->plan, node) & JN_REMOTE) != 0
+        char *path = source != 0 && jn_survives(node) && (jn_volume_flags(&u->plan, node) & JN_REMOTE) != 0
                          ? jn_node_path(&u->plan, i)
                          : NULL;
 

@@ -26,7 +26,7 @@ static void note_shortened(const jn_undo *u)
         const jn_node *node = &u->plan.nodes[i];
         char size[24] = "";
 
-        if (!node->survives || !node->has_size || node->state.size <= node->size) {
+        if (!jn_survives(node) || !node->has_size || node->state.size <= node->size) {
             continue;
         }
         (void)cairn_path_format(path, NULL, CAIRN_SHORTENED_FORMAT, sharing->dir, sharing->claimer.part,

@@ -122,7 +122,7 @@ static int keep_node(const jn_plan *plan, const jn_node *node, const char *from,
     if (S_ISLNK(node->state.mode)) {
         return copy_link(files, from, to);
     }
-    if (node->survives) {
+    if (jn_survives(node)) {
         return copy_file(plan, node, &node->unclaimed, from, to);
     }
     return !jn_is_by_path(plan, node) && files->link(files->context, from, to) == 0
@@ -134,7 +134,7 @@ static int keep_node(const jn_plan *plan, const jn_node *node, const char *from,
  * taken. */
 static cairn_status make_place(const jn_node *node, char to[static CAIRN_PATH_BYTES], cairn_error *error)
 {
-    const jn_range *first = node->survives ? node->unclaimed.items : NULL;
+    const jn_range *first = jn_survives(node) ? node->unclaimed.items : NULL;
     char parent[CAIRN_PATH_BYTES];
     struct stat about;
 
