@@ -139,14 +139,17 @@ static cairn_status check_change(void *context, const char *path, cairn_error *e
     return cairn_inputs_check_write(((companion *)context)->inputs, path, error);
 }
 
-static void before_change(void *context, const char *path, bool exists)
+static void before_change(void *context, const char *path, cairn_change_kind kind, uint64_t end)
 {
-    cairn_inputs_note_write(((companion *)context)->inputs, path, exists);
-}
+    const companion *const c = context;
 
-static void before_append(void *context, const char *path)
-{
-    cairn_inputs_note_append(((companion *)context)->inputs, path);
+    (void)end;
+    if (kind != CAIRN_CHANGE_LINKS) {
+        cairn_inputs_note_write(c->inputs, path, kind != CAIRN_CHANGE_CREATES);
+    }
+    if (kind == CAIRN_CHANGE_APPENDS) {
+        cairn_inputs_note_append(c->inputs, path);
+    }
 }
 
 /* The supervisor and the batch system append to a script's log, so it cannot roll back. */
@@ -214,7 +217,6 @@ static cairn_status open_parts(companion *c, cairn_error *error)
         .before_read = before_read,
         .check_change = check_change,
         .before_change = before_change,
-        .before_append = before_append,
         .before_watch = cairn_descriptors_note_watch,
         .is_input = is_input,
         .part_dir = c->is_script || step != 0 ? c->process->dir : NULL,

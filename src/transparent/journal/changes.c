@@ -57,13 +57,24 @@ static bool may_note(jn_request *request, const char *path)
     return is_active(request);
 }
 
-static void announce(const jn_request *request, const char *path, bool exists)
+static void announce(const jn_request *request, const char *path, cairn_change_kind kind, uint64_t end)
 {
     const cairn_journal_options *options = &request->journal->options;
 
     if (options->before_change != NULL && path != NULL) {
-        options->before_change(options->context, path, exists);
+        options->before_change(options->context, path, kind, end);
     }
+}
+
+static void announce_rename(const jn_request *request, const jn_place *from, const jn_place *to, bool exchanges)
+{
+    if (S_ISDIR(from->state.mode) || (exchanges && S_ISDIR(to->state.mode))) {
+        announce(request, from->path, CAIRN_CHANGE_MOVES_TREE, 0);
+        announce(request, to->path, CAIRN_CHANGE_MOVES_TREE, 0);
+        return;
+    }
+    announce(request, from->path, exchanges ? CAIRN_CHANGE_WRITES : CAIRN_CHANGE_REMOVES, 0);
+    announce(request, to->path, to->state.mode != 0 ? CAIRN_CHANGE_WRITES : CAIRN_CHANGE_CREATES, 0);
 }
 
 static bool is_refused(const cairn_journal *journal, const char *path, cairn_error *error)
@@ -231,10 +242,8 @@ static void note_change(jn_request *request, jn_target *target, jn_entry change,
         return;
     }
     if ((change.flags & JN_UNTIMED) == 0) {
-        announce(request, path, true);
-        if ((change.flags & JN_APPEND) != 0 && journal->options.before_append != NULL && path != NULL) {
-            journal->options.before_append(journal->options.context, path);
-        }
+        announce(request, path, (change.flags & JN_APPEND) != 0 ? CAIRN_CHANGE_APPENDS : CAIRN_CHANGE_WRITES,
+                 target->state.size + change.length);
     }
     jn_track_change(journal, target->path, named, change.flags);
     /* Other calls may just have been found to have returned. The time is needed only after a
@@ -456,7 +465,7 @@ void jn_create_place(jn_request *request, const jn_place *place, jn_creation cre
             request->failure = jn_confirm_create(recorder, place->path, &running.creation);
         }
         if (request->failure != ESTALE) {
-            announce(request, place->path, false);
+            announce(request, place->path, CAIRN_CHANGE_CREATES, 0);
             running.is_temporary = jn_track(request->journal, place->path,
                                             JN_USAGE_CHANGES | (creation.truncates ? JN_USAGE_REWRITES : 0));
         }
@@ -516,7 +525,7 @@ void jn_remove_place(jn_request *request, const jn_place *place)
     if (place->state.mode != 0 && place->link[0] == '\0' && is_named(request, place) &&
         claims(request, place->path, JN_CLAIM_WRITE) && may_note(request, place->path) &&
         may_change(request, place->path, CAIRN_PATH_REMOVE)) {
-        announce(request, S_ISDIR(place->state.mode) ? NULL : place->path, true); /* that fails unless it is empty */
+        announce(request, S_ISDIR(place->state.mode) ? NULL : place->path, CAIRN_CHANGE_REMOVES, 0);
         jn_count_names(request->journal, &place->state, false);
         (void)jn_track(request->journal, place->path, JN_USAGE_REMOVES);
         request->failure = jn_note_remove(&request->journal->recorder, SPOT(place));
@@ -552,8 +561,7 @@ void jn_rename_place(jn_request *request, const jn_place *from, const jn_place *
                claims(request, from->path, JN_CLAIM_WRITE) && claims(request, to->path, JN_CLAIM_WRITE) &&
                may_note(request, from->path) && may_rename(request, from, to) &&
                ((flags & RENAME_EXCHANGE) == 0 || may_rename(request, to, from))) {
-        announce(request, from->path, true);
-        announce(request, to->path, to->state.mode != 0);
+        announce_rename(request, from, to, (flags & RENAME_EXCHANGE) != 0);
         (void)jn_track(request->journal, from->path,
                        (flags & RENAME_EXCHANGE) != 0 ? JN_USAGE_MOVES_IN : JN_USAGE_REMOVES);
         (void)jn_track(request->journal, to->path, JN_USAGE_MOVES_IN);
@@ -577,7 +585,8 @@ void jn_link_place(jn_request *request, const jn_place *from, const jn_place *to
         jn_state state = from->state;
 
         if (from->path != NULL || jn_succeeds(request, jn_look_through(from->link, true, &state))) {
-            announce(request, to->path, false);
+            announce(request, from->path, CAIRN_CHANGE_LINKS, 0);
+            announce(request, to->path, CAIRN_CHANGE_CREATES, 0);
             (void)jn_track(request->journal, to->path, JN_USAGE_CHANGES);
             jn_count_names(request->journal, &state, true);
             if (state.links == 0) { /* it may have been mapped unseen */

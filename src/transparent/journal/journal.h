@@ -24,6 +24,16 @@ typedef struct cairn_journal_position {
     uint64_t generation; /* the number of calls of cairn_journal_undo before it */
 } cairn_journal_position;
 
+/* What a call is about to do to a path. */
+typedef enum cairn_change_kind {
+    CAIRN_CHANGE_CREATES,   /* nothing is there yet */
+    CAIRN_CHANGE_WRITES,    /* the file is written, or is replaced by another */
+    CAIRN_CHANGE_APPENDS,   /* it is written with O_APPEND */
+    CAIRN_CHANGE_REMOVES,   /* it is removed, or moved away */
+    CAIRN_CHANGE_LINKS,     /* it gets a further name */
+    CAIRN_CHANGE_MOVES_TREE /* a directory is moved from or to this path */
+} cairn_change_kind;
+
 /* The strings are copied. */
 typedef struct cairn_journal_options {
     const char *directory; /* of this run's journal; all hosts can reach it */
@@ -52,11 +62,10 @@ typedef struct cairn_journal_options {
     /* Decides on any change of this real path but an append. A failure ends the program before the
      * change. It may be NULL, and must not call the journal. */
     cairn_status (*check_change)(void *context, const char *path, cairn_error *error);
-    /* Precedes a call that creates, writes, moves or removes what has this real path. It may be NULL,
+    /* Precedes a call that changes what has this real path; of a series of writes, at least the
+     * first after each cut. An append ends at `end`, or later if others append too. It may be NULL,
      * and must not call the journal. */
-    void (*before_change)(void *context, const char *path, bool exists);
-    /* Follows that if the call is a write with O_APPEND. */
-    void (*before_append)(void *context, const char *path);
+    void (*before_change)(void *context, const char *path, cairn_change_kind kind, uint64_t end);
     /* Precedes inotify_add_watch with the real path, and inotify_rm_watch with NULL. It may be
      * NULL. */
     void (*before_watch)(const char *path, uint32_t mask);
