@@ -34,7 +34,7 @@
 #include <cairn/status.h>
 #include <stdatomic.h>
 
-#define JN_VERSION 2
+#define JN_VERSION 3
 #define JN_MAGIC   "CAIRNJNL"
 
 /* A writer looks for its fence if it has not for this many seconds. An undo waits a little
