@@ -166,7 +166,8 @@ bool jn_repeat_append(jn_request *request, jn_target *target, const char *path, 
 
     node->flags = 0; /* the program has found the file there, and does not create it again */
     if (node->cursor == 0 && node->misses == 0 && node->bytes.count > 0) {
-        files->uncache(files->context, target->access, (jn_range){node->bytes.items[0].from, target->state.size});
+        files->uncache(files->context, target->access,
+                       (jn_range){jn_ranges_hull(&node->bytes).from, target->state.size});
     }
     const jn_repeat repeat = all != NULL && buffer != NULL ? jn_ahead_match(node, files, &append) : (jn_repeat){0};
 
@@ -294,14 +295,13 @@ bool jn_refuse_truncation(jn_request *request, const jn_place *place)
 
 static void warn_of_node(const cairn_journal *journal, const jn_ahead_node *node)
 {
-    const jn_range *ranges = node->bytes.items;
     char text[600];
     uint64_t bytes = 0;
     jn_state state = {0};
 
     (void)jn_look(node->path, &state);
-    for (size_t i = 0; i < node->bytes.count && ranges[i].from < state.size; i++) {
-        bytes += ranges[i].to - ranges[i].from;
+    for (jn_range range = {0}; jn_ranges_next(&node->bytes, range.to, &range) && range.from < state.size;) {
+        bytes += range.to - range.from;
     }
     if (node->flags == JN_CREATES && S_ISDIR(state.mode)) {
         (void)snprintf(text, sizeof text,
@@ -313,7 +313,7 @@ static void warn_of_node(const cairn_journal *journal, const jn_ahead_node *node
                        "%.300s has %" PRIu64 " bytes, the first at offset %" PRIu64 ", that the job has not appended "
                        "again after a rollback; they stay, since others may append to that file too. If those lines "
                        "came out differently, they are doubled; if the job has skipped their work, that is missing",
-                       node->path, bytes, ranges[0].from);
+                       node->path, bytes, jn_ranges_hull(&node->bytes).from);
     } else {
         return;
     }

@@ -12,6 +12,7 @@
  *              only if its time fits; it has the file saved first
  *   kept       a user's byte that goes after a loss, or by force, is saved first
  *   abandoned  a snapshot counts as lost exactly if an undo has gone back behind it
+ *   invariant  no plan violates one of core/invariants.c, whatever the user has done
  *   record     every call can be recorded
  *   format     every entry is one that the reader accepts
  *   flags      and has a row in the table of docs/internals/journal.md
@@ -204,6 +205,16 @@ void plan_load(jn_plan *plan, uint64_t attempt)
     }
 }
 
+static bool check(jn_plan *plan)
+{
+    const bool is_possible = jn_plan_check(plan);
+
+    if (plan->fault.invariant != 0) {
+        fail("invariant", "%u, %s: %s", plan->fault.invariant, plan->fault.why, plan->fault.path);
+    }
+    return is_possible;
+}
+
 static bool is_ambiguous(const jn_plan *plan)
 {
     for (uint32_t i = 1; i <= plan->node_count; i++) {
@@ -240,7 +251,7 @@ static bool undo(uint32_t index)
     clock = 0;
     plan_load(&plan, goal->attempt);
     job_begin(generation, goal->attempt);
-    bool is_done = jn_plan_check(&plan);
+    bool is_done = check(&plan);
     if (is_done) {
         the.totals->unclaimed += plan.assumed.count;
         const jn_source about = {
@@ -327,7 +338,7 @@ static bool damage_link(const snapshot *goal)
     jn_plan plan;
 
     plan_load(&plan, goal->attempt);
-    for (uint32_t i = jn_plan_check(&plan) ? plan.node_count : 0; i > 0 && !is_damaged; i--) {
+    for (uint32_t i = check(&plan) ? plan.node_count : 0; i > 0 && !is_damaged; i--) {
         const jn_node *kept = &plan.nodes[i];
 
         is_damaged = kept->is_kept && jn_survives(kept) && kept->slot == 0 && kept->edit == JN_EDIT_NONE &&
@@ -357,7 +368,7 @@ static void try_foreign(const snapshot *goal, bool is_quiet)
     if (is_changed) {
         changed = the.fs;
         plan_load(&plan, goal->attempt);
-        const bool is_missed = (jn_plan_check(&plan) && !stays(&plan, inode)) || plan.fault.error != 0;
+        const bool is_missed = (check(&plan) && !stays(&plan, inode)) || plan.fault.error != 0;
 
         /* NOLINTNEXTLINE(bugprone-suspicious-memory-comparison): a copy has the same padding */
         if (is_missed || memcmp(&changed, &the.fs, sizeof changed) != 0) {
@@ -393,7 +404,7 @@ static void try_stranger(const snapshot *goal, bool is_late)
     fs_write(inode, 0, "a file that the user needs, and that is longer", FILE_BYTES - 1);
     the.fs.nodes[inode].now.mtime = is_old ? 1 : the.now;
     plan_load(&plan, goal->attempt);
-    for (uint32_t at = jn_plan_check(&plan) ? plan.slot_count : 0; at > 0; at--) {
+    for (uint32_t at = check(&plan) ? plan.slot_count : 0; at > 0; at--) {
         const jn_slot *slot = &plan.slots[at];
         const jn_node *found = &plan.nodes[slot->occupant];
 
@@ -449,7 +460,7 @@ static void try_keeping(const snapshot *goal)
     fs_write(inode, offset, "!", 1);
     plan_load(&plan, goal->attempt);
     plan.force = one_in(2);
-    for (uint32_t i = jn_plan_check(&plan) ? plan.node_count : 0; i > 0; i--) {
+    for (uint32_t i = check(&plan) ? plan.node_count : 0; i > 0; i--) {
         const jn_node *file = &plan.nodes[i];
         const bool is_kept =
             file->is_unclaimed &&

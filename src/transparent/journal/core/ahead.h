@@ -19,12 +19,14 @@ typedef struct jn_ahead_node {
     uint32_t misses; /* appends since then */
     jn_range line;   /* the repeated pieces of a line that has not ended */
     bool is_reported, was_seen;
+    uint32_t older_of_rank, older_of_any; /* the nodes that it has displaced in `newest` */
 } jn_ahead_node;
 
 /* All zeros is an empty list. */
 typedef struct jn_ahead {
     jn_ahead_node *items;
     size_t count, capacity;
+    jn_table newest; /* by the hash of a path, and a rank or JN_ANY_RANK: an index, plus 1 */
 } jn_ahead;
 
 #define JN_ANY_RANK UINT32_MAX

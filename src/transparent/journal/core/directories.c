@@ -4,17 +4,7 @@
 
 #include <stdlib.h>
 
-/* If such a directory stayed, the repeated rename would put the job's into it. */
-static bool was_renamed(const jn_plan *plan, const jn_node *node)
-{
-    for (uint32_t at = node->first_item; at != 0; at = plan->items[at].next) {
-        if (plan->items[at].entry.kind == JN_NAME && (plan->items[at].entry.flags & JN_REMOVES) == 0) {
-            return true;
-        }
-    }
-    return false;
-}
-
+/* If a renamed directory stayed, the repeated rename would put the job's into it. */
 bool jn_may_stay(const jn_plan *plan, uint32_t index)
 {
     const jn_node *node = &plan->nodes[index];
@@ -26,7 +16,7 @@ bool jn_may_stay(const jn_plan *plan, uint32_t index)
         const jn_slot *slot = &plan->slots[node->slot];
 
         if (node->slot == 0 || jn_is_target(node) || jn_is_foreign(node) || slot->target != 0 || slot->is_aside ||
-            was_renamed(plan, node)) {
+            node->rename != 0) {
             return false;
         }
     }

@@ -72,6 +72,25 @@ typedef enum jn_node_sharing {
     JN_SHARING_STAYS     /* they do, so the undo leaves it as it is */
 } jn_node_sharing;
 
+/* In what a node differs from its entries. */
+typedef enum jn_aspect {
+    JN_ASPECT_NONE,
+    JN_ASPECT_INODE, /* under its name; 0 is no node */
+    JN_ASPECT_SIZE,
+    JN_ASPECT_TIME,
+    JN_ASPECT_DIGEST, /* of the bytes that the entry covers */
+    JN_ASPECT_LINKS,
+    JN_ASPECT_NAMES,  /* a directory has one without an entry */
+    JN_ASPECT_HISTORY /* the job itself has found it changed */
+} jn_aspect;
+
+/* The grounds of a verdict, for messages. No decision depends on them. */
+typedef struct jn_evidence {
+    jn_aspect aspect;
+    uint32_t item; /* that says what is expected */
+    uint64_t expected, found;
+} jn_evidence;
+
 /* Bytes to write back: a range of a JN_BYTES item. */
 typedef struct jn_piece {
     jn_range range;
@@ -85,6 +104,7 @@ typedef struct jn_node {
     uint32_t first_item, last_item, first_slot;
     uint32_t root_item; /* of its volume */
     uint32_t hint;      /* a slot that has held it */
+    uint32_t rename;    /* a JN_NAME that has moved it */
     jn_node_origin origin;
     jn_node_creation creation;
     jn_node_removal removal;
@@ -108,6 +128,8 @@ typedef struct jn_node {
     /* What the check has decided. */
     jn_node_fate fate;
     jn_node_verdict verdict;
+    const char *why; /* it is foreign */
+    jn_evidence evidence;
     jn_node_sharing sharing;
     bool is_unclaimed;   /* it may not be the job's, so the driver saves it before jn_plan_apply */
     jn_ranges unclaimed; /* the bytes to save, if it survives */

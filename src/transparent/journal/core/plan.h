@@ -31,13 +31,20 @@ jn_use jn_use_of(const jn_source *source, uint64_t attempt, const jn_source *und
 /* Whether a later undo has gone back behind this snapshot, whose files are thus lost. */
 bool jn_is_abandoned(uint64_t generation, uint64_t attempt, const jn_source *undos, size_t count);
 
+typedef enum jn_reach {
+    JN_HERE,
+    JN_ELSEWHERE, /* another process undoes it */
+    JN_NOWHERE    /* it is on the disk of a host that takes no part */
+} jn_reach;
+
 typedef struct jn_item {
     jn_entry entry;
     uint64_t place; /* in its source */
     char *text;     /* the name or path of its payload */
     uint32_t source;
-    uint32_t next;  /* the next item of its node; indexes of items, slots and nodes begin at 1 */
-    uint32_t saved; /* the newest JN_BYTES of this node and source before it */
+    uint32_t next;    /* the next item of its node; indexes of items, slots and nodes begin at 1 */
+    uint32_t partner; /* of a JN_NAME in a moved run: an item about the node that arrives (moved.c) */
+    jn_reach reach;   /* of a JN_ROOT */
     uint32_t slot;
     uint32_t node;     /* of its entry; for a JN_NAME that creates, the one that has resulted */
     uint32_t birth;    /* the JN_NAME by which the node seems to have been created in this slot */
@@ -63,22 +70,21 @@ typedef struct jn_slot {
     bool may_be_shared;        /* other jobs may append to its file, or make its directory again */
     bool is_aside;             /* this undo has made it, to move a node out of the way */
     int64_t lost_until;        /* entries about it may be lost, of changes before this time */
+    uint64_t found;            /* the inode that has this name, for messages */
 } jn_slot;
 
-typedef enum jn_reach {
-    JN_HERE,
-    JN_ELSEWHERE, /* another process undoes it */
-    JN_NOWHERE    /* it is on the disk of a host that takes no part */
-} jn_reach;
-
 typedef struct jn_fault {
-    int error;       /* an errno, or 0 for a change that is not the job's */
-    const char *why; /* what was tried, or what is wrong; NULL if there is no fault */
-    char *path;      /* may be NULL */
-    uint32_t source; /* for JN_NOWHERE: one that the missing host wrote, plus 1 */
-    bool is_gone;    /* the path is that of a directory, which is no longer there */
-    size_t count;    /* of paths; only the first is described */
+    int error;          /* an errno, or 0 for a change that is not the job's */
+    const char *why;    /* what was tried, or what is wrong; NULL if there is no fault */
+    char *path;         /* may be NULL */
+    uint32_t source;    /* for JN_NOWHERE: one that the missing host wrote, plus 1 */
+    bool is_gone;       /* the path is that of a directory, which is no longer there */
+    size_t count;       /* of paths; only the first is described */
+    uint32_t node;      /* whose evidence belongs to the path, or 0 */
+    uint32_t invariant; /* the number of the one that the plan violates (invariants.c), or 0 */
 } jn_fault;
+
+typedef enum jn_phase { JN_LOADING, JN_LOCATING, JN_CHECKING, JN_CHECKED, JN_APPLYING } jn_phase;
 
 /* Set the fields of the first group, and leave the others zero. */
 typedef struct jn_plan {
@@ -104,15 +110,19 @@ typedef struct jn_plan {
     /* Whether another job is known to write to this file, or to work in this directory. May be
      * NULL. */
     bool (*is_shared)(void *context, const char *path);
+    /* Is told how much of a phase is done, from 0 to 1. May be NULL. */
+    void (*progress)(void *context, jn_phase phase, double fraction);
 
-    jn_fault fault;      /* why a call has failed */
-    jn_fault lost;       /* foreign changes that not even `force` rolls back */
-    jn_fault skipped;    /* files that the job has created on hosts that take no part */
-    jn_fault assumed;    /* nodes with `is_unclaimed` that a lost host or dropped writes explain */
-    jn_fault forced;     /* the other ones, which `force` rolls back */
-    jn_fault doubtful;   /* files that stay, and in which lines of the job may be doubled */
-    jn_ahead ahead;      /* complete after jn_plan_apply, which writes it to the log */
-    jn_entry *adoptions; /* JN_ALIAS entries, for the log */
+    jn_phase phase;
+    uint64_t steps, steps_done; /* of that phase */
+    jn_fault fault;             /* why a call has failed */
+    jn_fault lost;              /* foreign changes that not even `force` rolls back */
+    jn_fault skipped;           /* files that the job has created on hosts that take no part */
+    jn_fault assumed;           /* nodes with `is_unclaimed` that a lost host or dropped writes explain */
+    jn_fault forced;            /* the other ones, which `force` rolls back */
+    jn_fault doubtful;          /* files that stay, and in which lines of the job may be doubled */
+    jn_ahead ahead;             /* complete after jn_plan_apply, which writes it to the log */
+    jn_entry *adoptions;        /* JN_ALIAS entries, for the log */
     size_t adoption_count, adoption_capacity;
     jn_item *items;
     jn_slot *slots;
@@ -138,21 +148,30 @@ bool jn_plan_apply(jn_plan *plan, const jn_log *log);
  * segments. */
 bool jn_plan_guard(jn_plan *plan, jn_recorder *recorder);
 void jn_plan_free(jn_plan *plan);
+/* Returns NULL if there is no such invariant. They are numbered from 1. */
+const char *jn_invariant_text(uint32_t number);
 
 /* Between the files of the undo. */
 bool jn_build_from_sources(jn_plan *plan);
+bool jn_check_invariants(jn_plan *plan);
+void jn_begin_phase(jn_plan *plan, jn_phase phase, uint64_t steps);
+void jn_count_step(jn_plan *plan);
+jn_reach jn_reach_of(const jn_plan *plan, const jn_node *node);
+/* Calls `step` for each node until it fails. */
+bool jn_each_node(jn_plan *plan, bool (*step)(jn_plan *plan, uint32_t index));
 /* Returns whether stamps have changed, so that the history must be built again. */
 bool jn_reorder_reuse(jn_plan *plan, uint32_t index);
 /* Gives the node with the id `from` another, and notes that for the log. */
 bool jn_add_adoption(jn_plan *plan, jn_id from, jn_id to, uint32_t flags);
 /* When the roots have their paths: finds the nodes that are the working directory. */
 bool jn_find_workdir(jn_plan *plan);
+bool jn_find_partners(jn_plan *plan);
 bool jn_is_in_copy(const jn_plan *plan, const jn_node *node);
 /* In a copy: give the id of what a slot, or a link of the journal, holds to the node that it is. */
 bool jn_recognise(jn_plan *plan, uint32_t slot, const jn_state *state);
 bool jn_recognise_kept(jn_plan *plan, uint32_t index, const jn_state *state);
 /* Whether the job writes to a file that had further names, which the copy has separated from it. */
-bool jn_has_lost_links(const jn_plan *plan, const jn_node *node);
+bool jn_has_lost_links(const jn_plan *plan, jn_node *node);
 /* Gives a copy's time the fraction of a second that it has lost. */
 void jn_refine_time(const jn_plan *plan, jn_node *node);
 uint32_t jn_node_of(jn_plan *plan, jn_id id);
@@ -181,7 +200,7 @@ bool jn_find_pieces(jn_plan *plan, jn_node *node, bool *is_whole);
 /* Returns the bytes of a piece, in plan->payload, or NULL. Of a hole it has only the first
  * JN_PAYLOAD_BYTES. */
 const char *jn_read_piece(jn_plan *plan, const jn_piece *piece);
-/* Sets *why if a regular file holds something that the job has not put there. */
+/* Sets *why and the evidence if a regular file holds something that the job has not put there. */
 bool jn_verify(jn_plan *plan, uint32_t node, const char **why);
 /* Follows that. Clears *why if others have only appended, and may let the file stay. */
 bool jn_review_appends(jn_plan *plan, uint32_t index, const char **why);

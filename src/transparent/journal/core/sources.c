@@ -49,6 +49,31 @@ bool jn_no_memory(jn_plan *plan)
     return jn_fail(plan, ENOMEM, "plan the undo", NULL);
 }
 
+void jn_begin_phase(jn_plan *plan, jn_phase phase, uint64_t steps)
+{
+    plan->phase = phase;
+    plan->steps = steps;
+    plan->steps_done = 0;
+}
+
+void jn_count_step(jn_plan *plan)
+{
+    if (plan->progress != NULL && plan->steps_done < plan->steps) {
+        plan->steps_done++;
+        plan->progress(plan->context, plan->phase, (double)plan->steps_done / (double)plan->steps);
+    }
+}
+
+bool jn_each_node(jn_plan *plan, bool (*step)(jn_plan *plan, uint32_t index))
+{
+    for (uint32_t index = 1; index <= plan->node_count; index++) {
+        if (!step(plan, index)) {
+            return false;
+        }
+    }
+    return true;
+}
+
 int64_t jn_deadline(const jn_source *source)
 {
     return (int64_t)jn_min(source->mtime > 0 ? (uint64_t)source->mtime : 0, JN_END / 2) + JN_LEASE + JN_SLACK;
@@ -71,6 +96,7 @@ bool jn_plan_add(jn_plan *plan, uint32_t source, const jn_entry *entry, const ch
         }
         memcpy(text, payload, entry->payload_bytes);
     }
+    plan->items[0] = (jn_item){0};
     plan->items[++plan->item_count] = (jn_item){.entry = *entry,
                                                 .place = place,
                                                 .text = text,
@@ -86,8 +112,10 @@ uint32_t jn_node_of(jn_plan *plan, jn_id id)
     if (found != 0) {
         return found;
     }
-    if (!CAIRN_RESERVE(plan->nodes, plan->node_capacity, (size_t)plan->node_count + 2) ||
-        !jn_table_set(&plan->by_id, id.volume, id.inode, plan->node_count + 1)) {
+    if (!CAIRN_RESERVE(plan->nodes, plan->node_capacity, (size_t)plan->node_count + 2)) {
+        return jn_no_memory(plan);
+    }
+    if (!jn_table_set(&plan->by_id, id.volume, id.inode, plan->node_count + 1)) {
         return jn_no_memory(plan);
     }
     plan->nodes[++plan->node_count] =
@@ -106,8 +134,10 @@ uint32_t jn_slot_of(jn_plan *plan, uint32_t parent, const char *name, bool adds)
     if (found != 0 || !adds) {
         return found;
     }
-    if (!CAIRN_RESERVE(plan->slots, plan->slot_capacity, (size_t)plan->slot_count + 2) ||
-        !jn_table_set(&plan->by_name, key, parent, plan->slot_count + 1)) {
+    if (!CAIRN_RESERVE(plan->slots, plan->slot_capacity, (size_t)plan->slot_count + 2)) {
+        return jn_no_memory(plan);
+    }
+    if (!jn_table_set(&plan->by_name, key, parent, plan->slot_count + 1)) {
         return jn_no_memory(plan);
     }
     plan->slots[++plan->slot_count] = (jn_slot){.name = name, .parent = parent, .next = plan->nodes[parent].first_slot};
@@ -128,9 +158,10 @@ bool jn_swap_ids(jn_plan *plan, jn_id a, jn_id b)
     if (second != 0) {
         plan->nodes[second].id = a;
     }
-    return (jn_table_set(&plan->by_id, a.volume, a.inode, second) &&
-            jn_table_set(&plan->by_id, b.volume, b.inode, first)) ||
-           jn_no_memory(plan);
+    if (!jn_table_set(&plan->by_id, a.volume, a.inode, second)) {
+        return jn_no_memory(plan);
+    }
+    return jn_table_set(&plan->by_id, b.volume, b.inode, first) || jn_no_memory(plan);
 }
 
 uint32_t jn_volume_flags(const jn_plan *plan, const jn_node *node)
@@ -138,26 +169,50 @@ uint32_t jn_volume_flags(const jn_plan *plan, const jn_node *node)
     return node->root_item == 0 ? 0 : plan->items[node->root_item].entry.flags;
 }
 
+jn_reach jn_reach_of(const jn_plan *plan, const jn_node *node)
+{
+    return node->root_item == 0 ? JN_ELSEWHERE : plan->items[node->root_item].reach;
+}
+
+/* The slot that has the last name of a node's path, or NULL. */
+static const jn_slot *slot_above(const jn_plan *plan, uint32_t index)
+{
+    const jn_node *node = &plan->nodes[index];
+    const uint32_t at = node->slot != 0 || node->path != NULL ? node->slot : node->hint;
+
+    return at != 0 ? &plan->slots[at] : NULL;
+}
+
 char *jn_node_path(const jn_plan *plan, uint32_t node)
 {
-    char *path = jn_copy("");
+    uint32_t top = node;
+    uint32_t depth = 0;
+    size_t end = 0;
 
-    /* The slots of nodes that were not found may form a cycle. */
-    for (uint32_t depth = 0; path != NULL; depth++) {
-        const jn_node *at = &plan->nodes[node];
-        const uint32_t slot = at->slot != 0 || at->path != NULL ? at->slot : at->hint;
-        const bool is_top = slot == 0 || depth > plan->node_count;
-        const char *part = !is_top ? plan->slots[slot].name : at->path != NULL ? at->path : "?";
-        char *longer = depth == 0 ? jn_copy(part) : jn_join(part, path);
-
-        free(path);
-        path = longer;
-        if (is_top) {
-            break;
-        }
-        node = plan->slots[slot].parent;
+    /* The slots of nodes that were not found may form a cycle, which Brent's method detects. */
+    for (uint32_t mark = UINT32_MAX; slot_above(plan, top) != NULL && top != mark; depth++) {
+        mark = (depth & (depth + 1)) == 0 ? top : mark;
+        end += 1 + strlen(slot_above(plan, top)->name);
+        top = slot_above(plan, top)->parent;
     }
-    return path;
+    const char *start = plan->nodes[top].path != NULL ? plan->nodes[top].path : "?";
+
+    end += depth > 0 && strcmp(start, "/") == 0 ? 0 : strlen(start);
+    char *path = calloc(1, end + 1);
+
+    if (path == NULL) {
+        return NULL;
+    }
+    for (; depth > 0; depth--) {
+        const jn_slot *slot = slot_above(plan, node);
+        const size_t length = strlen(slot->name);
+
+        end -= 1 + length;
+        path[end] = '/';
+        memcpy(path + end + 1, slot->name, length);
+        node = slot->parent;
+    }
+    return memcpy(path, start, end);
 }
 
 char *jn_slot_path(const jn_plan *plan, uint32_t slot)
@@ -254,15 +309,15 @@ static bool is_edit(const jn_entry *entry)
     return (entry->kind == JN_MODE || entry->kind == JN_CHANGE) && !only_saves;
 }
 
-/* `saved` has the newest JN_BYTES of each node and source, and what link_to_birth adds. */
-static bool add_item(jn_plan *plan, uint32_t at, jn_table *saved)
+/* `births` is the table of link_to_birth. */
+static bool add_item(jn_plan *plan, uint32_t at, jn_table *births)
 {
     jn_item *item = &plan->items[at];
     const jn_entry *entry = &item->entry;
     const uint32_t index = entry->node.volume == 0 ? 0 : jn_node_of(plan, entry->node);
 
     if ((index == 0 && entry->node.volume != 0) ||
-        ((entry->kind == JN_SEEN || entry->kind == JN_NAME) && !add_to_slot(plan, item, index, saved))) {
+        ((entry->kind == JN_SEEN || entry->kind == JN_NAME) && !add_to_slot(plan, item, index, births))) {
         return false;
     }
     plan->nodes[item->slot != 0 ? plan->slots[item->slot].parent : index].is_ambiguous |= item->is_ambiguous;
@@ -275,7 +330,9 @@ static bool add_item(jn_plan *plan, uint32_t at, jn_table *saved)
     node->last_item = at;
     item->node = index;
     item->next = 0;
-    item->saved = jn_table_get(saved, index, item->source);
+    if (entry->kind == JN_NAME && (entry->flags & JN_REMOVES) == 0) {
+        node->rename = at;
+    }
     if (is_edit(entry) && !plan->sources[item->source].is_undo) {
         JN_RAISE(node->edit, JN_EDIT_MADE);
     }
@@ -290,7 +347,6 @@ static bool add_item(jn_plan *plan, uint32_t at, jn_table *saved)
         node->is_guarded |= (entry->flags & JN_GUARD) != 0 && plan->sources[item->source].attempt == plan->attempt;
     } else if (entry->kind == JN_BYTES) {
         node->link_text = item->text != NULL ? item->text : node->link_text;
-        return jn_table_set(saved, index, item->source, at) || jn_no_memory(plan);
     }
     return true;
 }
@@ -379,16 +435,34 @@ static bool add_root(jn_plan *plan, uint32_t at)
         return jn_fail(plan, EXDEV, "roll back files that were recorded both with and without inode numbers",
                        jn_copy(plan->items[at].text));
     }
+    const bool is_known = other != 0 && plan->items[other].entry.digest == entry->digest &&
+                          plan->items[other].entry.flags == entry->flags;
+
+    plan->items[at].reach = is_known ? plan->items[other].reach : plan->reach(plan->context, entry);
     return jn_table_set(&plan->by_volume, entry->node.volume >> 4, 0, at) || jn_no_memory(plan);
+}
+
+static bool add_in_order(jn_plan *plan, uint32_t at, bool is_ordered, jn_table *births)
+{
+    if (plan->items[at].entry.kind == JN_ALIAS) {
+        return add_alias(plan, &plan->items[at].entry);
+    }
+    if (is_ordered && !separate_reuse(plan, at)) {
+        return false;
+    }
+    if (!add_item(plan, at, births)) {
+        return false;
+    }
+    return retire(plan, at);
 }
 
 static bool build(jn_plan *plan)
 {
     const bool is_ordered = has_one_rank(plan);
-    jn_table saved = {0};
-    bool ok = (CAIRN_RESERVE_ZEROED(plan->nodes, plan->node_capacity, 1) &&
-               CAIRN_RESERVE_ZEROED(plan->slots, plan->slot_capacity, 1)) ||
-              jn_no_memory(plan);
+    jn_table births = {0};
+    const bool has_nodes = CAIRN_RESERVE_ZEROED(plan->nodes, plan->node_capacity, 1);
+    const bool has_slots = CAIRN_RESERVE_ZEROED(plan->slots, plan->slot_capacity, 1);
+    bool ok = (has_nodes && has_slots) || jn_no_memory(plan);
 
     if (plan->item_count > 0) {
         qsort(plan->items + 1, plan->item_count, sizeof *plan->items, oldest_first);
@@ -397,11 +471,7 @@ static bool build(jn_plan *plan)
         ok = plan->items[at].entry.kind != JN_ROOT || add_root(plan, at);
     }
     for (uint32_t at = 1; ok && at <= plan->item_count; at++) {
-        const jn_entry *entry = &plan->items[at].entry;
-
-        ok = entry->kind == JN_ALIAS
-                 ? add_alias(plan, entry)
-                 : (!is_ordered || separate_reuse(plan, at)) && add_item(plan, at, &saved) && retire(plan, at);
+        ok = add_in_order(plan, at, is_ordered, &births);
     }
     for (uint32_t i = 1; ok && i <= plan->node_count; i++) {
         for (uint32_t at = plan->nodes[i].first_item; at != 0; at = plan->items[at].next) {
@@ -410,7 +480,7 @@ static bool build(jn_plan *plan)
             }
         }
     }
-    free(saved.cells);
+    free(births.cells);
     return ok;
 }
 
@@ -418,7 +488,8 @@ static bool build_again(jn_plan *plan)
 {
     free(plan->by_id.cells);
     free(plan->by_name.cells);
-    plan->by_id = plan->by_name = (jn_table){0};
+    free(plan->by_volume.cells);
+    plan->by_id = plan->by_name = plan->by_volume = (jn_table){0};
     plan->node_count = plan->slot_count = 0;
     return build(plan);
 }
@@ -457,11 +528,18 @@ static bool is_current(const jn_plan *plan, const jn_source *source)
 
 bool jn_collect_ahead(jn_plan *plan)
 {
+    uint32_t source = UINT32_MAX;
+    bool counts = false;
+
     for (uint32_t at = 1; at <= plan->item_count; at++) {
         const jn_item *item = &plan->items[at];
         const jn_entry *entry = &item->entry;
 
-        if (entry->kind == JN_AHEAD && is_current(plan, &plan->sources[item->source]) &&
+        if (entry->kind == JN_AHEAD && item->source != source) {
+            source = item->source;
+            counts = is_current(plan, &plan->sources[source]);
+        }
+        if (entry->kind == JN_AHEAD && counts &&
             !jn_ahead_add(&plan->ahead, item->text, entry->mode, entry->flags, jn_range_of(entry))) {
             return jn_no_memory(plan);
         }

@@ -7,19 +7,38 @@
 
 #define LINK_CHANGED "was removed by the job, and the journal's link to it was changed or removed"
 
-static jn_reach reach_of(const jn_plan *plan, const jn_node *node)
+/* The evidence against a node whose contents give none: the inode under its name. */
+static jn_evidence compare_name(const jn_plan *plan, const jn_node *node)
 {
-    return node->root_item == 0 ? JN_ELSEWHERE : plan->reach(plan->context, &plan->items[node->root_item].entry);
+    if (node->origin != JN_ORIGIN_NONE || node->slot == 0) {
+        const jn_slot *old = &plan->slots[node->hint];
+        const uint32_t item = node->last_item != 0 ? node->last_item : old->last_item;
+        const jn_entry *entry = &plan->items[node->first_item].entry;
+
+        return (jn_evidence){JN_ASPECT_INODE, item, entry->node.inode, old->found};
+    }
+    const jn_slot *slot = &plan->slots[node->slot];
+    const jn_entry *last = &plan->items[slot->last_item].entry;
+
+    return (jn_evidence){JN_ASPECT_INODE, slot->last_item, last->kind == JN_NAME ? last->digest : last->node.inode,
+                         slot->found};
 }
 
 static void report(const jn_plan *plan, jn_fault *fault, uint32_t index, const char *why, char *path)
 {
-    const jn_node *node = &plan->nodes[index];
+    jn_node *node = &plan->nodes[index];
 
+    if (node->why == NULL) {
+        node->why = why;
+    }
+    if (node->evidence.aspect == JN_ASPECT_NONE) {
+        node->evidence = compare_name(plan, node);
+    }
     if (fault->count++ == 0) {
+        fault->node = index;
         fault->why = why;
         fault->path = path;
-        fault->source = reach_of(plan, node) == JN_NOWHERE ? plan->items[node->root_item].source + 1 : 0;
+        fault->source = jn_reach_of(plan, node) == JN_NOWHERE ? plan->items[node->root_item].source + 1 : 0;
     } else {
         free(path);
     }
@@ -58,13 +77,13 @@ static uint32_t gone_directory(const jn_plan *plan, uint32_t index)
 /* The node cannot be brought back as it was. Only a forced undo counts it apart from the others. */
 static void give_up(jn_plan *plan, uint32_t index, const char *why)
 {
-    const uint32_t gone = plan->nodes[index].state.mode == 0 ? gone_directory(plan, index) : 0;
+    const uint32_t gone = plan->lost.count == 0 && plan->nodes[index].state.mode == 0 ? gone_directory(plan, index) : 0;
 
     if (!plan->force) {
         blame(plan, index, why);
     }
     plan->nodes[index].verdict = JN_NODE_LOST;
-    plan->lost.is_gone |= plan->lost.count == 0 && gone != 0;
+    plan->lost.is_gone |= gone != 0;
     report(plan, &plan->lost, index, gone != 0 ? "is gone, and has files that must be rolled back" : why,
            jn_known_path(plan, gone != 0 ? gone : index));
 }
@@ -168,7 +187,10 @@ static bool locate_in(jn_plan *plan, uint32_t at)
     if (!slot->is_changed && slot->seen != 0 && plan->nodes[slot->seen].role == JN_ROLE_WORKDIR) {
         return true;
     }
-    if (!look(plan, jn_slot_path(plan, at), &state) || !jn_recognise(plan, at, &state)) {
+    if (!look(plan, jn_slot_path(plan, at), &state)) {
+        return false;
+    }
+    if (!jn_recognise(plan, at, &state)) {
         return false;
     }
     const jn_node *parent = &plan->nodes[slot->parent];
@@ -183,6 +205,7 @@ static bool locate_in(jn_plan *plan, uint32_t at)
         slot->is_changed = false;
         return true;
     }
+    slot->found = id.inode;
     slot->is_empty = state.mode == 0;
     slot->has_socket = S_ISSOCK(state.mode);
     if (state.mode == 0 || S_ISSOCK(state.mode)) {
@@ -240,8 +263,10 @@ static bool locate_kept(jn_plan *plan, const jn_item *item)
         name[i] = "0123456789abcdef"[(item->entry.node.inode >> (60 - (4 * i))) & 15];
     }
     node->is_kept = true;
-    if (!look(plan, jn_join(directory, name), &state) ||
-        !(jn_is_in_copy(plan, node) ? jn_recognise_kept : adopt)(plan, item->node, &state)) {
+    if (!look(plan, jn_join(directory, name), &state)) {
+        return false;
+    }
+    if (!(jn_is_in_copy(plan, node) ? jn_recognise_kept : adopt)(plan, item->node, &state)) {
         return false;
     }
     if (S_ISREG(state.mode) && state.inode == node->id.inode) {
@@ -264,7 +289,7 @@ static bool locate_root(jn_plan *plan, uint32_t index)
             continue;
         }
         node->path = jn_copy(plan->items[at].text);
-        if (reach_of(plan, node) == JN_HERE && !look(plan, jn_copy(plan->items[at].text), &node->state)) {
+        if (jn_reach_of(plan, node) == JN_HERE && !look(plan, jn_copy(plan->items[at].text), &node->state)) {
             return false;
         }
         node->state.mode = S_ISDIR(node->state.mode) ? node->state.mode : 0;
@@ -272,43 +297,57 @@ static bool locate_root(jn_plan *plan, uint32_t index)
     return true;
 }
 
-static bool locate(jn_plan *plan)
+static bool locate_roots(jn_plan *plan)
 {
-    bool ok = true;
+    jn_begin_phase(plan, JN_LOCATING, plan->slot_count);
+    return jn_each_node(plan, locate_root);
+}
 
-    for (uint32_t i = 1; ok && i <= plan->node_count; i++) {
-        ok = locate_root(plan, i);
-    }
-    ok = ok && jn_find_workdir(plan);
-    for (uint32_t i = 1; ok && i <= plan->node_count; i++) {
-        ok = plan->nodes[i].state.mode == 0 || enqueue(plan, i);
-    }
-    for (uint32_t i = 0; ok && i < plan->order_count; i++) {
-        for (uint32_t at = plan->nodes[plan->order[i]].first_slot; ok && at != 0; at = plan->slots[at].next) {
-            ok = locate_in(plan, at);
+/* Follows the slots down from the roots. */
+static bool locate_names(jn_plan *plan)
+{
+    for (uint32_t i = 1; i <= plan->node_count; i++) {
+        if (plan->nodes[i].state.mode != 0 && !enqueue(plan, i)) {
+            return false;
         }
     }
-    for (uint32_t at = 1; ok && at <= plan->slot_count; at++) {
+    for (uint32_t i = 0; i < plan->order_count; i++) {
+        for (uint32_t at = plan->nodes[plan->order[i]].first_slot; at != 0; at = plan->slots[at].next) {
+            if (!locate_in(plan, at)) {
+                return false;
+            }
+            jn_count_step(plan);
+        }
+    }
+    for (uint32_t at = 1; at <= plan->slot_count; at++) {
         const jn_node *parent = &plan->nodes[plan->slots[at].parent];
 
-        if (plan->slots[at].is_changed && parent->state.mode == 0 && reach_of(plan, parent) == JN_HERE) {
+        if (plan->slots[at].is_changed && parent->state.mode == 0 && jn_reach_of(plan, parent) == JN_HERE) {
             (void)supersede(plan, at);
         }
     }
-    for (uint32_t i = 1; ok && i <= plan->node_count; i++) {
-        jn_node *node = &plan->nodes[i];
+    return true;
+}
+
+static bool locate_links(jn_plan *plan)
+{
+    for (uint32_t i = 1; i <= plan->node_count; i++) {
+        const jn_node *node = &plan->nodes[i];
         uint32_t previous = UINT32_MAX;
 
-        for (uint32_t at = node->first_item; ok && at != 0; at = plan->items[at].next) {
-            const uint32_t source = plan->items[at].source;
+        for (uint32_t at = node->first_item; at != 0; at = plan->items[at].next) {
+            const jn_item *item = &plan->items[at];
 
-            if (plan->items[at].entry.kind == JN_KEPT && source != previous && reach_of(plan, node) == JN_HERE) {
-                ok = locate_kept(plan, &plan->items[at]);
-                previous = source;
+            if (item->entry.kind != JN_KEPT || item->source == previous || jn_reach_of(plan, node) != JN_HERE) {
+                continue;
             }
+            if (!locate_kept(plan, item)) {
+                return false;
+            }
+            previous = item->source;
         }
     }
-    return ok;
+    return true;
 }
 
 static bool can_recreate(const jn_node *node)
@@ -426,6 +465,29 @@ static bool leave_to_copy(jn_plan *plan, uint32_t index)
     return node->fate == JN_FATE_REPLACED;
 }
 
+static bool check_contents(jn_plan *plan, uint32_t index, const char **why)
+{
+    if (!jn_verify(plan, index, why)) {
+        return false;
+    }
+    return jn_review_appends(plan, index, why);
+}
+
+/* Whether the undo would remove the node, although nothing shows that the job has made it. */
+static bool lacks_explanation(const jn_node *node)
+{
+    if (node->state.mode == 0 || node->slot == 0) {
+        return false;
+    }
+    if (jn_survives(node) || jn_is_appended(node)) {
+        return false;
+    }
+    if (node->first_item == 0 && !jn_may_be_new(node) && !node->is_born) {
+        return true;
+    }
+    return jn_type(node->id) == S_IFREG && !may_discard(node);
+}
+
 static bool check_node(jn_plan *plan, uint32_t index)
 {
     jn_node *node = &plan->nodes[index];
@@ -446,18 +508,16 @@ static bool check_node(jn_plan *plan, uint32_t index)
     if (loss != NULL && leave_to_copy(plan, index)) {
         return true;
     }
-    if (loss == NULL && is_found && is_regular && (jn_survives(node) || node->slot != 0) &&
-        !(jn_verify(plan, index, &why) && jn_review_appends(plan, index, &why))) {
+    const bool has_contents = is_found && is_regular && (jn_survives(node) || node->slot != 0);
+
+    if (loss == NULL && has_contents && !check_contents(plan, index, &why)) {
         return false;
     }
     plan->slots[node->slot].may_be_shared |= jn_is_appended(node);
     if (jn_stays(node)) {
         return true;
     }
-    const bool is_unexplained =
-        is_found && !jn_survives(node) && node->slot != 0 && !jn_is_appended(node) &&
-        ((node->first_item == 0 && !jn_may_be_new(node) && !node->is_born) || (is_regular && !may_discard(node)));
-
+    const bool is_unexplained = lacks_explanation(node);
     const int64_t first_time =
         node->has_size ? node->mtime : node->state.mtime; /* other ranks may have written since */
 
@@ -503,9 +563,11 @@ static bool check_name(void *argument, const char *name)
     if (slot != 0 && plan->slots[slot].is_changed) {
         return true;
     }
+    jn_node *node = &plan->nodes[list->directory];
     char *directory = jn_node_path(plan, list->directory);
 
-    JN_RAISE(plan->nodes[list->directory].verdict, JN_NODE_FOREIGN);
+    JN_RAISE(node->verdict, JN_NODE_FOREIGN);
+    node->evidence = (jn_evidence){.aspect = JN_ASPECT_NAMES, .item = plan->slots[node->slot].last_item};
     report(plan, &plan->fault, list->directory, "is not the job's, and lies in a directory that the job has created",
            directory == NULL ? NULL : jn_join(directory, name));
     free(directory);
@@ -555,12 +617,32 @@ static bool find_unclaimed(jn_plan *plan)
     return true;
 }
 
-bool jn_plan_check(jn_plan *plan)
+static bool check_nodes(jn_plan *plan)
 {
-    plan->buffer = malloc(plan->sample);
-    plan->payload = malloc(JN_PAYLOAD_BYTES);
-    bool ok = (plan->buffer != NULL && plan->payload != NULL) || jn_no_memory(plan);
+    jn_begin_phase(plan, JN_CHECKING, plan->node_count);
+    for (uint32_t i = 1; i <= plan->node_count; i++) {
+        const jn_node *node = &plan->nodes[i];
+        const jn_reach reach = jn_reach_of(plan, node);
 
+        if (reach != JN_ELSEWHERE && !check_node(plan, i)) {
+            return false;
+        }
+        const bool is_left = node->origin != JN_ORIGIN_FIXED && !jn_is_freed(node) && node->hint != 0;
+        const bool is_decided = jn_is_foreign(node) || node->fate == JN_FATE_REPLACED;
+
+        if (reach == JN_NOWHERE && is_left && !is_decided) {
+            report(plan, &plan->skipped, i, "stays", jn_node_path(plan, i));
+        }
+        jn_count_step(plan);
+    }
+    if (!jn_each_node(plan, check_directory)) {
+        return false;
+    }
+    return plan->fault.count == 0 || plan->force;
+}
+
+static bool prepare(jn_plan *plan)
+{
     for (size_t i = 0; i < plan->source_count; i++) {
         const jn_source *source = &plan->sources[i];
 
@@ -569,20 +651,22 @@ bool jn_plan_check(jn_plan *plan)
         }
         plan->any_lost_until = jn_later(plan->any_lost_until, source->is_distant ? jn_deadline(source) : 0);
     }
-    ok = ok && jn_build_from_sources(plan) && jn_collect_ahead(plan) && locate(plan) && find_survivors(plan) &&
-         leave_used_directories(plan);
-    for (uint32_t i = 1; ok && i <= plan->node_count; i++) {
-        const jn_node *node = &plan->nodes[i];
-        const jn_reach reach = reach_of(plan, node);
+    plan->buffer = malloc(plan->sample);
+    plan->payload = malloc(JN_PAYLOAD_BYTES);
+    return (plan->buffer != NULL && plan->payload != NULL) || jn_no_memory(plan);
+}
 
-        ok = reach == JN_ELSEWHERE || check_node(plan, i);
-        if (ok && reach == JN_NOWHERE && !jn_is_foreign(node) && node->fate != JN_FATE_REPLACED &&
-            node->origin != JN_ORIGIN_FIXED && !jn_is_freed(node) && node->hint != 0) {
-            report(plan, &plan->skipped, i, "stays", jn_node_path(plan, i));
+bool jn_plan_check(jn_plan *plan)
+{
+    static bool (*const steps[])(jn_plan *) = {
+        prepare,      jn_build_from_sources, jn_collect_ahead, jn_find_partners,       locate_roots, jn_find_workdir,
+        locate_names, locate_links,          find_survivors,   leave_used_directories, check_nodes,  find_unclaimed};
+
+    for (size_t i = 0; i < CAIRN_COUNT_OF(steps); i++) {
+        if (!steps[i](plan)) {
+            return false;
         }
     }
-    for (uint32_t i = 1; ok && i <= plan->node_count; i++) {
-        ok = reach_of(plan, &plan->nodes[i]) == JN_ELSEWHERE || check_directory(plan, i);
-    }
-    return ok && (plan->fault.count == 0 || plan->force) && find_unclaimed(plan);
+    plan->phase = JN_CHECKED;
+    return jn_check_invariants(plan);
 }
