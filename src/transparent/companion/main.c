@@ -214,6 +214,7 @@ static cairn_status open_parts(companion *c, cairn_error *error)
         .warn = warn,
         .is_exempt = c->is_script ? is_log : NULL,
         .before_open = c->is_script ? before_open : NULL,
+        .watched = {cairn_streams_log(c->streams, 0), cairn_streams_log(c->streams, 1)},
         .before_read = before_read,
         .check_change = check_change,
         .before_change = before_change,

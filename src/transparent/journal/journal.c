@@ -71,6 +71,8 @@ static void retire_segment(cairn_journal *journal)
     jn_finish_calls(journal, true);
     jn_settle(recorder, true);
     jn_writer_gather(journal->writer, false);
+    journal->cost.bytes += journal->writer != NULL ? journal->writer->end : 0;
+    jn_report_cost(journal);
     jn_vouch_segment(journal);
     jn_list_unsynced(journal);
     jn_recorder_reset(recorder);

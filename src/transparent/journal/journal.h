@@ -57,7 +57,9 @@ typedef struct cairn_journal_options {
     /* Precedes an open by a script or a step, and may delay it. The path may be relative. It may be
      * NULL, and must not call the journal. */
     void (*before_open)(void *context, const char *path);
-    /* The same for an open for reading of anything but software, with an absolute path. */
+    /* Paths, or NULL, which stay valid. An open for reading of another base name may go unseen. */
+    const char *watched[2];
+    /* Precedes an open for reading of anything but software, with an absolute path. */
     void (*before_read)(void *context, const char *path);
     /* Decides on any change of this real path but an append. A failure ends the program before the
      * change. It may be NULL, and must not call the journal. */

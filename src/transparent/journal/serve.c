@@ -275,7 +275,10 @@ void *jn_serve(void *argument)
         }
         has_waiters = !journal->is_holding && review_held(journal, &next_review);
         if (events[0].revents != 0) {
+            const double began = cairn_monotonic();
+
             receive(journal, events[0].revents);
+            journal->cost.seconds += cairn_monotonic() - began;
             has_waiters |= journal->held_count > 0 && !journal->is_holding;
             pause = FIRST_PAUSE_MS;
         }

@@ -60,6 +60,7 @@ static cairn_status add_source(jn_sources *sources, jn_name name, const uint64_t
     for (size_t i = 0; i < boot_count; i++) {
         source->is_distant &= boots[i] != header->boot;
     }
+    source->is_distant |= jn_has_lost_grants(directory, name, header);
     name.kind = "kept";
     source->kept = jn_copy(jn_path(path, directory, name));
     sources->count++;

@@ -1,6 +1,7 @@
 /* The journal of a rank, for the files of this directory. A file calls only those above it:
  *
  *   moved.c     the working directory of a run that was moved
+ *   cost.c      reports how long the program has waited for the journal
  *   full.c      halts the journal when a full disk has cost the program a write
  *   running.c   the calls that have been resumed, until they are known to have returned
  *   tallies.c   lets the agents count writes that pass the filter
@@ -24,12 +25,13 @@
 #ifndef CAIRN_JOURNAL_STATE_H
 #define CAIRN_JOURNAL_STATE_H
 
+#include "foundation/rundir/journal_cost.h"
 #include "transparent/journal/claims/sharing.h"
 #include "transparent/journal/intercept/caller.h"
 #include "transparent/journal/intercept/channel.h"
 #include "transparent/journal/journal.h"
+#include "transparent/journal/store/grants.h"
 #include "transparent/journal/store/segment.h"
-#include "transparent/journal/store/tallies.h"
 #include "transparent/journal/temporary/temporary.h"
 
 #include <pthread.h>
@@ -83,21 +85,21 @@ typedef struct jn_arrival {
     int number;
 } jn_arrival;
 
-typedef struct jn_tally {
-    enum { JN_TALLY_FREE, JN_TALLY_OPEN, JN_TALLY_PENDING } use; /* the last: closed during a write */
+typedef struct jn_grant {
+    enum { JN_GRANT_FREE, JN_GRANT_OPEN, JN_GRANT_PENDING } use; /* the last: closed during a write */
     uint32_t file;
-    uint64_t seen; /* its end at the last look */
-} jn_tally;
+    uint64_t seen_from, seen_runs; /* its newest write at the last look */
+} jn_grant;
 
 /* Of the present segment. */
-typedef struct jn_tallies {
-    cairn_tallies *table; /* NULL until an agent asks for it */
-    jn_tally items[CAIRN_TALLIES];
+typedef struct jn_grants {
+    jn_grant_table table; /* is created when an agent asks for it */
+    jn_grant items[CAIRN_GRANTS];
     unsigned next;
     jn_arrival *arrivals;
     size_t arrival_count, arrival_capacity, arrivals_left; /* the last: by the last review */
     bool has_unlisted;
-} jn_tallies;
+} jn_grants;
 
 typedef struct jn_neighbours {
     char dir[CAIRN_PATH_BYTES];   /* DIR of the whole run, or "" */
@@ -162,8 +164,9 @@ struct cairn_journal {
     size_t held_count, held_capacity;
     jn_running *running;
     size_t running_count, running_capacity;
-    jn_tallies tallies;
-    char *data; /* JN_PAYLOAD_BYTES, for the digest of a write */
+    jn_grants grants;
+    cairn_journal_cost cost; /* since it was last reported */
+    char *data;              /* JN_PAYLOAD_BYTES, for the digest of a write */
 };
 
 /* A call that is being decoded. The functions that take it do nothing once it has failed or must
@@ -187,6 +190,9 @@ void jn_check_view(const cairn_journal *journal);
 /* cairn_journal_present_path in place. */
 void jn_use_present_path(const cairn_journal *journal, char path[static CAIRN_PATH_BYTES]);
 bool jn_is_in_workdir(const cairn_journal *journal, const char *path);
+
+/* cost.c: the caller holds `lock`. */
+void jn_report_cost(cairn_journal *journal);
 
 /* full.c: the caller holds `lock`. */
 void jn_check_short_write(cairn_journal *journal, const jn_known *file);

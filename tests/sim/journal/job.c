@@ -67,7 +67,8 @@ static void begin_segment(uint32_t id, uint64_t attempt)
     r->mapped = 0;
     r->segment =
         source_new((jn_source){.generation = generation, .attempt = attempt, .rank = id}, id % the.hosts, &r->clock);
-    r->recorder = (jn_recorder){.files = &model_files, .log = &r->segment->log, .limits = the.limits};
+    r->recorder = (jn_recorder){
+        .files = &model_files, .log = &r->segment->log, .limits = the.limits, .is_only_rank = the.ranks == 1};
 }
 
 void job_begin(uint64_t number, uint64_t attempt)
@@ -248,18 +249,23 @@ static void pick_kind_and_slot(rank *r)
     }
 }
 
-/* Another write where the tally ends. */
+/* Another write under the grant. */
 static bool pick_counted(rank *r)
 {
-    const tally *t = &r->tally;
+    tally *t = &r->tally;
     call *c = &r->call;
+    const bool appends = t->terms.kind == JN_GRANT_APPENDS;
+    const uint64_t size = the.fs.nodes[t->inode].now.size;
 
-    *c = (call){.kind = t->appends ? APPEND : WRITE, .nodes[0] = t->inode, .length = 1 + below(3), .is_counted = true};
-    c->offset = t->appends ? the.fs.nodes[t->inode].now.size : t->from + t->run.length;
+    *c = (call){.kind = appends ? APPEND : WRITE, .nodes[0] = t->inode, .length = 1 + below(3), .is_counted = true};
+    if (!tally_pick(t, c->length, size)) {
+        return false;
+    }
+    c->offset = appends ? size : t->next;
     for (size_t i = 0; i < c->length; i++) {
         c->data[i] = (char)('a' + below(26));
     }
-    return jn_max(c->offset, t->run.length) < FILE_BYTES - (6 * RANKS_MAX);
+    return jn_max(c->offset, t->next) < FILE_BYTES - (6 * RANKS_MAX);
 }
 
 static bool pick_call(rank *r)

@@ -4,6 +4,7 @@
 
 #include "../chance.h"
 #include "../seeds.h"
+#include "transparent/journal/core/grants.h"
 #include "transparent/journal/core/plan.h"
 
 #define NODES_MAX   96
@@ -146,16 +147,19 @@ void source_remove(source *s);
 
 /* runs.c */
 typedef struct tally {
-    bool is_open, appends;
+    bool is_open;
     uint32_t inode; /* 0: the program writes no more */
     uint32_t file;
-    uint64_t from;
-    jn_run run;
-    char data[FILE_BYTES];
+    jn_terms terms;
+    jn_granted granted;
+    uint64_t next;         /* the offset of the next write */
+    char data[FILE_BYTES]; /* of the newest run */
 } tally;
 
 /* For the write that has just been recorded, if the core allows it. */
 void tally_open(tally *t, const jn_recorder *recorder, uint32_t file, uint32_t inode);
+/* Chooses `next`. Returns whether the terms admit a write of this length there. */
+bool tally_pick(tally *t, uint64_t length, uint64_t size);
 void tally_announce(tally *t, uint64_t length);
 /* The announced write has succeeded. */
 void tally_count(tally *t, const char *data);

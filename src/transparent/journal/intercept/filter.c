@@ -1,7 +1,7 @@
 #include "transparent/journal/intercept/filter.h"
 
 #include "foundation/base/array.h"
-#include "transparent/image/tallies.h"
+#include "transparent/image/grants.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -42,7 +42,8 @@ static int install(uint32_t action, unsigned flags, bool stops_queries, bool sto
         IS(SYS_write, 2, 0), IS(SYS_writev, 1, 0), IS(SYS_pwrite64, 0, 4),
             LOAD_MARK(0), IS(CAIRN_MARK_PASS, 1, 0), STOP, ALLOW,
         ALWAYS(SYS_pwritev2), ALWAYS(SYS_sendfile),
-        IS(SYS_openat, 0, 7), LOAD(args[2]), HAS(WRITES, 1, stops_reads ? 0 : 4), HAS(O_PATH | O_DIRECTORY, 3, 0),
+        IS(SYS_openat, 0, 9), LOAD(args[2]), HAS(WRITES, 3, stops_reads ? 0 : 6), HAS(O_PATH | O_DIRECTORY, 5, 0),
+            LOAD_MARK(0), IS(CAIRN_MARK_PASS, 3, 0),
             LOAD_MARK(0), IS(CAIRN_MARK_AGENT, 1, 0), STOP, ALLOW,
         IS(CAIRN_ARCH_SYS_OPEN, 0, 5), LOAD(args[1]), HAS(WRITES, 1, stops_reads ? 0 : 2),
             HAS(O_PATH | O_DIRECTORY, 1, 0), STOP, ALLOW,

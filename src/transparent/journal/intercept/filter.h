@@ -21,7 +21,7 @@
     X(SYS_setxattr) X(SYS_lsetxattr) X(SYS_fsetxattr) X(CAIRN_SYS_SETXATTRAT) CAIRN_ARCH_FILE_CALLS(X)
 
 /* The calls that make a descriptor which can be written to, and that never wait. They are stopped
- * where agents may remember descriptors (image/tallies.h). So are accept, recvmsg, and the commands
+ * where agents may remember descriptors (image/grants.h). So are accept, recvmsg, and the commands
  * of fcntl that duplicate or change O_APPEND. */
 #define JN_DESCRIPTOR_CALLS(X)                                                                                         \
     X(SYS_dup) X(SYS_dup3) X(CAIRN_SYS_PIDFD_GETFD) X(SYS_open_by_handle_at) X(SYS_memfd_create)                       \

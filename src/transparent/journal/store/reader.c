@@ -55,7 +55,8 @@ uint64_t jn_record_bytes(const jn_entry *entry)
 
 static bool parse_name(const char *text, jn_name *name)
 {
-    static const char *const kinds[] = {"segment", "kept", "broken", "undo", "deleted", "temporary", "tallies", "step"};
+    static const char *const kinds[] = {"segment",   "kept",    "broken", "undo",    "deleted",
+                                        "temporary", "tallies", "grants", "granted", "step"};
 
     for (size_t i = 0; i < CAIRN_COUNT_OF(kinds); i++) {
         const char *at = text;

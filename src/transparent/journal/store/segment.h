@@ -2,7 +2,9 @@
  *
  *   segment-G-A-R  the entries of a rank after a cut; it is created with the first one
  *   kept-G-A-R/    the hard links of that segment, named by their inodes
- *   tallies-G-A-R  counts the newest writes of that segment, while it is written (tallies.h)
+ *   grants-G-A-R   has the newest writes of that segment, or is a link to a host's file (grants.h)
+ *   granted-G-A-R  a copy of that file, which an undo has made
+ *   tallies-G-A-R  version 1 of grants-G-A-R
  *   broken-G-A-R   stands for a segment that could not be written, and says why
  *   undo-G-A-R     the log of the undo to attempt A that began generation G
  *   deleted-G-A-0/ a claim for each deleted file that a host has open at that cut

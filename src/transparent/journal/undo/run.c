@@ -266,6 +266,7 @@ cairn_status cairn_journal_undo(cairn_journal *journal, cairn_journal_position p
     (void)pthread_mutex_lock(&journal->syncing);
     flush_remote_files(&journal->unsynced);
     (void)pthread_mutex_unlock(&journal->syncing);
+    jn_collect_grants(journal->directory);
     u.hosts = values + 1;
     u.boots = u.hosts + u.ranks;
     u.mounts = u.boots + u.ranks;

@@ -105,7 +105,7 @@ static int open_at(int directory, const char *path, int flags, mode_t mode)
     char buffer[CAIRN_PROC_PATH_BYTES];
 
     cairn_pause_before_open(path);
-    const int fd = CAIRN_NEXT(openat)(directory, translate(path, (flags & O_NOFOLLOW) == 0, buffer), flags, mode);
+    const int fd = cairn_opens_at(directory, translate(path, (flags & O_NOFOLLOW) == 0, buffer), flags, mode);
     return note_opened(fd, directory, path, flags);
 }
 
@@ -172,7 +172,7 @@ static FILE *note_stream(FILE *stream, const char *path, const char *mode)
     WRAPPER(FILE *, name, const char *path, const char *mode)                                                          \
     {                                                                                                                  \
         char buffer[CAIRN_PROC_PATH_BYTES];                                                                            \
-        FILE *stream = CAIRN_NEXT(name)(translate(path, true, buffer), mode);                                          \
+        FILE *stream = cairn_opens_stream(CAIRN_NEXT(name), translate(path, true, buffer), mode);                      \
         if (stream != NULL && mode[0] == 'r') {                                                                        \
             cairn_proc_correct(fileno(stream), path);                                                                  \
         }                                                                                                              \
