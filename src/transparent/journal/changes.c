@@ -309,6 +309,15 @@ static bool is_repeated(jn_request *request, jn_target *target, const jn_entry *
                             change->length);
 }
 
+/* The first record of an open file has its path. One io_submit may name any number of files. */
+static bool holds_name_still(jn_request *request, const jn_place *place)
+{
+    if (place->path == NULL || request->call->number == SYS_io_submit) {
+        return true;
+    }
+    return jn_ask_for_turn(request, &(jn_intent){.scope = JN_SCOPE_DESCRIPTOR, .places = {place}});
+}
+
 void jn_change_descriptor(jn_request *request, int fd, jn_entry change, const jn_data *data)
 {
     cairn_journal *journal = request->journal;
@@ -324,6 +333,9 @@ void jn_change_descriptor(jn_request *request, int fd, jn_entry change, const jn
         jn_close_tallies(journal, known);
         jn_finish_calls(journal, false);
         failure = jn_look_through(link, false, &target.state);
+    }
+    if (failure == ESTALE) { /* another host has removed the file */
+        return;
     }
     if (!jn_succeeds(request, failure == EACCES ? EPERM : failure) || !S_ISREG(target.state.mode) ||
         target.state.links == 0 ||
@@ -342,11 +354,19 @@ void jn_change_descriptor(jn_request *request, int fd, jn_entry change, const jn
             change.flags |= (flags & O_APPEND) != 0 && !data->ignores_append ? JN_APPEND : 0;
             read_data(request, data, &change);
         }
-        if (data == NULL || (change.length > 0 && !is_repeated(request, &target, &change, data))) {
+        const bool is_new = data == NULL || (change.length > 0 && !is_repeated(request, &target, &change, data));
+
+        if (is_new && holds_name_still(request, &place)) {
             note_change(request, &target, change, fd);
         }
     }
     jn_place_free(&place);
+}
+
+/* Whether a path may have failed to resolve because another call is changing one of its names. */
+static bool is_transient(int failure)
+{
+    return failure != 0 && failure != EACCES && failure != EPERM && failure != ESRCH;
 }
 
 bool jn_find_place(jn_request *request, int directory, uint64_t address, int at_flags, jn_place *place)
@@ -372,6 +392,7 @@ bool jn_find_place(jn_request *request, int directory, uint64_t address, int at_
         return jn_succeeds(request, jn_find_open_file(request->journal, jn_link_of(text, thread, directory), place)) &&
                place->path != NULL;
     }
+    request->is_unresolved = text[0] != '\0' && is_transient(failure);
     return jn_succeeds(request, failure);
 }
 
@@ -385,6 +406,34 @@ static bool is_named(const jn_request *request, const jn_place *place)
 static bool is_writable(const char *path)
 {
     return path == NULL || access(path, W_OK) == 0 || (errno != EACCES && errno != EROFS);
+}
+
+static bool may_create(cairn_journal *journal, const jn_place *place)
+{
+    if (jn_know(&journal->recorder, NULL, &place->directory, (jn_id){0}, 0) != NULL) {
+        return true;
+    }
+    char *parent = parent_of(place->path);
+    const bool may = is_writable(parent);
+
+    free(parent);
+    return may;
+}
+
+bool jn_is_in_turn(jn_request *request, const jn_intent *intent)
+{
+    for (size_t i = 0; i < JN_NAMES_MAX; i++) {
+        const jn_place *place = intent->places[i];
+
+        if (place == NULL || !is_named(request, place)) {
+            continue;
+        }
+        if (place->state.mode == 0 && !may_create(request->journal, place)) {
+            return false;
+        }
+        return jn_ask_for_turn(request, intent);
+    }
+    return true;
 }
 
 static void announce_read(const jn_request *request, int directory, const char *text)
@@ -444,38 +493,45 @@ void jn_change_place(jn_request *request, const jn_place *place, jn_entry change
     }
 }
 
+static bool may_write_name(jn_request *request, const char *path, cairn_path_change change)
+{
+    if (!claims(request, path, JN_CLAIM_WRITE)) {
+        return false;
+    }
+    if (!may_note(request, path)) {
+        return false;
+    }
+    return may_change(request, path, change);
+}
+
 void jn_create_place(jn_request *request, const jn_place *place, jn_creation creation)
 {
-    if (place->state.mode != 0 || !is_named(request, place)) {
+    if (place->state.mode != 0 || !request->has_turn) {
         return;
     }
-    char *parent = parent_of(place->path);
-    jn_running running = {.thread = request->call->thread,
-                          .number = request->call->number,
-                          .path = jn_copy(place->path),
-                          .creation = creation};
-    bool is_added = false;
-    jn_recorder *recorder = &request->journal->recorder;
-    const bool is_known = jn_know(recorder, NULL, &place->directory, (jn_id){0}, 0) != NULL;
+    cairn_journal *journal = request->journal;
 
-    if ((is_known || is_writable(parent)) && claims(request, place->path, JN_CLAIM_WRITE) &&
-        may_note(request, place->path) && may_change(request, place->path, CAIRN_PATH_WRITE)) {
-        request->failure = jn_note_create(recorder, SPOT(place), &running.creation);
-        if (request->failure == 0) {
-            request->failure = jn_confirm_create(recorder, place->path, &running.creation);
-        }
-        if (request->failure != ESTALE) {
-            announce(request, place->path, CAIRN_CHANGE_CREATES, 0);
-            running.is_temporary = jn_track(request->journal, place->path,
-                                            JN_USAGE_CHANGES | (creation.truncates ? JN_USAGE_REWRITES : 0));
-        }
-        is_added = request->failure == 0 && running.path != NULL && jn_add_running(request->journal, running);
+    if (!may_write_name(request, place->path, CAIRN_PATH_WRITE)) {
+        return;
     }
-    if (is_added && running.is_temporary) {
-        jn_begin_creation(request->journal, place->path);
+    request->failure = jn_note_create(&journal->recorder, SPOT(place), &creation);
+    if (request->failure == 0) {
+        request->failure = jn_confirm_create(&journal->recorder, place->path, &creation);
     }
-    free(is_added ? NULL : running.path);
-    free(parent);
+    if (request->failure == ESTALE) {
+        return;
+    }
+    announce(request, place->path, CAIRN_CHANGE_CREATES, 0);
+    const bool is_temporary =
+        jn_track(journal, place->path, JN_USAGE_CHANGES | (creation.truncates ? JN_USAGE_REWRITES : 0));
+
+    if (request->failure != 0) {
+        return;
+    }
+    jn_expect_creation(request, &creation, is_temporary);
+    if (is_temporary) {
+        jn_begin_creation(journal, place->path);
+    }
 }
 
 void jn_mkdir_place(jn_request *request, const jn_place *place)
@@ -523,8 +579,7 @@ void jn_open_place(jn_request *request, const jn_place *place, uint64_t flags)
 void jn_remove_place(jn_request *request, const jn_place *place)
 {
     if (place->state.mode != 0 && place->link[0] == '\0' && is_named(request, place) &&
-        claims(request, place->path, JN_CLAIM_WRITE) && may_note(request, place->path) &&
-        may_change(request, place->path, CAIRN_PATH_REMOVE)) {
+        may_write_name(request, place->path, CAIRN_PATH_REMOVE)) {
         announce(request, S_ISDIR(place->state.mode) ? NULL : place->path, CAIRN_CHANGE_REMOVES, 0);
         jn_count_names(request->journal, &place->state, false);
         (void)jn_track(request->journal, place->path, JN_USAGE_REMOVES);
@@ -601,8 +656,7 @@ void jn_link_place(jn_request *request, const jn_place *from, const jn_place *to
 void jn_chmod_place(jn_request *request, const jn_place *place)
 {
     if (place->state.mode != 0 && !S_ISLNK(place->state.mode) && is_named(request, place) &&
-        claims(request, place->path, JN_CLAIM_WRITE) && may_note(request, place->path) &&
-        may_change(request, place->path, CAIRN_PATH_WRITE)) {
+        may_write_name(request, place->path, CAIRN_PATH_WRITE)) {
         (void)jn_track(request->journal, place->path, JN_USAGE_CHANGES);
         request->failure = jn_note_mode(&request->journal->recorder, place->path);
     }

@@ -247,7 +247,7 @@ static jn_running *find_write(cairn_journal *journal, const jn_call *call)
     const bool asks = call->arguments[0] >> 32U == CAIRN_MARK_ASK &&
                       (call->number == SYS_write || call->number == SYS_writev || call->number == SYS_pwrite64);
 
-    return asks && last != NULL && last->thread == call->thread && last->path == NULL ? last : NULL;
+    return asks && last != NULL && last->thread == call->thread ? last : NULL;
 }
 
 static void publish(cairn_grant *grant, const jn_writer *writer, const jn_known *file, const jn_terms *terms)

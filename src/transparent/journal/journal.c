@@ -93,6 +93,9 @@ bool jn_begin_segment(cairn_journal *journal, uint64_t generation, uint64_t atte
     if (writer == NULL) {
         return false;
     }
+    if (journal->writer == NULL) {
+        jn_reset_turns(journal);
+    }
     retire_segment(journal);
     journal->writer = writer;
     journal->recorder.log = &writer->log;
@@ -166,6 +169,7 @@ void cairn_journal_unwatch(cairn_journal *journal)
     }
     jn_scratch_track_written(journal);
     retire_segment(journal);
+    jn_forget_turns(journal);
     jn_writer_end(journal->retired);
     journal->retired = NULL;
     jn_sharing_end_waits(journal->sharing);
@@ -371,6 +375,7 @@ cairn_status cairn_journal_cut(cairn_journal *journal, uint64_t attempt, cairn_j
 {
     cairn_journal_release(journal);
     (void)pthread_mutex_lock(&journal->lock);
+    jn_finish_turns(journal, true); /* other ranks may need them to reach their own cut */
     const cairn_status status = cut(journal, attempt, error);
     if (status == CAIRN_OK) {
         journal->is_holding = true;

@@ -3,7 +3,8 @@
  *   moved.c     the working directory of a run that was moved
  *   cost.c      reports how long the program has waited for the journal
  *   full.c      halts the journal when a full disk has cost the program a write
- *   running.c   the calls that have been resumed, until they are known to have returned
+ *   turns.c     lets the calls on a name take turns, and records their results
+ *   running.c   the changes of contents that have been resumed, until they have returned
  *   tallies.c   lets the agents count writes that pass the filter
  *   sync.c      makes the changed files durable, under whatever name
  *   deleted.c   refuses a cut if a private copy cannot stand for a deleted file
@@ -33,17 +34,15 @@
 #include "transparent/journal/store/grants.h"
 #include "transparent/journal/store/segment.h"
 #include "transparent/journal/temporary/temporary.h"
+#include "transparent/journal/turns.h"
 
 #include <pthread.h>
 
-/* A call that changes a file, or creates `path`, and that may still be running. */
+/* A call that changes the contents of a file, and that may still be running. */
 typedef struct jn_running {
     pid_t thread; /* 0: it runs in the background, at most until the next cut */
     int number;
     uint32_t file;
-    char *path;
-    jn_creation creation;
-    bool is_temporary; /* `path` */
     bool is_counted;
     jn_counters before;
     uint64_t bytes;
@@ -162,6 +161,7 @@ struct cairn_journal {
     jn_counters counters;
     jn_call *held;
     size_t held_count, held_capacity;
+    jn_turns turns;
     jn_running *running;
     size_t running_count, running_capacity;
     jn_grants grants;
@@ -175,9 +175,12 @@ typedef struct jn_request {
     cairn_journal *journal;
     const jn_call *call;
     bool is_noted, must_wait;
-    bool is_answered;  /* so the kernel does not make it */
-    int failure;       /* an errno that keeps the call from being recorded */
-    char subject[256]; /* the end of the path that it is about */
+    bool has_turn;       /* so it concerns a name that rolls back */
+    bool waits_for_turn; /* that is why it must wait */
+    bool is_unresolved;  /* one of its paths has led to no name */
+    bool is_answered;    /* so the kernel does not make it */
+    int failure;         /* an errno that keeps the call from being recorded */
+    char subject[256];   /* the end of the path that it is about */
 } jn_request;
 
 bool jn_add_named(jn_named_list *list, const char *path, const jn_state *state, bool may_be_gone);
@@ -271,6 +274,8 @@ void jn_change_descriptor(jn_request *request, int fd, jn_entry change, const jn
  * 0`. */
 bool jn_succeeds(jn_request *request, int failure);
 bool jn_find_place(jn_request *request, int directory, uint64_t address, int at_flags, jn_place *place);
+/* Precedes the jn_*_place below. Returns false if the call must wait for its turn, or will fail. */
+bool jn_is_in_turn(jn_request *request, const jn_intent *intent);
 /* The file is about to be opened or executed. Only scripts and steps stop such calls. */
 void jn_read_path(jn_request *request, int directory, uint64_t address);
 void jn_change_place(jn_request *request, const jn_place *place, jn_entry change);

@@ -1,42 +1,28 @@
 /* The ranks. A call is recorded, made and noticed to have returned, in three steps. Other ranks
  * take theirs in between, and even while the recorder reads a file.
  *
- * The programs are free of races: calls that conflict do not overlap, and a message carries the
+ * Some programs race for names (races.c). The others take no turns, as in the journals of earlier
+ * releases, and are free of races: calls that conflict do not overlap, and a message carries the
  * Lamport clock from one to the next. All others are in no order: appends, writes to different
  * bytes, creations of one file, and a change inside a directory that is being renamed. Files are
  * mapped only if the clocks agree, since a mapping counts as a change of all bytes.
  *
  * Where nodes are known by their paths, the move of a directory conflicts with all calls, and a
  * file is not changed while it has several names. */
+#include "call.h"
 #include "foundation/base/array.h"
-#include "world.h"
 
 #include <inttypes.h>
 #include <string.h>
 
-typedef enum kind { WRITE, APPEND, RESIZE, CHMOD, CREATE, MKDIR, SYMLINK, LINK, REMOVE, RENAME, EXCHANGE, KINDS } kind;
 typedef enum phase { IDLE, RECORDING, RECORDED, RETURNED } phase;
-
-typedef struct call {
-    kind kind;
-    uint32_t nodes[2], parents[2]; /* 0: not involved */
-    char names[2][2];
-    char paths[2][PATH_BYTES];
-    uint64_t offset, length;
-    char data[FILE_BYTES];
-    bool is_store;   /* a WRITE through a mapping */
-    bool is_counted; /* by the tally */
-    uint32_t file;
-    jn_creation creation;
-    jn_outcome outcome;
-} call;
 
 typedef struct rank {
     uint64_t clock;
     jn_recorder recorder;
     source *segment;
     phase phase;
-    bool is_held;
+    bool is_held, is_dead;
     uint32_t mapped; /* the node that it has recorded as mapped since its cut, or 0 */
     uint32_t focus;  /* the directory in which it has last made something, or that it has made */
     char counter;    /* the name of that */
@@ -85,8 +71,10 @@ void job_begin(uint64_t number, uint64_t attempt)
         ranks[id].focus = 0;
         ranks[id].call.kind = WRITE;
         ranks[id].phase = IDLE;
-        ranks[id].is_held = false;
+        ranks[id].is_held = ranks[id].is_dead = false;
+        ranks[id].call.needs.count = 0;
     }
+    races_begin();
 }
 
 jn_recorder *job_recorder(uint32_t id)
@@ -99,13 +87,19 @@ static bool is_shared_use(const call *c)
     return c->kind == WRITE || c->kind == APPEND;
 }
 
-static bool moves_directory(const call *c)
+/* The copy of a removed file reads its bytes, and no turn orders that against a write. */
+static bool may_write_during_removal(void)
 {
-    return c->kind >= RENAME && (S_ISDIR(the.fs.nodes[c->nodes[0]].mode) || S_ISDIR(the.fs.nodes[c->nodes[1]].mode));
+    return the.has_races && !the.is_by_path && (the.can_keep || !the.is_skewed);
 }
 
 static bool conflicts(const call *a, const call *b)
 {
+    const int on_names = (a->kind >= CREATE) + (b->kind >= CREATE);
+
+    if (on_names == 2 ? the.has_races : on_names == 1 && may_write_during_removal()) {
+        return false;
+    }
     if (the.is_by_path && (moves_directory(a) || moves_directory(b))) {
         return true;
     }
@@ -137,6 +131,10 @@ static void exchange_clocks(rank *r, bool receives)
 {
     const call *c = &r->call;
 
+    races_pass_clock(c, &r->clock);
+    if (c->kind >= CREATE && may_write_during_removal()) {
+        return;
+    }
     for (uint32_t id = 0; the.is_by_path && moves_directory(c) && id < the.ranks; id++) {
         meet(&r->clock, &ranks[id].clock, receives);
     }
@@ -152,7 +150,7 @@ static void exchange_clocks(rank *r, bool receives)
              at++) {
             meet(&r->clock, &own->parts[at], receives);
         }
-        if (c->parents[i] != 0) {
+        if (c->parents[i] != 0 && !the.has_races) {
             meet(&r->clock, receives ? &parent->alone : &parent->any, receives);
             meet(&r->clock, &parent->parts[c->names[i][0] % FILE_BYTES], receives);
         }
@@ -286,22 +284,26 @@ static bool pick_call(rank *r)
         c->data[i] = (char)('a' + below(26));
     }
     c->is_store = c->kind == WRITE && c->offset + c->length <= file->now.size && !the.is_skewed && one_in(3);
-    if (c->kind < CREATE && the.is_by_path && file->links > 1) {
+    if (c->kind <= CREATE && the.is_by_path && file->links > 1) {
         return false;
     }
+    c->is_by_name = the.has_races && c->kind >= CHMOD;
     if (c->kind < CREATE) {
         c->parents[0] = 0;
         return c->kind == CHMOD ? !S_ISLNK(file->mode)
                                 : S_ISREG(file->mode) && c->offset < FILE_BYTES - (6 * RANKS_MAX);
     }
     if (c->kind <= SYMLINK) {
-        return inode == 0;
+        return (the.has_races && races_pick_loser(c)) || inode == 0;
     }
     if (c->kind != REMOVE) {
         (void)pick_slot(c, 1);
     }
     if (c->kind != REMOVE && inode != 0 && one_in(2)) {
         continue_series(r, 1);
+    }
+    if (the.has_races && races_pick_loser(c)) {
+        return true;
     }
     return inode != 0 && (c->kind != LINK || (S_ISREG(file->mode) && the.has_links));
 }
@@ -333,6 +335,9 @@ static int record_call(rank *r)
     jn_target target = {.path = c->paths[0], .access = c->paths[0]};
     jn_entry change = {.flags = JN_RESIZE, .offset = c->offset, .length = JN_END};
 
+    if (c->is_futile) {
+        return 0;
+    }
     switch (c->kind) {
     case WRITE:
     case APPEND:
@@ -364,8 +369,10 @@ static void make_call(uint32_t id)
     static const uint32_t modes[] = {[CREATE] = S_IFREG | 0644, [MKDIR] = S_IFDIR | 0755, [SYMLINK] = S_IFLNK | 0777};
     rank *r = &ranks[id];
     call *c = &r->call;
+
+    races_look_up(c);
     const uint32_t inode = c->nodes[0];
-    const bool fails = one_in(12);
+    const bool fails = one_in(12) || (inode == 0 && (c->kind < CREATE || c->kind == LINK));
 
     tell("  rank %u %s its call", id, fails ? "fails" : "makes");
     the.host = id % the.hosts;
@@ -415,9 +422,13 @@ static void notice_return(rank *r)
         tally_close(&r->tally, &r->recorder);
     } else if (r->phase == RETURNED && c->kind <= RESIZE && !c->is_store) {
         jn_finish(&r->recorder, c->file, c->outcome);
-    } else if (r->phase == RETURNED && c->kind >= CREATE && c->kind <= SYMLINK) {
+    } else if (r->phase == RETURNED && c->kind >= CREATE && c->kind <= SYMLINK && !c->is_futile) {
         (void)jn_created(&r->recorder, c->paths[0], &c->creation);
+    } else if (r->phase == RETURNED && c->is_by_name) {
+        races_note_result(c, &r->recorder);
     }
+    races_pass_clock(c, &r->clock);
+    r->call.needs.count = 0;
     r->phase = IDLE;
 }
 
@@ -430,6 +441,20 @@ static void write_meanwhile(void)
     }
 }
 
+static bool must_wait(const call *c)
+{
+    for (const rank *other = ranks; other < ranks + the.ranks; other++) {
+        if (other->phase == RECORDED && conflicts(c, &other->call)) {
+            return true;
+        }
+        if (other->phase != IDLE && jn_needs_conflict(&c->needs, &other->call.needs)) {
+            the.totals->races++;
+            return true;
+        }
+    }
+    return false;
+}
+
 static void begin_call(uint32_t id)
 {
     rank *r = &ranks[id];
@@ -438,10 +463,12 @@ static void begin_call(uint32_t id)
     if (!pick_call(r)) {
         return;
     }
-    for (uint32_t other = 0; other < the.ranks; other++) {
-        if (ranks[other].phase == RECORDED && conflicts(c, &ranks[other].call)) {
-            return;
-        }
+    if (the.has_races) {
+        races_find_needs(c, &r->recorder);
+    }
+    if (must_wait(c)) {
+        c->needs.count = 0;
+        return;
     }
     tell("rank %u: call %d on %s (%u) %s (%u) at %" PRIu64 " '%s'", id, c->kind, c->paths[0], c->nodes[0], c->paths[1],
          c->nodes[1], c->offset, c->data);
@@ -475,6 +502,8 @@ static void begin_call(uint32_t id)
         fail("record", "rank %u cannot record its call: error %d", id, failure);
     }
     r->phase = the.steps_left != 0 ? RECORDED : IDLE;
+    races_pass_clock(c, &r->clock);
+    c->needs.count = c->is_by_name ? c->needs.count : 0;
     if (r->phase == RECORDED && is_shared_use(c) && !c->is_store && !c->is_counted) {
         tally_open(&r->tally, &r->recorder, c->file, c->nodes[0]);
         c->is_counted = r->tally.is_open;
@@ -498,6 +527,9 @@ void job_step(void)
         ranks[other].tally.inode = 0; /* it expires */
     }
     the.now += may_pause ? 4 * JN_LEASE : 1000;
+    if (r->is_dead) {
+        return;
+    }
     if (r->phase == RECORDED) {
         make_call(id);
         return;
@@ -578,6 +610,29 @@ void job_pause(void)
     for (uint32_t id = 0; id < the.ranks; id++) {
         stop(&ranks[id]);
     }
+}
+
+void job_kill(uint32_t killed)
+{
+    for (uint32_t id = 0; id < the.ranks; id++) {
+        rank *r = &ranks[id];
+
+        if ((killed >> id & 1) != 0) {
+            r->is_dead = true;
+            r->call.needs.count = 0;
+            r->phase = r->phase == IDLE ? IDLE : RETURNED;
+        }
+    }
+}
+
+bool job_has_open(uint32_t inode)
+{
+    for (const rank *r = ranks; the.has_races && r < ranks + the.ranks; r++) {
+        if (r->phase == RECORDED && !r->is_dead && r->call.kind <= RESIZE && r->call.nodes[0] == inode) {
+            return true;
+        }
+    }
+    return false;
 }
 
 void job_end(uint32_t killed)

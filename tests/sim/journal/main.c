@@ -548,6 +548,10 @@ static void launch(void)
     }
     tell("ranks %x are killed", killed);
     the.steps_left = -1;
+    if (the.has_races && !is_quiet) { /* the others go on for a while */
+        job_kill(killed);
+        (void)run_steps(20);
+    }
     job_end(killed);
     if (the.loses_hosts && !one_in(4)) {
         lose_hosts(1 + (uint32_t)below((1U << the.hosts) - 1));
@@ -604,6 +608,7 @@ static void run(uint64_t seed, FILE *trace, void *one, seeds_outcome *outcome)
     the.loses_hosts = one_in(2);
     the.is_skewed = the.hosts > 1 && !one_in(3);
     const bool saves_ahead = !the.is_skewed || !the.loses_hosts;
+    the.has_races = seed % 2 == 1;
     the.has_series = one_in(2);
     the.has_tallies = seed % 3 == 0;
     the.limits =
@@ -613,9 +618,9 @@ static void run(uint64_t seed, FILE *trace, void *one, seeds_outcome *outcome)
     for (uint32_t host = 0; the.is_skewed && host < the.hosts; host++) {
         the.skew[host] = (int64_t)below(20 * SECOND) - (10 * SECOND);
     }
-    (void)snprintf(outcome->world, sizeof outcome->world, "%u ranks, %u hosts%s%s%s%s%s", the.ranks, the.hosts,
+    (void)snprintf(outcome->world, sizeof outcome->world, "%u ranks, %u hosts%s%s%s%s%s%s", the.ranks, the.hosts,
                    the.can_keep ? ", links" : "", the.reuses_inodes ? ", reuse" : "", the.loses_hosts ? ", losses" : "",
-                   the.is_skewed ? ", skew" : "", the.is_by_path ? ", by path" : "");
+                   the.is_skewed ? ", skew" : "", the.is_by_path ? ", by path" : "", the.has_races ? ", races" : "");
     generation = last_attempt = 0;
     is_over = has_lost_bytes = false;
     create_files();
@@ -643,13 +648,13 @@ static void print(const void *sum)
 {
     const totals *t = sum;
 
-    printf("%" PRIu64 " calls, %" PRIu64 " snapshots, %" PRIu64 " undos (%" PRIu64 " to older snapshots, %" PRIu64
-           " more interrupted), %" PRIu64 " lost hosts, %" PRIu64 " files with dropped writes, %" PRIu64
-           " nodes created anew, %" PRIu64 " foreign changes refused, %" PRIu64
+    printf("%" PRIu64 " calls, %" PRIu64 " waits for a turn, %" PRIu64 " snapshots, %" PRIu64 " undos (%" PRIu64
+           " to older snapshots, %" PRIu64 " more interrupted), %" PRIu64 " lost hosts, %" PRIu64
+           " files with dropped writes, %" PRIu64 " nodes created anew, %" PRIu64 " foreign changes refused, %" PRIu64
            " refusals for skew or hard links, %" PRIu64 " files kept, %" PRIu64
            " files left for lack of proof, %" PRIu64 " undos that left something for a second job\n",
-           t->calls, t->snapshots, t->undos, t->older, t->interrupted, t->lost, t->dropped, t->recreated, t->refused,
-           t->ambiguous, t->unclaimed, t->left, t->shared);
+           t->calls, t->races, t->snapshots, t->undos, t->older, t->interrupted, t->lost, t->dropped, t->recreated,
+           t->refused, t->ambiguous, t->unclaimed, t->left, t->shared);
 }
 
 int main(int argc, char **argv)

@@ -62,7 +62,7 @@ typedef struct source {
 
 typedef struct totals {
     uint64_t calls, snapshots, undos, interrupted, older, lost, dropped, refused, recreated, ambiguous, unclaimed;
-    uint64_t left, shared;
+    uint64_t races, left, shared;
 } totals;
 
 typedef struct world {
@@ -76,6 +76,7 @@ typedef struct world {
     bool can_keep, has_links, reuses_inodes, loses_hosts, is_skewed;
     bool is_by_path; /* every undo sees other inode numbers */
     bool has_tallies;
+    bool has_races;
     bool has_series; /* names are digits, and ranks like to count */
     uint64_t mounts; /* so far */
     jn_limits limits;
@@ -176,6 +177,10 @@ void job_release(uint32_t rank);
 void job_sync(void);
 /* All calls return, and the ranks notice it. */
 void job_pause(void);
+/* These ranks die where they are, and the kernel ends their turns. */
+void job_kill(uint32_t killed);
+/* Whether a write keeps the inode of a removed file from being reused. */
+bool job_has_open(uint32_t inode);
 /* The ranks in `killed` write nothing more. */
 void job_end(uint32_t killed);
 /* The ranks that may have changed the contents of a node since the last job_forget. */

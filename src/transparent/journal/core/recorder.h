@@ -123,6 +123,8 @@ int jn_note_remove(jn_recorder *recorder, const jn_spot *spot);
 int jn_note_rename(jn_recorder *recorder, const jn_spot *from, const jn_spot *to, bool exchanges);
 /* `from` is NULL for a file without a name. */
 int jn_note_link(jn_recorder *recorder, const char *from, const jn_state *state, const char *to);
+/* The result of a removal, rename or link that has failed: the name still holds `before`. */
+int jn_note_unchanged(jn_recorder *recorder, const char *path, const jn_state *before);
 int jn_note_mode(jn_recorder *recorder, const char *path);
 /* The file is open for writing in the snapshot of the last cut. `flags` may have JN_STILL and
  * JN_APPEND, or JN_UNMAPPED. */
