@@ -12,10 +12,9 @@ static jn_evidence compare_name(const jn_plan *plan, const jn_node *node)
 {
     if (node->origin != JN_ORIGIN_NONE || node->slot == 0) {
         const jn_slot *old = &plan->slots[node->hint];
-        const uint32_t item = node->last_item != 0 ? node->last_item : old->last_item;
-        const jn_entry *entry = &plan->items[node->first_item].entry;
+        const uint32_t item = jn_is_target(node) ? old->first_name : node->first_item;
 
-        return (jn_evidence){JN_ASPECT_INODE, item, entry->node.inode, old->found};
+        return (jn_evidence){JN_ASPECT_INODE, item, plan->items[item].entry.node.inode, old->found};
     }
     const jn_slot *slot = &plan->slots[node->slot];
     const jn_entry *last = &plan->items[slot->last_item].entry;
@@ -567,6 +566,7 @@ static bool check_name(void *argument, const char *name)
     char *directory = jn_node_path(plan, list->directory);
 
     JN_RAISE(node->verdict, JN_NODE_FOREIGN);
+    node->why = "holds something that is not the job's";
     node->evidence = (jn_evidence){.aspect = JN_ASPECT_NAMES, .item = plan->slots[node->slot].last_item};
     report(plan, &plan->fault, list->directory, "is not the job's, and lies in a directory that the job has created",
            directory == NULL ? NULL : jn_join(directory, name));

@@ -37,6 +37,10 @@ typedef struct jn_undo {
 } jn_undo;
 
 /* report.c */
+#define JN_EVIDENCE_BYTES 200
+/* These return `text`. An item is cited by its file and its place there, as "segment-1-2-0:640". */
+const char *jn_cite(const jn_undo *u, uint32_t item, char text[static JN_EVIDENCE_BYTES]);
+const char *jn_evidence_text(const jn_undo *u, const jn_evidence *evidence, char text[static JN_EVIDENCE_BYTES]);
 /* Turns the plan's fault into the error. */
 cairn_status jn_explain(const jn_undo *u);
 /* `failure` is 0, or the errno of a write to the journal. */
