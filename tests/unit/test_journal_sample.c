@@ -84,7 +84,7 @@ static void roll_back(const char *unpack, uint64_t attempt, bool is_lost, const 
     sources = (jn_sources){.directory = cairn_path_join(directory, top, "journal"),
                            .position = {.attempt = attempt, .generation = 1},
                            .generation = 2};
-    MUST(jn_find_sources(&sources, NULL, 0, NULL) == CAIRN_OK);
+    MUST(jn_find_sources(&sources, NULL) == CAIRN_OK);
     jn_disk_init(&disk, 0);
     jn_files files = disk.files;
 

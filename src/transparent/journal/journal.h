@@ -52,6 +52,9 @@ typedef struct cairn_journal_options {
     cairn_status (*maximum)(void *context, uint64_t *values, size_t count, cairn_error *error);
     /* Shows the user a warning, which is one line. Any thread may call it. */
     void (*warn)(void *context, const char *text);
+    /* Is told how far an undo has come, as a part of the journal's bytes. A total of 0 ends the undo.
+ * It may be NULL. */
+    void (*progress)(uint64_t attempt, uint64_t done, uint64_t total);
     /* Names further paths that do not roll back. It may be NULL, and any thread may call it. */
     bool (*is_exempt)(void *context, const char *path);
     /* Precedes an open by a script or a step, and may delay it. The path may be relative. It may be

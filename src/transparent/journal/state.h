@@ -331,9 +331,8 @@ typedef struct jn_sources {
     uint32_t last_rank; /* of those that the ranks of revoked steps get; 0: there are none */
 } jn_sources;
 
-/* `boots` has the cairn_place_host of hosts that are running. CAIRN_E_MISMATCH: the
- * journal does not reach back to the position. */
-cairn_status jn_find_sources(jn_sources *sources, const uint64_t *boots, size_t boot_count, cairn_error *error);
+/* Takes all sources for distant. CAIRN_E_MISMATCH: the journal does not reach back to the position. */
+cairn_status jn_find_sources(jn_sources *sources, cairn_error *error);
 const char *jn_source_directory(const jn_sources *sources, size_t index);
 cairn_status jn_read_source(const jn_sources *sources, size_t index, jn_each each, void *context, cairn_error *error);
 void jn_free_sources(jn_sources *sources);

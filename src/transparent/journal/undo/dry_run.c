@@ -131,6 +131,7 @@ static cairn_status check(cairn_journal *journal, const cairn_dry_run *run, cair
     jn_plan_free(&u.plan);
     jn_free_sources(&u.sources);
     free(u.mapped.cells);
+    free(u.grown.cells);
     return status == CAIRN_OK && run->script_dir != NULL && run->step == 0 ? check_places(journal, error) : status;
 }
 

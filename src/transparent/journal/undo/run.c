@@ -305,6 +305,10 @@ cairn_status cairn_journal_undo(cairn_journal *journal, cairn_journal_position p
     jn_plan_free(&u.plan);
     jn_free_sources(&u.sources);
     free(u.mapped.cells);
+    free(u.grown.cells);
+    if (options->progress != NULL) {
+        options->progress(position.attempt, 0, 0);
+    }
     free(u.scratch_words);
     free(values);
     return status;

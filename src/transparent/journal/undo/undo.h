@@ -28,7 +28,10 @@ typedef struct jn_undo {
     bool has_remote; /* files on a network file system */
     jn_table mapped; /* files that a program on an absent host may still have mapped */
     jn_sources sources;
-    size_t source; /* that is being read */
+    size_t source;              /* that is being read */
+    uint64_t bytes, bytes_read; /* of the sources */
+    jn_table grown;             /* by path: the files that the job has only appended to */
+    jn_phase grown_in;
     jn_plan plan;
     jn_writer *log;
     uint64_t *scratch_words;
