@@ -172,6 +172,24 @@ static void tallies(void)
     (void)cairn_remove_tree(top, NULL);
 }
 
+/* The sample is from "plain_writes scatter", which was killed in its write to record 1000. */
+static void grants(void)
+{
+    const jn_name name = {"segment", 1, 1, 0};
+    char top[] = "/tmp/cairn-sample-XXXXXX";
+    jn_entry last = {0};
+    jn_header header;
+
+    MUST(mkdtemp(top) != NULL && chdir(top) == 0);
+    USER(UNPACK("journal-grants"));
+    MUST(jn_read_header(top, name, &header, &(int64_t){0}, NULL) == CAIRN_OK);
+    CU_ASSERT_EQUAL(jn_read_tallied(top, name, &header, false, keep_last, &last, NULL), CAIRN_OK);
+    CU_ASSERT_TRUE(jn_is_pending(&last));
+    CU_ASSERT_EQUAL(last.offset, UINT64_C(1000) * 2048);
+    MUST(chdir("/") == 0);
+    (void)cairn_remove_tree(top, NULL);
+}
+
 static cairn_status add_ahead(void *ahead, const jn_entry *entry, const char *payload, uint64_t place,
                               cairn_error *error)
 {
@@ -211,5 +229,5 @@ static void what_is_ahead(void)
     (void)cairn_remove_tree(top, NULL);
 }
 
-UNIT_MAIN("journal_sample", {"tallies", tallies}, {"what is ahead", what_is_ahead}, {"ids by path", ids_by_path},
-          {"unsynced names", unsynced_names})
+UNIT_MAIN("journal_sample", {"tallies", tallies}, {"grants", grants}, {"what is ahead", what_is_ahead},
+          {"ids by path", ids_by_path}, {"unsynced names", unsynced_names})

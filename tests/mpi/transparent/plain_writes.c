@@ -465,15 +465,15 @@ static void run_scatter(void)
 
 /* ---------------------------------------------------------------- "read" */
 
-static void run_reads(void)
+static void run_reads(const char *name)
 {
     const long before = count_waits();
 
     for (int i = 0; i < MANY; i++) {
-        FILE *stream = fopen("input", "re");
+        FILE *stream = fopen(name, "re");
 
         require(stream != NULL && fgetc(stream) == '1' && fcntl(fileno(stream), F_GETFD) == FD_CLOEXEC, "fopen");
-        require(fclose(stream) == 0 && close(open("input", O_RDONLY)) == 0, "open");
+        require(fclose(stream) == 0 && close(open(name, O_RDONLY)) == 0, "open");
         require(open("absent", O_RDONLY) < 0 && errno == ENOENT, "absent");
         require(signal(SIGALRM, i % 2 == 0 ? tick : SIG_DFL) == (i % 2 == 0 ? SIG_DFL : tick), "signal");
     }
@@ -493,7 +493,7 @@ int main(int argc, char **argv)
     } else if (strcmp(argv[2], "scatter") == 0) {
         run_scatter();
     } else if (strcmp(argv[2], "read") == 0) {
-        run_reads();
+        run_reads(argv[3]);
     } else {
         await_gate(1);
         run_fill(argv[3], strcmp(argv[2], "raw-fill") == 0);

@@ -39,15 +39,15 @@ expect_unsaid warning "$what"
 show=$notes expect_text "$notes" 'spent .* on tracking files, wrote [0-9.]+ MiB' "$what"
 
 afresh "opens for reading"
-echo 1 >"$work/input"
+echo 1 | tee "$work/input" >"$work/out" # the second has the name of the log
 # shellcheck disable=SC2016 # for the inner shell
-run_transparent --script --interval off -- bash -c '"$@" read
+run_transparent --script --interval off -- bash -c '"$@" read input; "$@" read out
     mpirun -n 1 sh -c "touch begun; until [ -L over ]; do sleep 0.05; done" &
     until [ -e begun ]; do sleep 0.05; done
-    "$@" read; ln -s . over; wait' bash "${writes[@]}"
+    "$@" read input; ln -s . over; wait' bash "${writes[@]}"
 expect_code 0 "$what"
 if [ "$(uname -r | cut -d. -f1)" -ge 6 ]; then
-    printf 'opens %s\n' pass 'are stopped' | diff - "$out" || fail "$what: alone, and beside a step"
+    printf 'opens %s\n' pass 'are stopped'{,} | diff - "$out" || fail "$what: alone, of the log, and beside a step"
 fi
 
 LD_PRELOAD=$(reachable "$tools/preload_copy_on_write.so")

@@ -95,7 +95,7 @@ static int note_opened(int fd, int directory, const char *path, int flags)
         cairn_proc_correct(fd, path);
     }
     if (fd >= 0 && (flags & (O_WRONLY | O_TRUNC | O_EXCL | O_PATH | O_DIRECTORY)) == 0) {
-        cairn_reads_opened(directory, path, fd);
+        cairn_reads_opened(directory, path);
     }
     return fd;
 }
@@ -163,7 +163,7 @@ WRAPPER(int, openat2, int directory, const char *path, const struct open_how *ho
 static FILE *note_stream(FILE *stream, const char *path, const char *mode)
 {
     if (stream != NULL && path != NULL && (mode[0] == 'r' || (mode[0] == 'a' && strchr(mode, '+') != NULL))) {
-        cairn_reads_opened(AT_FDCWD, path, -1);
+        cairn_reads_opened(AT_FDCWD, path);
     }
     return stream;
 }

@@ -17,8 +17,8 @@
 int cairn_opens_at(int directory, const char *path, int flags, mode_t mode);
 FILE *cairn_opens_stream(FILE *(*next)(const char *, const char *), const char *path, const char *mode);
 
-/* openat has returned `fd`, from which the program can read. With AT_FDCWD, `fd` is not used. */
-void cairn_reads_opened(int directory, const char *path, int fd);
+/* openat has returned a descriptor from which the program can read. */
+void cairn_reads_opened(int directory, const char *path);
 /* The program has read this file at `time`, or will try to. 0: the time is unknown. */
 void cairn_reads_note(const char *path, uint64_t time);
 /* The program is about to execute or load this name. One without a slash is searched for, and is
