@@ -11,6 +11,7 @@
 #include "foundation/rundir/paths.h"
 #include "foundation/rundir/preloads.h"
 #include "foundation/rundir/steps/renewal.h"
+#include "foundation/rundir/steps/step.h"
 #include "rank/runtime/proxy.h"
 #include "transparent/companion/cores.h"
 #include "transparent/companion/part.h"
@@ -143,13 +144,13 @@ static void before_change(void *context, const char *path, cairn_change_kind kin
 {
     const companion *const c = context;
 
-    (void)end;
     if (kind != CAIRN_CHANGE_LINKS) {
         cairn_inputs_note_write(c->inputs, path, kind != CAIRN_CHANGE_CREATES);
     }
     if (kind == CAIRN_CHANGE_APPENDS) {
         cairn_inputs_note_append(c->inputs, path);
     }
+    cairn_outputs_mark(c->outputs, path, kind, end);
 }
 
 /* The supervisor and the batch system append to a script's log, so it cannot roll back. */
@@ -163,6 +164,20 @@ static void before_open(void *context, const char *path)
     if (!cairn_streams_before_open(((companion *)context)->streams, path)) {
         warn(context, "the job has opened its own log, which may still lack the last lines");
     }
+}
+
+/* Steps write their rows into the DIR of their script, where they outlast the step. Ranks load the
+ * same packages, except that the first may be a master. */
+static cairn_status open_manifest(companion *c, cairn_error *error)
+{
+    char of_script[CAIRN_PATH_BYTES];
+    uint64_t step = 0;
+    const bool is_step = cairn_config_is_set(CONFIG_STEP) && cairn_step_locate(c->process->dir, of_script, &step);
+    const char *const dir = is_step ? of_script : c->process->dir;
+    const bool notes_packages = c->rank == 0 || c->rank == c->count - 1;
+    const cairn_status status = cairn_inputs_open(&c->inputs, dir, c->tools, notes_packages, error);
+
+    return status == CAIRN_OK ? cairn_outputs_open(&c->outputs, dir, (uint32_t)step, error) : status;
 }
 
 static cairn_status open_parts(companion *c, cairn_error *error)
@@ -190,7 +205,7 @@ static cairn_status open_parts(companion *c, cairn_error *error)
         status = cairn_streams_open(&c->streams, c->process, error);
     }
     if (status == CAIRN_OK) {
-        status = cairn_inputs_open(&c->inputs, c->process->dir, c->tools, error);
+        status = open_manifest(c, error);
     }
     if (status == CAIRN_OK) {
         status = cairn_windows_open(&c->windows, c->process, error);
@@ -284,6 +299,17 @@ static cairn_status take_snapshot(companion *c, cairn_status status, const cairn
     return status;
 }
 
+static cairn_status sync_last(companion *c, cairn_error *error)
+{
+    if (!c->is_step) {
+        return cairn_journal_sync(c->journal, error);
+    }
+    cairn_outputs_end(c->outputs);
+    const cairn_status status = cairn_outputs_sync(c->outputs, c->journal, error);
+
+    return status == CAIRN_OK ? cairn_inputs_sync(c->inputs, error) : status;
+}
+
 /* A finished run loses its journal, so the program's files must be durable by then. MPI_Abort with
  * status 0 finishes a run too, and any failure of the program's own finishes a step. A script may
  * use a step's temporary files whatever its status is. */
@@ -296,9 +322,7 @@ static void sync_if_finished(companion *c)
     if (is_final || c->ending.is_own) {
         cairn_journal_warn_of_leftovers(c->journal);
     }
-    if ((is_final && cairn_journal_sync(c->journal, &error) != CAIRN_OK) ||
-        (is_final && c->is_step && cairn_inputs_sync(c->inputs, &error) != CAIRN_OK) ||
-        cairn_journal_save_last(c->journal, &error) != CAIRN_OK) {
+    if ((is_final && sync_last(c, &error) != CAIRN_OK) || cairn_journal_save_last(c->journal, &error) != CAIRN_OK) {
         c->is_ending = false;
         fail(c, &error);
     }

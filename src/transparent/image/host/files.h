@@ -27,6 +27,10 @@ bool cairn_mapped_files_adopt(cairn_tree_files *files, int fd);
 /* Appends the section. No file is added afterwards. */
 void cairn_mapped_files_pack(cairn_tree_files *files, cairn_pack *pack);
 
+/* After cairn_tree_files_keep has found the disk full: removes the copies that it has made. No other
+ * tree may use the directory. */
+void cairn_mapped_files_take_back(cairn_tree_files *files);
+
 /* The owner may vouch for files that it has brought back, or that other trees were writing when
  * this one was captured. A restore asks before it refuses or replaces an open or mapped file that
  * differs from the image's description. This holds for all trees of the process. */
