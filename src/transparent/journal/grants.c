@@ -172,14 +172,21 @@ void jn_end_tallies(cairn_journal *journal)
 
 /* ---------------------------------------------------------------- opening */
 
-/* Neither condition can end before the segment does. */
-static void grant_reads(const cairn_journal *journal, cairn_grants *table)
+static void create_table(cairn_journal *journal)
 {
+    (void)jn_create_grant_table(&journal->grants.table, journal->directory, journal->writer->name);
+    cairn_grants *table = journal->grants.table.shared;
+
+    if (table == NULL) {
+        return;
+    }
     for (size_t i = 0; i < CAIRN_COUNT_OF(table->watched); i++) {
         const char *path = journal->options.watched[i];
 
         (void)snprintf(table->watched[i], sizeof table->watched[i], "%s", path != NULL ? cairn_path_base(path) : "");
     }
+    advance(&journal->grants);
+    /* Neither of these conditions can end before the segment does. */
     table->admits_reads = journal->sharing != NULL && journal->sharing->is_alone && journal->ahead.count == 0;
 }
 
@@ -195,10 +202,8 @@ bool jn_answer_tallies(cairn_journal *journal, const jn_call *call)
     const bool is_possible = call->arguments[1] == CAIRN_GRANTS_VERSION && !journal->options.watches_itself &&
                              (name->generation | name->attempt | name->rank) >> bits == 0;
 
-    if (is_possible && journal->grants.table.shared == NULL &&
-        jn_create_grant_table(&journal->grants.table, journal->directory, *name)) {
-        grant_reads(journal, journal->grants.table.shared);
-        advance(&journal->grants);
+    if (is_possible && journal->grants.table.shared == NULL) {
+        create_table(journal);
     }
     review_arrivals(&journal->grants, true);
     (void)jn_channel_complete(&journal->channel, call,

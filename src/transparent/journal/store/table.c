@@ -181,7 +181,7 @@ static bool copy_table(int fd, const char *directory, jn_name segment)
 static void collect(const char *path, const char *directory, jn_name segment)
 {
     char target[CAIRN_PATH_BYTES];
-    struct stat about;
+    struct stat about = {0};
     int fd = open_on_host(path, &about);
 
     if (fd < 0) {

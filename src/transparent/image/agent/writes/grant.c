@@ -278,7 +278,8 @@ static long write_counted(cairn_grant *grant, own_part *own, const cairn_write *
     uint64_t held = idle | CAIRN_GRANT_BUSY;
     const uint64_t announced = held | call->bytes << 32U;
 
-    if (how != REFUSED) { /* the change of `state` publishes these */
+    if (how != REFUSED) {
+        /* These stores are relaxed, since the change of `state` publishes them. */
         atomic_store_explicit(&grant->time, now, memory_order_relaxed);
         atomic_store_explicit(&grant->pending_from, from, memory_order_relaxed);
     }
