@@ -154,6 +154,12 @@ static char *parent_of(const char *path)
     return parent;
 }
 
+/* NFS gives such a name to a removed file until it is closed. */
+static bool is_stand_in(const char *path)
+{
+    return cairn_starts_with(jn_base(path), ".nfs") && strlen(jn_base(path)) == 28;
+}
+
 bool jn_rolls_back(const cairn_journal *journal, const jn_place *place)
 {
     const char *path = place->path;
@@ -169,10 +175,9 @@ bool jn_rolls_back(const cairn_journal *journal, const jn_place *place)
             return false;
         }
     }
-    /* NFS gives such a name to a removed file that is still open. */
     if (path[1] == '\0' || cairn_path_is_within(path, journal->directory) || jn_sharing_owns(journal->sharing, path) ||
         (journal->options.is_exempt != NULL && journal->options.is_exempt(journal->options.context, path)) ||
-        (cairn_starts_with(jn_base(path), ".nfs") && strlen(jn_base(path)) == 28 && place->state.links == 1)) {
+        (is_stand_in(path) && place->state.links == 1)) {
         return false;
     }
     return jn_kind_above(&journal->disk, path, &(uint64_t){0}) != CAIRN_FS_VIRTUAL;
@@ -309,6 +314,24 @@ static bool is_repeated(jn_request *request, jn_target *target, const jn_entry *
                             change->length);
 }
 
+/* Returns whether the file rolls back. Another call may have removed its name since it was opened. */
+static bool find_written_file(jn_request *request, const char *link, jn_place *place)
+{
+    cairn_journal *journal = request->journal;
+
+    if (!jn_succeeds(request, jn_find_open_file(journal, link, place)) || !jn_rolls_back(journal, place)) {
+        return false;
+    }
+    if (place->path != NULL && !is_stand_in(place->path)) {
+        return true;
+    }
+    free(place->path);
+    place->path = NULL;
+    const int failure = journal->disk.files.look(&journal->disk, link, true, &place->state);
+
+    return failure != ESTALE && jn_succeeds(request, failure) && place->state.links > 0;
+}
+
 /* The first record of an open file has its path. One io_submit may name any number of files. */
 static bool holds_name_still(jn_request *request, const jn_place *place)
 {
@@ -346,8 +369,7 @@ void jn_change_descriptor(jn_request *request, int fd, jn_entry change, const jn
     if ((flags & O_APPEND) != 0 && data == NULL && (change.flags & JN_POSITION) != 0) {
         return; /* the kernel copies into no such file; cat tries that first */
     }
-    if (jn_knows_id(&journal->recorder, &target.state) ||
-        (jn_succeeds(request, jn_find_open_file(journal, link, &place)) && jn_rolls_back(journal, &place))) {
+    if (jn_knows_id(&journal->recorder, &target.state) || find_written_file(request, link, &place)) {
         target.path = place.path;
         change.offset = (change.flags & JN_POSITION) != 0 ? position : change.offset;
         if (data != NULL) {
