@@ -56,7 +56,6 @@ static cairn_status add_source(jn_sources *sources, jn_name name, cairn_error *e
     source->is_done = (header->flags & JN_FINISHED) != 0;
     source->is_ended = (header->flags & JN_ENDED) != 0;
     source->is_distant = true;
-    source->is_distant |= jn_has_lost_grants(directory, name, header);
     name.kind = "kept";
     source->kept = jn_copy(jn_path(path, directory, name));
     sources->count++;

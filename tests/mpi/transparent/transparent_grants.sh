@@ -62,7 +62,8 @@ expect_unsaid warning "$what"
 
 afresh "the table is lost"
 kill_in_write
+runs=$(od -An -tu1 -j4097 -N1 "$table") # of the first grant; none if that has just been renewed
 rm "$table" || fail "$what: there was none"
 expect_exact_resume
-expect_text "$err" 'warning: .*records' "$what"
+[ "$runs" -eq 0 ] || expect_text "$err" 'warning: .*records' "$what"
 report

@@ -163,7 +163,7 @@ static cairn_status add_entry(void *context, const jn_entry *entry, const char *
 }
 
 /* A host that has stayed up may have lost as much as in a crash: if the file system was mounted
- * anew, or if a sync has failed in that launch. */
+ * anew, if a sync has failed in that launch, or if its table of grants is gone. */
 static cairn_status find_distant(jn_undo *u)
 {
     uint64_t failed = 0;    /* the newest such generation */
@@ -183,8 +183,10 @@ static cairn_status find_distant(jn_undo *u)
     for (size_t i = 0; i < u->sources.count; i++) {
         const jn_header *header = &u->sources.headers[i];
         const bool is_mounted = jn_table_get(&mounted, header->boot, header->mount) != 0;
+        const bool is_lost =
+            jn_has_lost_grants(jn_source_directory(&u->sources, i), u->sources.origins[i].name, header);
 
-        u->sources.items[i].is_distant = !is_mounted || (failed != 0 && header->generation == failed);
+        u->sources.items[i].is_distant = !is_mounted || is_lost || (failed != 0 && header->generation == failed);
     }
     free(mounted.cells);
     return ok ? CAIRN_OK : cairn_fail_errno(u->error, ENOMEM, u->sources.directory, "read");
