@@ -22,9 +22,8 @@ static const char *extract(const jn_scratch_log *log, const jn_scratch_items *se
         jn_scratch_item item = set->items[i];
 
         if (strcmp(cairn_path_base(item.path), name) == 0) {
-            item.path = path;
             item.offset += shift;
-            status = jn_pack_extract(log, &item, NULL);
+            status = jn_pack_extract(&journal.disk.files, log->directory, &item, path, NULL);
         }
     }
     jn_disk_forget(&journal.disk);

@@ -96,12 +96,6 @@ static cairn_status read_all(audit *a, const jn_sources *sources, jn_each each, 
     return status;
 }
 
-static cairn_status pass(void *context, const jn_entry *entry, const char *payload, uint64_t place, cairn_error *error)
-{
-    (void)context, (void)entry, (void)payload, (void)place, (void)error;
-    return CAIRN_OK;
-}
-
 static cairn_status read_temporary(const char *directory, cairn_journal_position position, cairn_error *error)
 {
     jn_listing index;
@@ -111,7 +105,7 @@ static cairn_status read_temporary(const char *directory, cairn_journal_position
         const jn_name name = index.names[i];
 
         if (jn_is(name, "temporary") && name.generation == position.generation && name.attempt == position.attempt) {
-            status = jn_temporary_read(directory, name, pass, NULL, error);
+            status = jn_temporary_verify(directory, name, error);
         }
     }
     free(index.names);

@@ -174,8 +174,8 @@ void cairn_journal_unwatch(cairn_journal *journal)
     journal->retired = NULL;
     jn_sharing_end_waits(journal->sharing);
     jn_caller_forget(&journal->caller);
-    (void)jn_temporary_finish(journal->temporary.writer);
-    journal->temporary.writer = NULL;
+    (void)jn_temporary_finish(journal->temporary.copies);
+    journal->temporary.copies = NULL;
     jn_forget_mapped(journal);
     free(journal->names_left.cells);
     journal->names_left = (jn_table){0};

@@ -101,8 +101,8 @@ void cairn_journal_close(cairn_journal *journal);
  * A failure of `maximum` is returned as it is. Otherwise all ranks return the same status, and the
  * error has a text only on the ranks that found the cause. CAIRN_E_MISMATCH: something other than
  * the job has changed a file, or the journal does not reach back to the position. No file was
- * touched, and the error says what the user can do. CAIRN_E_BUSY: the files are rolled back, but
- * the temporary ones cannot be supplied with the ranks on these hosts. */
+ * touched, and the error says what the user can do. CAIRN_E_BUSY: the temporary files cannot be
+ * restored with the ranks on these hosts. */
 cairn_status cairn_journal_undo(cairn_journal *journal, cairn_journal_position position, cairn_error *error);
 
 /* After cairn_journal_undo: whether the journal vouches that this host has the file as it was at

@@ -141,7 +141,8 @@ static cairn_status check_reach(const jn_sources *sources, const jn_listing *lis
     return CAIRN_OK;
 }
 
-/* Every file in the index that the undo would read must be there. */
+/* Every file in the index that the undo would read must be there. The lists of temporary files are
+ * checked when they are read. */
 static cairn_status check_index(const jn_sources *sources, const jn_listing *index, size_t undos, cairn_error *error)
 {
     for (size_t i = 0; i < index->count; i++) {
@@ -154,7 +155,7 @@ static cairn_status check_index(const jn_sources *sources, const jn_listing *ind
         jn_header header;
         int64_t mtime;
 
-        if (!is_needed || source.generation >= sources->generation) {
+        if (!is_needed || source.generation >= sources->generation || jn_is(name, "temporary")) {
             continue;
         }
         const cairn_status status = jn_read_header(sources->directory, name, &header, &mtime, error);

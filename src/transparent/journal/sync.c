@@ -337,9 +337,9 @@ cairn_status cairn_journal_sync(cairn_journal *journal, cairn_error *error)
     const size_t count = journal->unsynced.count;
     const bool has_unlisted = journal->has_unlisted;
     jn_writer *retired = journal->retired;
-    jn_writer *copies = journal->temporary.writer;
+    jn_unsynced_copies *copies = journal->temporary.copies;
     const int earlier = journal->temporary.failure;
-    journal->temporary.writer = NULL;
+    journal->temporary.copies = NULL;
     journal->temporary.failure = 0;
     journal->has_unlisted = false;
     journal->retired = NULL;

@@ -8,7 +8,7 @@
  *   broken-G-A-R   stands for a segment that could not be written, and says why
  *   undo-G-A-R     the log of the undo to attempt A that began generation G
  *   deleted-G-A-0/ a claim for each deleted file that a host has open at that cut
- *   temporary-G-A-R  the rank's temporary files at that cut, in the form of a segment
+ *   temporary-G-A-R/ the rank's temporary files at that cut (temporary/save.c)
  *   step-G-A-N/    the journal of step N, which is revoked and so counts as a segment after attempt A
  *   hosts-G        the digest of each rank's host in that generation
  *   made-R         what the rank can prove about temporary files (temporary/proof.h)
@@ -77,6 +77,9 @@ typedef struct jn_name {
 const char *jn_path(char path[static CAIRN_PATH_BYTES], const char *directory, jn_name name);
 const char *jn_fence_path(char path[static CAIRN_PATH_BYTES], const char *directory, uint64_t generation);
 const char *jn_index_path(char path[static CAIRN_PATH_BYTES], const char *directory);
+
+/* Makes the name of a synced file durable, and adds it to the index. Returns 0 or an errno. */
+int jn_publish_name(const char *directory, jn_name name);
 
 uint64_t jn_header_check(const jn_header *header);
 uint64_t jn_record_check(const jn_record *record, uint64_t place);

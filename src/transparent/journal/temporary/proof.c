@@ -120,7 +120,7 @@ static void store(cairn_journal *journal, const void *data, size_t bytes, const 
     if (journal->temporary.facts.is_loaded) {
         remember(journal, data, bytes);
     }
-    if (journal->temporary.scratch.is_dry) {
+    if (journal->temporary.is_dry) {
         return;
     }
     if (journal->temporary.scratch.is_on) {
@@ -455,7 +455,7 @@ static bool load_steps(cairn_journal *journal)
 
 /* ---------------------------------------------------------------- questions */
 
-static bool has_fact(cairn_journal *journal, const jn_found *found, jn_fact fact)
+bool jn_has_fact(cairn_journal *journal, const jn_found *found, jn_fact fact)
 {
     const uint64_t digest = digest_of_fact(journal, found, fact);
 
@@ -479,35 +479,39 @@ static bool is_being_created(cairn_journal *journal, const jn_found *found)
 
     return begun > last_record(journal, digest_of(journal, NOT_CREATING, slot, 0, 0)) &&
            begun > last_record(journal, digest_of(journal, CREATING_NOTHING, 0, 0, 0)) &&
-           (!S_ISREG(about->stx_mode) || about->stx_size == 0 || has_fact(journal, found, JN_FACT_APPENDED) ||
-            has_fact(journal, found, JN_FACT_REWRITTEN));
+           (!S_ISREG(about->stx_mode) || about->stx_size == 0 || jn_has_fact(journal, found, JN_FACT_APPENDED) ||
+            jn_has_fact(journal, found, JN_FACT_REWRITTEN));
 }
 
-bool jn_has_fact(cairn_journal *journal, const jn_found *found, jn_fact fact)
+static bool is_made(cairn_journal *journal, const jn_found *found)
 {
-    if (fact == JN_FACT_MADE && !has_fact(journal, found, fact) && is_being_created(journal, found)) {
+    if (!jn_has_fact(journal, found, JN_FACT_MADE) && is_being_created(journal, found)) {
         jn_add_made(journal, found->path, false);
     }
-    return has_fact(journal, found, fact);
+    return jn_has_fact(journal, found, JN_FACT_MADE);
 }
 
-bool jn_is_proven(cairn_journal *journal, const jn_found *found)
+jn_owner jn_owner_of(cairn_journal *journal, const jn_found *found)
 {
     const struct statx *about = &found->about;
+    const bool is_appended = jn_has_fact(journal, found, JN_FACT_APPENDED);
 
-    if (!jn_has_fact(journal, found, JN_FACT_MADE)) {
-        return false;
+    if (!is_made(journal, found)) {
+        return is_appended ? JN_OWNER_SHARED : JN_OWNER_OTHER;
     }
     if (!S_ISREG(about->stx_mode) || jn_is_in_job_directory(journal, found->path)) {
-        return true;
+        return JN_OWNER_RUN;
     }
     /* Logs and lock files are those that jobs have open together. */
-    if ((about->stx_size == 0 || jn_has_fact(journal, found, JN_FACT_APPENDED)) &&
-        jn_is_used_by_others(journal, found->path)) {
-        return false;
+    if ((about->stx_size == 0 || is_appended) && jn_is_used_by_others(journal, found->path)) {
+        return JN_OWNER_MIXED;
     }
-    return has_state(journal, about->stx_ino, about->stx_size, JN_NS(about->stx_mtime)) ||
-           (load_steps(journal) && has_state(journal, about->stx_ino, about->stx_size, JN_NS(about->stx_mtime)));
+    do {
+        if (has_state(journal, about->stx_ino, about->stx_size, JN_NS(about->stx_mtime))) {
+            return JN_OWNER_RUN;
+        }
+    } while (load_steps(journal));
+    return JN_OWNER_MIXED;
 }
 
 /* The batch system gives an id to one job only. So a directory is the job's if it is named by that
@@ -531,7 +535,7 @@ bool jn_is_in_job_directory(cairn_journal *journal, const char *path)
                 return true;
             }
         }
-        if (jn_find_node(journal, directory, &found) == 0 && jn_has_fact(journal, &found, JN_FACT_MADE)) {
+        if (jn_find_node(journal, directory, &found) == 0 && is_made(journal, &found)) {
             return true;
         }
     }

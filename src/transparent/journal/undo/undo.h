@@ -6,10 +6,10 @@
  *   hosts.c      agreements of the ranks
  *   copied.c     tells a copy of the journal, and what it shares with the original
  *   check.c      reads the journal, and makes a plan
- *   dry_run.c    does only that, for `cairn verify`
  *   unclaimed.c  saves what may not be the job's
  *   deleted.c    makes anew the open files that `force` has given up
- *   scratch.c    the temporary files of a job script
+ *   scratch.c    checks the temporary files, and restores those of a job script
+ *   dry_run.c    makes only the checks, for `cairn verify`
  *   run.c        the order of the steps on all ranks */
 #ifndef CAIRN_JOURNAL_UNDO_UNDO_H
 #define CAIRN_JOURNAL_UNDO_UNDO_H
@@ -92,5 +92,8 @@ cairn_status jn_save_unclaimed(jn_undo *u);
 /* scratch.c: these are collective, and come before and after all else. */
 cairn_status jn_scratch_before(jn_undo *u);
 cairn_status jn_scratch_after(jn_undo *u);
+/* For the lowest rank of a host, in any run: checks the temporary files that the plan leaves to
+ * their copies. It follows jn_check_undo, if the rank takes part in that, and changes no file. */
+cairn_status jn_check_copies(jn_undo *u);
 
 #endif
