@@ -102,7 +102,7 @@ if(CAIRN_TRANSPARENT)
   target_compile_definitions(sim_temporary PRIVATE CAIRN_TOOLS="${CAIRN_TOOLS_DIRECTORY}")
   target_link_libraries(sim_temporary PRIVATE cairn_serial cairn_flags)
   foreach(call write pwrite pwritev ioctl unlinkat fchmodat renameat2 fsync fdatasync syncfs gethostname
-               jn_stop_writers)
+               jn_stop_writers jn_is_used_by_others)
     target_link_options(sim_temporary PRIVATE LINKER:--wrap=${call})
   endforeach()
   add_dependencies(sim_temporary cairn_tracer)

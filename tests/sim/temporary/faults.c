@@ -70,6 +70,13 @@ REPLACE(cairn_status, jn_stop_writers, (const void *sources, uint64_t boot, cair
     return CAIRN_OK;
 }
 
+/* No other job has a file open, and the search of all processes would take most of the time. */
+REPLACE(bool, jn_is_used_by_others, (cairn_journal * journal, const char *path))
+{
+    (void)journal, (void)path;
+    return false;
+}
+
 REPLACE(int, gethostname, (char *name, size_t bytes))
 {
     return snprintf(name, bytes, "host%u", world->host) > 0 ? 0 : -1;

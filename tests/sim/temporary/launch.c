@@ -55,7 +55,7 @@ cairn_status verify(uint32_t part, cairn_error *why)
     const cairn_dry_run run = {.directory = journal_of(own, part),
                                .position = world->positions[part],
                                .ranks = 1,
-                               .workdir = &(cairn_workdir){0},
+                               .workdir = &(cairn_workdir){.moves = 0},
                                .script_dir = world->is_script ? world->dir : NULL,
                                .script_journal = journal_of(script, 0),
                                .step = part,
