@@ -180,6 +180,11 @@ static cairn_status open_manifest(companion *c, cairn_error *error)
     return status == CAIRN_OK ? cairn_outputs_open(&c->outputs, dir, (uint32_t)step, error) : status;
 }
 
+static bool is_stopping(void *context)
+{
+    return cairn_captured_is_last(((const companion *)context)->process);
+}
+
 static cairn_status open_parts(companion *c, cairn_error *error)
 {
     char journal[CAIRN_PATH_BYTES];
@@ -239,6 +244,7 @@ static cairn_status open_parts(companion *c, cairn_error *error)
         .step = step,
         .is_of_job = is_of_job,
         .saves_temporary = true,
+        .is_stopping = is_stopping,
         .temporary_bytes = (uint64_t)(cairn_config_number(CONFIG_TEMPORARY_SIZE, TEMPORARY_MIB) * (1 << 20)),
         .context = c};
     cairn_mapped_files_trust(is_restored, c);

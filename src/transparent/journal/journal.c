@@ -97,6 +97,8 @@ bool jn_begin_segment(cairn_journal *journal, uint64_t generation, uint64_t atte
         jn_reset_turns(journal);
     }
     retire_segment(journal);
+    writer->loans = journal->temporary.loans;
+    journal->temporary.loans = NULL;
     journal->writer = writer;
     journal->recorder.log = &writer->log;
     return true;
@@ -206,6 +208,7 @@ void cairn_journal_close(cairn_journal *journal)
     jn_scratch_forget(&journal->temporary.scratch);
     cairn_strings_free(&journal->temporary.scratch.site_directories);
     cairn_workdir_free(&journal->workdir);
+    jn_free_loans(journal->temporary.loans);
     free(journal->temporary.items);
     free(journal->temporary.hosts);
     free(journal->held);

@@ -86,6 +86,8 @@ typedef struct cairn_journal_options {
     /* Each cut copies the rank's temporary files (temporary/temporary.h), up to so many bytes. */
     bool saves_temporary;
     uint64_t temporary_bytes;
+    /* Whether a cut is for the last snapshot before a stop, which may use the reserve. May be NULL. */
+    bool (*is_stopping)(void *context);
 } cairn_journal_options;
 
 cairn_status cairn_journal_open(cairn_journal **out, const cairn_journal_options *options, cairn_error *error);

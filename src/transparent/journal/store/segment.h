@@ -103,6 +103,7 @@ typedef struct jn_writer {
     bool is_broken;               /* entries are dropped */
     double synced_at, checked_at; /* by cairn_monotonic; 0: never */
     char kept[CAIRN_PATH_BYTES];
+    struct jn_loans *loans; /* its own, or NULL (loans.h) */
     /* The last records that were gathered, so that those near to each other go out in one write. */
     bool is_gathering;
     char *tail;

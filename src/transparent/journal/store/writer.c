@@ -7,6 +7,7 @@
 #include "foundation/os/proc.h"
 #include "foundation/os/time.h"
 #include "transparent/journal/store/disk.h"
+#include "transparent/journal/store/loans.h"
 #include "transparent/journal/store/segment.h"
 
 #include <errno.h>
@@ -134,8 +135,13 @@ static uint64_t put(void *context, const jn_entry *entry, const void *payload, u
 {
     static const char zeros[sizeof(jn_record)];
     jn_writer *writer = context;
+    jn_record record = {.entry = *entry,
+                        .payload_check =
+                            cairn_digest_of(entry->payload_bytes > 0 ? payload : "", entry->payload_bytes).low};
+
+    jn_borrow(writer, &record.entry, payload);
+    entry = &record.entry;
     const size_t bytes = entry->payload_bytes;
-    jn_record record = {.entry = *entry, .payload_check = cairn_digest_of(bytes > 0 ? payload : "", bytes).low};
     struct iovec parts[] = {{&record, sizeof record},
                             {(void *)payload, bytes},
                             {(void *)zeros, jn_record_bytes(entry) - sizeof record - bytes}};
@@ -373,6 +379,7 @@ void jn_writer_end(jn_writer *writer)
         write_header(writer);
         cairn_close(&writer->fd);
     }
+    jn_free_loans(writer->loans);
     free(writer->tail);
     free(writer);
 }

@@ -247,6 +247,7 @@ cairn_status jn_temporary_resume(cairn_journal *journal, cairn_error *error)
 
     for (size_t i = 0; i < set.count; i++) {
         track_item(journal, &set.items[i]);
+        jn_pack_offer(&journal->writer->loans, store, &set.items[i]);
     }
     jn_items_free(&set);
     return status;

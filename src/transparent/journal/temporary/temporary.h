@@ -19,7 +19,7 @@
 #define CAIRN_JOURNAL_TEMPORARY_TEMPORARY_H
 
 #include "transparent/journal/journal.h"
-#include "transparent/journal/store/segment.h"
+#include "transparent/journal/store/loans.h"
 #include "transparent/journal/temporary/neighbours.h"
 #include "transparent/journal/temporary/scratch/scratch.h"
 
@@ -67,6 +67,7 @@ typedef struct jn_temporary {
     jn_table by_path;
     jn_unsynced_copies *copies; /* of the last cut, until they are synced */
     int failure;                /* of an earlier one */
+    jn_loans *loans;            /* that its copies offer to the next segment */
 
     /* Of the last undo. */
     cairn_journal_position position;

@@ -126,6 +126,19 @@ cairn_status jn_pack_add(jn_pack_writer *writer, jn_scratch_item *item, cairn_er
     return status;
 }
 
+void jn_pack_offer(jn_loans **loans, const char *store, const jn_scratch_item *item)
+{
+    _Static_assert(sizeof(jn_chunk) == JN_CHUNK_HEAD_BYTES, "the stored layout");
+    const uint64_t chunks = (item->size + JN_PAYLOAD_BYTES - 1) / JN_PAYLOAD_BYTES;
+    const bool has_holes = item->stored != item->size + (chunks * sizeof(jn_chunk));
+    char path[CAIRN_PATH_BYTES];
+    struct stat about;
+
+    if (item->size > SHARED_BYTES && !has_holes && lstat(item->path, &about) == 0) {
+        jn_offer_loan(loans, about.st_ino, jn_pack_path(path, store, item->pack), item->offset);
+    }
+}
+
 bool jn_pack_matches(cairn_journal *journal, const jn_scratch_item *item)
 {
     uint64_t digest = 0;

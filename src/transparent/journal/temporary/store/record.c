@@ -286,10 +286,20 @@ static cairn_status copy_all(jn_recording *r, cairn_error *error)
     return CAIRN_OK;
 }
 
+/* A later offer for the same file replaces an earlier one. */
+static void offer_copies(const jn_recording *r, const jn_scratch_items *set)
+{
+    for (size_t i = 0; i < set->count; i++) {
+        jn_pack_offer(&r->journal->temporary.loans, r->writer.store, &set->items[i]);
+    }
+}
+
 cairn_status jn_record_files(jn_recording *r, cairn_error *error)
 {
+    const cairn_journal_options *options = &r->journal->options;
+    const bool stops = !r->is_last && options->is_stopping != NULL && options->is_stopping(options->context);
     const cairn_reserve reserve = {.setting = cairn_config_number(CONFIG_DISK_RESERVE, CAIRN_RESERVE_DEFAULT),
-                                   .writers = r->journal->options.ranks};
+                                   .writers = options->ranks};
 
     if (r->is_alone) {
         add_unseen(r);
@@ -302,14 +312,16 @@ cairn_status jn_record_files(jn_recording *r, cairn_error *error)
     if (r->has_failed) {
         return jn_scratch_no_memory(error);
     }
+    offer_copies(r, &r->known);
     if (r->list.count == 0) {
         return CAIRN_OK;
     }
     omit_largest(r);
-    cairn_reserve_guard(&reserve);
+    cairn_reserve_guard(stops ? NULL : &reserve);
     const cairn_status status = copy_all(r, error);
 
     cairn_reserve_guard(NULL);
+    offer_copies(r, &r->list);
     CAIRN_DEBUG(DEBUG_JOURNAL, "%zu temporary paths %s in %s", r->list.count,
                 status == CAIRN_OK ? "are saved" : "cannot be saved", r->writer.store);
     return jn_items_sort(&r->list) ? status : jn_scratch_no_memory(error);

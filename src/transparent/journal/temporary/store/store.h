@@ -103,6 +103,8 @@ const char *jn_pack_path(char path[static CAIRN_PATH_BYTES], const char *store, 
 cairn_status jn_pack_add(jn_pack_writer *writer, jn_scratch_item *item, cairn_error *error);
 /* Syncs and closes the open pack, unless `status` is a failure. Returns the result of both. */
 cairn_status jn_pack_finish(jn_pack_writer *writer, cairn_status status, cairn_error *error);
+/* Lets a segment borrow from the copy of a large file (store/loans.h). */
+void jn_pack_offer(struct jn_loans **loans, const char *store, const jn_scratch_item *item);
 /* Whether the file of an item has its contents and its holes. It does not read the pack. */
 bool jn_pack_matches(cairn_journal *journal, const jn_scratch_item *item);
 /* The same, but zeros may stand for holes and holes for zeros. */
