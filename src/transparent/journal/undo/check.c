@@ -81,12 +81,40 @@ static bool is_dispensable(jn_undo *u, const char *path)
     return jn_table_get(&u->grown, u->plan.files->digest(path, strlen(path)), strlen(path)) != 0;
 }
 
+/* Whether this is a directory for temporary files, such as TMPDIR, that a cleaning has replaced by
+ * a new one. The job has only worked in it, and each file that it held is checked by itself. */
+static bool is_renewed_directory(const jn_undo *u, const char *path)
+{
+    const cairn_journal *journal = u->journal;
+    char inside[CAIRN_PATH_BYTES];
+    struct stat about;
+
+    if (!(journal->options.saves_temporary || u->is_dry) || lstat(path, &about) != 0 || !S_ISDIR(about.st_mode)) {
+        return false;
+    }
+    if (!jn_is_temporary(journal, cairn_path_join(inside, path, "file"))) {
+        return false;
+    }
+    for (uint32_t at = 1; at <= u->plan.slot_count; at++) {
+        const jn_slot *slot = &u->plan.slots[at];
+        const bool only_leads_on = !slot->is_changed && jn_type(u->plan.nodes[slot->seen].id) == S_IFDIR;
+        char *own = only_leads_on && strcmp(slot->name, jn_base(path)) == 0 ? jn_slot_path(&u->plan, at) : NULL;
+        const bool is_it = own != NULL && strcmp(own, path) == 0;
+
+        free(own);
+        if (is_it) {
+            return true;
+        }
+    }
+    return false;
+}
+
 static bool has_copy(void *context, const char *path)
 {
     cairn_journal *journal = ((const jn_undo *)context)->journal;
 
     return jn_scratch_has_copy(journal, path) || (jn_catalog_find(journal, path) & JN_COMES_BACK) != 0 ||
-           is_dispensable(context, path);
+           is_dispensable(context, path) || is_renewed_directory(context, path);
 }
 
 static bool is_superseded(void *context, const char *path)
