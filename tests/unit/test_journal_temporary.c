@@ -214,9 +214,26 @@ static void the_reserve(void)
     bed_end();
 }
 
-UNIT_MAIN("journal_temporary", {"a damaged copy", a_damaged_copy},
-          {"a large file that is rewritten", a_large_file_that_is_rewritten}, {"the reserve", the_reserve},
-          {"a reused inode", a_reused_inode}, {"facts of an earlier release", facts_of_an_earlier_release},
+/* The rebuild of a job script would remove the only copy. */
+static void an_output_that_is_moved_back(void)
+{
+    jn_found found;
+
+    begin("mkdir tmp");
+    SHELL("mkdir tmp/stage; echo one >tmp/stage/file");
+    (void)bed_snapshot();
+    SHELL("mv tmp/stage results");
+    (void)bed_snapshot();
+    SHELL("mv results tmp/old");
+    MUST(jn_find_node(bed.journal, absolute("tmp/old/file"), &found) == 0);
+    CU_ASSERT_EQUAL(jn_owner_of(bed.journal, &found), JN_OWNER_OTHER);
+    bed_end();
+}
+
+UNIT_MAIN("journal_temporary", {"an output that is moved back", an_output_that_is_moved_back},
+          {"a damaged copy", a_damaged_copy}, {"a large file that is rewritten", a_large_file_that_is_rewritten},
+          {"the reserve", the_reserve}, {"a reused inode", a_reused_inode},
+          {"facts of an earlier release", facts_of_an_earlier_release},
           {"a log that others have made anew", a_log_that_others_have_made_anew},
           {"a log that the snapshot lacks", a_log_that_the_snapshot_lacks},
           {"a file that others have overwritten", a_file_that_others_have_overwritten},

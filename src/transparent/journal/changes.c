@@ -639,9 +639,7 @@ void jn_rename_place(jn_request *request, const jn_place *from, const jn_place *
                may_note(request, from->path) && may_rename(request, from, to) &&
                ((flags & RENAME_EXCHANGE) == 0 || may_rename(request, to, from))) {
         announce_rename(request, from, to, (flags & RENAME_EXCHANGE) != 0);
-        (void)jn_track(request->journal, from->path,
-                       (flags & RENAME_EXCHANGE) != 0 ? JN_USAGE_MOVES_IN : JN_USAGE_REMOVES);
-        (void)jn_track(request->journal, to->path, JN_USAGE_MOVES_IN);
+        jn_track_rename(request->journal, from->path, to->path, (flags & RENAME_EXCHANGE) != 0);
         if ((flags & RENAME_EXCHANGE) == 0) {
             jn_count_names(request->journal, &to->state, false);
         }

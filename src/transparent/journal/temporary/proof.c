@@ -24,9 +24,10 @@ enum {
     LENGTH,     /* a node had this size */
     CHMOD,      /* a step has changed the mode of an inode since its snapshot */
     /* Of these three, the one that was stored last holds. */
-    CREATING,        /* the run is about to make a node with this name in this directory */
-    NOT_CREATING,    /* that creation has ended */
-    CREATING_NOTHING /* all creations have ended */
+    CREATING,         /* the run is about to make a node with this name in this directory */
+    NOT_CREATING,     /* that creation has ended */
+    CREATING_NOTHING, /* all creations have ended */
+    DISOWNED          /* ends an earlier JN_FACT_MADE */
 };
 
 /* ---------------------------------------------------------------- nodes */
@@ -211,6 +212,25 @@ void jn_add_made(cairn_journal *journal, const char *path, bool is_appended)
         digests[count++] = digest_of(journal, NOT_CREATING, slot, 0, 0);
     }
     store(journal, digests, count * sizeof *digests, path);
+}
+
+/* NOLINTNEXTLINE(misc-no-recursion): the length of a path limits it */
+void jn_disown(cairn_journal *journal, const char *path)
+{
+    char inside[CAIRN_PATH_BYTES];
+    jn_found found;
+
+    if (jn_find_node(journal, path, &found) != 0) {
+        return;
+    }
+    const uint64_t digest = digest_of(journal, DISOWNED, found.node, 0, 0);
+
+    store(journal, &digest, sizeof digest, NULL);
+    if (S_ISDIR(found.about.stx_mode)) {
+        CAIRN_DIR_EACH(entry, path) {
+            jn_disown(journal, cairn_path_join(inside, path, entry.name));
+        }
+    }
 }
 
 static void load_file(cairn_journal *journal, const char *path)
@@ -485,6 +505,10 @@ static bool is_being_created(cairn_journal *journal, const jn_found *found)
 
 static bool is_made(cairn_journal *journal, const jn_found *found)
 {
+    if (last_record(journal, digest_of(journal, DISOWNED, found->node, 0, 0)) >
+        last_record(journal, digest_of_fact(journal, found, JN_FACT_MADE))) {
+        return false;
+    }
     if (!jn_has_fact(journal, found, JN_FACT_MADE) && is_being_created(journal, found)) {
         jn_add_made(journal, found->path, false);
     }

@@ -59,6 +59,9 @@ void jn_end_creation(cairn_journal *journal, const char *path);
 void jn_end_all_creations(cairn_journal *journal);
 /* The run has just made this node, if there is one. That ends its creation. */
 void jn_add_made(cairn_journal *journal, const char *path, bool is_appended);
+/* An output is about to be moved among the temporary files. It has no copy, so only the journal's
+ * entries may take it and its contents away from there, even if they were once made there. */
+void jn_disown(cairn_journal *journal, const char *path);
 /* All bytes of this file are the run's, or it has set the mode of this directory. */
 void jn_vouch(cairn_journal *journal, const char *path);
 /* The same for a node that the rank has changed in the segment that ends, if the recorder's entries

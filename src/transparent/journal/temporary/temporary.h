@@ -84,6 +84,7 @@ void jn_temporary_open(cairn_journal *journal);
 bool jn_is_temporary(const cairn_journal *journal, const char *path);
 /* `usage` combines values of jn_usage. Returns whether it is a temporary file. Accepts NULL. */
 bool jn_track(cairn_journal *journal, const char *path, uint32_t usage);
+void jn_track_rename(cairn_journal *journal, const char *from, const char *to, bool exchanges);
 /* For a change of a file's contents with these flags. `known` is its record, or NULL. */
 void jn_track_change(cairn_journal *journal, const char *path, const jn_known *known, uint32_t flags);
 /* Drops the paths that have been set to NULL, or all. */
