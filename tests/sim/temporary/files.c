@@ -71,14 +71,22 @@ void expect_picture(const char *property, const char *picture)
     }
 }
 
-/* Few names make the calls meet. Some files are outputs, which are not temporary. */
-static void choose_path(chance *dice, char path[static CAIRN_PATH_BYTES], bool is_directory)
+/* Few names make the calls meet. Most calls get one with which they can succeed. */
+static void choose_path(chance *dice, char path[static CAIRN_PATH_BYTES], const char *top, bool is_directory,
+                        bool must_exist)
 {
     static const char *const files[] = {"a", "b", "a", "b", "d/a", "d/b", "e/a", "d/e/a"};
     static const char *const directories[] = {"d", "d", "d", "e", "e", "d/e", "d/e", "b"};
-    const char *name = (is_directory ? directories : files)[chance_below(dice, CAIRN_COUNT_OF(files))];
+    char parent[CAIRN_PATH_BYTES];
+    struct stat about;
 
-    (void)cairn_path_join(path, chance_one_in(dice, 6) ? world->work : world->scratch, name);
+    for (int tries = 0; tries < 6; tries++) {
+        (void)cairn_path_join(path, top,
+                              (is_directory ? directories : files)[chance_below(dice, CAIRN_COUNT_OF(files))]);
+        if (lstat(must_exist ? path : cairn_path_parent(parent, path), &about) == 0) {
+            return;
+        }
+    }
 }
 
 void change_a_file(chance *dice)
@@ -87,13 +95,15 @@ void change_a_file(chance *dice)
     static const char *const names[CALLS] = {"rewrite", "overwrite", "append", "create", "unlink", "rename",
                                              "link",    "symlink",   "chmod",  "mkdir",  "rmdir",  "move"};
     const uint64_t call = chance_one_in(dice, 8) ? MKDIR : chance_below(dice, CALLS);
+    /* No call moves a node between these two; see the limits in temporary-files.md. */
+    const char *top = chance_one_in(dice, 6) ? world->work : world->scratch;
     char path[CAIRN_PATH_BYTES];
     char to[CAIRN_PATH_BYTES];
     char text[8];
     bool is_done = false;
 
-    choose_path(dice, path, call >= MKDIR);
-    choose_path(dice, to, call >= MKDIR);
+    choose_path(dice, path, top, call >= MKDIR, call >= UNLINK && call != SYMLINK && call != MKDIR);
+    choose_path(dice, to, top, call >= MKDIR, false);
     (void)snprintf(text, sizeof text, "%u;", (unsigned)chance_below(dice, 200));
     TRACE("  %s %s %s", names[call], path, call == RENAME || call == LINK || call == MOVE ? to : text);
     switch (call) {
