@@ -91,13 +91,14 @@ static void open_mark(cairn_outputs *outputs, const char *name, cairn_change_kin
     mark *found = find_mark(outputs, name);
 
     if (found == NULL) {
-        char *const copy = CAIRN_RESERVE(outputs->marks, outputs->capacity, outputs->count + 1) ? strdup(name) : NULL;
+        char *const copy = strdup(name);
 
-        if (copy == NULL) {
+        found = copy != NULL ? CAIRN_APPEND(outputs->marks, outputs->count, outputs->capacity) : NULL;
+        if (found == NULL) {
+            free(copy);
             outputs->notes.lines.failed = true;
             return;
         }
-        found = &outputs->marks[outputs->count++];
         *found = (mark){.name = copy};
         set_number(outputs, name, (uint32_t)outputs->count);
     }

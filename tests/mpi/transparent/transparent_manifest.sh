@@ -103,6 +103,26 @@ kill_job
 rm "$work/kept"
 names "a step" 'output file kept is gone'
 
+echo "- an update of the system's program, and of a large file that it has open, costs no run"
+fresh
+system=$room/libexec/cairn # is the only place of the system that any user can make
+mkdir -p "$system" && cp "$(command -v bash)" "$system/shell"
+echo old >"$system/modules" && truncate -s 2M "$system/modules" && touch -d yesterday "$system/modules"
+command=(-n 1 --interval off -- "$system/shell" -c "exec 3<$system/modules; echo waits
+    until [ -e go ]; do sleep 0.05; done; head -n 1 <&3")
+begin_transparent "${command[@]}"
+await_text "$out" waits
+stop
+echo new | tee "$system/modules" >>"$system/shell"
+begin_transparent "${command[@]}"
+await_text "$notes" 'restarted from snapshot'
+stop
+mv "$dir" "$dir+" && dir+=+
+touch "$work/go"
+run_transparent "${command[@]}"
+expect_code 0 "an update"
+expect_text "$out" '^old$' "an update"
+
 echo "- libraries that do not all fit are not copied"
 fresh
 if small_disk 8m; then

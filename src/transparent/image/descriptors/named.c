@@ -10,6 +10,7 @@
 #include "foundation/rundir/input_files/compare.h"
 #include "transparent/image/descriptors/files.h"
 #include "transparent/image/descriptors/kinds.h"
+#include "transparent/image/descriptors/packaged.h"
 #include "transparent/image/descriptors/sharing.h"
 #include "transparent/image/host/files.h"
 
@@ -293,13 +294,39 @@ static bool holds_lock(const cairn_descriptors *model, const fd_description *des
     return false;
 }
 
+cairn_status cairn_descriptors_add_packaged(const cairn_descriptors *model, cairn_tree_files *files, cairn_error *error)
+{
+    cairn_status status = CAIRN_OK;
+
+    for (uint32_t i = 0; i < model->object_count && status == CAIRN_OK; i++) {
+        if (model->objects[i].kind == FD_NAMED && model->objects[i].named.check == FD_CHECK_TIME) {
+            status = cairn_mapped_files_add_open(files, model->objects[i].path, error);
+        }
+    }
+    return status;
+}
+
+void cairn_descriptors_set_packaged(cairn_descriptors *model, const cairn_mapped_files_opened *copies)
+{
+    model->copies = copies;
+}
+
 /* Earlier releases kept the contents only in job scripts and their steps. */
 cairn_status cairn_fd_open_named(cairn_descriptors *model, fd_description *description, cairn_error *error)
 {
     const fd_object *object = &model->objects[description->object];
     const int flags = (int)description->flags | (S_ISLNK(object->named.mode) ? O_NOFOLLOW : 0);
     const cairn_status status = open_present(model, description, flags, error);
+    const bool may_be_packaged =
+        status == CAIRN_E_MISMATCH && model->copies != NULL && object->named.check == FD_CHECK_TIME;
+    const int packaged = may_be_packaged ? cairn_mapped_files_find_open(model->copies, object->path) : -1;
 
+    if (packaged >= 0) {
+        cairn_close(&description->fd);
+        description->fd = cairn_fd_reopen(packaged, flags & ~O_NOFOLLOW);
+        return description->fd >= 0 ? CAIRN_OK
+                                    : cairn_fail_errno(error, errno, object->path, "open it for the program");
+    }
     /* A lock on a copy would exclude nobody. */
     if (status == CAIRN_E_MISMATCH && object->named.check == FD_CHECK_DIGEST && description->position == 0 &&
         description->fd >= 0 && holds_lock(model, description)) {

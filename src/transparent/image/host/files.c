@@ -12,6 +12,8 @@
 #include "foundation/os/host/file_time.h"
 #include "foundation/os/time.h"
 #include "foundation/rundir/input_files/compare.h"
+#include "foundation/rundir/input_files/places.h"
+#include "foundation/rundir/paths.h"
 #include "transparent/image/container/paths.h"
 #include "transparent/image/descriptors/model.h"
 #include "transparent/image/host/caches.h"
@@ -182,6 +184,33 @@ cairn_status cairn_mapped_files_add(cairn_tree_files *files, const char *path, u
     file->fd = fd;
     *index = files->count - 1;
     return CAIRN_OK;
+}
+
+/* After one update, the program has the copy open. */
+static bool is_of_package(const char *path)
+{
+    char parent[CAIRN_PATH_BYTES];
+
+    if (cairn_rundir_match(cairn_path_base(cairn_path_parent(parent, path)), RUNDIR_MAPPED, NULL)) {
+        return cairn_digest_parse(cairn_path_base(path), &(cairn_digest){0});
+    }
+    return !cairn_path_is_within(path, "/var") && !cairn_path_is_within(path, "/run") &&
+           cairn_place_is_system("/", path);
+}
+
+cairn_status cairn_mapped_files_add_open(cairn_tree_files *files, const char *path, cairn_error *error)
+{
+    struct stat about;
+
+    if (!is_of_package(path) || stat(path, &about) != 0) {
+        return CAIRN_OK;
+    }
+    const cairn_file_identity identity = cairn_file_identity_of(&about);
+
+    if (identity.size > LARGE_BYTES || is_recent(&identity)) { /* it would not be copied */
+        return CAIRN_OK;
+    }
+    return cairn_mapped_files_add(files, path, identity.inode, &(uint32_t){0}, error);
 }
 
 void cairn_mapped_files_set_written(cairn_tree_files *files, uint32_t index)
@@ -547,7 +576,8 @@ cairn_status cairn_mapped_files_open(cairn_mapped_files_opened *out, const char 
             fds[i] = files->items[i].fd;
             files->items[i].fd = -1;
         }
-        *out = (cairn_mapped_files_opened){fds, files->count, earlier_limit};
+        *out = (cairn_mapped_files_opened){fds, files->count, earlier_limit, files};
+        files = NULL;
         fds = NULL;
     }
     cairn_open_limit_lower(status == CAIRN_OK ? 0 : earlier_limit);
@@ -557,6 +587,16 @@ cairn_status cairn_mapped_files_open(cairn_mapped_files_opened *out, const char 
     return status;
 }
 
+int cairn_mapped_files_find_open(const cairn_mapped_files_opened *opened, const char *path)
+{
+    for (uint32_t i = 0; i < opened->count; i++) {
+        if (strcmp(opened->list->items[i].path, path) == 0 && is_of_package(path)) {
+            return opened->fds[i];
+        }
+    }
+    return -1;
+}
+
 void cairn_mapped_files_close(cairn_mapped_files_opened *opened)
 {
     for (uint32_t i = 0; i < opened->count; i++) {
@@ -564,5 +604,6 @@ void cairn_mapped_files_close(cairn_mapped_files_opened *opened)
     }
     cairn_open_limit_lower(opened->earlier_limit);
     free(opened->fds);
+    cairn_tree_files_free(opened->list);
     *opened = (cairn_mapped_files_opened){0};
 }
