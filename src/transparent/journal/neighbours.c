@@ -41,11 +41,25 @@ static bool is_task_of_array(const char *dir)
     return is_task;
 }
 
+/* Another job may have opened the file since the undo's check. */
+static bool has_other_writer(void *owner, const char *path)
+{
+    cairn_journal *journal = owner;
+
+    jn_neighbours_forget(&journal->neighbours);
+    const bool is_used = jn_is_used_by_others(journal, path);
+
+    jn_neighbours_forget(&journal->neighbours);
+    return is_used;
+}
+
 void jn_neighbours_open(cairn_journal *journal)
 {
     jn_neighbours *neighbours = &journal->neighbours;
     char parent[CAIRN_PATH_BYTES];
 
+    journal->disk.has_other_writer = has_other_writer;
+    journal->disk.owner = journal;
     if (dir_of_run(journal) == NULL || realpath(dir_of_run(journal), neighbours->dir) == NULL) {
         neighbours->dir[0] = '\0';
     } else if (is_task_of_array(neighbours->dir)) {
