@@ -31,6 +31,7 @@ struct cairn_inputs {
     const char *tools;
     bool notes_packages;
     dev_t dir_device;
+    cairn_journal *journal;   /* of the tree that is followed */
     cairn_input_list earlier; /* read during a restore, if it needs them */
     bool has_earlier;
     cairn_input_list foreign; /* RUNDIR_FOREIGN_NOTES, sorted by name */
@@ -389,6 +390,7 @@ static cairn_status catch_up(cairn_inputs *inputs, bool yields, cairn_error *err
         const opened_file file = inputs->queue[inputs->first++];
 
         (void)pthread_mutex_unlock(&inputs->lock);
+        cairn_journal_announce_read(inputs->journal, file.path);
         examine(inputs, file);
         free(file.path);
         (void)pthread_mutex_lock(&inputs->lock);
@@ -456,11 +458,12 @@ cairn_status cairn_inputs_sync(cairn_inputs *inputs, cairn_error *error)
 
 /* ---------------------------------------------------------------- trees */
 
-cairn_status cairn_inputs_watch(cairn_inputs *inputs, cairn_tree *tree, cairn_error *error)
+cairn_status cairn_inputs_watch(cairn_inputs *inputs, cairn_tree *tree, cairn_journal *journal, cairn_error *error)
 {
     cairn_input_list_free(&inputs->earlier);
     inputs->has_earlier = false;
     (void)pthread_mutex_lock(&inputs->examining);
+    inputs->journal = journal;
     inputs->reads = cairn_tree_reads(tree);
     inputs->is_ending = false;
     const int failure = cairn_thread_start(&inputs->thread, follow, inputs);

@@ -5,6 +5,7 @@
 #define CAIRN_COMPANION_INPUTS_H
 
 #include "transparent/image/tree.h"
+#include "transparent/journal/journal.h"
 
 typedef struct cairn_inputs cairn_inputs;
 
@@ -14,7 +15,7 @@ cairn_status cairn_inputs_open(cairn_inputs **out, const char *dir, const char *
                                cairn_error *error);
 
 /* Follows a tree that was created with `notes_reads`, until the next cairn_inputs_unwatch. */
-cairn_status cairn_inputs_watch(cairn_inputs *inputs, cairn_tree *tree, cairn_error *error);
+cairn_status cairn_inputs_watch(cairn_inputs *inputs, cairn_tree *tree, cairn_journal *journal, cairn_error *error);
 /* Call it before the tree is freed. Does nothing if no tree is followed. */
 void cairn_inputs_unwatch(cairn_inputs *inputs);
 

@@ -1,6 +1,7 @@
 /* Decodes the system calls that the filter stops. */
 #include "foundation/base/fail.h"
 #include "foundation/os/host/features.h"
+#include "transparent/journal/hidden.h"
 #include "transparent/journal/intercept/actions.h"
 #include "transparent/journal/intercept/memory.h"
 #include "transparent/journal/state.h"
@@ -491,6 +492,9 @@ static void decode_file_call(jn_request *request)
     const uint64_t *a = (const uint64_t *)call.arguments;
 
     if (decode_contents(request, call.number, a)) {
+        return;
+    }
+    if (jn_hide_files(request, call)) {
         return;
     }
     if (decode_read(request, call.number, a)) {

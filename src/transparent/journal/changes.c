@@ -5,6 +5,7 @@
 #include "foundation/os/proc.h"
 #include "foundation/rundir/originals.h"
 #include "transparent/image/container/holder.h"
+#include "transparent/journal/copies.h"
 #include "transparent/journal/intercept/memory.h"
 #include "transparent/journal/state.h"
 
@@ -375,6 +376,8 @@ void jn_change_descriptor(jn_request *request, int fd, jn_entry change, const jn
         if (data != NULL) {
             change.flags |= (flags & O_APPEND) != 0 && !data->ignores_append ? JN_APPEND : 0;
             read_data(request, data, &change);
+        } else {
+            jn_describe_copy(request, &change);
         }
         const bool is_new = data == NULL || (change.length > 0 && !is_repeated(request, &target, &change, data));
 
@@ -587,6 +590,8 @@ void jn_open_place(jn_request *request, const jn_place *place, uint64_t flags)
     /* An empty file may be there for its lock. */
     if (S_ISREG(place->state.mode) && place->path != NULL && (appends || (place->state.size == 0 && !is_exclusive))) {
         jn_announce_use(request->journal, place->path);
+    } else if (place->path != NULL && place->state.mode != 0) {
+        jn_announce_interest(request->journal, place->path);
     }
     if ((flags & O_CREAT) != 0) {
         jn_create_place(

@@ -6,6 +6,7 @@
 #include "foundation/os/host/descendants.h"
 #include "foundation/os/proc.h"
 #include "foundation/os/thread.h"
+#include "transparent/journal/hidden.h"
 #include "transparent/journal/intercept/host.h"
 #include "transparent/journal/state.h"
 
@@ -116,7 +117,10 @@ cairn_status cairn_journal_watch(cairn_journal *journal, cairn_error *error)
         if (status != CAIRN_OK) {
             return status;
         }
-        journal->channel.stops_reads = journal->sharing != NULL || journal->ahead.count > 0;
+        journal->channel.reads = journal->sharing != NULL || journal->ahead.count > 0 ? JN_READS_OPENS : JN_READS_PASS;
+        if (jn_has_hidden(journal)) {
+            journal->channel.reads = JN_READS_LOOKUPS;
+        }
         journal->cannot_record.status = CAIRN_OK;
     }
     journal->keeps_channel = journal->options.watches_itself;

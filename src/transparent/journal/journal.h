@@ -94,6 +94,10 @@ cairn_status cairn_journal_open(cairn_journal **out, const cairn_journal_options
 /* Accepts NULL. */
 void cairn_journal_close(cairn_journal *journal);
 
+/* The program has read a file. In an array, the task that has made it then leaves it at a rollback.
+ * Any thread but the journal's may call this. */
+void cairn_journal_announce_read(cairn_journal *journal, const char *path);
+
 /* Rolls the job's files back to a position. It is collective, and comes before every start or
  * restore of the program, the first one too, when this rank's earlier program is gone. Rank 0
  * undoes shared files, and one rank of each host those on the host's own disks. If it is

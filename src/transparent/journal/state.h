@@ -9,9 +9,12 @@
  *   sync.c      makes the changed files durable, under whatever name
  *   deleted.c   refuses a cut if a private copy cannot stand for a deleted file
  *   neighbours.c finds out what other jobs use
+ *   hidden.c    knows the files that a rollback has left for them
+ *   copies.c    digests the sources of copies
  *   repeats.c   answers the calls whose effect a rollback has left in place
  *   changes.c   turns a change of a file or a name into entries
  *   mapped.c    saves the files that are mapped for writing at a cut
+ *   lookups.c   keeps the program from finding a hidden file
  *   calls.c     decodes system calls into such changes
  *   serve.c     the thread that answers the calls
  *   sources.c   chooses and reads the files of the journal for an undo
@@ -105,6 +108,7 @@ typedef struct jn_neighbours {
     char links[CAIRN_PATH_BYTES]; /* the directory that the tasks of its array share, or "" */
     jn_table announced, used;     /* digests of paths */
     bool has_listed;
+    int64_t submitted; /* the time of the array, in seconds */
 } jn_neighbours;
 
 struct cairn_journal {
@@ -240,8 +244,11 @@ void jn_neighbours_open(cairn_journal *journal);
 void jn_neighbours_close(jn_neighbours *neighbours);
 /* The program relies on a file or a directory that another task may have made. */
 void jn_announce_use(cairn_journal *journal, const char *path);
+/* It relies only on what the file holds. */
+void jn_announce_interest(cairn_journal *journal, const char *path);
 /* For the check of an undo, which jn_neighbours_forget ends. */
 bool jn_is_used_by_others(cairn_journal *journal, const char *path);
+jn_interest jn_interest_of_others(cairn_journal *journal, const char *path);
 void jn_neighbours_forget(jn_neighbours *neighbours);
 
 /* The data of a write, in the caller. */

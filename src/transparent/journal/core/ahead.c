@@ -39,17 +39,41 @@ static bool index_last(jn_ahead *ahead)
     return jn_table_set(&ahead->newest, hash, JN_ANY_RANK, (uint32_t)ahead->count);
 }
 
-jn_ahead_node *jn_ahead_find(const jn_ahead *ahead, const char *path, uint32_t rank)
+static jn_ahead_node *find(const jn_ahead *ahead, const char *path, uint32_t rank, bool is_hidden)
 {
     for (uint32_t at = ahead->count > 0 ? jn_table_get(&ahead->newest, hash_of(path), rank) : 0; at != 0;) {
         jn_ahead_node *node = &ahead->items[at - 1];
+        const bool is_of_kind = jn_ahead_is_due(node) && (node->flags == JN_REMOVES) == is_hidden;
 
-        if (jn_ahead_is_due(node) && (rank == JN_ANY_RANK || rank == node->rank) && strcmp(node->path, path) == 0) {
+        if (is_of_kind && (rank == JN_ANY_RANK || rank == node->rank) && strcmp(node->path, path) == 0) {
             return node;
         }
         at = rank == JN_ANY_RANK ? node->older_of_any : node->older_of_rank;
     }
     return NULL;
+}
+
+jn_ahead_node *jn_ahead_find(const jn_ahead *ahead, const char *path, uint32_t rank)
+{
+    return find(ahead, path, rank, false);
+}
+
+jn_ahead_node *jn_ahead_find_hidden(const jn_ahead *ahead, const char *path)
+{
+    return find(ahead, path, JN_ANY_RANK, true);
+}
+
+static jn_ahead_node *add_node(jn_ahead *ahead, const char *path, uint32_t rank)
+{
+    char *copy = jn_copy(path);
+    jn_ahead_node *node = copy != NULL ? CAIRN_APPEND(ahead->items, ahead->count, ahead->capacity) : NULL;
+
+    if (node == NULL) {
+        free(copy);
+        return NULL;
+    }
+    *node = (jn_ahead_node){.path = copy, .rank = rank};
+    return index_last(ahead) ? node : NULL;
 }
 
 bool jn_ahead_add(jn_ahead *ahead, const char *path, uint32_t rank, uint32_t flags, jn_range bytes)
@@ -59,21 +83,40 @@ bool jn_ahead_add(jn_ahead *ahead, const char *path, uint32_t rank, uint32_t fla
     if (flags == 0 && bytes.from >= bytes.to) {
         return true;
     }
+    node = node != NULL ? node : add_node(ahead, path, rank);
     if (node == NULL) {
-        char *copy = jn_copy(path);
-
-        node = copy != NULL ? CAIRN_APPEND(ahead->items, ahead->count, ahead->capacity) : NULL;
-        if (node == NULL) {
-            free(copy);
-            return false;
-        }
-        *node = (jn_ahead_node){.path = copy, .rank = rank};
-        if (!index_last(ahead)) {
-            return false;
-        }
+        return false;
     }
     node->flags |= flags;
     return jn_ranges_add(&node->bytes, bytes);
+}
+
+bool jn_ahead_hide(jn_ahead *ahead, const char *path, uint32_t rank, const jn_state *state)
+{
+    jn_ahead_node *node = jn_ahead_find_hidden(ahead, path);
+
+    node = node != NULL ? node : add_node(ahead, path, rank);
+    if (node == NULL) {
+        return false;
+    }
+    node->rank = rank;
+    node->flags = JN_REMOVES;
+    node->size = state->size;
+    node->mtime = state->mtime;
+    return true;
+}
+
+bool jn_ahead_describes(const jn_ahead_node *hidden, const jn_state *state)
+{
+    return S_ISREG(state->mode) && state->size == hidden->size && state->mtime == hidden->mtime;
+}
+
+bool jn_ahead_load(jn_ahead *ahead, const char *path, uint32_t rank, const jn_entry *entry)
+{
+    if (entry->flags == JN_REMOVES) {
+        return jn_ahead_hide(ahead, path, rank, &(jn_state){.size = entry->size, .mtime = entry->mtime});
+    }
+    return jn_ahead_add(ahead, path, rank, entry->flags, jn_range_of(entry));
 }
 
 static void put_range(const jn_log *log, const jn_ahead_node *node, uint32_t flags, jn_range bytes)
@@ -83,6 +126,8 @@ static void put_range(const jn_log *log, const jn_ahead_node *node, uint32_t fla
                             .stamp = log->stamp(log->context),
                             .offset = bytes.from,
                             .length = bytes.to - bytes.from,
+                            .size = node->size,
+                            .mtime = node->mtime,
                             .mode = node->rank,
                             .payload_bytes = (uint32_t)strlen(node->path)};
 
@@ -96,6 +141,9 @@ bool jn_ahead_put(const jn_ahead *ahead, const jn_log *log)
     for (size_t i = 0; i < ahead->count; i++) {
         const jn_ahead_node *node = &ahead->items[i];
 
+        if (node->rank == JN_ANY_RANK) {
+            continue;
+        }
         if (node->flags != 0) {
             put_range(log, node, node->flags, (jn_range){0});
         }

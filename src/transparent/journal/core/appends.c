@@ -11,6 +11,7 @@
  * the beginnings of lines. */
 #define SEARCH_BYTES ((uint64_t)1 << 22)
 #define PENDING_NS   INT64_C(1000000000)
+#define COPY_BYTES   ((uint64_t)1 << 30) /* that are read and digested to recognise a copy */
 
 typedef struct append {
     const jn_item *item;
@@ -466,6 +467,34 @@ static bool is_later_than_pending(const tail *t)
     return has_pending && t->node->state.mtime - PENDING_NS > newest;
 }
 
+/* Whether the bytes of a write are whole lines anywhere in the file. An empty line shows nothing. */
+static bool has_lines_of(tail *t, const jn_entry *write, uint64_t *spent)
+{
+    const char *data = t->plan->buffer;
+    const size_t length = write->length;
+    size_t at = 0;
+
+    for (uint64_t from = 0; length > 1 && *spent < COPY_BYTES; from += at) {
+        const size_t got = read_from(t, from, t->plan->sample);
+
+        *spent += got;
+        if (got < length) {
+            return false;
+        }
+        for (at = 0; at + length <= got && *spent < COPY_BYTES;) {
+            const char *end = memchr(data + at, '\n', got - at);
+            const bool fits = data[at + length - 1] == '\n';
+
+            if (fits && t->plan->files->digest(data + at, length) == write->digest) {
+                return true;
+            }
+            *spent += fits ? length : 0;
+            at = end != NULL ? (size_t)(end - data) + 1 : got;
+        }
+    }
+    return false;
+}
+
 /* Whether the file has taken the place of one that the job has created, and holds an append to that
  * one. If it stayed as another job's, the job would append those bytes a second time. */
 static bool is_copy_of_own(tail *t)
@@ -473,6 +502,7 @@ static bool is_copy_of_own(tail *t)
     const jn_plan *plan = t->plan;
     const uint32_t creation = plan->slots[t->node->slot].creation;
     const uint32_t own = creation != 0 ? plan->items[creation].node : 0;
+    uint64_t spent = 0;
 
     if (own == 0 || &plan->nodes[own] == t->node) {
         return false;
@@ -482,7 +512,13 @@ static bool is_copy_of_own(tail *t)
         const bool is_write = entry->kind == JN_CHANGE && has(entry, JN_WRITE) && entry->length > 0;
         append a = {.item = &plan->items[at], .length = entry->length};
 
-        if (at > creation && is_write && has(entry, JN_DIGEST) && search(t, &a, 0)) {
+        if (at <= creation || !is_write || !has(entry, JN_DIGEST)) {
+            continue;
+        }
+        if (search(t, &a, 0)) {
+            return true;
+        }
+        if (has_lines_of(t, entry, &spent)) {
             return true;
         }
     }

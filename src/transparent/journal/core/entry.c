@@ -74,7 +74,7 @@ bool jn_entry_is_valid(const jn_entry *entry, const char *payload)
         return entry->node.volume == 0 && jn_type(entry->parent) == S_IFDIR && is_name(payload, bytes);
     case JN_AHEAD:
         return entry->node.volume == 0 && bytes > 0 && payload[0] == '/' && memchr(payload, '\0', bytes) == NULL &&
-               (entry->flags & ~(uint32_t)(JN_CREATES | JN_RESIZE)) == 0;
+               (entry->flags & ~(uint32_t)(JN_CREATES | JN_RESIZE | JN_REMOVES)) == 0;
     case JN_BYTES:
         if ((entry->flags & JN_HOLE) != 0) {
             return is_regular && (entry->flags & JN_ZEROS) != 0 && bytes == 0;

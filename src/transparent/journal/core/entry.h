@@ -92,10 +92,18 @@ typedef struct jn_range {
     uint64_t from, to;
 } jn_range;
 
+typedef struct jn_digested {
+    uint64_t length, digest;
+} jn_digested;
+
 typedef struct jn_entry {
     uint32_t kind, flags;
     uint64_t stamp;
-    jn_id node, parent;
+    jn_id node;
+    union {
+        jn_id parent;
+        jn_digested copied; /* JN_CHANGE: the source of a copy (same.h), or zeros */
+    };
     uint64_t offset, length;
     jn_range replaced; /* JN_CHANGE: covers the ranges of the entries that this one has replaced */
     uint64_t size;

@@ -86,6 +86,13 @@ typedef struct jn_fault {
 
 typedef enum jn_phase { JN_LOADING, JN_LOCATING, JN_CHECKING, JN_CHECKED, JN_APPLYING } jn_phase;
 
+/* Whether another job relies on the contents of a file. */
+typedef enum jn_interest {
+    JN_INTEREST_UNKNOWN,
+    JN_INTEREST_SHOWN,  /* it has opened the file */
+    JN_INTEREST_IGNORED /* a temporary file, which has rules of its own */
+} jn_interest;
+
 /* Set the fields of the first group, and leave the others zero. */
 typedef struct jn_plan {
     const jn_files *files;
@@ -110,6 +117,9 @@ typedef struct jn_plan {
     /* Whether another job is known to write to this file, or to work in this directory. May be
      * NULL. */
     bool (*is_shared)(void *context, const char *path);
+    /* If this is NULL, no file is common (common.c). */
+    jn_interest (*interest_in)(void *context, const char *path);
+    bool can_hide; /* the driver can keep the program from seeing a file */
     /* Is told how much of a phase is done, from 0 to 1. May be NULL. */
     void (*progress)(void *context, jn_phase phase, double fraction);
 
@@ -121,6 +131,7 @@ typedef struct jn_plan {
     jn_fault assumed;           /* nodes with `is_unclaimed` that a lost host or dropped writes explain */
     jn_fault forced;            /* the other ones, which `force` rolls back */
     jn_fault doubtful;          /* files that stay, and in which lines of the job may be doubled */
+    jn_fault withdrawn;         /* common files that cannot stay as they are */
     jn_ahead ahead;             /* complete after jn_plan_apply, which writes it to the log */
     jn_entry *adoptions;        /* JN_ALIAS entries, for the log */
     size_t adoption_count, adoption_capacity;
@@ -204,6 +215,10 @@ const char *jn_read_piece(jn_plan *plan, const jn_piece *piece);
 bool jn_verify(jn_plan *plan, uint32_t node, const char **why);
 /* Follows that. Clears *why if others have only appended, and may let the file stay. */
 bool jn_review_appends(jn_plan *plan, uint32_t index, const char **why);
+/* Follows that. Clears *why if others have written the same bytes, and may let the file stay. */
+bool jn_review_common(jn_plan *plan, uint32_t index, const char **why);
+/* Whether a file that the job has written anew has given way to one with the snapshot's bytes. */
+bool jn_is_replaced_by_equal(jn_plan *plan, uint32_t index);
 /* Lets a file with JN_SHARING_APPENDED stay after all. */
 bool jn_leave_appended(jn_plan *plan, uint32_t index);
 /* Begins plan->ahead with what earlier undos have left. */

@@ -392,6 +392,44 @@ static bool retire(jn_plan *plan, uint32_t at)
            jn_type(entry->node) == S_IFDIR || jn_swap_ids(plan, entry->node, (jn_id){entry->node.volume, at});
 }
 
+/* Another job may have replaced a new file, and the next one may have got its inode. */
+static bool separate_rebirth(jn_plan *plan, uint32_t at)
+{
+    const jn_entry *entry = &plan->items[at].entry;
+    const jn_node *node = &plan->nodes[jn_table_get(&plan->by_id, entry->node.volume, entry->node.inode)];
+    const uint32_t birth = JN_CREATES | JN_BORN;
+
+    if ((entry->flags & birth) != birth || !node->is_born || jn_is_target(node) || jn_is_by_path(plan, node)) {
+        return true;
+    }
+    if ((plan->items[node->last_item].entry.flags & JN_CREATES) != 0) { /* two calls have created it at once */
+        return true;
+    }
+    return jn_swap_ids(plan, entry->node, (jn_id){entry->node.volume, ~entry->stamp & JN_END});
+}
+
+/* The entry that says where the node of this one is. A removal or a rename keeps a node first. */
+static const jn_item *find_sighting(const jn_plan *plan, uint32_t at)
+{
+    const jn_item *first = &plan->items[at];
+
+    if (first->entry.kind != JN_MODE && first->entry.kind != JN_KEPT) {
+        return first->entry.kind == JN_SEEN ? first : NULL;
+    }
+    for (const jn_item *item = first; item <= plan->items + plan->item_count; item++) {
+        if (item->source != first->source) {
+            continue;
+        }
+        if (item->entry.node.inode != first->entry.node.inode) {
+            return NULL;
+        }
+        if (item->entry.kind == JN_SEEN || item->entry.kind == JN_NAME) {
+            return item;
+        }
+    }
+    return NULL;
+}
+
 /* A removed node gives up its id when that turns up anew, since other jobs may be using the new
  * node. It gets one that is the same in every plan. With several ranks this is not done, as a late
  * entry may still be about the old node. */
@@ -404,10 +442,11 @@ static bool separate_reuse(jn_plan *plan, uint32_t at)
 
     if (node == plan->nodes || node->last_item == 0 || (removal->entry.flags & JN_FREES) == 0 ||
         plan->sources[item->source].is_undo || jn_is_by_path(plan, node)) {
-        return true;
+        return separate_rebirth(plan, at);
     }
-    const bool is_elsewhere = entry->kind == JN_SEEN && (entry->parent.inode != removal->entry.parent.inode ||
-                                                         strcmp(item->text, removal->text) != 0);
+    const jn_item *seen = find_sighting(plan, at);
+    const bool is_elsewhere = seen != NULL && (seen->entry.parent.inode != removal->entry.parent.inode ||
+                                               strcmp(seen->text, removal->text) != 0);
 
     if (!is_elsewhere && (entry->flags & JN_CREATES) == 0) {
         return true;
@@ -539,8 +578,7 @@ bool jn_collect_ahead(jn_plan *plan)
             source = item->source;
             counts = is_current(plan, &plan->sources[source]);
         }
-        if (entry->kind == JN_AHEAD && counts &&
-            !jn_ahead_add(&plan->ahead, item->text, entry->mode, entry->flags, jn_range_of(entry))) {
+        if (entry->kind == JN_AHEAD && counts && !jn_ahead_load(&plan->ahead, item->text, entry->mode, entry)) {
             return jn_no_memory(plan);
         }
     }
@@ -568,6 +606,7 @@ void jn_plan_free(jn_plan *plan)
         free(blocks[i]);
     }
     free(plan->doubtful.path);
+    free(plan->withdrawn.path);
     jn_ahead_free(&plan->ahead);
     *plan = (jn_plan){0};
 }

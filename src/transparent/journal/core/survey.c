@@ -221,6 +221,10 @@ static bool locate_in(jn_plan *plan, uint32_t at)
     if (!slot->is_changed && slot->occupant != slot->seen && has_copy(plan, jn_slot_path(plan, at))) {
         slot->occupant = 0;
     }
+    /* So may an equal file that another job has put here. */
+    if (!slot->is_changed && slot->occupant != slot->seen && jn_is_replaced_by_equal(plan, slot->seen)) {
+        slot->occupant = 0;
+    }
     if (slot->occupant == 0) {
         return !slot->is_changed;
     }
@@ -457,7 +461,7 @@ static bool leave_to_copy(jn_plan *plan, uint32_t index)
     jn_node *node = &plan->nodes[index];
     const bool is_gone = node->state.mode == 0 || (node->slot == 0 && !jn_survives(node));
 
-    if (is_gone && has_copy(plan, jn_known_path(plan, index))) {
+    if (is_gone && (has_copy(plan, jn_known_path(plan, index)) || jn_is_replaced_by_equal(plan, index))) {
         node->fate = JN_FATE_REPLACED;
         node->has_size = node->has_mode = node->has_changed_slot = node->is_guarded = false;
     }
@@ -510,6 +514,9 @@ static bool check_node(jn_plan *plan, uint32_t index)
     const bool has_contents = is_found && is_regular && (jn_survives(node) || node->slot != 0);
 
     if (loss == NULL && has_contents && !check_contents(plan, index, &why)) {
+        return false;
+    }
+    if (loss == NULL && !jn_review_common(plan, index, &why)) {
         return false;
     }
     plan->slots[node->slot].may_be_shared |= jn_is_appended(node);

@@ -142,6 +142,11 @@ static void progress(void *context, jn_phase phase, double fraction)
     }
 }
 
+static jn_interest interest_in(void *context, const char *path)
+{
+    return jn_interest_of_others(((const jn_undo *)context)->journal, path);
+}
+
 static void add_root(jn_undo *u, const jn_entry *root, const char *payload)
 {
     const jn_header *header = &u->sources.headers[u->source];
@@ -257,6 +262,8 @@ static cairn_status load(jn_undo *u)
     status = jn_catalog_read(u->journal, u->error);
     u->plan.sources = u->sources.items;
     u->plan.source_count = u->sources.count;
+    /* A rank that watches itself has its filter already, and a revoked step gets another journal. */
+    u->plan.can_hide = !u->journal->options.watches_itself && u->sources.last_rank == 0;
     for (u->source = 0; status == CAIRN_OK && u->source < u->sources.count; u->source++) {
         if (is_read_here(u, u->source)) {
             status = jn_read_source(&u->sources, u->source, add_entry, u, u->error);
@@ -325,6 +332,7 @@ static cairn_status check(jn_undo *u)
                            .reach = reach,
                            .progress = progress,
                            .has_copy = has_copy,
+                           .interest_in = interest_in,
                            .is_shared = is_shared,
                            .is_superseded = is_superseded};
     char text[sizeof u->error->text];

@@ -254,6 +254,10 @@ void jn_warn_of_plan(const jn_undo *u)
     if (u->is_dry) {
         jn_warn_of_unclaimed(u, "DIR/unclaimed when the run resumes");
     }
+    if (u->plan.withdrawn.count > 0) {
+        describe(u, &u->plan.withdrawn, text, sizeof text);
+        jn_warn(u, text, "until this job has written it again, other jobs find its earlier contents, or no file");
+    }
     warn_of_mappings(u);
     warn_of_lost_names(u);
     if (u->plan.skipped.count > 0) {
