@@ -111,7 +111,7 @@ static uint64_t read_digits(bool may_be_torn)
 {
     uint64_t digits = 0;
 
-    CU_ASSERT_EQUAL(jn_read_tallied(the.top, segment, &the.writer->header, may_be_torn, add_digit, &digits, NULL),
+    CU_ASSERT_EQUAL(jn_read_completed(the.top, segment, &the.writer->header, may_be_torn, add_digit, &digits, NULL),
                     CAIRN_OK);
     return digits;
 }

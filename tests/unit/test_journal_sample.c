@@ -160,12 +160,12 @@ static void tallies(void)
     USER(UNPACK("journal-tallies"));
     MUST(cairn_file_read("log", SIZE_MAX, &log, &bytes, NULL) == CAIRN_OK &&
          jn_read_header(top, name, &header, &mtime, NULL) == CAIRN_OK);
-    CU_ASSERT_EQUAL(jn_read_tallied(top, name, &header, false, keep_last, &last, NULL), CAIRN_OK);
+    CU_ASSERT_EQUAL(jn_read_completed(top, name, &header, false, keep_last, &last, NULL), CAIRN_OK);
     MUST(last.offset + last.length == bytes);
     CU_ASSERT_EQUAL(last.digest, cairn_digest_of(log + last.offset, last.length).low);
 
     USER("truncate -s 4000 tallies-1-0-0"); /* as a power cut may leave it */
-    CU_ASSERT_EQUAL(jn_read_tallied(top, name, &header, true, keep_last, &last, NULL), CAIRN_OK);
+    CU_ASSERT_EQUAL(jn_read_completed(top, name, &header, true, keep_last, &last, NULL), CAIRN_OK);
     CU_ASSERT_TRUE(last.offset + last.length < bytes);
     free(log);
     MUST(chdir("/") == 0);
@@ -183,7 +183,7 @@ static void grants(void)
     MUST(mkdtemp(top) != NULL && chdir(top) == 0);
     USER(UNPACK("journal-grants"));
     MUST(jn_read_header(top, name, &header, &(int64_t){0}, NULL) == CAIRN_OK);
-    CU_ASSERT_EQUAL(jn_read_tallied(top, name, &header, false, keep_last, &last, NULL), CAIRN_OK);
+    CU_ASSERT_EQUAL(jn_read_completed(top, name, &header, false, keep_last, &last, NULL), CAIRN_OK);
     CU_ASSERT_TRUE(jn_is_pending(&last));
     CU_ASSERT_EQUAL(last.offset, UINT64_C(1000) * 2048);
     MUST(chdir("/") == 0);

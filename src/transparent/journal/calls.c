@@ -470,7 +470,7 @@ static void announce_watch(jn_request *request, uint64_t address, uint32_t mask)
     }
 }
 
-/* These calls end no tally, and bring no descriptor that can be written to. */
+/* These calls end no grant, and bring no descriptor that can be written to. */
 static bool decode_read(jn_request *request, long number, const uint64_t *a)
 {
     if (number == SYS_openat && only_reads((uint32_t)a[2])) {
@@ -503,7 +503,7 @@ static void decode_file_call(jn_request *request)
     if (call.number == SYS_openat || call.number == CAIRN_SYS_OPENAT2) {
         jn_add_arrival(request->journal, request->call);
     }
-    jn_close_tallies(request->journal, NULL); /* a path may lead to any of their files */
+    jn_close_grants(request->journal, NULL); /* a path may lead to any of their files */
     decode_names(request, call.number, a);
     if (request->is_unresolved) {
         (void)jn_ask_for_turn(request, &(jn_intent){.scope = JN_SCOPE_UNKNOWN});

@@ -354,7 +354,7 @@ void jn_change_descriptor(jn_request *request, int fd, jn_entry change, const jn
     const jn_known *known = failure == 0 ? jn_knows(&journal->recorder, &target.state) : NULL;
 
     if (known != NULL && known->unfinished > 0) { /* the size and the position must be read after this */
-        jn_close_tallies(journal, known);
+        jn_close_grants(journal, known);
         jn_finish_calls(journal, false);
         failure = jn_look_through(link, false, &target.state);
     }

@@ -110,7 +110,7 @@ static void close_grant(cairn_journal *journal, unsigned index, bool is_over)
     finish_pending(journal, index, is_over);
 }
 
-void jn_close_tallies(cairn_journal *journal, const jn_known *file)
+void jn_close_grants(cairn_journal *journal, const jn_known *file)
 {
     const jn_grants *grants = &journal->grants;
 
@@ -122,7 +122,7 @@ void jn_close_tallies(cairn_journal *journal, const jn_known *file)
     }
 }
 
-bool jn_close_idle_tallies(cairn_journal *journal)
+bool jn_close_idle_grants(cairn_journal *journal)
 {
     jn_grants *grants = &journal->grants;
     bool is_any_used = false;
@@ -149,7 +149,7 @@ bool jn_close_idle_tallies(cairn_journal *journal)
     return is_any_used;
 }
 
-void jn_end_tallies(cairn_journal *journal)
+void jn_end_grants(cairn_journal *journal)
 {
     jn_grants *grants = &journal->grants;
 
@@ -190,7 +190,7 @@ static void create_table(cairn_journal *journal)
     table->admits_reads = journal->sharing != NULL && journal->sharing->is_alone && journal->ahead.count == 0;
 }
 
-bool jn_answer_tallies(cairn_journal *journal, const jn_call *call)
+bool jn_answer_grants(cairn_journal *journal, const jn_call *call)
 {
     const jn_name *name = &journal->writer->name;
     const unsigned bits = CAIRN_GRANTS_NAME_BITS;
@@ -278,7 +278,7 @@ static void publish(cairn_grant *grant, const jn_writer *writer, const jn_known 
     grant->state = CAIRN_GRANT_OPEN;
 }
 
-bool jn_open_tally(cairn_journal *journal, const jn_call *call)
+bool jn_open_grant(cairn_journal *journal, const jn_call *call)
 {
     jn_grants *grants = &journal->grants;
     cairn_grants *table = grants->table.shared;

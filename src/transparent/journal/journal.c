@@ -67,7 +67,7 @@ static void retire_segment(cairn_journal *journal)
 {
     jn_recorder *recorder = &journal->recorder;
 
-    jn_end_tallies(journal);
+    jn_end_grants(journal);
     jn_writer_gather(journal->writer, true);
     jn_finish_calls(journal, true);
     jn_settle(recorder, true);

@@ -194,7 +194,7 @@ static void replace(jn_request *request, const uint64_t *a)
     if (!jn_is_in_turn(request, &(jn_intent){JN_SCOPE_NAMES, {&from, &to}, {JN_EFFECT_REPLACES, JN_EFFECT_REPLACES}})) {
         return;
     }
-    jn_close_tallies(journal, NULL);
+    jn_close_grants(journal, NULL);
     jn_rename_place(request, &from, &to, 0);
     if (!commit(request)) {
         return;

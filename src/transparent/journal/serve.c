@@ -163,7 +163,7 @@ static bool answer(cairn_journal *journal, const jn_call *call)
 
     jn_thread_has_returned(journal, call->thread);
     jn_end_arrival(journal, call->thread);
-    if (jn_answer_tallies(journal, call) || jn_memory_answer(&journal->channel, call) ||
+    if (jn_answer_grants(journal, call) || jn_memory_answer(&journal->channel, call) ||
         jn_forks_answer(&journal->channel, call) ||
         (journal->options.watches_itself && jn_actions_answer(&journal->channel, call))) {
         return true;
@@ -187,7 +187,7 @@ static bool answer(cairn_journal *journal, const jn_call *call)
 
     if (found == ALLOW) {
         jn_use_turn(&request);
-        if (!jn_open_tally(journal, call)) {
+        if (!jn_open_grant(journal, call)) {
             jn_channel_resume(&journal->channel, call);
         }
         return true;
@@ -346,7 +346,7 @@ void *jn_serve(void *argument)
         eventfd_t count;
 
         if (has_paused) {
-            const bool is_writing = jn_close_idle_tallies(journal);
+            const bool is_writing = jn_close_idle_grants(journal);
 
             jn_finish_calls(journal, false);
             jn_settle(&journal->recorder, pause == LAST_PAUSE_MS);

@@ -231,9 +231,9 @@ cairn_status jn_read_source(const jn_sources *sources, size_t index, jn_each eac
 
     return sources->uses[index] == JN_USE_NOTHING
                ? CAIRN_OK
-               : jn_read_tallied(jn_source_directory(sources, index), sources->origins[index].name,
-                                 &sources->headers[index], source->is_distant && !source->is_ended, each, context,
-                                 error);
+               : jn_read_completed(jn_source_directory(sources, index), sources->origins[index].name,
+                                   &sources->headers[index], source->is_distant && !source->is_ended, each, context,
+                                   error);
 }
 
 void jn_free_sources(jn_sources *sources)

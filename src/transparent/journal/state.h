@@ -5,7 +5,7 @@
  *   full.c      halts the journal when a full disk has cost the program a write
  *   turns.c     lets the calls on a name take turns, and records their results
  *   running.c   the changes of contents that have been resumed, until they have returned
- *   tallies.c   lets the agents count writes that pass the filter
+ *   grants.c    lets the agents make writes that pass the filter
  *   sync.c      makes the changed files durable, under whatever name
  *   deleted.c   refuses a cut if a private copy cannot stand for a deleted file
  *   neighbours.c finds out what other jobs use
@@ -213,17 +213,17 @@ void jn_thread_has_returned(cairn_journal *journal, pid_t thread);
 /* Finishes the calls that are found to have returned, or all if the program is stopped or gone. */
 void jn_finish_calls(cairn_journal *journal, bool all);
 
-/* tallies.c: the caller holds `lock`. */
+/* grants.c: the caller holds `lock`. */
 /* Returns false if the call is no request for the table. */
-bool jn_answer_tallies(cairn_journal *journal, const jn_call *call);
-/* After a call has been recorded: answers it with a tally, if it asks for one and may have it. */
-bool jn_open_tally(cairn_journal *journal, const jn_call *call);
+bool jn_answer_grants(cairn_journal *journal, const jn_call *call);
+/* After a call has been recorded: answers it with a grant, if it asks for one and may have it. */
+bool jn_open_grant(cairn_journal *journal, const jn_call *call);
 /* Before any other record of the file; NULL stands for all. */
-void jn_close_tallies(cairn_journal *journal, const jn_known *file);
+void jn_close_grants(cairn_journal *journal, const jn_known *file);
 /* Closes those that are unused since the last call. Returns whether there are others. */
-bool jn_close_idle_tallies(cairn_journal *journal);
+bool jn_close_idle_grants(cairn_journal *journal);
 /* The segment ends. The program is stopped or gone. */
-void jn_end_tallies(cairn_journal *journal);
+void jn_end_grants(cairn_journal *journal);
 void jn_add_arrival(cairn_journal *journal, const jn_call *call);
 /* The thread makes a new call. */
 void jn_end_arrival(cairn_journal *journal, pid_t thread);

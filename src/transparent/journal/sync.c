@@ -370,7 +370,7 @@ cairn_status cairn_journal_sync(cairn_journal *journal, cairn_error *error)
 cairn_status cairn_journal_sync_all(cairn_journal *journal, cairn_error *error)
 {
     (void)pthread_mutex_lock(&journal->lock);
-    jn_close_tallies(journal, NULL);
+    jn_close_grants(journal, NULL);
     jn_finish_calls(journal, false);
     if (journal->has_new_calls || journal->writable.count > 0) {
         journal->has_new_calls = false;

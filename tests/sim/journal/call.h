@@ -15,7 +15,7 @@ typedef struct call {
     uint64_t offset, length;
     char data[FILE_BYTES];
     bool is_store;   /* a WRITE through a mapping */
-    bool is_counted; /* by the tally */
+    bool is_counted; /* by the grant */
     uint32_t file;
     jn_creation creation;
     jn_outcome outcome;

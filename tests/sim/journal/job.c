@@ -27,7 +27,7 @@ typedef struct rank {
     uint32_t focus;  /* the directory in which it has last made something, or that it has made */
     char counter;    /* the name of that */
     call call;
-    tally tally;
+    grant grant;
 } rank;
 
 /* The clocks of the last calls on a node: all, those that needed it alone, and by byte or by
@@ -250,13 +250,13 @@ static void pick_kind_and_slot(rank *r)
 /* Another write under the grant. */
 static bool pick_counted(rank *r)
 {
-    tally *t = &r->tally;
+    grant *t = &r->grant;
     call *c = &r->call;
     const bool appends = t->terms.kind == JN_GRANT_APPENDS;
     const uint64_t size = the.fs.nodes[t->inode].now.size;
 
     *c = (call){.kind = appends ? APPEND : WRITE, .nodes[0] = t->inode, .length = 1 + below(3), .is_counted = true};
-    if (!tally_pick(t, c->length, size)) {
+    if (!grant_pick(t, c->length, size)) {
         return false;
     }
     c->offset = appends ? size : t->next;
@@ -270,7 +270,7 @@ static bool pick_call(rank *r)
 {
     call *c = &r->call;
 
-    if (r->tally.inode != 0 && one_in(2)) {
+    if (r->grant.inode != 0 && one_in(2)) {
         return pick_counted(r);
     }
     pick_kind_and_slot(r);
@@ -417,9 +417,9 @@ static void notice_return(rank *r)
 
     r->recorder.newborn = (jn_state){0};
     if (r->phase == RETURNED && c->is_counted && c->outcome == JN_SUCCEEDED) {
-        tally_count(&r->tally, c->data);
+        grant_count(&r->grant, c->data);
     } else if (r->phase == RETURNED && c->is_counted) {
-        tally_close(&r->tally, &r->recorder);
+        grant_close(&r->grant, &r->recorder);
     } else if (r->phase == RETURNED && c->kind <= RESIZE && !c->is_store) {
         jn_finish(&r->recorder, c->file, c->outcome);
     } else if (r->phase == RETURNED && c->kind >= CREATE && c->kind <= SYMLINK && !c->is_futile) {
@@ -476,7 +476,7 @@ static void begin_call(uint32_t id)
     exchange_clocks(r, true);
     r->phase = RECORDING;
     if (!c->is_counted) {
-        tally_close(&r->tally, &r->recorder);
+        grant_close(&r->grant, &r->recorder);
     }
     the.meanwhile = write_meanwhile;
     const int failure = c->is_counted ? 0 : c->is_store ? record_mapping(r) : record_call(r);
@@ -494,8 +494,8 @@ static void begin_call(uint32_t id)
         uint32_t *mapped = &ranks[other].mapped;
 
         *mapped = *mapped == c->nodes[0] || *mapped == c->nodes[1] ? 0 : *mapped; /* its inode may be reused */
-        if (ranks[other].tally.inode == c->nodes[0] || ranks[other].tally.inode == c->nodes[1]) {
-            ranks[other].tally.inode = 0;
+        if (ranks[other].grant.inode == c->nodes[0] || ranks[other].grant.inode == c->nodes[1]) {
+            ranks[other].grant.inode = 0;
         }
     }
     if ((failure != 0 || (!c->is_store && !c->is_counted && jn_commit(&r->recorder) != 0)) && the.steps_left != 0) {
@@ -505,11 +505,11 @@ static void begin_call(uint32_t id)
     races_pass_clock(c, &r->clock);
     c->needs.count = c->is_by_name ? c->needs.count : 0;
     if (r->phase == RECORDED && is_shared_use(c) && !c->is_store && !c->is_counted) {
-        tally_open(&r->tally, &r->recorder, c->file, c->nodes[0]);
-        c->is_counted = r->tally.is_open;
+        grant_open(&r->grant, &r->recorder, c->file, c->nodes[0]);
+        c->is_counted = r->grant.is_open;
     }
     if (r->phase == RECORDED && c->is_counted) {
-        tally_announce(&r->tally, c->length);
+        grant_announce(&r->grant, c->length);
     }
 }
 
@@ -524,7 +524,7 @@ void job_step(void)
         may_pause = may_pause && ranks[other].phase != RECORDED;
     }
     for (uint32_t other = 0; may_pause && other < the.ranks; other++) {
-        ranks[other].tally.inode = 0; /* it expires */
+        ranks[other].grant.inode = 0; /* it expires */
     }
     the.now += may_pause ? 4 * JN_LEASE : 1000;
     if (r->is_dead) {
@@ -550,7 +550,7 @@ static void stop(rank *r)
         exchange_clocks(r, false);
     }
     notice_return(r);
-    tally_close(&r->tally, &r->recorder);
+    grant_close(&r->grant, &r->recorder);
     jn_settle(&r->recorder, true);
 }
 
@@ -642,7 +642,7 @@ void job_end(uint32_t killed)
             stop(&ranks[id]);
             source_end(ranks[id].segment);
         }
-        tally_close(&ranks[id].tally, &ranks[id].recorder);
+        grant_close(&ranks[id].grant, &ranks[id].recorder);
         jn_recorder_reset(&ranks[id].recorder);
     }
 }

@@ -610,7 +610,7 @@ static void run(uint64_t seed, FILE *trace, void *one, seeds_outcome *outcome)
     const bool saves_ahead = !the.is_skewed || !the.loses_hosts;
     the.has_races = seed % 2 == 1;
     the.has_series = one_in(2);
-    the.has_tallies = seed % 3 == 0;
+    the.has_grants = seed % 3 == 0;
     the.limits =
         (jn_limits){saves_ahead ? 8 : 1,    saves_ahead ? 32 : 0, one_in(2) ? 4 : FILE_BYTES, one_in(2) ? 2 : 100, 0,
                     seed % 2 == 0 ? 0 : 100};

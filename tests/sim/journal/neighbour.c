@@ -43,7 +43,7 @@ typedef struct task {
     source *segment;
     jn_recorder recorder;
     jn_ahead ahead;
-    tally tally;
+    grant grant;
 } task;
 
 static task tasks[2];
@@ -269,22 +269,22 @@ static bool write_to(task *t, const char *path, uint32_t flags, const char *data
     jn_target target = {.path = path, .access = path};
     uint32_t file = 0;
 
-    if (t->tally.inode != inode || one_in(4)) {
-        tally_close(&t->tally, &t->recorder);
+    if (t->grant.inode != inode || one_in(4)) {
+        grant_close(&t->grant, &t->recorder);
         (void)model_files.look(NULL, path, true, &target.state);
         if (!commit(t, jn_note_change(&t->recorder, &target, change, &file))) {
             return false;
         }
-        tally_open(&t->tally, &t->recorder, file, inode);
+        grant_open(&t->grant, &t->recorder, file, inode);
     }
-    tally_announce(&t->tally, bytes);
+    grant_announce(&t->grant, bytes);
     act_now_and_then();
     fs_write(inode, flags == JN_APPEND ? the.fs.nodes[inode].now.size : 0, data, bytes);
     if (!may_step()) {
         return false;
     }
-    if (t->tally.is_open) {
-        tally_count(&t->tally, data);
+    if (t->grant.is_open) {
+        grant_count(&t->grant, data);
     } else {
         jn_finish(&t->recorder, file, one_in(4) ? JN_UNKNOWN : JN_SUCCEEDED);
     }
@@ -298,7 +298,7 @@ static bool append(task *t, const step *line)
     char buffer[FILE_BYTES];
 
     if (fs_find(path) == 0) {
-        tally_close(&t->tally, &t->recorder);
+        grant_close(&t->grant, &t->recorder);
     }
     if (!create(t, path, parent_of(line->file), S_IFREG | 0644, true)) {
         return false;
@@ -318,7 +318,7 @@ static bool make_directory(task *t)
 {
     jn_ahead_node *left = jn_ahead_find(&t->ahead, "/w/d", JN_ANY_RANK);
 
-    tally_close(&t->tally, &t->recorder);
+    grant_close(&t->grant, &t->recorder);
     if (left != NULL) {
         left->flags = 0;
     } else if (fs_find("/w/d") != 0 && !second.is_maker) {
@@ -330,7 +330,7 @@ static bool make_directory(task *t)
 /* The next new file or directory of either job gets its inode. */
 static void use_temporary_file(task *t)
 {
-    tally_close(&t->tally, &t->recorder);
+    grant_close(&t->grant, &t->recorder);
     if (create(t, "/w/t", WORK, S_IFREG | 0644, false) && commit(t, jn_note_remove(&t->recorder, SPOT("/w/t")))) {
         (void)fs_remove(WORK, "t");
     }
@@ -384,7 +384,7 @@ static void make_common(task *t)
     }
     common.is_torn = true;
     common.has_had[fs_find(COMMON)] = true;
-    tally_close(&t->tally, &t->recorder);
+    grant_close(&t->grant, &t->recorder);
     if (is_hidden && !common.is_renamed) {
         if (!commit(t, jn_note_remove(&t->recorder, SPOT(COMMON)))) {
             return;
@@ -394,7 +394,7 @@ static void make_common(task *t)
     if (!fill_with_text(t, common.is_renamed ? "/w/n" : COMMON)) {
         return;
     }
-    tally_close(&t->tally, &t->recorder);
+    grant_close(&t->grant, &t->recorder);
     if (common.is_renamed) {
         if (!commit(t, jn_note_rename(&t->recorder, SPOT("/w/n"), SPOT(COMMON), false))) {
             return;
@@ -419,7 +419,7 @@ static void run_step(task *t)
 
     the.now += 1000;
     if (t->next == CALLS || one_in(5)) {
-        tally_close(&t->tally, &t->recorder);
+        grant_close(&t->grant, &t->recorder);
         jn_settle(&t->recorder, false);
     } else if (!common.is_made && one_in(4)) {
         make_common(&tasks[0]);
@@ -433,7 +433,7 @@ static void run_step(task *t)
         tell("the first job appends %c to %u", next->letter, next->file);
         t->next += append(t, next);
     } else {
-        tally_close(&t->tally, &t->recorder);
+        grant_close(&t->grant, &t->recorder);
         t->next += create(t, path, fs_find("/w/d"), S_IFREG | 0644, false) && write_to(t, path, 0, "?", 1);
     }
 }
@@ -455,7 +455,7 @@ static void take_snapshot(void)
     second.attempt++;
     tell("cut %" PRIu64, second.attempt);
     for (task *t = tasks; t < tasks + the.ranks; t++) {
-        tally_close(&t->tally, &t->recorder);
+        grant_close(&t->grant, &t->recorder);
         jn_settle(&t->recorder, true);
         source_end(t->segment);
         begin_segment(t);
@@ -599,7 +599,7 @@ static void roll_back(void)
 static void end_tasks(void)
 {
     for (task *t = tasks; t < tasks + the.ranks; t++) {
-        tally_close(&t->tally, &t->recorder);
+        grant_close(&t->grant, &t->recorder);
         jn_recorder_reset(&t->recorder);
         jn_ahead_free(&t->ahead);
     }

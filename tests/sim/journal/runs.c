@@ -1,15 +1,15 @@
-/* Writes that a tally counts: a rank makes them without the recorder, which learns of them when the
- * tally is closed. After a kill the undo reads the tally instead, to the same effect. */
+/* Writes that a grant counts: a rank makes them without the recorder, which learns of them when the
+ * grant is closed. After a kill the undo reads the grant instead, to the same effect. */
 #include "world.h"
 
 #include <string.h>
 
-void tally_open(tally *t, const jn_recorder *recorder, uint32_t file, uint32_t inode)
+void grant_open(grant *t, const jn_recorder *recorder, uint32_t file, uint32_t inode)
 {
     const uint64_t from = recorder->known[file].last.offset;
 
     jn_find_terms(recorder, file, &t->terms);
-    if (the.has_tallies && t->terms.kind != JN_GRANT_NONE) {
+    if (the.has_grants && t->terms.kind != JN_GRANT_NONE) {
         t->inode = inode;
         t->file = file;
         t->is_open = true;
@@ -18,7 +18,7 @@ void tally_open(tally *t, const jn_recorder *recorder, uint32_t file, uint32_t i
     }
 }
 
-bool tally_pick(tally *t, uint64_t length, uint64_t size)
+bool grant_pick(grant *t, uint64_t length, uint64_t size)
 {
     const uint64_t end = t->granted.runs[t->granted.run_count - 1].range.to;
 
@@ -31,13 +31,13 @@ bool tally_pick(tally *t, uint64_t length, uint64_t size)
     return t->granted.run_count < JN_GRANT_RUNS && (t->next >= end || t->terms.kind == JN_GRANT_ANYWHERE);
 }
 
-void tally_announce(tally *t, uint64_t length)
+void grant_announce(grant *t, uint64_t length)
 {
     t->granted.pending = (jn_range){t->next, t->next + length};
     t->granted.time = the.now;
 }
 
-void tally_count(tally *t, const char *data)
+void grant_count(grant *t, const char *data)
 {
     const jn_range made = t->granted.pending;
     jn_run *run = &t->granted.runs[t->granted.run_count - 1];
@@ -52,8 +52,8 @@ void tally_count(tally *t, const char *data)
     t->granted.pending = (jn_range){0};
 }
 
-/* A kill cannot come in between, since the tally holds the run until the entry does. */
-void tally_close(tally *t, jn_recorder *recorder)
+/* A kill cannot come in between, since the grant holds the run until the entry does. */
+void grant_close(grant *t, jn_recorder *recorder)
 {
     const int64_t steps_left = the.steps_left;
 
@@ -65,5 +65,5 @@ void tally_close(tally *t, jn_recorder *recorder)
         }
         the.steps_left = steps_left;
     }
-    *t = (tally){0};
+    *t = (grant){0};
 }

@@ -75,7 +75,7 @@ typedef struct world {
     int64_t now, skew[RANKS_MAX];
     bool can_keep, has_links, reuses_inodes, loses_hosts, is_skewed;
     bool is_by_path; /* every undo sees other inode numbers */
-    bool has_tallies;
+    bool has_grants;
     bool has_races;
     bool has_series; /* names are digits, and ranks like to count */
     uint64_t mounts; /* so far */
@@ -147,7 +147,7 @@ void source_lose(source *s);
 void source_remove(source *s);
 
 /* runs.c */
-typedef struct tally {
+typedef struct grant {
     bool is_open;
     uint32_t inode; /* 0: the program writes no more */
     uint32_t file;
@@ -155,17 +155,17 @@ typedef struct tally {
     jn_granted granted;
     uint64_t next;         /* the offset of the next write */
     char data[FILE_BYTES]; /* of the newest run */
-} tally;
+} grant;
 
 /* For the write that has just been recorded, if the core allows it. */
-void tally_open(tally *t, const jn_recorder *recorder, uint32_t file, uint32_t inode);
+void grant_open(grant *t, const jn_recorder *recorder, uint32_t file, uint32_t inode);
 /* Chooses `next`. Returns whether the terms admit a write of this length there. */
-bool tally_pick(tally *t, uint64_t length, uint64_t size);
-void tally_announce(tally *t, uint64_t length);
+bool grant_pick(grant *t, uint64_t length, uint64_t size);
+void grant_announce(grant *t, uint64_t length);
 /* The announced write has succeeded. */
-void tally_count(tally *t, const char *data);
+void grant_count(grant *t, const char *data);
 /* Does nothing if it is not open. */
-void tally_close(tally *t, jn_recorder *recorder);
+void grant_close(grant *t, jn_recorder *recorder);
 
 /* job.c: the ranks and their programs. */
 void job_begin(uint64_t generation, uint64_t attempt);

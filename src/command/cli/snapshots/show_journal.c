@@ -139,7 +139,7 @@ static cairn_status print_file(printer *p, const char *directory, jn_name name, 
     if (!p->json) {
         print_header(p->file, &header);
     }
-    status = jn_read_tallied(directory, name, &header, (header.flags & JN_ENDED) == 0, print_entry, p, error);
+    status = jn_read_completed(directory, name, &header, (header.flags & JN_ENDED) == 0, print_entry, p, error);
     while (p->count > 0) {
         free(p->paths[--p->count]);
     }

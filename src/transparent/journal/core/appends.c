@@ -196,7 +196,7 @@ static bool has_old_beginning(const tail *t)
 }
 
 /* Whether the rank's earlier appends end at the offset of this one. An entry with a digest, and a
- * run, has seen that size. A write that was under way in a tally has not. But if the file has
+ * run, has seen that size. A write that was under way in a grant has not. But if the file has
  * changed since that write began, and ends where it would, the last bytes are taken for an append
  * behind the run, which leaves no room for another job's line within the run. */
 static bool bounds_earlier(const tail *t, const append *a)

@@ -164,8 +164,8 @@ static cairn_status load(reader *r, const char *directory, jn_name name, cairn_e
     return CAIRN_OK;
 }
 
-cairn_status jn_read_tallied(const char *directory, jn_name name, const jn_header *header, bool may_be_torn,
-                             jn_each each, void *context, cairn_error *error)
+cairn_status jn_read_completed(const char *directory, jn_name name, const jn_header *header, bool may_be_torn,
+                               jn_each each, void *context, cairn_error *error)
 {
     if (!jn_is(name, "segment") || (header->flags & JN_ENDED) != 0) {
         return jn_read_entries(directory, name, header, may_be_torn, each, context, error);

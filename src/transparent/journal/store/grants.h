@@ -33,8 +33,8 @@ bool jn_has_lost_grants(const char *directory, jn_name segment, const jn_header 
 /* What had been written under a grant when it was in this state. */
 void jn_read_grant(const cairn_grant *grant, uint64_t state, jn_granted *granted);
 /* jn_read_entries, with the writes that only the table has. */
-cairn_status jn_read_tallied(const char *directory, jn_name name, const jn_header *header, bool may_be_torn,
-                             jn_each each, void *context, cairn_error *error);
+cairn_status jn_read_completed(const char *directory, jn_name name, const jn_header *header, bool may_be_torn,
+                               jn_each each, void *context, cairn_error *error);
 
 /* Between the two files: opens a segment's table for reading, or returns -1 with errno set. */
 int jn_open_grant_table(char path[static CAIRN_PATH_BYTES], const char *directory, jn_name segment);

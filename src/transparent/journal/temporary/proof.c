@@ -426,7 +426,7 @@ static void load_journal(cairn_journal *journal, uint64_t step, const char *dire
         if (jn_is(*name, "segment") && name->attempt >= snapshot &&
             jn_read_header(directory, *name, &header, &mtime, NULL) == CAIRN_OK &&
             files->digest(header.host, strlen(header.host)) == files->host) {
-            (void)jn_read_tallied(directory, *name, &header, true, add_entry, &s, NULL);
+            (void)jn_read_completed(directory, *name, &header, true, add_entry, &s, NULL);
         }
         for (const change *item = s.items; item < s.items + s.count; item++) {
             (void)(item->last.kind == JN_CHANGE && put_states(journal, &item->last, item->was_own, &s.facts));
