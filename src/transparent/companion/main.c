@@ -12,6 +12,7 @@
 #include "foundation/rundir/preloads.h"
 #include "foundation/rundir/steps/renewal.h"
 #include "foundation/rundir/steps/step.h"
+#include "rank/membership/transfer_meter.h"
 #include "rank/runtime/proxy.h"
 #include "transparent/companion/cores.h"
 #include "transparent/companion/part.h"
@@ -232,6 +233,7 @@ static cairn_status open_parts(companion *c, cairn_error *error)
         .clock = cairn_relay_clock(c->relay),
         .maximum = maximum,
         .warn = warn,
+        .progress = cairn_transfer_rolls_back,
         .is_exempt = c->is_script ? is_log : NULL,
         .before_open = c->is_script ? before_open : NULL,
         .watched = {cairn_streams_log(c->streams, 0), cairn_streams_log(c->streams, 1)},
