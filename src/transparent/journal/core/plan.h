@@ -170,8 +170,8 @@ void jn_count_step(jn_plan *plan);
 jn_reach jn_reach_of(const jn_plan *plan, const jn_node *node);
 /* Calls `step` for each node until it fails. */
 bool jn_each_node(jn_plan *plan, bool (*step)(jn_plan *plan, uint32_t index));
-/* Returns whether stamps have changed, so that the history must be built again. */
-bool jn_reorder_reuse(jn_plan *plan, uint32_t index);
+/* Sets *is_reordered if stamps have changed, so that the history must be built again. */
+bool jn_reorder_reuse(jn_plan *plan, bool *is_reordered);
 /* Gives the node with the id `from` another, and notes that for the log. */
 bool jn_add_adoption(jn_plan *plan, jn_id from, jn_id to, uint32_t flags);
 /* When the roots have their paths: finds the nodes that are the working directory. */

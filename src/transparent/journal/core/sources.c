@@ -540,12 +540,8 @@ bool jn_build_from_sources(jn_plan *plan)
     if (!build(plan)) {
         return false;
     }
-    for (uint32_t i = 1; i <= plan->node_count; i++) {
-        const jn_node *node = &plan->nodes[i];
-
-        is_reordered |= jn_is_target(node) && jn_is_freed(node) &&
-                        (jn_volume_flags(plan, node) & (JN_REMOTE | JN_BY_PATH)) == JN_REMOTE &&
-                        jn_reorder_reuse(plan, i);
+    if (!jn_reorder_reuse(plan, &is_reordered)) {
+        return false;
     }
     return !is_reordered || build_again(plan);
 }

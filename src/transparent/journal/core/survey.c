@@ -491,6 +491,42 @@ static bool lacks_explanation(const jn_node *node)
     return jn_type(node->id) == S_IFREG && !may_discard(node);
 }
 
+/* `loss` and `why` are what its names and its contents have shown, or NULL. */
+static void give_verdict(jn_plan *plan, uint32_t index, const char *loss, const char *why)
+{
+    jn_node *node = &plan->nodes[index];
+    const bool is_adopted = node->match == JN_MATCH_ADOPTED && jn_type(node->id) == S_IFREG;
+    const bool is_in_copy = node->state.mode != 0 && jn_is_in_copy(plan, node);
+    const bool is_unexplained = lacks_explanation(node);
+    const int64_t first_time =
+        node->has_size ? node->mtime : node->state.mtime; /* other ranks may have written since */
+
+    if (why == NULL && is_unexplained && first_time > node->lost_until) {
+        why = "was created or replaced by something other than the job";
+    }
+    if (why == NULL && jn_is_assumed(node) && is_in_copy) { /* the user may have edited it */
+        why = "is no exact copy of what the job left";
+    }
+    if (why == NULL && is_in_copy && jn_has_lost_links(plan, node)) {
+        why = "had another hard link, which the copy lacks (rsync keeps them with -H)";
+    }
+    if (is_adopted && (loss != NULL || why != NULL || node->verdict != JN_NODE_OWN)) {
+        node->has_size = node->has_mode = node->is_guarded = false; /* it is the user's file */
+        loss = "was replaced by a file with other contents or another time";
+    } else if (why != NULL && jn_survives(node) && node->is_kept && node->slot == 0) {
+        loss = LINK_CHANGED;
+    } else if (why == NULL && is_adopted) {
+        why = "was replaced by a copy";
+    }
+    if (loss != NULL) {
+        give_up(plan, index, loss);
+    } else if (why != NULL) {
+        blame(plan, index, why);
+    } else {
+        node->is_unclaimed = is_unexplained;
+    }
+}
+
 static bool check_node(jn_plan *plan, uint32_t index)
 {
     jn_node *node = &plan->nodes[index];
@@ -520,37 +556,8 @@ static bool check_node(jn_plan *plan, uint32_t index)
         return false;
     }
     plan->slots[node->slot].may_be_shared |= jn_is_appended(node);
-    if (jn_stays(node)) {
-        return true;
-    }
-    const bool is_unexplained = lacks_explanation(node);
-    const int64_t first_time =
-        node->has_size ? node->mtime : node->state.mtime; /* other ranks may have written since */
-
-    if (why == NULL && is_unexplained && first_time > node->lost_until) {
-        why = "was created or replaced by something other than the job";
-    }
-    if (why == NULL && jn_is_assumed(node) && jn_is_in_copy(plan, node)) { /* the user may have edited it */
-        why = "is no exact copy of what the job left";
-    }
-    if (why == NULL && is_found && jn_is_in_copy(plan, node) && jn_has_lost_links(plan, node)) {
-        why = "had another hard link, which the copy lacks (rsync keeps them with -H)";
-    }
-    if (node->match == JN_MATCH_ADOPTED && is_regular &&
-        (loss != NULL || why != NULL || node->verdict != JN_NODE_OWN)) {
-        node->has_size = node->has_mode = node->is_guarded = false; /* it is the user's file */
-        loss = "was replaced by a file with other contents or another time";
-    } else if (why != NULL && jn_survives(node) && node->is_kept && node->slot == 0) {
-        loss = LINK_CHANGED;
-    } else if (why == NULL && node->match == JN_MATCH_ADOPTED && is_regular) {
-        why = "was replaced by a copy";
-    }
-    if (loss != NULL) {
-        give_up(plan, index, loss);
-    } else if (why != NULL) {
-        blame(plan, index, why);
-    } else {
-        node->is_unclaimed = is_unexplained;
+    if (!jn_stays(node)) {
+        give_verdict(plan, index, loss, why);
     }
     return true;
 }
