@@ -11,7 +11,7 @@
 
 static uint64_t operations;
 
-// NOLINTBEGIN(bugprone-reserved-identifier,cert-dcl37-c,cert-dcl51-cpp): the compiler's and linker's names
+// NOLINTBEGIN(bugprone-reserved-identifier,cert-dcl*,readability-identifier-naming): given names
 void __sanitizer_cov_trace_pc(void);
 void *__real_memmove(void *to, const void *from, size_t bytes);
 void *__wrap_memmove(void *to, const void *from, size_t bytes);
@@ -26,7 +26,7 @@ void *__wrap_memmove(void *to, const void *from, size_t bytes)
     operations += bytes;
     return __real_memmove(to, from, bytes);
 }
-// NOLINTEND(bugprone-reserved-identifier,cert-dcl37-c,cert-dcl51-cpp)
+// NOLINTEND(bugprone-reserved-identifier,cert-dcl*,readability-identifier-naming)
 
 static char top[64];
 static jn_disk disk;
@@ -53,8 +53,8 @@ static jn_reach reach(void *context, const jn_entry *root)
 static void progress(void *context, jn_phase phase, double fraction)
 {
     (void)context;
-    MUST(phase + fraction > reached && fraction <= 1);
-    reached = phase + fraction;
+    MUST((double)phase + fraction > reached && fraction <= 1);
+    reached = (double)phase + fraction;
 }
 
 /* The kernel passes over all of the data to find its end. */
@@ -293,7 +293,7 @@ static uint64_t work_of(void (*record)(uint32_t count), uint32_t count)
     operations = 0;
     CU_ASSERT_TRUE(jn_plan_check(&plan));
     CU_ASSERT_TRUE(jn_plan_apply(&plan, &undo_log));
-    CU_ASSERT_TRUE(reached > JN_APPLYING + 0.5);
+    CU_ASSERT_TRUE(reached > (double)JN_APPLYING + 0.5);
     end();
     return operations;
 }
