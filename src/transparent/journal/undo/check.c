@@ -174,9 +174,8 @@ static cairn_status add_entry(void *context, const jn_entry *entry, const char *
     const jn_source *source = &u->sources.items[u->source];
 
     (void)error;
-    u->bytes_read += jn_record_bytes(entry);
-    if (u->bytes_read < u->bytes) {
-        progress(u, JN_LOADING, (double)u->bytes_read / (double)u->bytes);
+    if (place < u->sources.headers[u->source].durable && u->bytes_read + place < u->bytes) {
+        progress(u, JN_LOADING, (double)(u->bytes_read + place) / (double)u->bytes);
     }
     if (entry->kind == JN_CHANGE && (entry->flags & JN_MAPPED) != 0 && source->is_distant && !source->is_ended &&
         u->sources.uses[u->source] == JN_USE_ALL) {
@@ -267,6 +266,7 @@ static cairn_status load(jn_undo *u)
     for (u->source = 0; status == CAIRN_OK && u->source < u->sources.count; u->source++) {
         if (is_read_here(u, u->source)) {
             status = jn_read_source(&u->sources, u->source, add_entry, u, u->error);
+            u->bytes_read += u->sources.headers[u->source].durable;
         }
         u->sources.items[u->source].is_distant &= u->sources.uses[u->source] == JN_USE_ALL;
     }
