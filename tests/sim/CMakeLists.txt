@@ -107,6 +107,8 @@ if(CAIRN_TRANSPARENT)
   endforeach()
   add_dependencies(sim_temporary cairn_tracer)
   sim_test(temporary sim_temporary --seeds $<IF:${sanitized},20,100>)
+  # A file was written after it had lost its first name, and the journal had not read its time.
+  sim_test(temporary_found sim_temporary --seed 198)
 endif()
 
 # The failure detector and the relay of Paxos on many ranks. A seed is a whole job, so there are fewer.

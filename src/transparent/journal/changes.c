@@ -241,7 +241,6 @@ static void note_change(jn_request *request, jn_target *target, jn_entry change,
         return;
     }
     const jn_known *named = jn_know(&journal->recorder, NULL, &target->state, (jn_id){0}, 0);
-    const jn_known *known = jn_knows(&journal->recorder, &target->state);
     const char *const path = target->path != NULL || named == NULL ? target->path : named->path;
 
     if (!may_change(request, path, (change.flags & JN_APPEND) != 0 ? CAIRN_PATH_APPEND : CAIRN_PATH_WRITE)) {
@@ -254,8 +253,8 @@ static void note_change(jn_request *request, jn_target *target, jn_entry change,
     jn_track_change(journal, target->path, named, change.flags);
     /* Other calls may just have been found to have returned. The time is needed only after a
      * pause. */
-    if (known != NULL && (target->path != NULL || (known->last.flags & JN_SETTLED) != 0)) {
-        const bool with_time = !known->is_remote;
+    if (named != NULL && named->is_touched && (target->path != NULL || (named->last.flags & JN_SETTLED) != 0)) {
+        const bool with_time = !named->is_remote;
         const uint64_t inode = target->state.inode;
 
         request->failure = journal->disk.files.look(&journal->disk, target->access, with_time, &target->state);

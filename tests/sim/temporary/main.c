@@ -24,6 +24,7 @@
 #include <unistd.h>
 
 sim_world *world;
+static bool is_on_disk;
 
 void fail(const char *property, const char *format, ...)
 {
@@ -124,9 +125,11 @@ static void run(uint64_t seed, FILE *trace, void *totals, seeds_outcome *outcome
     if (mkdtemp(memory) == NULL || mkdtemp(disk) == NULL) {
         abort();
     }
-    (void)cairn_path_join(world->scratch, memory, "tmp");
-    (void)mkdir(cairn_path_join(world->dir, world->is_private ? disk : memory, "dir"), S_IRWXU);
-    (void)mkdir(cairn_path_join(world->work, world->is_private ? disk : memory, "work"), S_IRWXU);
+    const char *top = world->is_private != is_on_disk ? disk : memory;
+
+    (void)cairn_path_join(world->scratch, is_on_disk ? disk : memory, "tmp");
+    (void)mkdir(cairn_path_join(world->dir, top, "dir"), S_IRWXU);
+    (void)mkdir(cairn_path_join(world->work, top, "work"), S_IRWXU);
     if (chdir(world->work) != 0) {
         abort();
     }
@@ -136,6 +139,10 @@ static void run(uint64_t seed, FILE *trace, void *totals, seeds_outcome *outcome
     }
     *outcome = world->outcome;
     memcpy(totals, world->counts, sizeof world->counts);
+    if (outcome->broken != NULL && trace != NULL) {
+        TRACE("the files stay in %s and %s\n", memory, disk);
+        return;
+    }
     (void)cairn_remove_tree(memory, NULL);
     (void)cairn_remove_tree(disk, NULL);
 }
@@ -168,10 +175,20 @@ static void run_in_new_world(uint64_t seed, FILE *trace, void *totals, seeds_out
     (void)munmap(world, sizeof *world);
 }
 
+static const char *take(int letter, const char *value)
+{
+    (void)letter, (void)value;
+    is_on_disk = true;
+    return NULL;
+}
+
 int main(int argc, char **argv)
 {
+    static const struct option options[] = {{"disk", no_argument, NULL, 'd'}, {0}};
     static const seeds_kind kind = {.name = "sim_temporary",
-                                    .help = "",
+                                    .help = "  --disk       temporary files are in /tmp, which may reuse inodes\n",
+                                    .options = options,
+                                    .take = take,
                                     .totals_bytes = sizeof world->counts,
                                     .run = run_in_new_world,
                                     .add = add,
