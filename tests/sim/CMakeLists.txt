@@ -107,8 +107,9 @@ if(CAIRN_TRANSPARENT)
   endforeach()
   add_dependencies(sim_temporary cairn_tracer)
   sim_test(temporary sim_temporary --seeds $<IF:${sanitized},20,100>)
-  # A file was written after it had lost its first name, and the journal had not read its time.
-  sim_test(temporary_found sim_temporary --seed 198)
+  foreach(seed 198 229 823 1041 1215 1218 1533) # each has found a fault
+    sim_test(temporary_${seed} sim_temporary --seed ${seed})
+  endforeach()
 endif()
 
 # The failure detector and the relay of Paxos on many ranks. A seed is a whole job, so there are fewer.

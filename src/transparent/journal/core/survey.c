@@ -455,13 +455,28 @@ static const char *find_loss(const jn_plan *plan, const jn_node *node, bool is_w
     return jn_survives(node) && !is_whole ? "was shortened or removed by something other than the job" : NULL;
 }
 
+/* The journal's link also keeps a file that has lost only a newer name. */
+static bool has_copy_of(const jn_plan *plan, uint32_t index)
+{
+    const jn_node *node = &plan->nodes[index];
+
+    for (uint32_t at = node->first_item; at != 0 && node->is_kept && !jn_is_target(node); at = plan->items[at].next) {
+        const uint32_t slot = plan->items[at].slot;
+
+        if (slot != 0 && plan->slots[slot].first_name == 0) {
+            return has_copy(plan, jn_slot_path(plan, slot));
+        }
+    }
+    return has_copy(plan, jn_known_path(plan, index));
+}
+
 /* A link of the journal may have outlived the directory of its file. */
 static bool leave_to_copy(jn_plan *plan, uint32_t index)
 {
     jn_node *node = &plan->nodes[index];
     const bool is_gone = node->state.mode == 0 || (node->slot == 0 && !jn_survives(node));
 
-    if (is_gone && (has_copy(plan, jn_known_path(plan, index)) || jn_is_replaced_by_equal(plan, index))) {
+    if (is_gone && (has_copy_of(plan, index) || jn_is_replaced_by_equal(plan, index))) {
         node->fate = JN_FATE_REPLACED;
         node->has_size = node->has_mode = node->has_changed_slot = node->is_guarded = false;
     }

@@ -44,6 +44,9 @@ bool jn_forecast_begin(jn_forecast *forecast, const jn_plan *plan)
         const jn_node *node = &plan->nodes[plan->order[i]];
         const char *directory = node->path != NULL ? node->path : paths[plan->order[i]];
 
+        if (node->has_size && node->state.mode != 0) {
+            ok = jn_table_set(&forecast->files, node->state.device, node->state.inode, 1);
+        }
         for (uint32_t at = node->first_slot; ok && directory != NULL && at != 0; at = plan->slots[at].next) {
             ok = add_slot(forecast, paths, directory, at);
         }
@@ -74,7 +77,7 @@ static jn_outlook look_below(const jn_plan *plan, const jn_slot *slot, const cha
     return is_there ? JN_OUTLOOK_UNTOUCHED : JN_OUTLOOK_EMPTY;
 }
 
-jn_outlook jn_forecast_path(const jn_forecast *forecast, const char *path, char present[static CAIRN_PATH_BYTES])
+static jn_outlook follow_names(const jn_forecast *forecast, const char *path, char present[static CAIRN_PATH_BYTES])
 {
     const jn_plan *plan = forecast->plan;
 
@@ -88,4 +91,15 @@ jn_outlook jn_forecast_path(const jn_forecast *forecast, const char *path, char 
     }
     (void)cairn_path_format(present, NULL, "%s", path);
     return JN_OUTLOOK_UNTOUCHED;
+}
+
+jn_outlook jn_forecast_path(const jn_forecast *forecast, const char *path, char present[static CAIRN_PATH_BYTES])
+{
+    const jn_outlook outlook = follow_names(forecast, path, present);
+    struct stat about;
+
+    if (outlook != JN_OUTLOOK_UNTOUCHED || forecast->files.count == 0 || lstat(present, &about) != 0) {
+        return outlook;
+    }
+    return jn_table_get(&forecast->files, about.st_dev, about.st_ino) != 0 ? JN_OUTLOOK_RESTORED : outlook;
 }

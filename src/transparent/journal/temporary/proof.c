@@ -27,7 +27,8 @@ enum {
     CREATING,         /* the run is about to make a node with this name in this directory */
     NOT_CREATING,     /* that creation has ended */
     CREATING_NOTHING, /* all creations have ended */
-    DISOWNED          /* ends an earlier JN_FACT_MADE */
+    DISOWNED,         /* ends an earlier JN_FACT_MADE */
+    HERITABLE         /* the run has made the node with this key, or its copy */
 };
 
 /* ---------------------------------------------------------------- nodes */
@@ -202,8 +203,9 @@ void jn_add_made(cairn_journal *journal, const char *path, bool is_appended)
     }
     const bool is_directory = S_ISDIR(found.about.stx_mode);
     const uint64_t slot = slot_of(journal, path);
-    uint64_t digests[3] = {digest_of_fact(journal, &found, JN_FACT_MADE)};
-    size_t count = 1;
+    uint64_t digests[4] = {digest_of_fact(journal, &found, JN_FACT_MADE),
+                           digest_of(journal, HERITABLE, found.key, 0, 0)};
+    size_t count = 2;
 
     if (is_directory || is_appended) {
         digests[count++] = digest_of_fact(journal, &found, is_directory ? JN_FACT_MODE : JN_FACT_APPENDED);
@@ -276,6 +278,18 @@ static uint32_t last_record(cairn_journal *journal, uint64_t digest)
 static bool has(cairn_journal *journal, uint64_t digest)
 {
     return last_record(journal, digest) != 0;
+}
+
+void jn_make_heritable(cairn_journal *journal, uint64_t key)
+{
+    const uint64_t digest = digest_of(journal, HERITABLE, key, 0, 0);
+
+    store(journal, &digest, sizeof digest, NULL);
+}
+
+bool jn_is_heritable(cairn_journal *journal, uint64_t key)
+{
+    return has(journal, digest_of(journal, HERITABLE, key, 0, 0));
 }
 
 void jn_forget_facts(jn_facts *facts)

@@ -91,6 +91,10 @@ static inline bool jn_is_stranger(cairn_journal *journal, const jn_found *found)
     return S_ISREG(found->about.stx_mode) && jn_owner_of(journal, found) == JN_OWNER_OTHER;
 }
 
+/* Whether the run has made the saved node with this key, or has restored it on this host. A node that
+ * an undo makes in its place is then the run's too. */
+bool jn_is_heritable(cairn_journal *journal, uint64_t key);
+void jn_make_heritable(cairn_journal *journal, uint64_t key);
 /* How the run has used a node. Only jn_owner_of asks for JN_FACT_MADE. */
 bool jn_has_fact(cairn_journal *journal, const jn_found *found, jn_fact fact);
 /* Whether the path is in a directory that belongs to this job alone. */

@@ -358,6 +358,7 @@ cairn_status jn_check_restoration(jn_restoration task, const jn_plan *plan)
         }
     }
     free(forecast.slots.cells);
+    free(forecast.files.cells);
     end(&r);
     return status;
 }
@@ -467,6 +468,7 @@ static cairn_status make_node(restoring *r, const jn_scratch_item *item)
     cairn_status status = fill(r, item, spare);
 
     if (status == CAIRN_OK) {
+        jn_make_heritable(r->journal, item->key);
         jn_add_made(r->journal, spare, has(item, JN_ITEM_APPENDED));
         status = conclude(r, item, files->rename(files->context, spare, item->path));
     }
@@ -527,6 +529,10 @@ static cairn_status create(restoring *r, const jn_scratch_item *item, const jn_s
     }
     if (found == JN_FOUND_FOREIGN && !r->task.force) { /* it has appeared since the check */
         return object(r, item, &present, found);
+    }
+    /* An undo that cannot keep a removed name by a link makes a file of its own for it. */
+    if (found == JN_FOUND_KEPT && is_right(r, item, &present, JN_FOUND_DOUBTFUL)) {
+        found = JN_FOUND_OWN;
     }
     debug(item, &present, found, "is restored from its copy");
     const int failure = make_way(r, item, found);
@@ -634,4 +640,38 @@ cairn_status jn_restore(jn_restoration task)
     }
     end(&r);
     return status;
+}
+
+static void inherit(cairn_journal *journal, const char *path)
+{
+    const jn_temporary *temporary = &journal->temporary;
+    const jn_scratch_item *item = temporary->scratch.is_on
+                                      ? jn_scratch_find(journal, path)
+                                      : jn_items_find(&temporary->catalog.chosen, path, strlen(path));
+    jn_found present;
+
+    if (item == NULL || item->mode == 0 || has(item, JN_ITEM_OMITTED)) {
+        return;
+    }
+    if (jn_find_node(journal, path, &present) != 0 || present.key == item->key) {
+        return;
+    }
+    if (jn_item_is_alike(item, &present.about) && jn_is_heritable(journal, item->key)) {
+        jn_vouch(journal, path);
+        jn_add_made(journal, path, has(item, JN_ITEM_APPENDED));
+    }
+}
+
+void jn_pass_on_ownership(cairn_journal *journal, const jn_plan *plan)
+{
+    for (uint32_t i = 1; journal->options.saves_temporary && i <= plan->node_count; i++) {
+        const jn_node *node = &plan->nodes[i];
+        const bool is_back = node->removal != JN_REMOVAL_NONE && jn_survives(node) && !jn_is_foreign(node);
+        char *path = is_back ? jn_node_path(plan, i) : NULL;
+
+        if (path != NULL && jn_is_temporary(journal, path)) {
+            inherit(journal, path);
+        }
+        free(path);
+    }
 }

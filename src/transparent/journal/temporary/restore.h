@@ -19,6 +19,8 @@ typedef struct jn_restoration {
 /* Changes no file. `plan` is a checked undo that will be applied in between, or NULL. */
 cairn_status jn_check_restoration(jn_restoration task, const jn_plan *plan);
 cairn_status jn_restore(jn_restoration task);
+/* After jn_plan_apply: the nodes that it has made anew get the owners of the removed ones. */
+void jn_pass_on_ownership(cairn_journal *journal, const jn_plan *plan);
 
 /* Those that the run did not create may be missing too, such as the batch system's TMPDIR. These
  * two return 0 or an errno, and the second only predicts it. */
@@ -32,6 +34,7 @@ cairn_status jn_scratch_object(const cairn_journal *journal, bool force, cairn_e
 typedef struct jn_forecast {
     const jn_plan *plan;
     jn_table slots; /* those that the plan restores, by the digests of their paths at the snapshot */
+    jn_table files; /* those whose contents it restores, under any name, by device and inode */
 } jn_forecast;
 
 typedef enum jn_outlook {
@@ -40,7 +43,7 @@ typedef enum jn_outlook {
     JN_OUTLOOK_UNTOUCHED /* the path will have what is now at `present`, if anything */
 } jn_outlook;
 
-/* Returns false if there is no memory. Free `slots.cells` in any case. The plan may be NULL. */
+/* Returns false if there is no memory. Free the tables in any case. The plan may be NULL. */
 bool jn_forecast_begin(jn_forecast *forecast, const jn_plan *plan);
 jn_outlook jn_forecast_path(const jn_forecast *forecast, const char *path, char present[static CAIRN_PATH_BYTES]);
 

@@ -65,6 +65,7 @@ typedef struct jn_temporary {
     jn_tracked *items;
     size_t count, capacity;
     jn_table by_path;
+    jn_table unlinked;          /* by device and inode: changed files that have lost one of several names */
     jn_unsynced_copies *copies; /* of the last cut, until they are synced */
     int failure;                /* of an earlier one */
     jn_loans *loans;            /* that its copies offer to the next segment */

@@ -158,7 +158,8 @@ void jn_track_compact(jn_temporary *temporary, bool drops_all)
     }
     temporary->count = left;
     free(temporary->by_path.cells);
-    temporary->by_path = (jn_table){0};
+    free(temporary->unlinked.cells);
+    temporary->by_path = temporary->unlinked = (jn_table){0};
 }
 
 void jn_own(cairn_journal *journal, const char *path)

@@ -117,11 +117,28 @@ static bool has_copy(void *context, const char *path)
            is_dispensable(context, path) || is_renewed_directory(context, path);
 }
 
+/* An interrupted undo may have begun to make the file anew, and has left no fact about it. */
+static bool may_be_half_made(const jn_plan *plan, const char *path)
+{
+    for (uint32_t at = 1; at <= plan->slot_count; at++) {
+        const jn_slot *slot = &plan->slots[at];
+
+        if (slot->creation != 0 && plan->sources[plan->items[slot->creation].source].is_undo &&
+            strcmp(slot->name, jn_base(path)) == 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
 static bool is_superseded(void *context, const char *path)
 {
-    cairn_journal *journal = ((const jn_undo *)context)->journal;
+    const jn_undo *u = context;
 
-    return jn_scratch_is_superseded(journal, path) || jn_catalog_is_superseded(journal, path);
+    if (!jn_scratch_is_superseded(u->journal, path) && !jn_catalog_is_superseded(u->journal, path)) {
+        return false;
+    }
+    return u->journal->temporary.scratch.part != 0 || !may_be_half_made(&u->plan, path);
 }
 
 static bool is_shared(void *context, const char *path)

@@ -76,6 +76,9 @@ static cairn_status apply(jn_undo *u)
     const bool ok = (u->plan.node_count == 0 && u->plan.ahead.count == 0) ||
                     (jn_plan_apply(&u->plan, &u->log->log) && jn_plan_guard(&u->plan, &journal->recorder));
 
+    if (ok) {
+        jn_pass_on_ownership(journal, &u->plan);
+    }
     status = ok && u->force ? jn_make_deleted(u) : status;
     jn_disk_forget(&journal->disk);
     jn_return_permissions(&journal->disk);

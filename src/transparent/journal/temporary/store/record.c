@@ -10,6 +10,7 @@
 #include "transparent/journal/state.h"
 
 #include <errno.h>
+#include <sys/sysmacros.h>
 #include <unistd.h>
 
 #define BLOCK_BYTES 512      /* of statx */
@@ -81,6 +82,25 @@ static void add_unseen(jn_recording *r)
     }
 }
 
+/* Whether the rank has changed this file under another name. `linked` has the keys of those that
+ * still have that name. */
+static bool is_changed_by_link(const jn_recording *r, const jn_table *linked, const jn_scratch_item *item)
+{
+    const jn_table *unlinked = &r->journal->temporary.unlinked;
+    struct statx about;
+    uint64_t key = 0;
+
+    if (linked->count + unlinked->count == 0 || !S_ISREG(item->mode)) {
+        return false;
+    }
+    if (jn_identify(r->journal, item->path, &about, &key) != 0) {
+        return false;
+    }
+    return jn_table_get(linked, key, 0) != 0 ||
+           ((item->flags & JN_ITEM_FOREIGN) == 0 &&
+            jn_table_get(unlinked, makedev(about.stx_dev_major, about.stx_dev_minor), about.stx_ino) != 0);
+}
+
 /* A directory that has gone has taken its paths along, and a write reaches all names of a file. */
 static void add_affected(jn_recording *r)
 {
@@ -112,8 +132,7 @@ static void add_affected(jn_recording *r)
         for (size_t at = strlen(item->path); replaced.count > 0 && item->mode != 0 && !is_below && at-- > 1;) {
             is_below = item->path[at] == '/' && jn_items_find(&replaced, item->path, at) != NULL;
         }
-        if (linked.count > 0 && S_ISREG(item->mode) && jn_identify(r->journal, item->path, &about, &key) == 0 &&
-            jn_table_get(&linked, key, 0) != 0) {
+        if (is_changed_by_link(r, &linked, item)) {
             add(r, item->path, 0);
         } else if (is_below) {
             add(r, item->path, JN_PATH_UNSEEN);
