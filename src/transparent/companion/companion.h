@@ -32,7 +32,6 @@
 #include "rank/snapshot/captured.h"
 #include "transparent/companion/effort.h"
 #include "transparent/companion/inputs.h"
-#include "transparent/companion/outputs.h"
 #include "transparent/companion/relay/relay.h"
 #include "transparent/companion/streams.h"
 #include "transparent/companion/windows.h"
@@ -138,7 +137,6 @@ typedef struct companion {
     cairn_streams *streams;
     cairn_journal *journal;
     cairn_inputs *inputs;
-    cairn_outputs *outputs;
     cairn_windows *windows;
     cairn_status collective; /* of the journal's last collective call */
     program program;

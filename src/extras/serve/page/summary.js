@@ -45,8 +45,7 @@ function newestSnapshot(parts) {
 /** @param {any} part */
 function transferOf(part) {
     const { kind, snapshot, bytes_done: done, bytes_total: total, seconds_left: left } = part.transfer;
-    const action = kind === 'rollback' ? 'rolling back files' : `${kind} snapshot ${snapshot}`;
-    const name = `${action}${ownerOf(part)}`;
+    const name = `${kind} snapshot ${snapshot}${ownerOf(part)}`;
     return make(
         'p',
         { 'data-key': `transfer ${part.number}` },
