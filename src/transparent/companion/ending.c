@@ -47,6 +47,7 @@ void ending_write(const companion *c)
      * done. */
     if ((status != CAIRN_OK && status != CAIRN_E_NOT_FOUND) || c->ending.status == 0) {
         cairn_notify(c->ending.status == 0 ? CAIRN_WARNING : CAIRN_ERROR, "%s", c->ending.text);
+        cairn_notify_await_reader(STDERR_FILENO); /* the end of the job could lose a warning */
     }
 }
 
