@@ -38,7 +38,7 @@ cairn_without_sanitizers(cairn_agent)
 target_include_directories(cairn_agent SYSTEM PRIVATE $<TARGET_PROPERTY:${xxhash},INTERFACE_INCLUDE_DIRECTORIES>)
 # A signal handler can resolve no symbol and allocate no thread-local storage.
 target_compile_options(cairn_agent PRIVATE -ftls-model=initial-exec -fasynchronous-unwind-tables)
-set_source_files_properties(transparent/image/agent/writes/tally.c PROPERTIES COMPILE_OPTIONS -O3) # its hash
+set_source_files_properties(transparent/image/agent/writes/grant.c PROPERTIES COMPILE_OPTIONS -O3) # its hash
 target_sources(cairn_agent PRIVATE ${system_files} ${CMAKE_CURRENT_BINARY_DIR}/cairn_schedulers.c)
 target_link_options(cairn_agent PRIVATE LINKER:-z,now LINKER:-z,defs
                     LINKER:--version-script=${CMAKE_CURRENT_SOURCE_DIR}/${arch}/agent/versions.map)

@@ -208,6 +208,10 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     if (jn_plan_check(&plan)) {
         (void)jn_plan_apply(&plan, &log);
     }
+    if (plan.fault.invariant != 0) {
+        fprintf(stderr, "fuzz_journal: invariant %u is violated: %s\n", plan.fault.invariant, plan.fault.why);
+        abort();
+    }
     jn_plan_free(&plan);
     return 0;
 }

@@ -1,4 +1,4 @@
-/* A host's notes of input files in format 1, for tests/unit/test_input_notes.c. */
+/* A host's notes of input files in formats 1 and 2, for tests/unit/test_input_notes.c. */
 #ifndef CAIRN_TESTS_RELEASED_INPUT_NOTES_H
 #define CAIRN_TESTS_RELEASED_INPUT_NOTES_H
 
@@ -7,5 +7,12 @@ static const char released_input_notes[] =
     "1 r 5 7 9 76c2c063261390e5474ac66e76452867 a%20b%0a%2541%20%23c #cec52d68\n"
     "1 r 5 7 0 76c2c063261390e5474ac66e76452867 link /scratch/out/state #b56210ee\n"
     "1 w 0 0 0 - /scratch/out #70fedd44\n";
+
+/* Byte i of the output is i % 251. */
+static const char released_output_rows[] =
+    "\n"
+    "1 w 0 0 0 - out #738d1eab\n"
+    "2 m 0 0 0 - a1 b2 0 0 10 out #c17c64e1\n"
+    "2 c 20000 7 0 ~43346b7a296395d88a1da6ef0aea2f77 a1 b2 0 1 20 out #0299657c\n";
 
 #endif

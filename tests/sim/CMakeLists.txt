@@ -90,11 +90,26 @@ if(CAIRN_TRANSPARENT)
   simulator(lanes 500 2000 ${stamped})
   cairn_objects(kept transparent_port /kept)
   simulator(kept 500 10000 ${kept})
-  cairn_objects(journal_core transparent_journal /core/)
+  cairn_objects(journal_core transparent_journal "/(core/|print)")
   simulator(journal 500 10000 ${journal_core})
   sim_test(journal_page sim_journal --page ${PROJECT_SOURCE_DIR}/docs/internals/journal.md)
   cairn_objects(claims_core transparent_journal "/core/(claims|sets)")
   simulator(claims 500 2000 ${claims_core})
+  # This one runs the whole journal on real files. temporary/faults.c has the diverted calls.
+  file(GLOB sources CONFIGURE_DEPENDS temporary/*.c)
+  add_executable(sim_temporary ${sources} seeds.c)
+  target_include_directories(sim_temporary PRIVATE ${PROJECT_SOURCE_DIR}/tests)
+  target_compile_definitions(sim_temporary PRIVATE CAIRN_TOOLS="${CAIRN_TOOLS_DIRECTORY}")
+  target_link_libraries(sim_temporary PRIVATE cairn_serial cairn_flags)
+  foreach(call write pwrite pwritev ioctl unlinkat fchmodat renameat2 fsync fdatasync syncfs gethostname
+               jn_stop_writers jn_is_used_by_others)
+    target_link_options(sim_temporary PRIVATE LINKER:--wrap=${call})
+  endforeach()
+  add_dependencies(sim_temporary cairn_tracer)
+  sim_test(temporary sim_temporary --seeds $<IF:${sanitized},20,100>)
+  foreach(seed 198 229 823 1041 1215 1218 1533) # each has found a fault
+    sim_test(temporary_${seed} sim_temporary --seed ${seed})
+  endforeach()
 endif()
 
 # The failure detector and the relay of Paxos on many ranks. A seed is a whole job, so there are fewer.

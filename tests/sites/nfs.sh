@@ -10,6 +10,7 @@
 # long: named
 # long: undo
 # long: transparent
+# long: races
 # long: store
 # long: io
 # long: array
@@ -26,7 +27,7 @@ case ${1-} in
     # Between two snapshots, a client's pages of the file that all ranks write become stale.
     scenarios ranks=2 vers=4.2,actimeo=600 transparent:kill io-short: vers=3 undo:none,head
     ;;
-named | undo | transparent | store)
+named | undo | transparent | races | store)
     cases=("$1:kill,swap,server,host,head")
     [ "$1" = undo ] || cases+=("$1+:kill,kill") # --undo-files excludes spares
     scenarios vers=3 "${cases[@]}" vers=4.2 "${cases[@]}"

@@ -8,7 +8,7 @@
 #   hosts=N, ranks=N     2 or 3 hosts (default 2); default 3 ranks, all of which are acceptors
 #   seed=N               chooses the workload
 #
-# MODE is named, undo, transparent or store. With "+" after it, the job recovers in place.
+# MODE is named, undo, transparent, races or store. With "+" after it, the job recovers in place.
 # mpi_io_common.sh has the modes for MPI-IO. The list of faults may be empty.
 #
 #   kill     a rank is killed: the last, and the next time the first
@@ -122,13 +122,17 @@ prepare_churn() {
     [ "$mode" != named ] || workload=0
     program=(site_churn_named "$steps" 0 "$workload" "$gates")
     [ "$mode" != transparent ] || program[0]=site_churn options+=(--transparent)
+    local plain=("$tools/site_churn" "$steps" 0 "$workload")
+    if [ "$mode" = races ]; then
+        program=(site_races "$steps" 4 "$workload" "$gates") options+=(--transparent)
+        plain=("$tools/site_races" "$steps" 4 "$workload")
+    fi
     [ "$mode" != undo ] || options+=(--undo-files)
     [ -z "$in_place" ] || spares=$((${#faults[@]} + 1)) options+=(--spares ${#faults[@]})
     [ -n "$is_busy" ] || options+=(--interval off) # a later snapshot would leave nothing to undo
     rm -rf "$shared/plain" "$gates"
     install -d -m 755 "$shared/plain" "$gates"
-    run env -C "$shared/plain" mpirun "${raw[@]}" --allow-run-as-root --oversubscribe -n "$ranks" \
-        "$tools/site_churn" "$steps" 0 "$workload"
+    run env -C "$shared/plain" mpirun "${raw[@]}" --allow-run-as-root --oversubscribe -n "$ranks" "${plain[@]}"
     expect_code 0 "$case: the undisturbed run"
     cp "$out" "$room/expected"
     chmod -R a+rX "$shared/plain"

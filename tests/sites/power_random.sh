@@ -30,7 +30,11 @@ expect_resumed() {
 churn_between_cuts() {
     local steps=$(($1 * 30)) seed=$((RANDOM + 1)) previous newest=
     [ "$mode" != named ] || seed=0
-    interval=0.15 choose "$mode" churn $((steps + 5)) 20000 "$seed" "$gates"
+    if [ "$mode" = races ]; then
+        interval=0.15 choose transparent races $((steps + 5)) 12 "$seed" "$gates"
+    else
+        interval=0.15 choose "$mode" churn $((steps + 5)) 20000 "$seed" "$gates"
+    fi
     touch "$gates/$steps"
     while [ "$cuts" -lt "$1" ]; do
         boot "${job[@]}"
@@ -99,7 +103,8 @@ run_if_case "$@"
 echo "SEED=$SEED"
 if [ "${1-}" = all ]; then
     for fs in ext4 xfs; do
-        side_by_side "$fs "{named,undo,transparent}" churn_between_cuts ${CUTS-5}" "$fs store "{keys,tables}" ${CUTS-5}"
+        side_by_side "$fs "{named,undo,transparent,races}" churn_between_cuts ${CUTS-5}" \
+            "$fs store "{keys,tables}" ${CUTS-5}"
     done
 else
     side_by_side "ext4 store keys 1"

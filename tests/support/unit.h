@@ -1,9 +1,11 @@
-/* The main of a CUnit program: UNIT_MAIN("suite", {"name", function}, ...) runs all and exits 1 when one failed. */
+/* The main of a CUnit program: UNIT_MAIN("suite", {"name", function}, ...) runs all cases, or
+ * the one that its argument names, and exits 1 when one failed. */
 #ifndef CAIRN_TESTS_SUPPORT_UNIT_H
 #define CAIRN_TESTS_SUPPORT_UNIT_H
 
 #include <CUnit/Basic.h>
 #include <stdio.h>
+#include <string.h>
 
 typedef struct unit_test {
     const char *name;
@@ -45,11 +47,28 @@ static inline int unit_main(const char *suite_name, const unit_test *tests, size
     return failures == 0 ? 0 : 1;
 }
 
+static inline int unit_choose(const char *suite_name, const unit_test *tests, size_t count, int argc, char **argv)
+{
+    if (argc < 2) {
+        return unit_main(suite_name, tests, count);
+    }
+    for (size_t i = 0; argc == 2 && i < count; i++) {
+        if (strcmp(tests[i].name, argv[1]) == 0) {
+            return unit_main(suite_name, &tests[i], 1);
+        }
+    }
+    fprintf(stderr, "usage: %s [CASE], where CASE is one of:\n", argv[0]);
+    for (size_t i = 0; i < count; i++) {
+        fprintf(stderr, "  %s\n", tests[i].name);
+    }
+    return 2;
+}
+
 #define UNIT_MAIN(suite, ...)                                                                                          \
-    int main(void)                                                                                                     \
+    int main(int argc, char **argv)                                                                                    \
     {                                                                                                                  \
         static const unit_test tests[] = {__VA_ARGS__};                                                                \
-        return unit_main(suite, tests, sizeof tests / sizeof tests[0]);                                                \
+        return unit_choose(suite, tests, sizeof tests / sizeof tests[0], argc, argv);                                  \
     }
 
 #endif

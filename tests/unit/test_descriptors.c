@@ -496,6 +496,10 @@ static void open_unnamed(void)
     (void)unlink("kept");
     MUST(gives(10, "01") && link("scratch", "kept") == 0 && unlink("scratch") == 0); /* as the journal does */
     make_file("scratch", "another");
+    put(open("mapped", O_RDWR | O_CREAT, 0600), 15);
+    (void)mkdir("journal", 0700);
+    (void)unlink("journal/mapped");
+    MUST(link("mapped", "journal/mapped") == 0 && unlink("mapped") == 0);
     put(open(".", O_TMPFILE | O_RDWR, 0), 12);
     MUST(pwrite(12, "far", 3, 5 * GIB) == 3 && takes(12, "near") && ftruncate(12, 9 * GIB) == 0);
     put(memfd_create("sealed", MFD_ALLOW_SEALING), 13);
@@ -518,12 +522,29 @@ static void check_unnamed(void)
     MUST(fstat(14, &about) == 0 && about.st_size == sizeof block);
 }
 
+/* On btrfs a mapping has another device, and a file of another subvolume may have its inode. */
+static void expect_mapping_found(const bed *b)
+{
+    char path[CAIRN_PATH_BYTES];
+    cairn_descriptors *model = NULL;
+    struct stat about;
+    uint32_t index = 0;
+
+    MUST(stat("journal/mapped", &about) == 0);
+    MUST(cairn_descriptors_read(&model, b->section, b->bytes, 0, 1, NULL) == CAIRN_OK);
+    (void)cairn_path_join(path, bed_directory, "mapped (deleted)");
+    CU_ASSERT(cairn_descriptors_find_unnamed(model, path, about.st_dev + 1, about.st_ino, &index));
+    CU_ASSERT(!cairn_descriptors_find_unnamed(model, "/home/mapped (deleted)", about.st_dev + 1, about.st_ino, &index));
+    cairn_descriptors_free(model);
+}
+
 static void unnamed_files(void)
 {
     bed b = {.prepare = open_unnamed, .check = check_unnamed};
 
     bed_expect(&b, bed_save(&b, true), CAIRN_OK, NULL);
     CU_ASSERT(b.bytes < sizeof block);
+    expect_mapping_found(&b);
     bed_expect(&b, bed_restore(&b), CAIRN_OK, NULL);
     free(b.section);
 }

@@ -342,6 +342,17 @@ static _Noreturn void use_small_noexec_disk(void)
     MUST(keep(capture("library")) == CAIRN_OK && unlink("library") == 0 && restore(OLD_LIBRARY) != 0);
     install("library", NEW_LIBRARY);
     MUST(truncate("library", 1 << 20) == 0 && keep(capture("library")) == CAIRN_E_FULL && count_copies() == 1);
+
+    /* Without a reserve, the disk shows its limit as late as a hidden quota does. */
+    MUST(setenv("CAIRN_DISK_RESERVE", "0", 1) == 0);
+    install("small", NEW_LIBRARY);
+    cairn_tree_files *files = capture("small");
+
+    MUST(cairn_mapped_files_add(files, absolute("library"), inode_of("library"), &(uint32_t){0}, NULL) == CAIRN_OK);
+    MUST(cairn_tree_files_keep(files, &error) == CAIRN_E_FULL);
+    MUST(count_copies() == 2);
+    cairn_mapped_files_take_back(files);
+    MUST(count_copies() == 1);
     _exit(0);
 }
 

@@ -55,8 +55,8 @@ static int count_changes(cairn_status expected)
 static void writes_and_reads_the_released_notes(void)
 {
     const cairn_digest digest = cairn_digest_of("input", 5);
-    const cairn_input_note items[] = {{CAIRN_NOTED_READ, 5, 7, 9, digest, ODD_NAME, NULL},
-                                      {CAIRN_NOTED_READ, 5, 7, 0, digest, "link", "/scratch/out/state"},
+    const cairn_input_note items[] = {{CAIRN_NOTED_READ, {5, 7, 9, digest, false}, ODD_NAME, NULL, {0}},
+                                      {CAIRN_NOTED_READ, {5, 7, 0, digest, false}, "link", "/scratch/out/state", {0}},
                                       {.kind = CAIRN_NOTED_WRITTEN, .name = "/scratch/out"}};
 
     begin();
@@ -97,7 +97,7 @@ static void damage_is_reported(void)
         put(notes.path, text, SAMPLE_BYTES);
         CU_ASSERT(count_changes(CAIRN_E_CORRUPT) >= 0 || i == seal || i == seal + 1);
     }
-    const int bytes = snprintf(text, sizeof text, "2 new #%08x\n", (unsigned)cairn_digest_of("2 new", 5).low);
+    const int bytes = snprintf(text, sizeof text, "3 new #%08x\n", (unsigned)cairn_digest_of("3 new", 5).low);
 
     put(notes.path, text, (size_t)bytes);
     CU_ASSERT_EQUAL(count_changes(CAIRN_E_VERSION), 0);
@@ -113,7 +113,7 @@ static void an_argument_is_the_users_change_only_after_a_known_end(void)
     for (int has_ended = 0; has_ended < 2; has_ended++) {
         CU_ASSERT_EQUAL(cairn_input_notes_flush(&notes, NULL), CAIRN_OK);
         CU_ASSERT_EQUAL(cairn_inputs_compare("dir", ".", &changes, NULL), CAIRN_OK);
-        CU_ASSERT(changes.count == 1 && changes.items[0].may_be_own == !has_ended);
+        CU_ASSERT(changes.count == 1 && (changes.items[0].consequence < CAIRN_RESUME_ASKS_ALONE) == !has_ended);
         cairn_input_changes_free(&changes);
         cairn_input_notes_add(&notes, &(cairn_input_note){.kind = CAIRN_NOTED_ENDED, .name = "."});
     }
@@ -140,13 +140,82 @@ static void growth_is_told_from_an_edit(void)
         CU_ASSERT_EQUAL(cairn_input_notes_flush(&notes, NULL), CAIRN_OK);
         put(ODD_NAME, cases[i].contents, strlen(cases[i].contents));
         CU_ASSERT_EQUAL(cairn_inputs_compare("dir", ".", &changes, NULL), CAIRN_OK);
-        CU_ASSERT(changes.count == 1 && changes.items[0].has_grown == cases[i].has_grown);
+        CU_ASSERT(changes.count == 1 &&
+                  (changes.items[0].consequence == CAIRN_RESUME_ASKS_ALONE) == cases[i].has_grown);
         cairn_input_changes_free(&changes);
         end();
     }
 }
 
-UNIT_MAIN("input_notes", {"writes and reads the released notes", writes_and_reads_the_released_notes},
+static void reads_the_rows_of_an_output(void)
+{
+    char data[20000];
+
+    begin();
+    for (size_t i = 0; i < sizeof data; i++) {
+        data[i] = (char)(i % 251);
+    }
+    put(notes.path, released_output_rows, strlen(released_output_rows));
+    for (int changes = 0; changes < 2; changes++) {
+        put("out", data, sizeof data);
+        CU_ASSERT_EQUAL(count_changes(CAIRN_OK), changes);
+        data[sizeof data - 1]++;
+    }
+    end();
+}
+
+/* The file is gone all along, and is named whenever the rows rely on it. */
+static void only_a_closed_output_is_compared(void)
+{
+    static const struct {
+        const char *name;
+        uint64_t host, writer, second, size;
+        cairn_input_kind kind;
+        int changes;
+    } rows[] = {
+        {"a", 0, 0, 0, 0, CAIRN_NOTED_WRITTEN, 0},
+        {"a/b", 1, 1, 1, 0, CAIRN_NOTED_MARK, 0},
+        {"a/b", 1, 2, 2, 0, CAIRN_NOTED_MARK, 0},
+        {"a/b", 1, 1, 3, 5, CAIRN_NOTED_CLOSED, 0},
+        {CAIRN_NO_NAME, 1, 2, 2, 0, CAIRN_NOTED_RETIRED, 1},
+        {"a/b", 1, 1, 4, 0, CAIRN_NOTED_MARK, 0},
+        {"a/b", 1, 1, 5, 5, CAIRN_NOTED_CLOSED, 1},
+        {"a", 1, 1, 6, 0, CAIRN_NOTED_MOVED, 0},
+        {"a/b", 1, 1, 50, 5, CAIRN_NOTED_CLOSED, 1},
+        {"a/b", 2, 3, 40, 0, CAIRN_NOTED_CLOSED, 0}, /* a host whose clock lags has removed it */
+        {"a/b", 1, 1, 200, 5, CAIRN_NOTED_CLOSED, 1},
+        {"a/b", 0, 0, 0, 0, CAIRN_NOTED_STREAM, 0},
+    };
+
+    begin();
+    for (size_t i = 0; i < CAIRN_COUNT_OF(rows); i++) {
+        const cairn_note_origin origin = {rows[i].host, rows[i].writer, 0, 0, rows[i].second * 1000000000};
+
+        cairn_input_notes_add(&notes,
+                              &(cairn_input_note){rows[i].kind, {.size = rows[i].size}, rows[i].name, NULL, origin});
+        CU_ASSERT_EQUAL(cairn_input_notes_flush(&notes, NULL), CAIRN_OK);
+        CU_ASSERT_EQUAL(count_changes(CAIRN_OK), rows[i].changes);
+    }
+    end();
+}
+
+static void reads_the_released_list_of_outputs(void)
+{
+    begin();
+    (void)cairn_path_join(notes.path, notes.directory, "outputs");
+    cairn_input_notes_add(&notes, &(cairn_input_note){.kind = CAIRN_NOTED_LEFT, .name = "old"});
+    cairn_input_notes_add(&notes, &(cairn_input_note){.kind = CAIRN_NOTED_LEFT, .name = ODD_NAME});
+    cairn_input_notes_add(
+        &notes, &(cairn_input_note){.kind = CAIRN_NOTED_LEFT, .facts.modified_ns = INT64_MAX, .name = "young"});
+    CU_ASSERT_EQUAL(cairn_input_notes_flush(&notes, NULL), CAIRN_OK);
+    CU_ASSERT_EQUAL(count_changes(CAIRN_OK), 1);
+    end();
+}
+
+UNIT_MAIN("input_notes", {"reads the rows of an output", reads_the_rows_of_an_output},
+          {"only a closed output is compared", only_a_closed_output_is_compared},
+          {"reads the released list of outputs", reads_the_released_list_of_outputs},
+          {"writes and reads the released notes", writes_and_reads_the_released_notes},
           {"a torn line spoils no other", a_torn_line_spoils_no_other},
           {"growth is told from an edit", growth_is_told_from_an_edit}, {"damage is reported", damage_is_reported},
           {"an argument is the user's change only after a known end",

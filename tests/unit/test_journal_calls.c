@@ -273,9 +273,10 @@ static void *write_with_lag(void *descriptor)
     return NULL;
 }
 
-static void end_lag(void *context, const char *path, bool exists)
+static void end_lag(void *context, const char *path, cairn_change_kind kind, uint64_t end)
 {
-    (void)context, (void)path, (void)exists;
+    (void)context, (void)path, (void)kind;
+    (void)end;
     if (*lag == POSITION_LAGS) {
         *lag = POSITION_WAS_READ;
         await_lag(POSITION_IS_RIGHT);

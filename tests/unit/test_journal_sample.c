@@ -84,7 +84,7 @@ static void roll_back(const char *unpack, uint64_t attempt, bool is_lost, const 
     sources = (jn_sources){.directory = cairn_path_join(directory, top, "journal"),
                            .position = {.attempt = attempt, .generation = 1},
                            .generation = 2};
-    MUST(jn_find_sources(&sources, NULL, 0, NULL) == CAIRN_OK);
+    MUST(jn_find_sources(&sources, NULL) == CAIRN_OK);
     jn_disk_init(&disk, 0);
     jn_files files = disk.files;
 
@@ -160,14 +160,32 @@ static void tallies(void)
     USER(UNPACK("journal-tallies"));
     MUST(cairn_file_read("log", SIZE_MAX, &log, &bytes, NULL) == CAIRN_OK &&
          jn_read_header(top, name, &header, &mtime, NULL) == CAIRN_OK);
-    CU_ASSERT_EQUAL(jn_read_tallied(top, name, &header, false, keep_last, &last, NULL), CAIRN_OK);
+    CU_ASSERT_EQUAL(jn_read_completed(top, name, &header, false, keep_last, &last, NULL), CAIRN_OK);
     MUST(last.offset + last.length == bytes);
     CU_ASSERT_EQUAL(last.digest, cairn_digest_of(log + last.offset, last.length).low);
 
     USER("truncate -s 4000 tallies-1-0-0"); /* as a power cut may leave it */
-    CU_ASSERT_EQUAL(jn_read_tallied(top, name, &header, true, keep_last, &last, NULL), CAIRN_OK);
+    CU_ASSERT_EQUAL(jn_read_completed(top, name, &header, true, keep_last, &last, NULL), CAIRN_OK);
     CU_ASSERT_TRUE(last.offset + last.length < bytes);
     free(log);
+    MUST(chdir("/") == 0);
+    (void)cairn_remove_tree(top, NULL);
+}
+
+/* The sample is from "plain_writes scatter", which was killed in its write to record 1000. */
+static void grants(void)
+{
+    const jn_name name = {"segment", 1, 1, 0};
+    char top[] = "/tmp/cairn-sample-XXXXXX";
+    jn_entry last = {0};
+    jn_header header;
+
+    MUST(mkdtemp(top) != NULL && chdir(top) == 0);
+    USER(UNPACK("journal-grants"));
+    MUST(jn_read_header(top, name, &header, &(int64_t){0}, NULL) == CAIRN_OK);
+    CU_ASSERT_EQUAL(jn_read_completed(top, name, &header, false, keep_last, &last, NULL), CAIRN_OK);
+    CU_ASSERT_TRUE(jn_is_pending(&last));
+    CU_ASSERT_EQUAL(last.offset, UINT64_C(1000) * 2048);
     MUST(chdir("/") == 0);
     (void)cairn_remove_tree(top, NULL);
 }
@@ -205,11 +223,11 @@ static void what_is_ahead(void)
     const jn_ahead_node *file = jn_ahead_find(&ahead, "/tmp/sample/results/summary", 0);
 
     CU_ASSERT_TRUE(directory != NULL && directory->flags == JN_CREATES);
-    CU_ASSERT_TRUE(file != NULL && file->bytes.count == 1 && file->bytes.items[0].to == 4);
+    CU_ASSERT_TRUE(file != NULL && file->bytes.count == 1 && jn_ranges_hull(&file->bytes).to == 4);
     jn_ahead_free(&ahead);
     MUST(chdir("/") == 0);
     (void)cairn_remove_tree(top, NULL);
 }
 
-UNIT_MAIN("journal_sample", {"tallies", tallies}, {"what is ahead", what_is_ahead}, {"ids by path", ids_by_path},
-          {"unsynced names", unsynced_names})
+UNIT_MAIN("journal_sample", {"tallies", tallies}, {"grants", grants}, {"what is ahead", what_is_ahead},
+          {"ids by path", ids_by_path}, {"unsynced names", unsynced_names})

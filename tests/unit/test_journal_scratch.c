@@ -1,4 +1,4 @@
-/* The stored log of a job script's temporary files. */
+/* The stored temporary files of a job script, and of a rank. */
 #include "foundation/os/file.h"
 #include "support/unit.h"
 #include "transparent/journal/state.h"
@@ -22,9 +22,8 @@ static const char *extract(const jn_scratch_log *log, const jn_scratch_items *se
         jn_scratch_item item = set->items[i];
 
         if (strcmp(cairn_path_base(item.path), name) == 0) {
-            item.path = path;
             item.offset += shift;
-            status = jn_pack_extract(log, &item, NULL);
+            status = jn_pack_extract(&journal.disk.files, log->directory, &item, path, NULL);
         }
     }
     jn_disk_forget(&journal.disk);
@@ -52,4 +51,23 @@ static void reads_the_sample(void)
     jn_items_free(&set);
 }
 
-UNIT_MAIN("journal_scratch", {"reads the sample", reads_the_sample})
+/* Attempt 1 is a list with a pack, and attempt 2 has the form of a segment. */
+static void reads_those_of_ranks(void)
+{
+    jn_disk_init(&journal.disk, 0);
+    for (uint64_t attempt = 1; attempt <= 2; attempt++) {
+        const jn_name name = {"temporary", 1, attempt, 0};
+        jn_scratch_items set = {0};
+        jn_scratch_log log = {0};
+
+        (void)jn_path(log.directory, CAIRN_SAMPLES "/temporary", name);
+        CU_ASSERT_EQUAL(jn_temporary_read(NULL, CAIRN_SAMPLES "/temporary", name, &set, NULL), CAIRN_OK);
+        const char *text = extract(&log, &set, "scratch", 0);
+
+        CU_ASSERT_STRING_EQUAL(text != NULL ? text : "", "temporary\n");
+        CU_ASSERT_PTR_NULL(extract(&log, &set, "scratch", 1));
+        jn_items_free(&set);
+    }
+}
+
+UNIT_MAIN("journal_scratch", {"reads those of ranks", reads_those_of_ranks}, {"reads the sample", reads_the_sample})

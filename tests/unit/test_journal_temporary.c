@@ -7,7 +7,7 @@ static void begin(const char *setup)
     bed_begin(0, setup);
     bed_close();
     bed.options.saves_temporary = true;
-    bed.options.temporary_bytes = 1 << 20;
+    bed.options.temporary_bytes = 64 << 20;
     bed_open();
     bed_resume(START);
 }
@@ -43,8 +43,8 @@ static void a_reused_inode(void)
         MUST(unlink(path) == 0);
         const jn_found other = create(path);
 
-        CU_ASSERT_TRUE(jn_has_fact(bed.journal, &own, JN_FACT_MADE));
-        CU_ASSERT_FALSE(jn_has_fact(bed.journal, &other, JN_FACT_MADE));
+        CU_ASSERT_TRUE(jn_is_made(bed.journal, &own));
+        CU_ASSERT_FALSE(jn_is_made(bed.journal, &other));
         MUST(unlink(path) == 0);
     }
     bed_end();
@@ -61,7 +61,7 @@ static void facts_of_an_earlier_release(void)
 
     MUST(cairn_write_all(fd, &own.key, sizeof own.key));
     cairn_close(&fd);
-    CU_ASSERT_TRUE(jn_is_proven(bed.journal, &own));
+    CU_ASSERT_EQUAL(jn_owner_of(bed.journal, &own), JN_OWNER_RUN);
     bed_end();
 }
 
@@ -137,7 +137,7 @@ static void a_log_that_another_job_has_open(void)
     bed_kill();
     cairn_journal_unwatch(bed.journal);
     MUST(jn_find_node(bed.journal, absolute("tmp/log"), &found) == 0);
-    CU_ASSERT_TRUE(jn_is_proven(bed.journal, &found));
+    CU_ASSERT_EQUAL(jn_owner_of(bed.journal, &found), JN_OWNER_RUN);
     int fd = open("tmp/log", O_WRONLY | O_APPEND | O_CLOEXEC);
     const pid_t other = cairn_fork(SIGKILL);
 
@@ -146,13 +146,93 @@ static void a_log_that_another_job_has_open(void)
     }
     cairn_close(&fd);
     jn_neighbours_forget(&bed.journal->neighbours);
-    CU_ASSERT_FALSE(jn_is_proven(bed.journal, &found));
+    CU_ASSERT_EQUAL(jn_owner_of(bed.journal, &found), JN_OWNER_MIXED);
     MUST(other > 0 && kill(other, SIGKILL) == 0);
     (void)cairn_child_wait(other);
     bed_end();
 }
 
-UNIT_MAIN("journal_temporary", {"a reused inode", a_reused_inode},
+/* The output must not roll back either. */
+static void a_damaged_copy(void)
+{
+    begin("mkdir tmp");
+    SHELL("echo one >tmp/state; echo one >output");
+    const cairn_journal_position position = bed_snapshot();
+
+    SHELL("echo two >>output");
+    USER("rm tmp/state; truncate -s -1 $JOURNAL/temporary-*/pack-*");
+    CU_ASSERT_EQUAL(cairn_journal_verify(bed.directory, position, NULL), CAIRN_E_CORRUPT);
+    CU_ASSERT_TRUE(bed_refuses(position, CAIRN_E_CORRUPT, "the copy of the temporary file"));
+    bed_end();
+}
+
+/* The writes begin within a chunk of the copy, and a block has changed since it was made. */
+static void a_large_file_that_is_rewritten(void)
+{
+    begin("mkdir tmp");
+    SHELL("seq 900000 >tmp/large");
+    const cairn_journal_position position = bed_snapshot();
+
+    USER("echo edited | dd of=tmp/large bs=1 seek=3000000 conv=notrunc status=none");
+    char *picture = bed_picture();
+
+    for (int round = 0; round < 2; round++) {
+        SHELL("dd if=/dev/zero of=tmp/large bs=700000 seek=1 count=8 conv=notrunc status=none");
+        USER("test $(du -sk $JOURNAL | cut -f1) -lt 9000");
+        bed_resume(position);
+        CU_ASSERT_TRUE(bed_shows(picture));
+    }
+    SHELL(": >tmp/large");
+    USER("rm $JOURNAL/kept-*/*");
+    CU_ASSERT_TRUE(bed_refuses(position, CAIRN_E_CORRUPT, "which has old bytes, is missing"));
+    free(picture);
+    bed_end();
+}
+
+static bool yes(void *context)
+{
+    (void)context;
+    return true;
+}
+
+static void the_reserve(void)
+{
+    cairn_journal_position position;
+
+    begin("mkdir tmp");
+    SHELL("echo one >tmp/state");
+    MUST(setenv("CAIRN_DISK_RESERVE", "1000000000", 1) == 0);
+    CU_ASSERT_EQUAL(cairn_journal_cut(bed.journal, ++bed.attempt, &position, &bed.error), CAIRN_E_STATE);
+    CU_ASSERT_TRUE(bed_contains(bed.error.text, "with a reserve of"));
+    USER("test ! -e $JOURNAL/temporary-*");
+    bed.journal->options.is_stopping = yes;
+    position = bed_snapshot();
+    MUST(unsetenv("CAIRN_DISK_RESERVE") == 0);
+    USER("rm tmp/state");
+    bed_resume(position);
+    USER("grep -q one tmp/state");
+    bed_end();
+}
+
+/* The rebuild of a job script would remove the only copy. */
+static void an_output_that_is_moved_back(void)
+{
+    jn_found found;
+
+    begin("mkdir tmp");
+    SHELL("mkdir tmp/stage; echo one >tmp/stage/file");
+    (void)bed_snapshot();
+    SHELL("mv tmp/stage results");
+    (void)bed_snapshot();
+    SHELL("mv results tmp/old");
+    MUST(jn_find_node(bed.journal, absolute("tmp/old/file"), &found) == 0);
+    CU_ASSERT_EQUAL(jn_owner_of(bed.journal, &found), JN_OWNER_OTHER);
+    bed_end();
+}
+
+UNIT_MAIN("journal_temporary", {"an output that is moved back", an_output_that_is_moved_back},
+          {"a damaged copy", a_damaged_copy}, {"a large file that is rewritten", a_large_file_that_is_rewritten},
+          {"the reserve", the_reserve}, {"a reused inode", a_reused_inode},
           {"facts of an earlier release", facts_of_an_earlier_release},
           {"a log that others have made anew", a_log_that_others_have_made_anew},
           {"a log that the snapshot lacks", a_log_that_the_snapshot_lacks},

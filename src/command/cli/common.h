@@ -57,6 +57,7 @@ typedef struct cli_snapshot {
     uint64_t number; /* 0: none was named */
     bool json;
     bool release; /* of keep */
+    bool journal; /* of show */
 } cli_snapshot;
 
 /* Returns -1 to continue, or the exit status after --help or a reported error. */

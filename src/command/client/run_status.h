@@ -22,7 +22,7 @@
  *   next_snapshot? {time?, seconds?, why, interval?, cost?}; without a time none is due
  *   seconds_at_risk?  the work that a failure would undo now
  *   transfer?      {kind, snapshot, bytes_done, bytes_total, seconds_left?};
- *                  kind: "saving", "checking" or "restoring"
+ *                  kind: "saving", "checking", "restoring" or "rollback"
  *   snapshots      {count, seconds_paused, seconds_writing}
  *   failures[]     {time, cause, launch, recovery, snapshot?, seconds_lost?, seconds_down?};
  *                  recovery: "relaunch", "in_place", "survived" or "none"

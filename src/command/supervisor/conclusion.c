@@ -113,6 +113,7 @@ static int finish(supervisor *s, const cairn_evidence *evidence, const cairn_ver
                                 ? "--from would repeat the steps after its newest one"
                                 : "it cannot be extended");
     }
+    const cairn_journal_cost journal = cairn_price_of_journal(&s->run);
     const bool is_finished = !s->options.kind.is_step && cairn_run_finish(&s->run);
 
     if (is_finished && s->options.kind.saves_processes) {
@@ -123,7 +124,7 @@ static int finish(supervisor *s, const cairn_evidence *evidence, const cairn_ver
         cairn_undo_files_check_used(&s->run);
     }
     const double seconds = cairn_monotonic() - s->started;
-    cairn_summary_done(&s->run, evidence, seconds, s->failure_count);
+    cairn_summary_done(&s->run, evidence, seconds, s->failure_count, journal);
     if (s->options.costs) {
         cairn_costs_report(&s->costs, seconds, s->failure_count, &s->options, &s->console);
     }

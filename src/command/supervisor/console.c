@@ -131,7 +131,7 @@ static void write_err(cairn_console *console, const char *data, size_t bytes)
     /* On NFS a message would overwrite the lines of other jobs. Unlocking stores it. */
     const bool is_locked = is_message && cairn_neighbours_may_append(console->err) &&
                            cairn_neighbours_may_collide(console->err) &&
-                           cairn_neighbours_lock(console->err, CAIRN_NEIGHBOURS_LOCK_SECONDS);
+                           cairn_append_lock(console->err, CAIRN_APPEND_LOCK_SECONDS);
 
     /* The program's own lines stay as they are. */
     if (console->timestamps && !console->err_mid_line && is_message) {
@@ -142,7 +142,7 @@ static void write_err(cairn_console *console, const char *data, size_t bytes)
     cairn_output_copy_add(&console->copy, data, bytes);
     (void)write_to(console, console->err, data, bytes);
     if (is_locked) {
-        cairn_neighbours_unlock(console->err);
+        cairn_append_unlock(console->err);
     }
     console->err_mid_line = data[bytes - 1] != '\n';
 }

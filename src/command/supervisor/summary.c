@@ -112,7 +112,8 @@ static void print_account(const cairn_run *run, uint64_t snapshot)
     cairn_run_account_free(&account);
 }
 
-void cairn_summary_done(const cairn_run *run, const cairn_evidence *evidence, double seconds, uint32_t restarts)
+void cairn_summary_done(const cairn_run *run, const cairn_evidence *evidence, double seconds, uint32_t restarts,
+                        cairn_journal_cost journal)
 {
     const cairn_run_event end = end_event(run, RUN_FINISHED, CAIRN_EXIT_OK, run->newest_snapshot, NULL);
     const bool has_price = !run->options->kind.is_step; /* that of a script includes its steps */
@@ -137,7 +138,7 @@ void cairn_summary_done(const cairn_run *run, const cairn_evidence *evidence, do
     } else {
         cairn_console_event(run->console, &end, "done in %.1f s, %u restart%s%s%s%s", seconds, restarts,
                             cairn_plural(restarts), snapshot, has_price ? "; " : "",
-                            has_price ? cairn_price_text(price, run, seconds) : "");
+                            has_price ? cairn_price_text(price, run, seconds, journal) : "");
     }
 }
 

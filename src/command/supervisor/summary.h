@@ -3,6 +3,7 @@
 #ifndef CAIRN_SUPERVISOR_SUMMARY_H
 #define CAIRN_SUPERVISOR_SUMMARY_H
 
+#include "command/supervisor/display/price.h"
 #include "command/supervisor/monitor/evidence.h"
 #include "command/supervisor/record.h"
 
@@ -15,7 +16,8 @@ void cairn_summary_launch(const cairn_run *run, const cairn_launch_plan *plan, u
 /* The event for a failure that has ended the launch. */
 cairn_run_event cairn_summary_failure(const cairn_evidence *evidence, const char *cause, cairn_run_recovery recovery);
 
-void cairn_summary_done(const cairn_run *run, const cairn_evidence *evidence, double seconds, uint32_t restarts);
+void cairn_summary_done(const cairn_run *run, const cairn_evidence *evidence, double seconds, uint32_t restarts,
+                        cairn_journal_cost journal);
 /* `failure` is what has happened instead of a last snapshot, or NULL. `of_steps` is what
  * the steps of a script have lost, or "". */
 void cairn_summary_stopped(const cairn_run *run, const cairn_shutdown *shutdown, const char *failure,

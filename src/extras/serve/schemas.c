@@ -223,7 +223,7 @@ const serve_schema serve_schemas[] = {
            HAS("interval", "number|null", "seconds between two snapshots in DIR"),
            HAS("cost", "number|null", "seconds that one takes")),
     OBJECT("Transfer", "how far a snapshot or restore has come",
-           HAS("kind", "'saving|'checking|'restoring", "a restore checks the snapshot first"),
+           HAS("kind", "'saving|'checking|'restoring|'rollback", "a restore checks first; a rollback is of files"),
            HAS("snapshot", "integer", "its number"),
            HAS("bytes_done", "integer", "over all ranks"),
            HAS("bytes_total", "integer", "of how many"),

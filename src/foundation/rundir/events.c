@@ -21,7 +21,7 @@ const char *const cairn_run_event_names[] = {"start", "launch", "computing", "sn
 const char *const cairn_run_state_names[] = {"running", "stopped", "failed", "finished"};
 const char *const cairn_run_recovery_names[] = {"none", "relaunch", "in_place", "survived"};
 const char *const cairn_run_level_names[] = {"shared", "local", "memory"};
-const char *const cairn_run_transfer_names[] = {"none", "saving", "checking", "restoring"};
+const char *const cairn_run_transfer_names[] = {"none", "saving", "checking", "restoring", "rollback"};
 
 typedef struct member {
     const char *name;

@@ -76,6 +76,7 @@ typedef enum cairn_run_transfer_kind {
     RUN_TRANSFER_SAVING,
     RUN_TRANSFER_CHECKING,
     RUN_TRANSFER_RESTORING,
+    RUN_TRANSFER_ROLLBACK,
     RUN_TRANSFER_KINDS
 } cairn_run_transfer_kind;
 

@@ -24,8 +24,9 @@ typedef struct beat_fraction {
 typedef enum beat_transfer_kind {
     BEAT_NO_TRANSFER,
     BEAT_SAVING,
-    BEAT_CHECKING, /* a restore reads the parts once for their checksums, */
-    BEAT_RESTORING /* and then into their places */
+    BEAT_CHECKING,  /* a restore reads the parts once for their checksums, */
+    BEAT_RESTORING, /* and then into their places */
+    BEAT_ROLLBACK   /* of the program's files; the bytes are those of their journal */
 } beat_transfer_kind;
 
 /* A snapshot on its way to or from the disk. Of several, a sum has the newest. */

@@ -16,6 +16,10 @@ void cairn_transfer_restores(uint64_t snapshot, uint64_t bytes);
 void cairn_transfer_end_saving(void);
 void cairn_transfer_end_restoring(void);
 
+/* The `progress` of a file journal. Any thread may call it, without the gate. Until a total of 0
+ * ends the rollback, it hides the restore that it is a part of. */
+void cairn_transfer_rolls_back(uint64_t snapshot, uint64_t done, uint64_t total);
+
 beat_transfer cairn_transfer_now(void);
 
 #endif

@@ -112,6 +112,9 @@ static cairn_status undo(companion *c, failure *own, uint64_t *worst)
 {
     cairn_error error = {0};
 
+    if (c->rank == 0 && c->incarnation > 0) {
+        cairn_outputs_inherit(c->outputs);
+    }
     c->collective = CAIRN_OK;
     const cairn_status status = cairn_journal_undo(c->journal, c->saved.position, &error);
     if (status == CAIRN_OK || c->collective != CAIRN_OK) {
@@ -187,6 +190,7 @@ cairn_status begin_program(companion *c)
     cairn_exit_call(c->process);
 
     note_force(c);
+    cairn_outputs_begin(c->outputs, c->saved.position.attempt);
     cairn_status status = check(c, &own, &worst);
     if (status == CAIRN_OK && worst == 0) {
         status = undo(c, &own, &worst);

@@ -7,6 +7,7 @@
 #include "foundation/rundir/steps/provisional.h"
 #include "rank/snapshot/captured.h"
 #include "transparent/companion/awaited.h"
+#include "transparent/image/host/files.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -132,6 +133,7 @@ static cairn_status begin(void *context, uint64_t attempt)
     if (status != CAIRN_OK) {
         return refuse(c, &error);
     }
+    cairn_outputs_cut(c->outputs, c->journal, attempt);
     now.state = c->program.state;
     now.age_ms = (uint64_t)(1e3 * (cairn_monotonic() - c->program.born_at));
     c->saved = now;
@@ -220,6 +222,9 @@ static cairn_status keep_files(companion *c, cairn_error *error)
     cairn_tree_files *files = exchange_files(c, NULL);
     const cairn_status status = files == NULL ? CAIRN_OK : cairn_tree_files_keep(files, error);
 
+    if (status == CAIRN_E_FULL && c->count == 1) { /* a quota may show only when it is met */
+        cairn_mapped_files_take_back(files);
+    }
     (void)pthread_mutex_lock(&c->files_mutex);
     if (status != CAIRN_OK && c->files == NULL) {
         c->files = files;
@@ -233,7 +238,7 @@ static cairn_status keep_files(companion *c, cairn_error *error)
 static cairn_status sync_files(void *context, cairn_error *error)
 {
     companion *const c = context;
-    cairn_status status = cairn_journal_sync(c->journal, error);
+    cairn_status status = cairn_outputs_sync(c->outputs, c->journal, error);
 
     if (status == CAIRN_OK) {
         status = cairn_streams_sync(c->streams, error);

@@ -32,6 +32,7 @@
 #include "rank/snapshot/captured.h"
 #include "transparent/companion/effort.h"
 #include "transparent/companion/inputs.h"
+#include "transparent/companion/outputs.h"
 #include "transparent/companion/relay/relay.h"
 #include "transparent/companion/streams.h"
 #include "transparent/companion/windows.h"
@@ -137,6 +138,7 @@ typedef struct companion {
     cairn_streams *streams;
     cairn_journal *journal;
     cairn_inputs *inputs;
+    cairn_outputs *outputs;
     cairn_windows *windows;
     cairn_status collective; /* of the journal's last collective call */
     program program;

@@ -3,15 +3,17 @@
 #include "foundation/base/array.h"
 #include "foundation/base/fail.h"
 #include "foundation/base/text.h"
+#include "foundation/os/host/filesystem.h"
 #include "foundation/os/thread.h"
 #include "foundation/os/time.h"
-#include "foundation/rundir/config.h"
 #include "foundation/rundir/input_files/changes.h"
+#include "foundation/rundir/input_files/manifest.h"
+#include "foundation/rundir/input_files/places.h"
 #include "foundation/rundir/paths.h"
 #include "foundation/rundir/run_record.h"
-#include "foundation/rundir/steps/step.h"
 #include "transparent/image/reads.h"
 #include "transparent/journal/core/sets.h"
+#include "transparent/journal/store/disk.h"
 
 #include <linux/futex.h>
 
@@ -19,7 +21,6 @@
 #define DOZE_SECONDS  4.0                        /* an agent may be killed before it rings */
 #define RINGING_SLOT  (CAIRN_READS_PER_BELL - 1) /* the agent that gets it rings the bell */
 #define DECK_BYTES    ((uint64_t)1 << 20)
-#define PYTHON_CACHE  "/__pycache__/"
 
 typedef struct opened_file {
     char *path;
@@ -28,6 +29,9 @@ typedef struct opened_file {
 
 struct cairn_inputs {
     const char *tools;
+    bool notes_packages;
+    dev_t dir_device;
+    cairn_journal *journal;   /* of the tree that is followed */
     cairn_input_list earlier; /* read during a restore, if it needs them */
     bool has_earlier;
     cairn_input_list foreign; /* RUNDIR_FOREIGN_NOTES, sorted by name */
@@ -35,10 +39,12 @@ struct cairn_inputs {
     pthread_t thread;
     atomic_bool is_ending;
 
-    pthread_mutex_t examining; /* for the next two; it is taken before `lock` */
+    pthread_mutex_t examining; /* for the next four; it is taken before `lock` */
     cairn_reads *reads;        /* NULL: no tree is followed */
     uint32_t bell;             /* its count when the slots were last emptied */
-    atomic_uint waiters;       /* for `examining`, which the thread leaves to them */
+    jn_table packages;         /* the rows of packages that this host had when the rank came to its first */
+    bool has_packages;
+    atomic_uint waiters; /* for `examining`, which the thread leaves to them */
 
     pthread_mutex_t lock; /* for the rest; the journal waits for it, and so the program */
     cairn_input_notes notes;
@@ -94,11 +100,6 @@ static bool is_written(const cairn_inputs *inputs, const char *name)
     return false;
 }
 
-static int compare_names(const void *a, const void *b)
-{
-    return strcmp(((const cairn_input_note *)a)->name, ((const cairn_input_note *)b)->name);
-}
-
 static void read_foreign(cairn_inputs *inputs)
 {
     cairn_input_list *const list = &inputs->foreign;
@@ -107,7 +108,7 @@ static void read_foreign(cairn_inputs *inputs)
     (void)cairn_rundir_child(path, inputs->notes.directory, RUNDIR_FOREIGN_NOTES, 0, NULL);
     (void)cairn_input_list_add_file(list, path, NULL);
     if (list->count > 0) {
-        qsort(list->items, list->count, sizeof *list->items, compare_names);
+        qsort(list->items, list->count, sizeof *list->items, cairn_input_note_order);
     }
 }
 
@@ -117,13 +118,13 @@ cairn_status cairn_inputs_check_write(const cairn_inputs *inputs, const char *pa
     char buffer[CAIRN_PATH_BYTES];
     cairn_run_record *record = NULL;
 
-    if (list->count == 0 || strstr(path, PYTHON_CACHE) != NULL) {
+    if (list->count == 0) {
         return CAIRN_OK;
     }
-    const cairn_input_note key = {.name = cairn_input_name_of(&inputs->notes, path, buffer)};
-    const cairn_input_note *const note = bsearch(&key, list->items, list->count, sizeof key, compare_names);
+    const cairn_manifest_rows rows = cairn_manifest_find(list, cairn_input_name_of(&inputs->notes, path, buffer));
+    const cairn_input_note *const note = rows.begin;
 
-    if (note == NULL) {
+    if (note == rows.end) {
         return CAIRN_OK;
     }
     /* The other run may have finished or been removed since this one began. */
@@ -180,12 +181,94 @@ static const char *source_of(const char *path, char source[static CAIRN_PATH_BYT
     const char *const base = cairn_path_base(path);
     const size_t directory = (size_t)(base - path);
 
-    if (directory < strlen(PYTHON_CACHE) || !cairn_starts_with(base - strlen(PYTHON_CACHE), PYTHON_CACHE)) {
+    if (directory < strlen(CAIRN_PYTHON_CACHE) ||
+        !cairn_starts_with(base - strlen(CAIRN_PYTHON_CACHE), CAIRN_PYTHON_CACHE)) {
         return path;
     }
-    (void)cairn_path_format(source, NULL, "%.*s/%.*s.py", (int)(directory - strlen(PYTHON_CACHE)), path,
+    (void)cairn_path_format(source, NULL, "%.*s/%.*s.py", (int)(directory - strlen(CAIRN_PYTHON_CACHE)), path,
                             (int)strcspn(base, "."), base);
     return source;
+}
+
+static bool is_in_mpi_session(const char *path)
+{
+    for (const char *at = path; at != NULL; at = strchr(at + 1, '/')) {
+        if (jn_is_session(at + 1, strcspn(at + 1, "/"))) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* cairn_input_locate for the user's files. Most of the system's cost no call. */
+static bool locate(const cairn_inputs *inputs, const char *path, char paths[2][CAIRN_PATH_BYTES],
+                   cairn_input_note *note)
+{
+    const char *const workdir = inputs->notes.workdir;
+    const char *const real = paths[1];
+
+    if (cairn_place_is_system(workdir, path)) {
+        return false;
+    }
+    if (!inputs->notes_packages && cairn_place_is_package(path) && !cairn_path_is_within(path, workdir)) {
+        return false;
+    }
+    if (!cairn_input_locate(&inputs->notes, path, paths, note)) {
+        return false;
+    }
+    if (cairn_path_is_within(real, inputs->tools) || is_in_mpi_session(real)) {
+        return false;
+    }
+    return !cairn_place_is_system(workdir, real) && !cairn_place_is_cache(workdir, real);
+}
+
+static uint64_t key_of(const char *name)
+{
+    return cairn_digest_of(name, strlen(name)).low;
+}
+
+/* Each step of a script would read and note the same thousands of files again. */
+static bool is_noted_package(cairn_inputs *inputs, const cairn_input_note *note, const char *path)
+{
+    if (!cairn_place_is_package(path)) {
+        return false;
+    }
+    if (!inputs->has_packages) {
+        cairn_input_list list = {0};
+
+        (void)cairn_input_list_add_file(&list, inputs->notes.path, NULL);
+        for (size_t i = 0; i < list.count; i++) {
+            if (list.items[i].kind == CAIRN_NOTED_READ && list.items[i].facts.changed_ns != 0) {
+                (void)jn_table_set(&inputs->packages, key_of(list.items[i].name), list.items[i].facts.changed_ns, 1);
+            }
+        }
+        cairn_input_list_free(&list);
+        inputs->has_packages = true;
+    }
+    return jn_table_get(&inputs->packages, key_of(note->name), cairn_file_look_at(path).now.changed_ns) != 0;
+}
+
+static dev_t device_of(const char *path)
+{
+    struct stat about;
+
+    return stat(path, &about) == 0 ? about.st_dev : 0;
+}
+
+/* A file outside the working directory may be one that other hosts lack, or that ends with the
+ * batch job. A temporary directory that holds the working directory is no such place. */
+static void set_place(const cairn_inputs *inputs, const char *path, cairn_input_note *note)
+{
+    const char *const places[] = {"/tmp", "/var/tmp", "/dev/shm", getenv("TMPDIR")};
+
+    for (size_t i = 0; i < CAIRN_COUNT_OF(places) && places[i] != NULL; i++) {
+        if (cairn_path_is_within(path, places[i]) && !cairn_path_is_within(inputs->notes.workdir, places[i])) {
+            note->kind = CAIRN_NOTED_TEMPORARY;
+        }
+    }
+    if (device_of(path) != inputs->dir_device && cairn_fs_kind_of(cairn_fs_type_at(path)) == CAIRN_FS_LOCAL) {
+        note->origin.host = cairn_input_disk_host();
+    }
 }
 
 static void examine(cairn_inputs *inputs, opened_file file)
@@ -194,29 +277,34 @@ static void examine(cairn_inputs *inputs, opened_file file)
     char paths[2][CAIRN_PATH_BYTES];
     cairn_input_note note = {.kind = CAIRN_NOTED_READ};
 
-    if (!cairn_input_locate(&inputs->notes, source_of(file.path, source), paths, &note) || note.name[0] == '/' ||
-        cairn_path_is_within(paths[1], inputs->tools)) {
+    if (!locate(inputs, source_of(file.path, source), paths, &note)) {
         return;
     }
     (void)pthread_mutex_lock(&inputs->lock);
     const bool is_own = is_written(inputs, note.target);
 
-    /* The job has changed it before this thread came to it. The supervisor notes how it is left. */
+    /* The job has changed it before this thread came to it. A snapshot notes how it is left. */
     if (contains(&inputs->rewritten, note.target, strlen(note.target))) {
         cairn_input_notes_add(&inputs->notes, &(cairn_input_note){.kind = CAIRN_NOTED_OVERTAKEN, .name = note.target});
     }
     (void)pthread_mutex_unlock(&inputs->lock);
 
-    if (is_own || !cairn_input_describe(&inputs->notes, paths[1], &note)) {
+    if (is_own || is_noted_package(inputs, &note, paths[1])) {
+        return;
+    }
+    if (!cairn_input_describe(&inputs->notes, paths[1], &note)) {
         return;
     }
     /* A time in the future only shows that a file server has another clock. */
-    if (file.time != 0 && note.modified_ns > file.time && note.modified_ns <= cairn_wall_ns()) {
+    if (file.time != 0 && note.facts.modified_ns > file.time && note.facts.modified_ns <= cairn_wall_ns()) {
         note.kind = CAIRN_NOTED_OVERTAKEN;
+    }
+    if (note.name[0] == '/') {
+        set_place(inputs, paths[1], &note);
     }
     (void)pthread_mutex_lock(&inputs->lock);
     cairn_input_notes_add(&inputs->notes, &note);
-    if (note.size <= DECK_BYTES) {
+    if (note.name[0] != '/' && note.facts.size <= DECK_BYTES) {
         insert(&inputs->decks, note.target);
     }
     if (note.target[0] != '/' && strcmp(note.target, note.name) != 0) { /* the link may be the job's own */
@@ -302,6 +390,7 @@ static cairn_status catch_up(cairn_inputs *inputs, bool yields, cairn_error *err
         const opened_file file = inputs->queue[inputs->first++];
 
         (void)pthread_mutex_unlock(&inputs->lock);
+        cairn_journal_announce_read(inputs->journal, file.path);
         examine(inputs, file);
         free(file.path);
         (void)pthread_mutex_lock(&inputs->lock);
@@ -369,11 +458,12 @@ cairn_status cairn_inputs_sync(cairn_inputs *inputs, cairn_error *error)
 
 /* ---------------------------------------------------------------- trees */
 
-cairn_status cairn_inputs_watch(cairn_inputs *inputs, cairn_tree *tree, cairn_error *error)
+cairn_status cairn_inputs_watch(cairn_inputs *inputs, cairn_tree *tree, cairn_journal *journal, cairn_error *error)
 {
     cairn_input_list_free(&inputs->earlier);
     inputs->has_earlier = false;
     (void)pthread_mutex_lock(&inputs->examining);
+    inputs->journal = journal;
     inputs->reads = cairn_tree_reads(tree);
     inputs->is_ending = false;
     const int failure = cairn_thread_start(&inputs->thread, follow, inputs);
@@ -409,17 +499,15 @@ bool cairn_inputs_is_intact(cairn_inputs *inputs, const char *path)
     return cairn_input_is_intact(&inputs->earlier, cairn_input_name_of(&inputs->notes, path, buffer), path);
 }
 
-/* Steps write their notes into the DIR of their script, where they outlast the step. */
-cairn_status cairn_inputs_open(cairn_inputs **out, const char *dir, const char *tools, cairn_error *error)
+cairn_status cairn_inputs_open(cairn_inputs **out, const char *dir, const char *tools, bool notes_packages,
+                               cairn_error *error)
 {
-    char of_script[CAIRN_PATH_BYTES];
-    const bool is_step = cairn_config_is_set(CONFIG_STEP) && cairn_step_locate(dir, of_script, &(uint64_t){0});
     cairn_inputs *const inputs = calloc(1, sizeof *inputs);
 
     if (inputs == NULL) {
         return cairn_fail(error, CAIRN_E_NOMEM, "no memory for the notes of input files");
     }
-    const cairn_status status = cairn_input_notes_open(&inputs->notes, is_step ? of_script : dir, NULL, true, error);
+    const cairn_status status = cairn_input_notes_open(&inputs->notes, dir, NULL, true, error);
 
     if (status != CAIRN_OK) {
         cairn_input_notes_close(&inputs->notes);
@@ -427,6 +515,8 @@ cairn_status cairn_inputs_open(cairn_inputs **out, const char *dir, const char *
         return status;
     }
     inputs->tools = tools;
+    inputs->notes_packages = notes_packages;
+    inputs->dir_device = device_of(dir);
     read_foreign(inputs);
     (void)pthread_mutex_init(&inputs->examining, NULL);
     (void)pthread_mutex_init(&inputs->lock, NULL);

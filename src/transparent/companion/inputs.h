@@ -1,18 +1,21 @@
-/* Notes the files below the run's working directory that the rank's program reads, and all that it
+/* Notes the user's files that the rank's program reads, and the names of all that it
  * writes (foundation/rundir/input_files/notes.h). Its agents report the first, and the journal the
  * second. A thread examines the files, so the program does not wait for that. */
 #ifndef CAIRN_COMPANION_INPUTS_H
 #define CAIRN_COMPANION_INPUTS_H
 
 #include "transparent/image/tree.h"
+#include "transparent/journal/journal.h"
 
 typedef struct cairn_inputs cairn_inputs;
 
-/* `dir` is the rank's DIR, which may be that of a step. Files in `tools` are no inputs. */
-cairn_status cairn_inputs_open(cairn_inputs **out, const char *dir, const char *tools, cairn_error *error);
+/* `dir` is the DIR of the whole run. Files in `tools` are no inputs. Without `notes_packages`,
+ * installed packages outside the working directory are left to other ranks. */
+cairn_status cairn_inputs_open(cairn_inputs **out, const char *dir, const char *tools, bool notes_packages,
+                               cairn_error *error);
 
 /* Follows a tree that was created with `notes_reads`, until the next cairn_inputs_unwatch. */
-cairn_status cairn_inputs_watch(cairn_inputs *inputs, cairn_tree *tree, cairn_error *error);
+cairn_status cairn_inputs_watch(cairn_inputs *inputs, cairn_tree *tree, cairn_journal *journal, cairn_error *error);
 /* Call it before the tree is freed. Does nothing if no tree is followed. */
 void cairn_inputs_unwatch(cairn_inputs *inputs);
 

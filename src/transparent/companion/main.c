@@ -11,6 +11,8 @@
 #include "foundation/rundir/paths.h"
 #include "foundation/rundir/preloads.h"
 #include "foundation/rundir/steps/renewal.h"
+#include "foundation/rundir/steps/step.h"
+#include "rank/membership/transfer_meter.h"
 #include "rank/runtime/proxy.h"
 #include "transparent/companion/cores.h"
 #include "transparent/companion/part.h"
@@ -139,14 +141,17 @@ static cairn_status check_change(void *context, const char *path, cairn_error *e
     return cairn_inputs_check_write(((companion *)context)->inputs, path, error);
 }
 
-static void before_change(void *context, const char *path, bool exists)
+static void before_change(void *context, const char *path, cairn_change_kind kind, uint64_t end)
 {
-    cairn_inputs_note_write(((companion *)context)->inputs, path, exists);
-}
+    const companion *const c = context;
 
-static void before_append(void *context, const char *path)
-{
-    cairn_inputs_note_append(((companion *)context)->inputs, path);
+    if (kind != CAIRN_CHANGE_LINKS) {
+        cairn_inputs_note_write(c->inputs, path, kind != CAIRN_CHANGE_CREATES);
+    }
+    if (kind == CAIRN_CHANGE_APPENDS) {
+        cairn_inputs_note_append(c->inputs, path);
+    }
+    cairn_outputs_mark(c->outputs, path, kind, end);
 }
 
 /* The supervisor and the batch system append to a script's log, so it cannot roll back. */
@@ -160,6 +165,25 @@ static void before_open(void *context, const char *path)
     if (!cairn_streams_before_open(((companion *)context)->streams, path)) {
         warn(context, "the job has opened its own log, which may still lack the last lines");
     }
+}
+
+/* Steps write their rows into the DIR of their script, where they outlast the step. Ranks load the
+ * same packages, except that the first may be a master. */
+static cairn_status open_manifest(companion *c, cairn_error *error)
+{
+    char of_script[CAIRN_PATH_BYTES];
+    uint64_t step = 0;
+    const bool is_step = cairn_config_is_set(CONFIG_STEP) && cairn_step_locate(c->process->dir, of_script, &step);
+    const char *const dir = is_step ? of_script : c->process->dir;
+    const bool notes_packages = c->rank == 0 || c->rank == c->count - 1;
+    const cairn_status status = cairn_inputs_open(&c->inputs, dir, c->tools, notes_packages, error);
+
+    return status == CAIRN_OK ? cairn_outputs_open(&c->outputs, dir, (uint32_t)step, error) : status;
+}
+
+static bool is_stopping(void *context)
+{
+    return cairn_captured_is_last(((const companion *)context)->process);
 }
 
 static cairn_status open_parts(companion *c, cairn_error *error)
@@ -187,7 +211,7 @@ static cairn_status open_parts(companion *c, cairn_error *error)
         status = cairn_streams_open(&c->streams, c->process, error);
     }
     if (status == CAIRN_OK) {
-        status = cairn_inputs_open(&c->inputs, c->process->dir, c->tools, error);
+        status = open_manifest(c, error);
     }
     if (status == CAIRN_OK) {
         status = cairn_windows_open(&c->windows, c->process, error);
@@ -209,18 +233,20 @@ static cairn_status open_parts(companion *c, cairn_error *error)
         .clock = cairn_relay_clock(c->relay),
         .maximum = maximum,
         .warn = warn,
+        .progress = cairn_transfer_rolls_back,
         .is_exempt = c->is_script ? is_log : NULL,
         .before_open = c->is_script ? before_open : NULL,
+        .watched = {cairn_streams_log(c->streams, 0), cairn_streams_log(c->streams, 1)},
         .before_read = before_read,
         .check_change = check_change,
         .before_change = before_change,
-        .before_append = before_append,
         .before_watch = cairn_descriptors_note_watch,
         .is_input = is_input,
         .part_dir = c->is_script || step != 0 ? c->process->dir : NULL,
         .step = step,
         .is_of_job = is_of_job,
         .saves_temporary = true,
+        .is_stopping = is_stopping,
         .temporary_bytes = (uint64_t)(cairn_config_number(CONFIG_TEMPORARY_SIZE, TEMPORARY_MIB) * (1 << 20)),
         .context = c};
     cairn_mapped_files_trust(is_restored, c);
@@ -281,6 +307,17 @@ static cairn_status take_snapshot(companion *c, cairn_status status, const cairn
     return status;
 }
 
+static cairn_status sync_last(companion *c, cairn_error *error)
+{
+    if (!c->is_step) {
+        return cairn_journal_sync(c->journal, error);
+    }
+    cairn_outputs_end(c->outputs);
+    const cairn_status status = cairn_outputs_sync(c->outputs, c->journal, error);
+
+    return status == CAIRN_OK ? cairn_inputs_sync(c->inputs, error) : status;
+}
+
 /* A finished run loses its journal, so the program's files must be durable by then. MPI_Abort with
  * status 0 finishes a run too, and any failure of the program's own finishes a step. A script may
  * use a step's temporary files whatever its status is. */
@@ -293,9 +330,7 @@ static void sync_if_finished(companion *c)
     if (is_final || c->ending.is_own) {
         cairn_journal_warn_of_leftovers(c->journal);
     }
-    if ((is_final && cairn_journal_sync(c->journal, &error) != CAIRN_OK) ||
-        (is_final && c->is_step && cairn_inputs_sync(c->inputs, &error) != CAIRN_OK) ||
-        cairn_journal_save_last(c->journal, &error) != CAIRN_OK) {
+    if ((is_final && sync_last(c, &error) != CAIRN_OK) || cairn_journal_save_last(c->journal, &error) != CAIRN_OK) {
         c->is_ending = false;
         fail(c, &error);
     }

@@ -192,7 +192,7 @@ cairn_status program_launch(companion *c, cairn_error *error)
         cairn_streams_watch(c->streams, own->tree);
         cairn_relay_watch(c->relay, own->tree);
         fence_publish(c);
-        status = cairn_inputs_watch(c->inputs, own->tree, error);
+        status = cairn_inputs_watch(c->inputs, own->tree, c->journal, error);
     }
     return status;
 }

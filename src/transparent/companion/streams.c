@@ -438,6 +438,11 @@ bool cairn_streams_show_bypass(const cairn_streams *streams)
     return streams->outlets[0].shows_bypass || streams->outlets[1].shows_bypass;
 }
 
+const char *cairn_streams_log(const cairn_streams *streams, unsigned outlet)
+{
+    return streams->logs[outlet];
+}
+
 bool cairn_streams_is_log(const cairn_streams *streams, const char *path)
 {
     return strcmp(path, streams->logs[0]) == 0 || strcmp(path, streams->logs[1]) == 0;

@@ -47,6 +47,8 @@ bool cairn_streams_is_log(const cairn_streams *streams, const char *path);
 /* The program is about to open a path. If that may be its log, waits until the log has every line
  * that was printed. Returns false if it may still lack some. Thread-safe. */
 bool cairn_streams_before_open(cairn_streams *streams, const char *path);
+/* The path of the log that gets standard output (0) or standard error (1), or "". */
+const char *cairn_streams_log(const cairn_streams *streams, unsigned outlet);
 
 /* Makes the output durable. Thread-safe. */
 cairn_status cairn_streams_sync(cairn_streams *streams, cairn_error *error);

@@ -96,12 +96,6 @@ static cairn_status read_all(audit *a, const jn_sources *sources, jn_each each, 
     return status;
 }
 
-static cairn_status pass(void *context, const jn_entry *entry, const char *payload, uint64_t place, cairn_error *error)
-{
-    (void)context, (void)entry, (void)payload, (void)place, (void)error;
-    return CAIRN_OK;
-}
-
 static cairn_status read_temporary(const char *directory, cairn_journal_position position, cairn_error *error)
 {
     jn_listing index;
@@ -111,34 +105,48 @@ static cairn_status read_temporary(const char *directory, cairn_journal_position
         const jn_name name = index.names[i];
 
         if (jn_is(name, "temporary") && name.generation == position.generation && name.attempt == position.attempt) {
-            status = jn_temporary_read(directory, name, pass, NULL, error);
+            status = jn_temporary_verify(directory, name, error);
         }
     }
     free(index.names);
     return status;
 }
 
+static cairn_status read_anew(audit *a, jn_sources *sources, jn_each each, cairn_error *error)
+{
+    jn_free_sources(sources);
+    const cairn_status status = jn_find_sources(sources, error);
+
+    return status != CAIRN_OK ? status : read_all(a, sources, each, error);
+}
+
+static cairn_status check_sources(audit *a, jn_sources *sources, cairn_error *error)
+{
+    cairn_status status = read_anew(a, sources, suspect, error);
+
+    if (status != CAIRN_OK || a->suspects.count == 0) {
+        return status;
+    }
+    status = read_anew(a, sources, excuse, error);
+    return status != CAIRN_OK ? status : read_all(a, sources, report, error);
+}
+
 static cairn_status verify(const char *directory, cairn_journal_position position, cairn_error *error)
 {
     jn_sources sources = {.directory = directory, .position = position, .generation = UINT64_MAX};
     audit a = {.buffer = malloc(jn_default_limits.sample)};
-    cairn_status status = a.buffer != NULL ? jn_find_sources(&sources, NULL, 0, error)
-                                           : cairn_fail_errno(error, ENOMEM, directory, "read");
 
-    jn_disk_init(&a.disk, 0);
-    status = status == CAIRN_OK ? read_all(&a, &sources, suspect, error) : status;
-    if (status == CAIRN_OK && a.suspects.count > 0) {
-        jn_free_sources(&sources);
-        status = jn_find_sources(&sources, NULL, 0, error);
-        status = status == CAIRN_OK ? read_all(&a, &sources, excuse, error) : status;
-        status = status == CAIRN_OK ? read_all(&a, &sources, report, error) : status;
+    if (a.buffer == NULL) {
+        return cairn_fail_errno(error, ENOMEM, directory, "read");
     }
-    status = status == CAIRN_OK ? read_temporary(directory, position, error) : status;
+    jn_disk_init(&a.disk, 0);
+    const cairn_status status = check_sources(&a, &sources, error);
+
     jn_disk_forget(&a.disk);
     jn_free_sources(&sources);
     free(a.suspects.cells);
     free(a.buffer);
-    return status;
+    return status != CAIRN_OK ? status : read_temporary(directory, position, error);
 }
 
 cairn_status cairn_journal_verify(const char *directory, cairn_journal_position position, cairn_error *error)

@@ -1,6 +1,7 @@
 /* Decodes the system calls that the filter stops. */
 #include "foundation/base/fail.h"
 #include "foundation/os/host/features.h"
+#include "transparent/journal/hidden.h"
 #include "transparent/journal/intercept/actions.h"
 #include "transparent/journal/intercept/memory.h"
 #include "transparent/journal/state.h"
@@ -113,13 +114,49 @@ static bool only_reads(uint64_t flags)
     return (flags & (O_WRONLY | O_RDWR | O_CREAT | O_TRUNC | O_PATH | O_DIRECTORY)) == 0;
 }
 
+/* For a call with one path, whose `address` is 0 if it has only a descriptor. */
+static bool is_in_turn(jn_request *request, uint64_t address, const jn_place *place, jn_effect effect)
+{
+    const jn_scope scope = address == 0 ? JN_SCOPE_DESCRIPTOR : JN_SCOPE_NAMES;
+
+    /* The file may have lost its name during the look, and then the path leads to another. */
+    if (address != 0 && place->path == NULL && S_ISREG(place->state.mode)) {
+        return jn_ask_for_turn(request, &(jn_intent){.scope = JN_SCOPE_UNKNOWN});
+    }
+    return jn_is_in_turn(request, &(jn_intent){scope, {place}, {effect}});
+}
+
+static jn_effect replaces_if(bool may_succeed)
+{
+    return may_succeed ? JN_EFFECT_REPLACES : JN_EFFECT_NONE;
+}
+
+static jn_effect effect_of_open(const jn_state *state, uint64_t flags)
+{
+    if (state->mode == 0) {
+        return replaces_if((flags & O_CREAT) != 0);
+    }
+    const bool truncates = (flags & (O_TRUNC | O_EXCL)) == O_TRUNC;
+
+    return truncates && S_ISREG(state->mode) && state->size > 0 ? JN_EFFECT_EMPTIES : JN_EFFECT_NONE;
+}
+
 static void open_file(jn_request *request, int directory, uint64_t address, uint64_t flags)
 {
     const bool follows = (flags & O_NOFOLLOW) == 0 && (flags & (O_CREAT | O_EXCL)) != (O_CREAT | O_EXCL);
+    const bool may_change = (flags & (O_CREAT | O_TRUNC)) != 0;
     PLACE(place);
 
-    if ((flags & (O_WRONLY | O_RDWR | O_CREAT | O_TRUNC)) != 0 && (flags & (O_PATH | O_DIRECTORY)) == 0 &&
-        jn_find_place(request, directory, address, follows ? 0 : AT_SYMLINK_NOFOLLOW, &place)) {
+    if ((flags & (O_WRONLY | O_RDWR | O_CREAT | O_TRUNC)) == 0 || (flags & (O_PATH | O_DIRECTORY)) != 0) {
+        return;
+    }
+    if (!jn_find_place(request, directory, address, follows ? 0 : AT_SYMLINK_NOFOLLOW, &place)) {
+        request->is_unresolved &= may_change || request->failure != 0;
+        return;
+    }
+    const bool may_block = S_ISFIFO(place.state.mode) || S_ISCHR(place.state.mode);
+
+    if (!may_change || may_block || is_in_turn(request, address, &place, effect_of_open(&place.state, flags))) {
         jn_open_place(request, &place, flags);
     }
 }
@@ -143,6 +180,14 @@ static void open_file_how(jn_request *request, int directory, uint64_t address, 
 
 typedef enum action { CREATE, MAKE_DIRECTORY, REMOVE, REMOVE_DIRECTORY, SET_MODE, SET_TIME } action;
 
+static jn_effect effect_of(action what, const jn_state *state)
+{
+    if (what == REMOVE || what == REMOVE_DIRECTORY) { /* remove(3) tries both */
+        return replaces_if(state->mode != 0 && S_ISDIR(state->mode) == (what == REMOVE_DIRECTORY));
+    }
+    return replaces_if((what == CREATE || what == MAKE_DIRECTORY) && state->mode == 0);
+}
+
 static void act(jn_request *request, action what, int directory, uint64_t address, uint64_t flags)
 {
     PLACE(place);
@@ -150,12 +195,17 @@ static void act(jn_request *request, action what, int directory, uint64_t addres
     if (!jn_find_place(request, directory, address, (int)flags, &place)) {
         return;
     }
+    const jn_effect effect = effect_of(what, &place.state);
+
+    if (!is_in_turn(request, address, &place, effect)) {
+        return;
+    }
     if (what == CREATE) {
         jn_create_place(request, &place, (jn_creation){0});
     } else if (what == MAKE_DIRECTORY) {
         jn_mkdir_place(request, &place);
     } else if (what == REMOVE || what == REMOVE_DIRECTORY) {
-        if (S_ISDIR(place.state.mode) == (what == REMOVE_DIRECTORY)) { /* remove(3) tries both */
+        if (effect == JN_EFFECT_REPLACES) {
             jn_remove_place(request, &place);
         }
     } else if (what == SET_MODE) {
@@ -175,10 +225,18 @@ static void bind_socket(jn_request *request, uint64_t address, uint32_t bytes)
     const char *path = name.address.sun_path;
     PLACE(place);
 
-    if (bytes <= sizeof name.address && fetch(request, address, &name, bytes) && name.address.sun_family == AF_UNIX &&
-        path[0] != '\0' &&
-        jn_succeeds(request,
-                    jn_resolve(&request->journal->disk, request->call->thread, AT_FDCWD, path, false, &place))) {
+    if (bytes > sizeof name.address || !fetch(request, address, &name, bytes)) {
+        return;
+    }
+    if (name.address.sun_family != AF_UNIX || path[0] == '\0') {
+        return;
+    }
+    const int failure = jn_resolve(&request->journal->disk, request->call->thread, AT_FDCWD, path, false, &place);
+
+    if (!jn_succeeds(request, failure)) {
+        return;
+    }
+    if (is_in_turn(request, address, &place, effect_of(CREATE, &place.state))) {
         jn_create_place(request, &place, (jn_creation){0});
     }
 }
@@ -198,9 +256,29 @@ static void truncate_file(jn_request *request, uint64_t address, uint64_t size)
 {
     PLACE(place);
 
-    if (jn_find_place(request, AT_FDCWD, address, 0, &place)) {
+    if (!jn_find_place(request, AT_FDCWD, address, 0, &place)) {
+        return;
+    }
+    if (is_in_turn(request, address, &place, size < place.state.size ? JN_EFFECT_EMPTIES : JN_EFFECT_NONE)) {
         jn_change_place(request, &place, resize_to(size));
     }
+}
+
+static jn_intent intent_to_link(const jn_place *from, const jn_place *to)
+{
+    const jn_effect effect = replaces_if(from->state.mode != 0 && to->state.mode == 0);
+
+    return (jn_intent){JN_SCOPE_NAMES, {from, to}, {JN_EFFECT_NONE, effect}};
+}
+
+static jn_intent intent_to_rename(const jn_place *from, const jn_place *to, uint64_t flags)
+{
+    const bool is_taken = (flags & RENAME_NOREPLACE) != 0 && to->state.mode != 0;
+    const bool may_succeed = from->state.mode != 0 && !is_taken;
+    const bool has_directory = S_ISDIR(from->state.mode) || S_ISDIR(to->state.mode);
+    const jn_effect effect = replaces_if(may_succeed);
+
+    return (jn_intent){may_succeed && has_directory ? JN_SCOPE_TREE : JN_SCOPE_NAMES, {from, to}, {effect, effect}};
 }
 
 /* `a` has the two directories and paths, as renameat and linkat take them. */
@@ -214,6 +292,11 @@ static void rename_or_link(jn_request *request, bool links, const uint64_t a[sta
 
     if (!jn_find_place(request, (int)a[0], a[1], from_flags, &from) ||
         !jn_find_place(request, (int)a[2], a[3], AT_SYMLINK_NOFOLLOW, &to)) {
+        return;
+    }
+    const jn_intent intent = links ? intent_to_link(&from, &to) : intent_to_rename(&from, &to, flags);
+
+    if (!jn_is_in_turn(request, &intent)) {
         return;
     }
     if (links) {
@@ -387,7 +470,7 @@ static void announce_watch(jn_request *request, uint64_t address, uint32_t mask)
     }
 }
 
-/* These calls end no tally, and bring no descriptor that can be written to. */
+/* These calls end no grant, and bring no descriptor that can be written to. */
 static bool decode_read(jn_request *request, long number, const uint64_t *a)
 {
     if (number == SYS_openat && only_reads((uint32_t)a[2])) {
@@ -411,14 +494,20 @@ static void decode_file_call(jn_request *request)
     if (decode_contents(request, call.number, a)) {
         return;
     }
+    if (jn_hide_files(request, call)) {
+        return;
+    }
     if (decode_read(request, call.number, a)) {
         return;
     }
     if (call.number == SYS_openat || call.number == CAIRN_SYS_OPENAT2) {
         jn_add_arrival(request->journal, request->call);
     }
-    jn_close_tallies(request->journal, NULL); /* a path may lead to any of their files */
+    jn_close_grants(request->journal, NULL); /* a path may lead to any of their files */
     decode_names(request, call.number, a);
+    if (request->is_unresolved) {
+        (void)jn_ask_for_turn(request, &(jn_intent){.scope = JN_SCOPE_UNKNOWN});
+    }
 }
 
 void jn_decode(jn_request *request)

@@ -5,6 +5,7 @@
 #include "foundation/os/proc.h"
 #include "foundation/rundir/originals.h"
 #include "transparent/image/container/holder.h"
+#include "transparent/journal/copies.h"
 #include "transparent/journal/intercept/memory.h"
 #include "transparent/journal/state.h"
 
@@ -57,13 +58,24 @@ static bool may_note(jn_request *request, const char *path)
     return is_active(request);
 }
 
-static void announce(const jn_request *request, const char *path, bool exists)
+static void announce(const jn_request *request, const char *path, cairn_change_kind kind, uint64_t end)
 {
     const cairn_journal_options *options = &request->journal->options;
 
     if (options->before_change != NULL && path != NULL) {
-        options->before_change(options->context, path, exists);
+        options->before_change(options->context, path, kind, end);
     }
+}
+
+static void announce_rename(const jn_request *request, const jn_place *from, const jn_place *to, bool exchanges)
+{
+    if (S_ISDIR(from->state.mode) || (exchanges && S_ISDIR(to->state.mode))) {
+        announce(request, from->path, CAIRN_CHANGE_MOVES_TREE, 0);
+        announce(request, to->path, CAIRN_CHANGE_MOVES_TREE, 0);
+        return;
+    }
+    announce(request, from->path, exchanges ? CAIRN_CHANGE_WRITES : CAIRN_CHANGE_REMOVES, 0);
+    announce(request, to->path, to->state.mode != 0 ? CAIRN_CHANGE_WRITES : CAIRN_CHANGE_CREATES, 0);
 }
 
 static bool is_refused(const cairn_journal *journal, const char *path, cairn_error *error)
@@ -143,6 +155,12 @@ static char *parent_of(const char *path)
     return parent;
 }
 
+/* NFS gives such a name to a removed file until it is closed. */
+static bool is_stand_in(const char *path)
+{
+    return cairn_starts_with(jn_base(path), ".nfs") && strlen(jn_base(path)) == 28;
+}
+
 bool jn_rolls_back(const cairn_journal *journal, const jn_place *place)
 {
     const char *path = place->path;
@@ -158,10 +176,9 @@ bool jn_rolls_back(const cairn_journal *journal, const jn_place *place)
             return false;
         }
     }
-    /* NFS gives such a name to a removed file that is still open. */
     if (path[1] == '\0' || cairn_path_is_within(path, journal->directory) || jn_sharing_owns(journal->sharing, path) ||
         (journal->options.is_exempt != NULL && journal->options.is_exempt(journal->options.context, path)) ||
-        (cairn_starts_with(jn_base(path), ".nfs") && strlen(jn_base(path)) == 28 && place->state.links == 1)) {
+        (is_stand_in(path) && place->state.links == 1)) {
         return false;
     }
     return jn_kind_above(&journal->disk, path, &(uint64_t){0}) != CAIRN_FS_VIRTUAL;
@@ -224,23 +241,20 @@ static void note_change(jn_request *request, jn_target *target, jn_entry change,
         return;
     }
     const jn_known *named = jn_know(&journal->recorder, NULL, &target->state, (jn_id){0}, 0);
-    const jn_known *known = jn_knows(&journal->recorder, &target->state);
     const char *const path = target->path != NULL || named == NULL ? target->path : named->path;
 
     if (!may_change(request, path, (change.flags & JN_APPEND) != 0 ? CAIRN_PATH_APPEND : CAIRN_PATH_WRITE)) {
         return;
     }
     if ((change.flags & JN_UNTIMED) == 0) {
-        announce(request, path, true);
-        if ((change.flags & JN_APPEND) != 0 && journal->options.before_append != NULL && path != NULL) {
-            journal->options.before_append(journal->options.context, path);
-        }
+        announce(request, path, (change.flags & JN_APPEND) != 0 ? CAIRN_CHANGE_APPENDS : CAIRN_CHANGE_WRITES,
+                 target->state.size + change.length);
     }
     jn_track_change(journal, target->path, named, change.flags);
     /* Other calls may just have been found to have returned. The time is needed only after a
      * pause. */
-    if (known != NULL && (target->path != NULL || (known->last.flags & JN_SETTLED) != 0)) {
-        const bool with_time = !known->is_remote;
+    if (named != NULL && named->is_touched && (target->path != NULL || (named->last.flags & JN_SETTLED) != 0)) {
+        const bool with_time = !named->is_remote;
         const uint64_t inode = target->state.inode;
 
         request->failure = journal->disk.files.look(&journal->disk, target->access, with_time, &target->state);
@@ -300,6 +314,33 @@ static bool is_repeated(jn_request *request, jn_target *target, const jn_entry *
                             change->length);
 }
 
+/* Returns whether the file rolls back. Another call may have removed its name since it was opened. */
+static bool find_written_file(jn_request *request, const char *link, jn_place *place)
+{
+    cairn_journal *journal = request->journal;
+
+    if (!jn_succeeds(request, jn_find_open_file(journal, link, place)) || !jn_rolls_back(journal, place)) {
+        return false;
+    }
+    if (place->path != NULL && !is_stand_in(place->path)) {
+        return true;
+    }
+    free(place->path);
+    place->path = NULL;
+    const int failure = journal->disk.files.look(&journal->disk, link, true, &place->state);
+
+    return failure != ESTALE && jn_succeeds(request, failure) && place->state.links > 0;
+}
+
+/* The first record of an open file has its path. One io_submit may name any number of files. */
+static bool holds_name_still(jn_request *request, const jn_place *place)
+{
+    if (place->path == NULL || request->call->number == SYS_io_submit) {
+        return true;
+    }
+    return jn_ask_for_turn(request, &(jn_intent){.scope = JN_SCOPE_DESCRIPTOR, .places = {place}});
+}
+
 void jn_change_descriptor(jn_request *request, int fd, jn_entry change, const jn_data *data)
 {
     cairn_journal *journal = request->journal;
@@ -312,9 +353,12 @@ void jn_change_descriptor(jn_request *request, int fd, jn_entry change, const jn
     const jn_known *known = failure == 0 ? jn_knows(&journal->recorder, &target.state) : NULL;
 
     if (known != NULL && known->unfinished > 0) { /* the size and the position must be read after this */
-        jn_close_tallies(journal, known);
+        jn_close_grants(journal, known);
         jn_finish_calls(journal, false);
         failure = jn_look_through(link, false, &target.state);
+    }
+    if (failure == ESTALE) { /* another host has removed the file */
+        return;
     }
     if (!jn_succeeds(request, failure == EACCES ? EPERM : failure) || !S_ISREG(target.state.mode) ||
         target.state.links == 0 ||
@@ -325,19 +369,28 @@ void jn_change_descriptor(jn_request *request, int fd, jn_entry change, const jn
     if ((flags & O_APPEND) != 0 && data == NULL && (change.flags & JN_POSITION) != 0) {
         return; /* the kernel copies into no such file; cat tries that first */
     }
-    if (jn_knows_id(&journal->recorder, &target.state) ||
-        (jn_succeeds(request, jn_find_open_file(journal, link, &place)) && jn_rolls_back(journal, &place))) {
+    if (jn_knows_id(&journal->recorder, &target.state) || find_written_file(request, link, &place)) {
         target.path = place.path;
         change.offset = (change.flags & JN_POSITION) != 0 ? position : change.offset;
         if (data != NULL) {
             change.flags |= (flags & O_APPEND) != 0 && !data->ignores_append ? JN_APPEND : 0;
             read_data(request, data, &change);
+        } else {
+            jn_describe_copy(request, &change);
         }
-        if (data == NULL || (change.length > 0 && !is_repeated(request, &target, &change, data))) {
+        const bool is_new = data == NULL || (change.length > 0 && !is_repeated(request, &target, &change, data));
+
+        if (is_new && holds_name_still(request, &place)) {
             note_change(request, &target, change, fd);
         }
     }
     jn_place_free(&place);
+}
+
+/* Whether a path may have failed to resolve because another call is changing one of its names. */
+static bool is_transient(int failure)
+{
+    return failure != 0 && failure != EACCES && failure != EPERM && failure != ESRCH;
 }
 
 bool jn_find_place(jn_request *request, int directory, uint64_t address, int at_flags, jn_place *place)
@@ -363,6 +416,7 @@ bool jn_find_place(jn_request *request, int directory, uint64_t address, int at_
         return jn_succeeds(request, jn_find_open_file(request->journal, jn_link_of(text, thread, directory), place)) &&
                place->path != NULL;
     }
+    request->is_unresolved = text[0] != '\0' && is_transient(failure);
     return jn_succeeds(request, failure);
 }
 
@@ -376,6 +430,34 @@ static bool is_named(const jn_request *request, const jn_place *place)
 static bool is_writable(const char *path)
 {
     return path == NULL || access(path, W_OK) == 0 || (errno != EACCES && errno != EROFS);
+}
+
+static bool may_create(cairn_journal *journal, const jn_place *place)
+{
+    if (jn_know(&journal->recorder, NULL, &place->directory, (jn_id){0}, 0) != NULL) {
+        return true;
+    }
+    char *parent = parent_of(place->path);
+    const bool may = is_writable(parent);
+
+    free(parent);
+    return may;
+}
+
+bool jn_is_in_turn(jn_request *request, const jn_intent *intent)
+{
+    for (size_t i = 0; i < JN_NAMES_MAX; i++) {
+        const jn_place *place = intent->places[i];
+
+        if (place == NULL || !is_named(request, place)) {
+            continue;
+        }
+        if (place->state.mode == 0 && !may_create(request->journal, place)) {
+            return false;
+        }
+        return jn_ask_for_turn(request, intent);
+    }
+    return true;
 }
 
 static void announce_read(const jn_request *request, int directory, const char *text)
@@ -435,38 +517,45 @@ void jn_change_place(jn_request *request, const jn_place *place, jn_entry change
     }
 }
 
+static bool may_write_name(jn_request *request, const char *path, cairn_path_change change)
+{
+    if (!claims(request, path, JN_CLAIM_WRITE)) {
+        return false;
+    }
+    if (!may_note(request, path)) {
+        return false;
+    }
+    return may_change(request, path, change);
+}
+
 void jn_create_place(jn_request *request, const jn_place *place, jn_creation creation)
 {
-    if (place->state.mode != 0 || !is_named(request, place)) {
+    if (place->state.mode != 0 || !request->has_turn) {
         return;
     }
-    char *parent = parent_of(place->path);
-    jn_running running = {.thread = request->call->thread,
-                          .number = request->call->number,
-                          .path = jn_copy(place->path),
-                          .creation = creation};
-    bool is_added = false;
-    jn_recorder *recorder = &request->journal->recorder;
-    const bool is_known = jn_know(recorder, NULL, &place->directory, (jn_id){0}, 0) != NULL;
+    cairn_journal *journal = request->journal;
 
-    if ((is_known || is_writable(parent)) && claims(request, place->path, JN_CLAIM_WRITE) &&
-        may_note(request, place->path) && may_change(request, place->path, CAIRN_PATH_WRITE)) {
-        request->failure = jn_note_create(recorder, SPOT(place), &running.creation);
-        if (request->failure == 0) {
-            request->failure = jn_confirm_create(recorder, place->path, &running.creation);
-        }
-        if (request->failure != ESTALE) {
-            announce(request, place->path, false);
-            running.is_temporary = jn_track(request->journal, place->path,
-                                            JN_USAGE_CHANGES | (creation.truncates ? JN_USAGE_REWRITES : 0));
-        }
-        is_added = request->failure == 0 && running.path != NULL && jn_add_running(request->journal, running);
+    if (!may_write_name(request, place->path, CAIRN_PATH_WRITE)) {
+        return;
     }
-    if (is_added && running.is_temporary) {
-        jn_begin_creation(request->journal, place->path);
+    request->failure = jn_note_create(&journal->recorder, SPOT(place), &creation);
+    if (request->failure == 0) {
+        request->failure = jn_confirm_create(&journal->recorder, place->path, &creation);
     }
-    free(is_added ? NULL : running.path);
-    free(parent);
+    if (request->failure == ESTALE) {
+        return;
+    }
+    announce(request, place->path, CAIRN_CHANGE_CREATES, 0);
+    const bool is_temporary =
+        jn_track(journal, place->path, JN_USAGE_CHANGES | (creation.truncates ? JN_USAGE_REWRITES : 0));
+
+    if (request->failure != 0) {
+        return;
+    }
+    jn_expect_creation(request, &creation, is_temporary);
+    if (is_temporary) {
+        jn_begin_creation(journal, place->path);
+    }
 }
 
 void jn_mkdir_place(jn_request *request, const jn_place *place)
@@ -500,6 +589,8 @@ void jn_open_place(jn_request *request, const jn_place *place, uint64_t flags)
     /* An empty file may be there for its lock. */
     if (S_ISREG(place->state.mode) && place->path != NULL && (appends || (place->state.size == 0 && !is_exclusive))) {
         jn_announce_use(request->journal, place->path);
+    } else if (place->path != NULL && place->state.mode != 0) {
+        jn_announce_interest(request->journal, place->path);
     }
     if ((flags & O_CREAT) != 0) {
         jn_create_place(
@@ -514,9 +605,8 @@ void jn_open_place(jn_request *request, const jn_place *place, uint64_t flags)
 void jn_remove_place(jn_request *request, const jn_place *place)
 {
     if (place->state.mode != 0 && place->link[0] == '\0' && is_named(request, place) &&
-        claims(request, place->path, JN_CLAIM_WRITE) && may_note(request, place->path) &&
-        may_change(request, place->path, CAIRN_PATH_REMOVE)) {
-        announce(request, S_ISDIR(place->state.mode) ? NULL : place->path, true); /* that fails unless it is empty */
+        may_write_name(request, place->path, CAIRN_PATH_REMOVE)) {
+        announce(request, S_ISDIR(place->state.mode) ? NULL : place->path, CAIRN_CHANGE_REMOVES, 0);
         jn_count_names(request->journal, &place->state, false);
         (void)jn_track(request->journal, place->path, JN_USAGE_REMOVES);
         request->failure = jn_note_remove(&request->journal->recorder, SPOT(place));
@@ -552,11 +642,8 @@ void jn_rename_place(jn_request *request, const jn_place *from, const jn_place *
                claims(request, from->path, JN_CLAIM_WRITE) && claims(request, to->path, JN_CLAIM_WRITE) &&
                may_note(request, from->path) && may_rename(request, from, to) &&
                ((flags & RENAME_EXCHANGE) == 0 || may_rename(request, to, from))) {
-        announce(request, from->path, true);
-        announce(request, to->path, to->state.mode != 0);
-        (void)jn_track(request->journal, from->path,
-                       (flags & RENAME_EXCHANGE) != 0 ? JN_USAGE_MOVES_IN : JN_USAGE_REMOVES);
-        (void)jn_track(request->journal, to->path, JN_USAGE_MOVES_IN);
+        announce_rename(request, from, to, (flags & RENAME_EXCHANGE) != 0);
+        jn_track_rename(request->journal, from->path, to->path, (flags & RENAME_EXCHANGE) != 0);
         if ((flags & RENAME_EXCHANGE) == 0) {
             jn_count_names(request->journal, &to->state, false);
         }
@@ -577,7 +664,8 @@ void jn_link_place(jn_request *request, const jn_place *from, const jn_place *to
         jn_state state = from->state;
 
         if (from->path != NULL || jn_succeeds(request, jn_look_through(from->link, true, &state))) {
-            announce(request, to->path, false);
+            announce(request, from->path, CAIRN_CHANGE_LINKS, 0);
+            announce(request, to->path, CAIRN_CHANGE_CREATES, 0);
             (void)jn_track(request->journal, to->path, JN_USAGE_CHANGES);
             jn_count_names(request->journal, &state, true);
             if (state.links == 0) { /* it may have been mapped unseen */
@@ -592,8 +680,7 @@ void jn_link_place(jn_request *request, const jn_place *from, const jn_place *to
 void jn_chmod_place(jn_request *request, const jn_place *place)
 {
     if (place->state.mode != 0 && !S_ISLNK(place->state.mode) && is_named(request, place) &&
-        claims(request, place->path, JN_CLAIM_WRITE) && may_note(request, place->path) &&
-        may_change(request, place->path, CAIRN_PATH_WRITE)) {
+        may_write_name(request, place->path, CAIRN_PATH_WRITE)) {
         (void)jn_track(request->journal, place->path, JN_USAGE_CHANGES);
         request->failure = jn_note_mode(&request->journal->recorder, place->path);
     }

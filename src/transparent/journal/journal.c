@@ -6,6 +6,7 @@
 #include "foundation/os/host/descendants.h"
 #include "foundation/os/proc.h"
 #include "foundation/os/thread.h"
+#include "transparent/journal/hidden.h"
 #include "transparent/journal/intercept/host.h"
 #include "transparent/journal/state.h"
 
@@ -66,11 +67,13 @@ static void retire_segment(cairn_journal *journal)
 {
     jn_recorder *recorder = &journal->recorder;
 
-    jn_end_tallies(journal);
+    jn_end_grants(journal);
     jn_writer_gather(journal->writer, true);
     jn_finish_calls(journal, true);
     jn_settle(recorder, true);
     jn_writer_gather(journal->writer, false);
+    journal->cost.bytes += journal->writer != NULL ? journal->writer->end : 0;
+    jn_report_cost(journal);
     jn_vouch_segment(journal);
     jn_list_unsynced(journal);
     jn_recorder_reset(recorder);
@@ -91,7 +94,12 @@ bool jn_begin_segment(cairn_journal *journal, uint64_t generation, uint64_t atte
     if (writer == NULL) {
         return false;
     }
+    if (journal->writer == NULL) {
+        jn_reset_turns(journal);
+    }
     retire_segment(journal);
+    writer->loans = journal->temporary.loans;
+    journal->temporary.loans = NULL;
     journal->writer = writer;
     journal->recorder.log = &writer->log;
     return true;
@@ -109,7 +117,10 @@ cairn_status cairn_journal_watch(cairn_journal *journal, cairn_error *error)
         if (status != CAIRN_OK) {
             return status;
         }
-        journal->channel.stops_reads = journal->sharing != NULL || journal->ahead.count > 0;
+        journal->channel.reads = journal->sharing != NULL || journal->ahead.count > 0 ? JN_READS_OPENS : JN_READS_PASS;
+        if (jn_has_hidden(journal)) {
+            journal->channel.reads = JN_READS_LOOKUPS;
+        }
         journal->cannot_record.status = CAIRN_OK;
     }
     journal->keeps_channel = journal->options.watches_itself;
@@ -164,12 +175,13 @@ void cairn_journal_unwatch(cairn_journal *journal)
     }
     jn_scratch_track_written(journal);
     retire_segment(journal);
+    jn_forget_turns(journal);
     jn_writer_end(journal->retired);
     journal->retired = NULL;
     jn_sharing_end_waits(journal->sharing);
     jn_caller_forget(&journal->caller);
-    (void)jn_temporary_finish(journal->temporary.writer);
-    journal->temporary.writer = NULL;
+    (void)jn_temporary_finish(journal->temporary.copies);
+    journal->temporary.copies = NULL;
     jn_forget_mapped(journal);
     free(journal->names_left.cells);
     journal->names_left = (jn_table){0};
@@ -200,6 +212,7 @@ void cairn_journal_close(cairn_journal *journal)
     jn_scratch_forget(&journal->temporary.scratch);
     cairn_strings_free(&journal->temporary.scratch.site_directories);
     cairn_workdir_free(&journal->workdir);
+    jn_free_loans(journal->temporary.loans);
     free(journal->temporary.items);
     free(journal->temporary.hosts);
     free(journal->held);
@@ -369,6 +382,7 @@ cairn_status cairn_journal_cut(cairn_journal *journal, uint64_t attempt, cairn_j
 {
     cairn_journal_release(journal);
     (void)pthread_mutex_lock(&journal->lock);
+    jn_finish_turns(journal, true); /* other ranks may need them to reach their own cut */
     const cairn_status status = cut(journal, attempt, error);
     if (status == CAIRN_OK) {
         journal->is_holding = true;

@@ -24,6 +24,16 @@ typedef struct cairn_journal_position {
     uint64_t generation; /* the number of calls of cairn_journal_undo before it */
 } cairn_journal_position;
 
+/* What a call is about to do to a path. */
+typedef enum cairn_change_kind {
+    CAIRN_CHANGE_CREATES,   /* nothing is there yet */
+    CAIRN_CHANGE_WRITES,    /* the file is written, or is replaced by another */
+    CAIRN_CHANGE_APPENDS,   /* it is written with O_APPEND */
+    CAIRN_CHANGE_REMOVES,   /* it is removed, or moved away */
+    CAIRN_CHANGE_LINKS,     /* it gets a further name */
+    CAIRN_CHANGE_MOVES_TREE /* a directory is moved from or to this path */
+} cairn_change_kind;
+
 /* The strings are copied. */
 typedef struct cairn_journal_options {
     const char *directory; /* of this run's journal; all hosts can reach it */
@@ -42,21 +52,25 @@ typedef struct cairn_journal_options {
     cairn_status (*maximum)(void *context, uint64_t *values, size_t count, cairn_error *error);
     /* Shows the user a warning, which is one line. Any thread may call it. */
     void (*warn)(void *context, const char *text);
+    /* Is told how far an undo has come, as a part of the journal's bytes. A total of 0 ends the undo.
+ * It may be NULL. */
+    void (*progress)(uint64_t attempt, uint64_t done, uint64_t total);
     /* Names further paths that do not roll back. It may be NULL, and any thread may call it. */
     bool (*is_exempt)(void *context, const char *path);
     /* Precedes an open by a script or a step, and may delay it. The path may be relative. It may be
      * NULL, and must not call the journal. */
     void (*before_open)(void *context, const char *path);
-    /* The same for an open for reading of anything but software, with an absolute path. */
+    /* Paths, or NULL, which stay valid. An open for reading of another base name may go unseen. */
+    const char *watched[2];
+    /* Precedes an open for reading of anything but software, with an absolute path. */
     void (*before_read)(void *context, const char *path);
     /* Decides on any change of this real path but an append. A failure ends the program before the
      * change. It may be NULL, and must not call the journal. */
     cairn_status (*check_change)(void *context, const char *path, cairn_error *error);
-    /* Precedes a call that creates, writes, moves or removes what has this real path. It may be NULL,
+    /* Precedes a call that changes what has this real path; of a series of writes, at least the
+     * first after each cut. An append ends at `end`, or later if others append too. It may be NULL,
      * and must not call the journal. */
-    void (*before_change)(void *context, const char *path, bool exists);
-    /* Follows that if the call is a write with O_APPEND. */
-    void (*before_append)(void *context, const char *path);
+    void (*before_change)(void *context, const char *path, cairn_change_kind kind, uint64_t end);
     /* Precedes inotify_add_watch with the real path, and inotify_rm_watch with NULL. It may be
      * NULL. */
     void (*before_watch)(const char *path, uint32_t mask);
@@ -72,11 +86,17 @@ typedef struct cairn_journal_options {
     /* Each cut copies the rank's temporary files (temporary/temporary.h), up to so many bytes. */
     bool saves_temporary;
     uint64_t temporary_bytes;
+    /* Whether a cut is for the last snapshot before a stop, which may use the reserve. May be NULL. */
+    bool (*is_stopping)(void *context);
 } cairn_journal_options;
 
 cairn_status cairn_journal_open(cairn_journal **out, const cairn_journal_options *options, cairn_error *error);
 /* Accepts NULL. */
 void cairn_journal_close(cairn_journal *journal);
+
+/* The program has read a file. In an array, the task that has made it then leaves it at a rollback.
+ * Any thread but the journal's may call this. */
+void cairn_journal_announce_read(cairn_journal *journal, const char *path);
 
 /* Rolls the job's files back to a position. It is collective, and comes before every start or
  * restore of the program, the first one too, when this rank's earlier program is gone. Rank 0
@@ -87,8 +107,8 @@ void cairn_journal_close(cairn_journal *journal);
  * A failure of `maximum` is returned as it is. Otherwise all ranks return the same status, and the
  * error has a text only on the ranks that found the cause. CAIRN_E_MISMATCH: something other than
  * the job has changed a file, or the journal does not reach back to the position. No file was
- * touched, and the error says what the user can do. CAIRN_E_BUSY: the files are rolled back, but
- * the temporary ones cannot be supplied with the ranks on these hosts. */
+ * touched, and the error says what the user can do. CAIRN_E_BUSY: the temporary files cannot be
+ * restored with the ranks on these hosts. */
 cairn_status cairn_journal_undo(cairn_journal *journal, cairn_journal_position position, cairn_error *error);
 
 /* After cairn_journal_undo: whether the journal vouches that this host has the file as it was at

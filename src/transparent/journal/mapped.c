@@ -128,7 +128,8 @@ cairn_status jn_inspect_mappings(cairn_journal *journal, pid_t process, cairn_er
                             jn_table_get(&journal->writable, seen.inode, 0) != 0;
         jn_mapped *known = find_mapped(journal, &seen);
 
-        if (known != NULL) {
+        /* The subvolumes of btrfs have one device there, and the same inode numbers. */
+        if (known != NULL && strcmp(known->path, seen.path) == 0) {
             known->offset = jn_min(known->offset, seen.offset);
         } else if (writes && is_elsewhere(process, &seen, outside)) {
             status = add_mapped(journal, process, &seen, outside, error);

@@ -18,6 +18,19 @@
 #include <unistd.h>
 
 #define STATE_BYTES_MAX ((size_t)1 << 20)
+#define LINKS_MAX       4096 /* a rank that has left so many announces no more reads */
+#define SLACK_SECONDS   60   /* between the clocks of two file servers */
+
+/* What another job needs of a path. */
+typedef enum need {
+    NEEDS_NODE,    /* it writes to the file, locks it, or works in the directory */
+    NEEDS_CONTENTS /* it reads the file, or writes all of it again */
+} need;
+
+static uint64_t key_of(const cairn_journal *journal, const char *path, need what)
+{
+    return journal->disk.files.digest(path, strlen(path)) + what;
+}
 
 static const char *dir_of_run(const cairn_journal *journal)
 {
@@ -41,16 +54,41 @@ static bool is_task_of_array(const char *dir)
     return is_task;
 }
 
+/* Returns 0 if it is unknown. */
+static int64_t time_of_submission(const char *array)
+{
+    char path[CAIRN_PATH_BYTES];
+    struct stat about;
+
+    (void)cairn_rundir_path(path, array, RUNDIR_SBATCH_QUEUED, NULL);
+    return stat(path, &about) == 0 ? about.st_mtime : 0;
+}
+
+/* Another job may have opened the file since the undo's check. */
+static bool has_other_writer(void *owner, const char *path)
+{
+    cairn_journal *journal = owner;
+
+    jn_neighbours_forget(&journal->neighbours);
+    const bool is_used = jn_is_used_by_others(journal, path);
+
+    jn_neighbours_forget(&journal->neighbours);
+    return is_used;
+}
+
 void jn_neighbours_open(cairn_journal *journal)
 {
     jn_neighbours *neighbours = &journal->neighbours;
     char parent[CAIRN_PATH_BYTES];
 
+    journal->disk.has_other_writer = has_other_writer;
+    journal->disk.owner = journal;
     if (dir_of_run(journal) == NULL || realpath(dir_of_run(journal), neighbours->dir) == NULL) {
         neighbours->dir[0] = '\0';
     } else if (is_task_of_array(neighbours->dir)) {
         (void)cairn_rundir_path(neighbours->links, cairn_path_parent(parent, neighbours->dir), RUNDIR_ARRAY_SHARED,
                                 NULL);
+        neighbours->submitted = time_of_submission(parent);
     }
 }
 
@@ -78,10 +116,10 @@ static bool names_another_task(const jn_neighbours *neighbours, const char *link
 }
 
 /* Without a link, the file or directory is protected once it holds something of this task. */
-void jn_announce_use(cairn_journal *journal, const char *path)
+static void announce(cairn_journal *journal, const char *path, need what)
 {
     jn_neighbours *neighbours = &journal->neighbours;
-    const uint64_t key = neighbours->links[0] != '\0' ? journal->disk.files.digest(path, strlen(path)) : 0;
+    const uint64_t key = neighbours->links[0] != '\0' ? key_of(journal, path, what) : 0;
     const char *const task = cairn_path_base(neighbours->dir);
     char link[CAIRN_PATH_BYTES];
 
@@ -98,7 +136,57 @@ void jn_announce_use(cairn_journal *journal, const char *path)
     (void)jn_table_set(&neighbours->announced, key, 0, 1);
 }
 
-static bool is_announced(cairn_journal *journal, const char *path)
+void jn_announce_use(cairn_journal *journal, const char *path)
+{
+    announce(journal, path, NEEDS_NODE);
+}
+
+/* Only a file that a task may have made needs a link, so a set of input files gets none. */
+static bool is_newer_than_array(const jn_neighbours *neighbours, const char *path)
+{
+    struct stat about;
+
+    if (neighbours->links[0] == '\0' || stat(path, &about) != 0) {
+        return false;
+    }
+    return S_ISREG(about.st_mode) && about.st_ctime >= neighbours->submitted - SLACK_SECONDS;
+}
+
+void jn_announce_interest(cairn_journal *journal, const char *path)
+{
+    const jn_neighbours *neighbours = &journal->neighbours;
+    jn_state state = {0};
+
+    if (neighbours->announced.count >= LINKS_MAX || !is_newer_than_array(neighbours, path)) {
+        return;
+    }
+    if (cairn_path_is_within(path, neighbours->dir) || jn_is_temporary(journal, path)) {
+        return;
+    }
+    if (jn_kind_above(&journal->disk, path, &(uint64_t){0}) == CAIRN_FS_VIRTUAL) {
+        return;
+    }
+    (void)jn_look(path, &state);
+    const jn_known *known = jn_know(&journal->recorder, NULL, &state, (jn_id){0}, 0);
+
+    if (known == NULL || !known->is_born) {
+        announce(journal, path, NEEDS_CONTENTS);
+    }
+}
+
+void cairn_journal_announce_read(cairn_journal *journal, const char *path)
+{
+    char real[CAIRN_PATH_BYTES];
+
+    if (!is_newer_than_array(&journal->neighbours, path) || realpath(path, real) == NULL) {
+        return;
+    }
+    (void)pthread_mutex_lock(&journal->lock);
+    jn_announce_interest(journal, real);
+    (void)pthread_mutex_unlock(&journal->lock);
+}
+
+static bool is_announced(cairn_journal *journal, uint64_t key)
 {
     const jn_neighbours *neighbours = &journal->neighbours;
     const jn_files *files = &journal->disk.files;
@@ -106,7 +194,7 @@ static bool is_announced(cairn_journal *journal, const char *path)
     jn_state state = {0};
 
     for (int number = 1; neighbours->links[0] != '\0' && number <= 2; number++) {
-        (void)link_of(link, neighbours, files->digest(path, strlen(path)), number);
+        (void)link_of(link, neighbours, key, number);
         if (files->look(files->context, link, true, &state) != 0 || state.mode == 0) {
             return false;
         }
@@ -150,13 +238,14 @@ static bool is_own(const jn_neighbours *neighbours, pid_t process)
 }
 
 /* It reads only links, so that no other job's file server can make it wait. */
-static void add_link(cairn_journal *journal, int directory, const char *name)
+static void add_link(cairn_journal *journal, int directory, const char *name, need what)
 {
     char path[CAIRN_PATH_BYTES];
-    const ssize_t length = readlinkat(directory, name, path, sizeof path);
+    const ssize_t length = readlinkat(directory, name, path, sizeof path - 1);
 
     if (length > 0 && path[0] == '/') {
-        (void)jn_table_set(&journal->neighbours.used, journal->disk.files.digest(path, (size_t)length), 0, 1);
+        path[length] = '\0';
+        (void)jn_table_set(&journal->neighbours.used, key_of(journal, path, what), 0, 1);
     }
 }
 
@@ -182,18 +271,18 @@ static void list_used(cairn_journal *journal)
             continue;
         }
         if (!is_interactive_shell(process)) {
-            add_link(journal, AT_FDCWD, cairn_proc_path(path, process, "cwd"));
+            add_link(journal, AT_FDCWD, cairn_proc_path(path, process, "cwd"), NEEDS_NODE);
         }
         CAIRN_DIR_EACH(entry, cairn_proc_path(path, process, "fd")) {
             /* The mode of the link is that of the descriptor. */
-            if (fstatat(entry.fd, entry.name, &about, AT_SYMLINK_NOFOLLOW) == 0 && (about.st_mode & S_IWUSR) != 0) {
-                add_link(journal, entry.fd, entry.name);
+            if (fstatat(entry.fd, entry.name, &about, AT_SYMLINK_NOFOLLOW) == 0) {
+                add_link(journal, entry.fd, entry.name, (about.st_mode & S_IWUSR) != 0 ? NEEDS_NODE : NEEDS_CONTENTS);
             }
         }
     }
 }
 
-bool jn_is_used_by_others(cairn_journal *journal, const char *path)
+static bool is_needed(cairn_journal *journal, uint64_t key)
 {
     jn_neighbours *neighbours = &journal->neighbours;
 
@@ -201,8 +290,20 @@ bool jn_is_used_by_others(cairn_journal *journal, const char *path)
         neighbours->has_listed = true;
         list_used(journal);
     }
-    return jn_table_get(&neighbours->used, journal->disk.files.digest(path, strlen(path)), 0) != 0 ||
-           is_announced(journal, path);
+    return jn_table_get(&neighbours->used, key, 0) != 0 || is_announced(journal, key);
+}
+
+bool jn_is_used_by_others(cairn_journal *journal, const char *path)
+{
+    return is_needed(journal, key_of(journal, path, NEEDS_NODE));
+}
+
+jn_interest jn_interest_of_others(cairn_journal *journal, const char *path)
+{
+    if (strlen(path) >= CAIRN_PATH_BYTES || jn_is_temporary(journal, path)) {
+        return JN_INTEREST_IGNORED;
+    }
+    return is_needed(journal, key_of(journal, path, NEEDS_CONTENTS)) ? JN_INTEREST_SHOWN : JN_INTEREST_UNKNOWN;
 }
 
 void jn_neighbours_forget(jn_neighbours *neighbours)

@@ -1,6 +1,7 @@
 /* Answers the calls whose effect a rollback has left in place (core/ahead.h). */
 #include "foundation/base/fail.h"
 #include "foundation/os/file.h"
+#include "transparent/journal/hidden.h"
 #include "transparent/journal/intercept/memory.h"
 #include "transparent/journal/state.h"
 
@@ -21,14 +22,15 @@ static cairn_status load_entry(void *context, const jn_entry *entry, const char 
 {
     cairn_journal *journal = context;
     char path[CAIRN_PATH_BYTES];
+    const bool is_own = entry->mode % journal->options.ranks == journal->options.rank;
 
     (void)place;
-    if (entry->kind != JN_AHEAD || entry->mode % journal->options.ranks != journal->options.rank) {
+    if (entry->kind != JN_AHEAD || (!is_own && entry->flags != JN_REMOVES)) { /* all ranks hide a file */
         return CAIRN_OK;
     }
     (void)snprintf(path, sizeof path, "%.*s", (int)entry->payload_bytes, payload);
     jn_use_present_path(journal, path);
-    return jn_ahead_add(&journal->ahead, path, journal->options.rank, entry->flags, jn_range_of(entry))
+    return jn_ahead_load(&journal->ahead, path, is_own ? journal->options.rank : JN_ANY_RANK, entry)
                ? CAIRN_OK
                : cairn_fail(error, CAIRN_E_NOMEM, "no memory for the journal");
 }
@@ -37,15 +39,21 @@ cairn_status jn_load_ahead(cairn_journal *journal, jn_name log, cairn_error *err
 {
     jn_header header;
     int64_t mtime = 0;
-    const cairn_status status = jn_read_header(journal->directory, log, &header, &mtime, error);
+    cairn_status status = jn_read_header(journal->directory, log, &header, &mtime, error);
 
-    return status != CAIRN_OK ? status
-                              : jn_read_entries(journal->directory, log, &header, false, load_entry, journal, error);
+    if (status != CAIRN_OK) {
+        return status;
+    }
+    status = jn_read_entries(journal->directory, log, &header, false, load_entry, journal, error);
+    jn_review_hidden(journal);
+    return status;
 }
 
 cairn_status jn_record_ahead(cairn_journal *journal, cairn_error *error)
 {
     const jn_log *log = &journal->writer->log;
+
+    jn_review_hidden(journal);
     const int failure = jn_ahead_put(&journal->ahead, log) ? log->commit(log->context, true) : 0;
 
     return failure == 0 ? CAIRN_OK : cairn_fail_errno(error, failure, journal->directory, "write the journal");
@@ -157,7 +165,8 @@ bool jn_repeat_append(jn_request *request, jn_target *target, const char *path, 
         return false;
     }
     if (journal->is_holding) {
-        return request->must_wait = true;
+        request->must_wait = true;
+        return true;
     }
     (void)jn_track(journal, path, JN_USAGE_CHANGES | JN_USAGE_APPENDS);
     char *all = fetch_all(request, data, length);
@@ -166,7 +175,8 @@ bool jn_repeat_append(jn_request *request, jn_target *target, const char *path, 
 
     node->flags = 0; /* the program has found the file there, and does not create it again */
     if (node->cursor == 0 && node->misses == 0 && node->bytes.count > 0) {
-        files->uncache(files->context, target->access, (jn_range){node->bytes.items[0].from, target->state.size});
+        files->uncache(files->context, target->access,
+                       (jn_range){jn_ranges_hull(&node->bytes).from, target->state.size});
     }
     const jn_repeat repeat = all != NULL && buffer != NULL ? jn_ahead_match(node, files, &append) : (jn_repeat){0};
 
@@ -259,7 +269,8 @@ bool jn_repeat_mkdir(jn_request *request, const jn_place *place)
         return false;
     }
     if (journal->is_holding) {
-        return request->must_wait = true;
+        request->must_wait = true;
+        return true;
     }
     (void)jn_track(journal, place->path, JN_USAGE_CHANGES);
     request->is_answered = S_ISDIR(place->state.mode);
@@ -294,26 +305,30 @@ bool jn_refuse_truncation(jn_request *request, const jn_place *place)
 
 static void warn_of_node(const cairn_journal *journal, const jn_ahead_node *node)
 {
-    const jn_range *ranges = node->bytes.items;
     char text[600];
     uint64_t bytes = 0;
     jn_state state = {0};
 
     (void)jn_look(node->path, &state);
-    for (size_t i = 0; i < node->bytes.count && ranges[i].from < state.size; i++) {
-        bytes += ranges[i].to - ranges[i].from;
+    for (jn_range range = {0}; jn_ranges_next(&node->bytes, range.to, &range) && range.from < state.size;) {
+        bytes += range.to - range.from;
     }
     if (node->flags == JN_CREATES && S_ISDIR(state.mode)) {
         (void)snprintf(text, sizeof text,
                        "%.300s was not rolled back, since others use it too, and the job has not made it again; if "
                        "the job skips work when that directory exists, its results may be incomplete",
                        node->path);
+    } else if (node->flags == JN_REMOVES && node->rank != JN_ANY_RANK) {
+        (void)snprintf(text, sizeof text,
+                       "%.300s was not rolled back, since others use it too, and the job has not made it again; it "
+                       "is left over from before the rollback",
+                       node->path);
     } else if (bytes > 0) {
         (void)snprintf(text, sizeof text,
                        "%.300s has %" PRIu64 " bytes, the first at offset %" PRIu64 ", that the job has not appended "
                        "again after a rollback; they stay, since others may append to that file too. If those lines "
                        "came out differently, they are doubled; if the job has skipped their work, that is missing",
-                       node->path, bytes, ranges[0].from);
+                       node->path, bytes, jn_ranges_hull(&node->bytes).from);
     } else {
         return;
     }
@@ -323,6 +338,7 @@ static void warn_of_node(const cairn_journal *journal, const jn_ahead_node *node
 void cairn_journal_warn_of_leftovers(cairn_journal *journal)
 {
     (void)pthread_mutex_lock(&journal->lock);
+    jn_review_hidden(journal);
     for (size_t i = 0; i < journal->ahead.count; i++) {
         jn_ahead_node *node = &journal->ahead.items[i];
 

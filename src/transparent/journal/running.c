@@ -1,4 +1,4 @@
-/* The journal lets the kernel make a call, and is not told when it returns. It finds that out from
+/* The journal lets the kernel make a write, and is not told when it returns. It finds that out from
  * the thread's next call, or from /proc. */
 #include "foundation/base/array.h"
 #include "transparent/journal/state.h"
@@ -96,17 +96,7 @@ static bool finish(cairn_journal *journal, size_t index, bool has_returned)
         }
         outcome = JN_UNKNOWN; /* it may have returned since the counters were read */
     }
-    if (call.path != NULL) {
-        /* This comes first, since the undo ends only the creations that lack their result. */
-        if (call.is_temporary) {
-            jn_own(journal, call.path);
-        }
-        /* Without the result, the undo accepts an empty file in the slot. */
-        (void)jn_created(&journal->recorder, call.path, &call.creation);
-        free(call.path);
-    } else {
-        jn_finish(&journal->recorder, call.file, outcome);
-    }
+    jn_finish(&journal->recorder, call.file, outcome);
     journal->running[index] = journal->running[--journal->running_count];
     return true;
 }
@@ -115,11 +105,13 @@ void jn_thread_has_returned(cairn_journal *journal, pid_t thread)
 {
     journal->waiting = 0;
     journal->recorder.newborn = (jn_state){0};
+    if (!jn_has_asked_for_turn(journal, thread)) {
+        jn_end_turn(journal, thread);
+    }
     for (size_t i = 0; i < journal->running_count;) {
         const jn_running *call = &journal->running[i];
         /* A command may end after its append, and the log should soon say that it was made. */
-        const bool is_urgent =
-            call->path == NULL && (journal->recorder.known[call->file].last.flags & JN_PROMISES) != 0;
+        const bool is_urgent = (journal->recorder.known[call->file].last.flags & JN_PROMISES) != 0;
 
         i += (call->thread != thread && !is_urgent) || !finish(journal, i, call->thread == thread);
     }
@@ -127,6 +119,7 @@ void jn_thread_has_returned(cairn_journal *journal, pid_t thread)
 
 void jn_finish_calls(cairn_journal *journal, bool all)
 {
+    jn_finish_turns(journal, all);
     for (size_t i = 0; i < journal->running_count;) {
         i += !finish(journal, i, all);
     }

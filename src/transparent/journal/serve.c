@@ -12,6 +12,7 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <math.h>
 #include <poll.h>
 #include <signal.h>
 #include <stdio.h>
@@ -21,6 +22,7 @@
 /* After a pause of the program, the sizes and times of its files are recorded. */
 #define FIRST_PAUSE_MS 10
 #define LAST_PAUSE_MS  2560 /* only then on network file systems */
+#define DECODINGS_MAX  12
 
 static void warn(const cairn_journal *journal, const char *reason, const char *consequence)
 {
@@ -130,15 +132,38 @@ static bool meets_obstacle(cairn_journal *journal, const jn_request *request)
     return true;
 }
 
-/* Returns false if the call must wait: for cairn_journal_release, or for another part. */
+/* A call is decoded again when it has got its turn, or if a file has moved during the look. */
+static void decode(cairn_journal *journal, const jn_call *call, jn_request *request)
+{
+    bool is_outdated = true;
+    int turns = 0;
+    int failures = 0;
+
+    while (is_outdated && turns < DECODINGS_MAX && failures < DECODINGS_MAX) {
+        *request = (jn_request){.journal = journal, .call = call};
+        jn_decode(request);
+        jn_disk_forget(&journal->disk);
+        if (request->failure != 0) { /* a symbolic link may have taken the place of one */
+            jn_forget_directories(&journal->disk);
+        }
+        if (request->waits_for_turn) {
+            turns++;
+            is_outdated = jn_try_turn(journal, call->thread);
+        } else {
+            failures++;
+            is_outdated = request->failure == ENOENT || request->failure == ESTALE;
+        }
+    }
+}
+
+/* Returns false if the call must wait: for its turn, for cairn_journal_release, or for another part. */
 static bool answer(cairn_journal *journal, const jn_call *call)
 {
     jn_request request;
-    int tries = 0;
 
     jn_thread_has_returned(journal, call->thread);
     jn_end_arrival(journal, call->thread);
-    if (jn_answer_tallies(journal, call) || jn_memory_answer(&journal->channel, call) ||
+    if (jn_answer_grants(journal, call) || jn_memory_answer(&journal->channel, call) ||
         jn_forks_answer(&journal->channel, call) ||
         (journal->options.watches_itself && jn_actions_answer(&journal->channel, call))) {
         return true;
@@ -146,27 +171,29 @@ static bool answer(cairn_journal *journal, const jn_call *call)
     journal->channel.was_denied = false;
     const uint64_t end = journal->writer->end;
 
-    do { /* another rank may be renaming or removing the file */
-        request = (jn_request){.journal = journal, .call = call};
-        jn_decode(&request);
-        jn_disk_forget(&journal->disk);
-        if (request.failure != 0) { /* a symbolic link may have taken the place of one */
-            jn_forget_directories(&journal->disk);
-        }
-    } while ((request.failure == ENOENT || request.failure == ESTALE) && ++tries < 12);
+    decode(journal, call, &request);
     if (request.is_answered || (request.failure != 0 && !jn_channel_is_waiting(&journal->channel, call))) {
+        jn_end_turn(journal, call->thread);
         return true;
     }
-    if (request.must_wait) {
+    if (request.waits_for_turn) {
+        return false;
+    }
+    if (request.must_wait) { /* no turn waits for a snapshot, which may in turn wait for another call */
+        jn_end_turn(journal, call->thread);
         return false;
     }
     const verdict found = meets_obstacle(journal, &request) ? HALT : commit(journal, &request);
 
     if (found == ALLOW) {
-        if (!jn_open_tally(journal, call)) {
+        jn_use_turn(&request);
+        if (!jn_open_grant(journal, call)) {
             jn_channel_resume(&journal->channel, call);
         }
-    } else if (found == HALT) { /* the call gets no answer: a script would continue after a killed command */
+        return true;
+    }
+    jn_end_turn(journal, call->thread);
+    if (found == HALT) { /* the call gets no answer: a script would continue after a killed command */
         jn_writer_take_back(journal->writer, end);
     } else if (jn_channel_is_waiting(&journal->channel, call)) {
         (void)kill(call->thread, SIGKILL);
@@ -174,34 +201,76 @@ static bool answer(cairn_journal *journal, const jn_call *call)
     return true;
 }
 
+/* Before Linux 5.19 a signal ends the wait of a call, and its thread may then make another. */
+static void forget_held(cairn_journal *journal, pid_t thread)
+{
+    size_t left = 0;
+
+    for (size_t i = 0; i < journal->held_count; i++) {
+        if (journal->held[i].thread == thread) {
+            jn_end_turn(journal, thread);
+        } else {
+            journal->held[left++] = journal->held[i];
+        }
+    }
+    journal->held_count = left;
+}
+
 static void receive(cairn_journal *journal, int events)
 {
     jn_call call;
 
-    if (jn_channel_receive(&journal->channel, events, &call) && !answer(journal, &call)) {
-        jn_call *held = CAIRN_APPEND(journal->held, journal->held_count, journal->held_capacity);
-
-        if (held != NULL) {
-            *held = call;
-        } else {
-            warn(journal, "the journal is out of memory", "the program is killed");
-            (void)kill(call.thread, SIGKILL);
-        }
+    if (!jn_channel_receive(&journal->channel, events, &call)) {
+        return;
     }
+    forget_held(journal, call.thread);
+    if (answer(journal, &call)) {
+        return;
+    }
+    jn_call *held = CAIRN_APPEND(journal->held, journal->held_count, journal->held_capacity);
+
+    if (held != NULL) {
+        *held = call;
+        return;
+    }
+    jn_end_turn(journal, call.thread);
+    warn(journal, "the journal is out of memory", "the program is killed");
+    (void)kill(call.thread, SIGKILL);
 }
 
-/* A call that waits for another part's snapshot must not keep this part from taking one. */
+/* Returns whether the call waits no more. One that waits for another part's snapshot must not keep
+ * this part from taking one, so a review lets it take its signals. */
+static bool try_held(cairn_journal *journal, const jn_call *call, bool is_due, bool is_review)
+{
+    if (jn_has_asked_for_turn(journal, call->thread)) {
+        is_due = jn_try_turn(journal, call->thread);
+    }
+    if (!is_due && !is_review) {
+        return false;
+    }
+    if (!jn_channel_is_waiting(&journal->channel, call)) {
+        jn_end_turn(journal, call->thread);
+        return true;
+    }
+    if (is_due && answer(journal, call)) {
+        return true;
+    }
+    if (!is_review || !jn_channel_interrupt(&journal->channel, call)) {
+        return false;
+    }
+    jn_end_turn(journal, call->thread);
+    return true;
+}
+
 static void answer_held(cairn_journal *journal, bool is_review)
 {
-    const bool is_due = journal->held_count > 0 && jn_sharing_is_due(journal->sharing);
+    const bool is_due = journal->held_count > 0 && !journal->is_holding && jn_sharing_is_due(journal->sharing);
     size_t left = 0;
 
     for (size_t i = 0; i < journal->held_count; i++) {
         const jn_call call = journal->held[i];
 
-        if (!(is_due || is_review) ||
-            (jn_channel_is_waiting(&journal->channel, &call) && !(is_due && answer(journal, &call)) &&
-             !(is_review && jn_channel_interrupt(&journal->channel, &call)))) {
+        if (!try_held(journal, &call, is_due, is_review)) {
             journal->held[left++] = call;
         }
     }
@@ -211,7 +280,8 @@ static void answer_held(cairn_journal *journal, bool is_review)
 /* Returns whether calls wait for another part, and so must be reviewed soon. */
 static bool review_held(cairn_journal *journal, double *next_review)
 {
-    if (journal->sharing == NULL || (journal->held_count == 0 && !jn_sharing_tidy(journal->sharing))) {
+    if (journal->sharing == NULL || journal->is_holding ||
+        (journal->held_count == 0 && !jn_sharing_tidy(journal->sharing))) {
         answer_held(journal, false);
         return false;
     }
@@ -235,12 +305,32 @@ static void greet(cairn_journal *journal)
     jn_channel_reply(&journal->channel, answer);
 }
 
+/* Waits without the lock, at most until `deadline` or until a turn is due. */
+static int await_events(cairn_journal *journal, struct pollfd *events, size_t count, double deadline)
+{
+    const double due = jn_turns_due(journal);
+    const double seconds = (due < deadline ? due : deadline) - cairn_monotonic();
+    struct timespec timeout = {0};
+
+    if (seconds > 0 && !isinf(seconds)) {
+        timeout.tv_sec = (time_t)seconds;
+        timeout.tv_nsec = (long)((seconds - (double)timeout.tv_sec) * 1e9);
+    }
+    jn_writer_gather(journal->writer, false);
+    (void)pthread_mutex_unlock(&journal->lock);
+    const int ready = ppoll(events, count, isinf(seconds) ? NULL : &timeout, NULL);
+    (void)pthread_mutex_lock(&journal->lock);
+    jn_writer_gather(journal->writer, true);
+    return ready;
+}
+
 void *jn_serve(void *argument)
 {
     cairn_journal *journal = argument;
     int pause = FIRST_PAUSE_MS;
     bool has_waiters = false;
     double next_review = 0;
+    double quiet_since = 0;
 
     (void)pthread_mutex_lock(&journal->lock);
     while (!journal->is_closing) {
@@ -249,16 +339,14 @@ void *jn_serve(void *argument)
                                   {.fd = journal->wake, .events = POLLIN},
                                   {.fd = journal->channel.lending, .events = POLLIN}};
         const bool is_settled = journal->running_count == 0 && journal->recorder.unsettled_count == 0;
+        const double pause_end = quiet_since + ((has_waiters ? FIRST_PAUSE_MS : pause) / 1e3);
+        const double deadline = is_settled && !has_waiters ? (double)INFINITY : pause_end;
+        const int ready = await_events(journal, events, CAIRN_COUNT_OF(events), deadline);
+        const bool has_paused = ready == 0 && cairn_monotonic() >= deadline;
         eventfd_t count;
 
-        jn_writer_gather(journal->writer, false);
-        (void)pthread_mutex_unlock(&journal->lock);
-        const int ready = poll(events, CAIRN_COUNT_OF(events), has_waiters ? FIRST_PAUSE_MS : is_settled ? -1 : pause);
-        (void)pthread_mutex_lock(&journal->lock);
-        jn_writer_gather(journal->writer, true);
-
-        if (ready == 0) {
-            const bool is_writing = jn_close_idle_tallies(journal);
+        if (has_paused) {
+            const bool is_writing = jn_close_idle_grants(journal);
 
             jn_finish_calls(journal, false);
             jn_settle(&journal->recorder, pause == LAST_PAUSE_MS);
@@ -273,11 +361,17 @@ void *jn_serve(void *argument)
         if (events[3].revents != 0) {
             jn_memory_receive(&journal->channel);
         }
-        has_waiters = !journal->is_holding && review_held(journal, &next_review);
+        const double began = cairn_monotonic();
+
         if (events[0].revents != 0) {
             receive(journal, events[0].revents);
-            has_waiters |= journal->held_count > 0 && !journal->is_holding;
             pause = FIRST_PAUSE_MS;
+        }
+        jn_review_turns(journal);
+        has_waiters = review_held(journal, &next_review);
+        journal->cost.seconds += cairn_monotonic() - began;
+        if (ready != 0 || has_paused) {
+            quiet_since = cairn_monotonic();
         }
         if (events[1].revents != 0) {
             greet(journal);

@@ -39,8 +39,7 @@ static cairn_status make_room(jn_sources *sources, size_t more, cairn_error *err
     return CAIRN_OK;
 }
 
-static cairn_status add_source(jn_sources *sources, jn_name name, const uint64_t *boots, size_t boot_count,
-                               cairn_error *error)
+static cairn_status add_source(jn_sources *sources, jn_name name, cairn_error *error)
 {
     char path[CAIRN_PATH_BYTES];
     jn_source *source = &sources->items[sources->count];
@@ -57,9 +56,6 @@ static cairn_status add_source(jn_sources *sources, jn_name name, const uint64_t
     source->is_done = (header->flags & JN_FINISHED) != 0;
     source->is_ended = (header->flags & JN_ENDED) != 0;
     source->is_distant = true;
-    for (size_t i = 0; i < boot_count; i++) {
-        source->is_distant &= boots[i] != header->boot;
-    }
     name.kind = "kept";
     source->kept = jn_copy(jn_path(path, directory, name));
     sources->count++;
@@ -68,8 +64,7 @@ static cairn_status add_source(jn_sources *sources, jn_name name, const uint64_t
 
 /* The steps that a script has begun after its snapshot are undone together with it, as if their
  * ranks were its own. Their entries are ordered by the hosts' clocks. */
-static cairn_status add_step(jn_sources *sources, jn_name step, const uint64_t *boots, size_t boot_count,
-                             cairn_error *error)
+static cairn_status add_step(jn_sources *sources, jn_name step, cairn_error *error)
 {
     char directory[CAIRN_PATH_BYTES];
     const uint32_t first_rank = sources->last_rank + 1;
@@ -84,9 +79,8 @@ static cairn_status add_step(jn_sources *sources, jn_name step, const uint64_t *
             continue;
         }
         sources->origins[index].directory = jn_copy(directory);
-        status = sources->origins[index].directory != NULL
-                     ? add_source(sources, listing.names[i], boots, boot_count, error)
-                     : cairn_fail_errno(error, ENOMEM, directory, "read");
+        status = sources->origins[index].directory != NULL ? add_source(sources, listing.names[i], error)
+                                                           : cairn_fail_errno(error, ENOMEM, directory, "read");
         sources->items[index].generation = step.generation;
         sources->items[index].attempt = step.attempt;
         sources->items[index].rank += first_rank;
@@ -147,7 +141,8 @@ static cairn_status check_reach(const jn_sources *sources, const jn_listing *lis
     return CAIRN_OK;
 }
 
-/* Every file in the index that the undo would read must be there. */
+/* Every file in the index that the undo would read must be there. The lists of temporary files are
+ * checked when they are read. */
 static cairn_status check_index(const jn_sources *sources, const jn_listing *index, size_t undos, cairn_error *error)
 {
     for (size_t i = 0; i < index->count; i++) {
@@ -160,7 +155,7 @@ static cairn_status check_index(const jn_sources *sources, const jn_listing *ind
         jn_header header;
         int64_t mtime;
 
-        if (!is_needed || source.generation >= sources->generation) {
+        if (!is_needed || source.generation >= sources->generation || jn_is(name, "temporary")) {
             continue;
         }
         const cairn_status status = jn_read_header(sources->directory, name, &header, &mtime, error);
@@ -177,39 +172,54 @@ static cairn_status check_index(const jn_sources *sources, const jn_listing *ind
     return CAIRN_OK;
 }
 
-cairn_status jn_find_sources(jn_sources *sources, const uint64_t *boots, size_t boot_count, cairn_error *error)
+static cairn_status choose(jn_sources *sources, const jn_listing *index, const jn_listing *listing, cairn_error *error)
 {
-    jn_listing index;
-    jn_listing listing = {0};
-    cairn_status status = jn_list_index(sources->directory, &index, error); /* first, as the job may be running */
+    cairn_status status = make_room(sources, listing->count + 1, error);
 
-    status = status == CAIRN_OK ? jn_list(sources->directory, &listing, error) : status;
-    status = status == CAIRN_OK ? make_room(sources, listing.count + 1, error) : status;
-    for (size_t i = 0; status == CAIRN_OK && i < listing.count; i++) {
-        if (jn_is(listing.names[i], "undo") && listing.names[i].generation < sources->generation) {
-            status = add_source(sources, listing.names[i], boots, boot_count, error);
+    for (size_t i = 0; status == CAIRN_OK && i < listing->count; i++) {
+        if (jn_is(listing->names[i], "undo") && listing->names[i].generation < sources->generation) {
+            status = add_source(sources, listing->names[i], error);
         }
     }
     const size_t undos = sources->count;
 
-    for (size_t i = 0; status == CAIRN_OK && i < listing.count; i++) {
-        const jn_source source = source_of(listing.names[i]);
+    for (size_t i = 0; status == CAIRN_OK && i < listing->count; i++) {
+        const jn_source source = source_of(listing->names[i]);
 
         if (source.generation >= sources->generation ||
             jn_use_of(&source, sources->position.attempt, sources->items, undos) == JN_USE_NOTHING) {
             continue;
         }
-        if (jn_is(listing.names[i], "segment")) {
-            status = add_source(sources, listing.names[i], boots, boot_count, error);
-        } else if (jn_is(listing.names[i], "step")) {
-            status = add_step(sources, listing.names[i], boots, boot_count, error);
+        if (jn_is(listing->names[i], "segment")) {
+            status = add_source(sources, listing->names[i], error);
+        } else if (jn_is(listing->names[i], "step")) {
+            status = add_step(sources, listing->names[i], error);
         }
     }
     for (size_t i = 0; i < sources->count; i++) {
         sources->uses[i] = jn_use_of(&sources->items[i], sources->position.attempt, sources->items, undos);
     }
-    status = status == CAIRN_OK ? check_index(sources, &index, undos, error) : status;
-    status = status == CAIRN_OK ? check_reach(sources, &listing, undos, error) : status;
+
+    if (status != CAIRN_OK) {
+        return status;
+    }
+    status = check_index(sources, index, undos, error);
+    return status != CAIRN_OK ? status : check_reach(sources, listing, undos, error);
+}
+
+cairn_status jn_find_sources(jn_sources *sources, cairn_error *error)
+{
+    jn_listing index;
+    jn_listing listing;
+    cairn_status status = jn_list_index(sources->directory, &index, error); /* first, as the job may be running */
+
+    if (status != CAIRN_OK) {
+        return status;
+    }
+    status = jn_list(sources->directory, &listing, error);
+    if (status == CAIRN_OK) {
+        status = choose(sources, &index, &listing, error);
+    }
     free(index.names);
     free(listing.names);
     return status;
@@ -221,9 +231,9 @@ cairn_status jn_read_source(const jn_sources *sources, size_t index, jn_each eac
 
     return sources->uses[index] == JN_USE_NOTHING
                ? CAIRN_OK
-               : jn_read_tallied(jn_source_directory(sources, index), sources->origins[index].name,
-                                 &sources->headers[index], source->is_distant && !source->is_ended, each, context,
-                                 error);
+               : jn_read_completed(jn_source_directory(sources, index), sources->origins[index].name,
+                                   &sources->headers[index], source->is_distant && !source->is_ended, each, context,
+                                   error);
 }
 
 void jn_free_sources(jn_sources *sources)

@@ -1,15 +1,20 @@
 /* The journal of a rank, for the files of this directory. A file calls only those above it:
  *
  *   moved.c     the working directory of a run that was moved
+ *   cost.c      reports how long the program has waited for the journal
  *   full.c      halts the journal when a full disk has cost the program a write
- *   running.c   the calls that have been resumed, until they are known to have returned
- *   tallies.c   lets the agents count writes that pass the filter
+ *   turns.c     lets the calls on a name take turns, and records their results
+ *   running.c   the changes of contents that have been resumed, until they have returned
+ *   grants.c    lets the agents make writes that pass the filter
  *   sync.c      makes the changed files durable, under whatever name
  *   deleted.c   refuses a cut if a private copy cannot stand for a deleted file
  *   neighbours.c finds out what other jobs use
+ *   hidden.c    knows the files that a rollback has left for them
+ *   copies.c    digests the sources of copies
  *   repeats.c   answers the calls whose effect a rollback has left in place
  *   changes.c   turns a change of a file or a name into entries
  *   mapped.c    saves the files that are mapped for writing at a cut
+ *   lookups.c   keeps the program from finding a hidden file
  *   calls.c     decodes system calls into such changes
  *   serve.c     the thread that answers the calls
  *   sources.c   chooses and reads the files of the journal for an undo
@@ -24,24 +29,23 @@
 #ifndef CAIRN_JOURNAL_STATE_H
 #define CAIRN_JOURNAL_STATE_H
 
+#include "foundation/rundir/journal_cost.h"
 #include "transparent/journal/claims/sharing.h"
 #include "transparent/journal/intercept/caller.h"
 #include "transparent/journal/intercept/channel.h"
 #include "transparent/journal/journal.h"
+#include "transparent/journal/store/grants.h"
 #include "transparent/journal/store/segment.h"
-#include "transparent/journal/store/tallies.h"
 #include "transparent/journal/temporary/temporary.h"
+#include "transparent/journal/turns.h"
 
 #include <pthread.h>
 
-/* A call that changes a file, or creates `path`, and that may still be running. */
+/* A call that changes the contents of a file, and that may still be running. */
 typedef struct jn_running {
     pid_t thread; /* 0: it runs in the background, at most until the next cut */
     int number;
     uint32_t file;
-    char *path;
-    jn_creation creation;
-    bool is_temporary; /* `path` */
     bool is_counted;
     jn_counters before;
     uint64_t bytes;
@@ -83,27 +87,28 @@ typedef struct jn_arrival {
     int number;
 } jn_arrival;
 
-typedef struct jn_tally {
-    enum { JN_TALLY_FREE, JN_TALLY_OPEN, JN_TALLY_PENDING } use; /* the last: closed during a write */
+typedef struct jn_grant {
+    enum { JN_GRANT_FREE, JN_GRANT_OPEN, JN_GRANT_PENDING } use; /* the last: closed during a write */
     uint32_t file;
-    uint64_t seen; /* its end at the last look */
-} jn_tally;
+    uint64_t seen_from, seen_runs; /* its newest write at the last look */
+} jn_grant;
 
 /* Of the present segment. */
-typedef struct jn_tallies {
-    cairn_tallies *table; /* NULL until an agent asks for it */
-    jn_tally items[CAIRN_TALLIES];
+typedef struct jn_grants {
+    jn_grant_table table; /* is created when an agent asks for it */
+    jn_grant items[CAIRN_GRANTS];
     unsigned next;
     jn_arrival *arrivals;
     size_t arrival_count, arrival_capacity, arrivals_left; /* the last: by the last review */
     bool has_unlisted;
-} jn_tallies;
+} jn_grants;
 
 typedef struct jn_neighbours {
     char dir[CAIRN_PATH_BYTES];   /* DIR of the whole run, or "" */
     char links[CAIRN_PATH_BYTES]; /* the directory that the tasks of its array share, or "" */
     jn_table announced, used;     /* digests of paths */
     bool has_listed;
+    int64_t submitted; /* the time of the array, in seconds */
 } jn_neighbours;
 
 struct cairn_journal {
@@ -160,10 +165,12 @@ struct cairn_journal {
     jn_counters counters;
     jn_call *held;
     size_t held_count, held_capacity;
+    jn_turns turns;
     jn_running *running;
     size_t running_count, running_capacity;
-    jn_tallies tallies;
-    char *data; /* JN_PAYLOAD_BYTES, for the digest of a write */
+    jn_grants grants;
+    cairn_journal_cost cost; /* since it was last reported */
+    char *data;              /* JN_PAYLOAD_BYTES, for the digest of a write */
 };
 
 /* A call that is being decoded. The functions that take it do nothing once it has failed or must
@@ -172,9 +179,12 @@ typedef struct jn_request {
     cairn_journal *journal;
     const jn_call *call;
     bool is_noted, must_wait;
-    bool is_answered;  /* so the kernel does not make it */
-    int failure;       /* an errno that keeps the call from being recorded */
-    char subject[256]; /* the end of the path that it is about */
+    bool has_turn;       /* so it concerns a name that rolls back */
+    bool waits_for_turn; /* that is why it must wait */
+    bool is_unresolved;  /* one of its paths has led to no name */
+    bool is_answered;    /* so the kernel does not make it */
+    int failure;         /* an errno that keeps the call from being recorded */
+    char subject[256];   /* the end of the path that it is about */
 } jn_request;
 
 bool jn_add_named(jn_named_list *list, const char *path, const jn_state *state, bool may_be_gone);
@@ -188,6 +198,9 @@ void jn_check_view(const cairn_journal *journal);
 void jn_use_present_path(const cairn_journal *journal, char path[static CAIRN_PATH_BYTES]);
 bool jn_is_in_workdir(const cairn_journal *journal, const char *path);
 
+/* cost.c: the caller holds `lock`. */
+void jn_report_cost(cairn_journal *journal);
+
 /* full.c: the caller holds `lock`. */
 void jn_check_short_write(cairn_journal *journal, const jn_known *file);
 /* Data of the program is lost, so no snapshot may commit and the run may not finish. */
@@ -200,17 +213,17 @@ void jn_thread_has_returned(cairn_journal *journal, pid_t thread);
 /* Finishes the calls that are found to have returned, or all if the program is stopped or gone. */
 void jn_finish_calls(cairn_journal *journal, bool all);
 
-/* tallies.c: the caller holds `lock`. */
+/* grants.c: the caller holds `lock`. */
 /* Returns false if the call is no request for the table. */
-bool jn_answer_tallies(cairn_journal *journal, const jn_call *call);
-/* After a call has been recorded: answers it with a tally, if it asks for one and may have it. */
-bool jn_open_tally(cairn_journal *journal, const jn_call *call);
+bool jn_answer_grants(cairn_journal *journal, const jn_call *call);
+/* After a call has been recorded: answers it with a grant, if it asks for one and may have it. */
+bool jn_open_grant(cairn_journal *journal, const jn_call *call);
 /* Before any other record of the file; NULL stands for all. */
-void jn_close_tallies(cairn_journal *journal, const jn_known *file);
+void jn_close_grants(cairn_journal *journal, const jn_known *file);
 /* Closes those that are unused since the last call. Returns whether there are others. */
-bool jn_close_idle_tallies(cairn_journal *journal);
+bool jn_close_idle_grants(cairn_journal *journal);
 /* The segment ends. The program is stopped or gone. */
-void jn_end_tallies(cairn_journal *journal);
+void jn_end_grants(cairn_journal *journal);
 void jn_add_arrival(cairn_journal *journal, const jn_call *call);
 /* The thread makes a new call. */
 void jn_end_arrival(cairn_journal *journal, pid_t thread);
@@ -231,8 +244,11 @@ void jn_neighbours_open(cairn_journal *journal);
 void jn_neighbours_close(jn_neighbours *neighbours);
 /* The program relies on a file or a directory that another task may have made. */
 void jn_announce_use(cairn_journal *journal, const char *path);
+/* It relies only on what the file holds. */
+void jn_announce_interest(cairn_journal *journal, const char *path);
 /* For the check of an undo, which jn_neighbours_forget ends. */
 bool jn_is_used_by_others(cairn_journal *journal, const char *path);
+jn_interest jn_interest_of_others(cairn_journal *journal, const char *path);
 void jn_neighbours_forget(jn_neighbours *neighbours);
 
 /* The data of a write, in the caller. */
@@ -265,6 +281,8 @@ void jn_change_descriptor(jn_request *request, int fd, jn_entry change, const jn
  * 0`. */
 bool jn_succeeds(jn_request *request, int failure);
 bool jn_find_place(jn_request *request, int directory, uint64_t address, int at_flags, jn_place *place);
+/* Precedes the jn_*_place below. Returns false if the call must wait for its turn, or will fail. */
+bool jn_is_in_turn(jn_request *request, const jn_intent *intent);
 /* The file is about to be opened or executed. Only scripts and steps stop such calls. */
 void jn_read_path(jn_request *request, int directory, uint64_t address);
 void jn_change_place(jn_request *request, const jn_place *place, jn_entry change);
@@ -320,9 +338,8 @@ typedef struct jn_sources {
     uint32_t last_rank; /* of those that the ranks of revoked steps get; 0: there are none */
 } jn_sources;
 
-/* `boots` has the cairn_place_host of hosts that are running. CAIRN_E_MISMATCH: the
- * journal does not reach back to the position. */
-cairn_status jn_find_sources(jn_sources *sources, const uint64_t *boots, size_t boot_count, cairn_error *error);
+/* Takes all sources for distant. CAIRN_E_MISMATCH: the journal does not reach back to the position. */
+cairn_status jn_find_sources(jn_sources *sources, cairn_error *error);
 const char *jn_source_directory(const jn_sources *sources, size_t index);
 cairn_status jn_read_source(const jn_sources *sources, size_t index, jn_each each, void *context, cairn_error *error);
 void jn_free_sources(jn_sources *sources);

@@ -337,9 +337,9 @@ cairn_status cairn_journal_sync(cairn_journal *journal, cairn_error *error)
     const size_t count = journal->unsynced.count;
     const bool has_unlisted = journal->has_unlisted;
     jn_writer *retired = journal->retired;
-    jn_writer *copies = journal->temporary.writer;
+    jn_unsynced_copies *copies = journal->temporary.copies;
     const int earlier = journal->temporary.failure;
-    journal->temporary.writer = NULL;
+    journal->temporary.copies = NULL;
     journal->temporary.failure = 0;
     journal->has_unlisted = false;
     journal->retired = NULL;
@@ -370,7 +370,7 @@ cairn_status cairn_journal_sync(cairn_journal *journal, cairn_error *error)
 cairn_status cairn_journal_sync_all(cairn_journal *journal, cairn_error *error)
 {
     (void)pthread_mutex_lock(&journal->lock);
-    jn_close_tallies(journal, NULL);
+    jn_close_grants(journal, NULL);
     jn_finish_calls(journal, false);
     if (journal->has_new_calls || journal->writable.count > 0) {
         journal->has_new_calls = false;

@@ -15,6 +15,7 @@
 #include "foundation/os/path.h"
 #include "foundation/os/rank/launcher_numbers.h"
 #include "foundation/os/thread.h"
+#include "foundation/os/time.h"
 #include "foundation/rundir/claim/contents.h"
 #include "foundation/rundir/config.h"
 #include "foundation/rundir/paths.h"
@@ -24,8 +25,10 @@
 #include <inttypes.h>
 #include <unistd.h>
 
-#define FOREVER_SECONDS 1e9 /* an undo takes as long as its files need */
-#define SHARED_MEMORY   "/dev/shm/"
+#define FIRST_NOTE_SECONDS 2.0 /* of a rollback */
+#define NOTE_SECONDS       15.0
+#define FOREVER_SECONDS    1e9 /* an undo takes as long as its files need */
+#define SHARED_MEMORY      "/dev/shm/"
 
 typedef struct task {
     void (*run)(struct task *task);
@@ -154,6 +157,22 @@ static void warn(void *context, const char *text)
     cairn_notify(CAIRN_WARNING, "rank %u: %s", worker.process->self, text);
 }
 
+/* The rank sends no heartbeat while it waits for a rollback, so there is no bar. */
+static void progress(uint64_t attempt, uint64_t done, uint64_t total)
+{
+    static double due; /* 0 between rollbacks */
+
+    (void)attempt;
+    if (total == 0 || worker.process->self != 0) {
+        due = 0;
+    } else if (due <= 0) {
+        due = cairn_monotonic() + FIRST_NOTE_SECONDS;
+    } else if (cairn_monotonic() >= due) {
+        due = cairn_monotonic() + NOTE_SECONDS;
+        cairn_notify(CAIRN_NOTE, "rolling back files: %" PRIu64 "%%", 100 * done / total);
+    }
+}
+
 /* The job's thread runs Cairn and MPI too. DIR may also hold files of the program. */
 static bool is_exempt(void *context, const char *path)
 {
@@ -220,6 +239,7 @@ cairn_journal *worker_start(cairn_process *p)
                                            .clock = choose_clock(p),
                                            .maximum = maximum,
                                            .warn = warn,
+                                           .progress = progress,
                                            .is_exempt = is_exempt,
                                            .watches_itself = true};
     cairn_error error;

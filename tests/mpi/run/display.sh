@@ -107,6 +107,28 @@ expect_code 0 "$what"
 expect_tidy
 expect_text "$room/left" '^8498984$' "$what"
 
+what="a long rollback"
+fresh
+head -c 8M /dev/urandom | "${as_user[@]}" tee "$work/table" >"$room/table"
+begin_transparent -n 1 --interval off -- sh -c 'echo ready; until [ -e go ]; do sleep 0.1; done
+    [ -e end ] || { : >table; echo emptied; }; until [ -e end ]; do sleep 0.1; done'
+await_text "$out" ready
+take_snapshot
+touch "$work/go"
+await_text "$out" emptied
+kill_job
+touch "$work/end"
+ration 4000000 '*/journal/segment-*'
+on_terminal resume "$dir"
+await_bar "rolling back files: [4-9][0-9]% of a journal of 8.0 MiB"
+await_status "$dir" '"transfer":\{"kind":"rollback","snapshot":1,"bytes_done":[1-9]'
+expect_report "$dir" '^  under way +rolling back files: [4-9][0-9]% '
+rm "$room/ration"
+finish
+expect_code 0 "$what"
+expect_tidy
+cmp "$work/table" "$room/table" || fail "$what: the file is not as it was"
+
 # The step completes a line, and then leaves one open, while its snapshot is held up.
 write_job <<'JOB'
 mpirun -n 1 sh -c 'echo one; until [ -e two ]; do sleep 0.1; done; echo two

@@ -100,7 +100,7 @@ expect_code 73 "$what, under mpirun"
 [ "$(xargs <"$work/data")" = "a b" ] || fail "$what: the file is not protected"
 typed 'cairn --force sh stage 1; cairn sh stage 2'
 expect_code 2 "$what"
-expect_text "$err" 'data was overwritten' "$what"
+expect_text "$err" 'the output file data has changed' "$what"
 typed "$stages" SLURM_JOB_ID=4711 SLURM_RESTART_COUNT=1
 [ "$(xargs <"$work/data")" = "a b c" ] || fail "$what: the requeued job has left $(xargs <"$work/data")"
 has_committed "$work/cairn-stage" || fail "$what: the stopped run is discarded"

@@ -2,37 +2,8 @@
 # Another job appends to the same files and works in the same directories. A rollback takes nothing
 # of it away, and the job's own lines are there once.
 readme_form=yes
-# shellcheck source=tests/mpi/script/common.sh
-. "$(dirname "$0")/common.sh"
-
-# `gate NAME` in a job prints the name, and waits for `pass NAME`.
-export gates=$room/gates
-gate() {
-    echo "at $1"
-    until [ -e "$gates/$1" ]; do sleep 0.05; done
-}
-export -f gate
-
-pass() {
-    local name
-    for name; do : >"$gates/$name"; done
-}
-
-begin_case() {
-    what=$1
-    fresh
-    rm -rf "$gates" && mkdir "$gates"
-}
-
-# other FILE LINE: the other job appends it.
-other() {
-    # shellcheck disable=SC2016 # for the inner shell
-    "${as_user[@]}" sh -c 'echo "$1" >>"$0"' "$@"
-}
-
-resume() {
-    run "${as_user[@]}" "$cairn" resume "$dir"
-}
+# shellcheck source=tests/mpi/script/neighbours.bash
+. "$(dirname "$0")/neighbours.bash"
 
 shares_lines() {
     begin_case "$1"
@@ -193,6 +164,9 @@ resume
 expect_code 66 "$what, with a copy of the job's file"
 expect_text "$err" 'results/deep/own was replaced by a copy' "$what"
 expect_lines "$work/results/deep/own" "$what, with a copy of the job's file" own
+"${as_user[@]}" sed -i '1i a heading' results/deep/own
+resume
+expect_text "$err" 'results/deep/own was replaced by a copy' "$what, with its line at another offset"
 rm "$work/results/deep/own"
 resume
 expect_code 0 "$what"

@@ -36,5 +36,6 @@ run "$cairn" resume D
 expect_code 0 "after the purge"
 expect_text "$err" 'warning: the output file results/early/part is gone' "a file in the job's directory"
 expect_text "$err" 'warning: the output file summary is gone' "a file that the job appends to"
-expect_no_text "$err" 'kept|young' "what is there, and what the user has removed"
+expect_text "$err" 'warning: the output file young is gone' "what the user has removed"
+expect_no_text "$err" kept "what is there"
 report

@@ -378,20 +378,27 @@ static void run_storm(const char *rank)
 
 /* ---------------------------------------------------------------- "log" and "fill" */
 
-/* Stops the process after the kernel has made a write, and before the agent has counted it. */
-static void stop_in_write(int fd)
+/* An event stops the process after the kernel has made a write, and before the agent has counted it. */
+static int open_stopping_events(void)
 {
     const int events = inotify_init();
 
     require(events >= 0 && fcntl(events, F_SETOWN, getpid()) == 0 && fcntl(events, F_SETFL, O_ASYNC) == 0 &&
                 fcntl(events, F_SETSIG, SIGSTOP) == 0,
             "inotify");
+    return events;
+}
+
+static void stop_in_write(int fd)
+{
+    const int events = open_stopping_events();
+
     write_lines(fd, MANY);
     require(inotify_add_watch(events, "log", IN_MODIFY | IN_ONESHOT) >= 0, "inotify_add_watch");
     write_lines(fd, 1);
 }
 
-/* It never pauses for long enough that its tally is closed. Gate 0 makes it stop in a write. */
+/* It never pauses for long enough that its grant is closed. Gate 0 makes it stop in a write. */
 static void run_log(void)
 {
     const int fd = create("log", O_APPEND);
@@ -423,6 +430,56 @@ static void run_fill(const char *path, bool is_raw)
     (void)raw(SYS_ftruncate, -1, 0, 0);
 }
 
+/* ---------------------------------------------------------------- "scatter" */
+
+/* Each record counts the passes. Gate 0 stops the process in a write of the first over old bytes. */
+static void run_scatter(void)
+{
+    const int fd = create("records", 0);
+    long record[256] = {0};
+
+    for (long pass = 0; pass < 3; pass++) {
+        if (pass == 1) {
+            await_gate(1);
+        }
+        const int events = is_open(0) ? open_stopping_events() : -1;
+        const long before = count_waits();
+
+        for (long i = 0; i < MANY; i++) {
+            const off_t offset = i * 7919 % MANY * (off_t)sizeof record;
+
+            require(pass == 0 || (pread(fd, record, sizeof record, offset) > 0 && record[0] == pass), "a record");
+            if (events >= 0 && i == MANY / 2) {
+                require(inotify_add_watch(events, "records", IN_MODIFY | IN_ONESHOT) >= 0, "inotify_add_watch");
+            }
+            record[0] = pass + 1;
+            require(i % 2 == 0 ? pwrite(fd, record, sizeof record, offset) > 0
+                               : lseek(fd, offset, SEEK_SET) == offset && write(fd, record, sizeof record) > 0,
+                    "write");
+        }
+        if (count_waits() - before > MANY / 4) {
+            (void)fprintf(stderr, "through the listener: pass %ld\n", pass);
+        }
+    }
+}
+
+/* ---------------------------------------------------------------- "read" */
+
+static void run_reads(const char *name)
+{
+    const long before = count_waits();
+
+    for (int i = 0; i < MANY; i++) {
+        FILE *stream = fopen(name, "re");
+
+        require(stream != NULL && fgetc(stream) == '1' && fcntl(fileno(stream), F_GETFD) == FD_CLOEXEC, "fopen");
+        require(fclose(stream) == 0 && close(open(name, O_RDONLY)) == 0, "open");
+        require(open("absent", O_RDONLY) < 0 && errno == ENOENT, "absent");
+        require(signal(SIGALRM, i % 2 == 0 ? tick : SIG_DFL) == (i % 2 == 0 ? SIG_DFL : tick), "signal");
+    }
+    (void)printf("opens %s\n", count_waits() - before > MANY / 4 ? "are stopped" : "pass");
+}
+
 int main(int argc, char **argv)
 {
     require(argc >= 3, "usage");
@@ -433,6 +490,10 @@ int main(int argc, char **argv)
         run_storm(getenv("OMPI_COMM_WORLD_RANK"));
     } else if (strcmp(argv[2], "log") == 0) {
         run_log();
+    } else if (strcmp(argv[2], "scatter") == 0) {
+        run_scatter();
+    } else if (strcmp(argv[2], "read") == 0) {
+        run_reads(argv[3]);
     } else {
         await_gate(1);
         run_fill(argv[3], strcmp(argv[2], "raw-fill") == 0);

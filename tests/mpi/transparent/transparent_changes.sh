@@ -81,6 +81,7 @@ done
 give "$work/read-write"
 refuses_edit 'odd name #%41'
 refuses_edit ../linked link-out
+refuses_edit ../outside "$room/state/outside"
 chmod +x "$work/sub/tool"
 
 echo "- a refusal touches nothing; a huge file is judged by its size and time"
@@ -102,7 +103,7 @@ expect_code 2 "a copy"
 rm -r "$room/copy"
 
 echo "- the same contents are no change, nor are the job's own files, its log, or what it has not read"
-echo 2 | tee "$work/unread" "$work/../outside" >/dev/null
+echo 2 >"$work/unread"
 touch "$work/large"
 begin_transparent "${command[@]}"
 await_text "$err" 'restarted from snapshot'

@@ -33,7 +33,7 @@ begin_transparent "${command[@]}"
 reach 2 && take_snapshot
 reach 3 && kill_job
 collect_output
-[ -z "$(find "$dir" -name 'temporary-*' -size +1000k)" ] || fail "$what: the output was copied"
+[ -z "$(find "$dir" -path '*/temporary-*' -size +1000k)" ] || fail "$what: the output was copied"
 rm -r "$scratch"
 mkdir -p "$scratch/job/session" && echo mine >"$scratch/job/session/large" && give "$scratch"
 run_transparent "${command[@]}"

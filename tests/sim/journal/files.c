@@ -109,7 +109,7 @@ int fs_make(uint32_t parent, const char *text, uint32_t mode, const char *target
 {
     uint32_t inode = the.reuses_inodes || the.fs.next_inode == NODES_MAX ? ROOT : the.fs.next_inode++;
 
-    while (inode < NODES_MAX && the.fs.nodes[inode].links > 0) {
+    while (inode < NODES_MAX && (the.fs.nodes[inode].links > 0 || job_has_open(inode))) {
         inode++;
     }
     if (inode == NODES_MAX) {

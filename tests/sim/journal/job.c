@@ -1,47 +1,33 @@
 /* The ranks. A call is recorded, made and noticed to have returned, in three steps. Other ranks
  * take theirs in between, and even while the recorder reads a file.
  *
- * The programs are free of races: calls that conflict do not overlap, and a message carries the
+ * Some programs race for names (races.c). The others take no turns, as in the journals of earlier
+ * releases, and are free of races: calls that conflict do not overlap, and a message carries the
  * Lamport clock from one to the next. All others are in no order: appends, writes to different
  * bytes, creations of one file, and a change inside a directory that is being renamed. Files are
  * mapped only if the clocks agree, since a mapping counts as a change of all bytes.
  *
  * Where nodes are known by their paths, the move of a directory conflicts with all calls, and a
  * file is not changed while it has several names. */
+#include "call.h"
 #include "foundation/base/array.h"
-#include "world.h"
 
 #include <inttypes.h>
 #include <string.h>
 
-typedef enum kind { WRITE, APPEND, RESIZE, CHMOD, CREATE, MKDIR, SYMLINK, LINK, REMOVE, RENAME, EXCHANGE, KINDS } kind;
 typedef enum phase { IDLE, RECORDING, RECORDED, RETURNED } phase;
-
-typedef struct call {
-    kind kind;
-    uint32_t nodes[2], parents[2]; /* 0: not involved */
-    char names[2][2];
-    char paths[2][PATH_BYTES];
-    uint64_t offset, length;
-    char data[FILE_BYTES];
-    bool is_store;   /* a WRITE through a mapping */
-    bool is_counted; /* by the tally */
-    uint32_t file;
-    jn_creation creation;
-    jn_outcome outcome;
-} call;
 
 typedef struct rank {
     uint64_t clock;
     jn_recorder recorder;
     source *segment;
     phase phase;
-    bool is_held;
+    bool is_held, is_dead;
     uint32_t mapped; /* the node that it has recorded as mapped since its cut, or 0 */
     uint32_t focus;  /* the directory in which it has last made something, or that it has made */
     char counter;    /* the name of that */
     call call;
-    tally tally;
+    grant grant;
 } rank;
 
 /* The clocks of the last calls on a node: all, those that needed it alone, and by byte or by
@@ -67,7 +53,8 @@ static void begin_segment(uint32_t id, uint64_t attempt)
     r->mapped = 0;
     r->segment =
         source_new((jn_source){.generation = generation, .attempt = attempt, .rank = id}, id % the.hosts, &r->clock);
-    r->recorder = (jn_recorder){.files = &model_files, .log = &r->segment->log, .limits = the.limits};
+    r->recorder = (jn_recorder){
+        .files = &model_files, .log = &r->segment->log, .limits = the.limits, .is_only_rank = the.ranks == 1};
 }
 
 void job_begin(uint64_t number, uint64_t attempt)
@@ -84,8 +71,10 @@ void job_begin(uint64_t number, uint64_t attempt)
         ranks[id].focus = 0;
         ranks[id].call.kind = WRITE;
         ranks[id].phase = IDLE;
-        ranks[id].is_held = false;
+        ranks[id].is_held = ranks[id].is_dead = false;
+        ranks[id].call.needs.count = 0;
     }
+    races_begin();
 }
 
 jn_recorder *job_recorder(uint32_t id)
@@ -98,13 +87,19 @@ static bool is_shared_use(const call *c)
     return c->kind == WRITE || c->kind == APPEND;
 }
 
-static bool moves_directory(const call *c)
+/* The copy of a removed file reads its bytes, and no turn orders that against a write. */
+static bool may_write_during_removal(void)
 {
-    return c->kind >= RENAME && (S_ISDIR(the.fs.nodes[c->nodes[0]].mode) || S_ISDIR(the.fs.nodes[c->nodes[1]].mode));
+    return the.has_races && !the.is_by_path && (the.can_keep || !the.is_skewed);
 }
 
 static bool conflicts(const call *a, const call *b)
 {
+    const int on_names = (a->kind >= CREATE) + (b->kind >= CREATE);
+
+    if (on_names == 2 ? the.has_races : on_names == 1 && may_write_during_removal()) {
+        return false;
+    }
     if (the.is_by_path && (moves_directory(a) || moves_directory(b))) {
         return true;
     }
@@ -136,6 +131,10 @@ static void exchange_clocks(rank *r, bool receives)
 {
     const call *c = &r->call;
 
+    races_pass_clock(c, &r->clock);
+    if (c->kind >= CREATE && may_write_during_removal()) {
+        return;
+    }
     for (uint32_t id = 0; the.is_by_path && moves_directory(c) && id < the.ranks; id++) {
         meet(&r->clock, &ranks[id].clock, receives);
     }
@@ -151,7 +150,7 @@ static void exchange_clocks(rank *r, bool receives)
              at++) {
             meet(&r->clock, &own->parts[at], receives);
         }
-        if (c->parents[i] != 0) {
+        if (c->parents[i] != 0 && !the.has_races) {
             meet(&r->clock, receives ? &parent->alone : &parent->any, receives);
             meet(&r->clock, &parent->parts[c->names[i][0] % FILE_BYTES], receives);
         }
@@ -248,25 +247,30 @@ static void pick_kind_and_slot(rank *r)
     }
 }
 
-/* Another write where the tally ends. */
+/* Another write under the grant. */
 static bool pick_counted(rank *r)
 {
-    const tally *t = &r->tally;
+    grant *t = &r->grant;
     call *c = &r->call;
+    const bool appends = t->terms.kind == JN_GRANT_APPENDS;
+    const uint64_t size = the.fs.nodes[t->inode].now.size;
 
-    *c = (call){.kind = t->appends ? APPEND : WRITE, .nodes[0] = t->inode, .length = 1 + below(3), .is_counted = true};
-    c->offset = t->appends ? the.fs.nodes[t->inode].now.size : t->from + t->run.length;
+    *c = (call){.kind = appends ? APPEND : WRITE, .nodes[0] = t->inode, .length = 1 + below(3), .is_counted = true};
+    if (!grant_pick(t, c->length, size)) {
+        return false;
+    }
+    c->offset = appends ? size : t->next;
     for (size_t i = 0; i < c->length; i++) {
         c->data[i] = (char)('a' + below(26));
     }
-    return jn_max(c->offset, t->run.length) < FILE_BYTES - (6 * RANKS_MAX);
+    return jn_max(c->offset, t->next) < FILE_BYTES - (6 * RANKS_MAX);
 }
 
 static bool pick_call(rank *r)
 {
     call *c = &r->call;
 
-    if (r->tally.inode != 0 && one_in(2)) {
+    if (r->grant.inode != 0 && one_in(2)) {
         return pick_counted(r);
     }
     pick_kind_and_slot(r);
@@ -280,22 +284,26 @@ static bool pick_call(rank *r)
         c->data[i] = (char)('a' + below(26));
     }
     c->is_store = c->kind == WRITE && c->offset + c->length <= file->now.size && !the.is_skewed && one_in(3);
-    if (c->kind < CREATE && the.is_by_path && file->links > 1) {
+    if (c->kind <= CREATE && the.is_by_path && file->links > 1) {
         return false;
     }
+    c->is_by_name = the.has_races && c->kind >= CHMOD;
     if (c->kind < CREATE) {
         c->parents[0] = 0;
         return c->kind == CHMOD ? !S_ISLNK(file->mode)
                                 : S_ISREG(file->mode) && c->offset < FILE_BYTES - (6 * RANKS_MAX);
     }
     if (c->kind <= SYMLINK) {
-        return inode == 0;
+        return (the.has_races && races_pick_loser(c)) || inode == 0;
     }
     if (c->kind != REMOVE) {
         (void)pick_slot(c, 1);
     }
     if (c->kind != REMOVE && inode != 0 && one_in(2)) {
         continue_series(r, 1);
+    }
+    if (the.has_races && races_pick_loser(c)) {
+        return true;
     }
     return inode != 0 && (c->kind != LINK || (S_ISREG(file->mode) && the.has_links));
 }
@@ -327,6 +335,9 @@ static int record_call(rank *r)
     jn_target target = {.path = c->paths[0], .access = c->paths[0]};
     jn_entry change = {.flags = JN_RESIZE, .offset = c->offset, .length = JN_END};
 
+    if (c->is_futile) {
+        return 0;
+    }
     switch (c->kind) {
     case WRITE:
     case APPEND:
@@ -358,8 +369,10 @@ static void make_call(uint32_t id)
     static const uint32_t modes[] = {[CREATE] = S_IFREG | 0644, [MKDIR] = S_IFDIR | 0755, [SYMLINK] = S_IFLNK | 0777};
     rank *r = &ranks[id];
     call *c = &r->call;
+
+    races_look_up(c);
     const uint32_t inode = c->nodes[0];
-    const bool fails = one_in(12);
+    const bool fails = one_in(12) || (inode == 0 && (c->kind < CREATE || c->kind == LINK));
 
     tell("  rank %u %s its call", id, fails ? "fails" : "makes");
     the.host = id % the.hosts;
@@ -404,14 +417,18 @@ static void notice_return(rank *r)
 
     r->recorder.newborn = (jn_state){0};
     if (r->phase == RETURNED && c->is_counted && c->outcome == JN_SUCCEEDED) {
-        tally_count(&r->tally, c->data);
+        grant_count(&r->grant, c->data);
     } else if (r->phase == RETURNED && c->is_counted) {
-        tally_close(&r->tally, &r->recorder);
+        grant_close(&r->grant, &r->recorder);
     } else if (r->phase == RETURNED && c->kind <= RESIZE && !c->is_store) {
         jn_finish(&r->recorder, c->file, c->outcome);
-    } else if (r->phase == RETURNED && c->kind >= CREATE && c->kind <= SYMLINK) {
+    } else if (r->phase == RETURNED && c->kind >= CREATE && c->kind <= SYMLINK && !c->is_futile) {
         (void)jn_created(&r->recorder, c->paths[0], &c->creation);
+    } else if (r->phase == RETURNED && c->is_by_name) {
+        races_note_result(c, &r->recorder);
     }
+    races_pass_clock(c, &r->clock);
+    r->call.needs.count = 0;
     r->phase = IDLE;
 }
 
@@ -424,6 +441,20 @@ static void write_meanwhile(void)
     }
 }
 
+static bool must_wait(const call *c)
+{
+    for (const rank *other = ranks; other < ranks + the.ranks; other++) {
+        if (other->phase == RECORDED && conflicts(c, &other->call)) {
+            return true;
+        }
+        if (other->phase != IDLE && jn_needs_conflict(&c->needs, &other->call.needs)) {
+            the.totals->races++;
+            return true;
+        }
+    }
+    return false;
+}
+
 static void begin_call(uint32_t id)
 {
     rank *r = &ranks[id];
@@ -432,10 +463,12 @@ static void begin_call(uint32_t id)
     if (!pick_call(r)) {
         return;
     }
-    for (uint32_t other = 0; other < the.ranks; other++) {
-        if (ranks[other].phase == RECORDED && conflicts(c, &ranks[other].call)) {
-            return;
-        }
+    if (the.has_races) {
+        races_find_needs(c, &r->recorder);
+    }
+    if (must_wait(c)) {
+        c->needs.count = 0;
+        return;
     }
     tell("rank %u: call %d on %s (%u) %s (%u) at %" PRIu64 " '%s'", id, c->kind, c->paths[0], c->nodes[0], c->paths[1],
          c->nodes[1], c->offset, c->data);
@@ -443,7 +476,7 @@ static void begin_call(uint32_t id)
     exchange_clocks(r, true);
     r->phase = RECORDING;
     if (!c->is_counted) {
-        tally_close(&r->tally, &r->recorder);
+        grant_close(&r->grant, &r->recorder);
     }
     the.meanwhile = write_meanwhile;
     const int failure = c->is_counted ? 0 : c->is_store ? record_mapping(r) : record_call(r);
@@ -461,20 +494,22 @@ static void begin_call(uint32_t id)
         uint32_t *mapped = &ranks[other].mapped;
 
         *mapped = *mapped == c->nodes[0] || *mapped == c->nodes[1] ? 0 : *mapped; /* its inode may be reused */
-        if (ranks[other].tally.inode == c->nodes[0] || ranks[other].tally.inode == c->nodes[1]) {
-            ranks[other].tally.inode = 0;
+        if (ranks[other].grant.inode == c->nodes[0] || ranks[other].grant.inode == c->nodes[1]) {
+            ranks[other].grant.inode = 0;
         }
     }
     if ((failure != 0 || (!c->is_store && !c->is_counted && jn_commit(&r->recorder) != 0)) && the.steps_left != 0) {
         fail("record", "rank %u cannot record its call: error %d", id, failure);
     }
     r->phase = the.steps_left != 0 ? RECORDED : IDLE;
+    races_pass_clock(c, &r->clock);
+    c->needs.count = c->is_by_name ? c->needs.count : 0;
     if (r->phase == RECORDED && is_shared_use(c) && !c->is_store && !c->is_counted) {
-        tally_open(&r->tally, &r->recorder, c->file, c->nodes[0]);
-        c->is_counted = r->tally.is_open;
+        grant_open(&r->grant, &r->recorder, c->file, c->nodes[0]);
+        c->is_counted = r->grant.is_open;
     }
     if (r->phase == RECORDED && c->is_counted) {
-        tally_announce(&r->tally, c->length);
+        grant_announce(&r->grant, c->length);
     }
 }
 
@@ -489,9 +524,12 @@ void job_step(void)
         may_pause = may_pause && ranks[other].phase != RECORDED;
     }
     for (uint32_t other = 0; may_pause && other < the.ranks; other++) {
-        ranks[other].tally.inode = 0; /* it expires */
+        ranks[other].grant.inode = 0; /* it expires */
     }
     the.now += may_pause ? 4 * JN_LEASE : 1000;
+    if (r->is_dead) {
+        return;
+    }
     if (r->phase == RECORDED) {
         make_call(id);
         return;
@@ -512,7 +550,7 @@ static void stop(rank *r)
         exchange_clocks(r, false);
     }
     notice_return(r);
-    tally_close(&r->tally, &r->recorder);
+    grant_close(&r->grant, &r->recorder);
     jn_settle(&r->recorder, true);
 }
 
@@ -574,6 +612,29 @@ void job_pause(void)
     }
 }
 
+void job_kill(uint32_t killed)
+{
+    for (uint32_t id = 0; id < the.ranks; id++) {
+        rank *r = &ranks[id];
+
+        if ((killed >> id & 1) != 0) {
+            r->is_dead = true;
+            r->call.needs.count = 0;
+            r->phase = r->phase == IDLE ? IDLE : RETURNED;
+        }
+    }
+}
+
+bool job_has_open(uint32_t inode)
+{
+    for (const rank *r = ranks; the.has_races && r < ranks + the.ranks; r++) {
+        if (r->phase == RECORDED && !r->is_dead && r->call.kind <= RESIZE && r->call.nodes[0] == inode) {
+            return true;
+        }
+    }
+    return false;
+}
+
 void job_end(uint32_t killed)
 {
     for (uint32_t id = 0; id < the.ranks; id++) {
@@ -581,7 +642,7 @@ void job_end(uint32_t killed)
             stop(&ranks[id]);
             source_end(ranks[id].segment);
         }
-        tally_close(&ranks[id].tally, &ranks[id].recorder);
+        grant_close(&ranks[id].grant, &ranks[id].recorder);
         jn_recorder_reset(&ranks[id].recorder);
     }
 }

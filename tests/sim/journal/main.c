@@ -12,6 +12,7 @@
  *              only if its time fits; it has the file saved first
  *   kept       a user's byte that goes after a loss, or by force, is saved first
  *   abandoned  a snapshot counts as lost exactly if an undo has gone back behind it
+ *   invariant  no plan violates one of core/invariants.c, whatever the user has done
  *   record     every call can be recorded
  *   format     every entry is one that the reader accepts
  *   flags      and has a row in the table of docs/internals/journal.md
@@ -204,6 +205,16 @@ void plan_load(jn_plan *plan, uint64_t attempt)
     }
 }
 
+static bool check(jn_plan *plan)
+{
+    const bool is_possible = jn_plan_check(plan);
+
+    if (plan->fault.invariant != 0) {
+        fail("invariant", "%u, %s: %s", plan->fault.invariant, plan->fault.why, plan->fault.path);
+    }
+    return is_possible;
+}
+
 static bool is_ambiguous(const jn_plan *plan)
 {
     for (uint32_t i = 1; i <= plan->node_count; i++) {
@@ -220,7 +231,7 @@ static bool stays(const jn_plan *plan, uint32_t inode)
     for (uint32_t i = 1; i <= plan->node_count; i++) {
         const jn_node *found = &plan->nodes[i];
 
-        if (found->stays && (inode == 0 ? S_ISREG(found->state.mode) : found->state.inode % MOUNT_STEP == inode)) {
+        if (jn_stays(found) && (inode == 0 ? S_ISREG(found->state.mode) : found->state.inode % MOUNT_STEP == inode)) {
             return true;
         }
     }
@@ -240,7 +251,7 @@ static bool undo(uint32_t index)
     clock = 0;
     plan_load(&plan, goal->attempt);
     job_begin(generation, goal->attempt);
-    bool is_done = jn_plan_check(&plan);
+    bool is_done = check(&plan);
     if (is_done) {
         the.totals->unclaimed += plan.assumed.count;
         const jn_source about = {
@@ -327,10 +338,10 @@ static bool damage_link(const snapshot *goal)
     jn_plan plan;
 
     plan_load(&plan, goal->attempt);
-    for (uint32_t i = jn_plan_check(&plan) ? plan.node_count : 0; i > 0 && !is_damaged; i--) {
+    for (uint32_t i = check(&plan) ? plan.node_count : 0; i > 0 && !is_damaged; i--) {
         const jn_node *kept = &plan.nodes[i];
 
-        is_damaged = kept->is_kept && kept->survives && kept->slot == 0 && !kept->is_modified &&
+        is_damaged = kept->is_kept && jn_survives(kept) && kept->slot == 0 && kept->edit == JN_EDIT_NONE &&
                      kept->state.mode != 0 && kept->state.size < FILE_BYTES;
         if (is_damaged) {
             tell("the user changes %s", kept->path);
@@ -357,7 +368,7 @@ static void try_foreign(const snapshot *goal, bool is_quiet)
     if (is_changed) {
         changed = the.fs;
         plan_load(&plan, goal->attempt);
-        const bool is_missed = (jn_plan_check(&plan) && !stays(&plan, inode)) || plan.fault.error != 0;
+        const bool is_missed = (check(&plan) && !stays(&plan, inode)) || plan.fault.error != 0;
 
         /* NOLINTNEXTLINE(bugprone-suspicious-memory-comparison): a copy has the same padding */
         if (is_missed || memcmp(&changed, &the.fs, sizeof changed) != 0) {
@@ -393,7 +404,7 @@ static void try_stranger(const snapshot *goal, bool is_late)
     fs_write(inode, 0, "a file that the user needs, and that is longer", FILE_BYTES - 1);
     the.fs.nodes[inode].now.mtime = is_old ? 1 : the.now;
     plan_load(&plan, goal->attempt);
-    for (uint32_t at = jn_plan_check(&plan) ? plan.slot_count : 0; at > 0; at--) {
+    for (uint32_t at = check(&plan) ? plan.slot_count : 0; at > 0; at--) {
         const jn_slot *slot = &plan.slots[at];
         const jn_node *found = &plan.nodes[slot->occupant];
 
@@ -423,11 +434,11 @@ static bool takes_in_doubt(const jn_plan *plan, const jn_node *file, uint64_t of
     for (size_t i = 0; i < file->piece_count; i++) {
         is_overwritten |= file->pieces[i].range.from <= offset && offset < file->pieces[i].range.to;
     }
-    if (!file->survives) {
-        return file->is_assumed && !file->is_foreign && plan->slots[file->slot].is_changed;
+    if (!jn_survives(file)) {
+        return jn_is_assumed(file) && !jn_is_foreign(file) && plan->slots[file->slot].is_changed;
     }
-    return file->has_size && (file->is_assumed || file->is_foreign ? is_overwritten || offset >= file->size
-                                                                   : is_overwritten && !is_announced);
+    return file->has_size && (jn_is_assumed(file) || jn_is_foreign(file) ? is_overwritten || offset >= file->size
+                                                                         : is_overwritten && !is_announced);
 }
 
 /* The user overwrites or appends one byte of a file. */
@@ -449,10 +460,11 @@ static void try_keeping(const snapshot *goal)
     fs_write(inode, offset, "!", 1);
     plan_load(&plan, goal->attempt);
     plan.force = one_in(2);
-    for (uint32_t i = jn_plan_check(&plan) ? plan.node_count : 0; i > 0; i--) {
+    for (uint32_t i = check(&plan) ? plan.node_count : 0; i > 0; i--) {
         const jn_node *file = &plan.nodes[i];
-        const bool is_kept = file->is_unclaimed &&
-                             (!file->survives || jn_ranges_overlap(&file->unclaimed, (jn_range){offset, offset + 1}));
+        const bool is_kept =
+            file->is_unclaimed &&
+            (!jn_survives(file) || jn_ranges_overlap(&file->unclaimed, (jn_range){offset, offset + 1}));
 
         if (S_ISREG(file->state.mode) && file->state.inode % MOUNT_STEP == inode && !is_kept &&
             takes_in_doubt(&plan, file, offset)) {
@@ -536,6 +548,10 @@ static void launch(void)
     }
     tell("ranks %x are killed", killed);
     the.steps_left = -1;
+    if (the.has_races && !is_quiet) { /* the others go on for a while */
+        job_kill(killed);
+        (void)run_steps(20);
+    }
     job_end(killed);
     if (the.loses_hosts && !one_in(4)) {
         lose_hosts(1 + (uint32_t)below((1U << the.hosts) - 1));
@@ -592,8 +608,9 @@ static void run(uint64_t seed, FILE *trace, void *one, seeds_outcome *outcome)
     the.loses_hosts = one_in(2);
     the.is_skewed = the.hosts > 1 && !one_in(3);
     const bool saves_ahead = !the.is_skewed || !the.loses_hosts;
+    the.has_races = seed % 2 == 1;
     the.has_series = one_in(2);
-    the.has_tallies = seed % 3 == 0;
+    the.has_grants = seed % 3 == 0;
     the.limits =
         (jn_limits){saves_ahead ? 8 : 1,    saves_ahead ? 32 : 0, one_in(2) ? 4 : FILE_BYTES, one_in(2) ? 2 : 100, 0,
                     seed % 2 == 0 ? 0 : 100};
@@ -601,9 +618,9 @@ static void run(uint64_t seed, FILE *trace, void *one, seeds_outcome *outcome)
     for (uint32_t host = 0; the.is_skewed && host < the.hosts; host++) {
         the.skew[host] = (int64_t)below(20 * SECOND) - (10 * SECOND);
     }
-    (void)snprintf(outcome->world, sizeof outcome->world, "%u ranks, %u hosts%s%s%s%s%s", the.ranks, the.hosts,
+    (void)snprintf(outcome->world, sizeof outcome->world, "%u ranks, %u hosts%s%s%s%s%s%s", the.ranks, the.hosts,
                    the.can_keep ? ", links" : "", the.reuses_inodes ? ", reuse" : "", the.loses_hosts ? ", losses" : "",
-                   the.is_skewed ? ", skew" : "", the.is_by_path ? ", by path" : "");
+                   the.is_skewed ? ", skew" : "", the.is_by_path ? ", by path" : "", the.has_races ? ", races" : "");
     generation = last_attempt = 0;
     is_over = has_lost_bytes = false;
     create_files();
@@ -631,13 +648,13 @@ static void print(const void *sum)
 {
     const totals *t = sum;
 
-    printf("%" PRIu64 " calls, %" PRIu64 " snapshots, %" PRIu64 " undos (%" PRIu64 " to older snapshots, %" PRIu64
-           " more interrupted), %" PRIu64 " lost hosts, %" PRIu64 " files with dropped writes, %" PRIu64
-           " nodes created anew, %" PRIu64 " foreign changes refused, %" PRIu64
+    printf("%" PRIu64 " calls, %" PRIu64 " waits for a turn, %" PRIu64 " snapshots, %" PRIu64 " undos (%" PRIu64
+           " to older snapshots, %" PRIu64 " more interrupted), %" PRIu64 " lost hosts, %" PRIu64
+           " files with dropped writes, %" PRIu64 " nodes created anew, %" PRIu64 " foreign changes refused, %" PRIu64
            " refusals for skew or hard links, %" PRIu64 " files kept, %" PRIu64
            " files left for lack of proof, %" PRIu64 " undos that left something for a second job\n",
-           t->calls, t->snapshots, t->undos, t->older, t->interrupted, t->lost, t->dropped, t->recreated, t->refused,
-           t->ambiguous, t->unclaimed, t->left, t->shared);
+           t->calls, t->races, t->snapshots, t->undos, t->older, t->interrupted, t->lost, t->dropped, t->recreated,
+           t->refused, t->ambiguous, t->unclaimed, t->left, t->shared);
 }
 
 int main(int argc, char **argv)

@@ -3,12 +3,16 @@
  * which it repeats from its snapshot after each kill or lost host, and then runs to its end.
  *
  *   neighbour  no line or file of the second job is ever lost, and its directory stays
+ *   common     nor is a file of the first job that the second has read, or written with the same bytes
+ *   hidden     the first job does not find that file before it makes it, unless the second has made it
+ *   conflict   other bytes in that file are never taken away in silence
  *   refused    the undo refuses nothing
  *   mkdir      the first job's mkdir succeeds if it did so the first time
  *   missing    in the end each line and file of the first job is there
  *   doubled    once, unless the undo has warned
  *   doubt      it warns only if appends have no durable entries, are lost, or look like the other's */
 #include "foundation/base/array.h"
+#include "transparent/journal/core/same.h"
 #include "world.h"
 
 #include <errno.h>
@@ -19,6 +23,10 @@
 #define LAUNCHES   3
 #define LINE_BYTES 2
 #define TWIN       '='
+#define COMMON     "/w/c"
+#define ORIGINAL   "/w/o" /* of which that is a copy */
+#define TEXT       "text"
+#define TEXT_BYTES 4
 
 static const char *const shared[] = {"/w/s", "/w/d/s"};
 
@@ -35,7 +43,7 @@ typedef struct task {
     source *segment;
     jn_recorder recorder;
     jn_ahead ahead;
-    tally tally;
+    grant grant;
 } task;
 
 static task tasks[2];
@@ -48,6 +56,17 @@ static struct {
     bool has_directory, had_directory; /* the first job has made it: by now, and by the snapshot */
     uint64_t generation, attempt, saved_attempt;
 } second;
+
+/* The file that both jobs need. Rank 0 of the first job writes it once. */
+static struct {
+    bool is_copied, is_renamed; /* how the first job makes it */
+    bool is_made, was_made;     /* by now, and by the snapshot */
+    bool is_torn;               /* the first job is making it */
+    bool is_needed;             /* the second job has used it */
+    bool is_announced;          /* and an undo can see that */
+    bool is_seconds;            /* the second job has written it while the first had not */
+    bool has_had[NODES_MAX];    /* this inode */
+} common;
 
 static bool is_broken(void)
 {
@@ -81,9 +100,16 @@ static bool has_file(const step *file)
 
 static void add_line(step line)
 {
-    (void)fs_make(parent_of(line.file), "s", S_IFREG | 0644, NULL);
+    const bool is_new = fs_make(parent_of(line.file), "s", S_IFREG | 0644, NULL) == 0;
     const uint32_t inode = fs_find(shared[line.file]);
 
+    /* The journal would take the two for one file, which shared-files.md lists as a limit. */
+    if (common.has_had[inode]) {
+        if (is_new) {
+            (void)fs_remove(parent_of(line.file), "s");
+        }
+        return;
+    }
     if (the.fs.nodes[inode].now.size + LINE_BYTES <= FILE_BYTES / 2) {
         fs_write(inode, the.fs.nodes[inode].now.size, (char[]){line.letter, '\n'}, LINE_BYTES);
         fs_sync(inode);
@@ -117,6 +143,55 @@ static void act_now_and_then(void)
     if (one_in(25)) {
         act();
     }
+}
+
+static bool has_common(void)
+{
+    const contents *now = &the.fs.nodes[fs_find(COMMON)].now;
+
+    return fs_find(COMMON) != 0 && now->size == TEXT_BYTES && memcmp(now->bytes, TEXT, TEXT_BYTES) == 0;
+}
+
+static void put_text(const char *path, const char *text)
+{
+    the.now += SECOND;
+    (void)fs_make(WORK, jn_base(path), S_IFREG | 0644, NULL);
+    fs_write(fs_find(path), 0, text, TEXT_BYTES);
+    fs_sync(fs_find(path));
+}
+
+static void write_common(const char *text)
+{
+    common.has_had[fs_find(COMMON)] = true;
+    if (common.is_renamed) {
+        put_text("/w/m", text);
+        (void)fs_rename(WORK, "m", WORK, jn_base(COMMON), false);
+    } else {
+        put_text(COMMON, text);
+    }
+}
+
+/* A reader leaves no trace. Nor does a writer if times are not exact, or a lost host explains them. */
+static void use_common(void)
+{
+    const bool reads = has_common() && one_in(2);
+
+    if (common.is_torn) {
+        return;
+    }
+    tell("the second job %s the common file", reads ? "reads" : "writes");
+    if (!reads) {
+        write_common(TEXT);
+        common.is_seconds |= !common.is_made;
+    }
+    common.is_needed = true;
+    common.is_announced |= reads || the.hosts > 1 || the.loses_hosts;
+}
+
+static jn_interest interest_in(void *context, const char *path)
+{
+    (void)context;
+    return common.is_announced && strcmp(path, COMMON) == 0 ? JN_INTEREST_SHOWN : JN_INTEREST_UNKNOWN;
 }
 
 static bool is_shared(void *context, const char *path)
@@ -194,22 +269,22 @@ static bool write_to(task *t, const char *path, uint32_t flags, const char *data
     jn_target target = {.path = path, .access = path};
     uint32_t file = 0;
 
-    if (t->tally.inode != inode || one_in(4)) {
-        tally_close(&t->tally, &t->recorder);
+    if (t->grant.inode != inode || one_in(4)) {
+        grant_close(&t->grant, &t->recorder);
         (void)model_files.look(NULL, path, true, &target.state);
         if (!commit(t, jn_note_change(&t->recorder, &target, change, &file))) {
             return false;
         }
-        tally_open(&t->tally, &t->recorder, file, inode);
+        grant_open(&t->grant, &t->recorder, file, inode);
     }
-    tally_announce(&t->tally, bytes);
+    grant_announce(&t->grant, bytes);
     act_now_and_then();
     fs_write(inode, flags == JN_APPEND ? the.fs.nodes[inode].now.size : 0, data, bytes);
     if (!may_step()) {
         return false;
     }
-    if (t->tally.is_open) {
-        tally_count(&t->tally, data);
+    if (t->grant.is_open) {
+        grant_count(&t->grant, data);
     } else {
         jn_finish(&t->recorder, file, one_in(4) ? JN_UNKNOWN : JN_SUCCEEDED);
     }
@@ -223,7 +298,7 @@ static bool append(task *t, const step *line)
     char buffer[FILE_BYTES];
 
     if (fs_find(path) == 0) {
-        tally_close(&t->tally, &t->recorder);
+        grant_close(&t->grant, &t->recorder);
     }
     if (!create(t, path, parent_of(line->file), S_IFREG | 0644, true)) {
         return false;
@@ -243,7 +318,7 @@ static bool make_directory(task *t)
 {
     jn_ahead_node *left = jn_ahead_find(&t->ahead, "/w/d", JN_ANY_RANK);
 
-    tally_close(&t->tally, &t->recorder);
+    grant_close(&t->grant, &t->recorder);
     if (left != NULL) {
         left->flags = 0;
     } else if (fs_find("/w/d") != 0 && !second.is_maker) {
@@ -255,10 +330,86 @@ static bool make_directory(task *t)
 /* The next new file or directory of either job gets its inode. */
 static void use_temporary_file(task *t)
 {
-    tally_close(&t->tally, &t->recorder);
+    grant_close(&t->grant, &t->recorder);
     if (create(t, "/w/t", WORK, S_IFREG | 0644, false) && commit(t, jn_note_remove(&t->recorder, SPOT("/w/t")))) {
         (void)fs_remove(WORK, "t");
     }
+}
+
+/* Empties a file, or copies the original into it. */
+static bool change_whole(task *t, const char *path, jn_entry change)
+{
+    jn_target target = {.path = path, .access = path};
+    uint32_t file = 0;
+
+    (void)model_files.look(NULL, path, true, &target.state);
+    if (!commit(t, jn_note_change(&t->recorder, &target, change, &file))) {
+        return false;
+    }
+    if (change.flags == JN_RESIZE) {
+        fs_resize(fs_find(path), 0);
+    } else {
+        fs_write(fs_find(path), 0, TEXT, TEXT_BYTES);
+    }
+    jn_finish(&t->recorder, file, JN_UNKNOWN);
+    return may_step();
+}
+
+static bool fill_with_text(task *t, const char *path)
+{
+    jn_entry copy = {.flags = JN_WRITE, .length = JN_END};
+    char buffer[FILE_BYTES];
+    const bool is_empty = fs_find(path) == 0 ? create(t, path, WORK, S_IFREG | 0644, false)
+                                             : change_whole(t, path, (jn_entry){.flags = JN_RESIZE, .length = JN_END});
+
+    if (!is_empty) {
+        return false;
+    }
+    if (!common.is_copied) {
+        return write_to(t, path, 0, TEXT, TEXT_BYTES);
+    }
+    jn_describe_source(&copy, &model_files, ORIGINAL, (jn_range){0, TEXT_BYTES}, buffer, sizeof buffer);
+    return change_whole(t, path, copy);
+}
+
+/* Follows lookups.c of the journal. */
+static void make_common(task *t)
+{
+    jn_ahead_node *left = jn_ahead_find_hidden(&t->ahead, COMMON);
+    const bool is_hidden = left != NULL && jn_ahead_describes(left, &SPOT(COMMON)->state);
+
+    tell("the first job makes the common file");
+    if (fs_find(COMMON) != 0 && !is_hidden && !common.is_seconds && the.steps_left != 0) {
+        fail("hidden", "the first job finds a file from before its rollback");
+    }
+    common.is_torn = true;
+    common.has_had[fs_find(COMMON)] = true;
+    grant_close(&t->grant, &t->recorder);
+    if (is_hidden && !common.is_renamed) {
+        if (!commit(t, jn_note_remove(&t->recorder, SPOT(COMMON)))) {
+            return;
+        }
+        (void)fs_remove(WORK, jn_base(COMMON));
+    }
+    if (!fill_with_text(t, common.is_renamed ? "/w/n" : COMMON)) {
+        return;
+    }
+    grant_close(&t->grant, &t->recorder);
+    if (common.is_renamed) {
+        if (!commit(t, jn_note_rename(&t->recorder, SPOT("/w/n"), SPOT(COMMON), false))) {
+            return;
+        }
+        (void)fs_rename(WORK, "n", WORK, jn_base(COMMON), false);
+    }
+    if (left != NULL) {
+        left->flags = 0;
+    }
+    /* The second job comes when the host has written the file and its entries back. */
+    jn_settle(&t->recorder, true);
+    fs_sync(fs_find(COMMON));
+    source_sync(t->segment);
+    common.is_made = true;
+    common.is_torn = the.steps_left == 0;
 }
 
 static void run_step(task *t)
@@ -268,8 +419,12 @@ static void run_step(task *t)
 
     the.now += 1000;
     if (t->next == CALLS || one_in(5)) {
-        tally_close(&t->tally, &t->recorder);
+        grant_close(&t->grant, &t->recorder);
         jn_settle(&t->recorder, false);
+    } else if (!common.is_made && one_in(4)) {
+        make_common(&tasks[0]);
+    } else if (one_in(12)) {
+        use_common();
     } else if (the.ranks == 1 && one_in(8)) {
         use_temporary_file(t);
     } else if (!second.has_directory && (next->kind == CREATE || next->file == 1)) {
@@ -278,7 +433,7 @@ static void run_step(task *t)
         tell("the first job appends %c to %u", next->letter, next->file);
         t->next += append(t, next);
     } else {
-        tally_close(&t->tally, &t->recorder);
+        grant_close(&t->grant, &t->recorder);
         t->next += create(t, path, fs_find("/w/d"), S_IFREG | 0644, false) && write_to(t, path, 0, "?", 1);
     }
 }
@@ -300,7 +455,7 @@ static void take_snapshot(void)
     second.attempt++;
     tell("cut %" PRIu64, second.attempt);
     for (task *t = tasks; t < tasks + the.ranks; t++) {
-        tally_close(&t->tally, &t->recorder);
+        grant_close(&t->grant, &t->recorder);
         jn_settle(&t->recorder, true);
         source_end(t->segment);
         begin_segment(t);
@@ -315,6 +470,7 @@ static void take_snapshot(void)
         tell("it is committed");
         second.saved_attempt = second.attempt;
         second.had_directory = second.has_directory;
+        common.was_made = common.is_made;
         tasks[0].saved = tasks[0].next;
         tasks[1].saved = tasks[1].next;
     }
@@ -345,6 +501,37 @@ static bool is_provable(void)
     return the.limits.synced_appends > 0 && the.limits.appends > 1 && !second.has_twins && !second.has_lost;
 }
 
+static void load(jn_plan *plan)
+{
+    plan_load(plan, second.saved_attempt);
+    plan->is_shared = is_shared;
+    plan->interest_in = interest_in;
+    plan->can_hide = true;
+}
+
+/* The second job writes other bytes of the same length, long after the first. */
+static void try_conflict(void)
+{
+    static file_system before;
+    jn_plan plan;
+
+    before = the.fs;
+    the.meanwhile = NULL;
+    the.now += 1000 * SECOND;
+    write_common("else");
+    load(&plan);
+    for (uint32_t i = jn_plan_check(&plan) ? plan.node_count : 0; i > 0; i--) {
+        const jn_node *found = &plan.nodes[i];
+
+        if (found->state.inode == fs_find(COMMON) && !(the.loses_hosts && found->is_unclaimed)) {
+            fail("conflict", "other bytes in the common file are neither refused nor saved");
+        }
+    }
+    jn_plan_free(&plan);
+    the.fs = before;
+    the.meanwhile = act_now_and_then;
+}
+
 static bool try_undo(void)
 {
     static uint64_t clock;
@@ -353,8 +540,7 @@ static bool try_undo(void)
 
     fs_picture(picture, sizeof picture);
     tell("%s", picture);
-    plan_load(&plan, second.saved_attempt);
-    plan.is_shared = is_shared;
+    load(&plan);
     second.generation = plan.generation;
     const jn_source about = {
         .generation = plan.generation, .attempt = second.saved_attempt, .is_undo = true, .is_started = true};
@@ -375,8 +561,7 @@ static bool try_undo(void)
         const jn_entry *entry = &log->records[i].entry;
 
         if (entry->kind == JN_AHEAD) {
-            (void)jn_ahead_add(&tasks[entry->mode].ahead, log->records[i].payload, entry->mode, entry->flags,
-                               jn_range_of(entry));
+            (void)jn_ahead_load(&tasks[entry->mode].ahead, log->records[i].payload, entry->mode, entry);
         }
     }
     jn_plan_free(&plan);
@@ -400,6 +585,11 @@ static void roll_back(void)
     the.steps_left = -1;
     second.attempt = second.saved_attempt;
     second.has_directory = second.had_directory;
+    common.is_made = common.was_made;
+    common.is_torn = false;
+    if (common.is_needed && !has_common()) {
+        fail("common", "the second job has lost the common file");
+    }
     for (task *t = tasks; t < tasks + the.ranks; t++) {
         t->next = t->saved;
         begin_segment(t);
@@ -409,7 +599,7 @@ static void roll_back(void)
 static void end_tasks(void)
 {
     for (task *t = tasks; t < tasks + the.ranks; t++) {
-        tally_close(&t->tally, &t->recorder);
+        grant_close(&t->grant, &t->recorder);
         jn_recorder_reset(&t->recorder);
         jn_ahead_free(&t->ahead);
     }
@@ -435,6 +625,12 @@ static void launch(bool is_last)
     the.now += 2 * SECOND; /* a line of the same length could pass for a write that was under way */
     for (uint64_t acts = below(3); acts > 0; acts--) {
         act();
+    }
+    if (one_in(2)) {
+        use_common();
+    }
+    if (common.is_made && !common.was_made && !common.is_torn && one_in(4)) {
+        try_conflict();
     }
     the.now += one_in(2) ? 1000 * SECOND : 0;
 }
@@ -474,6 +670,10 @@ void neighbour_run(void)
         own->letter = (char)(own->kind == APPEND && second.has_twins ? TWIN : own->letter);
     }
     fs_begin();
+    memset(&common, 0, sizeof common);
+    common.is_copied = one_in(2);
+    common.is_renamed = one_in(2);
+    put_text(ORIGINAL, TEXT);
     the.meanwhile = act_now_and_then;
     for (int i = 0; i <= LAUNCHES && !is_broken(); i++) {
         launch(i == LAUNCHES);

@@ -1,6 +1,7 @@
 /* What docs/internals/journal.md takes from the code: the forms that an entry can have, to which
- * the simulator holds every entry, and one undo. */
+ * the simulator holds every entry, the invariants, and one undo. */
 #include "foundation/base/array.h"
+#include "transparent/journal/print.h"
 #include "world.h"
 
 #include <inttypes.h>
@@ -47,13 +48,8 @@ static const struct form {
     {JN_CHANGE, UNDO, JN_SETTLED, JN_BORN, "they are restored, or were accepted"},
     {JN_ALIAS, UNDO, 0, JN_FREES, "a node was created anew"},
     {JN_ALIAS, UNDO, JN_ADOPTED, JN_COPIED, "`force` has taken another inode; DIGEST: a copy"},
-    {JN_AHEAD, BOTH, 0, JN_CREATES | JN_RESIZE, "what a rollback has left for other jobs"},
+    {JN_AHEAD, BOTH, 0, JN_CREATES | JN_REMOVES | JN_RESIZE, "what a rollback has left for other jobs"},
 };
-
-static const char *const kinds[JN_KINDS] = {
-    [JN_ROOT] = "ROOT",   [JN_SEEN] = "SEEN",   [JN_NAME] = "NAME",        [JN_KEPT] = "KEPT",
-    [JN_MODE] = "MODE",   [JN_FILE] = "FILE",   [JN_BYTES] = "BYTES",      [JN_CHANGE] = "CHANGE",
-    [JN_ALIAS] = "ALIAS", [JN_AHEAD] = "AHEAD", [JN_RESERVED] = "RESERVED"};
 
 bool page_allows(const jn_entry *entry, bool is_undo)
 {
@@ -67,63 +63,15 @@ bool page_allows(const jn_entry *entry, bool is_undo)
 }
 
 static char block[8000]; /* lines that the page must have */
+static FILE *lines;      /* writes to it */
 
 __attribute__((format(printf, 1, 2))) static void put(const char *format, ...)
 {
-    const size_t used = strlen(block);
     va_list arguments;
 
     va_start(arguments, format);
-    (void)vsnprintf(block + used, sizeof block - used, format, arguments);
+    (void)vfprintf(lines, format, arguments);
     va_end(arguments);
-}
-
-static void put_flags(uint32_t flags)
-{
-#define FLAG(name)                                                                                                     \
-    {                                                                                                                  \
-        JN_##name, #name                                                                                               \
-    }
-    static const struct {
-        uint32_t bit;
-        const char *name;
-    } names[] = {FLAG(PRIVATE),
-                 FLAG(REMOTE),
-                 FLAG(CREATES),
-                 FLAG(REMOVES),
-                 FLAG(FREES),
-                 FLAG(GUARD),
-                 FLAG(STILL),
-                 FLAG(LINKED),
-                 FLAG(UNMAPPED),
-                 FLAG(NAMELESS),
-                 FLAG(ZEROS),
-                 FLAG(HOLE),
-                 FLAG(WRITE),
-                 FLAG(APPEND),
-                 FLAG(POSITION),
-                 FLAG(RESIZE),
-                 FLAG(ANY_SIZE),
-                 FLAG(UNTIMED),
-                 FLAG(DIGEST),
-                 FLAG(MAPPED),
-                 FLAG(BORN),
-                 FLAG(SHRINKS),
-                 FLAG(DONE),
-                 FLAG(SETTLED),
-                 FLAG(OVERLAPPED),
-                 FLAG(MIXED),
-                 FLAG(RESIZED_BY_OTHER),
-                 FLAG(TOUCHED_BY_OTHER),
-                 FLAG(ADOPTED),
-                 FLAG(BY_PATH),
-                 FLAG(PROMISES)};
-
-    for (size_t i = 0; i < CAIRN_COUNT_OF(names); i++) {
-        if ((flags & names[i].bit) != 0) {
-            put(" %s", names[i].name);
-        }
-    }
 }
 
 static void put_forms(void)
@@ -132,38 +80,18 @@ static void put_forms(void)
     for (const struct form *form = forms; form < forms + CAIRN_COUNT_OF(forms); form++) {
         const bool is_call = (form->optional & ANY_CALL) == ANY_CALL;
 
-        put("| %s | %s |", kinds[form->kind], form->writers == RANK ? "rank" : form->writers == UNDO ? "undo" : "both");
-        put_flags(form->always);
+        put("| %s | %s |", jn_kind_name(form->kind),
+            form->writers == RANK   ? "rank"
+            : form->writers == UNDO ? "undo"
+                                    : "both");
+        jn_print_flags(lines, form->always);
         put(" |");
-        put_flags(is_call ? form->optional & ~(uint32_t)ANY_CALL : form->optional);
+        jn_print_flags(lines, is_call ? form->optional & ~(uint32_t)ANY_CALL : form->optional);
         put("%s | %s |\n", is_call ? " *" : "", form->subject);
     }
     put("\n`*` is");
-    put_flags(ANY_CALL);
+    jn_print_flags(lines, ANY_CALL);
     put(".\n");
-}
-
-static void put_entry(const record *r)
-{
-    const jn_entry *entry = &r->entry;
-
-    put("%-6s #%" PRIu64, kinds[entry->kind], entry->node.inode);
-    if (entry->parent.inode != 0) {
-        put(" in #%" PRIu64, entry->parent.inode);
-    }
-    if (entry->payload_bytes > 0) {
-        put(" \"%.*s\"", (int)entry->payload_bytes, r->payload);
-    }
-    if (entry->length == JN_END) {
-        put(" at %" PRIu64 "..", entry->offset);
-    } else if (entry->length > 0) {
-        put(" at %" PRIu64 "..%" PRIu64, entry->offset, entry->offset + entry->length);
-    }
-    if (entry->kind == JN_FILE || entry->kind == JN_CHANGE) {
-        put(" size %" PRIu64, entry->size);
-    }
-    put_flags(entry->flags);
-    put("\n");
 }
 
 static void must(bool condition)
@@ -212,7 +140,8 @@ static void put_calls(source *segment)
     jn_recorder_reset(&recorder);
     for (size_t i = 0; i < jn_min(segment->count, CAIRN_COUNT_OF(calls)); i++) {
         put("%-22s", calls[i] != NULL ? calls[i] : "");
-        put_entry(&segment->records[i]);
+        jn_print_entry(lines, &segment->records[i].entry, segment->records[i].payload);
+        put("\n");
     }
 }
 
@@ -230,9 +159,9 @@ static void put_plan(const jn_plan *plan)
         char *path = jn_node_path(plan, i);
 
         put("node #%" PRIu64 "     %s%s%s%s%s%s", n->id.inode, n->state.mode != 0 ? path : "not found",
-            n->is_fixed ? ", fixed" : "", n->is_kept ? ", kept" : "", n->is_freed ? ", freed" : "",
-            n->is_born ? ", born" : "", n->survives ? ", survives" : "");
-        if (n->survives && n->has_size) {
+            n->origin == JN_ORIGIN_FIXED ? ", fixed" : "", n->is_kept ? ", kept" : "", jn_is_freed(n) ? ", freed" : "",
+            n->is_born ? ", born" : "", jn_survives(n) ? ", survives" : "");
+        if (jn_survives(n) && n->has_size) {
             put(" with size %" PRIu64 ", pieces: %zu", n->size, n->piece_count);
         }
         put("\n");
@@ -271,7 +200,8 @@ static bool is_in(const char *page, const char *end)
     if (!is_found) {
         printf("The page lacks these lines:\n%s", block);
     }
-    block[0] = '\0';
+    memset(block, 0, sizeof block);
+    (void)fseek(lines, 0, SEEK_SET);
     return is_found;
 }
 
@@ -331,10 +261,21 @@ bool page_is_true(const char *path)
         return false;
     }
     the = (world){.totals = &counts, .outcome = &outcome, .steps_left = -1, .hosts = 1, .limits = jn_default_limits};
+    lines = fmemopen(block, sizeof block - 1, "w");
+    if (lines == NULL) {
+        return false;
+    }
+    (void)setvbuf(lines, NULL, _IONBF, 0);
     put_forms();
     bool ok = is_in(page, "");
 
+    for (uint32_t number = 1; jn_invariant_text(number) != NULL; number++) {
+        put("%u. %s.\n", number, jn_invariant_text(number));
+    }
+    ok = is_in(page, "\n") && ok;
+
     ok = has_example(page) && ok;
+    (void)fclose(lines);
     if (outcome.broken != NULL) {
         printf("%s: %s\n", outcome.broken, outcome.detail);
     }

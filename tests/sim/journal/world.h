@@ -4,6 +4,7 @@
 
 #include "../chance.h"
 #include "../seeds.h"
+#include "transparent/journal/core/grants.h"
 #include "transparent/journal/core/plan.h"
 
 #define NODES_MAX   96
@@ -61,7 +62,7 @@ typedef struct source {
 
 typedef struct totals {
     uint64_t calls, snapshots, undos, interrupted, older, lost, dropped, refused, recreated, ambiguous, unclaimed;
-    uint64_t left, shared;
+    uint64_t races, left, shared;
 } totals;
 
 typedef struct world {
@@ -74,7 +75,8 @@ typedef struct world {
     int64_t now, skew[RANKS_MAX];
     bool can_keep, has_links, reuses_inodes, loses_hosts, is_skewed;
     bool is_by_path; /* every undo sees other inode numbers */
-    bool has_tallies;
+    bool has_grants;
+    bool has_races;
     bool has_series; /* names are digits, and ranks like to count */
     uint64_t mounts; /* so far */
     jn_limits limits;
@@ -145,22 +147,25 @@ void source_lose(source *s);
 void source_remove(source *s);
 
 /* runs.c */
-typedef struct tally {
-    bool is_open, appends;
+typedef struct grant {
+    bool is_open;
     uint32_t inode; /* 0: the program writes no more */
     uint32_t file;
-    uint64_t from;
-    jn_run run;
-    char data[FILE_BYTES];
-} tally;
+    jn_terms terms;
+    jn_granted granted;
+    uint64_t next;         /* the offset of the next write */
+    char data[FILE_BYTES]; /* of the newest run */
+} grant;
 
 /* For the write that has just been recorded, if the core allows it. */
-void tally_open(tally *t, const jn_recorder *recorder, uint32_t file, uint32_t inode);
-void tally_announce(tally *t, uint64_t length);
+void grant_open(grant *t, const jn_recorder *recorder, uint32_t file, uint32_t inode);
+/* Chooses `next`. Returns whether the terms admit a write of this length there. */
+bool grant_pick(grant *t, uint64_t length, uint64_t size);
+void grant_announce(grant *t, uint64_t length);
 /* The announced write has succeeded. */
-void tally_count(tally *t, const char *data);
+void grant_count(grant *t, const char *data);
 /* Does nothing if it is not open. */
-void tally_close(tally *t, jn_recorder *recorder);
+void grant_close(grant *t, jn_recorder *recorder);
 
 /* job.c: the ranks and their programs. */
 void job_begin(uint64_t generation, uint64_t attempt);
@@ -172,6 +177,10 @@ void job_release(uint32_t rank);
 void job_sync(void);
 /* All calls return, and the ranks notice it. */
 void job_pause(void);
+/* These ranks die where they are, and the kernel ends their turns. */
+void job_kill(uint32_t killed);
+/* Whether a write keeps the inode of a removed file from being reused. */
+bool job_has_open(uint32_t inode);
 /* The ranks in `killed` write nothing more. */
 void job_end(uint32_t killed);
 /* The ranks that may have changed the contents of a node since the last job_forget. */

@@ -318,7 +318,7 @@ static void case_journal(void)
     const pid_t child = fork();
 
     if (child == 0) {
-        CHECK(close(jn_filter_with_listener(false, false, false)) == 0);
+        CHECK(close(jn_filter_with_listener(false, false, JN_READS_PASS)) == 0);
         start();
         (void)call(TEST_ACQUIRE, 0, NULL);
         (void)call(TEST_USE, 0, NULL);

@@ -5,8 +5,8 @@
 #include "command/cli/run/default_dir.h"
 #include "command/cli/run/detect.h"
 #include "command/cli/run/task.h"
+#include "command/cli/runs/contested.h"
 #include "command/cli/runs/directory.h"
-#include "command/cli/runs/overwritten.h"
 #include "command/supervisor/identity.h"
 #include "command/supervisor/restart/point.h"
 #include "foundation/base/text.h"
@@ -85,9 +85,11 @@ static occupant examine(runs_choice *c, const char *dir, bool is_thorough)
         o.difference.likeness = RUNS_OTHER;
     }
     /* A requeued job has nobody to ask, and computes the stage again as it would without Cairn. */
-    if (o.has_work && o.difference.likeness <= RUNS_ALIKE && !c->settings->run.start_over && !c->settings->run.force &&
-        runs_find_overwritten(dir, record->run, o.overwritten)) {
-        o.difference.likeness = cairn_scheduler_was_requeued() ? RUNS_OTHER : RUNS_DOUBTFUL;
+    const bool may_resume = o.has_work && o.difference.likeness <= RUNS_ALIKE && !c->settings->run.start_over;
+    const bool is_unattended = cairn_scheduler_was_requeued() && !c->settings->run.force;
+
+    if (may_resume && is_unattended && runs_find_overwritten(dir, record->run, o.overwritten)) {
+        o.difference.likeness = RUNS_OTHER;
     }
     cairn_run_record_free(record);
     return o;
@@ -163,13 +165,6 @@ static int refuse(const occupant *o)
 {
     char command[CAIRN_SHELL_COMMAND_BYTES];
 
-    if (o->overwritten[0] != '\0') {
-        cairn_notify(CAIRN_ERROR,
-                     "%s was overwritten while the run in %s was stopped. To begin anew, add --start-over; to continue "
-                     "with the file as it is, add --force",
-                     o->overwritten, o->dir);
-        return CAIRN_EXIT_USAGE;
-    }
     cairn_notify(CAIRN_ERROR,
                  "the unfinished run in %s differs from this command in %s. For a new run, give another --dir; to "
                  "continue that one: %s",
@@ -238,7 +233,7 @@ static int try_dir(runs_choice *c, const char *dir)
         return c->settings->run.start_over ? RUN_CONTINUE : refuse(&o);
     }
     if (!o.is_running) {
-        runs_watch_files(dir);
+        runs_contest_files(dir);
     }
     unlock(c);
     return TRY_NEXT;
@@ -252,7 +247,7 @@ static void name_stopped(runs_choice *c, const char *dir)
     if (!o.has_work || o.is_running || o.difference.likeness != RUNS_OTHER) {
         return;
     }
-    runs_watch_files(dir);
+    runs_contest_files(dir);
     if (o.overwritten[0] != '\0') {
         cairn_notify(
             CAIRN_WARNING,
@@ -300,17 +295,6 @@ static int choose_default(runs_choice *c)
     return status;
 }
 
-static void warn_if_overwritten(const char *dir)
-{
-    char name[CAIRN_PATH_BYTES];
-    cairn_run_record *record = NULL;
-
-    if (cairn_run_record_read(dir, &record, NULL) == CAIRN_OK && runs_find_overwritten(dir, record->run, name)) {
-        cairn_notify(CAIRN_WARNING, "%s was overwritten while the run was stopped, so the results may be wrong", name);
-    }
-    cairn_run_record_free(record);
-}
-
 /* Without a snapshot, `cairn resume` starts the program anew, and DIR has no values for its variables. */
 static int check_resume(const runs_choice *c)
 {
@@ -340,9 +324,6 @@ static int check_given(runs_choice *c)
     cairn_run_record *record = NULL;
     occupant o = {.has_same_arguments = true};
 
-    if (!options->start_over) {
-        warn_if_overwritten(c->dir);
-    }
     if (options->is_resume && is_in_front && !options->start_over && !options->force) {
         return check_resume(c);
     }
@@ -493,7 +474,7 @@ void runs_choice_end(runs_choice *choice, int exit_status)
     if (choice->run[0] == '\0' ? choice->has_made_dir : is_spent(choice, exit_status)) {
         runs_directory_remove_unneeded(choice->dir, choice->run);
     } else if (choice->run[0] != '\0' && is_beside_usual(choice)) { /* later commands may not look at this DIR */
-        runs_watch_files(choice->dir);
+        runs_contest_files(choice->dir);
     }
     cairn_strings_free(&choice->command.variables.list);
 }

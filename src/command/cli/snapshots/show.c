@@ -11,6 +11,8 @@
 
 static const cairn_usage_row option_rows[] = {
     USAGE_BOOL("json", 'j', cli_snapshot, json, "print a JSON object"),
+    USAGE_BOOL("journal", 0, cli_snapshot, journal,
+               "show the entries by which the run's files roll back instead; with --json, one object a line"),
     USAGE_HELP('h'),
     USAGE_END,
 };
@@ -19,7 +21,7 @@ static const cairn_usage_status statuses[] = {
     {CAIRN_EXIT_OK, "shown"},
     {CAIRN_EXIT_DAMAGED, "a file is damaged, and the rest was shown"},
     {CAIRN_EXIT_NO_SNAPSHOT, "the commit record is damaged, or has a newer format"},
-    {CAIRN_EXIT_FAILURE, "no such snapshot, or it is not committed"},
+    {CAIRN_EXIT_FAILURE, "no such snapshot or journal, or the snapshot is not committed"},
     {CAIRN_EXIT_USAGE, "usage error"},
     {CAIRN_EXIT_CANNOT_WRITE, "permission denied"},
     {CAIRN_EXIT_IO, "I/O error"},
@@ -200,6 +202,12 @@ int cairn_cli_show(int argc, char **argv)
 
     if (code >= 0) {
         return code;
+    }
+    if (which.journal && which.number != 0) {
+        return cairn_cli_usage_error("show", "--journal takes a DIR, and no snapshot");
+    }
+    if (which.journal) {
+        return cairn_show_journal(which.dir, which.json);
     }
     if (which.number == 0 && cairn_show_is_deadlock(which.dir)) {
         return cairn_show_deadlock(which.dir, which.json);

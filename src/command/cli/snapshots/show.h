@@ -17,4 +17,8 @@ bool cairn_show_is_deadlock(const char *folder);
 /* Returns the exit code. */
 int cairn_show_deadlock(const char *folder, bool json);
 
+/* --- show_journal.c --- */
+/* Returns the exit code. */
+int cairn_show_journal(const char *dir, bool json);
+
 #endif

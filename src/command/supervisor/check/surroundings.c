@@ -69,6 +69,12 @@ static bool find_workdir(cairn_check *check, const cairn_invocation *invocation,
 
 static void check_input_files(cairn_check *check, const char *place)
 {
+    static const char *const outcomes[] = {
+        [CAIRN_RESUME_WARNS_ALONE] = "that does not prevent a resume",
+        [CAIRN_RESUME_WARNS] = "that does not prevent a resume",
+        [CAIRN_RESUME_ASKS_ALONE] = "that does not prevent `cairn resume`, or the resume of a task of an array",
+        [CAIRN_RESUME_ASKS] = "`cairn resume` continues, but a repeated command does not",
+    };
     cairn_input_changes changes;
     cairn_error error;
 
@@ -76,10 +82,10 @@ static void check_input_files(cairn_check *check, const char *place)
         cairn_check_warn(check, "%s, so it is unknown whether the run's input files have changed", error.text);
     }
     for (size_t i = 0; i < changes.count; i++) {
-        cairn_check_warn(check, "the input file %s %s; %s", changes.items[i].name, changes.items[i].what,
-                         changes.items[i].has_grown    ? "that does not prevent a resume"
-                         : changes.items[i].may_be_own ? "the job itself may have done that"
-                                                       : "`cairn resume` continues, but `cairn run` does not");
+        const cairn_input_change *const change = &changes.items[i];
+
+        cairn_check_warn(check, "%s %s %s; %s", change->noun, change->name, change->what,
+                         outcomes[change->consequence]);
     }
     cairn_input_changes_free(&changes);
 }

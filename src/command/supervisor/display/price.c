@@ -142,7 +142,17 @@ static bool is_resumed(const cairn_run_events *events, const cairn_run_event *st
     return false;
 }
 
-const char *cairn_price_text(char text[CAIRN_PRICE_TEXT_BYTES], const cairn_run *run, double seconds)
+cairn_journal_cost cairn_price_of_journal(const cairn_run *run)
+{
+    const cairn_run_event *const start = cairn_run_events_last(&run->console->record.events, RUN_EVENT_START);
+    char journal[CAIRN_PATH_BYTES];
+
+    (void)cairn_rundir_of_run(journal, run->options->dir, run->record->run, RUNDIR_JOURNAL, NULL);
+    return cairn_journal_cost_read(journal, start != NULL ? start->time : 0);
+}
+
+const char *cairn_price_text(char text[CAIRN_PRICE_TEXT_BYTES], const cairn_run *run, double seconds,
+                             cairn_journal_cost journal)
 {
     const cairn_run_events *const events = &run->console->record.events;
     const cairn_run_event *const start = cairn_run_events_last(events, RUN_EVENT_START);
@@ -157,11 +167,17 @@ const char *cairn_price_text(char text[CAIRN_PRICE_TEXT_BYTES], const cairn_run 
     if (run->options->kind.is_script) {
         add_steps(&sum, run, since, seconds);
     }
-    if (sum.snapshots == 0) {
+    sum.written += journal.bytes;
+    if (sum.snapshots == 0 && journal.seconds <= 0) {
         (void)cairn_text_append(items, sizeof items, ", never paused the job");
     } else if (sum.paused > 0) { /* the first release reports no pauses, and no released one its bytes */
         (void)cairn_text_append(items, sizeof items, ", paused the job for %s (%.1f%%)",
                                 cairn_format_duration(paused, sum.paused), 100 * fmin(sum.paused / seconds, 1));
+    }
+    if (journal.seconds > 0) {
+        (void)cairn_text_append(items, sizeof items, ", spent %s (%.1f%%) on tracking files",
+                                cairn_format_duration(paused, journal.seconds),
+                                100 * fmin(journal.seconds / seconds, 1));
     }
     if (sum.written > 0) {
         (void)cairn_text_append(items, sizeof items, ", wrote %s", cairn_format_bytes(size, sum.written));

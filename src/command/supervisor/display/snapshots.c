@@ -13,14 +13,15 @@ static cairn_run_transfer measure_transfer(cairn_snapshot_display *display, cons
 {
     static const cairn_run_transfer_kind kinds[] = {[BEAT_SAVING] = RUN_TRANSFER_SAVING,
                                                     [BEAT_CHECKING] = RUN_TRANSFER_CHECKING,
-                                                    [BEAT_RESTORING] = RUN_TRANSFER_RESTORING};
+                                                    [BEAT_RESTORING] = RUN_TRANSFER_RESTORING,
+                                                    [BEAT_ROLLBACK] = RUN_TRANSFER_ROLLBACK};
     const double done = (double)transfer->done;
 
     if (transfer->age_ms != display->age_ms) {
         display->age_ms = transfer->age_ms;
         display->changed_at = now;
     }
-    if (transfer->kind > BEAT_RESTORING || transfer->total == 0 || transfer->age_ms < SHOWN_AFTER_MS ||
+    if (transfer->kind > BEAT_ROLLBACK || transfer->total == 0 || transfer->age_ms < SHOWN_AFTER_MS ||
         now - display->changed_at > STALE_SECONDS) {
         return (cairn_run_transfer){0};
     }

@@ -1,7 +1,5 @@
 #include "command/supervisor/input_files/named.h"
 
-#include "command/supervisor/input_files/outputs.h"
-#include "command/supervisor/output/file.h"
 #include "command/supervisor/output/pattern.h"
 #include "foundation/base/array.h"
 #include "foundation/base/text.h"
@@ -10,15 +8,13 @@
 #include "foundation/os/file.h"
 #include "foundation/os/proc.h"
 #include "foundation/rundir/input_files/changes.h"
+#include "foundation/rundir/input_files/places.h"
 #include "foundation/rundir/paths.h"
 #include "foundation/rundir/steps/step.h"
 
 #include <fcntl.h>
 #include <sys/stat.h>
 #include <unistd.h>
-
-#define EDITED_FILE_BYTES ((uint64_t)1 << 20)
-#define EDITED_FILES_MAX  1000 /* a batch job is requeued only after they have been read */
 
 /* ---------------------------------------------------------------- the command */
 
@@ -49,10 +45,17 @@ static bool is_program(const char *path)
     return is_one;
 }
 
+static bool is_of_system(const cairn_input_notes *notes, const char *program)
+{
+    char real[CAIRN_PATH_BYTES];
+
+    return realpath(program, real) != NULL && cairn_place_is_system(notes->workdir, real);
+}
+
 /* Without --transparent a rebuilt program really runs, also behind a wrapper, so it is no input. */
 static void add_argument(cairn_input_notes *notes, bool is_transparent, const char *word)
 {
-    if (is_transparent || !is_program(word)) {
+    if (!is_program(word) || (is_transparent && !is_of_system(notes, word))) {
         add_file(notes, is_transparent ? CAIRN_NOTED_READ : CAIRN_NOTED_ARGUMENT, word);
     }
 }
@@ -63,7 +66,7 @@ static void add_command(cairn_input_notes *notes, const cairn_run_options *optio
     char path[CAIRN_PATH_BYTES];
 
     if (options->kind.saves_processes && options->container == NULL && cairn_find_in_path(program->path, path)) {
-        add_file(notes, CAIRN_NOTED_READ, path);
+        add_argument(notes, true, path);
     }
     for (const char *const *word = options->job + 1; *word != NULL && !program->is_bundled; word++) {
         const char *const value = strchr(*word, '=');
@@ -89,8 +92,10 @@ static void add_output(cairn_input_notes *notes, const char *path)
     if (realpath(path, real) != NULL ||
         (realpath(cairn_path_parent(parent, path), real) != NULL &&
          cairn_path_format(real, NULL, "%s/%s", real, cairn_path_base(path)) == CAIRN_OK)) {
-        cairn_input_notes_add(
-            notes, &(cairn_input_note){.kind = CAIRN_NOTED_WRITTEN, .name = cairn_input_name_of(notes, real, real)});
+        const char *const name = cairn_input_name_of(notes, real, real);
+
+        cairn_input_notes_add(notes, &(cairn_input_note){.kind = CAIRN_NOTED_WRITTEN, .name = name});
+        cairn_input_notes_add(notes, &(cairn_input_note){.kind = CAIRN_NOTED_STREAM, .name = name});
     }
 }
 
@@ -104,15 +109,6 @@ static void add_log(cairn_input_notes *notes)
             add_output(notes, path);
         }
     }
-}
-
-static bool is_log(const char *path)
-{
-    int fd = open(path, O_PATH | O_CLOEXEC);
-    const bool is_one = cairn_output_fds_are_one(fd, STDOUT_FILENO) || cairn_output_fds_are_one(fd, STDERR_FILENO);
-
-    cairn_close(&fd);
-    return is_one;
 }
 
 /* As of `srun --output`. No journal sees these files being written. */
@@ -137,8 +133,9 @@ static void add_step_outputs(cairn_input_notes *notes, const cairn_run_options *
 
 static cairn_status store(cairn_input_notes *notes, cairn_status status, cairn_error *error)
 {
-    status = status == CAIRN_OK ? cairn_input_notes_flush(notes, error) : status;
-    status = status == CAIRN_OK ? cairn_input_notes_sync(notes, error) : status;
+    if (status == CAIRN_OK) {
+        status = cairn_input_notes_store(notes, error);
+    }
     cairn_input_notes_close(notes);
     return status;
 }
@@ -158,33 +155,6 @@ static cairn_status note_step(const cairn_run_options *options, cairn_error *err
         add_step_outputs(&notes, options);
     }
     return store(&notes, status, error);
-}
-
-/* A file that the job has read and changed, as by `sed -i`, is an input as the job has left it. Only
- * small ones are noted, since those are what people edit. The job's log goes on growing. */
-static void note_left(const cairn_run *run)
-{
-    cairn_input_list list = {0};
-    cairn_input_notes notes;
-    char path[CAIRN_PATH_BYTES];
-    cairn_status status = cairn_input_notes_open(&notes, run->options->dir, run->record->run, false, NULL);
-
-    status = status == CAIRN_OK ? cairn_input_list_read(run->options->dir, run->record->run, &list, NULL) : status;
-    (void)cairn_rundir_child(notes.path, notes.directory, RUNDIR_LEFT_INPUT_NOTES, 0, NULL);
-    for (size_t i = 0, count = 0; i < list.count && count < EDITED_FILES_MAX; i++) {
-        cairn_input_note left = {.kind = CAIRN_NOTED_LEFT, .name = list.items[i].name};
-
-        if (left.name[0] == '/' || !cairn_input_is_rewritten(&list, &list.items[i])) {
-            continue;
-        }
-        count++;
-        if (!is_log(cairn_path_join(path, notes.workdir, left.name)) &&
-            cairn_input_measure(path, EDITED_FILE_BYTES, &left) == 0 && cairn_input_has_digest(&left)) {
-            cairn_input_notes_add(&notes, &left);
-        }
-    }
-    (void)store(&notes, status, NULL);
-    cairn_input_list_free(&list);
 }
 
 cairn_status cairn_inputs_note_start(const cairn_run *run, const cairn_program *program, cairn_error *error)
@@ -222,10 +192,6 @@ void cairn_inputs_note_end(const cairn_run *run)
     cairn_input_changes changes = {0};
     cairn_input_notes notes;
 
-    if (options->kind.saves_processes && !options->kind.is_step && !run->record->finished) {
-        note_left(run);
-        cairn_outputs_note(options->dir, run->record->run, CAIRN_NOTED_LEFT);
-    }
     if (options->kind.saves_processes || run->record->finished) {
         return;
     }
@@ -237,7 +203,7 @@ void cairn_inputs_note_end(const cairn_run *run)
                               &(cairn_input_note){.kind = CAIRN_NOTED_UNSETTLED, .name = changes.items[i].name});
     }
     if (changes.notes.count > 0) {
-        cairn_input_notes_add(&notes, &(cairn_input_note){.kind = CAIRN_NOTED_ENDED, .name = "."});
+        cairn_input_notes_add(&notes, &(cairn_input_note){.kind = CAIRN_NOTED_ENDED, .name = CAIRN_NO_NAME});
     }
     (void)store(&notes, status, NULL);
     cairn_input_changes_free(&changes);

@@ -1,6 +1,5 @@
 #include "command/supervisor/input_files/review.h"
 
-#include "command/supervisor/input_files/outputs.h"
 #include "command/supervisor/restart/move.h"
 #include "foundation/base/text.h"
 #include "foundation/rundir/input_files/changes.h"
@@ -17,10 +16,10 @@
 static bool matters(const cairn_input_change *change, const cairn_identity *identity, const cairn_run_record *record,
                     const cairn_run_options *options)
 {
-    if (change->has_grown) { /* the tasks of an array are expected to append to common files */
+    if (change->consequence == CAIRN_RESUME_ASKS_ALONE || change->consequence == CAIRN_RESUME_WARNS_ALONE) {
         return cairn_scheduler_getenv(SCHEDULER_ARRAY_TASK) == NULL;
     }
-    if (!change->is_standard_input || (options->is_resume && record->transparent > 0)) {
+    if (change->use != CAIRN_USE_STANDARD || (options->is_resume && record->transparent > 0)) {
         return true;
     }
     return cairn_identity_input_difference(identity, record) != NULL && (options->is_resume || !options->other_input);
@@ -55,6 +54,12 @@ static bool has_awaited_job(const char *dir)
     return has;
 }
 
+static const char *outcome_of(const cairn_input_change *change)
+{
+    return change->use >= CAIRN_USE_OUTPUT ? "; the run does not write again what it held"
+                                           : "; the run keeps what it has computed from the earlier contents";
+}
+
 static void print_changes(const cairn_input_changes *changes, cairn_notify_level level, cairn_console *console)
 {
     const bool is_refused = level == CAIRN_ERROR;
@@ -62,17 +67,14 @@ static void print_changes(const cairn_input_changes *changes, cairn_notify_level
     for (size_t i = 0; i < changes->count && i < NAMED_MAX; i++) {
         const cairn_input_change *const change = &changes->items[i];
 
-        cairn_console_print(console, level, "%s %s %s%s%s",
-                            change->is_standard_input ? "the standard input"
-                            : change->may_be_own      ? "the argument"
-                                                      : "the input file",
-                            change->name, change->what, change->may_be_own ? ", perhaps through the job itself" : "",
-                            is_refused ? "" : "; the run keeps what it has computed from the earlier contents");
+        cairn_console_print(console, level, "%s %s %s%s%s", change->noun, change->name, change->what,
+                            change->use == CAIRN_USE_ARGUMENT ? ", perhaps through the job itself" : "",
+                            is_refused ? "" : outcome_of(change));
     }
     if (changes->count > NAMED_MAX) {
         const size_t rest = changes->count - NAMED_MAX;
 
-        cairn_console_print(console, level, "%zu more input %s changed", rest,
+        cairn_console_print(console, level, "%zu more %s changed", rest,
                             cairn_plural_of(rest, "file has", "files have"));
     }
 }
@@ -95,7 +97,7 @@ cairn_status cairn_inputs_review(const cairn_identity *identity, const cairn_run
 
     for (size_t i = 0; i < changes.count; i++) {
         if (matters(&changes.items[i], identity, record, options)) {
-            is_refused = is_refused || !changes.items[i].may_be_own;
+            is_refused = is_refused || changes.items[i].consequence >= CAIRN_RESUME_ASKS_ALONE;
             changes.items[kept++] = changes.items[i];
         }
     }
@@ -109,9 +111,6 @@ cairn_status cairn_inputs_review(const cairn_identity *identity, const cairn_run
     if (!is_known && (is_refused || !is_trial)) {
         cairn_console_print(console, is_refused ? CAIRN_ERROR : CAIRN_WARNING,
                             "%s, so it is unknown whether the run's input files have changed", cause.text);
-    }
-    if (!is_trial) {
-        cairn_outputs_review(options->dir, record->run, workdir, console);
     }
     cairn_input_changes_free(&changes);
     return is_refused ? cairn_fail(error, CAIRN_E_STATE,

@@ -269,7 +269,7 @@ static cairn_status count_arrived(cairn_batch_log *log, inquiry *batch, cairn_er
     }
     int fd = was_not_begun(log, batch) ? -1 : open_file(batch->destination, batch->path);
 
-    (void)cairn_neighbours_lock(fd, CAIRN_NEIGHBOURS_LOCK_SECONDS);
+    (void)cairn_append_lock(fd, CAIRN_APPEND_LOCK_SECONDS);
     const cairn_status status = fd >= 0 ? examine_file(log, batch, fd, error) : CAIRN_OK;
 
     /* A host that is still up has lost nothing, so the user has moved or emptied the file. */

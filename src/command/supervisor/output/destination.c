@@ -228,7 +228,7 @@ static uint64_t next_offset(const cairn_destination *d)
 static bool append_text(cairn_destination *d, bool is_recorded, int *file)
 {
     if (!d->only_grows) {
-        d->has_missed_lock = !cairn_neighbours_lock(d->fd, d->has_missed_lock ? 0 : CAIRN_NEIGHBOURS_LOCK_SECONDS);
+        d->has_missed_lock = !cairn_append_lock(d->fd, d->has_missed_lock ? 0 : CAIRN_APPEND_LOCK_SECONDS);
     }
     if (is_recorded) {
         cairn_batch_mark(&d->log, CAIRN_BATCH_IN_DOUBT, false);
@@ -250,7 +250,7 @@ static void release(const cairn_destination *d, int *file)
 {
     cairn_close(file);
     if (!d->only_grows) {
-        cairn_neighbours_unlock(d->fd);
+        cairn_append_unlock(d->fd);
     }
 }
 

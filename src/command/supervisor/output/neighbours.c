@@ -5,18 +5,12 @@
 #include "foundation/os/host/filesystem.h"
 #include "foundation/os/line_log.h"
 #include "foundation/os/proc.h"
-#include "foundation/os/time.h"
 #include "foundation/scheduler/scheduler.h"
 
-#include <errno.h>
-#include <fcntl.h>
-#include <signal.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
-#define LOCKED_BYTE    ((off_t)1 << 62)
-#define PAUSE_SECONDS  0.002
 #define LEASE_SECONDS  0.25              /* for a reader such as grep to close the file */
 #define EXAMINED_BYTES ((size_t)1 << 20) /* on each side of a text in doubt */
 #define DIGITS         "0123456789"
@@ -78,79 +72,24 @@ bool cairn_neighbours_may_collide(int fd)
 
 /* ---------------------------------------------------------------- locks */
 
-/* It is a lock of the process, because tasks may have inherited one description of the file. */
-static bool set_lock(int fd, short type)
+bool cairn_neighbours_exclude(int fd)
 {
-    return fcntl(fd, F_SETLK, &(struct flock){.l_type = type, .l_start = LOCKED_BYTE, .l_len = 1}) == 0;
-}
-
-bool cairn_neighbours_lock(int fd, double seconds)
-{
-    const double deadline = cairn_monotonic() + seconds;
-
-    while (!set_lock(fd, F_WRLCK) && (errno == EAGAIN || errno == EACCES)) {
-        if (cairn_monotonic() >= deadline) {
-            return false;
-        }
-        cairn_sleep(PAUSE_SECONDS);
+    if (!cairn_neighbours_may_append(fd)) {
+        return cairn_append_lock(fd, CAIRN_APPEND_LOCK_SECONDS);
     }
-    return true;
-}
-
-void cairn_neighbours_unlock(int fd)
-{
-    (void)set_lock(fd, F_UNLCK);
-}
-
-/* The kernel grants a lease only while nothing else has the file open, and then holds back whoever
- * opens it. It announces that by a signal, and SIGURG is ignored. */
-static bool take_lease(int fd)
-{
-    const double deadline = cairn_monotonic() + LEASE_SECONDS;
-    char path[CAIRN_PATH_BYTES];
-
     if (fd == STDOUT_FILENO && cairn_output_fds_are_one(fd, STDERR_FILENO) && cairn_output_fd_appends(STDERR_FILENO)) {
         (void)dup2(fd, STDERR_FILENO); /* as after `>>log 2>>log` */
     }
-    (void)fcntl(fd, F_SETSIG, SIGURG);
-    while (fcntl(fd, F_SETLEASE, F_WRLCK) != 0) {
-        /* Only the owner gets one. If this user cannot open the file, neither can its other jobs. */
-        if (errno == EACCES) {
-            return access(cairn_proc_path(path, getpid(), "fd/%d", fd), W_OK) != 0;
-        }
-        if (errno != EAGAIN || cairn_monotonic() >= deadline) {
-            return false;
-        }
-        cairn_sleep(PAUSE_SECONDS);
+    const cairn_excluded excluded = cairn_appenders_exclude(fd, LEASE_SECONDS);
+    /* Where appends collide, one that takes no lock and comes at this moment would be overwritten by
+     * any write of the program's too. */
+    const bool all_lock = cairn_neighbours_may_collide(fd) && cairn_scheduler_getenv(SCHEDULER_ARRAY_TASK) == NULL;
+
+    if (excluded == CAIRN_EXCLUDED_ALL || (excluded == CAIRN_EXCLUDED_LOCKERS && all_lock)) {
+        return true;
     }
-    return true;
-}
-
-/* A lease knows nothing of other hosts. Where appends collide, one that takes no lock and comes at
- * this moment would be overwritten by any write of the program's too. */
-static bool excludes_other_programs(int fd)
-{
-    if (cairn_fs_kind_of(cairn_fs_type(fd)) == CAIRN_FS_LOCAL) {
-        return take_lease(fd);
-    }
-    return cairn_neighbours_may_collide(fd) && cairn_scheduler_getenv(SCHEDULER_ARRAY_TASK) == NULL;
-}
-
-bool cairn_neighbours_exclude(int fd)
-{
-    const bool is_excluded = cairn_neighbours_lock(fd, CAIRN_NEIGHBOURS_LOCK_SECONDS) &&
-                             (!cairn_neighbours_may_append(fd) || excludes_other_programs(fd));
-
-    if (!is_excluded) {
-        cairn_neighbours_unlock(fd);
-    }
-    return is_excluded;
-}
-
-void cairn_neighbours_admit(int fd)
-{
-    (void)fcntl(fd, F_SETLEASE, F_UNLCK);
-    cairn_neighbours_unlock(fd);
+    cairn_appenders_admit(fd);
+    return false;
 }
 
 /* ---------------------------------------------------------------- whose lines they are */

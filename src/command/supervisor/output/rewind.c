@@ -285,7 +285,7 @@ static bool shorten(cairn_destination *d, uint64_t start, const cairn_pack *othe
         cairn_destination_note_size(d);
         d->first_size = start < d->first_size ? start : d->first_size;
     }
-    cairn_neighbours_admit(d->fd);
+    cairn_appenders_admit(d->fd);
 
     const int failure = is_shortened ? cairn_sync_descriptor(d->fd) : 0;
     if (failure != 0) {

@@ -45,7 +45,8 @@ function newestSnapshot(parts) {
 /** @param {any} part */
 function transferOf(part) {
     const { kind, snapshot, bytes_done: done, bytes_total: total, seconds_left: left } = part.transfer;
-    const name = `${kind} snapshot ${snapshot}${ownerOf(part)}`;
+    const action = kind === 'rollback' ? 'rolling back files' : `${kind} snapshot ${snapshot}`;
+    const name = `${action}${ownerOf(part)}`;
     return make(
         'p',
         { 'data-key': `transfer ${part.number}` },

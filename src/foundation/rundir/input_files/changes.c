@@ -1,210 +1,262 @@
 #include "foundation/rundir/input_files/changes.h"
 
 #include "foundation/base/array.h"
-#include "foundation/os/file.h"
+#include "foundation/os/debug_log.h"
+#include "foundation/os/host/filesystem.h"
+#include "foundation/os/time.h"
+#include "foundation/rundir/input_files/manifest.h"
 #include "foundation/rundir/run_record.h"
 
+#include <assert.h>
 #include <errno.h>
 #include <fcntl.h>
+#include <inttypes.h>
+#include <unistd.h>
 
-#define SECOND_NS 1000000000
+#define REWRITE_SECONDS 2.0 /* for which a comparison waits in all */
+#define LOOK_SECONDS    0.05
 
-static const char changed[] = "has changed";
-static const char grown[] = "has grown";
-static const char overtaken[] = "has grown or changed just as the job read it";
+#define GO    CAIRN_RESUME_GOES_ON
+#define HINT  CAIRN_RESUME_WARNS_ALONE
+#define WARN  CAIRN_RESUME_WARNS
+#define ALONE CAIRN_RESUME_ASKS_ALONE
+#define ASK   CAIRN_RESUME_ASKS
 
-/* The index of the first note whose name is not below the first `length` bytes of `name`. */
-static size_t find(const cairn_input_list *notes, const char *name, size_t length)
+/* The job itself may set the time or the mode of an output, and other jobs may append to it. */
+static const struct {
+    const char *noun;
+    cairn_consequence of[CAIRN_FILE_DIFFERENCES];
+} consequences[CAIRN_USES] = {
+    /* clang-format off */
+    /*                                               same   grown  longer retimed changed gone  unreadable */
+    [CAIRN_USE_STANDARD]  = {"the standard input", {GO,    ASK,   ASK,   ASK,    ASK,    ASK,  ASK}},
+    [CAIRN_USE_INPUT]     = {"the input file",     {GO,    ALONE, ASK,   ASK,    ASK,    ASK,  ASK}},
+    [CAIRN_USE_TEMPORARY] = {"the input file",     {GO,    ALONE, ASK,   GO,     ASK,    GO,   GO}},
+    [CAIRN_USE_OVERTAKEN] = {"the input file",     {ALONE, ALONE, ALONE, ALONE,  ASK,    ASK,  ASK}},
+    [CAIRN_USE_ARGUMENT]  = {"the argument",       {GO,    HINT,  WARN,  WARN,   WARN,   WARN, WARN}},
+    [CAIRN_USE_OUTPUT]    = {"the output file",    {GO,    GO,    GO,    GO,     ASK,    ASK,  GO}},
+    [CAIRN_USE_CONTESTED] = {"the output file",    {GO,    GO,    GO,    GO,     ASK,    GO,   GO}},
+    [CAIRN_USE_LISTED]    = {"the output file",    {GO,    GO,    GO,    GO,     GO,     WARN, GO}},
+    /* clang-format on */
+};
+
+static const char *const phrases[CAIRN_FILE_DIFFERENCES] = {
+    [CAIRN_FILE_SAME] = "has grown or changed just as the job read it",
+    [CAIRN_FILE_GROWN] = "has grown",
+    [CAIRN_FILE_LONGER] = "has changed",
+    [CAIRN_FILE_RETIMED] = "may have changed (its time differs, and it is too large to compare)",
+    [CAIRN_FILE_CHANGED] = "has changed",
+    [CAIRN_FILE_GONE] = "is gone",
+    [CAIRN_FILE_UNREADABLE] = "cannot be read",
+};
+
+/* ---------------------------------------------------------------- uses */
+
+static cairn_file_use use_of_input(const cairn_input_list *notes, const cairn_input_note *row)
 {
-    size_t low = 0;
+    switch (row->kind) {
+    case CAIRN_NOTED_READ:
+        return CAIRN_USE_INPUT;
+    case CAIRN_NOTED_TEMPORARY:
+        return CAIRN_USE_TEMPORARY;
+    case CAIRN_NOTED_OVERTAKEN:
+        return CAIRN_USE_OVERTAKEN;
+    case CAIRN_NOTED_STANDARD:
+        return CAIRN_USE_STANDARD;
+    case CAIRN_NOTED_ARGUMENT:
+        if (cairn_manifest_has(notes, row->name, CAIRN_NOTED_UNSETTLED)) {
+            return CAIRN_USE_ARGUMENT;
+        }
+        return cairn_manifest_has(notes, CAIRN_NO_NAME, CAIRN_NOTED_ENDED) ? CAIRN_USE_INPUT : CAIRN_USE_ARGUMENT;
+    default:
+        return CAIRN_USE_NONE;
+    }
+}
 
-    for (size_t high = notes->count; low < high;) {
-        const size_t middle = low + ((high - low) / 2);
+static cairn_file_use use_of(const cairn_input_list *notes, const cairn_input_note *row)
+{
+    switch (row->kind) {
+    case CAIRN_NOTED_CONTESTED:
+        return CAIRN_USE_CONTESTED;
+    case CAIRN_NOTED_LEFT:
+        return cairn_facts_have_digest(&row->facts) ? CAIRN_USE_INPUT : CAIRN_USE_LISTED;
+    default:
+        break;
+    }
+    const cairn_file_use use = use_of_input(notes, row);
 
-        if (strncmp(notes->items[middle].name, name, length) < 0) {
-            low = middle + 1;
-        } else {
-            high = middle;
+    if (use == CAIRN_USE_NONE || cairn_manifest_is_written(notes, row->name)) {
+        return CAIRN_USE_NONE;
+    }
+    if (row->target != row->name && cairn_manifest_is_written(notes, row->target)) {
+        return CAIRN_USE_NONE;
+    }
+    return row->origin.host == 0 || row->origin.host == cairn_input_disk_host() ? use : CAIRN_USE_NONE;
+}
+
+/* A file that the job has read and rewritten, as by `sed -i`, is an input as the job has left it. */
+static cairn_file_use use_of_closed(const cairn_input_list *notes, const char *name, const cairn_file_facts *facts)
+{
+    if (!cairn_facts_have_digest(facts) || facts->is_sampled || cairn_manifest_has(notes, name, CAIRN_NOTED_APPENDED)) {
+        return CAIRN_USE_OUTPUT;
+    }
+    return cairn_manifest_has(notes, name, CAIRN_NOTED_READ) || cairn_manifest_has(notes, name, CAIRN_NOTED_OVERTAKEN)
+               ? CAIRN_USE_INPUT
+               : CAIRN_USE_OUTPUT;
+}
+
+/* ---------------------------------------------------------------- one file */
+
+typedef struct comparison {
+    const char *workdir;
+    cairn_workdir earlier;
+    double deadline; /* of the second look; 0 during the first */
+    char path[CAIRN_PATH_BYTES];
+    cairn_present_file file; /* its path is NULL until a row of the name needs it */
+} comparison;
+
+/* Where a file outside the working directory is, if it has moved with that from `former`. */
+static const char *path_after_move(char path[static CAIRN_PATH_BYTES], const char *workdir, const char *former,
+                                   const char *name)
+{
+    char common[CAIRN_PATH_BYTES];
+
+    (void)cairn_path_format(common, NULL, "%s", former);
+    (void)cairn_path_format(path, NULL, "%s", workdir);
+    for (char *slash = strrchr(common, '/'); slash != NULL; slash = strrchr(common, '/')) {
+        *slash = '\0';
+        (void)cairn_path_join(path, path, "..");
+        if (slash == common || cairn_path_is_within(name, common)) {
+            return cairn_path_join(path, path, name + strlen(common) + 1);
         }
     }
-    return low;
+    return name;
 }
 
-static bool has_name(const cairn_input_list *notes, size_t index, const char *name, size_t length)
+static void look(comparison *c, const char *name)
 {
-    return index < notes->count && strncmp(notes->items[index].name, name, length) == 0 &&
-           notes->items[index].name[length] == '\0';
-}
+    char parent[CAIRN_PATH_BYTES];
+    const char *const path = name[0] == '/' ? name : cairn_path_join(c->path, c->workdir, name);
 
-static bool has_note(const cairn_input_list *notes, cairn_input_kind kind, const char *name, size_t length)
-{
-    for (size_t i = find(notes, name, length); has_name(notes, i, name, length); i++) {
-        if (notes->items[i].kind == kind) {
-            return true;
-        }
+    if (c->deadline > 0) { /* another host may have written it */
+        cairn_fs_refresh(AT_FDCWD, cairn_path_parent(parent, path));
+        cairn_fs_revalidate(AT_FDCWD, path);
     }
-    return false;
-}
-
-/* Whether the job has changed the file, or has made or moved a directory above it. */
-static bool is_written(const cairn_input_list *notes, const char *name)
-{
-    for (size_t length = strlen(name); length > 0; length--) {
-        if ((name[length] == '\0' || name[length] == '/') && has_note(notes, CAIRN_NOTED_WRITTEN, name, length)) {
-            return true;
-        }
+    c->file = cairn_file_look_at(path);
+    for (size_t i = 0; name[0] == '/' && c->file.failure == ENOENT && i < c->earlier.names.count; i++) {
+        c->file = cairn_file_look_at(path_after_move(c->path, c->workdir, c->earlier.names.items[i], name));
     }
-    return false;
 }
 
-static bool is_input(const cairn_input_note *note)
+/* A file that has just become shorter may be one that another job is writing with the same bytes. */
+static bool may_be_refilled(const cairn_present_file *file, const cairn_file_facts *expected)
 {
-    return note->kind != CAIRN_NOTED_WRITTEN && note->kind != CAIRN_NOTED_APPENDED &&
-           note->kind != CAIRN_NOTED_UNSETTLED && note->kind != CAIRN_NOTED_ENDED;
+    return file->failure == 0 && file->now.changed_ns == 0 && file->now.size < expected->size;
 }
 
-static bool is_own(const cairn_input_list *notes, const cairn_input_note *note)
+/* The gravest consequence counts, and among equal ones the later use. */
+static void judge(comparison *c, cairn_file_use use, const cairn_file_facts *expected, cairn_input_change *change)
 {
-    return is_written(notes, note->name) || (note->target != note->name && is_written(notes, note->target));
-}
-
-bool cairn_input_is_rewritten(const cairn_input_list *notes, const cairn_input_note *note)
-{
-    return is_input(note) && is_own(notes, note) &&
-           !has_note(notes, CAIRN_NOTED_APPENDED, note->target, strlen(note->target));
-}
-
-/* A file as it is now. It is read only if a note requires that, and only once. */
-typedef struct present_file {
-    const char *path;
-    cairn_input_note now;
-    uint64_t digested; /* the bytes that now.digest covers */
-    int failure;
-} present_file;
-
-static present_file look_at(const char *path)
-{
-    present_file file = {.path = path};
-
-    file.failure = cairn_input_measure(path, 0, &file.now);
-    return file;
-}
-
-/* tar keeps only whole seconds. */
-static bool has_same_time(const cairn_input_note *note, const cairn_input_note *now)
-{
-    return now->modified_ns == note->modified_ns || now->modified_ns == note->modified_ns / SECOND_NS * SECOND_NS;
-}
-
-static void digest_start(present_file *file, uint64_t bytes)
-{
-    if (cairn_input_has_digest(&file->now) && file->digested == bytes) {
+    if (use == CAIRN_USE_NONE) {
         return;
     }
-    int fd = open(file->path, O_RDONLY | O_CLOEXEC | O_NONBLOCK);
-
-    file->digested = bytes;
-    file->failure = fd < 0                                                                           ? errno
-                    : cairn_digest_start(fd, bytes, &file->now.digest, file->path, NULL) == CAIRN_OK ? 0
-                                                                                                     : EIO;
-    cairn_close(&fd);
-}
-
-/* Returns how the file differs from the note, or NULL. */
-static const char *compare(const cairn_input_note *note, present_file *file)
-{
-    const cairn_input_note *const now = &file->now;
-    /* No program can set the time of a change back. */
-    const bool is_untouched = note->changed_ns != 0 && now->changed_ns == note->changed_ns &&
-                              now->modified_ns == note->modified_ns && now->size == note->size;
-    const bool may_grow = cairn_input_has_digest(note) && note->kind != CAIRN_NOTED_STANDARD;
-    const bool has_size = now->size == note->size || (may_grow && now->size > note->size);
-
-    if (file->failure == 0 && has_size && !is_untouched && cairn_input_has_digest(note)) {
-        digest_start(file, note->size);
+    if (c->file.path == NULL) {
+        look(c, change->name);
     }
-    if (file->failure != 0) {
-        return file->failure == ENOENT ? "is gone" : "cannot be read";
+    while (may_be_refilled(&c->file, expected) && cairn_monotonic() < c->deadline) {
+        cairn_sleep(LOOK_SECONDS);
+        look(c, change->name);
     }
-    if (!has_size || (note->kind == CAIRN_NOTED_OVERTAKEN && !may_grow)) {
-        return changed;
-    }
-    if (!cairn_input_has_digest(note)) {
-        return has_same_time(note, now) ? NULL : "may have changed (its time differs, and it is too large to compare)";
-    }
-    if (!is_untouched && !cairn_digest_equal(now->digest, note->digest)) {
-        return changed;
-    }
-    if (note->kind == CAIRN_NOTED_OVERTAKEN) {
-        return overtaken;
-    }
-    return now->size > note->size ? grown : NULL;
-}
+    const cairn_difference found = cairn_file_compare(expected, &c->file);
+    const cairn_consequence consequence = consequences[use].of[found];
 
-/* Compares the `count` notes of one name. Sets change->what if one of them differs. */
-static void compare_all(const cairn_input_list *notes, const cairn_input_note *first, size_t count, const char *path,
-                        cairn_input_change *change)
-{
-    present_file file = look_at(path);
-
-    for (const cairn_input_note *note = first; note < first + count; note++) {
-        const bool counts = note->kind == CAIRN_NOTED_LEFT || (is_input(note) && !is_own(notes, note));
-        const char *const what = counts ? compare(note, &file) : NULL;
-
-        if (what == NULL) {
-            continue;
-        }
-        change->is_standard_input =
-            (change->what == NULL || change->is_standard_input) && note->kind == CAIRN_NOTED_STANDARD;
-        change->may_be_own =
-            change->may_be_own || (note->kind == CAIRN_NOTED_ARGUMENT &&
-                                   (!has_note(notes, CAIRN_NOTED_ENDED, ".", 1) ||
-                                    has_note(notes, CAIRN_NOTED_UNSETTLED, note->name, strlen(note->name))));
-        const bool has_grown = what == grown || what == overtaken;
-
-        if (change->what == NULL || change->has_grown) {
-            change->what = what;
-            change->has_grown = has_grown;
-        }
+    assert(consequences[use].noun != NULL);
+    if (consequence == GO || consequence < change->consequence) {
+        return;
+    }
+    if (consequence == change->consequence && use <= change->use) {
+        return;
+    }
+    *change = (cairn_input_change){change->name, consequences[use].noun, phrases[found], use, consequence};
+    if (c->deadline > 0) {
+        CAIRN_DEBUG(DEBUG_RESTORE,
+                    "%s %s %s: expected %" PRIu64 " bytes of time %" PRIu64 ", found %" PRIu64 " of time %" PRIu64,
+                    change->noun, change->name, change->what, expected->size, expected->modified_ns, c->file.now.size,
+                    c->file.now.modified_ns);
     }
 }
 
-static bool list_changes(const char *workdir, cairn_input_changes *changes)
+/* Returns false without memory. */
+static bool compare_name(comparison *c, cairn_manifest_rows rows, cairn_input_changes *changes)
 {
     const cairn_input_list *const notes = &changes->notes;
-    char path[CAIRN_PATH_BYTES];
+    cairn_file_facts closed;
 
-    for (size_t first = 0, end = 0; first < notes->count; first = end) {
-        cairn_input_change change = {.name = notes->items[first].name};
-
-        while (has_name(notes, end, change.name, strlen(change.name))) {
-            end++;
-        }
-        if (!is_written(notes, change.name) || has_note(notes, CAIRN_NOTED_LEFT, change.name, strlen(change.name))) {
-            compare_all(notes, &notes->items[first], end - first,
-                        change.name[0] == '/' ? change.name : cairn_path_join(path, workdir, change.name), &change);
-        }
-        if (change.what != NULL) {
-            if (!CAIRN_RESERVE(changes->items, changes->capacity, changes->count + 1)) {
-                return false;
-            }
-            changes->items[changes->count++] = change;
-        }
+    if (rows.begin == rows.end) {
+        return true;
     }
+    cairn_input_change change = {.name = rows.begin->name};
+
+    c->file.path = NULL;
+    for (const cairn_input_note *row = rows.begin; row != rows.end; row++) {
+        judge(c, use_of(notes, row), &row->facts, &change);
+    }
+    if (cairn_manifest_output(notes, rows, &closed) == CAIRN_OUTPUT_CLOSED) {
+        judge(c, use_of_closed(notes, change.name, &closed), &closed, &change);
+    }
+    if (change.consequence == GO) {
+        return true;
+    }
+    if (!CAIRN_RESERVE(changes->items, changes->capacity, changes->count + 1)) {
+        return false;
+    }
+    changes->items[changes->count++] = change;
     return true;
+}
+
+/* ---------------------------------------------------------------- all files */
+
+/* A job that still runs marks a file before it changes it. So a difference counts only if it is
+ * found again with rows that were read after it. */
+static cairn_status compare_twice(comparison *c, const char *dir, const char *run, cairn_input_changes *changes,
+                                  cairn_error *error)
+{
+    cairn_status status = cairn_input_list_read(dir, run, &changes->notes, error);
+    bool has_memory = true;
+
+    for (cairn_manifest_rows rows = {0}; has_memory && cairn_manifest_next(&changes->notes, &rows);) {
+        has_memory = compare_name(c, rows, changes);
+    }
+    if (has_memory && changes->count > 0) {
+        cairn_input_changes first = *changes;
+
+        *changes = (cairn_input_changes){0};
+        status = cairn_input_list_read(dir, run, &changes->notes, error);
+        c->deadline = cairn_monotonic() + REWRITE_SECONDS;
+        for (size_t i = 0; has_memory && i < first.count; i++) {
+            has_memory = compare_name(c, cairn_manifest_find(&changes->notes, first.items[i].name), changes);
+        }
+        cairn_input_changes_free(&first);
+    }
+    return has_memory ? status : cairn_fail(error, CAIRN_E_NOMEM, "no memory for the changed files");
 }
 
 cairn_status cairn_inputs_compare(const char *dir, const char *workdir, cairn_input_changes *changes,
                                   cairn_error *error)
 {
+    comparison c = {.workdir = workdir};
     cairn_run_record *record = NULL;
     cairn_status status = cairn_run_record_read(dir, &record, error);
 
     *changes = (cairn_input_changes){0};
-    status = status == CAIRN_OK ? cairn_input_list_read(dir, record->run, &changes->notes, error) : status;
+    if (status != CAIRN_OK) {
+        return status;
+    }
+    (void)cairn_workdir_read(dir, &c.earlier, NULL);
+    status = compare_twice(&c, dir, record->run, changes, error);
+    cairn_workdir_free(&c.earlier);
     cairn_run_record_free(record);
-    return list_changes(workdir, changes) ? status
-                                          : cairn_fail(error, CAIRN_E_NOMEM, "no memory for the changed input files");
+    return status;
 }
 
 void cairn_input_changes_free(cairn_input_changes *changes)
@@ -216,15 +268,19 @@ void cairn_input_changes_free(cairn_input_changes *changes)
 
 bool cairn_input_is_intact(const cairn_input_list *notes, const char *name, const char *path)
 {
-    const size_t length = strlen(name);
-    present_file file = look_at(path);
+    cairn_present_file file = cairn_file_look_at(path);
     bool is_noted = false;
 
-    for (size_t i = find(notes, name, length); has_name(notes, i, name, length); i++) {
-        if (!is_input(&notes->items[i]) || compare(&notes->items[i], &file) != NULL) {
+    for (cairn_manifest_rows rows = cairn_manifest_find(notes, name); rows.begin != rows.end; rows.begin++) {
+        const cairn_file_use use = use_of_input(notes, rows.begin);
+
+        if (use == CAIRN_USE_NONE) {
+            continue;
+        }
+        if (use == CAIRN_USE_OVERTAKEN || cairn_file_compare(&rows.begin->facts, &file) != CAIRN_FILE_SAME) {
             return false;
         }
         is_noted = true;
     }
-    return is_noted && !is_written(notes, name);
+    return is_noted && !cairn_manifest_is_written(notes, name);
 }

@@ -1,15 +1,38 @@
-/* Which input files of a run differ from its notes (notes.h). Nothing here writes. */
+/* Which files differ from a run's manifest (notes.h), and what follows. Nothing here writes. */
 #ifndef CAIRN_RUNDIR_INPUT_FILES_CHANGES_H
 #define CAIRN_RUNDIR_INPUT_FILES_CHANGES_H
 
 #include "foundation/rundir/input_files/notes.h"
 
+/* Why the saved run relies on a file. */
+typedef enum cairn_file_use {
+    CAIRN_USE_NONE,
+    CAIRN_USE_STANDARD, /* as its standard input */
+    CAIRN_USE_INPUT,
+    CAIRN_USE_TEMPORARY, /* an input in a place that is cleaned */
+    CAIRN_USE_OVERTAKEN, /* an input that has changed between its open and its row */
+    CAIRN_USE_ARGUMENT,  /* the command names it, and the job may have written it unseen */
+    CAIRN_USE_OUTPUT,
+    CAIRN_USE_CONTESTED, /* an output that another run of the program may write too */
+    CAIRN_USE_LISTED,    /* an old output of which release 1576480a has kept only the name */
+    CAIRN_USES
+} cairn_file_use;
+
+/* Where a repeated command asks, `cairn resume` and a requeued job warn. ALONE: a task of an array
+ * goes on, since the other tasks may append to the file. */
+typedef enum cairn_consequence {
+    CAIRN_RESUME_GOES_ON,
+    CAIRN_RESUME_WARNS_ALONE,
+    CAIRN_RESUME_WARNS,
+    CAIRN_RESUME_ASKS_ALONE,
+    CAIRN_RESUME_ASKS
+} cairn_consequence;
+
 typedef struct cairn_input_change {
     const char *name;
-    const char *what; /* follows the name in a sentence, as "has changed" or "is gone" */
-    bool is_standard_input;
-    bool may_be_own; /* the job may have changed it, so it is no reason to refuse a resume */
-    bool has_grown;  /* it still begins with what was noted, as if other jobs append to it */
+    const char *noun, *what; /* stand around the name in a sentence: "the input file", "is gone" */
+    cairn_file_use use;
+    cairn_consequence consequence;
 } cairn_input_change;
 
 typedef struct cairn_input_changes {
@@ -18,18 +41,15 @@ typedef struct cairn_input_changes {
     cairn_input_list notes; /* has the names */
 } cairn_input_changes;
 
-/* Compares the input files of the run in `dir` with those in `workdir`. It does not matter whether
+/* Compares the manifest of the run in `dir` with the files in `workdir`. It does not matter whether
  * the run has a snapshot, and the job may be running. After an error, such as CAIRN_E_CORRUPT for
- * damaged notes, the result has what could be found; `cairn run` then refuses as for a change, and
+ * damaged rows, the result has what could be found; `cairn run` then refuses as for a change, and
  * `cairn resume` warns. Free the result in any case. */
 cairn_status cairn_inputs_compare(const char *dir, const char *workdir, cairn_input_changes *changes,
                                   cairn_error *error);
 void cairn_input_changes_free(cairn_input_changes *changes);
 
-/* Whether the note is of a file that the job has read and changed, and has never appended to. */
-bool cairn_input_is_rewritten(const cairn_input_list *notes, const cairn_input_note *note);
-
-/* Whether the notes prove that the file at `path` has the contents that the job has read under
+/* Whether the manifest proves that the file at `path` has the contents that the job has read under
  * `name`. */
 bool cairn_input_is_intact(const cairn_input_list *notes, const char *name, const char *path);
 

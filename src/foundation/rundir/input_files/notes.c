@@ -8,7 +8,6 @@
 #include "foundation/os/durable.h"
 #include "foundation/os/file.h"
 #include "foundation/os/host.h"
-#include "foundation/os/host/file_time.h"
 #include "foundation/os/line_log.h"
 #include "foundation/os/time.h"
 #include "foundation/rundir/claim/contents.h"
@@ -23,70 +22,44 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#define FORMAT        1
+#define FORMAT        2
+#define FIRST_KINDS   "roiwplaue" /* of format 1 */
+#define KINDS         FIRST_KINDS "tmcdxsn"
 #define SEAL          " #%08" PRIx32
 #define SEAL_BYTES    10
 #define LEVELS_IN_DIR 4 /* of a host's file */
 
-/* A process digests files up to the first size until it has read the second, and then only small
- * ones. */
-#define LARGE_FILE_BYTES ((uint64_t)256 << 20)
-#define ALL_FILES_BYTES  ((uint64_t)1 << 30)
-#define SMALL_FILE_BYTES ((uint64_t)1 << 20)
+/* No purge takes a younger file. */
+#define PURGE_AGE_NS (UINT64_C(86400) * 1000000000)
+#define MIB          (UINT64_C(1) << 20)
 
 /* ---------------------------------------------------------------- files */
 
-static uint64_t nanoseconds(struct timespec time)
+uint64_t cairn_input_disk_host(void)
 {
-    return ((uint64_t)time.tv_sec * 1000000000) + (uint64_t)time.tv_nsec;
+    char name[CAIRN_HOST_NAME_BYTES];
+
+    (void)cairn_host_name(name);
+    return cairn_digest_of(name, strlen(name)).low | 1U;
 }
 
-static int digest_file(const char *path, struct stat *about, cairn_digest *digest)
+/* The largest file that a process digests, after it has read so much. Libraries and data sets
+ * elsewhere have an account of their own, so that they take nothing from the files that people edit. */
+static uint64_t digest_limit(uint64_t digested, bool is_outside)
 {
-    struct stat after;
-    int fd = open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK);
-    int failure = fd >= 0 && fstat(fd, about) == 0 ? 0 : errno; /* NFS has fresh attributes only now */
-
-    const cairn_status status =
-        failure == 0 ? cairn_digest_start(fd, (uint64_t)about->st_size, digest, path, NULL) : CAIRN_OK;
-
-    if (failure == 0 && (status != CAIRN_OK || fstat(fd, &after) != 0)) {
-        failure = status == CAIRN_E_CORRUPT ? EAGAIN : EIO;
+    if (digested < 1024 * MIB) {
+        return is_outside && digested >= 256 * MIB ? MIB : 256 * MIB;
     }
-    if (failure == 0 && after.st_size <= about->st_size && nanoseconds(after.st_mtim) != nanoseconds(about->st_mtim)) {
-        failure = EAGAIN;
-    }
-    cairn_close(&fd);
-    return failure;
-}
-
-int cairn_input_measure(const char *path, uint64_t digest_bytes, cairn_input_note *note)
-{
-    const uint64_t now = cairn_wall_ns();
-    struct stat about;
-
-    if (stat(path, &about) != 0) {
-        return errno == ENOTDIR ? ENOENT : errno;
-    }
-    if (!S_ISREG(about.st_mode)) {
-        return ENOENT;
-    }
-    note->digest = (cairn_digest){0};
-    const int failure =
-        digest_bytes > 0 && (uint64_t)about.st_size <= digest_bytes ? digest_file(path, &about, &note->digest) : 0;
-
-    note->size = (uint64_t)about.st_size;
-    note->modified_ns = nanoseconds(about.st_mtim);
-    note->changed_ns = cairn_file_time_is_settled(nanoseconds(about.st_ctim), now) ? nanoseconds(about.st_ctim) : 0;
-    return failure;
+    return is_outside ? 0 : MIB;
 }
 
 bool cairn_input_describe(cairn_input_notes *notes, const char *path, cairn_input_note *note)
 {
-    const int failure =
-        cairn_input_measure(path, notes->digested < ALL_FILES_BYTES ? LARGE_FILE_BYTES : SMALL_FILE_BYTES, note);
+    const bool is_outside = note->name[0] == '/';
+    const cairn_measuring how = {.digest_bytes = digest_limit(notes->digested[is_outside], is_outside)};
+    const int failure = cairn_facts_measure(path, how, &note->facts);
 
-    notes->digested += cairn_input_has_digest(note) ? note->size : 0;
+    notes->digested[is_outside] += cairn_facts_have_digest(&note->facts) ? note->facts.size : 0;
     if (failure == EAGAIN && note->kind == CAIRN_NOTED_READ) {
         note->kind = CAIRN_NOTED_OVERTAKEN;
     }
@@ -103,6 +76,14 @@ const char *cairn_input_name_of(const cairn_input_notes *notes, const char *path
         cairn_take_text(&name, notes->workdir) && (notes->workdir[1] == '\0' || cairn_take_text(&name, "/"));
 
     return is_below ? name : present;
+}
+
+const char *cairn_input_path_of(const cairn_input_notes *notes, const char *name, char buffer[CAIRN_PATH_BYTES])
+{
+    if (name[0] == '/') {
+        return name;
+    }
+    return cairn_path_join(buffer, notes->workdir[1] != '\0' ? notes->workdir : "", name);
 }
 
 /* Removes "//" and "/./". Where ".." leads depends on links, so the directory is resolved then. */
@@ -225,6 +206,9 @@ static void add_name(cairn_pack *lines, const char *name)
 void cairn_input_notes_add(cairn_input_notes *notes, const cairn_input_note *note)
 {
     cairn_pack *const lines = &notes->lines;
+    const cairn_file_facts *const facts = &note->facts;
+    const cairn_note_origin *const origin = &note->origin;
+    const int format = origin->host == 0 && strchr(FIRST_KINDS, (int)note->kind) != NULL ? 1 : FORMAT;
     char digest[CAIRN_DIGEST_TEXT_BYTES];
 
     if (lines->bytes == 0) {
@@ -232,9 +216,14 @@ void cairn_input_notes_add(cairn_input_notes *notes, const cairn_input_note *not
     }
     const size_t begin = lines->bytes;
 
-    cairn_digest_print(note->digest, digest);
-    cairn_pack_printf(lines, "%d %c %" PRIu64 " %" PRIu64 " %" PRIu64 " %s", FORMAT, (char)note->kind, note->size,
-                      note->modified_ns, note->changed_ns, cairn_input_has_digest(note) ? digest : "-");
+    cairn_digest_print(facts->digest, digest);
+    cairn_pack_printf(lines, "%d %c %" PRIu64 " %" PRIu64 " %" PRIu64 " %s%s", format, (char)note->kind, facts->size,
+                      facts->modified_ns, facts->changed_ns, facts->is_sampled ? "~" : "",
+                      cairn_facts_have_digest(facts) ? digest : "-");
+    if (format > 1) {
+        cairn_pack_printf(lines, " %" PRIx64 " %" PRIx64 " %" PRIx64 " %" PRIx64 " %" PRIx64, origin->host,
+                          origin->writer, origin->step, origin->attempt, origin->time_ns);
+    }
     add_name(lines, note->name);
     if (note->target != NULL && strcmp(note->target, note->name) != 0) {
         add_name(lines, note->target);
@@ -289,6 +278,13 @@ cairn_status cairn_input_notes_sync(cairn_input_notes *notes, cairn_error *error
     return status;
 }
 
+cairn_status cairn_input_notes_store(cairn_input_notes *notes, cairn_error *error)
+{
+    const cairn_status status = cairn_input_notes_flush(notes, error);
+
+    return status == CAIRN_OK ? cairn_input_notes_sync(notes, error) : status;
+}
+
 /* ---------------------------------------------------------------- reading */
 
 /* Decodes a name in place, and returns what follows it. */
@@ -310,21 +306,57 @@ static char *take_name(char *at, const char **name)
     return rest;
 }
 
+/* Each number is followed by a space. */
+static bool take_numbers(const char **at, bool (*take)(const char **, uint64_t *), uint64_t *const *numbers)
+{
+    for (; *numbers != NULL; numbers++) {
+        if (!take(at, *numbers)) {
+            return false;
+        }
+        if (!cairn_take_text(at, " ")) {
+            return false;
+        }
+    }
+    return true;
+}
+
+static bool take_facts(const char **at, cairn_file_facts *facts)
+{
+    if (!take_numbers(at, cairn_take_u64,
+                      (uint64_t *[]){&facts->size, &facts->modified_ns, &facts->changed_ns, NULL})) {
+        return false;
+    }
+    facts->is_sampled = cairn_take_text(at, "~");
+    if (**at != '-' && !cairn_digest_parse(*at, &facts->digest)) {
+        return false;
+    }
+    *at += strcspn(*at, " ");
+    return cairn_take_text(at, " ");
+}
+
 static bool parse(char *line, cairn_input_note *note)
 {
+    cairn_note_origin *const origin = &note->origin;
+    uint64_t *const of_origin[] = {&origin->host,    &origin->writer,  &origin->step,
+                                   &origin->attempt, &origin->time_ns, NULL};
     const char *at = line;
+    const bool has_origin = cairn_take_text(&at, "2 ");
 
-    if (!cairn_take_text(&at, "1 ") || *at == '\0' || strchr("roiwplaue", *at) == NULL) {
+    if (!has_origin && !cairn_take_text(&at, "1 ")) {
         return false;
     }
-    *note = (cairn_input_note){.kind = (cairn_input_kind)*at++};
-    if (!(cairn_take_text(&at, " ") && cairn_take_u64(&at, &note->size) && cairn_take_text(&at, " ") &&
-          cairn_take_u64(&at, &note->modified_ns) && cairn_take_text(&at, " ") &&
-          cairn_take_u64(&at, &note->changed_ns) && cairn_take_text(&at, " ") &&
-          (*at == '-' || cairn_digest_parse(at, &note->digest)) && (at = strchr(at, ' ')) != NULL)) {
+    if (at[0] == '\0' || at[1] != ' ' || strchr(has_origin ? KINDS : FIRST_KINDS, at[0]) == NULL) {
         return false;
     }
-    char *const rest = take_name(line + (at + 1 - line), &note->name);
+    *note = (cairn_input_note){.kind = (cairn_input_kind)at[0]};
+    at += 2;
+    if (!take_facts(&at, &note->facts)) {
+        return false;
+    }
+    if (has_origin && !take_numbers(&at, cairn_take_hex, of_origin)) {
+        return false;
+    }
+    char *const rest = take_name(line + (at - line), &note->name);
 
     note->target = note->name;
     if (*rest != '\0') {
@@ -381,9 +413,38 @@ cairn_status cairn_input_list_add_file(cairn_input_list *list, const char *path,
     return status;
 }
 
-static int by_name(const void *left, const void *right)
+int cairn_input_note_order(const void *left, const void *right)
 {
-    return strcmp(((const cairn_input_note *)left)->name, ((const cairn_input_note *)right)->name);
+    const cairn_input_note *const a = left;
+    const cairn_input_note *const b = right;
+    const int by_name = strcmp(a->name, b->name);
+
+    if (by_name != 0) {
+        return by_name;
+    }
+    if (a->kind != b->kind) {
+        return (int)a->kind - (int)b->kind;
+    }
+    if (a->origin.writer != b->origin.writer) {
+        return cairn_descending_u64(&b->origin.writer, &a->origin.writer);
+    }
+    return cairn_descending_u64(&b->origin.time_ns, &a->origin.time_ns);
+}
+
+/* Release 1576480a has listed the files of other jobs too, so only those count that a purge may take. */
+static void add_released_outputs(cairn_input_list *list, const char *directory)
+{
+    char path[CAIRN_PATH_BYTES];
+    size_t kept = list->count;
+
+    (void)cairn_rundir_child(path, directory, RUNDIR_OUTPUT_NOTES, 0, NULL);
+    (void)cairn_input_list_add_file(list, path, NULL);
+    for (size_t i = kept; i < list->count; i++) {
+        if (list->items[i].facts.modified_ns + PURGE_AGE_NS < cairn_wall_ns()) {
+            list->items[kept++] = list->items[i];
+        }
+    }
+    list->count = kept;
 }
 
 static bool is_of_notes(const char *name)
@@ -410,8 +471,9 @@ cairn_status cairn_input_list_read(const char *dir, const char *run_id, cairn_in
         status = read != CAIRN_OK ? read : status;
     }
     cairn_names_free(&hosts);
+    add_released_outputs(list, directory);
     if (list->count > 0) {
-        qsort(list->items, list->count, sizeof *list->items, by_name);
+        qsort(list->items, list->count, sizeof *list->items, cairn_input_note_order);
     }
     return status;
 }

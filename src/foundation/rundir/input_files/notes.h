@@ -1,12 +1,12 @@
-/* RUNDIR_INPUT_NOTES: what a run knows of the files that its job reads and writes. All processes
- * of a host append lines to one file there. docs/internals/inputs.md has the format.
+/* RUNDIR_INPUT_NOTES: the manifest, which has the files that a run relies on. All processes
+ * of a host append rows to one file there. docs/internals/inputs.md has the format.
  *
  * A name is relative to the run's working directory, or absolute if the file is elsewhere. */
 #ifndef CAIRN_RUNDIR_INPUT_FILES_NOTES_H
 #define CAIRN_RUNDIR_INPUT_FILES_NOTES_H
 
-#include "foundation/base/checksum.h"
 #include "foundation/base/pack.h"
+#include "foundation/rundir/input_files/compare.h"
 #include "foundation/rundir/workdir.h"
 
 /* These letters are stored. */
@@ -16,31 +16,43 @@ typedef enum cairn_input_kind {
     CAIRN_NOTED_STANDARD = 'i',  /* it is the job's standard input */
     CAIRN_NOTED_WRITTEN = 'w',   /* the job has changed it, so neither it nor anything below is an input */
     CAIRN_NOTED_APPENDED = 'p',  /* the job has appended to it, as others may do too */
-    CAIRN_NOTED_LEFT = 'l',      /* the job has read and changed it, and has left it so when it ended */
-    /* The rest is for jobs whose writes are not seen. */
+    CAIRN_NOTED_LEFT = 'l',      /* of release 1576480a: the job has left it so when it ended */
+    /* These three are for jobs whose writes are not seen. */
     CAIRN_NOTED_ARGUMENT = 'a',  /* the command names it */
     CAIRN_NOTED_UNSETTLED = 'u', /* it has changed while the job ran */
-    CAIRN_NOTED_ENDED = 'e'      /* the job has ended, and all such files are noted */
+    CAIRN_NOTED_ENDED = 'e',     /* the job has ended, and all such files are noted */
+    /* The rest needs format 2. */
+    CAIRN_NOTED_TEMPORARY = 't', /* the job has read it in a place that is cleaned */
+    CAIRN_NOTED_MARK = 'm',      /* the writer may change it from now on */
+    CAIRN_NOTED_CLOSED = 'c',    /* the writer has left it so; with size 0 nothing is to be compared */
+    CAIRN_NOTED_MOVED = 'd',     /* a directory is moved from or to here, which voids the rows below */
+    CAIRN_NOTED_RETIRED = 'x',   /* another writer has taken over this one's marks */
+    CAIRN_NOTED_STREAM = 's',    /* Cairn writes the job's output to it, and checks that itself */
+    CAIRN_NOTED_CONTESTED = 'n', /* the stopped run has left it so, and another run may write it */
+    CAIRN_NOTED_BEYOND = 'z'     /* is in no row, and sorts after all */
 } cairn_input_kind;
+
+#define CAIRN_NO_NAME "." /* of a row that is about no file */
+
+/* Who has written the row of an output. An input has at most `host`, a cairn_input_disk_host. */
+typedef struct cairn_note_origin {
+    uint64_t host;
+    uint64_t writer;  /* a random number for a rank between two rollbacks */
+    uint64_t step;    /* 0: the run itself */
+    uint64_t attempt; /* of the writer's last cut */
+    uint64_t time_ns;
+} cairn_note_origin;
 
 typedef struct cairn_input_note {
     cairn_input_kind kind;
-    uint64_t size, modified_ns;
-    uint64_t changed_ns; /* 0: it was so recent that another change might not show in it */
-    cairn_digest digest; /* zeros: the file was too large */
+    cairn_file_facts facts;
     const char *name;
     const char *target; /* the name without symbolic links */
+    cairn_note_origin origin;
 } cairn_input_note;
 
-static inline bool cairn_input_has_digest(const cairn_input_note *note)
-{
-    return !cairn_digest_equal(note->digest, (cairn_digest){0});
-}
-
-/* Sets the size and the times, and the digest if the file has at most `digest_bytes`. Returns 0 or
- * an errno; what is no regular file counts as ENOENT. EAGAIN: it has changed meanwhile, and not
- * by growing. */
-int cairn_input_measure(const char *path, uint64_t digest_bytes, cairn_input_note *note);
+/* Stands for this host's own disks, also after a reboot. */
+uint64_t cairn_input_disk_host(void);
 
 /* ---------------------------------------------------------------- writing */
 
@@ -52,8 +64,8 @@ typedef struct cairn_input_notes {
     char directory[CAIRN_PATH_BYTES], path[CAIRN_PATH_BYTES];
     _Atomic int fd; /* -1 until the first line is written */
     _Atomic bool is_unsynced, is_named_durably;
-    cairn_pack lines; /* that are not written yet */
-    _Atomic uint64_t digested;
+    cairn_pack lines;             /* that are not written yet */
+    _Atomic uint64_t digested[2]; /* in the working directory, and outside it */
 } cairn_input_notes;
 
 /* `dir` is the DIR of the whole run, also for a step. With `run_id` NULL it is that of its record.
@@ -65,13 +77,15 @@ void cairn_input_notes_close(cairn_input_notes *notes);
 
 /* The name of an absolute path. It points into the path or into `buffer`, which may be the same. */
 const char *cairn_input_name_of(const cairn_input_notes *notes, const char *path, char buffer[CAIRN_PATH_BYTES]);
+/* The reverse. Returns the name or `buffer`. */
+const char *cairn_input_path_of(const cairn_input_notes *notes, const char *name, char buffer[CAIRN_PATH_BYTES]);
 /* Whether a real path is that of one of Cairn's files in DIR. */
 bool cairn_input_is_in_dir(const cairn_input_notes *notes, const char *path);
 /* Finds the names of the file that the absolute `path` leads to. They point into the buffers.
  * Returns false if there is none, or if it is Cairn's own or the kernel's. */
 bool cairn_input_locate(const cairn_input_notes *notes, const char *path, char buffers[2][CAIRN_PATH_BYTES],
                         cairn_input_note *note);
-/* cairn_input_measure within the limits on what one process digests. A file that is changing
+/* cairn_facts_measure within the limits on what one process digests. A file that is changing
  * becomes CAIRN_NOTED_OVERTAKEN. Returns false if it cannot be read. Thread-safe. */
 bool cairn_input_describe(cairn_input_notes *notes, const char *path, cairn_input_note *note);
 
@@ -80,11 +94,16 @@ void cairn_input_notes_add(cairn_input_notes *notes, const cairn_input_note *not
 cairn_status cairn_input_notes_flush(cairn_input_notes *notes, cairn_error *error);
 /* Makes durable what has been flushed. */
 cairn_status cairn_input_notes_sync(cairn_input_notes *notes, cairn_error *error);
+/* Does both. */
+cairn_status cairn_input_notes_store(cairn_input_notes *notes, cairn_error *error);
 
 /* ---------------------------------------------------------------- reading */
 
+/* For qsort: by name, kind, writer and time. */
+int cairn_input_note_order(const void *left, const void *right);
+
 typedef struct cairn_input_list {
-    cairn_input_note *items; /* sorted by name */
+    cairn_input_note *items; /* in that order */
     size_t count, capacity;
     char **texts; /* into which the names point */
     size_t text_count, text_capacity;

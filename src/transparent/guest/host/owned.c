@@ -1,7 +1,7 @@
 /* Enters the guest's memory and descriptors in the table (image/guest_table.h), and removes
  * them. */
 #include "transparent/guest/host/parts.h"
-#include "transparent/image/tallies.h"
+#include "transparent/image/grants.h"
 
 #include <errno.h>
 #include <string.h>

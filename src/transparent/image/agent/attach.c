@@ -58,7 +58,7 @@ __attribute__((used)) static void (*const early)(void) = resolved_early;
 
 long cairn_agent_read(const char *path, char *text, size_t capacity)
 {
-    const long fd = CAIRN_SYSTEM_CALL(SYS_openat, AT_FDCWD, path, O_RDONLY | O_CLOEXEC);
+    const long fd = CAIRN_SYSTEM_CALL(SYS_openat, cairn_marked(CAIRN_MARK_AGENT, AT_FDCWD), path, O_RDONLY | O_CLOEXEC);
     long bytes = 0;
     long got = fd;
 

@@ -42,12 +42,21 @@ void cairn_agent_exec_unsaved(const char *path, char *const *argv, char *const *
     (void)cairn_exec(SYS_execve, (const long[6]){(long)path, (long)argv, (long)environment});
 }
 
+/* Most entries share a page with the one before, which spares a system call for each. */
+static bool is_readable_after(const void *before, const void *address)
+{
+    return (before != NULL && (uintptr_t)before / CAIRN_PAGE_BYTES == (uintptr_t)address / CAIRN_PAGE_BYTES) ||
+           cairn_is_readable(address, 1);
+}
+
 /* The kernel would answer EFAULT, where adding the libraries would crash. */
 static bool has_bad_pointer(char *const environment[])
 {
     for (char *const *entry = environment; entry != NULL; entry++) {
-        if (!cairn_is_readable((const void *)entry, sizeof *entry) ||
-            (*entry != NULL && !cairn_is_readable(*entry, 1))) {
+        const bool is_first = entry == environment;
+
+        if (!is_readable_after(is_first ? NULL : (const void *)(entry - 1), (const void *)entry) ||
+            (*entry != NULL && !is_readable_after(is_first ? NULL : entry[-1], *entry))) {
             return true;
         }
         if (*entry == NULL) {

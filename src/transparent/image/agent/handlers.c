@@ -220,6 +220,36 @@ void cairn_handlers_after_fork(void)
     is_changing = false;
 }
 
+/* The C library's sigaction, for an action that `wrap` has returned. The journal need not see such
+ * a one, and a shell sets a dozen for each command. The first call shows the library's restorer. */
+static int set_wrapped(int signal, const struct sigaction *action, struct sigaction *old)
+{
+    static cairn_kernel_action first;
+    static bool has_first;
+    const __typeof__(&sigaction) next = CAIRN_NEXT(sigaction);
+
+    if (!has_first) {
+        const int result = next(signal, action, old);
+
+        if (result == 0 && next == CAIRN_NEXT_VERSION(sigaction, CAIRN_ARCH_GLIBC("2.2.5"))) {
+            has_first = cairn_agent_set_action(signal, NULL, &first) == 0;
+        }
+        return result;
+    }
+    const cairn_kernel_action kernel = {.handler = (uint64_t)action->sa_handler,
+                                        .flags = (unsigned)action->sa_flags | CAIRN_ARCH_LIBRARY_FLAGS,
+                                        .restorer = first.restorer,
+                                        .mask = action->sa_mask.__val[0]};
+    cairn_kernel_action before = {0};
+    const long result = cairn_agent_set_action(signal, &kernel, &before);
+
+    old->sa_handler = (sighandler_t)before.handler;
+    old->sa_flags = (int)before.flags;
+    old->sa_restorer = (void (*)(void))before.restorer;
+    old->sa_mask.__val[0] = before.mask;
+    return (int)cairn_agent_result(result);
+}
+
 /* The kernel never has the program's own action, which another thread could meet. A child of vfork
  * must leave its parent's memory alone, and is about to execute a program. */
 static int change(int signal, struct sigaction *action, struct sigaction *old)
@@ -241,7 +271,8 @@ static int change(int signal, struct sigaction *action, struct sigaction *old)
         action->sa_flags = (int)(kernel.flags & ~(uint64_t)CAIRN_SA_RESTORER); /* the C library's choice */
         action->sa_mask.__val[0] = kernel.mask;
     }
-    const int result = CAIRN_NEXT(sigaction)(signal, action, old);
+    const int result =
+        action != NULL && owns_memory ? set_wrapped(signal, action, old) : CAIRN_NEXT(sigaction)(signal, action, old);
 
     if (result == 0 && (uint64_t)old->sa_handler == (uint64_t)cairn_arch_handler_entry) {
         const uint64_t own_flags = FILTER_FLAGS | SA_RESTART | CAIRN_SA_RESTORER;

@@ -48,9 +48,9 @@
 #include "transparent/image/agent/hooks.h"
 #include "transparent/image/agent/ids.h"
 #include "transparent/image/agent/library.h"
+#include "transparent/image/grants.h"
 #include "transparent/image/guest_table.h"
 #include "transparent/image/system_call.h"
-#include "transparent/image/tallies.h"
 
 #include <dlfcn.h>
 #include <errno.h>
@@ -241,8 +241,8 @@ static inline void cairn_gate_interrupt(ucontext_t *context)
     cairn_arch_interrupt_gate(context, CAIRN_MARK_PASS);
 }
 
-/* tally.c: while all threads are stopped. No image has the journal's table. */
-void cairn_tallies_drop(void);
+/* grant.c: while all threads are stopped. No image has the journal's table. */
+void cairn_grants_drop(void);
 
 /* peers.c: the value of a socket's option, or -1. */
 int cairn_socket_number(int fd, int level, int name);

@@ -148,7 +148,7 @@ static uint64_t save_process(void)
     cairn_shown_process.has_keys = !cairn_arch_keys_are_off();
     cairn_paths_save();
     cairn_objects_save();
-    cairn_tallies_drop();
+    cairn_grants_drop();
     cairn_clocks_save();
     refuse(cairn_system_v_save());
     pending_count = 0;

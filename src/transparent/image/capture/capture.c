@@ -2,6 +2,7 @@
 #include "foundation/base/array.h"
 #include "foundation/os/proc.h"
 #include "transparent/image/capture/parts.h"
+#include "transparent/image/descriptors/packaged.h"
 #include "transparent/image/host/files.h"
 #include "transparent/image/host/limit.h"
 #include "transparent/image/ipc/ipc.h"
@@ -89,6 +90,10 @@ static cairn_status describe(cairn_image_capture *capture, cairn_tree_externals 
     for (size_t i = 0; status == CAIRN_OK && i < tree->process_count; i++) {
         status = cairn_capture_process(capture, i);
     }
+    if (status != CAIRN_OK) {
+        return status;
+    }
+    status = cairn_descriptors_add_packaged(capture->descriptors, capture->files, capture->error);
     if (status != CAIRN_OK) {
         return status;
     }

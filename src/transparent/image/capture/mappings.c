@@ -190,8 +190,8 @@ static cairn_status add_shared(const process_capture *from, const cairn_maps_ent
                       "memory that it shares with another process (ranks can share a file that keeps its name, or a "
                       "window of MPI_Win_allocate_shared)");
     }
-    if (cairn_descriptors_find_unnamed(from->capture->descriptors, entry->inode.device, entry->inode.number,
-                                       &unnamed)) {
+    if (cairn_descriptors_find_unnamed(from->capture->descriptors, entry->path, entry->inode.device,
+                                       entry->inode.number, &unnamed)) {
         mapping->kind = CAIRN_MAPPING_UNNAMED;
         mapping->source = unnamed;
         return CAIRN_OK;
@@ -241,7 +241,8 @@ static cairn_status add_file(process_capture *from, const cairn_maps_entry *entr
     }
     /* The mapping shows what is written through a descriptor. */
     if (index == CAIRN_MAPPED_FILES_NONE &&
-        cairn_descriptors_find_unnamed(capture->descriptors, entry->inode.device, entry->inode.number, &index)) {
+        cairn_descriptors_find_unnamed(capture->descriptors, entry->path, entry->inode.device, entry->inode.number,
+                                       &index)) {
         mapping->kind = entry->is_shared ? CAIRN_MAPPING_UNNAMED : CAIRN_MAPPING_PRIVATE_UNNAMED;
         mapping->source = index;
         return entry->is_shared ? CAIRN_OK : add_own_pages(from, entry, mapping);

@@ -46,9 +46,9 @@ bool cairn_descriptors_next_unnamed(const cairn_descriptors *descriptors, uint32
 /* Whether a process holds a lock on a named file. */
 bool cairn_descriptors_hold_locks(const cairn_descriptors *descriptors);
 /* Whether the section has the contents of this deleted file or memfd. If so, a shared mapping of it
- * needs only *index. Device and inode are those of /proc/PID/maps. */
-bool cairn_descriptors_find_unnamed(const cairn_descriptors *descriptors, dev_t device, uint64_t inode,
-                                    uint32_t *index);
+ * needs only *index. Path, device and inode are those of /proc/PID/maps. */
+bool cairn_descriptors_find_unnamed(const cairn_descriptors *descriptors, const char *path, dev_t device,
+                                    uint64_t inode, uint32_t *index);
 
 /* Reads a section and checks its form, without opening anything. The section must outlive the
  * result. `unnamed_bytes` is the size of the section UNNAMED. CAIRN_E_CORRUPT: it is damaged, or is

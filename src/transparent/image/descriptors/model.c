@@ -1,7 +1,9 @@
 #include "transparent/image/descriptors/model.h"
 
 #include "foundation/base/array.h"
+#include "foundation/base/text.h"
 #include "foundation/os/file.h"
+#include "foundation/os/path.h"
 #include "foundation/os/proc.h"
 #include "transparent/image/descriptors/sockets/sockets.h"
 #include "transparent/image/host/limit.h"
@@ -84,12 +86,27 @@ bool cairn_descriptors_hold_locks(const cairn_descriptors *descriptors)
     return false;
 }
 
-bool cairn_descriptors_find_unnamed(const cairn_descriptors *descriptors, dev_t device, uint64_t inode, uint32_t *index)
+/* Shared memory of all kinds seems to be in "/", so there the names must agree too. */
+static bool is_in_same_directory(const char *a, const char *b)
+{
+    const ptrdiff_t length = cairn_path_base(a) - a;
+
+    return length == cairn_path_base(b) - b && memcmp(a, b, (size_t)length) == 0 &&
+           (length > 1 || cairn_starts_with(b, a));
+}
+
+/* On btrfs and overlayfs, /proc/PID/maps names another device than stat(2) does. A directory tells
+ * the file system just as well, and the subvolume too. */
+bool cairn_descriptors_find_unnamed(const cairn_descriptors *descriptors, const char *path, dev_t device,
+                                    uint64_t inode, uint32_t *index)
 {
     for (uint32_t i = 0; i < descriptors->object_count; i++) {
         const fd_object *object = &descriptors->objects[i];
 
-        if (object->kind == FD_UNNAMED && object->unnamed.device == device && object->unnamed.inode == inode) {
+        if (object->kind != FD_UNNAMED || object->unnamed.inode != inode) {
+            continue;
+        }
+        if (object->unnamed.device == device || is_in_same_directory(object->path, path)) {
             *index = i;
             return true;
         }

@@ -151,7 +151,8 @@ struct cairn_descriptors {
     cairn_pack head;        /* the section */
     uint64_t earlier_limit; /* see image/host/limit.h */
     cairn_error warnings[CAIRN_DESCRIPTORS_WARNINGS];
-    cairn_addresses addresses; /* sockets/hosts.c */
+    cairn_addresses addresses;                      /* sockets/hosts.c */
+    const struct cairn_mapped_files_opened *copies; /* packaged.h; may be NULL */
 };
 
 /* Appends an object, or returns NULL. The result is valid until the next call. */

@@ -7,8 +7,10 @@
 #include "foundation/os/file.h"
 #include "foundation/os/host/filesystem.h"
 #include "foundation/os/proc.h"
+#include "foundation/rundir/input_files/compare.h"
 #include "transparent/image/descriptors/files.h"
 #include "transparent/image/descriptors/kinds.h"
+#include "transparent/image/descriptors/packaged.h"
 #include "transparent/image/descriptors/sharing.h"
 #include "transparent/image/host/files.h"
 
@@ -36,11 +38,6 @@ void cairn_descriptors_follow_inputs(const cairn_writable_inputs *inputs)
 void cairn_descriptors_force(bool is_forced)
 {
     accepts_changed_inputs = is_forced;
-}
-
-static uint64_t modified_ns(const struct stat *about)
-{
-    return ((uint64_t)about->st_mtim.tv_sec * 1000000000) + (uint64_t)about->st_mtim.tv_nsec;
 }
 
 /* /dev/null, zero, full, random and urandom. */
@@ -115,7 +112,7 @@ static cairn_status describe_input(fd_scan *scan, const fd_entry *entry, fd_obje
     }
     object->named.check = FD_CHECK_TIME;
     object->named.size = (uint64_t)about.st_size;
-    object->named.modified_ns = modified_ns(&about);
+    object->named.modified_ns = cairn_facts_of(&about).modified_ns;
     if (object->named.size <= DIGEST_FILE_BYTES && scan->digested + object->named.size <= DIGEST_ALL_BYTES) {
         char *contents = NULL;
         size_t bytes = 0;
@@ -184,30 +181,29 @@ static cairn_status check_input(const fd_object *object, const struct stat *abou
 {
     static const char cure[] = "put the old file back, or read on in this one with --force";
     static const char changed[] = "has changed since the snapshot, in which the program has it open for reading";
-    cairn_digest digest = {0};
+    cairn_file_facts saved = {.size = object->named.size, .modified_ns = object->named.modified_ns};
+
+    if (object->named.check == FD_CHECK_DIGEST) {
+        saved.digest = object->named.digest;
+    }
+    const cairn_difference found = cairn_file_compare_open(&saved, fd);
 
     /* Another job may append to it, as it could while the program ran. */
-    if ((uint64_t)about->st_size > object->named.size && cairn_fd_has_former_end(object)) {
+    if (found == CAIRN_FILE_SAME || found == CAIRN_FILE_GROWN) {
         return CAIRN_OK;
     }
-    if ((uint64_t)about->st_size != object->named.size) {
+    if (found == CAIRN_FILE_LONGER && cairn_fd_has_former_end(object)) {
+        return CAIRN_OK;
+    }
+    if (found == CAIRN_FILE_UNREADABLE) {
+        return cairn_fail(error, CAIRN_E_IO, "%s, which the program has open, cannot be read", object->path);
+    }
+    if ((uint64_t)about->st_size != saved.size) {
         return cairn_fail(error, CAIRN_E_MISMATCH, "%s %s: its size was %" PRIu64 " and is %" PRIu64 "; %s",
-                          object->path, changed, object->named.size, (uint64_t)about->st_size, cure);
+                          object->path, changed, saved.size, (uint64_t)about->st_size, cure);
     }
-    if (object->named.check == FD_CHECK_TIME) {
-        return cairn_fs_is_same_time(modified_ns(about), object->named.modified_ns)
-                   ? CAIRN_OK
-                   : cairn_fail(error, CAIRN_E_MISMATCH, "%s %s: its modification time differs; %s", object->path,
-                                changed, cure);
-    }
-    int plain = cairn_fd_reopen(fd, O_RDONLY); /* `fd` may have O_DIRECT */
-    const cairn_status status = plain < 0 ? cairn_fail_errno(error, errno, object->path, "open")
-                                          : cairn_digest_fd(plain, 0, &digest, NULL, object->path, error);
-    cairn_close(&plain);
-    if (status == CAIRN_OK && !cairn_digest_equal(digest, object->named.digest)) {
-        return cairn_fail(error, CAIRN_E_MISMATCH, "%s %s: its contents differ; %s", object->path, changed, cure);
-    }
-    return status;
+    return cairn_fail(error, CAIRN_E_MISMATCH, "%s %s: its %s; %s", object->path, changed,
+                      found == CAIRN_FILE_RETIMED ? "modification time differs" : "contents differ", cure);
 }
 
 /* A host keeps its disks after a reboot, and its containers have other names. */
@@ -298,13 +294,39 @@ static bool holds_lock(const cairn_descriptors *model, const fd_description *des
     return false;
 }
 
+cairn_status cairn_descriptors_add_packaged(const cairn_descriptors *model, cairn_tree_files *files, cairn_error *error)
+{
+    cairn_status status = CAIRN_OK;
+
+    for (uint32_t i = 0; i < model->object_count && status == CAIRN_OK; i++) {
+        if (model->objects[i].kind == FD_NAMED && model->objects[i].named.check == FD_CHECK_TIME) {
+            status = cairn_mapped_files_add_open(files, model->objects[i].path, error);
+        }
+    }
+    return status;
+}
+
+void cairn_descriptors_set_packaged(cairn_descriptors *model, const cairn_mapped_files_opened *copies)
+{
+    model->copies = copies;
+}
+
 /* Earlier releases kept the contents only in job scripts and their steps. */
 cairn_status cairn_fd_open_named(cairn_descriptors *model, fd_description *description, cairn_error *error)
 {
     const fd_object *object = &model->objects[description->object];
     const int flags = (int)description->flags | (S_ISLNK(object->named.mode) ? O_NOFOLLOW : 0);
     const cairn_status status = open_present(model, description, flags, error);
+    const bool may_be_packaged =
+        status == CAIRN_E_MISMATCH && model->copies != NULL && object->named.check == FD_CHECK_TIME;
+    const int packaged = may_be_packaged ? cairn_mapped_files_find_open(model->copies, object->path) : -1;
 
+    if (packaged >= 0) {
+        cairn_close(&description->fd);
+        description->fd = cairn_fd_reopen(packaged, flags & ~O_NOFOLLOW);
+        return description->fd >= 0 ? CAIRN_OK
+                                    : cairn_fail_errno(error, errno, object->path, "open it for the program");
+    }
     /* A lock on a copy would exclude nobody. */
     if (status == CAIRN_E_MISMATCH && object->named.check == FD_CHECK_DIGEST && description->position == 0 &&
         description->fd >= 0 && holds_lock(model, description)) {

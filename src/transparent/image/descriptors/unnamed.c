@@ -124,7 +124,7 @@ static bool may_be_shared(const fd_scan *scan, const fd_entry *entry)
 
     return entry->process != FD_NONE && S_ISREG(entry->mode) && cairn_fd_writes(entry->flags) &&
            (entry->flags & O_TMPFILE) != O_TMPFILE && !cairn_starts_with(entry->link, MEMFD) &&
-           cairn_descriptors_find_unnamed(scan->model, entry->device, entry->inode, &object);
+           cairn_descriptors_find_unnamed(scan->model, entry->link, entry->device, entry->inode, &object);
 }
 
 static bool is_outside(const fd_scan *scan, pid_t pid)

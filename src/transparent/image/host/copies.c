@@ -12,6 +12,7 @@
 #include "foundation/os/host/reserve.h"
 #include "foundation/os/proc.h"
 #include "foundation/os/time.h"
+#include "foundation/rundir/config.h"
 #include "foundation/rundir/paths.h"
 
 #include <errno.h>
@@ -173,6 +174,49 @@ static claim_state watch_claim(const char *directory, const char *claim, bool wa
     return name[0] == '\0' && errno == ENOENT ? CLAIM_RELEASED : CLAIM_ABANDONED;
 }
 
+static const char *pooled_path(char path[static CAIRN_PATH_BYTES], const char *directory, cairn_digest digest)
+{
+    (void)cairn_rundir_child(path, directory, RUNDIR_MAPPED_POOL, 0, NULL);
+    return cairn_copy_path(path, path, digest);
+}
+
+bool cairn_copy_is_lacking(const char *directory, cairn_digest digest, uint64_t size)
+{
+    char path[CAIRN_PATH_BYTES];
+    char name[NAME_BYTES];
+
+    if (cairn_copy_exists(directory, digest, size) || access(pooled_path(path, directory, digest), F_OK) == 0) {
+        return false;
+    }
+    return !read_claim(claim_path(path, cairn_copy_path(path, directory, digest), 0), name);
+}
+
+/* The last snapshot of a stop has no reserve, but must not fill the disk in vain either. */
+cairn_status cairn_copies_check_space(const char *directory, uint64_t bytes, cairn_error *error)
+{
+    char path[CAIRN_PATH_BYTES];
+    char text[CAIRN_RESERVE_TEXT_BYTES];
+    cairn_disk_space space;
+
+    if (bytes == 0 || cairn_config_number(CONFIG_DISK_RESERVE, 1.0) <= 0.0) {
+        return CAIRN_OK;
+    }
+    (void)cairn_space_read(directory, &space);
+    if (space.bytes.free < bytes) {
+        return cairn_fail(error, CAIRN_E_FULL, "%s: No space left: that %s; free some space", directory,
+                          cairn_reserve_describe(text, bytes, &space, 0));
+    }
+    return cairn_reserve_take(-1, cairn_path_join(path, directory, ""), bytes, error);
+}
+
+void cairn_copy_remove(const char *directory, cairn_digest digest)
+{
+    char path[CAIRN_PATH_BYTES];
+
+    (void)unlink(pooled_path(path, directory, digest));
+    (void)unlink(cairn_copy_path(path, directory, digest));
+}
+
 cairn_status cairn_copy_make(const char *directory, int from, cairn_digest digest, bool wait, cairn_error *error)
 {
     char path[CAIRN_PATH_BYTES];
@@ -187,8 +231,7 @@ cairn_status cairn_copy_make(const char *directory, int from, cairn_digest diges
         return cairn_fail_errno(error, errno, directory, "read the attributes of the original");
     }
     cairn_copy_path(path, directory, digest);
-    (void)cairn_rundir_child(pooled, directory, RUNDIR_MAPPED_POOL, 0, NULL);
-    if (link(cairn_copy_path(pooled, pooled, digest), path) == 0 &&
+    if (link(pooled_path(pooled, directory, digest), path) == 0 &&
         cairn_copy_exists(directory, digest, (uint64_t)about.st_size)) {
         return CAIRN_OK;
     }

@@ -17,6 +17,12 @@
 const char *cairn_copy_path(char path[static CAIRN_PATH_BYTES], const char *directory, cairn_digest digest);
 /* Whether the directory has this copy. Its contents are checked at a restore. */
 bool cairn_copy_exists(const char *directory, cairn_digest digest, uint64_t size);
+/* Whether this process would need space for it: nobody has made it, or has begun to. */
+bool cairn_copy_is_lacking(const char *directory, cairn_digest digest, uint64_t size);
+/* CAIRN_E_FULL: so many bytes more do not fit, or would take from the thread's reserve. */
+cairn_status cairn_copies_check_space(const char *directory, uint64_t bytes, cairn_error *error);
+/* No list of this directory may name the copy. Other steps keep their own links. */
+void cairn_copy_remove(const char *directory, cairn_digest digest);
 /* Copies `from` unless another process does. In that case it waits, or without `wait` returns
  * CAIRN_E_BUSY. CAIRN_E_MISMATCH: `from` no longer has this digest. */
 cairn_status cairn_copy_make(const char *directory, int from, cairn_digest digest, bool wait, cairn_error *error);

@@ -10,8 +10,10 @@
 #include "foundation/os/durable.h"
 #include "foundation/os/file.h"
 #include "foundation/os/host/file_time.h"
-#include "foundation/os/host/filesystem.h"
 #include "foundation/os/time.h"
+#include "foundation/rundir/input_files/compare.h"
+#include "foundation/rundir/input_files/places.h"
+#include "foundation/rundir/paths.h"
 #include "transparent/image/container/paths.h"
 #include "transparent/image/descriptors/model.h"
 #include "transparent/image/host/caches.h"
@@ -36,7 +38,8 @@ typedef struct mapped_file {
     char *path;
     cairn_file_identity identity;
     bool recent, is_written, is_settled;
-    int fd; /* keeps the contents reachable if the file is replaced before it is copied, or -1 */
+    cairn_digest lacking; /* of its copy, if the directory lacked it, until all copies are made */
+    int fd;               /* keeps the contents reachable if the file is replaced before it is copied, or -1 */
 } mapped_file;
 
 struct cairn_tree_files {
@@ -183,6 +186,33 @@ cairn_status cairn_mapped_files_add(cairn_tree_files *files, const char *path, u
     return CAIRN_OK;
 }
 
+/* After one update, the program has the copy open. */
+static bool is_of_package(const char *path)
+{
+    char parent[CAIRN_PATH_BYTES];
+
+    if (cairn_rundir_match(cairn_path_base(cairn_path_parent(parent, path)), RUNDIR_MAPPED, NULL)) {
+        return cairn_digest_parse(cairn_path_base(path), &(cairn_digest){0});
+    }
+    return !cairn_path_is_within(path, "/var") && !cairn_path_is_within(path, "/run") &&
+           cairn_place_is_system("/", path);
+}
+
+cairn_status cairn_mapped_files_add_open(cairn_tree_files *files, const char *path, cairn_error *error)
+{
+    struct stat about;
+
+    if (!is_of_package(path) || stat(path, &about) != 0) {
+        return CAIRN_OK;
+    }
+    const cairn_file_identity identity = cairn_file_identity_of(&about);
+
+    if (identity.size > LARGE_BYTES || is_recent(&identity)) { /* it would not be copied */
+        return CAIRN_OK;
+    }
+    return cairn_mapped_files_add(files, path, identity.inode, &(uint32_t){0}, error);
+}
+
 void cairn_mapped_files_set_written(cairn_tree_files *files, uint32_t index)
 {
     files->items[index].is_written = true;
@@ -229,13 +259,18 @@ static cairn_status fail_changed(const mapped_file *file, cairn_error *error)
                       file->path);
 }
 
+static bool needs_copy(const mapped_file *file, bool is_code)
+{
+    return is_code || (!file->recent && file->identity.size <= LARGE_BYTES);
+}
+
 /* Sets the file's digest, or NOT_COPIED. CAIRN_E_BUSY: another process is copying it. */
 static cairn_status keep_open(const char *directory, const mapped_file *file, bool wait, cairn_digest *digest,
                               cairn_error *error)
 {
     const bool is_code = is_elf(file->fd);
 
-    if (!is_code && (file->recent || file->identity.size > LARGE_BYTES)) {
+    if (!needs_copy(file, is_code)) {
         *digest = NOT_COPIED;
         return CAIRN_OK;
     }
@@ -279,10 +314,72 @@ static cairn_status keep_one(const char *directory, mapped_file *file, bool wait
     return status;
 }
 
+/* Returns NOT_COPIED also if the file cannot be read, which keep_one reports. */
+static cairn_digest digest_to_copy(const mapped_file *file)
+{
+    cairn_digest digest = NOT_COPIED;
+
+    if (file->is_written || (!file->recent && cairn_file_identity_recall(&file->identity, &digest))) {
+        return digest;
+    }
+    int opened = file->fd < 0 ? open_regular(file->path, &(cairn_file_identity){0}) : -1;
+    const int fd = file->fd < 0 ? opened : file->fd;
+
+    if (fd >= 0 && needs_copy(file, is_elf(fd))) {
+        (void)cairn_file_identity_digest(fd, file->path, &digest, NULL);
+    }
+    cairn_close(&opened);
+    return digest;
+}
+
+static uint64_t count_lacking(cairn_tree_files *files)
+{
+    uint64_t bytes = 0;
+
+    for (uint32_t i = 0; i < files->count; i++) {
+        mapped_file *const file = &files->items[i];
+
+        if (!cairn_digest_equal(file->lacking, NOT_COPIED) &&
+            cairn_copy_is_lacking(files->directory, file->lacking, file->identity.size)) {
+            bytes += file->identity.size;
+        } else {
+            file->lacking = NOT_COPIED;
+        }
+    }
+    return bytes;
+}
+
+/* Some of the copies are of no use without the others, so none is made unless all fit. Other ranks
+ * may have taken space for the same ones since they were counted. */
+static cairn_status check_space(cairn_tree_files *files, cairn_error *error)
+{
+    for (uint32_t i = 0; i < files->count; i++) {
+        files->items[i].lacking = digest_to_copy(&files->items[i]);
+    }
+    for (uint64_t bytes = count_lacking(files); cairn_copies_check_space(files->directory, bytes, error) != CAIRN_OK;) {
+        const uint64_t before = bytes;
+
+        bytes = count_lacking(files);
+        if (bytes == before) {
+            return cairn_wrap(error, CAIRN_E_FULL, "cannot copy the program and its libraries");
+        }
+    }
+    return CAIRN_OK;
+}
+
+void cairn_mapped_files_take_back(cairn_tree_files *files)
+{
+    for (uint32_t i = 0; i < files->count; i++) {
+        if (!cairn_digest_equal(files->items[i].lacking, NOT_COPIED)) {
+            cairn_copy_remove(files->directory, files->items[i].lacking);
+        }
+    }
+}
+
 /* The first round leaves out what others are copying, so the ranks share the work. */
 static cairn_status keep_all(cairn_tree_files *files, cairn_digest *digests, cairn_error *error)
 {
-    cairn_status status = CAIRN_OK;
+    cairn_status status = check_space(files, error);
 
     for (int round = 0, busy = 1; round < 2 && busy > 0; round++) {
         busy = 0;
@@ -292,7 +389,13 @@ static cairn_status keep_all(cairn_tree_files *files, cairn_digest *digests, cai
             status = status == CAIRN_E_BUSY ? CAIRN_OK : status;
         }
     }
-    status = status == CAIRN_OK ? cairn_sync_directory(files->directory, error) : status;
+    if (status != CAIRN_OK) {
+        return status;
+    }
+    for (uint32_t i = 0; i < files->count; i++) {
+        files->items[i].lacking = NOT_COPIED;
+    }
+    status = cairn_sync_directory(files->directory, error);
     return status == CAIRN_OK ? cairn_copy_list_write(files->directory, files->id, digests, files->count, error)
                               : status;
 }
@@ -368,10 +471,9 @@ static cairn_status make_executable(mapped_file *file, cairn_error *error)
 
 static bool is_as_saved(const mapped_file *file)
 {
-    struct stat about;
+    const cairn_file_facts saved = {.size = file->identity.size, .modified_ns = file->identity.modified_ns};
 
-    return fstat(file->fd, &about) == 0 && (uint64_t)about.st_size == file->identity.size &&
-           cairn_fs_is_same_time(cairn_file_identity_of(&about).modified_ns, file->identity.modified_ns);
+    return cairn_file_compare_open(&saved, file->fd) == CAIRN_FILE_SAME;
 }
 
 /* file->fd is the file that has the path now, or -1. Afterwards it has the saved contents. */
@@ -474,7 +576,8 @@ cairn_status cairn_mapped_files_open(cairn_mapped_files_opened *out, const char 
             fds[i] = files->items[i].fd;
             files->items[i].fd = -1;
         }
-        *out = (cairn_mapped_files_opened){fds, files->count, earlier_limit};
+        *out = (cairn_mapped_files_opened){fds, files->count, earlier_limit, files};
+        files = NULL;
         fds = NULL;
     }
     cairn_open_limit_lower(status == CAIRN_OK ? 0 : earlier_limit);
@@ -484,6 +587,16 @@ cairn_status cairn_mapped_files_open(cairn_mapped_files_opened *out, const char 
     return status;
 }
 
+int cairn_mapped_files_find_open(const cairn_mapped_files_opened *opened, const char *path)
+{
+    for (uint32_t i = 0; i < opened->count; i++) {
+        if (strcmp(opened->list->items[i].path, path) == 0 && is_of_package(path)) {
+            return opened->fds[i];
+        }
+    }
+    return -1;
+}
+
 void cairn_mapped_files_close(cairn_mapped_files_opened *opened)
 {
     for (uint32_t i = 0; i < opened->count; i++) {
@@ -491,5 +604,6 @@ void cairn_mapped_files_close(cairn_mapped_files_opened *opened)
     }
     cairn_open_limit_lower(opened->earlier_limit);
     free(opened->fds);
+    cairn_tree_files_free(opened->list);
     *opened = (cairn_mapped_files_opened){0};
 }

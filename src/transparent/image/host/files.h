@@ -18,6 +18,8 @@ cairn_status cairn_mapped_files_begin(cairn_tree_files **out, const char *direct
  * file, so the image must have all pages of the mapping. Nothing is read or copied here. */
 cairn_status cairn_mapped_files_add(cairn_tree_files *files, const char *path, uint64_t inode, uint32_t *index,
                                     cairn_error *error);
+/* Adds a file that is open for reading, if an update of the system's packages may replace it. */
+cairn_status cairn_mapped_files_add_open(cairn_tree_files *files, const char *path, cairn_error *error);
 /* The file is mapped shared and writable. Its contents are the owner's to roll back, and a restore
  * opens whatever has its path. */
 void cairn_mapped_files_set_written(cairn_tree_files *files, uint32_t index);
@@ -26,6 +28,10 @@ void cairn_mapped_files_set_written(cairn_tree_files *files, uint32_t index);
 bool cairn_mapped_files_adopt(cairn_tree_files *files, int fd);
 /* Appends the section. No file is added afterwards. */
 void cairn_mapped_files_pack(cairn_tree_files *files, cairn_pack *pack);
+
+/* After cairn_tree_files_keep has found the disk full: removes the copies that it has made. No other
+ * tree may use the directory. */
+void cairn_mapped_files_take_back(cairn_tree_files *files);
 
 /* The owner may vouch for files that it has brought back, or that other trees were writing when
  * this one was captured. A restore asks before it refuses or replaces an open or mapped file that
@@ -40,6 +46,7 @@ typedef struct cairn_mapped_files_opened {
     int *fds;
     uint32_t count;
     uint64_t earlier_limit; /* for cairn_mapped_files_close */
+    cairn_tree_files *list;
 } cairn_mapped_files_opened;
 
 /* CAIRN_E_CORRUPT: the section is damaged, or a needed copy is damaged or missing.
@@ -47,6 +54,8 @@ typedef struct cairn_mapped_files_opened {
  * are not judged, and may have no descriptor: the journal may yet bring them back. */
 cairn_status cairn_mapped_files_open(cairn_mapped_files_opened *out, const char *directory, const void *section,
                                      size_t bytes, bool with_data, cairn_error *error);
+/* The descriptor of a file of cairn_mapped_files_add_open, or -1. */
+int cairn_mapped_files_find_open(const cairn_mapped_files_opened *opened, const char *path);
 void cairn_mapped_files_close(cairn_mapped_files_opened *opened);
 
 #endif

@@ -1,5 +1,6 @@
 /* Opens what mappings refer to, and gives a loader one mapping without its pages. */
 #include "foundation/base/fail.h"
+#include "transparent/image/descriptors/packaged.h"
 #include "transparent/image/ipc/ipc.h"
 #include "transparent/image/restore/parts.h"
 
@@ -40,6 +41,7 @@ cairn_status cairn_restore_open_sources(cairn_image_restore *restore, cairn_erro
         }
     }
     cairn_restore_seek(restore, CAIRN_SECTION_UNNAMED);
+    cairn_descriptors_set_packaged(restore->descriptors, &restore->files);
     const cairn_status status =
         cairn_descriptors_open(restore->descriptors, restore->options->externals, &restore->reader, error);
     cairn_descriptors_addresses(restore->descriptors, &restore->tree->control->addresses);

@@ -171,7 +171,8 @@ bool jn_sharing_owns(const jn_sharing *sharing, const char *path)
 static bool is_software(const jn_sharing *sharing, const char *path)
 {
     static const char *const tops[] = {"/usr/", "/lib/", "/lib64/", "/bin/", "/etc/", "/proc/", "/sys/"};
-    static const char *const parts[] = {"/site-packages/", "/lib/python", "__pycache__/", ".so."};
+    static const char *const parts[] = {"/site-packages/",    "/lib/python",        "__pycache__/", ".so.",
+                                        "/libcairn-agent.so", "/libcairn-remote.so"};
 
     for (size_t i = 0; i < CAIRN_COUNT_OF(tops); i++) {
         if (cairn_starts_with(path, tops[i]) && !cairn_starts_with(sharing->workdirs[1], tops[i])) {

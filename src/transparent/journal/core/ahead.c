@@ -15,16 +15,65 @@ bool jn_ahead_is_due(const jn_ahead_node *node)
     return node->flags != 0 || node->bytes.count > 0;
 }
 
-jn_ahead_node *jn_ahead_find(const jn_ahead *ahead, const char *path, uint32_t rank)
+/* FNV-1a */
+static uint64_t hash_of(const char *path)
 {
-    for (size_t i = 0; i < ahead->count; i++) {
-        jn_ahead_node *node = &ahead->items[i];
+    uint64_t hash = UINT64_C(0xcbf29ce484222325);
 
-        if (jn_ahead_is_due(node) && (rank == JN_ANY_RANK || rank == node->rank) && strcmp(node->path, path) == 0) {
+    for (; *path != '\0'; path++) {
+        hash = (hash ^ (unsigned char)*path) * UINT64_C(0x100000001b3);
+    }
+    return hash;
+}
+
+static bool index_last(jn_ahead *ahead)
+{
+    jn_ahead_node *node = &ahead->items[ahead->count - 1];
+    const uint64_t hash = hash_of(node->path);
+
+    node->older_of_rank = jn_table_get(&ahead->newest, hash, node->rank);
+    node->older_of_any = jn_table_get(&ahead->newest, hash, JN_ANY_RANK);
+    if (!jn_table_set(&ahead->newest, hash, node->rank, (uint32_t)ahead->count)) {
+        return false;
+    }
+    return jn_table_set(&ahead->newest, hash, JN_ANY_RANK, (uint32_t)ahead->count);
+}
+
+static jn_ahead_node *find(const jn_ahead *ahead, const char *path, uint32_t rank, bool is_hidden)
+{
+    for (uint32_t at = ahead->count > 0 ? jn_table_get(&ahead->newest, hash_of(path), rank) : 0; at != 0;) {
+        jn_ahead_node *node = &ahead->items[at - 1];
+        const bool is_of_kind = jn_ahead_is_due(node) && (node->flags == JN_REMOVES) == is_hidden;
+
+        if (is_of_kind && (rank == JN_ANY_RANK || rank == node->rank) && strcmp(node->path, path) == 0) {
             return node;
         }
+        at = rank == JN_ANY_RANK ? node->older_of_any : node->older_of_rank;
     }
     return NULL;
+}
+
+jn_ahead_node *jn_ahead_find(const jn_ahead *ahead, const char *path, uint32_t rank)
+{
+    return find(ahead, path, rank, false);
+}
+
+jn_ahead_node *jn_ahead_find_hidden(const jn_ahead *ahead, const char *path)
+{
+    return find(ahead, path, JN_ANY_RANK, true);
+}
+
+static jn_ahead_node *add_node(jn_ahead *ahead, const char *path, uint32_t rank)
+{
+    char *copy = jn_copy(path);
+    jn_ahead_node *node = copy != NULL ? CAIRN_APPEND(ahead->items, ahead->count, ahead->capacity) : NULL;
+
+    if (node == NULL) {
+        free(copy);
+        return NULL;
+    }
+    *node = (jn_ahead_node){.path = copy, .rank = rank};
+    return index_last(ahead) ? node : NULL;
 }
 
 bool jn_ahead_add(jn_ahead *ahead, const char *path, uint32_t rank, uint32_t flags, jn_range bytes)
@@ -34,18 +83,40 @@ bool jn_ahead_add(jn_ahead *ahead, const char *path, uint32_t rank, uint32_t fla
     if (flags == 0 && bytes.from >= bytes.to) {
         return true;
     }
+    node = node != NULL ? node : add_node(ahead, path, rank);
     if (node == NULL) {
-        char *copy = jn_copy(path);
-
-        node = copy != NULL ? CAIRN_APPEND(ahead->items, ahead->count, ahead->capacity) : NULL;
-        if (node == NULL) {
-            free(copy);
-            return false;
-        }
-        *node = (jn_ahead_node){.path = copy, .rank = rank};
+        return false;
     }
     node->flags |= flags;
     return jn_ranges_add(&node->bytes, bytes);
+}
+
+bool jn_ahead_hide(jn_ahead *ahead, const char *path, uint32_t rank, const jn_state *state)
+{
+    jn_ahead_node *node = jn_ahead_find_hidden(ahead, path);
+
+    node = node != NULL ? node : add_node(ahead, path, rank);
+    if (node == NULL) {
+        return false;
+    }
+    node->rank = rank;
+    node->flags = JN_REMOVES;
+    node->size = state->size;
+    node->mtime = state->mtime;
+    return true;
+}
+
+bool jn_ahead_describes(const jn_ahead_node *hidden, const jn_state *state)
+{
+    return S_ISREG(state->mode) && state->size == hidden->size && state->mtime == hidden->mtime;
+}
+
+bool jn_ahead_load(jn_ahead *ahead, const char *path, uint32_t rank, const jn_entry *entry)
+{
+    if (entry->flags == JN_REMOVES) {
+        return jn_ahead_hide(ahead, path, rank, &(jn_state){.size = entry->size, .mtime = entry->mtime});
+    }
+    return jn_ahead_add(ahead, path, rank, entry->flags, jn_range_of(entry));
 }
 
 static void put_range(const jn_log *log, const jn_ahead_node *node, uint32_t flags, jn_range bytes)
@@ -55,6 +126,8 @@ static void put_range(const jn_log *log, const jn_ahead_node *node, uint32_t fla
                             .stamp = log->stamp(log->context),
                             .offset = bytes.from,
                             .length = bytes.to - bytes.from,
+                            .size = node->size,
+                            .mtime = node->mtime,
                             .mode = node->rank,
                             .payload_bytes = (uint32_t)strlen(node->path)};
 
@@ -68,11 +141,14 @@ bool jn_ahead_put(const jn_ahead *ahead, const jn_log *log)
     for (size_t i = 0; i < ahead->count; i++) {
         const jn_ahead_node *node = &ahead->items[i];
 
+        if (node->rank == JN_ANY_RANK) {
+            continue;
+        }
         if (node->flags != 0) {
             put_range(log, node, node->flags, (jn_range){0});
         }
-        for (size_t k = 0; k < node->bytes.count; k++) {
-            put_range(log, node, 0, node->bytes.items[k]);
+        for (jn_range range = {0}; jn_ranges_next(&node->bytes, range.to, &range);) {
+            put_range(log, node, 0, range);
         }
         has_entries |= jn_ahead_is_due(node);
     }
@@ -86,6 +162,7 @@ void jn_ahead_free(jn_ahead *ahead)
         free(ahead->items[i].bytes.items);
     }
     free(ahead->items);
+    free(ahead->newest.cells);
     *ahead = (jn_ahead){0};
 }
 
@@ -107,17 +184,17 @@ static bool file_has(const jn_files *files, const jn_append *append, jn_range ra
 /* Most programs repeat their appends in order, though not always in the same portions. */
 static jn_repeat match_next(const jn_ahead_node *node, const jn_files *files, const jn_append *append)
 {
-    const size_t first = jn_ranges_first_after(&node->bytes, node->cursor);
+    jn_range next = {.to = node->cursor};
     jn_repeat repeat = {0};
 
-    for (size_t i = first; i < node->bytes.count && repeat.length < append->length; i++) {
-        const uint64_t from = node->bytes.items[i].from;
-        const uint64_t to = jn_min(node->bytes.items[i].to, from + (append->length - repeat.length));
+    while (repeat.length < append->length && jn_ranges_next(&node->bytes, next.to, &next)) {
+        const uint64_t from = next.from;
+        const uint64_t to = jn_min(next.to, from + (append->length - repeat.length));
 
         if (!file_has(files, append, (jn_range){from, to}, append->data + repeat.length)) {
             return (jn_repeat){0};
         }
-        repeat = (jn_repeat){{node->bytes.items[first].from, to}, repeat.length + (to - from), false};
+        repeat = (jn_repeat){{repeat.length > 0 ? repeat.range.from : from, to}, repeat.length + (to - from), false};
     }
     const bool can_continue =
         repeat.length > 0 && (append->data[repeat.length - 1] == '\n' || repeat.range.to == append->file_size);
@@ -147,21 +224,21 @@ static size_t find_lines(const char *text, size_t bytes, const jn_append *append
 static jn_repeat match_nearby(const jn_ahead_node *node, const jn_files *files, const jn_append *append)
 {
     const jn_ranges *set = &node->bytes;
-    const size_t first = jn_ranges_first_after(set, node->cursor - jn_min(node->cursor, append->buffer_bytes / 2));
+    jn_range next = {0};
     size_t got = 0;
 
-    if (first == set->count) {
+    if (!jn_ranges_next(set, node->cursor - jn_min(node->cursor, append->buffer_bytes / 2), &next)) {
         return (jn_repeat){0};
     }
-    const uint64_t start = set->items[first].from;
-    const size_t wanted = jn_min(set->items[set->count - 1].to - start, append->buffer_bytes);
+    const uint64_t start = next.from;
+    const size_t wanted = jn_min(jn_ranges_hull(set).to - start, append->buffer_bytes);
 
     if (files->read(files->context, append->access, start, append->buffer, wanted, &got) != 0) {
         return (jn_repeat){0};
     }
-    for (size_t i = first; i < set->count && set->items[i].from < start + got; i++) {
-        const uint64_t from = set->items[i].from;
-        const size_t bytes = jn_min(set->items[i].to, start + got) - from;
+    for (next.to = start; jn_ranges_next(set, next.to, &next) && next.from < start + got;) {
+        const uint64_t from = next.from;
+        const size_t bytes = jn_min(next.to, start + got) - from;
         const size_t at = find_lines(append->buffer + (from - start), bytes, append);
 
         if (at < bytes) {

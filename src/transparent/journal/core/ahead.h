@@ -1,7 +1,8 @@
 /* What a rollback has left in place although it is newer than the snapshot, because other jobs use
  * it too: bytes that the job has appended to a file, and directories that it has made. They are
  * *ahead* of the program. When the program repeats such a call, the call succeeds without being
- * made. docs/internals/shared-files.md has the rules. */
+ * made. A whole file that is ahead is *hidden* from the program until that makes it again.
+ * docs/internals/shared-files.md has the rules. */
 #ifndef CAIRN_JOURNAL_CORE_AHEAD_H
 #define CAIRN_JOURNAL_CORE_AHEAD_H
 
@@ -12,31 +13,43 @@ typedef struct jn_ahead_node {
     char *path;
     uint32_t rank;
     /* JN_CREATES: a directory. JN_RESIZE: the job has created the file by a call that would empty
-     * it now. */
+     * it now. JN_REMOVES: a hidden file. */
     uint32_t flags;
+    uint64_t size; /* a file is hidden only while it has this size and time */
+    int64_t mtime;
+    int64_t ctime; /* as this rank has found it after the undo, or 0 */
     jn_ranges bytes;
     uint64_t cursor; /* the end of the last bytes that were repeated */
     uint32_t misses; /* appends since then */
     jn_range line;   /* the repeated pieces of a line that has not ended */
     bool is_reported, was_seen;
+    uint32_t older_of_rank, older_of_any; /* the nodes that it has displaced in `newest` */
 } jn_ahead_node;
 
 /* All zeros is an empty list. */
 typedef struct jn_ahead {
     jn_ahead_node *items;
     size_t count, capacity;
+    jn_table newest; /* by the hash of a path, and a rank or JN_ANY_RANK: an index, plus 1 */
 } jn_ahead;
 
 #define JN_ANY_RANK UINT32_MAX
 
 /* Returns false if there is no memory. */
 bool jn_ahead_add(jn_ahead *ahead, const char *path, uint32_t rank, uint32_t flags, jn_range bytes);
-/* Returns NULL if nothing is ahead at this path any more. */
+bool jn_ahead_hide(jn_ahead *ahead, const char *path, uint32_t rank, const jn_state *state);
+/* One of these two, for a JN_AHEAD entry. */
+bool jn_ahead_load(jn_ahead *ahead, const char *path, uint32_t rank, const jn_entry *entry);
+jn_ahead_node *jn_ahead_find_hidden(const jn_ahead *ahead, const char *path);
+/* Whether this is the hidden file as it was left. */
+bool jn_ahead_describes(const jn_ahead_node *hidden, const jn_state *state);
+/* Returns NULL if nothing is ahead at this path any more, or only a hidden file. */
 jn_ahead_node *jn_ahead_find(const jn_ahead *ahead, const char *path, uint32_t rank);
 bool jn_ahead_is_due(const jn_ahead_node *node);
 /* Whether the program has taken another course, and is not expected to repeat these bytes. */
 bool jn_ahead_is_abandoned(const jn_ahead_node *node);
-/* Writes the JN_AHEAD entries of the list. Returns whether there are any. */
+/* Writes the JN_AHEAD entries of the list, except for nodes with JN_ANY_RANK, which another rank
+ * records. Returns whether there are any. */
 bool jn_ahead_put(const jn_ahead *ahead, const jn_log *log);
 void jn_ahead_free(jn_ahead *ahead);
 

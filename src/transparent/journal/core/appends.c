@@ -11,6 +11,7 @@
  * the beginnings of lines. */
 #define SEARCH_BYTES ((uint64_t)1 << 22)
 #define PENDING_NS   INT64_C(1000000000)
+#define COPY_BYTES   ((uint64_t)1 << 30) /* that are read and digested to recognise a copy */
 
 typedef struct append {
     const jn_item *item;
@@ -87,7 +88,7 @@ static void drop_undone(tail *t, const jn_entry *step)
 static bool add_change(tail *t, const jn_item *item)
 {
     const jn_entry *entry = &item->entry;
-    const bool is_new = !t->node->survives;
+    const bool is_new = !jn_survives(t->node);
 
     if (t->plan->sources[item->source].is_undo) {
         drop_undone(t, entry);
@@ -126,7 +127,7 @@ static bool add_item(tail *t, const jn_item *item)
         t->first_file = t->first_file != NULL ? t->first_file : item;
         t->is_for_appending |= has(entry, JN_APPEND) && t->truncation == NULL;
         return !has(entry, JN_NAMELESS | JN_LINKED) &&
-               (!has(entry, JN_GUARD) || has(entry, JN_APPEND) || !t->node->survives);
+               (!has(entry, JN_GUARD) || has(entry, JN_APPEND) || !jn_survives(t->node));
     }
     return entry->kind == JN_CHANGE ? add_change(t, item) : entry->kind == JN_SEEN || entry->kind == JN_MODE;
 }
@@ -153,17 +154,18 @@ static bool read_entries(tail *t)
     const jn_slot *slot = &plan->slots[node->slot];
     const jn_item *creation = &plan->items[slot->creation];
 
-    if (node->slot == 0 || node->is_target || node->is_adopted ||
+    if (node->slot == 0 || jn_is_target(node) || node->match == JN_MATCH_ADOPTED ||
         (slot->creation != 0 && plan->sources[creation->source].is_undo) ||
-        (node->survives ? !node->is_fixed : slot->target != 0 || slot->creation == 0 || node->state.links > 1)) {
+        (jn_survives(node) ? node->origin != JN_ORIGIN_FIXED
+                           : slot->target != 0 || slot->creation == 0 || node->state.links > 1)) {
         return false;
     }
-    t->is_chain = !node->is_contended && !node->may_be_new && (node->survives || node->is_born);
-    if (!node->survives) {
+    t->is_chain = node->creation == JN_CREATION_CLEAR && (jn_survives(node) || node->is_born);
+    if (!jn_survives(node)) {
         t->is_for_appending = has(&creation->entry, JN_APPEND);
         t->truncation = has(&creation->entry, JN_RESIZE) ? creation : NULL;
     }
-    const bool has_items = node->survives || !t->is_for_appending || !is_successor(plan, node);
+    const bool has_items = jn_survives(node) || !t->is_for_appending || !is_successor(plan, node);
 
     t->is_chain &= has_items;
     for (uint32_t at = has_items ? node->first_item : 0; at != 0; at = plan->items[at].next) {
@@ -173,15 +175,15 @@ static bool read_entries(tail *t)
     }
     const uint64_t size = node->state.size;
 
-    t->range = (jn_range){!node->survives ? 0 : node->has_size ? node->size : size, size};
-    return !node->survives || t->is_for_appending;
+    t->range = (jn_range){!jn_survives(node) ? 0 : node->has_size ? node->size : size, size};
+    return !jn_survives(node) || t->is_for_appending;
 }
 
 /* Whether the file still begins with what the job first saw in it. */
 static bool has_old_beginning(const tail *t)
 {
     const jn_plan *plan = t->plan;
-    const jn_entry *first = t->first_file != NULL && t->node->survives ? &t->first_file->entry : NULL;
+    const jn_entry *first = t->first_file != NULL && jn_survives(t->node) ? &t->first_file->entry : NULL;
     uint64_t digest = 0;
 
     if (first == NULL || (t->node->has_size && first->size > t->range.from)) {
@@ -194,7 +196,7 @@ static bool has_old_beginning(const tail *t)
 }
 
 /* Whether the rank's earlier appends end at the offset of this one. An entry with a digest, and a
- * run, has seen that size. A write that was under way in a tally has not. But if the file has
+ * run, has seen that size. A write that was under way in a grant has not. But if the file has
  * changed since that write began, and ends where it would, the last bytes are taken for an append
  * behind the run, which leaves no room for another job's line within the run. */
 static bool bounds_earlier(const tail *t, const append *a)
@@ -283,11 +285,12 @@ static bool locate_one(tail *t, append *a)
 
     if (a->length > 0 && (!a->has_digest || !(search(t, a, 0) || (room > 0 && search(t, a, room))))) {
         const bool is_expected = a->has_digest && has(entry, JN_DONE) && !a->source->is_distant;
+        const uint64_t behind = t->range.to - jn_min(entry->offset, t->range.to); /* it cannot lie earlier */
 
         t->unfound += is_expected && (room > 0 || !t->has_undo) ? a->length : 0;
-        t->unknown += a->has_digest && a->length + room <= t->plan->sample ? 0 : a->length;
+        t->unknown += a->has_digest && a->length + room <= t->plan->sample ? 0 : jn_min(a->length, behind);
         t->is_overwritten |=
-            (is_expected && room == 0 && !t->has_undo && !t->node->is_assumed) || !has(entry, JN_APPEND);
+            (is_expected && room == 0 && !t->has_undo && !jn_is_assumed(t->node)) || !has(entry, JN_APPEND);
         t->has_lost = true;
         /* Something may have moved it, as by sorting the file. */
         t->is_doubtful |= a->has_digest && is_settled(entry) && end <= t->range.to && !t->has_undo;
@@ -424,9 +427,10 @@ static bool stay(tail *t)
         plan->doubtful.why = "has bytes of which the journal cannot tell whether the job has appended them";
         plan->doubtful.path = jn_copy(t->path);
     }
-    node->stays = node->is_appended = true;
-    node->has_size = node->has_mode = node->is_assumed = false;
-    plan->slots[node->slot].is_changed &= node->survives;
+    node->sharing = JN_SHARING_STAYS;
+    node->has_size = node->has_mode = false;
+    jn_set_assumed(node, false);
+    plan->slots[node->slot].is_changed &= jn_survives(node);
     return ok || jn_no_memory(plan);
 }
 
@@ -445,7 +449,7 @@ static bool may_hide_writes(const tail *t)
 {
     const append *last = t->count > 0 ? &t->appends[t->count - 1] : NULL;
 
-    return t->truncation != NULL && t->node->is_assumed && (last == NULL || !has(&last->item->entry, JN_PROMISES));
+    return t->truncation != NULL && jn_is_assumed(t->node) && (last == NULL || !has(&last->item->entry, JN_PROMISES));
 }
 
 /* A write that was under way at a kill has no digest. Only its size and time say that it was made. */
@@ -463,6 +467,34 @@ static bool is_later_than_pending(const tail *t)
     return has_pending && t->node->state.mtime - PENDING_NS > newest;
 }
 
+/* Whether the bytes of a write are whole lines anywhere in the file. An empty line shows nothing. */
+static bool has_lines_of(tail *t, const jn_entry *write, uint64_t *spent)
+{
+    const char *data = t->plan->buffer;
+    const size_t length = write->length;
+    size_t at = 0;
+
+    for (uint64_t from = 0; length > 1 && *spent < COPY_BYTES; from += at) {
+        const size_t got = read_from(t, from, t->plan->sample);
+
+        *spent += got;
+        if (got < length) {
+            return false;
+        }
+        for (at = 0; at + length <= got && *spent < COPY_BYTES;) {
+            const char *end = memchr(data + at, '\n', got - at);
+            const bool fits = data[at + length - 1] == '\n';
+
+            if (fits && t->plan->files->digest(data + at, length) == write->digest) {
+                return true;
+            }
+            *spent += fits ? length : 0;
+            at = end != NULL ? (size_t)(end - data) + 1 : got;
+        }
+    }
+    return false;
+}
+
 /* Whether the file has taken the place of one that the job has created, and holds an append to that
  * one. If it stayed as another job's, the job would append those bytes a second time. */
 static bool is_copy_of_own(tail *t)
@@ -470,6 +502,7 @@ static bool is_copy_of_own(tail *t)
     const jn_plan *plan = t->plan;
     const uint32_t creation = plan->slots[t->node->slot].creation;
     const uint32_t own = creation != 0 ? plan->items[creation].node : 0;
+    uint64_t spent = 0;
 
     if (own == 0 || &plan->nodes[own] == t->node) {
         return false;
@@ -479,7 +512,13 @@ static bool is_copy_of_own(tail *t)
         const bool is_write = entry->kind == JN_CHANGE && has(entry, JN_WRITE) && entry->length > 0;
         append a = {.item = &plan->items[at], .length = entry->length};
 
-        if (at > creation && is_write && has(entry, JN_DIGEST) && search(t, &a, 0)) {
+        if (at <= creation || !is_write || !has(entry, JN_DIGEST)) {
+            continue;
+        }
+        if (search(t, &a, 0)) {
+            return true;
+        }
+        if (has_lines_of(t, entry, &spent)) {
             return true;
         }
     }
@@ -490,8 +529,8 @@ static bool judge(tail *t, const char **why)
 {
     jn_plan *plan = t->plan;
     jn_node *node = t->node;
-    const bool is_verified = *why == NULL && !node->is_assumed && !is_later_than_pending(t);
-    const bool has_work = t->count > 0 || !node->survives;
+    const bool is_verified = *why == NULL && !jn_is_assumed(node) && !is_later_than_pending(t);
+    const bool has_work = t->count > 0 || !jn_survives(node);
     const bool is_used = has_work && (jn_ahead_find(&plan->ahead, t->path, JN_ANY_RANK) != NULL ||
                                       (plan->is_shared != NULL && plan->is_shared(plan->context, t->path)));
 
@@ -500,7 +539,7 @@ static bool judge(tail *t, const char **why)
         return true;
     }
     if (!is_used && (!t->is_for_appending || (is_verified && t->is_chain && !t->has_distant))) {
-        node->is_appended = t->is_for_appending && t->truncation == NULL;
+        node->sharing = t->is_for_appending && t->truncation == NULL ? JN_SHARING_APPENDED : JN_SHARING_NONE;
         return true;
     }
     if (!has_old_beginning(t) || (!is_used && may_hide_writes(t))) {
@@ -520,8 +559,10 @@ static bool judge(tail *t, const char **why)
     if (t->first_file != NULL && t->first_file->entry.size < t->range.from) {
         *why = NULL;
     }
-    node->is_appended = t->truncation == NULL && *why == NULL;
-    node->is_assumed &= t->has_lost || !node->is_appended;
+    if (t->truncation == NULL && *why == NULL) {
+        node->sharing = JN_SHARING_APPENDED;
+        jn_set_assumed(node, jn_is_assumed(node) && t->has_lost);
+    }
     return true;
 }
 

@@ -86,7 +86,7 @@ static bool set_mode(jn_plan *plan, uint32_t index, uint32_t mode)
  * lacks. */
 static uint32_t missing_permissions(const jn_plan *plan, const jn_node *node)
 {
-    bool is_changed = S_ISREG(node->state.mode) && node->survives && node->has_size;
+    bool is_changed = S_ISREG(node->state.mode) && jn_survives(node) && node->has_size;
 
     if (S_ISDIR(node->state.mode)) {
         is_changed = node->slot != 0 && is_wrong(&plan->slots[node->slot]);
@@ -101,9 +101,11 @@ static uint32_t missing_permissions(const jn_plan *plan, const jn_node *node)
  * it. */
 static void spread_foreign(jn_plan *plan, uint32_t index)
 {
-    while (plan->nodes[index].is_foreign && !plan->nodes[index].survives && plan->nodes[index].slot != 0) {
+    while (jn_is_foreign(&plan->nodes[index]) && !jn_survives(&plan->nodes[index]) && plan->nodes[index].slot != 0) {
         index = plan->slots[plan->nodes[index].slot].parent;
-        plan->nodes[index].is_foreign |= !plan->nodes[index].survives;
+        if (!jn_survives(&plan->nodes[index])) {
+            JN_RAISE(plan->nodes[index].verdict, JN_NODE_FOREIGN);
+        }
     }
 }
 
@@ -113,12 +115,13 @@ static void vouch_for(const jn_plan *plan, uint32_t index)
 {
     const jn_node *node = &plan->nodes[index];
 
-    if (node->slot == 0 || node->is_foreign || node->is_appended || (!node->may_be_new && node->lost_until == 0)) {
+    if (node->slot == 0 || jn_is_foreign(node) || jn_is_appended(node) ||
+        (!jn_may_be_new(node) && node->lost_until == 0)) {
         return;
     }
     put_slot(plan, node->slot, JN_SEEN, 0, node->id);
     if (S_ISREG(node->state.mode)) {
-        const uint32_t flags = JN_SETTLED | (node->survives ? 0 : JN_BORN);
+        const uint32_t flags = JN_SETTLED | (jn_survives(node) ? 0 : JN_BORN);
 
         (void)put(plan, jn_entry_of(JN_CHANGE, flags, node->id, &node->state), NULL, 0);
     }
@@ -129,8 +132,8 @@ static bool is_replaceable(const jn_plan *plan, const jn_slot *slot)
 {
     const jn_node *target = &plan->nodes[slot->target];
 
-    return slot->target != 0 && target->survives && target->state.mode != 0 && !S_ISDIR(target->state.mode) &&
-           plan->nodes[slot->parent].survives;
+    return slot->target != 0 && jn_survives(target) && target->state.mode != 0 && !S_ISDIR(target->state.mode) &&
+           jn_survives(&plan->nodes[slot->parent]);
 }
 
 /* A move would change ids that are derived from paths. No such node is needed elsewhere. */
@@ -139,7 +142,7 @@ static bool is_removed_in_place(const jn_plan *plan, uint32_t at)
     const jn_slot *slot = &plan->slots[at];
     const jn_node *node = &plan->nodes[slot->occupant];
 
-    return is_wrong(slot) && slot->occupant != 0 && jn_is_by_path(plan, node) && !node->is_foreign;
+    return is_wrong(slot) && slot->occupant != 0 && jn_is_by_path(plan, node) && !jn_is_foreign(node);
 }
 
 /* It keeps its name until it is removed, since others may put files into it at any time. */
@@ -172,9 +175,29 @@ static void put_separation(const jn_plan *plan, const jn_node *node)
                             .parent = node->id,
                             .offset = 1};
 
-    if (node->old_inode != 0 && node->survives) {
+    if (node->old_inode != 0 && jn_survives(node)) {
         (void)put(plan, alias, NULL, 0);
     }
+}
+
+static bool add_spares(jn_plan *plan, uint32_t at, spares *beside)
+{
+    const jn_node *node = &plan->nodes[plan->slots[at].occupant];
+    const bool is_foreign = jn_is_foreign(node) && !jn_survives(node);
+    const bool leaves =
+        plan->slots[at].occupant != 0 && !is_removed_in_place(plan, at) && !holds_new_directory(plan, at);
+
+    if (leaves && (jn_is_target(node) || is_foreign || S_ISDIR(node->state.mode))) {
+        beside->aside = add_slot_beside(plan, at, is_foreign);
+        if (beside->aside == 0) {
+            return false;
+        }
+    }
+    if (is_replaceable(plan, &plan->slots[at])) {
+        beside->staging = add_slot_beside(plan, at, false);
+        return beside->staging != 0;
+    }
+    return true;
 }
 
 /* Writes the steps that only a durable entry makes recognisable. */
@@ -193,16 +216,7 @@ static bool announce(jn_plan *plan, uint32_t slots, spares *beside)
         }
     }
     for (uint32_t at = 1; at <= slots; at++) {
-        const jn_node *node = &plan->nodes[plan->slots[at].occupant];
-        const bool is_foreign = node->is_foreign && !node->survives;
-
-        if (is_wrong(&plan->slots[at]) && plan->slots[at].occupant != 0 && !is_removed_in_place(plan, at) &&
-            !holds_new_directory(plan, at) && (node->is_target || is_foreign || S_ISDIR(node->state.mode)) &&
-            (beside[at].aside = add_slot_beside(plan, at, is_foreign)) == 0) {
-            return false;
-        }
-        if (is_wrong(&plan->slots[at]) && is_replaceable(plan, &plan->slots[at]) &&
-            (beside[at].staging = add_slot_beside(plan, at, false)) == 0) {
+        if (is_wrong(&plan->slots[at]) && !add_spares(plan, at, &beside[at])) {
             return false;
         }
     }
@@ -249,14 +263,17 @@ static int copy_back(jn_plan *plan, uint32_t index, const char *source, const ch
 static bool move(jn_plan *plan, uint32_t index, uint32_t from, uint32_t to)
 {
     const jn_files *files = plan->files;
+
+    if (!commit(plan, false)) {
+        return false;
+    }
     char *source = from != 0 ? jn_slot_path(plan, from) : jn_node_path(plan, index);
     char *goal = jn_slot_path(plan, to);
-    const bool may = commit(plan, false);
     int failure = source == NULL || goal == NULL ? ENOMEM : 0;
 
-    if (may && failure == 0 && plan->slots[to].occupant != 0) {
+    if (failure == 0 && plan->slots[to].occupant != 0) {
         failure = files->replace(files->context, source, goal);
-    } else if (may && failure == 0) {
+    } else if (failure == 0) {
         failure = (from != 0 ? files->rename : files->link)(files->context, source, goal);
     }
     if (failure == EXDEV && from == 0 && may_copy_back(plan, &plan->nodes[index])) {
@@ -268,7 +285,7 @@ static bool move(jn_plan *plan, uint32_t index, uint32_t from, uint32_t to)
     plan->slots[to].occupant = index;
     plan->nodes[index].slot = to;
     free(source);
-    return jn_end_step(plan, failure, "restore the name", goal) && may;
+    return jn_end_step(plan, failure, "restore the name", goal);
 }
 
 static bool empty(jn_plan *plan, uint32_t at)
@@ -310,9 +327,10 @@ static bool recreate(jn_plan *plan, uint32_t index, uint32_t at)
         jn_id_in(files, jn_volume_flags(plan, node), plan->nodes[slot->parent].id, slot->name, &node->state);
 
     if (!jn_is_by_path(plan, node)) { /* otherwise the next plan creates it once more */
-        (void)put(plan,
-                  (jn_entry){.kind = JN_ALIAS, .flags = node->is_freed ? JN_FREES : 0, .node = node->id, .parent = id},
-                  NULL, 0);
+        (void)put(
+            plan,
+            (jn_entry){.kind = JN_ALIAS, .flags = jn_is_freed(node) ? JN_FREES : 0, .node = node->id, .parent = id},
+            NULL, 0);
     }
     if (type == S_IFREG) {
         (void)put(plan, (jn_entry){.kind = JN_CHANGE, .flags = JN_UNTIMED, .node = id}, NULL, 0);
@@ -320,7 +338,10 @@ static bool recreate(jn_plan *plan, uint32_t index, uint32_t at)
     put_slot(plan, at, JN_SEEN, JN_CREATES, id);
     plan->slots[at].occupant = index;
     node->slot = at;
-    return jn_swap_ids(plan, node->id, id) && commit(plan, true);
+    if (!jn_swap_ids(plan, node->id, id)) {
+        return false;
+    }
+    return commit(plan, true);
 }
 
 /* A link is made under a spare name and then renamed. So the name is never missing, also if the
@@ -331,7 +352,7 @@ static bool fill(jn_plan *plan, uint32_t at, uint32_t staging)
     const uint32_t index = slot->is_changed ? slot->target : slot->occupant;
     jn_node *node = &plan->nodes[index];
 
-    if (index == 0 || !node->survives) {
+    if (index == 0 || !jn_survives(node)) {
         return true;
     }
     if (slot->occupant == index) {
@@ -344,7 +365,10 @@ static bool fill(jn_plan *plan, uint32_t at, uint32_t staging)
     if (node->slot != 0 && plan->slots[node->slot].is_aside) {
         return move(plan, index, node->slot, at);
     }
-    return (staging == 0 || move(plan, index, 0, staging)) && move(plan, index, staging, at);
+    if (staging != 0 && !move(plan, index, 0, staging)) {
+        return false;
+    }
+    return move(plan, index, staging, at);
 }
 
 static uint32_t depth_of(const jn_plan *plan, uint32_t slot)
@@ -364,7 +388,7 @@ static bool is_left_over(const jn_plan *plan, uint32_t at)
     const jn_node *node = &plan->nodes[slot->occupant];
 
     return holds_new_directory(plan, at) ||
-           (slot->is_aside && slot->occupant != 0 && (node->survives ? node->slot != at : !node->is_foreign));
+           (slot->is_aside && slot->occupant != 0 && (jn_survives(node) ? node->slot != at : !jn_is_foreign(node)));
 }
 
 /* Empties the chosen slots, the deepest first. */
@@ -400,34 +424,64 @@ static bool has_stale_socket(jn_plan *plan, uint32_t at)
     return is_stale;
 }
 
+/* Takes out of a slot what the snapshot does not have there, unless a later step does. */
+static bool vacate(jn_plan *plan, uint32_t at, spares beside)
+{
+    const uint32_t occupant = plan->slots[at].occupant;
+    bool ok = true;
+
+    if (plan->slots[at].is_changed && has_stale_socket(plan, at)) {
+        return empty(plan, at);
+    }
+    if (!is_wrong(&plan->slots[at]) || occupant == 0 || holds_new_directory(plan, at)) {
+        return true;
+    }
+    if (beside.aside != 0) {
+        ok = move(plan, occupant, at, beside.aside);
+    } else if (beside.staging == 0) {
+        ok = empty(plan, at);
+    }
+    if (plan->nodes[occupant].slot == at) {
+        plan->nodes[occupant].slot = 0;
+    }
+    return ok;
+}
+
+/* The spare slots come after the first `slots`. */
+static bool rearrange(jn_plan *plan, uint32_t slots, spares *beside)
+{
+    if (!announce(plan, slots, beside)) {
+        return false;
+    }
+    if (!clean(plan, is_removed_in_place)) {
+        return false;
+    }
+    for (uint32_t at = 1; at <= slots; at++) {
+        if (!vacate(plan, at, beside[at])) {
+            return false;
+        }
+        jn_count_step(plan);
+    }
+    for (uint32_t i = 0; i < plan->order_count; i++) {
+        for (uint32_t at = plan->nodes[plan->order[i]].first_slot; at != 0; at = plan->slots[at].next) {
+            if (at <= slots && !fill(plan, at, beside[at].staging)) {
+                return false;
+            }
+            if (at <= slots) {
+                jn_count_step(plan);
+            }
+        }
+    }
+    return clean(plan, is_left_over);
+}
+
 static bool restore_names(jn_plan *plan)
 {
-    const uint32_t slots = plan->slot_count;
-    spares *beside = calloc((size_t)slots + 1, sizeof *beside);
+    spares *beside = calloc((size_t)plan->slot_count + 1, sizeof *beside);
+    const bool ok = beside != NULL ? rearrange(plan, plan->slot_count, beside) : jn_no_memory(plan);
 
-    if (beside == NULL) {
-        return jn_no_memory(plan);
-    }
-    bool ok = announce(plan, slots, beside) && clean(plan, is_removed_in_place);
-
-    for (uint32_t at = 1; ok && at <= slots; at++) {
-        const uint32_t occupant = plan->slots[at].occupant;
-
-        if (is_wrong(&plan->slots[at]) && occupant != 0 && !holds_new_directory(plan, at)) {
-            ok = beside[at].aside != 0 ? move(plan, occupant, at, beside[at].aside)
-                                       : beside[at].staging != 0 || empty(plan, at);
-            plan->nodes[occupant].slot = plan->nodes[occupant].slot == at ? 0 : plan->nodes[occupant].slot;
-        } else if (plan->slots[at].is_changed && has_stale_socket(plan, at)) {
-            ok = empty(plan, at);
-        }
-    }
-    for (uint32_t i = 0; ok && i < plan->order_count; i++) {
-        for (uint32_t at = plan->nodes[plan->order[i]].first_slot; ok && at != 0; at = plan->slots[at].next) {
-            ok = at > slots || fill(plan, at, beside[at].staging);
-        }
-    }
     free(beside);
-    return ok && clean(plan, is_left_over);
+    return ok;
 }
 
 static bool write_pieces(jn_plan *plan, const jn_node *node, const char *path, int *failure)
@@ -441,6 +495,7 @@ static bool write_pieces(jn_plan *plan, const jn_node *node, const char *path, i
         if (data == NULL || !commit(plan, false)) {
             return false;
         }
+        jn_count_step(plan);
         if ((plan->items[piece->item].entry.flags & JN_HOLE) != 0) {
             *failure = files->clear(files->context, path, piece->range);
         } else if (piece->range.from < node->state.size || (plan->items[piece->item].entry.flags & JN_ZEROS) == 0) {
@@ -489,7 +544,7 @@ static bool cut_back(jn_plan *plan, uint32_t index)
 {
     const jn_files *files = plan->files;
     jn_node *node = &plan->nodes[index];
-    const uint64_t size = node->survives ? node->size : 0;
+    const uint64_t size = jn_survives(node) ? node->size : 0;
     const jn_entry step = {
         .kind = JN_CHANGE, .flags = JN_UNTIMED, .node = node->id, .offset = size, .size = node->state.size};
     const uint64_t place = put(plan, step, NULL, 0);
@@ -499,18 +554,21 @@ static bool cut_back(jn_plan *plan, uint32_t index)
     }
     char *path = jn_node_path(plan, index);
     int failure =
-        path == NULL ? ENOMEM : files->cut_back(files->context, path, &node->state, node->survives ? size : JN_END);
+        path == NULL ? ENOMEM : files->cut_back(files->context, path, &node->state, jn_survives(node) ? size : JN_END);
 
     if (failure == EAGAIN) {
         failure = files->look(files->context, path, true, &node->state);
-        return jn_end_step(plan, failure, "examine", path) && jn_leave_appended(plan, index);
+        if (!jn_end_step(plan, failure, "examine", path)) {
+            return false;
+        }
+        return jn_leave_appended(plan, index);
     }
-    failure = failure == 0 && node->survives ? files->look(files->context, path, true, &node->state) : failure;
+    failure = failure == 0 && jn_survives(node) ? files->look(files->context, path, true, &node->state) : failure;
     if (failure == 0) {
         node->state.size = size; /* what others append from now on is not for the later steps to cut off */
         (void)put(plan, jn_entry_of(JN_CHANGE, JN_SETTLED, node->id, &node->state), NULL, place);
     }
-    if (failure == 0 && !node->survives) {
+    if (failure == 0 && !jn_survives(node)) {
         plan->slots[node->slot].occupant = 0;
         node->slot = node->state.mode = 0;
     }
@@ -525,10 +583,11 @@ static bool cut_back_all(jn_plan *plan)
     for (uint32_t i = 1; ok && i <= plan->node_count; i++) {
         const jn_node *node = &plan->nodes[i];
 
-        if (node->is_appended && !node->stays && !node->is_foreign &&
-            (!node->survives || (node->has_size && node->state.size > node->size))) {
+        if (node->sharing == JN_SHARING_APPENDED && !jn_is_foreign(node) &&
+            (!jn_survives(node) || (node->has_size && node->state.size > node->size))) {
             ok = cut_back(plan, i);
         }
+        jn_count_step(plan);
     }
     return ok;
 }
@@ -539,36 +598,89 @@ static bool record_ahead(jn_plan *plan)
     bool ok = true;
 
     for (uint32_t i = 1; ok && i <= plan->node_count; i++) {
-        ok = !plan->nodes[i].stays || sync_node(plan, i);
+        ok = !jn_stays(&plan->nodes[i]) || sync_node(plan, i);
     }
-    return ok && (!jn_ahead_put(&plan->ahead, plan->log) || commit(plan, true));
+    if (!ok) {
+        return false;
+    }
+    const bool has_entries = jn_ahead_put(&plan->ahead, plan->log);
+
+    return !has_entries || commit(plan, true);
+}
+
+/* Files that shrink come first, in case the disk is full. */
+static bool restore_all_contents(jn_plan *plan)
+{
+    for (int pass = 0; pass < 2; pass++) {
+        for (uint32_t i = 0; i < plan->order_count; i++) {
+            const jn_node *node = &plan->nodes[plan->order[i]];
+            const bool is_due = (node->state.size > node->size) == (pass == 0);
+
+            if (is_due && node->has_size && !restore_contents(plan, plan->order[i])) {
+                return false;
+            }
+            jn_count_step(plan);
+        }
+    }
+    return true;
+}
+
+static bool restore_mode(jn_plan *plan, uint32_t index)
+{
+    const jn_node *node = &plan->nodes[index];
+
+    if (!node->has_mode || (node->state.mode & 07777) == node->mode || S_ISLNK(node->state.mode)) {
+        return true;
+    }
+    if (!commit(plan, false)) {
+        return false;
+    }
+    return set_mode(plan, index, node->mode);
+}
+
+/* A node is synced even if it was right: the job, or an interrupted undo, may not have synced it. */
+static bool finish_nodes(jn_plan *plan)
+{
+    for (uint32_t i = plan->order_count; i-- > 0;) {
+        const uint32_t index = plan->order[i];
+        const jn_node *node = &plan->nodes[index];
+        const bool is_restored = node->has_size || node->has_mode || node->has_changed_slot;
+
+        if (!restore_mode(plan, index)) {
+            return false;
+        }
+        if (is_restored && !sync_node(plan, index)) {
+            return false;
+        }
+        jn_count_step(plan);
+    }
+    return true;
+}
+
+/* Counts the calls of jn_count_step in this file. */
+static bool begin(jn_plan *plan)
+{
+    uint64_t steps = plan->node_count + (2 * (uint64_t)plan->slot_count);
+
+    for (uint32_t i = 0; i < plan->order_count; i++) {
+        steps += 3 + plan->nodes[plan->order[i]].piece_count;
+    }
+    jn_begin_phase(plan, JN_APPLYING, steps);
+    return true;
 }
 
 bool jn_plan_apply(jn_plan *plan, const jn_log *log)
 {
+    static bool (*const steps[])(jn_plan *) = {jn_check_invariants,  begin,        cut_back_all, restore_names,
+                                               restore_all_contents, finish_nodes, record_ahead};
+
     plan->log = log;
-    bool ok = cut_back_all(plan) && restore_names(plan);
-
-    /* Files that shrink come first, in case the disk is full. */
-    for (uint32_t i = 0; ok && i < 2 * plan->order_count; i++) {
-        const uint32_t index = plan->order[i < plan->order_count ? i : i - plan->order_count];
-        const jn_node *node = &plan->nodes[index];
-
-        if (node->has_size && (node->state.size > node->size) == (i < plan->order_count)) {
-            ok = restore_contents(plan, index);
+    for (size_t i = 0; i < CAIRN_COUNT_OF(steps); i++) {
+        if (!steps[i](plan)) {
+            return false;
         }
     }
-    for (uint32_t i = plan->order_count; ok && i-- > 0;) {
-        const uint32_t index = plan->order[i];
-        const jn_node *node = &plan->nodes[index];
-
-        if (node->has_mode && (node->state.mode & 07777) != node->mode && !S_ISLNK(node->state.mode)) {
-            ok = commit(plan, false) && set_mode(plan, index, node->mode);
-        }
-        /* Also if it was right already: the job, or an interrupted undo, may not have synced it. */
-        ok = ok && (!(node->has_size || node->has_mode || node->has_changed_slot) || sync_node(plan, index));
-    }
-    return ok && record_ahead(plan);
+    return true;
 }
 
 /* JN_APPEND if the snapshot has the file open only for appending. */

@@ -7,7 +7,6 @@
 
 #define VERIFIED_BYTES ((uint64_t)16 << 20) /* of the newest writes to a file */
 #define DOUBTS_MAX     64                   /* of the newest writes whose result is unknown */
-#define EDITED         "has other contents than the job left, so something else has changed it"
 
 /* Reads bytes of the file into `data`. *is_read is false if they are not there, or may not be
  * read. */
@@ -27,16 +26,17 @@ static bool compare_written(review *r, const jn_entry *write)
     const jn_range range = {write->offset, write->offset + jn_min(write->length, r->plan->sample)};
     bool is_read = false;
 
-    if (r->verified >= VERIFIED_BYTES || r->why != NULL || (r->may_be_short && range.to > r->node->state.size)) {
+    if (r->verified >= VERIFIED_BYTES || is_set(r->difference) || (r->may_be_short && range.to > r->node->state.size)) {
         return true;
     }
     r->lacks_end |= range.to > r->node->state.size;
     if (!read_range(r, range, r->plan->buffer, &is_read)) {
         return false;
     }
-    if (is_read && (range.to > r->node->state.size ||
-                    r->plan->files->digest(r->plan->buffer, range.to - range.from) != write->digest)) {
-        r->why = EDITED;
+    const uint64_t digest = r->plan->files->digest(r->plan->buffer, range.to - range.from);
+
+    if (is_read && (range.to > r->node->state.size || digest != write->digest)) {
+        r->difference = evidence_of(r, JN_ASPECT_DIGEST, write, write->digest, digest);
     }
     r->verified += is_read ? range.to - range.from : 0;
     return true;
@@ -89,7 +89,7 @@ static bool compare_doubtful(review *r, size_t i)
     const jn_entry *below = change_below(r, i);
     const jn_range range = jn_range_of(write);
     const jn_range tail = {jn_max(range.from, (range.to - 1) / JN_SECTOR * JN_SECTOR), range.to};
-    const bool is_first = below == NULL && r->node->survives && range.to <= r->node->size;
+    const bool is_first = below == NULL && jn_survives(r->node) && range.to <= r->node->size;
     const bool is_repeated = below != NULL && below != write && has(below, JN_DONE) && has(below, JN_DIGEST) &&
                              below->offset == write->offset && below->length == write->length &&
                              tail.from == range.from;
@@ -97,7 +97,7 @@ static bool compare_doubtful(review *r, size_t i)
     bool is_read = false;
     bool differs = false;
 
-    if (!(is_first || is_repeated) || write->length > r->plan->sample || r->why != NULL) {
+    if (!(is_first || is_repeated) || write->length > r->plan->sample || is_set(r->difference)) {
         return true;
     }
     if (!read_range(r, range, data, &is_read)) {
@@ -111,8 +111,15 @@ static bool compare_doubtful(review *r, size_t i)
     if (is_first && !overlay(r, tail, data + (tail.from - range.from), &differs)) {
         return false;
     }
-    r->why = differs || (is_repeated && digest != below->digest) ? EDITED : NULL;
+    if (differs || (is_repeated && digest != below->digest)) {
+        r->difference = evidence_of(r, JN_ASPECT_DIGEST, write, write->digest, digest);
+    }
     return true;
+}
+
+static bool add_range(review *r, jn_ranges *set, jn_range range)
+{
+    return jn_ranges_add(set, range) || jn_no_memory(r->plan);
 }
 
 bool jn_review_newest(review *r)
@@ -132,12 +139,14 @@ bool jn_review_newest(review *r)
             continue;
         }
         if (has(entry, JN_DIGEST) && !jn_ranges_overlap(&newer, jn_range_of(entry))) {
-            ok = has(entry, JN_DONE) || has_grown ? compare_written(r, entry)
-                                                  : ++doubts > DOUBTS_MAX || compare_doubtful(r, i);
+            if (has(entry, JN_DONE) || has_grown) {
+                ok = compare_written(r, entry);
+            } else if (doubts++ < DOUBTS_MAX) {
+                ok = compare_doubtful(r, i);
+            }
         }
-        if (!jn_ranges_add(&newer, jn_range_of(entry)) || !jn_ranges_add(&newer, entry->replaced)) {
-            ok = jn_no_memory(r->plan);
-        }
+        ok = ok && add_range(r, &newer, jn_range_of(entry));
+        ok = ok && add_range(r, &newer, entry->replaced);
     }
     free(newer.items);
     return ok;
@@ -153,8 +162,10 @@ bool jn_review_disjoint(review *r)
         const jn_entry *entry = entry_at(r, i / 2);
         const jn_range range = i % 2 == 0 ? jn_range_of(entry) : entry->replaced;
 
-        ok = ((!jn_ranges_overlap(&once, range) || jn_ranges_add(&twice, range)) && jn_ranges_add(&once, range)) ||
-             jn_no_memory(r->plan);
+        if (jn_ranges_overlap(&once, range)) {
+            ok = add_range(r, &twice, range);
+        }
+        ok = ok && add_range(r, &once, range);
     }
     for (size_t i = r->count; ok && i-- > 0;) {
         const jn_entry *entry = entry_at(r, i);
@@ -168,7 +179,7 @@ bool jn_review_disjoint(review *r)
     return ok;
 }
 
-bool jn_review_rest(review *r, const char **why, bool *is_all_compared)
+bool jn_review_rest(review *r, jn_evidence *edit, bool *is_all_compared)
 {
     const jn_node *node = r->node;
     const jn_entry *first = r->count > 0 ? entry_at(r, 0) : NULL;
@@ -177,19 +188,24 @@ bool jn_review_rest(review *r, const char **why, bool *is_all_compared)
     bool differs = false;
     jn_range parts[2];
 
-    if (first == NULL || first->kind != JN_FILE || !has(first, JN_DIGEST) || r->is_shared || !node->survives ||
+    if (first == NULL || first->kind != JN_FILE || !has(first, JN_DIGEST) || r->is_shared || !jn_survives(node) ||
         (node->has_size && first->size != node->size)) {
         return true;
     }
     jn_sample(first->size, r->plan->sample, parts);
     for (size_t i = 0; i < 2 && is_read && parts[i].from < parts[i].to; i++) {
-        if (!read_range(r, parts[i], data, &is_read) || !overlay(r, parts[i], data, &differs)) {
+        if (!read_range(r, parts[i], data, &is_read)) {
+            return false;
+        }
+        if (!overlay(r, parts[i], data, &differs)) {
             return false;
         }
         data += parts[i].to - parts[i].from;
     }
-    if (is_read && r->plan->files->digest(r->plan->buffer, (size_t)(data - r->plan->buffer)) != first->digest) {
-        *why = EDITED;
+    const uint64_t digest = r->plan->files->digest(r->plan->buffer, (size_t)(data - r->plan->buffer));
+
+    if (is_read && digest != first->digest) {
+        *edit = evidence_of(r, JN_ASPECT_DIGEST, first, first->digest, digest);
     }
     *is_all_compared = is_read && first->size <= r->plan->sample && node->piece_count == 0 &&
                        first->size + r->verified == node->state.size;

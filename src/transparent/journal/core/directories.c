@@ -4,29 +4,19 @@
 
 #include <stdlib.h>
 
-/* If such a directory stayed, the repeated rename would put the job's into it. */
-static bool was_renamed(const jn_plan *plan, const jn_node *node)
-{
-    for (uint32_t at = node->first_item; at != 0; at = plan->items[at].next) {
-        if (plan->items[at].entry.kind == JN_NAME && (plan->items[at].entry.flags & JN_REMOVES) == 0) {
-            return true;
-        }
-    }
-    return false;
-}
-
+/* If a renamed directory stayed, the repeated rename would put the job's into it. */
 bool jn_may_stay(const jn_plan *plan, uint32_t index)
 {
     const jn_node *node = &plan->nodes[index];
 
-    if (!S_ISDIR(node->state.mode) || node->survives) {
+    if (!S_ISDIR(node->state.mode) || jn_survives(node)) {
         return false;
     }
-    for (; !node->survives; node = &plan->nodes[plan->slots[node->slot].parent]) {
+    for (; !jn_survives(node); node = &plan->nodes[plan->slots[node->slot].parent]) {
         const jn_slot *slot = &plan->slots[node->slot];
 
-        if (node->slot == 0 || node->is_target || node->is_foreign || slot->target != 0 || slot->is_aside ||
-            was_renamed(plan, node)) {
+        if (node->slot == 0 || jn_is_target(node) || jn_is_foreign(node) || slot->target != 0 || slot->is_aside ||
+            node->rename != 0) {
             return false;
         }
     }
@@ -43,7 +33,7 @@ bool jn_leave_directory(jn_plan *plan, uint32_t index)
         path != NULL && jn_ahead_add(&plan->ahead, path, plan->sources[maker->source].rank, JN_CREATES, (jn_range){0});
 
     free(path);
-    node->stays = true;
+    node->sharing = JN_SHARING_STAYS;
     slot->is_changed = false;
     return ok || jn_no_memory(plan);
 }
@@ -56,7 +46,7 @@ bool jn_adopt_remade_directory(jn_plan *plan, const jn_slot *slot, jn_id found)
     if (index == 0 || slot->target != 0 || jn_type(found) != S_IFDIR || made->id.volume != found.volume) {
         return true;
     }
-    if (made->is_target || made->state.mode != 0 || jn_table_get(&plan->by_id, found.volume, found.inode) != 0) {
+    if (jn_is_target(made) || made->state.mode != 0 || jn_table_get(&plan->by_id, found.volume, found.inode) != 0) {
         return true;
     }
     return jn_add_adoption(plan, made->id, found, 0);
@@ -73,7 +63,7 @@ bool jn_is_made_again(const jn_plan *plan, const jn_slot *slot, const jn_state *
     }
     const jn_node *node = &plan->nodes[removal->node];
 
-    if (node->is_target || node->last_item != slot->last_item) {
+    if (jn_is_target(node) || node->last_item != slot->last_item) {
         return false;
     }
     for (const jn_source *source = plan->sources; source < plan->sources + plan->source_count; source++) {

@@ -35,32 +35,6 @@ bool jn_size_follows(const jn_entry *change, uint64_t size)
     return size == end || (!done && (size == change->size || is_partial));
 }
 
-jn_entry jn_run_counted(const jn_entry *first, const jn_run *run)
-{
-    jn_entry counted = *first;
-
-    counted.flags = run->length > 0 ? first->flags | JN_DIGEST | JN_DONE : first->flags & ~(uint32_t)JN_DIGEST;
-    counted.length = run->length;
-    counted.digest = run->digest;
-    counted.mtime = run->time;
-    counted.mode = 1;
-    return counted;
-}
-
-jn_entry jn_run_pending(const jn_entry *counted, const jn_run *run)
-{
-    const uint64_t end = counted->offset + counted->length;
-
-    return (jn_entry){.kind = JN_CHANGE,
-                      .flags = counted->flags & ~(uint32_t)(JN_DIGEST | JN_DONE | JN_MIXED),
-                      .stamp = counted->stamp,
-                      .node = counted->node,
-                      .offset = end,
-                      .length = run->pending,
-                      .size = jn_max(counted->size, end),
-                      .mtime = run->time};
-}
-
 bool jn_is_pending(const jn_entry *change)
 {
     return (change->flags & (JN_WRITE | JN_DONE | JN_SETTLED)) == JN_WRITE && change->mtime != 0;
@@ -100,7 +74,7 @@ bool jn_entry_is_valid(const jn_entry *entry, const char *payload)
         return entry->node.volume == 0 && jn_type(entry->parent) == S_IFDIR && is_name(payload, bytes);
     case JN_AHEAD:
         return entry->node.volume == 0 && bytes > 0 && payload[0] == '/' && memchr(payload, '\0', bytes) == NULL &&
-               (entry->flags & ~(uint32_t)(JN_CREATES | JN_RESIZE)) == 0;
+               (entry->flags & ~(uint32_t)(JN_CREATES | JN_RESIZE | JN_REMOVES)) == 0;
     case JN_BYTES:
         if ((entry->flags & JN_HOLE) != 0) {
             return is_regular && (entry->flags & JN_ZEROS) != 0 && bytes == 0;

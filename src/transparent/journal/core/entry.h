@@ -92,10 +92,18 @@ typedef struct jn_range {
     uint64_t from, to;
 } jn_range;
 
+typedef struct jn_digested {
+    uint64_t length, digest;
+} jn_digested;
+
 typedef struct jn_entry {
     uint32_t kind, flags;
     uint64_t stamp;
-    jn_id node, parent;
+    jn_id node;
+    union {
+        jn_id parent;
+        jn_digested copied; /* JN_CHANGE: the source of a copy (same.h), or zeros */
+    };
     uint64_t offset, length;
     jn_range replaced; /* JN_CHANGE: covers the ranges of the entries that this one has replaced */
     uint64_t size;
@@ -106,15 +114,7 @@ typedef struct jn_entry {
     uint32_t payload_bytes;
 } jn_entry;
 
-/* Writes that have followed each other from the offset of a JN_CHANGE on, without entries of their
- * own. */
-typedef struct jn_run {
-    uint64_t length, digest; /* of those that have succeeded */
-    uint64_t pending;        /* the length of one more, whose result is unknown, or 0 */
-    int64_t time;            /* when the last began, or JN_RUN_FELL_SHORT */
-} jn_run;
-
-#define JN_RUN_FELL_SHORT 1
+#define JN_RUN_FELL_SHORT 1                                 /* as the `mtime` of a grant's entries (grants.h) */
 #define JN_RUN_OFFSET_MAX (JN_END - (2 * JN_PAYLOAD_BYTES)) /* both lengths are at most JN_PAYLOAD_BYTES */
 
 /* What lstat tells. `mode` is 0 if there is nothing. The `inode` of a symbolic link is combined
@@ -219,10 +219,7 @@ jn_id jn_id_in(const jn_files *files, uint32_t flags, jn_id parent, const char *
 /* Whether a file can have this size after a JN_CHANGE or JN_FILE, if there was no other change. */
 bool jn_size_follows(const jn_entry *change, uint64_t size);
 
-/* The entry with which a run has begun, as one write of its length; and that of its pending write.
- * Until they are settled, their `mtime` is the run's time. */
-jn_entry jn_run_counted(const jn_entry *first, const jn_run *run);
-jn_entry jn_run_pending(const jn_entry *counted, const jn_run *run);
+/* Whether it is a write under a grant whose result is unknown. */
 bool jn_is_pending(const jn_entry *change);
 
 /* The parts of a file that the digest of JN_FILE covers: all of a small one, and else both ends. */

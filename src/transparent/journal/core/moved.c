@@ -35,7 +35,7 @@ static bool is_found(const jn_plan *plan, uint32_t index)
 
 static bool take_for(jn_plan *plan, uint32_t index, jn_id id)
 {
-    plan->nodes[index].is_copy = true;
+    JN_RAISE(plan->nodes[index].match, JN_MATCH_COPY);
     return jn_add_adoption(plan, plan->nodes[index].id, id, JN_COPIED);
 }
 
@@ -94,35 +94,57 @@ bool jn_find_workdir(jn_plan *plan)
             return jn_no_memory(plan);
         }
         for (size_t k = 0; k < plan->name_count; k++) {
-            node->is_workdir |= strcmp(path, plan->names[k]) == 0;
-            node->is_above_workdir |= is_above(path, plan->names[k]);
+            if (strcmp(path, plan->names[k]) == 0) {
+                node->role = JN_ROLE_WORKDIR;
+            } else if (is_above(path, plan->names[k])) {
+                JN_RAISE(node->role, JN_ROLE_ABOVE_WORKDIR);
+            }
         }
         free(path);
     }
     for (uint32_t i = 1; ok && i <= plan->node_count; i++) {
         const jn_node *node = &plan->nodes[i];
 
-        ok = !node->is_workdir || node->root_item == 0 ||
-             plan->reach(plan->context, &plan->items[node->root_item].entry) != JN_HERE || anchor(plan, i);
+        ok = node->role != JN_ROLE_WORKDIR || jn_reach_of(plan, node) != JN_HERE || anchor(plan, i);
     }
     return ok;
 }
 
 /* ---------------------------------------------------------------- what a slot holds */
 
+/* The partner of a rename's arrival is its departure, which is the source's next JN_NAME. That of a
+ * link is the newest earlier item about its inode. */
+bool jn_find_partners(jn_plan *plan)
+{
+    jn_table by_inode = {0};
+    uint32_t *last_names = calloc(plan->source_count + 1, sizeof *last_names);
+    bool ok = last_names != NULL;
+
+    for (uint32_t at = 1; ok && (plan->is_copy || plan->name_count > 0) && at <= plan->item_count; at++) {
+        jn_item *item = &plan->items[at];
+        const jn_entry *entry = &item->entry;
+
+        if (entry->kind == JN_NAME) {
+            const uint32_t last = last_names[item->source];
+            const bool is_near = last != 0 && at - last <= NEARBY * plan->source_count;
+
+            if (is_near && entry->digest == 0 && entry->node.inode == plan->items[last].entry.digest) {
+                plan->items[last].partner = at;
+            }
+            item->partner = jn_table_get(&by_inode, entry->parent.volume >> 4, entry->digest);
+            last_names[item->source] = at;
+        }
+        ok = jn_table_set(&by_inode, entry->node.volume >> 4, entry->node.inode, at);
+    }
+    free(last_names);
+    free(by_inode.cells);
+    return ok || jn_no_memory(plan);
+}
+
 /* The entry for the other name of a rename, or 0 for a link. */
 static uint32_t departure_of(const jn_plan *plan, uint32_t arrival)
 {
-    const jn_item *item = &plan->items[arrival];
-
-    for (uint32_t at = arrival + 1; at <= plan->item_count && at - arrival <= NEARBY * plan->source_count; at++) {
-        const jn_item *next = &plan->items[at];
-
-        if (next->source == item->source && next->entry.kind == JN_NAME) {
-            return next->entry.node.inode == item->entry.digest && next->entry.digest == 0 ? at : 0;
-        }
-    }
-    return 0;
+    return plan->items[arrival].partner > arrival ? plan->items[arrival].partner : 0;
 }
 
 /* A rename has not happened if nothing has come since, and its source is still there. */
@@ -143,17 +165,10 @@ static bool has_failed(const jn_plan *plan, uint32_t arrival)
 static uint32_t arrival_of(const jn_plan *plan, uint32_t arrival, jn_id id)
 {
     const jn_item *item = &plan->items[arrival];
-    const uint32_t departure = departure_of(plan, arrival);
+    const jn_item *partner = &plan->items[item->partner];
 
-    if (departure != 0) {
-        return plan->items[departure].node;
-    }
-    for (uint32_t at = arrival; at-- > 1;) {
-        const jn_entry *entry = &plan->items[at].entry;
-
-        if (entry->node.inode == item->entry.digest && entry->node.volume == id.volume) {
-            return plan->items[at].node;
-        }
+    if (departure_of(plan, arrival) != 0 || partner->entry.node.volume == id.volume) {
+        return partner->node;
     }
     return holder_of(plan, (jn_id){id.volume, item->entry.digest});
 }
@@ -199,7 +214,8 @@ static uint32_t add_duplicate(jn_plan *plan, jn_id id)
     const uint32_t index = jn_node_of(plan, id);
 
     if (index != 0) {
-        plan->nodes[index].is_born = plan->nodes[index].may_be_new = true;
+        plan->nodes[index].is_born = true;
+        plan->nodes[index].creation = JN_CREATION_OPEN;
     }
     return index;
 }
@@ -229,15 +245,21 @@ static bool take_duplicate(jn_plan *plan, uint32_t index, uint32_t at, jn_id id)
     return duplicate != 0;
 }
 
-bool jn_has_lost_links(const jn_plan *plan, const jn_node *node)
+bool jn_has_lost_links(const jn_plan *plan, jn_node *node)
 {
     uint32_t at = node->first_item;
 
     while (at != 0 && plan->items[at].entry.kind != JN_FILE) {
         at = plan->items[at].next;
     }
-    return at != 0 && node->survives && (node->is_modified || node->is_guarded) &&
-           plan->items[at].entry.mode > node->state.links + node->duplicates + node->is_kept;
+    const bool is_written = jn_survives(node) && (node->edit != JN_EDIT_NONE || node->is_guarded);
+    const uint32_t links = node->state.links + node->duplicates + node->is_kept;
+
+    if (at == 0 || !is_written || plan->items[at].entry.mode <= links) {
+        return false;
+    }
+    node->evidence = (jn_evidence){JN_ASPECT_LINKS, at, plan->items[at].entry.mode, links};
+    return true;
 }
 
 /* ---------------------------------------------------------------- recognising */
@@ -251,7 +273,7 @@ bool jn_recognise(jn_plan *plan, uint32_t at, const jn_state *state)
     if (state->mode == 0 || S_ISSOCK(state->mode) || jn_is_by_path(plan, &plan->nodes[slot->parent])) {
         return true;
     }
-    const bool is_on_way = slot->seen != 0 && plan->nodes[slot->seen].is_above_workdir && holder == 0;
+    const bool is_on_way = slot->seen != 0 && plan->nodes[slot->seen].role == JN_ROLE_ABOVE_WORKDIR && holder == 0;
 
     if (!(is_on_way || jn_is_in_copy(plan, &plan->nodes[slot->parent])) ||
         (is_found(plan, holder) && plan->nodes[holder].state.inode == state->inode)) {
@@ -263,8 +285,12 @@ bool jn_recognise(jn_plan *plan, uint32_t at, const jn_state *state)
     if (is_alike && !is_found(plan, index)) {
         return take_for(plan, index, id);
     }
-    return free_id(plan, id) && (!is_alike || !S_ISREG(state->mode) || !has_same_contents(plan, index, at, state) ||
-                                 take_duplicate(plan, index, at, id));
+    if (!free_id(plan, id)) {
+        return false;
+    }
+    const bool is_duplicate = is_alike && S_ISREG(state->mode) && has_same_contents(plan, index, at, state);
+
+    return !is_duplicate || take_duplicate(plan, index, at, id);
 }
 
 bool jn_recognise_kept(jn_plan *plan, uint32_t index, const jn_state *state)

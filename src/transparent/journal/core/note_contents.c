@@ -1,10 +1,12 @@
 /* What the recorder writes about the contents of files. */
 #include "foundation/base/array.h"
-#include "transparent/journal/core/recorder.h"
+#include "transparent/journal/core/grants.h"
 
+#include <assert.h>
 #include <errno.h>
 
 #define SPARE_SYNCS 10 /* for the first appends after pauses */
+#define SYNC_BLOCKS 16 /* a sync takes about as long as saving so many times `ahead_min` */
 #define INHERITED   (JN_OVERLAPPED | JN_RESIZED_BY_OTHER | JN_TOUCHED_BY_OTHER)
 
 static char *buffer_of(jn_recorder *recorder)
@@ -167,7 +169,8 @@ static int save_gap(jn_recorder *recorder, const char *access, jn_id id, jn_rang
     return failure != 0 ? failure : save_data(recorder, access, id, gap);
 }
 
-/* Saves the old bytes of a range. The extent doubles while the program writes sequentially. */
+/* Saves the old bytes of a range. The extent doubles while the program writes sequentially. Once
+ * the syncs have cost as much as a copy of the whole file would, the largest blocks are saved. */
 static int save(jn_recorder *recorder, const char *access, jn_known *known, jn_range range)
 {
     const jn_limits *limits = &recorder->limits;
@@ -178,11 +181,12 @@ static int save(jn_recorder *recorder, const char *access, jn_known *known, jn_r
     }
     const uint64_t last = known->last_save.to - known->last_save.from;
     const uint64_t ahead = gap.from == known->last_save.to ? jn_min(2 * last, limits->ahead_max) : 0;
+    const bool is_dense = known->saves++ > known->floor / limits->ahead_min / SYNC_BLOCKS;
+    const uint64_t block = jn_max(limits->ahead_min, is_dense ? limits->ahead_max : 0);
 
-    range.from = gap.from - (gap.from % limits->ahead_min);
+    range.from = gap.from - (gap.from % block);
     range.to = jn_max(range.to, range.from + ahead);
-    range.to =
-        jn_min(range.to + ((limits->ahead_min - (range.to % limits->ahead_min)) % limits->ahead_min), known->floor);
+    range.to = jn_min(range.to + ((block - (range.to % block)) % block), known->floor);
     known->last_save = range;
     recorder->must_sync = true;
     while (jn_ranges_gap(&known->saved, range, &gap)) {
@@ -244,11 +248,9 @@ static void put_change(jn_recorder *recorder, jn_known *known, jn_entry change, 
             rewrite_last(recorder, known);
         }
     }
-    change.stamp = log->stamp(log->context);
     known->last_place = log->put(log->context, &change, NULL, place);
     known->last = change;
     known->last_stays = stays;
-    known->last_may_run = false;
     known->last_fell_short = false;
 }
 
@@ -345,8 +347,8 @@ int jn_note_change(jn_recorder *recorder, const jn_target *target, jn_entry chan
         known->is_listed = true;
     }
     if (failure == 0) {
+        change.stamp = recorder->log->stamp(recorder->log->context);
         put_change(recorder, known, change, stays || is_needed);
-        known->last_may_run = !stays;
         known->unfinished++;
     }
     return failure;
@@ -393,29 +395,41 @@ void jn_finish(jn_recorder *recorder, uint32_t file, jn_outcome outcome)
     }
 }
 
-/* No byte behind the write may be one that is yet to be saved. A run does not see the file's size,
- * so it cannot follow the appends of others; nor its path, which is the id of some files. */
-bool jn_may_run(const jn_known *known)
+/* Returns whether the entry has the rank's first change of an old byte. Without memory, a later one
+ * is taken for the first too. */
+static bool add_changed(jn_known *known, const jn_entry *change)
 {
-    const jn_entry *last = &known->last;
-    const uint32_t shared_end = JN_APPEND | JN_RESIZED_BY_OTHER;
-    jn_range gap;
+    const jn_range old = {change->offset, jn_min(jn_range_of(change).to, known->floor)};
+    const bool is_first = jn_ranges_gap(&known->changed, old, &(jn_range){0});
 
-    return known->unfinished == 1 && known->last_may_run && !known->is_by_path && known->last_place != 0 &&
-           (last->flags & (JN_WRITE | JN_OVERLAPPED | JN_MAPPED | JN_PROMISES)) == JN_WRITE &&
-           (last->flags & shared_end) != shared_end && last->offset <= jn_min(last->size, JN_RUN_OFFSET_MAX) &&
-           !jn_ranges_gap(&known->changed, (jn_range){last->offset, known->floor}, &gap);
+    if (is_first) {
+        (void)jn_ranges_add(&known->changed, old);
+    }
+    return is_first;
 }
 
-void jn_finish_run(jn_recorder *recorder, uint32_t file, const jn_run *run)
+void jn_note_granted(jn_recorder *recorder, uint32_t file, const jn_granted *granted)
 {
     jn_known *known = &recorder->known[file];
+    const jn_range unmade = {granted->runs[0].range.to, jn_range_of(&known->last).to};
 
-    known->last = jn_run_counted(&known->last, run);
+    assert(known->unfinished > 0);
+    assert(granted->run_count > 0);
+    if (unmade.from < unmade.to && !jn_ranges_remove(&known->changed, unmade)) {
+        free(known->changed.items);
+        known->changed = (jn_ranges){0};
+    }
+    known->last = jn_granted_entry(granted, 0, &known->last);
+    known->last_stays |= add_changed(known, &known->last);
     rewrite_last(recorder, known);
-    if (run->pending > 0) {
-        known->unfinished_bytes = run->pending;
-        put_change(recorder, known, jn_run_pending(&known->last, run), true);
+    for (uint32_t i = 1; i < jn_granted_count(granted); i++) {
+        const jn_entry next = jn_granted_entry(granted, i, &known->last);
+        const bool is_first = add_changed(known, &next);
+
+        put_change(recorder, known, next, is_first || i == granted->run_count);
+    }
+    if (jn_has_pending(granted)) {
+        known->unfinished_bytes = known->last.length;
     } else {
         jn_finish(recorder, file, JN_UNKNOWN);
     }

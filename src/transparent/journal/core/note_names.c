@@ -257,7 +257,7 @@ int jn_confirm_create(jn_recorder *recorder, const char *path, const jn_creation
                : ENOMEM;
 }
 
-/* Several ranks may have created the file at once, and one of them may have written to it since. */
+/* Another job may have created the file at the same moment, and may have written to it since. */
 static int note_birth(jn_recorder *recorder, const slot *found, const jn_creation *creation)
 {
     const bool is_regular = S_ISREG(found->state.mode);
@@ -266,6 +266,9 @@ static int note_birth(jn_recorder *recorder, const slot *found, const jn_creatio
 
     if (known == NULL) {
         return ENOMEM;
+    }
+    if (known->is_touched && known->unfinished == 0 && found->state.size == 0) {
+        jn_renew(known, found->node); /* another rank has removed the file that had this inode */
     }
     known->is_exclusive = creation->is_exclusive;
     known->is_born |= is_regular && found->state.size == 0;
@@ -448,6 +451,27 @@ int jn_note_link(jn_recorder *recorder, const char *from, const jn_state *state,
         failure = jn_know(recorder, to, state, entry.node, goal.flags) == NULL ? ENOMEM : 0;
     }
     return failure != 0 ? failure : note_slot(recorder, &goal, 0, source.node.inode);
+}
+
+/* With JN_BY_PATH the node has given up its id, and its JN_NAME describes it instead. */
+int jn_note_unchanged(jn_recorder *recorder, const char *path, const jn_state *before)
+{
+    slot found;
+    const int failure = examine(recorder, path, &found);
+
+    if (failure != 0 || is_by_path(&found)) {
+        return failure;
+    }
+    const bool is_node = found.state.mode != 0 && !S_ISSOCK(found.state.mode);
+    const bool is_announced =
+        jn_table_get(&recorder->slots, jn_slot_key(recorder, found.parent, jn_base(path)), found.parent.inode) != 0;
+
+    if (is_node && is_announced && found.state.inode == before->inode) {
+        const jn_entry entry = {.kind = JN_SEEN, .node = found.node, .parent = found.parent};
+
+        jn_put(recorder, entry, jn_base(path), strlen(jn_base(path)));
+    }
+    return 0;
 }
 
 int jn_note_mode(jn_recorder *recorder, const char *path)

@@ -24,13 +24,11 @@ static void find_size(const jn_plan *plan, jn_node *node)
     }
 }
 
-/* Takes from a JN_BYTES item what it has of `range`, unless an older item has it. */
+/* Takes a range from a JN_BYTES item, unless an older item has it. */
 static bool take(jn_plan *plan, jn_node *node, jn_ranges *taken, uint32_t item, jn_range range)
 {
-    const jn_range saved = jn_range_of(&plan->items[item].entry);
     jn_range gap;
 
-    range = (jn_range){jn_max(range.from, saved.from), jn_min(jn_min(range.to, saved.to), node->size)};
     while (jn_ranges_gap(taken, range, &gap)) {
         jn_piece *last = node->piece_count > 0 ? &node->pieces[node->piece_count - 1] : NULL;
 
@@ -54,34 +52,90 @@ static int by_item(const void *left, const void *right)
     return a->item != b->item ? (a->item < b->item ? -1 : 1) : (a->range.from < b->range.from ? -1 : 1);
 }
 
+typedef struct search {
+    jn_ranges taken;
+    /* Of each source: what it has saved and not yet changed, labelled with the JN_BYTES items. */
+    jn_ranges *saved;
+    size_t count, capacity;
+    jn_table by_source; /* an index of `saved`, plus 1 */
+} search;
+
+/* Returns NULL if there is no memory. */
+static jn_ranges *saved_by(search *s, uint32_t source)
+{
+    const uint32_t known = jn_table_get(&s->by_source, source, 0);
+
+    if (known != 0 && known <= s->count) {
+        return &s->saved[known - 1];
+    }
+    jn_ranges *added = CAIRN_APPEND(s->saved, s->count, s->capacity);
+
+    if (added == NULL) {
+        return NULL;
+    }
+    *added = (jn_ranges){0};
+    return jn_table_set(&s->by_source, source, 0, (uint32_t)s->count) ? added : NULL;
+}
+
 /* A rank saves more than it overwrites, and may so have saved another rank's new bytes, in no order
  * that a clock must show. So a byte is taken from the first rank that changed it. If a source may
  * have lost its last JN_CHANGE entries, all that it has saved counts, by the time of saving. */
+static bool add_item(jn_plan *plan, jn_node *node, search *s, uint32_t at)
+{
+    const jn_item *item = &plan->items[at];
+    const jn_source *source = &plan->sources[item->source];
+    const jn_range range = {item->entry.offset, jn_min(item->entry.offset + item->entry.length, node->size)};
+
+    if ((item->entry.kind != JN_BYTES && item->entry.kind != JN_CHANGE) || range.from >= range.to) {
+        return true;
+    }
+    if (item->entry.kind == JN_BYTES && source->is_distant && !source->is_ended) {
+        return take(plan, node, &s->taken, at, range);
+    }
+    jn_ranges *saved = saved_by(s, item->source);
+
+    if (saved == NULL) {
+        return jn_no_memory(plan);
+    }
+    if (item->entry.kind == JN_BYTES) {
+        return jn_ranges_label(saved, range, at) || jn_no_memory(plan);
+    }
+    for (jn_range part = {.to = range.from}; part.to < range.to;) {
+        const uint32_t bytes = jn_ranges_next(saved, part.to, &part);
+
+        if (bytes == 0) {
+            break;
+        }
+        if (!take(plan, node, &s->taken, bytes, (jn_range){jn_max(part.from, range.from), jn_min(part.to, range.to)})) {
+            return false;
+        }
+    }
+    return jn_ranges_remove(saved, range) || jn_no_memory(plan);
+}
+
 bool jn_find_pieces(jn_plan *plan, jn_node *node, bool *is_whole)
 {
-    jn_ranges taken = {0};
+    search s = {0};
     jn_range gap;
     bool ok = true;
 
     find_size(plan, node);
-    for (uint32_t at = node->first_item; ok && at != 0 && node->survives; at = plan->items[at].next) {
-        const jn_item *item = &plan->items[at];
-        const jn_source *source = &plan->sources[item->source];
-        const jn_range range = {item->entry.offset, jn_min(item->entry.offset + item->entry.length, node->size)};
-
-        if (item->entry.kind == JN_BYTES && source->is_distant && !source->is_ended) {
-            ok = take(plan, node, &taken, at, range);
-        }
-        for (uint32_t saved = item->entry.kind == JN_CHANGE ? item->saved : 0;
-             ok && saved != 0 && jn_ranges_gap(&taken, range, &gap); saved = plan->items[saved].saved) {
-            ok = take(plan, node, &taken, saved, range);
-        }
+    for (uint32_t at = node->first_item; ok && at != 0 && jn_survives(node); at = plan->items[at].next) {
+        ok = add_item(plan, node, &s, at);
     }
-    *is_whole = !jn_ranges_gap(&taken, (jn_range){node->state.size, node->size}, &gap);
+    *is_whole = !jn_ranges_gap(&s.taken, (jn_range){node->state.size, node->size}, &gap);
+    if (!*is_whole && jn_survives(node)) {
+        node->evidence = (jn_evidence){JN_ASPECT_SIZE, node->last_item, node->size, node->state.size};
+    }
     if (node->piece_count > 0) {
         qsort(node->pieces, node->piece_count, sizeof *node->pieces, by_item);
     }
-    free(taken.items);
+    for (size_t i = 0; i < s.count; i++) {
+        free(s.saved[i].items);
+    }
+    free(s.saved);
+    free(s.by_source.cells);
+    free(s.taken.items);
     return ok;
 }
 

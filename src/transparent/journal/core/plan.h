@@ -7,6 +7,7 @@
 #define CAIRN_JOURNAL_CORE_PLAN_H
 
 #include "transparent/journal/core/ahead.h"
+#include "transparent/journal/core/node.h"
 #include "transparent/journal/core/recorder.h"
 
 /* One file of the journal: a segment, with the entries of one rank after one cut, or an undo's
@@ -30,13 +31,20 @@ jn_use jn_use_of(const jn_source *source, uint64_t attempt, const jn_source *und
 /* Whether a later undo has gone back behind this snapshot, whose files are thus lost. */
 bool jn_is_abandoned(uint64_t generation, uint64_t attempt, const jn_source *undos, size_t count);
 
+typedef enum jn_reach {
+    JN_HERE,
+    JN_ELSEWHERE, /* another process undoes it */
+    JN_NOWHERE    /* it is on the disk of a host that takes no part */
+} jn_reach;
+
 typedef struct jn_item {
     jn_entry entry;
     uint64_t place; /* in its source */
     char *text;     /* the name or path of its payload */
     uint32_t source;
-    uint32_t next;  /* the next item of its node; indexes of items, slots and nodes begin at 1 */
-    uint32_t saved; /* the newest JN_BYTES of this node and source before it */
+    uint32_t next;    /* the next item of its node; indexes of items, slots and nodes begin at 1 */
+    uint32_t partner; /* of a JN_NAME in a moved run: an item about the node that arrives (moved.c) */
+    jn_reach reach;   /* of a JN_ROOT */
     uint32_t slot;
     uint32_t node;     /* of its entry; for a JN_NAME that creates, the one that has resulted */
     uint32_t birth;    /* the JN_NAME by which the node seems to have been created in this slot */
@@ -50,6 +58,7 @@ typedef struct jn_slot {
     uint32_t parent, next;
     uint32_t target, occupant; /* nodes: at the snapshot, and now */
     uint32_t seen;             /* the node of its oldest JN_SEEN */
+    uint32_t first_name;       /* its oldest JN_NAME */
     uint32_t creation;         /* its newest JN_NAME, if that creates a node */
     uint32_t left, arrived;    /* its newest JN_NAME entries with JN_BY_PATH */
     uint32_t last_item;        /* its newest JN_SEEN or JN_NAME */
@@ -61,71 +70,28 @@ typedef struct jn_slot {
     bool may_be_shared;        /* other jobs may append to its file, or make its directory again */
     bool is_aside;             /* this undo has made it, to move a node out of the way */
     int64_t lost_until;        /* entries about it may be lost, of changes before this time */
+    uint64_t found;            /* the inode that has this name, for messages */
 } jn_slot;
 
-/* Bytes to write back: a range of a JN_BYTES item. */
-typedef struct jn_piece {
-    jn_range range;
-    uint32_t item;
-} jn_piece;
-
-typedef enum jn_reach {
-    JN_HERE,
-    JN_ELSEWHERE, /* another process undoes it */
-    JN_NOWHERE    /* it is on the disk of a host that takes no part */
-} jn_reach;
-
-typedef struct jn_node {
-    jn_id id;
-    uint64_t old_inode; /* if it has given up its id to a new node, and else 0 */
-    uint32_t first_item, last_item, first_slot;
-    uint32_t root_item; /* of its volume */
-    uint32_t hint;      /* a slot that has held it */
-    bool is_target;     /* a changed slot held it at the snapshot */
-    bool is_fixed;      /* a slot that the job has not changed held it */
-    bool is_kept, is_freed, is_born, is_nameless, is_guarded, is_contended, is_ambiguous;
-    bool is_described; /* by a JN_FILE, other than the guard of a link */
-    bool is_saved;     /* it has lost a name, and the journal has all to create it anew */
-    bool is_modified;  /* its contents or mode, by the job */
-    bool is_split;     /* it is a copy, and the modified original still has another name */
-    bool has_changed_slot, has_mode;
-    uint32_t mode;
-    const char *link_text; /* of a symbolic link */
-
-    /* Where it is now. */
-    jn_state state; /* `mode` is 0 if it was not found */
-    uint32_t slot;  /* if 0, `path` */
-    char *path;
-    uint32_t duplicates;               /* in a copy: its other names that have become files of their own */
-    uint32_t names;                    /* changed slots and links of the journal that hold it */
-    bool is_adopted;                   /* `force` has taken another inode under its name for it */
-    bool is_copy;                      /* a file of a copy is taken for it (moved.c) */
-    bool is_workdir, is_above_workdir; /* of a run that was moved */
-    bool may_be_new;                   /* its slot has a creation whose result is unknown */
-    int64_t lost_until;
-
-    /* What becomes of it. */
-    bool survives, is_foreign, is_assumed;
-    bool is_unclaimed;   /* it may not be the job's, so the driver saves it before jn_plan_apply */
-    jn_ranges unclaimed; /* the bytes to save, if it survives */
-    bool is_replaced;    /* it is gone, and left to its copy */
-    bool is_appended;    /* others may append to it at any time */
-    bool stays;          /* as it is, since others use it too */
-    bool has_size;
-    uint64_t size;
-    int64_t mtime;
-    jn_piece *pieces;
-    size_t piece_count, piece_capacity;
-} jn_node;
-
 typedef struct jn_fault {
-    int error;       /* an errno, or 0 for a change that is not the job's */
-    const char *why; /* what was tried, or what is wrong; NULL if there is no fault */
-    char *path;      /* may be NULL */
-    uint32_t source; /* for JN_NOWHERE: one that the missing host wrote, plus 1 */
-    bool is_gone;    /* the path is that of a directory, which is no longer there */
-    size_t count;    /* of paths; only the first is described */
+    int error;          /* an errno, or 0 for a change that is not the job's */
+    const char *why;    /* what was tried, or what is wrong; NULL if there is no fault */
+    char *path;         /* may be NULL */
+    uint32_t source;    /* for JN_NOWHERE: one that the missing host wrote, plus 1 */
+    bool is_gone;       /* the path is that of a directory, which is no longer there */
+    size_t count;       /* of paths; only the first is described */
+    uint32_t node;      /* whose evidence belongs to the path, or 0 */
+    uint32_t invariant; /* the number of the one that the plan violates (invariants.c), or 0 */
 } jn_fault;
+
+typedef enum jn_phase { JN_LOADING, JN_LOCATING, JN_CHECKING, JN_CHECKED, JN_APPLYING } jn_phase;
+
+/* Whether another job relies on the contents of a file. */
+typedef enum jn_interest {
+    JN_INTEREST_UNKNOWN,
+    JN_INTEREST_SHOWN,  /* it has opened the file */
+    JN_INTEREST_IGNORED /* a temporary file, which has rules of its own */
+} jn_interest;
 
 /* Set the fields of the first group, and leave the others zero. */
 typedef struct jn_plan {
@@ -151,15 +117,23 @@ typedef struct jn_plan {
     /* Whether another job is known to write to this file, or to work in this directory. May be
      * NULL. */
     bool (*is_shared)(void *context, const char *path);
+    /* If this is NULL, no file is common (common.c). */
+    jn_interest (*interest_in)(void *context, const char *path);
+    bool can_hide; /* the driver can keep the program from seeing a file */
+    /* Is told how much of a phase is done, from 0 to 1. May be NULL. */
+    void (*progress)(void *context, jn_phase phase, double fraction);
 
-    jn_fault fault;      /* why a call has failed */
-    jn_fault lost;       /* foreign changes that not even `force` rolls back */
-    jn_fault skipped;    /* files that the job has created on hosts that take no part */
-    jn_fault assumed;    /* nodes with `is_unclaimed` that a lost host or dropped writes explain */
-    jn_fault forced;     /* the other ones, which `force` rolls back */
-    jn_fault doubtful;   /* files that stay, and in which lines of the job may be doubled */
-    jn_ahead ahead;      /* complete after jn_plan_apply, which writes it to the log */
-    jn_entry *adoptions; /* JN_ALIAS entries, for the log */
+    jn_phase phase;
+    uint64_t steps, steps_done; /* of that phase */
+    jn_fault fault;             /* why a call has failed */
+    jn_fault lost;              /* foreign changes that not even `force` rolls back */
+    jn_fault skipped;           /* files that the job has created on hosts that take no part */
+    jn_fault assumed;           /* nodes with `is_unclaimed` that a lost host or dropped writes explain */
+    jn_fault forced;            /* the other ones, which `force` rolls back */
+    jn_fault doubtful;          /* files that stay, and in which lines of the job may be doubled */
+    jn_fault withdrawn;         /* common files that cannot stay as they are */
+    jn_ahead ahead;             /* complete after jn_plan_apply, which writes it to the log */
+    jn_entry *adoptions;        /* JN_ALIAS entries, for the log */
     size_t adoption_count, adoption_capacity;
     jn_item *items;
     jn_slot *slots;
@@ -185,21 +159,30 @@ bool jn_plan_apply(jn_plan *plan, const jn_log *log);
  * segments. */
 bool jn_plan_guard(jn_plan *plan, jn_recorder *recorder);
 void jn_plan_free(jn_plan *plan);
+/* Returns NULL if there is no such invariant. They are numbered from 1. */
+const char *jn_invariant_text(uint32_t number);
 
 /* Between the files of the undo. */
 bool jn_build_from_sources(jn_plan *plan);
-/* Returns whether stamps have changed, so that the history must be built again. */
-bool jn_reorder_reuse(jn_plan *plan, uint32_t index);
+bool jn_check_invariants(jn_plan *plan);
+void jn_begin_phase(jn_plan *plan, jn_phase phase, uint64_t steps);
+void jn_count_step(jn_plan *plan);
+jn_reach jn_reach_of(const jn_plan *plan, const jn_node *node);
+/* Calls `step` for each node until it fails. */
+bool jn_each_node(jn_plan *plan, bool (*step)(jn_plan *plan, uint32_t index));
+/* Sets *is_reordered if stamps have changed, so that the history must be built again. */
+bool jn_reorder_reuse(jn_plan *plan, bool *is_reordered);
 /* Gives the node with the id `from` another, and notes that for the log. */
 bool jn_add_adoption(jn_plan *plan, jn_id from, jn_id to, uint32_t flags);
 /* When the roots have their paths: finds the nodes that are the working directory. */
 bool jn_find_workdir(jn_plan *plan);
+bool jn_find_partners(jn_plan *plan);
 bool jn_is_in_copy(const jn_plan *plan, const jn_node *node);
 /* In a copy: give the id of what a slot, or a link of the journal, holds to the node that it is. */
 bool jn_recognise(jn_plan *plan, uint32_t slot, const jn_state *state);
 bool jn_recognise_kept(jn_plan *plan, uint32_t index, const jn_state *state);
 /* Whether the job writes to a file that had further names, which the copy has separated from it. */
-bool jn_has_lost_links(const jn_plan *plan, const jn_node *node);
+bool jn_has_lost_links(const jn_plan *plan, jn_node *node);
 /* Gives a copy's time the fraction of a second that it has lost. */
 void jn_refine_time(const jn_plan *plan, jn_node *node);
 uint32_t jn_node_of(jn_plan *plan, jn_id id);
@@ -228,11 +211,15 @@ bool jn_find_pieces(jn_plan *plan, jn_node *node, bool *is_whole);
 /* Returns the bytes of a piece, in plan->payload, or NULL. Of a hole it has only the first
  * JN_PAYLOAD_BYTES. */
 const char *jn_read_piece(jn_plan *plan, const jn_piece *piece);
-/* Sets *why if a regular file holds something that the job has not put there. */
+/* Sets *why and the evidence if a regular file holds something that the job has not put there. */
 bool jn_verify(jn_plan *plan, uint32_t node, const char **why);
 /* Follows that. Clears *why if others have only appended, and may let the file stay. */
 bool jn_review_appends(jn_plan *plan, uint32_t index, const char **why);
-/* Lets a file with `is_appended` stay after all. */
+/* Follows that. Clears *why if others have written the same bytes, and may let the file stay. */
+bool jn_review_common(jn_plan *plan, uint32_t index, const char **why);
+/* Whether a file that the job has written anew has given way to one with the snapshot's bytes. */
+bool jn_is_replaced_by_equal(jn_plan *plan, uint32_t index);
+/* Lets a file with JN_SHARING_APPENDED stay after all. */
 bool jn_leave_appended(jn_plan *plan, uint32_t index);
 /* Begins plan->ahead with what earlier undos have left. */
 bool jn_collect_ahead(jn_plan *plan);

@@ -39,9 +39,10 @@ typedef struct jn_known {
     jn_ranges saved;    /* in JN_BYTES entries */
     jn_ranges changed;  /* in JN_CHANGE entries that are never replaced */
     jn_range last_save; /* where writing continues if it is sequential */
+    uint64_t saves;     /* each has cost a sync */
     jn_entry last;      /* its newest JN_CHANGE */
     uint64_t last_place;
-    bool last_stays, last_may_run, last_fell_short;
+    bool last_stays, last_fell_short;
     bool was_made_appending, is_exclusive;
     bool is_shared;    /* others append to it too */
     bool is_rewritten; /* it has a JN_CHANGE that is no append */
@@ -108,11 +109,6 @@ bool jn_knows_id(const jn_recorder *recorder, const jn_state *state);
 int jn_note_change(jn_recorder *recorder, const jn_target *target, jn_entry change, uint32_t *file);
 /* The call has returned. */
 void jn_finish(jn_recorder *recorder, uint32_t file, jn_outcome outcome);
-/* Whether the file's newest change, a write that is yet to be made, may become a run (entry.h). */
-bool jn_may_run(const jn_known *known);
-/* In place of jn_finish, and before any other change of the file. If a write is pending, jn_finish
- * is still due for that. */
-void jn_finish_run(jn_recorder *recorder, uint32_t file, const jn_run *run);
 /* Records the size and time of files on which no call is running. `remote`: on network file systems
  * too, where it flushes them. jn_commit is due if that sets `must_sync`. */
 void jn_settle(jn_recorder *recorder, bool remote);
@@ -127,6 +123,8 @@ int jn_note_remove(jn_recorder *recorder, const jn_spot *spot);
 int jn_note_rename(jn_recorder *recorder, const jn_spot *from, const jn_spot *to, bool exchanges);
 /* `from` is NULL for a file without a name. */
 int jn_note_link(jn_recorder *recorder, const char *from, const jn_state *state, const char *to);
+/* The result of a removal, rename or link that has failed: the name still holds `before`. */
+int jn_note_unchanged(jn_recorder *recorder, const char *path, const jn_state *before);
 int jn_note_mode(jn_recorder *recorder, const char *path);
 /* The file is open for writing in the snapshot of the last cut. `flags` may have JN_STILL and
  * JN_APPEND, or JN_UNMAPPED. */

@@ -3,17 +3,17 @@
  * the removal. Entries of a third rank could be about either node. */
 #include "transparent/journal/core/plan.h"
 
+#include <stdlib.h>
+
 /* A rank learns late what it has created, and may by then find a node that was moved into the
  * slot. */
-static bool was_moved_to_birthplace(const jn_plan *plan, const jn_node *node)
+static bool was_moved_to_birthplace(const jn_plan *plan, const jn_node *node, const jn_table *arrivals)
 {
     for (uint32_t at = node->first_item; at != 0; at = plan->items[at].next) {
         const uint32_t slot = plan->items[at].birth != 0 ? plan->items[at].slot : 0;
 
-        for (uint32_t i = 1; slot != 0 && i <= plan->item_count; i++) {
-            if (plan->items[i].slot == slot && plan->items[i].entry.digest == node->id.inode) {
-                return true;
-            }
+        if (jn_table_get(arrivals, slot, node->id.inode) != 0) {
+            return true;
         }
     }
     return false;
@@ -37,7 +37,8 @@ static uint32_t first_birth(const jn_plan *plan, const jn_node *node, uint32_t r
     return first;
 }
 
-bool jn_reorder_reuse(jn_plan *plan, uint32_t index)
+/* Returns whether stamps have changed. */
+static bool reorder(jn_plan *plan, uint32_t index, const jn_table *arrivals)
 {
     jn_node *node = &plan->nodes[index];
     const uint32_t birth = first_birth(plan, node, UINT32_MAX);
@@ -55,7 +56,7 @@ bool jn_reorder_reuse(jn_plan *plan, uint32_t index)
     if (birth > death || plan->items[birth].era != plan->items[death].era) {
         return false;
     }
-    const bool is_doubtful = was_moved_to_birthplace(plan, node);
+    const bool is_doubtful = was_moved_to_birthplace(plan, node, arrivals);
 
     for (uint32_t at = birth; at < death; at++) {
         jn_item *item = &plan->items[at];
@@ -73,4 +74,28 @@ bool jn_reorder_reuse(jn_plan *plan, uint32_t index)
         }
     }
     return true;
+}
+
+bool jn_reorder_reuse(jn_plan *plan, bool *is_reordered)
+{
+    jn_table arrivals = {0}; /* by slot and inode */
+    bool ok = true;
+
+    for (uint32_t at = 1; ok && at <= plan->item_count; at++) {
+        const jn_item *item = &plan->items[at];
+
+        if (item->slot != 0 && item->entry.digest != 0) {
+            ok = jn_table_set(&arrivals, item->slot, item->entry.digest, 1);
+        }
+    }
+    for (uint32_t i = 1; ok && i <= plan->node_count; i++) {
+        const jn_node *node = &plan->nodes[i];
+        const bool has_shared_inodes = (jn_volume_flags(plan, node) & (JN_REMOTE | JN_BY_PATH)) == JN_REMOTE;
+
+        if (jn_is_target(node) && jn_is_freed(node) && has_shared_inodes) {
+            *is_reordered |= reorder(plan, i, &arrivals);
+        }
+    }
+    free(arrivals.cells);
+    return ok || jn_no_memory(plan);
 }

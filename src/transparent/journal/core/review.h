@@ -15,11 +15,12 @@ typedef struct review {
     uint32_t flags;       /* of all changes */
     const jn_entry *undo; /* the last step of an interrupted undo */
     bool is_remote;
-    int64_t deadline;   /* the job has not changed it later */
-    int64_t lost_until; /* data may be lost, of changes before this time */
-    int64_t open_until; /* and entries too */
-    const char *why;
-    bool is_too_long, has_other_time;
+    int64_t deadline;       /* the job has not changed it later */
+    int64_t lost_until;     /* data may be lost, of changes before this time */
+    int64_t open_until;     /* and entries too */
+    jn_evidence difference; /* in the size or in written bytes */
+    jn_evidence other_time;
+    uint64_t longest;  /* the size that all calls together can have given it */
     size_t first;      /* items before it are about an earlier node with this id */
     bool lacks_end;    /* a write that was compared reaches beyond the end */
     bool may_be_short; /* such writes are passed over */
@@ -41,13 +42,25 @@ static inline bool is_settled(const jn_entry *entry)
     return entry->kind == JN_FILE || has(entry, JN_SETTLED);
 }
 
-/* These set r->why or *why if the contents differ, and return false after an error. */
+static inline bool is_set(jn_evidence evidence)
+{
+    return evidence.aspect != JN_ASPECT_NONE;
+}
+
+/* `entry` is that of an item, whose first member it is. */
+static inline jn_evidence evidence_of(const review *r, jn_aspect aspect, const jn_entry *entry, uint64_t expected,
+                                      uint64_t found)
+{
+    return (jn_evidence){aspect, (uint32_t)((const jn_item *)entry - r->plan->items), expected, found};
+}
+
+/* These set r->difference or *edit if the contents differ, and return false after an error. */
 /* Compares the writes of one writer from item r->first on, where it has not written again. */
 bool jn_review_newest(review *r);
 /* Compares the writes that no other change overlaps. */
 bool jn_review_disjoint(review *r);
 /* Compares the file as the undo will leave it with the digest from before the first change. Sets
  * *is_all_compared if no byte of the file is left unchecked now. */
-bool jn_review_rest(review *r, const char **why, bool *is_all_compared);
+bool jn_review_rest(review *r, jn_evidence *edit, bool *is_all_compared);
 
 #endif

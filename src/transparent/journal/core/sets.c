@@ -2,79 +2,186 @@
 
 #include "foundation/base/array.h"
 
-size_t jn_ranges_first_after(const jn_ranges *set, uint64_t offset)
+/* The ranges form a treap: a search tree by offset, and a heap by a random priority. Index 0 is no
+ * branch, and the unused ones are a list through `left`. */
+typedef struct jn_branch {
+    jn_range range;
+    uint32_t left, right, priority, label;
+} jn_branch;
+
+static uint64_t mix(uint64_t high, uint64_t low)
 {
-    size_t low = 0;
+    const uint64_t hash = (high ^ (low * UINT64_C(0x9e3779b97f4a7c15))) * UINT64_C(0xbf58476d1ce4e5b9);
 
-    for (size_t high = set->count; low < high;) {
-        const size_t middle = low + ((high - low) / 2);
+    return hash ^ (hash >> 32);
+}
 
-        if (set->items[middle].to > offset) {
-            high = middle;
+/* Makes space for the two ranges that one call can add. */
+static bool reserve(jn_ranges *set)
+{
+    return set->count < UINT32_MAX - 3 && CAIRN_RESERVE(set->items, set->capacity, set->count + 3);
+}
+
+static void insert(jn_ranges *set, jn_range range, uint32_t label)
+{
+    if (range.from >= range.to) {
+        return;
+    }
+    if (set->count++ == 0) {
+        set->root = set->unused = 0;
+    }
+    jn_branch *const all = set->items;
+    const uint32_t added = set->unused != 0 ? set->unused : (uint32_t)set->count;
+    uint32_t *link = &set->root;
+
+    set->unused = set->unused != 0 ? all[added].left : 0;
+    all[added] = (jn_branch){.range = range, .priority = (uint32_t)mix(range.from, ++set->insertions), .label = label};
+    while (*link != 0 && all[*link].priority > all[added].priority) {
+        link = range.from < all[*link].range.from ? &all[*link].left : &all[*link].right;
+    }
+    /* The subtree in its place is split into its two children. */
+    uint32_t *lower = &all[added].left;
+    uint32_t *higher = &all[added].right;
+
+    for (uint32_t at = *link; at != 0;) {
+        if (all[at].range.from < range.from) {
+            *lower = at;
+            lower = &all[at].right;
+            at = *lower;
         } else {
-            low = middle + 1;
+            *higher = at;
+            higher = &all[at].left;
+            at = *higher;
         }
     }
-    return low;
+    *lower = *higher = 0;
+    *link = added;
+}
+
+/* A range of the set begins at `from`. */
+static void erase(jn_ranges *set, uint64_t from)
+{
+    jn_branch *const all = set->items;
+    uint32_t *link = &set->root;
+
+    while (all[*link].range.from != from) {
+        link = from < all[*link].range.from ? &all[*link].left : &all[*link].right;
+    }
+    uint32_t lower = all[*link].left;
+    uint32_t higher = all[*link].right;
+
+    all[*link].left = set->unused;
+    set->unused = *link;
+    set->count--;
+    while (lower != 0 && higher != 0) {
+        if (all[lower].priority > all[higher].priority) {
+            *link = lower;
+            link = &all[lower].right;
+            lower = *link;
+        } else {
+            *link = higher;
+            link = &all[higher].left;
+            higher = *link;
+        }
+    }
+    *link = lower != 0 ? lower : higher;
+}
+
+uint32_t jn_ranges_next(const jn_ranges *set, uint64_t offset, jn_range *range)
+{
+    uint32_t label = 0;
+
+    for (uint32_t at = set->count > 0 ? set->root : 0; at != 0;) {
+        const jn_branch *branch = &set->items[at];
+
+        if (branch->range.to > offset) {
+            *range = branch->range;
+            label = branch->label;
+            at = branch->left;
+        } else {
+            at = branch->right;
+        }
+    }
+    return label;
+}
+
+jn_range jn_ranges_hull(const jn_ranges *set)
+{
+    jn_range hull = {0};
+
+    for (uint32_t at = jn_ranges_next(set, 0, &hull) ? set->root : 0; at != 0; at = set->items[at].right) {
+        hull.to = set->items[at].range.to;
+    }
+    return hull;
 }
 
 bool jn_ranges_add(jn_ranges *set, jn_range range)
 {
+    const uint64_t before = range.from - jn_min(range.from, 1);
+    jn_range met = {0};
+
     if (range.from >= range.to) {
         return true;
     }
-    if (!CAIRN_RESERVE(set->items, set->capacity, set->count + 1)) {
+    if (!reserve(set)) {
         return false;
     }
-    const size_t first = range.from == 0 ? 0 : jn_ranges_first_after(set, range.from - 1);
-    size_t end = first;
-
-    for (; end < set->count && set->items[end].from <= range.to; end++) {
-        range = (jn_range){jn_min(range.from, set->items[end].from), jn_max(range.to, set->items[end].to)};
+    while (jn_ranges_next(set, before, &met) && met.from <= range.to) {
+        range = (jn_range){jn_min(range.from, met.from), jn_max(range.to, met.to)};
+        erase(set, met.from);
     }
-    if (end != first + 1) {
-        memmove(set->items + first + 1, set->items + end, (set->count - end) * sizeof *set->items);
-    }
-    set->items[first] = range;
-    set->count = set->count + 1 - (end - first);
+    insert(set, range, 1);
     return true;
 }
 
 bool jn_ranges_remove(jn_ranges *set, jn_range range)
 {
-    const size_t first = jn_ranges_first_after(set, range.from);
-    size_t end = first;
+    while (jn_ranges_overlap(set, range)) {
+        jn_range met = {0};
+        const uint32_t label = jn_ranges_next(set, range.from, &met);
 
-    while (end < set->count && set->items[end].from < range.to) {
-        end++;
+        if (!reserve(set)) {
+            return false;
+        }
+        erase(set, met.from);
+        insert(set, (jn_range){met.from, range.from}, label);
+        insert(set, (jn_range){range.to, met.to}, label);
     }
-    if (end == first || range.from >= range.to) {
-        return true;
-    }
-    const jn_range before = {set->items[first].from, range.from};
-    const jn_range after = {range.to, set->items[end - 1].to};
+    return true;
+}
 
-    memmove(set->items + first, set->items + end, (set->count - end) * sizeof *set->items);
-    set->count -= end - first;
-    return jn_ranges_add(set, before) && jn_ranges_add(set, after);
+bool jn_ranges_label(jn_ranges *set, jn_range range, uint32_t label)
+{
+    if (!reserve(set)) {
+        return false;
+    }
+    if (!jn_ranges_remove(set, range)) {
+        return false;
+    }
+    insert(set, range, label);
+    return true;
 }
 
 bool jn_ranges_gap(const jn_ranges *set, jn_range range, jn_range *gap)
 {
-    size_t next = jn_ranges_first_after(set, range.from);
+    jn_range met = {0};
 
-    if (next < set->count && set->items[next].from <= range.from) {
-        range.from = set->items[next++].to;
+    while (range.from < range.to && jn_ranges_next(set, range.from, &met)) {
+        if (met.from > range.from) {
+            range.to = jn_min(range.to, met.from);
+            break;
+        }
+        range.from = met.to;
     }
-    *gap = (jn_range){range.from, next < set->count ? jn_min(range.to, set->items[next].from) : range.to};
+    *gap = range;
     return gap->from < gap->to;
 }
 
 bool jn_ranges_overlap(const jn_ranges *set, jn_range range)
 {
-    const size_t next = jn_ranges_first_after(set, range.from);
+    jn_range met = {0};
 
-    return range.from < range.to && next < set->count && set->items[next].from < range.to;
+    return range.from < range.to && jn_ranges_next(set, range.from, &met) && met.from < range.to;
 }
 
 typedef struct jn_cell {
@@ -85,9 +192,7 @@ typedef struct jn_cell {
 
 static jn_cell *cell_of(const jn_table *table, uint64_t high, uint64_t low)
 {
-    uint64_t hash = (high ^ (low * UINT64_C(0x9e3779b97f4a7c15))) * UINT64_C(0xbf58476d1ce4e5b9);
-
-    for (hash ^= hash >> 32;; hash++) {
+    for (uint64_t hash = mix(high, low);; hash++) {
         jn_cell *cell = &table->cells[hash & (table->capacity - 1)];
 
         if (!cell->is_used || (cell->high == high && cell->low == low)) {

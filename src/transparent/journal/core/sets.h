@@ -5,16 +5,25 @@
 
 #include "transparent/journal/core/entry.h"
 
-/* A set of offsets, as ascending ranges that do not touch. */
+/* A set of offsets, as ranges that do not overlap. A call takes logarithmic time for each range that
+ * it meets. */
 typedef struct jn_ranges {
-    jn_range *items; /* free() it */
-    size_t count, capacity;
+    struct jn_branch *items; /* free() it */
+    size_t count;            /* of ranges; setting it to 0 empties the set */
+    size_t capacity;
+    uint32_t root, unused, insertions;
 } jn_ranges;
 
+/* Merges the range with those that it touches. */
 bool jn_ranges_add(jn_ranges *set, jn_range range);
+/* Adds a range with a label other than 0 in place of what it overlaps, and merges nothing. */
+bool jn_ranges_label(jn_ranges *set, jn_range range, uint32_t label);
 bool jn_ranges_remove(jn_ranges *set, jn_range range);
-/* The index of the first range that ends after `offset`, or the count. */
-size_t jn_ranges_first_after(const jn_ranges *set, uint64_t offset);
+/* Finds the first range that ends after `offset`. Returns its label, 1 if it has none, or 0 if there
+ * is no such range. */
+uint32_t jn_ranges_next(const jn_ranges *set, uint64_t offset, jn_range *range);
+/* From the first offset of the set to the end of its last range. */
+jn_range jn_ranges_hull(const jn_ranges *set);
 /* Finds the first part of `range` that is not in the set. */
 bool jn_ranges_gap(const jn_ranges *set, jn_range range, jn_range *gap);
 bool jn_ranges_overlap(const jn_ranges *set, jn_range range);

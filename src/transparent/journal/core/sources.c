@@ -49,6 +49,31 @@ bool jn_no_memory(jn_plan *plan)
     return jn_fail(plan, ENOMEM, "plan the undo", NULL);
 }
 
+void jn_begin_phase(jn_plan *plan, jn_phase phase, uint64_t steps)
+{
+    plan->phase = phase;
+    plan->steps = steps;
+    plan->steps_done = 0;
+}
+
+void jn_count_step(jn_plan *plan)
+{
+    if (plan->progress != NULL && plan->steps_done < plan->steps) {
+        plan->steps_done++;
+        plan->progress(plan->context, plan->phase, (double)plan->steps_done / (double)plan->steps);
+    }
+}
+
+bool jn_each_node(jn_plan *plan, bool (*step)(jn_plan *plan, uint32_t index))
+{
+    for (uint32_t index = 1; index <= plan->node_count; index++) {
+        if (!step(plan, index)) {
+            return false;
+        }
+    }
+    return true;
+}
+
 int64_t jn_deadline(const jn_source *source)
 {
     return (int64_t)jn_min(source->mtime > 0 ? (uint64_t)source->mtime : 0, JN_END / 2) + JN_LEASE + JN_SLACK;
@@ -71,6 +96,7 @@ bool jn_plan_add(jn_plan *plan, uint32_t source, const jn_entry *entry, const ch
         }
         memcpy(text, payload, entry->payload_bytes);
     }
+    plan->items[0] = (jn_item){0};
     plan->items[++plan->item_count] = (jn_item){.entry = *entry,
                                                 .place = place,
                                                 .text = text,
@@ -86,8 +112,10 @@ uint32_t jn_node_of(jn_plan *plan, jn_id id)
     if (found != 0) {
         return found;
     }
-    if (!CAIRN_RESERVE(plan->nodes, plan->node_capacity, (size_t)plan->node_count + 2) ||
-        !jn_table_set(&plan->by_id, id.volume, id.inode, plan->node_count + 1)) {
+    if (!CAIRN_RESERVE(plan->nodes, plan->node_capacity, (size_t)plan->node_count + 2)) {
+        return jn_no_memory(plan);
+    }
+    if (!jn_table_set(&plan->by_id, id.volume, id.inode, plan->node_count + 1)) {
         return jn_no_memory(plan);
     }
     plan->nodes[++plan->node_count] =
@@ -106,8 +134,10 @@ uint32_t jn_slot_of(jn_plan *plan, uint32_t parent, const char *name, bool adds)
     if (found != 0 || !adds) {
         return found;
     }
-    if (!CAIRN_RESERVE(plan->slots, plan->slot_capacity, (size_t)plan->slot_count + 2) ||
-        !jn_table_set(&plan->by_name, key, parent, plan->slot_count + 1)) {
+    if (!CAIRN_RESERVE(plan->slots, plan->slot_capacity, (size_t)plan->slot_count + 2)) {
+        return jn_no_memory(plan);
+    }
+    if (!jn_table_set(&plan->by_name, key, parent, plan->slot_count + 1)) {
         return jn_no_memory(plan);
     }
     plan->slots[++plan->slot_count] = (jn_slot){.name = name, .parent = parent, .next = plan->nodes[parent].first_slot};
@@ -128,9 +158,10 @@ bool jn_swap_ids(jn_plan *plan, jn_id a, jn_id b)
     if (second != 0) {
         plan->nodes[second].id = a;
     }
-    return (jn_table_set(&plan->by_id, a.volume, a.inode, second) &&
-            jn_table_set(&plan->by_id, b.volume, b.inode, first)) ||
-           jn_no_memory(plan);
+    if (!jn_table_set(&plan->by_id, a.volume, a.inode, second)) {
+        return jn_no_memory(plan);
+    }
+    return jn_table_set(&plan->by_id, b.volume, b.inode, first) || jn_no_memory(plan);
 }
 
 uint32_t jn_volume_flags(const jn_plan *plan, const jn_node *node)
@@ -138,26 +169,50 @@ uint32_t jn_volume_flags(const jn_plan *plan, const jn_node *node)
     return node->root_item == 0 ? 0 : plan->items[node->root_item].entry.flags;
 }
 
+jn_reach jn_reach_of(const jn_plan *plan, const jn_node *node)
+{
+    return node->root_item == 0 ? JN_ELSEWHERE : plan->items[node->root_item].reach;
+}
+
+/* The slot that has the last name of a node's path, or NULL. */
+static const jn_slot *slot_above(const jn_plan *plan, uint32_t index)
+{
+    const jn_node *node = &plan->nodes[index];
+    const uint32_t at = node->slot != 0 || node->path != NULL ? node->slot : node->hint;
+
+    return at != 0 ? &plan->slots[at] : NULL;
+}
+
 char *jn_node_path(const jn_plan *plan, uint32_t node)
 {
-    char *path = jn_copy("");
+    uint32_t top = node;
+    uint32_t depth = 0;
+    size_t end = 0;
 
-    /* The slots of nodes that were not found may form a cycle. */
-    for (uint32_t depth = 0; path != NULL; depth++) {
-        const jn_node *at = &plan->nodes[node];
-        const uint32_t slot = at->slot != 0 || at->path != NULL ? at->slot : at->hint;
-        const bool is_top = slot == 0 || depth > plan->node_count;
-        const char *part = !is_top ? plan->slots[slot].name : at->path != NULL ? at->path : "?";
-        char *longer = depth == 0 ? jn_copy(part) : jn_join(part, path);
-
-        free(path);
-        path = longer;
-        if (is_top) {
-            break;
-        }
-        node = plan->slots[slot].parent;
+    /* The slots of nodes that were not found may form a cycle, which Brent's method detects. */
+    for (uint32_t mark = UINT32_MAX; slot_above(plan, top) != NULL && top != mark; depth++) {
+        mark = (depth & (depth + 1)) == 0 ? top : mark;
+        end += 1 + strlen(slot_above(plan, top)->name);
+        top = slot_above(plan, top)->parent;
     }
-    return path;
+    const char *start = plan->nodes[top].path != NULL ? plan->nodes[top].path : "?";
+
+    end += depth > 0 && strcmp(start, "/") == 0 ? 0 : strlen(start);
+    char *path = calloc(1, end + 1);
+
+    if (path == NULL) {
+        return NULL;
+    }
+    for (; depth > 0; depth--) {
+        const jn_slot *slot = slot_above(plan, node);
+        const size_t length = strlen(slot->name);
+
+        end -= 1 + length;
+        path[end] = '/';
+        memcpy(path + end + 1, slot->name, length);
+        node = slot->parent;
+    }
+    return memcpy(path, start, end);
 }
 
 char *jn_slot_path(const jn_plan *plan, uint32_t slot)
@@ -226,32 +281,43 @@ static bool add_to_slot(jn_plan *plan, jn_item *item, uint32_t index, jn_table *
     if (entry->kind == JN_NAME && !slot->is_changed) {
         slot->is_changed = plan->nodes[parent].has_changed_slot = true;
         slot->target = index;
-        node->is_target = true;
+        slot->first_name = slot->last_item;
+        node->origin = JN_ORIGIN_TARGET;
         node->hint = item->slot;
     }
     if ((entry->flags & JN_CREATES) != 0) {
         slot->is_contended = slot->creating > 0 && (slot->is_contended || entry->kind == JN_NAME);
         slot->creating += entry->kind == JN_NAME ? 1 : -1;
-        node->is_contended |= slot->is_contended && (entry->flags & JN_RESIZE) != 0;
+        if (slot->is_contended && (entry->flags & JN_RESIZE) != 0) {
+            node->creation = JN_CREATION_CONTENDED;
+        }
     }
     if (entry->kind == JN_NAME && source->is_distant && jn_deadline(source) > slot->lost_until) {
         slot->lost_until = jn_deadline(source);
     }
     node->hint = node->hint != 0 ? node->hint : item->slot;
-    node->is_saved |= (entry->flags & JN_REMOVES) != 0;
-    node->is_freed |= (entry->flags & JN_FREES) != 0;
+    if ((entry->flags & JN_REMOVES) != 0 && !jn_is_freed(node)) {
+        node->removal = (entry->flags & JN_FREES) != 0 ? JN_REMOVAL_FREED : JN_REMOVAL_SAVED;
+    }
     return true;
 }
 
-/* `saved` has the newest JN_BYTES of each node and source, and what link_to_birth adds. */
-static bool add_item(jn_plan *plan, uint32_t at, jn_table *saved)
+static bool is_edit(const jn_entry *entry)
+{
+    const bool only_saves = (entry->flags & JN_REMOVES) != 0 && entry->replaced.to == 0;
+
+    return (entry->kind == JN_MODE || entry->kind == JN_CHANGE) && !only_saves;
+}
+
+/* `births` is the table of link_to_birth. */
+static bool add_item(jn_plan *plan, uint32_t at, jn_table *births)
 {
     jn_item *item = &plan->items[at];
     const jn_entry *entry = &item->entry;
     const uint32_t index = entry->node.volume == 0 ? 0 : jn_node_of(plan, entry->node);
 
     if ((index == 0 && entry->node.volume != 0) ||
-        ((entry->kind == JN_SEEN || entry->kind == JN_NAME) && !add_to_slot(plan, item, index, saved))) {
+        ((entry->kind == JN_SEEN || entry->kind == JN_NAME) && !add_to_slot(plan, item, index, births))) {
         return false;
     }
     plan->nodes[item->slot != 0 ? plan->slots[item->slot].parent : index].is_ambiguous |= item->is_ambiguous;
@@ -264,22 +330,23 @@ static bool add_item(jn_plan *plan, uint32_t at, jn_table *saved)
     node->last_item = at;
     item->node = index;
     item->next = 0;
-    item->saved = jn_table_get(saved, index, item->source);
-    node->is_modified |= (entry->kind == JN_MODE || entry->kind == JN_CHANGE) &&
-                         ((entry->flags & JN_REMOVES) == 0 || entry->replaced.to != 0) &&
-                         !plan->sources[item->source].is_undo;
+    if (entry->kind == JN_NAME && (entry->flags & JN_REMOVES) == 0) {
+        node->rename = at;
+    }
+    if (is_edit(entry) && !plan->sources[item->source].is_undo) {
+        JN_RAISE(node->edit, JN_EDIT_MADE);
+    }
     node->is_born |= (entry->flags & JN_BORN) != 0;
     if (entry->kind == JN_MODE && !node->has_mode) {
         node->has_mode = true;
         node->mode = entry->mode & 07777;
-    } else if (entry->kind == JN_FILE) {
-        node->is_described |= (entry->flags & JN_LINKED) == 0;
-        node->is_nameless |= (entry->flags & JN_NAMELESS) != 0;
-        node->is_guarded |=
-            (entry->flags & (JN_GUARD | JN_LINKED)) == JN_GUARD && plan->sources[item->source].attempt == plan->attempt;
+    } else if (entry->kind == JN_FILE && (entry->flags & JN_LINKED) == 0) {
+        const jn_node_access access = (entry->flags & JN_NAMELESS) != 0 ? JN_ACCESS_NAMELESS : JN_ACCESS_NAMED;
+
+        JN_RAISE(node->access, access);
+        node->is_guarded |= (entry->flags & JN_GUARD) != 0 && plan->sources[item->source].attempt == plan->attempt;
     } else if (entry->kind == JN_BYTES) {
         node->link_text = item->text != NULL ? item->text : node->link_text;
-        return jn_table_set(saved, index, item->source, at) || jn_no_memory(plan);
     }
     return true;
 }
@@ -287,8 +354,10 @@ static bool add_item(jn_plan *plan, uint32_t at, jn_table *saved)
 /* From a slot that has held the node. Its creation there may be among the lost entries. */
 static void inherit(jn_node *node, const jn_slot *slot)
 {
-    node->is_fixed |= !slot->is_changed;
-    if (!node->is_target && slot->lost_until > node->lost_until) {
+    if (!slot->is_changed) {
+        JN_RAISE(node->origin, JN_ORIGIN_FIXED);
+    }
+    if (!jn_is_target(node) && slot->lost_until > node->lost_until) {
         node->lost_until = slot->lost_until;
     }
 }
@@ -302,9 +371,14 @@ static bool add_alias(jn_plan *plan, const jn_entry *entry)
         return true;
     }
     node->old_inode = 0;
-    node->is_split |= node->is_modified && (entry->flags & (JN_FREES | JN_ADOPTED)) == 0;
-    node->is_adopted |= (entry->flags & (JN_ADOPTED | JN_COPIED)) == JN_ADOPTED;
-    node->is_copy |= (entry->flags & JN_COPIED) != 0;
+    if (node->edit == JN_EDIT_MADE && (entry->flags & (JN_FREES | JN_ADOPTED)) == 0) {
+        node->edit = JN_EDIT_SPLIT;
+    }
+    if ((entry->flags & JN_COPIED) != 0) {
+        JN_RAISE(node->match, JN_MATCH_COPY);
+    } else if ((entry->flags & JN_ADOPTED) != 0) {
+        node->match = JN_MATCH_ADOPTED;
+    }
     return jn_swap_ids(plan, entry->node, entry->parent);
 }
 
@@ -316,6 +390,44 @@ static bool retire(jn_plan *plan, uint32_t at)
 
     return entry->kind != JN_NAME || (entry->flags & JN_BY_PATH) == 0 || entry->node.volume == 0 ||
            jn_type(entry->node) == S_IFDIR || jn_swap_ids(plan, entry->node, (jn_id){entry->node.volume, at});
+}
+
+/* Another job may have replaced a new file, and the next one may have got its inode. */
+static bool separate_rebirth(jn_plan *plan, uint32_t at)
+{
+    const jn_entry *entry = &plan->items[at].entry;
+    const jn_node *node = &plan->nodes[jn_table_get(&plan->by_id, entry->node.volume, entry->node.inode)];
+    const uint32_t birth = JN_CREATES | JN_BORN;
+
+    if ((entry->flags & birth) != birth || !node->is_born || jn_is_target(node) || jn_is_by_path(plan, node)) {
+        return true;
+    }
+    if ((plan->items[node->last_item].entry.flags & JN_CREATES) != 0) { /* two calls have created it at once */
+        return true;
+    }
+    return jn_swap_ids(plan, entry->node, (jn_id){entry->node.volume, ~entry->stamp & JN_END});
+}
+
+/* The entry that says where the node of this one is. A removal or a rename keeps a node first. */
+static const jn_item *find_sighting(const jn_plan *plan, uint32_t at)
+{
+    const jn_item *first = &plan->items[at];
+
+    if (first->entry.kind != JN_MODE && first->entry.kind != JN_KEPT) {
+        return first->entry.kind == JN_SEEN ? first : NULL;
+    }
+    for (const jn_item *item = first; item <= plan->items + plan->item_count; item++) {
+        if (item->source != first->source) {
+            continue;
+        }
+        if (item->entry.node.inode != first->entry.node.inode) {
+            return NULL;
+        }
+        if (item->entry.kind == JN_SEEN || item->entry.kind == JN_NAME) {
+            return item;
+        }
+    }
+    return NULL;
 }
 
 /* A removed node gives up its id when that turns up anew, since other jobs may be using the new
@@ -330,10 +442,11 @@ static bool separate_reuse(jn_plan *plan, uint32_t at)
 
     if (node == plan->nodes || node->last_item == 0 || (removal->entry.flags & JN_FREES) == 0 ||
         plan->sources[item->source].is_undo || jn_is_by_path(plan, node)) {
-        return true;
+        return separate_rebirth(plan, at);
     }
-    const bool is_elsewhere = entry->kind == JN_SEEN && (entry->parent.inode != removal->entry.parent.inode ||
-                                                         strcmp(item->text, removal->text) != 0);
+    const jn_item *seen = find_sighting(plan, at);
+    const bool is_elsewhere = seen != NULL && (seen->entry.parent.inode != removal->entry.parent.inode ||
+                                               strcmp(seen->text, removal->text) != 0);
 
     if (!is_elsewhere && (entry->flags & JN_CREATES) == 0) {
         return true;
@@ -361,16 +474,34 @@ static bool add_root(jn_plan *plan, uint32_t at)
         return jn_fail(plan, EXDEV, "roll back files that were recorded both with and without inode numbers",
                        jn_copy(plan->items[at].text));
     }
+    const bool is_known = other != 0 && plan->items[other].entry.digest == entry->digest &&
+                          plan->items[other].entry.flags == entry->flags;
+
+    plan->items[at].reach = is_known ? plan->items[other].reach : plan->reach(plan->context, entry);
     return jn_table_set(&plan->by_volume, entry->node.volume >> 4, 0, at) || jn_no_memory(plan);
+}
+
+static bool add_in_order(jn_plan *plan, uint32_t at, bool is_ordered, jn_table *births)
+{
+    if (plan->items[at].entry.kind == JN_ALIAS) {
+        return add_alias(plan, &plan->items[at].entry);
+    }
+    if (is_ordered && !separate_reuse(plan, at)) {
+        return false;
+    }
+    if (!add_item(plan, at, births)) {
+        return false;
+    }
+    return retire(plan, at);
 }
 
 static bool build(jn_plan *plan)
 {
     const bool is_ordered = has_one_rank(plan);
-    jn_table saved = {0};
-    bool ok = (CAIRN_RESERVE_ZEROED(plan->nodes, plan->node_capacity, 1) &&
-               CAIRN_RESERVE_ZEROED(plan->slots, plan->slot_capacity, 1)) ||
-              jn_no_memory(plan);
+    jn_table births = {0};
+    const bool has_nodes = CAIRN_RESERVE_ZEROED(plan->nodes, plan->node_capacity, 1);
+    const bool has_slots = CAIRN_RESERVE_ZEROED(plan->slots, plan->slot_capacity, 1);
+    bool ok = (has_nodes && has_slots) || jn_no_memory(plan);
 
     if (plan->item_count > 0) {
         qsort(plan->items + 1, plan->item_count, sizeof *plan->items, oldest_first);
@@ -379,11 +510,7 @@ static bool build(jn_plan *plan)
         ok = plan->items[at].entry.kind != JN_ROOT || add_root(plan, at);
     }
     for (uint32_t at = 1; ok && at <= plan->item_count; at++) {
-        const jn_entry *entry = &plan->items[at].entry;
-
-        ok = entry->kind == JN_ALIAS
-                 ? add_alias(plan, entry)
-                 : (!is_ordered || separate_reuse(plan, at)) && add_item(plan, at, &saved) && retire(plan, at);
+        ok = add_in_order(plan, at, is_ordered, &births);
     }
     for (uint32_t i = 1; ok && i <= plan->node_count; i++) {
         for (uint32_t at = plan->nodes[i].first_item; at != 0; at = plan->items[at].next) {
@@ -392,7 +519,7 @@ static bool build(jn_plan *plan)
             }
         }
     }
-    free(saved.cells);
+    free(births.cells);
     return ok;
 }
 
@@ -400,7 +527,8 @@ static bool build_again(jn_plan *plan)
 {
     free(plan->by_id.cells);
     free(plan->by_name.cells);
-    plan->by_id = plan->by_name = (jn_table){0};
+    free(plan->by_volume.cells);
+    plan->by_id = plan->by_name = plan->by_volume = (jn_table){0};
     plan->node_count = plan->slot_count = 0;
     return build(plan);
 }
@@ -412,12 +540,8 @@ bool jn_build_from_sources(jn_plan *plan)
     if (!build(plan)) {
         return false;
     }
-    for (uint32_t i = 1; i <= plan->node_count; i++) {
-        const jn_node *node = &plan->nodes[i];
-
-        is_reordered |= node->is_target && node->is_freed &&
-                        (jn_volume_flags(plan, node) & (JN_REMOTE | JN_BY_PATH)) == JN_REMOTE &&
-                        jn_reorder_reuse(plan, i);
+    if (!jn_reorder_reuse(plan, &is_reordered)) {
+        return false;
     }
     return !is_reordered || build_again(plan);
 }
@@ -439,12 +563,18 @@ static bool is_current(const jn_plan *plan, const jn_source *source)
 
 bool jn_collect_ahead(jn_plan *plan)
 {
+    uint32_t source = UINT32_MAX;
+    bool counts = false;
+
     for (uint32_t at = 1; at <= plan->item_count; at++) {
         const jn_item *item = &plan->items[at];
         const jn_entry *entry = &item->entry;
 
-        if (entry->kind == JN_AHEAD && is_current(plan, &plan->sources[item->source]) &&
-            !jn_ahead_add(&plan->ahead, item->text, entry->mode, entry->flags, jn_range_of(entry))) {
+        if (entry->kind == JN_AHEAD && item->source != source) {
+            source = item->source;
+            counts = is_current(plan, &plan->sources[source]);
+        }
+        if (entry->kind == JN_AHEAD && counts && !jn_ahead_load(&plan->ahead, item->text, entry->mode, entry)) {
             return jn_no_memory(plan);
         }
     }
@@ -472,6 +602,7 @@ void jn_plan_free(jn_plan *plan)
         free(blocks[i]);
     }
     free(plan->doubtful.path);
+    free(plan->withdrawn.path);
     jn_ahead_free(&plan->ahead);
     *plan = (jn_plan){0};
 }

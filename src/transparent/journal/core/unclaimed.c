@@ -22,13 +22,34 @@ static bool is_proved(const inquiry *q, const jn_entry *write, size_t bytes)
            files->digest(q->plan->buffer, bytes) == write->digest;
 }
 
-/* Collects the ranges that digests prove. `trusts`: also those that the job has written without a
- * digest, as through a mapping. */
+/* Holes have nobody's data. They are found in one pass, since a search for the end of the data takes
+ * time in proportion to its length. */
+static bool explain_holes(inquiry *q)
+{
+    const jn_files *files = q->plan->files;
+    jn_range data;
+
+    for (uint64_t offset = 0; offset < q->node->state.size; offset = data.to) {
+        if (files->find_data(files->context, q->path, offset, &data) != 0) {
+            return true;
+        }
+        if (data.from >= data.to) {
+            data = (jn_range){JN_END, JN_END};
+        }
+        if (!jn_ranges_add(&q->explained, (jn_range){offset, data.from})) {
+            return false;
+        }
+    }
+    return true;
+}
+
+/* Collects the holes, and the ranges that digests prove. `trusts`: also those that the job has
+ * written without a digest, as through a mapping. */
 static bool explain(inquiry *q, bool trusts)
 {
-    bool ok = true;
-
     q->explained.count = 0;
+    bool ok = explain_holes(q);
+
     for (uint32_t at = q->node->first_item; ok && at != 0; at = q->plan->items[at].next) {
         const jn_entry *entry = &q->plan->items[at].entry;
         const jn_range range = jn_range_of(entry);
@@ -43,8 +64,8 @@ static bool explain(inquiry *q, bool trusts)
         if (ok && trusts) {
             const bool writes = (entry->flags & (JN_RESIZE | JN_REMOVES)) == 0;
 
-            ok = jn_ranges_add(&q->explained, entry->replaced) &&
-                 (!writes || jn_ranges_add(&q->explained, (jn_range){range.from + digested, range.to}));
+            ok = jn_ranges_add(&q->explained, entry->replaced);
+            ok = ok && (!writes || jn_ranges_add(&q->explained, (jn_range){range.from + digested, range.to}));
         }
     }
     return ok || jn_no_memory(q->plan);
@@ -77,35 +98,25 @@ static bool narrow(const inquiry *q, const jn_piece *piece, jn_range *range)
 /* Adds the data in a range that is not explained. `piece` overwrites it, or is NULL if it goes. */
 static bool add_unexplained(const inquiry *q, jn_range range, const jn_piece *piece)
 {
-    const jn_files *files = q->plan->files;
     jn_range gap;
 
     range.to = jn_min(range.to, q->node->state.size);
     while (jn_ranges_gap(&q->explained, range, &gap)) {
-        jn_range data;
-
-        if (files->find_data(files->context, q->path, gap.from, &data) != 0) {
-            data = gap;
-        }
-        if (data.from >= data.to) {
-            break;
-        }
-        data = (jn_range){jn_min(data.from, gap.to), jn_min(data.to, gap.to)};
-        data.to = piece != NULL ? jn_min(data.to, data.from + q->plan->sample) : data.to;
-        range.from = data.to;
-        if (piece != NULL && data.from < data.to && !narrow(q, piece, &data)) {
+        gap.to = piece != NULL ? jn_min(gap.to, gap.from + q->plan->sample) : gap.to;
+        range.from = gap.to;
+        if (piece != NULL && !narrow(q, piece, &gap)) {
             return false;
         }
-        if (!jn_ranges_add(&q->node->unclaimed, data)) {
+        if (!jn_ranges_add(&q->node->unclaimed, gap)) {
             return jn_no_memory(q->plan);
         }
     }
     return true;
 }
 
-static bool add_overwritten(const inquiry *q)
+static bool add_overwritten(inquiry *q, bool trusts)
 {
-    bool ok = true;
+    bool ok = explain(q, trusts);
 
     for (size_t i = 0; ok && i < q->node->piece_count; i++) {
         ok = add_unexplained(q, q->node->pieces[i].range, &q->node->pieces[i]);
@@ -131,32 +142,34 @@ static bool inquire(inquiry *q)
     jn_node *node = q->node;
 
     /* After a loss, jn_verify may have neither a time nor a finished write that shows a change. */
-    if (!node->is_assumed && !node->is_foreign) {
-        if (!explain(q, true) || !add_overwritten(q)) {
+    if (node->verdict == JN_NODE_OWN) {
+        if (!add_overwritten(q, true)) {
             return false;
         }
         if (node->unclaimed.count == 0) {
             return true;
         }
-        node->is_assumed = true;
+        node->verdict = JN_NODE_ASSUMED;
     }
-    if (!explain(q, false) || !add_overwritten(q) ||
-        !add_unexplained(q, (jn_range){node->survives ? node->size : 0, JN_END}, NULL)) {
+    if (!add_overwritten(q, false)) {
+        return false;
+    }
+    if (!add_unexplained(q, (jn_range){jn_survives(node) ? node->size : 0, JN_END}, NULL)) {
         return false;
     }
     node->is_unclaimed = node->unclaimed.count > 0;
 
     /* What has the inode of a file that the job has removed is another file, and is kept whole. */
-    return !node->is_unclaimed || !node->is_freed || jn_ranges_add(&node->unclaimed, (jn_range){0, node->state.size}) ||
-           jn_no_memory(q->plan);
+    return !node->is_unclaimed || !jn_is_freed(node) ||
+           jn_ranges_add(&node->unclaimed, (jn_range){0, node->state.size}) || jn_no_memory(q->plan);
 }
 
 bool jn_find_unclaimed(jn_plan *plan, uint32_t index)
 {
     jn_node *node = &plan->nodes[index];
-    const bool is_removed = !node->survives && !node->is_foreign && plan->slots[node->slot].is_changed;
-    const bool is_rewritten = node->survives && node->has_size && !node->is_adopted;
-    const bool may_differ = node->is_assumed || node->is_foreign || has_lost_writer(plan, node);
+    const bool is_removed = !jn_survives(node) && !jn_is_foreign(node) && plan->slots[node->slot].is_changed;
+    const bool is_rewritten = jn_survives(node) && node->has_size && node->match != JN_MATCH_ADOPTED;
+    const bool may_differ = jn_is_assumed(node) || jn_is_foreign(node) || has_lost_writer(plan, node);
 
     node->is_unclaimed &= is_removed && (S_ISREG(node->state.mode) || S_ISLNK(node->state.mode));
     if (node->is_unclaimed || !S_ISREG(node->state.mode) || !(is_removed || is_rewritten) || !may_differ) {

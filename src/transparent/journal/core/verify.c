@@ -7,6 +7,7 @@
 #define NS_PER_BYTE 1000 /* the slowest write */
 
 #define RESIZED  "has another size than the job left, so something else has changed it"
+#define EDITED   "has other contents than the job left, so something else has changed it"
 #define MODIFIED "was modified by something other than the job"
 
 /* Whether the source of an entry is a writer of the file. */
@@ -38,7 +39,7 @@ static void add_writer(review *r, const jn_entry *entry, const jn_source *source
 static bool collect(review *r)
 {
     const jn_plan *plan = r->plan;
-    const bool has_guards = r->node->survives || !jn_is_by_path(plan, r->node);
+    const bool has_guards = jn_survives(r->node) || !jn_is_by_path(plan, r->node);
     const uint32_t late = !has_guards && plan->slots[r->node->slot].creation == 0 ? JN_CREATES : 0;
 
     for (uint32_t at = r->node->first_item; at != 0; at = plan->items[at].next) {
@@ -52,7 +53,7 @@ static bool collect(review *r)
         const jn_entry *entry = &plan->items[at].entry;
         const bool is_own =
             has(entry, JN_LINKED)
-                ? !r->has_rank && r->undo == NULL && r->node->survives
+                ? !r->has_rank && r->undo == NULL && jn_survives(r->node)
                 : !r->has_rank || (!r->is_shared && plan->sources[plan->items[at].source].rank == r->rank);
 
         if ((announces_change(entry) && !has(entry, late)) ||
@@ -66,11 +67,36 @@ static bool collect(review *r)
     return true;
 }
 
+/* The size after a call that has succeeded. */
+static uint64_t size_after(const jn_entry *entry)
+{
+    if (is_settled(entry) || !has(entry, JN_WRITE | JN_RESIZE)) {
+        return entry->size;
+    }
+    return has(entry, JN_RESIZE) ? entry->offset : jn_max(entry->size, entry->offset + entry->length);
+}
+
+static void note_size(review *r, const jn_entry *last, uint64_t size)
+{
+    r->difference = evidence_of(r, JN_ASPECT_SIZE, last, size_after(last), size);
+}
+
+static void note_time(review *r, const jn_entry *last, int64_t mtime)
+{
+    r->other_time =
+        evidence_of(r, JN_ASPECT_TIME, last, is_settled(last) ? (uint64_t)last->mtime : last->stamp, (uint64_t)mtime);
+}
+
 static void compare_size(review *r, const jn_entry *last, uint64_t size)
 {
     if (!jn_size_follows(last, size)) {
-        r->why = RESIZED;
+        note_size(r, last, size);
     }
+}
+
+static bool is_too_long(const review *r)
+{
+    return r->node->state.size > r->longest;
 }
 
 static bool has_exact_time(const review *r, const jn_entry *last)
@@ -81,12 +107,26 @@ static bool has_exact_time(const review *r, const jn_entry *last)
 static void compare_final_time(review *r, const jn_entry *last)
 {
     const int64_t mtime = r->node->state.mtime;
+    bool differs = false;
 
     if (has_exact_time(r, last)) {
-        r->has_other_time |= mtime != last->mtime;
+        differs = mtime != last->mtime;
     } else if ((r->flags & JN_MAPPED) == 0 && mtime > JN_SLACK) {
-        r->has_other_time |=
-            is_settled(last) ? mtime - JN_SLACK > last->mtime : mtime > r->deadline && !has(last, JN_UNTIMED);
+        differs = is_settled(last) ? mtime - JN_SLACK > last->mtime : mtime > r->deadline && !has(last, JN_UNTIMED);
+    }
+    if (differs) {
+        note_time(r, last, mtime);
+    }
+}
+
+/* The recorder has compared the file too, before each call. */
+static void note_history(review *r, const jn_entry *entry)
+{
+    if (has(entry, JN_RESIZED_BY_OTHER) && !is_set(r->difference)) {
+        r->difference = evidence_of(r, JN_ASPECT_HISTORY, entry, 0, 0);
+    }
+    if (has(entry, JN_TOUCHED_BY_OTHER) && (r->flags & JN_MAPPED) == 0 && !is_set(r->other_time)) {
+        r->other_time = evidence_of(r, JN_ASPECT_HISTORY, entry, 0, 0);
     }
 }
 
@@ -110,11 +150,14 @@ static bool review_chain(review *r)
             r->first = i;
         } else if (entry->kind == JN_FILE && last != NULL) {
             compare_size(r, last, entry->size);
-            r->has_other_time |= has_exact_time(r, last) && entry->mtime != last->mtime;
+            if (has_exact_time(r, last) && entry->mtime != last->mtime) {
+                note_time(r, last, entry->mtime);
+            }
         }
         has_start |= entry->kind == JN_FILE;
-        r->why = has_start && has(entry, JN_RESIZED_BY_OTHER) ? RESIZED : r->why;
-        r->has_other_time |= has_start && has(entry, JN_TOUCHED_BY_OTHER) && (r->flags & JN_MAPPED) == 0;
+        if (has_start) {
+            note_history(r, entry);
+        }
         was_freed = false;
         last = entry;
     }
@@ -126,8 +169,7 @@ static bool review_chain(review *r)
     return (r->flags & JN_MAPPED) != 0 || jn_review_newest(r);
 }
 
-/* Whether the size is within what all calls together can have made of it. */
-static void review_bounds(review *r, uint64_t unfinished_appends)
+static void find_longest(review *r, uint64_t unfinished_appends)
 {
     /* With ids by path, a failed removal takes the JN_FILE entries of the writers away. */
     const bool is_positional =
@@ -145,7 +187,7 @@ static void review_bounds(review *r, uint64_t unfinished_appends)
                                 ? 0
                                 : entry->size);
     }
-    r->is_too_long = r->node->state.size > most + unfinished_appends;
+    r->longest = most + unfinished_appends;
 }
 
 /* Several ranks or threads have changed the file, in an order that is known only in part. When all
@@ -156,7 +198,7 @@ static bool review_writers(review *r, bool is_chain)
     jn_table seen = {0};
     uint64_t appends = 0;
     uint64_t era = 0; /* of the last change; calls of earlier launches have returned */
-    bool all_settled = !r->node->may_be_new;
+    bool all_settled = !jn_may_be_new(r->node);
     bool has_size = false;
     bool has_time = false;
     bool ok = true;
@@ -177,17 +219,24 @@ static bool review_writers(review *r, bool is_chain)
         has_time |= is_settled(entry) && entry->mtime == state->mtime;
     }
     free(seen.cells);
-    review_bounds(r, appends);
+    find_longest(r, appends);
     if (is_chain) {
         return ok;
     }
-    r->why = r->is_too_long || (all_settled && !r->is_remote && !has_size) ? RESIZED : NULL;
-    if ((r->flags & JN_MAPPED) == 0) {
-        r->has_other_time =
-            all_settled && !r->is_remote ? !has_time : state->mtime > r->deadline && !(r->flags & JN_UNTIMED);
+    const jn_entry *last = entry_at(r, r->count - 1);
+    const bool is_exact = all_settled && !r->is_remote;
+    const bool is_late = state->mtime > r->deadline && (r->flags & JN_UNTIMED) == 0;
+
+    if (is_too_long(r)) {
+        r->difference = evidence_of(r, JN_ASPECT_SIZE, last, r->longest, state->size);
+    } else if (is_exact && !has_size) {
+        note_size(r, last, state->size);
+    }
+    if ((r->flags & JN_MAPPED) == 0 && (is_exact ? !has_time : is_late)) {
+        note_time(r, last, state->mtime);
     }
     const bool is_ordered = (r->flags & (JN_APPEND | JN_MIXED | JN_FREES | JN_RESIZE | JN_MAPPED)) == 0 &&
-                            !r->node->is_contended && !r->node->may_be_new;
+                            r->node->creation == JN_CREATION_CLEAR;
 
     return ok && (!is_ordered || jn_review_disjoint(r));
 }
@@ -199,7 +248,7 @@ static void review_undo(review *r)
 
     if (is_settled(step) ? size != step->size
                          : size != step->size && size != step->offset && (size < step->size || size > step->offset)) {
-        r->why = RESIZED;
+        note_size(r, step, size);
     }
     compare_final_time(r, step);
 }
@@ -225,7 +274,7 @@ static bool review_lag(review *r, bool is_chain, bool *is_behind)
             called = jn_later(called, (int64_t)jn_min(began, JN_END / 2) + (r->is_remote ? JN_SLACK : 0));
         }
     }
-    if ((r->flags & (JN_UNTIMED | JN_MAPPED)) != 0 || r->is_too_long || state->mtime < entry_at(r, 0)->mtime ||
+    if ((r->flags & (JN_UNTIMED | JN_MAPPED)) != 0 || is_too_long(r) || state->mtime < entry_at(r, 0)->mtime ||
         state->mtime > jn_later(seen, called)) {
         return true;
     }
@@ -234,49 +283,100 @@ static bool review_lag(review *r, bool is_chain, bool *is_behind)
                         (has(last, JN_WRITE) && has(last, JN_DONE) && state->size < last->offset + last->length))) {
         return true;
     }
-    r->why = NULL;
+    r->difference = (jn_evidence){0};
     r->verified = 0;
     r->may_be_short = true;
     const bool ok = is_chain ? jn_review_newest(r) : !r->lacks_end || jn_review_disjoint(r);
 
-    *is_behind = r->why == NULL;
+    *is_behind = !is_set(r->difference);
     return ok;
+}
+
+/* Whether one call at a time has changed the file, of one rank. */
+static bool forms_chain(const review *r)
+{
+    if (r->undo != NULL || r->count == 0) {
+        return false;
+    }
+    return !r->has_rank || (!r->is_shared && (r->flags & JN_OVERLAPPED) == 0 && r->node->creation == JN_CREATION_CLEAR);
+}
+
+static bool review_changes(review *r)
+{
+    if (r->undo != NULL) {
+        review_undo(r);
+        return true;
+    }
+    if (r->count > 0 && !review_writers(r, forms_chain(r))) {
+        return false;
+    }
+    return !forms_chain(r) || review_chain(r);
+}
+
+/* Sets *why unless a failed host or storage explains the difference or the other time. */
+static bool judge_difference(review *r, jn_node *node, const char **why)
+{
+    const char *found = MODIFIED;
+    bool is_behind = false;
+
+    node->evidence = r->other_time;
+    if (is_set(r->difference)) {
+        found = r->difference.aspect == JN_ASPECT_DIGEST ? EDITED : RESIZED;
+        node->evidence = r->difference;
+    }
+    const bool may_lag = r->has_rank && r->count > 0 && r->undo == NULL;
+
+    if (may_lag && !review_lag(r, forms_chain(r), &is_behind)) {
+        return false;
+    }
+    const bool is_lost = is_behind || node->state.mtime <= r->open_until ||
+                         (node->state.mtime <= r->lost_until && (!is_too_long(r) || (r->flags & JN_MIXED) != 0));
+
+    jn_set_assumed(node, is_lost);
+    *why = is_lost ? NULL : found;
+    return true;
+}
+
+static bool review_file(review *r, jn_node *node, const char **why)
+{
+    jn_evidence edit = {0};
+
+    if (!collect(r)) {
+        return false;
+    }
+    if (!review_changes(r)) {
+        return false;
+    }
+    bool is_all_compared = forms_chain(r) && !jn_survives(node) && r->verified == node->state.size;
+
+    if (!jn_review_rest(r, &edit, &is_all_compared)) {
+        return false;
+    }
+    /* A new time alone is no change if every byte is as the job left it. */
+    const bool differs = is_set(r->difference) || (is_set(r->other_time) && !is_all_compared);
+    const bool is_empty_new = (jn_may_be_new(node) || jn_is_freed(node)) && node->state.size == 0;
+
+    if (differs && !is_empty_new && !judge_difference(r, node, why)) {
+        return false;
+    }
+    if (is_set(edit)) { /* no failure changes bytes that the job has not written */
+        *why = EDITED;
+        node->evidence = edit;
+    }
+    return true;
 }
 
 bool jn_verify(jn_plan *plan, uint32_t index, const char **why)
 {
-    const jn_node *node = &plan->nodes[index];
+    jn_node *node = &plan->nodes[index];
     review r = {.plan = plan,
                 .node = node,
                 .path = jn_node_path(plan, index),
                 .is_remote = (jn_volume_flags(plan, node) & JN_REMOTE) != 0,
-                .open_until = node->lost_until};
-    bool ok = r.path != NULL ? collect(&r) : jn_no_memory(plan);
-    bool is_all_compared = false;
-    bool is_chain = false;
-    bool is_behind = false;
+                .open_until = node->lost_until,
+                .longest = UINT64_MAX};
+    const bool ok = r.path != NULL ? review_file(&r, node, why) : jn_no_memory(plan);
 
-    if (ok && r.undo != NULL) {
-        review_undo(&r);
-    } else if (ok && r.count > 0) {
-        is_chain =
-            !r.has_rank || (!r.is_shared && (r.flags & JN_OVERLAPPED) == 0 && !node->is_contended && !node->may_be_new);
-
-        ok = review_writers(&r, is_chain) && (!is_chain || review_chain(&r));
-        is_all_compared = is_chain && !node->survives && r.verified == node->state.size;
-    }
-    ok = ok && jn_review_rest(&r, why, &is_all_compared);
-
-    /* A new time alone is no change if every byte is as the job left it. */
-    const char *found = r.why != NULL ? r.why : r.has_other_time && !is_all_compared ? MODIFIED : NULL;
-    const bool is_empty_new = (node->may_be_new || node->is_freed) && node->state.size == 0;
-
-    ok = ok && (found == NULL || !r.has_rank || r.count == 0 || r.undo != NULL || review_lag(&r, is_chain, &is_behind));
-    const bool is_lost = is_behind || node->state.mtime <= r.open_until ||
-                         (node->state.mtime <= r.lost_until && (!r.is_too_long || (r.flags & JN_MIXED) != 0));
-
-    plan->nodes[index].is_assumed = found != NULL && !is_empty_new && is_lost;
-    *why = *why != NULL || is_empty_new || is_lost ? *why : found;
     free(r.items);
     free(r.path);
     return ok;

@@ -99,6 +99,27 @@ pid_t jn_process_of(pid_t thread)
     return process;
 }
 
+bool jn_read_activity(pid_t thread, jn_activity *activity)
+{
+    enum { STATE = 3, USER_TICKS = 14, SYSTEM_TICKS = 15 }; /* fields of proc_pid_stat(5) */
+    char path[JN_LINK_BYTES];
+    char text[512];
+
+    (void)snprintf(path, sizeof path, JN_PROC "/%d/task/%d/stat", thread, thread);
+    const char *at = cairn_file_read_start(path, text, sizeof text) > 0 ? strrchr(text, ')') : NULL;
+
+    *activity = (jn_activity){0};
+    for (int number = STATE; at != NULL && number <= SYSTEM_TICKS; number++) {
+        at = strchr(at + 1, ' ');
+        if (at != NULL && number == STATE) {
+            activity->is_asleep = strchr("STZ", at[1]) != NULL;
+        } else if (at != NULL && number >= USER_TICKS) {
+            activity->ticks += cairn_leading_u64(at + 1, 0);
+        }
+    }
+    return at != NULL;
+}
+
 int jn_read_string(pid_t thread, uint64_t address, char text[static CAIRN_PATH_BYTES])
 {
     for (size_t done = 0; done < CAIRN_PATH_BYTES;) {

@@ -32,6 +32,14 @@ int jn_read_position(jn_caller_cache *cache, pid_t thread, int fd, uint64_t *pos
 bool jn_has_left(pid_t thread, int number);
 pid_t jn_process_of(pid_t thread);
 
+typedef struct jn_activity {
+    bool is_asleep; /* or stopped by a signal; a wait for a disk or for the tracer does not count */
+    uint64_t ticks; /* of processor time */
+} jn_activity;
+
+/* False if the thread is gone. */
+bool jn_read_activity(pid_t thread, jn_activity *activity);
+
 int jn_read_string(pid_t thread, uint64_t address, char text[static CAIRN_PATH_BYTES]);
 
 /* Writes the link in /proc of a descriptor, or of the working directory for AT_FDCWD. Returns

@@ -122,7 +122,7 @@ int jn_channel_attach(const jn_channel *channel)
         jn_actions_adopt();
     }
     const int listener =
-        channel->may_listen ? jn_filter_with_listener(is_own, is_own && jn_forks_watch(), channel->stops_reads) : -1;
+        channel->may_listen ? jn_filter_with_listener(is_own, is_own && jn_forks_watch(), channel->reads) : -1;
 
     if (listener >= 0) {
         const int answer = greet(socket, HAS_LISTENER, 0, listener);
@@ -136,7 +136,7 @@ int jn_channel_attach(const jn_channel *channel)
     if (tracer > 0 && answer == -EPERM && allow_tracer(tracer)) {
         answer = greet(socket, ALLOWS_TRACER, 0, -1);
     }
-    if (answer == 0 && jn_filter_with_tracer(channel->stops_reads) != 0) {
+    if (answer == 0 && jn_filter_with_tracer(channel->reads) != 0) {
         answer = -errno;
     }
     return answer == 0 ? 0 : -greet(socket, HAS_NO_FILTER, -answer, -1);

@@ -14,9 +14,9 @@ typedef struct jn_lent_memory {
 
 typedef struct jn_channel {
     const char *tools;
-    int greeting[2];  /* a socket: the journal's end, and that of the process which attaches */
-    bool may_listen;  /* the kernel has a listener that serves */
-    bool stops_reads; /* set it before a process attaches */
+    int greeting[2]; /* a socket: the journal's end, and that of the process which attaches */
+    bool may_listen; /* the kernel has a listener that serves */
+    jn_reads reads;  /* set it before a process attaches */
     int listener;
     int tracer;        /* a socket */
     int tracer_memory; /* another, over which it passes the memory of its tracees */

@@ -1,7 +1,8 @@
 #include "transparent/journal/intercept/filter.h"
 
+#include "foundation/arch/lookups.h"
 #include "foundation/base/array.h"
-#include "transparent/image/tallies.h"
+#include "transparent/image/grants.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -30,11 +31,14 @@
 #define IF(is_on, call) ((is_on) ? (call) : CAIRN_ARCH_NO_CALL) /* no call with that bit gets so far */
 #define LOAD_MARK(n)    BPF_STMT(BPF_LD | BPF_W | BPF_ABS, offsetof(struct seccomp_data, args[n]) + 4)
 #define ARRIVAL(call)   ALWAYS(IF(stops_arrivals, call)),
+#define LOOKUP(call)    ALWAYS(IF(stops_lookups, call)),
 #define WRITES          (O_WRONLY | O_RDWR | O_CREAT | O_TRUNC)
 
-static int install(uint32_t action, unsigned flags, bool stops_queries, bool stops_vforks, bool stops_reads)
+static int install(uint32_t action, unsigned flags, bool stops_queries, bool stops_vforks, jn_reads reads)
 {
     const bool stops_arrivals = action == RETURN_USER_NOTIF && !stops_queries;
+    const bool stops_reads = reads >= JN_READS_OPENS;
+    const bool stops_lookups = reads == JN_READS_LOOKUPS;
     /* clang-format off */
     struct sock_filter rules[] = {
         LOAD(arch), IS(CAIRN_ARCH_AUDIT, 1, 0), STOP,
@@ -42,7 +46,8 @@ static int install(uint32_t action, unsigned flags, bool stops_queries, bool sto
         IS(SYS_write, 2, 0), IS(SYS_writev, 1, 0), IS(SYS_pwrite64, 0, 4),
             LOAD_MARK(0), IS(CAIRN_MARK_PASS, 1, 0), STOP, ALLOW,
         ALWAYS(SYS_pwritev2), ALWAYS(SYS_sendfile),
-        IS(SYS_openat, 0, 7), LOAD(args[2]), HAS(WRITES, 1, stops_reads ? 0 : 4), HAS(O_PATH | O_DIRECTORY, 3, 0),
+        IS(SYS_openat, 0, 9), LOAD(args[2]), HAS(WRITES, 3, stops_reads ? 0 : 6), HAS(O_PATH | O_DIRECTORY, 5, 0),
+            LOAD_MARK(0), IS(CAIRN_MARK_PASS, 3, 0),
             LOAD_MARK(0), IS(CAIRN_MARK_AGENT, 1, 0), STOP, ALLOW,
         IS(CAIRN_ARCH_SYS_OPEN, 0, 5), LOAD(args[1]), HAS(WRITES, 1, stops_reads ? 0 : 2),
             HAS(O_PATH | O_DIRECTORY, 1, 0), STOP, ALLOW,
@@ -61,6 +66,9 @@ static int install(uint32_t action, unsigned flags, bool stops_queries, bool sto
         IS(IF(stops_arrivals, SYS_recvmsg), 0, 4), LOAD_MARK(0), IS(CAIRN_MARK_AGENT, 1, 0), STOP, ALLOW,
         IS(IF(stops_arrivals, SYS_fcntl), 0, 6),
             LOAD(args[1]), IS(F_DUPFD, 2, 0), IS(F_DUPFD_CLOEXEC, 1, 0), IS(F_SETFL, 0, 1), STOP, ALLOW,
+        IS(IF(stops_lookups, SYS_newfstatat), 0, 4), LOAD(args[3]), HAS(AT_EMPTY_PATH, 1, 0), STOP, ALLOW,
+        IS(IF(stops_lookups, SYS_statx), 0, 4), LOAD(args[2]), HAS(AT_EMPTY_PATH, 1, 0), STOP, ALLOW,
+        CAIRN_LOOKUPS(LOOKUP)
         ARRIVAL(SYS_recvmmsg) ARRIVAL(SYS_accept) ARRIVAL(SYS_accept4) JN_DESCRIPTOR_CALLS(ARRIVAL)
         ALLOW,
         LOAD_MARK(5), IS(CAIRN_MARK_GUEST, 0, 1), ALLOW, BPF_STMT(BPF_RET | BPF_K, action),
@@ -85,19 +93,19 @@ bool jn_brings_descriptor(int number)
            number == SYS_recvmmsg JN_DESCRIPTOR_CALLS(OR_IS);
 }
 
-int jn_filter_with_listener(bool is_own, bool stops_vforks, bool stops_reads)
+int jn_filter_with_listener(bool is_own, bool stops_vforks, jn_reads reads)
 {
     const int listener = install(RETURN_USER_NOTIF, FLAG_NEW_LISTENER | FLAG_SPEC_ALLOW | FLAG_WAIT_KILLABLE, is_own,
-                                 stops_vforks, stops_reads);
+                                 stops_vforks, reads);
 
     return listener < 0 && errno == EINVAL
-               ? install(RETURN_USER_NOTIF, FLAG_NEW_LISTENER | FLAG_SPEC_ALLOW, is_own, stops_vforks, stops_reads)
+               ? install(RETURN_USER_NOTIF, FLAG_NEW_LISTENER | FLAG_SPEC_ALLOW, is_own, stops_vforks, reads)
                : listener;
 }
 
-int jn_filter_with_tracer(bool stops_reads)
+int jn_filter_with_tracer(jn_reads reads)
 {
-    const int result = install(SECCOMP_RET_TRACE, FLAG_SPEC_ALLOW, false, false, stops_reads);
+    const int result = install(SECCOMP_RET_TRACE, FLAG_SPEC_ALLOW, false, false, reads);
 
-    return result < 0 && errno == EINVAL ? install(SECCOMP_RET_TRACE, 0, false, false, stops_reads) : result;
+    return result < 0 && errno == EINVAL ? install(SECCOMP_RET_TRACE, 0, false, false, reads) : result;
 }

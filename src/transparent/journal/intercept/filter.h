@@ -21,7 +21,7 @@
     X(SYS_setxattr) X(SYS_lsetxattr) X(SYS_fsetxattr) X(CAIRN_SYS_SETXATTRAT) CAIRN_ARCH_FILE_CALLS(X)
 
 /* The calls that make a descriptor which can be written to, and that never wait. They are stopped
- * where agents may remember descriptors (image/tallies.h). So are accept, recvmsg, and the commands
+ * where agents may remember descriptors (image/grants.h). So are accept, recvmsg, and the commands
  * of fcntl that duplicate or change O_APPEND. */
 #define JN_DESCRIPTOR_CALLS(X)                                                                                         \
     X(SYS_dup) X(SYS_dup3) X(CAIRN_SYS_PIDFD_GETFD) X(SYS_open_by_handle_at) X(SYS_memfd_create)                       \
@@ -59,15 +59,21 @@ enum {
 #define JN_TRACER_DETACH   "detach"   /* continue in an orphan, which first sends its pid as `thread` */
 #define JN_TRACER_FEATURES "features" /* only print cairn_features_lacking(), for a rank that must not fork */
 
+/* Which of the calls that change nothing are stopped. */
+typedef enum jn_reads {
+    JN_READS_PASS,
+    JN_READS_OPENS,  /* those that open a file for reading, or execute it */
+    JN_READS_LOOKUPS /* also those that show whether a name exists */
+} jn_reads;
+
 /* These install it in the calling thread, and are async-signal-safe. They return -1 with errno
  * set. */
 /* Returns the listener. It needs Linux 5.5, and no other listener among the thread's filters.
  * `is_own`: for the journal's own process, which has no agent. It also stops calls that only read
  * the action of a signal (actions.h), and none that only bring a descriptor.
- * `stops_vforks`: also calls that may start a child in the caller's memory (forks.h).
- * `stops_reads`: also calls that open a file for reading, or execute it. */
-int jn_filter_with_listener(bool is_own, bool stops_vforks, bool stops_reads);
+ * `stops_vforks`: also calls that may start a child in the caller's memory (forks.h). */
+int jn_filter_with_listener(bool is_own, bool stops_vforks, jn_reads reads);
 /* The calls stop for the thread's tracer. */
-int jn_filter_with_tracer(bool stops_reads);
+int jn_filter_with_tracer(jn_reads reads);
 
 #endif

@@ -109,7 +109,11 @@ static int resolve_link(const jn_files *files, pid_t thread, const char *link, j
         place->path = NULL;
         /* The /proc of a PID namespace has other files under the same names, and none rolls
          * back. */
-        place->state.links = cairn_fs_type_at(link) == CAIRN_FS_PROC ? 0 : place->state.links;
+        if (cairn_fs_type_at(link) == CAIRN_FS_PROC) {
+            place->state.links = 0;
+        } else if (failure == 0) { /* it may just have been removed */
+            failure = jn_look_through(link, false, &place->state);
+        }
     }
     if (failure == 0 && place->state.links > 0) {
         jn_find_across_mounts(files, thread, link, place);

@@ -258,7 +258,10 @@ static int write_file(void *context, const char *path, uint64_t offset, const vo
     if (failure != 0) {
         return failure;
     }
-    return lseek(disk->fd, (off_t)offset, SEEK_SET) < 0 || !cairn_write_all(disk->fd, data, bytes) ? errno : 0;
+    if (lseek(disk->fd, (off_t)offset, SEEK_SET) < 0) {
+        return errno;
+    }
+    return cairn_write_all(disk->fd, data, bytes) ? 0 : errno;
 }
 
 /* For the file that is open. */
@@ -292,10 +295,15 @@ static int clear(void *context, const char *path, jn_range range)
                                   (off_t)(range.to - range.from)) == 0) {
         return failure;
     }
-    while (failure == 0 && (failure = seek_data(disk, range.from, &data)) == 0 &&
-           data.from < jn_min(data.to, range.to)) {
-        range.from = jn_min(jn_min(data.to, range.to), data.from + sizeof zeros);
-        failure = write_file(context, path, data.from, zeros, range.from - data.from);
+    for (; failure == 0 && range.from < range.to; range.from = data.to) {
+        failure = seek_data(disk, range.from, &data);
+        data.to = jn_min(data.to, range.to);
+        if (data.from >= data.to) {
+            break;
+        }
+        for (uint64_t at = data.from; failure == 0 && at < data.to; at += sizeof zeros) {
+            failure = write_file(context, path, at, zeros, jn_min(data.to - at, sizeof zeros));
+        }
     }
     return failure;
 }

@@ -7,6 +7,7 @@
 #include "foundation/os/dir.h"
 #include "foundation/os/file.h"
 #include "foundation/os/path.h"
+#include "transparent/journal/store/loans.h"
 #include "transparent/journal/store/segment.h"
 
 #include <errno.h>
@@ -55,7 +56,8 @@ uint64_t jn_record_bytes(const jn_entry *entry)
 
 static bool parse_name(const char *text, jn_name *name)
 {
-    static const char *const kinds[] = {"segment", "kept", "broken", "undo", "deleted", "temporary", "tallies", "step"};
+    static const char *const kinds[] = {"segment",   "kept",    "broken", "undo",    "deleted",
+                                        "temporary", "tallies", "grants", "granted", "step"};
 
     for (size_t i = 0; i < CAIRN_COUNT_OF(kinds); i++) {
         const char *at = text;
@@ -155,6 +157,9 @@ static finding read_record(FILE *file, uint64_t place, jn_record *record, char *
     if (record->check != jn_record_check(record, place) || record->entry.payload_bytes > JN_PAYLOAD_BYTES) {
         return DAMAGED;
     }
+    if (jn_is_borrowed(&record->entry)) {
+        return record->entry.payload_bytes == 0 ? WHOLE : DAMAGED;
+    }
     const size_t padded = jn_record_bytes(&record->entry) - sizeof *record;
 
     if (fread(payload, 1, padded, file) != padded) {
@@ -173,6 +178,7 @@ cairn_status jn_read_entries(const char *directory, jn_name name, const jn_heade
     cairn_status status = CAIRN_OK;
     uint64_t place = sizeof *header;
     finding found = WHOLE;
+    jn_lender lender = {.fd = -1};
     jn_record record;
 
     if (header->version == 0) {
@@ -187,9 +193,16 @@ cairn_status jn_read_entries(const char *directory, jn_name name, const jn_heade
         status = cairn_fail_errno(error, errno, path, "read");
     }
     while (status == CAIRN_OK && payload != NULL && (found = read_record(file, place, &record, payload)) == WHOLE) {
-        status = each(context, &record.entry, payload, place, error);
-        place += jn_record_bytes(&record.entry);
+        const uint64_t stored = jn_record_bytes(&record.entry);
+
+        if (jn_is_borrowed(&record.entry) && !jn_read_borrowed(&lender, directory, name, &record, payload)) {
+            status = cairn_fail(error, CAIRN_E_CORRUPT, "%s, which has old bytes, is missing or damaged", lender.path);
+        } else {
+            status = each(context, &record.entry, payload, place, error);
+        }
+        place += stored;
     }
+    cairn_close(&lender.fd);
     if (status == CAIRN_OK && ferror(file)) {
         status = cairn_fail_errno(error, EIO, path, "read");
     } else if (status == CAIRN_OK && (place < header->durable || (found == DAMAGED && !may_be_torn))) {
@@ -212,6 +225,13 @@ int jn_read_payload(const char *directory, jn_name name, uint64_t place, const j
     cairn_close(&fd);
     if (got < 0) {
         return errno;
+    }
+    if (jn_is_borrowed(&record.entry) && record.entry.length == entry->payload_bytes) {
+        jn_lender lender = {.fd = -1};
+        const bool is_read = jn_read_borrowed(&lender, directory, name, &record, data);
+
+        cairn_close(&lender.fd);
+        return is_read ? 0 : EBADMSG;
     }
     return (size_t)got == entry->payload_bytes && record.payload_check == cairn_digest_of(data, (size_t)got).low
                ? 0

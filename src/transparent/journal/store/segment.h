@@ -2,11 +2,13 @@
  *
  *   segment-G-A-R  the entries of a rank after a cut; it is created with the first one
  *   kept-G-A-R/    the hard links of that segment, named by their inodes
- *   tallies-G-A-R  counts the newest writes of that segment, while it is written (tallies.h)
+ *   grants-G-A-R   has the newest writes of that segment, or is a link to a host's file (grants.h)
+ *   granted-G-A-R  a copy of that file, which an undo has made
+ *   tallies-G-A-R  version 1 of grants-G-A-R
  *   broken-G-A-R   stands for a segment that could not be written, and says why
  *   undo-G-A-R     the log of the undo to attempt A that began generation G
  *   deleted-G-A-0/ a claim for each deleted file that a host has open at that cut
- *   temporary-G-A-R  the rank's temporary files at that cut, in the form of a segment
+ *   temporary-G-A-R/ the rank's temporary files at that cut (temporary/save.c)
  *   step-G-A-N/    the journal of step N, which is revoked and so counts as a segment after attempt A
  *   hosts-G        the digest of each rank's host in that generation
  *   made-R         what the rank can prove about temporary files (temporary/proof.h)
@@ -34,7 +36,7 @@
 #include <cairn/status.h>
 #include <stdatomic.h>
 
-#define JN_VERSION 2
+#define JN_VERSION 3
 #define JN_MAGIC   "CAIRNJNL"
 
 /* A writer looks for its fence if it has not for this many seconds. An undo waits a little
@@ -76,6 +78,9 @@ const char *jn_path(char path[static CAIRN_PATH_BYTES], const char *directory, j
 const char *jn_fence_path(char path[static CAIRN_PATH_BYTES], const char *directory, uint64_t generation);
 const char *jn_index_path(char path[static CAIRN_PATH_BYTES], const char *directory);
 
+/* Makes the name of a synced file durable, and adds it to the index. Returns 0 or an errno. */
+int jn_publish_name(const char *directory, jn_name name);
+
 uint64_t jn_header_check(const jn_header *header);
 uint64_t jn_record_check(const jn_record *record, uint64_t place);
 uint64_t jn_record_bytes(const jn_entry *entry);
@@ -98,6 +103,7 @@ typedef struct jn_writer {
     bool is_broken;               /* entries are dropped */
     double synced_at, checked_at; /* by cairn_monotonic; 0: never */
     char kept[CAIRN_PATH_BYTES];
+    struct jn_loans *loans; /* its own, or NULL (loans.h) */
     /* The last records that were gathered, so that those near to each other go out in one write. */
     bool is_gathering;
     char *tail;

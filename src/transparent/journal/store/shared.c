@@ -1,56 +1,78 @@
 /* Takes the job's bytes or directories away from under other jobs, which may come at any moment. */
+#include "foundation/base/invariant.h"
 #include "foundation/base/parse.h"
+#include "foundation/os/debug_log.h"
 #include "foundation/os/dir.h"
 #include "foundation/os/file.h"
+#include "foundation/os/host/appenders.h"
 #include "foundation/os/links.h"
 #include "foundation/os/path.h"
+#include "foundation/os/proc.h"
 #include "transparent/journal/store/disk.h"
 
 #include <errno.h>
 #include <fcntl.h>
+#include <inttypes.h>
 #include <signal.h>
 #include <stdio.h>
-#include <sys/file.h>
 #include <unistd.h>
 
-/* On a local disk a lease makes all who open the file wait. Over a network, appends are safe only
- * under a lock, so that is taken instead. Returns false if another process has the lock, or the
- * file's size may be stale. */
-static bool keep_others_out(int fd)
+/* Whether no append can come before the truncation. */
+static bool keep_others_out(const jn_disk *disk, int fd, const char *path)
 {
-    if (cairn_fs_kind_of(cairn_fs_type(fd)) != CAIRN_FS_LOCAL) {
-        const bool is_free = flock(fd, LOCK_EX | LOCK_NB) == 0 || errno != EWOULDBLOCK;
-
+    switch (cairn_appenders_exclude(fd, 0)) {
+    case CAIRN_EXCLUDED_ALL:
+        return true;
+    case CAIRN_EXCLUDED_LOCKERS:
         /* GlusterFS answers even a forced stat from its cache, which the reply to a sync renews. */
-        return is_free && fsync(fd) == 0;
+        return fsync(fd) == 0;
+    case CAIRN_EXCLUDED_RUNS: /* neither a reader nor another part of this run keeps the job's lines */
+        return disk->has_other_writer != NULL && !disk->has_other_writer(disk->owner, path);
+    default:
+        return false;
     }
-    if (fcntl(fd, F_SETSIG, SIGURG) == 0) { /* which does nothing, unlike SIGIO */
-        (void)fcntl(fd, F_SETLEASE, F_WRLCK);
+}
+
+static int cut_open_file(jn_disk *disk, int fd, const char *path, uint64_t expected, uint64_t size)
+{
+    char link[64];
+    jn_state now = {0};
+
+    if (!keep_others_out(disk, fd, path)) {
+        CAIRN_DEBUG(DEBUG_JOURNAL, "%s: it is not cut back: another job has locked it, or may write to it", path);
+        return EAGAIN;
     }
-    return true;
+    (void)snprintf(link, sizeof link, JN_PROC "/thread-self/fd/%d", fd);
+    const int failure = disk->files.look(disk, link, true, &now);
+
+    if (failure != 0) {
+        return failure;
+    }
+    if (now.size != expected) {
+        CAIRN_DEBUG(DEBUG_JOURNAL, "%s: it is not cut back: expected %" PRIu64 " bytes, found %" PRIu64, path, expected,
+                    now.size);
+        return EAGAIN;
+    }
+    if (size == JN_END) {
+        return disk->files.remove(disk, path);
+    }
+    return ftruncate(fd, (off_t)size) == 0 ? 0 : errno;
 }
 
 int jn_cut_back(void *context, const char *path, const jn_state *state, uint64_t size)
 {
-    const jn_files *files = &((jn_disk *)context)->files;
-    char link[64];
-    jn_state now = {0};
-
+    if (size != JN_END && size > state->size) {
+        cairn_broken("%s is to be cut back from %" PRIu64 " to %" PRIu64 " bytes", path, state->size, size);
+    }
     jn_disk_forget(context);
     int fd = jn_open(path, O_WRONLY | O_NOFOLLOW | O_NONBLOCK);
 
     if (fd < 0) {
         return errno;
     }
-    (void)snprintf(link, sizeof link, JN_PROC "/thread-self/fd/%d", fd);
-    int failure = keep_others_out(fd) ? files->look(context, link, true, &now) : EAGAIN;
+    const int failure = cut_open_file(context, fd, path, state->size, size);
 
-    failure = failure == 0 && now.size != state->size ? EAGAIN : failure;
-    if (failure == 0 && size != JN_END) {
-        failure = ftruncate(fd, (off_t)size) == 0 ? 0 : errno;
-    } else if (failure == 0) {
-        failure = files->remove(context, path);
-    }
+    cairn_appenders_admit(fd);
     cairn_close(&fd);
     return failure;
 }
@@ -62,7 +84,7 @@ static bool is_live_session(const char *path)
         const char *at = entry.name;
         const int64_t process = cairn_take_text(&at, "pid.") ? cairn_leading_i64(at, 0) : 0;
 
-        if (process > 0 && process <= INT32_MAX && kill((pid_t)process, 0) == 0) {
+        if (process > 0 && process <= INT32_MAX && kill((pid_t)process, 0) == 0 && !cairn_proc_has_ended(process)) {
             return true;
         }
     }

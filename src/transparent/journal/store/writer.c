@@ -7,6 +7,7 @@
 #include "foundation/os/proc.h"
 #include "foundation/os/time.h"
 #include "transparent/journal/store/disk.h"
+#include "transparent/journal/store/loans.h"
 #include "transparent/journal/store/segment.h"
 
 #include <errno.h>
@@ -134,8 +135,13 @@ static uint64_t put(void *context, const jn_entry *entry, const void *payload, u
 {
     static const char zeros[sizeof(jn_record)];
     jn_writer *writer = context;
+    jn_record record = {.entry = *entry,
+                        .payload_check =
+                            cairn_digest_of(entry->payload_bytes > 0 ? payload : "", entry->payload_bytes).low};
+
+    jn_borrow(writer, &record.entry, payload);
+    entry = &record.entry;
     const size_t bytes = entry->payload_bytes;
-    jn_record record = {.entry = *entry, .payload_check = cairn_digest_of(bytes > 0 ? payload : "", bytes).low};
     struct iovec parts[] = {{&record, sizeof record},
                             {(void *)payload, bytes},
                             {(void *)zeros, jn_record_bytes(entry) - sizeof record - bytes}};
@@ -155,17 +161,23 @@ static uint64_t put(void *context, const jn_entry *entry, const void *payload, u
 }
 
 /* The name is not synced: it matters only if the file, which is durable, gets lost too. */
-static int add_to_index(const jn_writer *writer)
+static int add_to_index(const char *directory, jn_name name)
 {
     char index[CAIRN_PATH_BYTES];
     char path[CAIRN_PATH_BYTES];
-    int fd = open(jn_path(path, jn_index_path(index, writer->directory), writer->name), O_WRONLY | O_CREAT | O_CLOEXEC,
-                  0600);
+    int fd = open(jn_path(path, jn_index_path(index, directory), name), O_WRONLY | O_CREAT | O_CLOEXEC, 0600);
 
     if (fd < 0 && errno == ENOENT && (mkdir(index, 0700) == 0 || errno == EEXIST)) {
         fd = open(path, O_WRONLY | O_CREAT | O_CLOEXEC, 0600);
     }
     return fd < 0 || close(fd) != 0 ? errno : 0;
+}
+
+int jn_publish_name(const char *directory, jn_name name)
+{
+    const int failure = jn_sync_path(directory);
+
+    return failure != 0 ? failure : add_to_index(directory, name);
 }
 
 static void sync_file(jn_writer *writer)
@@ -175,8 +187,7 @@ static void sync_file(jn_writer *writer)
         writer->failure = errno;
     }
     if (writer->failure == 0 && !writer->is_named) {
-        writer->failure = jn_sync_path(writer->directory);
-        writer->failure = writer->failure != 0 ? writer->failure : add_to_index(writer);
+        writer->failure = jn_publish_name(writer->directory, writer->name);
         writer->is_named = true;
     }
     writer->is_dirty = false;
@@ -321,7 +332,7 @@ int jn_writer_break(jn_writer *writer, const char *reason)
 
     if (failure == 0) {
         writer->is_broken = true;
-        (void)add_to_index(writer);
+        (void)add_to_index(writer->directory, writer->name);
         cairn_close(&writer->fd);
         (void)cairn_remove_tree(jn_path(path, writer->directory, sibling(writer, "kept")), NULL);
         (void)(ftruncate(fd, 0) == 0 && cairn_write_all(fd, reason, strlen(reason)));
@@ -368,6 +379,7 @@ void jn_writer_end(jn_writer *writer)
         write_header(writer);
         cairn_close(&writer->fd);
     }
+    jn_free_loans(writer->loans);
     free(writer->tail);
     free(writer);
 }

@@ -92,7 +92,8 @@ int main(int argc, char **argv)
         asks && (status == CAIRN_OK ? has_other_log(&journal->temporary.scratch, asks_pending) : !asks_pending);
 
     if (status == CAIRN_OK && !asks) {
-        status = jn_scratch_rebuild(journal, access(cairn_path_join(path, step, "force"), F_OK) == 0, &error);
+        status = jn_scratch_rebuild(journal, JN_PASS_BOTH, NULL,
+                                    access(cairn_path_join(path, step, "force"), F_OK) == 0, &error);
     }
     if (status != CAIRN_OK && !asks) {
         leave_text(step, error.text);

@@ -55,7 +55,8 @@ cairn_status jn_temporary_begin(cairn_journal *journal, cairn_journal_position p
                : CAIRN_OK;
 }
 
-bool jn_was_away(const cairn_journal *journal)
+/* Whether this host has missed an undo since the snapshot. */
+static bool was_host_away(const cairn_journal *journal)
 {
     const jn_temporary *temporary = &journal->temporary;
     bool was_away = false;
@@ -73,82 +74,41 @@ bool jn_was_away(const cairn_journal *journal)
     return was_away;
 }
 
-/* `each` ends the reading with CAIRN_E_STOPPED. */
-cairn_status jn_temporary_read(const char *directory, jn_name name, jn_each each, void *context, cairn_error *error)
-{
-    char path[CAIRN_PATH_BYTES];
-    jn_header header;
-    int64_t mtime;
-    cairn_status status = jn_read_header(directory, name, &header, &mtime, error);
-
-    if (status == CAIRN_E_NOT_FOUND || (status == CAIRN_OK && (header.flags & JN_FINISHED) == 0)) {
-        return cairn_fail(error, CAIRN_E_CORRUPT, "%s is missing or incomplete", jn_path(path, directory, name));
-    }
-    status = status == CAIRN_OK ? jn_read_entries(directory, name, &header, false, each, context, error) : status;
-    return status == CAIRN_E_STOPPED ? CAIRN_OK : status;
-}
-
-static cairn_status track_again(void *context, const jn_entry *entry, const char *payload, uint64_t place,
-                                cairn_error *error)
-{
-    char present[CAIRN_PATH_BYTES];
-
-    (void)place, (void)error;
-    if (entry->kind == JN_TEMPORARY && entry->mode != 0) {
-        (void)jn_track(context, cairn_journal_present_path(context, payload, present),
-                       JN_USAGE_CHANGES | ((entry->flags & JN_APPEND) != 0 ? JN_USAGE_APPENDS : 0) |
-                           ((entry->flags & JN_RESIZE) != 0 ? JN_USAGE_REWRITES : 0));
-    }
-    return entry->kind == JN_TEMPORARY ? CAIRN_OK : CAIRN_E_STOPPED;
-}
-
-cairn_status jn_temporary_resume(cairn_journal *journal, cairn_error *error)
-{
-    const cairn_journal_position position = journal->temporary.position;
-    const jn_name name = {"temporary", position.generation, position.attempt, journal->options.rank};
-    const jn_files *files = &journal->disk.files;
-    char path[CAIRN_PATH_BYTES];
-    jn_state state = {0};
-
-    return files->look(files->context, jn_path(path, journal->directory, name), true, &state) == 0 && state.mode == 0
-               ? CAIRN_OK
-               : jn_temporary_read(journal->directory, name, track_again, journal, error);
-}
+/* An item in the list of some rank. */
+typedef struct copied {
+    jn_scratch_item saved;
+    uint64_t origin; /* the host on whose own disk it was; 0: it is on DIR's file system */
+    bool is_chosen;  /* this host gets it */
+    bool is_needed;  /* a rank that has used it is here; the others only shared its host */
+} copied;
 
 typedef struct reading {
     cairn_journal *journal;
     uint64_t *old_hosts;
-    uint32_t rank, index;
-    jn_table gone; /* the index plus 1 of the last entry that found a path empty, by path and origin */
+    copied *items; /* by path */
+    size_t count, capacity;
+    jn_table gone; /* the index plus 1 of the last item that found a path empty, by path and origin */
 } reading;
 
-static cairn_status add(void *context, const jn_entry *entry, const char *payload, uint64_t place, cairn_error *error)
+static cairn_status read_list(reading *r, jn_name name, cairn_error *error)
 {
-    reading *r = context;
-    jn_catalog *catalog = &r->journal->temporary.catalog;
+    jn_scratch_items set = {0};
+    cairn_status status = jn_temporary_read(r->journal, r->journal->directory, name, &set, error);
 
-    (void)place;
-    if (entry->kind != JN_TEMPORARY) {
-        return CAIRN_E_STOPPED;
-    }
-    char buffer[CAIRN_PATH_BYTES];
-    const char *present = cairn_journal_present_path(r->journal, payload, buffer);
-    const size_t rest = entry->payload_bytes - strlen(payload); /* the NUL, and a link's target */
-    char *path = calloc(1, strlen(present) + rest + 1);
+    for (size_t i = 0; status == CAIRN_OK && i < set.count; i++) {
+        copied *added = CAIRN_APPEND(r->items, r->count, r->capacity);
 
-    if (path == NULL || !CAIRN_RESERVE(catalog->items, catalog->capacity, catalog->count + 1)) {
-        free(path);
-        return cairn_fail(error, CAIRN_E_NOMEM, "no memory for the list of temporary files");
+        if (added == NULL) {
+            status = jn_scratch_no_memory(error);
+            break;
+        }
+        *added = (copied){.saved = set.items[i],
+                          .origin = (set.items[i].flags & JN_ITEM_PRIVATE) != 0 ? r->old_hosts[name.rank] : 0};
+        added->saved.rank = name.rank;
+        set.items[i].path = NULL;
     }
-    /* NOLINTNEXTLINE(bugprone-not-null-terminated-result): calloc has left a NUL behind it */
-    memcpy(stpcpy(path, present), payload + entry->payload_bytes - rest, rest);
-    catalog->items[catalog->count++] =
-        (jn_copied){.entry = *entry,
-                    .path = path,
-                    .rank = r->rank,
-                    .index = r->index++,
-                    .origin = (entry->flags & JN_PRIVATE) != 0 ? r->old_hosts[r->rank] : 0};
-    return CAIRN_OK;
+    jn_items_free(&set);
+    return status;
 }
 
 /* The index tells a list that is lost from one that a rank never had to write. */
@@ -172,11 +132,9 @@ static cairn_status read_lists(reading *r, cairn_error *error)
                 continue;
             }
             (void)jn_table_set(&seen, name.rank, 0, 1);
-            r->rank = name.rank;
-            r->index = 0;
             r->old_hosts = r->old_hosts != NULL ? r->old_hosts : read_hosts(journal, position.generation);
             status = r->old_hosts != NULL && name.rank < journal->options.ranks
-                         ? jn_temporary_read(journal->directory, name, add, r, error)
+                         ? read_list(r, name, error)
                          : cairn_fail(error, CAIRN_E_CORRUPT, "%s is missing or damaged",
                                       path_of_hosts(path, journal, position.generation));
         }
@@ -189,25 +147,26 @@ static cairn_status read_lists(reading *r, cairn_error *error)
 /* A directory comes before what it holds, and the last copy of a file before the others. */
 static int by_path(const void *left, const void *right)
 {
-    const jn_copied *a = left;
-    const jn_copied *b = right;
-    const int order = strcmp(a->path, b->path);
+    const copied *a = left;
+    const copied *b = right;
+    const int order = strcmp(a->saved.path, b->saved.path);
 
     if (order != 0 || a->origin != b->origin) {
         return order != 0 ? order : a->origin < b->origin ? -1 : 1;
     }
-    return (a->entry.stamp < b->entry.stamp) - (a->entry.stamp > b->entry.stamp);
+    return (a->saved.stamp < b->saved.stamp) - (a->saved.stamp > b->saved.stamp);
 }
 
-static bool is_gone(const reading *r, const jn_copied *item)
+static bool is_gone(const reading *r, const copied *item)
 {
-    const jn_copied *items = r->journal->temporary.catalog.items;
+    const copied *items = r->items;
 
-    for (size_t length = strlen(item->path); length > 0; length--) {
-        if (item->path[length] == '\0' || item->path[length] == '/') {
-            const uint32_t at = jn_table_get(&r->gone, r->journal->disk.files.digest(item->path, length), item->origin);
+    for (size_t length = strlen(item->saved.path); length > 0; length--) {
+        if (item->saved.path[length] == '\0' || item->saved.path[length] == '/') {
+            const uint32_t at =
+                jn_table_get(&r->gone, r->journal->disk.files.digest(item->saved.path, length), item->origin);
 
-            if (at != 0 && items[at - 1].entry.stamp >= item->entry.stamp) {
+            if (at != 0 && items[at - 1].saved.stamp >= item->saved.stamp) {
                 return true;
             }
         }
@@ -237,45 +196,48 @@ static bool had_host(const reading *r, uint64_t origin)
 
 /* `copies` are those of one file. Nothing shows which ranks only read it, so all that were on its
  * host get it, unless it is still being written. */
-static void place(const reading *r, jn_copied *copies, size_t count)
+static void place(const reading *r, copied *copies, size_t count)
 {
     jn_temporary *temporary = &r->journal->temporary;
     const uint64_t here = r->journal->disk.files.host;
-    const bool is_file = !S_ISDIR(copies->entry.mode);
-    const jn_copied *near = NULL;
-    const jn_copied *far = NULL;
+    const bool is_file = !S_ISDIR(copies->saved.mode);
+    const copied *near = NULL;
+    const copied *far = NULL;
     bool is_held = false;
 
-    for (const jn_copied *copy = copies; copy < copies + count; copy++) {
-        if (copy->entry.mode != 0) {
-            *(copy->origin == 0 || temporary->hosts[copy->rank] == here ? &near : &far) = copy;
-            is_held |= (copy->entry.flags & JN_WRITE) != 0;
-            copies->entry.flags |= copy->entry.flags & (JN_APPEND | JN_RESIZE); /* how any rank has used it */
+    for (const copied *copy = copies; copy < copies + count; copy++) {
+        if (copy->saved.mode != 0) {
+            *(copy->origin == 0 || temporary->hosts[copy->saved.rank] == here ? &near : &far) = copy;
+            is_held |= (copy->saved.flags & JN_ITEM_HELD) != 0;
+            copies->saved.flags |=
+                copy->saved.flags & (JN_ITEM_APPENDED | JN_ITEM_REWRITTEN); /* how any rank has used it */
         }
     }
     if (is_file && near != NULL && far != NULL) {
         (void)cairn_fail(&temporary->catalog.conflict, CAIRN_E_BUSY,
-                         "ranks %" PRIu32 " and %" PRIu32 " share %.200s on their host's own disk, and are on "
+                         "ranks %" PRIu64 " and %" PRIu64 " share %.200s on their host's own disk, and are on "
                          "different hosts now. Place them on one host",
-                         near->rank, far->rank, copies->path);
+                         near->saved.rank, far->saved.rank, copies->saved.path);
     }
     const bool is_offered = near == NULL && had_host(r, copies->origin);
 
-    temporary->catalog.parted = is_offered ? copies->path : temporary->catalog.parted;
+    if (is_offered) {
+        (void)cairn_path_format(temporary->catalog.parted, NULL, "%s", copies->saved.path);
+    }
     copies->is_needed = near != NULL;
-    copies->is_chosen = near != NULL || (is_offered && !is_held && (copies->entry.flags & JN_OMITTED) == 0);
+    copies->is_chosen = near != NULL || (is_offered && !is_held && (copies->saved.flags & JN_ITEM_OMITTED) == 0);
 }
 
 /* Two hosts have had this path. Their directories become one. */
-static jn_copied *prefer(jn_catalog *catalog, jn_copied *a, jn_copied *b)
+static copied *prefer(jn_catalog *catalog, copied *a, copied *b)
 {
-    if (a->is_needed && b->is_needed && !(S_ISDIR(a->entry.mode) && S_ISDIR(b->entry.mode))) {
+    if (a->is_needed && b->is_needed && !(S_ISDIR(a->saved.mode) && S_ISDIR(b->saved.mode))) {
         (void)cairn_fail(&catalog->conflict, CAIRN_E_BUSY,
-                         "ranks %" PRIu32 " and %" PRIu32 " each have a file %.200s on their host's own disk, and are "
+                         "ranks %" PRIu64 " and %" PRIu64 " each have a file %.200s on their host's own disk, and are "
                          "on one host now. Place them on different hosts",
-                         a->rank, b->rank, a->path);
+                         a->saved.rank, b->saved.rank, a->saved.path);
     }
-    jn_copied *winner = a->is_needed || !b->is_needed ? a : b;
+    copied *winner = a->is_needed || !b->is_needed ? a : b;
 
     (winner == a ? b : a)->is_chosen = false;
     return winner;
@@ -285,45 +247,77 @@ static bool choose(reading *r)
 {
     cairn_journal *journal = r->journal;
     jn_catalog *catalog = &journal->temporary.catalog;
-    jn_copied *last = NULL;
+    copied *last = NULL;
     bool ok = true;
 
-    for (size_t i = catalog->count; ok && i-- > 0;) {
-        const jn_copied *item = &catalog->items[i];
+    for (size_t i = r->count; ok && i-- > 0;) {
+        const copied *item = &r->items[i];
 
-        if ((item->entry.flags & JN_MAPPED) != 0) {
-            ok = mark(journal, item->path, strlen(item->path), JN_IS_HERE | JN_IS_GUARDED);
-        } else if ((item->entry.flags & JN_WRITE) != 0) {
-            ok = mark(journal, item->path, strlen(item->path), JN_IS_GUARDED);
-        } else if (item->entry.mode == 0) {
-            ok = jn_table_set(&r->gone, journal->disk.files.digest(item->path, strlen(item->path)), item->origin,
-                              (uint32_t)i + 1);
+        if ((item->saved.flags & JN_ITEM_MAPPED) != 0) {
+            ok = mark(journal, item->saved.path, strlen(item->saved.path), JN_IS_HERE | JN_IS_GUARDED);
+        } else if ((item->saved.flags & JN_ITEM_HELD) != 0) {
+            ok = mark(journal, item->saved.path, strlen(item->saved.path), JN_IS_GUARDED);
+        } else if (item->saved.mode == 0) {
+            ok = jn_table_set(&r->gone, journal->disk.files.digest(item->saved.path, strlen(item->saved.path)),
+                              item->origin, (uint32_t)i + 1);
         }
     }
-    for (size_t i = 0, end = 0; ok && i < catalog->count; i = end) {
-        jn_copied *item = &catalog->items[i];
-        const size_t length = strlen(item->path);
+    for (size_t i = 0, end = 0; ok && i < r->count; i = end) {
+        copied *item = &r->items[i];
+        const size_t length = strlen(item->saved.path);
 
-        while (end < catalog->count && strcmp(catalog->items[end].path, item->path) == 0 &&
-               catalog->items[end].origin == item->origin) {
+        while (end < r->count && strcmp(r->items[end].saved.path, item->saved.path) == 0 &&
+               r->items[end].origin == item->origin) {
             end++;
         }
-        if (item->entry.mode == 0 || is_gone(r, item)) {
+        if (item->saved.mode == 0 || is_gone(r, item)) {
             continue;
         }
         place(r, item, end - i);
-        ok = mark(journal, item->path, length,
-                  JN_LISTED | ((item->entry.flags & JN_OMITTED) == 0 ? JN_COMES_BACK : 0) |
-                      (item->is_chosen ? JN_IS_HERE : 0) |
-                      ((item->entry.flags & (JN_APPEND | JN_RESIZE | JN_OMITTED)) == JN_APPEND ? JN_IS_APPENDED : 0));
+        ok =
+            mark(journal, item->saved.path, length,
+                 JN_LISTED | ((item->saved.flags & JN_ITEM_OMITTED) == 0 ? JN_COMES_BACK : 0) |
+                     (item->is_chosen ? JN_IS_HERE : 0) |
+                     ((item->saved.flags & (JN_ITEM_APPENDED | JN_ITEM_REWRITTEN | JN_ITEM_OMITTED)) == JN_ITEM_APPENDED
+                          ? JN_IS_APPENDED
+                          : 0));
         for (size_t at = 1; ok && at < length; at++) {
-            ok = item->path[at] != '/' || mark(journal, item->path, at, JN_LISTED | JN_COMES_BACK);
+            ok = item->saved.path[at] != '/' || mark(journal, item->saved.path, at, JN_LISTED | JN_COMES_BACK);
         }
         if (item->is_chosen) {
-            last = last != NULL && strcmp(last->path, item->path) == 0 ? prefer(catalog, last, item) : item;
+            last = last != NULL && strcmp(last->saved.path, item->saved.path) == 0 ? prefer(catalog, last, item) : item;
         }
     }
     return ok;
+}
+
+static bool collect_chosen(const reading *r)
+{
+    for (copied *item = r->items; item < r->items + r->count; item++) {
+        jn_scratch_item *saved = &item->saved;
+
+        saved->flags |= item->is_needed ? 0 : JN_ITEM_OFFERED;
+        if (item->is_chosen &&
+            !jn_items_put(&r->journal->temporary.catalog.chosen, saved, saved->path, jn_item_target(saved))) {
+            return false;
+        }
+    }
+    return true;
+}
+
+static bool combine(reading *r)
+{
+    jn_temporary *temporary = &r->journal->temporary;
+
+    if (temporary->is_dry) { /* it assumes that the ranks stay on their hosts */
+        memcpy(temporary->hosts, r->old_hosts, r->journal->options.ranks * sizeof *r->old_hosts);
+    }
+    qsort(r->items, r->count, sizeof *r->items, by_path);
+    if (!choose(r)) {
+        return false;
+    }
+    temporary->catalog.count = r->count;
+    return collect_chosen(r);
 }
 
 cairn_status jn_catalog_read(cairn_journal *journal, cairn_error *error)
@@ -336,14 +330,17 @@ cairn_status jn_catalog_read(cairn_journal *journal, cairn_error *error)
     }
     cairn_status status = read_lists(&r, error);
 
-    if (status == CAIRN_OK && r.old_hosts != NULL && catalog->count > 0) {
-        qsort(catalog->items, catalog->count, sizeof *catalog->items, by_path);
-        status = choose(&r) ? CAIRN_OK : cairn_fail(error, CAIRN_E_NOMEM, "no memory for the list of temporary files");
+    if (status == CAIRN_OK && r.old_hosts != NULL && r.count > 0) {
+        status = combine(&r) ? CAIRN_OK : jn_scratch_no_memory(error);
     }
     if (status != CAIRN_OK) {
         jn_catalog_free(catalog);
     }
     catalog->is_read = true;
+    for (size_t i = 0; i < r.count; i++) {
+        free(r.items[i].saved.path);
+    }
+    free(r.items);
     free(r.old_hosts);
     free(r.gone.cells);
     return status;
@@ -364,10 +361,67 @@ bool jn_catalog_is_superseded(cairn_journal *journal, const char *path)
 
 void jn_catalog_free(jn_catalog *catalog)
 {
-    for (size_t i = 0; i < catalog->count; i++) {
-        free(catalog->items[i].path);
-    }
-    free(catalog->items);
+    jn_items_free(&catalog->chosen);
     free(catalog->paths.cells);
     *catalog = (jn_catalog){0};
+}
+
+static jn_restoration restoration_of(cairn_journal *journal, bool force, cairn_error *error)
+{
+    return (jn_restoration){.journal = journal,
+                            .set = &journal->temporary.catalog.chosen,
+                            .was_here = !was_host_away(journal),
+                            .force = force,
+                            .error = error};
+}
+
+cairn_status jn_catalog_check(cairn_journal *journal, const jn_plan *plan, bool force, cairn_error *error)
+{
+    const jn_catalog *catalog = &journal->temporary.catalog;
+    cairn_status status = jn_catalog_read(journal, error);
+
+    if (status == CAIRN_OK && catalog->conflict.status != CAIRN_OK) {
+        status = jn_scratch_object(journal, force, error, "%s", catalog->conflict.text);
+    }
+    if (status != CAIRN_OK || catalog->chosen.count == 0) {
+        return status;
+    }
+    return jn_check_restoration(restoration_of(journal, force, error), plan);
+}
+
+cairn_status jn_catalog_restore(cairn_journal *journal, bool force, cairn_error *error)
+{
+    const jn_catalog *catalog = &journal->temporary.catalog;
+    const cairn_status status = jn_restore(restoration_of(journal, force, error));
+    char text[600];
+
+    if (status == CAIRN_OK && catalog->parted[0] != '\0') {
+        (void)snprintf(text, sizeof text,
+                       "the ranks of one host are on several hosts now, and no longer see each other's changes to "
+                       "temporary files such as %.300s; if they exchange data that way, place them as before",
+                       catalog->parted);
+        journal->options.warn(journal->options.context, text);
+    }
+    return status;
+}
+
+/* The undo leaves a closed file alone that something else has edited in place. */
+bool cairn_journal_restores(cairn_journal *journal, const char *path)
+{
+    char present[CAIRN_PATH_BYTES];
+    struct statx about;
+    uint64_t key;
+
+    path = cairn_journal_present_path(journal, path, present);
+    if (journal->temporary.scratch.is_on) {
+        return jn_scratch_restores(journal, path);
+    }
+    (void)jn_catalog_read(journal, NULL); /* the undo has reported a failure */
+    const uint32_t flags = jn_catalog_find(journal, path);
+    const jn_scratch_item *item = jn_items_find(&journal->temporary.catalog.chosen, path, strlen(path));
+
+    if ((flags & JN_IS_HERE) == 0 || jn_identify(journal, path, &about, &key) != 0) {
+        return false;
+    }
+    return (flags & JN_IS_GUARDED) != 0 || (item != NULL && jn_item_is_alike(item, &about));
 }

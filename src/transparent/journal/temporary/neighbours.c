@@ -1,4 +1,5 @@
 #include "foundation/base/fail.h"
+#include "foundation/os/debug_log.h"
 #include "foundation/os/dir.h"
 #include "foundation/os/durable.h"
 #include "foundation/os/file.h"
@@ -77,8 +78,7 @@ static void find_top(cairn_journal *journal, const char *path, char top[static C
     jn_found found;
 
     (void)cairn_path_format(top, NULL, "%s", path);
-    while (jn_find_node(journal, cairn_path_parent(parent, top), &found) == 0 &&
-           jn_has_fact(journal, &found, JN_FACT_MADE)) {
+    while (jn_find_node(journal, cairn_path_parent(parent, top), &found) == 0 && jn_is_made(journal, &found)) {
         memcpy(top, parent, sizeof parent);
     }
 }
@@ -123,7 +123,7 @@ void jn_take_away(jn_clearing *clearing, const jn_found *found)
 
     if (S_ISDIR(found->about.stx_mode)) {
         stays = jn_is_used_by_others(journal, found->path) || files->remove(files->context, found->path) != 0;
-    } else if (jn_is_proven(journal, found)) {
+    } else if (jn_owner_of(journal, found) == JN_OWNER_RUN) {
         (void)files->remove(files->context, found->path);
     } else if (found->about.stx_size == 0 || jn_has_fact(journal, found, JN_FACT_APPENDED)) {
         stays = true;
@@ -133,6 +133,8 @@ void jn_take_away(jn_clearing *clearing, const jn_found *found)
     } else if (jn_set_aside(clearing, found->path) != 0) {
         warn(clearing, found->path, "is newer than the snapshot, and cannot be moved away; results may be wrong");
     }
+    CAIRN_DEBUG(DEBUG_JOURNAL, "%s is a temporary file that the snapshot lacks, and %s", found->path,
+                stays ? "stays, since others may use it" : "is taken away");
     if (stays && journal->temporary.scratch.is_on) {
         jn_add_fact(journal, found, JN_FACT_LEFT);
     }
@@ -156,7 +158,7 @@ void jn_sweep(jn_clearing *clearing, const char *directory)
 
     CAIRN_DIR_EACH(entry, directory) {
         if (jn_find_node(clearing->journal, cairn_path_join(path, directory, entry.name), &found) != 0 ||
-            !jn_has_fact(clearing->journal, &found, JN_FACT_MADE)) {
+            !jn_is_made(clearing->journal, &found)) {
             continue;
         }
         if (S_ISDIR(found.about.stx_mode)) {
@@ -170,12 +172,6 @@ void jn_sweep(jn_clearing *clearing, const char *directory)
 }
 
 /* ---------------------------------------------------------------- another file has the name */
-
-bool jn_is_stranger(cairn_journal *journal, const jn_found *found)
-{
-    return S_ISREG(found->about.stx_mode) && !jn_has_fact(journal, found, JN_FACT_MADE) &&
-           !jn_has_fact(journal, found, JN_FACT_APPENDED);
-}
 
 int jn_take_turn(const char *path)
 {
@@ -219,26 +215,10 @@ typedef struct pair {
     bool is_marked;  /* a job has put a copy of the same file into it */
 } pair;
 
-/* The copy is extracted into a file without a name, since it may not fit into memory. */
-static cairn_status open_pair(pair *p, const jn_wanted *wanted, cairn_error *error)
+static cairn_status open_pair(pair *p, const char *store, const jn_scratch_item *wanted, cairn_error *error)
 {
-    cairn_journal *journal = p->clearing->journal;
-    char path[CAIRN_PATH_BYTES];
-    int fd = mkostemp((char *)cairn_path_join(path, journal->directory, "extracted-XXXXXX"), O_CLOEXEC);
+    const cairn_status status = jn_pack_open(&p->copy, store, wanted, error);
 
-    if (fd < 0) {
-        return cairn_fail_errno(error, errno, path, "create");
-    }
-    cairn_status status = ftruncate(fd, (off_t)wanted->size) == 0
-                              ? p->clearing->extract(p->clearing->context, wanted->item, path, error)
-                              : cairn_fail_errno(error, errno, path, "write");
-
-    cairn_close(&fd);
-    jn_disk_forget(&journal->disk);
-    if (status == CAIRN_OK && (p->copy = fopen(path, "re")) == NULL) {
-        status = cairn_fail_errno(error, errno, path, "open");
-    }
-    (void)unlink(path);
     p->present = status == CAIRN_OK ? fopen(p->found->path, "re") : NULL;
     if (p->present != NULL) {
         int next = EOF;
@@ -338,15 +318,16 @@ static cairn_status merge(const pair *p, cairn_error *error)
 }
 
 /* The present file stays, and becomes the one to which the run appends. */
-static cairn_status adopt(const pair *p, const jn_wanted *wanted, bool has_all, cairn_error *error)
+static cairn_status adopt(const pair *p, const jn_scratch_item *wanted, bool has_all, cairn_error *error)
 {
     cairn_journal *journal = p->clearing->journal;
     cairn_status status = CAIRN_OK;
 
-    if (wanted->is_appended) {
+    if ((wanted->flags & JN_ITEM_APPENDED) != 0) {
         jn_add_fact(journal, p->found, JN_FACT_APPENDED);
     }
-    if (p->is_known && !wanted->is_appended && wanted->size > 0) { /* it may be from an earlier visit */
+    if (p->is_known && (wanted->flags & JN_ITEM_APPENDED) == 0 &&
+        wanted->size > 0) { /* it may be from an earlier visit */
         (void)journal->disk.files.set_mode(&journal->disk, p->found->path, wanted->mode & 07777);
     }
     if (journal->temporary.scratch.is_on) {
@@ -361,31 +342,32 @@ static cairn_status adopt(const pair *p, const jn_wanted *wanted, bool has_all, 
     return status;
 }
 
-cairn_status jn_reconcile(jn_clearing *clearing, const jn_wanted *wanted, const jn_found *found, bool acts,
-                          jn_verdict *verdict, cairn_error *error)
+cairn_status jn_reconcile(jn_clearing *clearing, const char *store, const jn_scratch_item *wanted,
+                          const jn_found *found, bool acts, jn_finding *finding, cairn_error *error)
 {
     cairn_journal *journal = clearing->journal;
     const struct statx *about = &found->about;
-    const bool is_made = found->key == wanted->key || jn_has_fact(journal, found, JN_FACT_MADE);
+    const bool is_made = found->key == wanted->key || jn_is_made(journal, found);
     const bool has_appended = jn_has_fact(journal, found, JN_FACT_APPENDED);
     /* A copy of a run needs files of its own, and not those to which the original has added. */
     const bool may_share = !is_made || !(journal->is_copy || jn_has_fact(journal, found, JN_FACT_REWRITTEN));
-    const bool may_merge = may_share && !wanted->is_rewritten && (wanted->is_appended || wanted->size == 0);
+    const bool may_merge = may_share && (wanted->flags & JN_ITEM_REWRITTEN) == 0 &&
+                           ((wanted->flags & JN_ITEM_APPENDED) != 0 || wanted->size == 0);
     const bool may_have_grown = may_share && has_appended && about->stx_size > wanted->size;
     pair p = {.clearing = clearing, .found = found, .is_known = is_made || has_appended};
 
-    *verdict = is_made ? JN_VERDICT_DOUBTFUL : JN_VERDICT_FOREIGN;
+    *finding = is_made ? JN_FOUND_DOUBTFUL : JN_FOUND_FOREIGN;
     if (!S_ISREG(about->stx_mode) ||
         (about->stx_uid != geteuid() && (wanted->mode & about->stx_mode & (S_IWGRP | S_IWOTH)) == 0) ||
         !(may_merge || may_have_grown || about->stx_size == wanted->size)) {
         return CAIRN_OK;
     }
     p.is_marked = has_mark(found->path, wanted->key);
-    cairn_status status = open_pair(&p, wanted, error);
+    cairn_status status = open_pair(&p, store, wanted, error);
     const bool has_all = p.common == wanted->size && (p.is_known || p.is_marked || !may_merge || wanted->size == 0);
 
     if (p.present != NULL && (has_all || may_merge)) {
-        *verdict = JN_VERDICT_STAYS;
+        *finding = JN_FOUND_KEPT;
         status = acts ? adopt(&p, wanted, has_all, error) : status;
     }
     (void)(p.copy != NULL && fclose(p.copy) == 0);

@@ -5,14 +5,13 @@
 #define CAIRN_JOURNAL_TEMPORARY_NEIGHBOURS_H
 
 #include "transparent/journal/temporary/proof.h"
+#include "transparent/journal/temporary/store/store.h"
 
 /* One pass over the files of a host. Set the first group, and end it with jn_end_clearing. */
 typedef struct jn_clearing {
     cairn_journal *journal;
     bool is_rolled_back; /* the run has not left this host, so its journals undo its own appends */
     bool (*is_wanted)(void *context, const jn_found *found);
-    /* Writes the snapshot's copy of a file into `to`, which has its size, and only zeros. */
-    cairn_status (*extract)(void *context, const void *item, const char *to, cairn_error *error);
     void *context;
 
     char top[CAIRN_PATH_BYTES], aside[CAIRN_PATH_BYTES]; /* what was in `top` is now in `aside` */
@@ -20,28 +19,21 @@ typedef struct jn_clearing {
     size_t count;
 } jn_clearing;
 
-/* A regular file of the snapshot. */
-typedef struct jn_wanted {
-    const void *item; /* for `extract` */
-    uint64_t key, size;
-    uint32_t mode;
-    bool is_appended, is_rewritten; /* by the run, at any time */
-} jn_wanted;
-
-typedef enum jn_verdict {
-    JN_VERDICT_STAYS,    /* the present file serves */
-    JN_VERDICT_DOUBTFUL, /* the run has made it, but others may have written to it: set it aside */
-    JN_VERDICT_FOREIGN   /* two jobs need one name */
-} jn_verdict;
+/* What has the path of an item. */
+typedef enum jn_finding {
+    JN_FOUND_NOTHING,
+    JN_FOUND_KEPT,     /* it serves as it is, or as the journal's entries leave it */
+    JN_FOUND_OWN,      /* it is proven to be the run's, and is replaced if it differs */
+    JN_FOUND_DOUBTFUL, /* others may have written to it, so it is set aside if it differs */
+    JN_FOUND_FOREIGN   /* two jobs need one name */
+} jn_finding;
 
 /* Whether a directory with this mode in the snapshot may be the one of this owner and mode. */
 bool jn_is_usable_directory(uint32_t mode, const struct statx *about);
-/* Whether it is a regular file that the run has neither made nor appended to. */
-bool jn_is_stranger(cairn_journal *journal, const jn_found *found);
 /* Decides about a node without proof that has the name of a wanted file. With `acts`, a file that
  * stays gets the lines that it lacks. */
-cairn_status jn_reconcile(jn_clearing *clearing, const jn_wanted *wanted, const jn_found *found, bool acts,
-                          jn_verdict *verdict, cairn_error *error);
+cairn_status jn_reconcile(jn_clearing *clearing, const char *store, const jn_scratch_item *wanted,
+                          const jn_found *found, bool acts, jn_finding *finding, cairn_error *error);
 /* Jobs that have lost one host may restore their copies of a common file at the same time. This
  * makes them take turns in its directory. Returns a descriptor to be closed, or -1. */
 int jn_take_turn(const char *path);

@@ -24,9 +24,11 @@ enum {
     LENGTH,     /* a node had this size */
     CHMOD,      /* a step has changed the mode of an inode since its snapshot */
     /* Of these three, the one that was stored last holds. */
-    CREATING,        /* the run is about to make a node with this name in this directory */
-    NOT_CREATING,    /* that creation has ended */
-    CREATING_NOTHING /* all creations have ended */
+    CREATING,         /* the run is about to make a node with this name in this directory */
+    NOT_CREATING,     /* that creation has ended */
+    CREATING_NOTHING, /* all creations have ended */
+    DISOWNED,         /* ends an earlier JN_FACT_MADE */
+    HERITABLE         /* the run has made the node with this key, or its copy */
 };
 
 /* ---------------------------------------------------------------- nodes */
@@ -120,7 +122,7 @@ static void store(cairn_journal *journal, const void *data, size_t bytes, const 
     if (journal->temporary.facts.is_loaded) {
         remember(journal, data, bytes);
     }
-    if (journal->temporary.scratch.is_dry) {
+    if (journal->temporary.is_dry) {
         return;
     }
     if (journal->temporary.scratch.is_on) {
@@ -201,8 +203,9 @@ void jn_add_made(cairn_journal *journal, const char *path, bool is_appended)
     }
     const bool is_directory = S_ISDIR(found.about.stx_mode);
     const uint64_t slot = slot_of(journal, path);
-    uint64_t digests[3] = {digest_of_fact(journal, &found, JN_FACT_MADE)};
-    size_t count = 1;
+    uint64_t digests[4] = {digest_of_fact(journal, &found, JN_FACT_MADE),
+                           digest_of(journal, HERITABLE, found.key, 0, 0)};
+    size_t count = 2;
 
     if (is_directory || is_appended) {
         digests[count++] = digest_of_fact(journal, &found, is_directory ? JN_FACT_MODE : JN_FACT_APPENDED);
@@ -211,6 +214,25 @@ void jn_add_made(cairn_journal *journal, const char *path, bool is_appended)
         digests[count++] = digest_of(journal, NOT_CREATING, slot, 0, 0);
     }
     store(journal, digests, count * sizeof *digests, path);
+}
+
+/* NOLINTNEXTLINE(misc-no-recursion): the length of a path limits it */
+void jn_disown(cairn_journal *journal, const char *path)
+{
+    char inside[CAIRN_PATH_BYTES];
+    jn_found found;
+
+    if (jn_find_node(journal, path, &found) != 0) {
+        return;
+    }
+    const uint64_t digest = digest_of(journal, DISOWNED, found.node, 0, 0);
+
+    store(journal, &digest, sizeof digest, NULL);
+    if (S_ISDIR(found.about.stx_mode)) {
+        CAIRN_DIR_EACH(entry, path) {
+            jn_disown(journal, cairn_path_join(inside, path, entry.name));
+        }
+    }
 }
 
 static void load_file(cairn_journal *journal, const char *path)
@@ -256,6 +278,18 @@ static uint32_t last_record(cairn_journal *journal, uint64_t digest)
 static bool has(cairn_journal *journal, uint64_t digest)
 {
     return last_record(journal, digest) != 0;
+}
+
+void jn_make_heritable(cairn_journal *journal, uint64_t key)
+{
+    const uint64_t digest = digest_of(journal, HERITABLE, key, 0, 0);
+
+    store(journal, &digest, sizeof digest, NULL);
+}
+
+bool jn_is_heritable(cairn_journal *journal, uint64_t key)
+{
+    return has(journal, digest_of(journal, HERITABLE, key, 0, 0));
 }
 
 void jn_forget_facts(jn_facts *facts)
@@ -406,7 +440,7 @@ static void load_journal(cairn_journal *journal, uint64_t step, const char *dire
         if (jn_is(*name, "segment") && name->attempt >= snapshot &&
             jn_read_header(directory, *name, &header, &mtime, NULL) == CAIRN_OK &&
             files->digest(header.host, strlen(header.host)) == files->host) {
-            (void)jn_read_tallied(directory, *name, &header, true, add_entry, &s, NULL);
+            (void)jn_read_completed(directory, *name, &header, true, add_entry, &s, NULL);
         }
         for (const change *item = s.items; item < s.items + s.count; item++) {
             (void)(item->last.kind == JN_CHANGE && put_states(journal, &item->last, item->was_own, &s.facts));
@@ -455,7 +489,7 @@ static bool load_steps(cairn_journal *journal)
 
 /* ---------------------------------------------------------------- questions */
 
-static bool has_fact(cairn_journal *journal, const jn_found *found, jn_fact fact)
+bool jn_has_fact(cairn_journal *journal, const jn_found *found, jn_fact fact)
 {
     const uint64_t digest = digest_of_fact(journal, found, fact);
 
@@ -479,35 +513,43 @@ static bool is_being_created(cairn_journal *journal, const jn_found *found)
 
     return begun > last_record(journal, digest_of(journal, NOT_CREATING, slot, 0, 0)) &&
            begun > last_record(journal, digest_of(journal, CREATING_NOTHING, 0, 0, 0)) &&
-           (!S_ISREG(about->stx_mode) || about->stx_size == 0 || has_fact(journal, found, JN_FACT_APPENDED) ||
-            has_fact(journal, found, JN_FACT_REWRITTEN));
+           (!S_ISREG(about->stx_mode) || about->stx_size == 0 || jn_has_fact(journal, found, JN_FACT_APPENDED) ||
+            jn_has_fact(journal, found, JN_FACT_REWRITTEN));
 }
 
-bool jn_has_fact(cairn_journal *journal, const jn_found *found, jn_fact fact)
+static bool is_made(cairn_journal *journal, const jn_found *found)
 {
-    if (fact == JN_FACT_MADE && !has_fact(journal, found, fact) && is_being_created(journal, found)) {
+    if (last_record(journal, digest_of(journal, DISOWNED, found->node, 0, 0)) >
+        last_record(journal, digest_of_fact(journal, found, JN_FACT_MADE))) {
+        return false;
+    }
+    if (!jn_has_fact(journal, found, JN_FACT_MADE) && is_being_created(journal, found)) {
         jn_add_made(journal, found->path, false);
     }
-    return has_fact(journal, found, fact);
+    return jn_has_fact(journal, found, JN_FACT_MADE);
 }
 
-bool jn_is_proven(cairn_journal *journal, const jn_found *found)
+jn_owner jn_owner_of(cairn_journal *journal, const jn_found *found)
 {
     const struct statx *about = &found->about;
+    const bool is_appended = jn_has_fact(journal, found, JN_FACT_APPENDED);
 
-    if (!jn_has_fact(journal, found, JN_FACT_MADE)) {
-        return false;
+    if (!is_made(journal, found)) {
+        return is_appended ? JN_OWNER_SHARED : JN_OWNER_OTHER;
     }
     if (!S_ISREG(about->stx_mode) || jn_is_in_job_directory(journal, found->path)) {
-        return true;
+        return JN_OWNER_RUN;
     }
     /* Logs and lock files are those that jobs have open together. */
-    if ((about->stx_size == 0 || jn_has_fact(journal, found, JN_FACT_APPENDED)) &&
-        jn_is_used_by_others(journal, found->path)) {
-        return false;
+    if ((about->stx_size == 0 || is_appended) && jn_is_used_by_others(journal, found->path)) {
+        return JN_OWNER_MIXED;
     }
-    return has_state(journal, about->stx_ino, about->stx_size, JN_NS(about->stx_mtime)) ||
-           (load_steps(journal) && has_state(journal, about->stx_ino, about->stx_size, JN_NS(about->stx_mtime)));
+    do {
+        if (has_state(journal, about->stx_ino, about->stx_size, JN_NS(about->stx_mtime))) {
+            return JN_OWNER_RUN;
+        }
+    } while (load_steps(journal));
+    return JN_OWNER_MIXED;
 }
 
 /* The batch system gives an id to one job only. So a directory is the job's if it is named by that
@@ -531,7 +573,7 @@ bool jn_is_in_job_directory(cairn_journal *journal, const char *path)
                 return true;
             }
         }
-        if (jn_find_node(journal, directory, &found) == 0 && jn_has_fact(journal, &found, JN_FACT_MADE)) {
+        if (jn_find_node(journal, directory, &found) == 0 && is_made(journal, &found)) {
             return true;
         }
     }

@@ -122,6 +122,17 @@ bool jn_track(cairn_journal *journal, const char *path, uint32_t usage)
     return true;
 }
 
+void jn_track_rename(cairn_journal *journal, const char *from, const char *to, bool exchanges)
+{
+    const bool leaves = jn_track(journal, from, exchanges ? JN_USAGE_MOVES_IN : JN_USAGE_REMOVES);
+    const bool arrives = jn_track(journal, to, JN_USAGE_MOVES_IN);
+
+    /* With DIR elsewhere, a whole file system is temporary or not, and no rename crosses that. */
+    if (leaves != arrives && (arrives || exchanges) && journal->temporary.is_directory_local) {
+        jn_disown(journal, arrives ? from : to);
+    }
+}
+
 void jn_track_change(cairn_journal *journal, const char *path, const jn_known *known, uint32_t flags)
 {
     const uint32_t kinds = JN_APPEND | JN_UNTIMED;
@@ -147,7 +158,8 @@ void jn_track_compact(jn_temporary *temporary, bool drops_all)
     }
     temporary->count = left;
     free(temporary->by_path.cells);
-    temporary->by_path = (jn_table){0};
+    free(temporary->unlinked.cells);
+    temporary->by_path = temporary->unlinked = (jn_table){0};
 }
 
 void jn_own(cairn_journal *journal, const char *path)

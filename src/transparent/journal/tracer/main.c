@@ -8,6 +8,7 @@
  *
  * Its standard input is a socket to the journal, and it ends when that is closed. On its standard
  * output, another socket, it gets the id of a thread and returns its memory (intercept/memory.h). */
+#include "foundation/arch/lookups.h"
 #include "foundation/base/parse.h"
 #include "foundation/os/child.h"
 #include "foundation/os/file.h"
@@ -143,8 +144,11 @@ static bool is_uninterruptible(pid_t thread, cairn_arch_call call)
     case SYS_clone:
     case CAIRN_SYS_CLONE3:
     case SYS_rt_sigaction:
+    case SYS_newfstatat:
+    case SYS_statx:
 #define CASE(call) case call:
         JN_FILE_CALLS(CASE)
+        CAIRN_LOOKUPS(CASE)
         JN_DESCRIPTOR_CALLS(CASE)
         return true;
     default:

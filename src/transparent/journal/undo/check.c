@@ -43,6 +43,23 @@ static bool has_only_grown(const jn_plan *plan, const jn_node *node)
     return is_changed;
 }
 
+/* The paths change when the nodes are located. A file that is not listed is needed. */
+static void list_grown(jn_undo *u)
+{
+    free(u->grown.cells);
+    u->grown = (jn_table){0};
+    u->grown_in = u->plan.phase;
+    for (uint32_t i = 1; i <= u->plan.node_count; i++) {
+        const jn_node *node = &u->plan.nodes[i];
+        char *path = node->hint != 0 && has_only_grown(&u->plan, node) ? jn_node_path(&u->plan, i) : NULL;
+
+        if (path != NULL) {
+            (void)jn_table_set(&u->grown, u->plan.files->digest(path, strlen(path)), strlen(path), 1);
+        }
+        free(path);
+    }
+}
+
 /* In any run: whether this is a temporary file that the job has first written after the snapshot,
  * and only by appending. It is other jobs', and the resume does not need it. */
 static bool is_dispensable(jn_undo *u, const char *path)
@@ -58,10 +75,30 @@ static bool is_dispensable(jn_undo *u, const char *path)
     if (item != NULL && item->mode != 0 && (item->flags & JN_ITEM_FOREIGN) == 0) {
         return false;
     }
-    for (uint32_t i = 1; i <= u->plan.node_count; i++) {
-        const jn_node *node = &u->plan.nodes[i];
-        const bool has_name = node->hint != 0 && strcmp(u->plan.slots[node->hint].name, jn_base(path)) == 0;
-        char *own = has_name && has_only_grown(&u->plan, node) ? jn_node_path(&u->plan, i) : NULL;
+    if (u->grown_in != u->plan.phase) {
+        list_grown(u);
+    }
+    return jn_table_get(&u->grown, u->plan.files->digest(path, strlen(path)), strlen(path)) != 0;
+}
+
+/* Whether this is a directory for temporary files, such as TMPDIR, that a cleaning has replaced by
+ * a new one. The job has only worked in it, and each file that it held is checked by itself. */
+static bool is_renewed_directory(const jn_undo *u, const char *path)
+{
+    const cairn_journal *journal = u->journal;
+    char inside[CAIRN_PATH_BYTES];
+    struct stat about;
+
+    if (!(journal->options.saves_temporary || u->is_dry) || lstat(path, &about) != 0 || !S_ISDIR(about.st_mode)) {
+        return false;
+    }
+    if (!jn_is_temporary(journal, cairn_path_join(inside, path, "file"))) {
+        return false;
+    }
+    for (uint32_t at = 1; at <= u->plan.slot_count; at++) {
+        const jn_slot *slot = &u->plan.slots[at];
+        const bool only_leads_on = !slot->is_changed && jn_type(u->plan.nodes[slot->seen].id) == S_IFDIR;
+        char *own = only_leads_on && strcmp(slot->name, jn_base(path)) == 0 ? jn_slot_path(&u->plan, at) : NULL;
         const bool is_it = own != NULL && strcmp(own, path) == 0;
 
         free(own);
@@ -77,19 +114,54 @@ static bool has_copy(void *context, const char *path)
     cairn_journal *journal = ((const jn_undo *)context)->journal;
 
     return jn_scratch_has_copy(journal, path) || (jn_catalog_find(journal, path) & JN_COMES_BACK) != 0 ||
-           is_dispensable(context, path);
+           is_dispensable(context, path) || is_renewed_directory(context, path);
+}
+
+/* An interrupted undo may have begun to make the file anew, and has left no fact about it. */
+static bool may_be_half_made(const jn_plan *plan, const char *path)
+{
+    for (uint32_t at = 1; at <= plan->slot_count; at++) {
+        const jn_slot *slot = &plan->slots[at];
+
+        if (slot->creation != 0 && plan->sources[plan->items[slot->creation].source].is_undo &&
+            strcmp(slot->name, jn_base(path)) == 0) {
+            return true;
+        }
+    }
+    return false;
 }
 
 static bool is_superseded(void *context, const char *path)
 {
-    cairn_journal *journal = ((const jn_undo *)context)->journal;
+    const jn_undo *u = context;
 
-    return jn_scratch_is_superseded(journal, path) || jn_catalog_is_superseded(journal, path);
+    if (!jn_scratch_is_superseded(u->journal, path) && !jn_catalog_is_superseded(u->journal, path)) {
+        return false;
+    }
+    return u->journal->temporary.scratch.part != 0 || !may_be_half_made(&u->plan, path);
 }
 
 static bool is_shared(void *context, const char *path)
 {
     return jn_is_used_by_others(((const jn_undo *)context)->journal, path);
+}
+
+/* Each phase has a fixed share of the whole. */
+static void progress(void *context, jn_phase phase, double fraction)
+{
+    static const double begins[] = {
+        [JN_LOADING] = 0, [JN_LOCATING] = 0.2, [JN_CHECKING] = 0.3, [JN_CHECKED] = 0.4, [JN_APPLYING] = 0.4, 1};
+    const jn_undo *u = context;
+    const double done = begins[phase] + (fraction * (begins[phase + 1] - begins[phase]));
+
+    if (u->journal->options.progress != NULL) {
+        u->journal->options.progress(u->sources.position.attempt, (uint64_t)(done * (double)u->bytes), u->bytes);
+    }
+}
+
+static jn_interest interest_in(void *context, const char *path)
+{
+    return jn_interest_of_others(((const jn_undo *)context)->journal, path);
 }
 
 static void add_root(jn_undo *u, const jn_entry *root, const char *payload)
@@ -101,7 +173,7 @@ static void add_root(jn_undo *u, const jn_entry *root, const char *payload)
     if (header->boot == u->boots[u->rank] && root->size != 0 && root->size != cairn_fs_mount_id(path)) {
         u->sources.items[u->source].is_distant = true;
     }
-    u->needs_others |= reach(u, root) == JN_ELSEWHERE;
+    u->needs_others = u->needs_others || reach(u, root) == JN_ELSEWHERE;
     u->has_remote |= (root->flags & JN_REMOTE) != 0;
     if ((root->flags & JN_REMOTE) != 0 && header->boot != u->boots[u->rank] && u->rank == 0) {
         jn_disk *disk = &u->journal->disk;
@@ -119,6 +191,9 @@ static cairn_status add_entry(void *context, const jn_entry *entry, const char *
     const jn_source *source = &u->sources.items[u->source];
 
     (void)error;
+    if (place < u->sources.headers[u->source].durable && u->bytes_read + place < u->bytes) {
+        progress(u, JN_LOADING, (double)(u->bytes_read + place) / (double)u->bytes);
+    }
     if (entry->kind == JN_CHANGE && (entry->flags & JN_MAPPED) != 0 && source->is_distant && !source->is_ended &&
         u->sources.uses[u->source] == JN_USE_ALL) {
         (void)jn_table_set(&u->mapped, entry->node.volume, entry->node.inode, (uint32_t)u->source + 1);
@@ -137,10 +212,17 @@ static cairn_status add_entry(void *context, const jn_entry *entry, const char *
 }
 
 /* A host that has stayed up may have lost as much as in a crash: if the file system was mounted
- * anew, or if a sync has failed in that launch. */
-static void find_failed_storage(jn_undo *u)
+ * anew, if a sync has failed in that launch, or if its table of grants is gone. */
+static cairn_status find_distant(jn_undo *u)
 {
-    uint64_t failed = 0; /* the newest such generation */
+    uint64_t failed = 0;    /* the newest such generation */
+    jn_table mounted = {0}; /* by boot and mount; a mount of 0 stands for any */
+    bool ok = true;
+
+    for (uint32_t rank = 0; rank < u->ranks; rank++) {
+        ok = ok && jn_table_set(&mounted, u->boots[rank], 0, 1);
+        ok = ok && jn_table_set(&mounted, u->boots[rank], u->mounts[rank], 1);
+    }
 
     for (size_t i = 0; i < u->sources.count; i++) {
         const jn_header *header = &u->sources.headers[i];
@@ -149,31 +231,59 @@ static void find_failed_storage(jn_undo *u)
     }
     for (size_t i = 0; i < u->sources.count; i++) {
         const jn_header *header = &u->sources.headers[i];
-        bool is_mounted = header->mount == 0;
+        const bool is_mounted = jn_table_get(&mounted, header->boot, header->mount) != 0;
+        const bool is_lost =
+            jn_has_lost_grants(jn_source_directory(&u->sources, i), u->sources.origins[i].name, header);
 
-        for (uint32_t rank = 0; rank < u->ranks && !is_mounted; rank++) {
-            is_mounted = u->boots[rank] == header->boot && u->mounts[rank] == header->mount;
-        }
-        u->sources.items[i].is_distant |= !is_mounted || (failed != 0 && header->generation == failed);
+        u->sources.items[i].is_distant = !is_mounted || is_lost || (failed != 0 && header->generation == failed);
     }
+    free(mounted.cells);
+    return ok ? CAIRN_OK : cairn_fail_errno(u->error, ENOMEM, u->sources.directory, "read");
+}
+
+static bool is_read_here(const jn_undo *u, size_t source)
+{
+    const jn_files *files = &u->journal->disk.files;
+    const char *host = u->sources.headers[source].host;
+
+    return u->rank == 0 || files->digest(host, strlen(host)) == files->host;
+}
+
+static cairn_status find_sources(jn_undo *u)
+{
+    cairn_status status = jn_find_sources(&u->sources, u->error);
+
+    if (status != CAIRN_OK) {
+        return status;
+    }
+    u->bytes = u->bytes_read = 0;
+    for (size_t i = 0; i < u->sources.count; i++) {
+        u->bytes += is_read_here(u, i) ? u->sources.headers[i].durable : 0;
+    }
+    progress(u, JN_LOADING, 0);
+    status = find_distant(u);
+    if (status != CAIRN_OK || u->rank != 0 || u->is_dry) {
+        return status;
+    }
+    return jn_stop_writers(&u->sources, u->boots[0], u->error);
 }
 
 static cairn_status load(jn_undo *u)
 {
-    const jn_files *files = &u->journal->disk.files;
-    cairn_status status = jn_find_sources(&u->sources, u->boots, u->ranks, u->error);
+    cairn_status status = find_sources(u);
 
-    find_failed_storage(u);
-    status =
-        status == CAIRN_OK && u->rank == 0 && !u->is_dry ? jn_stop_writers(&u->sources, u->boots[0], u->error) : status;
-    status = status == CAIRN_OK ? jn_catalog_read(u->journal, u->error) : status;
+    if (status != CAIRN_OK) {
+        return status;
+    }
+    status = jn_catalog_read(u->journal, u->error);
     u->plan.sources = u->sources.items;
     u->plan.source_count = u->sources.count;
+    /* A rank that watches itself has its filter already, and a revoked step gets another journal. */
+    u->plan.can_hide = !u->journal->options.watches_itself && u->sources.last_rank == 0;
     for (u->source = 0; status == CAIRN_OK && u->source < u->sources.count; u->source++) {
-        const char *host = u->sources.headers[u->source].host;
-
-        if (u->rank == 0 || files->digest(host, strlen(host)) == files->host) {
+        if (is_read_here(u, u->source)) {
             status = jn_read_source(&u->sources, u->source, add_entry, u, u->error);
+            u->bytes_read += u->sources.headers[u->source].durable;
         }
         u->sources.items[u->source].is_distant &= u->sources.uses[u->source] == JN_USE_ALL;
     }
@@ -237,12 +347,15 @@ static cairn_status check(jn_undo *u)
                            .context = u,
                            .read_payload = read_payload,
                            .reach = reach,
+                           .progress = progress,
                            .has_copy = has_copy,
+                           .interest_in = interest_in,
                            .is_shared = is_shared,
                            .is_superseded = is_superseded};
     char text[sizeof u->error->text];
 
     u->plan = blank;
+    u->grown_in = JN_LOADING;
     const cairn_status status = load(u);
     const bool is_unusable = status == CAIRN_E_MISMATCH || status == CAIRN_E_CORRUPT;
 

@@ -118,7 +118,7 @@ static char *find_outside(const jn_undo *u)
                          : NULL;
 
         if (path != NULL && !jn_is_in_workdir(u->journal, path) &&
-            (!jn_is_temporary(u->journal, path) || (node->survives && !plan->has_copy(plan->context, path)))) {
+            (!jn_is_temporary(u->journal, path) || (jn_survives(node) && !plan->has_copy(plan->context, path)))) {
             return path;
         }
         free(path);
@@ -129,19 +129,13 @@ static char *find_outside(const jn_undo *u)
 static const char *find_temporary(cairn_journal *journal)
 {
     const jn_temporary *temporary = &journal->temporary;
+    const jn_scratch_items *set = temporary->scratch.is_on ? &temporary->scratch.view : &temporary->catalog.chosen;
 
-    for (size_t i = 0; i < temporary->catalog.count; i++) {
-        const jn_copied *item = &temporary->catalog.items[i];
-
-        if (item->is_chosen && !jn_is_in_workdir(journal, item->path)) {
-            return item->path;
-        }
-    }
     if (temporary->scratch.is_on) {
         (void)jn_scratch_find(journal, "/"); /* loads the view */
     }
-    for (size_t i = 0; i < temporary->scratch.view.count; i++) {
-        const jn_scratch_item *item = &temporary->scratch.view.items[i];
+    for (size_t i = 0; i < set->count; i++) {
+        const jn_scratch_item *item = &set->items[i];
 
         if (item->mode != 0 && (item->flags & JN_ITEM_FOREIGN) == 0 && !jn_is_in_workdir(journal, item->path)) {
             return item->path;

@@ -1,6 +1,7 @@
 /* What a rollback does to each file, for the debug log. The plan is a pure core and cannot write
  * there, so this file reads the decisions from its slots and nodes. */
 #include "foundation/os/debug_log.h"
+#include "transparent/journal/print.h"
 #include "transparent/journal/undo/undo.h"
 
 #include <inttypes.h>
@@ -37,6 +38,32 @@ static void end_lines(const file_lines *lines)
     }
 }
 
+/* No contents of a file get into the log. */
+static void describe_item(file_lines *lines, const jn_undo *u, uint32_t at)
+{
+    const jn_item *item = &u->plan.items[at];
+    char place[JN_EVIDENCE_BYTES];
+    char text[TEXT_BYTES] = "";
+    FILE *out = at != 0 ? fmemopen(text, sizeof text - 1, "w") : NULL;
+
+    if (out != NULL) {
+        jn_print_entry(out, &item->entry, item->text);
+        jn_print_details(out, &item->entry);
+        (void)fclose(out);
+        add_line(lines, jn_copy(jn_cite(u, at, place)), "%s", text);
+    }
+}
+
+static void describe_verdict(file_lines *lines, const jn_undo *u, uint32_t index, const char *consequence)
+{
+    const jn_node *node = &u->plan.nodes[index];
+    char evidence[JN_EVIDENCE_BYTES];
+
+    add_line(lines, jn_known_path(&u->plan, index), "%s: it %s (%s)", consequence,
+             node->why != NULL ? node->why : "differs", jn_evidence_text(u, &node->evidence, evidence));
+    describe_item(lines, u, node->evidence.item);
+}
+
 /* The slot holds a node that the snapshot does not have there. */
 static void describe_occupant(file_lines *lines, uint32_t at)
 {
@@ -44,9 +71,9 @@ static void describe_occupant(file_lines *lines, uint32_t at)
     const uint32_t index = plan->slots[at].occupant;
     const char *fate = "removing it: the job has created it after the snapshot";
 
-    if (plan->nodes[index].survives) {
+    if (jn_survives(&plan->nodes[index])) {
         fate = "removing this name: the file got it after the snapshot";
-    } else if (plan->nodes[index].is_foreign) {
+    } else if (jn_is_foreign(&plan->nodes[index])) {
         fate = "renaming it to NAME.cairn-aside-*: it is in the way, and is not the job's";
     } else if (jn_may_stay(plan, index)) {
         fate = "removing it unless others use it: the job has created this directory after the snapshot";
@@ -110,7 +137,9 @@ void jn_debug_plan(const jn_undo *u)
                 plan->source_count);
     for (uint32_t i = 1; i <= plan->node_count; i++) {
         if (plan->nodes[i].is_unclaimed) {
-            add_line(&lines, jn_known_path(plan, i), "what may not be the job's is saved before the rollback");
+            describe_verdict(&lines, u, i, "what may not be the job's is saved before the rollback");
+        } else if (plan->nodes[i].verdict != JN_NODE_OWN) {
+            describe_verdict(&lines, u, i, jn_is_foreign(&plan->nodes[i]) ? "--force applies" : "writes were lost");
         }
     }
     for (uint32_t at = 1; at <= plan->slot_count; at++) {
@@ -120,7 +149,7 @@ void jn_debug_plan(const jn_undo *u)
         if (is_wrong && slot->occupant != 0) {
             describe_occupant(&lines, at);
         }
-        if (is_wrong && slot->target != 0 && plan->nodes[slot->target].survives) {
+        if (is_wrong && slot->target != 0 && jn_survives(&plan->nodes[slot->target])) {
             describe_target(&lines, at);
         }
     }
@@ -135,7 +164,7 @@ void jn_debug_kept(const jn_undo *u)
     file_lines lines = {.plan = &u->plan};
 
     for (uint32_t i = 1; CAIRN_DEBUG_IS_ON(DEBUG_JOURNAL) && i <= u->plan.node_count; i++) {
-        if (u->plan.nodes[i].stays) {
+        if (jn_stays(&u->plan.nodes[i])) {
             add_line(&lines, jn_known_path(&u->plan, i), "it is kept as it is: others use it too");
         }
     }
@@ -146,12 +175,19 @@ void jn_debug_refused(const jn_undo *u)
 {
     file_lines lines = {.plan = &u->plan};
 
-    if (!CAIRN_DEBUG_IS_ON(DEBUG_JOURNAL) || u->plan.fault.error != 0) {
+    if (!CAIRN_DEBUG_IS_ON(DEBUG_JOURNAL)) {
         return;
     }
-    for (uint32_t i = 1; i <= u->plan.node_count; i++) {
-        if (u->plan.nodes[i].is_foreign) {
-            add_line(&lines, jn_known_path(&u->plan, i), "the rollback is refused: a change of it is not the job's");
+    if (u->plan.fault.invariant != 0) {
+        for (uint32_t at = 1; at <= u->plan.item_count; at++) {
+            if (u->plan.items[at].node == u->plan.fault.node) {
+                describe_item(&lines, u, at);
+            }
+        }
+    }
+    for (uint32_t i = 1; u->plan.fault.error == 0 && i <= u->plan.node_count; i++) {
+        if (jn_is_foreign(&u->plan.nodes[i])) {
+            describe_verdict(&lines, u, i, "the rollback is refused");
         }
     }
     end_lines(&lines);

@@ -52,7 +52,7 @@ cairn_status jn_make_deleted(jn_undo *u)
         const jn_node *node = &plan->nodes[i];
         const uint64_t size = size_needed(plan, node);
 
-        if (node->is_foreign && !node->survives && node->hint != 0 && (node->is_guarded || size > 0) &&
+        if (jn_is_foreign(node) && !jn_survives(node) && node->hint != 0 && (node->is_guarded || size > 0) &&
             plan->reach(plan->context, &plan->items[node->root_item].entry) == JN_HERE) {
             char *path = jn_slot_path(plan, node->hint);
 

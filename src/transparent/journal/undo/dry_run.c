@@ -14,26 +14,13 @@
 
 /* ---------------------------------------------------------------- temporary files of a script */
 
-static int skip_resize(void *context, const char *path, uint64_t size)
-{
-    (void)context, (void)path, (void)size;
-    return 0;
-}
-
-static int skip_write(void *context, const char *path, uint64_t offset, const void *data, size_t bytes)
-{
-    (void)context, (void)path, (void)offset, (void)data, (void)bytes;
-    return 0;
-}
-
 /* A copy is extracted only if the host no longer has the file. */
 static cairn_status check_copy(const jn_scratch_log *log, const jn_scratch_item *item, cairn_error *error)
 {
     cairn_journal *const journal = log->journal;
     cairn_error cause;
 
-    if (!S_ISREG(item->mode) || (item->flags & JN_ITEM_OMITTED) != 0 ||
-        jn_pack_extract(log, item, &cause) == CAIRN_OK) {
+    if (jn_pack_verify(log->directory, item, &cause) == CAIRN_OK) {
         return CAIRN_OK;
     }
     if (!jn_pack_matches(journal, item)) {
@@ -85,9 +72,10 @@ static void join_script(cairn_journal *journal, jn_sharing *sharing, const cairn
     char *origin = NULL;
     size_t bytes = 0;
 
-    scratch->is_on = scratch->is_dry = scratch->is_stale = true;
+    scratch->is_on = scratch->is_stale = true;
     scratch->part = run->step;
     scratch->place = JN_SCRIPT_PLACE;
+    scratch->last_place = JN_NAMED_PLACE - 1; /* the size of the next allocation is unknown */
     scratch->attempt = run->position.attempt;
     (void)cairn_path_absolute(scratch->dir, run->script_dir, NULL);
     (void)cairn_path_join(scratch->root, run->script_journal, "scratch");
@@ -127,10 +115,19 @@ static cairn_status check(cairn_journal *journal, const cairn_dry_run *run, cair
     cairn_status status = jn_check_identity(&u);
 
     journal->is_copy = u.is_copy;
-    status = status == CAIRN_OK ? jn_check_undo(&u) : status;
+    if (status == CAIRN_OK) {
+        status = jn_check_undo(&u);
+    }
+    if (status == CAIRN_OK && u.plan.fault.error == 0) { /* or an unreadable directory has ended it */
+        status = jn_check_copies(&u);
+    }
+    if (status == CAIRN_E_BUSY) { /* as the companion reports it */
+        status = error->status = CAIRN_E_MISMATCH;
+    }
     jn_plan_free(&u.plan);
     jn_free_sources(&u.sources);
     free(u.mapped.cells);
+    free(u.grown.cells);
     return status == CAIRN_OK && run->script_dir != NULL && run->step == 0 ? check_places(journal, error) : status;
 }
 
@@ -138,6 +135,7 @@ static cairn_status open_and_check(cairn_journal *journal, jn_sharing *sharing, 
                                    cairn_error *error)
 {
     jn_temporary *const temporary = &journal->temporary;
+    jn_listing listing = {0};
     struct stat about;
 
     if (realpath(run->directory, journal->directory) == NULL || stat(journal->directory, &about) != 0) {
@@ -150,15 +148,14 @@ static cairn_status open_and_check(cairn_journal *journal, jn_sharing *sharing, 
         (cairn_journal_options){.ranks = run->ranks, .step = run->step, .warn = run->warn, .context = run->context};
     jn_disk_init(&journal->disk, about.st_dev);
     journal->disk.workdir = run->workdir->moves > 0 ? &journal->workdir : NULL;
-    journal->disk.files.resize = skip_resize;
-    journal->disk.files.write = skip_write;
     jn_temporary_open(journal);
+    (void)jn_list(journal->directory, &listing, NULL); /* the check reports a failure */
+    free(listing.names);
+    temporary->is_dry = true;
     temporary->position = run->position;
+    temporary->generation = listing.generation + 1;
     if (run->script_dir != NULL) {
         join_script(journal, sharing, run);
-    }
-    for (uint32_t rank = 0; temporary->hosts != NULL && rank < run->ranks; rank++) {
-        temporary->hosts[rank] = journal->disk.files.host;
     }
     const cairn_status status = check(journal, run, error);
 

@@ -2,18 +2,75 @@
 #include "foundation/base/fail.h"
 #include "foundation/base/text.h"
 #include "foundation/os/debug_log.h"
+#include "foundation/os/time.h"
 #include "transparent/journal/undo/undo.h"
 
 #include <errno.h>
+#include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+
+#define NS               INT64_C(1000000000)
+#define SHOWN_PATH_BYTES 140
+
+const char *jn_cite(const jn_undo *u, uint32_t item, char text[static JN_EVIDENCE_BYTES])
+{
+    const jn_item *cited = &u->plan.items[item];
+    const char *step = u->sources.origins[cited->source].directory;
+    char path[CAIRN_PATH_BYTES];
+
+    (void)jn_path(path, step != NULL ? jn_base(step) : "", u->sources.origins[cited->source].name);
+    (void)snprintf(text, JN_EVIDENCE_BYTES, "%.150s:%" PRIu64, step != NULL ? path : path + 1, cited->place);
+    return text;
+}
+
+static void append_value(char text[static JN_EVIDENCE_BYTES], jn_aspect aspect, uint64_t value)
+{
+    const int64_t fraction = (((int64_t)value % NS) + NS) % NS;
+    char date[CAIRN_TIMESTAMP_BYTES];
+
+    if (aspect == JN_ASPECT_TIME) {
+        (void)cairn_timestamp(date, ((int64_t)value / NS) - ((int64_t)value % NS < 0));
+        (void)cairn_text_append(text, JN_EVIDENCE_BYTES, "%.19s.%09" PRId64 "Z", date, fraction);
+    } else if (aspect == JN_ASPECT_DIGEST) {
+        (void)cairn_text_append(text, JN_EVIDENCE_BYTES, "checksum %016" PRIx64, value);
+    } else if (aspect != JN_ASPECT_INODE) {
+        (void)cairn_text_append(text, JN_EVIDENCE_BYTES, "%" PRIu64 " %s%s", value,
+                                aspect == JN_ASPECT_SIZE ? "byte" : "link", cairn_plural(value));
+    } else if (value != 0) {
+        (void)cairn_text_append(text, JN_EVIDENCE_BYTES, "inode %" PRIu64, value);
+    } else {
+        (void)cairn_text_append(text, JN_EVIDENCE_BYTES, "nothing");
+    }
+}
+
+const char *jn_evidence_text(const jn_undo *u, const jn_evidence *evidence, char text[static JN_EVIDENCE_BYTES])
+{
+    char entry[JN_EVIDENCE_BYTES];
+
+    text[0] = '\0';
+    if (evidence->aspect == JN_ASPECT_NAMES) {
+        (void)cairn_text_append(text, JN_EVIDENCE_BYTES, "expected only the job's files, found another; ");
+    } else if (evidence->aspect == JN_ASPECT_HISTORY) {
+        (void)cairn_text_append(text, JN_EVIDENCE_BYTES, "expected no change between the job's calls, found one; ");
+    } else if (evidence->expected != evidence->found) {
+        (void)cairn_text_append(text, JN_EVIDENCE_BYTES, "expected ");
+        append_value(text, evidence->aspect, evidence->expected);
+        (void)cairn_text_append(text, JN_EVIDENCE_BYTES, ", found ");
+        append_value(text, evidence->aspect, evidence->found);
+        (void)cairn_text_append(text, JN_EVIDENCE_BYTES, "; ");
+    }
+    (void)cairn_text_append(text, JN_EVIDENCE_BYTES, "journal entry %s",
+                            evidence->item != 0 ? jn_cite(u, evidence->item, entry) : "missing");
+    return text;
+}
 
 /* Writes the first path of a fault, with what is wrong with it. */
 static void describe(const jn_undo *u, const jn_fault *fault, char *text, size_t capacity)
 {
     const char *path = fault->path != NULL ? fault->path : u->journal->directory;
-    const size_t skipped = strlen(path) - jn_min(strlen(path), 140);
+    const size_t skipped = strlen(path) - jn_min(strlen(path), SHOWN_PATH_BYTES);
 
     (void)snprintf(text, capacity, "%s%s", skipped > 0 ? "..." : "", path + skipped);
     if (fault->count > 1 && !fault->is_gone) {
@@ -27,29 +84,47 @@ static void describe(const jn_undo *u, const jn_fault *fault, char *text, size_t
     }
 }
 
+static const char *advice_for(const jn_undo *u, const jn_fault *fault, char *text, size_t capacity)
+{
+    if (fault->is_gone) {
+        return "Move that directory back, or add --force to resume without what it held";
+    }
+    (void)snprintf(text, capacity, "%s, or add --force to resume %s",
+                   fault->source != 0 ? "Run on that host" : "Take that change back",
+                   u->plan.lost.count > 0
+                       ? "without what is lost, which does no harm to an exact copy, or a log that is not read"
+                       : "all the same, as is right if the storage has lost writes");
+    return text;
+}
+
 cairn_status jn_explain(const jn_undo *u)
 {
-    jn_fault first = u->plan.fault.error == 0 && u->plan.lost.count > 0 ? u->plan.lost : u->plan.fault;
-    const jn_fault *fault = &first;
-    char text[sizeof u->error->text];
+    jn_fault fault = u->plan.fault.error == 0 && u->plan.lost.count > 0 ? u->plan.lost : u->plan.fault;
+    char text[2 * sizeof u->error->text];
+    char part[JN_EVIDENCE_BYTES];
 
-    first.count = u->plan.fault.count;
-    describe(u, fault, text, sizeof text);
-    if (fault->error != 0) {
-        (void)cairn_fail_errno(u->error, fault->error, text, fault->why);
-        return u->error->status = fault->error == EBADMSG ? CAIRN_E_CORRUPT : u->error->status;
-    }
-    if (fault->is_gone) {
+    fault.count = u->plan.fault.count;
+    describe(u, &fault, text, sizeof text);
+    if (fault.invariant != 0) {
         return cairn_fail(u->error, CAIRN_E_MISMATCH,
-                          "%s. No file was touched. Move that directory back, or add --force to resume without what "
-                          "it held",
-                          text);
+                          "internal error: the rollback of %s would violate invariant %u (%s). No file was touched. "
+                          "Please report this bug with the output of `cairn report` and `cairn show --journal`",
+                          text, fault.invariant, fault.why);
     }
-    return cairn_fail(u->error, CAIRN_E_MISMATCH, "%s. No file was touched. %s, or add --force to resume %s", text,
-                      fault->source != 0 ? "Run on that host" : "Take that change back",
-                      u->plan.lost.count > 0
-                          ? "without what is lost, which does no harm to an exact copy, or a log that is not read"
-                          : "all the same, as is right if the storage has lost writes");
+    if (fault.error != 0) {
+        (void)cairn_fail_errno(u->error, fault.error, text, fault.why);
+        return u->error->status = fault.error == EBADMSG ? CAIRN_E_CORRUPT : u->error->status;
+    }
+    if (fault.node != 0 && fault.source == 0 && !fault.is_gone) {
+        (void)cairn_text_append(text, sizeof text, " (%s)",
+                                jn_evidence_text(u, &u->plan.nodes[fault.node].evidence, part));
+    }
+    (void)cairn_text_append(text, sizeof text, ". No file was touched. %s", advice_for(u, &fault, part, sizeof part));
+
+    /* The beginning of the path matters less than the advice. */
+    const size_t excess = strlen(text) - jn_min(strlen(text), sizeof u->error->text - sizeof "...");
+
+    return cairn_fail(u->error, CAIRN_E_MISMATCH, "%s%s", excess > 0 ? "..." : "", text + excess);
 }
 
 cairn_status jn_log_failure(const jn_undo *u, int failure)
@@ -74,7 +149,7 @@ static void warn_of_mappings(const jn_undo *u)
     for (uint32_t i = 1; u->mapped.count > 0 && i <= u->plan.node_count; i++) {
         const jn_node *node = &u->plan.nodes[i];
         const uint32_t source = jn_table_get(&u->mapped, node->id.volume, node->id.inode);
-        char *path = source != 0 && node->survives && (jn_volume_flags(&u->plan, node) & JN_REMOTE) != 0
+        char *path = source != 0 && jn_survives(node) && (jn_volume_flags(&u->plan, node) & JN_REMOTE) != 0
                          ? jn_node_path(&u->plan, i)
                          : NULL;
 
@@ -178,6 +253,10 @@ void jn_warn_of_plan(const jn_undo *u)
     }
     if (u->is_dry) {
         jn_warn_of_unclaimed(u, "DIR/unclaimed when the run resumes");
+    }
+    if (u->plan.withdrawn.count > 0) {
+        describe(u, &u->plan.withdrawn, text, sizeof text);
+        jn_warn(u, text, "until this job has written it again, other jobs find its earlier contents, or no file");
     }
     warn_of_mappings(u);
     warn_of_lost_names(u);

@@ -26,7 +26,7 @@ static void note_shortened(const jn_undo *u)
         const jn_node *node = &u->plan.nodes[i];
         char size[24] = "";
 
-        if (!node->survives || !node->has_size || node->state.size <= node->size) {
+        if (!jn_survives(node) || !node->has_size || node->state.size <= node->size) {
             continue;
         }
         (void)cairn_path_format(path, NULL, CAIRN_SHORTENED_FORMAT, sharing->dir, sharing->claimer.part,
@@ -76,6 +76,9 @@ static cairn_status apply(jn_undo *u)
     const bool ok = (u->plan.node_count == 0 && u->plan.ahead.count == 0) ||
                     (jn_plan_apply(&u->plan, &u->log->log) && jn_plan_guard(&u->plan, &journal->recorder));
 
+    if (ok) {
+        jn_pass_on_ownership(journal, &u->plan);
+    }
     status = ok && u->force ? jn_make_deleted(u) : status;
     jn_disk_forget(&journal->disk);
     jn_return_permissions(&journal->disk);
@@ -154,7 +157,7 @@ static cairn_status supply(jn_undo *u)
     uint64_t value = 0;
 
     if (u->status == CAIRN_OK && jn_leader_of(u, u->hosts[u->rank]) == u->rank) {
-        u->status = jn_temporary_supply(u->journal, u->force, u->error);
+        u->status = jn_catalog_restore(u->journal, u->force, u->error);
     }
     const cairn_status status = jn_agree(u, &value, 1);
 
@@ -162,21 +165,72 @@ static cairn_status supply(jn_undo *u)
     return status == CAIRN_OK ? jn_agree(u, &value, 1) : status;
 }
 
-/* The rest of an undo in which other hosts have their own files to undo, or caches to refresh. */
-static cairn_status run_together(jn_undo *u, bool needs_others, bool has_remote)
+/* Rank 0 tells these to the others. */
+enum { STATUS, GENERATION, NEEDS_OTHERS, HAS_REMOTE, FORCE, IS_COPY, HAS_COPIES, VALUES };
+
+/* Whether other hosts have files of their own to check, or caches to refresh. */
+static bool involves_others(const jn_undo *u, const uint64_t *values)
 {
-    const bool is_leader = jn_leader_of(u, u->hosts[u->rank]) == u->rank;
-    const bool takes_part = u->rank == 0 || (is_leader && needs_others);
+    return values[NEEDS_OTHERS] != 0 || values[HAS_REMOTE] != 0 ||
+           (values[HAS_COPIES] != 0 && jn_second_leader(u) < u->ranks);
+}
+
+/* The ranks for which `acts` is true take a step, and all agree on its result. */
+static cairn_status take_step(jn_undo *u, bool acts, cairn_status (*step)(jn_undo *u))
+{
     uint64_t value = 0;
 
-    u->status = u->status == CAIRN_OK && takes_part && u->rank != 0 ? jn_check_undo(u) : u->status;
-    cairn_status status = jn_agree(u, &value, 1);
+    if (acts && u->status == CAIRN_OK) {
+        u->status = step(u);
+    }
+    return jn_agree(u, &value, 1);
+}
 
-    u->status = status == CAIRN_OK && takes_part ? apply(u) : u->status;
-    status = status == CAIRN_OK ? jn_agree(u, &value, 1) : status;
-    status = status == CAIRN_OK && has_remote ? jn_compare_views(u, is_leader) : status;
-    u->status = status == CAIRN_OK && u->rank == 0 ? finish(u) : u->status;
-    return status == CAIRN_OK ? jn_agree(u, &value, 1) : status;
+/* Rank 0 has made its checks already. */
+static cairn_status run_together(jn_undo *u, const uint64_t *values)
+{
+    const bool is_leader = jn_leader_of(u, u->hosts[u->rank]) == u->rank;
+    const bool takes_part = u->rank == 0 || (is_leader && values[NEEDS_OTHERS] != 0);
+
+    if (u->status == CAIRN_OK && takes_part && u->rank != 0) {
+        u->status = jn_check_undo(u);
+    }
+    cairn_status status = take_step(u, is_leader && u->rank != 0 && values[HAS_COPIES] != 0, jn_check_copies);
+
+    if (status == CAIRN_OK) {
+        status = take_step(u, takes_part, apply);
+    }
+    if (status == CAIRN_OK && values[HAS_REMOTE] != 0) {
+        status = jn_compare_views(u, is_leader);
+    }
+    return status == CAIRN_OK ? take_step(u, u->rank == 0, finish) : status;
+}
+
+/* The part of rank 0, up to where it needs the others. */
+static cairn_status lead(jn_undo *u, uint64_t *values)
+{
+    const jn_temporary *temporary = &u->journal->temporary;
+    cairn_status status = fence(u, &values[GENERATION]);
+
+    if (status == CAIRN_OK) {
+        status = begin(u, values[GENERATION]);
+    }
+    if (status == CAIRN_OK) {
+        status = jn_check_undo(u);
+    }
+    if (status == CAIRN_OK) {
+        status = jn_check_copies(u);
+    }
+    values[NEEDS_OTHERS] = u->needs_others;
+    values[HAS_REMOTE] = u->has_remote && jn_second_leader(u) < u->ranks;
+    values[FORCE] = u->force;
+    values[IS_COPY] = u->is_copy;
+    values[HAS_COPIES] = temporary->catalog.count > 0 || temporary->scratch.has_moved;
+    if (status != CAIRN_OK || involves_others(u, values)) {
+        return status;
+    }
+    status = apply(u);
+    return status == CAIRN_OK ? finish(u) : status;
 }
 
 /* A client may still hold writes of the rank's last program, which must not follow the undo. */
@@ -209,22 +263,10 @@ static cairn_status load_ahead(jn_undo *u, bool has_own_disks)
 
 static cairn_status run(jn_undo *u)
 {
-    enum { STATUS, GENERATION, NEEDS_OTHERS, HAS_REMOTE, FORCE, IS_COPY, HAS_TEMPORARY, VALUES };
     uint64_t values[VALUES] = {0};
 
     if (u->rank == 0) {
-        u->status = fence(u, &values[GENERATION]);
-        u->status = u->status == CAIRN_OK ? begin(u, values[GENERATION]) : u->status;
-        u->status = u->status == CAIRN_OK ? jn_check_undo(u) : u->status;
-        values[NEEDS_OTHERS] = u->needs_others;
-        values[HAS_REMOTE] = u->has_remote && jn_second_leader(u) < u->ranks;
-        if (values[NEEDS_OTHERS] == 0 && values[HAS_REMOTE] == 0) {
-            u->status = u->status == CAIRN_OK ? apply(u) : u->status;
-            u->status = u->status == CAIRN_OK ? finish(u) : u->status;
-        }
-        values[FORCE] = u->force;
-        values[IS_COPY] = u->is_copy;
-        values[HAS_TEMPORARY] = u->journal->temporary.catalog.count > 0;
+        u->status = lead(u, values);
     }
     cairn_status status = jn_agree(u, values, VALUES);
 
@@ -233,8 +275,8 @@ static cairn_status run(jn_undo *u)
         u->journal->is_copy = values[IS_COPY] != 0;
         u->status = begin(u, values[GENERATION]);
     }
-    if (status == CAIRN_OK && (values[NEEDS_OTHERS] != 0 || values[HAS_REMOTE] != 0)) {
-        status = run_together(u, values[NEEDS_OTHERS] != 0, values[HAS_REMOTE] != 0);
+    if (status == CAIRN_OK && involves_others(u, values)) {
+        status = run_together(u, values);
     }
     uint64_t any[] = {0, u->plan.ahead.count > 0};
 
@@ -244,7 +286,10 @@ static cairn_status run(jn_undo *u)
         u->status = load_ahead(u, values[NEEDS_OTHERS] != 0);
         status = jn_agree(u, any, 1);
     }
-    return status != CAIRN_OK ? status : values[HAS_TEMPORARY] != 0 ? supply(u) : u->status;
+    if (status != CAIRN_OK) {
+        return status;
+    }
+    return values[HAS_COPIES] != 0 && !u->journal->temporary.scratch.is_on ? supply(u) : u->status;
 }
 
 cairn_status cairn_journal_undo(cairn_journal *journal, cairn_journal_position position, cairn_error *error)
@@ -266,6 +311,7 @@ cairn_status cairn_journal_undo(cairn_journal *journal, cairn_journal_position p
     (void)pthread_mutex_lock(&journal->syncing);
     flush_remote_files(&journal->unsynced);
     (void)pthread_mutex_unlock(&journal->syncing);
+    jn_collect_grants(journal->directory);
     u.hosts = values + 1;
     u.boots = u.hosts + u.ranks;
     u.mounts = u.boots + u.ranks;
@@ -304,6 +350,10 @@ cairn_status cairn_journal_undo(cairn_journal *journal, cairn_journal_position p
     jn_plan_free(&u.plan);
     jn_free_sources(&u.sources);
     free(u.mapped.cells);
+    free(u.grown.cells);
+    if (options->progress != NULL) {
+        options->progress(position.attempt, 0, 0);
+    }
     free(u.scratch_words);
     free(values);
     return status;

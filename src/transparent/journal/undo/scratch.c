@@ -50,12 +50,69 @@ static uint32_t first_at(const jn_undo *u, const uint64_t *places, uint64_t plac
     return rank;
 }
 
+/* Each place is served by its lowest rank, and one that the step has left by rank 0. */
+static cairn_status for_each_place(jn_undo *u, cairn_status (*serve)(const jn_undo *u, uint64_t place))
+{
+    const jn_scratch *scratch = &u->journal->temporary.scratch;
+    const uint64_t *old = u->scratch_words + OLD_PLACES;
+    uint64_t value = 0;
+
+    u->status = u->status == CAIRN_OK && scratch->is_leader ? serve(u, scratch->place) : u->status;
+    for (uint32_t rank = 0; u->status == CAIRN_OK && u->rank == 0 && scratch->has_moved && rank < u->ranks; rank++) {
+        if (first_at(u, old, old[rank]) == rank && first_at(u, scratch->places, old[rank]) == u->ranks) {
+            u->status = serve(u, old[rank]);
+        }
+    }
+    return jn_agree(u, &value, 1);
+}
+
+static cairn_status check_departure(const jn_undo *u, uint64_t place)
+{
+    return jn_scratch_check_departure(u->journal, place, u->error);
+}
+
+/* Whether this rank brings the files of the old place of `rank` here. */
+static bool takes_over(const jn_undo *u, uint32_t rank)
+{
+    const jn_scratch *scratch = &u->journal->temporary.scratch;
+    const uint64_t *old = u->scratch_words + OLD_PLACES;
+
+    if (!scratch->is_leader || scratch->places[rank] != scratch->place || old[rank] == scratch->place) {
+        return false;
+    }
+    const bool is_first = rank == 0 || old[rank] != old[rank - 1] || scratch->places[rank - 1] != scratch->place;
+
+    return is_first && jn_log_exists(scratch, old[rank]);
+}
+
+cairn_status jn_check_copies(jn_undo *u)
+{
+    jn_scratch *scratch = &u->journal->temporary.scratch;
+    cairn_status status = CAIRN_OK;
+
+    if (!scratch->is_on) {
+        return jn_catalog_check(u->journal, &u->plan, u->force, u->error);
+    }
+    if (scratch->part == 0) {
+        return jn_scratch_rebuild(u->journal, JN_PASS_CHECK, &u->plan, u->force, u->error);
+    }
+    if (!scratch->has_moved || u->force) { /* with `force` the move itself warns */
+        return CAIRN_OK;
+    }
+    for (uint32_t rank = 0; status == CAIRN_OK && rank < u->ranks; rank++) {
+        if (takes_over(u, rank)) {
+            status = jn_scratch_check_arrival(u->journal, u->scratch_words[OLD_PLACES + rank], &u->plan, u->error);
+        }
+    }
+    jn_scratch_forget(scratch);
+    return status;
+}
+
 cairn_status jn_scratch_before(jn_undo *u)
 {
     jn_scratch *scratch = &u->journal->temporary.scratch;
     const size_t count = OLD_PLACES + (2 * (size_t)u->ranks);
     uint64_t *words = u->scratch_words = calloc(count, sizeof *words);
-    uint64_t value = 0;
 
     if (words == NULL) {
         return jn_scratch_no_memory(u->error);
@@ -87,9 +144,9 @@ cairn_status jn_scratch_before(jn_undo *u)
                                       "temporary files have moved to other hosts after this snapshot, and cannot roll "
                                       "back to it. Start the run over");
     } else if (scratch->is_leader && scratch->part != 0) {
-        u->status = jn_scratch_rebuild(u->journal, words[FORCE] != 0, u->error);
+        u->status = jn_scratch_rebuild(u->journal, JN_PASS_BOTH, NULL, words[FORCE] != 0, u->error);
     }
-    return jn_agree(u, &value, 1);
+    return for_each_place(u, check_departure);
 }
 
 /* Gives up the part's lists that are newer than its snapshot. */
@@ -117,22 +174,6 @@ static cairn_status hand_over(const jn_undo *u, uint64_t place)
                                                                 : CAIRN_OK;
 }
 
-/* Each place is served by its lowest rank, and one that the step has left by rank 0. */
-static cairn_status for_each_place(jn_undo *u, cairn_status (*serve)(const jn_undo *u, uint64_t place))
-{
-    const jn_scratch *scratch = &u->journal->temporary.scratch;
-    const uint64_t *old = u->scratch_words + OLD_PLACES;
-    uint64_t value = 0;
-
-    u->status = u->status == CAIRN_OK && scratch->is_leader ? serve(u, scratch->place) : u->status;
-    for (uint32_t rank = 0; u->status == CAIRN_OK && u->rank == 0 && scratch->has_moved && rank < u->ranks; rank++) {
-        if (first_at(u, old, old[rank]) == rank && first_at(u, scratch->places, old[rank]) == u->ranks) {
-            u->status = serve(u, old[rank]);
-        }
-    }
-    return jn_agree(u, &value, 1);
-}
-
 static cairn_status move_files(jn_undo *u)
 {
     const jn_scratch *scratch = &u->journal->temporary.scratch;
@@ -140,10 +181,8 @@ static cairn_status move_files(jn_undo *u)
     enum { HAS_FILES = 1, VALUES };
     uint64_t values[VALUES] = {0};
 
-    for (uint32_t rank = 0; u->status == CAIRN_OK && scratch->is_leader && rank < u->ranks; rank++) {
-        if (scratch->places[rank] == scratch->place && old[rank] != scratch->place &&
-            (rank == 0 || old[rank] != old[rank - 1] || scratch->places[rank - 1] != scratch->place) &&
-            jn_log_exists(scratch, old[rank])) {
+    for (uint32_t rank = 0; u->status == CAIRN_OK && rank < u->ranks; rank++) {
+        if (takes_over(u, rank)) {
             u->status = jn_scratch_take_over(u->journal, old[rank], u->force, u->error);
             values[HAS_FILES] = 1;
         }
@@ -159,7 +198,8 @@ cairn_status jn_scratch_after(jn_undo *u)
     jn_scratch *scratch = &u->journal->temporary.scratch;
     uint64_t value = 0;
 
-    u->status = scratch->part == 0 ? jn_scratch_rebuild(u->journal, u->force, u->error) : CAIRN_OK;
+    u->status =
+        scratch->part == 0 ? jn_scratch_rebuild(u->journal, JN_PASS_RESTORE, NULL, u->force, u->error) : CAIRN_OK;
     cairn_status status = for_each_place(u, roll_back);
 
     status = status == CAIRN_OK && scratch->has_moved ? move_files(u) : status;

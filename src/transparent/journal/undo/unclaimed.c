@@ -23,27 +23,32 @@
 
 /* The functions that return an int return 0 or an errno. */
 
-/* Copies a range without its holes, to `shift` bytes before its offset. */
-static int copy_range(const jn_plan *plan, const char *from, int fd, jn_range range, uint64_t shift)
+/* Copies a range without its holes, to `shift` bytes before its offset. *data is the last range
+ * that was found to be no hole. */
+static int copy_range(const jn_plan *plan, const char *from, int fd, jn_range range, uint64_t shift, jn_range *data)
 {
     const jn_files *files = plan->files;
-    int failure = 0;
-    size_t got = 1;
-    jn_range data;
 
-    for (; failure == 0 && got > 0 && range.from < range.to; range.from += got) {
-        if (files->find_data(files->context, from, range.from, &data) != 0) {
-            data = range;
+    for (size_t got = 1; got > 0 && range.from < range.to; range.from += got) {
+        if (range.from >= data->to && files->find_data(files->context, from, range.from, data) != 0) {
+            *data = range;
         }
-        range.from = jn_min(data.from, range.to);
-        failure = files->read(files->context, from, range.from, plan->buffer,
-                              jn_min(jn_min(data.to, range.to) - range.from, plan->sample), &got);
-        if (failure == 0 && got > 0 &&
-            (lseek(fd, (off_t)(range.from - shift), SEEK_SET) < 0 || !cairn_write_all(fd, plan->buffer, got))) {
-            failure = errno;
+        range.from = jn_max(range.from, data->from);
+        const uint64_t end = jn_max(range.from, jn_min(data->to, range.to));
+        const int failure =
+            files->read(files->context, from, range.from, plan->buffer, jn_min(end - range.from, plan->sample), &got);
+
+        if (failure != 0) {
+            return failure;
+        }
+        if (lseek(fd, (off_t)(range.from - shift), SEEK_SET) < 0) {
+            return errno;
+        }
+        if (!cairn_write_all(fd, plan->buffer, got)) {
+            return errno;
         }
     }
-    return failure;
+    return 0;
 }
 
 /* Returns whether the copy has the ACL of the original, or neither has one. */
@@ -60,6 +65,24 @@ static bool copy_acl(const jn_plan *plan, int original, int fd, const char *attr
     return has_none;
 }
 
+/* Returns whether the copy has got the group, the mode and the ACL of the original. */
+static bool copy_access(const jn_plan *plan, int original, int fd, const struct stat *about)
+{
+    const bool has_owner = fchown(fd, about->st_uid, about->st_gid) == 0;
+
+    if (!has_owner && fchown(fd, (uid_t)-1, about->st_gid) != 0) {
+        return false;
+    }
+    if (!copy_acl(plan, original, fd, "system.posix_acl_access")) {
+        return false;
+    }
+    /* A mode that is set afterwards would change an ACL of NFS 4. */
+    if (fchmod(fd, about->st_mode & 0777) != 0) {
+        return false;
+    }
+    return copy_acl(plan, original, fd, "system.nfs4_acl");
+}
+
 /* The copy must stay private when it is moved back. So if it cannot have the group and the ACL of
  * the original, only its owner gets permissions. Only root can give it to another owner. */
 static int copy_permissions(const jn_plan *plan, const char *from, int fd)
@@ -71,35 +94,47 @@ static int copy_permissions(const jn_plan *plan, const char *from, int fd)
         cairn_close(&original);
         return errno;
     }
-    const bool is_same = (fchown(fd, about.st_uid, about.st_gid) == 0 || fchown(fd, (uid_t)-1, about.st_gid) == 0) &&
-                         copy_acl(plan, original, fd, "system.posix_acl_access");
-
-    /* A mode that is set afterwards would change an ACL of NFS 4. */
-    if (!is_same || fchmod(fd, about.st_mode & 0777) != 0 || !copy_acl(plan, original, fd, "system.nfs4_acl")) {
+    if (!copy_access(plan, original, fd, &about)) {
         (void)fchmod(fd, about.st_mode & 0700); /* or it keeps the 0600 of its creation */
     }
     cairn_close(&original);
     return 0;
 }
 
-/* The ranges are not empty. One that reaches the end takes along what was appended since the
- * check. */
-static int copy_file(const jn_plan *plan, const jn_node *node, const jn_ranges *ranges, const char *from,
-                     const char *to)
+/* Copies the unclaimed ranges of a file that survives, and all of any other. A range that reaches the
+ * end takes along what was appended since the check. */
+static int copy_contents(const jn_plan *plan, const jn_node *node, const char *from, int fd)
 {
-    const uint64_t first = ranges->items[0].from;
-    int fd = jn_open(to, O_WRONLY | O_CREAT | O_EXCL);
-    int failure = fd < 0 || ftruncate(fd, (off_t)(ranges->items[ranges->count - 1].to - first)) != 0 ? errno : 0;
+    const jn_range hull = jn_survives(node) ? jn_ranges_hull(&node->unclaimed) : (jn_range){0, node->state.size};
+    jn_range data = {0};
+    jn_range range = {0};
+    int failure = 0;
 
-    for (size_t i = 0; failure == 0 && i < ranges->count; i++) {
-        jn_range range = ranges->items[i];
-
-        range.from = i > 0 && range.from - ranges->items[i - 1].to < HOLE_BYTES ? ranges->items[i - 1].to : range.from;
-        range.to = range.to == node->state.size ? JN_END : range.to;
-        failure = copy_range(plan, from, fd, range, first);
+    if (ftruncate(fd, (off_t)(hull.to - hull.from)) != 0) {
+        return errno;
     }
-    failure = failure != 0 ? failure : copy_permissions(plan, from, fd);
-    failure = failure != 0 ? failure : cairn_sync_descriptor(fd);
+    if (!jn_survives(node)) {
+        return copy_range(plan, from, fd, (jn_range){0, JN_END}, 0, &data);
+    }
+    for (uint64_t end = hull.from; failure == 0 && jn_ranges_next(&node->unclaimed, end, &range); end = range.to) {
+        range.from = range.from - end < HOLE_BYTES ? end : range.from;
+        range.to = range.to == node->state.size ? JN_END : range.to;
+        failure = copy_range(plan, from, fd, range, hull.from, &data);
+    }
+    return failure;
+}
+
+static int copy_file(const jn_plan *plan, const jn_node *node, const char *from, const char *to)
+{
+    int fd = jn_open(to, O_WRONLY | O_CREAT | O_EXCL);
+    int failure = fd < 0 ? errno : copy_contents(plan, node, from, fd);
+
+    if (failure == 0) {
+        failure = copy_permissions(plan, from, fd);
+    }
+    if (failure == 0) {
+        failure = cairn_sync_descriptor(fd);
+    }
     cairn_close(&fd);
     return failure != 0 ? failure : plan->files->set_time(plan->files->context, to, node->state.mtime);
 }
@@ -117,29 +152,26 @@ static int copy_link(const jn_files *files, const char *from, const char *to)
 static int keep_node(const jn_plan *plan, const jn_node *node, const char *from, const char *to)
 {
     const jn_files *files = plan->files;
-    const jn_ranges whole = {.items = &(jn_range){0, node->state.size}, .count = 1};
 
     if (S_ISLNK(node->state.mode)) {
         return copy_link(files, from, to);
     }
-    if (node->survives) {
-        return copy_file(plan, node, &node->unclaimed, from, to);
+    if (!jn_survives(node) && !jn_is_by_path(plan, node) && files->link(files->context, from, to) == 0) {
+        return 0;
     }
-    return !jn_is_by_path(plan, node) && files->link(files->context, from, to) == 0
-               ? 0
-               : copy_file(plan, node, &whole, from, to);
+    return copy_file(plan, node, from, to);
 }
 
 /* Makes the directories for a node that is kept at `to`, and completes that path. Fails if it is
  * taken. */
 static cairn_status make_place(const jn_node *node, char to[static CAIRN_PATH_BYTES], cairn_error *error)
 {
-    const jn_range *first = node->survives ? node->unclaimed.items : NULL;
+    jn_range first = {0};
     char parent[CAIRN_PATH_BYTES];
     struct stat about;
 
-    if (first != NULL && first->to - first->from < node->state.size) {
-        (void)cairn_path_format(to, NULL, "%s/from-%" PRIu64, to, first->from);
+    if (jn_survives(node) && jn_ranges_next(&node->unclaimed, 0, &first) && first.to - first.from < node->state.size) {
+        (void)cairn_path_format(to, NULL, "%s/from-%" PRIu64, to, first.from);
     }
     const int failure = lstat(to, &about) == 0 ? EEXIST : errno;
 

@@ -6,10 +6,10 @@
  *   hosts.c      agreements of the ranks
  *   copied.c     tells a copy of the journal, and what it shares with the original
  *   check.c      reads the journal, and makes a plan
- *   dry_run.c    does only that, for `cairn verify`
  *   unclaimed.c  saves what may not be the job's
  *   deleted.c    makes anew the open files that `force` has given up
- *   scratch.c    the temporary files of a job script
+ *   scratch.c    checks the temporary files, and restores those of a job script
+ *   dry_run.c    makes only the checks, for `cairn verify`
  *   run.c        the order of the steps on all ranks */
 #ifndef CAIRN_JOURNAL_UNDO_UNDO_H
 #define CAIRN_JOURNAL_UNDO_UNDO_H
@@ -28,7 +28,10 @@ typedef struct jn_undo {
     bool has_remote; /* files on a network file system */
     jn_table mapped; /* files that a program on an absent host may still have mapped */
     jn_sources sources;
-    size_t source; /* that is being read */
+    size_t source;              /* that is being read */
+    uint64_t bytes, bytes_read; /* of the sources */
+    jn_table grown;             /* by path: the files that the job has only appended to */
+    jn_phase grown_in;
     jn_plan plan;
     jn_writer *log;
     uint64_t *scratch_words;
@@ -37,6 +40,10 @@ typedef struct jn_undo {
 } jn_undo;
 
 /* report.c */
+#define JN_EVIDENCE_BYTES 200
+/* These return `text`. An item is cited by its file and its place there, as "segment-1-2-0:640". */
+const char *jn_cite(const jn_undo *u, uint32_t item, char text[static JN_EVIDENCE_BYTES]);
+const char *jn_evidence_text(const jn_undo *u, const jn_evidence *evidence, char text[static JN_EVIDENCE_BYTES]);
 /* Turns the plan's fault into the error. */
 cairn_status jn_explain(const jn_undo *u);
 /* `failure` is 0, or the errno of a write to the journal. */
@@ -85,5 +92,8 @@ cairn_status jn_save_unclaimed(jn_undo *u);
 /* scratch.c: these are collective, and come before and after all else. */
 cairn_status jn_scratch_before(jn_undo *u);
 cairn_status jn_scratch_after(jn_undo *u);
+/* For the lowest rank of a host, in any run: checks the temporary files that the plan leaves to
+ * their copies. It follows jn_check_undo, if the rank takes part in that, and changes no file. */
+cairn_status jn_check_copies(jn_undo *u);
 
 #endif

@@ -111,7 +111,7 @@ static bool add_name(jn_view *view, const jn_plan *plan, uint32_t at, uint64_t h
     expected record = {.host = host, .flags = slot->is_changed ? IS_CHANGED : 0};
 
     if (!(slot->is_changed || is_restored) || slot->is_aside || slot->has_socket ||
-        (slot->occupant != 0 && node->is_foreign)) {
+        (slot->occupant != 0 && jn_is_foreign(node))) {
         return true;
     }
     char *path = jn_slot_path(plan, at);
@@ -150,7 +150,7 @@ bool jn_view_describe(jn_view *view, const jn_plan *plan, const jn_sources *sour
         const expected heading = {.host = of_node[index],
                                   .flags = IS_HEADING | (node->has_changed_slot ? IS_CHANGED : 0)};
 
-        if (!S_ISDIR(node->state.mode) || !node->survives || (jn_volume_flags(plan, node) & JN_REMOTE) == 0) {
+        if (!S_ISDIR(node->state.mode) || !jn_survives(node) || (jn_volume_flags(plan, node) & JN_REMOTE) == 0) {
             continue;
         }
         ok = add_record(view, heading, jn_node_path(plan, index));

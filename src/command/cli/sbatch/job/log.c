@@ -88,10 +88,9 @@ static bool truncates(const cairn_strings *submission)
 void job_log_truncate(const cairn_strings *submission, const char *dir)
 {
     for (int fd = STDOUT_FILENO; fd <= STDERR_FILENO; fd++) {
-        if (is_stale(fd, submission) && truncates(submission) &&
-            cairn_neighbours_lock(fd, CAIRN_NEIGHBOURS_LOCK_SECONDS)) {
+        if (is_stale(fd, submission) && truncates(submission) && cairn_append_lock(fd, CAIRN_APPEND_LOCK_SECONDS)) {
             (void)(is_used_by_task(fd, submission, dir) || !is_stale(fd, submission) || ftruncate(fd, 0) == 0);
-            cairn_neighbours_unlock(fd);
+            cairn_append_unlock(fd);
         }
     }
 }
@@ -175,7 +174,7 @@ void job_log_remove_notice(const char *id)
     if (kept < bytes && cairn_neighbours_exclude(STDERR_FILENO)) {
         (void)(cairn_output_fd_size(STDERR_FILENO) != size ||
                ftruncate(STDERR_FILENO, (off_t)(size - (bytes - kept))) == 0);
-        cairn_neighbours_admit(STDERR_FILENO);
+        cairn_appenders_admit(STDERR_FILENO);
     }
 }
 

@@ -95,7 +95,7 @@ static int note_opened(int fd, int directory, const char *path, int flags)
         cairn_proc_correct(fd, path);
     }
     if (fd >= 0 && (flags & (O_WRONLY | O_TRUNC | O_EXCL | O_PATH | O_DIRECTORY)) == 0) {
-        cairn_reads_opened(directory, path, fd);
+        cairn_reads_opened(directory, path);
     }
     return fd;
 }
@@ -105,7 +105,7 @@ static int open_at(int directory, const char *path, int flags, mode_t mode)
     char buffer[CAIRN_PROC_PATH_BYTES];
 
     cairn_pause_before_open(path);
-    const int fd = CAIRN_NEXT(openat)(directory, translate(path, (flags & O_NOFOLLOW) == 0, buffer), flags, mode);
+    const int fd = cairn_opens_at(directory, translate(path, (flags & O_NOFOLLOW) == 0, buffer), flags, mode);
     return note_opened(fd, directory, path, flags);
 }
 
@@ -163,7 +163,7 @@ WRAPPER(int, openat2, int directory, const char *path, const struct open_how *ho
 static FILE *note_stream(FILE *stream, const char *path, const char *mode)
 {
     if (stream != NULL && path != NULL && (mode[0] == 'r' || (mode[0] == 'a' && strchr(mode, '+') != NULL))) {
-        cairn_reads_opened(AT_FDCWD, path, -1);
+        cairn_reads_opened(AT_FDCWD, path);
     }
     return stream;
 }
@@ -172,7 +172,7 @@ static FILE *note_stream(FILE *stream, const char *path, const char *mode)
     WRAPPER(FILE *, name, const char *path, const char *mode)                                                          \
     {                                                                                                                  \
         char buffer[CAIRN_PROC_PATH_BYTES];                                                                            \
-        FILE *stream = CAIRN_NEXT(name)(translate(path, true, buffer), mode);                                          \
+        FILE *stream = cairn_opens_stream(CAIRN_NEXT(name), translate(path, true, buffer), mode);                      \
         if (stream != NULL && mode[0] == 'r') {                                                                        \
             cairn_proc_correct(fileno(stream), path);                                                                  \
         }                                                                                                              \

@@ -7,6 +7,7 @@
 #include <fcntl.h>
 #include <linux/futex.h>
 #include <string.h>
+#include <sys/stat.h>
 #include <time.h>
 #include <unistd.h>
 
@@ -14,6 +15,7 @@
 #include <xxhash.h>
 
 #define RECENT_PATHS 1024
+#define NAMED_NS     10000000 /* a tenth of the time that the owner may take to resolve a path */
 
 /* The hashes of paths that the owner knows. It drops the repetitions that pass. */
 static _Atomic uint64_t recent[RECENT_PATHS];
@@ -127,29 +129,67 @@ uint64_t cairn_reads_now(void)
     return ((uint64_t)now.tv_sec * 1000000000) + (uint64_t)now.tv_nsec;
 }
 
-/* Only the kernel knows where the descriptor of a directory leads. */
-static __attribute__((noinline)) void note_descriptor(cairn_reads *reads, int fd)
+/* Only the kernel knows where a descriptor leads. Returns the length of the path, or 0. */
+static size_t ask_for_name(int fd, char path[static CAIRN_READ_LONG_BYTES])
 {
     char link[48] = "/proc/thread-self/fd/";
-    char path[CAIRN_READ_LONG_BYTES] = "";
 
     *cairn_agent_digits(link + strlen(link), fd) = '\0';
-    const long length = CAIRN_SYSTEM_CALL(SYS_readlinkat, AT_FDCWD, link, path, sizeof path - 1);
+    path[0] = '\0';
+    const long length = CAIRN_SYSTEM_CALL(SYS_readlinkat, AT_FDCWD, link, path, CAIRN_READ_LONG_BYTES);
 
-    if (length > 0 && path[0] == '/') {
-        path[length] = '\0';
-        note(reads, path, NULL);
+    return length > 0 && path[0] == '/' ? (size_t)length : 0;
+}
+
+/* Asking takes longer than an open, so the last answer serves for a moment while the directory is
+ * unchanged. */
+static size_t name_directory(int fd, uint64_t now, char path[static CAIRN_READ_LONG_BYTES])
+{
+    static struct {
+        _Atomic bool is_held;
+        struct stat about;
+        uint64_t time;
+        size_t length;
+        char path[CAIRN_READ_LONG_BYTES];
+    } last;
+    struct stat about = {0};
+
+    if (CAIRN_SYSTEM_CALL(SYS_fstat, fd, &about) != 0 || atomic_exchange(&last.is_held, true)) {
+        return ask_for_name(fd, path);
+    }
+    if (now - last.time > NAMED_NS || about.st_dev != last.about.st_dev || about.st_ino != last.about.st_ino ||
+        about.st_ctim.tv_nsec != last.about.st_ctim.tv_nsec) {
+        last.about = about;
+        last.time = now;
+        last.length = ask_for_name(fd, last.path);
+    }
+    const size_t length = last.length;
+
+    memcpy(path, last.path, length);
+    last.is_held = false;
+    return length;
+}
+
+static __attribute__((noinline)) void note_below(cairn_reads *reads, int directory, const char *name)
+{
+    char path[CAIRN_READ_LONG_BYTES];
+    const uint64_t now = cairn_reads_now();
+    const size_t length = name_directory(directory, now, path);
+
+    if (length > 0 && length + 1 + strlen(name) < sizeof path) {
+        (void)stpcpy(stpcpy(path + length, length > 1 ? "/" : ""), name);
+        note(reads, path, &now);
     }
 }
 
-void cairn_reads_opened(int directory, const char *path, int fd)
+void cairn_reads_opened(int directory, const char *path)
 {
     cairn_reads *const reads = find_reads();
 
     if (reads != NULL && (directory == AT_FDCWD || path[0] == '/')) {
         note(reads, path, NULL);
     } else if (reads != NULL) {
-        note_descriptor(reads, fd);
+        note_below(reads, directory, path);
     }
 }
 

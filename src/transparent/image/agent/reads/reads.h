@@ -1,16 +1,24 @@
 /* Tells the owner which files the program reads (image/reads.h).
  *
  *     reads.c     opened files, and the working directory
+ *     opens.c     lets opens pass the journal's filter
  *     objects.c   programs and libraries, which the kernel and the dynamic linker open
  *
- * All functions keep errno, and all but cairn_objects_loading are async-signal-safe. */
+ * The functions that note keep errno, and all of them but cairn_objects_loading are
+ * async-signal-safe. */
 #ifndef CAIRN_IMAGE_AGENT_READS_H
 #define CAIRN_IMAGE_AGENT_READS_H
 
 #include <stdint.h>
+#include <stdio.h>
+#include <sys/types.h>
 
-/* openat has returned `fd`, from which the program can read. With AT_FDCWD, `fd` is not used. */
-void cairn_reads_opened(int directory, const char *path, int fd);
+/* openat, and fopen or its like in `next`. The caller must note what they have opened. */
+int cairn_opens_at(int directory, const char *path, int flags, mode_t mode);
+FILE *cairn_opens_stream(FILE *(*next)(const char *, const char *), const char *path, const char *mode);
+
+/* openat has returned a descriptor from which the program can read. */
+void cairn_reads_opened(int directory, const char *path);
 /* The program has read this file at `time`, or will try to. 0: the time is unknown. */
 void cairn_reads_note(const char *path, uint64_t time);
 /* The program is about to execute or load this name. One without a slash is searched for, and is

@@ -1,5 +1,5 @@
 /* Decides the way of each write. One to a pipe, a socket or a device passes the filter. One to a
- * file passes if a tally counts it, and otherwise asks the journal for one.
+ * file passes if a grant counts it, and otherwise asks the journal for one.
  *
  * A thread remembers what its descriptors are for one epoch. Closing one needs no notice: its
  * number can be written to again only after a call that the filter stops, or after recvmsg here. */
@@ -15,11 +15,11 @@
 #define MEMORY_DEVICES 1 /* the major number of /dev/null */
 #define REMEMBERED     64U
 #define DESCRIPTOR_MAX (1 << 22)
-/* A longer write would fill a tally so soon that hashing it twice costs more than the listener. */
-#define COUNTED_MAX (CAIRN_TALLY_BYTES / 4)
+/* A longer write takes so much longer than a stop that a grant would gain nothing. */
+#define COUNTED_MAX (CAIRN_GRANT_RUN_BYTES / 4)
 
-/* What a descriptor is, if not a file with the tally of this index. */
-enum { UNCOUNTED_FILE = CAIRN_TALLIES, UNKNOWN, NO_FILE, NEVER_WAITS, APPENDS = 128 /* is added */ };
+/* What a descriptor is, if not a file with the grant of this index. */
+enum { UNCOUNTED_FILE = CAIRN_GRANTS, UNKNOWN, NO_FILE, NEVER_WAITS, APPENDS = 128 /* is added */ };
 
 static bool is_enabled;
 
@@ -57,7 +57,7 @@ static unsigned examine(int fd, bool *is_lasting)
         *is_lasting = !S_ISREG(about.stx_mode); /* any process may give a file a name */
         return S_ISCHR(about.stx_mode) && about.stx_rdev_major == MEMORY_DEVICES ? NEVER_WAITS : NO_FILE;
     }
-    const unsigned index = cairn_tally_find(makedev(about.stx_dev_major, about.stx_dev_minor), about.stx_ino);
+    const unsigned index = cairn_grant_find(makedev(about.stx_dev_major, about.stx_dev_minor), about.stx_ino);
 
     *is_lasting = true;
     return index + ((CAIRN_SYSTEM_CALL(SYS_fcntl, fd, F_GETFL) & O_APPEND) != 0 ? APPENDS : 0);
@@ -70,7 +70,7 @@ static unsigned classify(int fd, cairn_write_moment *moment)
     bool is_lasting = false;
 
     moment->interruptions = cairn_interruptions;
-    moment->epoch = cairn_tallies_epoch();
+    moment->epoch = cairn_grants_epoch();
     const uint64_t key = moment->epoch << 16U | (unsigned)fd / REMEMBERED;
     const uint64_t found = *word;
     const bool is_stable = (moment->epoch & 1U) != 0;
@@ -81,7 +81,7 @@ static unsigned classify(int fd, cairn_write_moment *moment)
     const unsigned kind = examine(fd, &is_lasting);
 
     if (!is_stable) {
-        cairn_tallies_miss(kind % APPENDS <= UNCOUNTED_FILE);
+        cairn_grants_miss(kind % APPENDS <= UNCOUNTED_FILE);
     } else if (is_lasting && CAIRN_SYSTEM_CALL(SYS_getpid) == cairn_self.pid &&
                cairn_interruptions == moment->interruptions) {
         *word = key << 8U | kind;
@@ -125,7 +125,7 @@ static long write_unseen(const cairn_write *call, bool has_asked, unsigned *kind
     if (*kind >= UNCOUNTED_FILE || !is_countable(call)) {
         return CAIRN_NOT_MADE;
     }
-    const long result = cairn_tally_write(*kind, call, moment);
+    const long result = cairn_grant_write(*kind, call, moment);
 
     owes_result = result != CAIRN_NOT_MADE && result != (long)call->bytes;
     return result;
@@ -136,7 +136,7 @@ static long ask(const cairn_write *call, unsigned *kind)
     pthread_testcancel();
     const long result = cairn_gate_write(call, CAIRN_MARK_ASK, cairn_interruptions);
 
-    if (result != CAIRN_TALLY_OPENED) {
+    if (result != CAIRN_GRANT_OPENED) {
         owes_result = true;
         return result;
     }
@@ -152,7 +152,7 @@ bool cairn_write_try(const cairn_write *call, long *result)
         return false;
     }
     *result = write_unseen(call, false, &kind);
-    if (*result == CAIRN_NOT_MADE && kind <= UNCOUNTED_FILE && is_countable(call) && cairn_tallies_are_mapped()) {
+    if (*result == CAIRN_NOT_MADE && kind <= UNCOUNTED_FILE && is_countable(call) && cairn_grants_are_mapped()) {
         *result = ask(call, &kind);
     }
     if (*result == CAIRN_NOT_MADE) {
@@ -219,7 +219,7 @@ CAIRN_WRAPPER ssize_t recvmsg(int fd, struct msghdr *message, int flags)
         return CAIRN_NAMED(SYS_recvmsg, fd, message, CAIRN_NEXT(recvmsg)(fd, message, flags));
     }
     if (result >= 0 && message->msg_controllen > 0) {
-        cairn_tallies_advance();
+        cairn_grants_advance();
     }
     return cairn_agent_result(result);
 }

@@ -1,6 +1,6 @@
-/* Lets the C library's writes pass the journal's filter (image/tallies.h).
+/* Lets the C library's writes pass the journal's filter (image/grants.h).
  *
- *     tally.c     the journal's table, and the writes that it counts
+ *     grant.c     the journal's table, and the writes that it counts
  *     writes.c    the wrappers; what each descriptor is
  *     stdio.c     leads stdio here
  *
@@ -10,7 +10,7 @@
 
 #include "transparent/image/agent/continue.h"
 #include "transparent/image/agent/parts.h"
-#include "transparent/image/tallies.h"
+#include "transparent/image/grants.h"
 
 #include <sys/uio.h>
 
@@ -27,11 +27,11 @@ typedef struct cairn_write {
  * same. */
 typedef struct cairn_write_moment {
     uint64_t interruptions, epoch;
-    bool has_asked; /* the journal has just opened a tally for this write */
+    bool has_asked; /* the journal has just opened a grant for this write */
     bool appends;   /* a finding: it is a file with O_APPEND */
 } cairn_write_moment;
 
-/* A signal handler may give a descriptor another file, and a cut ends all tallies. So a call may
+/* A signal handler may give a descriptor another file, and a cut ends all grants. So a call may
  * pass the filter only if neither has come since the descriptor was examined. These make a call
  * with a mark unless cairn_interruptions has changed. They return what the kernel does, or
  * CAIRN_NOT_MADE. */
@@ -53,17 +53,19 @@ static inline long cairn_gate_write(const cairn_write *call, uint32_t mark, uint
     return cairn_gate_call(call->number, mark, call->fd, rest, interruptions);
 }
 
-/* tally.c: the table's epoch, continued over all tables. It is even while there is none. */
-uint64_t cairn_tallies_epoch(void);
-bool cairn_tallies_are_mapped(void);
+/* grant.c: the table's epoch, continued over all tables. It is even while there is none. */
+uint64_t cairn_grants_epoch(void);
+bool cairn_grants_are_mapped(void);
 /* A call that the filter has not stopped has brought descriptors. */
-void cairn_tallies_advance(void);
+void cairn_grants_advance(void);
 /* A write has found the epoch even. After many, the process asks the journal for the table. */
-void cairn_tallies_miss(bool is_file);
-/* Returns the index of a file's tally, or CAIRN_TALLIES. */
-unsigned cairn_tally_find(uint64_t device, uint64_t inode);
+void cairn_grants_miss(bool is_file);
+/* Whether an open of this path for reading may pass, until the next cut. */
+bool cairn_grants_admit_read(const char *path);
+/* Returns the index of a file's grant, or CAIRN_GRANTS. */
+unsigned cairn_grant_find(uint64_t device, uint64_t inode);
 /* Makes the write and counts it, or returns CAIRN_NOT_MADE. */
-long cairn_tally_write(unsigned index, const cairn_write *call, cairn_write_moment moment);
+long cairn_grant_write(unsigned index, const cairn_write *call, cairn_write_moment moment);
 
 /* writes.c: false if the C library is to make the call. Otherwise *result is the kernel's. */
 bool cairn_write_try(const cairn_write *call, long *result);

@@ -1,8 +1,5 @@
-/* A list and `base` are a u32 version, a u64 (for `base`, the number of its last list), the items,
- * and a u64 digest of all that. An item is its numbers, and two texts: its path and its target. */
+/* The lists of a place, and which of them count. */
 #include "foundation/base/array.h"
-#include "foundation/base/checksum.h"
-#include "foundation/base/format.h"
 #include "foundation/base/parse.h"
 #include "foundation/os/dir.h"
 #include "foundation/os/durable.h"
@@ -19,7 +16,6 @@
 #include <stdio.h>
 #include <unistd.h>
 
-#define VERSION      1
 #define HEAD_BYTES   12
 #define LOCK_SECONDS 0.005 /* between two attempts */
 
@@ -122,64 +118,12 @@ static cairn_status write_items(const jn_scratch_log *log, const char *path, uin
 {
     cairn_pack pack = {0};
 
-    cairn_pack_u32(&pack, VERSION);
-    cairn_pack_u64(&pack, folded);
-    for (const jn_scratch_item *item = set->items; item < set->items + set->count; item++) {
-        if (item->mode != 0 || folded == 0) {
-            for (size_t i = 0; i < CAIRN_COUNT_OF(item->words); i++) {
-                cairn_pack_u64(&pack, item->words[i]);
-            }
-            cairn_pack_text(&pack, item->path, strlen(item->path) + 1);
-            cairn_pack_text(&pack, jn_item_target(item), strlen(jn_item_target(item)) + 1);
-        }
-    }
-    cairn_pack_u64(&pack, cairn_digest_of(pack.data, pack.bytes).low);
+    jn_list_encode(&pack, folded, set);
     const cairn_status status = cairn_pack_ok(&pack)
                                     ? cairn_lock_replace_file(log->lock, path, pack.data, pack.bytes, error)
                                     : jn_scratch_no_memory(error);
     free(pack.data);
     return status;
-}
-
-static const char *take_string(cairn_unpack *in)
-{
-    size_t bytes = 0;
-    const char *text = (const char *)cairn_unpack_text(in, &bytes);
-
-    in->bad = in->bad || bytes == 0 || text[bytes - 1] != '\0';
-    return in->bad ? "" : text;
-}
-
-static cairn_status read_items(const jn_scratch_log *log, const char *path, jn_scratch_items *set, cairn_error *error)
-{
-    char present[CAIRN_PATH_BYTES];
-    char *data = NULL;
-    size_t bytes = 0;
-    cairn_status status = cairn_file_read(path, SIZE_MAX, &data, &bytes, error);
-
-    if (status != CAIRN_OK) {
-        return status;
-    }
-    cairn_unpack in = {.data = (uint8_t *)data, .bytes = bytes - jn_min(bytes, sizeof(uint64_t))};
-    cairn_unpack seal = {.data = in.data, .bytes = bytes, .at = in.bytes};
-
-    in.bad = cairn_unpack_u64(&seal) != cairn_digest_of(data, in.bytes).low;
-    status = cairn_format_check(path, cairn_unpack_u32(&in), VERSION, error);
-    (void)cairn_unpack_u64(&in);
-    while (status == CAIRN_OK && cairn_unpack_left(&in) > 0) {
-        jn_scratch_item item = {0};
-
-        for (size_t i = 0; i < CAIRN_COUNT_OF(item.words); i++) {
-            item.words[i] = cairn_unpack_u64(&in);
-        }
-        const char *name = cairn_journal_present_path(log->journal, take_string(&in), present);
-        const char *target = take_string(&in);
-
-        in.bad = in.bad || name[0] != '/';
-        status = in.bad || jn_items_put(set, &item, name, target) ? CAIRN_OK : jn_scratch_no_memory(error);
-    }
-    free(data);
-    return in.bad ? cairn_fail(error, CAIRN_E_CORRUPT, "%s, a list of temporary files, is damaged", path) : status;
 }
 
 /* ---------------------------------------------------------------- a log */
@@ -253,7 +197,7 @@ cairn_status jn_log_open(jn_scratch_log *log, cairn_journal *journal, uint64_t p
         cairn_make_directories(jn_place_path(log->directory, &journal->temporary.scratch, place), error);
 
     cairn_path_join(path, log->directory, "in-use");
-    while (status == CAIRN_OK && log->lock == NULL && !journal->temporary.scratch.is_dry) {
+    while (status == CAIRN_OK && log->lock == NULL && !journal->temporary.is_dry) {
         status = cairn_lock_take(&log->lock, path, CAIRN_LOCK_LOG_TIMEOUT, error);
         if (status == CAIRN_E_BUSY || status == CAIRN_E_AGAIN) {
             cairn_sleep(LOCK_SECONDS);
@@ -274,13 +218,13 @@ cairn_status jn_log_read_list(const jn_scratch_log *log, jn_list_name name, jn_s
 {
     char path[CAIRN_PATH_BYTES];
 
-    return read_items(log, list_path(path, log, name), set, error);
+    return jn_list_read(log->journal, list_path(path, log, name), set, error);
 }
 
 static cairn_status read_base(const jn_scratch_log *log, jn_scratch_items *set, cairn_error *error)
 {
     char path[CAIRN_PATH_BYTES];
-    const cairn_status status = read_items(log, cairn_path_join(path, log->directory, "base"), set, error);
+    const cairn_status status = jn_list_read(log->journal, cairn_path_join(path, log->directory, "base"), set, error);
 
     return status == CAIRN_E_NOT_FOUND ? CAIRN_OK : status;
 }

@@ -108,9 +108,8 @@ bool jn_scratch_is_superseded(cairn_journal *journal, const char *path)
     if (is_appended && found.key != item->key && jn_is_stranger(journal, &found)) { /* it may have the same inode */
         return true;
     }
-    return scratch->part != 0 &&
-           (jn_has_fact(journal, &found, JN_FACT_MERGED) ||
-            (jn_has_fact(journal, &found, JN_FACT_MADE) && !jn_has_fact(journal, &found, JN_FACT_LEFT)));
+    return scratch->part != 0 && (jn_has_fact(journal, &found, JN_FACT_MERGED) ||
+                                  (jn_is_made(journal, &found) && !jn_has_fact(journal, &found, JN_FACT_LEFT)));
 }
 
 bool jn_scratch_has_copy(cairn_journal *journal, const char *path)

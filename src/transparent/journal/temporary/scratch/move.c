@@ -50,22 +50,65 @@ static cairn_status choose(cairn_journal *journal, const jn_scratch_items *their
     return status;
 }
 
+/* Close the log after a failure too. */
+static cairn_status open_and_read(jn_scratch_log *log, cairn_journal *journal, uint64_t place, jn_scratch_items *set,
+                                  cairn_error *error)
+{
+    const cairn_status status = jn_log_open(log, journal, place, error);
+
+    return status == CAIRN_OK ? jn_log_read(log, false, set, error) : status;
+}
+
+static cairn_status find_arrivals(jn_scratch_log *log, cairn_journal *journal, uint64_t from, jn_scratch_items *chosen,
+                                  bool force, cairn_error *error)
+{
+    jn_scratch_items theirs = {0};
+
+    (void)jn_scratch_find(journal, "/"); /* loads the view, before another log is locked */
+    cairn_status status = open_and_read(log, journal, from, &theirs, error);
+
+    if (status == CAIRN_OK) {
+        status = choose(journal, &theirs, chosen, force, error);
+    }
+    jn_items_free(&theirs);
+    return status;
+}
+
+cairn_status jn_scratch_check_arrival(cairn_journal *journal, uint64_t from, const jn_plan *plan, cairn_error *error)
+{
+    jn_scratch_items chosen = {0};
+    jn_scratch_log log;
+    const jn_restoration r = {
+        .journal = journal, .set = &chosen, .store = log.directory, .was_here = true, .error = error};
+    cairn_status status = find_arrivals(&log, journal, from, &chosen, false, error);
+
+    if (status == CAIRN_OK) {
+        status = jn_check_restoration(r, plan);
+    }
+    for (const jn_scratch_item *item = chosen.items; status == CAIRN_OK && item < chosen.items + chosen.count; item++) {
+        if (!jn_items_put(&journal->temporary.scratch.view, item, item->path, jn_item_target(item))) {
+            status = jn_scratch_no_memory(error);
+        }
+    }
+    jn_log_close(&log);
+    jn_items_free(&chosen);
+    return status;
+}
+
 cairn_status jn_scratch_take_over(cairn_journal *journal, uint64_t from, bool force, cairn_error *error)
 {
     jn_scratch *scratch = &journal->temporary.scratch;
     char host[CAIRN_HOST_NAME_BYTES];
     char text[600];
-    jn_scratch_items theirs = {0};
     jn_scratch_items chosen = {0};
     jn_scratch_log log;
 
     jn_scratch_forget(scratch);
-    (void)jn_scratch_find(journal, "/"); /* loads the view, before another log is locked */
-    cairn_status status = jn_log_open(&log, journal, from, error);
+    cairn_status status = find_arrivals(&log, journal, from, &chosen, force, error);
 
-    status = status == CAIRN_OK ? jn_log_read(&log, false, &theirs, error) : status;
-    status = status == CAIRN_OK ? choose(journal, &theirs, &chosen, force, error) : status;
-    status = status == CAIRN_OK ? jn_scratch_supply(&log, &chosen, force, error) : status;
+    if (status == CAIRN_OK) {
+        status = jn_scratch_supply(&log, &chosen, force, error);
+    }
     jn_log_close(&log);
     if (status == CAIRN_OK && chosen.count > 0) {
         (void)snprintf(text, sizeof text,
@@ -77,38 +120,63 @@ cairn_status jn_scratch_take_over(cairn_journal *journal, uint64_t from, bool fo
         status = status == CAIRN_OK ? jn_scratch_record(&log, &chosen, error) : status;
         jn_log_close(&log);
     }
-    jn_items_free(&theirs);
     jn_items_free(&chosen);
+    return status;
+}
+
+static cairn_status find_departures(jn_scratch_log *log, cairn_journal *journal, uint64_t from, jn_scratch_items *gone,
+                                    cairn_error *error)
+{
+    const jn_scratch_item removed = {.part = journal->temporary.scratch.part};
+    jn_scratch_items all = {0};
+    cairn_status status = open_and_read(log, journal, from, &all, error);
+
+    for (const jn_scratch_item *item = all.items; status == CAIRN_OK && item < all.items + all.count; item++) {
+        const uint64_t place = place_of_writer(journal, item);
+
+        if (place != 0 && place != from && !jn_items_put(gone, &removed, item->path, "")) {
+            status = jn_scratch_no_memory(error);
+        }
+    }
+    jn_items_free(&all);
+    return status;
+}
+
+cairn_status jn_scratch_check_departure(cairn_journal *journal, uint64_t from, cairn_error *error)
+{
+    jn_scratch_items gone = {0};
+    jn_scratch_log log;
+
+    if (from != JN_SCRIPT_PLACE || from == journal->temporary.scratch.place) {
+        return CAIRN_OK;
+    }
+    cairn_status status = find_departures(&log, journal, from, &gone, error);
+
+    if (status == CAIRN_OK && gone.count > 0) {
+        status = cairn_fail(error, CAIRN_E_BUSY,
+                            "the step has written %.200s on the own disk of the script's host, and has no rank there "
+                            "now. Place its ranks as before",
+                            gone.items[0].path);
+    }
+    jn_log_close(&log);
+    jn_items_free(&gone);
     return status;
 }
 
 cairn_status jn_scratch_hand_over(cairn_journal *journal, uint64_t from, cairn_error *error)
 {
     const jn_scratch *scratch = &journal->temporary.scratch;
-    const jn_scratch_item removed = {.part = scratch->part};
-    jn_scratch_items all = {0};
     jn_scratch_items gone = {0};
     jn_scratch_log log;
-    cairn_status status = jn_log_open(&log, journal, from, error);
+    cairn_status status = find_departures(&log, journal, from, &gone, error);
 
-    status = status == CAIRN_OK ? jn_log_read(&log, false, &all, error) : status;
-    for (const jn_scratch_item *item = all.items; status == CAIRN_OK && item < all.items + all.count; item++) {
-        const uint64_t place = place_of_writer(journal, item);
-
-        if (place != 0 && place != from && !jn_items_put(&gone, &removed, item->path, "")) {
-            status = jn_scratch_no_memory(error);
-        }
+    if (status == CAIRN_OK && from == scratch->place) {
+        status = jn_scratch_supply(&log, &gone, false, error);
     }
-    if (status == CAIRN_OK && gone.count > 0 && from == JN_SCRIPT_PLACE && from != scratch->place) {
-        status = cairn_fail(error, CAIRN_E_BUSY,
-                            "the step has written %.200s on the own disk of the script's host, and has no rank there "
-                            "now. Place its ranks as before",
-                            gone.items[0].path);
+    if (status == CAIRN_OK) {
+        status = jn_log_append(&log, scratch->part, 0, &gone, error);
     }
-    status = status == CAIRN_OK && from == scratch->place ? jn_scratch_supply(&log, &gone, false, error) : status;
-    status = status == CAIRN_OK ? jn_log_append(&log, scratch->part, 0, &gone, error) : status;
     jn_log_close(&log);
-    jn_items_free(&all);
     jn_items_free(&gone);
     return status;
 }

@@ -1,5 +1,6 @@
 /* Gives a host the files of its place, once in a session. */
 #include "foundation/base/fail.h"
+#include "foundation/os/debug_log.h"
 #include "foundation/os/dir.h"
 #include "foundation/os/file.h"
 #include "transparent/journal/state.h"
@@ -11,15 +12,6 @@
 typedef struct rebuilt_head {
     uint64_t session, boot, host;
 } rebuilt_head;
-
-typedef struct rebuilding {
-    jn_scratch_log *log;
-    cairn_journal *journal;
-    const jn_files *files;
-    jn_scratch_items *set;
-    bool force, was_here;
-    cairn_error *error;
-} rebuilding;
 
 /* Sets *lists, which is to be freed, unless it is NULL. */
 static rebuilt_head read_rebuilt(const jn_scratch *scratch, uint64_t place, char **lists, size_t *bytes)
@@ -53,31 +45,13 @@ bool jn_scratch_is_rebuilt(const jn_scratch *scratch, uint64_t place)
 }
 
 /* What a killed step has left was saved only if a part has run on its host since. */
-static cairn_status check_killed(const rebuilding *r)
+static bool is_of_killed_step(const jn_scratch *scratch, const char *name, uint64_t *part)
 {
-    char path[CAIRN_PATH_BYTES];
-    char first[CAIRN_PATH_BYTES];
-    cairn_status status = CAIRN_OK;
-    uint64_t part = 0;
-
-    CAIRN_DIR_EACH(entry, r->log->directory) {
-        if (status != CAIRN_OK || !jn_is_announcement(entry.name, &part) ||
-            !jn_has_result(&r->journal->temporary.scratch, part) ||
-            jn_is_revoked(&r->journal->temporary.scratch, part)) {
-            continue;
-        }
-        (void)cairn_file_read_start(cairn_path_join(path, r->log->directory, entry.name), first, sizeof first);
-        status = jn_scratch_object(r->journal, r->force, r->error,
-                                   "step %" PRIu64 " was killed before its last changes to temporary files such as "
-                                   "%.200s could be saved. Start the run over",
-                                   part, first);
-        (void)(status == CAIRN_OK && unlink(path));
-    }
-    return status;
+    return jn_is_announcement(name, part) && jn_has_result(scratch, *part) && !jn_is_revoked(scratch, *part);
 }
 
 /* Another host than the script's may never have had them. */
-static cairn_status make_site_directories(const rebuilding *r)
+static cairn_status provide_site_directories(const jn_restoration *r, jn_pass pass)
 {
     const jn_scratch *scratch = &r->journal->temporary.scratch;
     char host[CAIRN_HOST_NAME_BYTES];
@@ -87,8 +61,11 @@ static cairn_status make_site_directories(const rebuilding *r)
     for (size_t i = 0; status == CAIRN_OK && i < scratch->site_directories.count; i++) {
         const char *directory = scratch->site_directories.items[i];
 
+        if (access(directory, F_OK) == 0 || (pass == JN_PASS_CHECK && r->force)) {
+            continue;
+        }
         cairn_path_join(path, directory, "");
-        const int failure = jn_make_parents(path);
+        const int failure = pass == JN_PASS_CHECK ? jn_check_parents(path) : jn_make_parents(path);
 
         if (failure != 0 && scratch->place == JN_SCRIPT_PLACE) {
             status = jn_scratch_object(r->journal, r->force, r->error,
@@ -100,65 +77,131 @@ static cairn_status make_site_directories(const rebuilding *r)
     return status;
 }
 
-static cairn_status rebuild(rebuilding *r, const jn_scratch_items *parents)
+static cairn_status check(const jn_restoration *r, const jn_plan *plan)
 {
     const jn_scratch *scratch = &r->journal->temporary.scratch;
-    const rebuilt_head head = {scratch->session, cairn_place_host(), r->files->host};
     char path[CAIRN_PATH_BYTES];
-    cairn_pack pack = {0};
-    cairn_status status = check_killed(r);
+    char first[CAIRN_PATH_BYTES];
+    cairn_status status = CAIRN_OK;
+    uint64_t part = 0;
 
+    CAIRN_DIR_EACH(entry, r->store) {
+        if (status == CAIRN_OK && is_of_killed_step(scratch, entry.name, &part)) {
+            (void)cairn_file_read_start(cairn_path_join(path, r->store, entry.name), first, sizeof first);
+            status = jn_scratch_object(r->journal, r->force, r->error,
+                                       "step %" PRIu64 " was killed before its last changes to temporary files such as "
+                                       "%.200s could be saved. Start the run over",
+                                       part, first);
+        }
+    }
     if (status == CAIRN_OK && scratch->part == 0 && scratch->homeless[0] != '\0') {
         status = jn_scratch_object(r->journal, r->force, r->error,
                                    "a step has left %.200s on the own disk of a host for which this allocation has no "
                                    "successor. Resume with as many hosts as before",
                                    scratch->homeless);
     }
-    status = status == CAIRN_OK ? make_site_directories(r) : status;
-    status = status == CAIRN_OK ? jn_log_read(r->log, false, r->set, r->error) : status;
-    cairn_pack_bytes(&pack, &head, sizeof head);
-    for (size_t i = 0; i < r->log->count; i++) {
-        if (jn_list_counts(r->log, r->log->lists[i])) {
-            cairn_pack_bytes(&pack, &r->log->lists[i], sizeof r->log->lists[i]);
+    if (status == CAIRN_OK) {
+        status = provide_site_directories(r, JN_PASS_CHECK);
+    }
+    return status == CAIRN_OK ? jn_check_restoration(*r, plan) : status;
+}
+
+static cairn_status restore(const jn_restoration *r, const jn_scratch_log *log)
+{
+    const jn_scratch *scratch = &r->journal->temporary.scratch;
+    const rebuilt_head head = {scratch->session, cairn_place_host(), r->journal->disk.files.host};
+    char path[CAIRN_PATH_BYTES];
+    cairn_pack pack = {0};
+    uint64_t part = 0;
+
+    CAIRN_DEBUG(DEBUG_JOURNAL, "this host gets the %zu temporary paths of %s, which were %s", r->set->count,
+                log->directory, r->was_here ? "here before" : "not here before");
+    CAIRN_DIR_EACH(entry, log->directory) {
+        if (r->force && is_of_killed_step(scratch, entry.name, &part)) {
+            (void)unlinkat(entry.fd, entry.name, 0);
         }
     }
-    status = status == CAIRN_OK ? jn_scratch_apply(r->log, r->set, parents, r->was_here, r->force, r->error) : status;
+    cairn_pack_bytes(&pack, &head, sizeof head);
+    for (size_t i = 0; i < log->count; i++) {
+        if (jn_list_counts(log, log->lists[i])) {
+            cairn_pack_bytes(&pack, &log->lists[i], sizeof log->lists[i]);
+        }
+    }
+    cairn_status status =
+        cairn_pack_ok(&pack) ? provide_site_directories(r, JN_PASS_RESTORE) : jn_scratch_no_memory(r->error);
+
     if (status == CAIRN_OK) {
-        cairn_path_join(path, r->log->directory, "rebuilt");
-        status = cairn_pack_ok(&pack) ? cairn_lock_replace_file(r->log->lock, path, pack.data, pack.bytes, r->error)
-                                      : jn_scratch_no_memory(r->error);
+        status = jn_restore(*r);
+    }
+    if (status == CAIRN_OK) {
+        status = cairn_lock_replace_file(log->lock, cairn_path_join(path, log->directory, "rebuilt"), pack.data,
+                                         pack.bytes, r->error);
     }
     free(pack.data);
     return status;
 }
 
-cairn_status jn_scratch_rebuild(cairn_journal *journal, bool force, cairn_error *error)
+static cairn_status rebuild(jn_restoration *r, const jn_scratch_log *log, jn_pass pass, const jn_plan *plan)
+{
+    const jn_scratch *scratch = &r->journal->temporary.scratch;
+    const rebuilt_head head = read_rebuilt(scratch, scratch->place, NULL, NULL);
+
+    if (is_current(scratch, head)) { /* another part has held the lock before */
+        return CAIRN_OK;
+    }
+    r->was_here = head.host == r->journal->disk.files.host;
+    cairn_status status = jn_log_read(log, false, r->set, r->error);
+
+    if (status == CAIRN_OK && pass != JN_PASS_RESTORE) {
+        status = check(r, plan);
+    }
+    if (status == CAIRN_OK && pass != JN_PASS_CHECK) {
+        status = restore(r, log);
+    }
+    return status;
+}
+
+cairn_status jn_scratch_rebuild(cairn_journal *journal, jn_pass pass, const jn_plan *plan, bool force,
+                                cairn_error *error)
 {
     const jn_scratch *scratch = &journal->temporary.scratch;
+    const rebuilt_head head = read_rebuilt(scratch, scratch->place, NULL, NULL);
+    const bool is_new_host = head.host != journal->disk.files.host;
     jn_scratch_items parents = {0};
     jn_scratch_items set = {0};
     jn_scratch_log log = {0};
-    rebuilding r = {&log, journal, &journal->disk.files, &set, force, .error = error};
+    jn_restoration r = {
+        .journal = journal, .set = &set, .store = log.directory, .parents = &parents, .force = force, .error = error};
 
-    if (is_current(scratch, read_rebuilt(scratch, scratch->place, NULL, NULL))) {
+    /* `cairn verify` may run on a host that the job never gets. */
+    if (is_current(scratch, head) || (journal->temporary.is_dry && is_new_host)) {
         return CAIRN_OK;
     }
     cairn_status status = jn_scratch_read_made(journal, NULL, &parents, error);
 
     /* Other places' files can be here only if this host has changed its place. */
-    if (scratch->part == 0 ||
-        (parents.count > 0 && read_rebuilt(scratch, scratch->place, NULL, NULL).host != r.files->host)) {
+    if (scratch->part == 0 || (parents.count > 0 && is_new_host)) {
         jn_scratch_load_paths(journal);
     }
-    status = status == CAIRN_OK ? jn_log_open(&log, journal, scratch->place, error) : status;
-    const rebuilt_head head = read_rebuilt(scratch, scratch->place, NULL, NULL);
-
-    r.was_here = head.host == r.files->host;
-    status = status == CAIRN_OK && !is_current(scratch, head) ? rebuild(&r, &parents) : status;
+    if (status == CAIRN_OK) {
+        status = jn_log_open(&log, journal, scratch->place, error);
+    }
+    if (status == CAIRN_OK) {
+        status = rebuild(&r, &log, pass, plan);
+    }
     jn_log_close(&log);
     jn_items_free(&parents);
     jn_items_free(&set);
     return status;
+}
+
+cairn_status jn_scratch_supply(jn_scratch_log *log, jn_scratch_items *set, bool force, cairn_error *error)
+{
+    const jn_restoration r = {
+        .journal = log->journal, .set = set, .store = log->directory, .was_here = true, .force = force, .error = error};
+    const cairn_status status = jn_check_restoration(r, NULL);
+
+    return status == CAIRN_OK ? jn_restore(r) : status;
 }
 
 cairn_status jn_scratch_correct(jn_scratch_log *log, bool force, cairn_error *error)

@@ -23,16 +23,13 @@
  *
  * A file calls only those above it:
  *
- *   items.c    sets of paths
  *   made.c     stores the facts of proof.h
  *   log.c      reads and changes a log
- *   packs.c    writes and reads contents
  *   outputs.c  the files to which a step's supervisor writes
  *   place.c    which place this host is
- *   record.c   makes a list
+ *   record.c   appends the list of a cut
  *   lookup.c   answers about a path
- *   apply.c    makes a host's disks match a set of paths
- *   rebuild.c  does so with its log, once in a session
+ *   rebuild.c  restores a host from its log, once in a session
  *   move.c     files that follow their ranks
  *
  * undo/scratch.c drives the last two on all ranks, and supplier/ rebuilds a host without any. */
@@ -44,47 +41,13 @@
 #include "foundation/os/path.h"
 #include "transparent/journal/journal.h"
 #include "transparent/journal/store/segment.h"
-#include "transparent/journal/temporary/proof.h"
+#include "transparent/journal/temporary/restore.h"
 
 #include <sys/stat.h>
 
 #define JN_LAST_ATTEMPT UINT64_MAX          /* of the list at the end of a step */
 #define JN_SCRIPT_PLACE 1                   /* the allocation's other hosts follow in their order */
 #define JN_NAMED_PLACE  (UINT64_C(1) << 63) /* with the digest of a host's name, outside an allocation */
-#define JN_NS(time)     (((uint64_t)(time).tv_sec * 1000000000) + (time).tv_nsec)
-
-enum {
-    JN_ITEM_OMITTED = 1, /* its contents were not saved */
-    JN_ITEM_LINKED = 2,  /* it has several names, which have the same key */
-    JN_ITEM_SETTLED = 4, /* any change after it was read has given it another `ctime` */
-    /* The run has used the path with JN_USAGE_APPENDS, or with JN_USAGE_REWRITES. */
-    JN_ITEM_APPENDED = 8,
-    JN_ITEM_REWRITTEN = 16,
-    /* With JN_ITEM_OMITTED: something else has written it in the run's directory. It is not needed,
-     * and is listed only for a warning if it is lost. */
-    JN_ITEM_FOREIGN = 32
-};
-
-/* A path in a list. The numbers are stored in this order. */
-typedef struct jn_scratch_item {
-    union {
-        struct {
-            uint64_t mode; /* 0: the path was removed */
-            uint64_t flags, size, mtime, ctime;
-            uint64_t key; /* jn_identify */
-            uint64_t part, rank;
-            uint64_t pack, offset, stored, digest; /* of the contents; `stored` bytes of the pack */
-        };
-        uint64_t words[12];
-    };
-    char *path; /* the target of a symbolic link follows its NUL */
-} jn_scratch_item;
-
-typedef struct jn_scratch_items {
-    jn_scratch_item *items; /* a path occurs once */
-    size_t count, capacity;
-    jn_table by_path;
-} jn_scratch_items;
 
 typedef struct jn_list_name {
     uint64_t number, part, attempt;
@@ -102,7 +65,6 @@ typedef struct jn_scratch_log {
 
 typedef struct jn_scratch {
     bool is_on;
-    bool is_dry;   /* logs are only read, and are not locked */
     uint64_t part; /* 0 for the script, or the number of a step */
     uint64_t session, place, last_place, budget;
     char dir[CAIRN_PATH_BYTES];         /* the script's DIR */
@@ -127,39 +89,12 @@ typedef struct jn_scratch {
     char homeless[CAIRN_PATH_BYTES]; /* a finished step's file at a place that has no host now, or "" */
 } jn_scratch;
 
-/* items.c */
-const jn_scratch_item *jn_items_find(const jn_scratch_items *set, const char *path, size_t length);
-/* Adds a copy of the item, or replaces the one with its path. Returns false without memory. */
-bool jn_items_put(jn_scratch_items *set, const jn_scratch_item *item, const char *path, const char *target);
-/* By path, so a directory precedes what it holds. */
-bool jn_items_sort(jn_scratch_items *set);
-void jn_items_free(jn_scratch_items *set);
-const char *jn_item_target(const jn_scratch_item *item);
-bool jn_item_is_alike(const jn_scratch_item *item, const struct statx *about);
-cairn_status jn_scratch_no_memory(cairn_error *error);
-
 /* made.c */
 /* Appends digests. `made` is the path of the new node that the first is about, or NULL. */
 void jn_scratch_store_facts(cairn_journal *journal, const void *digests, size_t bytes, const char *made);
 /* Either `facts` gets the digests, or `parents` the directories in which nodes were made. */
 cairn_status jn_scratch_read_made(const cairn_journal *journal, jn_facts *facts, jn_scratch_items *parents,
                                   cairn_error *error);
-
-/* packs.c */
-typedef struct jn_pack_writer {
-    jn_scratch_log *log;
-    int fd; /* -1 at first */
-    uint64_t id, end;
-} jn_pack_writer;
-
-/* Copies the file of an item, and completes the item. CAIRN_E_NOT_FOUND: it is gone. */
-cairn_status jn_pack_add(jn_pack_writer *writer, jn_scratch_item *item, cairn_error *error);
-/* Syncs and closes the open pack, unless `status` is a failure. Returns the result of both. */
-cairn_status jn_pack_finish(jn_pack_writer *writer, cairn_status status, cairn_error *error);
-/* Whether the file of an item has its contents. It may be wrong only by returning false. */
-bool jn_pack_matches(cairn_journal *journal, const jn_scratch_item *item);
-/* Writes the contents into the item's file, which is empty. */
-cairn_status jn_pack_extract(const jn_scratch_log *log, const jn_scratch_item *item, cairn_error *error);
 
 /* log.c */
 const char *jn_place_path(char path[static CAIRN_PATH_BYTES], const jn_scratch *scratch, uint64_t place);
@@ -226,28 +161,27 @@ bool jn_scratch_is_superseded(cairn_journal *journal, const char *path);
 bool jn_scratch_restores(cairn_journal *journal, const char *path);
 void jn_scratch_forget(jn_scratch *scratch);
 
-/* apply.c. CAIRN_E_BUSY: it is not possible on this host. */
-/* Makes these paths as `set` has them, with contents from the log. */
+/* rebuild.c. It fails as restore.h says. */
+/* Checks and restores some paths from a log, on a host that has been rebuilt. */
 cairn_status jn_scratch_supply(jn_scratch_log *log, jn_scratch_items *set, bool force, cairn_error *error);
-/* Also takes away the run's nodes in `parents` that the set lacks. `was_here`: the place has had
- * this host in its last session too. */
-cairn_status jn_scratch_apply(jn_scratch_log *log, jn_scratch_items *set, const jn_scratch_items *parents,
-                              bool was_here, bool force, cairn_error *error);
-/* Those that the run did not create may be missing too, such as the batch system's TMPDIR. Returns
- * 0 or an errno. */
-int jn_make_parents(char *path);
-/* Refuses, or with `force` warns. */
-cairn_status jn_scratch_object(const cairn_journal *journal, bool force, cairn_error *error, const char *format, ...)
-    CAIRN_PRINTF(4, 5);
 
-/* rebuild.c. It fails like apply.c. */
-/* Does nothing if this host has been rebuilt in this session. */
-cairn_status jn_scratch_rebuild(cairn_journal *journal, bool force, cairn_error *error);
+typedef enum jn_pass { JN_PASS_CHECK, JN_PASS_RESTORE, JN_PASS_BOTH } jn_pass;
+
+/* Does nothing if this host has been rebuilt in this session. `plan` is the undo that comes between
+ * the two passes, or NULL. */
+cairn_status jn_scratch_rebuild(cairn_journal *journal, jn_pass pass, const jn_plan *plan, bool force,
+                                cairn_error *error);
 bool jn_scratch_is_rebuilt(const jn_scratch *scratch, uint64_t place);
 /* Corrects the paths for which that has assumed another snapshot of this part. */
 cairn_status jn_scratch_correct(jn_scratch_log *log, bool force, cairn_error *error);
 
-/* move.c: brings files from a place to this one; and when all have done so, removes them there. */
+/* move.c */
+/* Refuses what jn_scratch_take_over would refuse after `plan`, and changes no file. The view then
+ * has the files that are to arrive, until jn_scratch_forget. */
+cairn_status jn_scratch_check_arrival(cairn_journal *journal, uint64_t from, const jn_plan *plan, cairn_error *error);
+/* Refuses to take files away from the script's host if the step has no rank left there. */
+cairn_status jn_scratch_check_departure(cairn_journal *journal, uint64_t from, cairn_error *error);
+/* Brings files from a place to this one; and when all have done so, removes them there. */
 cairn_status jn_scratch_take_over(cairn_journal *journal, uint64_t from, bool force, cairn_error *error);
 cairn_status jn_scratch_hand_over(cairn_journal *journal, uint64_t from, cairn_error *error);
 

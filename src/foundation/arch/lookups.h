@@ -1,0 +1,52 @@
+/* The system calls by which a program finds out whether a name exists, apart from open. */
+#ifndef CAIRN_ARCH_LOOKUPS_H
+#define CAIRN_ARCH_LOOKUPS_H
+
+#include "foundation/arch/arch.h"
+
+#include <fcntl.h>
+
+#define CAIRN_LOOKUP_FACCESSAT2 439
+
+#ifdef SYS_stat
+#define CAIRN_OLDER_LOOKUPS(X) X(SYS_stat) X(SYS_lstat) X(SYS_access) X(SYS_getdents)
+#else
+#define CAIRN_OLDER_LOOKUPS(X)
+#endif
+
+/* All but newfstatat and statx, which also examine descriptors. */
+#define CAIRN_LOOKUPS(X) X(SYS_faccessat) X(CAIRN_LOOKUP_FACCESSAT2) X(SYS_getdents64) CAIRN_OLDER_LOOKUPS(X)
+
+#define CAIRN_NAME_IN_DIRENT64 19 /* offsets */
+#define CAIRN_NAME_IN_DIRENT   18
+
+/* Describes a lookup as newfstatat without its buffer, or as getdents64 with the offset of an entry's
+ * name as a fourth argument. Other calls stay as they are. */
+static inline cairn_arch_call cairn_arch_common_lookup(cairn_arch_call call)
+{
+    const long *a = call.arguments;
+
+    switch (call.number) {
+#ifdef SYS_stat
+    case SYS_stat:
+    case SYS_access:
+        return (cairn_arch_call){SYS_newfstatat, {AT_FDCWD, a[0]}};
+    case SYS_lstat:
+        return (cairn_arch_call){SYS_newfstatat, {AT_FDCWD, a[0], 0, AT_SYMLINK_NOFOLLOW}};
+    case SYS_getdents:
+        return (cairn_arch_call){SYS_getdents64, {a[0], a[1], a[2], CAIRN_NAME_IN_DIRENT}};
+#endif
+    case SYS_getdents64:
+        return (cairn_arch_call){SYS_getdents64, {a[0], a[1], a[2], CAIRN_NAME_IN_DIRENT64}};
+    case SYS_faccessat:
+        return (cairn_arch_call){SYS_newfstatat, {a[0], a[1]}};
+    case CAIRN_LOOKUP_FACCESSAT2:
+        return (cairn_arch_call){SYS_newfstatat, {a[0], a[1], 0, a[3]}};
+    case SYS_statx:
+        return (cairn_arch_call){SYS_newfstatat, {a[0], a[1], 0, a[2]}};
+    default:
+        return call;
+    }
+}
+
+#endif

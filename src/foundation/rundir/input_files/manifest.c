@@ -1,0 +1,158 @@
+#include "foundation/rundir/input_files/manifest.h"
+
+#include <assert.h>
+#include <string.h>
+
+#define CLOCK_SLACK_NS UINT64_C(60000000000) /* by which the clocks of two hosts may differ */
+
+/* The first row that does not sort before the key. */
+static const cairn_input_note *find(const cairn_input_list *list, const cairn_input_note *key)
+{
+    size_t low = 0;
+
+    for (size_t high = list->count; low < high;) {
+        const size_t middle = low + ((high - low) / 2);
+
+        if (cairn_input_note_order(&list->items[middle], key) < 0) {
+            low = middle + 1;
+        } else {
+            high = middle;
+        }
+    }
+    return low > 0 ? list->items + low : list->items;
+}
+
+/* The rows of the key's name and kind from the key on, up to those of `last_writer`. */
+static cairn_manifest_rows find_range(const cairn_input_list *list, cairn_input_note key, uint64_t last_writer)
+{
+    const cairn_input_note *const begin = find(list, &key);
+
+    key.origin = (cairn_note_origin){.writer = last_writer, .time_ns = UINT64_MAX};
+    return (cairn_manifest_rows){begin, find(list, &key)};
+}
+
+static cairn_manifest_rows find_kind(const cairn_input_list *list, const char *name, cairn_input_kind kind)
+{
+    return find_range(list, (cairn_input_note){.name = name, .kind = kind}, UINT64_MAX);
+}
+
+static bool has_any(cairn_manifest_rows rows)
+{
+    return rows.begin != rows.end;
+}
+
+cairn_manifest_rows cairn_manifest_find(const cairn_input_list *list, const char *name)
+{
+    return (cairn_manifest_rows){find(list, &(cairn_input_note){.name = name, .kind = CAIRN_NOTED_ARGUMENT}),
+                                 find(list, &(cairn_input_note){.name = name, .kind = CAIRN_NOTED_BEYOND})};
+}
+
+bool cairn_manifest_next(const cairn_input_list *list, cairn_manifest_rows *rows)
+{
+    const cairn_input_note *const next = rows->end != NULL ? rows->end : list->items;
+
+    if (list->count == 0 || next == list->items + list->count) {
+        return false;
+    }
+    *rows = cairn_manifest_find(list, next->name);
+    assert(rows->begin == next);
+    assert(has_any(*rows));
+    return true;
+}
+
+bool cairn_manifest_has(const cairn_input_list *list, const char *name, cairn_input_kind kind)
+{
+    return has_any(find_kind(list, name, kind));
+}
+
+static bool go_up(char *name)
+{
+    char *const slash = strrchr(name, '/');
+
+    if (slash != NULL) {
+        *slash = '\0';
+    }
+    return slash != NULL;
+}
+
+bool cairn_manifest_is_written(const cairn_input_list *list, const char *name)
+{
+    char above[CAIRN_PATH_BYTES];
+
+    (void)cairn_path_format(above, NULL, "%s", name);
+    do {
+        if (cairn_manifest_has(list, above, CAIRN_NOTED_WRITTEN)) {
+            return true;
+        }
+    } while (go_up(above));
+    return false;
+}
+
+bool cairn_manifest_is_retired(const cairn_input_list *list, uint64_t writer)
+{
+    const cairn_input_note key = {.kind = CAIRN_NOTED_RETIRED, .name = CAIRN_NO_NAME, .origin.writer = writer};
+
+    return has_any(find_range(list, key, writer));
+}
+
+bool cairn_manifest_is_open_mark(const cairn_input_list *list, const cairn_input_note *row)
+{
+    const cairn_input_note key = {.kind = CAIRN_NOTED_CLOSED, .name = row->name, .origin = row->origin};
+
+    return row->kind == CAIRN_NOTED_MARK && !has_any(find_range(list, key, row->origin.writer)) &&
+           !cairn_manifest_is_retired(list, row->origin.writer);
+}
+
+static bool may_follow(const cairn_input_note *row, const cairn_input_note *other)
+{
+    const uint64_t slack = row->origin.host == other->origin.host ? 0 : CLOCK_SLACK_NS;
+
+    return row->origin.time_ns + slack > other->origin.time_ns;
+}
+
+static bool may_have_moved(const cairn_input_list *list, const cairn_input_note *closed)
+{
+    char above[CAIRN_PATH_BYTES];
+
+    (void)cairn_path_format(above, NULL, "%s", closed->name);
+    while (go_up(above)) {
+        for (cairn_manifest_rows moves = find_kind(list, above, CAIRN_NOTED_MOVED); has_any(moves); moves.begin++) {
+            if (may_follow(moves.begin, closed)) {
+                return true;
+            }
+        }
+    }
+    return false;
+}
+
+cairn_output_state cairn_manifest_output(const cairn_input_list *list, cairn_manifest_rows rows,
+                                         cairn_file_facts *facts)
+{
+    const cairn_input_note *newest = NULL;
+    bool is_marked = false;
+
+    for (const cairn_input_note *row = rows.begin; row != rows.end; row++) {
+        if (row->kind == CAIRN_NOTED_STREAM) {
+            return CAIRN_OUTPUT_NONE;
+        }
+        is_marked = is_marked || cairn_manifest_is_open_mark(list, row);
+        if (row->kind == CAIRN_NOTED_CLOSED && (newest == NULL || row->origin.time_ns > newest->origin.time_ns)) {
+            newest = row;
+        }
+    }
+    /* A file that was only open for writing, or was only linked, is still an input. */
+    if ((newest == NULL && !is_marked) || !cairn_manifest_is_written(list, rows.begin->name)) {
+        return CAIRN_OUTPUT_NONE;
+    }
+    if (is_marked) {
+        return CAIRN_OUTPUT_MARKED;
+    }
+    /* Of hosts that have written at about the same time, none is known to have seen the last bytes. */
+    *facts = newest->facts;
+    for (const cairn_input_note *row = rows.begin; row != rows.end; row++) {
+        if (row->kind == CAIRN_NOTED_CLOSED && may_follow(row, newest)) {
+            *facts = (cairn_file_facts){.size = row->facts.size < facts->size ? row->facts.size : facts->size};
+        }
+    }
+    return facts->size == 0 || may_have_moved(list, newest) ? CAIRN_OUTPUT_NONE : CAIRN_OUTPUT_CLOSED;
+}

@@ -1,0 +1,33 @@
+/* What the rows of a manifest say about one name. docs/internals/inputs.md has the rules.
+ * Nothing here looks at the disk. */
+#ifndef CAIRN_RUNDIR_INPUT_FILES_MANIFEST_H
+#define CAIRN_RUNDIR_INPUT_FILES_MANIFEST_H
+
+#include "foundation/rundir/input_files/notes.h"
+
+typedef struct cairn_manifest_rows {
+    const cairn_input_note *begin, *end;
+} cairn_manifest_rows;
+
+cairn_manifest_rows cairn_manifest_find(const cairn_input_list *list, const char *name);
+/* Moves on to the rows of the next name. Begin with all zeros. */
+bool cairn_manifest_next(const cairn_input_list *list, cairn_manifest_rows *rows);
+bool cairn_manifest_has(const cairn_input_list *list, const char *name, cairn_input_kind kind);
+
+/* Whether the job has changed the file, or has made or moved a directory above it. */
+bool cairn_manifest_is_written(const cairn_input_list *list, const char *name);
+bool cairn_manifest_is_retired(const cairn_input_list *list, uint64_t writer);
+/* Whether the row is a mark, and its writer may have changed the file without a further row. */
+bool cairn_manifest_is_open_mark(const cairn_input_list *list, const cairn_input_note *row);
+
+typedef enum cairn_output_state {
+    CAIRN_OUTPUT_NONE,   /* the job has left nothing there that can be compared */
+    CAIRN_OUTPUT_MARKED, /* it may have changed the file since, so that is the journal's to check */
+    CAIRN_OUTPUT_CLOSED
+} cairn_output_state;
+
+/* Sets `facts` for a closed output. */
+cairn_output_state cairn_manifest_output(const cairn_input_list *list, cairn_manifest_rows rows,
+                                         cairn_file_facts *facts);
+
+#endif

@@ -1,0 +1,20 @@
+/* Whose a file is, by where it lies. The manifest has only the user's. */
+#ifndef CAIRN_RUNDIR_INPUT_FILES_PLACES_H
+#define CAIRN_RUNDIR_INPUT_FILES_PLACES_H
+
+#include <stdbool.h>
+
+#define CAIRN_PYTHON_CACHE "/__pycache__/"
+
+/* These take absolute paths. Nothing in the run's working directory is the system's or temporary. */
+
+/* Whether the file belongs to the system's packages or to Cairn, or is the state of a service. */
+bool cairn_place_is_system(const char *workdir, const char *path);
+/* Whether it is in a cache, which programs share, and fill again by themselves. */
+bool cairn_place_is_cache(const char *workdir, const char *path);
+/* Whether it is in a tree that a package manager has installed. */
+bool cairn_place_is_package(const char *path);
+/* Whether it is in /tmp, /var/tmp or /dev/shm. */
+bool cairn_place_is_temporary(const char *workdir, const char *path);
+
+#endif

@@ -1,0 +1,63 @@
+/* The filter of a job script stops opens for reading, which its steps may have to wait for. They
+ * pass while the journal's table says that it has no use for them (image/grants.h). */
+#include "transparent/image/agent/reads/reads.h"
+
+#include "transparent/image/agent/writes/writes.h"
+
+#include <string.h>
+#include <unistd.h>
+
+#define NO_READ (O_WRONLY | O_RDWR | O_CREAT | O_TRUNC | O_PATH | O_DIRECTORY)
+
+/* A library between the agent and the C library must see all opens. */
+static bool may_pass(const char *path)
+{
+    return cairn_self.control != NULL && cairn_self.control->script.dir[0] != '\0' &&
+           CAIRN_NEXT(openat) == CAIRN_NEXT_VERSION(openat, CAIRN_ARCH_GLIBC("2.4")) && cairn_grants_admit_read(path);
+}
+
+/* Returns the kernel's result, or CAIRN_NOT_MADE. */
+static long open_unseen(int directory, const char *path, int flags)
+{
+    const uint64_t interruptions = cairn_interruptions;
+    int type;
+
+    if ((flags & NO_READ) != 0 || !may_pass(path)) {
+        return CAIRN_NOT_MADE;
+    }
+    (void)pthread_setcanceltype(PTHREAD_CANCEL_ASYNCHRONOUS, &type); /* a FIFO may keep it for ever */
+    const long result =
+        cairn_gate_call(SYS_openat, CAIRN_MARK_PASS, directory, (const long[]){(long)path, flags, 0}, interruptions);
+
+    (void)pthread_setcanceltype(type, NULL);
+    return result;
+}
+
+int cairn_opens_at(int directory, const char *path, int flags, mode_t mode)
+{
+    const long result = open_unseen(directory, path, flags);
+
+    return result == CAIRN_NOT_MADE ? CAIRN_NEXT(openat)(directory, path, flags, mode)
+                                    : (int)cairn_agent_result(result);
+}
+
+FILE *cairn_opens_stream(FILE *(*next)(const char *, const char *), const char *path, const char *mode)
+{
+    const bool is_plain = mode[0] == 'r' && mode[1 + strspn(mode + 1, "bte")] == '\0';
+    const bool is_of_library = next == CAIRN_NEXT_VERSION(fopen, CAIRN_ARCH_GLIBC("2.2.5"));
+    const int flags = strchr(mode, 'e') != NULL ? O_RDONLY | O_CLOEXEC : O_RDONLY;
+    const long fd = is_plain && is_of_library ? open_unseen(AT_FDCWD, path, flags) : CAIRN_NOT_MADE;
+
+    if (fd == CAIRN_NOT_MADE) {
+        return next(path, mode);
+    }
+    if (cairn_agent_result(fd) < 0) {
+        return NULL;
+    }
+    FILE *stream = fdopen((int)fd, "r");
+
+    if (stream == NULL) {
+        (void)CAIRN_SYSTEM_CALL(SYS_close, fd);
+    }
+    return stream;
+}

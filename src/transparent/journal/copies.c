@@ -1,0 +1,47 @@
+#include "transparent/journal/copies.h"
+
+#include "transparent/journal/core/same.h"
+#include "transparent/journal/intercept/memory.h"
+
+#define SOURCE_BYTES_MAX ((uint64_t)64 << 20) /* the program waits while they are read */
+
+/* Returns the descriptor that the call reads from, or -1. */
+static int find_source(const jn_request *request, uint64_t *offset)
+{
+    cairn_journal *journal = request->journal;
+    const jn_call *call = request->call;
+
+    if (call->number == SYS_ioctl && (uint32_t)call->arguments[1] == JN_FICLONE) {
+        *offset = 0;
+        return (int)call->arguments[2];
+    }
+    if (call->number != SYS_sendfile && call->number != SYS_copy_file_range) {
+        return -1;
+    }
+    /* A descriptor, and the address of its offset. */
+    const uint64_t *source = call->number == SYS_sendfile ? call->arguments + 1 : call->arguments;
+    const int failure = source[1] != 0
+                            ? jn_peek(&journal->channel, call->thread, source[1], offset, sizeof *offset)
+                            : jn_read_position(&journal->caller, call->thread, (int)source[0], offset, &(uint64_t){0});
+
+    return failure == 0 ? (int)source[0] : -1;
+}
+
+void jn_describe_copy(const jn_request *request, jn_entry *change)
+{
+    cairn_journal *journal = request->journal;
+    char link[JN_LINK_BYTES];
+    jn_state state;
+    uint64_t offset = 0;
+    /* In the rank's own process, closing the source would release the program's locks on it. */
+    const int fd = journal->options.watches_itself ? -1 : find_source(request, &offset);
+
+    if (fd < 0 || jn_look_through(jn_link_of(link, request->call->thread, fd), false, &state) != 0) {
+        return;
+    }
+    if (S_ISREG(state.mode) && offset < state.size && state.size <= SOURCE_BYTES_MAX) {
+        const jn_range range = {offset, offset + jn_min(change->length, state.size - offset)};
+
+        jn_describe_source(change, &journal->disk.files, link, range, journal->data, JN_PAYLOAD_BYTES);
+    }
+}

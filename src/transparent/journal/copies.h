@@ -1,0 +1,11 @@
+/* Calls by which the kernel copies from one file to another, as `cp` and `cat` make them. */
+#ifndef CAIRN_JOURNAL_COPIES_H
+#define CAIRN_JOURNAL_COPIES_H
+
+#include "transparent/journal/state.h"
+
+/* Adds the digest of the source to the change, if the call is such a copy. An undo can then tell
+ * that another job has only made the same copy (core/same.h). */
+void jn_describe_copy(const jn_request *request, jn_entry *change);
+
+#endif

@@ -1,0 +1,246 @@
+/* Decides about *common* files: those that the job has written as a whole, and that another job has
+ * read, or has written again with the same bytes. Neither is a conflict. A new one stays for the
+ * others, and is hidden from the job until that makes it again (ahead.h).
+ * docs/internals/shared-files.md has the reasons. */
+#include "transparent/journal/core/review.h"
+#include "transparent/journal/core/same.h"
+
+#include <assert.h>
+#include <stdlib.h>
+
+typedef struct common_file {
+    jn_plan *plan;
+    jn_node *node; /* what has the name now */
+    jn_slot *slot;
+    const jn_node *own; /* what the job has left under that name, or NULL */
+    const jn_node *old; /* what the snapshot has there, or NULL */
+    jn_present now;
+} common_file;
+
+static const jn_node *node_or_null(const jn_plan *plan, uint32_t index)
+{
+    return index != 0 ? &plan->nodes[index] : NULL;
+}
+
+/* The node that the job's last call has put into a changed slot, or 0. */
+static uint32_t last_arrival(const jn_plan *plan, const jn_slot *slot)
+{
+    const jn_item *last = &plan->items[slot->last_item];
+
+    if (last->entry.kind == JN_SEEN || has(&last->entry, JN_CREATES)) {
+        return last->node;
+    }
+    /* The next entry of a rename is about the name that the node leaves. */
+    for (uint32_t at = slot->last_item + 1; last->entry.digest != 0 && at <= plan->item_count; at++) {
+        if (plan->items[at].source == last->source) {
+            return plan->items[at].entry.node.inode == last->entry.digest ? plan->items[at].node : 0;
+        }
+    }
+    return 0;
+}
+
+/* appends.c has decided about a file to which the job has appended under its present name. */
+static bool is_log(const common_file *f)
+{
+    if (f->slot->is_changed && f->slot->creation == 0) {
+        return false;
+    }
+    for (uint32_t at = f->own != NULL ? f->own->first_item : 0; at != 0; at = f->plan->items[at].next) {
+        if (has(&f->plan->items[at].entry, JN_APPEND)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* Whether the file has a time that the job has not seen after its last change. jn_verify passes
+ * over that if it has compared all bytes. */
+static bool has_other_time(const common_file *f)
+{
+    const jn_entry *last = NULL;
+
+    for (uint32_t at = f->node->first_item; at != 0; at = f->plan->items[at].next) {
+        const jn_entry *entry = &f->plan->items[at].entry;
+
+        last = entry->kind == JN_CHANGE ? entry : last;
+        if (entry->mtime == f->node->state.mtime) {
+            return false;
+        }
+    }
+    /* The job itself may have created an empty file again, without an entry of that. */
+    if (last == NULL || has(last, JN_MAPPED) || f->now.size == 0) {
+        return false;
+    }
+    if (is_settled(last) && (jn_volume_flags(f->plan, f->node) & JN_REMOTE) == 0) {
+        return true;
+    }
+    const int64_t latest = (int64_t)jn_min(last->stamp, JN_END / 2) + JN_LEASE + JN_SLACK;
+
+    return !has(last, JN_UNTIMED) && f->node->state.mtime > latest;
+}
+
+static bool has_old_bytes(const common_file *f)
+{
+    return f->old != NULL && jn_has_old_bytes(f->plan, f->old, f->now);
+}
+
+/* Whether the file holds nothing that the journal does not know. */
+static bool has_known_bytes(const common_file *f)
+{
+    const jn_ahead_node *hidden = jn_ahead_find_hidden(&f->plan->ahead, f->now.path);
+
+    if (hidden != NULL && jn_ahead_describes(hidden, &f->node->state)) {
+        return true;
+    }
+    if (f->own == NULL) {
+        return false;
+    }
+    if (jn_has_written_bytes(f->plan, f->own, f->slot->last_item, f->now)) {
+        return true;
+    }
+    return has_old_bytes(f);
+}
+
+/* Whether the snapshot needs neither the file nor its name, and the undo leaves its path as it is. */
+static bool may_stay(const common_file *f)
+{
+    const jn_plan *plan = f->plan;
+
+    if (f->old != NULL || f->node->origin != JN_ORIGIN_NONE || f->node->names != 1) {
+        return false;
+    }
+    for (uint32_t above = f->slot->parent; plan->nodes[above].slot != 0;) {
+        const jn_slot *slot = &plan->slots[plan->nodes[above].slot];
+
+        if (slot->is_changed && slot->target != above && !jn_may_stay(plan, above)) {
+            return false;
+        }
+        above = slot->parent;
+    }
+    return true;
+}
+
+static bool hide(const common_file *f)
+{
+    jn_plan *plan = f->plan;
+    const jn_source *maker = &plan->sources[plan->items[f->slot->last_item].source];
+
+    assert(!jn_survives(f->node));
+    assert(f->slot->is_changed);
+    assert(f->slot->target == 0);
+    f->node->sharing = JN_SHARING_STAYS;
+    f->node->has_size = f->node->has_mode = false;
+    f->slot->is_changed = false;
+    return jn_ahead_hide(&plan->ahead, f->now.path, maker->rank, &f->node->state) || jn_no_memory(plan);
+}
+
+/* The job needs the file as the snapshot has it, so the others get that too. */
+static void withdraw(const common_file *f)
+{
+    jn_fault *withdrawn = &f->plan->withdrawn;
+
+    if (jn_ahead_find_hidden(&f->plan->ahead, f->now.path) != NULL || has_old_bytes(f)) {
+        return;
+    }
+    if (withdrawn->count++ == 0) {
+        withdrawn->why = "is used by something other than this job, and must be rolled back";
+        withdrawn->path = jn_copy(f->now.path);
+    }
+}
+
+static bool judge(const common_file *f, const char **why)
+{
+    jn_plan *plan = f->plan;
+    jn_node *node = f->node;
+    const jn_interest interest = plan->interest_in(plan->context, f->now.path);
+    const bool is_moved = jn_survives(node) && node != f->old;
+    const bool is_stranger = node != f->own && node->first_item == 0 && !node->is_born;
+    const bool differs = *why != NULL || is_stranger || jn_is_assumed(node);
+    bool is_used = interest == JN_INTEREST_SHOWN;
+
+    if (interest == JN_INTEREST_IGNORED) {
+        return true;
+    }
+    if (!is_moved && (differs || has_other_time(f)) && has_known_bytes(f)) {
+        is_used |= !jn_is_assumed(node); /* a lost host explains the difference too */
+        node->is_born |= !jn_survives(node);
+        jn_set_assumed(node, false);
+        *why = NULL;
+    } else if (differs) {
+        return true;
+    }
+    if (!is_used) {
+        return true;
+    }
+    if (plan->can_hide && node->is_born && may_stay(f)) {
+        return hide(f);
+    }
+    withdraw(f);
+    return true;
+}
+
+static bool is_considered(const jn_plan *plan, const jn_node *node)
+{
+    if (plan->interest_in == NULL || plan->force || jn_is_in_copy(plan, node)) {
+        return false;
+    }
+    return jn_type(node->id) == S_IFREG && node->sharing == JN_SHARING_NONE && !jn_is_foreign(node);
+}
+
+/* An old file that the job has written anew under the same name. */
+static bool is_rewritten(const jn_plan *plan, const jn_node *node)
+{
+    return node->origin != JN_ORIGIN_NONE && !node->is_guarded && jn_is_saved_whole(plan, node);
+}
+
+bool jn_review_common(jn_plan *plan, uint32_t index, const char **why)
+{
+    jn_node *node = &plan->nodes[index];
+    common_file f = {.plan = plan, .node = node, .slot = &plan->slots[node->slot], .own = node, .old = node};
+
+    if (node->slot == 0 || !is_considered(plan, node)) {
+        return true;
+    }
+    if (f.slot->is_changed) {
+        f.own = node_or_null(plan, last_arrival(plan, f.slot));
+        f.old = node_or_null(plan, f.slot->target);
+    }
+    if (f.old == node && !is_rewritten(plan, node)) {
+        return true;
+    }
+    if (is_log(&f)) {
+        return true;
+    }
+    char *path = jn_node_path(plan, index);
+
+    if (path == NULL) {
+        return jn_no_memory(plan);
+    }
+    f.now = (jn_present){path, node->state.size};
+    const bool ok = judge(&f, why);
+
+    free(path);
+    return ok && plan->fault.error == 0;
+}
+
+bool jn_is_replaced_by_equal(jn_plan *plan, uint32_t index)
+{
+    const jn_node *node = &plan->nodes[index];
+    jn_state state = {0};
+
+    if (!is_considered(plan, node) || !is_rewritten(plan, node)) {
+        return false;
+    }
+    const jn_slot *slot = &plan->slots[node->hint];
+
+    if (slot->is_changed || plan->nodes[slot->parent].state.mode == 0) {
+        return false;
+    }
+    char *path = jn_slot_path(plan, node->hint);
+    const bool is_found = path != NULL && plan->files->look(plan->files->context, path, true, &state) == 0;
+    const bool is_equal =
+        is_found && S_ISREG(state.mode) && jn_has_old_bytes(plan, node, (jn_present){path, state.size});
+
+    free(path);
+    return is_equal;
+}

@@ -1,0 +1,40 @@
+/* What a call needs to stay as it is, from the journal's look at its paths until its result. Calls
+ * whose needs conflict take turns (docs/internals/turns.md). A name is represented by a cell, which
+ * the digest of its path chooses. */
+#ifndef CAIRN_JOURNAL_CORE_NEEDS_H
+#define CAIRN_JOURNAL_CORE_NEEDS_H
+
+#include "transparent/journal/core/recorder.h"
+
+#define JN_CELLS     4096
+#define JN_NAMES_MAX 2                  /* of one call */
+#define JN_NEEDS_MAX (3 * JN_NAMES_MAX) /* each name, its directory and its node */
+
+/* What a call does to one of its names if it succeeds. */
+typedef enum jn_effect {
+    JN_EFFECT_NONE,    /* it only relies on what the name holds, or on its absence */
+    JN_EFFECT_EMPTIES, /* the file loses its bytes */
+    JN_EFFECT_REPLACES /* the name gets another node, or none */
+} jn_effect;
+
+typedef struct jn_need {
+    uint32_t first, count; /* of cells */
+    bool is_exclusive;
+} jn_need;
+
+/* No two items overlap. */
+typedef struct jn_needs {
+    jn_need items[JN_NEEDS_MAX];
+    size_t count;
+} jn_needs;
+
+/* `host` is 0 unless each host has a file of its own under this path. */
+void jn_need_name(jn_needs *needs, const jn_files *files, uint64_t host, const jn_spot *spot, jn_effect effect);
+/* For a call that moves a directory, or whose path leads nowhere at present. */
+void jn_need_all(jn_needs *needs, bool is_exclusive);
+bool jn_needs_conflict(const jn_needs *a, const jn_needs *b);
+bool jn_needs_cover(const jn_needs *held, const jn_needs *wanted);
+/* Whether the effect has come about. While the call has its turn, no other call can have caused it. */
+bool jn_has_effect(jn_effect effect, const jn_state *before, const jn_state *now);
+
+#endif

@@ -1,0 +1,188 @@
+#include "transparent/journal/core/same.h"
+
+#include "transparent/journal/core/review.h"
+
+#include <string.h>
+
+static bool read_exactly(const jn_files *files, const char *path, uint64_t offset, char *data, size_t bytes)
+{
+    size_t got = 0;
+
+    return files->read(files->context, path, offset, data, bytes, &got) == 0 && got == bytes;
+}
+
+/* Up to `sample` bytes have the digest that a write of them has. */
+static bool digest_range(const jn_files *files, const char *path, jn_range range, char *buffer, size_t sample,
+                         uint64_t *digest)
+{
+    for (uint64_t at = range.from; at < range.to; at += sample) {
+        const size_t bytes = jn_min(range.to - at, sample);
+
+        if (!read_exactly(files, path, at, buffer, bytes)) {
+            return false;
+        }
+        const uint64_t pair[] = {*digest, files->digest(buffer, bytes)};
+
+        *digest = at == range.from ? pair[1] : files->digest(pair, sizeof pair);
+    }
+    return true;
+}
+
+void jn_describe_source(jn_entry *copy, const jn_files *files, const char *path, jn_range range, char *buffer,
+                        size_t sample)
+{
+    uint64_t digest = 0;
+
+    if (digest_range(files, path, range, buffer, sample, &digest)) {
+        copy->copied = (jn_digested){range.to - range.from, digest};
+    }
+}
+
+static bool is_change_by_job(const jn_plan *plan, const jn_item *item)
+{
+    return item->entry.kind == JN_CHANGE && !plan->sources[item->source].is_undo;
+}
+
+static bool empties(const jn_entry *change)
+{
+    return has(change, JN_CREATES | JN_RESIZE) && change->offset == 0;
+}
+
+/* Returns 0 if there is none. */
+static uint32_t first_change(const jn_plan *plan, const jn_node *node)
+{
+    uint32_t at = node->first_item;
+
+    while (at != 0 && !is_change_by_job(plan, &plan->items[at])) {
+        at = plan->items[at].next;
+    }
+    return at;
+}
+
+bool jn_is_saved_whole(const jn_plan *plan, const jn_node *node)
+{
+    const uint32_t first = first_change(plan, node);
+
+    return first != 0 && (empties(&plan->items[first].entry) || has(&plan->items[first].entry, JN_REMOVES));
+}
+
+/* The bytes of a change that a digest covers. */
+static jn_digested digested_by(const jn_plan *plan, const jn_entry *change)
+{
+    if (!has(change, JN_WRITE)) {
+        return (jn_digested){0};
+    }
+    return has(change, JN_DIGEST) ? (jn_digested){jn_min(change->length, plan->sample), change->digest}
+                                  : change->copied;
+}
+
+/* The first item after `item` that is about a new file with the node's inode, or 0. */
+static uint32_t next_birth(const jn_plan *plan, const jn_node *node, uint32_t item)
+{
+    uint32_t at = node->first_item;
+
+    while (at != 0 && (at <= item || !has(&plan->items[at].entry, JN_CREATES))) {
+        at = plan->items[at].next;
+    }
+    return at;
+}
+
+bool jn_has_written_bytes(jn_plan *plan, const jn_node *own, uint32_t item, jn_present file)
+{
+    const uint32_t end = next_birth(plan, own, item);
+    uint32_t emptied = 0;
+    uint64_t proved = 0; /* the bytes before this offset */
+    bool has_writes = false;
+
+    for (uint32_t at = own->first_item; at != end; at = plan->items[at].next) {
+        if (is_change_by_job(plan, &plan->items[at]) && empties(&plan->items[at].entry)) {
+            emptied = at;
+        }
+    }
+    for (uint32_t at = emptied; at != 0 && at != end; at = plan->items[at].next) {
+        if (!is_change_by_job(plan, &plan->items[at])) {
+            continue;
+        }
+        const jn_entry *change = &plan->items[at].entry;
+        const jn_digested expected = digested_by(plan, change);
+        const jn_range range = {change->offset, change->offset + expected.length};
+        uint64_t found = 0;
+
+        has_writes |= has(change, JN_WRITE | JN_MAPPED);
+        if (expected.length == 0) {
+            continue;
+        }
+        if (range.from > proved || expected.length > file.size) {
+            return false;
+        }
+        if (!digest_range(plan->files, file.path, range, plan->buffer, plan->sample, &found) ||
+            found != expected.digest) {
+            return false;
+        }
+        proved = jn_max(proved, range.to);
+    }
+    return emptied != 0 && proved == file.size && has_writes == (file.size > 0);
+}
+
+/* `data` has at most `sample` bytes. */
+static bool file_has(const jn_plan *plan, jn_present file, uint64_t offset, const char *data, size_t bytes)
+{
+    return read_exactly(plan->files, file.path, offset, plan->buffer, bytes) && memcmp(plan->buffer, data, bytes) == 0;
+}
+
+static bool has_saved_item(jn_plan *plan, uint32_t item, jn_present file)
+{
+    const jn_range saved = jn_range_of(&plan->items[item].entry);
+
+    for (uint64_t at = saved.from; at < saved.to; at += plan->sample) {
+        const size_t bytes = jn_min(saved.to - at, plan->sample);
+        const char *old = jn_read_piece(plan, &(jn_piece){{at, at + bytes}, item});
+
+        if (old == NULL || !file_has(plan, file, at, old, bytes)) {
+            return false;
+        }
+    }
+    return true;
+}
+
+/* For a file that the job has replaced, and that a link of the journal keeps. */
+static bool has_kept_bytes(jn_plan *plan, const jn_node *old, jn_present file)
+{
+    const jn_range all = {0, file.size};
+    uint64_t expected = 0;
+    uint64_t found = 0;
+
+    if (old->path == NULL || old->state.size != file.size) {
+        return false;
+    }
+    if (!digest_range(plan->files, old->path, all, plan->buffer, plan->sample, &expected)) {
+        return false;
+    }
+    return digest_range(plan->files, file.path, all, plan->buffer, plan->sample, &found) && found == expected;
+}
+
+bool jn_has_old_bytes(jn_plan *plan, const jn_node *old, jn_present file)
+{
+    const uint32_t first = first_change(plan, old);
+    uint64_t compared = 0;
+
+    if (jn_type(old->id) != S_IFREG) {
+        return false;
+    }
+    if (first == 0) {
+        return has_kept_bytes(plan, old, file);
+    }
+    if (!jn_is_saved_whole(plan, old)) {
+        return false;
+    }
+    for (uint32_t at = old->first_item; at != first; at = plan->items[at].next) {
+        if (plan->items[at].entry.kind != JN_BYTES || plan->items[at].source != plan->items[first].source) {
+            continue;
+        }
+        if (!has_saved_item(plan, at, file)) {
+            return false;
+        }
+        compared += plan->items[at].entry.length;
+    }
+    return compared == file.size;
+}

@@ -1,0 +1,22 @@
+/* Hides from the program the files that a rollback has left for other jobs (core/common.c). For the
+ * program such a name does not exist, until it makes the file again or another job does. */
+#ifndef CAIRN_JOURNAL_HIDDEN_H
+#define CAIRN_JOURNAL_HIDDEN_H
+
+#include "transparent/journal/state.h"
+
+/* Stops hiding the files that have changed. The first call must precede the programs of all ranks. */
+void jn_review_hidden(cairn_journal *journal);
+/* Whether the filter must stop lookups. */
+bool jn_has_hidden(const cairn_journal *journal);
+/* These return the hidden file at a path, which may be NULL, or one below a directory; else NULL. */
+jn_ahead_node *jn_find_hidden(cairn_journal *journal, const char *path);
+jn_ahead_node *jn_find_hidden_below(cairn_journal *journal, const char *directory);
+/* The same question for a file or a directory. */
+bool jn_is_hidden(cairn_journal *journal, const char *path);
+
+/* lookups.c: precedes the decoding of a call that names files. Returns true if that is not needed:
+ * the call is answered, must wait, or only looks a name up. */
+bool jn_hide_files(jn_request *request, cairn_arch_call call);
+
+#endif

@@ -1,0 +1,288 @@
+/* Answers the calls that would find a hidden file, or that make it again. */
+#include "foundation/arch/lookups.h"
+#include "foundation/os/file.h"
+#include "foundation/os/path.h"
+#include "foundation/os/pid_handle.h"
+#include "transparent/journal/hidden.h"
+#include "transparent/journal/intercept/memory.h"
+
+#include <assert.h>
+#include <dirent.h>
+#include <errno.h>
+#include <stdio.h>
+#include <sys/uio.h>
+#include <unistd.h>
+
+#define PLACE(name) __attribute__((cleanup(jn_place_free))) jn_place name = {0}
+
+/* ---------------------------------------------------------------- listings */
+
+/* Returns the bytes that are left of the entries in journal->data. */
+static size_t drop_hidden_entries(cairn_journal *journal, const char *directory, size_t bytes, size_t name_at)
+{
+    char path[CAIRN_PATH_BYTES];
+    unsigned short length = 0;
+    size_t left = 0;
+
+    for (size_t at = 0; at < bytes; at += length) {
+        const char *entry = journal->data + at;
+
+        memcpy(&length, entry + offsetof(struct dirent64, d_reclen), sizeof length);
+        assert(length > name_at);
+        if (!jn_is_hidden(journal, cairn_path_join(path, directory, entry + name_at))) {
+            memmove(journal->data + left, entry, length);
+            left += length;
+        }
+    }
+    return left;
+}
+
+/* Makes the call on a copy of the caller's descriptor, which has the same position. */
+static bool list_for_caller(jn_request *request, int fd, const char *directory, const uint64_t *a)
+{
+    cairn_journal *journal = request->journal;
+    const jn_call *call = request->call;
+    size_t left = 0;
+
+    for (long got = 1; got > 0 && left == 0;) {
+        got = syscall(call->number, fd, journal->data, jn_min((uint32_t)a[2], JN_PAYLOAD_BYTES));
+        if (got < 0) {
+            return false;
+        }
+        left = drop_hidden_entries(journal, directory, (size_t)got, a[3]);
+    }
+    const struct iovec from = {journal->data, left};
+    const struct iovec to = {(void *)a[1], left};
+
+    if (!jn_channel_is_waiting(&journal->channel, call)) {
+        return false;
+    }
+    if (process_vm_writev(call->thread, &from, 1, &to, 1, 0) != (ssize_t)left) {
+        return false;
+    }
+    return jn_channel_complete(&journal->channel, call, (int64_t)left);
+}
+
+static void warn_of_listing(const cairn_journal *journal, jn_ahead_node *node)
+{
+    char text[600];
+
+    (void)snprintf(text, sizeof text,
+                   "%.300s was not rolled back, since others use it too, and this host cannot leave it out when the "
+                   "job lists a directory; if the job skips work for that reason, its results are incomplete",
+                   node->path);
+    journal->options.warn(journal->options.context, text);
+    node->was_seen = true;
+}
+
+static void hide_in_listing(jn_request *request, const uint64_t *a)
+{
+    cairn_journal *journal = request->journal;
+    const pid_t thread = request->call->thread;
+    cairn_pid_handle process;
+    PLACE(place);
+
+    if (jn_resolve(&journal->disk, thread, (int)a[0], "", true, &place) != 0 || place.path == NULL) {
+        return;
+    }
+    jn_ahead_node *node = jn_find_hidden_below(journal, place.path);
+
+    if (node == NULL || !cairn_pid_open(&process, jn_process_of(thread))) {
+        return;
+    }
+    int fd = cairn_pid_get_fd(&process, (int)a[0]);
+    const off_t position = fd >= 0 ? lseek(fd, 0, SEEK_CUR) : -1;
+
+    request->is_answered = position >= 0 && list_for_caller(request, fd, place.path, a);
+    if (!request->is_answered && position >= 0) {
+        (void)lseek(fd, position, SEEK_SET);
+    }
+    if (!request->is_answered && !node->was_seen && jn_channel_is_waiting(&journal->channel, request->call)) {
+        warn_of_listing(journal, node);
+    }
+    cairn_close(&fd);
+    cairn_pid_close(&process);
+}
+
+/* ---------------------------------------------------------------- calls on one name */
+
+/* `name` has a directory's descriptor and the address of a path. A path that cannot be examined is
+ * left to the decoding. */
+static bool resolve(const jn_request *request, const uint64_t name[static 2], uint64_t flags, jn_place *place)
+{
+    cairn_journal *journal = request->journal;
+    const pid_t thread = request->call->thread;
+    char text[CAIRN_PATH_BYTES];
+
+    if (name[1] == 0 || jn_peek_string(&journal->channel, thread, name[1], text) != 0 || text[0] == '\0') {
+        return false;
+    }
+    return jn_resolve(&journal->disk, thread, (int)name[0], text, (flags & AT_SYMLINK_NOFOLLOW) == 0, place) == 0;
+}
+
+static void answer(jn_request *request, int failure)
+{
+    (void)jn_channel_complete(&request->journal->channel, request->call, -failure);
+    request->is_answered = true;
+}
+
+/* The call needs the name to exist. */
+static void deny(jn_request *request, const uint64_t name[static 2], uint64_t flags)
+{
+    PLACE(place);
+
+    if (resolve(request, name, flags, &place) && jn_is_hidden(request->journal, place.path)) {
+        answer(request, ENOENT);
+    }
+}
+
+/* Whether the change that has just been described may be made now. */
+static bool commit(jn_request *request)
+{
+    return request->is_noted && request->failure == 0 && !request->must_wait &&
+           jn_commit(&request->journal->recorder) == 0;
+}
+
+/* Returns the hidden file that has the name, or NULL. */
+static jn_ahead_node *find_file(jn_request *request, const uint64_t name[static 2], uint64_t flags, jn_place *place)
+{
+    if (request->is_answered || !resolve(request, name, flags, place)) {
+        return NULL;
+    }
+    return jn_find_hidden(request->journal, place->path);
+}
+
+/* The call creates the name, so the hidden file goes now. Those who have it open keep its bytes. The
+ * removal is recorded like one of the program's, so another rollback brings the file back. */
+static void make_way(jn_request *request, const uint64_t name[static 2], uint64_t flags)
+{
+    cairn_journal *journal = request->journal;
+    PLACE(place);
+    jn_ahead_node *node = find_file(request, name, flags, &place);
+
+    if (node == NULL) {
+        return;
+    }
+    if (!jn_is_in_turn(request, &(jn_intent){JN_SCOPE_NAMES, {&place}, {JN_EFFECT_REPLACES}})) {
+        return;
+    }
+    jn_remove_place(request, &place);
+    if (!commit(request)) {
+        return;
+    }
+    const int failure = journal->disk.files.remove(&journal->disk, place.path);
+
+    if (failure != 0 && failure != ENOENT) {
+        answer(request, failure);
+        return;
+    }
+    node->flags = 0;
+}
+
+/* The journal makes this rename, since RENAME_NOREPLACE, which `mv` sets, must not keep it from
+ * replacing the hidden file. So other jobs never find the name missing. */
+static void replace(jn_request *request, const uint64_t *a)
+{
+    cairn_journal *journal = request->journal;
+    PLACE(from);
+    PLACE(to);
+    jn_ahead_node *node = find_file(request, a + 2, AT_SYMLINK_NOFOLLOW, &to);
+
+    if (node == NULL || !resolve(request, a, AT_SYMLINK_NOFOLLOW, &from) || from.path == NULL) {
+        return;
+    }
+    if (!jn_is_in_turn(request, &(jn_intent){JN_SCOPE_NAMES, {&from, &to}, {JN_EFFECT_REPLACES, JN_EFFECT_REPLACES}})) {
+        return;
+    }
+    jn_close_grants(journal, NULL);
+    jn_rename_place(request, &from, &to, 0);
+    if (!commit(request)) {
+        return;
+    }
+    if (!jn_channel_is_waiting(&journal->channel, request->call)) { /* it comes again after a signal */
+        request->is_answered = true;
+        return;
+    }
+    jn_use_turn(request);
+    const int failure = journal->disk.files.replace(&journal->disk, from.path, to.path);
+
+    node->flags = failure == 0 ? 0 : node->flags;
+    answer(request, failure);
+}
+
+static void hide_from_open(jn_request *request, const uint64_t *a, uint64_t flags)
+{
+    const bool follows = (flags & O_NOFOLLOW) == 0 && (flags & (O_CREAT | O_EXCL)) != (O_CREAT | O_EXCL);
+
+    if ((flags & O_CREAT) != 0) {
+        make_way(request, a, follows ? 0 : AT_SYMLINK_NOFOLLOW);
+    } else {
+        deny(request, a, follows ? 0 : AT_SYMLINK_NOFOLLOW);
+    }
+}
+
+static void hide_from_call(jn_request *request, long number, const uint64_t *a)
+{
+    uint64_t flags = 0;
+
+    switch (number) {
+    case SYS_getdents64:
+        hide_in_listing(request, a);
+        break;
+    case SYS_newfstatat:
+    case SYS_utimensat:
+        deny(request, a, a[3]);
+        break;
+    case SYS_fchmodat:
+        deny(request, a, 0);
+        break;
+    case SYS_unlinkat:
+        deny(request, a, AT_SYMLINK_NOFOLLOW);
+        break;
+    case SYS_execve:
+    case SYS_truncate:
+        deny(request, (uint64_t[]){(uint64_t)AT_FDCWD, a[0]}, 0);
+        break;
+    case SYS_openat:
+        hide_from_open(request, a, (uint32_t)a[2]);
+        break;
+    case CAIRN_SYS_OPENAT2:
+        if (jn_peek(&request->journal->channel, request->call->thread, a[2], &flags, sizeof flags) == 0) {
+            hide_from_open(request, a, flags);
+        }
+        break;
+    case SYS_mkdirat:
+    case SYS_mknodat:
+        make_way(request, a, AT_SYMLINK_NOFOLLOW);
+        break;
+    case SYS_symlinkat:
+        make_way(request, a + 1, AT_SYMLINK_NOFOLLOW);
+        break;
+    case SYS_linkat:
+        deny(request, a, AT_SYMLINK_NOFOLLOW);
+        make_way(request, a + 2, AT_SYMLINK_NOFOLLOW);
+        break;
+    case SYS_renameat:
+    case SYS_renameat2:
+        deny(request, a, AT_SYMLINK_NOFOLLOW);
+        if (number == SYS_renameat || (a[4] & RENAME_EXCHANGE) == 0) {
+            replace(request, a);
+        } else if (!request->is_answered) {
+            deny(request, a + 2, AT_SYMLINK_NOFOLLOW);
+        }
+        break;
+    default:
+        break;
+    }
+}
+
+bool jn_hide_files(jn_request *request, cairn_arch_call call)
+{
+    const cairn_arch_call common = cairn_arch_common_lookup(call);
+    const bool is_lookup = common.number == SYS_newfstatat || common.number == SYS_getdents64;
+
+    if (jn_has_hidden(request->journal)) {
+        hide_from_call(request, common.number, (const uint64_t *)common.arguments);
+    }
+    return is_lookup || request->is_answered || request->must_wait || request->failure != 0;
+}

@@ -1,0 +1,22 @@
+/* Entries as text, for `cairn show --journal`, the debug log and docs/internals/journal.md. */
+#ifndef CAIRN_JOURNAL_PRINT_H
+#define CAIRN_JOURNAL_PRINT_H
+
+#include "transparent/journal/core/entry.h"
+
+#include <stdio.h>
+
+const char *jn_kind_name(uint32_t kind);
+/* Takes one flag out of *flags, and returns its name. Returns NULL when none is left. */
+const char *jn_take_flag(uint32_t *flags);
+
+/* Writes a space before each name. */
+void jn_print_flags(FILE *out, uint32_t flags);
+/* Writes the bytes in quotes, with octal escapes for all but printable ASCII. */
+void jn_print_quoted(FILE *out, const char *text, size_t bytes);
+/* Writes the kind, nodes, name, range, size and flags. `payload` may be NULL. */
+void jn_print_entry(FILE *out, const jn_entry *entry, const char *payload);
+/* Continues that line with the other fields that are set. */
+void jn_print_details(FILE *out, const jn_entry *entry);
+
+#endif

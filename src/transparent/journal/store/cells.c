@@ -1,0 +1,126 @@
+#include "transparent/journal/store/cells.h"
+
+#include "foundation/os/file.h"
+#include "foundation/os/host/filesystem.h"
+#include "foundation/os/time.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <unistd.h>
+
+#define CELL_BYTES ((off_t)sizeof(uint64_t))
+#define SKEW_MAX   UINT64_C(86400000000000) /* a clock that is further ahead is damage */
+
+/* The offsets of two rows of cells. The second lies behind the end of the file, and is only locked. */
+typedef enum row { TURNS = 0, WISHES = JN_CELLS * CELL_BYTES } row;
+
+static const jn_need all = {.count = JN_CELLS};
+
+static struct flock lock_of(row start, const jn_need *need, short type)
+{
+    return (struct flock){.l_type = type,
+                          .l_whence = SEEK_SET,
+                          .l_start = start + (need->first * CELL_BYTES),
+                          .l_len = need->count * CELL_BYTES};
+}
+
+static int set_lock(const jn_cells *cells, struct flock lock)
+{
+    if (fcntl(cells->fd, F_OFD_SETLK, &lock) == 0) {
+        return 0;
+    }
+    return errno == EACCES ? EAGAIN : errno;
+}
+
+static bool is_wished(const jn_cells *cells, const jn_need *need)
+{
+    struct flock lock = lock_of(WISHES, need, F_WRLCK);
+
+    return fcntl(cells->fd, F_OFD_GETLK, &lock) == 0 && lock.l_type != F_UNLCK;
+}
+
+/* Otherwise ranks that spin on a lock file would keep its owner from removing it. */
+static bool must_yield(const jn_cells *cells, const jn_needs *needs)
+{
+    if (cells->has_wish || !is_wished(cells, &all)) {
+        return false;
+    }
+    for (size_t i = 0; i < needs->count; i++) {
+        if (is_wished(cells, &needs->items[i])) {
+            return true;
+        }
+    }
+    return false;
+}
+
+int jn_cells_lock(jn_cells *cells, const char *path, const jn_needs *needs)
+{
+    if (cells->fd < 0) {
+        cells->fd = cairn_fs_create(path, O_RDWR, 0600);
+    }
+    if (cells->fd < 0) {
+        return errno;
+    }
+    if (must_yield(cells, needs)) {
+        return EAGAIN;
+    }
+    for (const jn_need *need = needs->items; need < needs->items + needs->count; need++) {
+        const int failure = set_lock(cells, lock_of(TURNS, need, need->is_exclusive ? F_WRLCK : F_RDLCK));
+
+        if (failure == EAGAIN) {
+            (void)set_lock(cells, lock_of(TURNS, &all, F_UNLCK));
+            cells->has_wish = set_lock(cells, lock_of(WISHES, need, F_RDLCK)) == 0;
+            return EAGAIN;
+        }
+        if (failure != 0) {
+            jn_cells_unlock(cells);
+            return failure == ESTALE ? EAGAIN : failure; /* another host has replaced the file */
+        }
+    }
+    return 0;
+}
+
+/* Closing is not enough, since a child of this process may have inherited the descriptor. */
+void jn_cells_unlock(jn_cells *cells)
+{
+    if (cells->fd >= 0) {
+        (void)set_lock(cells, (struct flock){.l_type = F_UNLCK, .l_whence = SEEK_SET});
+    }
+    cairn_close(&cells->fd);
+    cells->has_wish = false;
+}
+
+uint64_t jn_cells_read_clock(const jn_cells *cells, const jn_needs *needs)
+{
+    const uint64_t limit = cairn_wall_ns() + SKEW_MAX;
+    uint64_t clocks[JN_CELLS];
+    uint64_t latest = 0;
+
+    for (const jn_need *need = needs->items; need < needs->items + needs->count; need++) {
+        const ssize_t bytes =
+            cairn_pread_all(cells->fd, clocks, need->count * sizeof *clocks, need->first * sizeof *clocks);
+
+        for (ssize_t i = 0; i < bytes / CELL_BYTES; i++) {
+            latest = clocks[i] <= limit ? jn_max(latest, clocks[i]) : latest;
+        }
+    }
+    return latest;
+}
+
+int jn_cells_write_clock(const jn_cells *cells, const jn_needs *needs, uint64_t clock)
+{
+    uint64_t clocks[JN_CELLS];
+
+    for (const jn_need *need = needs->items; need < needs->items + needs->count; need++) {
+        if (!need->is_exclusive) {
+            continue;
+        }
+        for (uint32_t i = 0; i < need->count; i++) {
+            clocks[i] = clock;
+        }
+        if (pwrite(cells->fd, clocks, need->count * sizeof *clocks, need->first * CELL_BYTES) < 0) {
+            return errno;
+        }
+    }
+    return 0;
+}

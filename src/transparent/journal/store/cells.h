@@ -1,0 +1,24 @@
+/* The file by which the ranks and parts of a run take turns (core/needs.h). A cell is eight bytes,
+ * which a turn locks, and which hold the clock of the last change. Locks belong to an open file, so
+ * each turn has a descriptor of its own, and the kernel ends the turns of a killed rank. */
+#ifndef CAIRN_JOURNAL_STORE_CELLS_H
+#define CAIRN_JOURNAL_STORE_CELLS_H
+
+#include "transparent/journal/core/needs.h"
+
+#define JN_CELLS_NAME "turns"
+
+typedef struct jn_cells {
+    int fd;        /* or -1 */
+    bool has_wish; /* later turns that need the same cells let this one go first */
+} jn_cells;
+
+/* Takes all cells or none, and does not wait. Returns 0, EAGAIN, or why the file cannot be locked. */
+int jn_cells_lock(jn_cells *cells, const char *path, const jn_needs *needs);
+void jn_cells_unlock(jn_cells *cells);
+/* The latest clock in the locked cells. */
+uint64_t jn_cells_read_clock(const jn_cells *cells, const jn_needs *needs);
+/* Into the exclusive ones. Returns 0 or an errno. */
+int jn_cells_write_clock(const jn_cells *cells, const jn_needs *needs, uint64_t clock);
+
+#endif

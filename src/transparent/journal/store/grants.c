@@ -1,0 +1,188 @@
+/* Reads the table of grants. The program can overwrite it, so nothing in it is trusted. */
+#include "transparent/journal/store/grants.h"
+
+#include "foundation/base/fail.h"
+#include "foundation/os/file.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <stdlib.h>
+#include <string.h>
+
+_Static_assert(CAIRN_GRANT_RUNS == JN_GRANT_RUNS, "the core takes all runs of a grant");
+_Static_assert(CAIRN_GRANT_RUN_BYTES <= JN_PAYLOAD_BYTES, "one digest covers a run");
+_Static_assert(sizeof(jn_record) == CAIRN_GRANT_RECORD_BYTES, "a grant holds its first record");
+
+/* Version 1 of the table, in the file "tallies-G-A-R". A tally is a grant of one run. */
+typedef struct tally {
+    uint64_t state, file[2], from, expiry, place, stamp;
+    int64_t time;
+    struct {
+        uint64_t to, digest;
+    } sides[2];
+    uint64_t unused[4];
+} tally;
+
+typedef struct tallies {
+    uint64_t version, unused[15];
+    tally items[CAIRN_GRANTS];
+} tallies;
+
+typedef struct reader {
+    union {
+        uint64_t version;
+        tallies first;
+        cairn_grants second;
+    } table;
+    uint64_t places[CAIRN_GRANTS];
+    uint64_t completed[CAIRN_GRANTS]; /* the stamps of the grants that were taken from the table */
+    bool may_be_torn;
+    jn_each each;
+    void *context;
+} reader;
+
+static jn_range limited(uint64_t from, uint64_t length)
+{
+    from = jn_min(from, JN_END - CAIRN_GRANT_RUN_BYTES);
+    return (jn_range){from, from + jn_min(length, CAIRN_GRANT_RUN_BYTES)};
+}
+
+static int64_t time_of(uint64_t state, int64_t time)
+{
+    return (state & CAIRN_GRANT_SHORT) != 0 ? JN_RUN_FELL_SHORT : time;
+}
+
+void jn_read_grant(const cairn_grant *grant, uint64_t state, jn_granted *granted)
+{
+    const unsigned earlier = cairn_grant_earlier(state);
+
+    for (unsigned i = 0; i <= earlier; i++) {
+        const cairn_grant_run run = i < earlier ? grant->earlier[i] : grant->newest[cairn_grant_side(state)];
+
+        granted->runs[i] = (jn_run){limited(run.from, run.to - run.from), run.digest};
+    }
+    granted->run_count = earlier + 1;
+    granted->pending = limited(grant->pending_from, cairn_grant_pending(state));
+    granted->time = time_of(state, grant->time);
+}
+
+/* After a power cut the table may be older than the entry. */
+static bool take_tally(const tally *found, const jn_entry *entry, jn_granted *granted)
+{
+    const unsigned side = cairn_grant_side(found->state);
+    const jn_range range = limited(found->from, found->sides[side].to - found->from);
+
+    granted->runs[0] = (jn_run){range, found->sides[side].digest};
+    granted->run_count = 1;
+    granted->pending = limited(range.to, cairn_grant_pending(found->state));
+    granted->time = time_of(found->state, found->time);
+    if (found->stamp != entry->stamp || range.from != entry->offset || (entry->flags & JN_SETTLED) != 0) {
+        return false;
+    }
+    return (entry->flags & JN_DONE) == 0 || range.to >= jn_range_of(entry).to;
+}
+
+/* A rank that is killed while it ends a grant leaves only some of the entries, so the table takes
+ * the place of all. After a power cut the table may be the older of the two. */
+static bool take_grant(const reader *r, const cairn_grant *grant, jn_entry *entry, jn_granted *granted)
+{
+    jn_record first;
+
+    memcpy(&first, grant->record, sizeof first);
+    if (first.check != jn_record_check(&first, grant->place) || first.entry.stamp != entry->stamp) {
+        return false;
+    }
+    const bool is_rewritten = entry->mtime != first.entry.mtime;
+
+    if (first.entry.kind != JN_CHANGE || !jn_entry_is_valid(&first.entry, "") || (r->may_be_torn && is_rewritten)) {
+        return false;
+    }
+    *entry = first.entry;
+    jn_read_grant(grant, grant->state, granted);
+    return granted->runs[0].range.from == entry->offset;
+}
+
+static cairn_status complete_from(reader *r, unsigned index, const jn_entry *stored, cairn_error *error)
+{
+    const uint64_t place = r->places[index];
+    jn_entry entry = *stored;
+    jn_granted granted;
+    const bool is_taken = r->table.version == 1 ? take_tally(&r->table.first.items[index], &entry, &granted)
+                                                : take_grant(r, &r->table.second.items[index], &entry, &granted);
+    cairn_status status = CAIRN_OK;
+
+    if (!is_taken) {
+        return r->each(r->context, stored, "", place, error);
+    }
+    r->completed[index] = entry.stamp;
+    for (uint32_t i = 0; status == CAIRN_OK && i < jn_granted_count(&granted); i++) {
+        entry = jn_granted_entry(&granted, i, &entry);
+        status = r->each(r->context, &entry, "", place + i, error); /* places order the items of one stamp */
+    }
+    return status;
+}
+
+static cairn_status complete(void *context, const jn_entry *entry, const char *payload, uint64_t place,
+                             cairn_error *error)
+{
+    reader *r = context;
+
+    for (unsigned i = 0; entry->kind == JN_CHANGE && i < CAIRN_GRANTS; i++) {
+        if (r->places[i] == place) {
+            return complete_from(r, i, entry, error);
+        }
+        if (r->completed[i] != 0 && r->completed[i] == entry->stamp) { /* G3 */
+            return CAIRN_OK;
+        }
+    }
+    return r->each(r->context, entry, payload, place, error);
+}
+
+/* The table is never synced. Without it a file only differs from the entries, as it does when the
+ * last of them are lost. */
+static cairn_status load(reader *r, const char *directory, jn_name name, cairn_error *error)
+{
+    char path[CAIRN_PATH_BYTES];
+    int fd = jn_open_grant_table(path, directory, name);
+
+    if (fd < 0 && errno == ENOENT) {
+        fd = open(jn_sibling_path(path, directory, name, "tallies"), O_RDONLY | O_CLOEXEC);
+    }
+    const ssize_t got = fd < 0 ? -1 : cairn_pread_all(fd, &r->table, sizeof r->table, 0);
+
+    cairn_close(&fd);
+    if (got < 0 && errno != ENOENT) {
+        return cairn_fail_errno(error, errno, path, "read");
+    }
+    for (unsigned i = 0; i < CAIRN_GRANTS; i++) {
+        if (r->table.version == 1 && got == sizeof r->table.first) {
+            r->places[i] = r->table.first.items[i].place;
+        } else if (r->table.version == CAIRN_GRANTS_VERSION && got == sizeof r->table.second) {
+            r->places[i] = r->table.second.items[i].place;
+        }
+    }
+    return CAIRN_OK;
+}
+
+cairn_status jn_read_completed(const char *directory, jn_name name, const jn_header *header, bool may_be_torn,
+                               jn_each each, void *context, cairn_error *error)
+{
+    if (!jn_is(name, "segment") || (header->flags & JN_ENDED) != 0) {
+        return jn_read_entries(directory, name, header, may_be_torn, each, context, error);
+    }
+    reader *r = calloc(1, sizeof *r);
+
+    if (r == NULL) {
+        return cairn_fail_errno(error, ENOMEM, directory, "read");
+    }
+    r->may_be_torn = may_be_torn;
+    r->each = each;
+    r->context = context;
+    cairn_status status = load(r, directory, name, error);
+
+    if (status == CAIRN_OK) {
+        status = jn_read_entries(directory, name, header, may_be_torn, complete, r, error);
+    }
+    free(r);
+    return status;
+}

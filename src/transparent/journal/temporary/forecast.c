@@ -1,0 +1,105 @@
+/* What a path will hold when a checked plan has been applied. So the copies of temporary files are
+ * checked against the plan's result before it changes anything. */
+#include "foundation/os/path.h"
+#include "transparent/journal/temporary/restore.h"
+
+#include <assert.h>
+
+static uint32_t final_node(const jn_slot *slot)
+{
+    return slot->is_changed ? slot->target : slot->occupant;
+}
+
+/* `paths` has the path at the snapshot of each directory that has been reached. */
+static bool add_slot(jn_forecast *forecast, char **paths, const char *directory, uint32_t at)
+{
+    const jn_plan *plan = forecast->plan;
+    const jn_slot *slot = &plan->slots[at];
+    const uint32_t index = final_node(slot);
+    char *path = jn_join(directory, slot->name);
+    bool ok = path != NULL;
+
+    if (ok && (slot->is_changed || (index != 0 && plan->nodes[index].has_size))) {
+        ok = jn_table_set(&forecast->slots, plan->files->digest(path, strlen(path)), 0, at);
+    }
+    if (paths[index] == NULL && jn_type(plan->nodes[index].id) == S_IFDIR) {
+        paths[index] = path;
+    } else {
+        free(path);
+    }
+    return ok;
+}
+
+bool jn_forecast_begin(jn_forecast *forecast, const jn_plan *plan)
+{
+    *forecast = (jn_forecast){.plan = plan};
+    if (plan == NULL || plan->order_count == 0) {
+        return true;
+    }
+    assert(plan->log == NULL); /* it has not been applied */
+    char **paths = (char **)calloc((size_t)plan->node_count + 1, sizeof *paths);
+    bool ok = paths != NULL;
+
+    for (uint32_t i = 0; ok && i < plan->order_count; i++) {
+        const jn_node *node = &plan->nodes[plan->order[i]];
+        const char *directory = node->path != NULL ? node->path : paths[plan->order[i]];
+
+        if (node->has_size && node->state.mode != 0) {
+            ok = jn_table_set(&forecast->files, node->state.device, node->state.inode, 1);
+        }
+        for (uint32_t at = node->first_slot; ok && directory != NULL && at != 0; at = plan->slots[at].next) {
+            ok = add_slot(forecast, paths, directory, at);
+        }
+    }
+    for (uint32_t i = 0; paths != NULL && i <= plan->node_count; i++) {
+        free(paths[i]);
+    }
+    free((void *)paths);
+    return ok;
+}
+
+/* `rest` is what follows the slot's name in the path. */
+static jn_outlook look_below(const jn_plan *plan, const jn_slot *slot, const char *rest,
+                             char present[static CAIRN_PATH_BYTES])
+{
+    const uint32_t index = final_node(slot);
+
+    if (index == 0 || !jn_survives(&plan->nodes[index])) {
+        return JN_OUTLOOK_EMPTY;
+    }
+    if (rest[0] == '\0') {
+        return JN_OUTLOOK_RESTORED;
+    }
+    char *directory = plan->nodes[index].state.mode != 0 ? jn_node_path(plan, index) : NULL;
+    const bool is_there = directory != NULL && cairn_path_format(present, NULL, "%s%s", directory, rest) == CAIRN_OK;
+
+    free(directory);
+    return is_there ? JN_OUTLOOK_UNTOUCHED : JN_OUTLOOK_EMPTY;
+}
+
+static jn_outlook follow_names(const jn_forecast *forecast, const char *path, char present[static CAIRN_PATH_BYTES])
+{
+    const jn_plan *plan = forecast->plan;
+
+    for (size_t length = strlen(path); forecast->slots.count > 0 && length > 0; length--) {
+        const bool is_end = path[length] == '\0' || path[length] == '/';
+        const uint32_t at = is_end ? jn_table_get(&forecast->slots, plan->files->digest(path, length), 0) : 0;
+
+        if (at != 0) {
+            return look_below(plan, &plan->slots[at], path + length, present);
+        }
+    }
+    (void)cairn_path_format(present, NULL, "%s", path);
+    return JN_OUTLOOK_UNTOUCHED;
+}
+
+jn_outlook jn_forecast_path(const jn_forecast *forecast, const char *path, char present[static CAIRN_PATH_BYTES])
+{
+    const jn_outlook outlook = follow_names(forecast, path, present);
+    struct stat about;
+
+    if (outlook != JN_OUTLOOK_UNTOUCHED || forecast->files.count == 0 || lstat(present, &about) != 0) {
+        return outlook;
+    }
+    return jn_table_get(&forecast->files, about.st_dev, about.st_ino) != 0 ? JN_OUTLOOK_RESTORED : outlook;
+}

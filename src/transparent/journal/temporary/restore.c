@@ -1,0 +1,677 @@
+#include "foundation/base/fail.h"
+#include "foundation/base/text.h"
+#include "foundation/os/debug_log.h"
+#include "foundation/os/file.h"
+#include "transparent/journal/state.h"
+
+#include <assert.h>
+#include <errno.h>
+#include <inttypes.h>
+#include <stdarg.h>
+#include <unistd.h>
+
+typedef struct restoring {
+    jn_restoration task;
+    cairn_journal *journal;
+    const jn_files *files;
+    /* The undo rolls back all writers of these files. That of a job script leaves out its steps. */
+    bool trusts_undo;
+    jn_clearing clearing;
+    jn_table twins; /* the index plus 1 of the first name of a file with several, by key */
+    jn_table made;  /* the indexes of the directories that are made anew */
+    char store[CAIRN_PATH_BYTES];
+} restoring;
+
+cairn_status jn_scratch_object(const cairn_journal *journal, bool force, cairn_error *error, const char *format, ...)
+{
+    char what[sizeof error->text];
+    char text[sizeof what + 100];
+    va_list arguments;
+
+    va_start(arguments, format);
+    (void)vsnprintf(what, sizeof what, format, arguments);
+    va_end(arguments);
+    if (!force) {
+        return cairn_fail(error, CAIRN_E_BUSY, "%s, or add --force to resume all the same", what);
+    }
+    (void)snprintf(text, sizeof text, "%s; as --force demands, the run continues, but its results may be wrong", what);
+    journal->options.warn(journal->options.context, text);
+    return CAIRN_OK;
+}
+
+int jn_make_parents(char *path)
+{
+    int failure = 0;
+
+    for (char *slash = strchr(path + 1, '/'); slash != NULL; slash = strchr(slash + 1, '/')) {
+        *slash = '\0';
+        failure = failure != 0 || access(path, F_OK) == 0        ? failure
+                  : mkdir(path, S_IRWXU) == 0 || errno == EEXIST ? 0
+                                                                 : errno;
+        *slash = '/';
+    }
+    return failure;
+}
+
+/* The user's own nodes are no obstacle, since the run may have made or locked them. */
+int jn_check_parents(const char *path)
+{
+    char above[CAIRN_PATH_BYTES];
+    struct stat about;
+
+    (void)cairn_path_format(above, NULL, "%s", path);
+    for (char *slash = NULL; (slash = strrchr(above, '/')) != NULL;) {
+        const char *directory = slash == above ? "/" : above;
+
+        *slash = '\0';
+        if (lstat(directory, &about) == 0) {
+            return about.st_uid == geteuid() || access(directory, W_OK | X_OK) == 0 ? 0 : errno;
+        }
+    }
+    return 0;
+}
+
+/* ---------------------------------------------------------------- what is there */
+
+static bool has(const jn_scratch_item *item, uint64_t flags)
+{
+    return (item->flags & flags) != 0;
+}
+
+static uint32_t index_of(const restoring *r, const jn_scratch_item *item)
+{
+    assert(item >= r->task.set->items);
+    assert(item < r->task.set->items + r->task.set->count);
+    return (uint32_t)(item - r->task.set->items);
+}
+
+/* All hosts see a rank's file that is on DIR's file system, so rank 0 restores it. */
+static bool is_seen_by_all(const restoring *r, const jn_scratch_item *item)
+{
+    return r->task.store == NULL && !has(item, JN_ITEM_PRIVATE);
+}
+
+static bool is_due(const restoring *r, const jn_scratch_item *item)
+{
+    if (item->mode == 0 || has(item, JN_ITEM_FOREIGN | JN_ITEM_DECLINED)) {
+        return false;
+    }
+    return !is_seen_by_all(r, item) || r->journal->options.rank == 0;
+}
+
+static const char *store_of(restoring *r, const jn_scratch_item *item)
+{
+    const cairn_journal_position position = r->journal->temporary.position;
+    const jn_name name = {"temporary", position.generation, position.attempt, (uint32_t)item->rank};
+
+    return r->task.store != NULL ? r->task.store : jn_path(r->store, r->journal->directory, name);
+}
+
+/* It reads no contents, so the last two findings are not final. The undo cannot follow all links
+ * of a file, and a store through a mapping need not change its time. */
+static jn_finding examine(const restoring *r, const jn_scratch_item *item, jn_found *present)
+{
+    const int failure = jn_find_node(r->journal, item->path, present);
+
+    if (failure != 0) {
+        return failure == EACCES && has(item, JN_ITEM_OMITTED) ? JN_FOUND_KEPT : JN_FOUND_NOTHING;
+    }
+    const bool is_same = present->key == item->key;
+    const bool has_stayed = is_same && (r->task.was_here || is_seen_by_all(r, item));
+    const bool is_undone = r->trusts_undo && !has(item, JN_ITEM_LINKED) && !r->journal->is_copy;
+
+    if (!has(item, JN_ITEM_OMITTED) && !(has_stayed && is_undone)) {
+        const jn_owner owner = jn_owner_of(r->journal, present);
+
+        if (owner == JN_OWNER_RUN) {
+            return JN_FOUND_OWN;
+        }
+        if (owner == JN_OWNER_MIXED || (is_same && r->trusts_undo && S_ISREG(item->mode))) {
+            return JN_FOUND_DOUBTFUL;
+        }
+    }
+    return has_stayed || jn_item_is_alike(item, &present->about) ? JN_FOUND_KEPT : JN_FOUND_FOREIGN;
+}
+
+/* The original of a copied run would take a file with its old inode for its own. */
+static bool needs_new_inode(const restoring *r, const jn_scratch_item *item)
+{
+    return r->trusts_undo && r->journal->is_copy && S_ISREG(item->mode);
+}
+
+/* Whether a node that the run has made needs at most another mode or time. */
+static bool is_right(restoring *r, const jn_scratch_item *item, const jn_found *present, jn_finding found)
+{
+    const struct statx *about = &present->about;
+
+    if ((found != JN_FOUND_OWN && found != JN_FOUND_DOUBTFUL) || needs_new_inode(r, item)) {
+        return false;
+    }
+    if (!S_ISREG(item->mode) || !S_ISREG(about->stx_mode)) {
+        return jn_item_is_alike(item, about);
+    }
+    if (about->stx_size != item->size || (about->stx_nlink > 1 && !has(item, JN_ITEM_LINKED))) {
+        return false;
+    }
+    return (found == JN_FOUND_OWN || jn_item_is_alike(item, about)) &&
+           jn_pack_equals(r->journal, store_of(r, item), item);
+}
+
+/* Looks into a file without proof. With `acts`, one that is kept gets the lines that it lacks. */
+static cairn_status reconcile(restoring *r, const jn_scratch_item *item, const jn_found *present, bool acts,
+                              jn_finding *found)
+{
+    const jn_finding before = *found;
+
+    if (before < JN_FOUND_DOUBTFUL || !S_ISREG(item->mode)) {
+        return CAIRN_OK;
+    }
+    const cairn_status status =
+        jn_reconcile(&r->clearing, store_of(r, item), item, present, acts, found, r->task.error);
+
+    if (before == JN_FOUND_DOUBTFUL && *found == JN_FOUND_KEPT && needs_new_inode(r, item)) {
+        *found = JN_FOUND_OWN; /* it has exactly the bytes of the copy */
+    }
+    return status;
+}
+
+/* The temporary files in a copy of the working directory were copied with the run. */
+static bool is_copied_along(const restoring *r, const jn_scratch_item *item)
+{
+    return r->journal->is_copy && jn_is_in_workdir(r->journal, item->path);
+}
+
+static void debug(const jn_scratch_item *item, const jn_found *present, jn_finding found, const char *result)
+{
+    static const char *const findings[] = {"nothing", "a node that serves", "the run's node",
+                                           "a node that others may have changed", "a foreign node"};
+
+    CAIRN_DEBUG(DEBUG_JOURNAL,
+                "the temporary file %s %s: expected mode %" PRIo64 ", size %" PRIu64 ", time %" PRIu64
+                "; found %s with mode %o, size %" PRIu64 ", time %" PRIu64,
+                item->path, result, item->mode, item->size, item->mtime, findings[found],
+                (unsigned)present->about.stx_mode, (uint64_t)present->about.stx_size, JN_NS(present->about.stx_mtime));
+}
+
+/* Nothing may be created in another user's directory, or behind a symbolic link that has the name
+ * of the job's. So what is only offered is declined. Returns whether that was all. */
+static bool decline(const restoring *r, const jn_scratch_item *top)
+{
+    const jn_scratch_items *set = r->task.set;
+    jn_scratch_item *first = &set->items[index_of(r, top)];
+    bool is_needed = false;
+
+    for (jn_scratch_item *item = first + 1; item < set->items + set->count && cairn_starts_with(item->path, top->path);
+         item++) {
+        if (cairn_path_is_within(item->path, top->path)) {
+            item->flags |= has(item, JN_ITEM_OFFERED) ? JN_ITEM_DECLINED : 0;
+            is_needed |= is_due(r, item);
+        }
+    }
+    first->flags |= is_needed ? 0 : JN_ITEM_DECLINED;
+    return !is_needed;
+}
+
+/* The file has no copy, or another job's node has its name. */
+static cairn_status object(const restoring *r, const jn_scratch_item *item, const jn_found *present, jn_finding found)
+{
+    char host[CAIRN_HOST_NAME_BYTES];
+
+    debug(item, present, found, "cannot be restored");
+    if (has(item, JN_ITEM_OMITTED)) {
+        return jn_scratch_object(r->journal, r->task.force, r->task.error,
+                                 "%.200s %s on %.40s, and snapshots lack that temporary file (see "
+                                 "CAIRN_TEMPORARY_SIZE). Resume where it is, copy it with `cp -p`",
+                                 item->path, found == JN_FOUND_NOTHING ? "is missing" : "is another file",
+                                 cairn_host_name(host));
+    }
+    if (has(item, JN_ITEM_OFFERED) && decline(r, item)) {
+        return CAIRN_OK;
+    }
+    return jn_scratch_object(r->journal, r->task.force, r->task.error,
+                             "%.200s on %.40s is not the job's, which needs that name. Move it away", item->path,
+                             cairn_host_name(host));
+}
+
+/* `failure` is 0 or an errno. */
+static cairn_status conclude(const restoring *r, const jn_scratch_item *item, int failure)
+{
+    char host[CAIRN_HOST_NAME_BYTES];
+
+    if (failure == 0) {
+        return CAIRN_OK;
+    }
+    return cairn_fail(r->task.error, failure == EEXIST ? CAIRN_E_AGAIN : CAIRN_E_BUSY,
+                      "the temporary %s %s cannot be restored on %s: %s. The job remembers that name, so resume "
+                      "where it can be created",
+                      S_ISDIR(item->mode) ? "directory" : "file", item->path, cairn_host_name(host), strerror(failure));
+}
+
+/* The files of other hosts stay too, if this may be the only copy. */
+static bool is_wanted(void *context, const jn_found *found)
+{
+    const restoring *r = context;
+    const jn_scratch_item *item = jn_items_find(r->task.set, found->path, strlen(found->path));
+
+    if ((item != NULL && item->mode != 0) || !jn_is_temporary(r->journal, found->path)) {
+        return true;
+    }
+    return jn_scratch_is_only_copy(r->journal, found->key) ||
+           (jn_catalog_find(r->journal, found->path) & ~(uint32_t)JN_IS_GUARDED) != 0;
+}
+
+static cairn_status begin(restoring *r, jn_restoration task)
+{
+    cairn_journal *journal = task.journal;
+
+    *r = (restoring){.task = task,
+                     .journal = journal,
+                     .files = &journal->disk.files,
+                     .trusts_undo = !journal->temporary.scratch.is_on};
+    r->clearing =
+        (jn_clearing){.journal = journal, .is_rolled_back = task.was_here, .is_wanted = is_wanted, .context = r};
+    jn_forget_facts(&journal->temporary.facts);
+    return jn_items_sort(task.set) ? CAIRN_OK : jn_scratch_no_memory(task.error);
+}
+
+static void end(restoring *r)
+{
+    jn_end_clearing(&r->clearing);
+    jn_disk_forget(&r->journal->disk);
+    free(r->twins.cells);
+    free(r->made.cells);
+}
+
+/* ---------------------------------------------------------------- the check */
+
+static bool is_in_new_directory(const restoring *r, const jn_scratch_item *item)
+{
+    const jn_scratch_item *parent =
+        jn_items_find(r->task.set, item->path, (size_t)(strrchr(item->path, '/') - item->path));
+
+    return parent != NULL && jn_table_get(&r->made, index_of(r, parent), 0) != 0;
+}
+
+/* `moved` is the item with the path that its node has before the undo, or NULL if there is none. */
+static cairn_status check_item(restoring *r, const jn_scratch_item *item, const jn_scratch_item *moved)
+{
+    jn_found present = {0};
+    jn_finding found = moved != NULL ? examine(r, moved, &present) : JN_FOUND_NOTHING;
+    cairn_status status = CAIRN_OK;
+
+    if (has(item, JN_ITEM_OMITTED)) { /* one without a key was in a directory that the job had locked */
+        const bool is_unknown = item->key == 0 && found == JN_FOUND_FOREIGN;
+
+        return found == JN_FOUND_KEPT || is_unknown ? CAIRN_OK : object(r, item, &present, found);
+    }
+    if (found != JN_FOUND_NOTHING && is_copied_along(r, item)) {
+        found = JN_FOUND_DOUBTFUL;
+    } else if (found == JN_FOUND_FOREIGN) {
+        status = reconcile(r, moved, &present, false, &found);
+    }
+    if (status != CAIRN_OK || found == JN_FOUND_KEPT || is_right(r, moved, &present, found)) {
+        return status;
+    }
+    if (found == JN_FOUND_FOREIGN) {
+        status = object(r, item, &present, found);
+    } else if (found == JN_FOUND_NOTHING && moved != NULL) {
+        status = conclude(r, item, jn_check_parents(moved->path));
+    }
+    if (status != CAIRN_OK || has(item, JN_ITEM_DECLINED)) {
+        return status;
+    }
+    if (S_ISDIR(item->mode) && !jn_table_set(&r->made, index_of(r, item), 0, 1)) {
+        return jn_scratch_no_memory(r->task.error);
+    }
+    return jn_pack_verify(store_of(r, item), item, r->task.error);
+}
+
+static cairn_status check_after(restoring *r, const jn_forecast *forecast, const jn_scratch_item *item)
+{
+    char text[2 * CAIRN_PATH_BYTES];
+    jn_scratch_item moved = *item;
+    const jn_outlook outlook = jn_forecast_path(forecast, item->path, text);
+
+    if (outlook == JN_OUTLOOK_RESTORED) {
+        return CAIRN_OK;
+    }
+    if (outlook == JN_OUTLOOK_EMPTY || is_in_new_directory(r, item)) {
+        return check_item(r, item, NULL);
+    }
+    (void)snprintf(text + strlen(text) + 1, CAIRN_PATH_BYTES, "%s", jn_item_target(item));
+    moved.path = text;
+    return check_item(r, item, &moved);
+}
+
+cairn_status jn_check_restoration(jn_restoration task, const jn_plan *plan)
+{
+    jn_forecast forecast;
+    restoring r;
+    cairn_status status = begin(&r, task);
+
+    if (!jn_forecast_begin(&forecast, plan)) {
+        status = jn_scratch_no_memory(task.error);
+    }
+    for (size_t i = 0; status == CAIRN_OK && i < task.set->count; i++) {
+        if (is_due(&r, &task.set->items[i])) {
+            status = check_after(&r, &forecast, &task.set->items[i]);
+        }
+    }
+    free(forecast.slots.cells);
+    free(forecast.files.cells);
+    end(&r);
+    return status;
+}
+
+/* ---------------------------------------------------------------- the restoration */
+
+/* Whether a file that was not saved has been lost with its directory. Another job that removes or
+ * changes its own file in a directory that stays is no loss. */
+static bool is_lost(const restoring *r, const jn_scratch_item *item)
+{
+    char parent[CAIRN_PATH_BYTES];
+    jn_found present;
+
+    if ((item->flags & JN_ITEM_FOREIGN) == 0 || examine(r, item, &present) == JN_FOUND_KEPT) {
+        return false;
+    }
+    return !r->task.was_here || jn_find_node(r->journal, cairn_path_parent(parent, item->path), &present) != 0 ||
+           ((item->flags & JN_ITEM_REWRITTEN) == 0 && !jn_is_made(r->journal, &present));
+}
+
+static void warn_of_lost(const restoring *r)
+{
+    const jn_scratch_item *first = NULL;
+    char host[CAIRN_HOST_NAME_BYTES];
+    char others[64] = "";
+    char text[800];
+    size_t count = 0;
+
+    for (const jn_scratch_item *item = r->task.set->items; item < r->task.set->items + r->task.set->count; item++) {
+        if (is_lost(r, item) && count++ == 0) {
+            first = item;
+        }
+    }
+    if (count > 1) {
+        (void)snprintf(others, sizeof others, " (and %zu more)", count - 1);
+    }
+    if (first != NULL) {
+        (void)snprintf(text, sizeof text,
+                       "%.300s%s was written by something other than this run, so it was not saved, and %.40s lacks "
+                       "it. That does no harm if it is another job's. If scp or ssh wrote it for this one, results may "
+                       "be wrong",
+                       first->path, others, cairn_host_name(host));
+        r->journal->options.warn(r->journal->options.context, text);
+    }
+}
+
+static bool may_be_common(const jn_scratch_item *item)
+{
+    return S_ISREG(item->mode) && has(item, JN_ITEM_APPENDED) && !has(item, JN_ITEM_REWRITTEN);
+}
+
+/* Gives a node of the run the time and the mode of its item. Returns 0 or an errno. */
+static int set_attributes(const restoring *r, const jn_scratch_item *item, const char *path, uint32_t more)
+{
+    const jn_files *files = r->files;
+
+    if (S_ISLNK(item->mode)) {
+        return 0;
+    }
+    int failure = files->set_time(files->context, path, (int64_t)item->mtime);
+
+    if (failure == 0) {
+        failure = files->set_mode(files->context, path, (item->mode & 07777) | more);
+    }
+    if (failure == 0) {
+        jn_vouch(r->journal, path);
+    }
+    return failure;
+}
+
+static cairn_status fill(restoring *r, const jn_scratch_item *item, const char *spare)
+{
+    const jn_files *files = r->files;
+    cairn_status status =
+        conclude(r, item, files->make(files->context, spare, (item->mode & S_IFMT) | S_IRWXU, jn_item_target(item)));
+
+    if (status == CAIRN_OK && S_ISREG(item->mode)) {
+        status = jn_pack_extract(files, store_of(r, item), item, spare, r->task.error);
+    }
+    /* A later undo takes a file that has survived a crash of the host for complete. */
+    if (status == CAIRN_OK && r->trusts_undo && item->size > 0) {
+        status = conclude(r, item, files->sync(files->context, spare));
+    }
+    if (status != CAIRN_OK) {
+        return status;
+    }
+    if (may_be_common(item)) {
+        jn_mark_copy(spare, item->key);
+    }
+    return conclude(r, item, set_attributes(r, item, spare, S_ISDIR(item->mode) ? S_IRWXU : 0));
+}
+
+/* A node gets its name only when it is complete and has its facts. The spare name is the same in
+ * each resume of this run, so the next one removes what a kill has left under it. */
+static cairn_status make_node(restoring *r, const jn_scratch_item *item)
+{
+    const jn_files *files = r->files;
+    const char *run = r->task.store != NULL ? r->journal->temporary.scratch.root : r->journal->directory;
+    char parent[CAIRN_PATH_BYTES];
+    char spare[CAIRN_PATH_BYTES];
+
+    if (cairn_path_format(spare, NULL, "%s/.cairn-copy-%016" PRIx64, cairn_path_parent(parent, item->path),
+                          files->digest(run, strlen(run))) != CAIRN_OK) {
+        return conclude(r, item, ENAMETOOLONG);
+    }
+    (void)files->remove(files->context, spare);
+    cairn_status status = fill(r, item, spare);
+
+    if (status == CAIRN_OK) {
+        jn_make_heritable(r->journal, item->key);
+        jn_add_made(r->journal, spare, has(item, JN_ITEM_APPENDED));
+        status = conclude(r, item, files->rename(files->context, spare, item->path));
+    }
+    if (status != CAIRN_OK) {
+        (void)files->remove(files->context, spare);
+    } else if (S_ISDIR(item->mode)) {
+        (void)jn_table_set(&r->made, index_of(r, item), 0, 1); /* it only serves to set the time */
+    }
+    return status;
+}
+
+static int make_way(restoring *r, const jn_scratch_item *item, jn_finding found)
+{
+    if (found == JN_FOUND_NOTHING) {
+        return jn_make_parents(item->path);
+    }
+    const int failure = found == JN_FOUND_OWN ? r->files->remove(r->files->context, item->path) : ENOTEMPTY;
+
+    return failure == ENOTEMPTY ? jn_set_aside(&r->clearing, item->path) : failure;
+}
+
+static int keep_right_node(const restoring *r, const jn_scratch_item *item, const jn_found *present)
+{
+    if (S_ISDIR(item->mode) || S_ISLNK(item->mode)) {
+        return 0;
+    }
+    if (!jn_item_is_alike(item, &present->about)) {
+        return set_attributes(r, item, item->path, 0);
+    }
+    return present->about.stx_mode == item->mode
+               ? 0
+               : r->files->set_mode(r->files->context, item->path, item->mode & 07777);
+}
+
+/* `twin` is an earlier name of the same file, or NULL. CAIRN_E_AGAIN: another job has taken the name
+ * meanwhile. */
+static cairn_status create(restoring *r, const jn_scratch_item *item, const jn_scratch_item *twin)
+{
+    jn_found present;
+    jn_finding found = examine(r, item, &present);
+    struct stat first;
+
+    if (found == JN_FOUND_OWN && S_ISDIR(present.about.stx_mode) && r->trusts_undo) { /* it may be of another stay */
+        jn_unlock_directory(r->journal, &present);
+        jn_sweep(&r->clearing, item->path);
+    }
+    if (twin != NULL && lstat(twin->path, &first) == 0 && first.st_ino == present.about.stx_ino) {
+        return CAIRN_OK;
+    }
+    if (twin == NULL && is_right(r, item, &present, found)) {
+        return conclude(r, item, keep_right_node(r, item, &present));
+    }
+    const bool must_link = twin != NULL && r->trusts_undo;
+    const cairn_status status = reconcile(r, item, &present, !must_link, &found);
+
+    if (status != CAIRN_OK || (found == JN_FOUND_KEPT && !must_link)) {
+        return status;
+    }
+    if (found == JN_FOUND_FOREIGN && !r->task.force) { /* it has appeared since the check */
+        return object(r, item, &present, found);
+    }
+    /* An undo that cannot keep a removed name by a link makes a file of its own for it. */
+    if (found == JN_FOUND_KEPT && is_right(r, item, &present, JN_FOUND_DOUBTFUL)) {
+        found = JN_FOUND_OWN;
+    }
+    debug(item, &present, found, "is restored from its copy");
+    const int failure = make_way(r, item, found);
+
+    if (failure != 0) {
+        return conclude(r, item, failure);
+    }
+    return twin != NULL ? conclude(r, item, r->files->link(r->files->context, twin->path, item->path))
+                        : make_node(r, item);
+}
+
+static cairn_status restore_item(restoring *r, const jn_scratch_item *item)
+{
+    const uint32_t first = has(item, JN_ITEM_LINKED) ? jn_table_get(&r->twins, item->key, 0) : 0;
+    const jn_scratch_item *twin = first != 0 ? &r->task.set->items[first - 1] : NULL;
+
+    if (has(item, JN_ITEM_OMITTED)) { /* with `force` the check has warned */
+        return r->task.force ? CAIRN_OK : check_item(r, item, item);
+    }
+    if (has(item, JN_ITEM_LINKED) && first == 0 && !jn_table_set(&r->twins, item->key, 0, index_of(r, item) + 1)) {
+        return jn_scratch_no_memory(r->task.error);
+    }
+    int turn = may_be_common(item) && jn_make_parents(item->path) == 0 ? jn_take_turn(item->path) : -1;
+    cairn_status status = create(r, item, twin);
+
+    if (status == CAIRN_E_AGAIN) {
+        status = create(r, item, twin);
+    }
+    cairn_close(&turn);
+    return status == CAIRN_E_AGAIN ? CAIRN_E_BUSY : status;
+}
+
+static void own_copies(const restoring *r)
+{
+    const jn_scratch_items *set = r->task.set;
+    jn_found present;
+
+    for (const jn_scratch_item *item = set->items; item < set->items + set->count; item++) {
+        if (!is_due(r, item) || !is_copied_along(r, item)) {
+            continue;
+        }
+        if (jn_find_node(r->journal, item->path, &present) == 0 && present.key != item->key) {
+            jn_add_made(r->journal, item->path, has(item, JN_ITEM_APPENDED));
+        }
+    }
+}
+
+/* Takes away the run's nodes that the set has as removed, and those in `parents` that it lacks. */
+static void clear(restoring *r, const jn_scratch_items *parents)
+{
+    jn_found present;
+
+    for (size_t i = 0; parents != NULL && i < parents->count; i++) {
+        if (jn_find_node(r->journal, parents->items[i].path, &present) == 0 && !jn_is_made(r->journal, &present)) {
+            jn_sweep(&r->clearing, present.path);
+        }
+    }
+    if (parents != NULL && parents->count > 0) { /* the sweep has met all that earlier sessions made */
+        jn_end_all_creations(r->journal);
+    }
+    for (size_t i = r->task.set->count; i-- > 0;) {
+        const jn_scratch_item *item = &r->task.set->items[i];
+
+        if (item->mode == 0 && jn_find_node(r->journal, item->path, &present) == 0 &&
+            jn_is_made(r->journal, &present) && !jn_has_fact(r->journal, &present, JN_FACT_LEFT)) {
+            jn_take_away(&r->clearing, &present);
+        }
+    }
+}
+
+/* Another job may have set the mode of a common directory. */
+static void finish_directory(const restoring *r, const jn_scratch_item *item)
+{
+    jn_found present;
+
+    if (examine(r, item, &present) != JN_FOUND_OWN || !jn_has_fact(r->journal, &present, JN_FACT_MODE)) {
+        return;
+    }
+    if (present.about.stx_mode != item->mode || jn_table_get(&r->made, index_of(r, item), 0) != 0) {
+        (void)set_attributes(r, item, item->path, 0);
+    }
+}
+
+cairn_status jn_restore(jn_restoration task)
+{
+    restoring r;
+    cairn_status status = begin(&r, task);
+    const jn_scratch_item *items = task.set->items;
+
+    assert(!task.journal->temporary.is_dry);
+    if (status == CAIRN_OK) {
+        own_copies(&r);
+        warn_of_lost(&r);
+        clear(&r, task.parents);
+    }
+    for (size_t i = 0; status == CAIRN_OK && i < task.set->count; i++) {
+        if (is_due(&r, &items[i])) {
+            status = restore_item(&r, &items[i]);
+        }
+    }
+    for (size_t i = task.set->count; status == CAIRN_OK && i-- > 0;) {
+        if (S_ISDIR(items[i].mode) && is_due(&r, &items[i])) {
+            finish_directory(&r, &items[i]);
+        }
+    }
+    end(&r);
+    return status;
+}
+
+static void inherit(cairn_journal *journal, const char *path)
+{
+    const jn_temporary *temporary = &journal->temporary;
+    const jn_scratch_item *item = temporary->scratch.is_on
+                                      ? jn_scratch_find(journal, path)
+                                      : jn_items_find(&temporary->catalog.chosen, path, strlen(path));
+    jn_found present;
+
+    if (item == NULL || item->mode == 0 || has(item, JN_ITEM_OMITTED)) {
+        return;
+    }
+    if (jn_find_node(journal, path, &present) != 0 || present.key == item->key) {
+        return;
+    }
+    if (jn_item_is_alike(item, &present.about) && jn_is_heritable(journal, item->key)) {
+        jn_vouch(journal, path);
+        jn_add_made(journal, path, has(item, JN_ITEM_APPENDED));
+    }
+}
+
+void jn_pass_on_ownership(cairn_journal *journal, const jn_plan *plan)
+{
+    for (uint32_t i = 1; journal->options.saves_temporary && i <= plan->node_count; i++) {
+        const jn_node *node = &plan->nodes[i];
+        const bool is_back = node->removal != JN_REMOVAL_NONE && jn_survives(node) && !jn_is_foreign(node);
+        char *path = is_back ? jn_node_path(plan, i) : NULL;
+
+        if (path != NULL && jn_is_temporary(journal, path)) {
+            inherit(journal, path);
+        }
+        free(path);
+    }
+}

@@ -1,0 +1,153 @@
+/* The store of temporary files. A *list* describes paths, and refers to their contents in the
+ * *packs* of its directory. A rank writes such a directory at each cut (save.c), and a job script
+ * keeps one for each host (scratch/).
+ *
+ *   items.c   sets of paths
+ *   lists.c   their stored form
+ *   packs.c   writes and reads contents
+ *   older.c   reads what the ranks of releases up to 1576480a have written
+ *   record.c  examines paths, and copies their files */
+#ifndef CAIRN_JOURNAL_TEMPORARY_STORE_STORE_H
+#define CAIRN_JOURNAL_TEMPORARY_STORE_STORE_H
+
+#include "foundation/base/pack.h"
+#include "transparent/journal/journal.h"
+#include "transparent/journal/store/segment.h"
+
+#include <stdio.h>
+
+#define JN_NS(time) (((uint64_t)(time).tv_sec * 1000000000) + (time).tv_nsec)
+
+enum {
+    JN_ITEM_OMITTED = 1, /* its contents were not saved */
+    JN_ITEM_LINKED = 2,  /* it has several names, which have the same key */
+    JN_ITEM_SETTLED = 4, /* any change after it was read has given it another `ctime` */
+    /* The run has used the path with JN_USAGE_APPENDS, or with JN_USAGE_REWRITES. */
+    JN_ITEM_APPENDED = 8,
+    JN_ITEM_REWRITTEN = 16,
+    /* With JN_ITEM_OMITTED: something else has written it in the run's directory. It is not needed,
+     * and is listed only for a warning if it is lost. */
+    JN_ITEM_FOREIGN = 32,
+
+    /* These occur only in the lists of ranks. */
+    JN_ITEM_PRIVATE = 64, /* it is on the host's own disk, and not on DIR's file system */
+    JN_ITEM_HELD = 128,   /* it is open or mapped for writing */
+    JN_ITEM_MAPPED = 256, /* it is no temporary file, but is mapped for writing; `mode` is 0 */
+
+    /* These are never stored. */
+    JN_ITEM_OLDER = 1 << 16,   /* its contents are records of a segment (older.c) */
+    JN_ITEM_OFFERED = 1 << 17, /* no rank on this host has written it, so it yields to another job's */
+    JN_ITEM_DECLINED = 1 << 18 /* it has done so */
+};
+
+/* A path in a list. The numbers are stored in this order. */
+typedef struct jn_scratch_item {
+    union {
+        struct {
+            uint64_t mode; /* 0: the path was removed */
+            uint64_t flags, size, mtime, ctime;
+            uint64_t key; /* jn_identify */
+            union {
+                uint64_t part;  /* of a job script */
+                uint64_t stamp; /* in the list of a rank: the host's monotonic time at the cut */
+            };
+            uint64_t rank;
+            uint64_t pack, offset, stored, digest; /* of the contents; `stored` bytes of the pack */
+        };
+        uint64_t words[12];
+    };
+    char *path; /* the target of a symbolic link follows its NUL */
+} jn_scratch_item;
+
+typedef struct jn_scratch_items {
+    jn_scratch_item *items; /* a path occurs once */
+    size_t count, capacity;
+    jn_table by_path;
+} jn_scratch_items;
+
+/* items.c */
+const jn_scratch_item *jn_items_find(const jn_scratch_items *set, const char *path, size_t length);
+/* Adds a copy of the item, or replaces the one with its path. Returns false without memory. */
+bool jn_items_put(jn_scratch_items *set, const jn_scratch_item *item, const char *path, const char *target);
+/* By path, so a directory precedes what it holds. */
+bool jn_items_sort(jn_scratch_items *set);
+void jn_items_free(jn_scratch_items *set);
+const char *jn_item_target(const jn_scratch_item *item);
+bool jn_item_is_alike(const jn_scratch_item *item, const struct statx *about);
+cairn_status jn_scratch_no_memory(cairn_error *error);
+
+/* lists.c */
+/* `folded` is 0, or the number of the last list of which this is the sum. A sum has no removals. */
+void jn_list_encode(cairn_pack *pack, uint64_t folded, const jn_scratch_items *set);
+/* Adds to `set`. With a journal, the paths are those of a moved run's present place. */
+cairn_status jn_list_read(const cairn_journal *journal, const char *path, jn_scratch_items *set, cairn_error *error);
+
+/* packs.c. `store` is the directory of an item's list, or the segment of one with JN_ITEM_OLDER. */
+typedef struct jn_chunk {
+    uint64_t offset, length, digest;
+} jn_chunk;
+
+typedef struct jn_pack_writer {
+    cairn_journal *journal;
+    const char *store;
+    bool is_single; /* all files go into one pack, so that nothing is synced before jn_pack_finish */
+    int fd;         /* -1 at first */
+    uint64_t id, end;
+} jn_pack_writer;
+
+/* The `digest` of an item begins as 0, and covers its chunks in their order. */
+uint64_t jn_add_chunk(uint64_t digest, const jn_chunk *next);
+const char *jn_pack_path(char path[static CAIRN_PATH_BYTES], const char *store, uint64_t id);
+/* Copies the file of an item, and completes the item. CAIRN_E_NOT_FOUND: it is gone. CAIRN_E_FULL:
+ * it does not fit beside the reserve. The writer stays usable after both. */
+cairn_status jn_pack_add(jn_pack_writer *writer, jn_scratch_item *item, cairn_error *error);
+/* Syncs and closes the open pack, unless `status` is a failure. Returns the result of both. */
+cairn_status jn_pack_finish(jn_pack_writer *writer, cairn_status status, cairn_error *error);
+/* Lets a segment borrow from the copy of a large file (store/loans.h). */
+void jn_pack_offer(struct jn_loans **loans, const char *store, const jn_scratch_item *item);
+/* Whether the file of an item has its contents and its holes. It does not read the pack. */
+bool jn_pack_matches(cairn_journal *journal, const jn_scratch_item *item);
+/* The same, but zeros may stand for holes and holes for zeros. */
+bool jn_pack_equals(cairn_journal *journal, const char *store, const jn_scratch_item *item);
+/* CAIRN_E_CORRUPT: the copy is missing or damaged. */
+cairn_status jn_pack_verify(const char *store, const jn_scratch_item *item, cairn_error *error);
+/* The same, and writes the contents into the empty file `to`. */
+cairn_status jn_pack_extract(const jn_files *files, const char *store, const jn_scratch_item *item, const char *to,
+                             cairn_error *error);
+/* Verifies the copy, and opens it as a stream, which must not outlive the item. */
+cairn_status jn_pack_open(FILE **stream, const char *store, const jn_scratch_item *item, cairn_error *error);
+
+/* older.c: as jn_list_read, for an empty set. */
+cairn_status jn_read_older(const cairn_journal *journal, const char *directory, jn_name name, jn_scratch_items *set,
+                           cairn_error *error);
+
+/* record.c */
+/* The `flags` of a path that is yet to be examined. */
+enum {
+    JN_PATH_WITH_CONTENTS = 1,
+    JN_PATH_MAPPED = 2,
+    JN_PATH_ARRIVAL = 4, /* it keeps its writer */
+    JN_PATH_USAGES = JN_ITEM_APPENDED | JN_ITEM_REWRITTEN,
+    JN_PATH_UNSEEN = JN_ITEM_FOREIGN, /* no journal has seen a change of it */
+    JN_PATH_UNCHANGED = 64            /* the rank has only removed it, or has it open for appending */
+};
+
+/* Set the first group. Afterwards finish the writer, and free `known` and `list`. */
+typedef struct jn_recording {
+    cairn_journal *journal;
+    jn_pack_writer writer;
+    jn_scratch_items *paths;
+    jn_scratch_items known; /* the sum of the earlier lists in the directory */
+    uint64_t part, budget;
+    bool is_alone; /* no other part runs on this host, so changes that no journal has seen are sought */
+    bool is_last;  /* the list cannot be made later, so it omits the files for which DIR has no space */
+
+    jn_scratch_items list;
+    bool has_failed; /* for lack of memory */
+} jn_recording;
+
+/* The flags for a path with these values of jn_usage. */
+uint64_t jn_path_flags(uint32_t usage);
+cairn_status jn_record_files(jn_recording *r, cairn_error *error);
+
+#endif

@@ -1,0 +1,54 @@
+/* A call on a name has that name's turn from the journal's look until its result is recorded. So the
+ * look is still true when the kernel makes the call, and the name itself then shows the result.
+ * docs/internals/turns.md has the rules. The caller of these functions holds the journal's `lock`. */
+#ifndef CAIRN_JOURNAL_TURNS_H
+#define CAIRN_JOURNAL_TURNS_H
+
+#include "transparent/journal/core/needs.h"
+#include "transparent/journal/intercept/caller.h"
+#include "transparent/journal/journal.h"
+
+struct jn_request;
+
+typedef struct jn_turns {
+    struct jn_turn *items; /* in the order of their arrival; a thread has at most one */
+    size_t count, capacity;
+} jn_turns;
+
+typedef enum jn_scope {
+    JN_SCOPE_NAMES,      /* the call acts on its names */
+    JN_SCOPE_DESCRIPTOR, /* it acts on an open file, so only its record relies on the name */
+    JN_SCOPE_TREE,       /* it moves a directory, and so changes paths that it does not name */
+    JN_SCOPE_UNKNOWN     /* its path leads nowhere, but another call could change that */
+} jn_scope;
+
+/* What a call is about to do, according to a look. Unused places are NULL. */
+typedef struct jn_intent {
+    jn_scope scope;
+    const jn_place *places[JN_NAMES_MAX];
+    jn_effect effects[JN_NAMES_MAX];
+} jn_intent;
+
+/* Returns whether the look was taken in the call's turn. Otherwise the request must wait, and is to
+ * be decoded again once jn_try_turn has succeeded. */
+bool jn_ask_for_turn(struct jn_request *request, const jn_intent *intent);
+bool jn_has_asked_for_turn(const cairn_journal *journal, pid_t thread);
+bool jn_try_turn(cairn_journal *journal, pid_t thread);
+/* The call has its turn, and jn_note_create has announced its first name. */
+void jn_expect_creation(const struct jn_request *request, const jn_creation *creation, bool is_temporary);
+/* The call is about to be resumed. */
+void jn_use_turn(const struct jn_request *request);
+/* The thread's call has returned, or will not be made now. */
+void jn_end_turn(cairn_journal *journal, pid_t thread);
+/* Ends the turns whose result can be seen, or all resumed ones if the program is stopped or gone. */
+void jn_finish_turns(cairn_journal *journal, bool all);
+/* The same for those that are due for a look. */
+void jn_review_turns(cairn_journal *journal);
+/* When that or jn_try_turn is due next, by cairn_monotonic; INFINITY if there is no turn. */
+double jn_turns_due(const cairn_journal *journal);
+/* The program is gone. */
+void jn_forget_turns(cairn_journal *journal);
+/* An undo begins, so no rank of an earlier launch keeps a turn. */
+void jn_reset_turns(const cairn_journal *journal);
+
+#endif

@@ -1,0 +1,158 @@
+#!/usr/bin/env bash
+# Another job reads files that this one has made, or writes the same bytes to them. It loses nothing
+# by a rollback, and the resumed job does not find those files until it has made them again.
+# shellcheck disable=SC2016 # for the jobs
+readme_form=yes
+# shellcheck source=tests/mpi/script/neighbours.bash
+. "$(dirname "$0")/neighbours.bash"
+
+in_work() {
+    "${as_user[@]}" sh -c "$1"
+}
+
+# The job runs to its end, is killed there, and will wait at its beginning the next time.
+run_and_kill() {
+    pass begin
+    begin_transparent "$@"
+    await_text "$out" 'at end' && kill_job
+    rm "$gates/begin"
+}
+
+# roll_back ARGUMENT...: returns when the job waits at its beginning.
+roll_back() {
+    begin_transparent "$@"
+    await "the resumed job" program_of 0 sleep
+}
+
+let_finish() {
+    pass begin end
+    finish
+    expect_code 0 "$what"
+    expect_no_text "$err" "warning: .*$work" "$what"
+}
+
+# hold FILE...: another job keeps them open for reading.
+hold() {
+    : >"$room/holder"
+    "${ordinary[@]}" env -C / bash -c 'for file; do exec {fd}<"$0/$file"; done; gate end' "$work" "$@" >"$room/holder" &
+    started+=("$!")
+    until_true "$limit" test -s "$room/holder"
+}
+
+script=(--script --interval off -- "$job")
+
+has_reader() {
+    begin_case "$1"
+    write_job <<'EOF'
+gate begin
+echo inde* mes* $(cat index 2>/dev/null) $(ls -d index 2>/dev/null) $([ -r index ] && echo readable) >seen
+[ -e index ] || { seq 100 >index.new && mv -n index.new index && echo index >>built; }
+[ -d mesh ] || { mkdir mesh && (set -C; seq 5 >mesh/cells) && echo mesh >>built; }
+gate end
+EOF
+    run_and_kill "${script[@]}"
+    hold index mesh/cells built
+    roll_back "${script[@]}"
+    cmp <(seq 100 && seq 5) <(in_work "cat index mesh/cells") || fail "$what: the reader has lost a file"
+    [ ! -e "$work/built" ] || fail "$what: a reader has kept a log from rolling back"
+
+    # The files are hidden in this snapshot, and are made again after it.
+    take_snapshot
+    pass begin
+    await "the repeated work" grep -qs mesh "$work/built" && kill_job
+    rm "$gates/begin"
+    roll_back "${script[@]}"
+    cmp <(seq 100 && seq 5) <(in_work "cat index mesh/cells") || fail "$what: the second rollback has taken a file"
+    let_finish
+    expect_lines "$work/seen" "$what: what the job has found" 'inde* mes*'
+    expect_lines "$work/built" "$what: its work" index mesh
+    [ ! -e "$work/index.new" ] || fail "$what: the rename has failed"
+}
+
+has_reader "a reader"
+
+begin_case "the same bytes"
+export writes='cp source copied; cat source source >joined; echo text >echoed; cp source old; cp source swapped
+    for name in moved old_moved; do cp source new.$$; mv new.$$ $name; done; python3 -m compileall -qf module.py'
+write_job <<'EOF'
+gate begin
+ls -d copied joined echoed moved __pycache__ >seen 2>/dev/null
+sh -c "$writes"
+gate end
+EOF
+in_work 'seq 300000 | tee old old_moved swapped >source; echo "x = 1" >module.py'
+run_and_kill "${script[@]}"
+in_work "$writes; cp source new; mv new swapped"
+files='copied joined echoed moved old old_moved swapped __pycache__/*'
+sums=$(in_work "cksum $files")
+in_work 'printf x | dd of=copied bs=1 seek=1100000 conv=notrunc status=none'
+in_work "touch -d '+1 hour' $files" # as if the other job had come much later
+resume
+expect_code 66 "one other byte"
+expect_text "$err" 'copied was modified by something other than the job' "one other byte"
+in_work "cp source copied; touch -r joined copied"
+roll_back "${script[@]}"
+[ "$(in_work "cksum $files")" = "$sums" ] || fail "$what: a file is lost"
+let_finish
+[ ! -s "$work/seen" ] || show="$work/seen" fail "$what: the job has found its files"
+
+begin_case "a file that the snapshot needs, and one that is not made again"
+write_job <<'EOF'
+echo $(($(cat count) + 1)) >count
+[ -e "$gates/end" ] || echo text >once
+gate end
+EOF
+other count 1
+run_and_kill "${script[@]}"
+in_work 'echo 2 >count; touch -d "+1 hour" count; echo text >new; mv new once'
+pass end
+resume
+expect_code 0 "$what"
+expect_lines "$work/count" "$what" 2
+expect_text "$err" 'warning: .*/count is used by something other than this job' "$what"
+expect_text "$err" 'warning: .*/once was not rolled back' "$what"
+
+# A run takes itself for a task of an array if `cairn sbatch` has left this in its DIR.
+join_array() {
+    in_work "mkdir $dir/batch && printf 'array=1\ntask=${dir##*/}\n' >$dir/batch/state"
+}
+
+begin_case "a task of an array that has closed the file"
+write_job <<'EOF'
+gate begin
+if [ "$1" = reads ]; then cat index; else echo text | tee unread >index; fi
+gate end
+EOF
+dir=$dir-2 run_and_kill "${script[@]}" reads
+run_and_kill "${script[@]}"
+join_array && dir=$dir-2 join_array
+pass begin end
+dir=$dir-2 resume
+rm "$gates/begin"
+roll_back "${script[@]}"
+expect_lines <(ls "$work") "$what" index
+let_finish
+
+begin_case "two ranks"
+write_job <<'EOF'
+gate begin
+if [ "${OMPI_COMM_WORLD_RANK:-$PMI_RANK}" = 0 ]; then
+    until [ -e seen ]; do sleep 0.05; done
+    cp -p source new && mv new index
+else
+    echo inde* >seen
+    until [ -e index ]; do sleep 0.05; done
+    gate end
+fi
+EOF
+other source text
+run_and_kill -n 2 --interval off -- "$job"
+hold index
+roll_back -n 2 --interval off -- "$job"
+expect_lines "$work/index" "$what" text
+let_finish
+expect_lines "$work/seen" "$what: what the other rank has found" 'inde*'
+
+as_user+=("$(reachable "$tools/plain_no_listener")")
+has_reader "a reader, with ptrace"
+report

@@ -1,0 +1,96 @@
+/* Programs that race for names. Nothing but the journal's turns keeps their calls apart or carries a
+ * clock between them, and the kernel looks a path up only when it makes the call. */
+#include "call.h"
+
+#include <string.h>
+
+static uint64_t cells[JN_CELLS];
+
+void races_begin(void)
+{
+    memset(cells, 0, sizeof cells);
+}
+
+static size_t path_count(const call *c)
+{
+    return c->kind == LINK || c->kind >= RENAME ? 2 : 1;
+}
+
+void races_look_up(call *c)
+{
+    for (size_t i = 0; c->is_by_name && i < path_count(c); i++) {
+        char directory[PATH_BYTES];
+
+        memcpy(directory, c->paths[i], sizeof directory);
+        *strrchr(directory, '/') = '\0';
+        const uint32_t parent = fs_find(directory);
+
+        c->parents[i] = S_ISDIR(the.fs.nodes[parent].mode) ? parent : 0;
+        c->nodes[i] = fs_find(c->paths[i]);
+    }
+}
+
+bool races_pick_loser(call *c)
+{
+    const bool creates = c->kind >= CREATE && c->kind <= SYMLINK;
+
+    if (c->kind == CREATE && S_ISREG(the.fs.nodes[c->nodes[0]].mode) && one_in(2)) { /* O_TRUNC */
+        c->kind = RESIZE;
+        c->offset = 0;
+        return true;
+    }
+    if (creates && c->nodes[0] == 0 && one_in(8)) { /* in a directory that is yet to be made */
+        (void)snprintf(c->paths[0] + strlen(c->paths[0]), 3, "/%c", c->names[0][0]);
+        c->parents[0] = 0;
+    }
+    c->is_futile = c->parents[0] == 0 || (c->nodes[0] != 0) == creates;
+    return c->is_futile;
+}
+
+static jn_effect effect_on(const call *c, size_t i)
+{
+    if (c->kind == RESIZE && c->is_by_name) {
+        return the.fs.nodes[c->nodes[0]].now.size > 0 ? JN_EFFECT_EMPTIES : JN_EFFECT_NONE;
+    }
+    if (c->kind == LINK && (i == 0 || c->nodes[1] != 0)) {
+        return JN_EFFECT_NONE;
+    }
+    return c->is_futile || c->kind < CREATE ? JN_EFFECT_NONE : JN_EFFECT_REPLACES;
+}
+
+void races_find_needs(call *c, const jn_recorder *recorder)
+{
+    for (size_t i = 0; !c->is_counted && i < path_count(c); i++) {
+        jn_spot spot;
+
+        c->before[i] = fs_spot(c->paths[i], &spot)->state;
+        c->effects[i] = effect_on(c, i);
+        if (c->is_by_name || !jn_knows_id(recorder, &spot.state)) {
+            jn_need_name(&c->needs, &model_files, 0, &spot, c->effects[i]);
+        }
+    }
+    if (c->is_futile ? c->parents[0] == 0 : moves_directory(c)) {
+        jn_need_all(&c->needs, !c->is_futile);
+    }
+}
+
+void races_pass_clock(const call *c, uint64_t *clock)
+{
+    for (const jn_need *need = c->needs.items; need < c->needs.items + c->needs.count; need++) {
+        for (uint32_t i = need->first; i < need->first + need->count; i++) {
+            *clock = jn_max(*clock, cells[i]);
+            cells[i] = need->is_exclusive ? *clock : cells[i];
+        }
+    }
+}
+
+void races_note_result(const call *c, jn_recorder *recorder)
+{
+    for (size_t i = 0; c->kind >= LINK && i < path_count(c); i++) {
+        const jn_state *now = &SPOT(c->paths[i])->state;
+
+        if (c->effects[i] == JN_EFFECT_REPLACES && !jn_has_effect(c->effects[i], &c->before[i], now)) {
+            (void)jn_note_unchanged(recorder, c->paths[i], &c->before[i]);
+        }
+    }
+}

@@ -1,0 +1,134 @@
+/* Calls that race for names take turns. */
+#include "support/journal_bed.h"
+#include "transparent/journal/store/cells.h"
+
+#define SETUP "mkdir d; echo old >d/f; echo older >f; ln -s d link"
+
+static void write_file(const char *path, int flags, size_t bytes)
+{
+    const int fd = open(path, O_WRONLY | O_CREAT | O_CLOEXEC | flags, 0600);
+
+    MUST(fd < 0 || (cairn_write_all(fd, "123456789", bytes) && close(fd) == 0));
+}
+
+static void make_random_call(unsigned *seed)
+{
+    static const char *const files[] = {"f", "g", "d/f", "e/f", "link/f"};
+    const char *file = files[rand_r(seed) % 5];
+    const char *directory = rand_r(seed) % 2 == 0 ? "d" : "e";
+    const int choice = rand_r(seed) % 10;
+
+    if (choice < 3) {
+        write_file(file, choice == 0 ? O_EXCL : O_TRUNC, 1 + ((size_t)rand_r(seed) % 9));
+    } else if (choice < 5) {
+        (void)rename(file, files[rand_r(seed) % 5]);
+    } else if (choice == 5) {
+        (void)unlink(file);
+    } else if (choice == 6) {
+        (void)mkdir(directory, 0700);
+    } else if (choice == 7) {
+        (void)rmdir(directory);
+    } else if (choice == 8) {
+        (void)rename(directory, directory[0] == 'd' ? "e" : "d");
+    } else if (symlink(directory, "link") != 0) {
+        (void)unlink("link");
+    }
+}
+
+/* Returns while three children are still racing. */
+static void race(void)
+{
+    unsigned seed = (unsigned)getpid();
+
+    for (int i = 0; i < 3; i++) {
+        if (cairn_fork(SIGKILL) == 0) {
+            for (seed = (unsigned)getpid();;) {
+                make_random_call(&seed);
+            }
+        }
+    }
+    for (int i = 0; i < 100; i++) {
+        make_random_call(&seed);
+    }
+}
+
+static void racing_job(void)
+{
+    bed_resume(START);
+    CALL(race);
+}
+
+static void killed_races(void)
+{
+    for (unsigned flags = 0; flags <= (BED_TRACER | BED_APART); flags++) {
+        bed_begin(flags, SETUP);
+        char *picture = bed_picture();
+
+        bed_kill_job(racing_job);
+        bed_resume(START);
+        CU_ASSERT_TRUE(bed_shows(picture));
+        CU_ASSERT_STRING_EQUAL(bed.warning, "");
+        free(picture);
+        bed_end();
+    }
+}
+
+/* After its failed call the child makes none that the journal sees, and never sleeps. */
+static void lose_and_compute(void)
+{
+    int ends[2];
+
+    MUST(pipe(ends) == 0);
+    const pid_t child = cairn_fork(SIGKILL);
+
+    if (child == 0) {
+        MUST(rmdir("d") != 0 && close(ends[1]) == 0);
+        while (access("d", F_OK) == 0) {
+        }
+        _exit(0);
+    }
+    MUST(close(ends[1]) == 0 && read(ends[0], &(char){0}, 1) == 0);
+    MUST(unlink("d/f") == 0 && rmdir("d") == 0 && cairn_child_wait(child) == 0);
+}
+
+static void callers_that_do_not_return(void)
+{
+    bed_begin(0, SETUP);
+    char *picture = bed_picture();
+
+    bed_resume(START);
+    CALL(lose_and_compute);
+    SHELL("mkfifo pipe; echo 1 >pipe & mkdir a; mv a b; read line <pipe; wait");
+    bed_resume(START);
+    CU_ASSERT_TRUE(bed_shows(picture));
+    free(picture);
+    bed_end();
+}
+
+static void cells_of_ranks(void)
+{
+    const jn_needs shared = {{{7, 1, false}}, 1};
+    const jn_needs exclusive = {{{3, 1, true}, {7, 1, true}}, 2};
+    const jn_needs elsewhere = {{{3, 1, true}}, 1};
+    jn_cells spinner = {.fd = -1};
+    jn_cells owner = {.fd = -1};
+    jn_cells third = {.fd = -1};
+
+    bed_begin(0, "");
+    CU_ASSERT_EQUAL(jn_cells_lock(&spinner, "turns", &shared), 0);
+    CU_ASSERT_EQUAL(jn_cells_lock(&owner, "turns", &exclusive), EAGAIN);
+    CU_ASSERT_EQUAL(jn_cells_lock(&third, "turns", &elsewhere), 0); /* a waiter holds nothing */
+    jn_cells_unlock(&third);
+    jn_cells_unlock(&spinner);
+    CU_ASSERT_EQUAL(jn_cells_lock(&spinner, "turns", &shared), EAGAIN); /* it yields to the wish */
+    CU_ASSERT_EQUAL(jn_cells_lock(&owner, "turns", &exclusive), 0);
+    CU_ASSERT_EQUAL(jn_cells_write_clock(&owner, &exclusive, 42), 0);
+    jn_cells_unlock(&owner);
+    CU_ASSERT_EQUAL(jn_cells_lock(&spinner, "turns", &shared), 0);
+    CU_ASSERT_EQUAL(jn_cells_read_clock(&spinner, &shared), 42);
+    jn_cells_unlock(&spinner);
+    bed_end();
+}
+
+UNIT_MAIN("journal_turns", {"killed races", killed_races}, {"callers that do not return", callers_that_do_not_return},
+          {"the cells of ranks", cells_of_ranks})
