@@ -139,7 +139,7 @@ leave() {
     undisturbed mpirun -n 1 "$room/nbody" progress 400
     use_fixed_paths
     mkdir -p "$work" && cp -R "$room"/{nbody,expected} /tmp/moved && give /tmp/moved
-    begin "${as_user[@]}" "$cairn" run --transparent -n 1 --dir "$dir" -- ../nbody progress 400
+    begin "${as_user[@]}" "$cairn" --dir "$dir" mpirun -n 1 ../nbody progress 400
     stop_and_store "$1"
 }
 

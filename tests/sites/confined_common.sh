@@ -12,15 +12,20 @@ if [ "$named" != "$tools/site_confined_named" ]; then
     cp "$build"/src/libcairnmpi.so.? "$room/programs/"
     named_prefix=(env "LD_LIBRARY_PATH=$room/programs")
 fi
-outer=() # precedes `cairn run`
+outer=() # precedes `cairn`
 inner=() # precedes a program with named state
 
-# begin_confined named|undo-files|transparent 'WRITER...' [OPTION...]
+# begin_confined named|undo-files|transparent|mpirun 'WRITER...' [OPTION...]
 begin_confined() {
     local command=("${inner[@]}" "${named_prefix[@]}" "$named") mode=("--$1")
     [ "$1" != transparent ] || command=("$plain")
     [ "$1" != named ] || mode=()
     read -ra writers <<<"$2"
+    if [ "$1" = mpirun ]; then
+        begin "${as_user[@]}" "${outer[@]}" "$cairn" --dir "$dir" --interval off --grace "$patience" "${@:3}" \
+            "${typed_launcher[@]}" -n "$ranks" "$plain" "$gates" "$phases" "${writers[@]}"
+        return
+    fi
     begin "${as_user[@]}" "${outer[@]}" "$cairn" run "${mode[@]}" -n "$ranks" --dir "$dir" --interval off \
         --grace "$patience" "${@:3}" -- "${command[@]}" "$gates" "$phases" "${writers[@]}"
 }
@@ -45,12 +50,14 @@ expect_lines() {
 survives() {
     afresh "$1"
     begin_confined "${@:2}"
+    local notes=$err
+    [ "$2" != mpirun ] || notes=$dir/log/mpirun.log
     reach 1 && snapshot_confined
     reach 2 && must_kill "$(rank_pid "$dir" $((ranks - 1)))"
     open_gates && finish
     expect_code 0 "$what"
-    expect_text "$err" 'restarted from snapshot|recovered in place' "$what"
-    expect_no_text "$err" 'cannot be (saved|recorded)' "$what"
+    expect_text "$notes" 'restarted from snapshot|recovered in place' "$what"
+    expect_unsaid 'cannot be (saved|recorded)' "$what"
     expect_lines
     expect_none_left "$what"
 }

@@ -13,6 +13,7 @@ if [ "${1-}" = apptainer ] && [ -z "${TEST_HAS_MOUNTS-}" ] && unshare --mount tr
     TEST_HAS_MOUNTS=1 exec unshare --mount bash "$0" "$@"
 fi
 in_memory=yes
+readme_form=yes
 # shellcheck source=tests/mpi/script/common.sh
 . "$(dirname "$0")/../mpi/script/common.sh"
 
@@ -102,7 +103,7 @@ survives() {
     kill_step "$2"
     open_gates && finish
     expect_reference
-    expect_no_text "$err" 'cannot be (saved|recorded)|without snapshots' "$what"
+    expect_unsaid 'cannot be (saved|recorded)|without snapshots' "$what"
 }
 
 # runs_unsaved WHAT PATTERN
@@ -178,7 +179,7 @@ await_text "$out" '^late 2:'
 stop_and_resume
 open_gates && finish
 expect_reference
-expect_no_text "$err" 'cannot be (saved|recorded)|without snapshots' "$what"
+expect_unsaid 'cannot be (saved|recorded)|without snapshots' "$what"
 
 write_job <<JOB
 mpirun -n 2 $box sh -c 'phases "rank\$OMPI_COMM_WORLD_RANK" || true'
@@ -213,10 +214,10 @@ left_over | xargs ps -o pid=,comm= -p | awk '$2 !~ /^(mpirun|orterun|prterun|mpi
     xargs kill -TERM 2>/dev/null
 finish
 expect_code 85 "$what"
-expect_no_text "$err" 'no last snapshot' "$what"
+expect_unsaid 'no last snapshot' "$what"
 open_gates
 run_transparent --script --interval off -- "$job"
-expect_no_text "$err" 'warning|from the beginning' "$what"
+expect_unsaid 'warning|from the beginning' "$what"
 expect_reference
 
 write_job <<JOB

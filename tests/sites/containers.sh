@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Ranks recover in rootless containers, and so does a `cairn run` inside one. The runtime is
+# Ranks recover in rootless containers, and so does `cairn mpirun` inside one. The runtime is
 # bubblewrap, or Apptainer from conda-forge with an image that shows this machine's /usr.
 # long: apptainer
 # timeout: 600
@@ -39,7 +39,7 @@ expect_code 0 "$what"
 expect_lines
 
 outer=("${container[@]}")
-survives "cairn run inside" transparent rank
+survives "cairn mpirun inside" mpirun rank
 outer=()
 
 afresh "a container as part of a transparent program"

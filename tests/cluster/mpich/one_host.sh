@@ -136,15 +136,16 @@ all_calls() {
 }
 
 transparent_is_killed() {
-    local program
+    local program notes readme_form=yes typed_launcher=(mpirun.mpich)
     for program in "$tools/steps" "$steps_of_open_mpi"; do
-        new_run "--transparent relaunches ${program##*/}"
+        new_run "cairn mpirun relaunches ${program##*/}"
+        [ "$program" != "$steps_of_open_mpi" ] || typed_launcher=(mpirun --oversubscribe)
         begin_transparent -n 2 --interval off -- "$program" "${steps[@]:1}"
         reach 2 && take_snapshot
         reach 4 && kill_program 1
         await_recoveries 1
         expect_completion
-        expect_text "$err" 'restarted from snapshot' "$what"
+        expect_text "$notes" 'restarted from snapshot' "$what"
     done
 }
 

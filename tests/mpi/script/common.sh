@@ -77,6 +77,7 @@ stop_and_resume() {
     finish
     expect_code 85 "a stop"
     mv "$dir" "$dir+" && dir+=+
+    [ -z "${readme_form-}" ] || notes=$dir/log/mpirun.log
     "${as_user[@]}" "$cairn" resume "$dir" >>"$out" 2>>"$err" </dev/null &
     pid=$!
     started+=("$pid")

@@ -4,6 +4,7 @@
 # shellcheck source-path=SCRIPTDIR source=common.sh
 # shellcheck disable=SC2016 # other shells expand these words
 in_memory=yes
+readme_form=yes
 . "$(dirname "$0")/common.sh"
 heat=$(reachable "$jobs/heat")
 shell='bash --norc --noediting +o history -i'
@@ -37,7 +38,7 @@ END
 
 what="prompts, and a rollback"
 echo "- $what"
-start 'cairn run --transparent -n 1 --interval off --dir $D -- bash add'
+start 'cairn --interval off --dir $D mpirun -n 1 bash add'
 await_text "$screen" 'after 0\? '
 enter 1
 await_text "$screen" 'after 1\? '
@@ -45,6 +46,7 @@ await_text "$screen" 'after 1\? '
 enter 20
 await_text "$screen" 'after 21\? '
 kill_program 0
+notes=$dir/log/mpirun.log
 await_recoveries 1
 enter 300
 await_text "$screen" 'after 321\? '
@@ -60,7 +62,7 @@ expect_status 85
 what="a resume in the background leaves the keyboard to the shell; after fg it reads on until Ctrl-D"
 echo "- $what"
 enter 'cairn resume $D &'
-await_text "$screen" 'restarted from snapshot' 2
+await_text "$notes" 'restarted from snapshot' 2
 start 'sleep 0.3; [ -z "$(jobs -s)" ]'
 start true # is waiting in the terminal while the shell sleeps
 expect_status 0
@@ -74,7 +76,7 @@ expect_text "$screen" 'the sum is 4321' "$what"
 
 what="a script and its step read the terminal, are paused, and are stopped by kill"
 echo "- $what"
-start 'cairn run --script --interval off --dir $D -- bash -c "read -r x; echo script: \$x; mpirun -n 1 bash add"'
+start 'cairn --interval off --dir $D bash -c "read -r x; echo script: \$x; mpirun -n 1 bash add"'
 enter 50000
 await_text "$screen" 'script: 50000'
 enter 600000
