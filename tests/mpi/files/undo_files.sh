@@ -45,10 +45,8 @@ expect_no_text "$err" "warning" "a slow rollback"
 
 enter long
 EVENTS=stop@20, undoing -- "${writer[@]}"
-begin_gated '*/journal/undo-2-*' "$cairn" run --undo-files -n 2 --dir "$PWD.dir" -- "${writer[@]}"
-until_true 30 test -x "$room/gate" || fail "the rollback does not open its log"
-nap 2.1 # a shorter one says nothing
-open_gate
-finish
+LEAP_AT='*/journal/undo-2-*' LD_PRELOAD=$tools/preload_leap.so \
+    run "$cairn" run --undo-files -n 2 --dir "$PWD.dir" -- "${writer[@]}"
+expect_code 0 "a long rollback"
 expect_text "$err" "rolling back files: [0-9]+%" "a long rollback"
 report
