@@ -464,5 +464,25 @@ static void test_evidence(void)
     expect_evidence("echo mine >gone", "(expected nothing, found inode ");
 }
 
-UNIT_MAIN("journal_plan", {"ranges", test_ranges}, {"invariants", test_invariants}, {"growth", test_growth},
-          {"evidence", test_evidence})
+/* The job was killed before its second append, and another job's byte lies before that. */
+static void append_that_was_never_made(void)
+{
+    const uint32_t pending = JN_WRITE | JN_APPEND | JN_RESIZED_BY_OTHER;
+    struct stat about;
+
+    begin();
+    const jn_id file = add_old_file("log", 4, 6, JN_APPEND);
+
+    add_write(file, JN_APPEND, 4, 4);
+    add((jn_entry){.kind = JN_CHANGE, .flags = pending, .node = file, .offset = 6, .length = 1, .size = 6}, "");
+    writer = 1; /* so the size alone does not show the other job */
+    add((jn_entry){.kind = JN_FILE, .flags = JN_APPEND, .node = file, .size = 6}, "");
+    CU_ASSERT_TRUE_FATAL(jn_plan_check(&plan));
+    CU_ASSERT_TRUE(jn_plan_apply(&plan, &undo_log));
+    MUST(stat("log", &about) == 0);
+    CU_ASSERT_EQUAL(about.st_size, 6);
+    end();
+}
+
+UNIT_MAIN("journal_plan", {"an append that was never made", append_that_was_never_made}, {"ranges", test_ranges},
+          {"invariants", test_invariants}, {"growth", test_growth}, {"evidence", test_evidence})
