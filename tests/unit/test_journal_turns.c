@@ -1,5 +1,6 @@
 /* Calls that race for names take turns. */
 #include "support/journal_bed.h"
+#include "transparent/journal/state.h"
 #include "transparent/journal/store/cells.h"
 
 #define SETUP "mkdir d; echo old >d/f; echo older >f; ln -s d link"
@@ -91,6 +92,22 @@ static void lose_and_compute(void)
     MUST(unlink("d/f") == 0 && rmdir("d") == 0 && cairn_child_wait(child) == 0);
 }
 
+/* The child sleeps in another call with the number of its failed one. */
+static void lose_and_sleep(void)
+{
+    int ends[2];
+
+    MUST(mkfifo("fifo", 0600) == 0 && pipe(ends) == 0);
+    const pid_t child = cairn_fork(SIGKILL);
+
+    if (child == 0) {
+        MUST(open("f", O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600) < 0 && close(ends[1]) == 0);
+        _exit(open("fifo", O_RDONLY | O_CLOEXEC) < 0);
+    }
+    MUST(close(ends[1]) == 0 && read(ends[0], &(char){0}, 1) == 0);
+    MUST(unlink("f") == 0 && close(open("fifo", O_WRONLY | O_CLOEXEC)) == 0 && cairn_child_wait(child) == 0);
+}
+
 static void callers_that_do_not_return(void)
 {
     bed_begin(0, SETUP);
@@ -98,6 +115,7 @@ static void callers_that_do_not_return(void)
 
     bed_resume(START);
     CALL(lose_and_compute);
+    CALL(lose_and_sleep);
     SHELL("mkfifo pipe; echo 1 >pipe & mkdir a; mv a b; read line <pipe; wait");
     bed_resume(START);
     CU_ASSERT_TRUE(bed_shows(picture));
@@ -130,5 +148,64 @@ static void cells_of_ranks(void)
     bed_end();
 }
 
+static void steps_that_hold_cells(void)
+{
+    const jn_needs shared = {{{7, 1, false}}, 1};
+    const jn_needs exclusive = {{{7, 1, true}}, 1};
+    jn_cells holders[] = {{.fd = -1, .step = 9}, {.fd = -1, .step = 2}};
+    jn_cells waiter = {.fd = -1, .step = 1};
+
+    bed_begin(0, "");
+    CU_ASSERT_EQUAL(jn_cells_lock(&holders[0], "turns", &shared), 0);
+    CU_ASSERT_EQUAL(jn_cells_lock(&holders[1], "turns", &shared), 0);
+    CU_ASSERT_EQUAL(jn_cells_lock(&waiter, "turns", &exclusive), EAGAIN);
+    CU_ASSERT_EQUAL(jn_cells_next_holder(&waiter, 1), 2);
+    CU_ASSERT_EQUAL(jn_cells_next_holder(&waiter, 3), 9);
+    CU_ASSERT_EQUAL(jn_cells_next_holder(&waiter, 10), JN_NO_HOLDER);
+    USER("rm turns");
+    CU_ASSERT_EQUAL(jn_cells_lock(&waiter, "turns", &exclusive), 0); /* in the new file */
+    jn_cells_unlock(&holders[0]);
+    jn_cells_unlock(&holders[1]);
+    jn_cells_unlock(&waiter);
+    bed_end();
+}
+
+/* The undo of a step finds the locks of its own lost rank, and leaves those of a live step alone. */
+static void turns_of_lost_steps(void)
+{
+    jn_cells holder = {.fd = -1, .step = 2};
+
+    bed_begin(0, "");
+    CU_ASSERT_EQUAL(jn_cells_lock(&holder, "../journal/turns", &(jn_needs){{{7, 1, true}}, 1}), 0);
+    bed.journal->options.step = 1;
+    jn_reset_turns(bed.journal);
+    CU_ASSERT_TRUE(jn_cells_are_at(&holder, "../journal/turns"));
+    bed.journal->options.step = 2;
+    jn_reset_turns(bed.journal);
+    CU_ASSERT_FALSE(jn_cells_are_at(&holder, "../journal/turns"));
+    CU_ASSERT_TRUE(bed_contains(bed.warning, "a lost rank has left locks behind"));
+    jn_cells_unlock(&holder);
+    bed_end();
+}
+
+static void ranks_without_locks(void)
+{
+    bed_begin(0, SETUP "; mkdir -p $JOURNAL/turns");
+    char *picture = bed_picture();
+
+    bed.journal->options.ranks = 2;
+    bed_resume(START);
+    SHELL("mv f g");
+    CU_ASSERT_TRUE(bed_contains(bed.warning, "cannot be locked"));
+    bed.warning[0] = '\0';
+    bed_resume(START);
+    CU_ASSERT_TRUE(bed_shows(picture));
+    SHELL("mv f g");
+    CU_ASSERT_STRING_EQUAL(bed.warning, "");
+    free(picture);
+    bed_end();
+}
+
 UNIT_MAIN("journal_turns", {"killed races", killed_races}, {"callers that do not return", callers_that_do_not_return},
-          {"the cells of ranks", cells_of_ranks})
+          {"the cells of ranks", cells_of_ranks}, {"steps that hold cells", steps_that_hold_cells},
+          {"the turns of lost steps", turns_of_lost_steps}, {"ranks without locks", ranks_without_locks})

@@ -138,7 +138,7 @@ static jn_effect effect_of_open(const jn_state *state, uint64_t flags)
     }
     const bool truncates = (flags & (O_TRUNC | O_EXCL)) == O_TRUNC;
 
-    return truncates && S_ISREG(state->mode) && state->size > 0 ? JN_EFFECT_EMPTIES : JN_EFFECT_NONE;
+    return truncates && S_ISREG(state->mode) ? JN_EFFECT_RESIZES : JN_EFFECT_NONE;
 }
 
 static void open_file(jn_request *request, int directory, uint64_t address, uint64_t flags)
@@ -185,7 +185,10 @@ static jn_effect effect_of(action what, const jn_state *state)
     if (what == REMOVE || what == REMOVE_DIRECTORY) { /* remove(3) tries both */
         return replaces_if(state->mode != 0 && S_ISDIR(state->mode) == (what == REMOVE_DIRECTORY));
     }
-    return replaces_if((what == CREATE || what == MAKE_DIRECTORY) && state->mode == 0);
+    if (what == SET_MODE || what == SET_TIME) {
+        return state->mode != 0 ? JN_EFFECT_MARKS : JN_EFFECT_NONE;
+    }
+    return replaces_if(state->mode == 0);
 }
 
 static void act(jn_request *request, action what, int directory, uint64_t address, uint64_t flags)
@@ -259,7 +262,7 @@ static void truncate_file(jn_request *request, uint64_t address, uint64_t size)
     if (!jn_find_place(request, AT_FDCWD, address, 0, &place)) {
         return;
     }
-    if (is_in_turn(request, address, &place, size < place.state.size ? JN_EFFECT_EMPTIES : JN_EFFECT_NONE)) {
+    if (is_in_turn(request, address, &place, S_ISREG(place.state.mode) ? JN_EFFECT_RESIZES : JN_EFFECT_NONE)) {
         jn_change_place(request, &place, resize_to(size));
     }
 }

@@ -332,13 +332,22 @@ static bool find_written_file(jn_request *request, const char *link, jn_place *p
     return failure != ESTALE && jn_succeeds(request, failure) && place->state.links > 0;
 }
 
-/* The first record of an open file has its path. One io_submit may name any number of files. */
-static bool holds_name_still(jn_request *request, const jn_place *place)
+/* A change needs a turn if its record has the file's path, or its old size or bytes. One io_submit
+ * may name any number of files. */
+static bool is_change_in_turn(jn_request *request, const jn_place *place, jn_target file, const jn_entry *change)
 {
-    if (place->path == NULL || request->call->number == SYS_io_submit) {
+    jn_recorder *recorder = &request->journal->recorder;
+    const jn_reading reading = jn_reading_by_change(recorder, &file.state, change);
+
+    if ((place->path == NULL && reading == JN_READING_NONE) || request->call->number == SYS_io_submit) {
         return true;
     }
-    return jn_ask_for_turn(request, &(jn_intent){.scope = JN_SCOPE_DESCRIPTOR, .places = {place}});
+    const jn_known *known = jn_know(recorder, NULL, &file.state, (jn_id){0}, 0);
+
+    if (file.path == NULL && known != NULL) {
+        file.path = known->path;
+    }
+    return jn_ask_for_file(request, place, &file, reading);
 }
 
 void jn_change_descriptor(jn_request *request, int fd, jn_entry change, const jn_data *data)
@@ -380,7 +389,7 @@ void jn_change_descriptor(jn_request *request, int fd, jn_entry change, const jn
         }
         const bool is_new = data == NULL || (change.length > 0 && !is_repeated(request, &target, &change, data));
 
-        if (is_new && holds_name_still(request, &place)) {
+        if (is_new && is_change_in_turn(request, &place, target, &change)) {
             note_change(request, &target, change, fd);
         }
     }

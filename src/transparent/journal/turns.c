@@ -3,25 +3,31 @@
 #include "foundation/base/array.h"
 #include "foundation/base/invariant.h"
 #include "foundation/os/debug_log.h"
+#include "foundation/os/host/mount.h"
 #include "foundation/os/path.h"
 #include "foundation/os/time.h"
 #include "transparent/journal/state.h"
 #include "transparent/journal/store/cells.h"
 
 #include <errno.h>
+#include <fcntl.h>
 #include <math.h>
+#include <stdio.h>
 #include <unistd.h>
 
 /* Seconds. The pause between two looks is a quarter of the time so far, within these bounds. */
 #define PAUSE_MIN      0.0003
 #define PAUSE_MAX      0.05
 #define PAUSE_UNWANTED 0.01 /* at least, if no other call can be waiting */
-#define WAIT_MAX       30.0 /* for a turn; its holder then counts as frozen or lost */
+#define LONG_WAIT      1.0  /* so often a waiter asks whether the holder's step has ended */
 
-/* What no thread spends in a call before the kernel has looked its names up. */
-#define BUSY_TICKS   2
+#define USER_TICKS   2 /* one could come from rounding */
 #define LOCAL_SLEEP  0.02
 #define REMOTE_SLEEP 1.0
+
+/* Beside the cells: links to the names of the first host that uses them, and of the one that warns. */
+#define HOST_NAME   JN_CELLS_NAME "-host"
+#define WARNED_NAME JN_CELLS_NAME "-warned"
 
 typedef enum turn_phase {
     WAITING, /* for other turns */
@@ -42,14 +48,16 @@ typedef enum announcement { NOTHING, CHANGE, CREATION, TEMPORARY_CREATION } anno
 typedef struct jn_turn {
     pid_t thread;
     int number;
+    uint64_t arguments[6];
     turn_phase phase;
     jn_scope scope;
     jn_needs needs;
     jn_cells cells;
-    bool is_remote;    /* other hosts, with other clocks, may use its names */
+    bool is_remote;    /* one of its names is on a network file system */
     bool is_wanted;    /* another call waits for it, or one of another rank may */
     double since, due; /* the start of its phase, and its next look */
-    uint64_t ticks;    /* of its thread at the first look, plus 1 */
+    unsigned long_waits;
+    uint64_t ticks; /* of its thread in user mode at the first look, plus 1 */
     watched_name names[JN_NAMES_MAX];
     size_t name_count;
     announcement announced;
@@ -100,19 +108,112 @@ static bool is_only_journal(const cairn_journal *journal)
     return journal->options.ranks == 1 && (journal->sharing == NULL || journal->sharing->is_alone);
 }
 
-static const char *cells_path(const cairn_journal *journal, char path[static CAIRN_PATH_BYTES])
+static const char *path_of(const cairn_journal *journal, const char *name, char path[static CAIRN_PATH_BYTES])
 {
-    return cairn_path_join(path, journal->sharing != NULL ? journal->sharing->claims : journal->directory,
-                           JN_CELLS_NAME);
+    return cairn_path_join(path, journal->sharing != NULL ? journal->sharing->claims : journal->directory, name);
 }
 
-/* A step leaves the file alone, since other steps are using it. */
-void jn_reset_turns(const cairn_journal *journal)
+/* One rank says this, once in a run. */
+static void warn_of_disorder(const cairn_journal *journal, const char *reason)
+{
+    char path[CAIRN_PATH_BYTES];
+    char host[CAIRN_HOST_NAME_BYTES];
+    char text[600];
+
+    CAIRN_DEBUG(DEBUG_JOURNAL, "expected locks that keep all other ranks out, but %s", reason);
+    if (symlink(cairn_host_name(host), path_of(journal, WARNED_NAME, path)) != 0 && errno == EEXIST) {
+        return;
+    }
+    (void)snprintf(text, sizeof text,
+                   "%s. If two ranks create, rename or remove the same file at the same moment, it may be "
+                   "impossible to roll that file back",
+                   reason);
+    journal->options.warn(journal->options.context, text);
+}
+
+/* The locks of a step's frozen rank or lost host stay with the old file. */
+static void abandon_cells(const cairn_journal *journal, const jn_cells *cells, uint32_t step)
 {
     char path[CAIRN_PATH_BYTES];
 
-    if (journal->options.rank == 0 && journal->options.step == 0) {
-        (void)unlink(cells_path(journal, path));
+    if (!jn_cells_are_at(cells, path_of(journal, JN_CELLS_NAME, path))) {
+        return;
+    }
+    CAIRN_DEBUG(DEBUG_JOURNAL, "expected no turn of step %u, found one, and replaces %s", step, path);
+    warn_of_disorder(journal, "a lost rank has left locks behind, so all locks are renewed now");
+    (void)unlink(path);
+}
+
+/* A step replaces the file only if it must, since other steps are using it. */
+void jn_reset_turns(const cairn_journal *journal)
+{
+    const uint32_t step = journal->options.step;
+    char path[CAIRN_PATH_BYTES];
+
+    if (journal->options.rank != 0) {
+        return;
+    }
+    if (step == 0) {
+        (void)unlink(path_of(journal, JN_CELLS_NAME, path));
+        (void)unlink(path_of(journal, HOST_NAME, path));
+        return;
+    }
+    jn_cells cells = {.fd = open(path_of(journal, JN_CELLS_NAME, path), O_RDWR | O_CLOEXEC)};
+
+    if (jn_cells_next_holder(&cells, step) == step) {
+        abandon_cells(journal, &cells, step);
+    }
+    jn_cells_unlock(&cells);
+}
+
+/* No undo comes to end the turns of a step that is over. */
+static void look_for_ended_holder(const cairn_journal *journal, jn_turn *turn)
+{
+    if (journal->sharing == NULL || cairn_monotonic() - turn->since < LONG_WAIT * (turn->long_waits + 1)) {
+        return;
+    }
+    turn->long_waits++;
+    uint32_t step = jn_cells_next_holder(&turn->cells, 1);
+
+    while (step != JN_NO_HOLDER && !jn_part_has_ended(journal->sharing, step)) {
+        step = jn_cells_next_holder(&turn->cells, step + 1);
+    }
+    /* It may have unlocked just before its end. */
+    if (step != JN_NO_HOLDER && jn_cells_next_holder(&turn->cells, step) == step) {
+        abandon_cells(journal, &turn->cells, step);
+    }
+}
+
+static bool is_first_host(const cairn_journal *journal)
+{
+    char path[CAIRN_PATH_BYTES];
+    char own[CAIRN_HOST_NAME_BYTES];
+    char first[CAIRN_HOST_NAME_BYTES] = "";
+
+    if (symlink(cairn_host_name(own), path_of(journal, HOST_NAME, path)) == 0) {
+        return true;
+    }
+    return readlink(path, first, sizeof first - 1) > 0 && strcmp(first, own) == 0;
+}
+
+/* `failure` is that of jn_cells_lock. */
+static void check_locks(cairn_journal *journal, const jn_cells *cells, int failure)
+{
+    jn_turns *turns = &journal->turns;
+    char reason[200];
+
+    if (failure != 0 && turns->locks != JN_LOCKS_FAIL) {
+        turns->locks = JN_LOCKS_FAIL;
+        (void)snprintf(reason, sizeof reason, "files in the run's directory cannot be locked (%s)", strerror(failure));
+        warn_of_disorder(journal, reason);
+    }
+    if (turns->locks != JN_LOCKS_UNTRIED) {
+        return;
+    }
+    turns->locks = JN_LOCKS_WORK;
+    if (cairn_lock_reach_of(cells->fd) == CAIRN_LOCKS_ONE_HOST && !is_first_host(journal)) {
+        warn_of_disorder(journal, "locks in the run's directory do not reach other hosts, because it is mounted "
+                                  "with nolock, local_lock or localflock");
     }
 }
 
@@ -128,7 +229,7 @@ static void receive_clock(const cairn_journal *journal, const jn_turn *turn)
 
 static void send_clock(const cairn_journal *journal, const jn_turn *turn)
 {
-    if (!turn->is_remote || turn->cells.fd < 0) {
+    if (turn->cells.fd < 0) {
         return;
     }
     const int failure = jn_cells_write_clock(&turn->cells, &turn->needs, atomic_load(journal->options.clock));
@@ -139,35 +240,21 @@ static void send_clock(const cairn_journal *journal, const jn_turn *turn)
 }
 
 /* Returns false if the turn must wait. */
-static bool lock_cells(const cairn_journal *journal, jn_turn *turn)
+static bool lock_cells(cairn_journal *journal, jn_turn *turn)
 {
     char path[CAIRN_PATH_BYTES];
-    const int failure = jn_cells_lock(&turn->cells, cells_path(journal, path), &turn->needs);
+    const int failure = jn_cells_lock(&turn->cells, path_of(journal, JN_CELLS_NAME, path), &turn->needs);
 
     if (failure == EAGAIN) {
+        look_for_ended_holder(journal, turn);
         return false;
     }
-    if (failure != 0) {
-        CAIRN_DEBUG(DEBUG_JOURNAL, "thread %d keeps no other rank out: %s: %s", turn->thread, path, strerror(failure));
-    } else if (turn->is_remote) {
+    check_locks(journal, &turn->cells, failure);
+    if (failure == 0) {
         receive_clock(journal, turn);
+        turn->is_wanted = true;
     }
-    turn->is_wanted |= failure == 0;
     return true;
-}
-
-/* The locks of a frozen rank or a lost host stay with the old file. */
-static void stop_waiting(const cairn_journal *journal, jn_turn *turn)
-{
-    char path[CAIRN_PATH_BYTES];
-    struct stat about;
-
-    CAIRN_DEBUG(DEBUG_JOURNAL, "thread %d expected its turn for call %d within %.0f s, and goes on without it",
-                turn->thread, turn->number, WAIT_MAX);
-    if (fstat(turn->cells.fd, &about) == 0 && about.st_nlink > 0) {
-        (void)unlink(cells_path(journal, path));
-    }
-    jn_cells_unlock(&turn->cells);
 }
 
 /* ---------------------------------------------------------------- results */
@@ -221,29 +308,31 @@ static void end(cairn_journal *journal, jn_turn *turn)
 }
 
 /* A call without an effect leaves no trace, and its thread may compute for hours afterwards. */
-static bool has_moved_on(jn_turn *turn)
+static bool has_moved_on(jn_turn *turn, jn_whereabouts found, uint64_t ticks)
 {
-    jn_activity activity;
-
-    if (!jn_read_activity(turn->thread, &activity)) {
+    if (found == JN_SLEEPS_UNSEEN) {
+        return cairn_monotonic() - turn->since > (turn->is_remote ? REMOTE_SLEEP : LOCAL_SLEEP);
+    }
+    if (ticks == UINT64_MAX) {
         return false;
     }
     if (turn->ticks == 0) {
-        turn->ticks = activity.ticks + 1;
+        turn->ticks = ticks + 1;
     }
-    if (activity.is_asleep) {
-        return cairn_monotonic() - turn->since > (turn->is_remote ? REMOTE_SLEEP : LOCAL_SLEEP);
-    }
-    return activity.ticks + 1 >= turn->ticks + BUSY_TICKS;
+    return ticks + 1 >= turn->ticks + USER_TICKS;
 }
 
 static void look_for_result(cairn_journal *journal, jn_turn *turn)
 {
-    if (has_succeeded(turn) || jn_has_left(turn->thread, turn->number)) {
+    uint64_t ticks = UINT64_MAX;
+    const jn_whereabouts found =
+        has_succeeded(turn) ? JN_HAS_LEFT_CALL : jn_find_thread(turn->thread, turn->number, turn->arguments, &ticks);
+
+    if (found == JN_HAS_LEFT_CALL) {
         end(journal, turn);
         return;
     }
-    if (!turn->is_wanted || !has_moved_on(turn)) {
+    if (!turn->is_wanted || !has_moved_on(turn, found, ticks)) {
         plan_look(turn);
         return;
     }
@@ -335,12 +424,9 @@ static bool try_turn(cairn_journal *journal, jn_turn *turn)
     if (is_free && !is_only_journal(journal)) {
         is_free = lock_cells(journal, turn);
     }
-    if (!is_free && now - turn->since < WAIT_MAX) {
+    if (!is_free) {
         plan_look(turn);
         return false;
-    }
-    if (!is_free) {
-        stop_waiting(journal, turn);
     }
     turn->phase = GRANTED;
     turn->due = now;
@@ -359,9 +445,30 @@ bool jn_try_turn(cairn_journal *journal, pid_t thread)
     return jn_has_asked_for_turn(journal, thread) && try_turn(journal, find(journal, thread));
 }
 
-static void find_needs(const cairn_journal *journal, const jn_intent *intent, jn_turn *turn)
+/* What stands for a file on all hosts that can reach it. `path` may be NULL. */
+static uint64_t key_of(cairn_journal *journal, const char *path, const jn_state *state, bool is_local)
 {
     const jn_disk *disk = &journal->disk;
+    jn_turns *turns = &journal->turns;
+    char parent[CAIRN_PATH_BYTES];
+
+    if (is_local) {
+        return state->inode ^ (state->device != disk->shared_device ? disk->files.host : 0);
+    }
+    if (path == NULL || strlen(path) >= sizeof parent) {
+        return state->inode;
+    }
+    if (turns->remote_device != state->device) {
+        turns->remote_device = state->device;
+        turns->is_by_path = cairn_fs_invents_inodes(cairn_path_parent(parent, path));
+    }
+    return turns->is_by_path ? disk->files.digest(path, strlen(path)) : state->inode;
+}
+
+static void find_needs(cairn_journal *journal, const jn_intent *intent, jn_turn *turn)
+{
+    const jn_disk *disk = &journal->disk;
+    const uint32_t rank = journal->options.rank;
 
     for (size_t i = 0; i < JN_NAMES_MAX; i++) {
         const jn_place *place = intent->places[i];
@@ -373,7 +480,11 @@ static void find_needs(const cairn_journal *journal, const jn_intent *intent, jn
         const bool is_local = jn_kind_above(disk, place->path, &device) == CAIRN_FS_LOCAL;
         const uint64_t host = is_local && device != disk->shared_device ? disk->files.host : 0;
         const jn_spot spot = {.path = place->path, .state = place->state};
+        const jn_reading reading = jn_reading_by_name(&place->state, intent->effects[i]);
 
+        if (reading != JN_READING_NONE) {
+            jn_need_file(&turn->needs, key_of(journal, place->path, &place->state, is_local), rank, reading);
+        }
         jn_need_name(&turn->needs, &disk->files, host, &spot, intent->effects[i]);
         turn->is_remote |= !is_local;
     }
@@ -404,14 +515,17 @@ static bool watch_names(jn_turn *turn, const jn_intent *intent)
     return true;
 }
 
-bool jn_ask_for_turn(jn_request *request, const jn_intent *intent)
+/* `needs` are those beside the names. */
+static bool ask(jn_request *request, const jn_intent *intent, jn_needs needs)
 {
     cairn_journal *journal = request->journal;
     const jn_call *call = request->call;
-    jn_turn wanted = {.thread = call->thread, .number = call->number, .cells.fd = -1, .since = cairn_monotonic()};
+    jn_turn wanted = {.thread = call->thread, .number = call->number, .needs = needs, .since = cairn_monotonic()};
     jn_turn *turn = find(journal, call->thread);
 
     require(turn == NULL || turn->phase == GRANTED, "a call is decoded while it waits or runs");
+    memcpy(wanted.arguments, call->arguments, sizeof wanted.arguments);
+    wanted.cells = (jn_cells){.fd = -1, .step = journal->options.step};
     find_needs(journal, intent, &wanted);
     if (turn == NULL || !jn_needs_cover(&turn->needs, &wanted.needs)) {
         jn_end_turn(journal, call->thread);
@@ -435,6 +549,24 @@ bool jn_ask_for_turn(jn_request *request, const jn_intent *intent)
     return true;
 }
 
+bool jn_ask_for_turn(jn_request *request, const jn_intent *intent)
+{
+    return ask(request, intent, (jn_needs){0});
+}
+
+bool jn_ask_for_file(jn_request *request, const jn_place *place, const jn_target *file, jn_reading reading)
+{
+    cairn_journal *journal = request->journal;
+    jn_needs needs = {0};
+
+    if (reading != JN_READING_NONE) {
+        const bool is_local = cairn_fs_kind_of(cairn_fs_type_at(file->access)) == CAIRN_FS_LOCAL;
+
+        jn_need_file(&needs, key_of(journal, file->path, &file->state, is_local), journal->options.rank, reading);
+    }
+    return ask(request, &(jn_intent){.scope = JN_SCOPE_DESCRIPTOR, .places = {place}}, needs);
+}
+
 void jn_expect_creation(const jn_request *request, const jn_creation *creation, bool is_temporary)
 {
     jn_turn *turn = find(request->journal, request->call->thread);
@@ -453,6 +585,7 @@ void jn_use_turn(const jn_request *request)
         return;
     }
     require(turn->phase == GRANTED, "a call is resumed out of turn");
+    send_clock(journal, turn); /* now already, since a kill would end the turn */
     if (!request->has_turn || turn->scope == JN_SCOPE_DESCRIPTOR) {
         end(journal, turn);
         return;
@@ -460,7 +593,6 @@ void jn_use_turn(const jn_request *request)
     if (request->is_noted && turn->announced == NOTHING) {
         turn->announced = CHANGE;
     }
-    send_clock(journal, turn); /* now already, since a kill would end the turn */
     turn->phase = RESUMED;
     turn->since = cairn_monotonic();
     plan_look(turn);

@@ -13,6 +13,9 @@ struct jn_request;
 typedef struct jn_turns {
     struct jn_turn *items; /* in the order of their arrival; a thread has at most one */
     size_t count, capacity;
+    enum { JN_LOCKS_UNTRIED, JN_LOCKS_WORK, JN_LOCKS_FAIL } locks;
+    uint64_t remote_device; /* of the last file on a network file system */
+    bool is_by_path;        /* on that device */
 } jn_turns;
 
 typedef enum jn_scope {
@@ -32,6 +35,8 @@ typedef struct jn_intent {
 /* Returns whether the look was taken in the call's turn. Otherwise the request must wait, and is to
  * be decoded again once jn_try_turn has succeeded. */
 bool jn_ask_for_turn(struct jn_request *request, const jn_intent *intent);
+/* The same for a change of an open file. `place` has a path if the record needs that. */
+bool jn_ask_for_file(struct jn_request *request, const jn_place *place, const jn_target *file, jn_reading reading);
 bool jn_has_asked_for_turn(const cairn_journal *journal, pid_t thread);
 bool jn_try_turn(cairn_journal *journal, pid_t thread);
 /* The call has its turn, and jn_note_create has announced its first name. */

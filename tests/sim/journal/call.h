@@ -19,6 +19,7 @@ typedef struct call {
     uint32_t file;
     jn_creation creation;
     jn_outcome outcome;
+    bool has_failed;
 
     /* If the programs race. */
     bool is_by_name;
@@ -37,7 +38,7 @@ static inline bool moves_directory(const call *c)
 void races_begin(void);
 /* Returns whether the call is one that has lost a race: it fails, or truncates the winner's file. */
 bool races_pick_loser(call *c);
-void races_find_needs(call *c, const jn_recorder *recorder);
+void races_find_needs(call *c, jn_recorder *recorder, uint32_t rank);
 /* Receives the clock from the cells of the call's turn, and leaves it in the exclusive ones. */
 void races_pass_clock(const call *c, uint64_t *clock);
 /* Finds the nodes that the call's paths lead to now. */

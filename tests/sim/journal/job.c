@@ -26,6 +26,7 @@ typedef struct rank {
     uint32_t mapped; /* the node that it has recorded as mapped since its cut, or 0 */
     uint32_t focus;  /* the directory in which it has last made something, or that it has made */
     char counter;    /* the name of that */
+    uint32_t late;   /* the file of a write that has returned unnoticed, plus 1 */
     call call;
     grant grant;
 } rank;
@@ -50,7 +51,7 @@ static void begin_segment(uint32_t id, uint64_t attempt)
     rank *r = &ranks[id];
 
     jn_recorder_reset(&r->recorder);
-    r->mapped = 0;
+    r->mapped = r->late = 0;
     r->segment =
         source_new((jn_source){.generation = generation, .attempt = attempt, .rank = id}, id % the.hosts, &r->clock);
     r->recorder = (jn_recorder){
@@ -87,17 +88,15 @@ static bool is_shared_use(const call *c)
     return c->kind == WRITE || c->kind == APPEND;
 }
 
-/* The copy of a removed file reads its bytes, and no turn orders that against a write. */
-static bool may_write_during_removal(void)
+/* Whether nothing but turns orders the call against writes. */
+static bool races_with_writes(const call *c)
 {
-    return the.has_races && !the.is_by_path && (the.can_keep || !the.is_skewed);
+    return the.has_races && !the.is_by_path && (c->kind >= CREATE || c->kind == RESIZE);
 }
 
 static bool conflicts(const call *a, const call *b)
 {
-    const int on_names = (a->kind >= CREATE) + (b->kind >= CREATE);
-
-    if (on_names == 2 ? the.has_races : on_names == 1 && may_write_during_removal()) {
+    if (races_with_writes(a) || races_with_writes(b) || (the.has_races && a->kind >= CREATE && b->kind >= CREATE)) {
         return false;
     }
     if (the.is_by_path && (moves_directory(a) || moves_directory(b))) {
@@ -132,7 +131,7 @@ static void exchange_clocks(rank *r, bool receives)
     const call *c = &r->call;
 
     races_pass_clock(c, &r->clock);
-    if (c->kind >= CREATE && may_write_during_removal()) {
+    if (races_with_writes(c)) {
         return;
     }
     for (uint32_t id = 0; the.is_by_path && moves_directory(c) && id < the.ranks; id++) {
@@ -379,6 +378,7 @@ static void make_call(uint32_t id)
     c->outcome = the.hosts == 1 && one_in(8) ? JN_UNKNOWN : fails ? JN_FELL_SHORT : JN_SUCCEEDED;
     c->offset = c->kind == APPEND ? the.fs.nodes[inode].now.size : c->offset;
     c->outcome = c->kind == RESIZE ? JN_UNKNOWN : c->outcome;
+    c->has_failed = fails;
     if (fails) {
         histories[inode].is_unsure = true;
     } else if (is_shared_use(c)) {
@@ -411,12 +411,40 @@ static void make_call(uint32_t id)
     r->phase = RETURNED;
 }
 
+static void notice_late_return(rank *r)
+{
+    if (r->late != 0) {
+        jn_finish(&r->recorder, r->late - 1, JN_UNKNOWN);
+        r->late = 0;
+    }
+}
+
+/* /proc may not tell that a thread has left its call. A write then stays unfinished during the calls
+ * of other threads, and a failed call on a name gets no result. */
+static bool misses_return(rank *r)
+{
+    const call *c = &r->call;
+
+    if (!the.has_races || r->phase != RETURNED || c->is_counted || c->is_store || !one_in(6)) {
+        return false;
+    }
+    if (c->kind > RESIZE) {
+        return c->has_failed;
+    }
+    notice_late_return(r);
+    r->late = c->file + 1;
+    histories[c->nodes[0]].is_unsure = true;
+    return true;
+}
+
 static void notice_return(rank *r)
 {
     const call *c = &r->call;
 
     r->recorder.newborn = (jn_state){0};
-    if (r->phase == RETURNED && c->is_counted && c->outcome == JN_SUCCEEDED) {
+    if (misses_return(r)) {
+        tell("  the return of a call is not noticed");
+    } else if (r->phase == RETURNED && c->is_counted && c->outcome == JN_SUCCEEDED) {
         grant_count(&r->grant, c->data);
     } else if (r->phase == RETURNED && c->is_counted) {
         grant_close(&r->grant, &r->recorder);
@@ -464,7 +492,10 @@ static void begin_call(uint32_t id)
         return;
     }
     if (the.has_races) {
-        races_find_needs(c, &r->recorder);
+        races_find_needs(c, &r->recorder, id);
+    }
+    if (the.lacks_locks) {
+        c->needs.count = 0;
     }
     if (must_wait(c)) {
         c->needs.count = 0;
@@ -536,6 +567,7 @@ void job_step(void)
     }
     notice_return(r);
     if (one_in(6)) {
+        notice_late_return(r);
         jn_settle(&r->recorder, one_in(2));
     } else if (!r->is_held) {
         begin_call(id);
@@ -550,6 +582,7 @@ static void stop(rank *r)
         exchange_clocks(r, false);
     }
     notice_return(r);
+    notice_late_return(r);
     grant_close(&r->grant, &r->recorder);
     jn_settle(&r->recorder, true);
 }

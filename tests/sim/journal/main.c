@@ -19,7 +19,9 @@
  *
  * Two refusals are no false alarms: for a hard link that the journal cannot find if it keeps
  * copies, and for a reused inode whose entries skewed clocks have mixed up. Clocks are skewed by up
- * to 20 s. With lost hosts they are so only if no bytes are saved ahead. */
+ * to 20 s. With lost hosts they are so only if no bytes are saved ahead.
+ *
+ * Ranks that race without locks have had a warning, and are promised all but `files` and `alarm`. */
 #include "foundation/base/array.h"
 #include "world.h"
 
@@ -272,6 +274,9 @@ static bool undo(uint32_t index)
         is_over = true;
     } else if (stays(&plan, 0) && has_lost_bytes) { /* neighbour.c follows such files further */
         the.totals->left++;
+        is_over = true;
+    } else if (the.lacks_locks && the.steps_left != 0 && (!is_done || strcmp(picture, goal->picture) != 0)) {
+        *(is_done ? &the.totals->inexact : &the.totals->unordered) += 1;
         is_over = true;
     } else if (!is_done && the.steps_left != 0) {
         fail("alarm", "%s: %s (error %d)\n%s", plan.fault.path, plan.fault.why, plan.fault.error, picture);
@@ -609,6 +614,7 @@ static void run(uint64_t seed, FILE *trace, void *one, seeds_outcome *outcome)
     the.is_skewed = the.hosts > 1 && !one_in(3);
     const bool saves_ahead = !the.is_skewed || !the.loses_hosts;
     the.has_races = seed % 2 == 1;
+    the.lacks_locks = seed % 32 == 29 && the.ranks > 1;
     the.has_series = one_in(2);
     the.has_grants = seed % 3 == 0;
     the.limits =
@@ -655,6 +661,7 @@ static void print(const void *sum)
            " files left for lack of proof, %" PRIu64 " undos that left something for a second job\n",
            t->calls, t->races, t->snapshots, t->undos, t->older, t->interrupted, t->lost, t->dropped, t->recreated,
            t->refused, t->ambiguous, t->unclaimed, t->left, t->shared);
+    printf("after races without locks: %" PRIu64 " refusals, %" PRIu64 " inexact undos\n", t->unordered, t->inexact);
 }
 
 int main(int argc, char **argv)

@@ -50,7 +50,10 @@ bool races_pick_loser(call *c)
 static jn_effect effect_on(const call *c, size_t i)
 {
     if (c->kind == RESIZE && c->is_by_name) {
-        return the.fs.nodes[c->nodes[0]].now.size > 0 ? JN_EFFECT_EMPTIES : JN_EFFECT_NONE;
+        return JN_EFFECT_RESIZES;
+    }
+    if (c->kind == CHMOD) {
+        return JN_EFFECT_MARKS;
     }
     if (c->kind == LINK && (i == 0 || c->nodes[1] != 0)) {
         return JN_EFFECT_NONE;
@@ -58,13 +61,27 @@ static jn_effect effect_on(const call *c, size_t i)
     return c->is_futile || c->kind < CREATE ? JN_EFFECT_NONE : JN_EFFECT_REPLACES;
 }
 
-void races_find_needs(call *c, const jn_recorder *recorder)
+static jn_reading reading_of(const call *c, size_t i, jn_recorder *recorder)
+{
+    jn_entry change = {.flags = c->kind == APPEND ? JN_APPEND : 0, .offset = c->offset, .length = c->length};
+
+    if (c->is_by_name) {
+        return jn_reading_by_name(&c->before[i], c->effects[i]);
+    }
+    if (c->kind == RESIZE) {
+        change = (jn_entry){.flags = JN_RESIZE, .offset = c->offset, .length = JN_END};
+    }
+    return jn_reading_by_change(recorder, &c->before[i], &change);
+}
+
+void races_find_needs(call *c, jn_recorder *recorder, uint32_t rank)
 {
     for (size_t i = 0; !c->is_counted && i < path_count(c); i++) {
         jn_spot spot;
 
         c->before[i] = fs_spot(c->paths[i], &spot)->state;
         c->effects[i] = effect_on(c, i);
+        jn_need_file(&c->needs, c->nodes[i], rank, reading_of(c, i, recorder));
         if (c->is_by_name || !jn_knows_id(recorder, &spot.state)) {
             jn_need_name(&c->needs, &model_files, 0, &spot, c->effects[i]);
         }

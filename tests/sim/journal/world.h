@@ -62,7 +62,7 @@ typedef struct source {
 
 typedef struct totals {
     uint64_t calls, snapshots, undos, interrupted, older, lost, dropped, refused, recreated, ambiguous, unclaimed;
-    uint64_t races, left, shared;
+    uint64_t races, left, shared, unordered, inexact;
 } totals;
 
 typedef struct world {
@@ -77,8 +77,9 @@ typedef struct world {
     bool is_by_path; /* every undo sees other inode numbers */
     bool has_grants;
     bool has_races;
-    bool has_series; /* names are digits, and ranks like to count */
-    uint64_t mounts; /* so far */
+    bool lacks_locks; /* so racing calls take no turns */
+    bool has_series;  /* names are digits, and ranks like to count */
+    uint64_t mounts;  /* so far */
     jn_limits limits;
 
     file_system fs;

@@ -1,5 +1,6 @@
 #include "transparent/journal/core/needs.h"
 
+#include <assert.h>
 #include <string.h>
 
 static bool contains(const jn_need *outer, const jn_need *inner)
@@ -7,41 +8,97 @@ static bool contains(const jn_need *outer, const jn_need *inner)
     return outer->first <= inner->first && inner->first + inner->count <= outer->first + outer->count;
 }
 
-static void need_cell(jn_needs *needs, uint64_t key, bool is_exclusive)
+/* Two ranges of cells are either apart, or one contains the other. */
+static void add(jn_needs *needs, jn_need need)
 {
-    const jn_need need = {(uint32_t)(key % JN_CELLS), 1, is_exclusive};
+    size_t left = 0;
 
     for (size_t i = 0; i < needs->count; i++) {
-        if (contains(&needs->items[i], &need)) {
-            needs->items[i].is_exclusive |= is_exclusive;
-            return;
+        const jn_need other = needs->items[i];
+
+        if (contains(&other, &need)) {
+            need = (jn_need){other.first, other.count, other.is_exclusive || need.is_exclusive};
+        } else if (contains(&need, &other)) {
+            need.is_exclusive |= other.is_exclusive;
+        } else {
+            needs->items[left++] = other;
         }
     }
-    needs->items[needs->count++] = need;
+    assert(left < (size_t)JN_NEEDS_MAX);
+    needs->items[left] = need;
+    needs->count = left + 1;
+}
+
+static void need_cell(jn_needs *needs, uint64_t key, bool is_exclusive)
+{
+    add(needs, (jn_need){(uint32_t)(key % JN_CELLS), 1, is_exclusive});
 }
 
 void jn_need_all(jn_needs *needs, bool is_exclusive)
 {
-    for (size_t i = 0; i < needs->count; i++) {
-        is_exclusive |= needs->items[i].is_exclusive;
+    add(needs, (jn_need){0, JN_CELLS, is_exclusive});
+}
+
+/* All ranks may open one empty file with O_TRUNC, and need not do so one by one. */
+static bool is_like_write(const jn_state *state, jn_effect effect)
+{
+    return effect == JN_EFFECT_RESIZES && state->size == 0;
+}
+
+jn_reading jn_reading_by_name(const jn_state *state, jn_effect effect)
+{
+    if (!S_ISREG(state->mode) || effect == JN_EFFECT_NONE) {
+        return JN_READING_NONE;
     }
-    *needs = (jn_needs){.items[0] = {0, JN_CELLS, is_exclusive}, .count = 1};
+    return is_like_write(state, effect) ? JN_READING_SAVES : JN_READING_CUTS;
+}
+
+jn_reading jn_reading_by_change(jn_recorder *recorder, const jn_state *state, const jn_entry *change)
+{
+    const jn_known *known = jn_know(recorder, NULL, state, (jn_id){0}, 0);
+    const jn_reading reading = (change->flags & (JN_RESIZE | JN_ANY_SIZE)) != 0 ? JN_READING_CUTS : JN_READING_SAVES;
+
+    if (recorder->is_only_rank || (known != NULL && known->is_born)) {
+        return JN_READING_NONE;
+    }
+    if (known == NULL || !known->is_touched) {
+        return reading;
+    }
+    const uint64_t from = jn_min((change->flags & JN_APPEND) != 0 ? state->size : change->offset, known->floor);
+    /* The recorder lengthens a write by the unfinished ones that may share its position. */
+    const uint64_t length = jn_min(change->length, JN_END) + (known->unfinished > 0 ? known->unfinished_bytes : 0);
+    const jn_range old = {from, from + jn_min(length, known->floor - from)};
+
+    if (reading == JN_READING_CUTS) {
+        return old.from < old.to ? reading : JN_READING_NONE;
+    }
+    return jn_ranges_gap(&known->saved, old, &(jn_range){0}) ? reading : JN_READING_NONE;
+}
+
+void jn_need_file(jn_needs *needs, uint64_t key, uint32_t rank, jn_reading reading)
+{
+    const uint32_t mixed = (uint32_t)((key * UINT64_C(0x9e3779b97f4a7c15)) >> 32);
+    const uint32_t first = mixed % (JN_CELLS / JN_LANES) * JN_LANES;
+
+    if (reading == JN_READING_CUTS) {
+        add(needs, (jn_need){first, JN_LANES, true});
+    } else if (reading == JN_READING_SAVES) {
+        need_cell(needs, first + (rank % JN_LANES), true);
+    }
 }
 
 void jn_need_name(jn_needs *needs, const jn_files *files, uint64_t host, const jn_spot *spot, jn_effect effect)
 {
     const size_t directory_bytes = (size_t)(jn_base(spot->path) - spot->path) - 1;
 
+    if (is_like_write(&spot->state, effect)) {
+        effect = JN_EFFECT_NONE;
+    }
     need_cell(needs, host ^ files->digest(spot->path, strlen(spot->path)), effect != JN_EFFECT_NONE);
     /* Only an empty directory can be removed, so those further up are safe. */
     need_cell(needs, host ^ files->digest(spot->path, directory_bytes), false);
-    if (effect != JN_EFFECT_REPLACES) {
-        return;
-    }
-    if (S_ISLNK(spot->state.mode)) { /* any path may lead through it */
+    if (effect == JN_EFFECT_REPLACES && S_ISLNK(spot->state.mode)) { /* any path may lead through it */
         jn_need_all(needs, true);
-    } else if (S_ISREG(spot->state.mode) && spot->state.links > 1) { /* one removal must know that it is the last */
-        need_cell(needs, host ^ spot->state.inode, true);
     }
 }
 
@@ -73,8 +130,11 @@ bool jn_needs_cover(const jn_needs *held, const jn_needs *wanted)
 
 bool jn_has_effect(jn_effect effect, const jn_state *before, const jn_state *now)
 {
-    if (effect == JN_EFFECT_EMPTIES) {
-        return now->size < before->size;
+    if (effect == JN_EFFECT_MARKS) {
+        return now->mode != before->mode;
+    }
+    if (effect == JN_EFFECT_RESIZES) {
+        return now->size < before->size; /* a write could have made it longer */
     }
     if (before->mode == 0 || now->mode == 0) {
         return before->mode != now->mode;

@@ -7,13 +7,15 @@
 #include "transparent/journal/core/recorder.h"
 
 #define JN_CELLS     4096
+#define JN_LANES     32                 /* the cells of one file, so that ranks can save from it at once */
 #define JN_NAMES_MAX 2                  /* of one call */
 #define JN_NEEDS_MAX (3 * JN_NAMES_MAX) /* each name, its directory and its node */
 
 /* What a call does to one of its names if it succeeds. */
 typedef enum jn_effect {
     JN_EFFECT_NONE,    /* it only relies on what the name holds, or on its absence */
-    JN_EFFECT_EMPTIES, /* the file loses its bytes */
+    JN_EFFECT_MARKS,   /* the node gets another mode or time */
+    JN_EFFECT_RESIZES, /* the file is truncated */
     JN_EFFECT_REPLACES /* the name gets another node, or none */
 } jn_effect;
 
@@ -28,6 +30,17 @@ typedef struct jn_needs {
     size_t count;
 } jn_needs;
 
+/* What the record of a call does with the old size and bytes of a regular file. */
+typedef enum jn_reading {
+    JN_READING_NONE,
+    JN_READING_SAVES, /* it reads some for a write */
+    JN_READING_CUTS   /* the call may cut them off, or remove or mark the file */
+} jn_reading;
+
+jn_reading jn_reading_by_name(const jn_state *state, jn_effect effect);
+jn_reading jn_reading_by_change(jn_recorder *recorder, const jn_state *state, const jn_entry *change);
+/* `key` stands for the file on all hosts. Saves take turns with cuts, and rarely with each other. */
+void jn_need_file(jn_needs *needs, uint64_t key, uint32_t rank, jn_reading reading);
 /* `host` is 0 unless each host has a file of its own under this path. */
 void jn_need_name(jn_needs *needs, const jn_files *files, uint64_t host, const jn_spot *spot, jn_effect effect);
 /* For a call that moves a directory, or whose path leads nowhere at present. */

@@ -54,6 +54,7 @@ static int by_item(const void *left, const void *right)
 
 typedef struct search {
     jn_ranges taken;
+    jn_ranges cut_off; /* labelled with the JN_BYTES items of the first call that has cut them off */
     /* Of each source: what it has saved and not yet changed, labelled with the JN_BYTES items. */
     jn_ranges *saved;
     size_t count, capacity;
@@ -77,9 +78,43 @@ static jn_ranges *saved_by(search *s, uint32_t source)
     return jn_table_set(&s->by_source, source, 0, (uint32_t)s->count) ? added : NULL;
 }
 
+/* Labels the parts of a range that no call has cut off so far. A later copy of the others is new. */
+static bool label_uncut(jn_plan *plan, const search *s, jn_ranges *set, jn_range range, uint32_t item)
+{
+    for (jn_range gap; jn_ranges_gap(&s->cut_off, range, &gap); range.from = gap.to) {
+        if (!jn_ranges_label(set, gap, item)) {
+            return jn_no_memory(plan);
+        }
+    }
+    return true;
+}
+
+/* Takes a range out of a labelled set. If the call `cuts` it off, it is only put aside. */
+static bool use_copies(jn_plan *plan, jn_node *node, search *s, jn_ranges *copies, jn_range range, bool cuts)
+{
+    for (jn_range part = {.to = range.from}; part.to < range.to;) {
+        const uint32_t bytes = jn_ranges_next(copies, part.to, &part);
+
+        if (bytes == 0) {
+            break;
+        }
+        const jn_range common = {jn_max(part.from, range.from), jn_min(part.to, range.to)};
+        const bool ok =
+            cuts ? label_uncut(plan, s, &s->cut_off, common, bytes) : take(plan, node, &s->taken, bytes, common);
+
+        if (!ok) {
+            return false;
+        }
+    }
+    return jn_ranges_remove(copies, range) || jn_no_memory(plan);
+}
+
 /* A rank saves more than it overwrites, and may so have saved another rank's new bytes, in no order
  * that a clock must show. So a byte is taken from the first rank that changed it. If a source may
- * have lost its last JN_CHANGE entries, all that it has saved counts, by the time of saving. */
+ * have lost its last JN_CHANGE entries, all that it has saved counts, by the time of saving.
+ *
+ * Turns order a truncation or removal against the saves of other ranks, but not against their
+ * writes. So its copy yields to that of any write which was saved before it. */
 static bool add_item(jn_plan *plan, jn_node *node, search *s, uint32_t at)
 {
     const jn_item *item = &plan->items[at];
@@ -89,28 +124,20 @@ static bool add_item(jn_plan *plan, jn_node *node, search *s, uint32_t at)
     if ((item->entry.kind != JN_BYTES && item->entry.kind != JN_CHANGE) || range.from >= range.to) {
         return true;
     }
-    if (item->entry.kind == JN_BYTES && source->is_distant && !source->is_ended) {
-        return take(plan, node, &s->taken, at, range);
-    }
     jn_ranges *saved = saved_by(s, item->source);
 
     if (saved == NULL) {
         return jn_no_memory(plan);
     }
-    if (item->entry.kind == JN_BYTES) {
-        return jn_ranges_label(saved, range, at) || jn_no_memory(plan);
+    if (item->entry.kind == JN_CHANGE) {
+        return use_copies(plan, node, s, saved, range, (item->entry.flags & JN_SHRINKS) != 0);
     }
-    for (jn_range part = {.to = range.from}; part.to < range.to;) {
-        const uint32_t bytes = jn_ranges_next(saved, part.to, &part);
+    if (!label_uncut(plan, s, saved, range, at)) {
+        return false;
+    }
+    const bool may_lack_change = source->is_distant && !source->is_ended;
 
-        if (bytes == 0) {
-            break;
-        }
-        if (!take(plan, node, &s->taken, bytes, (jn_range){jn_max(part.from, range.from), jn_min(part.to, range.to)})) {
-            return false;
-        }
-    }
-    return jn_ranges_remove(saved, range) || jn_no_memory(plan);
+    return !may_lack_change || use_copies(plan, node, s, saved, range, false);
 }
 
 bool jn_find_pieces(jn_plan *plan, jn_node *node, bool *is_whole)
@@ -123,6 +150,7 @@ bool jn_find_pieces(jn_plan *plan, jn_node *node, bool *is_whole)
     for (uint32_t at = node->first_item; ok && at != 0 && jn_survives(node); at = plan->items[at].next) {
         ok = add_item(plan, node, &s, at);
     }
+    ok = ok && use_copies(plan, node, &s, &s.cut_off, (jn_range){0, JN_END}, false);
     *is_whole = !jn_ranges_gap(&s.taken, (jn_range){node->state.size, node->size}, &gap);
     if (!*is_whole && jn_survives(node)) {
         node->evidence = (jn_evidence){JN_ASPECT_SIZE, node->last_item, node->size, node->state.size};
@@ -135,6 +163,7 @@ bool jn_find_pieces(jn_plan *plan, jn_node *node, bool *is_whole)
     }
     free(s.saved);
     free(s.by_source.cells);
+    free(s.cut_off.items);
     free(s.taken.items);
     return ok;
 }

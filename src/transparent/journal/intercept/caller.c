@@ -76,18 +76,34 @@ int jn_read_position(jn_caller_cache *cache, pid_t thread, int fd, uint64_t *pos
     return octal != NULL && cairn_take_u64(&offset, position) ? 0 : EIO;
 }
 
-bool jn_has_left(pid_t thread, int number)
+/* Compares the call in which a thread waits by its number and its first `count` arguments. */
+static jn_whereabouts compare_call(pid_t thread, int number, const uint64_t *arguments, size_t count)
 {
     char path[JN_LINK_BYTES];
-    char text[32];
+    char text[192];
     const char *at = text;
     int64_t present;
 
     (void)snprintf(path, sizeof path, JN_PROC "/%d/syscall", thread);
     if (cairn_file_read_start(path, text, sizeof text) < 0) {
-        return cairn_proc_has_ended(thread);
+        return cairn_proc_has_ended(thread) ? JN_HAS_LEFT_CALL : JN_SLEEPS_UNSEEN;
     }
-    return cairn_take_i64(&at, &present) && present != number; /* it says "running" if it cannot tell */
+    if (!cairn_take_i64(&at, &present)) { /* it says "running" */
+        return JN_MAY_BE_IN_CALL;
+    }
+    for (size_t i = 0; i < count && cairn_take_text(&at, " 0x"); i++) {
+        uint64_t argument = 0;
+
+        if (cairn_take_hex(&at, &argument) && argument != arguments[i]) {
+            return JN_HAS_LEFT_CALL;
+        }
+    }
+    return present == number ? JN_MAY_BE_IN_CALL : JN_HAS_LEFT_CALL;
+}
+
+bool jn_has_left(pid_t thread, int number)
+{
+    return compare_call(thread, number, NULL, 0) == JN_HAS_LEFT_CALL;
 }
 
 pid_t jn_process_of(pid_t thread)
@@ -99,25 +115,33 @@ pid_t jn_process_of(pid_t thread)
     return process;
 }
 
-bool jn_read_activity(pid_t thread, jn_activity *activity)
+jn_whereabouts jn_find_thread(pid_t thread, int number, const uint64_t arguments[static 6], uint64_t *user_ticks)
 {
-    enum { STATE = 3, USER_TICKS = 14, SYSTEM_TICKS = 15 }; /* fields of proc_pid_stat(5) */
+    enum { STATE = 3, USER_TICKS = 14 }; /* fields of proc_pid_stat(5) */
+    const jn_whereabouts found = compare_call(thread, number, arguments, 6);
     char path[JN_LINK_BYTES];
     char text[512];
+    char state = 'R';
 
+    if (found == JN_HAS_LEFT_CALL) {
+        return found;
+    }
     (void)snprintf(path, sizeof path, JN_PROC "/%d/task/%d/stat", thread, thread);
     const char *at = cairn_file_read_start(path, text, sizeof text) > 0 ? strrchr(text, ')') : NULL;
 
-    *activity = (jn_activity){0};
-    for (int number = STATE; at != NULL && number <= SYSTEM_TICKS; number++) {
+    for (int i = STATE; at != NULL && i <= USER_TICKS; i++) {
         at = strchr(at + 1, ' ');
-        if (at != NULL && number == STATE) {
-            activity->is_asleep = strchr("STZ", at[1]) != NULL;
-        } else if (at != NULL && number >= USER_TICKS) {
-            activity->ticks += cairn_leading_u64(at + 1, 0);
+        if (at != NULL && i == STATE) {
+            state = at[1];
         }
     }
-    return at != NULL;
+    if (at != NULL) {
+        *user_ticks = cairn_leading_u64(at + 1, 0);
+    }
+    if (state == 'T' || state == 'Z') { /* a signal acts only on the way out of a call */
+        return JN_HAS_LEFT_CALL;
+    }
+    return state == 'S' ? found : JN_MAY_BE_IN_CALL;
 }
 
 int jn_read_string(pid_t thread, uint64_t address, char text[static CAIRN_PATH_BYTES])

@@ -32,13 +32,14 @@ int jn_read_position(jn_caller_cache *cache, pid_t thread, int fd, uint64_t *pos
 bool jn_has_left(pid_t thread, int number);
 pid_t jn_process_of(pid_t thread);
 
-typedef struct jn_activity {
-    bool is_asleep; /* or stopped by a signal; a wait for a disk or for the tracer does not count */
-    uint64_t ticks; /* of processor time */
-} jn_activity;
+typedef enum jn_whereabouts {
+    JN_MAY_BE_IN_CALL, /* it is, or it is running */
+    JN_HAS_LEFT_CALL,
+    JN_SLEEPS_UNSEEN /* the host hides in which call */
+} jn_whereabouts;
 
-/* False if the thread is gone. */
-bool jn_read_activity(pid_t thread, jn_activity *activity);
+/* Of a thread that was resumed in this call. Sets *user_ticks, its processor time in user mode. */
+jn_whereabouts jn_find_thread(pid_t thread, int number, const uint64_t arguments[static 6], uint64_t *user_ticks);
 
 int jn_read_string(pid_t thread, uint64_t address, char text[static CAIRN_PATH_BYTES]);
 

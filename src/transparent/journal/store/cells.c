@@ -11,8 +11,9 @@
 #define CELL_BYTES ((off_t)sizeof(uint64_t))
 #define SKEW_MAX   UINT64_C(86400000000000) /* a clock that is further ahead is damage */
 
-/* The offsets of two rows of cells. The second lies behind the end of the file, and is only locked. */
-typedef enum row { TURNS = 0, WISHES = JN_CELLS * CELL_BYTES } row;
+/* The offsets of two rows of cells, and of a row with a byte for each step. Only the first has
+ * contents. The others lie behind the end of the file, and are only locked. */
+typedef enum row { TURNS = 0, WISHES = JN_CELLS * CELL_BYTES, HOLDERS = (2 * WISHES) + 1 } row;
 
 static const jn_need all = {.count = JN_CELLS};
 
@@ -53,14 +54,50 @@ static bool must_yield(const jn_cells *cells, const jn_needs *needs)
     return false;
 }
 
-int jn_cells_lock(jn_cells *cells, const char *path, const jn_needs *needs)
+/* The kernel names any of the locks in a range, so the range is narrowed to the lowest. */
+uint32_t jn_cells_next_holder(const jn_cells *cells, uint32_t first)
 {
-    if (cells->fd < 0) {
-        cells->fd = cairn_fs_create(path, O_RDWR, 0600);
+    uint32_t lowest = JN_NO_HOLDER;
+
+    while (first < lowest) {
+        struct flock lock = {.l_type = F_WRLCK, .l_start = (off_t)HOLDERS + first, .l_len = lowest - first};
+
+        if (fcntl(cells->fd, F_OFD_GETLK, &lock) != 0 || lock.l_type == F_UNLCK) {
+            break;
+        }
+        if (lock.l_start - HOLDERS < first || lock.l_start - HOLDERS >= lowest) { /* it is no turn's lock */
+            break;
+        }
+        lowest = (uint32_t)(lock.l_start - HOLDERS);
     }
+    return lowest;
+}
+
+bool jn_cells_are_at(const jn_cells *cells, const char *path)
+{
+    struct stat opened;
+    struct stat named;
+
+    if (fstat(cells->fd, &opened) != 0) {
+        return false;
+    }
+    return stat(path, &named) == 0 && named.st_ino == opened.st_ino;
+}
+
+static int open_cells(jn_cells *cells, const char *path)
+{
+    const struct flock holder = {.l_type = F_RDLCK, .l_start = (off_t)HOLDERS + cells->step, .l_len = 1};
+
+    jn_cells_unlock(cells);
+    cells->fd = cairn_fs_create(path, O_RDWR, 0600);
     if (cells->fd < 0) {
         return errno;
     }
+    return cells->step != 0 ? set_lock(cells, holder) : 0;
+}
+
+static int lock_needs(jn_cells *cells, const jn_needs *needs)
+{
     if (must_yield(cells, needs)) {
         return EAGAIN;
     }
@@ -70,14 +107,25 @@ int jn_cells_lock(jn_cells *cells, const char *path, const jn_needs *needs)
         if (failure == EAGAIN) {
             (void)set_lock(cells, lock_of(TURNS, &all, F_UNLCK));
             cells->has_wish = set_lock(cells, lock_of(WISHES, need, F_RDLCK)) == 0;
-            return EAGAIN;
         }
         if (failure != 0) {
-            jn_cells_unlock(cells);
-            return failure == ESTALE ? EAGAIN : failure; /* another host has replaced the file */
+            return failure;
         }
     }
     return 0;
+}
+
+int jn_cells_lock(jn_cells *cells, const char *path, const jn_needs *needs)
+{
+    int failure = cells->fd >= 0 && jn_cells_are_at(cells, path) ? 0 : open_cells(cells, path);
+
+    if (failure == 0) {
+        failure = lock_needs(cells, needs);
+    }
+    if (failure != 0 && failure != EAGAIN) {
+        jn_cells_unlock(cells);
+    }
+    return failure == ESTALE ? EAGAIN : failure; /* another host has replaced the file */
 }
 
 /* Closing is not enough, since a child of this process may have inherited the descriptor. */

@@ -7,15 +7,21 @@
 #include "transparent/journal/core/needs.h"
 
 #define JN_CELLS_NAME "turns"
+#define JN_NO_HOLDER  UINT32_MAX
 
 typedef struct jn_cells {
     int fd;        /* or -1 */
+    uint32_t step; /* of a job script, which others can tell from the locks; or 0 */
     bool has_wish; /* later turns that need the same cells let this one go first */
 } jn_cells;
 
 /* Takes all cells or none, and does not wait. Returns 0, EAGAIN, or why the file cannot be locked. */
 int jn_cells_lock(jn_cells *cells, const char *path, const jn_needs *needs);
 void jn_cells_unlock(jn_cells *cells);
+/* The lowest step from `first` on that holds or awaits another turn in the open file. */
+uint32_t jn_cells_next_holder(const jn_cells *cells, uint32_t first);
+/* Whether the open file still has this path. */
+bool jn_cells_are_at(const jn_cells *cells, const char *path);
 /* The latest clock in the locked cells. */
 uint64_t jn_cells_read_clock(const jn_cells *cells, const jn_needs *needs);
 /* Into the exclusive ones. Returns 0 or an errno. */
