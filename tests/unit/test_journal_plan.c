@@ -484,5 +484,30 @@ static void append_that_was_never_made(void)
     end();
 }
 
-UNIT_MAIN("journal_plan", {"an append that was never made", append_that_was_never_made}, {"ranges", test_ranges},
+/* Rank 0 has saved two bytes. Its second write precedes the copy of rank 1, but has a later stamp. */
+static void write_against_truncation(void)
+{
+    begin();
+    const jn_id file = add_old_file("table", 3, 0, 0);
+
+    add((jn_entry){.kind = JN_BYTES, .node = file, .length = 2}, "");
+    add_write(file, 0, 0, 3);
+    writer = 1;
+    add((jn_entry){.kind = JN_BYTES, .node = file, .length = 3}, "");
+    add((jn_entry){.kind = JN_CHANGE, .flags = JN_RESIZE | JN_SHRINKS, .node = file, .length = JN_END, .size = 3}, "");
+    writer = 0;
+    add_write(file, 0, 1, 3);
+    add((jn_entry){.kind = JN_BYTES, .node = file, .offset = 2, .length = 1}, ""); /* after it was cut off */
+    add_write(file, 0, 2, 3);
+    CU_ASSERT_TRUE_FATAL(jn_plan_check(&plan));
+    const jn_node *node = &plan.nodes[jn_table_get(&plan.by_id, file.volume, file.inode)];
+
+    CU_ASSERT_EQUAL_FATAL(node->piece_count, 2);
+    CU_ASSERT_EQUAL(node->pieces[0].range.to, 2);
+    CU_ASSERT_EQUAL(plan.items[node->pieces[1].item].source, 1);
+    end();
+}
+
+UNIT_MAIN("journal_plan", {"a write against a truncation", write_against_truncation},
+          {"an append that was never made", append_that_was_never_made}, {"ranges", test_ranges},
           {"invariants", test_invariants}, {"growth", test_growth}, {"evidence", test_evidence})
