@@ -3,6 +3,9 @@
 #include "foundation/os/durable.h"
 #include "foundation/os/file.h"
 #include "foundation/rundir/input_files/changes.h"
+#include "foundation/rundir/input_files/compact.h"
+#include "foundation/rundir/input_files/manifest.h"
+#include "foundation/rundir/paths.h"
 #include "foundation/rundir/run_record.h"
 #include "released/input_notes.h"
 #include "support/unit.h"
@@ -212,7 +215,78 @@ static void reads_the_released_list_of_outputs(void)
     end();
 }
 
-UNIT_MAIN("input_notes", {"reads the rows of an output", reads_the_rows_of_an_output},
+/* What a comparison and a rollback learn from the rows of "a/b". */
+typedef struct meaning {
+    uint64_t state, size;
+    uint64_t first[2], last[2]; /* attempts, by step */
+} meaning;
+
+static meaning read_meaning(size_t *count)
+{
+    meaning found = {.first = {UINT64_MAX, UINT64_MAX}};
+    cairn_file_facts facts = {0};
+    cairn_input_list list;
+
+    CU_ASSERT_EQUAL(cairn_input_list_read("dir", RUN, &list, NULL), CAIRN_OK);
+    const cairn_manifest_rows rows = cairn_manifest_find(&list, "a/b");
+
+    found.state = cairn_manifest_output(&list, rows, &facts);
+    found.size = facts.size;
+    for (const cairn_input_note *row = rows.begin; row != rows.end; row++) {
+        const cairn_note_origin *const by = &row->origin;
+
+        found.first[by->step] = by->attempt < found.first[by->step] ? by->attempt : found.first[by->step];
+        found.last[by->step] = by->attempt > found.last[by->step] ? by->attempt : found.last[by->step];
+    }
+    *count = list.count;
+    cairn_input_list_free(&list);
+    return found;
+}
+
+static void add_random_row(unsigned *seed, uint64_t index)
+{
+    static const char kinds[] = "ccccccccmmmwwd";
+    const uint64_t writer = 1 + ((uint64_t)rand_r(seed) % 4);
+    cairn_input_note row = {
+        .kind = (cairn_input_kind)kinds[(size_t)rand_r(seed) % strlen(kinds)],
+        .facts.size = (uint64_t)rand_r(seed) % 9,
+        .name = "a/b",
+        .origin = {1 + (writer % 2), writer, writer / 3, (uint64_t)rand_r(seed) % 99, (index + 1) * 25000000000}};
+
+    if (index == 50) {
+        row = (cairn_input_note){.kind = CAIRN_NOTED_RETIRED, .name = CAIRN_NO_NAME, .origin = row.origin};
+    } else if (row.kind == CAIRN_NOTED_WRITTEN) {
+        row = (cairn_input_note){.kind = row.kind, .name = "a"};
+    } else if (row.kind == CAIRN_NOTED_MOVED) {
+        row.name = "a";
+    }
+    cairn_input_notes_add(&notes, &row);
+}
+
+static void compaction_keeps_the_meaning(void)
+{
+    for (unsigned round = 0, seed = 1; round < 40; round++) {
+        size_t count = 0;
+
+        begin();
+        (void)cairn_rundir_child(notes.path, notes.directory, RUNDIR_HOST_INPUT_NOTES, 7, NULL);
+        for (uint64_t i = 0; i < 200; i++) {
+            add_random_row(&seed, i);
+        }
+        CU_ASSERT_EQUAL(cairn_input_notes_flush(&notes, NULL), CAIRN_OK);
+        const meaning before = read_meaning(&count);
+
+        cairn_manifest_compact("dir", RUN);
+        const meaning after = read_meaning(&count);
+
+        CU_ASSERT_EQUAL(memcmp(&before, &after, sizeof before), 0);
+        CU_ASSERT(count < 30);
+        end();
+    }
+}
+
+UNIT_MAIN("input_notes", {"compaction keeps the meaning", compaction_keeps_the_meaning},
+          {"reads the rows of an output", reads_the_rows_of_an_output},
           {"only a closed output is compared", only_a_closed_output_is_compared},
           {"reads the released list of outputs", reads_the_released_list_of_outputs},
           {"writes and reads the released notes", writes_and_reads_the_released_notes},

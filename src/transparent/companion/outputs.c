@@ -242,7 +242,17 @@ static bool has_real_parent(closing *c, const char *path)
     return strcmp(parent, c->parent) == 0;
 }
 
-/* M4: a file gets facts only under its one real name, since changes are marked under that. */
+static void add_linked(cairn_outputs *outputs, const char *path)
+{
+    char buffer[CAIRN_PATH_BYTES];
+    const char *const name = cairn_input_name_of(&outputs->notes, path, buffer);
+
+    (void)pthread_mutex_lock(&outputs->lock);
+    cairn_input_notes_add(&outputs->notes, &(cairn_input_note){.kind = CAIRN_NOTED_LINKED, .name = name});
+    (void)pthread_mutex_unlock(&outputs->lock);
+}
+
+/* M4: a file gets facts only under a real name, since changes are marked under that. */
 static cairn_file_facts describe(closing *c, const char *path, uint64_t end)
 {
     const cairn_measuring how = {
@@ -254,7 +264,7 @@ static cairn_file_facts describe(closing *c, const char *path, uint64_t end)
     if (end == 0 || lstat(path, &about) != 0) {
         return nothing;
     }
-    if (!S_ISREG(about.st_mode) || about.st_nlink > 1 || !has_real_parent(c, path)) {
+    if (!S_ISREG(about.st_mode) || !has_real_parent(c, path)) {
         return nothing;
     }
     if (cairn_journal_is_temporary(c->journal, path)) {
@@ -262,6 +272,9 @@ static cairn_file_facts describe(closing *c, const char *path, uint64_t end)
     }
     if (cairn_facts_measure(path, how, &facts) != 0) {
         return nothing;
+    }
+    if (about.st_nlink > 1) {
+        add_linked(c->outputs, path);
     }
     c->digested += facts.is_sampled ? 0 : facts.size;
     return facts;

@@ -31,6 +31,7 @@ if [ "${OMPI_COMM_WORLD_RANK:-$PMI_RANK}" = 0 ]; then
     echo 1 | tee out/result new/part tree/leaf __pycache__/a.pyc removed renamed rewritten linked common lock >/dev/null
     echo 1 >>rows
     truncate -s 20M large
+    : >empty && echo 1 >twin && ln twin twin2
     mv new published
     rm lock
     gate 1
@@ -57,6 +58,11 @@ touch "$work/large"
 names "a kill, and neighbours"
 cat "$dir"/transparent/*/input-notes/host-* >"$room/rows"
 expect_no_text "$room/rows" ' /(usr/)?(bin|lib|etc)/' "the system's packages"
+
+echo "- empty and hard-linked outputs"
+mv "$work/empty" "$work/twin2" "$room" && echo 2 >"$work/twin"
+names "empty and linked" 'output file '{'empty is gone','twin has changed','twin2 is gone'}
+mv "$room/empty" "$room/twin2" "$work" && echo 1 >"$work/twin"
 
 echo "- changes are named after a kill, and the repeated command offers the choices"
 mv "$work/out/result" "$work/published/part" "$room"

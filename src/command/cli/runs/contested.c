@@ -32,7 +32,12 @@ static void add_contested(cairn_input_notes *notes)
         if (state == CAIRN_OUTPUT_NONE || access(path, F_OK) != 0) {
             continue;
         }
-        if (state == CAIRN_OUTPUT_CLOSED || cairn_facts_measure(path, how, &row.facts) == 0) {
+        const bool is_known = state == CAIRN_OUTPUT_CLOSED && !cairn_manifest_has(&list, row.name, CAIRN_NOTED_LINKED);
+
+        if (state == CAIRN_OUTPUT_CLOSED && row.facts.size == 0) { /* another run can overwrite nothing */
+            continue;
+        }
+        if (is_known || cairn_facts_measure(path, how, &row.facts) == 0) {
             cairn_input_notes_add(notes, &row);
         }
     }

@@ -8,6 +8,7 @@
 #include "foundation/os/file.h"
 #include "foundation/os/proc.h"
 #include "foundation/rundir/input_files/changes.h"
+#include "foundation/rundir/input_files/compact.h"
 #include "foundation/rundir/input_files/places.h"
 #include "foundation/rundir/paths.h"
 #include "foundation/rundir/steps/step.h"
@@ -178,6 +179,8 @@ cairn_status cairn_inputs_note_start(const cairn_run *run, const cairn_program *
     if (status == CAIRN_OK && !(options->kind.saves_processes && run->has_state)) {
         status = cairn_remove_tree(notes.directory, error);
         add_command(&notes, options, program);
+    } else if (status == CAIRN_OK) {
+        cairn_manifest_compact(options->dir, run->record->run);
     }
     if (status == CAIRN_OK && (options->kind.saves_processes || notes.lines.bytes > 0)) {
         add_log(&notes);

@@ -35,6 +35,7 @@ static const struct {
     [CAIRN_USE_OVERTAKEN] = {"the input file",     {ALONE, ALONE, ALONE, ALONE,  ASK,    ASK,  ASK}},
     [CAIRN_USE_ARGUMENT]  = {"the argument",       {GO,    HINT,  WARN,  WARN,   WARN,   WARN, WARN}},
     [CAIRN_USE_OUTPUT]    = {"the output file",    {GO,    GO,    GO,    GO,     ASK,    ASK,  GO}},
+    [CAIRN_USE_LINKED]    = {"the output file",    {GO,    GO,    GO,    GO,     WARN,   ASK,  GO}},
     [CAIRN_USE_CONTESTED] = {"the output file",    {GO,    GO,    GO,    GO,     ASK,    GO,   GO}},
     [CAIRN_USE_LISTED]    = {"the output file",    {GO,    GO,    GO,    GO,     GO,     WARN, GO}},
     /* clang-format on */
@@ -97,6 +98,12 @@ static cairn_file_use use_of(const cairn_input_list *notes, const cairn_input_no
 /* A file that the job has read and rewritten, as by `sed -i`, is an input as the job has left it. */
 static cairn_file_use use_of_closed(const cairn_input_list *notes, const char *name, const cairn_file_facts *facts)
 {
+    if (cairn_manifest_has(notes, name, CAIRN_NOTED_LINKED)) {
+        return CAIRN_USE_LINKED;
+    }
+    if (facts->size == 0) { /* others may fill it */
+        return CAIRN_USE_OUTPUT;
+    }
     if (!cairn_facts_have_digest(facts) || facts->is_sampled || cairn_manifest_has(notes, name, CAIRN_NOTED_APPENDED)) {
         return CAIRN_USE_OUTPUT;
     }

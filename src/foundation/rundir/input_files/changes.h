@@ -13,6 +13,7 @@ typedef enum cairn_file_use {
     CAIRN_USE_OVERTAKEN, /* an input that has changed between its open and its row */
     CAIRN_USE_ARGUMENT,  /* the command names it, and the job may have written it unseen */
     CAIRN_USE_OUTPUT,
+    CAIRN_USE_LINKED,    /* an output that the job may have written under another name */
     CAIRN_USE_CONTESTED, /* an output that another run of the program may write too */
     CAIRN_USE_LISTED,    /* an old output of which release 1576480a has kept only the name */
     CAIRN_USES

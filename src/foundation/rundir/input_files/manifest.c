@@ -103,11 +103,24 @@ bool cairn_manifest_is_open_mark(const cairn_input_list *list, const cairn_input
            !cairn_manifest_is_retired(list, row->origin.writer);
 }
 
-static bool may_follow(const cairn_input_note *row, const cairn_input_note *other)
+bool cairn_manifest_is_last(const cairn_input_list *list, const cairn_input_note *row)
+{
+    cairn_input_note key = *row;
+
+    key.origin.time_ns++;
+    return !has_any(find_range(list, key, row->origin.writer));
+}
+
+bool cairn_manifest_may_follow(const cairn_input_note *row, const cairn_input_note *other)
 {
     const uint64_t slack = row->origin.host == other->origin.host ? 0 : CLOCK_SLACK_NS;
 
     return row->origin.time_ns + slack > other->origin.time_ns;
+}
+
+bool cairn_manifest_has_facts(const cairn_input_note *row)
+{
+    return row->facts.size > 0 || cairn_facts_have_digest(&row->facts);
 }
 
 static bool may_have_moved(const cairn_input_list *list, const cairn_input_note *closed)
@@ -117,7 +130,7 @@ static bool may_have_moved(const cairn_input_list *list, const cairn_input_note 
     (void)cairn_path_format(above, NULL, "%s", closed->name);
     while (go_up(above)) {
         for (cairn_manifest_rows moves = find_kind(list, above, CAIRN_NOTED_MOVED); has_any(moves); moves.begin++) {
-            if (may_follow(moves.begin, closed)) {
+            if (cairn_manifest_may_follow(moves.begin, closed)) {
                 return true;
             }
         }
@@ -147,12 +160,15 @@ cairn_output_state cairn_manifest_output(const cairn_input_list *list, cairn_man
     if (is_marked) {
         return CAIRN_OUTPUT_MARKED;
     }
+    bool exists = cairn_manifest_has_facts(newest);
+
     /* Of hosts that have written at about the same time, none is known to have seen the last bytes. */
     *facts = newest->facts;
     for (const cairn_input_note *row = rows.begin; row != rows.end; row++) {
-        if (row->kind == CAIRN_NOTED_CLOSED && may_follow(row, newest)) {
+        if (row->kind == CAIRN_NOTED_CLOSED && cairn_manifest_may_follow(row, newest)) {
+            exists = exists && cairn_manifest_has_facts(row);
             *facts = (cairn_file_facts){.size = row->facts.size < facts->size ? row->facts.size : facts->size};
         }
     }
-    return facts->size == 0 || may_have_moved(list, newest) ? CAIRN_OUTPUT_NONE : CAIRN_OUTPUT_CLOSED;
+    return !exists || may_have_moved(list, newest) ? CAIRN_OUTPUT_NONE : CAIRN_OUTPUT_CLOSED;
 }

@@ -19,6 +19,12 @@ bool cairn_manifest_is_written(const cairn_input_list *list, const char *name);
 bool cairn_manifest_is_retired(const cairn_input_list *list, uint64_t writer);
 /* Whether the row is a mark, and its writer may have changed the file without a further row. */
 bool cairn_manifest_is_open_mark(const cairn_input_list *list, const cairn_input_note *row);
+/* Whether its writer has no later row of that name and kind. */
+bool cairn_manifest_is_last(const cairn_input_list *list, const cairn_input_note *row);
+/* Whether the row may have been written after the other, as the clocks of hosts differ. */
+bool cairn_manifest_may_follow(const cairn_input_note *row, const cairn_input_note *other);
+/* Whether the row describes a file. An empty one has a digest too. */
+bool cairn_manifest_has_facts(const cairn_input_note *row);
 
 typedef enum cairn_output_state {
     CAIRN_OUTPUT_NONE,   /* the job has left nothing there that can be compared */

@@ -24,7 +24,7 @@
 
 #define FORMAT        2
 #define FIRST_KINDS   "roiwplaue" /* of format 1 */
-#define KINDS         FIRST_KINDS "tmcdxsn"
+#define KINDS         FIRST_KINDS "tmcdxsnh"
 #define SEAL          " #%08" PRIx32
 #define SEAL_BYTES    10
 #define LEVELS_IN_DIR 4 /* of a host's file */
@@ -468,7 +468,7 @@ cairn_status cairn_input_list_read(const char *dir, const char *run_id, cairn_in
         const cairn_status read =
             cairn_input_list_add_file(list, cairn_path_join(path, directory, hosts.names[i]), error);
 
-        status = read != CAIRN_OK ? read : status;
+        status = read != CAIRN_OK && read != CAIRN_E_NOT_FOUND ? read : status; /* a compaction may have taken it */
     }
     cairn_names_free(&hosts);
     add_released_outputs(list, directory);
