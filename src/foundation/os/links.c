@@ -1,5 +1,6 @@
 #include "foundation/os/links.h"
 
+#include "foundation/base/parse.h"
 #include "foundation/base/text.h"
 #include "foundation/os/file.h"
 #include "foundation/os/path.h"
@@ -10,12 +11,15 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
+#include <sys/mman.h>
 #include <sys/socket.h>
 #include <sys/stat.h>
 #include <sys/un.h>
 
-#define DELETED " (deleted)"
+#define DELETED             " (deleted)"
+#define FIELDS_BEFORE_INODE 4 /* in a line of /proc/PID/maps */
 
 bool cairn_link_is_nfs_remnant(const char *shown)
 {
@@ -70,6 +74,58 @@ bool cairn_link_find(const char *shown, uint64_t inode, char path[static CAIRN_P
     }
     (void)closedir(directory);
     return is_found;
+}
+
+/* Returns 0 if no mapping of this process begins there. */
+static uint64_t inode_mapped_at(uintptr_t address)
+{
+    char *const maps = cairn_proc_read(cairn_thread_id(), "maps", NULL);
+    uint64_t inode = 0;
+
+    for (char *rest = maps; rest != NULL && inode == 0;) {
+        char *line = strsep(&rest, "\n");
+        uint64_t start = 0;
+
+        if (!cairn_take_hex(&(const char *){line}, &start) || start != address) {
+            continue;
+        }
+        for (int i = 0; i < FIELDS_BEFORE_INODE; i++) {
+            (void)strsep(&line, " ");
+        }
+        inode = cairn_leading_u64(line, 0);
+    }
+    free(maps);
+    return inode;
+}
+
+bool cairn_link_is_mapped_as(int fd, uint64_t inode)
+{
+    void *const page = mmap(NULL, 1, PROT_NONE, MAP_PRIVATE, fd, 0);
+
+    if (page == MAP_FAILED) {
+        return false;
+    }
+    const uint64_t found = inode_mapped_at((uintptr_t)page);
+
+    (void)munmap(page, 1);
+    return found != 0 && found == inode;
+}
+
+uint64_t cairn_link_inode_of_mapping(const char *shown, uint64_t inode)
+{
+    struct stat about;
+
+    if (cairn_link_is_memory(shown) || lstat(shown, &about) != 0) {
+        return inode;
+    }
+    if (!S_ISREG(about.st_mode) || about.st_ino == inode) {
+        return inode;
+    }
+    int fd = open(shown, O_RDONLY | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC);
+    const bool is_same = fd >= 0 && cairn_link_is_mapped_as(fd, inode);
+
+    cairn_close(&fd);
+    return is_same ? about.st_ino : inode;
 }
 
 /* A server does not notice a datagram socket that connects to it. The path may be too long for an

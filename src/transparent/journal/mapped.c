@@ -122,6 +122,7 @@ cairn_status jn_inspect_mappings(cairn_journal *journal, pid_t process, cairn_er
     mapping seen;
 
     for (char *rest = maps; status == CAIRN_OK && next_mapping(&rest, &seen);) {
+        seen.inode = cairn_link_inode_of_mapping(seen.path, seen.inode);
         /* mprotect can make a mapping writable if its descriptor was. The journal's own process has
          * the shared memory of MPI, which does not roll back. */
         const bool writes = (seen.is_writable && !journal->options.watches_itself) ||
@@ -156,6 +157,11 @@ static const jn_mapped *find_written_by(const cairn_journal *journal, pid_t proc
         return NULL;
     }
     for (char *rest = maps; file == NULL && next_mapping(&rest, &seen);) {
+        for (size_t i = 0; i < journal->mapped_count; i++) { /* other files may be on a server that hangs */
+            if (strcmp(journal->mapped[i].path, seen.path) == 0) {
+                seen.inode = cairn_link_inode_of_mapping(seen.path, seen.inode);
+            }
+        }
         file = seen.is_writable ? find_mapped(journal, &seen) : NULL;
     }
     free(maps);

@@ -66,7 +66,7 @@ typedef struct jn_named_list {
     size_t count, capacity;
 } jn_named_list;
 
-/* A file that is mapped for writing at a cut. Device and inode are those of /proc/PID/maps. */
+/* A file that is mapped for writing at a cut. The device is that of /proc/PID/maps. */
 typedef struct jn_mapped {
     char *path;
     int fd;

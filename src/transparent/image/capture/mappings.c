@@ -325,6 +325,8 @@ static cairn_status add_all(process_capture *from, char *at, cairn_image_process
     const pid_t holder = from->capture->tree->processes[from->index].holder;
     char path[CAIRN_PATH_BYTES];
     cairn_maps_entry entry;
+    cairn_maps_entry last = {.path = ""}; /* as it is shown */
+    uint64_t inode = 0;                   /* of its file */
 
     while (status == CAIRN_OK && cairn_maps_next(&at, &entry)) {
         cairn_image_mapping mapping = {.start = entry.start,
@@ -335,6 +337,11 @@ static cairn_status add_all(process_capture *from, char *at, cairn_image_process
 
         process->vdso = strcmp(entry.path, "[vdso]") == 0 ? entry.start : process->vdso;
         if (!is_left_out(from, &entry) && !cairn_capture_is_of_guest(from->capture, from->index, &entry)) {
+            if (!cairn_is_same_inode(entry.inode, last.inode) || strcmp(entry.path, last.path) != 0) {
+                inode = cairn_link_inode_of_mapping(entry.path, entry.inode.number);
+                last = entry;
+            }
+            entry.inode.number = inode;
             entry.path = cairn_container_path(holder, entry.path, entry.inode.number, path);
             status = classify(from, &entry, &mapping);
             cairn_pack_bytes(&from->capture->sections[CAIRN_SECTION_MAPPINGS], &mapping, sizeof mapping);

@@ -3,6 +3,7 @@
 #include "foundation/base/array.h"
 #include "foundation/base/text.h"
 #include "foundation/os/file.h"
+#include "foundation/os/links.h"
 #include "foundation/os/path.h"
 #include "foundation/os/proc.h"
 #include "transparent/image/descriptors/sockets/sockets.h"
@@ -97,16 +98,27 @@ static bool is_in_same_directory(const char *a, const char *b)
 
 /* On btrfs and overlayfs, /proc/PID/maps names another device than stat(2) does. A directory tells
  * the file system just as well, and the subvolume too. */
+static bool is_shown_as(const fd_object *object, const char *path, dev_t device, uint64_t inode)
+{
+    if (object->unnamed.device == device) {
+        return object->unnamed.inode == inode;
+    }
+    if (!is_in_same_directory(object->path, path)) {
+        return false;
+    }
+    if (object->unnamed.inode == inode) {
+        return true;
+    }
+    return cairn_starts_with(path, object->path) && cairn_link_is_mapped_as(object->fd, inode);
+}
+
 bool cairn_descriptors_find_unnamed(const cairn_descriptors *descriptors, const char *path, dev_t device,
                                     uint64_t inode, uint32_t *index)
 {
     for (uint32_t i = 0; i < descriptors->object_count; i++) {
         const fd_object *object = &descriptors->objects[i];
 
-        if (object->kind != FD_UNNAMED || object->unnamed.inode != inode) {
-            continue;
-        }
-        if (object->unnamed.device == device || is_in_same_directory(object->path, path)) {
+        if (object->kind == FD_UNNAMED && is_shown_as(object, path, device, inode)) {
             *index = i;
             return true;
         }
