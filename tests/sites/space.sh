@@ -227,14 +227,15 @@ hidden_quota() {
     umount "$room/small"
 }
 
-# The program removes a file to make space for the next one, and ignores errors.
+# The program removes a file to make space for the next one, and ignores errors. A journal of less
+# than half the reserve does not give way.
 ignored_error() {
     fresh
     head -c 8M /dev/zero >old
     # shellcheck disable=SC2016 # for the inner shell
     job=(bash -c 'until [ -e "$0" ]; do sleep 0.05; done; rm old; head -c 8M /dev/zero >new; true' "$gate")
     rm -f "$gate"
-    begin "$cairn" run --quiet --transparent -n 1 --interval off --dir "$dir" -- "${job[@]}"
+    CAIRN_DISK_RESERVE=20 begin "$cairn" run --quiet --transparent -n 1 --interval off --dir "$dir" -- "${job[@]}"
     await_status "$dir" '"phase":"computing"'
     ask 0 snapshot
     leave_free 4

@@ -250,6 +250,10 @@ static void note_change(jn_request *request, jn_target *target, jn_entry change,
         announce(request, path, (change.flags & JN_APPEND) != 0 ? CAIRN_CHANGE_APPENDS : CAIRN_CHANGE_WRITES,
                  target->state.size + change.length);
     }
+    if ((change.flags & JN_WRITE) != 0) {
+        jn_make_space(journal, &target->state, (change.flags & JN_APPEND) != 0 ? target->state.size : change.offset,
+                      jn_min(change.length, jn_copied_bytes(request)));
+    }
     jn_track_change(journal, target->path, named, change.flags);
     /* Other calls may just have been found to have returned. The time is needed only after a
      * pause. */

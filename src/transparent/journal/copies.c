@@ -27,6 +27,19 @@ static int find_source(const jn_request *request, uint64_t *offset)
     return failure == 0 ? (int)source[0] : -1;
 }
 
+uint64_t jn_copied_bytes(const jn_request *request)
+{
+    char link[JN_LINK_BYTES];
+    jn_state state;
+    uint64_t offset = 0;
+    const int fd = find_source(request, &offset);
+
+    if (fd < 0 || jn_look_through(jn_link_of(link, request->call->thread, fd), false, &state) != 0) {
+        return JN_END;
+    }
+    return state.size - jn_min(offset, state.size);
+}
+
 void jn_describe_copy(const jn_request *request, jn_entry *change)
 {
     cairn_journal *journal = request->journal;

@@ -7,5 +7,7 @@
 /* Adds the digest of the source to the change, if the call is such a copy. An undo can then tell
  * that another job has only made the same copy (core/same.h). */
 void jn_describe_copy(const jn_request *request, jn_entry *change);
+/* The most that such a copy can write, whatever it asks for. JN_END for any other call. */
+uint64_t jn_copied_bytes(const jn_request *request);
 
 #endif

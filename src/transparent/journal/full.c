@@ -13,6 +13,10 @@
 #include <unistd.h>
 
 #define TRIAL_BYTES ((off_t)1 << 20)
+#define CURE                                                                                                           \
+    "Snapshots take space there, and so do files that were removed or overwritten since. Free some, and `cairn "       \
+    "resume` repeats the work since the last snapshot"
+#define CURE_BY_FORCE "The files cannot be rolled back. Free some space; `cairn resume --force` takes them as they are"
 
 /* Returns 0 or an errno. Only a trial finds a quota that statfs hides. */
 static int try_space(const char *directory)
@@ -47,9 +51,7 @@ void jn_check_short_write(cairn_journal *journal, const jn_known *file)
 
     if (failure == ENOSPC || failure == EDQUOT) {
         (void)cairn_fail_errno(&cause, failure, file->path, "write");
-        jn_halt_for_loss(journal, &cause,
-                         "Snapshots take space there, and so do files that were removed or overwritten since. Free "
-                         "some, and `cairn resume` repeats the work since the last snapshot");
+        jn_halt_for_loss(journal, &cause, journal->writer->is_broken ? CURE_BY_FORCE : CURE);
     }
 }
 

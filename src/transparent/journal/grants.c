@@ -174,6 +174,9 @@ void jn_end_grants(cairn_journal *journal)
 
 static void create_table(cairn_journal *journal)
 {
+    if (!jn_has_space(journal, sizeof(cairn_grants))) {
+        return;
+    }
     (void)jn_create_grant_table(&journal->grants.table, journal->directory, journal->writer->name);
     cairn_grants *table = journal->grants.table.shared;
 
@@ -285,7 +288,7 @@ bool jn_open_grant(cairn_journal *journal, const jn_call *call)
     const jn_running *write = find_write(journal, call);
     jn_terms terms;
 
-    if (write == NULL || table == NULL || journal->writer->is_broken) {
+    if (write == NULL || table == NULL || journal->writer->is_broken || jn_is_space_short(journal)) {
         return false;
     }
     jn_find_terms(&journal->recorder, write->file, &terms);

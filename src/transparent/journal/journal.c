@@ -97,6 +97,7 @@ bool jn_begin_segment(cairn_journal *journal, uint64_t generation, uint64_t atte
     if (journal->writer == NULL) {
         jn_reset_turns(journal);
     }
+    jn_watch_space(journal, writer);
     retire_segment(journal);
     writer->loans = journal->temporary.loans;
     journal->temporary.loans = NULL;
@@ -215,6 +216,7 @@ void cairn_journal_close(cairn_journal *journal)
     jn_free_loans(journal->temporary.loans);
     free(journal->temporary.items);
     free(journal->temporary.hosts);
+    free(journal->space.earlier);
     free(journal->held);
     free(journal->mapped);
     free(journal->deleted);

@@ -2,6 +2,7 @@
  *
  *   moved.c     the working directory of a run that was moved
  *   cost.c      reports how long the program has waited for the journal
+ *   space.c     gives segments up when the program needs their space
  *   full.c      halts the journal when a full disk has cost the program a write
  *   turns.c     lets the calls on a name take turns, and records their results
  *   running.c   the changes of contents that have been resumed, until they have returned
@@ -34,6 +35,7 @@
 #include "transparent/journal/intercept/caller.h"
 #include "transparent/journal/intercept/channel.h"
 #include "transparent/journal/journal.h"
+#include "transparent/journal/space.h"
 #include "transparent/journal/store/grants.h"
 #include "transparent/journal/store/segment.h"
 #include "transparent/journal/temporary/temporary.h"
@@ -123,6 +125,7 @@ struct cairn_journal {
     pthread_mutex_t syncing; /* for syncing, pruning and undoing; it is taken before `lock` */
     pthread_mutex_t lock;    /* for the rest */
     jn_disk disk;
+    jn_space space;
     jn_recorder recorder;
     jn_writer *writer, *retired; /* the segments after and before the last cut */
     jn_named_list unsynced;      /* what was changed before the last cut */

@@ -19,6 +19,7 @@
 #include "foundation/rundir/claim/contents.h"
 #include "foundation/rundir/config.h"
 #include "foundation/rundir/paths.h"
+#include "rank/snapshot/captured.h"
 #include "transparent/journal/apart.h"
 
 #include <fcntl.h>
@@ -151,6 +152,12 @@ static cairn_status maximum(void *context, uint64_t *values, size_t count, cairn
     return CAIRN_OK;
 }
 
+static bool is_stopping(void *context)
+{
+    (void)context;
+    return cairn_captured_is_last(worker.process);
+}
+
 static void warn(void *context, const char *text)
 {
     (void)context;
@@ -241,6 +248,7 @@ cairn_journal *worker_start(cairn_process *p)
                                            .warn = warn,
                                            .progress = progress,
                                            .is_exempt = is_exempt,
+                                           .is_stopping = is_stopping,
                                            .watches_itself = true};
     cairn_error error;
 

@@ -100,8 +100,10 @@ static bool link_pack(jn_writer *writer, loan *offer)
     }
     offer->link = about.st_ino;
     memcpy(earlier, writer->kept, sizeof earlier);
+    const uint64_t held = writer->held; /* the pack keeps its other name */
     const bool is_linked = writer->log.keep(writer, offer->pack, offer->link) != NULL;
 
+    writer->held = held;
     memcpy(writer->kept, earlier, sizeof earlier);
     return is_linked;
 }

@@ -85,6 +85,13 @@ uint64_t jn_header_check(const jn_header *header);
 uint64_t jn_record_check(const jn_record *record, uint64_t place);
 uint64_t jn_record_bytes(const jn_entry *entry);
 
+/* Makes space for a writer, and may break it for that (../space.h). */
+typedef struct jn_space_owner {
+    void *context; /* NULL: there is none */
+    void (*before_saving)(void *context, uint64_t bytes);
+    void (*after_overflow)(void *context);
+} jn_space_owner;
+
 /* Writes a segment or a log. */
 typedef struct jn_writer {
     jn_log log;
@@ -95,6 +102,8 @@ typedef struct jn_writer {
     jn_header header;
     int fd;
     uint64_t end;
+    jn_space_owner owner;
+    uint64_t held;                /* bytes on the disk, with the files that only its links keep */
     int failure;                  /* the errno of a failed write */
     bool is_named, has_kept;      /* the file's name is durable; the directory of links is */
     bool is_dirty;                /* something was written since the last sync */
@@ -119,10 +128,13 @@ void jn_writer_gather(jn_writer *writer, bool gathers);
 void jn_writer_flush(jn_writer *writer);
 /* Records a process that is about to change files, so that an undo on this host can end it. */
 void jn_writer_add_process(jn_writer *writer, int64_t pid);
-/* Sets flags in the header, durably. These two return 0 or an errno. */
+/* Sets flags in the header, durably. These three return 0 or an errno. */
 int jn_writer_mark(jn_writer *writer, uint32_t flags);
 /* Gives the segment up, so that no undo passes it. */
 int jn_writer_break(jn_writer *writer, const char *reason);
+int jn_break_segment(const char *directory, jn_name name, const char *reason);
+/* Returns ECANCELED if an undo has begun since the writer did, and else 0 or an errno. */
+int jn_writer_check_fence(const jn_writer *writer);
 /* If a write has failed: frees the space of the records from `end` on, whose call is not made. */
 void jn_writer_take_back(jn_writer *writer, uint64_t end);
 /* If a write has failed before the first commit: drops all records, and returns true. */

@@ -146,7 +146,12 @@ static uint64_t put(void *context, const jn_entry *entry, const void *payload, u
                             {(void *)payload, bytes},
                             {(void *)zeros, jn_record_bytes(entry) - sizeof record - bytes}};
 
-    if (place == 0) {
+    const bool is_new = place == 0;
+
+    if (entry->kind == JN_BYTES && writer->owner.context != NULL && !writer->is_broken && writer->failure == 0) {
+        writer->owner.before_saving(writer->owner.context, jn_record_bytes(entry));
+    }
+    if (is_new) {
         writer->ends_in_new_name = entry->kind == JN_NAME && entry->node.volume == 0 && (entry->flags & JN_APPEND) == 0;
         place = writer->end;
         writer->end += jn_record_bytes(entry);
@@ -156,6 +161,7 @@ static uint64_t put(void *context, const jn_entry *entry, const void *payload, u
         record.check = jn_record_check(&record, place);
         create(writer);
         write_record(writer, parts, bytes > 0 ? 3 : 1, (jn_range){place, place + jn_record_bytes(entry)});
+        writer->held += is_new && writer->failure == 0 ? jn_record_bytes(entry) : 0;
     }
     return place;
 }
@@ -200,6 +206,16 @@ static void sync_file(jn_writer *writer)
     }
 }
 
+int jn_writer_check_fence(const jn_writer *writer)
+{
+    char path[CAIRN_PATH_BYTES];
+    jn_state state;
+    const int failure = writer->files->look(
+        writer->files->context, jn_fence_path(path, writer->directory, writer->name.generation + 1), true, &state);
+
+    return failure == 0 && state.mode != 0 ? ECANCELED : failure;
+}
+
 static int commit(void *context, bool sync)
 {
     jn_writer *writer = context;
@@ -212,25 +228,33 @@ static int commit(void *context, bool sync)
     const double now = cairn_monotonic();
 
     if (writer->checked_at == 0 || now - writer->checked_at > JN_FENCE_SECONDS) {
-        char path[CAIRN_PATH_BYTES];
-        jn_state state;
-        const int failure = writer->files->look(
-            writer->files->context, jn_fence_path(path, writer->directory, writer->name.generation + 1), true, &state);
+        const int failure = jn_writer_check_fence(writer);
 
-        if (failure != 0 || state.mode != 0) {
-            return failure != 0 ? failure : ECANCELED;
+        if (failure != 0) {
+            return failure;
         }
         writer->checked_at = now;
+    }
+    const bool has_overflowed = writer->failure == ENOSPC || writer->failure == EDQUOT;
+
+    if (has_overflowed && writer->owner.context != NULL && !writer->is_broken) {
+        writer->owner.after_overflow(writer->owner.context);
     }
     return writer->is_broken ? 0 : writer->failure;
 }
 
-static jn_name sibling(const jn_writer *writer, const char *kind)
+static jn_name sibling(jn_name name, const char *kind)
 {
-    jn_name name = writer->name;
-
     name.kind = kind;
     return name;
+}
+
+/* The file still has the name that it is about to lose. */
+static uint64_t bytes_kept_by(const char *link)
+{
+    struct stat about;
+
+    return stat(link, &about) == 0 && about.st_nlink <= 2 ? (uint64_t)about.st_blocks * S_BLKSIZE : 0;
 }
 
 static const char *keep(void *context, const char *path, uint64_t inode)
@@ -243,7 +267,7 @@ static const char *keep(void *context, const char *path, uint64_t inode)
     if (writer->is_broken) {
         return NULL;
     }
-    (void)jn_path(directory, writer->directory, sibling(writer, "kept"));
+    (void)jn_path(directory, writer->directory, sibling(writer->name, "kept"));
     if (!writer->has_kept &&
         ((mkdir(directory, 0700) != 0 && errno != EEXIST) || jn_sync_path(writer->directory) != 0)) {
         return NULL;
@@ -265,6 +289,7 @@ static const char *keep(void *context, const char *path, uint64_t inode)
         (original.mode != 0 && original.device != state.device)) {
         return NULL;
     }
+    writer->held += failure == 0 ? bytes_kept_by(writer->kept) : 0;
     return jn_sync_path(directory) == 0 ? writer->kept : NULL;
 }
 
@@ -316,28 +341,40 @@ int jn_writer_mark(jn_writer *writer, uint32_t flags)
     writer->is_dirty = true;
     write_header(writer);
     writer->checked_at = 0;
+    writer->owner = (jn_space_owner){0}; /* no change of the program waits for this */
     return commit(writer, true);
 }
 
-int jn_writer_break(jn_writer *writer, const char *reason)
+int jn_break_segment(const char *directory, jn_name name, const char *reason)
 {
     char segment[CAIRN_PATH_BYTES];
     char path[CAIRN_PATH_BYTES];
 
     /* A rename needs no space. */
-    (void)rename(jn_path(segment, writer->directory, writer->name),
-                 jn_path(path, writer->directory, sibling(writer, "broken")));
+    (void)rename(jn_path(segment, directory, name), jn_path(path, directory, sibling(name, "broken")));
     int fd = open(path, O_WRONLY | O_CREAT | O_CLOEXEC, 0600);
-    const int failure = fd < 0 ? errno : jn_sync_path(writer->directory);
+    const int failure = fd < 0 ? errno : jn_sync_path(directory);
+
+    if (failure == 0) {
+        (void)cairn_remove_tree(jn_path(path, directory, sibling(name, "kept")), NULL);
+        if (ftruncate(fd, 0) == 0) {
+            (void)cairn_write_all(fd, reason, strlen(reason));
+        }
+        (void)fsync(fd); /* some file systems free the space only then */
+        (void)add_to_index(directory, name);
+    }
+    cairn_close(&fd);
+    return failure;
+}
+
+int jn_writer_break(jn_writer *writer, const char *reason)
+{
+    const int failure = jn_break_segment(writer->directory, writer->name, reason);
 
     if (failure == 0) {
         writer->is_broken = true;
-        (void)add_to_index(writer->directory, writer->name);
         cairn_close(&writer->fd);
-        (void)cairn_remove_tree(jn_path(path, writer->directory, sibling(writer, "kept")), NULL);
-        (void)(ftruncate(fd, 0) == 0 && cairn_write_all(fd, reason, strlen(reason)));
     }
-    cairn_close(&fd);
     return failure;
 }
 

@@ -1,0 +1,213 @@
+#include "transparent/journal/space.h"
+
+#include "foundation/base/array.h"
+#include "foundation/os/debug_log.h"
+#include "foundation/os/host/reserve.h"
+#include "foundation/os/time.h"
+#include "foundation/rundir/config.h"
+#include "foundation/rundir/originals.h"
+#include "transparent/journal/state.h"
+
+#include <assert.h>
+#include <errno.h>
+#include <inttypes.h>
+#include <stdio.h>
+#include <unistd.h>
+
+#define TRIFLE_BYTES     ((uint64_t)256 << 10) /* a smaller journal costs no look at the disk */
+#define GRANTED_BYTES    ((uint64_t)512 << 20) /* that grants may let through between two looks */
+#define BYTES_PER_SECOND 1e10                  /* no job is expected to fill a disk faster */
+#define REASON           "the disk was nearly full, and the program needed the space"
+
+static uint64_t held_bytes(const cairn_journal *journal)
+{
+    return journal->space.earlier_bytes + (journal->writer->is_broken ? 0 : journal->writer->held);
+}
+
+static bool is_large(const jn_space *space, uint64_t bytes)
+{
+    return space->reserve > 0 && bytes >= jn_max(TRIFLE_BYTES, space->reserve / 2);
+}
+
+static uint64_t spare_bytes(const jn_space *space)
+{
+    return space->free - jn_min(space->free, space->reserve);
+}
+
+static void look(cairn_journal *journal)
+{
+    const cairn_reserve reserve = {.setting = cairn_config_number(CONFIG_DISK_RESERVE, CAIRN_RESERVE_DEFAULT)};
+    jn_space *space = &journal->space;
+    cairn_disk_space disk;
+
+    (void)cairn_space_read(journal->directory, &disk);
+    space->reserve = cairn_reserve_bytes(&reserve, &disk);
+    space->free = cairn_reserve_is_on(&reserve) ? disk.bytes.free : CAIRN_SPACE_UNLIMITED;
+    space->allowance = spare_bytes(space) / 2 / journal->options.ranks;
+    space->due = cairn_monotonic() + ((double)spare_bytes(space) / BYTES_PER_SECOND);
+}
+
+bool jn_has_space(cairn_journal *journal, uint64_t bytes)
+{
+    jn_space *space = &journal->space;
+
+    if (bytes > space->allowance || cairn_monotonic() >= space->due) {
+        look(journal);
+    }
+    space->allowance -= jn_min(bytes, space->allowance);
+    return bytes <= spare_bytes(space);
+}
+
+bool jn_is_space_short(const cairn_journal *journal)
+{
+    return is_large(&journal->space, held_bytes(journal)) && spare_bytes(&journal->space) < GRANTED_BYTES;
+}
+
+/* A pruning or an undo removes segments, and may be another rank's. */
+static void forget_removed(cairn_journal *journal)
+{
+    jn_space *space = &journal->space;
+    char path[CAIRN_PATH_BYTES];
+    size_t left = 0;
+
+    space->earlier_bytes = 0;
+    for (size_t i = 0; i < space->count; i++) {
+        if (access(jn_path(path, journal->directory, space->earlier[i].segment), F_OK) == 0) {
+            space->earlier_bytes += space->earlier[i].bytes;
+            space->earlier[left++] = space->earlier[i];
+        }
+    }
+    space->count = left;
+}
+
+/* A rehearsal must put all files back, and a rank that was taken for dead has no say. */
+static bool may_give_way(const cairn_journal *journal)
+{
+    const cairn_journal_options *options = &journal->options;
+
+    if (!journal->is_watching || atomic_load(&journal->is_halted) || cairn_is_rehearsed(journal->directory)) {
+        return false;
+    }
+    if (options->is_stopping != NULL && options->is_stopping(options->context)) {
+        return false;
+    }
+    return jn_writer_check_fence(journal->writer) == 0;
+}
+
+/* Returns the bytes that this frees, or 0 after a failure. */
+static uint64_t give_up_oldest(cairn_journal *journal)
+{
+    jn_space *space = &journal->space;
+    const bool is_earlier = space->count > 0;
+    const jn_share oldest = is_earlier ? space->earlier[0] : (jn_share){journal->writer->name, journal->writer->held};
+    const int failure = is_earlier ? jn_break_segment(journal->directory, oldest.segment, REASON)
+                                   : jn_writer_break(journal->writer, REASON);
+
+    CAIRN_DEBUG(DEBUG_JOURNAL,
+                "the %" PRIu64 " bytes after snapshot %" PRIu64 " give way: expected %" PRIu64
+                " free bytes after the next write, found %" PRIu64 " before it (%s)",
+                oldest.bytes, oldest.segment.attempt, space->reserve, space->free, strerror(failure));
+    if (failure != 0) {
+        return 0;
+    }
+    if (is_earlier) {
+        assert(space->earlier_bytes >= oldest.bytes);
+        space->earlier_bytes -= oldest.bytes;
+        space->count--;
+        memmove(space->earlier, space->earlier + 1, space->count * sizeof *space->earlier);
+    }
+    return oldest.bytes;
+}
+
+static void warn(const cairn_journal *journal)
+{
+    char text[300];
+
+    (void)snprintf(text, sizeof text,
+                   "the disk of the snapshots is nearly full, so the earlier contents of changed files were dropped; "
+                   "the program continues, but %s",
+                   journal->writer->is_broken ? "it cannot be resumed until the next snapshot. Free some space"
+                                              : "older snapshots cannot be resumed. Free some space");
+    journal->options.warn(journal->options.context, text);
+}
+
+/* The freed bytes are counted, since a file system may report them late. A write that would not
+ * fit without the journal is left to fail, so that the run can be resumed. */
+static void make_space(cairn_journal *journal, uint64_t bytes)
+{
+    jn_space *space = &journal->space;
+
+    if (held_bytes(journal) < TRIFLE_BYTES || jn_has_space(journal, bytes)) {
+        return;
+    }
+    forget_removed(journal);
+    const uint64_t held = held_bytes(journal);
+
+    if (!is_large(space, held) || bytes > space->free + held || !may_give_way(journal)) {
+        return;
+    }
+    for (uint64_t freed = 1; freed > 0 && bytes > spare_bytes(space) && is_large(space, held_bytes(journal));) {
+        freed = give_up_oldest(journal);
+        space->free += freed;
+    }
+    if (held_bytes(journal) < held) {
+        warn(journal);
+    }
+}
+
+/* A write within a sparse file is taken to need no space. */
+void jn_make_space(cairn_journal *journal, const jn_state *file, uint64_t offset, uint64_t bytes)
+{
+    const uint64_t overwritten = file->size - jn_min(offset, file->size);
+
+    if (file->device == journal->disk.shared_device && bytes > overwritten) {
+        make_space(journal, bytes - overwritten);
+    }
+}
+
+static void before_saving(void *context, uint64_t bytes)
+{
+    make_space(context, bytes);
+}
+
+/* A quota may show only when it is met. The segment has lost records, so it cannot stay. */
+static void after_overflow(void *context)
+{
+    cairn_journal *journal = context;
+    const jn_writer *writer = journal->writer;
+
+    assert(writer->failure == ENOSPC || writer->failure == EDQUOT);
+    look(journal);
+    forget_removed(journal);
+    const uint64_t held = held_bytes(journal);
+
+    if (held < TRIFLE_BYTES || !is_large(&journal->space, jn_max(held, writer->end)) || !may_give_way(journal)) {
+        return;
+    }
+    for (uint64_t freed = 1; freed > 0 && !writer->is_broken;) {
+        freed = give_up_oldest(journal);
+    }
+    if (writer->is_broken) {
+        warn(journal);
+    }
+}
+
+/* Without memory, a segment stays until it is pruned. */
+void jn_watch_space(cairn_journal *journal, jn_writer *next)
+{
+    jn_space *space = &journal->space;
+    jn_writer *last = journal->writer;
+
+    next->owner = (jn_space_owner){journal, before_saving, after_overflow};
+    if (last != NULL && last->held >= TRIFLE_BYTES) {
+        jn_share *added = CAIRN_APPEND(space->earlier, space->count, space->capacity);
+
+        if (added != NULL) {
+            *added = (jn_share){last->name, last->held};
+        }
+    }
+    if (last != NULL) {
+        last->owner = (jn_space_owner){0};
+    }
+    forget_removed(journal);
+}
