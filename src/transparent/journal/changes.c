@@ -255,6 +255,9 @@ static void note_change(jn_request *request, jn_target *target, jn_entry change,
                       jn_min(change.length, jn_copied_bytes(request)));
     }
     jn_track_change(journal, target->path, named, change.flags);
+    if (named == NULL || !named->is_touched) {
+        request->failure = jn_track_other_names(journal, path, &target->state);
+    }
     /* Other calls may just have been found to have returned. The time is needed only after a
      * pause. */
     if (named != NULL && named->is_touched && (target->path != NULL || (named->last.flags & JN_SETTLED) != 0)) {
@@ -656,7 +659,10 @@ void jn_rename_place(jn_request *request, const jn_place *from, const jn_place *
                may_note(request, from->path) && may_rename(request, from, to) &&
                ((flags & RENAME_EXCHANGE) == 0 || may_rename(request, to, from))) {
         announce_rename(request, from, to, (flags & RENAME_EXCHANGE) != 0);
-        jn_track_rename(request->journal, from->path, to->path, (flags & RENAME_EXCHANGE) != 0);
+        request->failure = jn_track_rename(request->journal, from, to, (flags & RENAME_EXCHANGE) != 0);
+        if (request->failure != 0) {
+            return;
+        }
         if ((flags & RENAME_EXCHANGE) == 0) {
             jn_count_names(request->journal, &to->state, false);
         }
@@ -684,7 +690,10 @@ void jn_link_place(jn_request *request, const jn_place *from, const jn_place *to
             if (state.links == 0) { /* it may have been mapped unseen */
                 (void)jn_table_set(&request->journal->writable, state.inode, 0, 1);
             }
-            request->failure = jn_note_link(&request->journal->recorder, from->path, &state, to->path);
+            request->failure = jn_track_new_name(request->journal, from, to, true);
+            if (request->failure == 0) {
+                request->failure = jn_note_link(&request->journal->recorder, from->path, &state, to->path);
+            }
             jn_follow_name(request->journal, &state, NULL, to->path);
         }
     }
@@ -695,6 +704,9 @@ void jn_chmod_place(jn_request *request, const jn_place *place)
     if (place->state.mode != 0 && !S_ISLNK(place->state.mode) && is_named(request, place) &&
         may_write_name(request, place->path, CAIRN_PATH_WRITE)) {
         (void)jn_track(request->journal, place->path, JN_USAGE_CHANGES);
-        request->failure = jn_note_mode(&request->journal->recorder, place->path);
+        request->failure = jn_track_other_names(request->journal, place->path, &place->state);
+        if (request->failure == 0) {
+            request->failure = jn_note_mode(&request->journal->recorder, place->path);
+        }
     }
 }

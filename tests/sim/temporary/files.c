@@ -94,16 +94,19 @@ void change_a_file(chance *dice)
     enum { REWRITE, OVERWRITE, APPEND, CREATE, UNLINK, RENAME, LINK, SYMLINK, CHMOD, MKDIR, RMDIR, MOVE, CALLS };
     static const char *const names[CALLS] = {"rewrite", "overwrite", "append", "create", "unlink", "rename",
                                              "link",    "symlink",   "chmod",  "mkdir",  "rmdir",  "move"};
-    const uint64_t call = chance_one_in(dice, 8) ? MKDIR : chance_below(dice, CALLS);
-    /* No call moves a node between these two; see the limits in temporary-files.md. */
-    const char *top = chance_one_in(dice, 6) ? world->work : world->scratch;
+    static const uint64_t crossings[] = {RENAME, RENAME, MOVE, MOVE, LINK};
+    const bool crosses = world->has_crossings && chance_one_in(dice, 4);
+    const uint64_t any = chance_one_in(dice, 8) ? MKDIR : chance_below(dice, CALLS);
+    const uint64_t call = crosses ? crossings[chance_below(dice, CAIRN_COUNT_OF(crossings))] : any;
+    const char *top = chance_one_in(dice, world->has_crossings ? 2 : 6) ? world->work : world->scratch;
+    const char *other = top == world->work ? world->scratch : world->work;
     char path[CAIRN_PATH_BYTES];
     char to[CAIRN_PATH_BYTES];
     char text[8];
     bool is_done = false;
 
     choose_path(dice, path, top, call >= MKDIR, call >= UNLINK && call != SYMLINK && call != MKDIR);
-    choose_path(dice, to, top, call >= MKDIR, false);
+    choose_path(dice, to, crosses ? other : top, call >= MKDIR, false);
     (void)snprintf(text, sizeof text, "%u;", (unsigned)chance_below(dice, 200));
     TRACE("  %s %s %s", names[call], path, call == RENAME || call == LINK || call == MOVE ? to : text);
     switch (call) {
@@ -122,7 +125,8 @@ void change_a_file(chance *dice)
         is_done = remove(path) == 0;
         break;
     case LINK:
-        is_done = link(path, to) == 0;
+        /* An output with several names rolls back only on DIR's file system (transparent-files.md). */
+        is_done = !(world->has_crossings && world->is_private) && link(path, to) == 0;
         break;
     case SYMLINK:
         is_done = symlink(text, path) == 0;

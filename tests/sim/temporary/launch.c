@@ -76,10 +76,10 @@ static _Noreturn void run_program(cairn_journal *journal, int socket, chance dic
         kill_launch();
     }
     do {
-        for (uint64_t calls = chance_between(&dice, 1, 12); calls > 0; calls--) {
+        for (uint64_t calls = chance_between(&dice, 1, world->has_crossings ? 30 : 12); calls > 0; calls--) {
             change_a_file(&dice);
         }
-        if (chance_one_in(&dice, 2)) {
+        if (chance_one_in(&dice, world->has_crossings && world->part == 0 ? 4 : 2)) {
             world->counts[KILLS_AFTER_CALL]++;
             kill_launch();
         }
@@ -141,7 +141,7 @@ static void work(cairn_journal *journal, const char *dir, chance *dice)
         run_program(journal, ends[1], own);
     }
     (void)close(ends[1]);
-    (void)kill_after(chance_scale(dice, 16, 400));
+    (void)kill_after(chance_scale(dice, 16, 400) * (world->has_crossings ? 4 : 1));
     while (recv(ends[0], &word, 1, 0) == 1) {
         if (world->part != 0 && chance_one_in(dice, 4)) {
             end_step(journal, dir);

@@ -24,7 +24,7 @@
 #include <unistd.h>
 
 sim_world *world;
-static bool is_on_disk;
+static bool is_on_disk, has_crossings;
 
 void fail(const char *property, const char *format, ...)
 {
@@ -75,7 +75,7 @@ static void begin_session(chance *dice)
     char before[PICTURE_BYTES];
     cairn_error error;
 
-    world->host += cleans && world->is_private && chance_one_in(dice, 3);
+    world->host += cleans && world->is_private && !has_crossings && chance_one_in(dice, 3);
     world->is_rebuilt = false;
     TRACE("a session begins on host %u%s\n", world->host, cleans ? ", whose disk was cleaned" : "");
     (void)cairn_session_begin(world->dir, RUN, NULL);
@@ -120,16 +120,18 @@ static void run(uint64_t seed, FILE *trace, void *totals, seeds_outcome *outcome
     chance dice = chance_begin(seed);
 
     *world = (sim_world){.trace = trace, .is_script = seed % 3 != 0, .is_private = seed % 2 != 0};
+    world->has_crossings = has_crossings;
     (void)snprintf(world->outcome.world, sizeof world->outcome.world, "a %s, %s",
                    world->is_script ? "script" : "program", world->is_private ? "two disks" : "one disk");
     if (mkdtemp(memory) == NULL || mkdtemp(disk) == NULL) {
         abort();
     }
     const char *top = world->is_private != is_on_disk ? disk : memory;
+    const char *own = is_on_disk ? disk : memory;
 
-    (void)cairn_path_join(world->scratch, is_on_disk ? disk : memory, "tmp");
+    (void)cairn_path_join(world->scratch, own, "tmp");
     (void)mkdir(cairn_path_join(world->dir, top, "dir"), S_IRWXU);
-    (void)mkdir(cairn_path_join(world->work, top, "work"), S_IRWXU);
+    (void)mkdir(cairn_path_join(world->work, has_crossings ? own : top, "work"), S_IRWXU);
     if (chdir(world->work) != 0) {
         abort();
     }
@@ -177,16 +179,18 @@ static void run_in_new_world(uint64_t seed, FILE *trace, void *totals, seeds_out
 
 static const char *take(int letter, const char *value)
 {
-    (void)letter, (void)value;
-    is_on_disk = true;
+    (void)value;
+    *(letter == 'd' ? &is_on_disk : &has_crossings) = true;
     return NULL;
 }
 
 int main(int argc, char **argv)
 {
-    static const struct option options[] = {{"disk", no_argument, NULL, 'd'}, {0}};
+    static const struct option options[] = {
+        {"disk", no_argument, NULL, 'd'}, {"crossing", no_argument, NULL, 'x'}, {0}};
     static const seeds_kind kind = {.name = "sim_temporary",
-                                    .help = "  --disk       temporary files are in /tmp, which may reuse inodes\n",
+                                    .help = "  --disk       temporary files are in /tmp, which may reuse inodes\n"
+                                            "  --crossing   files move between temporary and other directories\n",
                                     .options = options,
                                     .take = take,
                                     .totals_bytes = sizeof world->counts,

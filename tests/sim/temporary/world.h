@@ -22,8 +22,9 @@ typedef struct sim_world {
     seeds_outcome outcome;
     char dir[CAIRN_PATH_BYTES], work[CAIRN_PATH_BYTES], scratch[CAIRN_PATH_BYTES];
     bool is_script;
-    bool is_private; /* `scratch` is on another file system than DIR */
-    bool is_rebuilt; /* the script has been resumed in this session */
+    bool is_private;    /* `scratch` is on another file system than DIR */
+    bool has_crossings; /* calls move and link nodes between `scratch` and `work` */
+    bool is_rebuilt;    /* the script has been resumed in this session */
     unsigned host;
     uint32_t part, steps; /* the part that changes files now; the steps so far */
     uint64_t attempt;

@@ -300,6 +300,11 @@ static bool empty(jn_plan *plan, uint32_t at)
         free(path);
         return jn_leave_directory(plan, plan->slots[at].occupant);
     }
+    jn_node *node = &plan->nodes[plan->slots[at].occupant];
+
+    if (node->slot == at && node->path != NULL) { /* the journal's link still leads to it */
+        node->slot = 0;
+    }
     plan->slots[at].occupant = 0;
     return jn_end_step(plan, failure, "remove", path);
 }
@@ -388,7 +393,8 @@ static bool is_left_over(const jn_plan *plan, uint32_t at)
     const jn_node *node = &plan->nodes[slot->occupant];
 
     return holds_new_directory(plan, at) ||
-           (slot->is_aside && slot->occupant != 0 && (jn_survives(node) ? node->slot != at : !jn_is_foreign(node)));
+           (slot->is_aside && slot->occupant != 0 &&
+            (jn_survives(node) ? node->slot != at || node->path != NULL : !jn_is_foreign(node)));
 }
 
 /* Empties the chosen slots, the deepest first. */

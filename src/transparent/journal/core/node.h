@@ -54,7 +54,7 @@ typedef enum jn_node_role { JN_ROLE_NONE, JN_ROLE_ABOVE_WORKDIR, JN_ROLE_WORKDIR
 typedef enum jn_node_fate {
     JN_FATE_GOES,
     JN_FATE_SURVIVES,
-    JN_FATE_REPLACED /* it is gone, and left to its copy */
+    JN_FATE_REPLACED /* it cannot go back to its place, which is left to its copy */
 } jn_node_fate;
 
 /* Is it as the job has left it? The last two stop an undo without `force`. */

@@ -156,7 +156,7 @@ static int copy_target(jn_recorder *recorder, const slot *found)
 }
 
 /* Keeps a node that is about to lose a name: by a hard link if possible, and else by a copy. Sets
- * the flags of its JN_NAME entry. `stays`: the inode gets another path, and so another id. */
+ * the flags of its JN_NAME entry. `stays`: the inode only gets another path. */
 static int preserve(jn_recorder *recorder, const slot *found, bool stays, uint32_t *flags)
 {
     const jn_log *log = recorder->log;
@@ -201,7 +201,7 @@ static int preserve(jn_recorder *recorder, const slot *found, bool stays, uint32
         jn_renew(&recorder->known[index], found->node);
         return failure;
     }
-    if ((*flags & JN_FREES) != 0) { /* the next node with this inode is another one */
+    if ((*flags & JN_FREES) != 0 && !stays) { /* the next node with this inode is another one */
         recorder->known[index].is_removed = true;
         if (!jn_table_set(&recorder->by_inode, found->state.device, found->state.inode, 0)) {
             return ENOMEM;
@@ -472,6 +472,38 @@ int jn_note_unchanged(jn_recorder *recorder, const char *path, const jn_state *b
         jn_put(recorder, entry, jn_base(path), strlen(jn_base(path)));
     }
     return 0;
+}
+
+int jn_note_exposed(jn_recorder *recorder, const char *path)
+{
+    uint32_t flags = 0;
+    slot found;
+    int failure = examine(recorder, path, &found);
+
+    if (failure != 0 || found.state.mode == 0 || is_by_path(&found)) {
+        return failure;
+    }
+    const jn_known *known = jn_know(recorder, NULL, &found.state, found.node, 0);
+
+    if (known != NULL && known->is_born) {
+        return 0;
+    }
+    failure = preserve(recorder, &found, true, &flags);
+    if (failure == 0) {
+        failure = note_slot(recorder, &found, flags, found.node.inode);
+    }
+    return failure != 0 ? failure : jn_note_unchanged(recorder, path, &found.state);
+}
+
+int jn_note_kept(jn_recorder *recorder, const char *path)
+{
+    slot found;
+    const int failure = examine(recorder, path, &found);
+
+    if (failure == 0 && recorder->log->keep(recorder->log->context, path, found.state.inode) != NULL) {
+        jn_put(recorder, (jn_entry){.kind = JN_KEPT, .node = found.node}, NULL, 0);
+    }
+    return failure;
 }
 
 int jn_note_mode(jn_recorder *recorder, const char *path)

@@ -205,6 +205,11 @@ bool jn_fail(jn_plan *plan, int error, const char *why, char *path);
 /* The same if `error` is not 0. Otherwise it frees the path, and returns true. */
 bool jn_end_step(jn_plan *plan, int error, const char *why, char *path);
 bool jn_no_memory(jn_plan *plan);
+/* Whether a copy stands for the node under the path that it had at the snapshot. */
+bool jn_has_copy(const jn_plan *plan, uint32_t index);
+/* When the survivors are known: finds the nodes that have such a copy, and that the job has moved
+ * out of a directory which is gone. They are checked like any other, and then removed. */
+bool jn_replace_stranded(jn_plan *plan);
 /* Works out the size, time and bytes of a regular file at the snapshot. *is_whole: those that it
  * lacks now are among them. */
 bool jn_find_pieces(jn_plan *plan, jn_node *node, bool *is_whole);

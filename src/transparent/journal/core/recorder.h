@@ -125,6 +125,10 @@ int jn_note_rename(jn_recorder *recorder, const jn_spot *from, const jn_spot *to
 int jn_note_link(jn_recorder *recorder, const char *from, const jn_state *state, const char *to);
 /* The result of a removal, rename or link that has failed: the name still holds `before`. */
 int jn_note_unchanged(jn_recorder *recorder, const char *path, const jn_state *before);
+/* The node or its directory may get lost without a call. Its entries are those of a failed removal. */
+int jn_note_exposed(jn_recorder *recorder, const char *path);
+/* Lets the undo find a regular file without its name, if the journal can link it. */
+int jn_note_kept(jn_recorder *recorder, const char *path);
 int jn_note_mode(jn_recorder *recorder, const char *path);
 /* The file is open for writing in the snapshot of the last cut. `flags` may have JN_STILL and
  * JN_APPEND, or JN_UNMAPPED. */

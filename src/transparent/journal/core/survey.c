@@ -138,17 +138,6 @@ static bool supersede(jn_plan *plan, uint32_t at)
     const bool is_superseded = path != NULL && plan->is_superseded(plan->context, path);
 
     free(path);
-    if (is_superseded && slot->is_changed && slot->target != 0) {
-        jn_node *node = &plan->nodes[slot->target];
-
-        node->origin = JN_ORIGIN_NONE;
-        node->is_born = true;
-        for (uint32_t item = node->first_item; item != 0; item = plan->items[item].next) {
-            if (plan->items[item].slot != 0 && plan->slots[plan->items[item].slot].first_name == 0) {
-                node->origin = JN_ORIGIN_FIXED;
-            }
-        }
-    }
     slot->is_changed &= !is_superseded;
     return is_superseded;
 }
@@ -443,7 +432,7 @@ static const char *find_loss(const jn_plan *plan, const jn_node *node, bool is_w
     if (node->is_ambiguous) {
         return "was removed, and the clocks of the hosts differ too much to tell its changes from a new file's";
     }
-    if (!jn_survives(node) && is_needed(plan, node)) {
+    if (node->fate == JN_FATE_GOES && is_needed(plan, node)) {
         return is_found        ? "was put there or moved by something other than the job"
                : node->is_kept ? LINK_CHANGED
                                : "was removed, moved or replaced by something other than the job";
@@ -455,28 +444,13 @@ static const char *find_loss(const jn_plan *plan, const jn_node *node, bool is_w
     return jn_survives(node) && !is_whole ? "was shortened or removed by something other than the job" : NULL;
 }
 
-/* The journal's link also keeps a file that has lost only a newer name. */
-static bool has_copy_of(const jn_plan *plan, uint32_t index)
-{
-    const jn_node *node = &plan->nodes[index];
-
-    for (uint32_t at = node->first_item; at != 0 && node->is_kept && !jn_is_target(node); at = plan->items[at].next) {
-        const uint32_t slot = plan->items[at].slot;
-
-        if (slot != 0 && plan->slots[slot].first_name == 0) {
-            return has_copy(plan, jn_slot_path(plan, slot));
-        }
-    }
-    return has_copy(plan, jn_known_path(plan, index));
-}
-
 /* A link of the journal may have outlived the directory of its file. */
 static bool leave_to_copy(jn_plan *plan, uint32_t index)
 {
     jn_node *node = &plan->nodes[index];
     const bool is_gone = node->state.mode == 0 || (node->slot == 0 && !jn_survives(node));
 
-    if (is_gone && (has_copy_of(plan, index) || jn_is_replaced_by_equal(plan, index))) {
+    if (is_gone && (jn_has_copy(plan, index) || jn_is_replaced_by_equal(plan, index))) {
         node->fate = JN_FATE_REPLACED;
         node->has_size = node->has_mode = node->has_changed_slot = node->is_guarded = false;
     }
@@ -497,7 +471,7 @@ static bool lacks_explanation(const jn_node *node)
     if (node->state.mode == 0 || node->slot == 0) {
         return false;
     }
-    if (jn_survives(node) || jn_is_appended(node)) {
+    if (node->fate != JN_FATE_GOES || jn_is_appended(node)) {
         return false;
     }
     if (node->first_item == 0 && !jn_may_be_new(node) && !node->is_born) {
@@ -688,8 +662,10 @@ static bool prepare(jn_plan *plan)
 bool jn_plan_check(jn_plan *plan)
 {
     static bool (*const steps[])(jn_plan *) = {
-        prepare,      jn_build_from_sources, jn_collect_ahead, jn_find_partners,       locate_roots, jn_find_workdir,
-        locate_names, locate_links,          find_survivors,   leave_used_directories, check_nodes,  find_unclaimed};
+        prepare,        jn_build_from_sources,  jn_collect_ahead,    jn_find_partners,
+        locate_roots,   jn_find_workdir,        locate_names,        locate_links,
+        find_survivors, leave_used_directories, jn_replace_stranded, check_nodes,
+        find_unclaimed};
 
     for (size_t i = 0; i < CAIRN_COUNT_OF(steps); i++) {
         if (!steps[i](plan)) {

@@ -53,7 +53,7 @@ static bool collect(review *r)
         const jn_entry *entry = &plan->items[at].entry;
         const bool is_own =
             has(entry, JN_LINKED)
-                ? !r->has_rank && r->undo == NULL && jn_survives(r->node)
+                ? !r->has_rank && r->undo == NULL && r->node->fate != JN_FATE_GOES
                 : !r->has_rank || (!r->is_shared && plan->sources[plan->items[at].source].rank == r->rank);
 
         if ((announces_change(entry) && !has(entry, late)) ||

@@ -27,8 +27,9 @@ enum {
     CREATING,         /* the run is about to make a node with this name in this directory */
     NOT_CREATING,     /* that creation has ended */
     CREATING_NOTHING, /* all creations have ended */
-    DISOWNED,         /* ends an earlier JN_FACT_MADE */
-    HERITABLE         /* the run has made the node with this key, or its copy */
+    NAMED,            /* the run has given a node this name in this directory */
+    HERITABLE,        /* the run has made the node with this key, or its copy */
+    COPIED            /* the journal of an unfinished step has all that its snapshot needs of an inode */
 };
 
 /* ---------------------------------------------------------------- nodes */
@@ -88,6 +89,9 @@ static uint64_t digest_of_fact(const cairn_journal *journal, const jn_found *fou
 {
     if (fact == JN_FACT_REWRITTEN) { /* it comes from entries, which have only the inode */
         return digest_of(journal, fact, found->about.stx_ino, 0, 0);
+    }
+    if (fact >= JN_FACT_SPANS) { /* a saved item has only the key */
+        return digest_of(journal, fact, found->key, 0, 0);
     }
     return digest_of(journal, fact, found->node, fact == JN_FACT_MODE ? found->about.stx_mode : 0,
                      fact >= JN_FACT_LEFT ? journal->temporary.scratch.session : 0);
@@ -216,23 +220,18 @@ void jn_add_made(cairn_journal *journal, const char *path, bool is_appended)
     store(journal, digests, count * sizeof *digests, path);
 }
 
-/* NOLINTNEXTLINE(misc-no-recursion): the length of a path limits it */
-void jn_disown(cairn_journal *journal, const char *path)
+void jn_add_link(cairn_journal *journal, const char *from, const char *to, bool spans)
 {
-    char inside[CAIRN_PATH_BYTES];
+    const uint64_t slot = slot_of(journal, to);
     jn_found found;
 
-    if (jn_find_node(journal, path, &found) != 0) {
+    if ((slot == 0 && !spans) || jn_find_node(journal, from, &found) != 0) {
         return;
     }
-    const uint64_t digest = digest_of(journal, DISOWNED, found.node, 0, 0);
+    const uint64_t digests[] = {digest_of(journal, NAMED, found.node, slot, 0),
+                                digest_of_fact(journal, &found, JN_FACT_SPANS)};
 
-    store(journal, &digest, sizeof digest, NULL);
-    if (S_ISDIR(found.about.stx_mode)) {
-        CAIRN_DIR_EACH(entry, path) {
-            jn_disown(journal, cairn_path_join(inside, path, entry.name));
-        }
-    }
+    store(journal, digests, spans ? sizeof digests : sizeof *digests, to);
 }
 
 static void load_file(cairn_journal *journal, const char *path)
@@ -418,6 +417,9 @@ static cairn_status add_entry(void *context, const jn_entry *entry, const char *
     } else if (entry->kind == JN_CHANGE && at != 0 && (entry->flags & JN_CREATES) == 0) {
         s->items[at - 1].last = *entry;
     }
+    if (entry->kind == JN_NAME && (entry->flags & JN_REMOVES) != 0) {
+        put(&s->facts, digest_of(s->journal, COPIED, node.inode, 0, 0));
+    }
     if (entry->kind == JN_CHANGE && rewrites(entry)) {
         put(&s->facts, digest_of(s->journal, JN_FACT_REWRITTEN, node.inode, 0, 0));
     }
@@ -517,16 +519,39 @@ static bool is_being_created(cairn_journal *journal, const jn_found *found)
             jn_has_fact(journal, found, JN_FACT_REWRITTEN));
 }
 
+/* Other jobs may have linked the same input, so only the names that this run has given count. */
+static bool is_own_link(cairn_journal *journal, const jn_found *found)
+{
+    const uint64_t slot = jn_has_fact(journal, found, JN_FACT_SPANS) ? slot_of(journal, found->path) : 0;
+
+    return slot != 0 && found->about.stx_uid == geteuid() &&
+           has(journal, digest_of(journal, NAMED, found->node, slot, 0));
+}
+
 static bool is_made(cairn_journal *journal, const jn_found *found)
 {
-    if (last_record(journal, digest_of(journal, DISOWNED, found->node, 0, 0)) >
-        last_record(journal, digest_of_fact(journal, found, JN_FACT_MADE))) {
-        return false;
+    if (is_own_link(journal, found)) {
+        return true;
     }
     if (!jn_has_fact(journal, found, JN_FACT_MADE) && is_being_created(journal, found)) {
         jn_add_made(journal, found->path, false);
     }
     return jn_has_fact(journal, found, JN_FACT_MADE);
+}
+
+/* Whether this may be the user's file, and neither a link nor a saved copy has its data. */
+static bool is_last_of_brought(cairn_journal *journal, const jn_found *found)
+{
+    const struct statx *about = &found->about;
+
+    if (!S_ISREG(about->stx_mode) || about->stx_nlink > 1 || about->stx_size == 0) {
+        return false;
+    }
+    if (!jn_has_fact(journal, found, JN_FACT_BROUGHT) || jn_scratch_is_saved(journal, found->key)) {
+        return false;
+    }
+    (void)load_steps(journal);
+    return !has(journal, digest_of(journal, COPIED, about->stx_ino, 0, 0));
 }
 
 jn_owner jn_owner_of(cairn_journal *journal, const jn_found *found)
@@ -536,6 +561,9 @@ jn_owner jn_owner_of(cairn_journal *journal, const jn_found *found)
 
     if (!is_made(journal, found)) {
         return is_appended ? JN_OWNER_SHARED : JN_OWNER_OTHER;
+    }
+    if (is_last_of_brought(journal, found)) {
+        return JN_OWNER_MIXED;
     }
     if (!S_ISREG(about->stx_mode) || jn_is_in_job_directory(journal, found->path)) {
         return JN_OWNER_RUN;

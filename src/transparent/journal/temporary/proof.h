@@ -29,10 +29,12 @@ typedef enum jn_fact {
     JN_FACT_MADE,
     JN_FACT_APPENDED, /* the run has opened the file for appending */
     JN_FACT_MODE,     /* the run has given the directory its present mode */
-    /* These hold for one session of a job script. */
-    JN_FACT_LEFT,     /* the rebuild has left the node to the journal of a step */
-    JN_FACT_MERGED,   /* it has adopted the file or appended to it, so older entries do not describe it */
-    JN_FACT_REWRITTEN /* a step has done more than append to the file since its snapshot */
+    /* The next three hold for one session of a job script. */
+    JN_FACT_LEFT,      /* the rebuild has left the node to the journal of a step */
+    JN_FACT_MERGED,    /* it has adopted the file or appended to it, so older entries do not describe it */
+    JN_FACT_REWRITTEN, /* a step has done more than append to the file since its snapshot */
+    JN_FACT_SPANS,     /* the file may have names in both temporary and other directories */
+    JN_FACT_BROUGHT    /* the run has brought the node from another directory */
 } jn_fact;
 
 typedef struct jn_facts {
@@ -59,9 +61,8 @@ void jn_end_creation(cairn_journal *journal, const char *path);
 void jn_end_all_creations(cairn_journal *journal);
 /* The run has just made this node, if there is one. That ends its creation. */
 void jn_add_made(cairn_journal *journal, const char *path, bool is_appended);
-/* An output is about to be moved among the temporary files. It has no copy, so only the journal's
- * entries may take it and its contents away from there, even if they were once made there. */
-void jn_disown(cairn_journal *journal, const char *path);
+/* The run is about to give the node at `from` the name `to`. `spans` adds JN_FACT_SPANS. */
+void jn_add_link(cairn_journal *journal, const char *from, const char *to, bool spans);
 /* All bytes of this file are the run's, or it has set the mode of this directory. */
 void jn_vouch(cairn_journal *journal, const char *path);
 /* The same for a node that the rank has changed in the segment that ends, if the recorder's entries

@@ -16,6 +16,7 @@ typedef struct restoring {
     const jn_files *files;
     /* The undo rolls back all writers of these files. That of a job script leaves out its steps. */
     bool trusts_undo;
+    bool has_separated; /* a file from its hard links */
     jn_clearing clearing;
     jn_table twins; /* the index plus 1 of the first name of a file with several, by key */
     jn_table made;  /* the indexes of the directories that are made anew */
@@ -107,6 +108,13 @@ static const char *store_of(restoring *r, const jn_scratch_item *item)
     return r->task.store != NULL ? r->task.store : jn_path(r->store, r->journal->directory, name);
 }
 
+/* Whether the saved file also had a name outside the temporary directories. */
+static bool spans(const restoring *r, const jn_scratch_item *item)
+{
+    return has(item, JN_ITEM_LINKED) && !r->journal->is_copy &&
+           jn_has_fact(r->journal, &(jn_found){.key = item->key}, JN_FACT_SPANS);
+}
+
 /* It reads no contents, so the last two findings are not final. The undo cannot follow all links
  * of a file, and a store through a mapping need not change its time. */
 static jn_finding examine(const restoring *r, const jn_scratch_item *item, jn_found *present)
@@ -120,6 +128,9 @@ static jn_finding examine(const restoring *r, const jn_scratch_item *item, jn_fo
     const bool has_stayed = is_same && (r->task.was_here || is_seen_by_all(r, item));
     const bool is_undone = r->trusts_undo && !has(item, JN_ITEM_LINKED) && !r->journal->is_copy;
 
+    if (has_stayed && spans(r, item)) { /* a copy would separate it from its other names */
+        return JN_FOUND_KEPT;
+    }
     if (!has(item, JN_ITEM_OMITTED) && !(has_stayed && is_undone)) {
         const jn_owner owner = jn_owner_of(r->journal, present);
 
@@ -152,6 +163,9 @@ static bool is_right(restoring *r, const jn_scratch_item *item, const jn_found *
     }
     if (about->stx_size != item->size || (about->stx_nlink > 1 && !has(item, JN_ITEM_LINKED))) {
         return false;
+    }
+    if (about->stx_nlink > 1 && !r->trusts_undo && (present->key != item->key || !jn_item_is_alike(item, about))) {
+        return false; /* the undo of a step may yet need it as it is, under another name */
     }
     return (found == JN_FOUND_OWN || jn_item_is_alike(item, about)) &&
            jn_pack_equals(r->journal, store_of(r, item), item);
@@ -503,7 +517,21 @@ static int keep_right_node(const restoring *r, const jn_scratch_item *item, cons
                : r->files->set_mode(r->files->context, item->path, item->mode & 07777);
 }
 
-/* `twin` is an earlier name of the same file, or NULL. CAIRN_E_AGAIN: another job has taken the name
+static void warn_of_separation(restoring *r, const jn_scratch_item *item)
+{
+    char text[600];
+
+    (void)snprintf(text, sizeof text,
+                   "%.300s is restored from its copy, which has no hard links outside the temporary directories. "
+                   "That matters only if the job writes to it under one name and reads it under another",
+                   item->path);
+    if (!r->has_separated) {
+        r->journal->options.warn(r->journal->options.context, text);
+    }
+    r->has_separated = true;
+}
+
+/* `twin` is another name of the same file, or NULL. CAIRN_E_AGAIN: another job has taken the name
  * meanwhile. */
 static cairn_status create(restoring *r, const jn_scratch_item *item, const jn_scratch_item *twin)
 {
@@ -535,6 +563,9 @@ static cairn_status create(restoring *r, const jn_scratch_item *item, const jn_s
         found = JN_FOUND_OWN;
     }
     debug(item, &present, found, "is restored from its copy");
+    if (twin == NULL && spans(r, item)) {
+        warn_of_separation(r, item);
+    }
     const int failure = make_way(r, item, found);
 
     if (failure != 0) {
@@ -547,7 +578,7 @@ static cairn_status create(restoring *r, const jn_scratch_item *item, const jn_s
 static cairn_status restore_item(restoring *r, const jn_scratch_item *item)
 {
     const uint32_t first = has(item, JN_ITEM_LINKED) ? jn_table_get(&r->twins, item->key, 0) : 0;
-    const jn_scratch_item *twin = first != 0 ? &r->task.set->items[first - 1] : NULL;
+    const jn_scratch_item *twin = first != 0 && first != index_of(r, item) + 1 ? &r->task.set->items[first - 1] : NULL;
 
     if (has(item, JN_ITEM_OMITTED)) { /* with `force` the check has warned */
         return r->task.force ? CAIRN_OK : check_item(r, item, item);
@@ -563,6 +594,26 @@ static cairn_status restore_item(restoring *r, const jn_scratch_item *item)
     }
     cairn_close(&turn);
     return status == CAIRN_E_AGAIN ? CAIRN_E_BUSY : status;
+}
+
+/* The other temporary names of such a file are linked to the one that it still has. */
+static cairn_status find_spanning(restoring *r)
+{
+    const jn_scratch_items *set = r->task.set;
+    jn_found present;
+
+    for (const jn_scratch_item *item = set->items; item < set->items + set->count; item++) {
+        if (!is_due(r, item) || !spans(r, item) || examine(r, item, &present) != JN_FOUND_KEPT) {
+            continue;
+        }
+        if (!r->trusts_undo) {
+            jn_add_fact(r->journal, &present, JN_FACT_LEFT);
+        }
+        if (!jn_table_set(&r->twins, item->key, 0, index_of(r, item) + 1)) {
+            return jn_scratch_no_memory(r->task.error);
+        }
+    }
+    return CAIRN_OK;
 }
 
 static void own_copies(const restoring *r)
@@ -627,6 +678,7 @@ cairn_status jn_restore(jn_restoration task)
         own_copies(&r);
         warn_of_lost(&r);
         clear(&r, task.parents);
+        status = find_spanning(&r);
     }
     for (size_t i = 0; status == CAIRN_OK && i < task.set->count; i++) {
         if (is_due(&r, &items[i])) {

@@ -5,6 +5,7 @@
  *
  *   proof.c       whose a node is
  *   track.c       the paths that a rank has changed
+ *   crossing.c    renames and links between temporary and other directories
  *   store/        lists and copies
  *   forecast.c    what a path will hold after an undo
  *   neighbours.c  clears the way for the snapshot's files, without harm to other jobs
@@ -18,6 +19,7 @@
 #ifndef CAIRN_JOURNAL_TEMPORARY_TEMPORARY_H
 #define CAIRN_JOURNAL_TEMPORARY_TEMPORARY_H
 
+#include "transparent/journal/intercept/caller.h"
 #include "transparent/journal/journal.h"
 #include "transparent/journal/store/loans.h"
 #include "transparent/journal/temporary/neighbours.h"
@@ -65,7 +67,7 @@ typedef struct jn_temporary {
     jn_tracked *items;
     size_t count, capacity;
     jn_table by_path;
-    jn_table unlinked;          /* by device and inode: changed files that have lost one of several names */
+    jn_table linked;            /* by device and inode: changed files that may have an untracked name */
     jn_unsynced_copies *copies; /* of the last cut, until they are synced */
     int failure;                /* of an earlier one */
     jn_loans *loans;            /* that its copies offer to the next segment */
@@ -83,9 +85,10 @@ typedef struct jn_temporary {
 /* track.c */
 void jn_temporary_open(cairn_journal *journal);
 bool jn_is_temporary(const cairn_journal *journal, const char *path);
+/* The part of that rule which applies if DIR is on a local disk. The path need not exist. */
+bool jn_has_temporary_name(const jn_temporary *temporary, const char *path);
 /* `usage` combines values of jn_usage. Returns whether it is a temporary file. Accepts NULL. */
 bool jn_track(cairn_journal *journal, const char *path, uint32_t usage);
-void jn_track_rename(cairn_journal *journal, const char *from, const char *to, bool exchanges);
 /* For a change of a file's contents with these flags. `known` is its record, or NULL. */
 void jn_track_change(cairn_journal *journal, const char *path, const jn_known *known, uint32_t flags);
 /* Drops the paths that have been set to NULL, or all. */
@@ -94,6 +97,12 @@ void jn_track_compact(jn_temporary *temporary, bool drops_all);
 void jn_own(cairn_journal *journal, const char *path);
 /* A segment ends, and its files are settled: stores what it proves about them. */
 void jn_vouch_segment(cairn_journal *journal);
+
+/* crossing.c. These precede the entries of the call, and return 0 or an errno. */
+int jn_track_rename(cairn_journal *journal, const jn_place *from, const jn_place *to, bool exchanges);
+int jn_track_new_name(cairn_journal *journal, const jn_place *from, const jn_place *to, bool is_link);
+/* For a change of a file's contents or mode, which also reaches its names on the other side. */
+int jn_track_other_names(cairn_journal *journal, const char *path, const jn_state *state);
 
 /* save.c */
 cairn_status jn_temporary_save(cairn_journal *journal, uint64_t attempt, cairn_error *error);

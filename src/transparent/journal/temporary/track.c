@@ -27,7 +27,7 @@ void jn_temporary_open(cairn_journal *journal)
 }
 
 /* Output does not become temporary because the working directory is. */
-static bool has_temporary_name(const jn_temporary *temporary, const char *path)
+bool jn_has_temporary_name(const jn_temporary *temporary, const char *path)
 {
     const bool is_in_variable = temporary->variable[0] != '\0' && cairn_path_is_within(path, temporary->variable);
 
@@ -44,7 +44,7 @@ static bool is_temporary(const cairn_journal *journal, const char *path, bool *i
     uint64_t device;
 
     if (strlen(path) >= CAIRN_PATH_BYTES ||
-        (journal->temporary.is_directory_local && !has_temporary_name(&journal->temporary, path))) {
+        (journal->temporary.is_directory_local && !jn_has_temporary_name(&journal->temporary, path))) {
         return false;
     }
     const bool is_local = jn_kind_above(&journal->disk, path, &device) == CAIRN_FS_LOCAL;
@@ -122,17 +122,6 @@ bool jn_track(cairn_journal *journal, const char *path, uint32_t usage)
     return true;
 }
 
-void jn_track_rename(cairn_journal *journal, const char *from, const char *to, bool exchanges)
-{
-    const bool leaves = jn_track(journal, from, exchanges ? JN_USAGE_MOVES_IN : JN_USAGE_REMOVES);
-    const bool arrives = jn_track(journal, to, JN_USAGE_MOVES_IN);
-
-    /* With DIR elsewhere, a whole file system is temporary or not, and no rename crosses that. */
-    if (leaves != arrives && (arrives || exchanges) && journal->temporary.is_directory_local) {
-        jn_disown(journal, arrives ? from : to);
-    }
-}
-
 void jn_track_change(cairn_journal *journal, const char *path, const jn_known *known, uint32_t flags)
 {
     const uint32_t kinds = JN_APPEND | JN_UNTIMED;
@@ -158,8 +147,8 @@ void jn_track_compact(jn_temporary *temporary, bool drops_all)
     }
     temporary->count = left;
     free(temporary->by_path.cells);
-    free(temporary->unlinked.cells);
-    temporary->by_path = temporary->unlinked = (jn_table){0};
+    free(temporary->linked.cells);
+    temporary->by_path = temporary->linked = (jn_table){0};
 }
 
 void jn_own(cairn_journal *journal, const char *path)

@@ -5,7 +5,7 @@
 
 #include <errno.h>
 
-enum { COMES_BACK, OMITTED_KEY }; /* the second word of a key in `paths` */
+enum { COMES_BACK, OMITTED_KEY, SAVED_KEY }; /* the second word of a key in `paths` */
 
 static void add_paths(jn_scratch *scratch, const jn_files *files, const jn_scratch_items *set, uint64_t place)
 {
@@ -21,7 +21,7 @@ static void add_paths(jn_scratch *scratch, const jn_files *files, const jn_scrat
                 (void)jn_table_set(&scratch->paths, files->digest(item->path, at), COMES_BACK, 1);
             }
         }
-        (void)(is_omitted && jn_table_set(&scratch->paths, item->key, OMITTED_KEY, 1));
+        (void)jn_table_set(&scratch->paths, item->key, is_omitted ? OMITTED_KEY : SAVED_KEY, 1);
         if (place > scratch->last_place && place < JN_NAMED_PLACE && S_ISREG(item->mode) &&
             scratch->homeless[0] == '\0' && jn_has_result(scratch, item->part)) {
             (void)cairn_path_format(scratch->homeless, NULL, "%s", item->path);
@@ -56,6 +56,11 @@ void jn_scratch_load_paths(cairn_journal *journal)
 bool jn_scratch_is_only_copy(const cairn_journal *journal, uint64_t key)
 {
     return jn_table_get(&journal->temporary.scratch.paths, key, OMITTED_KEY) != 0;
+}
+
+bool jn_scratch_is_saved(const cairn_journal *journal, uint64_t key)
+{
+    return jn_table_get(&journal->temporary.scratch.paths, key, SAVED_KEY) != 0;
 }
 
 const jn_scratch_item *jn_scratch_find(cairn_journal *journal, const char *path)

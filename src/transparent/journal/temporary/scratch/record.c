@@ -133,7 +133,7 @@ void jn_scratch_track_written(cairn_journal *journal)
         }
         if (!known->is_remote && jn_table_get(&journal->names_left, known->inode, 0) != 0) {
             journal->temporary.is_incomplete |=
-                !jn_table_set(&journal->temporary.unlinked, known->device, known->inode, 1);
+                !jn_table_set(&journal->temporary.linked, known->device, known->inode, 1);
         }
     }
 }

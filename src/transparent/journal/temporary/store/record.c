@@ -86,11 +86,11 @@ static void add_unseen(jn_recording *r)
  * still have that name. */
 static bool is_changed_by_link(const jn_recording *r, const jn_table *linked, const jn_scratch_item *item)
 {
-    const jn_table *unlinked = &r->journal->temporary.unlinked;
+    const jn_table *inodes = &r->journal->temporary.linked;
     struct statx about;
     uint64_t key = 0;
 
-    if (linked->count + unlinked->count == 0 || !S_ISREG(item->mode)) {
+    if (linked->count + inodes->count == 0 || !S_ISREG(item->mode)) {
         return false;
     }
     if (jn_identify(r->journal, item->path, &about, &key) != 0) {
@@ -98,7 +98,7 @@ static bool is_changed_by_link(const jn_recording *r, const jn_table *linked, co
     }
     return jn_table_get(linked, key, 0) != 0 ||
            ((item->flags & JN_ITEM_FOREIGN) == 0 &&
-            jn_table_get(unlinked, makedev(about.stx_dev_major, about.stx_dev_minor), about.stx_ino) != 0);
+            jn_table_get(inodes, makedev(about.stx_dev_major, about.stx_dev_minor), about.stx_ino) != 0);
 }
 
 /* A directory that has gone has taken its paths along, and a write reaches all names of a file. */

@@ -1,0 +1,94 @@
+/* The nodes of the snapshot that the entries cannot bring back, since their temporary directory was
+ * cleaned or rebuilt. Their saved copies replace them. */
+#include "foundation/base/array.h"
+#include "transparent/journal/core/plan.h"
+
+/* A slot that held the node at the snapshot. */
+static uint32_t old_slot(const jn_plan *plan, const jn_node *node)
+{
+    for (uint32_t at = node->first_item; at != 0 && !jn_is_target(node); at = plan->items[at].next) {
+        const uint32_t slot = plan->items[at].slot;
+
+        if (slot != 0 && plan->slots[slot].first_name == 0) {
+            return slot;
+        }
+    }
+    return node->hint;
+}
+
+/* The node's path at the snapshot, to be freed, or NULL. Damaged entries may form a cycle. */
+static char *old_path(const jn_plan *plan, const jn_node *node)
+{
+    char *path = NULL;
+
+    for (uint32_t depth = 0; depth < plan->node_count; depth++) {
+        const bool is_top = jn_type(node->id) == S_IFDIR && node->path != NULL;
+        const jn_slot *slot = &plan->slots[old_slot(plan, node)];
+        const char *name = is_top ? node->path : slot->name;
+
+        if (name == NULL) {
+            break;
+        }
+        char *longer = path != NULL ? jn_join(name, path) : jn_copy(name);
+
+        free(path);
+        path = longer;
+        if (is_top || path == NULL) {
+            return path;
+        }
+        node = &plan->nodes[slot->parent];
+    }
+    free(path);
+    return NULL;
+}
+
+bool jn_has_copy(const jn_plan *plan, uint32_t index)
+{
+    char *path = plan->has_copy != NULL ? old_path(plan, &plan->nodes[index]) : NULL;
+    const bool has_copy = path != NULL && plan->has_copy(plan->context, path);
+
+    free(path);
+    return has_copy;
+}
+
+/* Whether the job's changes also show under a name that no entry has. Such a file rolls back
+ * through the journal's link. */
+static bool is_changed_elsewhere(const jn_node *node)
+{
+    return node->path != NULL && node->edit != JN_EDIT_NONE && node->state.links > node->names;
+}
+
+/* A plain rename does not describe its file, so the check could not notice a later edit. */
+static bool is_moved_out(const jn_plan *plan, const jn_node *node)
+{
+    const bool is_described = node->is_kept || node->removal != JN_REMOVAL_NONE;
+    const bool is_superseded = jn_is_target(node) && !plan->slots[node->hint].is_changed;
+
+    return plan->slots[node->slot].is_changed && (is_described || is_superseded);
+}
+
+bool jn_replace_stranded(jn_plan *plan)
+{
+    for (uint32_t i = 1; i <= plan->node_count; i++) {
+        jn_node *node = &plan->nodes[i];
+
+        if (node->origin == JN_ORIGIN_NONE || node->state.mode == 0 || jn_survives(node) || !jn_has_copy(plan, i)) {
+            continue;
+        }
+        if (is_changed_elsewhere(node)) {
+            if (!CAIRN_RESERVE(plan->order, plan->order_capacity, plan->order_count + 1)) {
+                return jn_no_memory(plan);
+            }
+            plan->order[plan->order_count++] = i;
+            node->fate = JN_FATE_SURVIVES;
+        } else if (is_moved_out(plan, node)) {
+            node->fate = JN_FATE_REPLACED;
+        }
+    }
+    for (uint32_t at = 1; at <= plan->slot_count; at++) {
+        if (plan->nodes[plan->slots[at].parent].fate == JN_FATE_REPLACED) {
+            plan->slots[at].target = 0;
+        }
+    }
+    return true;
+}

@@ -1,0 +1,147 @@
+/* Renames and links between a temporary and another directory. Only a run whose DIR is on a local
+ * disk has them, since otherwise a whole file system is temporary or not.
+ *
+ * The temporary side may be cleaned or rebuilt before the undo. So all that crosses is recorded as
+ * if the job removed it, and each side can then be restored without the other. */
+#include "foundation/os/dir.h"
+#include "foundation/os/path.h"
+#include "transparent/journal/state.h"
+
+#include <errno.h>
+#include <unistd.h>
+
+static bool has_two_sides(const cairn_journal *journal)
+{
+    return journal->options.saves_temporary && journal->temporary.is_directory_local;
+}
+
+/* A directory named `tmp` is not temporary itself, but its contents are. */
+static bool is_on_temporary_side(const cairn_journal *journal, const char *path, uint32_t mode)
+{
+    char inside[CAIRN_PATH_BYTES];
+
+    if (S_ISDIR(mode) && cairn_path_format(inside, NULL, "%s/file", path) == CAIRN_OK) {
+        return jn_has_temporary_name(&journal->temporary, inside) &&
+               jn_kind_above(&journal->disk, path, &(uint64_t){0}) == CAIRN_FS_LOCAL;
+    }
+    return jn_is_temporary(journal, path);
+}
+
+/* A script's rebuild comes before the undo of its steps, and must be able to clear their names.
+ * Returns whether the node may count as the run's. */
+static bool take_in(cairn_journal *journal, const jn_place *place, const char *to)
+{
+    const jn_known *known = jn_know(&journal->recorder, NULL, &place->state, (jn_id){0}, 0);
+    jn_found found;
+
+    if (!journal->temporary.scratch.is_on || jn_find_node(journal, place->path, &found) != 0) {
+        return false;
+    }
+    if (found.about.stx_uid != geteuid()) { /* no list will have it */
+        return false;
+    }
+    (void)jn_track(journal, to, JN_USAGE_CHANGES);
+    if (known == NULL || !known->is_born) {
+        jn_add_fact(journal, &found, JN_FACT_BROUGHT);
+    }
+    jn_vouch(journal, place->path);
+    return true;
+}
+
+/* Sets the state of the place. */
+static bool is_on_device(cairn_journal *journal, jn_place *place, uint64_t device)
+{
+    const int failure = journal->disk.files.look(&journal->disk, place->path, true, &place->state);
+
+    return failure == 0 && place->state.mode != 0 && place->state.device == device;
+}
+
+/* `to` is its new path among the temporary files, or NULL if it leaves them. */
+/* NOLINTNEXTLINE(misc-no-recursion): the length of a path limits it */
+static int record_tree(cairn_journal *journal, const jn_place *place, const char *to)
+{
+    const bool is_directory = S_ISDIR(place->state.mode);
+    const bool has_one_name = is_directory || place->state.links == 1;
+
+    if (!jn_rolls_back(journal, place)) {
+        return 0;
+    }
+    int failure = jn_note_exposed(&journal->recorder, place->path);
+
+    if (failure != 0) { /* what cannot be kept does not become the run's either */
+        return failure == EACCES ? 0 : failure;
+    }
+    const bool is_taken = to != NULL && take_in(journal, place, to);
+
+    if (!has_one_name) {
+        jn_add_link(journal, place->path, place->path, true);
+    } else if (is_taken) {
+        jn_add_made(journal, place->path, false);
+    }
+    if (!is_directory) {
+        return 0;
+    }
+    CAIRN_DIR_EACH(entry, place->path) {
+        jn_place child = {.path = jn_join(place->path, entry.name)};
+        char *goal = to != NULL ? jn_join(to, entry.name) : NULL;
+
+        if (child.path == NULL || (to != NULL && goal == NULL)) {
+            failure = ENOMEM;
+        } else if (failure == 0 && is_on_device(journal, &child, place->state.device)) {
+            failure = record_tree(journal, &child, goal);
+        }
+        free(child.path);
+        free(goal);
+    }
+    return failure;
+}
+
+int jn_track_new_name(cairn_journal *journal, const jn_place *from, const jn_place *to, bool is_link)
+{
+    const jn_state *state = &from->state;
+
+    if (!has_two_sides(journal) || from->path == NULL || state->device != to->directory.device) {
+        return 0;
+    }
+    const bool arrives = is_on_temporary_side(journal, to->path, state->mode);
+    const bool crosses = arrives != is_on_temporary_side(journal, from->path, state->mode);
+
+    if (is_link && S_ISDIR(state->mode)) { /* the call fails */
+        return 0;
+    }
+    if (arrives || crosses) {
+        jn_add_link(journal, from->path, to->path, crosses && is_link);
+    }
+    if (!crosses) {
+        return 0;
+    }
+    if (is_link && arrives) { /* the file keeps its name on the safe side */
+        (void)take_in(journal, from, to->path);
+        return 0;
+    }
+    if (is_link && !jn_table_set(&journal->temporary.linked, state->device, state->inode, 1)) {
+        return ENOMEM;
+    }
+    return record_tree(journal, from, arrives ? to->path : NULL);
+}
+
+int jn_track_rename(cairn_journal *journal, const jn_place *from, const jn_place *to, bool exchanges)
+{
+    (void)jn_track(journal, from->path, exchanges ? JN_USAGE_MOVES_IN : JN_USAGE_REMOVES);
+    (void)jn_track(journal, to->path, JN_USAGE_MOVES_IN);
+    const int failure = jn_track_new_name(journal, from, to, false);
+
+    /* NOLINTNEXTLINE(readability-suspicious-call-argument): an exchange moves both ways */
+    return failure == 0 && exchanges ? jn_track_new_name(journal, to, from, false) : failure;
+}
+
+int jn_track_other_names(cairn_journal *journal, const char *path, const jn_state *state)
+{
+    if (!has_two_sides(journal) || path == NULL || !S_ISREG(state->mode) || state->links < 2) {
+        return 0;
+    }
+    if (jn_is_temporary(journal, path)) {
+        return jn_note_kept(&journal->recorder, path);
+    }
+    return jn_table_set(&journal->temporary.linked, state->device, state->inode, 1) ? 0 : ENOMEM;
+}
