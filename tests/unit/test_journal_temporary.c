@@ -61,7 +61,7 @@ static void facts_of_an_earlier_release(void)
 
     MUST(cairn_write_all(fd, &own.key, sizeof own.key));
     cairn_close(&fd);
-    CU_ASSERT_EQUAL(jn_owner_of(bed.journal, &own), JN_OWNER_RUN);
+    CU_ASSERT_EQUAL(jn_find_owner(bed.journal, &own), JN_OWNER_RUN);
     bed_end();
 }
 
@@ -137,7 +137,7 @@ static void a_log_that_another_job_has_open(void)
     bed_kill();
     cairn_journal_unwatch(bed.journal);
     MUST(jn_find_node(bed.journal, absolute("tmp/log"), &found) == 0);
-    CU_ASSERT_EQUAL(jn_owner_of(bed.journal, &found), JN_OWNER_RUN);
+    CU_ASSERT_EQUAL(jn_find_owner(bed.journal, &found), JN_OWNER_RUN);
     int fd = open("tmp/log", O_WRONLY | O_APPEND | O_CLOEXEC);
     const pid_t other = cairn_fork(SIGKILL);
 
@@ -146,7 +146,7 @@ static void a_log_that_another_job_has_open(void)
     }
     cairn_close(&fd);
     jn_neighbours_forget(&bed.journal->neighbours);
-    CU_ASSERT_EQUAL(jn_owner_of(bed.journal, &found), JN_OWNER_MIXED);
+    CU_ASSERT_EQUAL(jn_find_owner(bed.journal, &found), JN_OWNER_MIXED);
     MUST(other > 0 && kill(other, SIGKILL) == 0);
     (void)cairn_child_wait(other);
     bed_end();
@@ -226,7 +226,7 @@ static void an_output_that_is_moved_back(void)
     (void)bed_snapshot();
     SHELL("mv results tmp/old");
     MUST(jn_find_node(bed.journal, absolute("tmp/old/file"), &found) == 0);
-    CU_ASSERT_EQUAL(jn_owner_of(bed.journal, &found), JN_OWNER_OTHER);
+    CU_ASSERT_EQUAL(jn_find_owner(bed.journal, &found), JN_OWNER_OTHER);
     bed_end();
 }
 

@@ -1,6 +1,7 @@
 /* Finds the nodes of the history in the file system, and checks that the undo can bring back the
  * snapshot's names without destroying anything that is not the job's. */
 #include "foundation/base/array.h"
+#include "transparent/journal/core/owner.h"
 #include "transparent/journal/core/plan.h"
 
 #include <errno.h>
@@ -420,8 +421,8 @@ static bool is_needed(const jn_plan *plan, const jn_node *node)
 /* Whether the file was empty when the job first saw it, or has a name that the undo leaves. */
 static bool may_discard(const jn_node *node)
 {
-    return node->is_born || (node->has_size ? node->size : node->state.size) == 0 ||
-           (jn_may_be_new(node) && node->state.size == 0) || node->state.links > node->names;
+    return (node->has_size ? node->size : node->state.size) == 0 || (jn_may_be_new(node) && node->state.size == 0) ||
+           node->state.links > node->names;
 }
 
 /* Why a node of the snapshot cannot be brought back, as far as its names and its size tell. */
@@ -465,19 +466,14 @@ static bool check_contents(jn_plan *plan, uint32_t index, const char **why)
     return jn_review_appends(plan, index, why);
 }
 
-/* Whether the undo would remove the node, although nothing shows that the job has made it. */
-static bool lacks_explanation(const jn_node *node)
+/* `why` is what its contents have shown, or NULL. */
+static jn_proof proof_of(const jn_node *node, const char *why)
 {
-    if (node->state.mode == 0 || node->slot == 0) {
-        return false;
-    }
-    if (node->fate != JN_FATE_GOES || jn_is_appended(node)) {
-        return false;
-    }
-    if (node->first_item == 0 && !jn_may_be_new(node) && !node->is_born) {
-        return true;
-    }
-    return jn_type(node->id) == S_IFREG && !may_discard(node);
+    return (jn_proof){.is_made = node->is_born,
+                      .is_announced = node->first_item != 0 || jn_may_be_new(node),
+                      .has_old_data = jn_type(node->id) == S_IFREG && !may_discard(node),
+                      .is_appended = jn_is_appended(node),
+                      .is_doubtful = why != NULL};
 }
 
 /* `loss` and `why` are what its names and its contents have shown, or NULL. */
@@ -486,7 +482,8 @@ static void give_verdict(jn_plan *plan, uint32_t index, const char *loss, const 
     jn_node *node = &plan->nodes[index];
     const bool is_adopted = node->match == JN_MATCH_ADOPTED && jn_type(node->id) == S_IFREG;
     const bool is_in_copy = node->state.mode != 0 && jn_is_in_copy(plan, node);
-    const bool is_unexplained = lacks_explanation(node);
+    const bool is_removed = node->state.mode != 0 && node->slot != 0 && node->fate == JN_FATE_GOES;
+    const bool is_unexplained = is_removed && jn_owner_of(proof_of(node, why)) == JN_OWNER_OTHER;
     const int64_t first_time =
         node->has_size ? node->mtime : node->state.mtime; /* other ranks may have written since */
 

@@ -123,7 +123,7 @@ void jn_take_away(jn_clearing *clearing, const jn_found *found)
 
     if (S_ISDIR(found->about.stx_mode)) {
         stays = jn_is_used_by_others(journal, found->path) || files->remove(files->context, found->path) != 0;
-    } else if (jn_owner_of(journal, found) == JN_OWNER_RUN) {
+    } else if (jn_find_owner(journal, found) == JN_OWNER_RUN) {
         (void)files->remove(files->context, found->path);
     } else if (found->about.stx_size == 0 || jn_has_fact(journal, found, JN_FACT_APPENDED)) {
         stays = true;

@@ -505,8 +505,6 @@ bool jn_has_fact(cairn_journal *journal, const jn_found *found, jn_fact fact)
     return fact == JN_FACT_MADE && has(journal, found->key); /* as release 67d0f18d has stored it */
 }
 
-/* The call may never have run, so a file with contents counts only if the run has written to it.
- * What a directory holds needs facts of its own. */
 static bool is_being_created(cairn_journal *journal, const jn_found *found)
 {
     const struct statx *about = &found->about;
@@ -514,9 +512,7 @@ static bool is_being_created(cairn_journal *journal, const jn_found *found)
     const uint32_t begun = last_record(journal, digest_of(journal, CREATING, slot, 0, 0));
 
     return begun > last_record(journal, digest_of(journal, NOT_CREATING, slot, 0, 0)) &&
-           begun > last_record(journal, digest_of(journal, CREATING_NOTHING, 0, 0, 0)) &&
-           (!S_ISREG(about->stx_mode) || about->stx_size == 0 || jn_has_fact(journal, found, JN_FACT_APPENDED) ||
-            jn_has_fact(journal, found, JN_FACT_REWRITTEN));
+           begun > last_record(journal, digest_of(journal, CREATING_NOTHING, 0, 0, 0));
 }
 
 /* Other jobs may have linked the same input, so only the names that this run has given count. */
@@ -528,15 +524,25 @@ static bool is_own_link(cairn_journal *journal, const jn_found *found)
            has(journal, digest_of(journal, NAMED, found->node, slot, 0));
 }
 
-static bool is_made(cairn_journal *journal, const jn_found *found)
+/* It leaves out `is_doubtful`, which is expensive. What a directory holds needs facts of its own. */
+static jn_proof proof_of(cairn_journal *journal, const jn_found *found)
 {
-    if (is_own_link(journal, found)) {
-        return true;
+    jn_proof proof = {.is_made = jn_has_fact(journal, found, JN_FACT_MADE) || is_own_link(journal, found),
+                      .is_appended = jn_has_fact(journal, found, JN_FACT_APPENDED)};
+
+    proof.is_announced = !proof.is_made && is_being_created(journal, found);
+    if (proof.is_announced && S_ISREG(found->about.stx_mode) && found->about.stx_size > 0) {
+        proof.has_old_data = !proof.is_appended && !jn_has_fact(journal, found, JN_FACT_REWRITTEN);
     }
-    if (!jn_has_fact(journal, found, JN_FACT_MADE) && is_being_created(journal, found)) {
+    if (proof.is_announced && jn_owner_of(proof) == JN_OWNER_RUN) {
         jn_add_made(journal, found->path, false);
     }
-    return jn_has_fact(journal, found, JN_FACT_MADE);
+    return proof;
+}
+
+bool jn_is_made(cairn_journal *journal, const jn_found *found)
+{
+    return jn_owner_of(proof_of(journal, found)) == JN_OWNER_RUN;
 }
 
 /* Whether this may be the user's file, and neither a link nor a saved copy has its data. */
@@ -554,30 +560,34 @@ static bool is_last_of_brought(cairn_journal *journal, const jn_found *found)
     return !has(journal, digest_of(journal, COPIED, about->stx_ino, 0, 0));
 }
 
-jn_owner jn_owner_of(cairn_journal *journal, const jn_found *found)
+static bool is_doubtful(cairn_journal *journal, const jn_found *found, bool is_appended)
 {
     const struct statx *about = &found->about;
-    const bool is_appended = jn_has_fact(journal, found, JN_FACT_APPENDED);
 
-    if (!is_made(journal, found)) {
-        return is_appended ? JN_OWNER_SHARED : JN_OWNER_OTHER;
-    }
     if (is_last_of_brought(journal, found)) {
-        return JN_OWNER_MIXED;
+        return true;
     }
     if (!S_ISREG(about->stx_mode) || jn_is_in_job_directory(journal, found->path)) {
-        return JN_OWNER_RUN;
+        return false;
     }
     /* Logs and lock files are those that jobs have open together. */
     if ((about->stx_size == 0 || is_appended) && jn_is_used_by_others(journal, found->path)) {
-        return JN_OWNER_MIXED;
+        return true;
     }
     do {
         if (has_state(journal, about->stx_ino, about->stx_size, JN_NS(about->stx_mtime))) {
-            return JN_OWNER_RUN;
+            return false;
         }
     } while (load_steps(journal));
-    return JN_OWNER_MIXED;
+    return true;
+}
+
+jn_owner jn_find_owner(cairn_journal *journal, const jn_found *found)
+{
+    jn_proof proof = proof_of(journal, found);
+
+    proof.is_doubtful = jn_owner_of(proof) == JN_OWNER_RUN && is_doubtful(journal, found, proof.is_appended);
+    return jn_owner_of(proof);
 }
 
 /* The batch system gives an id to one job only. So a directory is the job's if it is named by that
@@ -601,7 +611,7 @@ bool jn_is_in_job_directory(cairn_journal *journal, const char *path)
                 return true;
             }
         }
-        if (jn_find_node(journal, directory, &found) == 0 && is_made(journal, &found)) {
+        if (jn_find_node(journal, directory, &found) == 0 && jn_is_made(journal, &found)) {
             return true;
         }
     }

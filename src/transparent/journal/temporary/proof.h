@@ -12,6 +12,7 @@
 #define CAIRN_JOURNAL_TEMPORARY_PROOF_H
 
 #include "foundation/base/pack.h"
+#include "transparent/journal/core/owner.h"
 #include "transparent/journal/core/recorder.h"
 #include "transparent/journal/journal.h"
 
@@ -70,33 +71,22 @@ void jn_vouch(cairn_journal *journal, const char *path);
 void jn_vouch_known(cairn_journal *journal, const jn_known *known, cairn_pack *facts);
 void jn_store_facts(cairn_journal *journal, const cairn_pack *facts);
 
-typedef enum jn_owner {
-    JN_OWNER_OTHER,  /* nothing connects the node with the run */
-    JN_OWNER_SHARED, /* the run has only appended to it */
-    JN_OWNER_MIXED,  /* the run has made it, but bytes of others may be in it or on their way */
-    JN_OWNER_RUN     /* only such a node may be removed */
-} jn_owner;
-
 /* The following load the facts, which stay until jn_forget_facts. */
 
-/* Whose a node is. One that turns out to be the result of an unfinished creation gets its facts. */
-jn_owner jn_owner_of(cairn_journal *journal, const jn_found *found);
-
-static inline bool jn_is_made(cairn_journal *journal, const jn_found *found)
-{
-    return jn_owner_of(journal, found) >= JN_OWNER_MIXED;
-}
+/* These ask jn_owner_of. The result of an unfinished creation gets its facts. */
+jn_owner jn_find_owner(cairn_journal *journal, const jn_found *found);
+bool jn_is_made(cairn_journal *journal, const jn_found *found);
 
 static inline bool jn_is_stranger(cairn_journal *journal, const jn_found *found)
 {
-    return S_ISREG(found->about.stx_mode) && jn_owner_of(journal, found) == JN_OWNER_OTHER;
+    return S_ISREG(found->about.stx_mode) && jn_find_owner(journal, found) == JN_OWNER_OTHER;
 }
 
 /* Whether the run has made the saved node with this key, or has restored it on this host. A node that
  * an undo makes in its place is then the run's too. */
 bool jn_is_heritable(cairn_journal *journal, uint64_t key);
 void jn_make_heritable(cairn_journal *journal, uint64_t key);
-/* How the run has used a node. Only jn_owner_of asks for JN_FACT_MADE. */
+/* How the run has used a node. Only proof.c asks for JN_FACT_MADE. */
 bool jn_has_fact(cairn_journal *journal, const jn_found *found, jn_fact fact);
 /* Whether the path is in a directory that belongs to this job alone. */
 bool jn_is_in_job_directory(cairn_journal *journal, const char *path);

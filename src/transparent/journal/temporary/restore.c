@@ -132,7 +132,7 @@ static jn_finding examine(const restoring *r, const jn_scratch_item *item, jn_fo
         return JN_FOUND_KEPT;
     }
     if (!has(item, JN_ITEM_OMITTED) && !(has_stayed && is_undone)) {
-        const jn_owner owner = jn_owner_of(r->journal, present);
+        const jn_owner owner = jn_find_owner(r->journal, present);
 
         if (owner == JN_OWNER_RUN) {
             return JN_FOUND_OWN;

@@ -3,7 +3,7 @@
  * journal's directory. The lowest rank of each host checks the copies together with the plan of an
  * undo, and afterwards restores what that has left open. See docs/internals/temporary-files.md.
  *
- *   proof.c       whose a node is
+ *   proof.c       the facts that show whose a node is
  *   track.c       the paths that a rank has changed
  *   crossing.c    renames and links between temporary and other directories
  *   store/        lists and copies
