@@ -29,6 +29,7 @@ enum {
     CREATING_NOTHING, /* all creations have ended */
     NAMED,            /* the run has given a node this name in this directory */
     HERITABLE,        /* the run has made the node with this key, or its copy */
+    VACATED,          /* an unfinished step has taken a node from this name in this directory */
     COPIED            /* the journal of an unfinished step has all that its snapshot needs of an inode */
 };
 
@@ -403,7 +404,12 @@ static cairn_status add_entry(void *context, const jn_entry *entry, const char *
     const jn_id node = entry->node;
     const uint32_t at = jn_table_get(&s->by_node, node.volume, node.inode);
 
-    (void)payload, (void)place, (void)error;
+    (void)place, (void)error;
+    if (entry->kind == JN_NAME && node.volume != 0) {
+        const uint64_t name = s->journal->disk.files.digest(payload, entry->payload_bytes);
+
+        put(&s->facts, digest_of(s->journal, VACATED, entry->parent.inode, name, 0));
+    }
     if (entry->kind == JN_MODE) {
         put(&s->facts, digest_of(s->journal, CHMOD, node.inode, 0, 0));
     } else if (entry->kind == JN_FILE && (entry->flags & JN_GUARD) == 0) {
@@ -503,6 +509,19 @@ bool jn_has_fact(cairn_journal *journal, const jn_found *found, jn_fact fact)
         return has(journal, fact == JN_FACT_MODE ? digest_of(journal, CHMOD, found->about.stx_ino, 0, 0) : digest);
     }
     return fact == JN_FACT_MADE && has(journal, found->key); /* as release 67d0f18d has stored it */
+}
+
+bool jn_is_vacated_by_step(cairn_journal *journal, const char *path)
+{
+    const char *name = cairn_path_base(path);
+    char parent[CAIRN_PATH_BYTES];
+    struct stat about;
+
+    if (lstat(cairn_path_parent(parent, path), &about) != 0) {
+        return false;
+    }
+    (void)load_steps(journal);
+    return has(journal, digest_of(journal, VACATED, about.st_ino, journal->disk.files.digest(name, strlen(name)), 0));
 }
 
 static bool is_being_created(cairn_journal *journal, const jn_found *found)

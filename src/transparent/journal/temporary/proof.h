@@ -88,6 +88,8 @@ bool jn_is_heritable(cairn_journal *journal, uint64_t key);
 void jn_make_heritable(cairn_journal *journal, uint64_t key);
 /* How the run has used a node. Only proof.c asks for JN_FACT_MADE. */
 bool jn_has_fact(cairn_journal *journal, const jn_found *found, jn_fact fact);
+/* Whether an unfinished step has moved or removed what had this path, so that its undo restores it. */
+bool jn_is_vacated_by_step(cairn_journal *journal, const char *path);
 /* Whether the path is in a directory that belongs to this job alone. */
 bool jn_is_in_job_directory(cairn_journal *journal, const char *path);
 void jn_forget_facts(jn_facts *facts);

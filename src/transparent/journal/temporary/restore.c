@@ -316,7 +316,12 @@ static cairn_status check_item(restoring *r, const jn_scratch_item *item, const 
     if (has(item, JN_ITEM_OMITTED)) { /* one without a key was in a directory that the job had locked */
         const bool is_unknown = item->key == 0 && found == JN_FOUND_FOREIGN;
 
-        return found == JN_FOUND_KEPT || is_unknown ? CAIRN_OK : object(r, item, &present, found);
+        if (found == JN_FOUND_KEPT || is_unknown) {
+            return CAIRN_OK;
+        }
+        const bool comes_back = r->task.was_here && jn_is_vacated_by_step(r->journal, item->path);
+
+        return comes_back ? CAIRN_OK : object(r, item, &present, found);
     }
     if (found != JN_FOUND_NOTHING && is_copied_along(r, item)) {
         found = JN_FOUND_DOUBTFUL;

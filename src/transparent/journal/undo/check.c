@@ -131,10 +131,31 @@ static bool may_be_half_made(const jn_plan *plan, const char *path)
     return false;
 }
 
+/* A step may have removed a directory such as TMPDIR, whose successor has the copies now. */
+static bool is_successor(const jn_undo *u, const char *path)
+{
+    struct stat about;
+
+    if (!jn_scratch_is_refilled(u->journal, path) || lstat(path, &about) != 0 || !S_ISDIR(about.st_mode)) {
+        return false;
+    }
+    for (uint32_t at = 1; at <= u->plan.slot_count; at++) {
+        const jn_slot *slot = &u->plan.slots[at];
+
+        if (slot->target != 0 && strcmp(slot->name, jn_base(path)) == 0) {
+            return about.st_uid == geteuid() && u->plan.nodes[slot->target].id.inode != about.st_ino;
+        }
+    }
+    return false;
+}
+
 static bool is_superseded(void *context, const char *path)
 {
     const jn_undo *u = context;
 
+    if (is_successor(u, path)) {
+        return true;
+    }
     if (!jn_scratch_is_superseded(u->journal, path) && !jn_catalog_is_superseded(u->journal, path)) {
         return false;
     }

@@ -113,8 +113,33 @@ bool jn_scratch_is_superseded(cairn_journal *journal, const char *path)
     if (is_appended && found.key != item->key && jn_is_stranger(journal, &found)) { /* it may have the same inode */
         return true;
     }
-    return scratch->part != 0 && (jn_has_fact(journal, &found, JN_FACT_MERGED) ||
-                                  (jn_is_made(journal, &found) && !jn_has_fact(journal, &found, JN_FACT_LEFT)));
+    if (scratch->part == 0) {
+        return false;
+    }
+    jn_scratch_load_paths(journal);
+    if (jn_scratch_is_only_copy(journal, found.key)) {
+        return false;
+    }
+    if (jn_has_fact(journal, &found, JN_FACT_MERGED)) {
+        return true;
+    }
+    if (jn_is_made(journal, &found)) {
+        return !jn_has_fact(journal, &found, JN_FACT_LEFT);
+    }
+    /* A dry run comes before the rebuild, which accepts or refuses a stranger under a saved name. */
+    return journal->temporary.is_dry && item != NULL && item->mode != 0 && found.key != item->key;
+}
+
+bool jn_scratch_is_refilled(cairn_journal *journal, const char *directory)
+{
+    const jn_scratch *scratch = &journal->temporary.scratch;
+    char inside[CAIRN_PATH_BYTES];
+
+    if (!scratch->is_stale || scratch->part == 0 || cairn_path_format(inside, NULL, "%s/file", directory) != CAIRN_OK) {
+        return false;
+    }
+    return jn_is_temporary(journal, inside) && jn_scratch_find(journal, directory) == NULL &&
+           comes_back(journal, directory);
 }
 
 bool jn_scratch_has_copy(cairn_journal *journal, const char *path)

@@ -160,6 +160,8 @@ const jn_scratch_item *jn_scratch_find(cairn_journal *journal, const char *path)
 bool jn_scratch_has_copy(cairn_journal *journal, const char *path);
 bool jn_scratch_is_superseded(cairn_journal *journal, const char *path);
 bool jn_scratch_restores(cairn_journal *journal, const char *path);
+/* For a step: whether the rebuild puts copies into this directory, which has no copy itself. */
+bool jn_scratch_is_refilled(cairn_journal *journal, const char *directory);
 void jn_scratch_forget(jn_scratch *scratch);
 
 /* rebuild.c. It fails as restore.h says. */
