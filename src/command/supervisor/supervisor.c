@@ -316,6 +316,9 @@ static int choose_run(supervisor *s)
     }
     status = status == CAIRN_OK ? cairn_check_before_resume(&s->run, &error) : status;
     status = status == CAIRN_OK ? cairn_move_begin(&s->move, &s->run, &s->options, &error) : status;
+    if (status == CAIRN_OK) {
+        status = cairn_check_rollbacks(&s->run, &error);
+    }
     status = status == CAIRN_OK ? cairn_input_choose(&s->input, &s->run, &error) : status;
     return status == CAIRN_OK ? CONTINUE : fail_setup(s, status, &error);
 }

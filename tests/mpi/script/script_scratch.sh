@@ -1,6 +1,6 @@
 #!/bin/bash
 # The temporary files of a script and of its steps come back at a resume, whether their directory
-# was cleaned or not. What cannot come back refuses the resume. tests/cluster/scratch.sh has hosts.
+# was cleaned or not. What cannot come back refuses the resume. tests/cluster has other hosts.
 readme_form=yes
 # shellcheck source=tests/mpi/script/scratch.bash
 . "$(dirname "$0")/scratch.bash"

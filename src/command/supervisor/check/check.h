@@ -11,6 +11,7 @@
  *   part.c          a run, a job script or a step
  *   inventory.c     the files of a job script that cannot have a checksum of their own
  *   steps.c         the steps that a job script needs
+ *   rollbacks.c     the files of those steps, before the script changes any
  *   check.c         the whole run */
 #ifndef CAIRN_SUPERVISOR_CHECK_CHECK_H
 #define CAIRN_SUPERVISOR_CHECK_CHECK_H
@@ -53,6 +54,7 @@ typedef struct cairn_check {
     /* Gets each snapshot of the run and of its steps. NULL leaves them to the ranks. */
     void (*report)(void *context, uint64_t step, const cairn_snapshot_findings *findings);
     void *context;
+    bool ends_writers; /* that are left from an earlier launch, before their files are checked */
 
     bool is_forced; /* files that differ from the inventory are only warned of */
     cairn_run_condition condition;
@@ -76,6 +78,9 @@ cairn_status cairn_check_record(const char *dir, cairn_run_record **record, cair
 /* For the holder of DIR's lock: prints the warnings, and fails with the first refusal. Otherwise
  * it makes the repairs. It does nothing for a new run or a step. */
 cairn_status cairn_check_before_resume(cairn_run *run, cairn_error *error);
+
+/* Follows that and cairn_move_begin. Fails if the files of an unfinished step cannot roll back. */
+cairn_status cairn_check_rollbacks(cairn_run *run, cairn_error *error);
 
 /* For the supervisor of a job script, when all its processes have ended. A failure only makes the
  * next check weaker. */

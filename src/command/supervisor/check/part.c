@@ -97,6 +97,7 @@ static void check_files(cairn_check *check, const checked_part *part)
                          .workdir = part->workdir,
                          .ranks = 1,
                          .step = (uint32_t)part->point.step,
+                         .ends_writers = check->ends_writers,
                          .warn = warn,
                          .context = check};
     cairn_error error = {0};
@@ -120,6 +121,8 @@ static void check_files(cairn_check *check, const checked_part *part)
         cairn_journal_dry_run(&run, &(cairn_error){0}) == CAIRN_OK) {
         cairn_check_warn(check, "%s can be resumed only if snapshot %" PRIu64 " was committed: %s", name_of(name, part),
                          part->point.undecided, error.text);
+    } else if (status != CAIRN_OK && !check_reads_all(check)) { /* a resume's error has less space */
+        cairn_check_refuse(check, status, "%s: %s", name_of(name, part), error.text);
     } else if (status != CAIRN_OK) {
         cairn_check_refuse(check, status,
                            "the files of %s cannot be rolled back with %s: %s. To discard the run: --start-over",
@@ -127,6 +130,15 @@ static void check_files(cairn_check *check, const checked_part *part)
     }
 }
 #endif
+
+void check_rollback(cairn_check *check, checked_part *part)
+{
+    if (check_choice(check, part) && cairn_files_have_journal(part->dir, part->record)) {
+#if CAIRN_HAVE_TRANSPARENT
+        check_files(check, part);
+#endif
+    }
+}
 
 static void check_output(cairn_check *check, const checked_part *part)
 {
@@ -218,10 +230,8 @@ cairn_status check_part(cairn_check *check, checked_part *part, cairn_error *err
     check_consensus(check, part);
     check_output(check, part);
     check_call(check, part);
-    if (check_reads_all(check) && check_choice(check, part) && cairn_files_have_journal(part->dir, part->record)) {
-#if CAIRN_HAVE_TRANSPARENT
-        check_files(check, part);
-#endif
+    if (check_reads_all(check)) {
+        check_rollback(check, part);
     }
     if (!CAIRN_RESERVE(check->points, check->point_capacity, check->point_count + 1)) {
         return cairn_fail(error, CAIRN_E_NOMEM, "%s: no memory to check it", part->dir);

@@ -49,7 +49,7 @@ bool check_surroundings(cairn_check *check, const cairn_run_record *record, cair
 
 /* --- snapshots.c --- */
 /* Sets the part's fields from `point` on. Without check->report it reads only the snapshot that is
- * chosen, and is only for a script. Free part->awaited.steps afterwards. */
+ * chosen, and that only for a script. Free part->awaited.steps afterwards. */
 cairn_status check_choose_snapshot(const cairn_check *check, checked_part *part, cairn_error *error);
 
 /* --- consensus.c --- */
@@ -58,6 +58,8 @@ void check_consensus(cairn_check *check, const checked_part *part);
 /* --- part.c --- */
 /* Reads a whole file of tasks. */
 cairn_status check_read_tasks(const char *path, cairn_error *error);
+/* Follows check_choose_snapshot. Checks that choice, and the plan that restores the files. */
+void check_rollback(cairn_check *check, checked_part *part);
 cairn_status check_part(cairn_check *check, checked_part *part, cairn_error *error);
 
 /* --- inventory.c --- */

@@ -283,7 +283,7 @@ static cairn_status find_sources(jn_undo *u)
     }
     progress(u, JN_LOADING, 0);
     status = find_distant(u);
-    if (status != CAIRN_OK || u->rank != 0 || u->is_dry) {
+    if (status != CAIRN_OK || u->rank != 0 || !u->is_fenced) {
         return status;
     }
     return jn_stop_writers(&u->sources, u->boots[0], u->error);
@@ -395,7 +395,7 @@ static cairn_status check(jn_undo *u)
         return status;
     }
     journal->disk.lends = !u->is_dry;
-    cairn_sleep(u->is_dry ? 0 : journal->disk.cache_seconds);
+    cairn_sleep(u->is_fenced ? journal->disk.cache_seconds : 0);
     const bool is_possible = jn_plan_check(&u->plan);
 
     jn_neighbours_forget(&journal->neighbours);

@@ -115,6 +115,9 @@ static cairn_status check(cairn_journal *journal, const cairn_dry_run *run, cair
     cairn_status status = jn_check_identity(&u);
 
     journal->is_copy = u.is_copy;
+    if (status == CAIRN_OK && run->ends_writers) {
+        status = jn_fence(&u, &u.sources.generation);
+    }
     if (status == CAIRN_OK) {
         status = jn_check_undo(&u);
     }

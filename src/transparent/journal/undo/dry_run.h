@@ -14,6 +14,7 @@ typedef struct cairn_dry_run {
     /* For a job script and its steps: the script's DIR and journal. Otherwise they are NULL. */
     const char *script_dir, *script_journal;
     uint32_t step;
+    bool ends_writers; /* as the undo does; only for the holder of DIR's lock */
     void (*warn)(void *context, const char *text);
     void *context;
 } cairn_dry_run;

@@ -3,8 +3,10 @@
 #include "transparent/journal/undo/view.h"
 
 #include <errno.h>
+#include <fcntl.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 #define WORDS_PER_ROUND 4096 /* of a view that is sent to the ranks */
 
@@ -43,6 +45,38 @@ cairn_status jn_agree(jn_undo *u, uint64_t *values, size_t count)
         u->error->text[0] = '\0';
     }
     return u->error->status = (cairn_status)values[0];
+}
+
+cairn_status jn_fence(jn_undo *u, uint64_t *generation)
+{
+    const char *directory = u->journal->directory;
+    char path[CAIRN_PATH_BYTES];
+    cairn_status status = CAIRN_OK;
+
+    /* A snapshot or the index may have outlived the directory's files. */
+    *generation = jn_min(u->sources.position.generation, JN_END - 2) + 1;
+    for (int round = 0; round < 2 && status == CAIRN_OK; round++) {
+        jn_listing listing;
+
+        status = (round == 0 ? jn_list : jn_list_index)(directory, &listing, u->error);
+        *generation = jn_max(*generation, listing.generation + 1);
+        for (size_t i = 0; i < listing.count; i++) {
+            *generation = jn_max(*generation, listing.names[i].generation + 1);
+        }
+        free(listing.names);
+    }
+    if (status != CAIRN_OK) {
+        return status;
+    }
+    /* A client's list may lack the newest fences. This creation makes it read the list anew. */
+    const int flags = O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC;
+    int fd;
+
+    while ((fd = open(jn_fence_path(path, directory, *generation), flags, 0600)) < 0 && errno == EEXIST) {
+        ++*generation;
+    }
+    u->is_fenced = fd >= 0;
+    return jn_log_failure(u, fd < 0 || close(fd) != 0 ? errno : 0);
 }
 
 /* Gives rank 0's view to the ranks for which `keeps` is true. */

@@ -10,7 +10,6 @@
 #include "transparent/journal/undo/undo.h"
 
 #include <errno.h>
-#include <fcntl.h>
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -85,37 +84,6 @@ static cairn_status apply(jn_undo *u)
     jn_warn_of_doubts(u);
     jn_debug_kept(u);
     return ok ? status : jn_explain(u);
-}
-
-static cairn_status fence(jn_undo *u, uint64_t *generation)
-{
-    const char *directory = u->journal->directory;
-    char path[CAIRN_PATH_BYTES];
-    cairn_status status = CAIRN_OK;
-
-    /* A snapshot or the index may have outlived the directory's files. */
-    *generation = jn_min(u->sources.position.generation, JN_END - 2) + 1;
-    for (int round = 0; round < 2 && status == CAIRN_OK; round++) {
-        jn_listing listing;
-
-        status = (round == 0 ? jn_list : jn_list_index)(directory, &listing, u->error);
-        *generation = jn_max(*generation, listing.generation + 1);
-        for (size_t i = 0; i < listing.count; i++) {
-            *generation = jn_max(*generation, listing.names[i].generation + 1);
-        }
-        free(listing.names);
-    }
-    if (status != CAIRN_OK) {
-        return status;
-    }
-    /* A client's list may lack the newest fences. This creation makes it read the list anew. */
-    const int flags = O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC;
-    int fd;
-
-    while ((fd = open(jn_fence_path(path, directory, *generation), flags, 0600)) < 0 && errno == EEXIST) {
-        ++*generation;
-    }
-    return jn_log_failure(u, fd < 0 || close(fd) != 0 ? errno : 0);
 }
 
 static cairn_status finish(jn_undo *u)
@@ -210,7 +178,7 @@ static cairn_status run_together(jn_undo *u, const uint64_t *values)
 static cairn_status lead(jn_undo *u, uint64_t *values)
 {
     const jn_temporary *temporary = &u->journal->temporary;
-    cairn_status status = fence(u, &values[GENERATION]);
+    cairn_status status = jn_fence(u, &values[GENERATION]);
 
     if (status == CAIRN_OK) {
         status = begin(u, values[GENERATION]);

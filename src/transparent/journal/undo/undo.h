@@ -22,6 +22,7 @@ typedef struct jn_undo {
     uint64_t *hosts, *boots, *mounts; /* of each rank; the mounts are those of the journal */
     bool force;
     bool is_dry;                 /* only the check runs, on this host, and it writes nothing */
+    bool is_fenced;              /* by this rank, which then ends the earlier writers and outwaits caches */
     bool is_discarded;           /* `force` has passed over a damaged journal */
     bool is_copy, must_identify; /* copied.c */
     bool needs_others;
@@ -70,6 +71,8 @@ uint32_t jn_leader_of(const jn_undo *u, uint64_t host);
 uint32_t jn_second_leader(const jn_undo *u);
 /* Returns the status on which all ranks agree. values[0] is for it. */
 cairn_status jn_agree(jn_undo *u, uint64_t *values, size_t count);
+/* Begins a new generation, which tells the ranks of all earlier launches to stop writing. */
+cairn_status jn_fence(jn_undo *u, uint64_t *generation);
 /* Returns when every host sees what rank 0 has restored. The undo is marked as finished only then,
  * so that the next one begins anew if a host sees something else. */
 cairn_status jn_compare_views(jn_undo *u, bool is_leader);
