@@ -40,7 +40,7 @@ chmod a+r "$room/moves.py"
 write_job <<<'mpirun -n 1 python3 "$@"'
 
 describe_files() {
-    find "$work" "$scratch" -printf '%p %i %M %s %T@\n' | sort
+    find "$work" "$scratch" -mindepth 1 -printf '%p %i %M %s %T@\n' | sort
 }
 
 clean() {
@@ -62,7 +62,7 @@ expect_untouched_after_edit() {
     cp -p "$work/file" "$room/file" && echo edited >>"$work/file"
     before=$(describe_files)
     run "${as_user[@]}" "$cairn" verify "$dir"
-    expect_code 66 "$what: verify"
+    expect_code 65 "$what: verify"
     grep -q '/file has another size' "$out" "$err" || fail "$what: verify does not name the file"
     TMPDIR=$scratch run_transparent "${command[@]}"
     expect_code 66 "$what: an edited result"

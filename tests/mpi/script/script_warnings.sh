@@ -43,7 +43,7 @@ END
 
     resume
     expect_code 66 "$what is needed"
-    expect_text "$err" 'script.log.*force' "$what is needed"
+    expect_text "$err" 'step 1: .*step.log.*force' "$what is needed"
     resume --force
     expect_code 0 "$what"
     expect_text "$err" 'warning: .*script.log' "$what"

@@ -125,7 +125,7 @@ void change_a_file(chance *dice)
         is_done = remove(path) == 0;
         break;
     case LINK:
-        /* An output with several names rolls back only on DIR's file system (transparent-files.md). */
+        /* An output with several names rolls back only on DIR's file system. */
         is_done = !(world->has_crossings && world->is_private) && link(path, to) == 0;
         break;
     case SYMLINK:

@@ -3,6 +3,7 @@
  * The supervisor makes it before a resume, and `cairn verify` reports it. The ranks check the
  * snapshots, the consensus logs and the journal as they load them, before they change a file. So
  * the supervisor leaves these out, and `cairn verify` reads them with the functions of the ranks.
+ * Only the journals of unfinished steps are checked by both.
  *
  *   findings.c      collects refusals, warnings and repairs
  *   surroundings.c  the command, the working directory and the input

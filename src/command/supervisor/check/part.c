@@ -122,7 +122,7 @@ static void check_files(cairn_check *check, const checked_part *part)
         cairn_check_warn(check, "%s can be resumed only if snapshot %" PRIu64 " was committed: %s", name_of(name, part),
                          part->point.undecided, error.text);
     } else if (status != CAIRN_OK && !check_reads_all(check)) { /* a resume's error has less space */
-        cairn_check_refuse(check, status, "%s: %s", name_of(name, part), error.text);
+        cairn_check_refuse(check, status, "%s: %s. To discard the run: --start-over", name_of(name, part), error.text);
     } else if (status != CAIRN_OK) {
         cairn_check_refuse(check, status,
                            "the files of %s cannot be rolled back with %s: %s. To discard the run: --start-over",

@@ -128,6 +128,10 @@ static jn_finding examine(const restoring *r, const jn_scratch_item *item, jn_fo
     const bool has_stayed = is_same && (r->task.was_here || is_seen_by_all(r, item));
     const bool is_undone = r->trusts_undo && !has(item, JN_ITEM_LINKED) && !r->journal->is_copy;
 
+    if (!is_same && r->task.was_here && !has(item, JN_ITEM_OMITTED) &&
+        jn_scratch_is_only_copy(r->journal, present->key)) {
+        return JN_FOUND_FOREIGN; /* a step has moved it here, and its undo needs it */
+    }
     if (has_stayed && spans(r, item)) { /* a copy would separate it from its other names */
         return JN_FOUND_KEPT;
     }
@@ -325,7 +329,7 @@ static cairn_status check_item(restoring *r, const jn_scratch_item *item, const 
     }
     if (found != JN_FOUND_NOTHING && is_copied_along(r, item)) {
         found = JN_FOUND_DOUBTFUL;
-    } else if (found == JN_FOUND_FOREIGN) {
+    } else if (found == JN_FOUND_FOREIGN && !jn_scratch_is_only_copy(r->journal, present.key)) {
         status = reconcile(r, moved, &present, false, &found);
     }
     if (status != CAIRN_OK || found == JN_FOUND_KEPT || is_right(r, moved, &present, found)) {

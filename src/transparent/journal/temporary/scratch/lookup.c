@@ -7,6 +7,18 @@
 
 enum { COMES_BACK, OMITTED_KEY, SAVED_KEY }; /* the second word of a key in `paths` */
 
+bool jn_scratch_add_keys(jn_scratch *scratch, const jn_scratch_items *set)
+{
+    for (const jn_scratch_item *item = set->items; item < set->items + set->count; item++) {
+        const uint64_t kind = (item->flags & JN_ITEM_OMITTED) != 0 ? OMITTED_KEY : SAVED_KEY;
+
+        if ((item->flags & JN_ITEM_FOREIGN) == 0 && !jn_table_set(&scratch->paths, item->key, kind, 1)) {
+            return false;
+        }
+    }
+    return true;
+}
+
 static void add_paths(jn_scratch *scratch, const jn_files *files, const jn_scratch_items *set, uint64_t place)
 {
     for (const jn_scratch_item *item = set->items; item < set->items + set->count; item++) {
@@ -21,7 +33,6 @@ static void add_paths(jn_scratch *scratch, const jn_files *files, const jn_scrat
                 (void)jn_table_set(&scratch->paths, files->digest(item->path, at), COMES_BACK, 1);
             }
         }
-        (void)jn_table_set(&scratch->paths, item->key, is_omitted ? OMITTED_KEY : SAVED_KEY, 1);
         if (place > scratch->last_place && place < JN_NAMED_PLACE && S_ISREG(item->mode) &&
             scratch->homeless[0] == '\0' && jn_has_result(scratch, item->part)) {
             (void)cairn_path_format(scratch->homeless, NULL, "%s", item->path);
@@ -47,6 +58,7 @@ void jn_scratch_load_paths(cairn_journal *journal)
         if (cairn_take_hex(&at, &place) && *at == '\0' && jn_log_exists(scratch, place) &&
             jn_log_open(&log, journal, place, NULL) == CAIRN_OK && jn_log_read(&log, false, &set, NULL) == CAIRN_OK) {
             add_paths(scratch, &journal->disk.files, &set, place);
+            (void)jn_scratch_add_keys(scratch, &set);
         }
         jn_log_close(&log);
         jn_items_free(&set);
@@ -73,6 +85,7 @@ const jn_scratch_item *jn_scratch_find(cairn_journal *journal, const char *path)
     if (!scratch->has_view && jn_log_exists(scratch, scratch->place) &&
         jn_log_open(&log, journal, scratch->place, NULL) == CAIRN_OK) {
         (void)jn_log_read(&log, false, &scratch->view, NULL);
+        (void)jn_scratch_add_keys(scratch, &scratch->view);
     }
     jn_log_close(&log);
     scratch->has_view = true;
@@ -113,11 +126,7 @@ bool jn_scratch_is_superseded(cairn_journal *journal, const char *path)
     if (is_appended && found.key != item->key && jn_is_stranger(journal, &found)) { /* it may have the same inode */
         return true;
     }
-    if (scratch->part == 0) {
-        return false;
-    }
-    jn_scratch_load_paths(journal);
-    if (jn_scratch_is_only_copy(journal, found.key)) {
+    if (scratch->part == 0 || jn_scratch_is_only_copy(journal, found.key)) {
         return false;
     }
     if (jn_has_fact(journal, &found, JN_FACT_MERGED)) {

@@ -152,6 +152,9 @@ static cairn_status rebuild(jn_restoration *r, const jn_scratch_log *log, jn_pas
     r->was_here = head.host == r->journal->disk.files.host;
     cairn_status status = jn_log_read(log, false, r->set, r->error);
 
+    if (status == CAIRN_OK && !jn_scratch_add_keys(&r->journal->temporary.scratch, r->set)) {
+        status = jn_scratch_no_memory(r->error);
+    }
     if (status == CAIRN_OK && pass != JN_PASS_RESTORE) {
         status = check(r, plan);
     }

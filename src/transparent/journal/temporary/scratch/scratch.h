@@ -151,7 +151,9 @@ cairn_status jn_scratch_record(jn_scratch_log *log, jn_scratch_items *items, cai
 
 /* lookup.c. The caller holds no log. What is loaded stays until jn_scratch_forget. */
 void jn_scratch_load_paths(cairn_journal *journal);
-/* After that: whether some place has omitted the node with this key, or has saved it. */
+/* Returns false without memory. The caller may hold a log. */
+bool jn_scratch_add_keys(jn_scratch *scratch, const jn_scratch_items *set);
+/* After either: whether a list has omitted the node with this key, or has saved it. */
 bool jn_scratch_is_only_copy(const cairn_journal *journal, uint64_t key);
 bool jn_scratch_is_saved(const cairn_journal *journal, uint64_t key);
 /* Returns NULL if this place has no record of the path. */
