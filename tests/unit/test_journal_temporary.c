@@ -214,19 +214,19 @@ static void the_reserve(void)
     bed_end();
 }
 
-/* The rebuild of a job script would remove the only copy. */
+/* A cleaning, or the rebuild of a job script, removes its only name. */
 static void an_output_that_is_moved_back(void)
 {
-    jn_found found;
-
     begin("mkdir tmp");
     SHELL("mkdir tmp/stage; echo one >tmp/stage/file");
     (void)bed_snapshot();
     SHELL("mv tmp/stage results");
-    (void)bed_snapshot();
+    const cairn_journal_position position = bed_snapshot();
+
     SHELL("mv results tmp/old");
-    MUST(jn_find_node(bed.journal, absolute("tmp/old/file"), &found) == 0);
-    CU_ASSERT_EQUAL(jn_find_owner(bed.journal, &found), JN_OWNER_OTHER);
+    USER("rm -r tmp/old");
+    bed_resume(position);
+    USER("grep -q one results/file");
     bed_end();
 }
 
