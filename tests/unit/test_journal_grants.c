@@ -96,6 +96,19 @@ static void scattered(void)
     write_scattered(false);
 }
 
+/* The driver ends the grant of the file that jn_knows finds. */
+static void lost_name(void)
+{
+    jn_terms terms;
+
+    begin(true);
+    (void)note_write(0);
+    the.recorder.known[the.file].needs_name = true;
+    jn_find_terms(&the.recorder, the.file, &terms);
+    CU_ASSERT_EQUAL(terms.kind, JN_GRANT_NONE);
+    end();
+}
+
 /* Each change adds its digest as a decimal digit. */
 static cairn_status add_digit(void *digits, const jn_entry *entry, const char *payload, uint64_t place,
                               cairn_error *error)
@@ -149,4 +162,5 @@ static void killed_while_closing(void)
     end();
 }
 
-UNIT_MAIN("journal_grants", {"scattered", scattered}, {"killed while closing", killed_while_closing})
+UNIT_MAIN("journal_grants", {"scattered", scattered}, {"lost name", lost_name},
+          {"killed while closing", killed_while_closing})

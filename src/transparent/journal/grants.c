@@ -90,6 +90,16 @@ static void finish_pending(cairn_journal *journal, unsigned index, bool is_over)
     own->use = JN_GRANT_FREE;
 }
 
+/* The manifest describes a file up to the end of the rank's last append. */
+static void announce_appends(const cairn_journal *journal, const jn_known *file, const jn_granted *granted)
+{
+    const cairn_journal_options *options = &journal->options;
+
+    if (options->before_change != NULL && (file->last.flags & JN_APPEND) != 0) {
+        options->before_change(options->context, file->path, CAIRN_CHANGE_APPENDS, granted->runs[0].range.to);
+    }
+}
+
 static void close_grant(cairn_journal *journal, unsigned index, bool is_over)
 {
     jn_grant *own = &journal->grants.items[index];
@@ -105,6 +115,7 @@ static void close_grant(cairn_journal *journal, unsigned index, bool is_over)
         if (journal->writer->failure == 0) { /* else only the table tells an undo of these writes */
             grant->place = 0;
         }
+        announce_appends(journal, &journal->recorder.known[own->file], &granted);
         own->use = jn_has_pending(&granted) ? JN_GRANT_PENDING : JN_GRANT_FREE;
     }
     finish_pending(journal, index, is_over);
@@ -281,6 +292,15 @@ static void publish(cairn_grant *grant, const jn_writer *writer, const jn_known 
     grant->state = CAIRN_GRANT_OPEN;
 }
 
+/* Only its record tells an append from another job's, so that must not stay behind on a host. Nor
+ * may an append pass that could repeat what a rollback has left in the file. */
+static bool may_grant_appends(const cairn_journal *journal, const jn_known *file)
+{
+    const jn_ahead_node *ahead = jn_ahead_find(&journal->ahead, file->path, JN_ANY_RANK);
+
+    return journal->grants.table.on_host[0] == '\0' && (ahead == NULL || jn_ahead_is_abandoned(ahead));
+}
+
 bool jn_open_grant(cairn_journal *journal, const jn_call *call)
 {
     jn_grants *grants = &journal->grants;
@@ -291,12 +311,12 @@ bool jn_open_grant(cairn_journal *journal, const jn_call *call)
     if (write == NULL || table == NULL || journal->writer->is_broken || jn_is_space_short(journal)) {
         return false;
     }
+    const jn_known *file = &journal->recorder.known[write->file];
+
     jn_find_terms(&journal->recorder, write->file, &terms);
-    /* Only its record tells an append from another job's, so that must not stay behind on a host. */
-    if (terms.kind == JN_GRANT_NONE || (terms.kind == JN_GRANT_APPENDS && grants->table.on_host[0] != '\0')) {
+    if (terms.kind == JN_GRANT_NONE || (terms.kind == JN_GRANT_APPENDS && !may_grant_appends(journal, file))) {
         return false;
     }
-    const jn_known *file = &journal->recorder.known[write->file];
     const unsigned index = choose(journal, file);
 
     if (index == CAIRN_GRANTS || !is_free(grants, index) || journal->writer->failure != 0) {

@@ -38,6 +38,23 @@ expect_exact_resume
 expect_unsaid warning "$what"
 show=$notes expect_text "$notes" 'spent .* on tracking files, wrote [0-9.]+ MiB' "$what"
 
+afresh "granted appends are in the manifest, and none repeats a line that has stayed"
+# shellcheck disable=SC2016 # for the inner shell
+appends=(-n 1 --interval off -- bash -c 'lines() { for i in {1..300}; do echo "$i"; done; }
+    gate() { echo "phase $1:"; until [ -e "$0/$1" ]; do sleep 0.05; done; }
+    lines >>rows; exec 3>>log; gate 1
+    { [ ! -e "$0/2" ] || lines; echo done; } >&3; gate 2' "$gates")
+begin_transparent "${appends[@]}"
+reach 1 && take_snapshot
+reach 2 && echo neighbour >>"$work/log"
+kill_job
+truncate -s -4 "$work/rows"
+open_gates
+run "${as_user[@]}" "$cairn" resume "$dir"
+expect_code 0 "$what"
+expect_text "$err" 'output file rows has changed' "$what"
+[ "$(grep -cx 'done' "$work/log")" -eq 1 ] || fail "$what: the line is repeated"
+
 afresh "opens for reading"
 echo 1 | tee "$work/input" >"$work/out" # the second has the name of the log
 # shellcheck disable=SC2016 # for the inner shell

@@ -10,6 +10,9 @@ static jn_grant_kind find_kind(const jn_known *known)
     if (known->unfinished != 1 || known->is_by_path || known->last_place == 0) {
         return JN_GRANT_NONE;
     }
+    if (known->needs_name) { /* G2: jn_knows does not find it, so its next call would not end the grant */
+        return JN_GRANT_NONE;
+    }
     if ((last->flags & (JN_WRITE | JN_OVERLAPPED | JN_MAPPED | JN_PROMISES)) != JN_WRITE ||
         last->offset > JN_RUN_OFFSET_MAX) {
         return JN_GRANT_NONE;

@@ -413,7 +413,7 @@ void jn_note_granted(jn_recorder *recorder, uint32_t file, const jn_granted *gra
     jn_known *known = &recorder->known[file];
     const jn_range unmade = {granted->runs[0].range.to, jn_range_of(&known->last).to};
 
-    assert(known->unfinished > 0);
+    assert(known->unfinished == 1); /* G2 */
     assert(granted->run_count > 0);
     if (unmade.from < unmade.to && !jn_ranges_remove(&known->changed, unmade)) {
         free(known->changed.items);
