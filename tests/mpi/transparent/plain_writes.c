@@ -132,7 +132,7 @@ static void write_in_all_ways(void)
 
 /* ---------------------------------------------------------------- descriptors that change */
 
-typedef enum change { DUP2, DUP3, DUP, DUPFD, RECEIVE, RAW_RECEIVE, REOPEN, THREAD, VFORK, CHANGES } change;
+typedef enum change { DUP2, DUP3, DUP, DUPFD, FCNTL, RECEIVE, RAW_RECEIVE, REOPEN, THREAD, VFORK, CHANGES } change;
 
 static void pass_descriptor(const int sockets[2], int fd, bool is_raw)
 {
@@ -184,6 +184,8 @@ static void replace(change how, int fd, int victim, const char *name, const int 
         (void)raw(how == DUP3 ? SYS_dup3 : DUPLICATE_CALL, victim, fd, 0);
     } else if (raw(SYS_close, fd, 0, 0) == 0 && (how == RECEIVE || how == RAW_RECEIVE)) {
         pass_descriptor(sockets, victim, how == RAW_RECEIVE);
+    } else if (how == FCNTL) {
+        (void)fcntl(victim, F_DUPFD_CLOEXEC, 0);
     } else {
         (void)(how == REOPEN ? OPEN_RAW(name, O_WRONLY | O_APPEND)
                              : raw(how == DUP ? SYS_dup : SYS_fcntl, victim, F_DUPFD, 0));
@@ -378,20 +380,20 @@ static void run_storm(const char *rank)
 
 /* ---------------------------------------------------------------- "log" and "fill" */
 
-/* An event stops the process after the kernel has made a write, and before the agent has counted it. */
-static int open_stopping_events(void)
+/* The signal comes after the kernel has made a write, and before the agent has counted it. */
+static int open_events(int signal)
 {
     const int events = inotify_init();
 
     require(events >= 0 && fcntl(events, F_SETOWN, getpid()) == 0 && fcntl(events, F_SETFL, O_ASYNC) == 0 &&
-                fcntl(events, F_SETSIG, SIGSTOP) == 0,
+                fcntl(events, F_SETSIG, signal) == 0,
             "inotify");
     return events;
 }
 
 static void stop_in_write(int fd)
 {
-    const int events = open_stopping_events();
+    const int events = open_events(SIGSTOP);
 
     write_lines(fd, MANY);
     require(inotify_add_watch(events, "log", IN_MODIFY | IN_ONESHOT) >= 0, "inotify_add_watch");
@@ -432,31 +434,46 @@ static void run_fill(const char *path, bool is_raw)
 
 /* ---------------------------------------------------------------- "scatter" */
 
-/* Each record counts the passes. Gate 0 stops the process in a write of the first over old bytes. */
+static volatile sig_atomic_t is_child;
+
+static void fork_in_handler(int signal)
+{
+    (void)signal;
+    is_child = fork() == 0;
+    (void)wait(NULL);
+}
+
+/* Each record counts the passes. In one write of each pass the process forks, or stops if gate 0 is
+ * open. */
 static void run_scatter(void)
 {
     const int fd = create("records", 0);
     long record[256] = {0};
 
+    (void)signal(SIGUSR1, fork_in_handler);
     for (long pass = 0; pass < 3; pass++) {
         if (pass == 1) {
             await_gate(1);
         }
-        const int events = is_open(0) ? open_stopping_events() : -1;
+        const int events = open_events(is_open(0) ? SIGSTOP : SIGUSR1);
         const long before = count_waits();
 
         for (long i = 0; i < MANY; i++) {
             const off_t offset = i * 7919 % MANY * (off_t)sizeof record;
 
             require(pass == 0 || (pread(fd, record, sizeof record, offset) > 0 && record[0] == pass), "a record");
-            if (events >= 0 && i == MANY / 2) {
+            if (i == MANY / 2) {
                 require(inotify_add_watch(events, "records", IN_MODIFY | IN_ONESHOT) >= 0, "inotify_add_watch");
             }
             record[0] = pass + 1;
             require(i % 2 == 0 ? pwrite(fd, record, sizeof record, offset) > 0
                                : lseek(fd, offset, SEEK_SET) == offset && write(fd, record, sizeof record) > 0,
                     "write");
+            if (is_child) {
+                _exit(0);
+            }
         }
+        require(close(events) == 0, "close");
         if (count_waits() - before > MANY / 4) {
             (void)fprintf(stderr, "through the listener: pass %ld\n", pass);
         }
@@ -473,6 +490,7 @@ static void run_reads(const char *name)
         FILE *stream = fopen(name, "re");
 
         require(stream != NULL && fgetc(stream) == '1' && fcntl(fileno(stream), F_GETFD) == FD_CLOEXEC, "fopen");
+        require(close(fcntl(fileno(stream), F_DUPFD_CLOEXEC, 0)) == 0, "duplicate");
         require(fclose(stream) == 0 && close(open(name, O_RDONLY)) == 0, "open");
         require(open("absent", O_RDONLY) < 0 && errno == ENOENT, "absent");
         require(signal(SIGALRM, i % 2 == 0 ? tick : SIG_DFL) == (i % 2 == 0 ? SIG_DFL : tick), "signal");

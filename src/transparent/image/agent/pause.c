@@ -51,7 +51,7 @@ static bool is_device(const char *path)
                                            "std",  "fd/",  "shm",  "mqueue", "hugepages", "pts/ptmx"};
     const size_t start = strlen("/dev/");
 
-    if (!cairn_is_readable(path, 1) || strncmp(path, "/dev/", start) != 0) {
+    if (strncmp(path, "/dev/", start) != 0) {
         return false;
     }
     for (size_t i = 0; i < CAIRN_COUNT_OF(harmless); i++) {

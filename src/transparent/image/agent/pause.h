@@ -7,6 +7,7 @@
 #include <stdint.h>
 
 void cairn_pause_before_obstacle(void);
+/* The path is readable. */
 void cairn_pause_before_open(const char *path);
 /* With `searches`, a name without a slash is looked up in PATH. */
 void cairn_pause_before_exec(const char *path, bool searches);

@@ -51,6 +51,8 @@ static int install(uint32_t action, unsigned flags, bool stops_queries, bool sto
             LOAD_MARK(0), IS(CAIRN_MARK_AGENT, 1, 0), STOP, ALLOW,
         IS(CAIRN_ARCH_SYS_OPEN, 0, 5), LOAD(args[1]), HAS(WRITES, 1, stops_reads ? 0 : 2),
             HAS(O_PATH | O_DIRECTORY, 1, 0), STOP, ALLOW,
+        IS(IF(stops_arrivals, SYS_fcntl), 0, 8), LOAD_MARK(0), IS(CAIRN_MARK_PASS, 5, 0),
+            LOAD(args[1]), IS(F_DUPFD, 2, 0), IS(F_DUPFD_CLOEXEC, 1, 0), IS(F_SETFL, 0, 1), STOP, ALLOW,
         ALWAYS(IF(stops_reads, SYS_execve)),
         IS(SYS_mmap, 0, 7), LOAD(args[3]), HAS(MAP_ANONYMOUS, 4, 0), HAS(MAP_SHARED, 0, 3),
             LOAD_MARK(4), IS(CAIRN_MARK_AGENT, 1, 0), STOP, ALLOW,
@@ -64,8 +66,6 @@ static int install(uint32_t action, unsigned flags, bool stops_queries, bool sto
         IS(CAIRN_SYS_IO_URING_SETUP, 0, 1), ABSENT,
         ALWAYS(SYS_splice), JN_FILE_CALLS(RULE)
         IS(IF(stops_arrivals, SYS_recvmsg), 0, 4), LOAD_MARK(0), IS(CAIRN_MARK_AGENT, 1, 0), STOP, ALLOW,
-        IS(IF(stops_arrivals, SYS_fcntl), 0, 6),
-            LOAD(args[1]), IS(F_DUPFD, 2, 0), IS(F_DUPFD_CLOEXEC, 1, 0), IS(F_SETFL, 0, 1), STOP, ALLOW,
         IS(IF(stops_lookups, SYS_newfstatat), 0, 4), LOAD(args[3]), HAS(AT_EMPTY_PATH, 1, 0), STOP, ALLOW,
         IS(IF(stops_lookups, SYS_statx), 0, 4), LOAD(args[2]), HAS(AT_EMPTY_PATH, 1, 0), STOP, ALLOW,
         CAIRN_LOOKUPS(LOOKUP)

@@ -1,5 +1,6 @@
 /* Ids that a call takes or returns behind a pointer, or only with some of its commands. */
 #include "transparent/image/agent/parts.h"
+#include "transparent/image/agent/reads/reads.h"
 
 #include <linux/capability.h>
 #include <stdarg.h>
@@ -43,7 +44,7 @@ static int control_owner(int fd, int command, void *argument)
         va_end(rest);                                                                                                  \
         return command == F_SETOWN || command == F_GETOWN || command == F_SETOWN_EX || command == F_GETOWN_EX          \
                    ? control_owner(fd, command, argument)                                                              \
-                   : CAIRN_NEXT(name)(fd, command, argument);                                                          \
+                   : cairn_opens_control(CAIRN_NEXT(name), fd, command, argument);                                     \
     }
 
 WRAP_CONTROL(fcntl)

@@ -103,9 +103,8 @@ static int note_opened(int fd, int directory, const char *path, int flags)
 static int open_at(int directory, const char *path, int flags, mode_t mode)
 {
     char buffer[CAIRN_PROC_PATH_BYTES];
-
-    cairn_pause_before_open(path);
     const int fd = cairn_opens_at(directory, translate(path, (flags & O_NOFOLLOW) == 0, buffer), flags, mode);
+
     return note_opened(fd, directory, path, flags);
 }
 
@@ -153,7 +152,9 @@ WRAPPER(int, openat2, int directory, const char *path, const struct open_how *ho
     if (cairn_is_readable(how, sizeof fields)) {
         memcpy(fields, how, sizeof fields);
     }
-    cairn_pause_before_open(path);
+    if (cairn_is_readable(path, 1)) {
+        cairn_pause_before_open(path);
+    }
     const char *now = translate(path, (fields[0] & O_NOFOLLOW) == 0 && fields[2] == 0, buffer);
     const int fd =
         CAIRN_NEXT_OR((int)syscall(CAIRN_SYS_OPENAT2, directory, now, how, bytes), openat2, directory, now, how, bytes);

@@ -16,6 +16,8 @@
 /* openat, and fopen or its like in `next`. The caller must note what they have opened. */
 int cairn_opens_at(int directory, const char *path, int flags, mode_t mode);
 FILE *cairn_opens_stream(FILE *(*next)(const char *, const char *), const char *path, const char *mode);
+/* fcntl, or its like in `next`. */
+int cairn_opens_control(int (*next)(int, int, ...), int fd, int command, void *argument);
 
 /* openat has returned a descriptor from which the program can read. */
 void cairn_reads_opened(int directory, const char *path);

@@ -5,6 +5,7 @@
 #include "transparent/image/container/holder.h"
 
 #include <fcntl.h>
+#include <pthread.h>
 #include <string.h>
 #include <sys/mman.h>
 #include <sys/stat.h>
@@ -30,7 +31,8 @@ static cairn_grants *_Atomic table; /* zeros after a stop; it is never unmapped 
 static _Atomic uint64_t epoch_base;
 static _Atomic bool is_mapped, is_refused, is_asking;
 static _Atomic unsigned misses;
-static _Atomic bool is_held[CAIRN_GRANTS];
+static _Atomic unsigned forks; /* that are under way */
+static const cairn_agent_thread *_Atomic holders[CAIRN_GRANTS];
 static own_part own_parts[CAIRN_GRANTS];
 
 /* ---------------------------------------------------------------- the table */
@@ -67,7 +69,7 @@ void cairn_grants_drop(void)
 static void *reusable_address(void)
 {
     for (unsigned i = 0; i < CAIRN_GRANTS; i++) {
-        if (is_held[i]) {
+        if (holders[i] != NULL) {
             return NULL;
         }
     }
@@ -113,7 +115,19 @@ static bool map_table(uint64_t name)
 }
 
 /* With the table mapped, the request makes the journal look whether the calls have returned that
- * keep the epoch even. Signals are blocked, so that no cut sees the descriptor. */
+ * keep the epoch even. */
+static void request_table(void)
+{
+    const long name = CAIRN_SYSTEM_CALL(SYS_fchmod, CAIRN_GRANTS_REQUEST, CAIRN_GRANTS_VERSION);
+
+    if (!is_mapped && name > 0) {
+        is_mapped = map_table((uint64_t)name);
+    }
+    is_refused = !is_mapped;
+    misses = 0;
+}
+
+/* Neither a cut nor a child may see the descriptor, or a mapping that is not known yet. */
 void cairn_grants_miss(bool is_file)
 {
     if (is_refused || atomic_fetch_add(&misses, is_file && !is_mapped ? MISSES_PER_FILE : 1) < MISSES_PER_REQUEST ||
@@ -123,14 +137,44 @@ void cairn_grants_miss(bool is_file)
     const uint64_t mask = cairn_agent_set_mask(UINT64_MAX);
 
     if (!atomic_exchange(&is_asking, true)) {
-        const long name = CAIRN_SYSTEM_CALL(SYS_fchmod, CAIRN_GRANTS_REQUEST, CAIRN_GRANTS_VERSION);
-
-        is_mapped = is_mapped || (name > 0 && map_table((uint64_t)name));
-        is_refused = !is_mapped;
-        misses = 0;
+        if (forks == 0) {
+            request_table();
+        }
         is_asking = false;
     }
     (void)cairn_agent_set_mask(mask);
+}
+
+static void before_fork(void)
+{
+    forks++;
+    while (is_asking) {
+        cairn_system_nap();
+    }
+}
+
+static void after_fork_in_parent(void)
+{
+    forks--;
+}
+
+/* If a signal handler has forked during a write, only the parent may count that. */
+static void after_fork_in_child(void)
+{
+    forks = 0;
+    is_asking = false;
+    for (unsigned i = 0; i < CAIRN_GRANTS; i++) {
+        if (holders[i] == &cairn_this_thread) {
+            cairn_grants_drop();
+        } else if (holders[i] != NULL) {
+            holders[i] = NULL;
+        }
+    }
+}
+
+__attribute__((constructor)) static void watch_forks(void)
+{
+    (void)pthread_atfork(before_fork, after_fork_in_parent, after_fork_in_child);
 }
 
 /* Only the journal can tell which file of the host a path in a container leads to. */
@@ -155,7 +199,7 @@ bool cairn_grants_admit_read(const char *path)
     }
     const cairn_grants *now = table;
 
-    if (now->admits_reads == 0 || is_in_container() || !cairn_is_readable(path, 1)) {
+    if (now->admits_reads == 0 || is_in_container()) {
         return false;
     }
     const char *slash = strrchr(path, '/');
@@ -304,11 +348,13 @@ static long write_counted(cairn_grant *grant, own_part *own, const cairn_write *
 
 long cairn_grant_write(unsigned index, const cairn_write *call, cairn_write_moment moment)
 {
-    if (atomic_exchange(&is_held[index], true)) {
+    const cairn_agent_thread *nobody = NULL;
+
+    if (!atomic_compare_exchange_strong(&holders[index], &nobody, &cairn_this_thread)) {
         return CAIRN_NOT_MADE;
     }
     const long result = write_counted(&table->items[index], &own_parts[index], call, moment);
 
-    atomic_store_explicit(&is_held[index], false, memory_order_release);
+    atomic_store_explicit(&holders[index], NULL, memory_order_release);
     return result;
 }

@@ -60,7 +60,7 @@ bool cairn_grants_are_mapped(void);
 void cairn_grants_advance(void);
 /* A write has found the epoch even. After many, the process asks the journal for the table. */
 void cairn_grants_miss(bool is_file);
-/* Whether an open of this path for reading may pass, until the next cut. */
+/* Whether an open of this path for reading may pass, until the next cut. The path is readable. */
 bool cairn_grants_admit_read(const char *path);
 /* Returns the index of a file's grant, or CAIRN_GRANTS. */
 unsigned cairn_grant_find(uint64_t device, uint64_t inode);
