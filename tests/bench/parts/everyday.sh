@@ -3,20 +3,21 @@
 
 everyday_names=(read sqlite overwrite tar loop)
 
-# everyday_round cairn|plain|copied: runs the row $name.
+# everyday_round cairn|plain|synced: runs the row $name.
 everyday_round() {
     local words=("$name")
     [ "$1" != cairn ] || words+=("$cairn")
-    [ "$1" != copied ] || words=("${name}_copied")
+    [ "$1" != synced ] || words=("${name}_synced")
     sampled env -C "$work/everyday" "$here/everyday" "${words[@]}"
 }
 
 everyday_rows() {
     row 'read a tree of files' s '<=1.25' read:cairn read:plain
     row 'SQLite updates' s '<=1.3' sqlite:cairn sqlite:plain
-    row 'overwrite a file three times, against the same after one synced copy' s '<=2' overwrite:cairn overwrite:copied
+    row 'overwrite a file three times, against the same after one synced copy' s '<=2' overwrite:cairn overwrite:synced
     row 'overwrite a file three times' s none overwrite:cairn overwrite:plain
     row 'unpack and remove with tar' s '<=5' tar:cairn tar:plain
+    row 'the same without Cairn, but with one sync for each name' s none tar:synced tar:plain
     row 'a shell loop of small commands' s '<=1.5' loop:cairn loop:plain
 }
 
@@ -36,7 +37,7 @@ bench_everyday() {
     quietly env -C "$work/everyday" "$here/everyday" prepare 100
     for name in "${everyday_names[@]}"; do
         variants=(cairn plain)
-        [ "$name" != overwrite ] || variants+=(copied)
+        [[ $name != @(overwrite|tar) ]] || variants+=(synced)
         measure everyday_round "${variants[@]}"
         sed "s/^\(.*\):time/$name:\1/" "$work/samples"
     done >"$work/everyday/samples"
@@ -48,7 +49,8 @@ bench_everyday() {
 bench_everyday_nfs() {
     local status=0
     section 'Everyday commands on NFS' 'The same commands do a tenth of that work, with their files and DIR on NFS 4.2.
-        The client and the server are emulated in software, with one core each, so only the ratios have a meaning.'
+        The client and the server are emulated in software, with one core each, so only the ratios have a meaning.
+        The programs and the tree that grep reads come from the real machine, over 9p.'
     can_run_everyday || return 0
     CAIRN_BUILD=$build CAIRN_SOURCE=$top "$here/everyday_nfs" "$rounds" "${everyday_names[@]}" >"$work/out" 2>&1 ||
         status=$?
