@@ -13,7 +13,7 @@ expect_code 1 "no journal"
 run "$cairn" show --journal "$dir" 1
 expect_code 2 "a snapshot's number"
 
-for sample in transparent/{2,ahead/journal,by-path} steps/000001/transparent/tallies/journal; do
+for sample in transparent/{2,3,ahead/journal,by-path} steps/000001/transparent/tallies/journal; do
     mkdir -p "$dir/$sample"
     name=${sample%/journal}
     zstd -dqc "$top/tests/released/journal-${name##*/}.tar.zst" | tar -x --no-same-owner -C "$dir/$sample" ||
@@ -21,7 +21,8 @@ for sample in transparent/{2,ahead/journal,by-path} steps/000001/transparent/tal
 done
 run "$cairn" show --journal "$dir"
 expect_code 0 "the samples"
-for line in '/2/journal/segment-1-[0-9]+-0: version 2, host "' '/tallies/journal/segment-' ' AHEAD ' ' ROOT .* BY_PATH' \
+for line in '/3/journal/segment-1-0-0: version 3' ' SEEN .* CREATES' \
+    '/2/journal/segment-1-[0-9]+-0: version 2, host "' '/tallies/journal/segment-' ' AHEAD ' ' ROOT .* BY_PATH' \
     '^ +[0-9]+ CHANGE #[0-9]+ at [0-9]+\.\.[0-9]+ size [0-9]+ WRITE .* stamp [0-9]+ "/.*"$'; do
     expect_text "$out" "$line" "the samples"
 done

@@ -136,6 +136,13 @@ static void unsynced_names(void)
               "diff -r ../../../../wanted .");
 }
 
+/* A killed shell has appended, overwritten, copied, moved and removed, and its last call has failed. */
+static void results_of_calls(void)
+{
+    root_flags = 0;
+    roll_back(UNPACK("journal-3"), 0, false, "diff -r wanted mount/tmp/sample3/out");
+}
+
 static cairn_status keep_last(void *last, const jn_entry *entry, const char *payload, uint64_t place,
                               cairn_error *error)
 {
@@ -230,4 +237,4 @@ static void what_is_ahead(void)
 }
 
 UNIT_MAIN("journal_sample", {"tallies", tallies}, {"grants", grants}, {"what is ahead", what_is_ahead},
-          {"ids by path", ids_by_path}, {"unsynced names", unsynced_names})
+          {"ids by path", ids_by_path}, {"unsynced names", unsynced_names}, {"results of calls", results_of_calls})
