@@ -199,15 +199,12 @@ void jn_watch_space(cairn_journal *journal, jn_writer *next)
     jn_writer *last = journal->writer;
 
     next->owner = (jn_space_owner){journal, before_saving, after_overflow};
-    if (last != NULL && last->held >= TRIFLE_BYTES) {
-        jn_share *added = CAIRN_APPEND(space->earlier, space->count, space->capacity);
-
-        if (added != NULL) {
-            *added = (jn_share){last->name, last->held};
-        }
+    if (last == NULL) {
+        return;
     }
-    if (last != NULL) {
-        last->owner = (jn_space_owner){0};
+    last->owner = (jn_space_owner){0};
+    if (last->held >= TRIFLE_BYTES && CAIRN_RESERVE(space->earlier, space->capacity, space->count + 1)) {
+        space->earlier[space->count++] = (jn_share){last->name, last->held};
     }
     forget_removed(journal);
 }

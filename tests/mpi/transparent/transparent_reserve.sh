@@ -17,7 +17,7 @@ unprotected='warning: .*nearly full.*cannot be resumed until the next snapshot'
 start() {
     what=$1
     echo "- $what"
-    rm -rf "${small:?}"/* "$work"/*
+    rm -rf "${small:?}"/* "${work:?}"/*
     yes | head -c 32M >"$small/old" && give "$small"
     command=(-n 1 --interval off -- sh -ec
         'gate() { echo "at $1"; until [ -e "$0/work/$1" ]; do sleep 0.05; done; }; '"$2" "$room")
