@@ -108,6 +108,7 @@ if(CAIRN_TRANSPARENT)
   add_dependencies(sim_temporary cairn_tracer)
   sim_test(temporary sim_temporary --seeds $<IF:${sanitized},20,100>)
   sim_test(temporary_crossing sim_temporary --crossing --seeds $<IF:${sanitized},10,40>)
+  sim_test(temporary_crossing_615 sim_temporary --crossing --seed 615)
   foreach(seed 198 229 823 1041 1215 1218 1533) # each has found a fault
     sim_test(temporary_${seed} sim_temporary --seed ${seed})
   endforeach()

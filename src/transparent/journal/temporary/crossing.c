@@ -27,14 +27,14 @@ static bool is_on_temporary_side(const cairn_journal *journal, const char *path,
     return jn_is_temporary(journal, path);
 }
 
-/* A script's rebuild comes before the undo of its steps, and must be able to clear their names.
- * Returns whether the node may count as the run's. */
+/* A resume must not take what arrives for another job's file, whatever name it gets. Returns
+ * whether the node may count as the run's. */
 static bool take_in(cairn_journal *journal, const jn_place *place, const char *to)
 {
     const jn_known *known = jn_know(&journal->recorder, NULL, &place->state, (jn_id){0}, 0);
     jn_found found;
 
-    if (!journal->temporary.scratch.is_on || jn_find_node(journal, place->path, &found) != 0) {
+    if (jn_find_node(journal, place->path, &found) != 0) {
         return false;
     }
     if (found.about.stx_uid != geteuid()) { /* no list will have it */

@@ -73,21 +73,24 @@ void jn_store_facts(cairn_journal *journal, const cairn_pack *facts);
 
 /* The following load the facts, which stay until jn_forget_facts. */
 
+/* How the run has used a node. Only proof.c asks for JN_FACT_MADE. */
+bool jn_has_fact(cairn_journal *journal, const jn_found *found, jn_fact fact);
 /* These ask jn_owner_of. The result of an unfinished creation gets its facts. */
 jn_owner jn_find_owner(cairn_journal *journal, const jn_found *found);
 bool jn_is_made(cairn_journal *journal, const jn_found *found);
 
 static inline bool jn_is_stranger(cairn_journal *journal, const jn_found *found)
 {
-    return S_ISREG(found->about.stx_mode) && jn_find_owner(journal, found) == JN_OWNER_OTHER;
+    if (!S_ISREG(found->about.stx_mode) || jn_has_fact(journal, found, JN_FACT_SPANS)) {
+        return false;
+    }
+    return jn_find_owner(journal, found) == JN_OWNER_OTHER;
 }
 
 /* Whether the run has made the saved node with this key, or has restored it on this host. A node that
  * an undo makes in its place is then the run's too. */
 bool jn_is_heritable(cairn_journal *journal, uint64_t key);
 void jn_make_heritable(cairn_journal *journal, uint64_t key);
-/* How the run has used a node. Only proof.c asks for JN_FACT_MADE. */
-bool jn_has_fact(cairn_journal *journal, const jn_found *found, jn_fact fact);
 /* Whether an unfinished step has moved or removed what had this path, so that its undo restores it. */
 bool jn_is_vacated_by_step(cairn_journal *journal, const char *path);
 /* Whether the path is in a directory that belongs to this job alone. */
