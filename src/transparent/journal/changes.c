@@ -307,6 +307,7 @@ static void read_data(jn_request *request, const jn_data *data, jn_entry *change
     if (is_read && request->call->number != SYS_io_submit) {
         change->flags |= JN_DIGEST;
         change->digest = journal->disk.files.digest(journal->data, used);
+        jn_describe_long_write(request, parts, change);
     }
 }
 
@@ -602,11 +603,9 @@ void jn_open_place(jn_request *request, const jn_place *place, uint64_t flags)
     const bool is_exclusive = (flags & (O_CREAT | O_EXCL)) == (O_CREAT | O_EXCL);
     const bool appends = (flags & O_APPEND) != 0 && !is_exclusive;
 
-    /* An empty file may be there for its lock. */
-    if (S_ISREG(place->state.mode) && place->path != NULL && (appends || (place->state.size == 0 && !is_exclusive))) {
-        jn_announce_use(request->journal, place->path);
-    } else if (place->path != NULL && place->state.mode != 0) {
-        jn_announce_interest(request->journal, place->path);
+    if (S_ISREG(place->state.mode) && place->path != NULL) {
+        jn_review_known(&request->journal->recorder, place->path, &place->state);
+        jn_announce_open(request->journal, place, flags);
     }
     if ((flags & O_CREAT) != 0) {
         jn_create_place(

@@ -3,7 +3,10 @@
 #include "transparent/journal/core/same.h"
 #include "transparent/journal/intercept/memory.h"
 
-#define SOURCE_BYTES_MAX ((uint64_t)64 << 20) /* the program waits while they are read */
+/* The program waits for a digest. That takes less time than a copy or a write, but far more than a
+ * clone. */
+#define FILE_BYTES_MAX  ((uint64_t)1 << 30)
+#define CLONE_BYTES_MAX ((uint64_t)64 << 20)
 
 /* Returns the descriptor that the call reads from, or -1. */
 static int find_source(const jn_request *request, uint64_t *offset)
@@ -52,9 +55,44 @@ void jn_describe_copy(const jn_request *request, jn_entry *change)
     if (fd < 0 || jn_look_through(jn_link_of(link, request->call->thread, fd), false, &state) != 0) {
         return;
     }
-    if (S_ISREG(state.mode) && offset < state.size && state.size <= SOURCE_BYTES_MAX) {
+    const uint64_t limit = request->call->number == SYS_ioctl ? CLONE_BYTES_MAX : FILE_BYTES_MAX;
+
+    if (S_ISREG(state.mode) && offset < state.size && state.size <= limit) {
         const jn_range range = {offset, offset + jn_min(change->length, state.size - offset)};
 
         jn_describe_source(change, &journal->disk.files, link, range, journal->data, JN_PAYLOAD_BYTES);
     }
+}
+
+void jn_describe_long_write(const jn_request *request, const struct iovec *parts, jn_entry *change)
+{
+    cairn_journal *journal = request->journal;
+    jn_digested all = {0};
+    size_t used = 0;  /* of journal->data */
+    size_t taken = 0; /* of the part */
+
+    if (change->length <= JN_PAYLOAD_BYTES || (change->flags & (JN_POSITION | JN_APPEND)) != JN_POSITION ||
+        change->offset + change->length > FILE_BYTES_MAX) {
+        return;
+    }
+    while (all.length < change->length) {
+        const size_t bytes = jn_min(parts->iov_len - taken, JN_PAYLOAD_BYTES - used);
+        const uint64_t address = (uint64_t)parts->iov_base + taken;
+
+        if (bytes == 0) {
+            parts++;
+            taken = 0;
+            continue;
+        }
+        if (jn_peek(&journal->channel, request->call->thread, address, journal->data + used, bytes) != 0) {
+            return;
+        }
+        used += bytes;
+        taken += bytes;
+        if (used == JN_PAYLOAD_BYTES || all.length + used == change->length) {
+            jn_digest_more(&all, &journal->disk.files, journal->data, used);
+            used = 0;
+        }
+    }
+    change->copied = all;
 }

@@ -1,13 +1,18 @@
-/* Calls by which the kernel copies from one file to another, as `cp` and `cat` make them. */
+/* Digests of what the usual digest of a change does not cover: a long write, or a call by which the
+ * kernel copies from one file to another, as `cp` and `cat` make it. */
 #ifndef CAIRN_JOURNAL_COPIES_H
 #define CAIRN_JOURNAL_COPIES_H
 
 #include "transparent/journal/state.h"
+
+#include <sys/uio.h>
 
 /* Adds the digest of the source to the change, if the call is such a copy. An undo can then tell
  * that another job has only made the same copy (core/same.h). */
 void jn_describe_copy(const jn_request *request, jn_entry *change);
 /* The most that such a copy can write, whatever it asks for. JN_END for any other call. */
 uint64_t jn_copied_bytes(const jn_request *request);
+/* Adds the digest of a long write at the position of its file. `parts` have its length. */
+void jn_describe_long_write(const jn_request *request, const struct iovec *parts, jn_entry *change);
 
 #endif

@@ -23,8 +23,9 @@
 
 /* What another job needs of a path. */
 typedef enum need {
-    NEEDS_NODE,    /* it writes to the file, locks it, or works in the directory */
-    NEEDS_CONTENTS /* it reads the file, or writes all of it again */
+    NEEDS_NODE,     /* it writes to the file, locks it, or works in the directory */
+    NEEDS_CONTENTS, /* it reads the file, or writes all of it again */
+    NEEDS_START     /* it has opened the empty file with O_TRUNC, to lock it or to write it as well */
 } need;
 
 static uint64_t key_of(const cairn_journal *journal, const char *path, need what)
@@ -152,7 +153,7 @@ static bool is_newer_than_array(const jn_neighbours *neighbours, const char *pat
     return S_ISREG(about.st_mode) && about.st_ctime >= neighbours->submitted - SLACK_SECONDS;
 }
 
-void jn_announce_interest(cairn_journal *journal, const char *path)
+static void announce_interest(cairn_journal *journal, const char *path)
 {
     const jn_neighbours *neighbours = &journal->neighbours;
     jn_state state = {0};
@@ -174,6 +175,17 @@ void jn_announce_interest(cairn_journal *journal, const char *path)
     }
 }
 
+void jn_announce_open(cairn_journal *journal, const jn_place *place, uint64_t flags)
+{
+    const bool fails = (flags & (O_CREAT | O_EXCL)) == (O_CREAT | O_EXCL);
+
+    if (fails || ((flags & O_APPEND) == 0 && place->state.size > 0)) {
+        announce_interest(journal, place->path);
+    } else {
+        announce(journal, place->path, (flags & (O_APPEND | O_TRUNC)) == O_TRUNC ? NEEDS_START : NEEDS_NODE);
+    }
+}
+
 void cairn_journal_announce_read(cairn_journal *journal, const char *path)
 {
     char real[CAIRN_PATH_BYTES];
@@ -182,7 +194,7 @@ void cairn_journal_announce_read(cairn_journal *journal, const char *path)
         return;
     }
     (void)pthread_mutex_lock(&journal->lock);
-    jn_announce_interest(journal, real);
+    announce_interest(journal, real);
     (void)pthread_mutex_unlock(&journal->lock);
 }
 
@@ -295,13 +307,25 @@ static bool is_needed(cairn_journal *journal, uint64_t key)
 
 bool jn_is_used_by_others(cairn_journal *journal, const char *path)
 {
-    return is_needed(journal, key_of(journal, path, NEEDS_NODE));
+    jn_state state = {0};
+
+    if (is_needed(journal, key_of(journal, path, NEEDS_NODE))) {
+        return true;
+    }
+    if (!is_announced(journal, key_of(journal, path, NEEDS_START))) {
+        return false;
+    }
+    /* A file that has remained empty is there for its lock. */
+    return journal->disk.files.look(&journal->disk, path, true, &state) != 0 || state.size == 0;
 }
 
 jn_interest jn_interest_of_others(cairn_journal *journal, const char *path)
 {
     if (strlen(path) >= CAIRN_PATH_BYTES || jn_is_temporary(journal, path)) {
         return JN_INTEREST_IGNORED;
+    }
+    if (is_announced(journal, key_of(journal, path, NEEDS_START))) {
+        return JN_INTEREST_WRITES;
     }
     return is_needed(journal, key_of(journal, path, NEEDS_CONTENTS)) ? JN_INTEREST_SHOWN : JN_INTEREST_UNKNOWN;
 }

@@ -247,8 +247,8 @@ void jn_neighbours_open(cairn_journal *journal);
 void jn_neighbours_close(jn_neighbours *neighbours);
 /* The program relies on a file or a directory that another task may have made. */
 void jn_announce_use(cairn_journal *journal, const char *path);
-/* It relies only on what the file holds. */
-void jn_announce_interest(cairn_journal *journal, const char *path);
+/* It opens an existing file for writing, with these flags. */
+void jn_announce_open(cairn_journal *journal, const jn_place *place, uint64_t flags);
 /* For the check of an undo, which jn_neighbours_forget ends. */
 bool jn_is_used_by_others(cairn_journal *journal, const char *path);
 jn_interest jn_interest_of_others(cairn_journal *journal, const char *path);

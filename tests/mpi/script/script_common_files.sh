@@ -73,6 +73,7 @@ has_reader "a reader"
 
 begin_case "the same bytes"
 export writes='cp source copied; cat source source >joined; echo text >echoed; cp source old; cp source swapped
+    dd if=source of=long bs=4M status=none; cat sparse >large
     for name in moved old_moved; do cp source new.$$; mv new.$$ $name; done; python3 -m compileall -qf module.py'
 write_job <<'EOF'
 gate begin
@@ -80,10 +81,10 @@ ls -d copied joined echoed moved __pycache__ >seen 2>/dev/null
 sh -c "$writes"
 gate end
 EOF
-in_work 'seq 300000 | tee old old_moved swapped >source; echo "x = 1" >module.py'
+in_work 'seq 300000 | tee old old_moved swapped >source; echo "x = 1" >module.py; truncate -s 65M sparse'
 run_and_kill "${script[@]}"
 in_work "$writes; cp source new; mv new swapped"
-files='copied joined echoed moved old old_moved swapped __pycache__/*'
+files='copied long large joined echoed moved old old_moved swapped __pycache__/*'
 sums=$(in_work "cksum $files")
 in_work 'printf x | dd of=copied bs=1 seek=1100000 conv=notrunc status=none'
 in_work "touch -d '+1 hour' $files" # as if the other job had come much later
@@ -132,6 +133,34 @@ rm "$gates/begin"
 roll_back "${script[@]}"
 expect_lines <(ls "$work") "$what" index
 let_finish
+expect_text "$notes" '/unread was written after the snapshot, and is rolled back' "$what"
+
+begin_case "two tasks that create the same files at once"
+write_job <<'EOF'
+gate "$1"
+exec 3>both 4>slower 5>lock
+gate "$1-opened"
+echo text >&3
+gate "$1-written"
+echo text >&4
+EOF
+dir=$dir-2 begin_transparent "${script[@]}" second
+await_text "$out" 'at second' && kill_job
+dir=$dir-2 join_array
+pass first second second-opened second-written
+begin_transparent "${script[@]}" first
+await_text "$out" 'at first-opened'
+second=$dir-2
+dir=$second "${as_user[@]}" "$cairn" resume "$second" >"$room/second" 2>&1 </dev/null || show=$room/second fail "$what"
+pass first-opened
+await_text "$out" 'at first-written' && kill_job
+join_array
+rm "$gates/first"
+roll_back "${script[@]}" first
+expect_lines <(in_work "cat both slower; ls lock") "$what: after the rollback" text text lock
+pass first first-written
+let_finish
+expect_lines <(in_work "cat both slower") "$what" text text
 
 begin_case "two ranks"
 write_job <<'EOF'

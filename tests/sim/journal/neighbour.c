@@ -6,6 +6,7 @@
  *   common     nor is a file of the first job that the second has read, or written with the same bytes
  *   hidden     the first job does not find that file before it makes it, unless the second has made it
  *   conflict   other bytes in that file are never taken away in silence
+ *   request    a file of the second job that the first has removed comes back with its bytes
  *   refused    the undo refuses nothing
  *   mkdir      the first job's mkdir succeeds if it did so the first time
  *   missing    in the end each line and file of the first job is there
@@ -25,6 +26,7 @@
 #define TWIN       '='
 #define COMMON     "/w/c"
 #define ORIGINAL   "/w/o" /* of which that is a copy */
+#define REQUEST    "/w/r"
 #define TEXT       "text"
 #define TEXT_BYTES 4
 
@@ -65,8 +67,13 @@ static struct {
     bool is_needed;             /* the second job has used it */
     bool is_announced;          /* and an undo can see that */
     bool is_seconds;            /* the second job has written it while the first had not */
-    bool has_had[NODES_MAX];    /* this inode */
 } common;
+
+/* The second job leaves this file, and the first removes it. */
+static struct {
+    bool is_left;
+    bool is_taken, was_taken; /* by now, and by the snapshot */
+} request;
 
 static bool is_broken(void)
 {
@@ -100,16 +107,9 @@ static bool has_file(const step *file)
 
 static void add_line(step line)
 {
-    const bool is_new = fs_make(parent_of(line.file), "s", S_IFREG | 0644, NULL) == 0;
+    (void)fs_make(parent_of(line.file), "s", S_IFREG | 0644, NULL);
     const uint32_t inode = fs_find(shared[line.file]);
 
-    /* The journal would take the two for one file, which shared-files.md lists as a limit. */
-    if (common.has_had[inode]) {
-        if (is_new) {
-            (void)fs_remove(parent_of(line.file), "s");
-        }
-        return;
-    }
     if (the.fs.nodes[inode].now.size + LINE_BYTES <= FILE_BYTES / 2) {
         fs_write(inode, the.fs.nodes[inode].now.size, (char[]){line.letter, '\n'}, LINE_BYTES);
         fs_sync(inode);
@@ -145,11 +145,11 @@ static void act_now_and_then(void)
     }
 }
 
-static bool has_common(void)
+static bool has_text(const char *path)
 {
-    const contents *now = &the.fs.nodes[fs_find(COMMON)].now;
+    const contents *now = &the.fs.nodes[fs_find(path)].now;
 
-    return fs_find(COMMON) != 0 && now->size == TEXT_BYTES && memcmp(now->bytes, TEXT, TEXT_BYTES) == 0;
+    return fs_find(path) != 0 && now->size == TEXT_BYTES && memcmp(now->bytes, TEXT, TEXT_BYTES) == 0;
 }
 
 static void put_text(const char *path, const char *text)
@@ -162,7 +162,6 @@ static void put_text(const char *path, const char *text)
 
 static void write_common(const char *text)
 {
-    common.has_had[fs_find(COMMON)] = true;
     if (common.is_renamed) {
         put_text("/w/m", text);
         (void)fs_rename(WORK, "m", WORK, jn_base(COMMON), false);
@@ -174,7 +173,7 @@ static void write_common(const char *text)
 /* A reader leaves no trace. Nor does a writer if times are not exact, or a lost host explains them. */
 static void use_common(void)
 {
-    const bool reads = has_common() && one_in(2);
+    const bool reads = has_text(COMMON) && one_in(2);
 
     if (common.is_torn) {
         return;
@@ -272,6 +271,8 @@ static bool write_to(task *t, const char *path, uint32_t flags, const char *data
     if (t->grant.inode != inode || one_in(4)) {
         grant_close(&t->grant, &t->recorder);
         (void)model_files.look(NULL, path, true, &target.state);
+        jn_review_known(&t->recorder, path, &target.state);
+        target.path = jn_knows_id(&t->recorder, &target.state) ? NULL : path;
         if (!commit(t, jn_note_change(&t->recorder, &target, change, &file))) {
             return false;
         }
@@ -336,6 +337,18 @@ static void use_temporary_file(task *t)
     }
 }
 
+static void pass_request(task *t)
+{
+    grant_close(&t->grant, &t->recorder);
+    if (!request.is_left) {
+        tell("the second job leaves its request");
+        put_text(REQUEST, TEXT);
+        request.is_left = true;
+    } else if (commit(t, jn_note_remove(&t->recorder, SPOT(REQUEST)))) {
+        request.is_taken = fs_remove(WORK, jn_base(REQUEST)) == 0;
+    }
+}
+
 /* Empties a file, or copies the original into it. */
 static bool change_whole(task *t, const char *path, jn_entry change)
 {
@@ -343,6 +356,7 @@ static bool change_whole(task *t, const char *path, jn_entry change)
     uint32_t file = 0;
 
     (void)model_files.look(NULL, path, true, &target.state);
+    jn_review_known(&t->recorder, path, &target.state);
     if (!commit(t, jn_note_change(&t->recorder, &target, change, &file))) {
         return false;
     }
@@ -383,7 +397,6 @@ static void make_common(task *t)
         fail("hidden", "the first job finds a file from before its rollback");
     }
     common.is_torn = true;
-    common.has_had[fs_find(COMMON)] = true;
     grant_close(&t->grant, &t->recorder);
     if (is_hidden && !common.is_renamed) {
         if (!commit(t, jn_note_remove(&t->recorder, SPOT(COMMON)))) {
@@ -425,8 +438,10 @@ static void run_step(task *t)
         make_common(&tasks[0]);
     } else if (one_in(12)) {
         use_common();
-    } else if (the.ranks == 1 && one_in(8)) {
+    } else if (one_in(8)) {
         use_temporary_file(t);
+    } else if (!request.is_taken && one_in(8)) {
+        pass_request(t);
     } else if (!second.has_directory && (next->kind == CREATE || next->file == 1)) {
         (void)make_directory(&tasks[0]);
     } else if (next->kind == APPEND) {
@@ -471,6 +486,7 @@ static void take_snapshot(void)
         second.saved_attempt = second.attempt;
         second.had_directory = second.has_directory;
         common.was_made = common.is_made;
+        request.was_taken = request.is_taken;
         tasks[0].saved = tasks[0].next;
         tasks[1].saved = tasks[1].next;
     }
@@ -587,7 +603,11 @@ static void roll_back(void)
     second.has_directory = second.had_directory;
     common.is_made = common.was_made;
     common.is_torn = false;
-    if (common.is_needed && !has_common()) {
+    request.is_taken = request.was_taken;
+    if (request.is_left && !request.is_taken && !has_text(REQUEST)) {
+        fail("request", "the second job's file has not come back");
+    }
+    if (common.is_needed && !has_text(COMMON)) {
         fail("common", "the second job has lost the common file");
     }
     for (task *t = tasks; t < tasks + the.ranks; t++) {
@@ -656,7 +676,7 @@ void neighbour_run(void)
 {
     memset(&second, 0, sizeof second);
     memset(tasks, 0, sizeof tasks);
-    the.ranks = one_in(4) ? 2 : 1;
+    the.ranks = one_in(2) ? 2 : 1;
     the.hosts = one_in(2) ? 2 : 1;
     the.is_by_path = false;
     the.skew[0] = the.skew[1] = 0;
@@ -670,6 +690,7 @@ void neighbour_run(void)
         own->letter = (char)(own->kind == APPEND && second.has_twins ? TWIN : own->letter);
     }
     fs_begin();
+    memset(&request, 0, sizeof request);
     memset(&common, 0, sizeof common);
     common.is_copied = one_in(2);
     common.is_renamed = one_in(2);

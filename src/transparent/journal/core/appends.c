@@ -11,7 +11,8 @@
  * the beginnings of lines. */
 #define SEARCH_BYTES ((uint64_t)1 << 22)
 #define PENDING_NS   INT64_C(1000000000)
-#define COPY_BYTES   ((uint64_t)1 << 30) /* that are read and digested to recognise a copy */
+#define BUDGET_BYTES ((uint64_t)1 << 30) /* that a search for copies of the job's appends may read */
+#define READ_COST    1024                /* in bytes of that budget, for each call */
 
 typedef struct append {
     const jn_item *item;
@@ -132,20 +133,6 @@ static bool add_item(tail *t, const jn_item *item)
     return entry->kind == JN_CHANGE ? add_change(t, item) : entry->kind == JN_SEEN || entry->kind == JN_MODE;
 }
 
-/* Whether the node's entries are about another file, which was removed and had this inode. */
-static bool is_successor(const jn_plan *plan, const jn_node *node)
-{
-    for (uint32_t at = node->first_item; at != 0; at = plan->items[at].next) {
-        const jn_item *item = &plan->items[at];
-
-        if (item->slot == node->slot || (item->entry.kind == JN_NAME && !has(&item->entry, JN_FREES)) ||
-            (has(&item->entry, JN_CREATES) && has(&item->entry, JN_APPEND) && item->next == 0)) {
-            return false;
-        }
-    }
-    return true;
-}
-
 /* Returns whether the file may be shared. */
 static bool read_entries(tail *t)
 {
@@ -165,10 +152,7 @@ static bool read_entries(tail *t)
         t->is_for_appending = has(&creation->entry, JN_APPEND);
         t->truncation = has(&creation->entry, JN_RESIZE) ? creation : NULL;
     }
-    const bool has_items = jn_survives(node) || !t->is_for_appending || !is_successor(plan, node);
-
-    t->is_chain &= has_items;
-    for (uint32_t at = has_items ? node->first_item : 0; at != 0; at = plan->items[at].next) {
+    for (uint32_t at = node->first_item; at != 0; at = plan->items[at].next) {
         if (!add_item(t, &plan->items[at])) {
             return false;
         }
@@ -303,26 +287,7 @@ static bool locate_one(tail *t, append *a)
     return jn_ranges_add(&t->own, a->found) && jn_ranges_add(&t->own, replaced_by(t, a));
 }
 
-/* Whether others have appended the same bytes. */
-static bool has_twin(tail *t, const append *a)
-{
-    const size_t bytes = read_from(t, a->found.from, a->length);
-    char *wanted = t->plan->payload;
-    jn_range rest = {t->range.from, t->range.to};
-    jn_range gap;
-
-    t->plan->payload_item = 0;
-    memcpy(wanted, t->plan->buffer, bytes);
-    for (; jn_ranges_gap(&t->own, rest, &gap); rest.from = gap.to) {
-        if (memmem(t->plan->buffer, read_from(t, gap.from, gap.to - gap.from), wanted, bytes) != NULL) {
-            return true;
-        }
-    }
-    return false;
-}
-
-/* Finds the job's appends in the file. One that may never have been made is not taken for a line
- * that others write too. */
+/* Finds the job's appends in the file. */
 static bool locate(tail *t)
 {
     bool ok = find_bounds(t);
@@ -330,17 +295,59 @@ static bool locate(tail *t)
     for (size_t i = 0; ok && i < t->count; i++) {
         ok = locate_one(t, &t->appends[i]);
     }
-    for (size_t i = 0; ok && i < t->count; i++) {
+    return ok || jn_no_memory(t->plan);
+}
+
+/* Whether others have appended the same bytes. That is assumed once the budget is spent. */
+static bool has_twin(tail *t, const append *a, uint64_t *spent)
+{
+    const size_t bytes = read_from(t, a->found.from, a->length);
+    char *wanted = t->plan->payload;
+    jn_range rest = t->range;
+    jn_range gap;
+
+    t->plan->payload_item = 0;
+    memcpy(wanted, t->plan->buffer, bytes);
+    while (*spent < BUDGET_BYTES) {
+        if (!jn_ranges_gap(&t->own, rest, &gap)) {
+            return false;
+        }
+        const size_t got = read_from(t, gap.from, gap.to - gap.from);
+
+        if (memmem(t->plan->buffer, got, wanted, bytes) != NULL) {
+            return true;
+        }
+        *spent += got + READ_COST;
+        rest.from = got < t->plan->sample ? gap.to : gap.from + got - bytes + 1;
+    }
+    return true;
+}
+
+/* In a file with lines of others, an append that may never have been made is not taken for a line
+ * that they write too. One without such a twin was made, and so were those of its source before it. */
+static bool disown_twins(tail *t)
+{
+    jn_table proved = {0}; /* by source */
+    uint64_t spent = 0;
+    bool ok = true;
+
+    for (size_t i = t->count; ok && i-- > 0;) {
         append *a = &t->appends[i];
 
-        if (a->found.to != 0 && !a->was_made && has_twin(t, a)) {
+        if (a->found.to == 0 || a->was_made || jn_table_get(&proved, a->item->source, 0) != 0) {
+            continue;
+        }
+        if (has_twin(t, a, &spent)) {
             t->is_doubtful = true;
             ok = jn_ranges_remove(&t->own, a->found);
             a->found = (jn_range){0};
             a->length = 0;
+        } else {
+            ok = jn_table_set(&proved, a->item->source, 0, 1);
         }
     }
-    return ok || jn_no_memory(t->plan);
+    free(proved.cells);
+    return ok;
 }
 
 /* A crash may leave zeros in place of the last bytes. */
@@ -410,7 +417,7 @@ static bool stay(tail *t)
 {
     jn_plan *plan = t->plan;
     jn_node *node = t->node;
-    bool ok = true;
+    bool ok = disown_twins(t);
 
     for (size_t i = 0; ok && i < t->count; i++) {
         const append *a = &t->appends[i];
@@ -474,14 +481,14 @@ static bool has_lines_of(tail *t, const jn_entry *write, uint64_t *spent)
     const size_t length = write->length;
     size_t at = 0;
 
-    for (uint64_t from = 0; length > 1 && *spent < COPY_BYTES; from += at) {
+    for (uint64_t from = 0; length > 1 && *spent < BUDGET_BYTES; from += at) {
         const size_t got = read_from(t, from, t->plan->sample);
 
         *spent += got;
         if (got < length) {
             return false;
         }
-        for (at = 0; at + length <= got && *spent < COPY_BYTES;) {
+        for (at = 0; at + length <= got && *spent < BUDGET_BYTES;) {
             const char *end = memchr(data + at, '\n', got - at);
             const bool fits = data[at + length - 1] == '\n';
 
@@ -566,6 +573,18 @@ static bool judge(tail *t, const char **why)
     return true;
 }
 
+/* Without `why` the file stays in any case. */
+static bool decide(tail *t, const char **why)
+{
+    if (why != NULL) {
+        return judge(t, why);
+    }
+    if (!locate(t)) {
+        return false;
+    }
+    return stay(t);
+}
+
 static bool review_tail(jn_plan *plan, uint32_t index, const char **why)
 {
     tail t = {.plan = plan, .node = &plan->nodes[index]};
@@ -573,7 +592,7 @@ static bool review_tail(jn_plan *plan, uint32_t index, const char **why)
 
     if (read_entries(&t)) {
         t.path = jn_node_path(plan, index);
-        ok = t.path == NULL ? jn_no_memory(plan) : why != NULL ? judge(&t, why) : locate(&t) && stay(&t);
+        ok = t.path != NULL ? decide(&t, why) : jn_no_memory(plan);
     }
     ok = jn_end_step(plan, t.failure, "read", t.path) && ok;
     free(t.appends);

@@ -15,6 +15,7 @@ typedef struct common_file {
     const jn_node *own; /* what the job has left under that name, or NULL */
     const jn_node *old; /* what the snapshot has there, or NULL */
     jn_present now;
+    jn_interest interest;
 } common_file;
 
 static const jn_node *node_or_null(const jn_plan *plan, uint32_t index)
@@ -84,28 +85,14 @@ static bool has_old_bytes(const common_file *f)
     return f->old != NULL && jn_has_old_bytes(f->plan, f->old, f->now);
 }
 
-/* Whether the file holds nothing that the journal does not know. */
-static bool has_known_bytes(const common_file *f)
-{
-    const jn_ahead_node *hidden = jn_ahead_find_hidden(&f->plan->ahead, f->now.path);
-
-    if (hidden != NULL && jn_ahead_describes(hidden, &f->node->state)) {
-        return true;
-    }
-    if (f->own == NULL) {
-        return false;
-    }
-    if (jn_has_written_bytes(f->plan, f->own, f->slot->last_item, f->now)) {
-        return true;
-    }
-    return has_old_bytes(f);
-}
-
 /* Whether the snapshot needs neither the file nor its name, and the undo leaves its path as it is. */
 static bool may_stay(const common_file *f)
 {
     const jn_plan *plan = f->plan;
 
+    if (!plan->can_hide) {
+        return false;
+    }
     if (f->old != NULL || f->node->origin != JN_ORIGIN_NONE || f->node->names != 1) {
         return false;
     }
@@ -118,6 +105,26 @@ static bool may_stay(const common_file *f)
         above = slot->parent;
     }
     return true;
+}
+
+/* Whether the file holds nothing that the journal does not know. */
+static bool has_known_bytes(const common_file *f)
+{
+    const jn_ahead_node *hidden = jn_ahead_find_hidden(&f->plan->ahead, f->now.path);
+
+    if (hidden != NULL && jn_ahead_describes(hidden, &f->node->state)) {
+        return true;
+    }
+    if (f->own == NULL) {
+        return false;
+    }
+    const jn_likeness likeness = jn_compare_written(f->plan, f->own, f->slot->last_item, f->now);
+
+    /* A task that began the file together with the job may have got further. Its bytes must stay. */
+    if (likeness == JN_EQUAL || (likeness == JN_CONTINUED && f->interest == JN_INTEREST_WRITES && may_stay(f))) {
+        return true;
+    }
+    return has_old_bytes(f);
 }
 
 static bool hide(const common_file *f)
@@ -134,31 +141,33 @@ static bool hide(const common_file *f)
     return jn_ahead_hide(&plan->ahead, f->now.path, maker->rank, &f->node->state) || jn_no_memory(plan);
 }
 
+static void add_to(jn_fault *files, const common_file *f, const char *why)
+{
+    if (files->count++ == 0) {
+        files->why = why;
+        files->path = jn_copy(f->now.path);
+    }
+}
+
 /* The job needs the file as the snapshot has it, so the others get that too. */
 static void withdraw(const common_file *f)
 {
-    jn_fault *withdrawn = &f->plan->withdrawn;
-
     if (jn_ahead_find_hidden(&f->plan->ahead, f->now.path) != NULL || has_old_bytes(f)) {
         return;
     }
-    if (withdrawn->count++ == 0) {
-        withdrawn->why = "is used by something other than this job, and must be rolled back";
-        withdrawn->path = jn_copy(f->now.path);
-    }
+    add_to(&f->plan->withdrawn, f, "is used by something other than this job, and must be rolled back");
 }
 
 static bool judge(const common_file *f, const char **why)
 {
     jn_plan *plan = f->plan;
     jn_node *node = f->node;
-    const jn_interest interest = plan->interest_in(plan->context, f->now.path);
     const bool is_moved = jn_survives(node) && node != f->old;
     const bool is_stranger = node != f->own && node->first_item == 0 && !node->is_born;
     const bool differs = *why != NULL || is_stranger || jn_is_assumed(node);
-    bool is_used = interest == JN_INTEREST_SHOWN;
+    bool is_used = f->interest != JN_INTEREST_UNKNOWN;
 
-    if (interest == JN_INTEREST_IGNORED) {
+    if (f->interest == JN_INTEREST_IGNORED) {
         return true;
     }
     if (!is_moved && (differs || has_other_time(f)) && has_known_bytes(f)) {
@@ -170,9 +179,10 @@ static bool judge(const common_file *f, const char **why)
         return true;
     }
     if (!is_used) {
+        add_to(&plan->unwatched, f, "was written after the snapshot, and is rolled back");
         return true;
     }
-    if (plan->can_hide && node->is_born && may_stay(f)) {
+    if (node->is_born && may_stay(f)) {
         return hide(f);
     }
     withdraw(f);
@@ -217,6 +227,7 @@ bool jn_review_common(jn_plan *plan, uint32_t index, const char **why)
         return jn_no_memory(plan);
     }
     f.now = (jn_present){path, node->state.size};
+    f.interest = plan->interest_in(plan->context, path);
     const bool ok = judge(&f, why);
 
     free(path);

@@ -63,6 +63,11 @@ bool jn_is_made_again(const jn_plan *plan, const jn_slot *slot, const jn_state *
     }
     const jn_node *node = &plan->nodes[removal->node];
 
+    /* A power cut may bring back one that the job has made and removed even earlier. */
+    if (plan->sources[removal->source].is_distant && state->mtime < removal->entry.mtime &&
+        (jn_volume_flags(plan, node) & JN_REMOTE) == 0) {
+        return false;
+    }
     if (jn_is_target(node) || node->last_item != slot->last_item) {
         return false;
     }

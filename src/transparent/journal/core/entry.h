@@ -102,7 +102,7 @@ typedef struct jn_entry {
     jn_id node;
     union {
         jn_id parent;
-        jn_digested copied; /* JN_CHANGE: the source of a copy (same.h), or zeros */
+        jn_digested copied; /* JN_CHANGE: all bytes of a copy or a long write (same.h), or zeros */
     };
     uint64_t offset, length;
     jn_range replaced; /* JN_CHANGE: covers the ranges of the entries that this one has replaced */

@@ -31,6 +31,7 @@ static jn_known *known_directory(jn_recorder *recorder, const slot *found)
 static int locate(jn_recorder *recorder, const jn_spot *spot, slot *found)
 {
     *found = (slot){.path = spot->path, .state = spot->state, .directory = spot->directory};
+    jn_review_known(recorder, spot->path, &spot->state);
     const jn_known *known = known_directory(recorder, found);
     const int failure = known != NULL ? 0 : jn_find_parent(recorder, spot->path, true, &found->parent, &found->flags);
 

@@ -49,6 +49,7 @@ typedef struct jn_item {
     uint32_t node;     /* of its entry; for a JN_NAME that creates, the one that has resulted */
     uint32_t birth;    /* the JN_NAME by which the node seems to have been created in this slot */
     bool is_ambiguous; /* it may be about either of two nodes with one id */
+    bool is_successor; /* it is the first about a new file with the inode of an earlier one */
     uint64_t era;      /* a generation has three: its undo, the guards after that, and the program */
 } jn_item;
 
@@ -90,6 +91,7 @@ typedef enum jn_phase { JN_LOADING, JN_LOCATING, JN_CHECKING, JN_CHECKED, JN_APP
 typedef enum jn_interest {
     JN_INTEREST_UNKNOWN,
     JN_INTEREST_SHOWN,  /* it has opened the file */
+    JN_INTEREST_WRITES, /* it has opened the file while that was empty, to write all of it too */
     JN_INTEREST_IGNORED /* a temporary file, which has rules of its own */
 } jn_interest;
 
@@ -132,6 +134,7 @@ typedef struct jn_plan {
     jn_fault forced;            /* the other ones, which `force` rolls back */
     jn_fault doubtful;          /* files that stay, and in which lines of the job may be doubled */
     jn_fault withdrawn;         /* common files that cannot stay as they are */
+    jn_fault unwatched;         /* whole files that are taken back, and of whose readers nothing is known */
     jn_ahead ahead;             /* complete after jn_plan_apply, which writes it to the log */
     jn_entry *adoptions;        /* JN_ALIAS entries, for the log */
     size_t adoption_count, adoption_capacity;
@@ -140,7 +143,8 @@ typedef struct jn_plan {
     jn_node *nodes;
     uint32_t item_count, item_capacity, slot_count, slot_capacity, node_count, node_capacity;
     jn_table by_id, by_name, by_volume;
-    uint32_t *order; /* the nodes that survive, each directory before what it holds */
+    jn_table arrivals; /* by slot and inode: the first JN_NAME that moves or links that inode there */
+    uint32_t *order;   /* the nodes that survive, each directory before what it holds */
     uint32_t order_count, order_capacity;
     int64_t lost_until;     /* entries of an earlier undo may be lost, of changes before this time */
     int64_t any_lost_until; /* the same for any source, and for the data that it has written */
@@ -170,8 +174,15 @@ void jn_count_step(jn_plan *plan);
 jn_reach jn_reach_of(const jn_plan *plan, const jn_node *node);
 /* Calls `step` for each node until it fails. */
 bool jn_each_node(jn_plan *plan, bool (*step)(jn_plan *plan, uint32_t index));
-/* Sets *is_reordered if stamps have changed, so that the history must be built again. */
+/* Sets *is_reordered if items have changed, so that the history must be built again. */
 bool jn_reorder_reuse(jn_plan *plan, bool *is_reordered);
+bool jn_list_arrivals(jn_plan *plan);
+/* The node with this id, if there is one, gets another, since a new file has its inode. */
+bool jn_release_id(jn_plan *plan, jn_id id);
+/* Does that if the file that was found in the slot cannot be the node with its id. */
+bool jn_separate_stranger(jn_plan *plan, uint32_t slot, jn_id id, const jn_state *state);
+/* Sets *why, or has the node assumed, if it may still stand for a file of the job and another's. */
+void jn_review_reuse(const jn_plan *plan, jn_node *node, const char **why);
 /* Gives the node with the id `from` another, and notes that for the log. */
 bool jn_add_adoption(jn_plan *plan, jn_id from, jn_id to, uint32_t flags);
 /* When the roots have their paths: finds the nodes that are the working directory. */

@@ -212,6 +212,16 @@ void jn_renew(jn_known *known, jn_id id)
                         .unfinished_bytes = known->unfinished_bytes};
 }
 
+void jn_review_known(jn_recorder *recorder, const char *path, const jn_state *state)
+{
+    jn_known *known = S_ISREG(state->mode) && state->links == 1 ? find(recorder, state) : NULL;
+
+    if (known != NULL && known->unfinished == 0 && !known->is_by_path && strcmp(known->path, path) != 0) {
+        jn_renew(known, known->id);
+        known->is_born = false;
+    }
+}
+
 jn_known *jn_know(jn_recorder *recorder, const char *path, const jn_state *state, jn_id id, uint32_t flags)
 {
     jn_known *known = find(recorder, state);

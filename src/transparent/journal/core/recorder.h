@@ -105,6 +105,10 @@ bool jn_is_newborn(const jn_recorder *recorder, const jn_state *state);
 /* Whether a change of the file can be noted without its path. */
 bool jn_knows_id(const jn_recorder *recorder, const jn_state *state);
 
+/* The program is about to use the file at this path. If the rank knows its inode under another path,
+ * it may be a new file, so its next change is recorded as a first one. */
+void jn_review_known(jn_recorder *recorder, const char *path, const jn_state *state);
+
 /* `change` has the range, the digest and the flags of the call. Sets *file for jn_finish. */
 int jn_note_change(jn_recorder *recorder, const jn_target *target, jn_entry change, uint32_t *file);
 /* The call has returned. */

@@ -1,18 +1,51 @@
-/* No message orders the removal of a snapshot's node before the creation of another one that gets
- * its inode. If skewed clocks have put the creation first, this moves the creator's entries behind
- * the removal. Entries of a third rank could be about either node. */
-#include "transparent/journal/core/plan.h"
+/* Tells apart the nodes that have had the same inode. One rule finds another job's file: a file
+ * whose names are all known gets a further one only by a rename or a link of the job. So what has
+ * its inode under any other name is another file. docs/internals/shared-files.md has the details. */
+#include "transparent/journal/core/review.h"
 
+#include <assert.h>
 #include <stdlib.h>
+
+/* The first JN_NAME that has brought the item's inode to the slot, or 0. */
+static uint32_t arrival_in(const jn_plan *plan, uint32_t slot, const jn_item *item)
+{
+    return jn_table_get(&plan->arrivals, slot, item->entry.node.inode);
+}
+
+static bool is_by_undo(const jn_plan *plan, const jn_item *item)
+{
+    return plan->sources[item->source].is_undo;
+}
+
+/* The node's new id is the same in every plan. */
+bool jn_release_id(jn_plan *plan, jn_id id)
+{
+    const uint32_t index = jn_table_get(&plan->by_id, id.volume, id.inode);
+
+    if (index == 0) {
+        return true;
+    }
+    const jn_item *last = &plan->items[plan->nodes[index].last_item];
+    const uint64_t words[] = {id.inode, last->era, last->entry.stamp};
+
+    plan->nodes[index].old_inode = id.inode;
+    return jn_swap_ids(plan, id, (jn_id){id.volume, plan->files->digest(words, sizeof words)});
+}
+
+/* ---------------------------------------------------------------- skewed clocks
+ *
+ * No message orders the removal of a snapshot's node before the creation of another one that gets
+ * its inode. If skewed clocks have put the creation first, the creator's entries move behind the
+ * removal. Entries of a third rank could be about either node. */
 
 /* A rank learns late what it has created, and may by then find a node that was moved into the
  * slot. */
-static bool was_moved_to_birthplace(const jn_plan *plan, const jn_node *node, const jn_table *arrivals)
+static bool was_moved_to_birthplace(const jn_plan *plan, const jn_node *node)
 {
     for (uint32_t at = node->first_item; at != 0; at = plan->items[at].next) {
         const uint32_t slot = plan->items[at].birth != 0 ? plan->items[at].slot : 0;
 
-        if (jn_table_get(arrivals, slot, node->id.inode) != 0) {
+        if (arrival_in(plan, slot, &plan->items[at]) != 0) {
             return true;
         }
     }
@@ -38,7 +71,7 @@ static uint32_t first_birth(const jn_plan *plan, const jn_node *node, uint32_t r
 }
 
 /* Returns whether stamps have changed. */
-static bool reorder(jn_plan *plan, uint32_t index, const jn_table *arrivals)
+static bool reorder(jn_plan *plan, uint32_t index)
 {
     jn_node *node = &plan->nodes[index];
     const uint32_t birth = first_birth(plan, node, UINT32_MAX);
@@ -56,7 +89,7 @@ static bool reorder(jn_plan *plan, uint32_t index, const jn_table *arrivals)
     if (birth > death || plan->items[birth].era != plan->items[death].era) {
         return false;
     }
-    const bool is_doubtful = was_moved_to_birthplace(plan, node, arrivals);
+    const bool is_doubtful = was_moved_to_birthplace(plan, node);
 
     for (uint32_t at = birth; at < death; at++) {
         jn_item *item = &plan->items[at];
@@ -76,26 +109,244 @@ static bool reorder(jn_plan *plan, uint32_t index, const jn_table *arrivals)
     return true;
 }
 
-bool jn_reorder_reuse(jn_plan *plan, bool *is_reordered)
+/* ---------------------------------------------------------------- successors among the items
+ *
+ * The items of a file are divided where its inode turns up under a foreign name, or is created anew.
+ * With several ranks a later item may still be about the old file, and then they are not. */
+
+/* What is known of each item. Those of undos have none, nor do their guards, whose era puts them
+ * before their slots. */
+typedef struct bond {
+    uint32_t previous; /* the node's item before it */
+    uint32_t oldest;   /* the oldest item that is about the same file for certain */
+    bool knows_names;  /* the items before it show all names of the file */
+    bool is_new_slot;  /* none of them has its slot */
+} bond;
+
+/* A removal or a creation describes its file before it names the slot. */
+static bool precedes_name(const jn_entry *entry)
 {
-    jn_table arrivals = {0}; /* by slot and inode */
+    return entry->kind == JN_KEPT || has(entry, JN_LINKED) || (entry->kind == JN_MODE && has(entry, JN_REMOVES)) ||
+           (entry->kind == JN_CHANGE && has(entry, JN_CREATES | JN_BORN));
+}
+
+static uint32_t older_of(uint32_t item, uint32_t other)
+{
+    return other != 0 && other < item ? other : item;
+}
+
+/* `of_source` and `of_slot` are the node's last items with the same source and slot, or 0. */
+static uint32_t find_oldest(const jn_plan *plan, uint32_t at, uint32_t of_source, uint32_t of_slot)
+{
+    const jn_item *item = &plan->items[at];
+    const bool begins_call = item->slot != 0 || precedes_name(&item->entry);
+    const uint32_t oldest = begins_call && !precedes_name(&plan->items[of_source].entry) ? at : older_of(at, of_source);
+
+    if (item->slot == 0) {
+        return oldest;
+    }
+    const bool is_made_again = plan->items[of_slot].entry.kind == JN_NAME && of_slot < item->birth;
+    const uint32_t filled = older_of(older_of(at, item->birth), arrival_in(plan, item->slot, item));
+
+    return older_of(older_of(oldest, filled), is_made_again ? 0 : of_slot);
+}
+
+/* Sets *last to the node's last item that has a bond. */
+static bool find_bonds(const jn_plan *plan, const jn_node *node, bond *bonds, uint32_t *last)
+{
+    enum { SOURCE, SLOT };
+    jn_table newest = {0};
+    bool knows_names = false;
+    bool is_kept = false; /* so its inode is not free */
     bool ok = true;
 
-    for (uint32_t at = 1; ok && at <= plan->item_count; at++) {
+    for (uint32_t at = node->first_item; ok && at != 0; at = plan->items[at].next) {
+        const jn_item *item = &plan->items[at];
+        const uint32_t of_source = jn_table_get(&newest, item->source, SOURCE);
+        const uint32_t of_slot = jn_table_get(&newest, item->slot, SLOT);
+
+        if (is_by_undo(plan, item) || has(&item->entry, JN_STILL)) {
+            continue;
+        }
+        bonds[at] = (bond){*last, find_oldest(plan, at, of_source, of_slot), knows_names && !is_kept, of_slot == 0};
+        *last = at;
+        knows_names |=
+            has(&item->entry, JN_CREATES | JN_FREES) || (item->entry.kind == JN_FILE && item->entry.mode == 1);
+        is_kept |= item->entry.kind == JN_KEPT;
+        ok = jn_table_set(&newest, item->source, SOURCE, at);
+        ok = ok && jn_table_set(&newest, item->slot, SLOT, at);
+    }
+    free(newest.cells);
+    return ok;
+}
+
+/* Whether the item's slot held its node before the job changed anything there. */
+static bool was_found_there(const jn_plan *plan, const jn_item *item)
+{
+    const jn_slot *slot = &plan->slots[item->slot];
+
+    return item->slot != 0 && (!slot->is_changed || slot->target == item->node) && item->birth == 0;
+}
+
+static bool creates_log(const jn_plan *plan, uint32_t creation)
+{
+    return has(&plan->items[creation].entry, JN_APPEND);
+}
+
+/* Whether `named` shows the creation of a file whose first item is `at`, after the old one's end.
+ * Under an old name, a rank may write to the new file without naming it. */
+static bool is_created_after(const jn_plan *plan, const bond *bonds, const jn_item *named, uint32_t at)
+{
+    if (named->birth == 0 || !bonds[named - plan->items].is_new_slot) {
+        return false;
+    }
+    if (creates_log(plan, named->birth)) {
+        return true;
+    }
+    return has(&plan->items[at].entry, JN_BORN) && has(&plan->items[bonds[at].previous].entry, JN_FREES);
+}
+
+/* Returns whether it has marked any. A new file that was removed again may in truth be the older.
+ * `is_skewed`: the file that the job has found counts as the oldest. */
+static bool mark_successors(jn_plan *plan, const bond *bonds, uint32_t last, bool is_skewed)
+{
+    const jn_item *named = plan->items; /* the next item with a slot */
+    uint32_t oldest = UINT32_MAX;
+    bool is_freed = false;
+    bool has_marked = false;
+
+    for (uint32_t at = last; bonds[at].previous != 0; at = bonds[at].previous) {
+        jn_item *item = &plan->items[at];
+
+        assert(bonds[at].previous < at);
+        named = item->slot != 0 ? item : named;
+        oldest = older_of(oldest, bonds[at].oldest);
+        is_freed |= has(&item->entry, JN_FREES);
+        if (oldest > bonds[at].previous && bonds[at].knows_names) {
+            item->is_successor =
+                (!is_skewed && was_found_there(plan, named)) || (!is_freed && is_created_after(plan, bonds, named, at));
+            has_marked |= item->is_successor;
+            named = plan->items;
+        }
+    }
+    return has_marked;
+}
+
+static bool review_node(jn_plan *plan, uint32_t index, bond *bonds, bool *is_reordered)
+{
+    const jn_node *node = &plan->nodes[index];
+    const bool is_remote = (jn_volume_flags(plan, node) & JN_REMOTE) != 0;
+    uint32_t last = 0;
+
+    if (jn_is_by_path(plan, node)) {
+        return true;
+    }
+    const bool is_skewed = jn_is_target(node) && jn_is_freed(node) && is_remote && reorder(plan, index);
+
+    *is_reordered |= is_skewed;
+    if (jn_type(node->id) == S_IFREG && !find_bonds(plan, node, bonds, &last)) {
+        return false;
+    }
+    *is_reordered |= mark_successors(plan, bonds, last, is_skewed);
+    return true;
+}
+
+bool jn_list_arrivals(jn_plan *plan)
+{
+    free(plan->arrivals.cells);
+    plan->arrivals = (jn_table){0};
+    for (uint32_t at = plan->item_count; at > 0; at--) {
         const jn_item *item = &plan->items[at];
 
-        if (item->slot != 0 && item->entry.digest != 0) {
-            ok = jn_table_set(&arrivals, item->slot, item->entry.digest, 1);
+        if (item->slot != 0 && item->entry.digest != 0 &&
+            !jn_table_set(&plan->arrivals, item->slot, item->entry.digest, at)) {
+            return jn_no_memory(plan);
         }
     }
-    for (uint32_t i = 1; ok && i <= plan->node_count; i++) {
-        const jn_node *node = &plan->nodes[i];
-        const bool has_shared_inodes = (jn_volume_flags(plan, node) & (JN_REMOTE | JN_BY_PATH)) == JN_REMOTE;
+    return true;
+}
 
-        if (jn_is_target(node) && jn_is_freed(node) && has_shared_inodes) {
-            *is_reordered |= reorder(plan, i, &arrivals);
+bool jn_reorder_reuse(jn_plan *plan, bool *is_reordered)
+{
+    bond *bonds = calloc((size_t)plan->item_count + 1, sizeof *bonds);
+    bool ok = bonds != NULL && jn_list_arrivals(plan);
+
+    for (uint32_t i = 1; ok && i <= plan->node_count; i++) {
+        ok = review_node(plan, i, bonds, is_reordered);
+    }
+    free(bonds);
+    return ok || jn_no_memory(plan);
+}
+
+/* ---------------------------------------------------------------- successors on the disk */
+
+/* Whether the job or an undo can have left the node in this slot. */
+static bool may_be_in(const jn_plan *plan, const jn_node *node, uint32_t at)
+{
+    const jn_slot *slot = &plan->slots[at];
+    const bool is_gone = has(&plan->items[node->last_item].entry, JN_FREES);
+    const bool may_lack_entry = slot->creating > 0 || (slot->lost_until != 0 && !is_gone);
+
+    if (is_by_undo(plan, &plan->items[slot->last_item]) || (may_lack_entry && !creates_log(plan, slot->creation))) {
+        return true;
+    }
+    for (const jn_item *item = &plan->items[node->first_item]; item != plan->items; item = &plan->items[item->next]) {
+        const bool had_no_name = (item->entry.flags & (JN_BORN | JN_CREATES)) == JN_BORN && !is_by_undo(plan, item);
+
+        if (item->slot == at || arrival_in(plan, at, item) != 0 || (had_no_name && slot->is_changed)) {
+            return true;
         }
     }
-    free(arrivals.cells);
-    return ok || jn_no_memory(plan);
+    return false;
+}
+
+bool jn_separate_stranger(jn_plan *plan, uint32_t slot, jn_id id, const jn_state *state)
+{
+    const jn_node *node = &plan->nodes[jn_table_get(&plan->by_id, id.volume, id.inode)];
+
+    if (!S_ISREG(state->mode) || state->links != 1 || node->first_item == 0) {
+        return true;
+    }
+    if (node->state.mode != 0 || jn_is_by_path(plan, node) || jn_is_in_copy(plan, node)) {
+        return true;
+    }
+    return may_be_in(plan, node, slot) || jn_release_id(plan, id);
+}
+
+/* Whether the item shows the creation of a node that is older than all entries about it. */
+static bool is_impossible_birth(const jn_plan *plan, const jn_node *node, uint32_t at)
+{
+    const jn_item *item = &plan->items[at];
+
+    if (node->origin == JN_ORIGIN_NONE || is_by_undo(plan, item) || item->birth == 0 ||
+        !has(&item->entry, JN_CREATES)) {
+        return false;
+    }
+    if (jn_is_target(node) && jn_is_freed(node)) { /* its inode is free after its removal */
+        return at < plan->slots[node->hint].first_name;
+    }
+    return plan->slots[item->slot].is_changed;
+}
+
+void jn_review_reuse(const jn_plan *plan, jn_node *node, const char **why)
+{
+    const jn_slot *slot = &plan->slots[node->slot];
+    bool has_birth = false; /* that `reorder` has not moved */
+
+    if (jn_is_by_path(plan, node) || jn_stays(node) || was_moved_to_birthplace(plan, node)) {
+        return;
+    }
+    for (uint32_t at = node->first_item; at != 0; at = plan->items[at].next) {
+        const jn_item *item = &plan->items[at];
+
+        has_birth |= item->entry.kind == JN_CHANGE && has(&item->entry, JN_CREATES);
+        if (has_birth && is_impossible_birth(plan, node, at)) {
+            *why = "has the inode of a file that the job has created, and cannot be told from that";
+            return;
+        }
+        /* Lines of other jobs are saved. */
+        if (creates_log(plan, slot->creation) && has(&item->entry, JN_FREES) && !jn_is_in_copy(plan, node)) {
+            jn_set_assumed(node, true);
+        }
+    }
 }

@@ -12,19 +12,28 @@ static bool read_exactly(const jn_files *files, const char *path, uint64_t offse
 }
 
 /* Up to `sample` bytes have the digest that a write of them has. */
+void jn_digest_more(jn_digested *all, const jn_files *files, const char *data, size_t bytes)
+{
+    const uint64_t pair[] = {all->digest, files->digest(data, bytes)};
+
+    all->digest = all->length == 0 ? pair[1] : files->digest(pair, sizeof pair);
+    all->length += bytes;
+}
+
 static bool digest_range(const jn_files *files, const char *path, jn_range range, char *buffer, size_t sample,
                          uint64_t *digest)
 {
+    jn_digested all = {0};
+
     for (uint64_t at = range.from; at < range.to; at += sample) {
         const size_t bytes = jn_min(range.to - at, sample);
 
         if (!read_exactly(files, path, at, buffer, bytes)) {
             return false;
         }
-        const uint64_t pair[] = {*digest, files->digest(buffer, bytes)};
-
-        *digest = at == range.from ? pair[1] : files->digest(pair, sizeof pair);
+        jn_digest_more(&all, files, buffer, bytes);
     }
+    *digest = all.digest;
     return true;
 }
 
@@ -72,8 +81,16 @@ static jn_digested digested_by(const jn_plan *plan, const jn_entry *change)
     if (!has(change, JN_WRITE)) {
         return (jn_digested){0};
     }
-    return has(change, JN_DIGEST) ? (jn_digested){jn_min(change->length, plan->sample), change->digest}
-                                  : change->copied;
+    if (!has(change, JN_DIGEST) || change->copied.length == change->length) {
+        return change->copied;
+    }
+    return (jn_digested){jn_min(change->length, plan->sample), change->digest};
+}
+
+/* reuse.c may have moved an item behind later ones of its source. */
+static bool is_after(const jn_item *item, const jn_item *other)
+{
+    return item->source == other->source ? item->place > other->place : item > other;
 }
 
 /* The first item after `item` that is about a new file with the node's inode, or 0. */
@@ -81,13 +98,13 @@ static uint32_t next_birth(const jn_plan *plan, const jn_node *node, uint32_t it
 {
     uint32_t at = node->first_item;
 
-    while (at != 0 && (at <= item || !has(&plan->items[at].entry, JN_CREATES))) {
+    while (at != 0 && (!is_after(&plan->items[at], &plan->items[item]) || !has(&plan->items[at].entry, JN_CREATES))) {
         at = plan->items[at].next;
     }
     return at;
 }
 
-bool jn_has_written_bytes(jn_plan *plan, const jn_node *own, uint32_t item, jn_present file)
+jn_likeness jn_compare_written(jn_plan *plan, const jn_node *own, uint32_t item, jn_present file)
 {
     const uint32_t end = next_birth(plan, own, item);
     uint32_t emptied = 0;
@@ -113,15 +130,18 @@ bool jn_has_written_bytes(jn_plan *plan, const jn_node *own, uint32_t item, jn_p
             continue;
         }
         if (range.from > proved || expected.length > file.size) {
-            return false;
+            return JN_UNPROVED;
         }
         if (!digest_range(plan->files, file.path, range, plan->buffer, plan->sample, &found) ||
             found != expected.digest) {
-            return false;
+            return JN_UNPROVED;
         }
         proved = jn_max(proved, range.to);
     }
-    return emptied != 0 && proved == file.size && has_writes == (file.size > 0);
+    if (emptied == 0) {
+        return JN_UNPROVED;
+    }
+    return proved == file.size && has_writes == (file.size > 0) ? JN_EQUAL : JN_CONTINUED;
 }
 
 /* `data` has at most `sample` bytes. */

@@ -11,6 +11,9 @@ typedef struct jn_present {
     uint64_t size;
 } jn_present;
 
+/* Adds the next bytes to a digest of any length. All parts but the last have the size of a sample. */
+void jn_digest_more(jn_digested *all, const jn_files *files, const char *data, size_t bytes);
+
 /* The kernel copies bytes without showing them to the journal. So the JN_CHANGE of a copy describes
  * this range of its source instead. That says nothing about the call's result. `buffer` has `sample`
  * bytes. */
@@ -19,9 +22,16 @@ void jn_describe_source(jn_entry *copy, const jn_files *files, const char *path,
 
 /* Whether the job's first change of an old file has emptied or removed it. */
 bool jn_is_saved_whole(const jn_plan *plan, const jn_node *node);
-/* Whether the file has all that the job has written to `own` since that was empty, and no more. If
- * several files have had that inode, it is the one that existed at `item`. */
-bool jn_has_written_bytes(jn_plan *plan, const jn_node *own, uint32_t item, jn_present file);
+/* How a file compares with what the job has written. */
+typedef enum jn_likeness {
+    JN_UNPROVED,
+    JN_CONTINUED, /* it begins with the writes that have a digest */
+    JN_EQUAL
+} jn_likeness;
+
+/* Compares the file with the job's writes to `own` since that was empty. If several files have had
+ * that inode, it is the one that existed at `item`. */
+jn_likeness jn_compare_written(jn_plan *plan, const jn_node *own, uint32_t item, jn_present file);
 /* Whether the file has what `old` had at the snapshot. */
 bool jn_has_old_bytes(jn_plan *plan, const jn_node *old, jn_present file);
 

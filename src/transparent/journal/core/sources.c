@@ -365,9 +365,12 @@ static void inherit(jn_node *node, const jn_slot *slot)
 static bool add_alias(jn_plan *plan, const jn_entry *entry)
 {
     jn_node *node = &plan->nodes[jn_table_get(&plan->by_id, entry->node.volume, entry->node.inode)];
+    const uint32_t separated = jn_table_get(&plan->by_id, entry->parent.volume, entry->parent.inode);
 
-    /* This plan has seen the removal, and has separated the two nodes itself. */
-    if (entry->offset != 0 && jn_table_get(&plan->by_id, entry->parent.volume, entry->parent.inode) != 0) {
+    /* This plan has seen the removal, and has separated the two nodes itself. It must not log that
+     * again, since the inode may be a third node's by now. */
+    if (entry->offset != 0 && separated != 0) {
+        plan->nodes[separated].old_inode = 0;
         return true;
     }
     node->old_inode = 0;
@@ -486,6 +489,9 @@ static bool add_in_order(jn_plan *plan, uint32_t at, bool is_ordered, jn_table *
     if (plan->items[at].entry.kind == JN_ALIAS) {
         return add_alias(plan, &plan->items[at].entry);
     }
+    if (plan->items[at].is_successor && !jn_release_id(plan, plan->items[at].entry.node)) {
+        return false;
+    }
     if (is_ordered && !separate_reuse(plan, at)) {
         return false;
     }
@@ -601,8 +607,10 @@ void jn_plan_free(jn_plan *plan)
     for (size_t i = 0; i < CAIRN_COUNT_OF(blocks); i++) {
         free(blocks[i]);
     }
+    free(plan->arrivals.cells);
     free(plan->doubtful.path);
     free(plan->withdrawn.path);
+    free(plan->unwatched.path);
     jn_ahead_free(&plan->ahead);
     *plan = (jn_plan){0};
 }

@@ -206,13 +206,12 @@ static bool locate_in(jn_plan *plan, uint32_t at)
     if (!jn_adopt_remade_directory(plan, slot, id)) {
         return false;
     }
+    if (!jn_separate_stranger(plan, at, id, &state)) {
+        return false;
+    }
     slot->occupant = slot->is_changed ? jn_node_of(plan, id) : jn_table_get(&plan->by_id, id.volume, id.inode);
     /* After a disk was cleaned, a new directory may have the inode of any node that was there. */
     if (!slot->is_changed && slot->occupant != slot->seen && has_copy(plan, jn_slot_path(plan, at))) {
-        slot->occupant = 0;
-    }
-    /* So may an equal file that another job has put here. */
-    if (!slot->is_changed && slot->occupant != slot->seen && jn_is_replaced_by_equal(plan, slot->seen)) {
         slot->occupant = 0;
     }
     if (slot->occupant == 0) {
@@ -541,6 +540,9 @@ static bool check_node(jn_plan *plan, uint32_t index)
     if (loss == NULL && !jn_review_common(plan, index, &why)) {
         return false;
     }
+    if (has_contents || (is_regular && jn_survives(node))) {
+        jn_review_reuse(plan, node, &why);
+    }
     plan->slots[node->slot].may_be_shared |= jn_is_appended(node);
     if (!jn_stays(node)) {
         give_verdict(plan, index, loss, why);
@@ -658,11 +660,11 @@ static bool prepare(jn_plan *plan)
 
 bool jn_plan_check(jn_plan *plan)
 {
-    static bool (*const steps[])(jn_plan *) = {
-        prepare,        jn_build_from_sources,  jn_collect_ahead,    jn_find_partners,
-        locate_roots,   jn_find_workdir,        locate_names,        locate_links,
-        find_survivors, leave_used_directories, jn_replace_stranded, check_nodes,
-        find_unclaimed};
+    static bool (*const steps[])(jn_plan *) = {prepare,          jn_build_from_sources,  jn_list_arrivals,
+                                               jn_collect_ahead, jn_find_partners,       locate_roots,
+                                               jn_find_workdir,  locate_names,           locate_links,
+                                               find_survivors,   leave_used_directories, jn_replace_stranded,
+                                               check_nodes,      find_unclaimed};
 
     for (size_t i = 0; i < CAIRN_COUNT_OF(steps); i++) {
         if (!steps[i](plan)) {

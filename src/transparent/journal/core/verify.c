@@ -18,7 +18,9 @@ static bool announces_change(const jn_entry *entry)
 
 static void add_writer(review *r, const jn_entry *entry, const jn_source *source)
 {
-    const uint64_t duration = has(entry, JN_WRITE) ? jn_min(entry->length, INT32_MAX) * NS_PER_BYTE : 0;
+    /* A copy asks for far more bytes than its source has. */
+    const uint64_t length = is_settled(entry) ? jn_min(entry->length, entry->size) : entry->length;
+    const uint64_t duration = has(entry, JN_WRITE) ? jn_min(length, INT32_MAX) * NS_PER_BYTE : 0;
 
     r->deadline = jn_later(r->deadline, jn_deadline(source) + (int64_t)duration);
     r->lost_until = jn_later(r->lost_until, source->is_distant ? r->deadline : 0);

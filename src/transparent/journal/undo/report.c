@@ -2,6 +2,7 @@
 #include "foundation/base/fail.h"
 #include "foundation/base/text.h"
 #include "foundation/os/debug_log.h"
+#include "foundation/os/notify.h"
 #include "foundation/os/time.h"
 #include "transparent/journal/undo/undo.h"
 
@@ -257,6 +258,11 @@ void jn_warn_of_plan(const jn_undo *u)
     if (u->plan.withdrawn.count > 0) {
         describe(u, &u->plan.withdrawn, text, sizeof text);
         jn_warn(u, text, "until this job has written it again, other jobs find its earlier contents, or no file");
+    }
+    if (u->plan.unwatched.count > 0 && !u->is_dry) {
+        describe(u, &u->plan.unwatched, text, sizeof text);
+        cairn_notify(CAIRN_NOTE, "%s; any other program that reads it must wait until the job has written it again",
+                     text);
     }
     warn_of_mappings(u);
     warn_of_lost_names(u);
