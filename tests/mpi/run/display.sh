@@ -14,7 +14,8 @@ slow_disk=("RATION=$room/ration" "LD_PRELOAD=$(reachable "$tools/preload_ration.
 screen=$room/screen
 size='[0-9.]+ [KM]iB'
 protected="this run is protected: its state is saved in $dir"
-cost="Cairn paused the job for [0-9.]+ m?s \([0-9.]+%\), wrote $size"
+share='[0-9.]+ m?s \([0-9.]+%\)'
+cost="Cairn paused the job for $share(, spent $share on tracking files)?, wrote $size"
 
 # ration BYTES PATTERN
 ration() {
