@@ -159,6 +159,7 @@ cairn_difference cairn_file_compare(const cairn_file_facts *expected, cairn_pres
     const int failure = read_like(expected, file);
 
     if (failure != 0) {
+        file->failure = failure == EAGAIN ? 0 : failure;
         return difference_of(failure);
     }
     if (!cairn_digest_equal(file->read.digest, expected->digest)) {
@@ -170,10 +171,14 @@ cairn_difference cairn_file_compare(const cairn_file_facts *expected, cairn_pres
     return expected->is_sampled ? by_time : CAIRN_FILE_SAME;
 }
 
-cairn_difference cairn_file_compare_open(const cairn_file_facts *expected, int fd)
+cairn_difference cairn_file_compare_open(const cairn_file_facts *expected, int fd, int *failure)
 {
     char link[CAIRN_PATH_BYTES];
     cairn_present_file file = cairn_file_look_at(cairn_proc_path(link, getpid(), "fd/%d", fd));
+    const cairn_difference found = cairn_file_compare(expected, &file);
 
-    return cairn_file_compare(expected, &file);
+    if (failure != NULL) {
+        *failure = file.failure;
+    }
+    return found;
 }

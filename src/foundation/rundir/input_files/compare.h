@@ -53,7 +53,8 @@ typedef struct cairn_present_file {
 
 cairn_present_file cairn_file_look_at(const char *path);
 cairn_difference cairn_file_compare(const cairn_file_facts *expected, cairn_present_file *file);
-/* The same for a descriptor, which may have any flags. */
-cairn_difference cairn_file_compare_open(const cairn_file_facts *expected, int fd);
+/* The same for a descriptor, which may have any flags. Unless `failure` is NULL, it gets the errno
+ * that explains CAIRN_FILE_UNREADABLE. */
+cairn_difference cairn_file_compare_open(const cairn_file_facts *expected, int fd, int *failure);
 
 #endif

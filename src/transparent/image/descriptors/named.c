@@ -186,7 +186,8 @@ static cairn_status check_input(const fd_object *object, const struct stat *abou
     if (object->named.check == FD_CHECK_DIGEST) {
         saved.digest = object->named.digest;
     }
-    const cairn_difference found = cairn_file_compare_open(&saved, fd);
+    int failure = 0;
+    const cairn_difference found = cairn_file_compare_open(&saved, fd, &failure);
 
     /* Another job may append to it, as it could while the program ran. */
     if (found == CAIRN_FILE_SAME || found == CAIRN_FILE_GROWN) {
@@ -196,7 +197,7 @@ static cairn_status check_input(const fd_object *object, const struct stat *abou
         return CAIRN_OK;
     }
     if (found == CAIRN_FILE_UNREADABLE) {
-        return cairn_fail(error, CAIRN_E_IO, "%s, which the program has open, cannot be read", object->path);
+        return cairn_fail_errno(error, failure, object->path, "read it for the program");
     }
     if ((uint64_t)about->st_size != saved.size) {
         return cairn_fail(error, CAIRN_E_MISMATCH, "%s %s: its size was %" PRIu64 " and is %" PRIu64 "; %s",

@@ -473,7 +473,7 @@ static bool is_as_saved(const mapped_file *file)
 {
     const cairn_file_facts saved = {.size = file->identity.size, .modified_ns = file->identity.modified_ns};
 
-    return cairn_file_compare_open(&saved, file->fd) == CAIRN_FILE_SAME;
+    return cairn_file_compare_open(&saved, file->fd, NULL) == CAIRN_FILE_SAME;
 }
 
 /* file->fd is the file that has the path now, or -1. Afterwards it has the saved contents. */
