@@ -79,7 +79,7 @@ pass_gate() {
     : >"$room/state/$1"
     await_text "$out" "^passed $1" "$ranks"
     says '^[0-9]+$' snapshot
-    newest=$(cat "$said")
+    newest=$(tail -n 1 "$said") # A slow snapshot first says what it waits for.
     await_text "$dir/log/output" "^passed $1" "$ranks" # the copy for `cairn tail` is saved once a second
 }
 
