@@ -1,24 +1,22 @@
 # shellcheck shell=bash disable=SC2154 # tests/bench/run and measure.sh set the variables
 # What `cairn COMMAND` costs ordinary commands that are busy with files (../everyday).
 
-everyday_names=(read sqlite overwrite tar loop)
-
-# everyday_round cairn|plain|synced: runs the row $name.
+# everyday_round cairn|plain
 everyday_round() {
-    local words=("$name")
-    [ "$1" != cairn ] || words+=("$cairn")
-    [ "$1" != synced ] || words=("${name}_synced")
-    sampled env -C "$work/everyday" "$here/everyday" "${words[@]}"
+    local prefix=()
+    [ "$1" != cairn ] || prefix=("$cairn")
+    sampled env -C "$work/everyday" "$here/everyday" run "${prefix[@]}"
 }
 
 everyday_rows() {
-    row 'read a tree of files' s '<=1.25' read:cairn read:plain
-    row 'SQLite updates' s '<=1.3' sqlite:cairn sqlite:plain
-    row 'overwrite a file three times, against the same after one synced copy' s '<=2' overwrite:cairn overwrite:synced
-    row 'overwrite a file three times' s none overwrite:cairn overwrite:plain
-    row 'unpack and remove with tar' s '<=5' tar:cairn tar:plain
-    row 'the same without Cairn, but with one sync for each name' s none tar:synced tar:plain
-    row 'a shell loop of small commands' s '<=1.5' loop:cairn loop:plain
+    row 'read a tree of files' s '<=1.25' cairn:read plain:read
+    row 'SQLite updates' s '<=1.3' cairn:sqlite plain:sqlite
+    row 'overwrite a file three times, against the same after one synced copy' s '<=2' \
+        cairn:overwrite plain:overwrite_synced
+    row 'overwrite a file three times' s none cairn:overwrite plain:overwrite
+    row 'unpack and remove with tar' s '<=5' cairn:tar plain:tar
+    row 'the same without Cairn, but with one sync for each name' s none plain:tar_synced plain:tar
+    row 'a shell loop of small commands' s '<=1.5' cairn:loop plain:loop
 }
 
 can_run_everyday() {
@@ -28,20 +26,13 @@ can_run_everyday() {
 }
 
 bench_everyday() {
-    local name variants
     section 'Everyday commands' 'The baseline is the same script without Cairn, and the start of the run is left out.
         grep reads /usr/include, SQLite commits 200 times 50 updates to 40 MB, dd overwrites 100 MB in blocks of 8 KiB,
         tar unpacks /usr/include/linux, and the loop runs awk 400 times.'
     can_run_everyday || return 0
     mkdir "$work/everyday"
     quietly env -C "$work/everyday" "$here/everyday" prepare 100
-    for name in "${everyday_names[@]}"; do
-        variants=(cairn plain)
-        [[ $name != @(overwrite|tar) ]] || variants+=(synced)
-        measure everyday_round "${variants[@]}"
-        sed "s/^\(.*\):time/$name:\1/" "$work/samples"
-    done >"$work/everyday/samples"
-    mv "$work/everyday/samples" "$work/samples"
+    measure everyday_round cairn plain
     rm -r "$work/everyday"
     everyday_rows
 }
@@ -50,10 +41,9 @@ bench_everyday_nfs() {
     local status=0
     section 'Everyday commands on NFS' 'The same commands do a tenth of that work, with their files and DIR on NFS 4.2.
         The client and the server are emulated in software, with one core each, so only the ratios have a meaning.
-        The programs and the tree that grep reads come from the real machine, over 9p.'
+        Here grep reads an unpacked copy of the archive on NFS, whose files Cairn digests as inputs.'
     can_run_everyday || return 0
-    CAIRN_BUILD=$build CAIRN_SOURCE=$top "$here/everyday_nfs" "$rounds" "${everyday_names[@]}" >"$work/out" 2>&1 ||
-        status=$?
+    CAIRN_BUILD=$build CAIRN_SOURCE=$top "$here/everyday_nfs" "$rounds" >"$work/out" 2>&1 || status=$?
     if [ $status -eq 77 ]; then
         not_measured all 'needs qemu on x86-64'
         return
