@@ -31,6 +31,7 @@ churn_between_cuts() {
     local steps=$(($1 * 30)) seed=$((RANDOM + 1)) previous newest=
     [ "$mode" != named ] || seed=0
     if [ "$mode" = races ]; then
+        steps=3 # its races go on at the gate
         interval=0.15 choose transparent races $((steps + 5)) 12 "$seed" "$gates"
     else
         interval=0.15 choose "$mode" churn $((steps + 5)) 20000 "$seed" "$gates"

@@ -228,7 +228,6 @@ static void check_all(const worker *all, int count)
 
 static bool is_gate_closed(const char *gates, long step)
 {
-    static long reported = -1;
     const char *const hold = getenv("HOLD");
     path gate = {""};
 
@@ -238,10 +237,7 @@ static bool is_gate_closed(const char *gates, long step)
     if (access(gate.text, F_OK) != 0) {
         return hold != NULL && access(hold, F_OK) == 0;
     }
-    if (reported != step) {
-        reported = step;
-        fprintf(stderr, "gate %ld\n", step);
-    }
+    fprintf(stderr, "gate %ld\n", step); /* in each round, so that a resumed run says it too */
     return true;
 }
 
