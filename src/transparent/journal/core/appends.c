@@ -270,9 +270,13 @@ static bool locate_one(tail *t, append *a)
     if (a->length > 0 && (!a->has_digest || !(search(t, a, 0) || (room > 0 && search(t, a, room))))) {
         const bool is_expected = a->has_digest && has(entry, JN_DONE) && !a->source->is_distant;
         const uint64_t behind = t->range.to - jn_min(entry->offset, t->range.to); /* it cannot lie earlier */
+        const bool is_absent = a->has_digest && a->length + room <= t->plan->sample;
+        /* A lost host may leave the write that asked for a grant in two entries. */
+        const bool is_counted =
+            a->source->is_distant && jn_is_pending(entry) && jn_ranges_overlap(&t->own, jn_range_of(entry));
 
         t->unfound += is_expected && (room > 0 || !t->has_undo) ? a->length : 0;
-        t->unknown += a->has_digest && a->length + room <= t->plan->sample ? 0 : jn_min(a->length, behind);
+        t->unknown += is_absent || is_counted ? 0 : jn_min(a->length, behind);
         t->is_overwritten |=
             (is_expected && room == 0 && !t->has_undo && !jn_is_assumed(t->node)) || !has(entry, JN_APPEND);
         t->has_lost = true;
