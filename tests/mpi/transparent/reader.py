@@ -52,7 +52,7 @@ if rank == "0":
     os.mkdir("made")
     write("made/new", "1")
     read("made/new")
-print("ready", file=sys.stderr, flush=True)
+os.write(2, b"ready\n")  # print() may write the newline after the word of another rank.
 
 while not os.path.exists("go"):
     if rank == "0" and os.path.exists("../write") and os.path.exists("consumed"):
