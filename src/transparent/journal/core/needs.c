@@ -39,18 +39,13 @@ void jn_need_all(jn_needs *needs, bool is_exclusive)
     add(needs, (jn_need){0, JN_CELLS, is_exclusive});
 }
 
-/* All ranks may open one empty file with O_TRUNC, and need not do so one by one. */
-static bool is_like_write(const jn_state *state, jn_effect effect)
-{
-    return effect == JN_EFFECT_RESIZES && state->size == 0;
-}
-
+/* A truncation counts even if the file is empty now, since another rank may write it next. */
 jn_reading jn_reading_by_name(const jn_state *state, jn_effect effect)
 {
     if (!S_ISREG(state->mode) || effect == JN_EFFECT_NONE) {
         return JN_READING_NONE;
     }
-    return is_like_write(state, effect) ? JN_READING_SAVES : JN_READING_CUTS;
+    return JN_READING_CUTS;
 }
 
 jn_reading jn_reading_by_change(jn_recorder *recorder, const jn_state *state, const jn_entry *change)
@@ -91,9 +86,6 @@ void jn_need_name(jn_needs *needs, const jn_files *files, uint64_t host, const j
 {
     const size_t directory_bytes = (size_t)(jn_base(spot->path) - spot->path) - 1;
 
-    if (is_like_write(&spot->state, effect)) {
-        effect = JN_EFFECT_NONE;
-    }
     need_cell(needs, host ^ files->digest(spot->path, strlen(spot->path)), effect != JN_EFFECT_NONE);
     /* Only an empty directory can be removed, so those further up are safe. */
     need_cell(needs, host ^ files->digest(spot->path, directory_bytes), false);
