@@ -128,6 +128,7 @@ shared_blocks() {
     fresh ext4 900M
     job=("$tools/site_tight" 12 54 "$gate")
     start --interval off --transparent --keep 1
+    await ls lines-{0,1} # The ranks have filled their memory.
     ask 0 snapshot
     ask 0 snapshot
     has_links || fail "$what: a snapshot with plenty of space is whole"
