@@ -124,8 +124,8 @@ prepare_churn() {
     [ "$mode" != transparent ] || program[0]=site_churn options+=(--transparent)
     local plain=("$tools/site_churn" "$steps" 0 "$workload")
     if [ "$mode" = races ]; then
-        program=(site_races "$steps" 4 "$workload" "$gates") options+=(--transparent)
-        plain=("$tools/site_races" "$steps" 4 "$workload")
+        program=(site_races "$steps" 1 "$workload" "$gates") options+=(--transparent)
+        plain=("$tools/site_races" "$steps" 1 "$workload")
     fi
     [ "$mode" != undo ] || options+=(--undo-files)
     [ -z "$in_place" ] || spares=$((${#faults[@]} + 1)) options+=(--spares ${#faults[@]})

@@ -21,6 +21,8 @@
 #define PAUSE_UNWANTED 0.01 /* at least, if no other call can be waiting */
 #define LONG_WAIT      1.0  /* so often a waiter asks whether the holder's step has ended */
 
+#define PAUSE_PER_TRY 4 /* a refused try lengthens the pause by so many times its own duration */
+
 #define USER_TICKS   2 /* one could come from rounding */
 #define LOCAL_SLEEP  0.02
 #define REMOTE_SLEEP 1.0
@@ -426,6 +428,8 @@ static bool try_turn(cairn_journal *journal, jn_turn *turn)
     }
     if (!is_free) {
         plan_look(turn);
+        /* A slow server must have time for the call that holds the turn. */
+        turn->due += PAUSE_PER_TRY * (cairn_monotonic() - now);
         return false;
     }
     turn->phase = GRANTED;
