@@ -255,9 +255,11 @@ static void note_change(jn_request *request, jn_target *target, jn_entry change,
                       jn_min(change.length, jn_copied_bytes(request)));
     }
     jn_track_change(journal, target->path, named, change.flags);
-    if (named == NULL || !named->is_touched) {
-        request->failure = jn_track_other_names(journal, path, &target->state);
+    request->failure = jn_track_other_names(journal, path, &target->state);
+    if (request->failure != 0) {
+        return;
     }
+    named = jn_know(&journal->recorder, NULL, &target->state, (jn_id){0}, 0); /* that may have moved it */
     /* Other calls may just have been found to have returned. The time is needed only after a
      * pause. */
     if (named != NULL && named->is_touched && (target->path != NULL || (named->last.flags & JN_SETTLED) != 0)) {

@@ -297,6 +297,10 @@ void jn_rename_place(jn_request *request, const jn_place *from, const jn_place *
 void jn_link_place(jn_request *request, const jn_place *from, const jn_place *to);
 void jn_chmod_place(jn_request *request, const jn_place *place);
 
+/* links.c */
+/* Precedes a change of a file with several names, and a new link. Returns 0 or an errno. */
+int jn_find_links(cairn_journal *journal, const char *path, const jn_state *state);
+
 /* deleted.c */
 /* A file is about to gain or lose a name. A mapping does not show how many it has. */
 void jn_count_names(cairn_journal *journal, const jn_state *state, bool gains);

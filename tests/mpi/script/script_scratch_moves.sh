@@ -22,9 +22,18 @@ for name in top / "tree/deep/a", top / "file", top / "state", Path("data/deep/b"
     name.parent.mkdir(parents=True, exist_ok=True)
     name.write_text(name.name + "\n")
 (top / "large").write_text("x" * int(sys.argv[2]))
+for name in "moved", "removed":
+    os.makedirs(f"{name}/tmp")
+    Path(name, "out").write_text("out\n")
+    Path(name, "tmp/part").write_text("part\n")
+(top / "saved").write_text("saved")
 pause(1)
+os.rename("moved", "done")
+os.remove("removed/tmp/part")
+shutil.rmtree("removed")
+assert (top / "saved").read_text() == "saved"
 os.replace(top / "file", "file")
-os.replace(top / "large", "large")
+os.replace(top / "large", top / "saved")
 shutil.move(top / "tree", "tree")
 shutil.move("data", top / "tree")
 os.replace("input", top / "state")
@@ -76,8 +85,9 @@ expect_results() {
     TMPDIR=$scratch run_transparent "${command[@]}"
     expect_code 0 "$what"
     expect_no_text "$err" warning "$what"
-    (cd "$work" && rm large && grep -r . && ls -A "$scratch") >"$room/found"
-    expect_lines "$room/found" "$what" file:file tree/deep/a:a back/state:input back/tree/deep/b:{b,more}
+    (cd "$work" && rm back/saved && grep -r . && ls -A "$scratch") >"$room/found"
+    expect_lines "$room/found" "$what" file:file tree/deep/a:a back/state:input back/tree/deep/b:{b,more} \
+        done/out:out done/tmp/part:part
 }
 
 CAIRN_TEMPORARY_SIZE=1 kill_after_moves "a step, with a file that has no copy" 2000000 -- "$job"

@@ -21,6 +21,7 @@ static const struct form {
     {JN_ROOT, RANK, 0, JN_PRIVATE | JN_REMOTE | JN_IN_MEMORY | JN_BY_PATH, "a mount point; MAPPED: in memory"},
     {JN_SEEN, BOTH, 0, 0, "a slot that leads to a node"},
     {JN_SEEN, BOTH, JN_CREATES, JN_RESIZE | JN_APPEND, "the result of a creation"},
+    {JN_SEEN, RANK, JN_LINKED, JN_DONE | JN_OMITTED, "a hard link that a search has found"},
     {JN_NAME, BOTH, 0, 0, "a slot changes, and no node is lost"},
     {JN_NAME, BOTH, JN_CREATES, JN_RESIZE | JN_APPEND, "a creation; RESIZE is `O_TRUNC`"},
     {JN_NAME, RANK, JN_REMOVES, JN_FREES | JN_BY_PATH, "a removal of a node that no link keeps"},

@@ -5,11 +5,18 @@
 #include <sys/uio.h>
 #include <unistd.h>
 
+#define DOOMED UINT64_MAX /* a thread is about to kill the launch, so no other may begin a commit */
+
 static _Atomic uint64_t calls_left;
 
 uint64_t kill_after(uint64_t calls)
 {
-    return atomic_exchange(&calls_left, calls);
+    const uint64_t left = atomic_exchange(&calls_left, calls);
+
+    if (left == DOOMED) {
+        kill_launch();
+    }
+    return left;
 }
 
 void kill_launch(void)
@@ -20,7 +27,12 @@ void kill_launch(void)
 
 static void count_call(const char *name)
 {
-    if (calls_left > 0 && --calls_left == 0) {
+    uint64_t left = calls_left;
+
+    while (left != 0 && left != DOOMED &&
+           !atomic_compare_exchange_weak(&calls_left, &left, left > 1 ? left - 1 : DOOMED)) {
+    }
+    if (left == 1) {
         TRACE("killed before Cairn's %s\n", name);
         world->counts[KILLS_IN_CAIRN]++;
         kill_launch();

@@ -41,7 +41,7 @@ static void describe(char picture[static PICTURE_BYTES], const char *directory)
             continue;
         }
         if (S_ISREG(about.st_mode)) {
-            (void)cairn_file_read_start(path, text, sizeof text);
+            (void)cairn_file_read_start(path, text, sizeof text / 2);
             (void)cairn_text_append(text, sizeof text, " size %ld time %ld", about.st_size, about.st_mtim.tv_nsec);
         } else {
             (void)!readlink(path, text, sizeof text - 1);
@@ -77,12 +77,15 @@ static void choose_path(chance *dice, char path[static CAIRN_PATH_BYTES], const 
 {
     static const char *const files[] = {"a", "b", "a", "b", "d/a", "d/b", "e/a", "d/e/a"};
     static const char *const directories[] = {"d", "d", "d", "e", "e", "d/e", "d/e", "b"};
+    static const char *const inner_files[] = {"a", "d/a", "d/tmp/a", "d/tmp/a", "d/tmp/b", "e/tmp/a", "e/a", "tmp/a"};
+    static const char *const inner_directories[] = {"d", "d", "d", "e", "d/tmp", "d/tmp", "e/tmp", "tmp"};
+    static const char *const *const names[2][2] = {{files, directories}, {inner_files, inner_directories}};
+    const bool is_inner = world->has_inner_tmp && top == world->work;
     char parent[CAIRN_PATH_BYTES];
     struct stat about;
 
     for (int tries = 0; tries < 6; tries++) {
-        (void)cairn_path_join(path, top,
-                              (is_directory ? directories : files)[chance_below(dice, CAIRN_COUNT_OF(files))]);
+        (void)cairn_path_join(path, top, names[is_inner][is_directory][chance_below(dice, CAIRN_COUNT_OF(files))]);
         if (lstat(must_exist ? path : cairn_path_parent(parent, path), &about) == 0) {
             return;
         }
@@ -102,13 +105,17 @@ void change_a_file(chance *dice)
     const char *other = top == world->work ? world->scratch : world->work;
     char path[CAIRN_PATH_BYTES];
     char to[CAIRN_PATH_BYTES];
-    char text[8];
+    char text[LARGE_BYTES + 1] = "";
     bool is_done = false;
 
     choose_path(dice, path, top, call >= MKDIR, call >= UNLINK && call != SYMLINK && call != MKDIR);
     choose_path(dice, to, crosses ? other : top, call >= MKDIR, false);
     (void)snprintf(text, sizeof text, "%u;", (unsigned)chance_below(dice, 200));
     TRACE("  %s %s %s", names[call], path, call == RENAME || call == LINK || call == MOVE ? to : text);
+    if (world->has_large && call <= APPEND && chance_one_in(dice, 2)) {
+        TRACE(" large");
+        memset(text + strlen(text), 'x', LARGE_BYTES - strlen(text));
+    }
     switch (call) {
     case REWRITE:
     case OVERWRITE:
@@ -122,11 +129,11 @@ void change_a_file(chance *dice)
         break;
     case UNLINK:
     case RMDIR:
-        is_done = remove(path) == 0;
+        is_done =
+            world->has_inner_tmp || world->has_large ? cairn_remove_tree(path, NULL) == CAIRN_OK : remove(path) == 0;
         break;
     case LINK:
-        /* An output with several names rolls back only on DIR's file system. */
-        is_done = !(world->has_crossings && world->is_private) && link(path, to) == 0;
+        is_done = link(path, to) == 0;
         break;
     case SYMLINK:
         is_done = symlink(text, path) == 0;

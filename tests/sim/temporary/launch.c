@@ -171,12 +171,13 @@ static void run_part(uint32_t part, launch_kind kind, chance dice)
                                            .maximum = alone,
                                            .warn = warn,
                                            .saves_temporary = true,
-                                           .temporary_bytes = 1 << 20};
+                                           .temporary_bytes = world->has_large ? LARGE_BYTES / 2 : 1 << 20};
     cairn_journal *journal = NULL;
 
     if (world->is_script) {
         (void)setenv("CAIRN_DIR", dir, 1);
         (void)setenv(part == 0 ? "CAIRN_SCRIPT" : "CAIRN_STEP", "1", 1);
+        (void)setenv("CAIRN_TEMPORARY_SIZE", world->has_large ? "0.001" : "1", 1);
     }
     must("setup", cairn_journal_open(&journal, &options, &error));
     if (kind != LAUNCH_REFUSED && chance_one_in(&dice, 4)) {

@@ -38,10 +38,26 @@ void fail(const char *property, const char *format, ...)
     }
 }
 
+/* NOLINTNEXTLINE(misc-no-recursion): the trees are shallow */
+static void clean_inner(const char *directory)
+{
+    char path[CAIRN_PATH_BYTES];
+
+    CAIRN_DIR_EACH(entry, directory) {
+        (void)cairn_path_join(path, directory, entry.name);
+        if (strcmp(cairn_path_base(directory), "tmp") == 0) {
+            (void)cairn_remove_tree(path, NULL);
+        } else if (cairn_dir_is_own(path)) {
+            clean_inner(path);
+        }
+    }
+}
+
 static void clean_disk(void)
 {
     char path[CAIRN_PATH_BYTES];
 
+    clean_inner(world->work);
     (void)cairn_remove_tree(world->scratch, NULL);
     (void)mkdir(world->scratch, S_IRWXU);
     put_text(cairn_path_join(path, world->scratch, THEIRS), THEIRS);
@@ -71,7 +87,7 @@ static void obstruct(bool is_same_host)
 
 static void begin_session(chance *dice)
 {
-    const bool cleans = chance_one_in(dice, 3);
+    const bool cleans = chance_one_in(dice, 3) && !world->has_large;
     char before[PICTURE_BYTES];
     cairn_error error;
 
@@ -121,6 +137,8 @@ static void run(uint64_t seed, FILE *trace, void *totals, seeds_outcome *outcome
 
     *world = (sim_world){.trace = trace, .is_script = seed % 3 != 0, .is_private = seed % 2 != 0};
     world->has_crossings = has_crossings;
+    world->has_inner_tmp = has_crossings && (seed % 5 == 1 || seed % 5 == 4);
+    world->has_large = has_crossings && (seed % 5 == 2 || seed % 5 == 4);
     (void)snprintf(world->outcome.world, sizeof world->outcome.world, "a %s, %s",
                    world->is_script ? "script" : "program", world->is_private ? "two disks" : "one disk");
     if (mkdtemp(memory) == NULL || mkdtemp(disk) == NULL) {

@@ -10,6 +10,7 @@
 #define RUN           "run"
 #define THEIRS        "theirs" /* the name and the contents of another job's file */
 #define PICTURE_BYTES 8192
+#define LARGE_BYTES   2000
 #define ROUNDS        6
 
 #define TRACE(...) ((void)(world->trace != NULL && fprintf(world->trace, __VA_ARGS__) > 0))
@@ -24,6 +25,8 @@ typedef struct sim_world {
     bool is_script;
     bool is_private;    /* `scratch` is on another file system than DIR */
     bool has_crossings; /* calls move and link nodes between `scratch` and `work` */
+    bool has_inner_tmp; /* directories named `tmp` are among the outputs */
+    bool has_large;     /* some files get no copy, so the disk is never cleaned */
     bool is_rebuilt;    /* the script has been resumed in this session */
     unsigned host;
     uint32_t part, steps; /* the part that changes files now; the steps so far */

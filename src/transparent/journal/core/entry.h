@@ -85,6 +85,9 @@ enum {
 /* With JN_ADOPTED: the new node is in a copy of the whole journal's files, and needs no `force`. */
 #define JN_COPIED JN_DIGEST
 
+/* JN_SEEN with JN_LINKED: a search has found this name of the file. JN_DONE: it has found all.
+ * JN_OMITTED: it has not, and a missing one may be an output. */
+
 /* With JN_ROOT and JN_PRIVATE: the files are in the host's memory, and are lost with it. */
 #define JN_IN_MEMORY JN_MAPPED
 

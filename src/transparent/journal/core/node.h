@@ -113,6 +113,7 @@ typedef struct jn_node {
     bool is_born;          /* the job has created a node with this id, which an older one may have had */
     bool is_ambiguous;     /* an item may be about either of those two */
     bool is_kept;          /* by a hard link of the journal */
+    uint32_t search;       /* the flags of its JN_SEEN entries with JN_LINKED */
     const char *link_text; /* of a symbolic link */
 
     /* Where it is now. */

@@ -507,6 +507,29 @@ int jn_note_kept(jn_recorder *recorder, const char *path)
     return failure;
 }
 
+int jn_note_hard_link(jn_recorder *recorder, const char *path, const jn_state *state, uint32_t flags)
+{
+    slot found;
+    const int failure = examine(recorder, path, &found);
+
+    if (failure != 0 || is_by_path(&found)) {
+        return failure;
+    }
+    if (!S_ISREG(found.state.mode) || found.state.inode != state->inode) {
+        return ESTALE;
+    }
+    const jn_entry entry = {.kind = JN_SEEN, .flags = JN_LINKED | flags, .node = found.node, .parent = found.parent};
+    jn_known *known = jn_know(recorder, NULL, state, found.node, 0);
+
+    known = known != NULL ? known : know(recorder, &found);
+    if (known == NULL) {
+        return ENOMEM;
+    }
+    known->has_links = recorder->must_sync = true;
+    jn_put(recorder, entry, jn_base(path), strlen(jn_base(path)));
+    return 0;
+}
+
 int jn_note_mode(jn_recorder *recorder, const char *path)
 {
     slot found;

@@ -218,6 +218,9 @@ bool jn_end_step(jn_plan *plan, int error, const char *why, char *path);
 bool jn_no_memory(jn_plan *plan);
 /* Whether a copy stands for the node under the path that it had at the snapshot. */
 bool jn_has_copy(const jn_plan *plan, uint32_t index);
+/* Whether something else has taken a name from a file whose hard links were searched for. While the
+ * file is found, only the names count that the job has used. */
+bool jn_has_lost_name(const jn_plan *plan, uint32_t index);
 /* When the survivors are known: finds the nodes that have such a copy, and that the job has moved
  * out of a directory which is gone. They are checked like any other, and then removed. */
 bool jn_replace_stranded(jn_plan *plan);

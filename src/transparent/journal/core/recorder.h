@@ -33,6 +33,7 @@ typedef struct jn_known {
     bool is_kept, is_removed, has_mode, has_shrunk;
     bool has_new_mode;  /* its JN_MODE is not just that of a removal, which may fail */
     bool needs_name;    /* the one that the journal knows is gone, and no link keeps it */
+    bool has_links;     /* its hard links were searched for */
     bool is_touched;    /* it has its JN_FILE entry */
     bool is_listed;     /* in `unsettled` */
     uint64_t floor;     /* bytes from here on are newer than the cut, or were saved when they were cut off */
@@ -72,6 +73,7 @@ typedef struct jn_recorder {
     bool must_sync;
     uint64_t name_place;   /* of the newest JN_NAME */
     uint64_t appends_paid; /* the stamp at which the synced appends have had their periods */
+    uint64_t search_cost;  /* what the driver has spent on finding hard links */
 } jn_recorder;
 
 /* A regular file that is about to change. */
@@ -133,6 +135,8 @@ int jn_note_unchanged(jn_recorder *recorder, const char *path, const jn_state *b
 int jn_note_exposed(jn_recorder *recorder, const char *path);
 /* Lets the undo find a regular file without its name, if the journal can link it. */
 int jn_note_kept(jn_recorder *recorder, const char *path);
+/* Records one name of a file that it cannot link. The last one may have JN_DONE or JN_OMITTED. */
+int jn_note_hard_link(jn_recorder *recorder, const char *path, const jn_state *state, uint32_t flags);
 int jn_note_mode(jn_recorder *recorder, const char *path);
 /* The file is open for writing in the snapshot of the last cut. `flags` may have JN_STILL and
  * JN_APPEND, or JN_UNMAPPED. */

@@ -51,6 +51,42 @@ bool jn_has_copy(const jn_plan *plan, uint32_t index)
     return has_copy;
 }
 
+static bool is_left_to_copy(const jn_plan *plan, const jn_slot *slot)
+{
+    char *directory = plan->has_copy != NULL ? old_path(plan, &plan->nodes[slot->parent]) : NULL;
+    char *path = directory != NULL ? jn_join(directory, slot->name) : NULL;
+    const bool has_copy = path != NULL && plan->has_copy(plan->context, path);
+
+    free(directory);
+    free(path);
+    return has_copy;
+}
+
+bool jn_has_lost_name(const jn_plan *plan, uint32_t index)
+{
+    const jn_node *node = &plan->nodes[index];
+
+    for (uint32_t at = node->first_item; at != 0 && node->search != 0; at = plan->items[at].next) {
+        const jn_item *item = &plan->items[at];
+        const jn_slot *slot = &plan->slots[item->slot];
+        const bool counts = item->slot != 0 && (node->state.mode == 0 || (item->entry.flags & JN_LINKED) == 0);
+
+        if (counts && slot->first_name == 0 && slot->occupant != index && !is_left_to_copy(plan, slot)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* Whether all names of a file are known, and those that the job has left were temporary and are
+ * gone. Its changes then show nowhere. */
+static bool is_cleaned_away(const jn_plan *plan, uint32_t index)
+{
+    const jn_node *node = &plan->nodes[index];
+
+    return node->state.mode == 0 && (node->search & JN_DONE) != 0 && !jn_has_lost_name(plan, index);
+}
+
 /* Whether the job's changes also show under a name that no entry has. Such a file rolls back
  * through the journal's link. */
 static bool is_changed_elsewhere(const jn_node *node)
@@ -72,6 +108,9 @@ bool jn_replace_stranded(jn_plan *plan)
     for (uint32_t i = 1; i <= plan->node_count; i++) {
         jn_node *node = &plan->nodes[i];
 
+        if (node->removal == JN_REMOVAL_SAVED && is_cleaned_away(plan, i)) {
+            node->removal = JN_REMOVAL_FREED;
+        }
         if (node->origin == JN_ORIGIN_NONE || node->state.mode == 0 || jn_survives(node) || !jn_has_copy(plan, i)) {
             continue;
         }

@@ -347,6 +347,8 @@ static bool add_item(jn_plan *plan, uint32_t at, jn_table *births)
         node->is_guarded |= (entry->flags & JN_GUARD) != 0 && plan->sources[item->source].attempt == plan->attempt;
     } else if (entry->kind == JN_BYTES) {
         node->link_text = item->text != NULL ? item->text : node->link_text;
+    } else if (entry->kind == JN_SEEN && (entry->flags & JN_LINKED) != 0) {
+        node->search |= entry->flags;
     }
     return true;
 }

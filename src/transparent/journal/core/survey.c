@@ -168,6 +168,14 @@ static bool has_arrived(const jn_plan *plan, const jn_slot *slot, const jn_state
     return is_announced(plan, slot->left, state) || is_announced(plan, slot->arrived, state);
 }
 
+/* An undo creates only the slot's target. */
+static bool may_be_created(const jn_plan *plan, const jn_slot *slot, jn_id id)
+{
+    const bool is_by_undo = slot->creation != 0 && plan->sources[plan->items[slot->creation].source].is_undo;
+
+    return slot->creating > (is_by_undo && jn_type(id) != jn_type(plan->nodes[slot->target].id) ? 1 : 0);
+}
+
 static bool locate_in(jn_plan *plan, uint32_t at)
 {
     jn_slot *slot = &plan->slots[at];
@@ -227,7 +235,7 @@ static bool locate_in(jn_plan *plan, uint32_t at)
     }
     node->names += slot->is_changed;
     node->is_born |= has_arrived(plan, slot, &state);
-    if (slot->creating > 0) {
+    if (may_be_created(plan, slot, id)) {
         node->creation = JN_CREATION_OPEN;
     }
     node->lost_until = jn_later(node->lost_until, slot->lost_until);
@@ -437,6 +445,9 @@ static const char *find_loss(const jn_plan *plan, const jn_node *node, bool is_w
                : node->is_kept ? LINK_CHANGED
                                : "was removed, moved or replaced by something other than the job";
     }
+    if (is_found && node->access != JN_ACCESS_NONE && jn_has_lost_name(plan, (uint32_t)(node - plan->nodes))) {
+        return "has a hard link that was removed, moved or replaced by something other than the job";
+    }
     if (jn_survives(node) &&
         (node->edit == JN_EDIT_SPLIT || (!is_found && node->edit != JN_EDIT_NONE && !jn_is_freed(node)))) {
         return "was changed and removed by the job, and has another hard link that the journal cannot find";
@@ -450,6 +461,9 @@ static bool leave_to_copy(jn_plan *plan, uint32_t index)
     jn_node *node = &plan->nodes[index];
     const bool is_gone = node->state.mode == 0 || (node->slot == 0 && !jn_survives(node));
 
+    if ((node->search & (JN_OMITTED | JN_DONE)) == JN_OMITTED) { /* an output may still have the changes */
+        return false;
+    }
     if (is_gone && (jn_has_copy(plan, index) || jn_is_replaced_by_equal(plan, index))) {
         node->fate = JN_FATE_REPLACED;
         node->has_size = node->has_mode = node->has_changed_slot = node->is_guarded = false;

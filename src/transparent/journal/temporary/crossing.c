@@ -3,7 +3,7 @@
  *
  * The temporary side may be cleaned or rebuilt before the undo. So all that crosses is recorded as
  * if the job removed it, and each side can then be restored without the other. */
-#include "foundation/os/dir.h"
+#include "foundation/os/dir_entry.h"
 #include "foundation/os/path.h"
 #include "transparent/journal/state.h"
 
@@ -100,6 +100,9 @@ int jn_track_new_name(cairn_journal *journal, const jn_place *from, const jn_pla
 {
     const jn_state *state = &from->state;
 
+    if (is_link && state->links == 1 && jn_find_links(journal, from->path, state) != 0) {
+        return ENOMEM;
+    }
     if (!has_two_sides(journal) || from->path == NULL || state->device != to->directory.device) {
         return 0;
     }
@@ -112,8 +115,12 @@ int jn_track_new_name(cairn_journal *journal, const jn_place *from, const jn_pla
     if (arrives || crosses) {
         jn_add_link(journal, from->path, to->path, crosses && is_link);
     }
-    if (!crosses) {
-        return 0;
+    if (!crosses) { /* a directory may still cross by itself, if one of its two names is `tmp` */
+        const bool is_inside = jn_is_temporary(journal, to->path);
+
+        return is_inside == jn_is_temporary(journal, from->path)
+                   ? 0
+                   : record_tree(journal, from, is_inside ? to->path : NULL);
     }
     if (is_link && arrives) { /* the file keeps its name on the safe side */
         (void)take_in(journal, from, to->path);
@@ -125,10 +132,55 @@ int jn_track_new_name(cairn_journal *journal, const jn_place *from, const jn_pla
     return record_tree(journal, from, arrives ? to->path : NULL);
 }
 
+/* Tracks the node at `present` under `path`, or else the temporary files that it holds there. */
+/* NOLINTNEXTLINE(misc-no-recursion): the length of a path limits it */
+static void track_tree(cairn_journal *journal, const char *present, const char *path, bool is_directory, uint32_t usage)
+{
+    if (jn_track_moved(journal, present, path, usage)) {
+        if (usage == JN_USAGE_MOVES_IN && journal->temporary.scratch.is_on) { /* it only records the directory */
+            jn_scratch_store_facts(journal, &(uint64_t){0}, sizeof(uint64_t), path);
+        }
+        return;
+    }
+    if (!is_directory || !has_two_sides(journal)) {
+        return;
+    }
+    if (jn_kind_above(&journal->disk, present, &(uint64_t){0}) != CAIRN_FS_LOCAL) {
+        return;
+    }
+    CAIRN_DIR_EACH(dir, present) {
+        const struct dirent *entry = cairn_dir_entry(&dir);
+        char *child = jn_join(present, entry->d_name);
+        char *goal = jn_join(path, entry->d_name);
+
+        if (child == NULL || goal == NULL) {
+            journal->temporary.is_incomplete = true;
+        } else {
+            const bool descends = entry->d_type == DT_DIR || (entry->d_type == DT_UNKNOWN && cairn_dir_is_own(child));
+
+            track_tree(journal, child, goal, descends, usage);
+        }
+        free(child);
+        free(goal);
+    }
+}
+
+static void track_move(cairn_journal *journal, const jn_place *source, const jn_place *goal)
+{
+    const bool is_tree = S_ISDIR(source->state.mode) && source->state.device == goal->directory.device;
+
+    track_tree(journal, source->path, source->path, is_tree, JN_USAGE_REMOVES);
+    if (!jn_track(journal, goal->path, JN_USAGE_MOVES_IN) && is_tree) {
+        track_tree(journal, source->path, goal->path, true, JN_USAGE_MOVES_IN);
+    }
+}
+
 int jn_track_rename(cairn_journal *journal, const jn_place *from, const jn_place *to, bool exchanges)
 {
-    (void)jn_track(journal, from->path, exchanges ? JN_USAGE_MOVES_IN : JN_USAGE_REMOVES);
-    (void)jn_track(journal, to->path, JN_USAGE_MOVES_IN);
+    track_move(journal, from, to);
+    if (exchanges) {
+        track_move(journal, to, from);
+    }
     const int failure = jn_track_new_name(journal, from, to, false);
 
     /* NOLINTNEXTLINE(readability-suspicious-call-argument): an exchange moves both ways */
@@ -137,11 +189,21 @@ int jn_track_rename(cairn_journal *journal, const jn_place *from, const jn_place
 
 int jn_track_other_names(cairn_journal *journal, const char *path, const jn_state *state)
 {
-    if (!has_two_sides(journal) || path == NULL || !S_ISREG(state->mode) || state->links < 2) {
+    const bool has_lost_name = jn_table_get(&journal->names_left, state->inode, 0) != 0;
+
+    if (path == NULL || !S_ISREG(state->mode) || (state->links < 2 && !has_lost_name)) {
         return 0;
     }
-    if (jn_is_temporary(journal, path)) {
-        return jn_note_kept(&journal->recorder, path);
+    if (has_two_sides(journal) && !jn_table_set(&journal->temporary.linked, state->device, state->inode, 1)) {
+        return ENOMEM;
     }
-    return jn_table_set(&journal->temporary.linked, state->device, state->inode, 1) ? 0 : ENOMEM;
+    char *name = jn_copy(path); /* the recorder may own it, and free it */
+    int failure = name != NULL ? jn_find_links(journal, name, state) : ENOMEM;
+    const bool is_first = state->links > 1 && jn_knows(&journal->recorder, state) == NULL;
+
+    if (failure == 0 && is_first && has_two_sides(journal) && jn_is_temporary(journal, name)) {
+        failure = jn_note_kept(&journal->recorder, name);
+    }
+    free(name);
+    return failure;
 }

@@ -158,7 +158,7 @@ void jn_sweep(jn_clearing *clearing, const char *directory)
 
     CAIRN_DIR_EACH(entry, directory) {
         if (jn_find_node(clearing->journal, cairn_path_join(path, directory, entry.name), &found) != 0 ||
-            !jn_is_made(clearing->journal, &found)) {
+            !jn_is_made(clearing->journal, &found) || jn_deferring_step(clearing->journal, path) != 0) {
             continue;
         }
         if (S_ISDIR(found.about.stx_mode)) {

@@ -3,7 +3,6 @@
 #include "foundation/os/dir.h"
 #include "foundation/os/file.h"
 #include "foundation/os/path.h"
-#include "foundation/rundir/paths.h"
 #include "transparent/journal/state.h"
 
 #include <ctype.h>
@@ -29,8 +28,10 @@ enum {
     CREATING_NOTHING, /* all creations have ended */
     NAMED,            /* the run has given a node this name in this directory */
     HERITABLE,        /* the run has made the node with this key, or its copy */
-    VACATED,          /* an unfinished step has taken a node from this name in this directory */
-    COPIED            /* the journal of an unfinished step has all that its snapshot needs of an inode */
+    DEFERRED,         /* the rebuild of this session has left this path to this step */
+    COPIED,           /* the journal of an unfinished step has all that its snapshot needs of an inode */
+    OVERTAKEN,        /* a rebuild has come before the undo of a step's names up to this stamp */
+    REMADE            /* an undo has made a node in the place of the omitted file with this key */
 };
 
 /* ---------------------------------------------------------------- nodes */
@@ -292,6 +293,18 @@ bool jn_is_heritable(cairn_journal *journal, uint64_t key)
     return has(journal, digest_of(journal, HERITABLE, key, 0, 0));
 }
 
+void jn_add_remade(cairn_journal *journal, const jn_found *found, uint64_t key)
+{
+    const uint64_t digest = digest_of(journal, REMADE, found->node, key, 0);
+
+    store(journal, &digest, sizeof digest, NULL);
+}
+
+bool jn_is_remade(cairn_journal *journal, const jn_found *found, uint64_t key)
+{
+    return has(journal, digest_of(journal, REMADE, found->node, key, 0));
+}
+
 void jn_forget_facts(jn_facts *facts)
 {
     free(facts->digests.cells);
@@ -404,12 +417,7 @@ static cairn_status add_entry(void *context, const jn_entry *entry, const char *
     const jn_id node = entry->node;
     const uint32_t at = jn_table_get(&s->by_node, node.volume, node.inode);
 
-    (void)place, (void)error;
-    if (entry->kind == JN_NAME && node.volume != 0) {
-        const uint64_t name = s->journal->disk.files.digest(payload, entry->payload_bytes);
-
-        put(&s->facts, digest_of(s->journal, VACATED, entry->parent.inode, name, 0));
-    }
+    (void)payload, (void)place, (void)error;
     if (entry->kind == JN_MODE) {
         put(&s->facts, digest_of(s->journal, CHMOD, node.inode, 0, 0));
     } else if (entry->kind == JN_FILE && (entry->flags & JN_GUARD) == 0) {
@@ -421,7 +429,11 @@ static cairn_status add_entry(void *context, const jn_entry *entry, const char *
         *added = (change){.was_own = has_state(s->journal, node.inode, entry->size, (uint64_t)entry->mtime)};
         return jn_table_set(&s->by_node, node.volume, node.inode, (uint32_t)s->count) ? CAIRN_OK : CAIRN_E_NOMEM;
     } else if (entry->kind == JN_CHANGE && at != 0 && (entry->flags & JN_CREATES) == 0) {
+        const bool is_settled = (entry->flags & JN_SETTLED) != 0;
+
         s->items[at - 1].last = *entry;
+        s->items[at - 1].was_own |=
+            rewrites(entry) || (is_settled && has_state(s->journal, node.inode, entry->size, (uint64_t)entry->mtime));
     }
     if (entry->kind == JN_NAME && (entry->flags & JN_REMOVES) != 0) {
         put(&s->facts, digest_of(s->journal, COPIED, node.inode, 0, 0));
@@ -432,66 +444,37 @@ static cairn_status add_entry(void *context, const jn_entry *entry, const char *
     return CAIRN_OK;
 }
 
-/* Reads the segments after the step's snapshot. Its own undo reports one that is damaged. */
-static void load_journal(cairn_journal *journal, uint64_t step, const char *directory)
+static void load_segment(void *context, const char *directory, jn_name name, jn_header *header)
 {
-    const uint64_t snapshot = jn_snapshot_of(&journal->temporary.scratch, step);
-    const jn_files *files = &journal->disk.files;
-    jn_listing listing;
+    segment s = {.journal = context};
 
-    (void)jn_list(directory, &listing, NULL);
-    for (const jn_name *name = listing.names; name < listing.names + listing.count; name++) {
-        segment s = {.journal = journal};
-        jn_header header;
-        int64_t mtime;
-
-        if (jn_is(*name, "segment") && name->attempt >= snapshot &&
-            jn_read_header(directory, *name, &header, &mtime, NULL) == CAIRN_OK &&
-            files->digest(header.host, strlen(header.host)) == files->host) {
-            (void)jn_read_completed(directory, *name, &header, true, add_entry, &s, NULL);
-        }
-        for (const change *item = s.items; item < s.items + s.count; item++) {
-            (void)(item->last.kind == JN_CHANGE && put_states(journal, &item->last, item->was_own, &s.facts));
-        }
-        remember(journal, s.facts.data, s.facts.bytes);
-        free(s.items);
-        free(s.by_node.cells);
-        free(s.facts.data);
+    if (!jn_is(name, "segment")) {
+        return;
     }
-    free(listing.names);
+    (void)jn_read_completed(directory, name, header, true, add_entry, &s, NULL);
+    for (const change *item = s.items; item < s.items + s.count; item++) {
+        (void)(item->last.kind == JN_CHANGE && put_states(s.journal, &item->last, item->was_own, &s.facts));
+    }
+    remember(s.journal, s.facts.data, s.facts.bytes);
+    free(s.items);
+    free(s.by_node.cells);
+    free(s.facts.data);
+}
+
+static void load_step(void *context, uint64_t step)
+{
+    jn_each_source_of_step(context, step, load_segment, context);
 }
 
 /* Returns whether there may be more facts now. */
 static bool load_steps(cairn_journal *journal)
 {
-    const jn_scratch *scratch = &journal->temporary.scratch;
-    char step[CAIRN_PATH_BYTES];
-    char path[CAIRN_PATH_BYTES];
-    uint64_t *numbers = NULL;
-    size_t count = 0;
-
-    if (!scratch->is_on || journal->temporary.facts.has_steps) {
+    if (!journal->temporary.scratch.is_on || journal->temporary.facts.has_steps) {
         return false;
     }
     load(journal, true);
     journal->temporary.facts.has_steps = true;
-    (void)cairn_rundir_path(path, scratch->dir, RUNDIR_STEPS, NULL);
-    (void)cairn_rundir_list(path, RUNDIR_STEP, &numbers, &count, NULL);
-    for (size_t i = 0; i < count; i++) {
-        if (jn_has_result(scratch, numbers[i])) {
-            continue;
-        }
-        (void)cairn_rundir_numbered(step, scratch->dir, RUNDIR_STEP, numbers[i], NULL);
-        (void)cairn_rundir_path(path, step, RUNDIR_TRANSPARENT, NULL);
-        CAIRN_DIR_EACH(run, path) {
-            char directory[CAIRN_PATH_BYTES];
-
-            if (cairn_rundir_of_run(directory, step, run.name, RUNDIR_JOURNAL, NULL) == CAIRN_OK) {
-                load_journal(journal, numbers[i], directory);
-            }
-        }
-    }
-    free(numbers);
+    jn_each_unfinished_step(journal, load_step, journal);
     return true;
 }
 
@@ -511,17 +494,34 @@ bool jn_has_fact(cairn_journal *journal, const jn_found *found, jn_fact fact)
     return fact == JN_FACT_MADE && has(journal, found->key); /* as release 67d0f18d has stored it */
 }
 
-bool jn_is_vacated_by_step(cairn_journal *journal, const char *path)
+static uint64_t digest_of_deferral(const cairn_journal *journal, uint64_t step, const char *path)
 {
-    const char *name = cairn_path_base(path);
-    char parent[CAIRN_PATH_BYTES];
-    struct stat about;
+    return digest_of(journal, DEFERRED, journal->disk.files.digest(path, strlen(path)), step,
+                     journal->temporary.scratch.session);
+}
 
-    if (lstat(cairn_path_parent(parent, path), &about) != 0) {
-        return false;
-    }
-    (void)load_steps(journal);
-    return has(journal, digest_of(journal, VACATED, about.st_ino, journal->disk.files.digest(name, strlen(name)), 0));
+void jn_add_deferral(cairn_journal *journal, uint64_t step, const char *path)
+{
+    const uint64_t digest = digest_of_deferral(journal, step, path);
+
+    store(journal, &digest, sizeof digest, NULL);
+}
+
+bool jn_has_deferral(cairn_journal *journal, const char *path)
+{
+    return has(journal, digest_of_deferral(journal, journal->temporary.scratch.part, path));
+}
+
+void jn_add_overtaken(cairn_journal *journal, uint64_t step, uint64_t stamp)
+{
+    const uint64_t digest = digest_of(journal, OVERTAKEN, step, stamp, 0);
+
+    store(journal, &digest, sizeof digest, NULL);
+}
+
+bool jn_is_overtaken(cairn_journal *journal, uint64_t step, uint64_t stamp)
+{
+    return has(journal, digest_of(journal, OVERTAKEN, step, stamp, 0));
 }
 
 static bool is_being_created(cairn_journal *journal, const jn_found *found)

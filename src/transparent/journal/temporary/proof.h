@@ -91,8 +91,15 @@ static inline bool jn_is_stranger(cairn_journal *journal, const jn_found *found)
  * an undo makes in its place is then the run's too. */
 bool jn_is_heritable(cairn_journal *journal, uint64_t key);
 void jn_make_heritable(cairn_journal *journal, uint64_t key);
-/* Whether an unfinished step has moved or removed what had this path, so that its undo restores it. */
-bool jn_is_vacated_by_step(cairn_journal *journal, const char *path);
+/* An undo has made this node in the place of the omitted file with this key. */
+void jn_add_remade(cairn_journal *journal, const jn_found *found, uint64_t key);
+bool jn_is_remade(cairn_journal *journal, const jn_found *found, uint64_t key);
+/* The rebuild of this session leaves a path to a step; whether it has left it to this part. */
+void jn_add_deferral(cairn_journal *journal, uint64_t step, const char *path);
+bool jn_has_deferral(cairn_journal *journal, const char *path);
+/* A rebuild leaves nothing to the step, whose last change of a name has this stamp. */
+void jn_add_overtaken(cairn_journal *journal, uint64_t step, uint64_t stamp);
+bool jn_is_overtaken(cairn_journal *journal, uint64_t step, uint64_t stamp);
 /* Whether the path is in a directory that belongs to this job alone. */
 bool jn_is_in_job_directory(cairn_journal *journal, const char *path);
 void jn_forget_facts(jn_facts *facts);

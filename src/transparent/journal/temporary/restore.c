@@ -94,7 +94,7 @@ static bool is_seen_by_all(const restoring *r, const jn_scratch_item *item)
 
 static bool is_due(const restoring *r, const jn_scratch_item *item)
 {
-    if (item->mode == 0 || has(item, JN_ITEM_FOREIGN | JN_ITEM_DECLINED)) {
+    if (item->mode == 0 || has(item, JN_ITEM_FOREIGN | JN_ITEM_DECLINED | JN_ITEM_DEFERRED)) {
         return false;
     }
     return !is_seen_by_all(r, item) || r->journal->options.rank == 0;
@@ -124,7 +124,8 @@ static jn_finding examine(const restoring *r, const jn_scratch_item *item, jn_fo
     if (failure != 0) {
         return failure == EACCES && has(item, JN_ITEM_OMITTED) ? JN_FOUND_KEPT : JN_FOUND_NOTHING;
     }
-    const bool is_same = present->key == item->key;
+    const bool is_same =
+        present->key == item->key || (has(item, JN_ITEM_OMITTED) && jn_is_remade(r->journal, present, item->key));
     const bool has_stayed = is_same && (r->task.was_here || is_seen_by_all(r, item));
     const bool is_undone = r->trusts_undo && !has(item, JN_ITEM_LINKED) && !r->journal->is_copy;
 
@@ -320,12 +321,7 @@ static cairn_status check_item(restoring *r, const jn_scratch_item *item, const 
     if (has(item, JN_ITEM_OMITTED)) { /* one without a key was in a directory that the job had locked */
         const bool is_unknown = item->key == 0 && found == JN_FOUND_FOREIGN;
 
-        if (found == JN_FOUND_KEPT || is_unknown) {
-            return CAIRN_OK;
-        }
-        const bool comes_back = r->task.was_here && jn_is_vacated_by_step(r->journal, item->path);
-
-        return comes_back ? CAIRN_OK : object(r, item, &present, found);
+        return found == JN_FOUND_KEPT || is_unknown ? CAIRN_OK : object(r, item, &present, found);
     }
     if (found != JN_FOUND_NOTHING && is_copied_along(r, item)) {
         found = JN_FOUND_DOUBTFUL;
@@ -395,7 +391,7 @@ static bool is_lost(const restoring *r, const jn_scratch_item *item)
     char parent[CAIRN_PATH_BYTES];
     jn_found present;
 
-    if ((item->flags & JN_ITEM_FOREIGN) == 0 || examine(r, item, &present) == JN_FOUND_KEPT) {
+    if (!has(item, JN_ITEM_FOREIGN) || has(item, JN_ITEM_DEFERRED) || examine(r, item, &present) == JN_FOUND_KEPT) {
         return false;
     }
     return !r->task.was_here || jn_find_node(r->journal, cairn_path_parent(parent, item->path), &present) != 0 ||
@@ -646,7 +642,10 @@ static void clear(restoring *r, const jn_scratch_items *parents)
     jn_found present;
 
     for (size_t i = 0; parents != NULL && i < parents->count; i++) {
-        if (jn_find_node(r->journal, parents->items[i].path, &present) == 0 && !jn_is_made(r->journal, &present)) {
+        if (jn_find_node(r->journal, parents->items[i].path, &present) != 0) {
+            continue;
+        }
+        if (!jn_is_made(r->journal, &present) || !jn_is_temporary(r->journal, present.path)) {
             jn_sweep(&r->clearing, present.path);
         }
     }
@@ -656,7 +655,7 @@ static void clear(restoring *r, const jn_scratch_items *parents)
     for (size_t i = r->task.set->count; i-- > 0;) {
         const jn_scratch_item *item = &r->task.set->items[i];
 
-        if (item->mode == 0 && jn_find_node(r->journal, item->path, &present) == 0 &&
+        if (item->mode == 0 && !has(item, JN_ITEM_DEFERRED) && jn_find_node(r->journal, item->path, &present) == 0 &&
             jn_is_made(r->journal, &present) && !jn_has_fact(r->journal, &present, JN_FACT_LEFT)) {
             jn_take_away(&r->clearing, &present);
         }
@@ -711,13 +710,19 @@ static void inherit(cairn_journal *journal, const char *path)
                                       : jn_items_find(&temporary->catalog.chosen, path, strlen(path));
     jn_found present;
 
-    if (item == NULL || item->mode == 0 || has(item, JN_ITEM_OMITTED)) {
+    if (item == NULL || item->mode == 0 || has(item, JN_ITEM_FOREIGN)) {
         return;
     }
     if (jn_find_node(journal, path, &present) != 0 || present.key == item->key) {
         return;
     }
-    if (jn_item_is_alike(item, &present.about) && jn_is_heritable(journal, item->key)) {
+    if (!jn_item_is_alike(item, &present.about)) {
+        return;
+    }
+    if (has(item, JN_ITEM_OMITTED)) {
+        jn_add_remade(journal, &present, item->key);
+    }
+    if (jn_is_heritable(journal, item->key)) {
         jn_vouch(journal, path);
         jn_add_made(journal, path, has(item, JN_ITEM_APPENDED));
     }
@@ -725,10 +730,10 @@ static void inherit(cairn_journal *journal, const char *path)
 
 void jn_pass_on_ownership(cairn_journal *journal, const jn_plan *plan)
 {
-    for (uint32_t i = 1; journal->options.saves_temporary && i <= plan->node_count; i++) {
-        const jn_node *node = &plan->nodes[i];
+    for (uint32_t i = 1; journal->options.saves_temporary && i <= plan->slot_count; i++) {
+        const jn_node *node = &plan->nodes[plan->slots[i].occupant];
         const bool is_back = node->removal != JN_REMOVAL_NONE && jn_survives(node) && !jn_is_foreign(node);
-        char *path = is_back ? jn_node_path(plan, i) : NULL;
+        char *path = is_back ? jn_slot_path(plan, i) : NULL;
 
         if (path != NULL && jn_is_temporary(journal, path)) {
             inherit(journal, path);

@@ -89,6 +89,8 @@ bool jn_is_temporary(const cairn_journal *journal, const char *path);
 bool jn_has_temporary_name(const jn_temporary *temporary, const char *path);
 /* `usage` combines values of jn_usage. Returns whether it is a temporary file. Accepts NULL. */
 bool jn_track(cairn_journal *journal, const char *path, uint32_t usage);
+/* The same for the path that the node at `present` is about to get, whose directory may not exist. */
+bool jn_track_moved(cairn_journal *journal, const char *present, const char *path, uint32_t usage);
 /* For a change of a file's contents with these flags. `known` is its record, or NULL. */
 void jn_track_change(cairn_journal *journal, const char *path, const jn_known *known, uint32_t flags);
 /* Drops the paths that have been set to NULL, or all. */

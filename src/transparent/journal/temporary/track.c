@@ -39,7 +39,7 @@ bool jn_has_temporary_name(const jn_temporary *temporary, const char *path)
 }
 
 /* A run whose DIR is on a local disk stays on its host, where only cleaning loses files. */
-static bool is_temporary(const cairn_journal *journal, const char *path, bool *is_private)
+static bool is_temporary(const cairn_journal *journal, const char *present, const char *path, bool *is_private)
 {
     uint64_t device;
 
@@ -47,7 +47,7 @@ static bool is_temporary(const cairn_journal *journal, const char *path, bool *i
         (journal->temporary.is_directory_local && !jn_has_temporary_name(&journal->temporary, path))) {
         return false;
     }
-    const bool is_local = jn_kind_above(&journal->disk, path, &device) == CAIRN_FS_LOCAL;
+    const bool is_local = jn_kind_above(&journal->disk, present, &device) == CAIRN_FS_LOCAL;
 
     *is_private = is_local && device != journal->disk.shared_device;
     return is_local;
@@ -55,7 +55,7 @@ static bool is_temporary(const cairn_journal *journal, const char *path, bool *i
 
 bool jn_is_temporary(const cairn_journal *journal, const char *path)
 {
-    return is_temporary(journal, path, &(bool){false});
+    return is_temporary(journal, path, path, &(bool){false});
 }
 
 static uint64_t digest_of(const cairn_journal *journal, const char *path)
@@ -90,6 +90,11 @@ static void note_appending(cairn_journal *journal, const char *path, uint32_t ne
 
 bool jn_track(cairn_journal *journal, const char *path, uint32_t usage)
 {
+    return jn_track_moved(journal, path, path, usage);
+}
+
+bool jn_track_moved(cairn_journal *journal, const char *present, const char *path, uint32_t usage)
+{
     jn_temporary *temporary = &journal->temporary;
     const bool replaces = usage == JN_USAGE_REMOVES || usage == JN_USAGE_MOVES_IN;
     jn_tracked item = {.usage = usage | (replaces ? JN_USAGE_REWRITES : 0)};
@@ -104,7 +109,7 @@ bool jn_track(cairn_journal *journal, const char *path, uint32_t usage)
         known->usage |= item.usage;
         return true;
     }
-    if (!is_temporary(journal, path, &item.is_private)) {
+    if (!is_temporary(journal, present, path, &item.is_private)) {
         return false;
     }
     note_appending(journal, path, usage);

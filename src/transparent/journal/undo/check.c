@@ -159,7 +159,7 @@ static bool is_superseded(void *context, const char *path)
     if (!jn_scratch_is_superseded(u->journal, path) && !jn_catalog_is_superseded(u->journal, path)) {
         return false;
     }
-    return u->journal->temporary.scratch.part != 0 || !may_be_half_made(&u->plan, path);
+    return !jn_scratch_is_undone_first(u->journal, path) || !may_be_half_made(&u->plan, path);
 }
 
 static bool is_shared(void *context, const char *path)

@@ -193,7 +193,8 @@ static cairn_status lead(jn_undo *u, uint64_t *values)
     values[HAS_REMOTE] = u->has_remote && jn_second_leader(u) < u->ranks;
     values[FORCE] = u->force;
     values[IS_COPY] = u->is_copy;
-    values[HAS_COPIES] = temporary->catalog.count > 0 || temporary->scratch.has_moved;
+    values[HAS_COPIES] = temporary->catalog.count > 0 || temporary->scratch.has_moved ||
+                         (temporary->scratch.is_stale && u->needs_others);
     if (status != CAIRN_OK || involves_others(u, values)) {
         return status;
     }

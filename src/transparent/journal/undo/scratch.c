@@ -96,8 +96,12 @@ cairn_status jn_check_copies(jn_undo *u)
     if (scratch->part == 0) {
         return jn_scratch_rebuild(u->journal, JN_PASS_CHECK, &u->plan, u->force, u->error);
     }
-    if (!scratch->has_moved || u->force) { /* with `force` the move itself warns */
+    if (u->force) { /* the restoration itself warns */
         return CAIRN_OK;
+    }
+    status = jn_scratch_check_deferred(u->journal, &u->plan, u->error);
+    if (!scratch->has_moved) {
+        return status;
     }
     for (uint32_t rank = 0; status == CAIRN_OK && rank < u->ranks; rank++) {
         if (takes_over(u, rank)) {

@@ -104,7 +104,17 @@ static bool comes_back(cairn_journal *journal, const char *path)
                         COMES_BACK) != 0;
 }
 
-/* The script is rolled back before its host is rebuilt, and a step afterwards. */
+bool jn_scratch_is_undone_first(cairn_journal *journal, const char *path)
+{
+    const jn_scratch *scratch = &journal->temporary.scratch;
+
+    if (scratch->part == 0) {
+        return true;
+    }
+    (void)jn_scratch_find(journal, path); /* loads the view */
+    return jn_is_deferred(journal, &scratch->view, path);
+}
+
 bool jn_scratch_is_superseded(cairn_journal *journal, const char *path)
 {
     const jn_scratch *scratch = &journal->temporary.scratch;
@@ -116,17 +126,18 @@ bool jn_scratch_is_superseded(cairn_journal *journal, const char *path)
     const jn_scratch_item *item = jn_scratch_find(journal, path);
     const uint64_t flags = item != NULL ? item->flags : 0;
     const bool is_appended = (flags & (JN_ITEM_APPENDED | JN_ITEM_REWRITTEN | JN_ITEM_OMITTED)) == JN_ITEM_APPENDED;
+    const bool is_undone_first = jn_scratch_is_undone_first(journal, path);
 
-    if ((flags & JN_ITEM_OMITTED) != 0 || (scratch->part == 0 && !is_appended)) {
+    if ((flags & JN_ITEM_OMITTED) != 0 || (is_undone_first && !is_appended)) {
         return false;
     }
     if (!jn_is_temporary(journal, path) || jn_find_node(journal, path, &found) != 0) {
-        return item != NULL && scratch->part != 0;
+        return item != NULL && !is_undone_first;
     }
     if (is_appended && found.key != item->key && jn_is_stranger(journal, &found)) { /* it may have the same inode */
         return true;
     }
-    if (scratch->part == 0 || jn_scratch_is_only_copy(journal, found.key)) {
+    if (is_undone_first || jn_scratch_is_only_copy(journal, found.key)) {
         return false;
     }
     if (jn_has_fact(journal, &found, JN_FACT_MERGED)) {
@@ -148,7 +159,7 @@ bool jn_scratch_is_refilled(cairn_journal *journal, const char *directory)
         return false;
     }
     return jn_is_temporary(journal, inside) && jn_scratch_find(journal, directory) == NULL &&
-           comes_back(journal, directory);
+           comes_back(journal, directory) && !jn_scratch_is_undone_first(journal, directory);
 }
 
 bool jn_scratch_has_copy(cairn_journal *journal, const char *path)
@@ -182,6 +193,7 @@ bool cairn_journal_has_scratch_of_part(cairn_journal *journal, const char *path)
 
 void jn_scratch_forget(jn_scratch *scratch)
 {
+    jn_forget_deferred(&scratch->deferred);
     jn_items_free(&scratch->view);
     free(scratch->paths.cells);
     scratch->paths = (jn_table){0};

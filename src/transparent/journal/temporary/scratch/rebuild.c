@@ -155,12 +155,16 @@ static cairn_status rebuild(jn_restoration *r, const jn_scratch_log *log, jn_pas
     if (status == CAIRN_OK && !jn_scratch_add_keys(&r->journal->temporary.scratch, r->set)) {
         status = jn_scratch_no_memory(r->error);
     }
+    if (status == CAIRN_OK) {
+        jn_defer_items(r->journal, r->set, r->parents, pass != JN_PASS_CHECK);
+    }
     if (status == CAIRN_OK && pass != JN_PASS_RESTORE) {
         status = check(r, plan);
     }
     if (status == CAIRN_OK && pass != JN_PASS_CHECK) {
         status = restore(r, log);
     }
+    jn_forget_deferred(&r->journal->temporary.scratch.deferred);
     return status;
 }
 
@@ -207,6 +211,25 @@ cairn_status jn_scratch_supply(jn_scratch_log *log, jn_scratch_items *set, bool 
     return status == CAIRN_OK ? jn_restore(r) : status;
 }
 
+cairn_status jn_scratch_check_deferred(cairn_journal *journal, const jn_plan *plan, cairn_error *error)
+{
+    const jn_scratch *scratch = &journal->temporary.scratch;
+    char store[CAIRN_PATH_BYTES];
+    jn_scratch_items set = {0};
+    const jn_restoration r = {.journal = journal, .set = &set, .store = store, .was_here = true, .error = error};
+
+    if (!jn_may_have_deferred(journal)) {
+        return CAIRN_OK;
+    }
+    (void)jn_place_path(store, scratch, scratch->place);
+    (void)jn_scratch_find(journal, "/"); /* loads the view */
+    const cairn_status status =
+        jn_list_deferred(journal, &scratch->view, &set) ? jn_check_restoration(r, plan) : jn_scratch_no_memory(error);
+
+    jn_items_free(&set);
+    return status;
+}
+
 cairn_status jn_scratch_correct(jn_scratch_log *log, bool force, cairn_error *error)
 {
     const jn_scratch *scratch = &log->journal->temporary.scratch;
@@ -224,7 +247,12 @@ cairn_status jn_scratch_correct(jn_scratch_log *log, bool force, cairn_error *er
             status = jn_log_read_list(log, *name, &doubtful, error);
         }
     }
-    status = status == CAIRN_OK && doubtful.count > 0 ? jn_log_read(log, false, &view, error) : status;
+    if (status == CAIRN_OK && (doubtful.count > 0 || jn_may_have_deferred(log->journal))) {
+        status = jn_log_read(log, false, &view, error);
+    }
+    if (status == CAIRN_OK && !jn_list_deferred(log->journal, &view, &doubtful)) {
+        status = jn_scratch_no_memory(error);
+    }
     for (size_t i = 0; status == CAIRN_OK && i < doubtful.count; i++) {
         const char *path = doubtful.items[i].path;
         const jn_scratch_item *right = jn_items_find(&view, path, strlen(path));

@@ -28,6 +28,8 @@
  *   outputs.c  the files to which a step's supervisor writes
  *   place.c    which place this host is
  *   record.c   appends the list of a cut
+ *   steps.c    the journals of unfinished steps
+ *   deferred.c the paths that a rebuild leaves to such a step
  *   lookup.c   answers about a path
  *   rebuild.c  restores a host from its log, once in a session
  *   move.c     files that follow their ranks
@@ -63,6 +65,14 @@ typedef struct jn_scratch_log {
     uint64_t folded; /* the number of the last list in `base` */
 } jn_scratch_log;
 
+typedef struct jn_changed_names jn_changed_names;
+
+typedef struct jn_deferred {
+    jn_changed_names *steps; /* all that have deferred names during a rebuild, and else this part */
+    size_t count, capacity;
+    bool has_own; /* jn_is_deferred has looked at this part */
+} jn_deferred;
+
 typedef struct jn_scratch {
     bool is_on;
     uint64_t part; /* 0 for the script, or the number of a step */
@@ -87,6 +97,7 @@ typedef struct jn_scratch {
     jn_scratch_items view;           /* of this place, at the part's snapshot */
     jn_table paths;                  /* of all places */
     char homeless[CAIRN_PATH_BYTES]; /* a finished step's file at a place that has no host now, or "" */
+    jn_deferred deferred;
 } jn_scratch;
 
 /* made.c */
@@ -149,6 +160,25 @@ cairn_status jn_scratch_save(cairn_journal *journal, uint64_t attempt, cairn_err
 /* Appends a list that no rollback drops, with the present state of items of another place. */
 cairn_status jn_scratch_record(jn_scratch_log *log, jn_scratch_items *items, cairn_error *error);
 
+/* steps.c */
+typedef void jn_source_visitor(void *context, const char *directory, jn_name name, jn_header *header);
+
+void jn_each_unfinished_step(const cairn_journal *journal, void (*visit)(void *context, uint64_t step), void *context);
+/* This host's segments since the step's snapshot, and the logs of its interrupted undos. */
+void jn_each_source_of_step(const cairn_journal *journal, uint64_t step, jn_source_visitor *visit, void *context);
+
+/* deferred.c */
+/* For a rebuild: sets JN_ITEM_DEFERRED, and with `stores` tells the steps. */
+void jn_defer_items(cairn_journal *journal, jn_scratch_items *set, const jn_scratch_items *parents, bool stores);
+/* After that: the step to which a path is left, or 0. */
+uint64_t jn_deferring_step(const cairn_journal *journal, const char *path);
+void jn_forget_deferred(jn_deferred *deferred);
+/* For a step. `view` has the items of its place. */
+bool jn_may_have_deferred(cairn_journal *journal);
+bool jn_is_deferred(cairn_journal *journal, const jn_scratch_items *view, const char *path);
+/* Adds the items that are left to it, and their hard links. Returns false without memory. */
+bool jn_list_deferred(cairn_journal *journal, const jn_scratch_items *view, jn_scratch_items *set);
+
 /* lookup.c. The caller holds no log. What is loaded stays until jn_scratch_forget. */
 void jn_scratch_load_paths(cairn_journal *journal);
 /* Returns false without memory. The caller may hold a log. */
@@ -158,6 +188,8 @@ bool jn_scratch_is_only_copy(const cairn_journal *journal, uint64_t key);
 bool jn_scratch_is_saved(const cairn_journal *journal, uint64_t key);
 /* Returns NULL if this place has no record of the path. */
 const jn_scratch_item *jn_scratch_find(cairn_journal *journal, const char *path);
+/* Whether this part's undo comes before the copy of a path. */
+bool jn_scratch_is_undone_first(cairn_journal *journal, const char *path);
 /* `has_copy` and `is_superseded` of core/plan.h, and cairn_journal_restores. */
 bool jn_scratch_has_copy(cairn_journal *journal, const char *path);
 bool jn_scratch_is_superseded(cairn_journal *journal, const char *path);
@@ -177,7 +209,9 @@ typedef enum jn_pass { JN_PASS_CHECK, JN_PASS_RESTORE, JN_PASS_BOTH } jn_pass;
 cairn_status jn_scratch_rebuild(cairn_journal *journal, jn_pass pass, const jn_plan *plan, bool force,
                                 cairn_error *error);
 bool jn_scratch_is_rebuilt(const jn_scratch *scratch, uint64_t place);
-/* Corrects the paths for which that has assumed another snapshot of this part. */
+/* Checks the paths that the rebuild leaves to this step against the result of its plan. */
+cairn_status jn_scratch_check_deferred(cairn_journal *journal, const jn_plan *plan, cairn_error *error);
+/* Restores those, and the paths for which the rebuild has assumed another snapshot of this part. */
 cairn_status jn_scratch_correct(jn_scratch_log *log, bool force, cairn_error *error);
 
 /* move.c */

@@ -114,15 +114,15 @@ static void add_affected(jn_recording *r)
         const jn_scratch_item *known = jn_items_find(&r->known, path, strlen(path));
         const bool exists = jn_identify(r->journal, path, &about, &key) == 0;
         const bool is_changed = (r->paths->items[i].flags & (JN_PATH_UNSEEN | JN_PATH_UNCHANGED)) == 0;
+        const bool has_arrived = is_changed && (r->paths->items[i].flags & JN_PATH_WITH_CONTENTS) != 0;
 
-        if (known != NULL && S_ISDIR(known->mode) && (!exists || key != known->key)) {
+        if (known != NULL && S_ISDIR(known->mode) && (!exists || has_arrived || key != known->key)) {
             r->has_failed |= !jn_items_put(&replaced, known, path, "");
         }
         if (exists && is_changed && S_ISREG(about.stx_mode) && about.stx_nlink > 1) {
             r->has_failed |= !jn_table_set(&linked, key, 0, 1);
         }
-        if (exists && is_changed && S_ISDIR(about.stx_mode) &&
-            (r->paths->items[i].flags & JN_PATH_WITH_CONTENTS) != 0) {
+        if (exists && has_arrived && S_ISDIR(about.stx_mode)) {
             add_contents(r, path, false);
         }
     }

@@ -1,0 +1,146 @@
+/* The other names of a file that the job changes. The undo needs one of them if the name that the
+ * job has used is removed or cleaned away, and the journal cannot link a file of another file system.
+ *
+ * No call lists them. So the search spreads from the likely directories, upwards and into those of
+ * this user, until it has as many names as the file has links or has spent its allowance. */
+#include "foundation/base/array.h"
+#include "foundation/os/debug_log.h"
+#include "foundation/os/dir_entry.h"
+#include "foundation/os/path.h"
+#include "transparent/journal/state.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <sys/sysmacros.h>
+#include <unistd.h>
+
+/* Costs are counted in entries of a directory. */
+#define LOCAL_DIRECTORY_COST  20
+#define REMOTE_DIRECTORY_COST 500
+#define FILE_ALLOWANCE        200000
+#define SEGMENT_ALLOWANCE     1000000
+
+typedef struct search {
+    const jn_state *file;
+    cairn_strings names, directories;
+    jn_table queued; /* the inodes of `directories` */
+    uint64_t cost, allowance, directory_cost;
+} search;
+
+static bool is_over(const search *s)
+{
+    return s->names.count >= s->file->links || s->cost >= s->allowance;
+}
+
+/* It waits for no server of another file system. */
+static bool look(const search *s, const char *path, struct statx *about)
+{
+    const int flags = AT_SYMLINK_NOFOLLOW | AT_NO_AUTOMOUNT | AT_STATX_DONT_SYNC;
+
+    return statx(AT_FDCWD, path, flags, STATX_TYPE | STATX_UID | STATX_INO, about) == 0 &&
+           makedev(about->stx_dev_major, about->stx_dev_minor) == s->file->device;
+}
+
+static void add_directory(search *s, const char *path, bool must_be_own)
+{
+    struct statx about;
+
+    if (!look(s, path, &about) || !S_ISDIR(about.stx_mode) || jn_table_get(&s->queued, about.stx_ino, 0) != 0) {
+        return;
+    }
+    s->cost += s->directory_cost;
+    if ((!must_be_own || about.stx_uid == geteuid()) && jn_table_set(&s->queued, about.stx_ino, 0, 1)) {
+        cairn_strings_add(&s->directories, "%s", path);
+    }
+}
+
+static void add_name(search *s, const char *path)
+{
+    const bool is_first = s->names.count > 0 && strcmp(s->names.items[0], path) == 0;
+    struct statx about;
+
+    if (!is_first && look(s, path, &about) && S_ISREG(about.stx_mode) && about.stx_ino == s->file->inode) {
+        cairn_strings_add(&s->names, "%s", path);
+    }
+}
+
+static void read_directory(search *s, const char *directory)
+{
+    char path[CAIRN_PATH_BYTES];
+
+    CAIRN_DIR_EACH(dir, directory) {
+        const struct dirent *entry = cairn_dir_entry(&dir);
+        const char *start = directory[1] != '\0' ? directory : "";
+
+        if (is_over(s)) {
+            return;
+        }
+        s->cost++;
+        if (cairn_path_format(path, NULL, "%s/%s", start, entry->d_name) != CAIRN_OK) {
+            continue;
+        }
+        if (entry->d_ino == s->file->inode) {
+            add_name(s, path);
+        } else if (entry->d_type == DT_DIR || entry->d_type == DT_UNKNOWN) {
+            add_directory(s, path, true);
+        }
+    }
+    add_directory(s, cairn_path_parent(path, directory), false);
+}
+
+static void find_names(search *s, const jn_temporary *temporary, const char *path)
+{
+    char parent[CAIRN_PATH_BYTES];
+    const char *const starts[] = {cairn_path_parent(parent, path), temporary->work, temporary->variable, "/tmp"};
+
+    add_name(s, path);
+    for (size_t i = 0; i < CAIRN_COUNT_OF(starts) && !is_over(s); i++) {
+        add_directory(s, starts[i], false);
+    }
+    for (size_t i = 0; i < s->directories.count && !is_over(s); i++) {
+        read_directory(s, s->directories.items[i]);
+    }
+}
+
+/* A copy can stand for the file only if its missing names are temporary too. */
+static uint32_t flags_of_incomplete(cairn_journal *journal, const char *path)
+{
+    jn_found found;
+
+    CAIRN_DEBUG(DEBUG_JOURNAL, "%s is about to change, and not all of its hard links were found", path);
+    if (!journal->options.saves_temporary || jn_find_node(journal, path, &found) != 0) {
+        return 0;
+    }
+    return jn_has_fact(journal, &found, JN_FACT_SPANS) ? JN_OMITTED : 0;
+}
+
+int jn_find_links(cairn_journal *journal, const char *path, const jn_state *state)
+{
+    jn_recorder *recorder = &journal->recorder;
+    const jn_known *known = jn_know(recorder, NULL, state, (jn_id){0}, 0);
+
+    if (path == NULL || !S_ISREG(state->mode) || state->device == journal->disk.shared_device) {
+        return 0;
+    }
+    if (strlen(path) >= CAIRN_PATH_BYTES ||
+        (known != NULL && (known->is_born || known->is_by_path || known->has_links))) {
+        return 0;
+    }
+    const bool is_local = jn_kind_above(&journal->disk, path, &(uint64_t){0}) == CAIRN_FS_LOCAL;
+    search s = {.file = state,
+                .allowance = recorder->search_cost < SEGMENT_ALLOWANCE ? FILE_ALLOWANCE : 0,
+                .directory_cost = is_local ? LOCAL_DIRECTORY_COST : REMOTE_DIRECTORY_COST};
+    int failure = 0;
+
+    find_names(&s, &journal->temporary, path);
+    recorder->search_cost += s.cost;
+    const uint32_t flags = s.names.count == state->links ? JN_DONE : flags_of_incomplete(journal, path);
+
+    for (size_t i = 0; failure == 0 && i < s.names.count; i++) {
+        failure = jn_note_hard_link(recorder, s.names.items[i], state, i + 1 == s.names.count ? flags : 0);
+    }
+    cairn_strings_free(&s.names);
+    cairn_strings_free(&s.directories);
+    free(s.queued.cells);
+    return failure == ENOMEM ? failure : 0; /* a name that has just gone leaves the list incomplete */
+}
