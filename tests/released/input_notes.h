@@ -15,4 +15,13 @@ static const char released_output_rows[] =
     "2 m 0 0 0 - a1 b2 0 0 10 out #c17c64e1\n"
     "2 c 20000 7 0 ~43346b7a296395d88a1da6ef0aea2f77 a1 b2 0 1 20 out #0299657c\n";
 
+/* Two hosts have made the link. */
+static const char released_name_rows[] = "\n"
+                                         "1 w 0 0 0 - made #87a08169\n"
+                                         "2 c 0 0 0 @ a1 b2 0 1 20 made/link #f33cff7f\n"
+                                         "2 c 0 0 0 @ a2 b3 0 1 21 made/link #dfdc6ac5\n"
+                                         "2 c 0 0 0 / a1 b2 0 1 20 made/empty #1b3cacbb\n"
+                                         "2 j 0 0 0 - 0 0 0 0 0 1234 #830afda4\n"
+                                         "2 k 0 0 0 - 0 0 0 0 0 secret #c7fcd3af\n";
+
 #endif

@@ -58,9 +58,10 @@ static int count_changes(cairn_status expected)
 static void writes_and_reads_the_released_notes(void)
 {
     const cairn_digest digest = cairn_digest_of("input", 5);
-    const cairn_input_note items[] = {{CAIRN_NOTED_READ, {5, 7, 9, digest, false}, ODD_NAME, NULL, {0}},
-                                      {CAIRN_NOTED_READ, {5, 7, 0, digest, false}, "link", "/scratch/out/state", {0}},
-                                      {.kind = CAIRN_NOTED_WRITTEN, .name = "/scratch/out"}};
+    const cairn_input_note items[] = {
+        {CAIRN_NOTED_READ, {5, 7, 9, digest, false, CAIRN_FACTS_FILE}, ODD_NAME, NULL, {0}},
+        {CAIRN_NOTED_READ, {5, 7, 0, digest, false, CAIRN_FACTS_FILE}, "link", "/scratch/out/state", {0}},
+        {.kind = CAIRN_NOTED_WRITTEN, .name = "/scratch/out"}};
 
     begin();
     for (size_t i = 0; i < CAIRN_COUNT_OF(items); i++) {
@@ -164,6 +165,10 @@ static void reads_the_rows_of_an_output(void)
         CU_ASSERT_EQUAL(count_changes(CAIRN_OK), changes);
         data[sizeof data - 1]++;
     }
+    put(notes.path, released_name_rows, strlen(released_name_rows));
+    CU_ASSERT_EQUAL(count_changes(CAIRN_OK), 2);
+    CU_ASSERT(mkdir("made", 0700) == 0 && mkdir("made/empty", 0700) == 0 && symlink("nowhere", "made/link") == 0);
+    CU_ASSERT_EQUAL(count_changes(CAIRN_OK), 0);
     end();
 }
 

@@ -15,7 +15,9 @@
 #include "transparent/journal/core/sets.h"
 #include "transparent/journal/store/disk.h"
 
+#include <inttypes.h>
 #include <linux/futex.h>
+#include <stdio.h>
 
 #define PAUSE_SECONDS 0.1
 #define DOZE_SECONDS  4.0                        /* an agent may be killed before it rings */
@@ -50,6 +52,7 @@ struct cairn_inputs {
     cairn_input_notes notes;
     jn_table written, appended, decks; /* names */
     jn_table rewritten;                /* those of `written` that existed before */
+    jn_table modes, inodes;            /* the names of such rows */
     jn_table seen;                     /* the paths that have been queued */
     opened_file *queue;
     size_t first, count, capacity;
@@ -170,6 +173,38 @@ void cairn_inputs_note_append(cairn_inputs *inputs, const char *path)
         insert(&inputs->appended, name);
         cairn_input_notes_add(&inputs->notes, &(cairn_input_note){.kind = CAIRN_NOTED_APPENDED, .name = name});
     }
+    (void)pthread_mutex_unlock(&inputs->lock);
+}
+
+/* The caller holds `lock`. */
+static void note_once(cairn_inputs *inputs, jn_table *noted, cairn_input_kind kind, const char *name)
+{
+    if (!contains(noted, name, strlen(name))) {
+        insert(noted, name);
+        cairn_input_notes_add(&inputs->notes, &(cairn_input_note){.kind = kind, .name = name});
+        (void)cairn_input_notes_flush(&inputs->notes, NULL);
+    }
+}
+
+void cairn_inputs_note_mode(cairn_inputs *inputs, const char *path)
+{
+    char buffer[CAIRN_PATH_BYTES];
+    const char *const name = cairn_input_name_of(&inputs->notes, path, buffer);
+
+    (void)pthread_mutex_lock(&inputs->lock);
+    if (!is_written(inputs, name) && !cairn_input_is_in_dir(&inputs->notes, path)) {
+        note_once(inputs, &inputs->modes, CAIRN_NOTED_MODE, name);
+    }
+    (void)pthread_mutex_unlock(&inputs->lock);
+}
+
+void cairn_inputs_note_inode(cairn_inputs *inputs, uint64_t inode)
+{
+    char name[sizeof "18446744073709551615"];
+
+    (void)snprintf(name, sizeof name, "%" PRIu64, inode);
+    (void)pthread_mutex_lock(&inputs->lock);
+    note_once(inputs, &inputs->inodes, CAIRN_NOTED_INODE, name);
     (void)pthread_mutex_unlock(&inputs->lock);
 }
 

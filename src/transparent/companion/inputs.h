@@ -24,6 +24,9 @@ void cairn_inputs_unwatch(cairn_inputs *inputs);
 void cairn_inputs_note_write(cairn_inputs *inputs, const char *path, bool exists);
 /* That change is a write with O_APPEND. */
 void cairn_inputs_note_append(cairn_inputs *inputs, const char *path);
+/* These precede a change of a mode, and a write to a file with several links. */
+void cairn_inputs_note_mode(cairn_inputs *inputs, const char *path);
+void cairn_inputs_note_inode(cairn_inputs *inputs, uint64_t inode);
 /* Fails if a stopped run beside this one has written the file, and still needs it. */
 cairn_status cairn_inputs_check_write(const cairn_inputs *inputs, const char *path, cairn_error *error);
 /* The program is about to open this absolute path for reading. The journal of a script or a step

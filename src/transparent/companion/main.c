@@ -145,7 +145,15 @@ static void before_change(void *context, const char *path, cairn_change_kind kin
 {
     const companion *const c = context;
 
-    if (kind != CAIRN_CHANGE_LINKS) {
+    if (kind == CAIRN_CHANGE_SETS_MODE) {
+        cairn_inputs_note_mode(c->inputs, path);
+        return;
+    }
+    if (kind == CAIRN_CHANGE_ALIASES) {
+        cairn_inputs_note_inode(c->inputs, end);
+        return;
+    }
+    if (kind != CAIRN_CHANGE_LINKS && kind != CAIRN_CHANGE_PRUNES) {
         cairn_inputs_note_write(c->inputs, path, kind != CAIRN_CHANGE_CREATES);
     }
     if (kind == CAIRN_CHANGE_APPENDS) {

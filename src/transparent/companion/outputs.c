@@ -104,6 +104,8 @@ static void open_mark(cairn_outputs *outputs, const char *name, cairn_change_kin
     }
     if (!found->is_open) {
         add_row(outputs, CAIRN_NOTED_MARK, name);
+    } else if (kind == CAIRN_CHANGE_PRUNES && found->last == CAIRN_CHANGE_MOVES_TREE) {
+        kind = found->last; /* the call may fail, and the files below need their rows then */
     }
     *found = (mark){.name = found->name, .is_open = true, .last = kind, .used_ns = tick(outputs), .end = end};
 }
@@ -252,6 +254,17 @@ static void add_linked(cairn_outputs *outputs, const char *path)
     (void)pthread_mutex_unlock(&outputs->lock);
 }
 
+/* A directory that has entries is missed through them. */
+static bool is_empty_output(const cairn_outputs *outputs, const char *path)
+{
+    char below[CAIRN_PATH_BYTES];
+    cairn_dir directory = cairn_dir_open(path);
+    const bool is_empty = !cairn_dir_next(&directory);
+
+    cairn_dir_close(&directory);
+    return is_empty && may_have_row(outputs, cairn_path_join(below, path, "any"));
+}
+
 /* M4: a file gets facts only under a real name, since changes are marked under that. */
 static cairn_file_facts describe(closing *c, const char *path, uint64_t end)
 {
@@ -264,11 +277,17 @@ static cairn_file_facts describe(closing *c, const char *path, uint64_t end)
     if (end == 0 || lstat(path, &about) != 0) {
         return nothing;
     }
-    if (!S_ISREG(about.st_mode) || !has_real_parent(c, path)) {
+    if (!has_real_parent(c, path)) {
         return nothing;
     }
     if (cairn_journal_is_temporary(c->journal, path)) {
         return nothing;
+    }
+    if (S_ISLNK(about.st_mode)) {
+        return (cairn_file_facts){.type = CAIRN_FACTS_SYMLINK};
+    }
+    if (S_ISDIR(about.st_mode) && is_empty_output(c->outputs, path)) {
+        return (cairn_file_facts){.type = CAIRN_FACTS_DIRECTORY};
     }
     if (cairn_facts_measure(path, how, &facts) != 0) {
         return nothing;
@@ -314,7 +333,7 @@ static void close_moved(closing *c, const char *top, uint64_t moved_ns)
             if (!may_have_row(c->outputs, path) || lstat(path, &about) != 0) {
                 continue;
             }
-            if (S_ISDIR(about.st_mode)) {
+            if (S_ISDIR(about.st_mode) && !is_empty_output(c->outputs, path)) {
                 cairn_strings_add(&directories, "%s", path);
             } else if (cairn_facts_of(&about).modified_ns <= moved_ns) {
                 add_closed(c, &(cairn_input_note){.kind = CAIRN_NOTED_CLOSED,
@@ -334,7 +353,7 @@ static void close_mark(closing *c, const mark *one)
     const char *const path = cairn_input_path_of(&c->outputs->notes, one->name, buffer);
     cairn_input_note row = {.kind = CAIRN_NOTED_CLOSED, .name = one->name, .origin = c->cut};
 
-    if (one->last == CAIRN_CHANGE_REMOVES) {
+    if (one->last == CAIRN_CHANGE_REMOVES || one->last == CAIRN_CHANGE_PRUNES) {
         row.origin.time_ns = one->used_ns;
     } else {
         row.facts = describe(c, path, one->end);

@@ -247,6 +247,9 @@ static void note_change(jn_request *request, jn_target *target, jn_entry change,
         return;
     }
     if ((change.flags & JN_UNTIMED) == 0) {
+        if (target->state.links > 1) {
+            announce(request, path, CAIRN_CHANGE_ALIASES, target->state.inode);
+        }
         announce(request, path, (change.flags & JN_APPEND) != 0 ? CAIRN_CHANGE_APPENDS : CAIRN_CHANGE_WRITES,
                  target->state.size + change.length);
     }
@@ -623,7 +626,7 @@ void jn_remove_place(jn_request *request, const jn_place *place)
 {
     if (place->state.mode != 0 && place->link[0] == '\0' && is_named(request, place) &&
         may_write_name(request, place->path, CAIRN_PATH_REMOVE)) {
-        announce(request, S_ISDIR(place->state.mode) ? NULL : place->path, CAIRN_CHANGE_REMOVES, 0);
+        announce(request, place->path, S_ISDIR(place->state.mode) ? CAIRN_CHANGE_PRUNES : CAIRN_CHANGE_REMOVES, 0);
         jn_count_names(request->journal, &place->state, false);
         (void)jn_track(request->journal, place->path, JN_USAGE_REMOVES);
         request->failure = jn_note_remove(&request->journal->recorder, SPOT(place));
@@ -704,6 +707,7 @@ void jn_chmod_place(jn_request *request, const jn_place *place)
 {
     if (place->state.mode != 0 && !S_ISLNK(place->state.mode) && is_named(request, place) &&
         may_write_name(request, place->path, CAIRN_PATH_WRITE)) {
+        announce(request, place->path, CAIRN_CHANGE_SETS_MODE, 0);
         (void)jn_track(request->journal, place->path, JN_USAGE_CHANGES);
         request->failure = jn_track_other_names(request->journal, place->path, &place->state);
         if (request->failure == 0) {

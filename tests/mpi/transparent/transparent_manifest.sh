@@ -11,7 +11,7 @@ readme_form=yes
 names() {
     run "${as_user[@]}" "$cairn" verify "$dir"
     expect_code 0 "$1"
-    [ "$(sed -nE 's/.*the ((in|out)put file [^;]*);.*/\1/p' "$out" "$err")" = "$(printf '%s\n' "${@:2}")" ] ||
+    [ "$(sed -nE 's/.*the ((in|out)put [^;]*);.*/\1/p' "$out" "$err")" = "$(printf '%s\n' "${@:2}")" ] ||
         fail "$1: $(cat "$out" "$err")"
 }
 
@@ -94,6 +94,51 @@ stop
 names "an older snapshot"
 rm "$work/rewritten"
 names "a file that was rolled back" 'output file rewritten is gone'
+
+echo "- links, empty directories, and inputs that the job changes by another name or makes unreadable"
+fresh
+rm -f "$room"/gate-*
+mkdir "$work/in" "$work/locked"
+echo 1 | tee "$work"/{early,late,secret,locked/a,in/a} >/dev/null && give "$work"
+write_job <<'END'
+gate() { echo "at $1"; until [ -e "../gate-$1" ]; do sleep 0.05; done; }
+cat early late secret locked/a in/a
+mkdir -p new/empty empty removed __pycache__
+for name in link new/link unlinked latest; do ln -s nowhere "$name"; done
+mv new tree
+ln early early2 && ln in/a staged && chmod +x in/a
+gate 1
+echo 2 >early2
+gate 2
+ln late late2 && echo 2 >>late2 && rm late2 unlinked
+chmod 0 secret locked
+rmdir --ignore-fail-on-non-empty removed in
+gate 3
+chmod 700 locked
+END
+command=(-n 1 --interval off -- "$job")
+begin_transparent "${command[@]}"
+for gate in 1 2; do
+    await_text "$out" "at $gate" && take_snapshot
+    touch "$room/gate-$gate"
+done
+await_text "$out" 'at 3'
+kill_job
+mkdir "$room/away" && mv "$work"/{link,empty,tree,__pycache__} "$room/away"
+ln -sfn elsewhere "$work/latest"
+echo 2 >"$work/in/a"
+names "links and directories" 'input file early has changed' 'output directory empty is gone' \
+    'input file '{'in/a has changed','late has grown'} 'output link link is gone' \
+    'input file '{locked/a,secret}' cannot be read' 'output file staged has changed' \
+    'output '{'directory tree/empty','link tree/link'}' is gone'
+expect_text "$out" 'link link is gone; .* a repeated command does not' "a link"
+expect_text "$out" 'in/a has changed; .* a repeated command does not' "an input that the job has only linked"
+mv "$room/away"/{link,tree} "$work" && echo 1 >"$work/in/a"
+touch "$room/gate-3"
+run_transparent "${command[@]}"
+expect_code 0 "the job's own changes"
+expect_text "$err" 'late has grown, perhaps through the job itself' "the job's own changes"
+[ "$(cat "$work/late")" = $'1\n2' ] || fail "the linked input has not rolled back"
 
 echo "- the outputs of a step outlast it, and its script may change them"
 fresh

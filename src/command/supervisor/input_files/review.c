@@ -66,11 +66,10 @@ static void print_changes(const cairn_input_changes *changes, cairn_notify_level
 
     for (size_t i = 0; i < changes->count && i < NAMED_MAX; i++) {
         const cairn_input_change *const change = &changes->items[i];
-        const bool may_be_own = change->use == CAIRN_USE_ARGUMENT ||
-                                (change->use == CAIRN_USE_LINKED && change->consequence == CAIRN_RESUME_WARNS);
 
         cairn_console_print(console, level, "%s %s %s%s%s", change->noun, change->name, change->what,
-                            may_be_own ? ", perhaps through the job itself" : "", is_refused ? "" : outcome_of(change));
+                            change->may_be_own ? ", perhaps through the job itself" : "",
+                            is_refused ? "" : outcome_of(change));
     }
     if (changes->count > NAMED_MAX) {
         const size_t rest = changes->count - NAMED_MAX;

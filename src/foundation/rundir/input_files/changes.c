@@ -11,6 +11,7 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <inttypes.h>
+#include <stdio.h>
 #include <unistd.h>
 
 #define REWRITE_SECONDS 2.0 /* for which a comparison waits in all */
@@ -35,6 +36,8 @@ static const struct {
     [CAIRN_USE_OVERTAKEN] = {"the input file",     {ALONE, ALONE, ALONE, ALONE,  ASK,    ASK,  ASK}},
     [CAIRN_USE_ARGUMENT]  = {"the argument",       {GO,    HINT,  WARN,  WARN,   WARN,   WARN, WARN}},
     [CAIRN_USE_OUTPUT]    = {"the output file",    {GO,    GO,    GO,    GO,     ASK,    ASK,  GO}},
+    [CAIRN_USE_SYMLINK]   = {"the output link",    {GO,    GO,    GO,    GO,     GO,     ASK,  GO}},
+    [CAIRN_USE_DIRECTORY] = {"the output directory", {GO,  GO,    GO,    GO,     GO,     WARN, GO}},
     [CAIRN_USE_LINKED]    = {"the output file",    {GO,    GO,    GO,    GO,     WARN,   ASK,  GO}},
     [CAIRN_USE_CONTESTED] = {"the output file",    {GO,    GO,    GO,    GO,     ASK,    GO,   GO}},
     [CAIRN_USE_LISTED]    = {"the output file",    {GO,    GO,    GO,    GO,     GO,     WARN, GO}},
@@ -98,6 +101,9 @@ static cairn_file_use use_of(const cairn_input_list *notes, const cairn_input_no
 /* A file that the job has read and rewritten, as by `sed -i`, is an input as the job has left it. */
 static cairn_file_use use_of_closed(const cairn_input_list *notes, const char *name, const cairn_file_facts *facts)
 {
+    if (facts->type != CAIRN_FACTS_FILE) {
+        return facts->type == CAIRN_FACTS_SYMLINK ? CAIRN_USE_SYMLINK : CAIRN_USE_DIRECTORY;
+    }
     if (cairn_manifest_has(notes, name, CAIRN_NOTED_LINKED)) {
         return CAIRN_USE_LINKED;
     }
@@ -120,6 +126,7 @@ typedef struct comparison {
     double deadline; /* of the second look; 0 during the first */
     char path[CAIRN_PATH_BYTES];
     cairn_present_file file; /* its path is NULL until a row of the name needs it */
+    cairn_facts_type type;   /* that was looked for */
 } comparison;
 
 /* Where a file outside the working directory is, if it has moved with that from `former`. */
@@ -140,6 +147,19 @@ static const char *path_after_move(char path[static CAIRN_PATH_BYTES], const cha
     return name;
 }
 
+/* Anything may stand for a link or a directory: a copy may have followed the link. */
+static cairn_present_file look_at(const comparison *c, const char *path)
+{
+    struct stat about;
+
+    if (c->type == CAIRN_FACTS_FILE) {
+        return cairn_file_look_at(path);
+    }
+    const int failure = lstat(path, &about) == 0 ? 0 : errno;
+
+    return (cairn_present_file){.path = path, .failure = failure == ENOTDIR ? ENOENT : failure};
+}
+
 static void look(comparison *c, const char *name)
 {
     char parent[CAIRN_PATH_BYTES];
@@ -149,9 +169,9 @@ static void look(comparison *c, const char *name)
         cairn_fs_refresh(AT_FDCWD, cairn_path_parent(parent, path));
         cairn_fs_revalidate(AT_FDCWD, path);
     }
-    c->file = cairn_file_look_at(path);
+    c->file = look_at(c, path);
     for (size_t i = 0; name[0] == '/' && c->file.failure == ENOENT && i < c->earlier.names.count; i++) {
-        c->file = cairn_file_look_at(path_after_move(c->path, c->workdir, c->earlier.names.items[i], name));
+        c->file = look_at(c, path_after_move(c->path, c->workdir, c->earlier.names.items[i], name));
     }
 }
 
@@ -161,13 +181,36 @@ static bool may_be_refilled(const cairn_present_file *file, const cairn_file_fac
     return file->failure == 0 && file->now.changed_ns == 0 && file->now.size < expected->size;
 }
 
-/* The gravest consequence counts, and among equal ones the later use. */
-static void judge(comparison *c, cairn_file_use use, const cairn_file_facts *expected, cairn_input_change *change)
+/* Whether the job may have caused the difference of an input without writing under its name. */
+static bool is_explained(const cairn_input_list *notes, const cairn_input_note *row, const char *path,
+                         cairn_difference found)
 {
+    char inode[sizeof "18446744073709551615"];
+    struct stat about;
+
+    if (found == CAIRN_FILE_UNREADABLE) {
+        return cairn_manifest_is_written(notes, row->name) ||
+               cairn_manifest_covers(notes, row->name, CAIRN_NOTED_MODE) ||
+               cairn_manifest_covers(notes, row->target, CAIRN_NOTED_MODE);
+    }
+    if (found == CAIRN_FILE_GONE || stat(path, &about) != 0) {
+        return false;
+    }
+    (void)snprintf(inode, sizeof inode, "%" PRIu64, (uint64_t)about.st_ino);
+    return cairn_manifest_has(notes, inode, CAIRN_NOTED_INODE);
+}
+
+/* The gravest consequence counts, and among equal ones the later use. */
+static void judge(comparison *c, const cairn_input_list *notes, cairn_file_use use, const cairn_input_note *row,
+                  cairn_input_change *change)
+{
+    const cairn_file_facts *const expected = &row->facts;
+
     if (use == CAIRN_USE_NONE) {
         return;
     }
-    if (c->file.path == NULL) {
+    if (c->file.path == NULL || c->type != expected->type) {
+        c->type = expected->type;
         look(c, change->name);
     }
     while (may_be_refilled(&c->file, expected) && cairn_monotonic() < c->deadline) {
@@ -175,16 +218,21 @@ static void judge(comparison *c, cairn_file_use use, const cairn_file_facts *exp
         look(c, change->name);
     }
     const cairn_difference found = cairn_file_compare(expected, &c->file);
-    const cairn_consequence consequence = consequences[use].of[found];
+    cairn_consequence consequence = consequences[use].of[found];
+    bool may_be_own = use == CAIRN_USE_ARGUMENT || (use == CAIRN_USE_LINKED && consequence == WARN);
 
     assert(consequences[use].noun != NULL);
+    if (consequence >= ALONE && use < CAIRN_USE_OUTPUT && is_explained(notes, row, c->file.path, found)) {
+        consequence = consequence == ALONE ? HINT : WARN;
+        may_be_own = true;
+    }
     if (consequence == GO || consequence < change->consequence) {
         return;
     }
     if (consequence == change->consequence && use <= change->use) {
         return;
     }
-    *change = (cairn_input_change){change->name, consequences[use].noun, phrases[found], use, consequence};
+    *change = (cairn_input_change){change->name, consequences[use].noun, phrases[found], use, consequence, may_be_own};
     if (c->deadline > 0) {
         CAIRN_DEBUG(DEBUG_RESTORE,
                     "%s %s %s: expected %" PRIu64 " bytes of time %" PRIu64 ", found %" PRIu64 " of time %" PRIu64,
@@ -197,19 +245,19 @@ static void judge(comparison *c, cairn_file_use use, const cairn_file_facts *exp
 static bool compare_name(comparison *c, cairn_manifest_rows rows, cairn_input_changes *changes)
 {
     const cairn_input_list *const notes = &changes->notes;
-    cairn_file_facts closed;
 
     if (rows.begin == rows.end) {
         return true;
     }
     cairn_input_change change = {.name = rows.begin->name};
+    cairn_input_note closed = {.name = change.name, .target = change.name};
 
     c->file.path = NULL;
     for (const cairn_input_note *row = rows.begin; row != rows.end; row++) {
-        judge(c, use_of(notes, row), &row->facts, &change);
+        judge(c, notes, use_of(notes, row), row, &change);
     }
-    if (cairn_manifest_output(notes, rows, &closed) == CAIRN_OUTPUT_CLOSED) {
-        judge(c, use_of_closed(notes, change.name, &closed), &closed, &change);
+    if (cairn_manifest_output(notes, rows, &closed.facts) == CAIRN_OUTPUT_CLOSED) {
+        judge(c, notes, use_of_closed(notes, change.name, &closed.facts), &closed, &change);
     }
     if (change.consequence == GO) {
         return true;

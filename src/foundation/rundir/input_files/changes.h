@@ -13,6 +13,8 @@ typedef enum cairn_file_use {
     CAIRN_USE_OVERTAKEN, /* an input that has changed between its open and its row */
     CAIRN_USE_ARGUMENT,  /* the command names it, and the job may have written it unseen */
     CAIRN_USE_OUTPUT,
+    CAIRN_USE_SYMLINK,   /* an output that only has to exist */
+    CAIRN_USE_DIRECTORY, /* the same, but it was empty, so that other jobs may remove it */
     CAIRN_USE_LINKED,    /* an output that the job may have written under another name */
     CAIRN_USE_CONTESTED, /* an output that another run of the program may write too */
     CAIRN_USE_LISTED,    /* an old output of which release 1576480a has kept only the name */
@@ -34,6 +36,7 @@ typedef struct cairn_input_change {
     const char *noun, *what; /* stand around the name in a sentence: "the input file", "is gone" */
     cairn_file_use use;
     cairn_consequence consequence;
+    bool may_be_own; /* the job itself may have caused it */
 } cairn_input_change;
 
 typedef struct cairn_input_changes {

@@ -7,11 +7,14 @@
 
 #include <sys/stat.h>
 
+typedef enum cairn_facts_type { CAIRN_FACTS_FILE, CAIRN_FACTS_SYMLINK, CAIRN_FACTS_DIRECTORY } cairn_facts_type;
+
 typedef struct cairn_file_facts {
     uint64_t size, modified_ns;
-    uint64_t changed_ns; /* 0: it was so recent that another change might not show in it */
-    cairn_digest digest; /* of the first `size` bytes; zeros: there is none */
-    bool is_sampled;     /* the digest covers only some blocks, which are spread over them */
+    uint64_t changed_ns;   /* 0: it was so recent that another change might not show in it */
+    cairn_digest digest;   /* of the first `size` bytes; zeros: there is none */
+    bool is_sampled;       /* the digest covers only some blocks, which are spread over them */
+    cairn_facts_type type; /* only a regular file has the other facts */
 } cairn_file_facts;
 
 static inline bool cairn_facts_have_digest(const cairn_file_facts *facts)

@@ -75,17 +75,22 @@ static bool go_up(char *name)
     return slash != NULL;
 }
 
-bool cairn_manifest_is_written(const cairn_input_list *list, const char *name)
+bool cairn_manifest_covers(const cairn_input_list *list, const char *name, cairn_input_kind kind)
 {
     char above[CAIRN_PATH_BYTES];
 
     (void)cairn_path_format(above, NULL, "%s", name);
     do {
-        if (cairn_manifest_has(list, above, CAIRN_NOTED_WRITTEN)) {
+        if (cairn_manifest_has(list, above, kind)) {
             return true;
         }
     } while (go_up(above));
     return false;
+}
+
+bool cairn_manifest_is_written(const cairn_input_list *list, const char *name)
+{
+    return cairn_manifest_covers(list, name, CAIRN_NOTED_WRITTEN);
 }
 
 bool cairn_manifest_is_retired(const cairn_input_list *list, uint64_t writer)
@@ -120,7 +125,7 @@ bool cairn_manifest_may_follow(const cairn_input_note *row, const cairn_input_no
 
 bool cairn_manifest_has_facts(const cairn_input_note *row)
 {
-    return row->facts.size > 0 || cairn_facts_have_digest(&row->facts);
+    return row->facts.size > 0 || cairn_facts_have_digest(&row->facts) || row->facts.type != CAIRN_FACTS_FILE;
 }
 
 static bool may_have_moved(const cairn_input_list *list, const cairn_input_note *closed)
@@ -166,8 +171,9 @@ cairn_output_state cairn_manifest_output(const cairn_input_list *list, cairn_man
     *facts = newest->facts;
     for (const cairn_input_note *row = rows.begin; row != rows.end; row++) {
         if (row->kind == CAIRN_NOTED_CLOSED && cairn_manifest_may_follow(row, newest)) {
-            exists = exists && cairn_manifest_has_facts(row);
-            *facts = (cairn_file_facts){.size = row->facts.size < facts->size ? row->facts.size : facts->size};
+            exists = exists && cairn_manifest_has_facts(row) && row->facts.type == facts->type;
+            *facts = (cairn_file_facts){.size = row->facts.size < facts->size ? row->facts.size : facts->size,
+                                        .type = facts->type};
         }
     }
     return !exists || may_have_moved(list, newest) ? CAIRN_OUTPUT_NONE : CAIRN_OUTPUT_CLOSED;

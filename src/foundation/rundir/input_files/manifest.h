@@ -13,6 +13,8 @@ cairn_manifest_rows cairn_manifest_find(const cairn_input_list *list, const char
 /* Moves on to the rows of the next name. Begin with all zeros. */
 bool cairn_manifest_next(const cairn_input_list *list, cairn_manifest_rows *rows);
 bool cairn_manifest_has(const cairn_input_list *list, const char *name, cairn_input_kind kind);
+/* The same for the name or any directory above it. */
+bool cairn_manifest_covers(const cairn_input_list *list, const char *name, cairn_input_kind kind);
 
 /* Whether the job has changed the file, or has made or moved a directory above it. */
 bool cairn_manifest_is_written(const cairn_input_list *list, const char *name);
@@ -23,7 +25,7 @@ bool cairn_manifest_is_open_mark(const cairn_input_list *list, const cairn_input
 bool cairn_manifest_is_last(const cairn_input_list *list, const cairn_input_note *row);
 /* Whether the row may have been written after the other, as the clocks of hosts differ. */
 bool cairn_manifest_may_follow(const cairn_input_note *row, const cairn_input_note *other);
-/* Whether the row describes a file. An empty one has a digest too. */
+/* Whether the row describes a file, a link or a directory. An empty file has a digest too. */
 bool cairn_manifest_has_facts(const cairn_input_note *row);
 
 typedef enum cairn_output_state {

@@ -24,7 +24,7 @@
 
 #define FORMAT        2
 #define FIRST_KINDS   "roiwplaue" /* of format 1 */
-#define KINDS         FIRST_KINDS "tmcdxsnh"
+#define KINDS         FIRST_KINDS "tmcdxsnhjk"
 #define SEAL          " #%08" PRIx32
 #define SEAL_BYTES    10
 #define LEVELS_IN_DIR 4 /* of a host's file */
@@ -32,6 +32,10 @@
 /* No purge takes a younger file. */
 #define PURGE_AGE_NS (UINT64_C(86400) * 1000000000)
 #define MIB          (UINT64_C(1) << 20)
+
+/* What stands in the place of a missing digest. */
+static const char *const signs[] = {
+    [CAIRN_FACTS_FILE] = "-", [CAIRN_FACTS_SYMLINK] = "@", [CAIRN_FACTS_DIRECTORY] = "/"};
 
 /* ---------------------------------------------------------------- files */
 
@@ -219,7 +223,7 @@ void cairn_input_notes_add(cairn_input_notes *notes, const cairn_input_note *not
     cairn_digest_print(facts->digest, digest);
     cairn_pack_printf(lines, "%d %c %" PRIu64 " %" PRIu64 " %" PRIu64 " %s%s", format, (char)note->kind, facts->size,
                       facts->modified_ns, facts->changed_ns, facts->is_sampled ? "~" : "",
-                      cairn_facts_have_digest(facts) ? digest : "-");
+                      cairn_facts_have_digest(facts) ? digest : signs[facts->type]);
     if (format > 1) {
         cairn_pack_printf(lines, " %" PRIx64 " %" PRIx64 " %" PRIx64 " %" PRIx64 " %" PRIx64, origin->host,
                           origin->writer, origin->step, origin->attempt, origin->time_ns);
@@ -327,7 +331,13 @@ static bool take_facts(const char **at, cairn_file_facts *facts)
         return false;
     }
     facts->is_sampled = cairn_take_text(at, "~");
-    if (**at != '-' && !cairn_digest_parse(*at, &facts->digest)) {
+    for (size_t type = 0; type < CAIRN_COUNT_OF(signs); type++) {
+        if (cairn_take_text(at, signs[type])) {
+            facts->type = (cairn_facts_type)type;
+            return cairn_take_text(at, " ");
+        }
+    }
+    if (!cairn_digest_parse(*at, &facts->digest)) {
         return false;
     }
     *at += strcspn(*at, " ");

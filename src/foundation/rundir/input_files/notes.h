@@ -26,6 +26,8 @@ typedef enum cairn_input_kind {
     CAIRN_NOTED_MARK = 'm',      /* the writer may change it from now on */
     CAIRN_NOTED_CLOSED = 'c',    /* the writer has left it so; without facts nothing is to be compared */
     CAIRN_NOTED_LINKED = 'h',    /* it has had another name, under which the job may change it unmarked */
+    CAIRN_NOTED_INODE = 'j',     /* the name is the inode of a file with several links that the job writes */
+    CAIRN_NOTED_MODE = 'k',      /* the job has set its mode */
     CAIRN_NOTED_MOVED = 'd',     /* a directory is moved from or to here, which voids the rows below */
     CAIRN_NOTED_RETIRED = 'x',   /* another writer has taken over this one's marks */
     CAIRN_NOTED_STREAM = 's',    /* Cairn writes the job's output to it, and checks that itself */
