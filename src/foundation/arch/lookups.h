@@ -1,4 +1,4 @@
-/* The system calls by which a program finds out whether a name exists, apart from open. */
+/* The system calls by which a program finds out whether a name exists, without opening the file. */
 #ifndef CAIRN_ARCH_LOOKUPS_H
 #define CAIRN_ARCH_LOOKUPS_H
 
@@ -9,13 +9,18 @@
 #define CAIRN_LOOKUP_FACCESSAT2 439
 
 #ifdef SYS_stat
-#define CAIRN_OLDER_LOOKUPS(X) X(SYS_stat) X(SYS_lstat) X(SYS_access) X(SYS_getdents)
+#define CAIRN_OLDER_LOOKUPS(X)                                                                                         \
+    X(SYS_stat) X(SYS_lstat) X(SYS_access) X(SYS_getdents) X(SYS_readlink) X(SYS_chown) X(SYS_lchown)
 #else
 #define CAIRN_OLDER_LOOKUPS(X)
 #endif
 
 /* All but newfstatat and statx, which also examine descriptors. */
-#define CAIRN_LOOKUPS(X) X(SYS_faccessat) X(CAIRN_LOOKUP_FACCESSAT2) X(SYS_getdents64) CAIRN_OLDER_LOOKUPS(X)
+/* clang-format off */
+#define CAIRN_LOOKUPS(X)                                                                                               \
+    X(SYS_faccessat) X(CAIRN_LOOKUP_FACCESSAT2) X(SYS_getdents64) X(SYS_readlinkat) X(SYS_statfs) X(SYS_fchownat)      \
+    X(SYS_execveat) X(SYS_getxattr) X(SYS_lgetxattr) X(SYS_listxattr) X(SYS_llistxattr) CAIRN_OLDER_LOOKUPS(X)
+/* clang-format on */
 
 #define CAIRN_NAME_IN_DIRENT64 19 /* offsets */
 #define CAIRN_NAME_IN_DIRENT   18
@@ -30,9 +35,21 @@ static inline cairn_arch_call cairn_arch_common_lookup(cairn_arch_call call)
 #ifdef SYS_stat
     case SYS_stat:
     case SYS_access:
+    case SYS_chown:
+#endif
+    case SYS_statfs:
+    case SYS_getxattr:
+    case SYS_listxattr:
         return (cairn_arch_call){SYS_newfstatat, {AT_FDCWD, a[0]}};
+#ifdef SYS_stat
     case SYS_lstat:
+    case SYS_readlink:
+    case SYS_lchown:
+#endif
+    case SYS_lgetxattr:
+    case SYS_llistxattr:
         return (cairn_arch_call){SYS_newfstatat, {AT_FDCWD, a[0], 0, AT_SYMLINK_NOFOLLOW}};
+#ifdef SYS_stat
     case SYS_getdents:
         return (cairn_arch_call){SYS_getdents64, {a[0], a[1], a[2], CAIRN_NAME_IN_DIRENT}};
 #endif
@@ -42,6 +59,16 @@ static inline cairn_arch_call cairn_arch_common_lookup(cairn_arch_call call)
         return (cairn_arch_call){SYS_newfstatat, {a[0], a[1]}};
     case CAIRN_LOOKUP_FACCESSAT2:
         return (cairn_arch_call){SYS_newfstatat, {a[0], a[1], 0, a[3]}};
+    case SYS_readlinkat: /* realpath(3) takes its EINVAL for a file */
+        return (cairn_arch_call){SYS_newfstatat, {a[0], a[1], 0, AT_SYMLINK_NOFOLLOW}};
+    case SYS_fchownat:
+    case SYS_execveat:
+        return (cairn_arch_call){SYS_newfstatat, {a[0], a[1], 0, a[4]}};
+    case SYS_openat:
+        if ((a[2] & O_PATH) == 0) {
+            return call;
+        }
+        return (cairn_arch_call){SYS_newfstatat, {a[0], a[1], 0, (a[2] & O_NOFOLLOW) != 0 ? AT_SYMLINK_NOFOLLOW : 0}};
     case SYS_statx:
         return (cairn_arch_call){SYS_newfstatat, {a[0], a[1], 0, a[2]}};
     default:

@@ -4,6 +4,7 @@
 #include "foundation/os/path.h"
 
 #include <inttypes.h>
+#include <stdio.h>
 
 /* Another rank may make the file again with the same size and time, as `cp -p` does. */
 static int64_t ctime_of(const cairn_journal *journal, const char *path)
@@ -14,6 +15,31 @@ static int64_t ctime_of(const cairn_journal *journal, const char *path)
         return 0;
     }
     return (about.st_ctim.tv_sec * INT64_C(1000000000)) + about.st_ctim.tv_nsec;
+}
+
+void jn_give_up_hidden(const cairn_journal *journal, jn_ahead_node *node)
+{
+    char text[600];
+
+    (void)snprintf(text, sizeof text,
+                   "%.300s was not rolled back, since others use it too, and was removed, moved or changed before the "
+                   "job made it again; if a program of the job has found that file, its results may be wrong",
+                   node->path);
+    journal->options.warn(journal->options.context, text);
+    node->flags = 0;
+}
+
+/* Whether a file that has changed may live on with its old bytes, here or under another name. Among
+ * several ranks, a missing file is one that another rank is making again. */
+static bool has_escaped(const cairn_journal *journal, const jn_ahead_node *node, const jn_state *state)
+{
+    if (node->inode == 0 || node->rank == JN_ANY_RANK) {
+        return false;
+    }
+    if (state->mode == 0) {
+        return journal->options.ranks == 1;
+    }
+    return state->inode == node->inode && jn_ahead_describes(node, state);
 }
 
 static bool is_still_hidden(cairn_journal *journal, jn_ahead_node *node)
@@ -30,12 +56,16 @@ static bool is_still_hidden(cairn_journal *journal, jn_ahead_node *node)
 
     if (jn_ahead_describes(node, &state) && (node->ctime == 0 || node->ctime == ctime)) {
         node->ctime = ctime;
+        node->inode = state.inode;
         return true;
     }
     CAIRN_DEBUG(DEBUG_JOURNAL,
                 "%s: it is visible again: expected %" PRIu64 " bytes of time %" PRId64 ", found %" PRIu64
                 " of %" PRId64,
                 node->path, node->size, node->mtime, state.size, state.mtime);
+    if (has_escaped(journal, node, &state)) {
+        jn_give_up_hidden(journal, node);
+    }
     node->flags = 0;
     return false;
 }
@@ -57,17 +87,6 @@ jn_ahead_node *jn_find_hidden(cairn_journal *journal, const char *path)
     jn_ahead_node *node = path != NULL ? jn_ahead_find_hidden(&journal->ahead, path) : NULL;
 
     return is_still_hidden(journal, node) ? node : NULL;
-}
-
-/* A new directory has stayed with its hidden files. A program that saw it would not fill it again. */
-bool jn_is_hidden(cairn_journal *journal, const char *path)
-{
-    const jn_ahead_node *made = path != NULL ? jn_ahead_find(&journal->ahead, path, JN_ANY_RANK) : NULL;
-
-    if (made != NULL && made->flags == JN_CREATES) {
-        return jn_find_hidden_below(journal, path) != NULL;
-    }
-    return jn_find_hidden(journal, path) != NULL;
 }
 
 void jn_review_hidden(cairn_journal *journal)

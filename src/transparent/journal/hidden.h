@@ -12,8 +12,8 @@ bool jn_has_hidden(const cairn_journal *journal);
 /* These return the hidden file at a path, which may be NULL, or one below a directory; else NULL. */
 jn_ahead_node *jn_find_hidden(cairn_journal *journal, const char *path);
 jn_ahead_node *jn_find_hidden_below(cairn_journal *journal, const char *directory);
-/* The same question for a file or a directory. */
-bool jn_is_hidden(cairn_journal *journal, const char *path);
+/* Stops hiding a file that nobody has made again, with a warning. */
+void jn_give_up_hidden(const cairn_journal *journal, jn_ahead_node *node);
 
 /* lookups.c: precedes the decoding of a call that names files. Returns true if that is not needed:
  * the call is answered, must wait, or only looks a name up. */

@@ -1,5 +1,6 @@
 /* Answers the calls that would find a hidden file, or that make it again. */
 #include "foundation/arch/lookups.h"
+#include "foundation/os/dir.h"
 #include "foundation/os/file.h"
 #include "foundation/os/path.h"
 #include "foundation/os/pid_handle.h"
@@ -10,6 +11,7 @@
 #include <dirent.h>
 #include <errno.h>
 #include <stdio.h>
+#include <sys/inotify.h>
 #include <sys/uio.h>
 #include <unistd.h>
 
@@ -29,7 +31,7 @@ static size_t drop_hidden_entries(cairn_journal *journal, const char *directory,
 
         memcpy(&length, entry + offsetof(struct dirent64, d_reclen), sizeof length);
         assert(length > name_at);
-        if (!jn_is_hidden(journal, cairn_path_join(path, directory, entry + name_at))) {
+        if (jn_find_hidden(journal, cairn_path_join(path, directory, entry + name_at)) == NULL) {
             memmove(journal->data + left, entry, length);
             left += length;
         }
@@ -131,7 +133,7 @@ static void deny(jn_request *request, const uint64_t name[static 2], uint64_t fl
 {
     PLACE(place);
 
-    if (resolve(request, name, flags, &place) && jn_is_hidden(request->journal, place.path)) {
+    if (resolve(request, name, flags, &place) && jn_find_hidden(request->journal, place.path) != NULL) {
         answer(request, ENOENT);
     }
 }
@@ -152,31 +154,91 @@ static jn_ahead_node *find_file(jn_request *request, const uint64_t name[static 
     return jn_find_hidden(request->journal, place->path);
 }
 
-/* The call creates the name, so the hidden file goes now. Those who have it open keep its bytes. The
- * removal is recorded like one of the program's, so another rollback brings the file back. */
-static void make_way(jn_request *request, const uint64_t name[static 2], uint64_t flags)
+/* Those who have the file open keep its bytes. The removal is recorded like one of the program's, so
+ * another rollback brings the file back. */
+static bool remove_hidden(jn_request *request, const jn_place *place)
 {
-    cairn_journal *journal = request->journal;
-    PLACE(place);
-    jn_ahead_node *node = find_file(request, name, flags, &place);
+    jn_disk *disk = &request->journal->disk;
 
-    if (node == NULL) {
-        return;
-    }
-    if (!jn_is_in_turn(request, &(jn_intent){JN_SCOPE_NAMES, {&place}, {JN_EFFECT_REPLACES}})) {
-        return;
-    }
-    jn_remove_place(request, &place);
+    jn_remove_place(request, place);
     if (!commit(request)) {
-        return;
+        return false;
     }
-    const int failure = journal->disk.files.remove(&journal->disk, place.path);
+    const int failure = disk->files.remove(disk, place->path);
 
     if (failure != 0 && failure != ENOENT) {
         answer(request, failure);
+        return false;
+    }
+    return true;
+}
+
+/* The call creates the name, so the hidden file goes now. */
+static void make_way(jn_request *request, const uint64_t name[static 2], uint64_t flags)
+{
+    PLACE(place);
+    jn_ahead_node *node = find_file(request, name, flags, &place);
+
+    if (node == NULL || !jn_is_in_turn(request, &(jn_intent){JN_SCOPE_NAMES, {&place}, {JN_EFFECT_REPLACES}})) {
         return;
     }
-    node->flags = 0;
+    if (remove_hidden(request, &place)) {
+        node->flags = 0;
+    }
+}
+
+static bool looks_empty(cairn_journal *journal, const char *directory)
+{
+    char path[CAIRN_PATH_BYTES];
+
+    CAIRN_DIR_EACH(entry, directory) {
+        if (jn_find_hidden(journal, cairn_path_join(path, directory, entry.name)) == NULL) {
+            return false;
+        }
+    }
+    return true;
+}
+
+static bool is_decided(const jn_request *request)
+{
+    return request->is_answered || request->must_wait || request->failure != 0;
+}
+
+typedef enum departure { IS_MOVED, IS_REMOVED_IF_EMPTY } departure;
+
+/* If the name is a directory's, other jobs lose the paths of the hidden files below it. So nothing is
+ * gained by keeping those, and they go first. */
+static void clear_out(jn_request *request, const uint64_t name[static 2], departure how)
+{
+    cairn_journal *journal = request->journal;
+    PLACE(place);
+    jn_spot spot;
+
+    if (is_decided(request) || !resolve(request, name, AT_SYMLINK_NOFOLLOW, &place)) {
+        return;
+    }
+    if (!S_ISDIR(place.state.mode) || place.path == NULL) {
+        return;
+    }
+    jn_ahead_node *node = jn_find_hidden_below(journal, place.path);
+
+    if (node == NULL || (how == IS_REMOVED_IF_EMPTY && !looks_empty(journal, place.path))) {
+        return;
+    }
+    if (!jn_is_in_turn(request, &(jn_intent){JN_SCOPE_TREE, {&place}, {JN_EFFECT_REPLACES}})) {
+        return;
+    }
+    for (; node != NULL; node = jn_find_hidden_below(journal, place.path)) {
+        if (jn_look_at_spot(&journal->disk.files, node->path, &spot) != 0) {
+            return;
+        }
+        const jn_place file = {.path = node->path, .state = spot.state, .directory = spot.directory};
+
+        if (!remove_hidden(request, &file)) {
+            return;
+        }
+        jn_give_up_hidden(journal, node);
+    }
 }
 
 /* The journal makes this rename, since RENAME_NOREPLACE, which `mv` sets, must not keep it from
@@ -189,6 +251,10 @@ static void replace(jn_request *request, const uint64_t *a)
     jn_ahead_node *node = find_file(request, a + 2, AT_SYMLINK_NOFOLLOW, &to);
 
     if (node == NULL || !resolve(request, a, AT_SYMLINK_NOFOLLOW, &from) || from.path == NULL) {
+        return;
+    }
+    if (S_ISDIR(from.state.mode)) { /* it cannot replace a file */
+        make_way(request, a + 2, AT_SYMLINK_NOFOLLOW);
         return;
     }
     if (!jn_is_in_turn(request, &(jn_intent){JN_SCOPE_NAMES, {&from, &to}, {JN_EFFECT_REPLACES, JN_EFFECT_REPLACES}})) {
@@ -210,11 +276,27 @@ static void replace(jn_request *request, const uint64_t *a)
     answer(request, failure);
 }
 
+static void hide_from_rename(jn_request *request, const uint64_t *a, uint64_t flags)
+{
+    const bool exchanges = (flags & RENAME_EXCHANGE) != 0;
+
+    deny(request, a, AT_SYMLINK_NOFOLLOW);
+    if (!exchanges) {
+        replace(request, a);
+    } else if (!request->is_answered) {
+        deny(request, a + 2, AT_SYMLINK_NOFOLLOW);
+    }
+    clear_out(request, a, IS_MOVED);
+    if ((flags & RENAME_NOREPLACE) == 0) {
+        clear_out(request, a + 2, exchanges ? IS_MOVED : IS_REMOVED_IF_EMPTY);
+    }
+}
+
 static void hide_from_open(jn_request *request, const uint64_t *a, uint64_t flags)
 {
     const bool follows = (flags & O_NOFOLLOW) == 0 && (flags & (O_CREAT | O_EXCL)) != (O_CREAT | O_EXCL);
 
-    if ((flags & O_CREAT) != 0) {
+    if ((flags & (O_CREAT | O_PATH)) == O_CREAT) {
         make_way(request, a, follows ? 0 : AT_SYMLINK_NOFOLLOW);
     } else {
         deny(request, a, follows ? 0 : AT_SYMLINK_NOFOLLOW);
@@ -231,17 +313,29 @@ static void hide_from_call(jn_request *request, long number, const uint64_t *a)
         break;
     case SYS_newfstatat:
     case SYS_utimensat:
+    case CAIRN_SYS_FCHMODAT2:
         deny(request, a, a[3]);
         break;
     case SYS_fchmodat:
         deny(request, a, 0);
         break;
+    case CAIRN_SYS_SETXATTRAT:
+        deny(request, a, a[2]);
+        break;
     case SYS_unlinkat:
         deny(request, a, AT_SYMLINK_NOFOLLOW);
+        if ((a[2] & AT_REMOVEDIR) != 0) {
+            clear_out(request, a, IS_REMOVED_IF_EMPTY);
+        }
         break;
     case SYS_execve:
     case SYS_truncate:
-        deny(request, (uint64_t[]){(uint64_t)AT_FDCWD, a[0]}, 0);
+    case SYS_setxattr:
+    case SYS_lsetxattr:
+        deny(request, (uint64_t[]){(uint64_t)AT_FDCWD, a[0]}, number == SYS_lsetxattr ? AT_SYMLINK_NOFOLLOW : 0);
+        break;
+    case SYS_inotify_add_watch:
+        deny(request, (uint64_t[]){(uint64_t)AT_FDCWD, a[1]}, (a[2] & IN_DONT_FOLLOW) != 0 ? AT_SYMLINK_NOFOLLOW : 0);
         break;
     case SYS_openat:
         hide_from_open(request, a, (uint32_t)a[2]);
@@ -259,17 +353,12 @@ static void hide_from_call(jn_request *request, long number, const uint64_t *a)
         make_way(request, a + 1, AT_SYMLINK_NOFOLLOW);
         break;
     case SYS_linkat:
-        deny(request, a, AT_SYMLINK_NOFOLLOW);
+        deny(request, a, (a[4] & AT_SYMLINK_FOLLOW) != 0 ? 0 : AT_SYMLINK_NOFOLLOW);
         make_way(request, a + 2, AT_SYMLINK_NOFOLLOW);
         break;
     case SYS_renameat:
     case SYS_renameat2:
-        deny(request, a, AT_SYMLINK_NOFOLLOW);
-        if (number == SYS_renameat || (a[4] & RENAME_EXCHANGE) == 0) {
-            replace(request, a);
-        } else if (!request->is_answered) {
-            deny(request, a + 2, AT_SYMLINK_NOFOLLOW);
-        }
+        hide_from_rename(request, a, number == SYS_renameat ? 0 : a[4]);
         break;
     default:
         break;
@@ -284,5 +373,5 @@ bool jn_hide_files(jn_request *request, cairn_arch_call call)
     if (jn_has_hidden(request->journal)) {
         hide_from_call(request, common.number, (const uint64_t *)common.arguments);
     }
-    return is_lookup || request->is_answered || request->must_wait || request->failure != 0;
+    return is_lookup || is_decided(request);
 }

@@ -250,14 +250,14 @@ static bool is_own(const jn_neighbours *neighbours, pid_t process)
 }
 
 /* It reads only links, so that no other job's file server can make it wait. */
-static void add_link(cairn_journal *journal, int directory, const char *name, need what)
+static void add_link(cairn_journal *journal, int directory, const char *name)
 {
     char path[CAIRN_PATH_BYTES];
     const ssize_t length = readlinkat(directory, name, path, sizeof path - 1);
 
     if (length > 0 && path[0] == '/') {
         path[length] = '\0';
-        (void)jn_table_set(&journal->neighbours.used, key_of(journal, path, what), 0, 1);
+        (void)jn_table_set(&journal->neighbours.used, key_of(journal, path, NEEDS_NODE), 0, 1);
     }
 }
 
@@ -283,12 +283,12 @@ static void list_used(cairn_journal *journal)
             continue;
         }
         if (!is_interactive_shell(process)) {
-            add_link(journal, AT_FDCWD, cairn_proc_path(path, process, "cwd"), NEEDS_NODE);
+            add_link(journal, AT_FDCWD, cairn_proc_path(path, process, "cwd"));
         }
         CAIRN_DIR_EACH(entry, cairn_proc_path(path, process, "fd")) {
-            /* The mode of the link is that of the descriptor. */
-            if (fstatat(entry.fd, entry.name, &about, AT_SYMLINK_NOFOLLOW) == 0) {
-                add_link(journal, entry.fd, entry.name, (about.st_mode & S_IWUSR) != 0 ? NEEDS_NODE : NEEDS_CONTENTS);
+            /* The mode of the link is that of the descriptor. A reader needs no name any more. */
+            if (fstatat(entry.fd, entry.name, &about, AT_SYMLINK_NOFOLLOW) == 0 && (about.st_mode & S_IWUSR) != 0) {
+                add_link(journal, entry.fd, entry.name);
             }
         }
     }
@@ -327,7 +327,7 @@ jn_interest jn_interest_of_others(cairn_journal *journal, const char *path)
     if (is_announced(journal, key_of(journal, path, NEEDS_START))) {
         return JN_INTEREST_WRITES;
     }
-    return is_needed(journal, key_of(journal, path, NEEDS_CONTENTS)) ? JN_INTEREST_SHOWN : JN_INTEREST_UNKNOWN;
+    return is_announced(journal, key_of(journal, path, NEEDS_CONTENTS)) ? JN_INTEREST_SHOWN : JN_INTEREST_UNKNOWN;
 }
 
 void jn_neighbours_forget(jn_neighbours *neighbours)

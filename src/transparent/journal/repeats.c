@@ -313,7 +313,8 @@ static void warn_of_node(const cairn_journal *journal, const jn_ahead_node *node
     for (jn_range range = {0}; jn_ranges_next(&node->bytes, range.to, &range) && range.from < state.size;) {
         bytes += range.to - range.from;
     }
-    if (node->flags == JN_CREATES && S_ISDIR(state.mode)) {
+    /* Python makes its cache only if that is missing, and no result depends on it. */
+    if (node->flags == JN_CREATES && S_ISDIR(state.mode) && strcmp(jn_base(node->path), "__pycache__") != 0) {
         (void)snprintf(text, sizeof text,
                        "%.300s was not rolled back, since others use it too, and the job has not made it again; if "
                        "the job skips work when that directory exists, its results may be incomplete",

@@ -31,12 +31,19 @@ let_finish() {
     expect_no_text "$err" "warning: .*$work" "$what"
 }
 
-# hold FILE...: another job keeps them open for reading.
-hold() {
-    : >"$room/holder"
-    "${ordinary[@]}" env -C / bash -c 'for file; do exec {fd}<"$0/$file"; done; gate end' "$work" "$@" >"$room/holder" &
-    started+=("$!")
-    until_true "$limit" test -s "$room/holder"
+# A run takes itself for a task of an array if `cairn sbatch` has left this in its DIR.
+join_array() {
+    in_work "mkdir $dir/batch && printf 'array=1\ntask=${dir##*/}\n' >$dir/batch/state"
+}
+
+# in_other_task COMMAND: the job becomes a task of an array, and another task runs the command.
+in_other_task() {
+    dir=$dir-2 begin_transparent --script --interval off -- bash -c "gate task; $1"
+    await_text "$out" 'at task' && kill_job
+    join_array && dir=$dir-2 join_array
+    pass task
+    dir=$dir-2 resume
+    expect_code 0 "$what: the other task"
 }
 
 script=(--script --interval off -- "$job")
@@ -45,13 +52,16 @@ has_reader() {
     begin_case "$1"
     write_job <<'EOF'
 gate begin
-echo inde* mes* $(cat index 2>/dev/null) $(ls -d index 2>/dev/null) $([ -r index ] && echo readable) >seen
+echo inde* mesh/* $(cat index 2>/dev/null) $(ls -d index 2>/dev/null) $([ -r index ] && echo readable) >seen
+ln -s index link
+{ realpath -e index; stat -f index; cat link; ln -L link hard && echo linked; chown "$UID" index && echo owned
+  python3 -Sc 'import os; print(os.open("index", os.O_PATH))'; } >>seen 2>/dev/null
 [ -e index ] || { seq 100 >index.new && mv -n index.new index && echo index >>built; }
-[ -d mesh ] || { mkdir mesh && (set -C; seq 5 >mesh/cells) && echo mesh >>built; }
+[ -e mesh/cells ] || { mkdir mesh && (set -C; seq 5 >mesh/cells) && echo mesh >>built; }
 gate end
 EOF
     run_and_kill "${script[@]}"
-    hold index mesh/cells built
+    in_other_task 'mkdir -p mesh; cat index mesh/cells built'
     roll_back "${script[@]}"
     cmp <(seq 100 && seq 5) <(in_work "cat index mesh/cells") || fail "$what: the reader has lost a file"
     [ ! -e "$work/built" ] || fail "$what: a reader has kept a log from rolling back"
@@ -64,12 +74,43 @@ EOF
     roll_back "${script[@]}"
     cmp <(seq 100 && seq 5) <(in_work "cat index mesh/cells") || fail "$what: the second rollback has taken a file"
     let_finish
-    expect_lines "$work/seen" "$what: what the job has found" 'inde* mes*'
+    expect_lines "$work/seen" "$what: what the job has found" 'inde* mesh/*'
     expect_lines "$work/built" "$what: its work" index mesh
     [ ! -e "$work/index.new" ] || fail "$what: the rename has failed"
 }
 
 has_reader "a reader"
+
+begin_case "directories above files that are read"
+write_job <<'EOF'
+set -e
+gate begin
+cp -r template case
+rmdir full 2>/dev/null || :
+echo text | tee watched full/new "$(mktemp -p moved/deep)" "$(mktemp -p moved)" >"$(mktemp -p removed)"
+gate end
+mv moved final
+rm -r removed
+gate last
+EOF
+in_work 'mkdir -p template moved/deep removed full && echo text | tee template/in >full/old'
+run_and_kill "${script[@]}"
+in_other_task 'cat case/in full/new *moved/tmp.* moved/deep/*'
+"${ordinary[@]}" env -C / tail -f "$work/watched" >"$room/watcher" &
+started+=("$!")
+until_true "$limit" test -s "$room/watcher"
+roll_back "${script[@]}"
+expect_lines <(ls "$work") "$what: after the rollback" full moved removed template
+take_snapshot
+pass begin end
+await_text "$out" 'at last' && kill_job
+expect_text "$err" 'warning: .*/case/in is used by something other than this job' "$what"
+pass last
+resume
+expect_code 0 "$what"
+expect_lines <(in_work 'ls case; find final -type f | wc -l') "$what: its files" in 2
+expect_text "$err" 'warning: .*/removed/tmp.* was not rolled back' "$what"
+expect_no_text "$err" 'full/new' "$what"
 
 begin_case "the same bytes"
 export writes='cp source copied; cat source source >joined; echo text >echoed; cp source old; cp source swapped
@@ -77,7 +118,7 @@ export writes='cp source copied; cat source source >joined; echo text >echoed; c
     for name in moved old_moved; do cp source new.$$; mv new.$$ $name; done; python3 -m compileall -qf module.py'
 write_job <<'EOF'
 gate begin
-ls -d copied joined echoed moved __pycache__ >seen 2>/dev/null
+ls -d copied joined echoed moved __pycache__/* >seen 2>/dev/null
 sh -c "$writes"
 gate end
 EOF
@@ -112,11 +153,6 @@ expect_code 0 "$what"
 expect_lines "$work/count" "$what" 2
 expect_text "$err" 'warning: .*/count is used by something other than this job' "$what"
 expect_text "$err" 'warning: .*/once was not rolled back' "$what"
-
-# A run takes itself for a task of an array if `cairn sbatch` has left this in its DIR.
-join_array() {
-    in_work "mkdir $dir/batch && printf 'array=1\ntask=${dir##*/}\n' >$dir/batch/state"
-}
 
 begin_case "a task of an array that has closed the file"
 write_job <<'EOF'
@@ -176,7 +212,7 @@ fi
 EOF
 other source text
 run_and_kill -n 2 --interval off -- "$job"
-hold index
+in_other_task 'cat index'
 roll_back -n 2 --interval off -- "$job"
 expect_lines "$work/index" "$what" text
 let_finish

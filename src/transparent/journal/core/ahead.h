@@ -17,7 +17,8 @@ typedef struct jn_ahead_node {
     uint32_t flags;
     uint64_t size; /* a file is hidden only while it has this size and time */
     int64_t mtime;
-    int64_t ctime; /* as this rank has found it after the undo, or 0 */
+    int64_t ctime; /* these two are as this rank has found them after the undo, or 0 */
+    uint64_t inode;
     jn_ranges bytes;
     uint64_t cursor; /* the end of the last bytes that were repeated */
     uint32_t misses; /* appends since then */

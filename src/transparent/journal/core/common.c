@@ -16,6 +16,7 @@ typedef struct common_file {
     const jn_node *old; /* what the snapshot has there, or NULL */
     jn_present now;
     jn_interest interest;
+    bool is_stranger; /* another job has put its own file under the name */
 } common_file;
 
 static const jn_node *node_or_null(const jn_plan *plan, uint32_t index)
@@ -85,6 +86,23 @@ static bool has_old_bytes(const common_file *f)
     return f->old != NULL && jn_has_old_bytes(f->plan, f->old, f->now);
 }
 
+/* A directory cannot be hidden, and a program that finds one takes another course. So a new one
+ * stays only for a job that works in it (directories.c), and never for a reader. */
+static bool has_lasting_directory(const common_file *f)
+{
+    jn_plan *plan = f->plan;
+    const uint32_t parent = f->slot->parent;
+
+    if (!jn_may_stay(plan, parent) || f->is_stranger || f->interest == JN_INTEREST_WRITES) {
+        return true;
+    }
+    char *path = jn_node_path(plan, parent);
+    const bool is_shared = path != NULL && plan->is_shared != NULL && plan->is_shared(plan->context, path);
+
+    free(path);
+    return is_shared;
+}
+
 /* Whether the snapshot needs neither the file nor its name, and the undo leaves its path as it is. */
 static bool may_stay(const common_file *f)
 {
@@ -104,7 +122,7 @@ static bool may_stay(const common_file *f)
         }
         above = slot->parent;
     }
-    return true;
+    return has_lasting_directory(f);
 }
 
 /* Whether the file holds nothing that the journal does not know. */
@@ -163,8 +181,7 @@ static bool judge(const common_file *f, const char **why)
     jn_plan *plan = f->plan;
     jn_node *node = f->node;
     const bool is_moved = jn_survives(node) && node != f->old;
-    const bool is_stranger = node != f->own && node->first_item == 0 && !node->is_born;
-    const bool differs = *why != NULL || is_stranger || jn_is_assumed(node);
+    const bool differs = *why != NULL || f->is_stranger || jn_is_assumed(node);
     bool is_used = f->interest != JN_INTEREST_UNKNOWN;
 
     if (f->interest == JN_INTEREST_IGNORED) {
@@ -227,6 +244,7 @@ bool jn_review_common(jn_plan *plan, uint32_t index, const char **why)
         return jn_no_memory(plan);
     }
     f.now = (jn_present){path, node->state.size};
+    f.is_stranger = node != f.own && node->first_item == 0 && !node->is_born;
     f.interest = plan->interest_in(plan->context, path);
     const bool ok = judge(&f, why);
 

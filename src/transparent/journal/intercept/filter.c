@@ -39,6 +39,7 @@ static int install(uint32_t action, unsigned flags, bool stops_queries, bool sto
     const bool stops_arrivals = action == RETURN_USER_NOTIF && !stops_queries;
     const bool stops_reads = reads >= JN_READS_OPENS;
     const bool stops_lookups = reads == JN_READS_LOOKUPS;
+    const uint32_t passing_opens = stops_lookups ? O_DIRECTORY : O_PATH | O_DIRECTORY;
     /* clang-format off */
     struct sock_filter rules[] = {
         LOAD(arch), IS(CAIRN_ARCH_AUDIT, 1, 0), STOP,
@@ -46,11 +47,11 @@ static int install(uint32_t action, unsigned flags, bool stops_queries, bool sto
         IS(SYS_write, 2, 0), IS(SYS_writev, 1, 0), IS(SYS_pwrite64, 0, 4),
             LOAD_MARK(0), IS(CAIRN_MARK_PASS, 1, 0), STOP, ALLOW,
         ALWAYS(SYS_pwritev2), ALWAYS(SYS_sendfile),
-        IS(SYS_openat, 0, 9), LOAD(args[2]), HAS(WRITES, 3, stops_reads ? 0 : 6), HAS(O_PATH | O_DIRECTORY, 5, 0),
+        IS(SYS_openat, 0, 9), LOAD(args[2]), HAS(WRITES, 3, stops_reads ? 0 : 6), HAS(passing_opens, 5, 0),
             LOAD_MARK(0), IS(CAIRN_MARK_PASS, 3, 0),
             LOAD_MARK(0), IS(CAIRN_MARK_AGENT, 1, 0), STOP, ALLOW,
         IS(CAIRN_ARCH_SYS_OPEN, 0, 5), LOAD(args[1]), HAS(WRITES, 1, stops_reads ? 0 : 2),
-            HAS(O_PATH | O_DIRECTORY, 1, 0), STOP, ALLOW,
+            HAS(passing_opens, 1, 0), STOP, ALLOW,
         IS(IF(stops_arrivals, SYS_fcntl), 0, 8), LOAD_MARK(0), IS(CAIRN_MARK_PASS, 5, 0),
             LOAD(args[1]), IS(F_DUPFD, 2, 0), IS(F_DUPFD_CLOEXEC, 1, 0), IS(F_SETFL, 0, 1), STOP, ALLOW,
         ALWAYS(IF(stops_reads, SYS_execve)),
