@@ -256,13 +256,18 @@ static void fail_to_replace(void)
     MUST(rename("gone", "old/a") != 0 && chmod("old/a", 0600) == 0 && unlink("old/a") == 0);
 }
 
-/* A copy could bring the name back, but the other link would keep the new mode. */
+/* A copy could bring the name back, but the other link must get its old mode too. */
 static void mode_after_failed_removal(void)
 {
     bed_begin(BED_APART, SETUP "; ln old/a link");
+    char *picture = bed_picture();
+
     bed_resume(START);
     CALL(fail_to_replace);
-    CU_ASSERT_TRUE(bed_refuses(START, CAIRN_E_MISMATCH, "has another hard link"));
+    CU_ASSERT_EQUAL(bed_undo(START), CAIRN_OK);
+    CU_ASSERT_TRUE(bed_shows(picture));
+    USER("test link -ef old/a");
+    free(picture);
     bed_end();
 }
 
