@@ -296,6 +296,15 @@ finish() {
     done
     wait "$pid"
     code=$?
+    forget_started "$pid"
+}
+
+# forget_started PID: it was reaped, so its number may be another process's by the time of clean_up.
+forget_started() {
+    local i
+    for i in "${!started[@]}"; do
+        [ "${started[i]}" != "$1" ] || unset 'started[i]'
+    done
 }
 
 # Wait until a condition (a command) holds: `until_true SECONDS command...`, seconds of a good machine

@@ -292,6 +292,7 @@ kill_job() {
     mapfile -t all < <(job_processes)
     kill -KILL "${all[@]}" 2>/dev/null
     wait "$pid" 2>/dev/null
+    forget_started "$pid"
     expect_none_left "a killed job"
 }
 
