@@ -273,6 +273,7 @@ fixed_script() {
     one_case delete steps/000001
     one_case truncate steps/000003/stdout 0
     [ "${#accepted[@]}" = 2 ] || fail "the loss of what the script has no more use for costs the run"
+    one_case flip "$(cd "$dir" && echo steps/000003/transparent/*/output/shown)" 33
 }
 
 verify_moved() {

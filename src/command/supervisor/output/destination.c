@@ -434,12 +434,23 @@ cairn_status cairn_destination_settle(cairn_destination *d, cairn_error *error)
 
 /* ---------------------------------------------------------------- beginning and end */
 
+/* The check before a resume fills a step's shortened file with zeros, if the script has read it. */
+static bool was_refilled(const cairn_output_extent *text, int file)
+{
+    char last = 1;
+
+    return text->bytes > 0 && cairn_pread_all(file, &last, 1, text->offset + text->bytes - 1) == 1 && last == 0;
+}
+
 /* Whether a piece has gone out, although the reader that would say so is lost. In a shared file the
  * text may be another job's. There the record exists before any piece, so a rank beyond its end has
  * shown nothing. */
 static bool has_arrived(const cairn_destination *d, const cairn_output_piece *piece, int file)
 {
     if (file < 0 || piece->text.offset == CAIRN_PIECE_IN_PIPE) {
+        return true;
+    }
+    if (d->only_grows && was_refilled(&piece->text, file)) {
         return true;
     }
     return !(d->is_shared && d->stored_count > 0 && piece->rank >= d->stored_count) &&
