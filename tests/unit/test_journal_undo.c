@@ -377,6 +377,26 @@ static void calls_wait_after_a_cut(void)
     bed_end();
 }
 
+/* The user stands for a rank that has yet to record. */
+static void renamed_between_cuts(void)
+{
+    cairn_journal_position position;
+
+    bed_begin(0, SETUP);
+    bed_close();
+    bed.options.ranks = 2;
+    bed_open();
+    bed_resume(START);
+    CALL(open_log);
+    CU_ASSERT_EQUAL(cairn_journal_cut(bed.journal, ++bed.attempt, &position, NULL), CAIRN_OK);
+    USER("mv log rotated");
+    cairn_journal_release(bed.journal);
+    CU_ASSERT_EQUAL(cairn_journal_confirm(bed.journal, NULL), CAIRN_E_AGAIN);
+    (void)bed_snapshot();
+    CU_ASSERT_EQUAL(cairn_journal_confirm(bed.journal, NULL), CAIRN_OK);
+    bed_end();
+}
+
 static bool refuses_cut(const char *part)
 {
     cairn_journal_position position;
@@ -676,4 +696,4 @@ UNIT_MAIN("journal_undo", {"changes after a kill", changes_after_a_kill}, {"kill
           {"fallbacks", fallbacks}, {"moved and copied", moved_and_copied}, {"damage", damage},
           {"missing files", missing_files}, {"damaged links", damaged_links}, {"force with copies", force_with_copies},
           {"kills during a forced undo", kills_during_a_forced_undo}, {"a foreign socket", a_foreign_socket},
-          {"an edited temporary file", an_edited_temporary_file})
+          {"an edited temporary file", an_edited_temporary_file}, {"renamed between cuts", renamed_between_cuts})

@@ -241,6 +241,9 @@ static cairn_status sync_files(void *context, cairn_error *error)
     cairn_status status = cairn_outputs_sync(c->outputs, c->journal, error);
 
     if (status == CAIRN_OK) {
+        status = cairn_journal_confirm(c->journal, error);
+    }
+    if (status == CAIRN_OK) {
         status = cairn_streams_sync(c->streams, error);
     }
     if (status == CAIRN_OK) {

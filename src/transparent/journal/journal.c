@@ -394,12 +394,38 @@ cairn_status cairn_journal_cut(cairn_journal *journal, uint64_t attempt, cairn_j
     return status;
 }
 
+/* A single rank's cut is the only one, so nothing of the job can come between. */
+static void find_overtaken(cairn_journal *journal)
+{
+    journal->overtaken.status = CAIRN_OK;
+    for (size_t i = 0; journal->options.ranks > 1 && i < journal->open_files.count; i++) {
+        const jn_named *file = &journal->open_files.items[i];
+        jn_state now;
+
+        if (jn_look(file->path, &now) == 0 && (now.mode == 0 || now.inode != file->inode)) {
+            (void)cairn_fail(&journal->overtaken, CAIRN_E_AGAIN,
+                             "%s, which the program has open, was removed or renamed meanwhile", file->path);
+            return;
+        }
+    }
+}
+
+cairn_status cairn_journal_confirm(cairn_journal *journal, cairn_error *error)
+{
+    (void)pthread_mutex_lock(&journal->lock);
+    const cairn_error found = journal->overtaken;
+    (void)pthread_mutex_unlock(&journal->lock);
+
+    return found.status == CAIRN_OK ? CAIRN_OK : cairn_fail(error, found.status, "%s", found.text);
+}
+
 /* Only now do the files that other ranks write stand still too. A guard that cannot be taken or
  * written leaves its file unchecked until the rank changes it. */
 void cairn_journal_release(cairn_journal *journal)
 {
     (void)pthread_mutex_lock(&journal->lock);
     if (journal->is_holding) {
+        find_overtaken(journal);
         for (size_t i = 0; i < journal->open_files.count; i++) {
             const char *const path = journal->open_files.items[i].path;
 

@@ -168,6 +168,9 @@ cairn_status cairn_journal_cut(cairn_journal *journal, uint64_t attempt, cairn_j
                                cairn_error *error);
 /* Thread-safe. Does nothing without a cut before it. */
 void cairn_journal_release(cairn_journal *journal);
+/* CAIRN_E_AGAIN: a file that was open for writing at the last cut had left its path by the release.
+ * Another rank may have done that before its own cut, so no restore could open it. Thread-safe. */
+cairn_status cairn_journal_confirm(cairn_journal *journal, cairn_error *error);
 
 /* Whether the program has a file mapped shared and writable at the last cut. It must then stay
  * stopped until all ranks have been cut, and until cairn_journal_save_mapped. */

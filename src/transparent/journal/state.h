@@ -159,6 +159,7 @@ struct cairn_journal {
     jn_sharing *sharing; /* of a script or a step, and else NULL */
 
     bool is_watching, is_closing, is_holding;
+    cairn_error overtaken; /* the result of cairn_journal_confirm */
     bool keeps_channel; /* between two watches of its own process */
     pthread_t thread;
     int wake; /* an eventfd */
