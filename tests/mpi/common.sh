@@ -301,10 +301,11 @@ finish() {
 
 # forget_started PID: it was reaped, so its number may be another process's by the time of clean_up.
 forget_started() {
-    local i
-    for i in "${!started[@]}"; do
-        [ "${started[i]}" != "$1" ] || unset 'started[i]'
+    local one others=()
+    for one in "${started[@]}"; do
+        [ "$one" = "$1" ] || others+=("$one")
     done
+    started=("${others[@]}")
 }
 
 # Wait until a condition (a command) holds: `until_true SECONDS command...`, seconds of a good machine
