@@ -11,7 +11,7 @@ cp "$tools/site_races" "$room/"
 kills=${KILLS:-4}
 
 expect_no_doubt() {
-    expect_no_text "$err" "warning: .*($work|$TMPDIR)/" "$name"
+    ! grep -E "warning: .*($work|$TMPDIR)/" "$err" || fail "$name: Cairn has warned of these files"
 }
 
 case_plain() {
