@@ -216,5 +216,9 @@ int main(int argc, char **argv)
                                     .add = add,
                                     .print = print};
 
+    /* CTest leaks its log, which the journal would take for a file of the simulated job. */
+    for (int fd = STDERR_FILENO + 1; fd < 64; fd++) {
+        (void)close(fd);
+    }
     return seeds_main(&kind, argc, argv);
 }
