@@ -88,12 +88,14 @@ expect_edit_refused
 what="a frozen companion admits no writes"
 begin_transparent "${command[@]}"
 await "the rollback" test "$work/log" -nt "$room/log"
-program=$(program_of 0) && companion=$(companion_of 0) && kill -STOP "$companion"
+# The keeper is frozen too. It would pause the program soon, and so hide where that waits.
+program=$(program_of 0) frozen=("$(keeper_of 0)" "$(companion_of 0)")
+kill -STOP "${frozen[@]}"
 if [ "$(inspect cat "/proc/$program/wchan" 2>/dev/null)" != "" ] &&
     inspect cat "/proc/$program/syscall" >/dev/null 2>&1; then
     await "the end of the writes" has_stopped_writing "$program"
 fi
-kill -CONT "$companion"
+kill -CONT "${frozen[@]}"
 open_gates && finish
 expect_code 0 "$what"
 expect_count "$work/log" X 0
