@@ -160,7 +160,7 @@ struct cairn_journal {
 
     bool is_watching, is_closing, is_holding;
     cairn_error overtaken; /* the result of cairn_journal_confirm */
-    bool keeps_channel; /* between two watches of its own process */
+    bool keeps_channel;    /* between two watches of its own process */
     pthread_t thread;
     int wake; /* an eventfd */
     jn_channel channel;
