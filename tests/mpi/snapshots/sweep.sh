@@ -285,6 +285,7 @@ verify_moved() {
 fixed_transparent() {
     what="a file of the job that the user has changed"
     file=$work/log.0
+    rm -rf "$room/intact" # An earlier case may have left a directory there.
     cp -p "$file" "$room/intact" && echo mine >>"$file"
     verify --json
     grep -q 'log.0' "$said" && ! grep -q '"resume": true' "$said" || show=$said fail "$what: cairn verify --json"
