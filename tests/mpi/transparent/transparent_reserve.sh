@@ -20,7 +20,7 @@ start() {
     rm -rf "${small:?}"/* "${work:?}"/*
     yes | head -c 32M >"$small/old" && give "$small"
     command=(-n 1 --interval off -- sh -ec
-        'gate() { echo "at $1"; until [ -e "$0/work/$1" ]; do sleep 0.05; done; }; '"$2" "$room")
+        'gate() { echo "at $1"; until [ -e "$0/$1" ]; do sleep 0.05; done; }; '"$2" "$work")
     begin_transparent "${command[@]}"
 }
 

@@ -14,7 +14,7 @@
 bool cairn_append_lock(int fd, double seconds);
 void cairn_append_unlock(int fd);
 
-/* Who is kept out. */
+/* The processes that cannot append while the file is locked. */
 typedef enum cairn_excluded {
     CAIRN_EXCLUDED_NOBODY,  /* another process has a lock, and may be appending */
     CAIRN_EXCLUDED_RUNS,    /* only those with cairn_append_lock: the kernel has refused a lease */

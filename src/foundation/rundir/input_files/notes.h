@@ -37,7 +37,7 @@ typedef enum cairn_input_kind {
 
 #define CAIRN_NO_NAME "." /* of a row that is about no file */
 
-/* Who has written the row of an output. An input has at most `host`, a cairn_input_disk_host. */
+/* The writer of an output's row. An input has at most `host`, a cairn_input_disk_host. */
 typedef struct cairn_note_origin {
     uint64_t host;
     uint64_t writer;  /* a random number for a rank between two rollbacks */
