@@ -301,11 +301,11 @@ finish() {
 
 # forget_started PID: it was reaped, so its number may be another process's by the time of clean_up.
 forget_started() {
-    local one others=()
+    local one still_started=()
     for one in "${started[@]}"; do
-        [ "$one" = "$1" ] || others+=("$one")
+        [ "$one" = "$1" ] || still_started+=("$one")
     done
-    started=("${others[@]}")
+    started=("${still_started[@]}")
 }
 
 # Wait until a condition (a command) holds: `until_true SECONDS command...`, seconds of a good machine
