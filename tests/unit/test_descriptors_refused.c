@@ -1,7 +1,9 @@
 /* image/descriptors: what cannot be saved, and what cannot be restored, is named. */
 #include "support/open_files.h"
+#include "transparent/image/descriptors/kinds.h"
 
 #include <arpa/inet.h>
+#include <limits.h>
 #include <sys/epoll.h>
 #include <sys/eventfd.h>
 #include <sys/file.h>
@@ -241,6 +243,23 @@ static void others(void)
     bed_refuses(take_lease, "lease");
 }
 
+/* Another rank may rename a file between the scan and its description. That obstacle passes. */
+static void moved_after_scan(void)
+{
+    char path[PATH_MAX];
+    cairn_error error;
+    fd_scan scan = {0};
+
+    make_file("moving", "1");
+    MUST(realpath("moving", path) != NULL);
+    const fd_entry entry = {.pid = getpid(), .number = open(path, O_RDONLY), .link = path, .mode = S_IFREG};
+
+    MUST(rename("moving", "moved") == 0);
+    CU_ASSERT_EQUAL(cairn_fd_describe_named(&scan, &entry, false, &error), CAIRN_E_AGAIN);
+    CU_ASSERT_PTR_NOT_NULL(strstr(error.text, "has just left its path"));
+    MUST(close(entry.number) == 0);
+}
+
 static void open_inputs(void)
 {
     put(open("small", O_RDONLY), 10);
@@ -355,5 +374,5 @@ static void lower_limit(void)
 }
 
 UNIT_MAIN("descriptors refused", {"begin", bed_enter}, {"sockets", sockets}, {"pipes", pipes}, {"others", others},
-          {"changed files", changed_files}, {"a foreign lock", foreign_lock}, {"a lower limit", lower_limit},
-          {"without kcmp", without_kcmp})
+          {"moved after the scan", moved_after_scan}, {"changed files", changed_files},
+          {"a foreign lock", foreign_lock}, {"a lower limit", lower_limit}, {"without kcmp", without_kcmp})

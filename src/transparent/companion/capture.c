@@ -30,7 +30,8 @@ static cairn_status save_program(void *context, cairn_sink *sink)
     cairn_pack_text(&pack, c->process->run, strlen(c->process->run));
     cairn_pack_u8(&pack, (uint8_t)c->saved.state);
     cairn_pack_u64(&pack, c->saved.age_ms);
-    const cairn_status status = cairn_pack_ok(&pack) ? cairn_sink_write(sink, pack.data, pack.bytes) : CAIRN_E_NOMEM;
+    const bool ok = cairn_journal_save_inodes(c->journal, &pack);
+    const cairn_status status = ok ? cairn_sink_write(sink, pack.data, pack.bytes) : CAIRN_E_NOMEM;
     free(pack.data);
     return status;
 }
@@ -55,7 +56,7 @@ static cairn_status load_program(void *context, const void *data, size_t bytes, 
     saved_program saved = {.state = (program_state)state, .age_ms = cairn_unpack_u64(&unpack)};
 
     saved.position = c->saved.position; /* the state "journal" */
-    if (unpack.bad || cairn_unpack_left(&unpack) != 0 || state > PROGRAM_DONE_WITHOUT_MPI) {
+    if (unpack.bad || state > PROGRAM_DONE_WITHOUT_MPI) {
         return cairn_fail(&c->refusal, CAIRN_E_CORRUPT, "its state \"program\" is damaged");
     }
     if (run_bytes != strlen(c->process->run) || memcmp(run, c->process->run, run_bytes) != 0) {
@@ -63,7 +64,9 @@ static cairn_status load_program(void *context, const void *data, size_t bytes, 
                           "it is of another run, whose files cannot be rolled back any more");
     }
     c->saved = saved;
-    return CAIRN_OK;
+    c->inodes.bytes = 0;
+    cairn_pack_bytes(&c->inodes, unpack.data + unpack.at, cairn_unpack_left(&unpack));
+    return cairn_pack_ok(&c->inodes) ? CAIRN_OK : CAIRN_E_NOMEM;
 }
 
 /* ---------------------------------------------------------------- an attempt */

@@ -144,6 +144,7 @@ typedef struct companion {
     program program;
 
     saved_program saved;
+    cairn_pack inodes;              /* cairn_journal_save_inodes, of the snapshot that was loaded last */
     uint64_t signals_delivered;     /* a step's state "signals" (part.h) */
     uint64_t committed_age_ms;      /* in the newest snapshot that is known to be committed */
     uint64_t snapshot;              /* that is loaded; 0: none */

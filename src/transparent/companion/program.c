@@ -149,6 +149,17 @@ static cairn_status start(companion *c, const cairn_tree_options *options, cairn
     return status;
 }
 
+static cairn_status restore(companion *c, cairn_tree_options *options, cairn_error *error)
+{
+    const cairn_unpack inodes = {.data = c->inodes.data, .bytes = c->inodes.bytes};
+
+    options->renumbered = cairn_journal_find_renumbered(c->journal, c->saved.position, inodes);
+    const cairn_status status = cairn_tree_restore(&c->program.tree, options, c->image, c->image_bytes, error);
+
+    free(options->renumbered.items);
+    return status;
+}
+
 cairn_status program_launch(companion *c, cairn_error *error)
 {
     program *const own = &c->program;
@@ -185,8 +196,7 @@ cairn_status program_launch(companion *c, cairn_error *error)
     options.system_v = system_v;
     (void)cairn_rundir_of_run(journal, c->process->dir, c->process->run, RUNDIR_JOURNAL, NULL);
     options.journal = journal;
-    status = c->snapshot == 0 ? start(c, &options, error)
-                              : cairn_tree_restore(&own->tree, &options, c->image, c->image_bytes, error);
+    status = c->snapshot == 0 ? start(c, &options, error) : restore(c, &options, error);
     free_externals(options.externals);
     if (status == CAIRN_OK) {
         cairn_streams_watch(c->streams, own->tree);

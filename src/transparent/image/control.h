@@ -10,6 +10,7 @@
 #include "transparent/image/ipc/table.h"
 #include "transparent/image/pause.h"
 #include "transparent/image/reads.h"
+#include "transparent/image/renumbered.h"
 
 #include <signal.h>
 #include <stdatomic.h>
@@ -197,6 +198,8 @@ typedef struct cairn_tree_control {
         char address[16];       /* the abstract socket for container/request.h */
     } containers;
     cairn_addresses addresses;
+    uint32_t renumbered_count;
+    cairn_renumbered renumbered[CAIRN_RENUMBERED_MAX]; /* cairn_tree_options.renumbered */
 } cairn_tree_control;
 
 /* The part of it that every agent has mapped. */

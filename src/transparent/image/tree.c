@@ -107,6 +107,9 @@ cairn_status cairn_tree_create(cairn_tree **out, const cairn_tree_options *optio
     }
     publish_journal(tree->control, options->journal);
     publish_renewals(tree->control, options->renewals);
+    for (size_t i = 0; i < options->renumbered.count && i < CAIRN_RENUMBERED_MAX; i++) {
+        tree->control->renumbered[tree->control->renumbered_count++] = options->renumbered.items[i];
+    }
     cairn_ipc_begin(tree->control, options->system_v, cairn_place());
     tree->containers = options->starts_containers ? cairn_container_service_start(tree, options) : NULL;
     *out = tree;

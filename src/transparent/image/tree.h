@@ -9,6 +9,7 @@
 #define CAIRN_IMAGE_TREE_H
 
 #include "foundation/base/byte_source.h"
+#include "transparent/image/renumbered.h"
 
 #include <cairn/status.h>
 #include <stdbool.h>
@@ -70,6 +71,7 @@ typedef struct cairn_tree_options {
      * because programs name their temporary files by their ids. */
     double id_position;
     bool ignores_cpu_features;
+    cairn_renumbering renumbered; /* the processes go on seeing the old numbers of these */
     /* Precedes a refusal that is due to this host's processor or kernel. May be NULL. */
     void (*note_unfit)(void *context, const char *cause);
     /* Reports what the restored program may notice, in one line. May be NULL. */

@@ -209,6 +209,7 @@ void cairn_journal_close(cairn_journal *journal)
     (void)pthread_mutex_destroy(&journal->lock);
     jn_track_compact(&journal->temporary, true);
     jn_catalog_free(&journal->temporary.catalog);
+    jn_items_free(&journal->numbered);
     jn_forget_facts(&journal->temporary.facts);
     jn_scratch_forget(&journal->temporary.scratch);
     cairn_strings_free(&journal->temporary.scratch.site_directories);

@@ -8,6 +8,8 @@
 #define CAIRN_JOURNAL_JOURNAL_H
 
 #include "foundation/base/limits.h"
+#include "foundation/base/pack.h"
+#include "transparent/image/renumbered.h"
 
 #include <cairn/status.h>
 #include <stdatomic.h>
@@ -131,6 +133,14 @@ typedef enum cairn_part_change { CAIRN_PART_UNCHANGED, CAIRN_PART_APPENDED, CAIR
 cairn_part_change cairn_journal_changed_by_part(cairn_journal *journal, const char *path);
 /* After cairn_journal_undo: whether that was the first in a copy of the run, with new inodes. */
 bool cairn_journal_is_copy(const cairn_journal *journal);
+
+/* After cairn_journal_cut: appends what the snapshot must have for the next function. Returns false
+ * without memory. */
+bool cairn_journal_save_inodes(cairn_journal *journal, cairn_pack *pack);
+/* After cairn_journal_undo: what has other numbers than at the position. Free the items. It warns if
+ * some may be missing. */
+cairn_renumbering cairn_journal_find_renumbered(cairn_journal *journal, cairn_journal_position position,
+                                                cairn_unpack saved);
 
 /* After cairn_journal_undo in a job script or a step: whether another part was the last to change
  * this temporary file, and has removed it or has done so before the run was resumed. */

@@ -1,6 +1,7 @@
 /* The journal of a rank, for the files of this directory. A file calls only those above it:
  *
  *   moved.c     the working directory of a run that was moved
+ *   inodes.c    finds the files that have other numbers than at a snapshot
  *   cost.c      reports how long the program has waited for the journal
  *   space.c     gives segments up when the program needs their space
  *   full.c      halts the journal when a full disk has cost the program a write
@@ -156,7 +157,8 @@ struct cairn_journal {
     jn_neighbours neighbours;
 
     jn_temporary temporary;
-    jn_sharing *sharing; /* of a script or a step, and else NULL */
+    jn_scratch_items numbered; /* the paths whose inodes the next snapshot notes */
+    jn_sharing *sharing;       /* of a script or a step, and else NULL */
 
     bool is_watching, is_closing, is_holding;
     cairn_error overtaken; /* the result of cairn_journal_confirm */
@@ -201,6 +203,9 @@ void jn_check_view(const cairn_journal *journal);
 /* cairn_journal_present_path in place. */
 void jn_use_present_path(const cairn_journal *journal, char path[static CAIRN_PATH_BYTES]);
 bool jn_is_in_workdir(const cairn_journal *journal, const char *path);
+
+/* inodes.c: snapshots note the numbers of these temporary files. Returns false without memory. */
+bool jn_follow_inodes(cairn_journal *journal, const jn_scratch_items *set);
 
 /* cost.c: the caller holds `lock`. */
 void jn_report_cost(cairn_journal *journal);

@@ -3,11 +3,13 @@
 #include "foundation/os/file.h"
 
 #include <errno.h>
+#include <fcntl.h>
 #include <stdint.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
+#include <sys/syscall.h>
 #include <unistd.h>
 
 #define MESSAGES_MAX 1024 /* in one call, so that a sender cannot keep the receiver here */
@@ -18,7 +20,8 @@ cairn_bell_address cairn_bell_address_of(const char *directory, const char *role
     char *const name = address.name.sun_path + 1;
     struct stat about;
 
-    if (stat(directory, &about) == 0) {
+    /* In a restored process, stat may show the numbers of an earlier host. */
+    if (syscall(SYS_newfstatat, AT_FDCWD, directory, &about, 0) == 0) {
         (void)snprintf(name, sizeof address.name.sun_path - 1, "cairn-bell-%jx-%jx-%s", (uintmax_t)about.st_dev,
                        (uintmax_t)about.st_ino, role);
         address.bytes = (socklen_t)(offsetof(struct sockaddr_un, sun_path) + 1 + strlen(name));

@@ -32,6 +32,13 @@ void cairn_owners_correct(int directory, const char *path, int flags, uint32_t *
 /* links.c: the number of a regular file's links without those of the journal. `changed` is its
  * ctime. */
 uint64_t cairn_links_correct(uint64_t links, uint64_t device, uint64_t inode, int64_t changed);
+/* inodes.c: the numbers that the program is to see for the kernel's. They are void if the process has
+ * been restored since it asked the kernel. */
+uint64_t cairn_inodes_show_device(uint64_t device);
+uint64_t cairn_inodes_show(uint64_t shown_device, uint64_t inode);
+/* Whether the program may see this number as it is, whatever its device. */
+bool cairn_inodes_pass(uint64_t inode);
+void cairn_inodes_restore(void);
 /* tail.c: the size of an open regular file, as the program is to see it. */
 int64_t cairn_tail_correct_size(int fd, uint64_t inode, int64_t size);
 /* paths.c: for syscall(2), by which libuv makes this call. */

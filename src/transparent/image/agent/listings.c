@@ -77,12 +77,27 @@ static bool is_omitted(DIR *directory, const struct dirent64 *entry)
     return length > 0 && length < PATH_MAX && is_entry_of(directory, entry->d_name, control->script.dir, length);
 }
 
+/* The C library may have read the entry before a restore, so its number cannot be translated. */
+static void correct_inode(DIR *directory, struct dirent64 *entry)
+{
+    const int error_number = errno;
+    struct stat about;
+
+    if (fstatat(dirfd(directory), entry->d_name, &about, AT_SYMLINK_NOFOLLOW) == 0) { /* the agent's own */
+        entry->d_ino = about.st_ino;
+    }
+    errno = error_number;
+}
+
 static struct dirent64 *next_entry(DIR *directory)
 {
     struct dirent64 *entry = CAIRN_NEXT(readdir64)(directory);
 
     while (entry != NULL && is_omitted(directory, entry)) {
         entry = CAIRN_NEXT(readdir64)(directory);
+    }
+    if (entry != NULL && !cairn_inodes_pass(entry->d_ino)) {
+        correct_inode(directory, entry);
     }
     return cairn_proc_correct_entry(directory, entry);
 }

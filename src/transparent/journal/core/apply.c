@@ -335,7 +335,7 @@ static bool recreate(jn_plan *plan, uint32_t index, uint32_t at)
         (void)put(
             plan,
             (jn_entry){.kind = JN_ALIAS, .flags = jn_is_freed(node) ? JN_FREES : 0, .node = node->id, .parent = id},
-            NULL, 0);
+            plan->items[node->root_item].text, 0);
     }
     if (type == S_IFREG) {
         (void)put(plan, (jn_entry){.kind = JN_CHANGE, .flags = JN_UNTIMED, .node = id}, NULL, 0);

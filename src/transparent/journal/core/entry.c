@@ -85,8 +85,9 @@ bool jn_entry_is_valid(const jn_entry *entry, const char *payload)
     case JN_FILE:
     case JN_CHANGE:
         return is_regular && bytes == 0;
-    case JN_ALIAS:
-        return jn_type(entry->node) != 0 && entry->node.volume == entry->parent.volume && bytes == 0;
+    case JN_ALIAS: /* that of a new node has its mount point */
+        return jn_type(entry->node) != 0 && entry->node.volume == entry->parent.volume &&
+               (bytes == 0 || payload[0] == '/');
     case JN_MODE:
         return jn_type(entry->node) != 0 && bytes == 0;
     case JN_PROCESS:

@@ -237,7 +237,7 @@ WRAPPER(ssize_t, __readlink_chk, const char *path, char *target, size_t capacity
 
 static const char by_descriptor[] = "";
 
-static int status_of(int directory, const char *path, struct stat *status, int flags)
+static int try_status(int directory, const char *path, struct stat *status, int flags)
 {
     char buffer[CAIRN_PROC_PATH_BYTES];
 
@@ -254,11 +254,28 @@ static int status_of(int directory, const char *path, struct stat *status, int f
     if (result == 0 && S_ISREG(status->st_mode) && path == by_descriptor) {
         status->st_size = cairn_tail_correct_size(directory, status->st_ino, status->st_size);
     }
+    if (result == 0) {
+        status->st_dev = cairn_inodes_show_device(status->st_dev);
+        status->st_ino = cairn_inodes_show(status->st_dev, status->st_ino);
+    }
     return (int)cairn_agent_result(result);
 }
 
-static int extended_status_of(__typeof__(&statx) call, int directory, const char *path, int flags, unsigned mask,
-                              struct statx *status)
+/* A restore in the middle of the call has outdated the kernel's numbers. */
+static int status_of(int directory, const char *path, struct stat *status, int flags)
+{
+    for (;;) {
+        const uint32_t restores = cairn_self.restores;
+        const int result = try_status(directory, path, status, flags);
+
+        if (restores == cairn_self.restores) {
+            return result;
+        }
+    }
+}
+
+static int try_extended_status(__typeof__(&statx) call, int directory, const char *path, int flags, unsigned mask,
+                               struct statx *status)
 {
     char buffer[CAIRN_PROC_PATH_BYTES];
 
@@ -273,7 +290,27 @@ static int extended_status_of(__typeof__(&statx) call, int directory, const char
             (uint32_t)cairn_links_correct(status->stx_nlink, makedev(status->stx_dev_major, status->stx_dev_minor),
                                           status->stx_ino, status->stx_ctime.tv_sec);
     }
+    if (result == 0) {
+        const uint64_t device = cairn_inodes_show_device(makedev(status->stx_dev_major, status->stx_dev_minor));
+
+        status->stx_dev_major = major(device);
+        status->stx_dev_minor = minor(device);
+        status->stx_ino = cairn_inodes_show(device, status->stx_ino);
+    }
     return result;
+}
+
+static int extended_status_of(__typeof__(&statx) call, int directory, const char *path, int flags, unsigned mask,
+                              struct statx *status)
+{
+    for (;;) {
+        const uint32_t restores = cairn_self.restores;
+        const int result = try_extended_status(call, directory, path, flags, mask, status);
+
+        if (restores == cairn_self.restores) {
+            return result;
+        }
+    }
 }
 
 WRAPPER(int, statx, int directory, const char *path, int flags, unsigned mask, struct statx *status)

@@ -327,6 +327,8 @@ cairn_status jn_record_files(jn_recording *r, cairn_error *error)
     for (size_t i = 0; i < r->paths->count; i++) {
         examine(r, &r->paths->items[i]);
     }
+    r->has_failed |= !jn_follow_inodes(r->journal, &r->list);
+    r->has_failed |= r->journal->temporary.scratch.is_leader && !jn_follow_inodes(r->journal, &r->known);
     jn_forget_facts(&r->journal->temporary.facts);
     if (r->has_failed) {
         return jn_scratch_no_memory(error);

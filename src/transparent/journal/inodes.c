@@ -1,0 +1,268 @@
+/* Finds the files that have other numbers than at a snapshot (docs/internals/inodes.md). The logs of
+ * the undos tell which nodes they have created anew. Temporary files and the working directory may
+ * be replaced without an undo, so the snapshot has their numbers. */
+#include "foundation/base/array.h"
+#include "foundation/base/fail.h"
+#include "foundation/os/debug_log.h"
+#include "transparent/journal/state.h"
+
+#include <fcntl.h>
+#include <sys/sysmacros.h>
+
+static bool look(const char *path, uint64_t *device, uint64_t *inode)
+{
+    struct statx about;
+
+    if (statx(AT_FDCWD, path, AT_SYMLINK_NOFOLLOW | AT_STATX_DONT_SYNC, STATX_INO, &about) != 0) {
+        return false;
+    }
+    *device = makedev(about.stx_dev_major, about.stx_dev_minor);
+    *inode = about.stx_ino;
+    return true;
+}
+
+/* ---------------------------------------------------------------- at a snapshot */
+
+static bool add_path(jn_scratch_items *set, const char *path)
+{
+    return jn_items_put(set, &(jn_scratch_item){0}, path, "");
+}
+
+bool jn_follow_inodes(cairn_journal *journal, const jn_scratch_items *set)
+{
+    for (size_t i = 0; i < set->count; i++) {
+        const jn_scratch_item *item = &set->items[i];
+
+        if (item->mode != 0 && (item->flags & JN_ITEM_FOREIGN) == 0 && !add_path(&journal->numbered, item->path)) {
+            return false;
+        }
+    }
+    return true;
+}
+
+/* Returns whether the path exists. */
+static bool save_path(cairn_pack *pack, const char *path)
+{
+    uint64_t device = 0;
+    uint64_t inode = 0;
+
+    if (!look(path, &device, &inode)) {
+        return false;
+    }
+    cairn_pack_u64(pack, device);
+    cairn_pack_u64(pack, inode);
+    cairn_pack_text(pack, path, strlen(path) + 1);
+    return true;
+}
+
+bool cairn_journal_save_inodes(cairn_journal *journal, cairn_pack *pack)
+{
+    jn_scratch_items left = {0};
+    bool ok = true;
+
+    (void)save_path(pack, journal->temporary.work);
+    (void)pthread_mutex_lock(&journal->lock);
+    for (size_t i = 0; i < journal->numbered.count; i++) {
+        if (save_path(pack, journal->numbered.items[i].path)) {
+            ok &= add_path(&left, journal->numbered.items[i].path);
+        }
+    }
+    jn_items_free(&journal->numbered);
+    journal->numbered = left;
+    (void)pthread_mutex_unlock(&journal->lock);
+    return ok && cairn_pack_ok(pack);
+}
+
+/* ---------------------------------------------------------------- at a restore */
+
+typedef struct search {
+    cairn_journal *journal;
+    cairn_renumbering devices, files;
+    cairn_renumbering aliased; /* `device` is 0 unless an undo has made the node, and this host has it */
+    jn_table by_id;            /* the index in `aliased` plus 1 */
+    jn_table taken;            /* by device: the inodes that `aliased` has brought into `files` */
+    bool has_failed;           /* for lack of memory */
+} search;
+
+static void append(search *s, cairn_renumbering *list, cairn_renumbered item)
+{
+    cairn_renumbered *added = CAIRN_APPEND(list->items, list->count, list->capacity);
+
+    if (added != NULL) {
+        *added = item;
+    }
+    s->has_failed |= added == NULL;
+}
+
+/* Takes the node with this id out of `aliased`, so that the list stays in the order of changes.
+ * Returns its inode at the snapshot. */
+static uint64_t take_node(search *s, jn_id id)
+{
+    const uint32_t at = jn_table_get(&s->by_id, id.volume, id.inode);
+
+    if (at == 0) {
+        return id.inode;
+    }
+    s->aliased.items[at - 1].device = 0;
+    return s->aliased.items[at - 1].was;
+}
+
+static void put_node(search *s, jn_id id, uint64_t was, uint64_t device)
+{
+    append(s, &s->aliased, (cairn_renumbered){.device = device, .was = was, .is = id.inode});
+    s->has_failed |= !jn_table_set(&s->by_id, id.volume, id.inode, (uint32_t)s->aliased.count);
+}
+
+/* Of the mount point in an ALIAS, or 0. The id of a symbolic link is not its inode. */
+static uint64_t device_of(const jn_files *files, const jn_entry *alias, const char *payload)
+{
+    const uint64_t host = (alias->node.volume ^ files->digest(payload, alias->payload_bytes)) >> 4;
+    char root[CAIRN_PATH_BYTES];
+    uint64_t device = 0;
+
+    if (alias->payload_bytes == 0 || jn_type(alias->node) == S_IFLNK || (host != 0 && host != files->host >> 4)) {
+        return 0;
+    }
+    (void)snprintf(root, sizeof root, "%.*s", (int)alias->payload_bytes, payload);
+    (void)look(root, &device, &(uint64_t){0});
+    return device;
+}
+
+/* An ALIAS exchanges two ids. A node that had the new one is gone, and gets an ALIAS of its own. */
+static cairn_status follow_alias(void *context, const jn_entry *entry, const char *payload, uint64_t place,
+                                 cairn_error *error)
+{
+    search *s = context;
+
+    (void)place;
+    (void)error;
+    if (entry->kind == JN_ALIAS) {
+        const uint64_t was = take_node(s, entry->node);
+
+        put_node(s, entry->node, take_node(s, entry->parent), 0);
+        put_node(s, entry->parent, was, device_of(&s->journal->disk.files, entry, payload));
+    }
+    return CAIRN_OK;
+}
+
+/* Rank 0 undoes the shared files, and the other ranks only those of their own hosts. */
+static cairn_status read_log(search *s, jn_name name, cairn_error *error)
+{
+    char host[CAIRN_HOST_NAME_BYTES];
+    jn_header header;
+    const cairn_status status = jn_read_header(s->journal->directory, name, &header, &(int64_t){0}, error);
+
+    if (status != CAIRN_OK || (name.rank != 0 && strcmp(header.host, cairn_host_name(host)) != 0)) {
+        return status;
+    }
+    return jn_read_entries(s->journal->directory, name, &header, true, follow_alias, s, error);
+}
+
+static int by_generation(const void *left, const void *right)
+{
+    const jn_name *a = left;
+    const jn_name *b = right;
+
+    return (a->generation > b->generation) - (a->generation < b->generation);
+}
+
+static cairn_status read_logs(search *s, cairn_journal_position position, cairn_error *error)
+{
+    jn_listing listing;
+
+    cairn_fs_refresh(AT_FDCWD, s->journal->directory);
+    cairn_status status = jn_list(s->journal->directory, &listing, error);
+
+    if (listing.count > 0) {
+        qsort(listing.names, listing.count, sizeof *listing.names, by_generation);
+    }
+    for (size_t i = 0; status == CAIRN_OK && i < listing.count; i++) {
+        if (jn_is(listing.names[i], "undo") && listing.names[i].generation > position.generation) {
+            status = read_log(s, listing.names[i], error);
+        }
+    }
+    free(listing.names);
+    for (size_t i = 0; i < s->aliased.count; i++) {
+        const cairn_renumbered node = s->aliased.items[i];
+
+        if (node.device != 0) {
+            append(s, &s->files, node);
+            s->has_failed |= !jn_table_set(&s->taken, node.device, node.was, 1);
+            s->has_failed |= !jn_table_set(&s->taken, node.device, node.is, 1);
+        }
+    }
+    return status;
+}
+
+/* If one file system has become two, or two have become one, the first path decides. */
+static void add_device(search *s, uint64_t was, uint64_t is)
+{
+    for (size_t i = 0; i < s->devices.count; i++) {
+        if (s->devices.items[i].was == was || s->devices.items[i].is == is) {
+            return;
+        }
+    }
+    append(s, &s->devices, (cairn_renumbered){CAIRN_DEVICES, was, is});
+}
+
+/* These override the logs, since a copy may have replaced what an undo has made. */
+static void compare_paths(search *s, cairn_unpack *saved)
+{
+    char present[CAIRN_PATH_BYTES];
+
+    while (cairn_unpack_left(saved) > 0) {
+        const uint64_t device = cairn_unpack_u64(saved);
+        cairn_renumbered file = {.was = cairn_unpack_u64(saved)};
+        size_t bytes = 0;
+        const char *path = (const char *)cairn_unpack_text(saved, &bytes);
+
+        if (saved->bad || bytes == 0 || path[bytes - 1] != '\0') {
+            saved->bad = true;
+            return;
+        }
+        path = cairn_journal_present_path(s->journal, path, present);
+        s->has_failed |= !add_path(&s->journal->numbered, path);
+        if (!look(path, &file.device, &file.is) || file.was == 0 || file.is == 0) {
+            continue;
+        }
+        add_device(s, device, file.device);
+        if (file.was != file.is || jn_table_get(&s->taken, file.device, file.is) != 0) {
+            append(s, &s->files, file);
+        }
+    }
+}
+
+cairn_renumbering cairn_journal_find_renumbered(cairn_journal *journal, cairn_journal_position position,
+                                                cairn_unpack saved)
+{
+    search s = {.journal = journal};
+    cairn_error error;
+    char text[sizeof error.text + 120];
+    cairn_status status = read_logs(&s, position, &error);
+
+    compare_paths(&s, &saved);
+    if (s.files.count > 0) {
+        CAIRN_DEBUG(DEBUG_JOURNAL, "%zu files may have other inodes than at the snapshot", s.files.count);
+    }
+    for (size_t i = 0; i < s.files.count; i++) {
+        append(&s, &s.devices, s.files.items[i]);
+    }
+    if (s.has_failed) {
+        status = cairn_fail(&error, CAIRN_E_NOMEM, "there is no memory for the old ones");
+    } else if (saved.bad) {
+        status = cairn_fail(&error, CAIRN_E_CORRUPT, "the snapshot's list of them is damaged");
+    } else if (s.devices.count > CAIRN_RENUMBERED_MAX) {
+        status = cairn_fail(&error, CAIRN_E_FULL, "only %d can be kept", CAIRN_RENUMBERED_MAX);
+    }
+    if (status != CAIRN_OK) {
+        (void)snprintf(text, sizeof text,
+                       "restored files may show other inode numbers, which can disturb a running rm, cp or tar: %s",
+                       error.text);
+        journal->options.warn(journal->options.context, text);
+    }
+    free(s.files.items);
+    free(s.aliased.items);
+    free(s.by_id.cells);
+    free(s.taken.cells);
+    return s.devices;
+}
