@@ -126,7 +126,8 @@ static void warn(const cairn_journal *journal)
     (void)snprintf(text, sizeof text,
                    "the disk of the snapshots is nearly full, so the earlier contents of changed files were dropped; "
                    "the program continues, but %s",
-                   journal->writer->is_broken ? "it cannot be resumed until the next snapshot. Free some space"
+                   journal->writer->is_broken ? "it cannot be resumed until the next snapshot: a failure before then "
+                                                "needs --force or --start-over. Free some space"
                                               : "older snapshots cannot be resumed. Free some space");
     journal->options.warn(journal->options.context, text);
 }

@@ -11,7 +11,7 @@ small_disk 64m || skip "a small disk needs root"
 small=$room/small dir=$room/small/run
 as_user+=(env -C "$small")
 head -c 32M /dev/urandom >"$room/data"
-unprotected='warning: .*nearly full.*cannot be resumed until the next snapshot'
+unprotected='warning: .*nearly full.*cannot be resumed until the next snapshot.*--force or --start-over'
 
 # start WHAT SCRIPT: the disk has no space for a second file like `old`.
 start() {
@@ -40,6 +40,9 @@ run_transparent "${command[@]}"
 expect_code 66 "$what"
 expect_text "$err" 'without a record \(the disk was nearly full' "$what"
 cmp -s "$small/old" "$room/data" || fail "$what: the file was touched"
+expect_text "$err" 'without a record.*--force' "$what"
+begin_transparent --force "${command[@]}"
+expect_data old
 
 start "the next snapshot protects again" 'rm old; cp ../data new; gate more; echo once >>rows; gate end'
 await_text "$out" 'at more' && await_text "$err" "$unprotected"
