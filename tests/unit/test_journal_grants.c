@@ -129,17 +129,14 @@ static uint64_t read_digits(bool may_be_torn)
     return digits;
 }
 
-static void killed_while_closing(void)
+static cairn_grant *begin_with_three_runs(jn_grant_table *table)
 {
-    jn_grant_table table;
-    jn_granted granted;
-
     begin(true);
     const jn_known *known = note_write(0);
     jn_record first = {.entry = known->last};
 
-    CU_ASSERT_TRUE_FATAL(jn_create_grant_table(&table, the.top, segment));
-    cairn_grant *grant = &table.shared->items[5];
+    CU_ASSERT_TRUE_FATAL(jn_create_grant_table(table, the.top, segment));
+    cairn_grant *grant = &table->shared->items[5];
 
     first.check = jn_record_check(&first, known->last_place);
     memcpy(grant->record, &first, sizeof first);
@@ -149,6 +146,37 @@ static void killed_while_closing(void)
     grant->earlier[1] = (cairn_grant_run){4 * BLOCK, 5 * BLOCK, 2};
     grant->newest[0] = (cairn_grant_run){2 * BLOCK, 3 * BLOCK, 3};
     grant->state = UINT64_C(2) * CAIRN_GRANT_EARLIER;
+    grant->stamp = first.entry.stamp;
+    for (unsigned i = 0; i < 3; i++) {
+        grant->seals[0] += cairn_grant_seal(grant->stamp, i < 2 ? grant->earlier[i] : grant->newest[0]);
+    }
+    return grant;
+}
+
+/* Only the segment's entry, which has no digest, is left of a torn grant. */
+static void torn(void)
+{
+    jn_grant_table table;
+    cairn_grant *grant = begin_with_three_runs(&table);
+
+    CU_ASSERT_EQUAL(read_digits(true), 123);
+    grant->state += BLOCK << 32U;
+    grant->pending_seal = cairn_grant_seal(grant->stamp, (cairn_grant_run){7 * BLOCK, 8 * BLOCK, 0});
+    CU_ASSERT_EQUAL(read_digits(true), 0);
+    grant->pending_from = 7 * BLOCK;
+    CU_ASSERT_EQUAL(read_digits(true), 1230);
+    grant->earlier[1] = (cairn_grant_run){8 * BLOCK, 9 * BLOCK, 9}; /* of the grant that was here before */
+    CU_ASSERT_EQUAL(read_digits(true), 0);
+    jn_remove_grant_table(&table, the.top, segment);
+    end();
+}
+
+static void killed_while_closing(void)
+{
+    jn_grant_table table;
+    jn_granted granted;
+    cairn_grant *grant = begin_with_three_runs(&table);
+
     CU_ASSERT_EQUAL(read_digits(false), 123);
 
     jn_read_grant(grant, grant->state, &granted);
@@ -163,4 +191,4 @@ static void killed_while_closing(void)
 }
 
 UNIT_MAIN("journal_grants", {"scattered", scattered}, {"lost name", lost_name},
-          {"killed while closing", killed_while_closing})
+          {"killed while closing", killed_while_closing}, {"torn", torn})

@@ -68,7 +68,10 @@ typedef struct cairn_grant {
         uint64_t from, to;
     } bars[CAIRN_GRANT_BARS]; /* no write may overlap these */
     cairn_grant_run earlier[CAIRN_GRANT_RUNS - 1];
-    uint64_t unused[4];
+    /* The agent's too: they show whether a power cut has left parts of different moments. */
+    uint64_t seals[2];     /* for each of `newest`: the sum of cairn_grant_seal over all runs */
+    uint64_t pending_seal; /* of the write that has begun */
+    uint64_t unused;
 } cairn_grant;
 
 typedef struct cairn_grants {
@@ -106,6 +109,18 @@ static inline unsigned cairn_grant_earlier(uint64_t state)
 static inline uint64_t cairn_grant_pending(uint64_t state)
 {
     return state >> 32U;
+}
+
+static inline uint64_t cairn_grant_seal(uint64_t stamp, cairn_grant_run run)
+{
+    const uint64_t words[] = {stamp, run.from, run.to, run.digest};
+    uint64_t seal = 0;
+
+    for (unsigned i = 0; i < sizeof words / sizeof *words; i++) {
+        seal = (seal ^ words[i]) * UINT64_C(0x9e3779b97f4a7c15);
+        seal ^= seal >> 32U;
+    }
+    return seal;
 }
 
 #endif

@@ -284,6 +284,7 @@ static void publish(cairn_grant *grant, const jn_writer *writer, const jn_known 
     grant->appends = terms->kind == JN_GRANT_APPENDS;
     grant->goes_back = terms->kind == JN_GRANT_ANYWHERE;
     grant->newest[0] = (cairn_grant_run){.from = file->last.offset, .to = file->last.offset};
+    grant->seals[0] = cairn_grant_seal(file->last.stamp, grant->newest[0]);
     grant->pending_from = file->last.offset;
     grant->time = (int64_t)cairn_wall_ns();
     grant->expiry = grant->time + (int64_t)(seconds * 1e9);

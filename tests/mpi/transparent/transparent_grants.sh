@@ -34,6 +34,8 @@ expect_exact_resume() {
 
 afresh "the table is in DIR"
 kill_in_write
+run "${as_user[@]}" "$cairn" show --journal "$dir" # which leaves out a grant whose checksum is wrong
+expect_text "$out" 'CHANGE .* at 2048000\.\.' "$what"
 expect_exact_resume
 expect_unsaid warning "$what"
 show=$notes expect_text "$notes" 'spent .* on tracking files, wrote [0-9.]+ MiB' "$what"

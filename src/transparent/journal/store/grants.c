@@ -2,10 +2,12 @@
 #include "transparent/journal/store/grants.h"
 
 #include "foundation/base/fail.h"
+#include "foundation/os/debug_log.h"
 #include "foundation/os/file.h"
 
 #include <errno.h>
 #include <fcntl.h>
+#include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -82,8 +84,33 @@ static bool take_tally(const tally *found, const jn_entry *entry, jn_granted *gr
     return (entry->flags & JN_DONE) == 0 || range.to >= jn_range_of(entry).to;
 }
 
+/* The table is written back while it changes, and a power cut may come between two of its sectors. */
+static bool is_whole(const cairn_grant *grant, uint64_t stamp)
+{
+    const unsigned side = cairn_grant_side(grant->state);
+    const cairn_grant_run pending = {grant->pending_from, grant->pending_from + cairn_grant_pending(grant->state), 0};
+    uint64_t seal = cairn_grant_seal(stamp, grant->newest[side]);
+    uint64_t stored = grant->seals[side];
+
+    for (unsigned i = 0; i < cairn_grant_earlier(grant->state); i++) {
+        seal += cairn_grant_seal(stamp, grant->earlier[i]);
+    }
+    if (pending.from != pending.to) {
+        seal += cairn_grant_seal(stamp, pending);
+        stored += grant->pending_seal;
+    }
+    if (seal != stored) {
+        CAIRN_DEBUG(DEBUG_JOURNAL,
+                    "the grant of the entry at byte %" PRIu64 " is torn: expected the seal %016" PRIx64
+                    ", found %016" PRIx64,
+                    (uint64_t)grant->place, seal, stored);
+    }
+    return seal == stored;
+}
+
 /* A rank that is killed while it ends a grant leaves only some of the entries, so the table takes
- * the place of all. After a power cut the table may be the older of the two. */
+ * the place of all. After a power cut the table may be the older of the two, or be torn. The
+ * grant's writes are then lost, as the segment's last entries may be. */
 static bool take_grant(const reader *r, const cairn_grant *grant, jn_entry *entry, jn_granted *granted)
 {
     jn_record first;
@@ -94,7 +121,10 @@ static bool take_grant(const reader *r, const cairn_grant *grant, jn_entry *entr
     }
     const bool is_rewritten = entry->mtime != first.entry.mtime;
 
-    if (first.entry.kind != JN_CHANGE || !jn_entry_is_valid(&first.entry, "") || (r->may_be_torn && is_rewritten)) {
+    if (first.entry.kind != JN_CHANGE || !jn_entry_is_valid(&first.entry, "")) {
+        return false;
+    }
+    if (r->may_be_torn && (is_rewritten || !is_whole(grant, entry->stamp))) {
         return false;
     }
     *entry = first.entry;

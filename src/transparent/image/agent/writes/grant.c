@@ -284,13 +284,16 @@ static uint64_t digest_with(own_part *own, const cairn_write *call, bool is_firs
 static uint64_t count_write(cairn_grant *grant, uint64_t state, cairn_grant_run run, admission how)
 {
     const unsigned side = cairn_grant_side(state);
+    uint64_t seal = grant->seals[side];
 
     if (how == BEGINS_RUN) {
         grant->earlier[cairn_grant_earlier(state)] = grant->newest[side];
         state += CAIRN_GRANT_EARLIER;
     } else {
         run.from = grant->newest[side].from;
+        seal -= cairn_grant_seal(grant->stamp, grant->newest[side]);
     }
+    grant->seals[!side] = seal + cairn_grant_seal(grant->stamp, run);
     grant->newest[!side] = run;
     return state ^ CAIRN_GRANT_SECOND;
 }
@@ -326,6 +329,7 @@ static long write_counted(cairn_grant *grant, own_part *own, const cairn_write *
         /* These stores are relaxed, since the change of `state` publishes them. */
         atomic_store_explicit(&grant->time, now, memory_order_relaxed);
         atomic_store_explicit(&grant->pending_from, from, memory_order_relaxed);
+        grant->pending_seal = cairn_grant_seal(grant->stamp, run);
     }
     if (how == REFUSED || !atomic_compare_exchange_strong(&grant->state, &held, announced)) {
         grant->state ^= CAIRN_GRANT_BUSY;
