@@ -564,7 +564,9 @@ bool jn_ask_for_file(jn_request *request, const jn_place *place, const jn_target
     jn_needs needs = {0};
 
     if (reading != JN_READING_NONE) {
-        const bool is_local = cairn_fs_kind_of(cairn_fs_type_at(file->access)) == CAIRN_FS_LOCAL;
+        /* Asking for the type is a request to the server. */
+        const bool is_local = file->state.device != journal->turns.remote_device &&
+                              cairn_fs_kind_of(cairn_fs_type_at(file->access)) == CAIRN_FS_LOCAL;
 
         jn_need_file(&needs, key_of(journal, file->path, &file->state, is_local), journal->options.rank, reading);
     }

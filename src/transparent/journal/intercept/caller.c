@@ -11,6 +11,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/syscall.h>
 #include <unistd.h>
 
 void jn_caller_forget(jn_caller_cache *cache)
@@ -108,6 +109,9 @@ bool jn_has_left(pid_t thread, int number)
 
 pid_t jn_process_of(pid_t thread)
 {
+    if (syscall(SYS_tgkill, thread, thread, 0) == 0) { /* it is the first thread of its process */
+        return thread;
+    }
     char *status = cairn_proc_read(thread, "status", NULL);
     const pid_t process = (pid_t)cairn_leading_u64(field(status, "\nTgid:"), (uint64_t)thread);
 

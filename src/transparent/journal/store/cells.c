@@ -138,17 +138,29 @@ void jn_cells_unlock(jn_cells *cells)
     cells->has_wish = false;
 }
 
+/* A lock empties the cache of NFS, so each read is a request. One read spans all the cells. */
 uint64_t jn_cells_read_clock(const jn_cells *cells, const jn_needs *needs)
 {
     const uint64_t limit = cairn_wall_ns() + SKEW_MAX;
     uint64_t clocks[JN_CELLS];
     uint64_t latest = 0;
+    jn_range span = {JN_CELLS, 0};
 
     for (const jn_need *need = needs->items; need < needs->items + needs->count; need++) {
-        const ssize_t bytes =
-            cairn_pread_all(cells->fd, clocks, need->count * sizeof *clocks, need->first * sizeof *clocks);
+        span = (jn_range){jn_min(span.from, need->first), jn_max(span.to, need->first + need->count)};
+    }
+    if (span.from >= span.to) {
+        return 0;
+    }
+    const ssize_t bytes = cairn_pread_all(cells->fd, clocks + span.from, (span.to - span.from) * sizeof *clocks,
+                                          span.from * sizeof *clocks);
 
-        for (ssize_t i = 0; i < bytes / CELL_BYTES; i++) {
+    if (bytes < 0) {
+        return 0;
+    }
+    span.to = span.from + ((size_t)bytes / sizeof *clocks);
+    for (const jn_need *need = needs->items; need < needs->items + needs->count; need++) {
+        for (uint64_t i = need->first; i < jn_min(need->first + need->count, span.to); i++) {
             latest = clocks[i] <= limit ? jn_max(latest, clocks[i]) : latest;
         }
     }
