@@ -5,7 +5,7 @@
 everyday_round() {
     local prefix=()
     [ "$1" != cairn ] || prefix=("$cairn")
-    sampled env -C "$work/everyday" "$here/everyday" run "${prefix[@]}"
+    sampled env -C "$work/everyday" BENCH_STOPS="$build/bin/bench_stops" "$here/everyday" run "${prefix[@]}"
 }
 
 everyday_rows() {
@@ -15,7 +15,7 @@ everyday_rows() {
         cairn:overwrite plain:overwrite_synced
     row 'overwrite a file three times' s none cairn:overwrite plain:overwrite
     row 'unpack and remove with tar' s '<=5' cairn:tar plain:tar
-    row 'the same without Cairn, but with one sync for each name' s none plain:tar_synced plain:tar
+    row 'the same without Cairn, but with its stops and one sync for each file' s none plain:tar_synced plain:tar
     row 'a shell loop of small commands' s '<=1.5' cairn:loop plain:loop
 }
 
