@@ -58,6 +58,14 @@ static void begin_segment(uint32_t id, uint64_t attempt)
         .files = &model_files, .log = &r->segment->log, .limits = the.limits, .is_only_rank = the.ranks == 1};
 }
 
+/* The unused index 0 stands for all nodes that have given up their inodes. */
+void job_follow_alias(const jn_entry *alias)
+{
+    const uint64_t from = alias->node.inode < NODES_MAX ? alias->node.inode : 0;
+
+    was_mapped[alias->parent.inode < NODES_MAX ? alias->parent.inode : 0] |= was_mapped[from];
+}
+
 void job_begin(uint64_t number, uint64_t attempt)
 {
     generation = number;

@@ -26,6 +26,9 @@ static uint64_t put(void *context, const jn_entry *entry, const void *payload, u
         s->records[s->count] = (record){.entry = *entry, .durable = *entry};
         memcpy(s->records[s->count++].payload, entry->payload_bytes > 0 ? payload : "", entry->payload_bytes);
     }
+    if (entry->kind == JN_ALIAS) {
+        job_follow_alias(entry);
+    }
     tell("    %s%u: kind %u flags %x node %" PRIu64 " in %" PRIu64 " '%.*s' %" PRIu64 "+%" PRIu64 " size %" PRIu64
          " at %" PRIu64,
          s->about.is_undo ? "undo " : "", s->about.rank, entry->kind, entry->flags, entry->node.inode % 1000,

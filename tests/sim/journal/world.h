@@ -187,6 +187,8 @@ void job_end(uint32_t killed);
 /* The ranks that may have changed the contents of a node since the last job_forget. */
 uint32_t job_writers(uint32_t inode);
 bool job_is_unsure_of(uint32_t inode, bool is_quiet);
+/* A file that was mapped counts as such under its new inode too. */
+void job_follow_alias(const jn_entry *alias);
 void job_forget(void);
 
 #endif

@@ -302,6 +302,8 @@ int jn_note_change(jn_recorder *recorder, const jn_target *target, jn_entry chan
     change.length = jn_min(change.length, JN_END - change.offset);
     change.flags |= known->last.flags & (INHERITED | JN_MAPPED);
     const bool appends = (change.flags & JN_APPEND) != 0;
+    /* A truncation has no end, but moves another call's append by at most the new size. */
+    const uint64_t shift = (change.flags & JN_RESIZE) != 0 ? change.offset : change.length;
     uint32_t others_did = 0;
 
     if (known->unfinished > 0) {
@@ -309,11 +311,11 @@ int jn_note_change(jn_recorder *recorder, const jn_target *target, jn_entry chan
         const uint64_t others = (change.flags & (JN_POSITION | JN_APPEND)) != 0 ? known->unfinished_bytes : 0;
 
         change.mode = appends && (change.flags & JN_DIGEST) != 0 ? (uint32_t)change.length : 0;
-        known->unfinished_bytes = jn_min(known->unfinished_bytes + change.length, JN_END);
+        known->unfinished_bytes = jn_min(known->unfinished_bytes + shift, JN_END);
         change.length = jn_min(change.length + others, JN_END - change.offset);
         change.flags = (change.flags | JN_OVERLAPPED) & ~(uint32_t)JN_DIGEST;
     } else {
-        known->unfinished_bytes = change.length;
+        known->unfinished_bytes = shift;
         others_did = known->last.kind == JN_CHANGE ? compare(known, &state) : 0;
     }
     change.flags |= others_did | (appends ? sync_append(recorder, known, (others_did & JN_RESIZED_BY_OTHER) != 0) : 0);

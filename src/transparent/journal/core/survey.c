@@ -168,10 +168,11 @@ static bool has_arrived(const jn_plan *plan, const jn_slot *slot, const jn_state
     return is_announced(plan, slot->left, state) || is_announced(plan, slot->arrived, state);
 }
 
-/* An undo creates only the slot's target. */
+/* An undo creates only the slot's target, but one to another snapshot has had other targets. */
 static bool may_be_created(const jn_plan *plan, const jn_slot *slot, jn_id id)
 {
-    const bool is_by_undo = slot->creation != 0 && plan->sources[plan->items[slot->creation].source].is_undo;
+    const jn_source *maker = &plan->sources[plan->items[slot->creation].source];
+    const bool is_by_undo = slot->creation != 0 && maker->is_undo && maker->attempt == plan->attempt;
 
     return slot->creating > (is_by_undo && jn_type(id) != jn_type(plan->nodes[slot->target].id) ? 1 : 0);
 }
