@@ -4,6 +4,7 @@
 #include "foundation/os/file.h"
 #include "foundation/os/path.h"
 #include "foundation/os/pid_handle.h"
+#include "foundation/rundir/paths.h"
 #include "transparent/journal/hidden.h"
 #include "transparent/journal/intercept/memory.h"
 
@@ -204,6 +205,43 @@ static bool is_decided(const jn_request *request)
     return request->is_answered || request->must_wait || request->failure != 0;
 }
 
+static void remove_all_below(jn_request *request, const char *directory)
+{
+    cairn_journal *journal = request->journal;
+    jn_spot spot;
+
+    for (jn_ahead_node *node = jn_find_hidden_below(journal, directory); node != NULL;
+         node = jn_find_hidden_below(journal, directory)) {
+        if (jn_look_at_spot(&journal->disk.files, node->path, &spot) != 0) {
+            return;
+        }
+        const jn_place file = {.path = node->path, .state = spot.state, .directory = spot.directory};
+
+        if (!remove_hidden(request, &file)) {
+            return;
+        }
+        jn_give_up_hidden(journal, node);
+    }
+}
+
+/* A step has another journal, which hides nothing. So all hidden files go before the script makes a
+ * step's directory. The cut would not do, since a step may start without one. */
+static void clear_for_step(jn_request *request, const uint64_t name[static 2])
+{
+    const jn_sharing *sharing = request->journal->sharing;
+    PLACE(place);
+
+    if (sharing == NULL || !resolve(request, name, AT_SYMLINK_NOFOLLOW, &place) || place.path == NULL) {
+        return;
+    }
+    if (!jn_sharing_owns(sharing, place.path) || !cairn_rundir_match(jn_base(place.path), RUNDIR_STEP, NULL)) {
+        return;
+    }
+    if (jn_ask_for_turn(request, &(jn_intent){JN_SCOPE_TREE, {&place}, {JN_EFFECT_NONE}})) {
+        remove_all_below(request, "/");
+    }
+}
+
 typedef enum departure { IS_MOVED, IS_REMOVED_IF_EMPTY } departure;
 
 /* If the name is a directory's, other jobs lose the paths of the hidden files below it. So nothing is
@@ -212,7 +250,6 @@ static void clear_out(jn_request *request, const uint64_t name[static 2], depart
 {
     cairn_journal *journal = request->journal;
     PLACE(place);
-    jn_spot spot;
 
     if (is_decided(request) || !resolve(request, name, AT_SYMLINK_NOFOLLOW, &place)) {
         return;
@@ -225,19 +262,8 @@ static void clear_out(jn_request *request, const uint64_t name[static 2], depart
     if (node == NULL || (how == IS_REMOVED_IF_EMPTY && !looks_empty(journal, place.path))) {
         return;
     }
-    if (!jn_is_in_turn(request, &(jn_intent){JN_SCOPE_TREE, {&place}, {JN_EFFECT_REPLACES}})) {
-        return;
-    }
-    for (; node != NULL; node = jn_find_hidden_below(journal, place.path)) {
-        if (jn_look_at_spot(&journal->disk.files, node->path, &spot) != 0) {
-            return;
-        }
-        const jn_place file = {.path = node->path, .state = spot.state, .directory = spot.directory};
-
-        if (!remove_hidden(request, &file)) {
-            return;
-        }
-        jn_give_up_hidden(journal, node);
+    if (jn_is_in_turn(request, &(jn_intent){JN_SCOPE_TREE, {&place}, {JN_EFFECT_REPLACES}})) {
+        remove_all_below(request, place.path);
     }
 }
 
@@ -346,6 +372,9 @@ static void hide_from_call(jn_request *request, long number, const uint64_t *a)
         }
         break;
     case SYS_mkdirat:
+        clear_for_step(request, a);
+        make_way(request, a, AT_SYMLINK_NOFOLLOW);
+        break;
     case SYS_mknodat:
         make_way(request, a, AT_SYMLINK_NOFOLLOW);
         break;

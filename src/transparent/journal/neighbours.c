@@ -7,6 +7,7 @@
 #include "foundation/os/file.h"
 #include "foundation/os/path.h"
 #include "foundation/os/proc.h"
+#include "foundation/os/time.h"
 #include "foundation/rundir/config.h"
 #include "foundation/rundir/paths.h"
 #include "transparent/journal/state.h"
@@ -20,12 +21,15 @@
 #define STATE_BYTES_MAX ((size_t)1 << 20)
 #define LINKS_MAX       4096 /* a rank that has left so many announces no more reads */
 #define SLACK_SECONDS   60   /* between the clocks of two file servers */
+#define FLUX_SECONDS    2    /* for so long after a change, another one is waited for */
+#define LOOK_SECONDS    0.01
 
 /* What another job needs of a path. */
 typedef enum need {
     NEEDS_NODE,     /* it writes to the file, locks it, or works in the directory */
     NEEDS_CONTENTS, /* it reads the file, or writes all of it again */
-    NEEDS_START     /* it has opened the empty file with O_TRUNC, to lock it or to write it as well */
+    NEEDS_START,    /* it has opened the empty file with O_TRUNC, to lock it or to write it as well */
+    NEEDS_INODE     /* it is not known to be a job, and has the file open for reading */
 } need;
 
 static uint64_t key_of(const cairn_journal *journal, const char *path, need what)
@@ -229,35 +233,63 @@ static pid_t parent_of(pid_t process)
     return found;
 }
 
-/* Whether it has started this process, or descends from a rank of any part of the run. */
-static bool is_own(const jn_neighbours *neighbours, pid_t process)
+typedef enum membership {
+    IN_NO_RUN,
+    IN_OTHER_RUN,
+    IN_THIS_RUN /* it has started this process, or descends from a rank of any part of the run */
+} membership;
+
+static membership membership_of(const jn_neighbours *neighbours, pid_t process)
 {
     char text[CAIRN_PATH_BYTES];
     char dir[CAIRN_PATH_BYTES];
+    membership found = IN_NO_RUN;
 
     for (pid_t above = getpid(); above > 0; above = parent_of(above)) {
         if (above == process) {
-            return true;
+            return IN_THIS_RUN;
         }
     }
     for (; process > 0 && neighbours->dir[0] != '\0'; process = parent_of(process)) {
-        if (cairn_proc_getenv(process, cairn_config_name(CONFIG_DIR), text, sizeof text) &&
-            realpath(text, dir) != NULL && cairn_path_is_within(dir, neighbours->dir)) {
-            return true;
+        if (!cairn_proc_getenv(process, cairn_config_name(CONFIG_DIR), text, sizeof text)) {
+            continue;
+        }
+        if (realpath(text, dir) != NULL && cairn_path_is_within(dir, neighbours->dir)) {
+            return IN_THIS_RUN;
+        }
+        found = IN_OTHER_RUN;
+    }
+    return found;
+}
+
+static void add_use(cairn_journal *journal, const char *path, need what)
+{
+    (void)jn_table_set(&journal->neighbours.used, key_of(journal, path, what), 0, 1);
+}
+
+static void add_mappings(cairn_journal *journal, pid_t process)
+{
+    char *maps = cairn_proc_read(process, "maps", NULL);
+
+    for (char *rest = maps; rest != NULL;) {
+        const char *path = strchr(strsep(&rest, "\n"), '/');
+
+        if (path != NULL) {
+            add_use(journal, path, NEEDS_CONTENTS);
         }
     }
-    return false;
+    free(maps);
 }
 
 /* It reads only links, so that no other job's file server can make it wait. */
-static void add_link(cairn_journal *journal, int directory, const char *name)
+static void add_link(cairn_journal *journal, int directory, const char *name, need what)
 {
     char path[CAIRN_PATH_BYTES];
     const ssize_t length = readlinkat(directory, name, path, sizeof path - 1);
 
     if (length > 0 && path[0] == '/') {
         path[length] = '\0';
-        (void)jn_table_set(&journal->neighbours.used, key_of(journal, path, NEEDS_NODE), 0, 1);
+        add_use(journal, path, what);
     }
 }
 
@@ -278,23 +310,29 @@ static void list_used(cairn_journal *journal)
     struct stat about;
 
     CAIRN_PROC_EACH(process) {
-        if (readlink(cairn_proc_path(path, process, "exe"), &(char){0}, 1) <= 0 ||
-            is_own(&journal->neighbours, process)) {
+        if (readlink(cairn_proc_path(path, process, "exe"), &(char){0}, 1) <= 0) {
+            continue;
+        }
+        const membership member = membership_of(&journal->neighbours, process);
+        const need of_reader = member == IN_OTHER_RUN ? NEEDS_CONTENTS : NEEDS_INODE;
+
+        if (member == IN_THIS_RUN) {
             continue;
         }
         if (!is_interactive_shell(process)) {
-            add_link(journal, AT_FDCWD, cairn_proc_path(path, process, "cwd"));
+            add_link(journal, AT_FDCWD, cairn_proc_path(path, process, "cwd"), NEEDS_NODE);
         }
         CAIRN_DIR_EACH(entry, cairn_proc_path(path, process, "fd")) {
-            /* The mode of the link is that of the descriptor. A reader needs no name any more. */
-            if (fstatat(entry.fd, entry.name, &about, AT_SYMLINK_NOFOLLOW) == 0 && (about.st_mode & S_IWUSR) != 0) {
-                add_link(journal, entry.fd, entry.name);
+            /* The mode of the link is that of the descriptor. */
+            if (fstatat(entry.fd, entry.name, &about, AT_SYMLINK_NOFOLLOW) == 0) {
+                add_link(journal, entry.fd, entry.name, (about.st_mode & S_IWUSR) != 0 ? NEEDS_NODE : of_reader);
             }
         }
+        add_mappings(journal, process);
     }
 }
 
-static bool is_needed(cairn_journal *journal, uint64_t key)
+static bool is_needed_here(cairn_journal *journal, const char *path, need what)
 {
     jn_neighbours *neighbours = &journal->neighbours;
 
@@ -302,14 +340,29 @@ static bool is_needed(cairn_journal *journal, uint64_t key)
         neighbours->has_listed = true;
         list_used(journal);
     }
-    return jn_table_get(&neighbours->used, key, 0) != 0 || is_announced(journal, key);
+    return jn_table_get(&neighbours->used, key_of(journal, path, what), 0) != 0;
+}
+
+static bool is_needed(cairn_journal *journal, const char *path, need what)
+{
+    return is_needed_here(journal, path, what) || is_announced(journal, key_of(journal, path, what));
+}
+
+static bool has_process_beside(cairn_journal *journal, const char *path)
+{
+    char directory[CAIRN_PATH_BYTES];
+
+    if (is_needed_here(journal, cairn_path_parent(directory, path), NEEDS_NODE)) {
+        return true;
+    }
+    return getcwd(directory, sizeof directory) != NULL && is_needed_here(journal, directory, NEEDS_NODE);
 }
 
 bool jn_is_used_by_others(cairn_journal *journal, const char *path)
 {
     jn_state state = {0};
 
-    if (is_needed(journal, key_of(journal, path, NEEDS_NODE))) {
+    if (is_needed(journal, path, NEEDS_NODE)) {
         return true;
     }
     if (!is_announced(journal, key_of(journal, path, NEEDS_START))) {
@@ -327,7 +380,35 @@ jn_interest jn_interest_of_others(cairn_journal *journal, const char *path)
     if (is_announced(journal, key_of(journal, path, NEEDS_START))) {
         return JN_INTEREST_WRITES;
     }
-    return is_announced(journal, key_of(journal, path, NEEDS_CONTENTS)) ? JN_INTEREST_SHOWN : JN_INTEREST_UNKNOWN;
+    if (is_needed(journal, path, NEEDS_CONTENTS)) {
+        return JN_INTEREST_SHOWN;
+    }
+    if (is_needed_here(journal, path, NEEDS_INODE)) {
+        return JN_INTEREST_OPEN;
+    }
+    return has_process_beside(journal, path) ? JN_INTEREST_NEARBY : JN_INTEREST_UNKNOWN;
+}
+
+/* /proc shows neither a writer on another host, nor one whose `open` is still emptying the file. */
+bool jn_is_being_written(cairn_journal *journal, const char *path, const jn_state *seen)
+{
+    jn_state now = {0};
+
+    if (is_needed_here(journal, path, NEEDS_NODE)) {
+        return true;
+    }
+    while (journal->disk.files.look(&journal->disk, path, true, &now) == 0) {
+        const double age = ((double)cairn_wall_ns() - (double)seen->mtime) / 1e9;
+
+        if (now.size != seen->size || now.mtime != seen->mtime) {
+            return true;
+        }
+        if (age > FLUX_SECONDS || age < -FLUX_SECONDS) {
+            break;
+        }
+        cairn_sleep(LOOK_SECONDS);
+    }
+    return false;
 }
 
 void jn_neighbours_forget(jn_neighbours *neighbours)

@@ -288,7 +288,7 @@ bool jn_refuse_truncation(jn_request *request, const jn_place *place)
     if (node == NULL || node->flags != JN_RESIZE) {
         return false;
     }
-    if (place->state.size == 0) {
+    if (place->state.size <= node->size) {
         node->flags = 0;
         node->bytes.count = 0;
         return false;
@@ -306,6 +306,7 @@ bool jn_refuse_truncation(jn_request *request, const jn_place *place)
 static void warn_of_node(const cairn_journal *journal, const jn_ahead_node *node)
 {
     char text[600];
+    const bool is_whole_file = node->flags == JN_REMOVES || (node->flags == JN_RESIZE && node->size > 0);
     uint64_t bytes = 0;
     jn_state state = {0};
 
@@ -313,13 +314,12 @@ static void warn_of_node(const cairn_journal *journal, const jn_ahead_node *node
     for (jn_range range = {0}; jn_ranges_next(&node->bytes, range.to, &range) && range.from < state.size;) {
         bytes += range.to - range.from;
     }
-    /* Python makes its cache only if that is missing, and no result depends on it. */
-    if (node->flags == JN_CREATES && S_ISDIR(state.mode) && strcmp(jn_base(node->path), "__pycache__") != 0) {
+    if (node->flags == JN_CREATES && S_ISDIR(state.mode)) {
         (void)snprintf(text, sizeof text,
                        "%.300s was not rolled back, since others use it too, and the job has not made it again; if "
                        "the job skips work when that directory exists, its results may be incomplete",
                        node->path);
-    } else if (node->flags == JN_REMOVES && node->rank != JN_ANY_RANK) {
+    } else if (is_whole_file && node->rank != JN_ANY_RANK) {
         (void)snprintf(text, sizeof text,
                        "%.300s was not rolled back, since others use it too, and the job has not made it again; it "
                        "is left over from before the rollback",
@@ -343,7 +343,7 @@ void cairn_journal_warn_of_leftovers(cairn_journal *journal)
     for (size_t i = 0; i < journal->ahead.count; i++) {
         jn_ahead_node *node = &journal->ahead.items[i];
 
-        if (!node->is_reported) {
+        if (!node->is_reported && !jn_is_cache(node->path)) {
             warn_of_node(journal, node);
         }
         node->is_reported = true;

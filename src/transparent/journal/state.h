@@ -258,6 +258,7 @@ void jn_announce_open(cairn_journal *journal, const jn_place *place, uint64_t fl
 /* For the check of an undo, which jn_neighbours_forget ends. */
 bool jn_is_used_by_others(cairn_journal *journal, const char *path);
 jn_interest jn_interest_of_others(cairn_journal *journal, const char *path);
+bool jn_is_being_written(cairn_journal *journal, const char *path, const jn_state *seen);
 void jn_neighbours_forget(jn_neighbours *neighbours);
 
 /* The data of a write, in the caller. */

@@ -105,6 +105,7 @@ take_snapshot
 pass begin end
 await_text "$out" 'at last' && kill_job
 expect_text "$err" 'warning: .*/case/in is used by something other than this job' "$what"
+expect_text "$notes" '/watched was written after the snapshot, and is rolled back' "$what"
 pass last
 resume
 expect_code 0 "$what"
@@ -169,7 +170,7 @@ rm "$gates/begin"
 roll_back "${script[@]}"
 expect_lines <(ls "$work") "$what" index
 let_finish
-expect_text "$notes" '/unread was written after the snapshot, and is rolled back' "$what"
+expect_no_text "$notes" '/unread was written after the snapshot' "$what"
 
 begin_case "two tasks that create the same files at once"
 write_job <<'EOF'
@@ -197,6 +198,75 @@ expect_lines <(in_work "cat both slower; ls lock") "$what: after the rollback" t
 pass first first-written
 let_finish
 expect_lines <(in_work "cat both slower") "$what" text text
+
+# beside COMMAND...: a neighbour starts, and prints "at held" when it is ready.
+beside() {
+    rm -f "$room/beside"
+    "${as_user[@]}" "$@" >"$room/beside" 2>&1 </dev/null &
+    neighbour=$!
+    started+=("$neighbour")
+    until_true "$limit" grep -qs '^at held' "$room/beside" || show=$room/beside fail "$what: no neighbour"
+}
+
+begin_case "readers outside an array"
+write_job <<'EOF'
+gate begin
+echo * >seen
+echo text | tee new viewed >of_job && mv new renamed && cp "$BASH" mapped
+gate end
+EOF
+run_and_kill "${script[@]}"
+beside ./mapped -c 'exec 3<renamed 4<viewed; gate held'
+beside "$cairn" run --dir "$dir-2" --script -- bash -c 'exec 3<of_job; gate held'
+roll_back "${script[@]}"
+expect_lines <(ls "$work") "$what" mapped of_job renamed
+let_finish
+expect_lines "$work/seen" "$what: what the job has found" '*'
+pass held
+wait "$neighbour"
+
+begin_case "a neighbour that is writing the same bytes"
+write_job <<'EOF'
+for name in whole begun old looped; do echo text >$name; done
+gate end
+EOF
+other old text
+run_and_kill "${script[@]}"
+in_work ': >begun; touch -d "+1 hour" begun'
+resume
+expect_code 66 "a file that was only emptied"
+beside bash -c 'exec 3>whole 4>begun 5>old; echo text >&3; printf te >&4; echo at held
+    until [ -e "$gates/held" ]; do echo text >looped; done; echo xt >&4; echo text >&5'
+pass end
+resume
+expect_code 0 "$what"
+expect_text "$err" 'warning: .*/begun .*is being written by something other than this job' "$what"
+pass held
+wait "$neighbour"
+expect_lines <(in_work 'cat whole begun old looped') "$what" text text text text
+
+begin_case "a script and its step, whose files get other names when they are made again"
+write_job <<'EOF'
+echo script >"$(mktemp -p rows)"
+gate end
+mpirun -n 1 bash -c 'cat rows/* >of_step; echo step >"$(mktemp -p rows)"; gate step'
+sort rows/* >of_script
+EOF
+in_work 'mkdir rows'
+copy_rows='for name in rows/*; do cp -p $name new && mv new $name; done'
+run_and_kill "${script[@]}"
+in_work "$copy_rows"
+pass end
+begin_transparent "${script[@]}"
+await_text "$out" 'at step' && kill_job
+expect_lines "$work/of_step" "$what" script
+expect_text "$err" 'warning: .*/rows/tmp.* was not rolled back' "$what"
+in_work "$copy_rows"
+pass step
+resume
+expect_code 0 "$what"
+expect_lines "$work/of_script" "$what" script step
+expect_text "$err" 'warning: .*/rows/tmp.* is used by something other than this job' "$what"
 
 begin_case "two ranks"
 write_job <<'EOF'

@@ -106,6 +106,22 @@ bool jn_ahead_hide(jn_ahead *ahead, const char *path, uint32_t rank, const jn_st
     return true;
 }
 
+bool jn_ahead_add_creation(jn_ahead *ahead, const char *path, uint32_t rank, uint64_t size)
+{
+    if (!jn_ahead_add(ahead, path, rank, JN_RESIZE, (jn_range){0})) {
+        return false;
+    }
+    jn_ahead_find(ahead, path, rank)->size = size;
+    return true;
+}
+
+bool jn_is_cache(const char *path)
+{
+    static const char name[] = "/__pycache__";
+
+    return memmem(path, strlen(path), name, sizeof name - 1) != NULL;
+}
+
 bool jn_ahead_describes(const jn_ahead_node *hidden, const jn_state *state)
 {
     return S_ISREG(state->mode) && state->size == hidden->size && state->mtime == hidden->mtime;
@@ -115,6 +131,9 @@ bool jn_ahead_load(jn_ahead *ahead, const char *path, uint32_t rank, const jn_en
 {
     if (entry->flags == JN_REMOVES) {
         return jn_ahead_hide(ahead, path, rank, &(jn_state){.size = entry->size, .mtime = entry->mtime});
+    }
+    if (entry->flags == JN_RESIZE) {
+        return jn_ahead_add_creation(ahead, path, rank, entry->size);
     }
     return jn_ahead_add(ahead, path, rank, entry->flags, jn_range_of(entry));
 }

@@ -15,7 +15,9 @@ typedef struct jn_ahead_node {
     /* JN_CREATES: a directory. JN_RESIZE: the job has created the file by a call that would empty
      * it now. JN_REMOVES: a hidden file. */
     uint32_t flags;
-    uint64_t size; /* a file is hidden only while it has this size and time */
+    /* A file is hidden only while it has this size and time. With JN_RESIZE, what lies beyond this
+     * size may have been appended by others. */
+    uint64_t size;
     int64_t mtime;
     int64_t ctime; /* these two are as this rank has found them after the undo, or 0 */
     uint64_t inode;
@@ -39,7 +41,8 @@ typedef struct jn_ahead {
 /* Returns false if there is no memory. */
 bool jn_ahead_add(jn_ahead *ahead, const char *path, uint32_t rank, uint32_t flags, jn_range bytes);
 bool jn_ahead_hide(jn_ahead *ahead, const char *path, uint32_t rank, const jn_state *state);
-/* One of these two, for a JN_AHEAD entry. */
+bool jn_ahead_add_creation(jn_ahead *ahead, const char *path, uint32_t rank, uint64_t size);
+/* One of these three, for a JN_AHEAD entry. */
 bool jn_ahead_load(jn_ahead *ahead, const char *path, uint32_t rank, const jn_entry *entry);
 jn_ahead_node *jn_ahead_find_hidden(const jn_ahead *ahead, const char *path);
 /* Whether this is the hidden file as it was left. */
@@ -53,6 +56,9 @@ bool jn_ahead_is_abandoned(const jn_ahead_node *node);
  * records. Returns whether there are any. */
 bool jn_ahead_put(const jn_ahead *ahead, const jn_log *log);
 void jn_ahead_free(jn_ahead *ahead);
+/* Python makes its cache whenever that is missing, and no result depends on it. So no message names
+ * such a path. */
+bool jn_is_cache(const char *path);
 
 /* An append that the program is about to make. */
 typedef struct jn_append {

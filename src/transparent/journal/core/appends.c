@@ -432,7 +432,10 @@ static bool stay(tail *t)
               jn_ahead_add(&plan->ahead, t->path, rank, 0, replaced_by(t, a)) && add_unexplained(t, a, t->path));
     }
     if (ok && t->truncation != NULL && t->range.to > 0) {
-        ok = jn_ahead_add(&plan->ahead, t->path, plan->sources[t->truncation->source].rank, JN_RESIZE, (jn_range){0});
+        const bool is_all_own = !t->is_for_appending && count_unproved(t) == 0;
+
+        ok = jn_ahead_add_creation(&plan->ahead, t->path, plan->sources[t->truncation->source].rank,
+                                   is_all_own ? t->range.to : 0);
     }
     if (t->is_doubtful && plan->doubtful.count++ == 0) {
         plan->doubtful.why = "has bytes of which the journal cannot tell whether the job has appended them";

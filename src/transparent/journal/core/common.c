@@ -16,7 +16,8 @@ typedef struct common_file {
     const jn_node *old; /* what the snapshot has there, or NULL */
     jn_present now;
     jn_interest interest;
-    bool is_stranger; /* another job has put its own file under the name */
+    jn_likeness likeness; /* to `own`, if the file is not as the job left it */
+    bool is_stranger;     /* another job has put its own file under the name */
 } common_file;
 
 static const jn_node *node_or_null(const jn_plan *plan, uint32_t index)
@@ -108,9 +109,6 @@ static bool may_stay(const common_file *f)
 {
     const jn_plan *plan = f->plan;
 
-    if (!plan->can_hide) {
-        return false;
-    }
     if (f->old != NULL || f->node->origin != JN_ORIGIN_NONE || f->node->names != 1) {
         return false;
     }
@@ -122,7 +120,18 @@ static bool may_stay(const common_file *f)
         }
         above = slot->parent;
     }
-    return has_lasting_directory(f);
+    return true;
+}
+
+static bool may_hide(const common_file *f)
+{
+    return f->plan->can_hide && may_stay(f) && has_lasting_directory(f);
+}
+
+/* A task that began the file together with the job may have got further. Its bytes must stay. */
+static bool is_overtaken(const common_file *f)
+{
+    return f->likeness == JN_CONTINUED && f->interest == JN_INTEREST_WRITES && may_stay(f);
 }
 
 /* Whether the file holds nothing that the journal does not know. */
@@ -136,13 +145,17 @@ static bool has_known_bytes(const common_file *f)
     if (f->own == NULL) {
         return false;
     }
-    const jn_likeness likeness = jn_compare_written(f->plan, f->own, f->slot->last_item, f->now);
+    return f->likeness == JN_EQUAL || (is_overtaken(f) && may_hide(f)) || has_old_bytes(f);
+}
 
-    /* A task that began the file together with the job may have got further. Its bytes must stay. */
-    if (likeness == JN_EQUAL || (likeness == JN_CONTINUED && f->interest == JN_INTEREST_WRITES && may_stay(f))) {
-        return true;
-    }
-    return has_old_bytes(f);
+static void stay(const common_file *f)
+{
+    assert(!jn_survives(f->node));
+    assert(f->slot->is_changed);
+    assert(f->slot->target == 0);
+    f->node->sharing = JN_SHARING_STAYS;
+    f->node->has_size = f->node->has_mode = false;
+    f->slot->is_changed = false;
 }
 
 static bool hide(const common_file *f)
@@ -150,18 +163,13 @@ static bool hide(const common_file *f)
     jn_plan *plan = f->plan;
     const jn_source *maker = &plan->sources[plan->items[f->slot->last_item].source];
 
-    assert(!jn_survives(f->node));
-    assert(f->slot->is_changed);
-    assert(f->slot->target == 0);
-    f->node->sharing = JN_SHARING_STAYS;
-    f->node->has_size = f->node->has_mode = false;
-    f->slot->is_changed = false;
+    stay(f);
     return jn_ahead_hide(&plan->ahead, f->now.path, maker->rank, &f->node->state) || jn_no_memory(plan);
 }
 
 static void add_to(jn_fault *files, const common_file *f, const char *why)
 {
-    if (files->count++ == 0) {
+    if (!jn_is_cache(f->now.path) && files->count++ == 0) {
         files->why = why;
         files->path = jn_copy(f->now.path);
     }
@@ -176,33 +184,77 @@ static void withdraw(const common_file *f)
     add_to(&f->plan->withdrawn, f, "is used by something other than this job, and must be rolled back");
 }
 
-static bool judge(const common_file *f, const char **why)
+/* Another job has emptied the file, and has not filled it yet. */
+static bool is_being_rewritten(const common_file *f)
+{
+    const jn_plan *plan = f->plan;
+
+    return f->likeness == JN_BEGUN && plan->is_in_flux != NULL &&
+           plan->is_in_flux(plan->context, f->now.path, &f->node->state);
+}
+
+/* The bytes of a file that another job is writing cannot be compared yet, so none is given up. A new
+ * file is that job's now. An old one rolls back, and what it holds is saved (unclaimed.c). */
+static void yield_to_writer(const common_file *f, const char **why)
+{
+    if (!is_overtaken(f) && !is_being_rewritten(f)) {
+        return;
+    }
+    if (may_stay(f)) {
+        stay(f);
+        add_to(&f->plan->ceded, f, "is being written by something other than this job, and is not rolled back");
+        *why = NULL;
+    } else if (!f->is_stranger) {
+        jn_set_assumed(f->node, true);
+        withdraw(f);
+        *why = NULL;
+    }
+}
+
+/* A viewer such as `tail -f` must not change a rollback. But it follows a file that is being written,
+ * whereas one that the job has renamed into place is meant for others. */
+static bool has_reader(const common_file *f)
+{
+    if (f->interest == JN_INTEREST_OPEN) {
+        return f->slot->is_changed && f->slot->creation == 0;
+    }
+    return f->interest == JN_INTEREST_SHOWN || f->interest == JN_INTEREST_WRITES;
+}
+
+static bool judge(common_file *f, const char **why)
 {
     jn_plan *plan = f->plan;
     jn_node *node = f->node;
     const bool is_moved = jn_survives(node) && node != f->old;
     const bool differs = *why != NULL || f->is_stranger || jn_is_assumed(node);
-    bool is_used = f->interest != JN_INTEREST_UNKNOWN;
+    const bool is_compared = !is_moved && (differs || has_other_time(f));
+    bool is_used = has_reader(f);
 
     if (f->interest == JN_INTEREST_IGNORED) {
         return true;
     }
-    if (!is_moved && (differs || has_other_time(f)) && has_known_bytes(f)) {
+    if (is_compared && f->own != NULL) {
+        f->likeness = jn_compare_written(plan, f->own, f->slot->last_item, f->now);
+    }
+    if (is_compared && has_known_bytes(f)) {
         is_used |= !jn_is_assumed(node); /* a lost host explains the difference too */
         node->is_born |= !jn_survives(node);
         jn_set_assumed(node, false);
         *why = NULL;
     } else if (differs) {
+        if (!jn_is_assumed(node)) {
+            yield_to_writer(f, why);
+        }
         return true;
     }
-    if (!is_used) {
-        add_to(&plan->unwatched, f, "was written after the snapshot, and is rolled back");
-        return true;
-    }
-    if (node->is_born && may_stay(f)) {
+    if (is_used && node->is_born && may_hide(f)) {
         return hide(f);
     }
-    withdraw(f);
+    if (is_used) {
+        withdraw(f);
+    } else if (f->interest != JN_INTEREST_UNKNOWN) {
+        add_to(&plan->unwatched, f, "was written after the snapshot, and is rolled back");
+    }
     return true;
 }
 

@@ -90,7 +90,9 @@ typedef enum jn_phase { JN_LOADING, JN_LOCATING, JN_CHECKING, JN_CHECKED, JN_APP
 /* Whether another job relies on the contents of a file. */
 typedef enum jn_interest {
     JN_INTEREST_UNKNOWN,
-    JN_INTEREST_SHOWN,  /* it has opened the file */
+    JN_INTEREST_NEARBY, /* a process works in the file's directory, or in the job's */
+    JN_INTEREST_OPEN,   /* a process has the file open, but may be a mere viewer */
+    JN_INTEREST_SHOWN,  /* a job has opened the file, or a process has mapped it */
     JN_INTEREST_WRITES, /* it has opened the file while that was empty, to write all of it too */
     JN_INTEREST_IGNORED /* a temporary file, which has rules of its own */
 } jn_interest;
@@ -121,7 +123,9 @@ typedef struct jn_plan {
     bool (*is_shared)(void *context, const char *path);
     /* If this is NULL, no file is common (common.c). */
     jn_interest (*interest_in)(void *context, const char *path);
-    bool can_hide; /* the driver can keep the program from seeing a file */
+    /* Whether something is writing the file, or has written it since it was `seen`. May be NULL. */
+    bool (*is_in_flux)(void *context, const char *path, const jn_state *seen);
+    bool can_hide; /* the driver can keep all of the job from seeing a file */
     /* Is told how much of a phase is done, from 0 to 1. May be NULL. */
     void (*progress)(void *context, jn_phase phase, double fraction);
 
@@ -134,7 +138,8 @@ typedef struct jn_plan {
     jn_fault forced;            /* the other ones, which `force` rolls back */
     jn_fault doubtful;          /* files that stay, and in which lines of the job may be doubled */
     jn_fault withdrawn;         /* common files that cannot stay as they are */
-    jn_fault unwatched;         /* whole files that are taken back, and of whose readers nothing is known */
+    jn_fault unwatched;         /* whole files that are taken back, and that may have readers */
+    jn_fault ceded;             /* new files that stay, since something else is writing them anew */
     jn_ahead ahead;             /* complete after jn_plan_apply, which writes it to the log */
     jn_entry *adoptions;        /* JN_ALIAS entries, for the log */
     size_t adoption_count, adoption_capacity;

@@ -68,13 +68,6 @@ static uint32_t first_change(const jn_plan *plan, const jn_node *node)
     return at;
 }
 
-bool jn_is_saved_whole(const jn_plan *plan, const jn_node *node)
-{
-    const uint32_t first = first_change(plan, node);
-
-    return first != 0 && (empties(&plan->items[first].entry) || has(&plan->items[first].entry, JN_REMOVES));
-}
-
 /* The bytes of a change that a digest covers. */
 static jn_digested digested_by(const jn_plan *plan, const jn_entry *change)
 {
@@ -85,6 +78,27 @@ static jn_digested digested_by(const jn_plan *plan, const jn_entry *change)
         return change->copied;
     }
     return (jn_digested){jn_min(change->length, plan->sample), change->digest};
+}
+
+/* The job's O_TRUNC has no entry if another job has just emptied the file. */
+bool jn_is_saved_whole(const jn_plan *plan, const jn_node *node)
+{
+    const uint32_t first = first_change(plan, node);
+    const jn_entry *change = &plan->items[first].entry;
+    uint64_t old_size = JN_END;
+
+    if (first == 0) {
+        return false;
+    }
+    if (!has(change, JN_WRITE)) {
+        return empties(change) || has(change, JN_REMOVES);
+    }
+    for (uint32_t at = node->first_item; at != first; at = plan->items[at].next) {
+        if (plan->items[at].entry.kind == JN_FILE) {
+            old_size = plan->items[at].entry.size;
+        }
+    }
+    return !has(change, JN_APPEND) && change->offset == 0 && digested_by(plan, change).length >= old_size;
 }
 
 /* reuse.c may have moved an item behind later ones of its source. */
@@ -104,18 +118,37 @@ static uint32_t next_birth(const jn_plan *plan, const jn_node *node, uint32_t it
     return at;
 }
 
+/* The item with which the job has last begun to fill the file, or 0. If the job was ended just after
+ * a truncation, a file that is not empty is compared with what the job wrote before. */
+static uint32_t last_beginning(const jn_plan *plan, const jn_node *own, uint32_t end, jn_present file)
+{
+    const uint32_t first = first_change(plan, own);
+    uint32_t emptied = has(&plan->items[first].entry, JN_WRITE) && jn_is_saved_whole(plan, own) ? first : 0;
+    uint32_t filled = 0;
+
+    for (uint32_t at = own->first_item; at != end; at = plan->items[at].next) {
+        const jn_entry *change = &plan->items[at].entry;
+
+        if (!is_change_by_job(plan, &plan->items[at])) {
+            continue;
+        }
+        if (empties(change)) {
+            emptied = at;
+        }
+        if (has(change, JN_WRITE | JN_MAPPED | JN_CREATES)) {
+            filled = emptied;
+        }
+    }
+    return file.size > 0 && filled != 0 ? filled : emptied;
+}
+
 jn_likeness jn_compare_written(jn_plan *plan, const jn_node *own, uint32_t item, jn_present file)
 {
     const uint32_t end = next_birth(plan, own, item);
-    uint32_t emptied = 0;
+    const uint32_t emptied = last_beginning(plan, own, end, file);
     uint64_t proved = 0; /* the bytes before this offset */
     bool has_writes = false;
 
-    for (uint32_t at = own->first_item; at != end; at = plan->items[at].next) {
-        if (is_change_by_job(plan, &plan->items[at]) && empties(&plan->items[at].entry)) {
-            emptied = at;
-        }
-    }
     for (uint32_t at = emptied; at != 0 && at != end; at = plan->items[at].next) {
         if (!is_change_by_job(plan, &plan->items[at])) {
             continue;
@@ -129,11 +162,17 @@ jn_likeness jn_compare_written(jn_plan *plan, const jn_node *own, uint32_t item,
         if (expected.length == 0) {
             continue;
         }
-        if (range.from > proved || expected.length > file.size) {
+        if (range.from > proved) {
             return JN_UNPROVED;
         }
-        if (!digest_range(plan->files, file.path, range, plan->buffer, plan->sample, &found) ||
-            found != expected.digest) {
+        /* In the place of a write that was never made, others may have appended. */
+        if (expected.length > file.size - range.from) {
+            return proved == file.size || has(change, JN_DONE | JN_SETTLED) ? JN_BEGUN : JN_UNPROVED;
+        }
+        if (!digest_range(plan->files, file.path, range, plan->buffer, plan->sample, &found)) {
+            return JN_BEGUN; /* it has just been emptied */
+        }
+        if (found != expected.digest) {
             return JN_UNPROVED;
         }
         proved = jn_max(proved, range.to);

@@ -20,11 +20,12 @@ void jn_digest_more(jn_digested *all, const jn_files *files, const char *data, s
 void jn_describe_source(jn_entry *copy, const jn_files *files, const char *path, jn_range range, char *buffer,
                         size_t sample);
 
-/* Whether the job's first change of an old file has emptied or removed it. */
+/* Whether the job's first change of an old file has emptied, removed or overwritten all of it. */
 bool jn_is_saved_whole(const jn_plan *plan, const jn_node *node);
 /* How a file compares with what the job has written. */
 typedef enum jn_likeness {
     JN_UNPROVED,
+    JN_BEGUN,     /* it ends early, and has the writes that lie before its end */
     JN_CONTINUED, /* it begins with the writes that have a digest */
     JN_EQUAL
 } jn_likeness;

@@ -613,6 +613,7 @@ void jn_plan_free(jn_plan *plan)
     free(plan->doubtful.path);
     free(plan->withdrawn.path);
     free(plan->unwatched.path);
+    free(plan->ceded.path);
     jn_ahead_free(&plan->ahead);
     *plan = (jn_plan){0};
 }

@@ -185,6 +185,11 @@ static jn_interest interest_in(void *context, const char *path)
     return jn_interest_of_others(((const jn_undo *)context)->journal, path);
 }
 
+static bool is_in_flux(void *context, const char *path, const jn_state *seen)
+{
+    return jn_is_being_written(((const jn_undo *)context)->journal, path, seen);
+}
+
 static void add_root(jn_undo *u, const jn_entry *root, const char *payload)
 {
     const jn_header *header = &u->sources.headers[u->source];
@@ -299,8 +304,10 @@ static cairn_status load(jn_undo *u)
     status = jn_catalog_read(u->journal, u->error);
     u->plan.sources = u->sources.items;
     u->plan.source_count = u->sources.count;
-    /* A rank that watches itself has its filter already, and a revoked step gets another journal. */
-    u->plan.can_hide = !u->journal->options.watches_itself && u->sources.last_rank == 0;
+    /* A rank that watches itself has its filter already, and so have the other parts of a job script.
+     * A revoked step gets another journal. */
+    u->plan.can_hide = !u->journal->options.watches_itself && u->sources.last_rank == 0 &&
+                       (u->journal->sharing == NULL || u->journal->sharing->is_alone);
     for (u->source = 0; status == CAIRN_OK && u->source < u->sources.count; u->source++) {
         if (is_read_here(u, u->source)) {
             status = jn_read_source(&u->sources, u->source, add_entry, u, u->error);
@@ -371,6 +378,7 @@ static cairn_status check(jn_undo *u)
                            .progress = progress,
                            .has_copy = has_copy,
                            .interest_in = interest_in,
+                           .is_in_flux = is_in_flux,
                            .is_shared = is_shared,
                            .is_superseded = is_superseded};
     char text[sizeof u->error->text];

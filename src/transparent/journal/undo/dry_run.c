@@ -92,6 +92,7 @@ static void join_script(cairn_journal *journal, jn_sharing *sharing, const cairn
     (void)cairn_rundir_path(sharing->claims, scratch->dir, RUNDIR_CLAIMS, NULL);
     (void)jn_part_notes(sharing->own, sharing, run->step);
     sharing->restored = run->position.attempt;
+    sharing->is_alone = run->step == 0; /* this decides only about a warning */
     (void)jn_sharing_has_news(sharing); /* which reads the notes */
     journal->sharing = sharing;
 }

@@ -259,9 +259,15 @@ void jn_warn_of_plan(const jn_undo *u)
         describe(u, &u->plan.withdrawn, text, sizeof text);
         jn_warn(u, text, "until this job has written it again, other jobs find its earlier contents, or no file");
     }
+    if (u->plan.ceded.count > 0) {
+        describe(u, &u->plan.ceded, text, sizeof text);
+        jn_warn(u, text, "that is harmless if both write the same bytes, and otherwise the two conflict");
+    }
     if (u->plan.unwatched.count > 0 && !u->is_dry) {
         describe(u, &u->plan.unwatched, text, sizeof text);
-        cairn_notify(CAIRN_NOTE, "%s; any other program that reads it must wait until the job has written it again",
+        cairn_notify(CAIRN_NOTE,
+                     "%s; another program has it open or works beside it, and can use it again when this job has "
+                     "rewritten it",
                      text);
     }
     warn_of_mappings(u);
