@@ -25,7 +25,9 @@ void jn_give_up_hidden(const cairn_journal *journal, jn_ahead_node *node)
                    "%.300s was not rolled back, since others use it too, and was removed, moved or changed before the "
                    "job made it again; if a program of the job has found that file, its results may be wrong",
                    node->path);
-    journal->options.warn(journal->options.context, text);
+    if (!jn_is_cache(node->path)) {
+        journal->options.warn(journal->options.context, text);
+    }
     node->flags = 0;
 }
 

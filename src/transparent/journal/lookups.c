@@ -239,6 +239,7 @@ static void clear_for_step(jn_request *request, const uint64_t name[static 2])
     }
     if (jn_ask_for_turn(request, &(jn_intent){JN_SCOPE_TREE, {&place}, {JN_EFFECT_NONE}})) {
         remove_all_below(request, "/");
+        request->has_turn = false; /* the call itself is not recorded */
     }
 }
 

@@ -211,17 +211,18 @@ beside() {
 begin_case "readers outside an array"
 write_job <<'EOF'
 gate begin
-echo * >seen
+echo *ed of_* common/t* >seen
+mkdir common && echo text >common/table
 echo text | tee new viewed >of_job && mv new renamed && cp "$BASH" mapped
 gate end
 EOF
 run_and_kill "${script[@]}"
 beside ./mapped -c 'exec 3<renamed 4<viewed; gate held'
-beside "$cairn" run --dir "$dir-2" --script -- bash -c 'exec 3<of_job; gate held'
+beside "$cairn" run --dir "$dir-2" --script -- bash -c 'exec 3<of_job 4<common/table; : >common/own; gate held'
 roll_back "${script[@]}"
-expect_lines <(ls "$work") "$what" mapped of_job renamed
+expect_lines <(in_work 'ls . common | xargs') "$what" '.: common mapped of_job renamed common: own table'
 let_finish
-expect_lines "$work/seen" "$what: what the job has found" '*'
+expect_lines "$work/seen" "$what: what the job has found" '*ed of_* common/t*'
 pass held
 wait "$neighbour"
 
@@ -267,6 +268,40 @@ resume
 expect_code 0 "$what"
 expect_lines "$work/of_script" "$what" script step
 expect_text "$err" 'warning: .*/rows/tmp.* is used by something other than this job' "$what"
+
+begin_case "a reader of an SQLite database"
+write_job <<'EOF'
+python3 -Sc 'import sqlite3, subprocess
+db = sqlite3.connect("db")
+db.executescript("pragma journal_mode=wal; create table t(a); insert into t values(1)")
+subprocess.run(["bash", "-c", "gate end"])
+db.executescript("insert into t values(2)")
+print(*db.execute("select sum(a) from t").fetchone())'
+EOF
+begin_transparent "${script[@]}"
+await_text "$out" 'at end' && kill -TERM "$pid"
+finish
+"${as_user[@]}" python3 -Sc 'import sqlite3; sqlite3.connect("file:db?mode=ro", uri=True).execute("select * from t")'
+pass end
+resume
+expect_code 0 "$what"
+expect_text "$out" '^3$' "$what"
+
+begin_case "the job replaces another's file in a directory that it has made"
+write_job <<'EOF'
+mkdir cache && gate made
+echo text >new && mv new cache/module
+gate end
+EOF
+begin_transparent "${script[@]}"
+await_text "$out" 'at made' && other cache/module text
+pass made
+await_text "$out" 'at end' && kill_job
+rm "$gates/made"
+roll_back "${script[@]}"
+expect_lines "$work/cache/module" "$what" text
+pass made
+let_finish
 
 begin_case "two ranks"
 write_job <<'EOF'

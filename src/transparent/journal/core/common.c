@@ -7,6 +7,7 @@
 
 #include <assert.h>
 #include <stdlib.h>
+#include <string.h>
 
 typedef struct common_file {
     jn_plan *plan;
@@ -97,11 +98,7 @@ static bool has_lasting_directory(const common_file *f)
     if (!jn_may_stay(plan, parent) || f->is_stranger || f->interest == JN_INTEREST_WRITES) {
         return true;
     }
-    char *path = jn_node_path(plan, parent);
-    const bool is_shared = path != NULL && plan->is_shared != NULL && plan->is_shared(plan->context, path);
-
-    free(path);
-    return is_shared;
+    return jn_has_other_users(plan, parent);
 }
 
 /* Whether the snapshot needs neither the file nor its name, and the undo leaves its path as it is. */
@@ -272,12 +269,55 @@ static bool is_rewritten(const jn_plan *plan, const jn_node *node)
     return node->origin != JN_ORIGIN_NONE && !node->is_guarded && jn_is_saved_whole(plan, node);
 }
 
+/* Whether the job has mapped the file, and the undo leaves none of its present bytes. */
+static bool is_mapped_whole(const jn_plan *plan, const jn_node *node)
+{
+    uint64_t restored = 0;
+    bool is_mapped = false;
+
+    for (uint32_t at = node->first_item; at != 0; at = plan->items[at].next) {
+        is_mapped |= plan->items[at].entry.kind == JN_CHANGE && has(&plan->items[at].entry, JN_MAPPED);
+    }
+    for (size_t i = 0; i < node->piece_count; i++) {
+        restored += node->pieces[i].range.to - node->pieces[i].range.from;
+    }
+    return is_mapped && (jn_survives(node) ? node->has_size && restored == node->size : node->is_born);
+}
+
+/* Even a reader of an SQLite database rebuilds NAME-shm. That is an index of NAME-wal, which is checked
+ * by itself. So it has nobody's data once the reader has closed it. */
+static bool is_idle_index(jn_plan *plan, uint32_t index)
+{
+    static const char suffix[] = "-shm";
+    const size_t length = sizeof suffix - 1;
+    const jn_node *node = &plan->nodes[index];
+    const jn_slot *slot = &plan->slots[node->slot];
+    const size_t stem = strlen(slot->name) - jn_min(strlen(slot->name), length);
+
+    if (strcmp(slot->name + stem, suffix) != 0 || !is_mapped_whole(plan, node)) {
+        return false;
+    }
+    char *path = jn_node_path(plan, index);
+    bool is_idle = path != NULL && plan->is_shared != NULL && !plan->is_shared(plan->context, path);
+
+    if (is_idle) {
+        memcpy(path + strlen(path) - length, "-wal", sizeof suffix);
+        is_idle = jn_slot_of(plan, slot->parent, jn_base(path), false) != 0;
+    }
+    free(path);
+    return is_idle;
+}
+
 bool jn_review_common(jn_plan *plan, uint32_t index, const char **why)
 {
     jn_node *node = &plan->nodes[index];
     common_file f = {.plan = plan, .node = node, .slot = &plan->slots[node->slot], .own = node, .old = node};
 
     if (node->slot == 0 || !is_considered(plan, node)) {
+        return true;
+    }
+    if (*why != NULL && is_idle_index(plan, index)) {
+        *why = NULL;
         return true;
     }
     if (f.slot->is_changed) {

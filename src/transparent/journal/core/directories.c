@@ -23,6 +23,35 @@ bool jn_may_stay(const jn_plan *plan, uint32_t index)
     return true;
 }
 
+typedef struct census {
+    jn_plan *plan;
+    uint32_t directory;
+    bool has_stranger;
+} census;
+
+static bool count_name(void *argument, const char *name)
+{
+    census *c = argument;
+
+    c->has_stranger |= c->plan->slots[jn_slot_of(c->plan, c->directory, name, false)].first_name == 0;
+    return !c->has_stranger;
+}
+
+bool jn_has_other_users(jn_plan *plan, uint32_t index)
+{
+    jn_slot *slot = &plan->slots[plan->nodes[index].slot];
+    char *path = slot->users == JN_USERS_UNKNOWN ? jn_node_path(plan, index) : NULL;
+
+    if (path != NULL) {
+        census c = {plan, index, plan->is_shared != NULL && plan->is_shared(plan->context, path)};
+
+        (void)plan->files->list(plan->files->context, path, count_name, &c); /* a failure shows nobody */
+        slot->users = c.has_stranger ? JN_USERS_OTHER : JN_USERS_OWN;
+    }
+    free(path);
+    return slot->users == JN_USERS_OTHER;
+}
+
 bool jn_leave_directory(jn_plan *plan, uint32_t index)
 {
     jn_node *node = &plan->nodes[index];

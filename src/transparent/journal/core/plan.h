@@ -72,6 +72,7 @@ typedef struct jn_slot {
     bool is_aside;             /* this undo has made it, to move a node out of the way */
     int64_t lost_until;        /* entries about it may be lost, of changes before this time */
     uint64_t found;            /* the inode that has this name, for messages */
+    enum { JN_USERS_UNKNOWN, JN_USERS_OWN, JN_USERS_OTHER } users; /* of its new directory */
 } jn_slot;
 
 typedef struct jn_fault {
@@ -250,6 +251,8 @@ bool jn_collect_ahead(jn_plan *plan);
 /* Whether the job has made this directory, and the snapshot needs neither its name nor that of a
  * new directory above it. It then stays if others use it. */
 bool jn_may_stay(const jn_plan *plan, uint32_t index);
+/* Whether another job works in such a directory, or has put something into it. */
+bool jn_has_other_users(jn_plan *plan, uint32_t index);
 bool jn_leave_directory(jn_plan *plan, uint32_t index);
 /* Takes an unknown directory in this slot for the one that the job has made there, so that its
  * contents decide about it. Another job may have made it again after the disk was cleaned. */

@@ -167,7 +167,9 @@ jn_likeness jn_compare_written(jn_plan *plan, const jn_node *own, uint32_t item,
         }
         /* In the place of a write that was never made, others may have appended. */
         if (expected.length > file.size - range.from) {
-            return proved == file.size || has(change, JN_DONE | JN_SETTLED) ? JN_BEGUN : JN_UNPROVED;
+            const bool was_made = has(change, JN_DONE | JN_SETTLED) || plan->items[at].next != end;
+
+            return was_made || proved == file.size ? JN_BEGUN : JN_UNPROVED;
         }
         if (!digest_range(plan->files, file.path, range, plan->buffer, plan->sample, &found)) {
             return JN_BEGUN; /* it has just been emptied */

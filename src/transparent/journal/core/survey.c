@@ -391,6 +391,17 @@ static bool find_survivors(jn_plan *plan)
     return ok;
 }
 
+/* Whether a slot of a new directory holds another job's node, or did until the job replaced that. */
+static bool has_held_stranger(const jn_plan *plan, const jn_slot *slot)
+{
+    const jn_node *target = &plan->nodes[slot->target];
+
+    if (!slot->is_changed) {
+        return slot->occupant != 0;
+    }
+    return target->is_kept && !target->is_born && !jn_has_copy(plan, slot->target);
+}
+
 /* The job has used something that another one has put into a new directory. That directory stays,
  * and what it holds is treated like the contents of an old one. */
 static bool leave_used_directories(jn_plan *plan)
@@ -400,7 +411,7 @@ static bool leave_used_directories(jn_plan *plan)
     for (uint32_t at = 1; at <= plan->slot_count; at++) {
         const jn_slot *slot = &plan->slots[at];
 
-        if (slot->is_changed || slot->occupant == 0 || !jn_may_stay(plan, slot->parent)) {
+        if (!jn_may_stay(plan, slot->parent) || !has_held_stranger(plan, slot)) {
             continue;
         }
         for (uint32_t index = slot->parent; !jn_survives(&plan->nodes[index]);) {
