@@ -33,7 +33,7 @@ static void count_call(const char *name)
            !atomic_compare_exchange_weak(&calls_left, &left, left > 1 ? left - 1 : DOOMED)) {
     }
     if (left == 1) {
-        TRACE("killed before Cairn's %s\n", name);
+        note("killed before Cairn's %s\n", name);
         world->counts[KILLS_IN_CAIRN]++;
         kill_launch();
     }

@@ -111,9 +111,9 @@ void change_a_file(chance *dice)
     choose_path(dice, path, top, call >= MKDIR, call >= UNLINK && call != SYMLINK && call != MKDIR);
     choose_path(dice, to, crosses ? other : top, call >= MKDIR, false);
     (void)snprintf(text, sizeof text, "%u;", (unsigned)chance_below(dice, 200));
-    TRACE("  %s %s %s", names[call], path, call == RENAME || call == LINK || call == MOVE ? to : text);
+    note("  %s %s %s", names[call], path, call == RENAME || call == LINK || call == MOVE ? to : text);
     if (world->has_large && call <= APPEND && chance_one_in(dice, 2)) {
-        TRACE(" large");
+        note(" large");
         memset(text + strlen(text), 'x', LARGE_BYTES - strlen(text));
     }
     switch (call) {
@@ -147,5 +147,5 @@ void change_a_file(chance *dice)
     default:
         is_done = rename(path, to) == 0;
     }
-    TRACE("%s\n", is_done ? "" : " fails");
+    note("%s\n", is_done ? "" : " fails");
 }

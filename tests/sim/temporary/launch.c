@@ -45,7 +45,7 @@ static cairn_status alone(void *context, uint64_t *values, size_t count, cairn_e
 static void warn(void *context, const char *text)
 {
     (void)context;
-    TRACE("warning: %s\n", text);
+    note("warning: %s\n", text);
 }
 
 cairn_status verify(uint32_t part, cairn_error *why)
@@ -97,7 +97,7 @@ static void commit(const char *record, cairn_journal_position position)
     put_text(record, "");
     take_picture(world->picture);
     world->positions[world->part] = position;
-    TRACE("committed %s\n", record);
+    note("committed %s\n", record);
 }
 
 static void take_snapshot(cairn_journal *journal, const char *dir)
@@ -205,7 +205,8 @@ static void run_part(uint32_t part, launch_kind kind, chance dice)
 
 void launch(uint32_t part, launch_kind kind, uint64_t seed)
 {
-    TRACE("part %u is launched\n", part);
+    note("part %u is launched\n", part);
+    print_notes();
     const pid_t pid = cairn_fork(SIGKILL);
 
     if (pid == 0) {

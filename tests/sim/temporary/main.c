@@ -38,6 +38,31 @@ void fail(const char *property, const char *format, ...)
     }
 }
 
+void note(const char *format, ...)
+{
+    char text[1000];
+    va_list arguments;
+
+    va_start(arguments, format);
+    (void)vsnprintf(text, sizeof text, format, arguments);
+    va_end(arguments);
+    const size_t bytes = strlen(text);
+    const size_t at = atomic_fetch_add(&world->note_bytes, bytes);
+
+    if (at + bytes > TRACE_BYTES) {
+        abort();
+    }
+    memcpy(world->notes + at, text, bytes);
+}
+
+void print_notes(void)
+{
+    if (world->trace != NULL) {
+        (void)fwrite(world->notes, 1, world->note_bytes, world->trace);
+    }
+    world->note_bytes = 0;
+}
+
 /* NOLINTNEXTLINE(misc-no-recursion): the trees are shallow */
 static void clean_inner(const char *directory)
 {
@@ -74,7 +99,7 @@ static void obstruct(bool is_same_host)
     if (!cairn_path_is_within(path, world->scratch) || mkfifo(path, S_IRWXU) != 0) {
         return;
     }
-    TRACE("another job makes %s\n", path);
+    note("another job makes %s\n", path);
     take_picture(before);
     if (is_same_host && verify(0, &error) == CAIRN_OK) {
         fail("verify", "it has not found %s", path);
@@ -93,7 +118,7 @@ static void begin_session(chance *dice)
 
     world->host += cleans && world->is_private && !has_crossings && chance_one_in(dice, 3);
     world->is_rebuilt = false;
-    TRACE("a session begins on host %u%s\n", world->host, cleans ? ", whose disk was cleaned" : "");
+    note("a session begins on host %u%s\n", world->host, cleans ? ", whose disk was cleaned" : "");
     (void)cairn_session_begin(world->dir, RUN, NULL);
     if (cleans) {
         clean_disk();
@@ -136,6 +161,7 @@ static void run(uint64_t seed, FILE *trace, void *totals, seeds_outcome *outcome
     chance dice = chance_begin(seed);
 
     *world = (sim_world){.trace = trace, .is_script = seed % 3 != 0, .is_private = seed % 2 != 0};
+    world->notes = (char *)(world + 1);
     world->has_crossings = has_crossings;
     world->has_inner_tmp = has_crossings && (seed % 5 == 1 || seed % 5 == 4);
     world->has_large = has_crossings && (seed % 5 == 2 || seed % 5 == 4);
@@ -160,7 +186,7 @@ static void run(uint64_t seed, FILE *trace, void *totals, seeds_outcome *outcome
     *outcome = world->outcome;
     memcpy(totals, world->counts, sizeof world->counts);
     if (outcome->broken != NULL && trace != NULL) {
-        TRACE("the files stay in %s and %s\n", memory, disk);
+        note("the files stay in %s and %s\n", memory, disk);
         return;
     }
     (void)cairn_remove_tree(memory, NULL);
@@ -187,12 +213,13 @@ static void print(const void *sum)
 /* Each process of --jobs needs a world of its own. */
 static void run_in_new_world(uint64_t seed, FILE *trace, void *totals, seeds_outcome *outcome)
 {
-    world = mmap(NULL, sizeof *world, PROT_READ | PROT_WRITE, MAP_SHARED | MAP_ANONYMOUS, -1, 0);
+    world = mmap(NULL, sizeof *world + TRACE_BYTES, PROT_READ | PROT_WRITE, MAP_SHARED | MAP_ANONYMOUS, -1, 0);
     if (world == MAP_FAILED || prctl(PR_SET_CHILD_SUBREAPER, 1) != 0) {
         abort();
     }
     run(seed, trace, totals, outcome);
-    (void)munmap(world, sizeof *world);
+    print_notes();
+    (void)munmap(world, sizeof *world + TRACE_BYTES);
 }
 
 static const char *take(int letter, const char *value)

@@ -12,13 +12,14 @@
 #define PICTURE_BYTES 8192
 #define LARGE_BYTES   2000
 #define ROUNDS        6
-
-#define TRACE(...) ((void)(world->trace != NULL && fprintf(world->trace, __VA_ARGS__) > 0))
+#define TRACE_BYTES   (1 << 20)
 
 typedef enum counter { RESUMES, KILLS_AFTER_CALL, KILLS_IN_CAIRN, CLEANINGS, STEPS, REFUSALS, COUNTERS } counter;
 
 typedef struct sim_world {
     FILE *trace;
+    char *notes; /* TRACE_BYTES for the trace */
+    _Atomic size_t note_bytes;
     uint64_t counts[COUNTERS];
     seeds_outcome outcome;
     char dir[CAIRN_PATH_BYTES], work[CAIRN_PATH_BYTES], scratch[CAIRN_PATH_BYTES];
@@ -39,6 +40,10 @@ extern sim_world *world;
 
 /* main.c: the first failure counts. */
 void fail(const char *property, const char *format, ...) CAIRN_PRINTF(2, 3);
+/* Adds to the trace without a call, which the journal would answer, and so be killed sooner. */
+void note(const char *format, ...) CAIRN_PRINTF(1, 2);
+/* Prints the notes, while no launch is running. */
+void print_notes(void);
 
 /* faults.c: this process and its program are killed before its Nth next change or reply; 0: never.
  * Returns the earlier setting. */
