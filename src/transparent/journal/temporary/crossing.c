@@ -41,7 +41,10 @@ static bool take_in(cairn_journal *journal, const jn_place *place, const char *t
         return false;
     }
     (void)jn_track(journal, to, JN_USAGE_CHANGES);
-    if (known == NULL || !known->is_born) {
+    /* A directory named `tmp` brings along files that are the run's temporary ones already. */
+    const bool is_born = known != NULL && known->is_born;
+
+    if (!is_born && !(jn_is_temporary(journal, place->path) && jn_is_made(journal, &found))) {
         jn_add_fact(journal, &found, JN_FACT_BROUGHT);
     }
     jn_vouch(journal, place->path);
