@@ -73,4 +73,21 @@ expect_text "$err" "/session/large is missing on .*, and snapshots lack" "$what"
 mkdir -p "$scratch/job/session" && cp -p "$room/state/away/job/session/large" "$scratch/job/session" && give "$scratch"
 begin_transparent "${command[@]}"
 expect_completion
+
+# The journal can neither link a file of another file system, nor search an unreadable directory.
+afresh "cleaned, with a hard link that cannot be found"
+memory=$(mktemp -d /dev/shm/cairn-test-XXXXXX)
+mkdir "$memory/locked" && echo old >"$memory/file" && ln "$memory/file" "$memory/locked/twin"
+give "$memory"{,/file} && chmod 100 "$memory/locked"
+command=(-n 1 --interval off -- bash -c 'for phase in 1 2; do
+    echo "$phase" >"$2"; echo "phase $phase:"; until [ -e "$1/$phase" ]; do sleep 0.02; done
+done' bash "$gates" "$memory/file")
+begin_transparent "${command[@]}"
+reach 1 && take_snapshot
+reach 2 && kill_job
+rm "$memory/file" && open_gates
+run_transparent "${command[@]}"
+expect_code 0 "$what"
+expect_text "$err" "warning: $memory/file .* a hard link that Cairn has not found" "$what"
+chmod 700 "$memory/locked" && rm -r "$memory"
 report

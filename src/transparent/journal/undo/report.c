@@ -206,6 +206,33 @@ static void warn_of_lost_names(const jn_undo *u)
     }
 }
 
+/* Whether the job's changes of a file may remain under a name that links.c has not found. */
+static bool may_stay_changed(const jn_plan *plan, const jn_node *node)
+{
+    const bool is_missing = node->state.mode == 0 && !jn_is_freed(node) && jn_reach_of(plan, node) == JN_HERE;
+    const bool is_changed = node->origin != JN_ORIGIN_NONE && node->edit != JN_EDIT_NONE;
+
+    return is_missing && is_changed && (node->search & (JN_LINKED | JN_DONE)) == JN_LINKED;
+}
+
+static void warn_of_unknown_links(const jn_undo *u)
+{
+    jn_fault files = {.why =
+                          "was changed after the snapshot and is gone, but had a hard link that Cairn has not found"};
+    char text[sizeof u->error->text];
+
+    for (uint32_t i = 1; i <= u->plan.node_count; i++) {
+        if (may_stay_changed(&u->plan, &u->plan.nodes[i]) && files.count++ == 0) {
+            files.path = jn_known_path(&u->plan, i);
+        }
+    }
+    if (files.count > 0) {
+        describe(u, &files, text, sizeof text);
+        jn_warn(u, text, "if that link still exists, it keeps the changes, and results that use it may be wrong");
+    }
+    free(files.path);
+}
+
 void jn_warn_of_unclaimed(const jn_undo *u, const char *top)
 {
     char text[sizeof u->error->text];
@@ -272,6 +299,7 @@ void jn_warn_of_plan(const jn_undo *u)
     }
     warn_of_mappings(u);
     warn_of_lost_names(u);
+    warn_of_unknown_links(u);
     if (u->plan.skipped.count > 0) {
         describe(u, &u->plan.skipped, text, sizeof text);
         jn_warn(u, text, "what the job has created there after the snapshot is not removed");
