@@ -57,7 +57,9 @@ void translation_environment(const cairn_translation *t, cairn_command *command)
     cairn_strings_add(&command->environment, "*");
     cairn_present_environment(&t->present, &t->request->environment, &command->environment);
     if (has_lost_temporary(t)) {
-        cairn_command_setenv(command, "TMPDIR", "%s", getenv("TMPDIR") != NULL ? getenv("TMPDIR") : "/tmp");
+        const char *const own = getenv("TMPDIR"); /* mpirun would create it, in the way of a rollback */
+
+        cairn_command_setenv(command, "TMPDIR", "%s", own != NULL && access(own, W_OK) == 0 ? own : "/tmp");
     }
 }
 

@@ -140,6 +140,28 @@ static void restore_variables(const cairn_translation *t, cairn_step_task *task)
     *task = kept;
 }
 
+/* A launcher falls back on another directory if the job has removed the rank's own. The rollback
+ * brings that back before the program starts again. */
+static void keep_workdir(const cairn_translation *t, uint32_t rank)
+{
+    const char *const first = rank < t->stored_count ? cairn_task_get(&t->stored[rank], TASK_WORKDIR) : NULL;
+    cairn_step_task *const task = &t->survey.tasks[rank];
+    cairn_step_task kept = {.has_failed = task->has_failed};
+    char inside[CAIRN_PATH_BYTES];
+
+    if (first == NULL) {
+        return;
+    }
+    cairn_task_add(&kept, TASK_WORKDIR, "%s", cairn_workdir_inside(&t->workdir, first, inside));
+    for (size_t i = 0; i < task->count; i++) {
+        if (task->items[i][0] != TASK_WORKDIR) {
+            cairn_strings_add(&kept, "%s", task->items[i]);
+        }
+    }
+    cairn_strings_free(task);
+    *task = kept;
+}
+
 /* The survey has had no plugin of Slurm's, and wrappers read the rank from these. */
 static void add_pmi_variables(const cairn_translation *t, uint32_t rank)
 {
@@ -273,6 +295,7 @@ cairn_status translation_complete(cairn_translation *t, cairn_error *error)
     add_nodes(t);
     for (uint32_t i = 0; i < t->survey.count && status == CAIRN_OK; i++) {
         restore_variables(t, &t->survey.tasks[i]);
+        keep_workdir(t, i);
         add_pmi_variables(t, i);
         status = add_program(t, i, error);
     }

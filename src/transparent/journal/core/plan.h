@@ -119,6 +119,8 @@ typedef struct jn_plan {
     /* Whether a copy has already taken the place of whatever the entries say about this path. May
      * be NULL. */
     bool (*is_superseded)(void *context, const char *path);
+    /* Whether the site or a resume makes this directory if it is missing. May be NULL. */
+    bool (*is_provided)(void *context, const char *path);
     /* Whether another job is known to write to this file, or to work in this directory. May be
      * NULL. */
     bool (*is_shared)(void *context, const char *path);
@@ -230,6 +232,8 @@ bool jn_has_lost_name(const jn_plan *plan, uint32_t index);
 /* When the survivors are known: finds the nodes that have such a copy, and that the job has moved
  * out of a directory which is gone. They are checked like any other, and then removed. */
 bool jn_replace_stranded(jn_plan *plan);
+/* Takes a provided directory in this slot for the one that the job has removed from it. */
+bool jn_adopt_provided(jn_plan *plan, uint32_t at, jn_id found);
 /* Works out the size, time and bytes of a regular file at the snapshot. *is_whole: those that it
  * lacks now are among them. */
 bool jn_find_pieces(jn_plan *plan, jn_node *node, bool *is_whole);

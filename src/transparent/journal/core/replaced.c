@@ -62,6 +62,36 @@ static bool is_left_to_copy(const jn_plan *plan, const jn_slot *slot)
     return has_copy;
 }
 
+/* The slot from which the node's last entry has removed it for good, or 0. */
+static uint32_t removed_from(const jn_plan *plan, const jn_node *node)
+{
+    const jn_item *last = &plan->items[node->last_item];
+
+    return node->state.mode == 0 && (last->entry.flags & JN_FREES) != 0 ? last->slot : 0;
+}
+
+bool jn_adopt_provided(jn_plan *plan, uint32_t at, jn_id found)
+{
+    const jn_node *target = &plan->nodes[plan->slots[at].target];
+
+    if (plan->is_provided == NULL || jn_type(found) != S_IFDIR || target->id.volume != found.volume) {
+        return true;
+    }
+    /* The new directory may have the inode of one that the job has removed elsewhere. */
+    const uint32_t other = jn_table_get(&plan->by_id, found.volume, found.inode);
+    const uint32_t other_slot = removed_from(plan, &plan->nodes[other]);
+    const bool is_new = other == 0 || (other_slot != 0 && other_slot != at);
+
+    if (!is_new || removed_from(plan, target) != at) {
+        return true;
+    }
+    char *path = jn_slot_path(plan, at);
+    const bool is_provided = path != NULL && plan->is_provided(plan->context, path);
+
+    free(path);
+    return !is_provided || jn_add_adoption(plan, target->id, found, 0);
+}
+
 bool jn_has_lost_name(const jn_plan *plan, uint32_t index)
 {
     const jn_node *node = &plan->nodes[index];

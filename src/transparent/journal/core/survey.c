@@ -196,6 +196,9 @@ static bool locate_in(jn_plan *plan, uint32_t at)
     const bool leads_on = !slot->is_changed && S_ISDIR(state.mode) && slot->seen != 0 &&
                           jn_table_get(&plan->by_id, id.volume, id.inode) == slot->seen;
 
+    if (!jn_adopt_provided(plan, at, id)) {
+        return false;
+    }
     if (!leads_on && supersede(plan, at)) {
         return true;
     }

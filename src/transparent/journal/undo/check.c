@@ -131,7 +131,21 @@ static bool may_be_half_made(const jn_plan *plan, const char *path)
     return false;
 }
 
-/* A step may have removed a directory such as TMPDIR, whose successor has the copies now. */
+/* TMPDIR, a directory of the site, or one above them. Another user's could be a trap. */
+static bool is_provided(void *context, const char *path)
+{
+    const jn_temporary *temporary = &((const jn_undo *)context)->journal->temporary;
+    const cairn_strings *sites = &temporary->scratch.site_directories;
+    bool leads_there = cairn_path_is_within(temporary->variable, path);
+    struct stat about;
+
+    for (size_t i = 0; i < sites->count; i++) {
+        leads_there |= cairn_path_is_within(sites->items[i], path);
+    }
+    return leads_there && lstat(path, &about) == 0 && about.st_uid == geteuid();
+}
+
+/* A step may have moved away a directory such as TMPDIR, whose successor has the copies now. */
 static bool is_successor(const jn_undo *u, const char *path)
 {
     struct stat about;
@@ -380,6 +394,7 @@ static cairn_status check(jn_undo *u)
                            .interest_in = interest_in,
                            .is_in_flux = is_in_flux,
                            .is_shared = is_shared,
+                           .is_provided = is_provided,
                            .is_superseded = is_superseded};
     char text[sizeof u->error->text];
 

@@ -3,7 +3,6 @@
 #include "foundation/base/fail.h"
 #include "foundation/base/parse.h"
 #include "foundation/os/dir.h"
-#include "foundation/os/file.h"
 #include "foundation/os/host.h"
 #include "foundation/rundir/paths.h"
 #include "transparent/journal/undo/undo.h"
@@ -66,11 +65,7 @@ static cairn_status check_places(cairn_journal *journal, cairn_error *error)
 /* As in a new session, in which this host is the script's. */
 static void join_script(cairn_journal *journal, jn_sharing *sharing, const cairn_dry_run *run)
 {
-    jn_temporary *const temporary = &journal->temporary;
-    jn_scratch *const scratch = &temporary->scratch;
-    char path[CAIRN_PATH_BYTES];
-    char *origin = NULL;
-    size_t bytes = 0;
+    jn_scratch *const scratch = &journal->temporary.scratch;
 
     scratch->is_on = scratch->is_stale = true;
     scratch->part = run->step;
@@ -79,14 +74,7 @@ static void join_script(cairn_journal *journal, jn_sharing *sharing, const cairn
     scratch->attempt = run->position.attempt;
     (void)cairn_path_absolute(scratch->dir, run->script_dir, NULL);
     (void)cairn_path_join(scratch->root, run->script_journal, "scratch");
-    if (cairn_file_read(cairn_path_join(path, scratch->root, "origin"), SIZE_MAX, &origin, &bytes, NULL) == CAIRN_OK &&
-        strlen(origin) < bytes) {
-        (void)cairn_path_format(temporary->work, NULL, "%s", origin);
-        (void)cairn_path_format(temporary->variable, NULL, "%s", origin + strlen(origin) + 1);
-    }
-    free(origin);
-    jn_use_present_path(journal, temporary->work);
-    jn_use_present_path(journal, temporary->variable);
+    (void)jn_scratch_read_origin(journal, NULL); /* the script may never have begun */
 
     jn_board_init(sharing);
     (void)cairn_rundir_path(sharing->claims, scratch->dir, RUNDIR_CLAIMS, NULL);
@@ -166,6 +154,7 @@ static cairn_status open_and_check(cairn_journal *journal, jn_sharing *sharing, 
     jn_disk_forget(&journal->disk);
     jn_catalog_free(&temporary->catalog);
     jn_scratch_forget(&temporary->scratch);
+    cairn_strings_free(&temporary->scratch.site_directories);
     jn_forget_facts(&temporary->facts);
     free(sharing->changed.cells);
     return status;

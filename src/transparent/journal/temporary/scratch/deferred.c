@@ -1,7 +1,8 @@
 /* A host is rebuilt before its unfinished steps roll back. That would get in the way of a step that
  * has changed a name for which no copy can stand: that of an omitted file, of a directory above one,
- * or of an output directory above any temporary file. So all names that such a step has changed are
- * *deferred*, with what is below them. They get the script's order: the undo, and then the copies.
+ * of one above TMPDIR, or of an output directory above any temporary file. So all names that such a
+ * step has changed are *deferred*, with what is below them. They get the script's order: the undo,
+ * and then the copies.
  *
  * The same holds after an interrupted undo, whose half-made files only the next undo recognises.
  * But entries that one rebuild has overtaken are never deferred by a later one. */
@@ -68,19 +69,6 @@ static void add_source(void *context, const char *directory, jn_name name, jn_he
     (void)jn_read_completed(directory, name, header, true, add_entry, context, NULL);
 }
 
-/* The site or the launcher makes these before any step can roll back. */
-static bool is_provided(const jn_temporary *temporary, const char *directory)
-{
-    const cairn_strings *sites = &temporary->scratch.site_directories;
-
-    for (size_t i = 0; i < sites->count; i++) {
-        if (strcmp(sites->items[i], directory) == 0) {
-            return true;
-        }
-    }
-    return strcmp(temporary->variable, directory) == 0;
-}
-
 /* Returns 0 unless the path has a node that the step can have known. Later ones may reuse inodes. */
 static uint64_t old_inode_at(const jn_changed_names *names, const char *path)
 {
@@ -105,7 +93,7 @@ static bool find_changed(const cairn_journal *journal, const jn_changed_names *n
         at += 1 + length;
         (void)cairn_path_format(top, NULL, "%.*s", (int)(at - path), path);
         if (slot == CHANGED || (slot == HARD_LINK && old_inode_at(names, top) != 0)) {
-            return !is_provided(&journal->temporary, top);
+            return true;
         }
     }
     return false;
@@ -121,6 +109,13 @@ static bool needs_undo_first(const loading *l)
     }
     if (l->is_interrupted) {
         return true;
+    }
+    for (size_t i = 0; i < temporary->scratch.site_directories.count; i++) {
+        const char *directory = temporary->scratch.site_directories.items[i];
+
+        if (find_changed(l->journal, &l->names, directory, top) && strcmp(top, directory) != 0) {
+            return true;
+        }
     }
     for (size_t i = 0; temporary->is_directory_local && i < l->parents->count; i++) {
         char inside[CAIRN_PATH_BYTES];
@@ -194,7 +189,7 @@ void jn_defer_items(cairn_journal *journal, jn_scratch_items *set, const jn_scra
     jn_deferred *deferred = &journal->temporary.scratch.deferred;
 
     jn_forget_deferred(deferred);
-    if (set->count + parents->count > 0) {
+    if (set->count + parents->count + journal->temporary.scratch.site_directories.count > 0) {
         jn_each_unfinished_step(journal, load_step,
                                 &(loading){.journal = journal, .set = set, .parents = parents, .stores = stores});
     }

@@ -187,8 +187,7 @@ static cairn_status write_origin(cairn_journal *journal, const char *path, cairn
     return status;
 }
 
-/* All parts must agree on what is temporary, wherever the script has started them. */
-static cairn_status read_origin(cairn_journal *journal, cairn_error *error)
+cairn_status jn_scratch_read_origin(cairn_journal *journal, cairn_error *error)
 {
     jn_temporary *temporary = &journal->temporary;
     char path[CAIRN_PATH_BYTES];
@@ -197,8 +196,8 @@ static cairn_status read_origin(cairn_journal *journal, cairn_error *error)
     size_t index = 0;
 
     cairn_path_join(path, temporary->scratch.root, "origin");
-    cairn_status status =
-        temporary->scratch.part == 0 && access(path, F_OK) != 0 ? write_origin(journal, path, error) : CAIRN_OK;
+    const bool is_first = temporary->scratch.part == 0 && !temporary->is_dry && access(path, F_OK) != 0;
+    cairn_status status = is_first ? write_origin(journal, path, error) : CAIRN_OK;
 
     status = status == CAIRN_OK ? cairn_file_read(path, SIZE_MAX, &data, &bytes, error) : status;
     for (const char *at = data; status == CAIRN_OK && at < data + bytes; at += strlen(at) + 1, index++) {
@@ -270,7 +269,7 @@ cairn_status jn_scratch_locate(cairn_journal *journal, cairn_error *error)
         (void)cairn_rundir_of_run(scratch->root, scratch->dir, session.run, RUNDIR_JOURNAL, NULL);
         (void)cairn_path_format(scratch->root, NULL, "%s/scratch", scratch->root);
         find_job(scratch);
-        status = read_origin(journal, error);
+        status = jn_scratch_read_origin(journal, error);
     }
     status = status == CAIRN_OK ? find_place(scratch, &session, &journal->disk.files, error) : status;
     if (status == CAIRN_OK && scratch->part != 0 && journal->options.rank == 0) {

@@ -64,6 +64,9 @@ static cairn_status provide_site_directories(const jn_restoration *r, jn_pass pa
         if (access(directory, F_OK) == 0 || (pass == JN_PASS_CHECK && r->force)) {
             continue;
         }
+        if (jn_deferring_step(r->journal, directory) != 0) { /* it would be in the way of that undo */
+            continue;
+        }
         cairn_path_join(path, directory, "");
         const int failure = pass == JN_PASS_CHECK ? jn_check_parents(path) : jn_make_parents(path);
 
@@ -262,7 +265,15 @@ cairn_status jn_scratch_correct(jn_scratch_log *log, bool force, cairn_error *er
             status = jn_scratch_no_memory(error);
         }
     }
-    status = status == CAIRN_OK ? jn_scratch_supply(log, &doubtful, force, error) : status;
+    if (status == CAIRN_OK) {
+        status = jn_scratch_supply(log, &doubtful, force, error);
+    }
+    if (status == CAIRN_OK && jn_may_have_deferred(log->journal)) {
+        const jn_restoration r = {.journal = log->journal, .force = force, .error = error};
+
+        jn_forget_deferred(&log->journal->temporary.scratch.deferred);
+        status = provide_site_directories(&r, JN_PASS_RESTORE);
+    }
     jn_items_free(&doubtful);
     jn_items_free(&view);
     free(used);

@@ -144,6 +144,8 @@ bool jn_is_list_of_outputs(const char *name, uint64_t *part);
 /* place.c */
 /* Finds out whether the journal is that of a script or a step. */
 void jn_scratch_open(cairn_journal *journal);
+/* All parts must agree on what is temporary, wherever the script has started them. */
+cairn_status jn_scratch_read_origin(cairn_journal *journal, cairn_error *error);
 /* Where cairn-supplier leaves its warnings for a place. Returns `path`. */
 const char *jn_scratch_warnings_path(char path[static CAIRN_PATH_BYTES], const jn_scratch *scratch);
 /* Shows and removes those of all places. */
