@@ -95,6 +95,9 @@ static cairn_status stop_program(companion *c, cairn_error *error)
     }
     const cairn_status status = cairn_tree_stop(c->program.tree, error);
     c->is_stopped_for_it = status == CAIRN_OK;
+    if (status == CAIRN_OK) {
+        cairn_journal_note_stop(c->journal);
+    }
     return status;
 }
 

@@ -52,6 +52,7 @@ cairn_status look_for_obstacle(companion *c, cairn_error *error)
     cairn_status status = cairn_tree_stop(c->program.tree, error);
 
     if (status == CAIRN_OK) {
+        cairn_journal_note_stop(c->journal);
         status = program_capture(c, NULL, error);
         cairn_tree_resume(c->program.tree);
     }

@@ -33,7 +33,7 @@
 #define CAIRN_GRANT_RUN_BYTES    ((uint64_t)1 << 20) /* at most, so that one digest covers them */
 
 /* The bits of `state`. Its upper half has the length of a write that has begun, and has not
- * succeeded. The journal changes nothing but OPEN while a grant is BUSY. */
+ * succeeded. The journal changes nothing but OPEN while a grant is BUSY and the program runs. */
 #define CAIRN_GRANT_OPEN    1U   /* a write may begin */
 #define CAIRN_GRANT_BUSY    2U   /* a thread holds the grant */
 #define CAIRN_GRANT_SHORT   4U   /* a write has failed or fallen short */

@@ -160,6 +160,21 @@ bool jn_close_idle_grants(cairn_journal *journal)
     return is_any_used;
 }
 
+/* A thread that was stopped in a write has lost the table, and so can never give its grant back. */
+void cairn_journal_note_stop(cairn_journal *journal)
+{
+    (void)pthread_mutex_lock(&journal->lock);
+    cairn_grants *table = journal->grants.table.shared;
+
+    for (unsigned i = 0; table != NULL && i < CAIRN_GRANTS; i++) {
+        if ((table->items[i].state & CAIRN_GRANT_BUSY) != 0) {
+            close_grant(journal, i, true);
+            table->items[i].state &= ~(uint64_t)CAIRN_GRANT_BUSY;
+        }
+    }
+    (void)pthread_mutex_unlock(&journal->lock);
+}
+
 void jn_end_grants(cairn_journal *journal)
 {
     jn_grants *grants = &journal->grants;

@@ -172,6 +172,8 @@ bool cairn_journal_rolls_back(cairn_journal *journal, int fd, char path[static C
 /* Returns the position, or the older one that the files have been rolled back to since its cut. */
 cairn_journal_position cairn_journal_reachable(const cairn_journal *journal, cairn_journal_position position);
 
+/* Follows each successful cairn_tree_stop, whether or not a cut comes next. Thread-safe. */
+void cairn_journal_note_stop(cairn_journal *journal);
 /* The program is stopped for a snapshot. From now until cairn_journal_release, its calls that
  * change a file wait. CAIRN_E_STATE: its changes cannot be undone, and the error says why. */
 cairn_status cairn_journal_cut(cairn_journal *journal, uint64_t attempt, cairn_journal_position *position,

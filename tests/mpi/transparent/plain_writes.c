@@ -391,9 +391,9 @@ static int open_events(int signal)
     return events;
 }
 
-static void stop_in_write(int fd)
+static void signal_in_write(int fd, int signal)
 {
-    const int events = open_events(SIGSTOP);
+    const int events = open_events(signal);
 
     write_lines(fd, MANY);
     require(inotify_add_watch(events, "log", IN_MODIFY | IN_ONESHOT) >= 0, "inotify_add_watch");
@@ -409,7 +409,7 @@ static void run_log(void)
     write_lines(fd, MANY);
     announce(2);
     if (is_open(0)) {
-        stop_in_write(fd);
+        signal_in_write(fd, SIGSTOP);
     }
     while (!is_open(2)) {
         write_lines(fd, 1);
@@ -480,6 +480,46 @@ static void run_scatter(void)
     }
 }
 
+/* ---------------------------------------------------------------- "look" */
+
+static bool has_table(void)
+{
+    FILE *maps = fopen("/proc/self/maps", "re");
+    char line[4200];
+    bool is_found = false;
+
+    require(maps != NULL, "maps");
+    while (!is_found && fgets(line, sizeof line, maps) != NULL) {
+        is_found = strstr(line, "grants-") != NULL;
+    }
+    (void)fclose(maps);
+    return is_found;
+}
+
+/* A stop takes the table of grants away. */
+static void await_stop(int signal)
+{
+    (void)signal;
+    while (has_table()) {
+        (void)usleep(50000);
+    }
+}
+
+/* Cairn's look for obstacles stops it in the middle of a write, and makes no cut. */
+static void run_look(void)
+{
+    const int fd = create("log", 0);
+
+    require(sigaction(SIGUSR1, &(struct sigaction){.sa_handler = await_stop}, NULL) == 0, "sigaction");
+    signal_in_write(fd, SIGUSR1);
+    const long before = count_waits();
+
+    write_lines(fd, MANY);
+    if (count_waits() - before > MANY / 4) {
+        (void)fputs("through the listener: after the look\n", stderr);
+    }
+}
+
 /* ---------------------------------------------------------------- "read" */
 
 static void run_reads(const char *name)
@@ -510,6 +550,8 @@ int main(int argc, char **argv)
         run_log();
     } else if (strcmp(argv[2], "scatter") == 0) {
         run_scatter();
+    } else if (strcmp(argv[2], "look") == 0) {
+        run_look();
     } else if (strcmp(argv[2], "read") == 0) {
         run_reads(argv[3]);
     } else {

@@ -23,13 +23,17 @@ kill_in_write() {
     table=$(readlink "$dir"/transparent/*/journal/grants-*)
 }
 
-# The program checks its records.
-expect_exact_resume() {
-    run_transparent "${command[@]}"
+expect_passed_writes() {
     expect_code 0 "$what"
     if [ "$(uname -r | cut -d. -f1)" -ge 6 ] && grep 'through the listener' "$err"; then
         fail "$what: writes do not pass the filter"
     fi
+}
+
+# The program checks its records.
+expect_exact_resume() {
+    run_transparent "${command[@]}"
+    expect_passed_writes
 }
 
 afresh "the table is in DIR"
@@ -56,6 +60,10 @@ run "${as_user[@]}" "$cairn" resume "$dir"
 expect_code 0 "$what"
 expect_text "$err" 'output file rows has changed' "$what"
 [ "$(grep -cx 'done' "$work/log")" -eq 1 ] || fail "$what: the line is repeated"
+
+afresh "a stop without a cut comes in the middle of a write"
+run_transparent -n 1 --interval off -- "${writes[@]}" look
+expect_passed_writes
 
 afresh "opens for reading"
 echo 1 | tee "$work/input" >"$work/out" # the second has the name of the log
