@@ -69,6 +69,18 @@ emptied_output() {
     tail -c +$(((20 << 20) + 1)) "$data" | cmp - "$small/out" || fail "$what: the rest is wrong"
 }
 
+emptied_log() {
+    compose "${long_grace[@]}" -n 1 --interval off -- sh -ec "$gate$halves <../data"
+    "${as_user[@]}" "${cairn_line[@]}" >"$small/out" 2>&1 </dev/null &
+    pid=$!
+    started+=("$pid")
+    kill_after_snapshot
+    "${as_user[@]}" "${cairn_line[@]}" >"$small/out" 2>&1 </dev/null
+    code=$?
+    expect_code 74 "$what"
+    grep -aq 'lacks earlier lines' "$small/out" || fail "$what: the loss is not reported"
+}
+
 emptied_without_snapshot() {
     start 'cat ../data; gate end'
     reach end && kill_job
@@ -163,8 +175,8 @@ manifest() {
     expect_text "$err" 'warning: .*dropped on a nearly full disk, so it is unknown' "$what"
 }
 
-[ $# -gt 0 ] || set -- output emptied_output emptied_without_snapshot different_output piped_input dropped_input \
-    stopped_reader input_file copied_input_file step manifest
+[ $# -gt 0 ] || set -- output emptied_output emptied_log emptied_without_snapshot different_output piped_input \
+    dropped_input stopped_reader input_file copied_input_file step manifest
 for what; do
     echo "- ${what//_/ }"
     fresh && rm -rf "${small:?}"/* && : >"$small/out" && give "$small"

@@ -219,7 +219,7 @@ static void skip_dropped(cairn_stream *s, uint32_t rank, cairn_output_position s
                             "%s lacks earlier lines, whose copy was dropped when the disk was nearly full",
                             s->setup.name);
         note_difference(s, rank);
-        reader->flags |= s->setup.may_be_data && s->destination.is_file ? CAIRN_READER_IS_DATA : 0;
+        reader->flags |= s->setup.is_output && s->destination.is_file ? CAIRN_READER_IS_DATA : 0;
         reader->shown = start;
     }
     reader->read = start;
