@@ -200,7 +200,9 @@ static bool review_writers(review *r, bool is_chain)
     jn_table seen = {0};
     uint64_t appends = 0;
     uint64_t era = 0; /* of the last change; calls of earlier launches have returned */
-    bool all_settled = !jn_may_be_new(r->node);
+    /* A creation without a result can only have emptied the file, which review_file allows. In a
+     * copy, however, the entries may be about another file with this name. */
+    bool all_settled = !r->plan->is_copy || !jn_may_be_new(r->node);
     bool has_size = false;
     bool has_time = false;
     bool ok = true;
