@@ -42,24 +42,62 @@ static void add(jn_recording *r, const char *path, uint64_t flags)
     }
 }
 
-/* Adds what a directory holds, or only what no list has. */
-static void add_contents(jn_recording *r, const char *directory, bool only_new)
+static bool rolls_back(const jn_recording *r, char *path) /* NOLINT(readability-non-const-parameter): jn_place */
+{
+    return jn_rolls_back(r->journal, &(jn_place){.path = path, .state = {.links = 1}});
+}
+
+static bool has_arrived(const jn_scratch_item *wanted)
+{
+    return (wanted->flags & (JN_PATH_UNSEEN | JN_PATH_UNCHANGED | JN_PATH_WITH_CONTENTS)) == JN_PATH_WITH_CONTENTS;
+}
+
+/* Adds all that the moved directories have brought along, whatever else the rank has done to
+ * those paths. */
+static void add_arrivals(jn_recording *r)
+{
+    char path[CAIRN_PATH_BYTES];
+    cairn_strings arrivals = {0};
+
+    for (size_t i = 0; i < r->paths->count; i++) {
+        if (has_arrived(&r->paths->items[i])) {
+            cairn_strings_add(&arrivals, "%s", r->paths->items[i].path);
+        }
+    }
+    for (size_t i = 0; i < arrivals.count; i++) {
+        struct stat about;
+
+        if (lstat(arrivals.items[i], &about) != 0 || !S_ISDIR(about.st_mode)) {
+            continue;
+        }
+        CAIRN_DIR_EACH(entry, arrivals.items[i]) {
+            const bool fits = cairn_path_format(path, NULL, "%s/%s", arrivals.items[i], entry.name) == CAIRN_OK;
+
+            if (fits && rolls_back(r, path)) {
+                add(r, path, JN_PATH_WITH_CONTENTS | JN_ITEM_REWRITTEN);
+                cairn_strings_add(&arrivals, "%s", path);
+            }
+        }
+    }
+    r->has_failed |= arrivals.has_failed;
+    cairn_strings_free(&arrivals);
+}
+
+/* Adds what a directory holds and no list has. */
+static void add_unlisted(jn_recording *r, const char *directory)
 {
     char path[CAIRN_PATH_BYTES];
 
     CAIRN_DIR_EACH(entry, directory) {
         const jn_scratch_item *known =
             jn_items_find(&r->known, path, strlen(cairn_path_join(path, directory, entry.name)));
-        const jn_place place = {.path = path, .state = {.links = 1}};
         jn_found found;
 
-        if ((only_new && known != NULL && known->mode != 0) || !jn_rolls_back(r->journal, &place)) {
+        if ((known != NULL && known->mode != 0) || !rolls_back(r, path)) {
             continue;
         }
-        if (!only_new) {
-            add(r, path, JN_PATH_WITH_CONTENTS | JN_ITEM_REWRITTEN);
-        } else if (jn_find_node(r->journal, path, &found) == 0 && S_ISDIR(found.about.stx_mode) &&
-                   jn_is_made(r->journal, &found)) { /* a rollback has left it to other jobs */
+        if (jn_find_node(r->journal, path, &found) == 0 && S_ISDIR(found.about.stx_mode) &&
+            jn_is_made(r->journal, &found)) { /* a rollback has left it to other jobs */
             add(r, path, 0);
         } else {
             add(r, path, JN_PATH_WITH_CONTENTS | JN_PATH_UNSEEN);
@@ -77,7 +115,7 @@ static void add_unseen(jn_recording *r)
             add(r, item->path, JN_PATH_UNSEEN);
         } else if (failure == 0 && S_ISDIR(item->mode) &&
                    (jn_is_made(r->journal, &found) || jn_is_in_job_directory(r->journal, item->path))) {
-            add_contents(r, item->path, true);
+            add_unlisted(r, item->path);
         }
     }
 }
@@ -114,16 +152,13 @@ static void add_affected(jn_recording *r)
         const jn_scratch_item *known = jn_items_find(&r->known, path, strlen(path));
         const bool exists = jn_identify(r->journal, path, &about, &key) == 0;
         const bool is_changed = (r->paths->items[i].flags & (JN_PATH_UNSEEN | JN_PATH_UNCHANGED)) == 0;
-        const bool has_arrived = is_changed && (r->paths->items[i].flags & JN_PATH_WITH_CONTENTS) != 0;
 
-        if (known != NULL && S_ISDIR(known->mode) && (!exists || has_arrived || key != known->key)) {
+        if (known != NULL && S_ISDIR(known->mode) &&
+            (!exists || has_arrived(&r->paths->items[i]) || key != known->key)) {
             r->has_failed |= !jn_items_put(&replaced, known, path, "");
         }
         if (exists && is_changed && S_ISREG(about.stx_mode) && about.stx_nlink > 1) {
             r->has_failed |= !jn_table_set(&linked, key, 0, 1);
-        }
-        if (exists && has_arrived && S_ISDIR(about.stx_mode)) {
-            add_contents(r, path, false);
         }
     }
     for (const jn_scratch_item *item = r->known.items; item < r->known.items + r->known.count; item++) {
@@ -323,6 +358,7 @@ cairn_status jn_record_files(jn_recording *r, cairn_error *error)
     if (r->is_alone) {
         add_unseen(r);
     }
+    add_arrivals(r);
     add_affected(r);
     for (size_t i = 0; i < r->paths->count; i++) {
         examine(r, &r->paths->items[i]);
