@@ -117,6 +117,17 @@ if(CMAKE_C_COMPILER_ID STREQUAL "GNU" AND NOT CMAKE_BUILD_TYPE STREQUAL "Debug")
 endif()
 set_source_files_properties(rank/snapshot/safepoint.c rank/snapshot/stop.c PROPERTIES COMPILE_OPTIONS -fexceptions)
 
+# For code that runs in programs which were built without sanitizers, or without any library.
+function(cairn_without_sanitizers target)
+  target_compile_options(${target} PRIVATE
+      "$<FILTER:$<TARGET_PROPERTY:cairn_flags,INTERFACE_COMPILE_OPTIONS>,EXCLUDE,sanitize>"
+                         -fno-lto -U_FORTIFY_SOURCE)
+  target_compile_definitions(${target} PRIVATE $<TARGET_PROPERTY:cairn_flags,INTERFACE_COMPILE_DEFINITIONS>)
+  target_include_directories(${target} PRIVATE $<TARGET_PROPERTY:cairn_flags,INTERFACE_INCLUDE_DIRECTORIES>)
+  target_link_options(${target} PRIVATE LINKER:-z,noexecstack)
+  set_target_properties(${target} PROPERTIES C_VISIBILITY_PRESET hidden INTERPROCEDURAL_OPTIMIZATION OFF)
+endfunction()
+
 if(CAIRN_TRANSPARENT)
   include(transparent/Wing.cmake)
 endif()

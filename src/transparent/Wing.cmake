@@ -20,17 +20,6 @@ target_link_libraries(cairn_keeper PRIVATE cairn_serial)
 target_link_options(cairn_keeper PRIVATE LINKER:--as-needed) # it starts without LD_LIBRARY_PATH
 cairn_tool(cairn_keeper cairn-keeper)
 
-# The agent is in programs that were built without sanitizers, and the loader has no library at all.
-function(cairn_without_sanitizers target)
-  target_compile_options(${target} PRIVATE
-      "$<FILTER:$<TARGET_PROPERTY:cairn_flags,INTERFACE_COMPILE_OPTIONS>,EXCLUDE,sanitize>"
-                         -fno-lto -U_FORTIFY_SOURCE)
-  target_compile_definitions(${target} PRIVATE $<TARGET_PROPERTY:cairn_flags,INTERFACE_COMPILE_DEFINITIONS>)
-  target_include_directories(${target} PRIVATE $<TARGET_PROPERTY:cairn_flags,INTERFACE_INCLUDE_DIRECTORIES>)
-  target_link_options(${target} PRIVATE LINKER:-z,noexecstack)
-  set_target_properties(${target} PROPERTIES C_VISIBILITY_PRESET hidden INTERPROCEDURAL_OPTIMIZATION OFF)
-endfunction()
-
 file(GLOB_RECURSE agent_files CONFIGURE_DEPENDS transparent/image/agent/*.c ${arch}/agent/*.c)
 add_library(cairn_agent SHARED ${agent_files} transparent/image/shield.c transparent/image/addresses.c
             ${arch}/sigreturn.c)
