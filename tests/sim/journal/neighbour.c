@@ -548,6 +548,21 @@ static void try_conflict(void)
     the.meanwhile = act_now_and_then;
 }
 
+/* On two hosts no clock tells whether the removed request or the first job's common file had an
+ * inode first. If the common file has it now, it may go with a warning. */
+static bool may_lose_common(const jn_plan *plan)
+{
+    for (uint32_t i = 1; i <= plan->node_count && the.hosts > 1 && plan->withdrawn.count > 0; i++) {
+        const jn_node *found = &plan->nodes[i];
+
+        if (jn_is_target(found) && found->is_born && found->state.mode != 0 &&
+            strcmp(plan->slots[found->hint].name, jn_base(REQUEST)) == 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
 static bool try_undo(void)
 {
     static uint64_t clock;
@@ -566,6 +581,7 @@ static bool try_undo(void)
     if (!is_done && the.steps_left != 0) {
         fail("refused", "%s: %s (error %d)", plan.fault.path, plan.fault.why, plan.fault.error);
     }
+    common.is_needed &= !may_lose_common(&plan);
     source_sync(log);
     log->about.is_done = log->about.is_ended = is_done;
     second.has_doubt |= is_done && plan.doubtful.count > 0;

@@ -255,7 +255,9 @@ static bool search(tail *t, append *a, uint64_t room)
 static jn_range replaced_by(const tail *t, const append *a)
 {
     const jn_entry *entry = &a->item->entry;
-    const bool is_own = has(entry, JN_UNBROKEN) && (!(a->source->is_distant || t->may_be_cut) || a->found.to != 0);
+    /* The later entries of a grant have the flag of its first one, but have replaced nothing. */
+    const bool has_replaced = has(entry, JN_UNBROKEN) && entry->replaced.to != 0;
+    const bool is_own = has_replaced && (!(a->source->is_distant || t->may_be_cut) || a->found.to != 0);
 
     return is_own ? (jn_range){jn_max(entry->replaced.from, t->range.from), jn_min(entry->offset, t->range.to)}
                   : (jn_range){0};
@@ -388,9 +390,11 @@ static jn_range stream_after(const tail *t, const append *a)
     const uint64_t end = entry->offset + a->length;
     const bool is_whole = a->found.to - a->found.from == a->length;
     const bool is_run = entry->mode != 0 && !has(entry, JN_OVERLAPPED);
-    /* It was never made, or was lost as a whole. */
+    const bool was_cut = t->may_be_cut && a->bound <= entry->offset + t->plan->sample;
+    const bool may_lie_later = a->was_made && a->bound > end && !was_cut;
+    /* It was never made, or was lost or cut off as a whole. */
     const bool is_absent = a->has_digest && !is_run && a->length <= t->plan->sample && end <= t->range.to &&
-                           !(a->was_made && a->bound > end) && (has(entry, JN_PROMISES) || !a->source->is_distant);
+                           !may_lie_later && (has(entry, JN_PROMISES) || !a->source->is_distant);
 
     if (may_be_outdated && !has(entry, JN_PROMISES)) {
         return (jn_range){from, a->is_last ? t->range.to : jn_min(a->bound, t->range.to)};

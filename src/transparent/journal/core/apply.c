@@ -109,14 +109,16 @@ static void spread_foreign(jn_plan *plan, uint32_t index)
     }
 }
 
-/* The check has accepted some nodes only for the slot that they are in, which they may leave
- * now. */
+/* The check has accepted some nodes only for the slot that they are in, which they may leave now.
+ * And a plan for an older snapshot may take a successor's entries for those of the file before it. */
 static void vouch_for(const jn_plan *plan, uint32_t index)
 {
     const jn_node *node = &plan->nodes[index];
+    const bool is_new_successor =
+        node->first_item != 0 && plan->items[node->first_item].is_successor && !jn_survives(node);
 
     if (node->slot == 0 || jn_is_foreign(node) || jn_is_appended(node) ||
-        (!jn_may_be_new(node) && node->lost_until == 0)) {
+        (!jn_may_be_new(node) && node->lost_until == 0 && !is_new_successor)) {
         return;
     }
     put_slot(plan, node->slot, JN_SEEN, 0, node->id);
@@ -166,20 +168,6 @@ bool jn_plan_adopt(jn_plan *plan, const jn_log *log)
     return commit(plan, true);
 }
 
-/* Older snapshots know the node by the id that it has given up. */
-static void put_separation(const jn_plan *plan, const jn_node *node)
-{
-    const jn_entry alias = {.kind = JN_ALIAS,
-                            .flags = JN_FREES,
-                            .node = {node->id.volume, node->old_inode},
-                            .parent = node->id,
-                            .offset = 1};
-
-    if (node->old_inode != 0 && jn_survives(node)) {
-        (void)put(plan, alias, NULL, 0);
-    }
-}
-
 static bool add_spares(jn_plan *plan, uint32_t at, spares *beside)
 {
     const jn_node *node = &plan->nodes[plan->slots[at].occupant];
@@ -207,7 +195,9 @@ static bool announce(jn_plan *plan, uint32_t slots, spares *beside)
         jn_node *node = &plan->nodes[i];
 
         spread_foreign(plan, i);
-        put_separation(plan, node);
+        if (node->old_inode != 0 && jn_survives(node)) {
+            (void)put(plan, jn_separation_of(node), NULL, 0);
+        }
         vouch_for(plan, i);
         if (missing_permissions(plan, node) != 0 && !node->has_mode) {
             node->has_mode = true;

@@ -66,6 +66,7 @@ typedef struct jn_slot {
     int32_t creating;          /* calls whose result is unknown */
     bool is_changed;           /* by the job; otherwise it only leads to a node */
     bool is_contended;         /* several calls were creating a node in it at once */
+    bool may_truncate;         /* one of its creations had O_TRUNC */
     bool is_empty;             /* it was examined, and nothing has this name */
     bool has_socket;           /* which is no node: a restore binds those of the snapshot again */
     bool may_be_shared;        /* other jobs may append to its file, or make its directory again */
@@ -189,6 +190,10 @@ bool jn_list_arrivals(jn_plan *plan);
 bool jn_release_id(jn_plan *plan, jn_id id);
 /* Does that if the file that was found in the slot cannot be the node with its id. */
 bool jn_separate_stranger(jn_plan *plan, uint32_t slot, jn_id id, const jn_state *state);
+/* The JN_ALIAS for a node with `old_inode`. */
+jn_entry jn_separation_of(const jn_node *node);
+/* Gives a removed directory its id again if a power cut has brought it back into its slot. */
+bool jn_adopt_returned(jn_plan *plan, uint32_t slot, jn_id id);
 /* Sets *why, or has the node assumed, if it may still stand for a file of the job and another's. */
 void jn_review_reuse(const jn_plan *plan, jn_node *node, const char **why);
 /* Gives the node with the id `from` another, and notes that for the log. */

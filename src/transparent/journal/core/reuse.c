@@ -1,6 +1,7 @@
 /* Tells apart the nodes that have had the same inode. One rule finds another job's file: a file
  * whose names are all known gets a further one only by a rename or a link of the job. So what has
  * its inode under any other name is another file. docs/internals/shared-files.md has the details. */
+#include "foundation/base/array.h"
 #include "transparent/journal/core/review.h"
 
 #include <assert.h>
@@ -208,7 +209,7 @@ static bool is_created_after(const jn_plan *plan, const bond *bonds, const jn_it
 }
 
 /* Returns whether it has marked any. A new file that was removed again may in truth be the older.
- * `is_skewed`: the file that the job has found counts as the oldest. */
+ * `is_skewed`: a file that the job has found and removed counts as the oldest. */
 static bool mark_successors(jn_plan *plan, const bond *bonds, uint32_t last, bool is_skewed)
 {
     const jn_item *named = plan->items; /* the next item with a slot */
@@ -224,8 +225,10 @@ static bool mark_successors(jn_plan *plan, const bond *bonds, uint32_t last, boo
         oldest = older_of(oldest, bonds[at].oldest);
         is_freed |= has(&item->entry, JN_FREES);
         if (oldest > bonds[at].previous && bonds[at].knows_names) {
-            item->is_successor =
-                (!is_skewed && was_found_there(plan, named)) || (!is_freed && is_created_after(plan, bonds, named, at));
+            const bool may_be_oldest = is_skewed && (is_freed || plan->slots[named->slot].is_changed);
+
+            item->is_successor = (!may_be_oldest && was_found_there(plan, named)) ||
+                                 (!is_freed && is_created_after(plan, bonds, named, at));
             has_marked |= item->is_successor;
             named = plan->items;
         }
@@ -291,6 +294,9 @@ static bool may_be_in(const jn_plan *plan, const jn_node *node, uint32_t at)
     if (is_by_undo(plan, &plan->items[slot->last_item]) || (may_lack_entry && !creates_log(plan, slot->creation))) {
         return true;
     }
+    if (is_gone && plan->items[node->first_item].is_successor && slot->last_item < node->first_item) {
+        return false; /* what has arrived there with this inode was an earlier file */
+    }
     for (const jn_item *item = &plan->items[node->first_item]; item != plan->items; item = &plan->items[item->next]) {
         const bool had_no_name = (item->entry.flags & (JN_BORN | JN_CREATES)) == JN_BORN && !is_by_undo(plan, item);
 
@@ -312,6 +318,62 @@ bool jn_separate_stranger(jn_plan *plan, uint32_t slot, jn_id id, const jn_state
         return true;
     }
     return may_be_in(plan, node, slot) || jn_release_id(plan, id);
+}
+
+/* Older snapshots know the node by the id that it has given up. */
+jn_entry jn_separation_of(const jn_node *node)
+{
+    return (jn_entry){.kind = JN_ALIAS,
+                      .flags = JN_FREES,
+                      .node = {node->id.volume, node->old_inode},
+                      .parent = node->id,
+                      .offset = 1};
+}
+
+/* Whether a power cut has taken back the removal of the slot's old directory, which had this id. */
+static bool has_returned(const jn_plan *plan, uint32_t at, jn_id id)
+{
+    const jn_slot *slot = &plan->slots[at];
+    const jn_item *removal = &plan->items[slot->first_name];
+    const jn_node *old = &plan->nodes[slot->target];
+    const jn_node *holder = &plan->nodes[jn_table_get(&plan->by_id, id.volume, id.inode)];
+
+    if (slot->lost_until == 0 || slot->creating > 0 || jn_type(id) != S_IFDIR || plan->is_copy) {
+        return false;
+    }
+    if (!has(&removal->entry, JN_FREES) || removal->entry.node.volume != id.volume ||
+        removal->entry.node.inode != id.inode) {
+        return false;
+    }
+    if (holder == old || old->state.mode != 0 || holder->state.mode != 0 ||
+        (jn_volume_flags(plan, old) & (JN_REMOTE | JN_BY_PATH)) != 0) {
+        return false;
+    }
+    for (uint32_t item = holder->first_item; item != 0; item = plan->items[item].next) {
+        if (plan->items[item].slot == at) {
+            return false;
+        }
+    }
+    return arrival_in(plan, at, removal) == 0;
+}
+
+bool jn_adopt_returned(jn_plan *plan, uint32_t slot, jn_id id)
+{
+    jn_node *old = &plan->nodes[plan->slots[slot].target];
+
+    if (!has_returned(plan, slot, id)) {
+        return true;
+    }
+    if (old->old_inode != 0) { /* so that the adoption means the same to every plan */
+        jn_entry *alias = CAIRN_APPEND(plan->adoptions, plan->adoption_count, plan->adoption_capacity);
+
+        if (alias == NULL) {
+            return jn_no_memory(plan);
+        }
+        *alias = jn_separation_of(old);
+        old->old_inode = 0;
+    }
+    return jn_add_adoption(plan, old->id, id, 0);
 }
 
 /* Whether the item shows the creation of a node that is older than all entries about it. */

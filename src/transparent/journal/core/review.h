@@ -13,6 +13,7 @@ typedef struct review {
     bool has_rank, is_shared; /* one rank has changed it; several have */
     uint32_t rank;
     uint32_t flags;       /* of all changes */
+    uint64_t mapped_era;  /* of the last one with JN_MAPPED */
     const jn_entry *undo; /* the last step of an interrupted undo */
     bool is_remote;
     int64_t deadline;       /* the job has not changed it later */

@@ -287,6 +287,7 @@ static bool add_to_slot(jn_plan *plan, jn_item *item, uint32_t index, jn_table *
     }
     if ((entry->flags & JN_CREATES) != 0) {
         slot->is_contended = slot->creating > 0 && (slot->is_contended || entry->kind == JN_NAME);
+        slot->may_truncate |= (entry->flags & JN_RESIZE) != 0;
         slot->creating += entry->kind == JN_NAME ? 1 : -1;
         if (slot->is_contended && (entry->flags & JN_RESIZE) != 0) {
             node->creation = JN_CREATION_CONTENDED;

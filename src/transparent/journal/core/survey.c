@@ -168,6 +168,15 @@ static bool has_arrived(const jn_plan *plan, const jn_slot *slot, const jn_state
     return is_announced(plan, slot->left, state) || is_announced(plan, slot->arrived, state);
 }
 
+/* Whether the slot's last creation has made its occupant, and no other call can have emptied that. */
+static bool has_clear_birth(const jn_plan *plan, const jn_slot *slot)
+{
+    if (slot->creation == 0 || slot->may_truncate || plan->is_copy) {
+        return false;
+    }
+    return plan->items[slot->creation].node == slot->occupant && plan->nodes[slot->occupant].is_born;
+}
+
 /* An undo creates only the slot's target, but one to another snapshot has had other targets. */
 static bool may_be_created(const jn_plan *plan, const jn_slot *slot, jn_id id)
 {
@@ -175,6 +184,23 @@ static bool may_be_created(const jn_plan *plan, const jn_slot *slot, jn_id id)
     const bool is_by_undo = slot->creation != 0 && maker->is_undo && maker->attempt == plan->attempt;
 
     return slot->creating > (is_by_undo && jn_type(id) != jn_type(plan->nodes[slot->target].id) ? 1 : 0);
+}
+
+/* Decides which node, if any, has the id of what was found in a slot. */
+static bool assign_id(jn_plan *plan, uint32_t at, jn_id id, const jn_state *state)
+{
+    const jn_slot *slot = &plan->slots[at];
+
+    if (!slot->is_changed && !adopt(plan, slot->seen, state)) {
+        return false;
+    }
+    if (!jn_adopt_remade_directory(plan, slot, id)) {
+        return false;
+    }
+    if (!jn_adopt_returned(plan, at, id)) {
+        return false;
+    }
+    return jn_separate_stranger(plan, at, id, state);
 }
 
 static bool locate_in(jn_plan *plan, uint32_t at)
@@ -212,13 +238,7 @@ static bool locate_in(jn_plan *plan, uint32_t at)
     if (state.mode == 0 || S_ISSOCK(state.mode)) {
         return true;
     }
-    if (!slot->is_changed && !adopt(plan, slot->seen, &state)) {
-        return false;
-    }
-    if (!jn_adopt_remade_directory(plan, slot, id)) {
-        return false;
-    }
-    if (!jn_separate_stranger(plan, at, id, &state)) {
+    if (!assign_id(plan, at, id, &state)) {
         return false;
     }
     slot->occupant = slot->is_changed ? jn_node_of(plan, id) : jn_table_get(&plan->by_id, id.volume, id.inode);
@@ -239,7 +259,7 @@ static bool locate_in(jn_plan *plan, uint32_t at)
     }
     node->names += slot->is_changed;
     node->is_born |= has_arrived(plan, slot, &state);
-    if (may_be_created(plan, slot, id)) {
+    if (may_be_created(plan, slot, id) && !has_clear_birth(plan, slot)) {
         node->creation = JN_CREATION_OPEN;
     }
     node->lost_until = jn_later(node->lost_until, slot->lost_until);

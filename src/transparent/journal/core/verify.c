@@ -49,6 +49,7 @@ static bool collect(review *r)
 
         if (announces_change(entry)) {
             add_writer(r, entry, &plan->sources[plan->items[at].source]);
+            r->mapped_era = has(entry, JN_MAPPED) ? plan->items[at].era : r->mapped_era;
         }
     }
     for (uint32_t at = r->node->first_item; at != 0; at = plan->items[at].next) {
@@ -101,9 +102,17 @@ static bool is_too_long(const review *r)
     return r->node->state.size > r->longest;
 }
 
+/* A mapping ends with its launch, so it does not excuse a time after a later launch's change. */
+static bool may_be_mapped(const review *r, const jn_entry *last)
+{
+    const jn_item *item = (const jn_item *)last;
+
+    return (r->flags & JN_MAPPED) != 0 && (r->undo != NULL || last->kind != JN_CHANGE || item->era <= r->mapped_era);
+}
+
 static bool has_exact_time(const review *r, const jn_entry *last)
 {
-    return is_settled(last) && !r->is_remote && ((r->flags & JN_MAPPED) == 0 || has(last, JN_UNMAPPED));
+    return is_settled(last) && !r->is_remote && (!may_be_mapped(r, last) || has(last, JN_UNMAPPED));
 }
 
 static void compare_final_time(review *r, const jn_entry *last)
@@ -236,7 +245,7 @@ static bool review_writers(review *r, bool is_chain)
     } else if (is_exact && !has_size) {
         note_size(r, last, state->size);
     }
-    if ((r->flags & JN_MAPPED) == 0 && (is_exact ? !has_time : is_late)) {
+    if (!may_be_mapped(r, last) && (is_exact ? !has_time : is_late)) {
         note_time(r, last, state->mtime);
     }
     const bool is_ordered = (r->flags & (JN_APPEND | JN_MIXED | JN_FREES | JN_RESIZE | JN_MAPPED)) == 0 &&
@@ -278,8 +287,8 @@ static bool review_lag(review *r, bool is_chain, bool *is_behind)
             called = jn_later(called, (int64_t)jn_min(began, JN_END / 2) + (r->is_remote ? JN_SLACK : 0));
         }
     }
-    if ((r->flags & (JN_UNTIMED | JN_MAPPED)) != 0 || is_too_long(r) || state->mtime < entry_at(r, 0)->mtime ||
-        state->mtime > jn_later(seen, called)) {
+    if ((r->flags & JN_UNTIMED) != 0 || may_be_mapped(r, last) || is_too_long(r) ||
+        state->mtime < entry_at(r, 0)->mtime || state->mtime > jn_later(seen, called)) {
         return true;
     }
     *is_behind = state->mtime < seen;
