@@ -152,6 +152,9 @@ static void open_file(jn_request *request, int directory, uint64_t address, uint
     }
     if (!jn_find_place(request, directory, address, follows ? 0 : AT_SYMLINK_NOFOLLOW, &place)) {
         request->is_unresolved &= may_change || request->failure != 0;
+        if ((flags & O_CREAT) != 0) {
+            jn_warn_of_lost_directory(request, directory, address);
+        }
         return;
     }
     const bool may_block = S_ISFIFO(place.state.mode) || S_ISCHR(place.state.mode);
@@ -209,6 +212,7 @@ static void act(jn_request *request, action what, int directory, uint64_t addres
         jn_mkdir_place(request, &place);
     } else if (what == REMOVE || what == REMOVE_DIRECTORY) {
         if (effect == JN_EFFECT_REPLACES) {
+            jn_end_use(request->journal, &place);
             jn_remove_place(request, &place);
         }
     } else if (what == SET_MODE) {
@@ -293,8 +297,11 @@ static void rename_or_link(jn_request *request, bool links, const uint64_t a[sta
     PLACE(from);
     PLACE(to);
 
-    if (!jn_find_place(request, (int)a[0], a[1], from_flags, &from) ||
-        !jn_find_place(request, (int)a[2], a[3], AT_SYMLINK_NOFOLLOW, &to)) {
+    if (!jn_find_place(request, (int)a[0], a[1], from_flags, &from)) {
+        return;
+    }
+    if (!jn_find_place(request, (int)a[2], a[3], AT_SYMLINK_NOFOLLOW, &to)) {
+        jn_warn_of_lost_directory(request, (int)a[2], a[3]);
         return;
     }
     const jn_intent intent = links ? intent_to_link(&from, &to) : intent_to_rename(&from, &to, flags);

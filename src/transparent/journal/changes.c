@@ -646,6 +646,7 @@ static void follow_rename(cairn_journal *journal, const jn_place *from, const jn
     } else if (to->state.mode != 0) {
         jn_follow_removal(journal, &to->state);
     }
+    jn_end_use(journal, from);
     jn_follow_name(journal, &from->state, from->path, to->path);
 }
 

@@ -10,6 +10,7 @@
 #include "foundation/os/time.h"
 #include "foundation/rundir/config.h"
 #include "foundation/rundir/paths.h"
+#include "transparent/journal/intercept/memory.h"
 #include "transparent/journal/state.h"
 
 #include <errno.h>
@@ -100,7 +101,8 @@ void jn_neighbours_open(cairn_journal *journal)
 void jn_neighbours_close(jn_neighbours *neighbours)
 {
     free(neighbours->announced.cells);
-    neighbours->announced = (jn_table){0};
+    free(neighbours->found.cells);
+    neighbours->announced = neighbours->found = (jn_table){0};
     jn_neighbours_forget(neighbours);
 }
 
@@ -139,11 +141,6 @@ static void announce(cairn_journal *journal, const char *path, need what)
         (void)!symlink(task, link_of(link, neighbours, key, 2));
     }
     (void)jn_table_set(&neighbours->announced, key, 0, 1);
-}
-
-void jn_announce_use(cairn_journal *journal, const char *path)
-{
-    announce(journal, path, NEEDS_NODE);
 }
 
 /* Only a file that a task may have made needs a link, so a set of input files gets none. */
@@ -219,6 +216,70 @@ static bool is_announced(cairn_journal *journal, uint64_t key)
         }
     }
     return false;
+}
+
+/* ---------------------------------------------------------------- directories of other jobs
+ *
+ * Outside an array a `mkdir -p` leaves no trace, so the rollback of the job that has made the
+ * directory removes it while it is empty. Only the job that then misses it can tell the user. */
+
+void jn_announce_use(cairn_journal *journal, const char *path)
+{
+    announce(journal, path, NEEDS_NODE);
+    (void)jn_table_set(&journal->neighbours.found, key_of(journal, path, NEEDS_NODE), 0, 1);
+}
+
+/* Returns whether the program has relied on the directory so far. */
+static bool forget_directory(cairn_journal *journal, const char *path)
+{
+    const uint64_t key = key_of(journal, path, NEEDS_NODE);
+
+    return jn_table_get(&journal->neighbours.found, key, 0) != 0 && jn_table_set(&journal->neighbours.found, key, 0, 0);
+}
+
+void jn_end_use(cairn_journal *journal, const jn_place *place)
+{
+    if (S_ISDIR(place->state.mode) && place->path != NULL) {
+        (void)forget_directory(journal, place->path);
+    }
+}
+
+static void warn_if_relied_on(cairn_journal *journal, const char *path)
+{
+    const char *dir = journal->neighbours.dir;
+    char text[600];
+
+    if (!forget_directory(journal, path) || jn_is_cache(path) || (dir[0] != '\0' && cairn_path_is_within(path, dir))) {
+        return;
+    }
+    (void)snprintf(text, sizeof text,
+                   "the job cannot create a file in %.300s, which has been removed since the job's `mkdir` found it; "
+                   "the rollback of another job may have done that, and this job's results may be incomplete. Create "
+                   "shared directories before you start the jobs",
+                   path);
+    journal->options.warn(journal->options.context, text);
+}
+
+void jn_warn_of_lost_directory(jn_request *request, int directory, uint64_t address)
+{
+    cairn_journal *journal = request->journal;
+    const pid_t thread = request->call->thread;
+    char text[CAIRN_PATH_BYTES];
+    int failure = ENOENT;
+
+    if (journal->neighbours.found.count == 0 || jn_peek_string(&journal->channel, thread, address, text) != 0) {
+        return;
+    }
+    for (char *slash = strrchr(text, '/'); failure == ENOENT && slash != NULL; slash = strrchr(text, '/')) {
+        jn_place place;
+
+        *slash = '\0';
+        failure = jn_resolve(&journal->disk, thread, directory, text, true, &place);
+        if (failure == 0 && place.state.mode == 0 && place.path != NULL) {
+            warn_if_relied_on(journal, place.path);
+        }
+        jn_place_free(&place);
+    }
 }
 
 /* ---------------------------------------------------------------- the processes of this host */

@@ -110,6 +110,7 @@ typedef struct jn_neighbours {
     char dir[CAIRN_PATH_BYTES];   /* DIR of the whole run, or "" */
     char links[CAIRN_PATH_BYTES]; /* the directory that the tasks of its array share, or "" */
     jn_table announced, used;     /* digests of paths */
+    jn_table found;               /* the same, of directories that a `mkdir` has found in place */
     bool has_listed;
     int64_t submitted; /* the time of the array, in seconds */
 } jn_neighbours;
@@ -251,8 +252,12 @@ cairn_status jn_fail_sync(cairn_journal *journal, int failure, const char *path,
 /* neighbours.c */
 void jn_neighbours_open(cairn_journal *journal);
 void jn_neighbours_close(jn_neighbours *neighbours);
-/* The program relies on a file or a directory that another task may have made. */
+/* The program relies on a directory that another job may have made. */
 void jn_announce_use(cairn_journal *journal, const char *path);
+/* It removes or renames what is at this place. */
+void jn_end_use(cairn_journal *journal, const jn_place *place);
+/* It cannot create a file at this path. Warns if that is because such a directory is gone. */
+void jn_warn_of_lost_directory(jn_request *request, int directory, uint64_t address);
 /* It opens an existing file for writing, with these flags. */
 void jn_announce_open(cairn_journal *journal, const jn_place *place, uint64_t flags);
 /* For the check of an undo, which jn_neighbours_forget ends. */

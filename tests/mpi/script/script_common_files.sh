@@ -303,6 +303,22 @@ expect_lines "$work/cache/module" "$what" text
 pass made
 let_finish
 
+begin_case "a rollback removes a directory after another job's mkdir -p"
+write_job <<'EOF'
+gate begin
+mkdir -p results
+gate end
+EOF
+run_and_kill "${script[@]}"
+beside "$cairn" run --dir "$dir-2" --script -- bash -c \
+    'mkdir -p results own own; rmdir own; gate held; touch own/file results/file; true'
+roll_back "${script[@]}"
+pass held
+wait "$neighbour"
+expect_text "$room/beside" 'warning: .*cannot create a file in .*/results, which has been removed' "$what"
+expect_no_text "$room/beside" 'warning: .*/own,' "$what"
+let_finish
+
 begin_case "two ranks"
 write_job <<'EOF'
 gate begin
