@@ -154,5 +154,8 @@ cairn_status cairn_journal_verify(const char *directory, cairn_journal_position 
     char absolute[CAIRN_PATH_BYTES]; /* jn_files takes no other path */
     const cairn_status status = cairn_path_absolute(absolute, directory, error);
 
-    return status == CAIRN_OK ? verify(absolute, position, error) : status;
+    if (status != CAIRN_OK) {
+        return status;
+    }
+    return verify(absolute, position, error);
 }

@@ -19,6 +19,17 @@
 #include <sys/eventfd.h>
 #include <unistd.h>
 
+static cairn_status open_parts(cairn_journal *journal, cairn_error *error)
+{
+    const cairn_status status = jn_workdir_open(journal, error);
+
+    jn_temporary_open(journal);
+    if (status != CAIRN_OK) {
+        return status;
+    }
+    return jn_sharing_open(journal, error);
+}
+
 cairn_status cairn_journal_open(cairn_journal **out, const cairn_journal_options *options, cairn_error *error)
 {
     cairn_status status = cairn_make_directories(options->directory, error);
@@ -49,9 +60,7 @@ cairn_status cairn_journal_open(cairn_journal **out, const cairn_journal_options
     }
     (void)pthread_mutex_init(&journal->syncing, NULL);
     (void)pthread_mutex_init(&journal->lock, NULL);
-    status = jn_workdir_open(journal, error);
-    jn_temporary_open(journal);
-    status = status == CAIRN_OK ? jn_sharing_open(journal, error) : status;
+    status = open_parts(journal, error);
     if (status != CAIRN_OK) {
         cairn_journal_close(journal);
         return status;
@@ -340,6 +349,43 @@ static void flush_open_files(cairn_journal *journal)
     }
 }
 
+static cairn_status inspect_and_check(cairn_journal *journal, uint64_t attempt, cairn_error *error)
+{
+    cairn_status status = journal->is_watching && journal->channel.first > 0 ? inspect_all(journal, error) : CAIRN_OK;
+
+    if (status != CAIRN_OK) {
+        return status;
+    }
+    status = jn_check_mapped(journal, error);
+    if (status != CAIRN_OK) {
+        return status;
+    }
+    return jn_check_deleted(journal, attempt, error);
+}
+
+static cairn_status begin_attempt(cairn_journal *journal, uint64_t attempt, cairn_error *error)
+{
+    cairn_status status = jn_temporary_save(journal, attempt, error);
+
+    if (status != CAIRN_OK) {
+        return status;
+    }
+    if (!jn_begin_segment(journal, journal->writer->name.generation, attempt)) {
+        return cairn_fail(error, CAIRN_E_NOMEM, "no memory for the journal");
+    }
+    jn_sharing_cut(journal, attempt);
+    status = jn_record_ahead(journal, error);
+    if (status != CAIRN_OK) {
+        return status;
+    }
+    for (size_t i = 0; i < journal->mapped_count; i++) {
+        if (!jn_table_set(&journal->writable, journal->mapped[i].inode, 0, 1)) {
+            (void)cairn_fail(&journal->cannot_record, CAIRN_E_STATE, "no memory for the journal");
+        }
+    }
+    return CAIRN_OK;
+}
+
 static cairn_status cut(cairn_journal *journal, uint64_t attempt, cairn_error *error)
 {
     if (journal->writer == NULL || attempt <= journal->writer->name.attempt) {
@@ -355,24 +401,12 @@ static cairn_status cut(cairn_journal *journal, uint64_t attempt, cairn_error *e
     jn_free_named(&journal->read_files);
     jn_free_named(&journal->directories);
     jn_forget_mapped(journal);
-    cairn_status status = journal->is_watching && journal->channel.first > 0 ? inspect_all(journal, error) : CAIRN_OK;
+    cairn_status status = inspect_and_check(journal, attempt, error);
 
-    status = status == CAIRN_OK ? jn_check_mapped(journal, error) : status;
-    status = status == CAIRN_OK ? jn_check_deleted(journal, attempt, error) : status;
     jn_forget_deleted(journal);
     flush_open_files(journal);
-    status = status == CAIRN_OK ? jn_temporary_save(journal, attempt, error) : status;
-    if (status == CAIRN_OK && !jn_begin_segment(journal, journal->writer->name.generation, attempt)) {
-        status = cairn_fail(error, CAIRN_E_NOMEM, "no memory for the journal");
-    }
     if (status == CAIRN_OK) {
-        jn_sharing_cut(journal, attempt);
-        status = jn_record_ahead(journal, error);
-    }
-    for (size_t i = 0; status == CAIRN_OK && i < journal->mapped_count; i++) {
-        if (!jn_table_set(&journal->writable, journal->mapped[i].inode, 0, 1)) {
-            (void)cairn_fail(&journal->cannot_record, CAIRN_E_STATE, "no memory for the journal");
-        }
+        status = begin_attempt(journal, attempt, error);
     }
     if (status != CAIRN_OK) { /* the last segment continues, and has saved them */
         jn_forget_mapped(journal);

@@ -71,7 +71,9 @@ static cairn_status add_step(jn_sources *sources, jn_name step, cairn_error *err
     jn_listing listing;
     cairn_status status = jn_list(jn_path(directory, sources->directory, step), &listing, error);
 
-    status = status == CAIRN_OK ? make_room(sources, listing.count, error) : status;
+    if (status == CAIRN_OK) {
+        status = make_room(sources, listing.count, error);
+    }
     for (size_t i = 0; status == CAIRN_OK && i < listing.count; i++) {
         const size_t index = sources->count;
 

@@ -126,14 +126,18 @@ cairn_status jn_sharing_open(cairn_journal *journal, cairn_error *error)
     (void)cairn_rundir_path(sharing->claims, sharing->dir, RUNDIR_CLAIMS, NULL);
     (void)cairn_path_join(sharing->anchor, jn_part_notes(sharing->own, sharing, options->step), "anchor");
     const cairn_status status = cairn_make_directories(sharing->own, error);
-    const int failure = status == CAIRN_OK ? find_workdirs(sharing) : 0;
+
+    if (status != CAIRN_OK) {
+        return status;
+    }
+    const int failure = find_workdirs(sharing);
 
     jn_use_present_path(journal, sharing->workdirs[1]);
     if (options->rank == 0) {
         replace_link(sharing->own, "journal", journal->directory);
         replace_link(journal->directory, "parts", sharing->claims);
     }
-    return failure != 0 ? cairn_fail_errno(error, failure, sharing->claims, "write") : status;
+    return failure != 0 ? cairn_fail_errno(error, failure, sharing->claims, "write") : CAIRN_OK;
 }
 
 void jn_sharing_close(cairn_journal *journal)
