@@ -371,6 +371,21 @@ static int record_call(rank *r)
     }
 }
 
+/* Whether an empty file has come to a name whose creator has yet to look at its result. */
+static bool misleads_creator(const call *c)
+{
+    for (const rank *r = ranks; r < ranks + the.ranks; r++) {
+        const bool is_due = r->phase == RETURNED && r->call.kind >= CREATE && r->call.kind <= SYMLINK;
+        const uint32_t found = is_due ? fs_find(r->call.paths[0]) : 0;
+
+        if (found != 0 && (found == c->nodes[0] || found == c->nodes[1]) && S_ISREG(the.fs.nodes[found].mode) &&
+            the.fs.nodes[found].now.size == 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
 static void make_call(uint32_t id)
 {
     static const uint32_t modes[] = {[CREATE] = S_IFREG | 0644, [MKDIR] = S_IFDIR | 0755, [SYMLINK] = S_IFLNK | 0777};
@@ -404,6 +419,7 @@ static void make_call(uint32_t id)
         (void)fs_remove(c->parents[0], c->names[0]);
     } else if (c->kind >= RENAME) {
         (void)fs_rename(c->parents[0], c->names[0], c->parents[1], c->names[1], c->kind == EXCHANGE);
+        the.has_false_birth |= !the.has_races && misleads_creator(c);
     } else if (fs_make(c->parents[0], c->names[0], modes[c->kind], c->kind == SYMLINK ? c->data : NULL) == 0) {
         history *made = &histories[fs_name(c->parents[0], c->names[0])->node];
 
@@ -659,6 +675,9 @@ void job_kill(uint32_t killed)
         rank *r = &ranks[id];
 
         if ((killed >> id & 1) != 0) {
+            if (the.is_by_path && r->phase == RECORDED) { /* no conflicting call races with its last one */
+                exchange_clocks(r, false);
+            }
             r->is_dead = true;
             r->call.needs.count = 0;
             r->phase = r->phase == IDLE ? IDLE : RETURNED;

@@ -17,8 +17,9 @@
  *   format     every entry is one that the reader accepts
  *   flags      and has a row in the table of docs/internals/journal.md
  *
- * Two refusals are no false alarms: for a hard link that the journal cannot find if it keeps
- * copies, and for a reused inode whose entries skewed clocks have mixed up. Clocks are skewed by up
+ * Three refusals are no false alarms: for a hard link that the journal cannot find if it keeps
+ * copies, for a reused inode whose entries skewed clocks have mixed up, and for lost entries that a
+ * rank without turns has not synced, as it took a moved file for a new one. Clocks are skewed by up
  * to 20 s. With lost hosts they are so only if no bytes are saved ahead.
  *
  * Ranks that race without locks have had a warning, and are promised all but `files` and `alarm`. */
@@ -227,6 +228,12 @@ static bool is_ambiguous(const jn_plan *plan)
     return false;
 }
 
+static bool may_refuse(const jn_plan *plan)
+{
+    return (the.has_links && !the.can_keep && !the.is_by_path) || (the.hosts > 1 && is_ambiguous(plan)) ||
+           (the.has_false_birth && has_lost_bytes);
+}
+
 /* Whether the node with this inode stays for other jobs; 0 stands for any file. */
 static bool stays(const jn_plan *plan, uint32_t inode)
 {
@@ -268,8 +275,7 @@ static bool undo(uint32_t index)
         is_done = log->about.is_done = is_done && log->about.is_ended;
     }
     fs_picture(picture, sizeof picture);
-    if (!is_done && the.steps_left != 0 && plan.fault.error == 0 &&
-        ((the.has_links && !the.can_keep && !the.is_by_path) || (the.hosts > 1 && is_ambiguous(&plan)))) {
+    if (!is_done && the.steps_left != 0 && plan.fault.error == 0 && may_refuse(&plan)) {
         the.totals->ambiguous++;
         is_over = true;
     } else if (stays(&plan, 0) && has_lost_bytes) { /* neighbour.c follows such files further */
@@ -336,6 +342,19 @@ static bool intrude(const snapshot *goal)
            fs_make(found->node, "mine", S_IFREG | 0644, NULL) == 0;
 }
 
+/* Without locks, skewed clocks may hide that the name was in use. The directory then stays. */
+static bool spares_intruder(const jn_plan *plan)
+{
+    const uint32_t inode = fs_find(the.has_series ? "/w/1" : "/w/a");
+
+    for (uint32_t i = 1; i <= plan->node_count && the.lacks_locks && the.is_skewed; i++) {
+        if (plan->nodes[i].state.inode % MOUNT_STEP == inode && jn_may_stay(plan, i)) {
+            return fs_name(inode, "mine") != NULL;
+        }
+    }
+    return false;
+}
+
 /* The user appends to a file of the snapshot that only a link of the journal keeps. */
 static bool damage_link(const snapshot *goal)
 {
@@ -373,7 +392,8 @@ static void try_foreign(const snapshot *goal, bool is_quiet)
     if (is_changed) {
         changed = the.fs;
         plan_load(&plan, goal->attempt);
-        const bool is_missed = (check(&plan) && !stays(&plan, inode)) || plan.fault.error != 0;
+        const bool is_missed =
+            (check(&plan) && !stays(&plan, inode) && !spares_intruder(&plan)) || plan.fault.error != 0;
 
         /* NOLINTNEXTLINE(bugprone-suspicious-memory-comparison): a copy has the same padding */
         if (is_missed || memcmp(&changed, &the.fs, sizeof changed) != 0) {

@@ -77,9 +77,10 @@ typedef struct world {
     bool is_by_path; /* every undo sees other inode numbers */
     bool has_grants;
     bool has_races;
-    bool lacks_locks; /* so racing calls take no turns */
-    bool has_series;  /* names are digits, and ranks like to count */
-    uint64_t mounts;  /* so far */
+    bool lacks_locks;     /* so racing calls take no turns */
+    bool has_false_birth; /* a rank without turns may have taken a moved file for its own new one */
+    bool has_series;      /* names are digits, and ranks like to count */
+    uint64_t mounts;      /* so far */
     jn_limits limits;
 
     file_system fs;

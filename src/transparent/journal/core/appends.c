@@ -46,6 +46,7 @@ typedef struct tail {
     jn_ranges own;
     uint64_t unfound, unknown; /* bytes of the other appends that were made, and that may have been */
     bool has_lost, is_overwritten, is_doubtful;
+    bool has_missed; /* an append with a digest, for which the file is long enough */
 } tail;
 
 /* ---------------------------------------------------------------- the entries */
@@ -110,7 +111,7 @@ static bool add_change(tail *t, const jn_item *item)
     }
     if (has(entry, JN_RESIZE)) {
         t->truncation = item;
-        return is_new && t->count == 0 && entry->offset == 0;
+        return is_new && t->count == 0 && entry->offset == 0 && entry->replaced.to == 0;
     }
     return is_new && has(entry, JN_CREATES);
 }
@@ -282,6 +283,7 @@ static bool locate_one(tail *t, append *a)
         t->is_overwritten |=
             (is_expected && room == 0 && !t->has_undo && !jn_is_assumed(t->node)) || !has(entry, JN_APPEND);
         t->has_lost = true;
+        t->has_missed |= a->has_digest && a->length <= behind;
         /* Something may have moved it, as by sorting the file. */
         t->is_doubtful |= a->has_digest && is_settled(entry) && end <= t->range.to && !t->has_undo;
     } else {
@@ -293,15 +295,55 @@ static bool locate_one(tail *t, append *a)
     return jn_ranges_add(&t->own, a->found) && jn_ranges_add(&t->own, replaced_by(t, a));
 }
 
-/* Finds the job's appends in the file. */
+static int oldest_first(const void *left, const void *right)
+{
+    const append *a = left;
+    const append *b = right;
+
+    return (a->item > b->item) - (a->item < b->item);
+}
+
+static int longest_first(const void *left, const void *right)
+{
+    const append *a = left;
+    const append *b = right;
+
+    return a->length != b->length ? (a->length > b->length ? -1 : 1) : oldest_first(a, b);
+}
+
+static bool locate_all(tail *t)
+{
+    for (size_t i = 0; i < t->count; i++) {
+        t->appends[i].found = (jn_range){0};
+        if (!locate_one(t, &t->appends[i])) {
+            return jn_no_memory(t->plan);
+        }
+    }
+    return true;
+}
+
+/* Finds the job's appends in the file. One may be missed because a shorter one of another rank was
+ * found within it, as "1" is in "11". The search is then repeated with the longest first. */
 static bool locate(tail *t)
 {
-    bool ok = find_bounds(t);
+    const tail fresh = *t;
 
-    for (size_t i = 0; ok && i < t->count; i++) {
-        ok = locate_one(t, &t->appends[i]);
+    if (!find_bounds(t)) {
+        return jn_no_memory(t->plan);
     }
-    return ok || jn_no_memory(t->plan);
+    if (!locate_all(t)) {
+        return false;
+    }
+    if (!t->has_missed || t->is_chain || t->failure != 0) {
+        return true;
+    }
+    free(t->own.items);
+    *t = fresh;
+    qsort(t->appends, t->count, sizeof *t->appends, longest_first);
+    const bool ok = locate_all(t);
+
+    qsort(t->appends, t->count, sizeof *t->appends, oldest_first);
+    return ok;
 }
 
 /* Whether others have appended the same bytes. That is assumed once the budget is spent. */

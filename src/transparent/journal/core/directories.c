@@ -81,6 +81,17 @@ bool jn_adopt_remade_directory(jn_plan *plan, const jn_slot *slot, jn_id found)
     return jn_add_adoption(plan, made->id, found, 0);
 }
 
+/* A rank does not sync its second creation of a name that another rank has removed in between. */
+static bool may_lack_creation(const jn_plan *plan, const jn_item *removal, const jn_state *state)
+{
+    const jn_source *maker = &plan->sources[plan->items[removal->birth].source];
+
+    if (removal->birth == 0 || maker == &plan->sources[removal->source]) {
+        return false;
+    }
+    return maker->is_distant && !maker->is_ended && state->mtime <= jn_deadline(maker);
+}
+
 /* If the removal has failed, a later undo may have given the job's own another time. */
 bool jn_is_made_again(const jn_plan *plan, const jn_slot *slot, const jn_state *state)
 {
@@ -97,7 +108,7 @@ bool jn_is_made_again(const jn_plan *plan, const jn_slot *slot, const jn_state *
         (jn_volume_flags(plan, node) & JN_REMOTE) == 0) {
         return false;
     }
-    if (jn_is_target(node) || node->last_item != slot->last_item) {
+    if (jn_is_target(node) || node->last_item != slot->last_item || may_lack_creation(plan, removal, state)) {
         return false;
     }
     for (const jn_source *source = plan->sources; source < plan->sources + plan->source_count; source++) {

@@ -100,7 +100,7 @@ typedef struct jn_piece {
 typedef struct jn_node {
     /* What the entries say. */
     jn_id id;
-    uint64_t old_inode; /* if it has given up its id to a new node, and else 0 */
+    uint64_t old_inode; /* its id in a plan that has not set it apart from a new node, or 0 */
     uint32_t first_item, last_item, first_slot;
     uint32_t root_item; /* of its volume */
     uint32_t hint;      /* a slot that has held it */

@@ -444,6 +444,10 @@ int jn_note_link(jn_recorder *recorder, const char *from, const jn_state *state,
         return failure != 0 ? failure : note_arrival(recorder, &source, goal);
     }
     if (from != NULL) {
+        const jn_known *known = jn_know(recorder, NULL, &source.state, source.node, 0);
+
+        /* Another rank may change the file by its new name, and the undo must then know the old one. */
+        recorder->must_sync |= !recorder->is_only_rank && (known == NULL || !known->is_born);
         failure = failure != 0 ? failure : jn_see(recorder, source.parent, jn_base(from), source.node);
     } else if (S_ISREG(state->mode)) { /* if a snapshot has the file, then as a deleted one in its image */
         const jn_entry entry = jn_entry_of(JN_CHANGE, JN_SETTLED | JN_BORN, jn_id_of(goal.parent, state), state);

@@ -152,8 +152,9 @@ typedef struct jn_plan {
     jn_node *nodes;
     uint32_t item_count, item_capacity, slot_count, slot_capacity, node_count, node_capacity;
     jn_table by_id, by_name, by_volume;
-    jn_table arrivals; /* by slot and inode: the first JN_NAME that moves or links that inode there */
-    uint32_t *order;   /* the nodes that survive, each directory before what it holds */
+    jn_table by_old_id; /* the oldest node with each `old_inode` */
+    jn_table arrivals;  /* by slot and inode: the first JN_NAME that moves or links that inode there */
+    uint32_t *order;    /* the nodes that survive, each directory before what it holds */
     uint32_t order_count, order_capacity;
     int64_t lost_until;     /* entries of an earlier undo may be lost, of changes before this time */
     int64_t any_lost_until; /* the same for any source, and for the data that it has written */
@@ -190,6 +191,9 @@ bool jn_list_arrivals(jn_plan *plan);
 bool jn_release_id(jn_plan *plan, jn_id id);
 /* Does that if the file that was found in the slot cannot be the node with its id. */
 bool jn_separate_stranger(jn_plan *plan, uint32_t slot, jn_id id, const jn_state *state);
+/* Gives the node with this id the made-up `inode`, and sets its `old_inode`. */
+bool jn_set_apart(jn_plan *plan, jn_id id, uint64_t inode);
+bool jn_follow_old_ids(jn_plan *plan, const jn_entry *alias);
 /* The JN_ALIAS for a node with `old_inode`. */
 jn_entry jn_separation_of(const jn_node *node);
 /* Gives a removed directory its id again if a power cut has brought it back into its slot. */

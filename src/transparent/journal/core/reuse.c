@@ -18,6 +18,45 @@ static bool is_by_undo(const jn_plan *plan, const jn_item *item)
     return plan->sources[item->source].is_undo;
 }
 
+static uint32_t old_holder_of(const jn_plan *plan, jn_id id)
+{
+    const uint32_t index = jn_table_get(&plan->by_old_id, id.volume, id.inode);
+
+    return plan->nodes[index].old_inode == id.inode ? index : 0;
+}
+
+static bool set_old_id(jn_plan *plan, uint32_t index, jn_id id)
+{
+    if (index == 0) {
+        return true;
+    }
+    plan->nodes[index].old_inode = id.inode;
+    return jn_table_set(&plan->by_old_id, id.volume, id.inode, index) || jn_no_memory(plan);
+}
+
+bool jn_set_apart(jn_plan *plan, jn_id id, uint64_t inode)
+{
+    const uint32_t index = jn_table_get(&plan->by_id, id.volume, id.inode);
+
+    if (old_holder_of(plan, id) == 0 && !set_old_id(plan, index, id)) {
+        return false;
+    }
+    plan->nodes[index].old_inode = id.inode;
+    return jn_swap_ids(plan, id, (jn_id){id.volume, inode});
+}
+
+/* A later plan lacks the entries that have set a node apart, so every alias of its old id moves it. */
+bool jn_follow_old_ids(jn_plan *plan, const jn_entry *alias)
+{
+    const uint32_t first = old_holder_of(plan, alias->node);
+    const uint32_t second = old_holder_of(plan, alias->parent);
+
+    if (!set_old_id(plan, first, alias->parent)) {
+        return false;
+    }
+    return set_old_id(plan, second, alias->node);
+}
+
 /* The node's new id is the same in every plan. */
 bool jn_release_id(jn_plan *plan, jn_id id)
 {
@@ -29,8 +68,7 @@ bool jn_release_id(jn_plan *plan, jn_id id)
     const jn_item *last = &plan->items[plan->nodes[index].last_item];
     const uint64_t words[] = {id.inode, last->era, last->entry.stamp};
 
-    plan->nodes[index].old_inode = id.inode;
-    return jn_swap_ids(plan, id, (jn_id){id.volume, plan->files->digest(words, sizeof words)});
+    return jn_set_apart(plan, id, plan->files->digest(words, sizeof words));
 }
 
 /* ---------------------------------------------------------------- skewed clocks
@@ -46,7 +84,7 @@ static bool was_moved_to_birthplace(const jn_plan *plan, const jn_node *node)
     for (uint32_t at = node->first_item; at != 0; at = plan->items[at].next) {
         const uint32_t slot = plan->items[at].birth != 0 ? plan->items[at].slot : 0;
 
-        if (arrival_in(plan, slot, &plan->items[at]) != 0) {
+        if (!is_by_undo(plan, &plan->items[at]) && arrival_in(plan, slot, &plan->items[at]) != 0) {
             return true;
         }
     }
@@ -284,6 +322,28 @@ bool jn_reorder_reuse(jn_plan *plan, bool *is_reordered)
 
 /* ---------------------------------------------------------------- successors on the disk */
 
+/* An item before which the node's inode was that of another file for certain, or 0. */
+static uint32_t last_beginning(const jn_plan *plan, const jn_node *node)
+{
+    const bool is_ordered = (jn_volume_flags(plan, node) & JN_REMOTE) == 0 && plan->any_lost_until == 0;
+    const uint32_t birth = is_ordered ? plan->items[node->last_item].birth : 0;
+
+    return (uint32_t)jn_max(birth, plan->items[node->first_item].is_successor ? node->first_item : 0);
+}
+
+/* An undo moves a node to its old slot without an entry. One to another snapshot has had others. */
+static bool may_be_put_back(const jn_plan *plan, const jn_node *node, const jn_slot *slot)
+{
+    const uint64_t generation = plan->sources[plan->items[node->last_item].source].generation;
+
+    for (const jn_source *source = plan->sources; source < plan->sources + plan->source_count; source++) {
+        if (source->is_started && source->generation > generation && source->attempt != plan->attempt) {
+            return true;
+        }
+    }
+    return &plan->nodes[slot->target] == node;
+}
+
 /* Whether the job or an undo can have left the node in this slot. */
 static bool may_be_in(const jn_plan *plan, const jn_node *node, uint32_t at)
 {
@@ -294,7 +354,7 @@ static bool may_be_in(const jn_plan *plan, const jn_node *node, uint32_t at)
     if (is_by_undo(plan, &plan->items[slot->last_item]) || (may_lack_entry && !creates_log(plan, slot->creation))) {
         return true;
     }
-    if (is_gone && plan->items[node->first_item].is_successor && slot->last_item < node->first_item) {
+    if (is_gone && slot->last_item < last_beginning(plan, node) && !may_be_put_back(plan, node, slot)) {
         return false; /* what has arrived there with this inode was an earlier file */
     }
     for (const jn_item *item = &plan->items[node->first_item]; item != plan->items; item = &plan->items[item->next]) {
@@ -330,15 +390,36 @@ jn_entry jn_separation_of(const jn_node *node)
                       .offset = 1};
 }
 
-/* Whether a power cut has taken back the removal of the slot's old directory, which had this id. */
-static bool has_returned(const jn_plan *plan, uint32_t at, jn_id id)
+/* Whether the directory in the slot has a name that the job has used in the old one, but not in
+ * `holder`. */
+static bool has_old_name(jn_plan *plan, uint32_t at, const jn_node *old, const jn_node *holder)
 {
+    char *directory = jn_slot_path(plan, at);
+    uint32_t child = old->first_slot;
+    bool is_found = false;
+
+    for (; directory != NULL && child != 0 && !is_found; child = plan->slots[child].next) {
+        const char *name = plan->slots[child].name;
+        const bool is_only_old = jn_slot_of(plan, (uint32_t)(holder - plan->nodes), name, false) == 0;
+        char *path = is_only_old ? jn_join(directory, name) : NULL;
+        jn_state state = {0};
+
+        is_found = path != NULL && plan->files->look(plan->files->context, path, true, &state) == 0 && state.mode != 0;
+        free(path);
+    }
+    free(directory);
+    return is_found;
+}
+
+/* Whether a power cut has taken back this removal of a directory, which had the id. */
+static bool has_returned(jn_plan *plan, const jn_item *removal, jn_id id)
+{
+    const uint32_t at = removal->slot;
     const jn_slot *slot = &plan->slots[at];
-    const jn_item *removal = &plan->items[slot->first_name];
-    const jn_node *old = &plan->nodes[slot->target];
+    const jn_node *old = &plan->nodes[removal->node];
     const jn_node *holder = &plan->nodes[jn_table_get(&plan->by_id, id.volume, id.inode)];
 
-    if (slot->lost_until == 0 || slot->creating > 0 || jn_type(id) != S_IFDIR || plan->is_copy) {
+    if (slot->lost_until == 0 || jn_type(id) != S_IFDIR || plan->is_copy) {
         return false;
     }
     if (!has(&removal->entry, JN_FREES) || removal->entry.node.volume != id.volume ||
@@ -349,19 +430,21 @@ static bool has_returned(const jn_plan *plan, uint32_t at, jn_id id)
         (jn_volume_flags(plan, old) & (JN_REMOTE | JN_BY_PATH)) != 0) {
         return false;
     }
+    bool may_be_new = slot->creating > 0 || arrival_in(plan, at, removal) != 0;
+
     for (uint32_t item = holder->first_item; item != 0; item = plan->items[item].next) {
-        if (plan->items[item].slot == at) {
-            return false;
-        }
+        may_be_new |= plan->items[item].slot == at;
     }
-    return arrival_in(plan, at, removal) == 0;
+    return !may_be_new || has_old_name(plan, at, old, holder);
 }
 
 bool jn_adopt_returned(jn_plan *plan, uint32_t slot, jn_id id)
 {
-    jn_node *old = &plan->nodes[plan->slots[slot].target];
+    const jn_item *first = &plan->items[plan->slots[slot].first_name];
+    const jn_item *removal = has(&first->entry, JN_FREES) ? first : &plan->items[plan->slots[slot].last_item];
+    jn_node *old = &plan->nodes[removal->node];
 
-    if (!has_returned(plan, slot, id)) {
+    if (!has_returned(plan, removal, id)) {
         return true;
     }
     if (old->old_inode != 0) { /* so that the adoption means the same to every plan */

@@ -370,6 +370,9 @@ static bool add_alias(jn_plan *plan, const jn_entry *entry)
     jn_node *node = &plan->nodes[jn_table_get(&plan->by_id, entry->node.volume, entry->node.inode)];
     const uint32_t separated = jn_table_get(&plan->by_id, entry->parent.volume, entry->parent.inode);
 
+    if (!jn_follow_old_ids(plan, entry)) {
+        return false;
+    }
     /* This plan has seen the removal, and has separated the two nodes itself. It must not log that
      * again, since the inode may be a third node's by now. */
     if (entry->offset != 0 && separated != 0) {
@@ -443,7 +446,7 @@ static bool separate_reuse(jn_plan *plan, uint32_t at)
 {
     const jn_item *item = &plan->items[at];
     const jn_entry *entry = &item->entry;
-    jn_node *node = &plan->nodes[jn_table_get(&plan->by_id, entry->node.volume, entry->node.inode)];
+    const jn_node *node = &plan->nodes[jn_table_get(&plan->by_id, entry->node.volume, entry->node.inode)];
     const jn_item *removal = &plan->items[node->last_item];
 
     if (node == plan->nodes || node->last_item == 0 || (removal->entry.flags & JN_FREES) == 0 ||
@@ -457,8 +460,7 @@ static bool separate_reuse(jn_plan *plan, uint32_t at)
     if (!is_elsewhere && (entry->flags & JN_CREATES) == 0) {
         return true;
     }
-    node->old_inode = entry->node.inode;
-    return jn_swap_ids(plan, entry->node, (jn_id){entry->node.volume, ~removal->entry.stamp & JN_END});
+    return jn_set_apart(plan, entry->node, ~removal->entry.stamp & JN_END);
 }
 
 static bool has_one_rank(const jn_plan *plan)
@@ -537,7 +539,8 @@ static bool build_again(jn_plan *plan)
     free(plan->by_id.cells);
     free(plan->by_name.cells);
     free(plan->by_volume.cells);
-    plan->by_id = plan->by_name = plan->by_volume = (jn_table){0};
+    free(plan->by_old_id.cells);
+    plan->by_id = plan->by_old_id = plan->by_name = plan->by_volume = (jn_table){0};
     plan->node_count = plan->slot_count = 0;
     return build(plan);
 }
@@ -611,6 +614,7 @@ void jn_plan_free(jn_plan *plan)
         free(blocks[i]);
     }
     free(plan->arrivals.cells);
+    free(plan->by_old_id.cells);
     free(plan->doubtful.path);
     free(plan->withdrawn.path);
     free(plan->unwatched.path);

@@ -201,6 +201,16 @@ static void find_longest(review *r, uint64_t unfinished_appends)
     r->longest = most + unfinished_appends;
 }
 
+/* The lengths of overlapping appends are only bounds. After a lost host, a file that needs them to
+ * explain its size may as well be a new one with the same inode, so it is saved. */
+static bool is_barely_explained(const review *r, uint64_t unfinished_appends)
+{
+    const jn_state *state = &r->node->state;
+
+    return (r->flags & JN_OVERLAPPED) != 0 && !jn_survives(r->node) && state->mtime <= r->open_until &&
+           state->size > r->longest - unfinished_appends;
+}
+
 /* Several ranks or threads have changed the file, in an order that is known only in part. When all
  * their calls have returned, the last of them has seen the file as it must be now. */
 static bool review_writers(review *r, bool is_chain)
@@ -242,7 +252,7 @@ static bool review_writers(review *r, bool is_chain)
 
     if (is_too_long(r)) {
         r->difference = evidence_of(r, JN_ASPECT_SIZE, last, r->longest, state->size);
-    } else if (is_exact && !has_size) {
+    } else if (is_exact ? !has_size : is_barely_explained(r, appends)) {
         note_size(r, last, state->size);
     }
     if (!may_be_mapped(r, last) && (is_exact ? !has_time : is_late)) {
@@ -326,6 +336,14 @@ static bool review_changes(review *r)
     return !forms_chain(r) || review_chain(r);
 }
 
+/* Entries lose their sizes when they are replaced, or are settled after another rank's truncation. */
+static bool may_have_been_longer(const review *r)
+{
+    const uint32_t both = JN_APPEND | JN_RESIZE;
+
+    return (r->flags & JN_MIXED) != 0 || (r->is_shared && (r->flags & both) == both);
+}
+
 /* Sets *why unless a failed host or storage explains the difference or the other time. */
 static bool judge_difference(review *r, jn_node *node, const char **why)
 {
@@ -343,7 +361,7 @@ static bool judge_difference(review *r, jn_node *node, const char **why)
         return false;
     }
     const bool is_lost = is_behind || node->state.mtime <= r->open_until ||
-                         (node->state.mtime <= r->lost_until && (!is_too_long(r) || (r->flags & JN_MIXED) != 0));
+                         (node->state.mtime <= r->lost_until && (!is_too_long(r) || may_have_been_longer(r)));
 
     jn_set_assumed(node, is_lost);
     *why = is_lost ? NULL : found;
