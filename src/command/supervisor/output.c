@@ -305,7 +305,6 @@ static cairn_status open_stream(cairn_job_output *o, unsigned i, const char *dir
                                        .label = options->streams.label[i],
                                        .is_of_script = options->kind.is_script,
                                        .only_grows = options->kind.is_step && pattern == NULL,
-                                       .is_output = i == 0,
                                        .may_be_data = i == 0 && !have_one_destination(&options->streams, o->console),
                                        .step = options->kind.is_step ? options->dir : NULL};
     if (slot->setup.only_grows) {

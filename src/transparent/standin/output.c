@@ -142,24 +142,6 @@ bool output_write(output *o, uint64_t number)
     return o->start != before;
 }
 
-void output_give_way(output *o, uint64_t number)
-{
-    char path[CAIRN_PATH_BYTES];
-    section s;
-
-    if (cairn_monotonic() < cairn_spool_due(&o->spool, o->offset)) {
-        return;
-    }
-    section_begin(&s, number);
-    const bool must_shrink = cairn_spool_must_shrink(&o->spool, section_path(&s, o->entry, path), o->offset);
-    section_end(&s);
-    if (must_shrink && save_script(number)) {
-        section_begin(&s, number);
-        cairn_spool_drop(&o->spool, section_path(&s, o->entry, path), o->offset);
-        section_end(&s);
-    }
-}
-
 bool output_is_drained(const output *o)
 {
     return o->start == o->end && !o->has_more;

@@ -4,7 +4,6 @@
 #include "foundation/os/file.h"
 #include "foundation/os/proc.h"
 #include "foundation/rundir/paths.h"
-#include "foundation/rundir/spool.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -74,30 +73,12 @@ static bool write_copy(const cairn_job_input *input, const char *path, bool is_d
     return to >= 0 && close(to) == 0 && is_written;
 }
 
-/* Makes a link in place of a copy for which the disk has no space. Returns whether it has. */
-static bool link_original(const cairn_job_input *input, const char *path)
-{
-    char original[CAIRN_PATH_BYTES];
-    struct stat file;
-
-    if (input->offset != 0 || fstat(input->file, &file) != 0 || cairn_spool_fits(path, (uint64_t)file.st_size)) {
-        return false;
-    }
-    return find_path(input->file, &file, original) && symlink(original, path) == 0;
-}
-
 cairn_status cairn_job_input_keep(const cairn_job_input *input, const char *path, cairn_error *error)
 {
     char directory[CAIRN_PATH_BYTES];
     struct stat copy;
 
-    if (unlink(path) != 0 && errno != ENOENT) { /* nothing must be written through such a link */
-        return cairn_fail_errno(error, errno, path, "remove");
-    }
-    cairn_dropped_clear(path);
-    const bool needs_copy = input->file >= 0 && !link_original(input, path);
-
-    if (needs_copy && !write_copy(input, path, true, &copy)) {
+    if (input->file < 0 ? unlink(path) != 0 && errno != ENOENT : !write_copy(input, path, true, &copy)) {
         return cairn_fail_errno(error, errno, path, "copy standard input");
     }
     return cairn_sync_directory(cairn_path_parent(directory, path), error);

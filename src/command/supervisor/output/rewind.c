@@ -214,23 +214,6 @@ static uint64_t find_wrong(cairn_destination *d, uint32_t rank, uint64_t index)
     return index;
 }
 
-/* Whether the ranks' files have dropped none of the pieces from `first` on. */
-static bool can_show_again(cairn_destination *d, uint64_t first)
-{
-    bool *const is_checked = calloc(d->count, sizeof *is_checked);
-    bool can = is_checked != NULL;
-    cairn_output_piece piece;
-
-    for (uint64_t i = first; can && i < d->pieces.count; i++) {
-        if (cairn_piece_list_get(&d->pieces, i, &piece) && !is_checked[piece.rank]) {
-            is_checked[piece.rank] = true;
-            can = cairn_output_read_start(d->directory, (uint32_t)piece.rank).bytes <= piece.from.bytes;
-        }
-    }
-    free(is_checked);
-    return can;
-}
-
 /* What was there before this supervisor began may be another job's, which must not move. */
 static bool read_other(const cairn_destination *d, int fd, uint64_t from, uint64_t to, cairn_pack *other)
 {
@@ -350,7 +333,7 @@ cairn_rewind_result cairn_rewind_correct(cairn_destination *d, uint32_t rank)
     const bool is_proven = has_no_other_writer(d) && prove(d, fd, first, &start, &other);
 
     cairn_close(&fd);
-    const bool is_shortened = is_proven && can_show_again(d, first) && shorten(d, start, &other);
+    const bool is_shortened = is_proven && shorten(d, start, &other);
 
     free(other.data);
     if (!is_shortened) {

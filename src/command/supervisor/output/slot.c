@@ -15,22 +15,9 @@
 
 #define DIFFERS    " has lines that came out differently after a rollback"
 #define WRONG_DATA "the binary data on standard output is wrong, because it differed after a rollback"
-#define NO_COPY    "%s is not exact after a rollback, and its copy was dropped when the disk was nearly full"
 #define IS_IN      "; the exact output is in %s"
 
 /* ---------------------------------------------------------------- the exact output */
-
-static bool has_dropped(const cairn_output_slot *slot)
-{
-    const cairn_destination *const d = cairn_stream_destination(slot->stream);
-
-    for (uint32_t rank = 0; rank < d->count; rank++) {
-        if (d->readers[rank].shown.bytes > 0 && cairn_output_read_start(slot->directory, rank).bytes > 0) {
-            return true;
-        }
-    }
-    return false;
-}
 
 /* Names the file of the only rank that has printed, or those of all by a pattern. */
 static const char *name_ranks(const cairn_output_slot *slot, char path[static CAIRN_PATH_BYTES])
@@ -48,9 +35,6 @@ static const char *name_ranks(const cairn_output_slot *slot, char path[static CA
     (void)cairn_rundir_child(path, slot->directory, RUNDIR_RANK_OUTPUT, last, NULL);
     if (printers > 1) {
         memcpy(strrchr(path, '-'), "-*", sizeof "-*");
-    }
-    if (has_dropped(slot)) {
-        (void)cairn_text_append(path, CAIRN_PATH_BYTES, ", apart from the beginning that was dropped");
     }
     return path;
 }
@@ -125,21 +109,14 @@ static bool has_lost_beginning(cairn_destination *d)
 cairn_status cairn_output_slot_report(cairn_output_slot *slot, bool may_correct, cairn_error *error)
 {
     const uint64_t flags = cairn_destination_flags(cairn_stream_destination(slot->stream));
-    bool differs = (flags & CAIRN_READER_DIFFERS) != 0;
+    const bool differs = (flags & CAIRN_READER_DIFFERS) != 0;
     char path[CAIRN_PATH_BYTES];
     cairn_pack names = {0};
 
-    slot->has_warned = differs;
-    if (differs && has_dropped(slot)) {
-        if ((flags & CAIRN_READER_IS_DATA) != 0) {
-            return cairn_fail(error, CAIRN_E_MISMATCH, NO_COPY, slot->setup.name);
-        }
-        cairn_console_print(slot->setup.console, CAIRN_WARNING, NO_COPY, slot->setup.name);
-        differs = false;
-    }
     if (slot->setup.step != NULL) {
         return differs ? end_step(slot, may_correct, error) : CAIRN_OK;
     }
+    slot->has_warned = differs;
     if (!differs && has_lost_beginning(cairn_stream_destination(slot->stream))) {
         cairn_console_print(slot->setup.console, CAIRN_WARNING,
                             "something else has emptied or changed the file of %s" IS_IN, slot->setup.name,

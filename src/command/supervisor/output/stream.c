@@ -209,23 +209,6 @@ static void follow(cairn_stream *s, uint32_t rank, const cairn_output_rollback *
 
 /* ---------------------------------------------------------------- reading */
 
-/* The rank's file has dropped the bytes before `start`. */
-static void skip_dropped(cairn_stream *s, uint32_t rank, cairn_output_position start)
-{
-    cairn_output_reader *const reader = &s->destination.readers[rank];
-
-    if (cairn_output_is_before(&reader->shown, &start)) {
-        cairn_console_print(s->setup.console, CAIRN_WARNING,
-                            "%s lacks earlier lines, whose copy was dropped when the disk was nearly full",
-                            s->setup.name);
-        note_difference(s, rank);
-        reader->flags |= s->setup.is_output && s->destination.is_file ? CAIRN_READER_IS_DATA : 0;
-        reader->shown = start;
-    }
-    reader->read = start;
-    cairn_stream_notice(s, rank);
-}
-
 /* Reads at most `wanted` bytes after the reader's position. *is_valid is false if the file is gone,
  * or a rollback has come in between. */
 static cairn_status read_chunk(cairn_stream *s, uint32_t rank, size_t wanted, size_t *bytes, bool *is_valid,
@@ -249,17 +232,12 @@ static cairn_status read_chunk(cairn_stream *s, uint32_t rank, size_t wanted, si
         cairn_console_print(s->setup.console, CAIRN_WARNING, "%s was removed, so that rank's output cannot be shown",
                             path);
     }
-    const bool has_zeros = got > 0 && memchr(s->chunk, '\0', (size_t)got) != NULL;
-    const cairn_output_position start =
-        has_zeros ? cairn_output_read_start(s->directory, rank) : (cairn_output_position){0};
     /* The reader's epoch was read earlier, and no epoch returns. */
     const cairn_status status = cairn_output_reread_rollback(s->directory, rank, &files->rollback, &rollback, error);
     close_files(&once);
     if (status == CAIRN_OK && rollback.epoch != reader->epoch) {
         close_files(files);
         follow(s, rank, &rollback);
-    } else if (status == CAIRN_OK && reader->read.bytes < start.bytes) {
-        skip_dropped(s, rank, start);
     } else if (status == CAIRN_OK && got >= 0) {
         *bytes = (size_t)got;
         *is_valid = true;

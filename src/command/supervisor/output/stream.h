@@ -24,7 +24,6 @@ typedef struct cairn_stream_setup {
     const char *label; /* the pattern of what precedes each line, or NULL */
     bool only_grows;   /* as in cairn_destination */
     bool is_optional;  /* as for cairn_rewind_begin */
-    bool is_output;    /* it is standard output, with or without standard error */
     bool may_be_data;  /* it is standard output, and standard error goes elsewhere */
     bool is_of_script; /* which may wait for its own log */
     bool is_watched;   /* the stand-in of this step prints to a terminal */

@@ -8,7 +8,6 @@
 #include "foundation/os/host/filesystem.h"
 #include "foundation/os/time.h"
 #include "foundation/rundir/paths.h"
-#include "foundation/rundir/spool.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -87,13 +86,7 @@ static cairn_status reopen(int *fd, const char *path, cairn_error *error)
 {
     cairn_close(fd);
     *fd = open(path, O_RDONLY | O_CLOEXEC);
-    const int failure = errno;
-
-    /* A link whose file this host lacks is no empty copy. */
-    if (*fd >= 0 || (failure == ENOENT && readlink(path, &(char){0}, 1) < 0)) {
-        return CAIRN_OK;
-    }
-    return cairn_fail_errno(error, failure, path, "open");
+    return *fd >= 0 || errno == ENOENT ? CAIRN_OK : cairn_fail_errno(error, errno, path, "open");
 }
 
 static bool parse_header(cairn_input_copy *copy, const char *line)
@@ -230,22 +223,6 @@ static cairn_status repair(cairn_input_copy *copy, const char *data, size_t byte
     return status == CAIRN_OK && is_last ? cairn_input_copy_read(copy, offset, block, &(size_t){0}, error) : status;
 }
 
-/* Only the checksum of a dropped block is left, so its bytes are gathered until it is whole. A
- * process has one standard input, which one thread compares. */
-static bool matches_dropped(const cairn_input_copy *copy, const char *data, size_t bytes, uint64_t offset)
-{
-    static char block[BLOCK];
-    static uint64_t end;
-    const size_t within = offset % BLOCK;
-
-    if (within > 0 && offset != end) { /* the block was dropped in the middle of its comparison */
-        return true;
-    }
-    memcpy(block + within, data, bytes);
-    end = offset + bytes;
-    return within + bytes < BLOCK || has_sum(copy, offset - within, block, BLOCK);
-}
-
 cairn_status cairn_input_copy_compare(cairn_input_copy *copy, const char *data, size_t bytes, uint64_t offset,
                                       cairn_error *error)
 {
@@ -258,12 +235,7 @@ cairn_status cairn_input_copy_compare(cairn_input_copy *copy, const char *data, 
         cairn_error cause;
         cairn_status status = cairn_input_copy_read(copy, at, block, &(size_t){0}, &cause);
 
-        if (status == CAIRN_E_CORRUPT && (int64_t)at < cairn_dropped_get(copy->path)) {
-            if (!matches_dropped(copy, data + (at - offset), count, at)) {
-                return fail_as_different(copy, error);
-            }
-            status = CAIRN_OK;
-        } else if (status == CAIRN_E_CORRUPT) {
+        if (status == CAIRN_E_CORRUPT) {
             status = repair(copy, data + (at - offset), count, at, &cause);
         } else if (status == CAIRN_OK && memcmp(block + within, data + (at - offset), count) != 0) {
             return fail_as_different(copy, error);

@@ -2,25 +2,17 @@
 
 #include "foundation/os/durable.h"
 #include "foundation/os/file.h"
-#include "foundation/os/notify.h"
 #include "foundation/os/time.h"
 #include "foundation/rundir/config.h"
 #include "foundation/rundir/requests/news.h"
 
 #include <errno.h>
 #include <fcntl.h>
-#include <math.h>
 #include <string.h>
 #include <unistd.h>
 
 /* Less than the silence after which a rank is replaced. */
 #define FENCE_SECONDS 0.04
-
-#define DROP_BYTES ((uint64_t)512 << 10) /* fewer are not worth a sync */
-/* Between two looks at the supervisor's progress. */
-#define PAUSE_SECONDS_MIN 0.005
-#define PAUSE_SECONDS_MAX 1.0
-#define PAUSE_SHARE       0.1
 
 static bool open_file(stream_outlet *o, cairn_error *error)
 {
@@ -58,12 +50,9 @@ void outlet_begin(stream_outlet *o, cairn_output_position from, bool is_repeated
     stream_disconnect(&o->connection);
     o->has_ended = false;
     o->written = from;
-    o->spool = (cairn_spool){.peers = o->spool.peers};
-    o->backlog_since = o->read_at = 0;
     if ((is_repeated || o->file.fd >= 0) && error->status == CAIRN_OK && open_file(o, error)) {
         (void)cairn_output_roll_back(&o->file, &o->written, error);
         o->owes_notice = o->written.bytes > 0;
-        o->spool.start = cairn_output_read_start(o->file.directory, o->file.rank).bytes;
     }
     if (!may_be_terminal || !stream_open_terminal(&o->connection)) {
         stream_open_pipe(&o->connection, false, error);
@@ -91,7 +80,6 @@ size_t outlet_read(stream_outlet *o, char chunk[static STREAM_CHUNK_BYTES], cair
            cairn_pack_ok(&o->held) && (got = read(o->connection.ours, chunk, STREAM_CHUNK_BYTES)) > 0) {
         cairn_pack_bytes(&o->held, chunk, (size_t)got);
         look_for_bypass(o, chunk, (size_t)got);
-        o->read_at = 0;
     }
     if ((got < 0 && errno != EAGAIN) || !cairn_pack_ok(&o->held)) {
         stream_fail(error, "the program's output", "read");
@@ -110,68 +98,6 @@ void outlet_store(stream_outlet *o, cairn_error *error)
         o->owes_notice = true;
         o->needs_sync = true;
     }
-}
-
-/* The supervisor does not record its way through repeated lines, and needs only their hash. */
-static cairn_output_position passed_on(const stream_outlet *o)
-{
-    const cairn_output_reader reader = cairn_output_read_shown(o->file.directory, o->file.rank);
-    const bool skips_repeats = (reader.flags & (CAIRN_READER_REPEATS | CAIRN_READER_RESTARTS)) == 0;
-
-    if (skips_repeats && !cairn_output_is_before(&reader.shown, &o->written)) {
-        return o->written;
-    }
-    if (reader.epoch == o->file.epoch && reader.read.bytes <= o->written.bytes) {
-        return reader.read;
-    }
-    return (cairn_output_position){0};
-}
-
-static void drop(stream_outlet *o, cairn_output_position end, cairn_error *error)
-{
-    if (!owns_file(o, error)) {
-        return;
-    }
-    if (!cairn_output_note_start(&o->file, end)) {
-        return;
-    }
-    /* The directory's mark keeps other ranks from repeating this. A step's output goes to DIR. */
-    if (!cairn_config_is_set(CONFIG_STEP) && cairn_dropped_get(o->file.directory) < 0) {
-        (void)cairn_dropped_set(o->file.directory, 0);
-        cairn_notify(CAIRN_WARNING,
-                     "the disk of the snapshots is nearly full, so Cairn keeps no copy of standard %s. If that goes "
-                     "to a file, resume with >> and not with >",
-                     o->file.is_errors ? "error" : "output");
-    }
-    cairn_spool_drop(&o->spool, o->file.path, end.bytes);
-}
-
-/* The program waits for a slow reader, as it would without Cairn. In case the supervisor has only
- * failed to record its progress, some output is taken each time that the wait has doubled. */
-double outlet_give_way(stream_outlet *o, cairn_error *error)
-{
-    const double now = cairn_monotonic();
-
-    if (o->backlog_since > 0) {
-        o->spool.next_look = 0;
-    }
-    if (!cairn_spool_must_shrink(&o->spool, o->file.path, o->written.bytes)) {
-        o->backlog_since = o->read_at = 0;
-        return cairn_spool_due(&o->spool, o->written.bytes);
-    }
-    const cairn_output_position passed = passed_on(o);
-
-    if (passed.bytes >= o->spool.start + DROP_BYTES) {
-        drop(o, passed, error);
-        o->backlog_since = 0;
-        o->read_at = now + PAUSE_SECONDS_MIN;
-        return now;
-    }
-    if (o->backlog_since <= 0 || o->read_at <= 0) {
-        o->backlog_since = o->backlog_since > 0 ? o->backlog_since : now;
-        o->read_at = now + fmax(now - o->backlog_since, PAUSE_SECONDS_MAX);
-    }
-    return now + fmin(fmax(PAUSE_SHARE * (now - o->backlog_since), PAUSE_SECONDS_MIN), PAUSE_SECONDS_MAX);
 }
 
 void outlet_note_synced(stream_outlet *o, cairn_output_position synced, cairn_error *error)
