@@ -248,6 +248,7 @@ static _Noreturn void enter(uint64_t vdso, uint64_t bytes)
     cairn_self.pid = (pid_t)CAIRN_SYSTEM_CALL(SYS_getpid);
     cairn_self.restores++;
     cairn_guest_forget();
+    (void)cairn_linker_correct(saved_threads);
     cairn_state_restore_process();
     const bool has_others = saved_threads->next != NULL || !saved_threads->is_main;
 

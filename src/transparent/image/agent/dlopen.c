@@ -39,5 +39,6 @@ dlopen_call cairn_prepare_dlopen(const char *name, const void *caller)
         }
     }
     cairn_objects_loading(call.name);
+    cairn_linker_settle();
     return call;
 }

@@ -175,6 +175,9 @@ static const char *find_obstacle(void)
     if (!knows_rseq()) {
         return "Cairn cannot find how it has registered restartable sequences (rseq)";
     }
+    if (!cairn_linker_examine()) {
+        return "Cairn cannot find where it keeps the inode of a loaded library";
+    }
     return clock_bit() == 0 ? "Cairn cannot find where it keeps the clock of a condition variable" : NULL;
 }
 

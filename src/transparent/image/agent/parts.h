@@ -35,7 +35,7 @@
  *     clone.c      the ids of restored threads      paths.c     paths in /proc
  *     proc.c       the contents of /proc            owners.c    other users and groups
  *     broker.c     asks the keeper outside          members.c   ids within arguments
- *     inodes.c     the numbers of restored files
+ *     inodes.c     the numbers of restored files    linker.c    those of loaded libraries
  *
  * reads/ tells the owner which files are read, and writes/ lets writes pass the journal's filter.
  * Each has a map of its own. The assembly is in the processor's directory (foundation/arch/arch.h).
@@ -230,6 +230,14 @@ extern cairn_stopped_process cairn_shown_process;
 void cairn_state_save(cairn_thread_state *thread, bool is_first);
 void cairn_state_restore_process(void);
 void cairn_state_restore_thread(const cairn_thread_state *thread);
+
+/* linker.c: finds where the dynamic linker keeps the device and inode of each object. */
+bool cairn_linker_examine(void);
+/* In a restore, before any of these threads runs. Returns false if the mappings cannot be read. All
+ * numbers are cleared then. */
+bool cairn_linker_correct(const cairn_thread_state *stopped);
+/* Before dlopen. */
+void cairn_linker_settle(void);
 
 /* timers.c: returns what cannot be saved, or NULL. They are restored when all threads exist. */
 const char *cairn_timers_save(void);
