@@ -143,8 +143,17 @@ static void cells_of_ranks(void)
     CU_ASSERT_EQUAL(jn_cells_write_clock(&owner, &exclusive, 42), 0);
     jn_cells_unlock(&owner);
     CU_ASSERT_EQUAL(jn_cells_lock(&spinner, "turns", &shared), 0);
-    CU_ASSERT_EQUAL(jn_cells_read_clock(&spinner, &shared), 42);
+    CU_ASSERT_EQUAL(jn_cells_read_clock(&spinner), 42);
     jn_cells_unlock(&spinner);
+    /* The removal of a directory follows that of its last name, which has only shared its cell. */
+    const jn_needs inside = {{{JN_CELLS - 1, 1, true}, {7, 1, false}}, 2};
+
+    CU_ASSERT_EQUAL(jn_cells_lock(&third, "turns", &inside), 0);
+    CU_ASSERT_EQUAL(jn_cells_write_clock(&third, &inside, 43), 0);
+    jn_cells_unlock(&third);
+    CU_ASSERT_EQUAL(jn_cells_lock(&owner, "turns", &exclusive), 0);
+    CU_ASSERT_EQUAL(jn_cells_read_clock(&owner), 43);
+    jn_cells_unlock(&owner);
     bed_end();
 }
 

@@ -219,10 +219,10 @@ static void check_locks(cairn_journal *journal, const jn_cells *cells, int failu
     }
 }
 
-/* A turn carries the Lamport clock as a message does, so the entries of a name are in their order. */
+/* A turn carries the Lamport clock as a message does, so its entries follow all earlier changes. */
 static void receive_clock(const cairn_journal *journal, const jn_turn *turn)
 {
-    const uint64_t received = jn_cells_read_clock(&turn->cells, &turn->needs);
+    const uint64_t received = jn_cells_read_clock(&turn->cells);
     uint64_t own = atomic_load(journal->options.clock);
 
     while (own < received && !atomic_compare_exchange_weak(journal->options.clock, &own, received)) {

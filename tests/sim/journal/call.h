@@ -39,8 +39,9 @@ void races_begin(void);
 /* Returns whether the call is one that has lost a race: it fails, or truncates the winner's file. */
 bool races_pick_loser(call *c);
 void races_find_needs(call *c, jn_recorder *recorder, uint32_t rank);
-/* Receives the clock from the cells of the call's turn, and leaves it in the exclusive ones. */
-void races_pass_clock(const call *c, uint64_t *clock);
+/* A turn receives the latest clock of all cells, and leaves its own in its exclusive ones. */
+void races_receive_clock(const call *c, uint64_t *clock);
+void races_send_clock(const call *c, uint64_t clock);
 /* Finds the nodes that the call's paths lead to now. */
 void races_look_up(call *c);
 void races_note_result(const call *c, jn_recorder *recorder);

@@ -138,7 +138,6 @@ static void exchange_clocks(rank *r, bool receives)
 {
     const call *c = &r->call;
 
-    races_pass_clock(c, &r->clock);
     if (races_with_writes(c)) {
         return;
     }
@@ -479,7 +478,7 @@ static void notice_return(rank *r)
     } else if (r->phase == RETURNED && c->is_by_name) {
         races_note_result(c, &r->recorder);
     }
-    races_pass_clock(c, &r->clock);
+    races_send_clock(c, r->clock);
     r->call.needs.count = 0;
     r->phase = IDLE;
 }
@@ -528,6 +527,7 @@ static void begin_call(uint32_t id)
     tell("rank %u: call %d on %s (%u) %s (%u) at %" PRIu64 " '%s'", id, c->kind, c->paths[0], c->nodes[0], c->paths[1],
          c->nodes[1], c->offset, c->data);
     the.totals->calls++;
+    races_receive_clock(c, &r->clock);
     exchange_clocks(r, true);
     r->phase = RECORDING;
     if (!c->is_counted) {
@@ -557,7 +557,7 @@ static void begin_call(uint32_t id)
         fail("record", "rank %u cannot record its call: error %d", id, failure);
     }
     r->phase = the.steps_left != 0 ? RECORDED : IDLE;
-    races_pass_clock(c, &r->clock);
+    races_send_clock(c, r->clock);
     c->needs.count = c->is_by_name ? c->needs.count : 0;
     if (r->phase == RECORDED && is_shared_use(c) && !c->is_store && !c->is_counted) {
         grant_open(&r->grant, &r->recorder, c->file, c->nodes[0]);

@@ -4,11 +4,11 @@
 
 #include <string.h>
 
-static uint64_t cells[JN_CELLS];
+static uint64_t latest_clock; /* of all cells */
 
 void races_begin(void)
 {
-    memset(cells, 0, sizeof cells);
+    latest_clock = 0;
 }
 
 static size_t path_count(const call *c)
@@ -91,12 +91,18 @@ void races_find_needs(call *c, jn_recorder *recorder, uint32_t rank)
     }
 }
 
-void races_pass_clock(const call *c, uint64_t *clock)
+void races_receive_clock(const call *c, uint64_t *clock)
+{
+    if (c->needs.count > 0) {
+        *clock = jn_max(*clock, latest_clock);
+    }
+}
+
+void races_send_clock(const call *c, uint64_t clock)
 {
     for (const jn_need *need = c->needs.items; need < c->needs.items + c->needs.count; need++) {
-        for (uint32_t i = need->first; i < need->first + need->count; i++) {
-            *clock = jn_max(*clock, cells[i]);
-            cells[i] = need->is_exclusive ? *clock : cells[i];
+        if (need->is_exclusive) {
+            latest_clock = jn_max(latest_clock, clock);
         }
     }
 }

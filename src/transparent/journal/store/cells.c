@@ -138,30 +138,18 @@ void jn_cells_unlock(jn_cells *cells)
     cells->has_wish = false;
 }
 
-/* A lock empties the cache of NFS, so each read is a request. One read spans all the cells. */
-uint64_t jn_cells_read_clock(const jn_cells *cells, const jn_needs *needs)
+/* A lock empties the cache of NFS, so this is one request. Cells that the turn has not locked count
+ * too, since a call also depends on those that have emptied its directory or freed its inode. */
+uint64_t jn_cells_read_clock(const jn_cells *cells)
 {
     const uint64_t limit = cairn_wall_ns() + SKEW_MAX;
     uint64_t clocks[JN_CELLS];
     uint64_t latest = 0;
-    jn_range span = {JN_CELLS, 0};
+    const ssize_t bytes = cairn_pread_all(cells->fd, clocks, sizeof clocks, 0);
 
-    for (const jn_need *need = needs->items; need < needs->items + needs->count; need++) {
-        span = (jn_range){jn_min(span.from, need->first), jn_max(span.to, need->first + need->count)};
-    }
-    if (span.from >= span.to) {
-        return 0;
-    }
-    const ssize_t bytes = cairn_pread_all(cells->fd, clocks + span.from, (span.to - span.from) * sizeof *clocks,
-                                          span.from * sizeof *clocks);
-
-    if (bytes < 0) {
-        return 0;
-    }
-    span.to = span.from + ((size_t)bytes / sizeof *clocks);
-    for (const jn_need *need = needs->items; need < needs->items + needs->count; need++) {
-        for (uint64_t i = need->first; i < jn_min(need->first + need->count, span.to); i++) {
-            latest = clocks[i] <= limit ? jn_max(latest, clocks[i]) : latest;
+    for (ssize_t i = 0; i < bytes / CELL_BYTES; i++) {
+        if (clocks[i] > latest && clocks[i] <= limit) {
+            latest = clocks[i];
         }
     }
     return latest;

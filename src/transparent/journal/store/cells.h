@@ -22,9 +22,9 @@ void jn_cells_unlock(jn_cells *cells);
 uint32_t jn_cells_next_holder(const jn_cells *cells, uint32_t first);
 /* Whether the open file still has this path. */
 bool jn_cells_are_at(const jn_cells *cells, const char *path);
-/* The latest clock in the locked cells. */
-uint64_t jn_cells_read_clock(const jn_cells *cells, const jn_needs *needs);
-/* Into the exclusive ones. Returns 0 or an errno. */
+/* The latest clock in the whole file. */
+uint64_t jn_cells_read_clock(const jn_cells *cells);
+/* Into the exclusive cells. Returns 0 or an errno. */
 int jn_cells_write_clock(const jn_cells *cells, const jn_needs *needs, uint64_t clock);
 
 #endif
