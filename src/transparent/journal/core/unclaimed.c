@@ -168,7 +168,7 @@ bool jn_find_unclaimed(jn_plan *plan, uint32_t index)
 {
     jn_node *node = &plan->nodes[index];
     const bool is_removed = !jn_survives(node) && !jn_is_foreign(node) && plan->slots[node->slot].is_changed;
-    const bool is_rewritten = jn_survives(node) && node->has_size && node->match != JN_MATCH_ADOPTED;
+    const bool is_rewritten = jn_survives(node) && node->has_size;
     const bool may_differ = jn_is_assumed(node) || jn_is_foreign(node) || has_lost_writer(plan, node);
 
     node->is_unclaimed &= is_removed && (S_ISREG(node->state.mode) || S_ISLNK(node->state.mode));
