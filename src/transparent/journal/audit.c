@@ -117,7 +117,10 @@ static cairn_status read_anew(audit *a, jn_sources *sources, jn_each each, cairn
     jn_free_sources(sources);
     const cairn_status status = jn_find_sources(sources, error);
 
-    return status != CAIRN_OK ? status : read_all(a, sources, each, error);
+    if (status != CAIRN_OK) {
+        return status;
+    }
+    return read_all(a, sources, each, error);
 }
 
 static cairn_status check_sources(audit *a, jn_sources *sources, cairn_error *error)
@@ -128,7 +131,10 @@ static cairn_status check_sources(audit *a, jn_sources *sources, cairn_error *er
         return status;
     }
     status = read_anew(a, sources, excuse, error);
-    return status != CAIRN_OK ? status : read_all(a, sources, report, error);
+    if (status != CAIRN_OK) {
+        return status;
+    }
+    return read_all(a, sources, report, error);
 }
 
 static cairn_status verify(const char *directory, cairn_journal_position position, cairn_error *error)
@@ -146,7 +152,10 @@ static cairn_status verify(const char *directory, cairn_journal_position positio
     jn_free_sources(&sources);
     free(a.suspects.cells);
     free(a.buffer);
-    return status != CAIRN_OK ? status : read_temporary(directory, position, error);
+    if (status != CAIRN_OK) {
+        return status;
+    }
+    return read_temporary(directory, position, error);
 }
 
 cairn_status cairn_journal_verify(const char *directory, cairn_journal_position position, cairn_error *error)

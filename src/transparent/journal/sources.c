@@ -206,7 +206,10 @@ static cairn_status choose(jn_sources *sources, const jn_listing *index, const j
         return status;
     }
     status = check_index(sources, index, undos, error);
-    return status != CAIRN_OK ? status : check_reach(sources, listing, undos, error);
+    if (status != CAIRN_OK) {
+        return status;
+    }
+    return check_reach(sources, listing, undos, error);
 }
 
 cairn_status jn_find_sources(jn_sources *sources, cairn_error *error)

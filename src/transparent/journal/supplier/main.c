@@ -88,16 +88,22 @@ int main(int argc, char **argv)
         memcpy(journal->temporary.scratch.dir, dir, sizeof dir);
         status = jn_scratch_locate(journal, &error);
     }
-    const bool has_files =
-        asks && (status == CAIRN_OK ? has_other_log(&journal->temporary.scratch, asks_pending) : !asks_pending);
+    if (asks) {
+        bool has_files = !asks_pending; /* the answer if the logs cannot be found */
 
-    if (status == CAIRN_OK && !asks) {
+        if (status == CAIRN_OK) {
+            has_files = has_other_log(&journal->temporary.scratch, asks_pending);
+        }
+        cairn_journal_close(journal);
+        return has_files ? 1 : 0;
+    }
+    if (status == CAIRN_OK) {
         status = jn_scratch_rebuild(journal, JN_PASS_BOTH, NULL,
                                     access(cairn_path_join(path, step, "force"), F_OK) == 0, &error);
     }
-    if (status != CAIRN_OK && !asks) {
+    if (status != CAIRN_OK) {
         leave_text(step, error.text);
     }
     cairn_journal_close(journal);
-    return has_files ? 1 : 0;
+    return 0;
 }

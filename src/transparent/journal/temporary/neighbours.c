@@ -219,7 +219,10 @@ static cairn_status open_pair(pair *p, const char *store, const jn_scratch_item 
 {
     const cairn_status status = jn_pack_open(&p->copy, store, wanted, error);
 
-    p->present = status == CAIRN_OK ? fopen(p->found->path, "re") : NULL;
+    if (status != CAIRN_OK) {
+        return status;
+    }
+    p->present = fopen(p->found->path, "re");
     if (p->present != NULL) {
         int next = EOF;
 
@@ -228,7 +231,7 @@ static cairn_status open_pair(pair *p, const char *store, const jn_scratch_item 
         }
         p->is_prefix = next == EOF && ferror(p->present) == 0;
     }
-    return status;
+    return CAIRN_OK;
 }
 
 /* Counts the rest of the present file's lines, by their digests. */

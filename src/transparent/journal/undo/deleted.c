@@ -25,10 +25,14 @@ static cairn_status make(jn_undo *u, const char *path, uint64_t size)
     const jn_files *files = &u->journal->disk.files;
     char parent[CAIRN_PATH_BYTES];
     const cairn_status status = cairn_make_directories(cairn_path_parent(parent, path), u->error);
-    int failure = status == CAIRN_OK ? files->make(files->context, path, S_IFREG | 0666, NULL) : 0;
 
-    if (status != CAIRN_OK || failure == EEXIST) {
+    if (status != CAIRN_OK) {
         return status;
+    }
+    int failure = files->make(files->context, path, S_IFREG | 0666, NULL);
+
+    if (failure == EEXIST) {
+        return CAIRN_OK;
     }
     failure = failure != 0 ? failure : files->resize(files->context, path, size);
     failure = failure != 0 ? failure : files->sync(files->context, parent);

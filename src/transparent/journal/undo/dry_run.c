@@ -38,7 +38,9 @@ static cairn_status check_place(cairn_journal *journal, uint64_t place, cairn_er
     jn_scratch_log log = {0};
     cairn_status status = jn_log_open(&log, journal, place, error);
 
-    status = status == CAIRN_OK ? jn_log_read(&log, false, &set, error) : status;
+    if (status == CAIRN_OK) {
+        status = jn_log_read(&log, false, &set, error);
+    }
     for (size_t i = 0; status == CAIRN_OK && i < set.count; i++) {
         status = check_copy(&log, &set.items[i], error);
     }
@@ -120,7 +122,10 @@ static cairn_status check(cairn_journal *journal, const cairn_dry_run *run, cair
     jn_free_sources(&u.sources);
     free(u.mapped.cells);
     free(u.grown.cells);
-    return status == CAIRN_OK && run->script_dir != NULL && run->step == 0 ? check_places(journal, error) : status;
+    if (status != CAIRN_OK) {
+        return status;
+    }
+    return run->script_dir != NULL && run->step == 0 ? check_places(journal, error) : CAIRN_OK;
 }
 
 static cairn_status open_and_check(cairn_journal *journal, jn_sharing *sharing, const cairn_dry_run *run,

@@ -108,28 +108,41 @@ static cairn_status send_view(jn_undo *u, jn_view *view, bool keeps)
     return status;
 }
 
-cairn_status jn_compare_views(jn_undo *u, bool is_leader)
+static cairn_status await_view(jn_undo *u, jn_view *view)
 {
     const uint32_t touching[] = {0, jn_second_leader(u)};
+    uint64_t value = 0;
+
+    if (u->status == CAIRN_OK) {
+        u->status = jn_view_await(view, &u->journal->disk, u->error);
+    }
+    cairn_status status = jn_agree(u, &value, 1);
+
+    for (size_t i = 0; status == CAIRN_OK && i < 2; i++) {
+        if (u->rank == touching[i]) {
+            jn_view_touch(view);
+        }
+        status = jn_agree(u, &value, 1);
+    }
+    if (status != CAIRN_OK) {
+        return status;
+    }
+    jn_view_forget(view, &u->journal->disk);
+    return CAIRN_OK;
+}
+
+cairn_status jn_compare_views(jn_undo *u, bool is_leader)
+{
     jn_disk *disk = &u->journal->disk;
     jn_view view = {0};
-    uint64_t value = 0;
 
     if (u->rank == 0 && !jn_view_describe(&view, &u->plan, &u->sources, disk)) {
         u->status = jn_log_failure(u, ENOMEM);
     }
     cairn_status status = send_view(u, &view, is_leader);
 
-    u->status = status == CAIRN_OK && u->status == CAIRN_OK ? jn_view_await(&view, disk, u->error) : u->status;
-    status = status == CAIRN_OK ? jn_agree(u, &value, 1) : status;
-    for (size_t i = 0; status == CAIRN_OK && i < 2; i++) {
-        if (u->rank == touching[i]) {
-            jn_view_touch(&view);
-        }
-        status = jn_agree(u, &value, 1);
-    }
     if (status == CAIRN_OK) {
-        jn_view_forget(&view, disk);
+        status = await_view(u, &view);
     }
     free(view.words);
     return status;

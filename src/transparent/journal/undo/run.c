@@ -64,8 +64,14 @@ static cairn_status apply(jn_undo *u)
     jn_writer_add_process(u->log, getpid());
     cairn_status status = jn_save_unclaimed(u);
 
-    status = status == CAIRN_OK ? jn_log_failure(u, jn_writer_mark(u->log, JN_STARTED)) : status;
-    status = status == CAIRN_OK && u->must_identify ? jn_write_identity(u) : status;
+    if (status != CAIRN_OK) {
+        return status;
+    }
+    status = jn_log_failure(u, jn_writer_mark(u->log, JN_STARTED));
+    if (status != CAIRN_OK) {
+        return status;
+    }
+    status = u->must_identify ? jn_write_identity(u) : CAIRN_OK;
     if (status != CAIRN_OK) {
         return status;
     }
@@ -129,8 +135,11 @@ static cairn_status supply(jn_undo *u)
     }
     const cairn_status status = jn_agree(u, &value, 1);
 
-    u->status = status == CAIRN_OK ? jn_temporary_resume(u->journal, u->error) : u->status;
-    return status == CAIRN_OK ? jn_agree(u, &value, 1) : status;
+    if (status != CAIRN_OK) {
+        return status;
+    }
+    u->status = jn_temporary_resume(u->journal, u->error);
+    return jn_agree(u, &value, 1);
 }
 
 /* Rank 0 tells these to the others. */
@@ -171,7 +180,10 @@ static cairn_status run_together(jn_undo *u, const uint64_t *values)
     if (status == CAIRN_OK && values[HAS_REMOTE] != 0) {
         status = jn_compare_views(u, is_leader);
     }
-    return status == CAIRN_OK ? take_step(u, u->rank == 0, finish) : status;
+    if (status != CAIRN_OK) {
+        return status;
+    }
+    return take_step(u, u->rank == 0, finish);
 }
 
 /* The part of rank 0, up to where it needs the others. */
@@ -199,7 +211,10 @@ static cairn_status lead(jn_undo *u, uint64_t *values)
         return status;
     }
     status = apply(u);
-    return status == CAIRN_OK ? finish(u) : status;
+    if (status != CAIRN_OK) {
+        return status;
+    }
+    return finish(u);
 }
 
 /* A client may still hold writes of the rank's last program, which must not follow the undo. */
@@ -227,7 +242,10 @@ static cairn_status load_ahead(jn_undo *u, bool has_own_disks)
     cairn_status status = jn_load_ahead(u->journal, log, u->error);
 
     log.rank = leader;
-    return status == CAIRN_OK && has_own_disks && leader != 0 ? jn_load_ahead(u->journal, log, u->error) : status;
+    if (status != CAIRN_OK) {
+        return status;
+    }
+    return has_own_disks && leader != 0 ? jn_load_ahead(u->journal, log, u->error) : CAIRN_OK;
 }
 
 static cairn_status run(jn_undo *u)
@@ -249,7 +267,9 @@ static cairn_status run(jn_undo *u)
     }
     uint64_t any[] = {0, u->plan.ahead.count > 0};
 
-    status = status == CAIRN_OK ? jn_agree(u, any, 2) : status;
+    if (status == CAIRN_OK) {
+        status = jn_agree(u, any, 2);
+    }
     jn_ahead_free(&u->journal->ahead);
     if (status == CAIRN_OK && any[1] != 0) {
         u->status = load_ahead(u, values[NEEDS_OTHERS] != 0);
@@ -259,6 +279,20 @@ static cairn_status run(jn_undo *u)
         return status;
     }
     return values[HAS_COPIES] != 0 && !u->journal->temporary.scratch.is_on ? supply(u) : u->status;
+}
+
+static cairn_status run_in_script(jn_undo *u)
+{
+    cairn_status status = jn_scratch_before(u);
+
+    if (status != CAIRN_OK) {
+        return status;
+    }
+    status = run(u);
+    if (status != CAIRN_OK) {
+        return status;
+    }
+    return jn_scratch_after(u);
 }
 
 cairn_status cairn_journal_undo(cairn_journal *journal, cairn_journal_position position, cairn_error *error)
@@ -299,9 +333,9 @@ cairn_status cairn_journal_undo(cairn_journal *journal, cairn_journal_position p
 
     (void)pthread_mutex_lock(&journal->syncing);
     jn_free_named(&journal->unsynced); /* the snapshot's part of them was synced before it was committed */
-    status = status == CAIRN_OK && journal->temporary.scratch.is_on ? jn_scratch_before(&u) : status;
-    status = status == CAIRN_OK ? run(&u) : status;
-    status = status == CAIRN_OK && journal->temporary.scratch.is_on ? jn_scratch_after(&u) : status;
+    if (status == CAIRN_OK) {
+        status = journal->temporary.scratch.is_on ? run_in_script(&u) : run(&u);
+    }
     journal->has_undone = true;
     jn_trust_caches(&journal->disk);
     jn_return_permissions(&journal->disk);

@@ -57,7 +57,9 @@ static cairn_status for_each_place(jn_undo *u, cairn_status (*serve)(const jn_un
     const uint64_t *old = u->scratch_words + OLD_PLACES;
     uint64_t value = 0;
 
-    u->status = u->status == CAIRN_OK && scratch->is_leader ? serve(u, scratch->place) : u->status;
+    if (u->status == CAIRN_OK && scratch->is_leader) {
+        u->status = serve(u, scratch->place);
+    }
     for (uint32_t rank = 0; u->status == CAIRN_OK && u->rank == 0 && scratch->has_moved && rank < u->ranks; rank++) {
         if (first_at(u, old, old[rank]) == rank && first_at(u, scratch->places, old[rank]) == u->ranks) {
             u->status = serve(u, old[rank]);
@@ -167,7 +169,9 @@ static cairn_status roll_back(const jn_undo *u, uint64_t place)
     if (status == CAIRN_OK && scratch->is_stale && place == scratch->place) {
         status = jn_scratch_correct(&log, u->force, u->error);
     }
-    status = status == CAIRN_OK ? jn_log_drop(&log, u->error) : status;
+    if (status == CAIRN_OK) {
+        status = jn_log_drop(&log, u->error);
+    }
     jn_log_close(&log);
     return status;
 }
@@ -194,21 +198,39 @@ static cairn_status move_files(jn_undo *u)
     const cairn_status status = jn_agree(u, values, VALUES);
 
     u->scratch_words[MOVED_AT] = values[HAS_FILES] != 0 ? scratch->attempt : u->scratch_words[MOVED_AT];
-    return status == CAIRN_OK ? for_each_place(u, hand_over) : status;
+    if (status != CAIRN_OK) {
+        return status;
+    }
+    return for_each_place(u, hand_over);
 }
 
-cairn_status jn_scratch_after(jn_undo *u)
+static cairn_status restore_places(jn_undo *u)
 {
-    jn_scratch *scratch = &u->journal->temporary.scratch;
+    const jn_scratch *scratch = &u->journal->temporary.scratch;
     uint64_t value = 0;
 
     u->status =
         scratch->part == 0 ? jn_scratch_rebuild(u->journal, JN_PASS_RESTORE, NULL, u->force, u->error) : CAIRN_OK;
     cairn_status status = for_each_place(u, roll_back);
 
-    status = status == CAIRN_OK && scratch->has_moved ? move_files(u) : status;
-    u->status = status == CAIRN_OK && u->rank == 0 ? write_launch(u, u->scratch_words) : u->status;
-    status = status == CAIRN_OK ? jn_agree(u, &value, 1) : status;
+    if (status != CAIRN_OK) {
+        return status;
+    }
+    status = scratch->has_moved ? move_files(u) : CAIRN_OK;
+    if (status != CAIRN_OK) {
+        return status;
+    }
+    if (u->rank == 0) {
+        u->status = write_launch(u, u->scratch_words);
+    }
+    return jn_agree(u, &value, 1);
+}
+
+cairn_status jn_scratch_after(jn_undo *u)
+{
+    jn_scratch *scratch = &u->journal->temporary.scratch;
+    const cairn_status status = restore_places(u);
+
     jn_scratch_forget(scratch);
     jn_forget_facts(&u->journal->temporary.facts);
     scratch->has_undone = status == CAIRN_OK;

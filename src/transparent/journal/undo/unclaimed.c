@@ -179,29 +179,37 @@ static cairn_status make_place(const jn_node *node, char to[static CAIRN_PATH_BY
                              : cairn_fail_errno(error, failure, to, "create");
 }
 
-static cairn_status keep(jn_undo *u, uint32_t index, const char *top)
+static cairn_status keep_as(jn_undo *u, uint32_t index, const char *from, const char *top, const char *name)
 {
     const jn_node *node = &u->plan.nodes[index];
-    char *from = jn_node_path(&u->plan, index);
-    char *name = jn_known_path(&u->plan, index);
     char to[CAIRN_PATH_BYTES];
     cairn_error ignored;
-    cairn_status status = from == NULL || name == NULL ? jn_log_failure(u, ENOMEM) : CAIRN_OK;
+    const bool fits = cairn_path_format(to, NULL, "%s%s", top, name) == CAIRN_OK;
 
     /* The whole path may be too long, or have been that of two files. */
-    if (status == CAIRN_OK &&
-        (cairn_path_format(to, NULL, "%s%s", top, name) != CAIRN_OK || make_place(node, to, &ignored) != CAIRN_OK)) {
+    if (!fits || make_place(node, to, &ignored) != CAIRN_OK) {
         (void)cairn_path_format(to, NULL, "%s/%" PRIu32 "/%s", top, index, jn_base(name));
-        status = make_place(node, to, u->error);
-    }
-    const int failure = status == CAIRN_OK ? keep_node(&u->plan, node, from, to) : 0;
+        const cairn_status status = make_place(node, to, u->error);
 
-    if (failure != 0) {
-        status = cairn_fail_errno(u->error, failure, name, "copy");
+        if (status != CAIRN_OK) {
+            return status;
+        }
     }
+    const int failure = keep_node(&u->plan, node, from, to);
+
+    return failure == 0 ? cairn_sync_above(to, 1, u->error) : cairn_fail_errno(u->error, failure, name, "copy");
+}
+
+static cairn_status keep(jn_undo *u, uint32_t index, const char *top)
+{
+    char *from = jn_node_path(&u->plan, index);
+    char *name = jn_known_path(&u->plan, index);
+    const cairn_status status =
+        from == NULL || name == NULL ? jn_log_failure(u, ENOMEM) : keep_as(u, index, from, top, name);
+
     free(from);
     free(name);
-    return status == CAIRN_OK ? cairn_sync_above(to, 1, u->error) : status;
+    return status;
 }
 
 /* A step uses the directory of its script, since its own is removed when it has ended. */

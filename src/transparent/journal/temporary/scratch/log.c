@@ -204,7 +204,10 @@ cairn_status jn_log_open(jn_scratch_log *log, cairn_journal *journal, uint64_t p
             status = CAIRN_OK;
         }
     }
-    return status == CAIRN_OK ? find_lists(log, error) : status;
+    if (status != CAIRN_OK) {
+        return status;
+    }
+    return find_lists(log, error);
 }
 
 void jn_log_close(jn_scratch_log *log)
@@ -293,18 +296,37 @@ static cairn_status note_packs(jn_table *packs, jn_scratch_items *set, cairn_err
     return ok ? CAIRN_OK : jn_scratch_no_memory(error);
 }
 
+/* Notes the packs that the base or any list refers to. */
+static cairn_status find_used_packs(const jn_scratch_log *log, jn_scratch_items *set, jn_table *packs,
+                                    cairn_error *error)
+{
+    cairn_status status = read_base(log, set, error);
+
+    if (status != CAIRN_OK) {
+        return status;
+    }
+    for (size_t i = 0; i < log->count; i++) {
+        status = note_packs(packs, set, error);
+        if (status != CAIRN_OK) {
+            return status;
+        }
+        status = jn_log_read_list(log, log->lists[i], set, error);
+        if (status != CAIRN_OK) {
+            return status;
+        }
+    }
+    return note_packs(packs, set, error);
+}
+
 cairn_status jn_log_collect(const jn_scratch_log *log, cairn_error *error)
 {
     jn_scratch_items set = {0};
     jn_table packs = {0};
-    cairn_status status = read_base(log, &set, error);
+    cairn_status status = find_used_packs(log, &set, &packs, error);
 
-    status = status == CAIRN_OK ? note_packs(&packs, &set, error) : status;
-    for (size_t i = 0; status == CAIRN_OK && i < log->count; i++) {
-        status = jn_log_read_list(log, log->lists[i], &set, error);
-        status = status == CAIRN_OK ? note_packs(&packs, &set, error) : status;
+    if (status == CAIRN_OK) {
+        status = cairn_lock_verify(log->lock, error);
     }
-    status = status == CAIRN_OK ? cairn_lock_verify(log->lock, error) : status;
     CAIRN_DIR_EACH(entry, log->directory) {
         const char *at = entry.name;
         jn_list_name name;
@@ -340,7 +362,9 @@ cairn_status jn_log_shorten(jn_scratch_log *log, cairn_error *error)
         status = jn_log_read_list(log, log->lists[i], &set, error);
     }
     cairn_path_join(path, log->directory, "base");
-    status = status == CAIRN_OK ? write_items(log, path, last, &set, error) : status;
+    if (status == CAIRN_OK) {
+        status = write_items(log, path, last, &set, error);
+    }
     jn_items_free(&set);
     if (status != CAIRN_OK) {
         return status;

@@ -56,7 +56,10 @@ static cairn_status open_and_read(jn_scratch_log *log, cairn_journal *journal, u
 {
     const cairn_status status = jn_log_open(log, journal, place, error);
 
-    return status == CAIRN_OK ? jn_log_read(log, false, set, error) : status;
+    if (status != CAIRN_OK) {
+        return status;
+    }
+    return jn_log_read(log, false, set, error);
 }
 
 static cairn_status find_arrivals(jn_scratch_log *log, cairn_journal *journal, uint64_t from, jn_scratch_items *chosen,
@@ -117,7 +120,9 @@ cairn_status jn_scratch_take_over(cairn_journal *journal, uint64_t from, bool fo
                        cairn_host_name(host), chosen.items[chosen.count - 1].path);
         journal->options.warn(journal->options.context, text);
         status = jn_log_open(&log, journal, scratch->place, error);
-        status = status == CAIRN_OK ? jn_scratch_record(&log, &chosen, error) : status;
+        if (status == CAIRN_OK) {
+            status = jn_scratch_record(&log, &chosen, error);
+        }
         jn_log_close(&log);
     }
     jn_items_free(&chosen);

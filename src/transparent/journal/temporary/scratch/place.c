@@ -174,15 +174,18 @@ static cairn_status write_origin(cairn_journal *journal, const char *path, cairn
     cairn_pack origin = {0};
     cairn_status status = cairn_make_directories(temporary->scratch.root, error);
 
+    if (status != CAIRN_OK) {
+        return status;
+    }
     /* The lists have names from directories that may be private. */
-    if (status == CAIRN_OK && chmod(temporary->scratch.root, S_IRWXU) != 0 && errno != EPERM && errno != ENOTSUP) {
-        status = cairn_fail_errno(error, errno, temporary->scratch.root, "set the mode");
+    if (chmod(temporary->scratch.root, S_IRWXU) != 0 && errno != EPERM && errno != ENOTSUP) {
+        return cairn_fail_errno(error, errno, temporary->scratch.root, "set the mode");
     }
     cairn_pack_bytes(&origin, temporary->work, strlen(temporary->work) + 1);
     cairn_pack_bytes(&origin, temporary->variable, strlen(temporary->variable) + 1);
     add_site_directories(journal, &origin);
-    status = status == CAIRN_OK && !cairn_pack_ok(&origin) ? jn_scratch_no_memory(error) : status;
-    status = status == CAIRN_OK ? cairn_replace_file(path, origin.data, origin.bytes, error) : status;
+    status = cairn_pack_ok(&origin) ? cairn_replace_file(path, origin.data, origin.bytes, error)
+                                    : jn_scratch_no_memory(error);
     free(origin.data);
     return status;
 }
@@ -199,7 +202,9 @@ cairn_status jn_scratch_read_origin(cairn_journal *journal, cairn_error *error)
     const bool is_first = temporary->scratch.part == 0 && !temporary->is_dry && access(path, F_OK) != 0;
     cairn_status status = is_first ? write_origin(journal, path, error) : CAIRN_OK;
 
-    status = status == CAIRN_OK ? cairn_file_read(path, SIZE_MAX, &data, &bytes, error) : status;
+    if (status == CAIRN_OK) {
+        status = cairn_file_read(path, SIZE_MAX, &data, &bytes, error);
+    }
     for (const char *at = data; status == CAIRN_OK && at < data + bytes; at += strlen(at) + 1, index++) {
         if (index < 2) {
             (void)snprintf(index == 0 ? temporary->work : temporary->variable, CAIRN_PATH_BYTES, "%s", at);
@@ -265,17 +270,24 @@ cairn_status jn_scratch_locate(cairn_journal *journal, cairn_error *error)
     }
     cairn_status status = cairn_session_read(scratch->dir, &session, error);
 
-    if (status == CAIRN_OK) {
-        (void)cairn_rundir_of_run(scratch->root, scratch->dir, session.run, RUNDIR_JOURNAL, NULL);
-        (void)cairn_path_format(scratch->root, NULL, "%s/scratch", scratch->root);
-        find_job(scratch);
-        status = jn_scratch_read_origin(journal, error);
+    if (status != CAIRN_OK) {
+        return status;
     }
-    status = status == CAIRN_OK ? find_place(scratch, &session, &journal->disk.files, error) : status;
-    if (status == CAIRN_OK && scratch->part != 0 && journal->options.rank == 0) {
+    (void)cairn_rundir_of_run(scratch->root, scratch->dir, session.run, RUNDIR_JOURNAL, NULL);
+    (void)cairn_path_format(scratch->root, NULL, "%s/scratch", scratch->root);
+    find_job(scratch);
+    status = jn_scratch_read_origin(journal, error);
+    if (status != CAIRN_OK) {
+        return status;
+    }
+    status = find_place(scratch, &session, &journal->disk.files, error);
+    if (status != CAIRN_OK) {
+        return status;
+    }
+    if (scratch->part != 0 && journal->options.rank == 0) {
         warn_of_names(journal);
         jn_scratch_announce_outputs(journal);
     }
-    scratch->session = status == CAIRN_OK ? session.id : 0;
-    return status;
+    scratch->session = session.id;
+    return CAIRN_OK;
 }

@@ -106,7 +106,10 @@ static cairn_status check(const jn_restoration *r, const jn_plan *plan)
     if (status == CAIRN_OK) {
         status = provide_site_directories(r, JN_PASS_CHECK);
     }
-    return status == CAIRN_OK ? jn_check_restoration(*r, plan) : status;
+    if (status != CAIRN_OK) {
+        return status;
+    }
+    return jn_check_restoration(*r, plan);
 }
 
 static cairn_status restore(const jn_restoration *r, const jn_scratch_log *log)
@@ -211,7 +214,10 @@ cairn_status jn_scratch_supply(jn_scratch_log *log, jn_scratch_items *set, bool 
         .journal = log->journal, .set = set, .store = log->directory, .was_here = true, .force = force, .error = error};
     const cairn_status status = jn_check_restoration(r, NULL);
 
-    return status == CAIRN_OK ? jn_restore(r) : status;
+    if (status != CAIRN_OK) {
+        return status;
+    }
+    return jn_restore(r);
 }
 
 cairn_status jn_scratch_check_deferred(cairn_journal *journal, const jn_plan *plan, cairn_error *error)

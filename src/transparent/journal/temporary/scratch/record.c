@@ -78,10 +78,15 @@ static cairn_status record_announced(jn_scratch_log *log, const char *file, uint
                 ? CAIRN_OK
                 : jn_scratch_no_memory(error);
     }
-    status = status == CAIRN_OK ? record(log, (jn_list_name){0, part, JN_LAST_ATTEMPT}, &paths, false, error) : status;
+    if (status == CAIRN_OK) {
+        status = record(log, (jn_list_name){0, part, JN_LAST_ATTEMPT}, &paths, false, error);
+    }
     jn_items_free(&paths);
     free(data);
-    return status == CAIRN_OK && unlink(file) != 0 ? cairn_fail_errno(error, errno, file, "remove") : status;
+    if (status != CAIRN_OK) {
+        return status;
+    }
+    return unlink(file) == 0 ? CAIRN_OK : cairn_fail_errno(error, errno, file, "remove");
 }
 
 static cairn_status record_ended(jn_scratch_log *log, cairn_error *error)
@@ -170,6 +175,27 @@ static bool is_open(const cairn_journal *journal, const char *path)
     return false;
 }
 
+/* Opens the log, which must be closed after a failure too. */
+static cairn_status add_list(jn_scratch_log *log, cairn_journal *journal, uint64_t attempt, jn_scratch_items *paths,
+                             cairn_error *error)
+{
+    jn_scratch *scratch = &journal->temporary.scratch;
+    cairn_status status = jn_log_open(log, journal, scratch->place, error);
+
+    if (status != CAIRN_OK) {
+        return status;
+    }
+    status = record_ended(log, error);
+    if (status != CAIRN_OK) {
+        return status;
+    }
+    status = scratch->is_leader ? jn_log_shorten(log, error) : CAIRN_OK;
+    if (status != CAIRN_OK) {
+        return status;
+    }
+    return record(log, (jn_list_name){0, scratch->part, attempt}, paths, is_alone(scratch), error);
+}
+
 cairn_status jn_scratch_save(cairn_journal *journal, uint64_t attempt, cairn_error *error)
 {
     jn_temporary *temporary = &journal->temporary;
@@ -189,12 +215,7 @@ cairn_status jn_scratch_save(cairn_journal *journal, uint64_t attempt, cairn_err
     if (temporary->is_incomplete) {
         status = jn_scratch_no_memory(error);
     } else if (paths.count > 0 || (scratch->is_leader && jn_log_exists(scratch, scratch->place))) {
-        status = jn_log_open(&log, journal, scratch->place, error);
-        status = status == CAIRN_OK ? record_ended(&log, error) : status;
-        status = status == CAIRN_OK && scratch->is_leader ? jn_log_shorten(&log, error) : status;
-        if (status == CAIRN_OK) {
-            status = record(&log, (jn_list_name){0, scratch->part, attempt}, &paths, is_alone(scratch), error);
-        }
+        status = add_list(&log, journal, attempt, &paths, error);
         jn_log_close(&log);
     }
     if (status == CAIRN_OK) {

@@ -49,10 +49,14 @@ static int read_next(cairn_journal *journal, const jn_scratch_item *item, jn_ran
 
 cairn_status jn_pack_finish(jn_pack_writer *writer, cairn_status status, cairn_error *error)
 {
-    const int failure = writer->fd >= 0 && status == CAIRN_OK ? cairn_sync_descriptor(writer->fd) : 0;
+    if (writer->fd < 0 || status != CAIRN_OK) {
+        cairn_close(&writer->fd);
+        return status;
+    }
+    const int failure = cairn_sync_descriptor(writer->fd);
 
     cairn_close(&writer->fd);
-    return failure == 0 ? status : cairn_fail_errno(error, failure, writer->store, "sync a copy");
+    return failure == 0 ? CAIRN_OK : cairn_fail_errno(error, failure, writer->store, "sync a copy");
 }
 
 static cairn_status choose_pack(jn_pack_writer *writer, uint64_t bytes, cairn_error *error)
