@@ -112,7 +112,7 @@ if(CAIRN_TRANSPARENT)
   add_dependencies(sim_temporary cairn_tracer)
   sim_test(temporary sim_temporary --seeds $<IF:${sanitized},20,100>)
   sim_test(temporary_crossing sim_temporary --crossing --seeds $<IF:${sanitized},10,40>)
-  foreach(seed 46 73 123 190 316 366 539 615 629 1229 2023 2203 2473)
+  foreach(seed 46 73 123 190 316 366 539 615 629 1229 1831 2023 2203 2473)
     sim_test(temporary_crossing_${seed} sim_temporary --crossing --seed ${seed})
   endforeach()
   foreach(seed 198 229 823 1041 1215 1218 1533) # each has found a fault

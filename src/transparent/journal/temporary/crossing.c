@@ -27,6 +27,17 @@ static bool is_on_temporary_side(const cairn_journal *journal, const char *path,
     return jn_is_temporary(journal, path);
 }
 
+/* Whether what arrives is one of the run's temporary files already. It may come with a directory
+ * named `tmp`, or return before any snapshot has had it as an output. */
+static bool is_own_temporary(cairn_journal *journal, const jn_place *place, const jn_found *found)
+{
+    if (jn_is_temporary(journal, place->path)) {
+        return jn_is_made(journal, found);
+    }
+    return jn_table_get(&journal->temporary.departed, place->state.device, place->state.inode) != 0 &&
+           jn_has_fact(journal, found, JN_FACT_MADE);
+}
+
 /* A resume must not take what arrives for another job's file, whatever name it gets. Returns
  * whether the node may count as the run's. */
 static bool take_in(cairn_journal *journal, const jn_place *place, const char *to)
@@ -41,10 +52,9 @@ static bool take_in(cairn_journal *journal, const jn_place *place, const char *t
         return false;
     }
     (void)jn_track(journal, to, JN_USAGE_CHANGES);
-    /* A directory named `tmp` brings along files that are the run's temporary ones already. */
     const bool is_born = known != NULL && known->is_born;
 
-    if (!is_born && !(jn_is_temporary(journal, place->path) && jn_is_made(journal, &found))) {
+    if (!is_born && !is_own_temporary(journal, place, &found)) {
         jn_add_fact(journal, &found, JN_FACT_BROUGHT);
     }
     jn_vouch(journal, place->path);
@@ -73,6 +83,9 @@ static int record_tree(cairn_journal *journal, const jn_place *place, const char
 
     if (failure != 0) { /* what cannot be kept does not become the run's either */
         return failure == EACCES ? 0 : failure;
+    }
+    if (to == NULL && !jn_table_set(&journal->temporary.departed, place->state.device, place->state.inode, 1)) {
+        return ENOMEM;
     }
     const bool is_taken = to != NULL && take_in(journal, place, to);
 

@@ -68,6 +68,7 @@ typedef struct jn_temporary {
     size_t count, capacity;
     jn_table by_path;
     jn_table linked;            /* by device and inode: changed files that may have an untracked name */
+    jn_table departed;          /* the nodes that were moved out since the cut, by device and inode */
     jn_unsynced_copies *copies; /* of the last cut, until they are synced */
     int failure;                /* of an earlier one */
     jn_loans *loans;            /* that its copies offer to the next segment */

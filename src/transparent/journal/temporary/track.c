@@ -153,7 +153,8 @@ void jn_track_compact(jn_temporary *temporary, bool drops_all)
     temporary->count = left;
     free(temporary->by_path.cells);
     free(temporary->linked.cells);
-    temporary->by_path = temporary->linked = (jn_table){0};
+    free(temporary->departed.cells);
+    temporary->by_path = temporary->linked = temporary->departed = (jn_table){0};
 }
 
 void jn_own(cairn_journal *journal, const char *path)
