@@ -115,6 +115,7 @@ if(CAIRN_TRANSPARENT)
   foreach(seed 46 73 123 190 316 366 539 615 629 1229 1831 2023 2203 2473)
     sim_test(temporary_crossing_${seed} sim_temporary --crossing --seed ${seed})
   endforeach()
+  sim_test(temporary_crossing_disk_1965 sim_temporary --crossing --disk --seed 1965)
   foreach(seed 198 229 823 1041 1215 1218 1533) # each has found a fault
     sim_test(temporary_${seed} sim_temporary --seed ${seed})
   endforeach()

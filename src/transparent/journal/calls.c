@@ -181,7 +181,7 @@ static void open_file_how(jn_request *request, int directory, uint64_t address, 
     }
 }
 
-typedef enum action { CREATE, MAKE_DIRECTORY, REMOVE, REMOVE_DIRECTORY, SET_MODE, SET_TIME } action;
+typedef enum action { CREATE, MAKE_SYMLINK, MAKE_DIRECTORY, REMOVE, REMOVE_DIRECTORY, SET_MODE, SET_TIME } action;
 
 static jn_effect effect_of(action what, const jn_state *state)
 {
@@ -206,8 +206,8 @@ static void act(jn_request *request, action what, int directory, uint64_t addres
     if (!is_in_turn(request, address, &place, effect)) {
         return;
     }
-    if (what == CREATE) {
-        jn_create_place(request, &place, (jn_creation){0});
+    if (what == CREATE || what == MAKE_SYMLINK) {
+        jn_create_place(request, &place, (jn_creation){.type = what == MAKE_SYMLINK ? S_IFLNK : 0});
     } else if (what == MAKE_DIRECTORY) {
         jn_mkdir_place(request, &place);
     } else if (what == REMOVE || what == REMOVE_DIRECTORY) {
@@ -419,7 +419,7 @@ static void decode_names(jn_request *request, long number, const uint64_t *a)
         act(request, CREATE, fd, a[1], AT_SYMLINK_NOFOLLOW);
         break;
     case SYS_symlinkat:
-        act(request, CREATE, (int)a[1], a[2], AT_SYMLINK_NOFOLLOW);
+        act(request, MAKE_SYMLINK, (int)a[1], a[2], AT_SYMLINK_NOFOLLOW);
         break;
     case SYS_bind:
         bind_socket(request, a[1], (uint32_t)a[2]);

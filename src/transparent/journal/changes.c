@@ -588,7 +588,7 @@ void jn_mkdir_place(jn_request *request, const jn_place *place)
     if (S_ISDIR(place->state.mode) && place->path != NULL) {
         jn_announce_use(request->journal, place->path);
     }
-    jn_create_place(request, place, (jn_creation){0});
+    jn_create_place(request, place, (jn_creation){.type = S_IFDIR});
 }
 
 void jn_open_place(jn_request *request, const jn_place *place, uint64_t flags)
@@ -613,9 +613,11 @@ void jn_open_place(jn_request *request, const jn_place *place, uint64_t flags)
         jn_announce_open(request->journal, place, flags);
     }
     if ((flags & O_CREAT) != 0) {
-        jn_create_place(
-            request, place,
-            (jn_creation){.truncates = (flags & O_TRUNC) != 0, .appends = appends, .is_exclusive = is_exclusive});
+        jn_create_place(request, place,
+                        (jn_creation){.type = S_IFREG,
+                                      .truncates = (flags & O_TRUNC) != 0,
+                                      .appends = appends,
+                                      .is_exclusive = is_exclusive});
     }
     if ((flags & O_TRUNC) != 0 && !is_exclusive && !jn_refuse_truncation(request, place)) {
         jn_change_place(request, place, (jn_entry){.flags = JN_RESIZE, .length = JN_END});

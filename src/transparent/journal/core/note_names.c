@@ -11,6 +11,7 @@ typedef struct slot {
     jn_state state, directory;
     uint32_t flags;    /* of the volume */
     bool is_exclusive; /* the rank has created this file with O_EXCL */
+    uint32_t new_type; /* of a creation */
 } slot;
 
 static size_t directory_length(const char *path)
@@ -111,6 +112,7 @@ static int note_slot(jn_recorder *recorder, const slot *found, uint32_t flags, u
     jn_entry entry = {
         .kind = JN_NAME, .flags = flags, .node = found->node, .parent = found->parent, .digest = incoming};
 
+    entry.mode = (flags & JN_CREATES) != 0 ? found->new_type : 0;
     if (is_by_path(found) && found->state.mode != 0) {
         entry.flags |= JN_BY_PATH;
         entry.mode = found->state.mode;
@@ -231,6 +233,7 @@ int jn_note_create(jn_recorder *recorder, const jn_spot *spot, jn_creation *crea
     const int failure = locate(recorder, spot, &found);
 
     creation->parent = found.parent;
+    found.new_type = creation->type;
     return failure != 0 ? failure : note_slot(recorder, &found, flags_of(creation), 0);
 }
 

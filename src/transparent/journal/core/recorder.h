@@ -94,8 +94,9 @@ int jn_look_at_spot(const jn_files *files, const char *path, jn_spot *spot);
 typedef struct jn_creation {
     bool truncates; /* the call empties the file if another one has just created it */
     bool is_exclusive;
-    bool appends; /* O_APPEND */
-    jn_id parent; /* jn_note_create sets it */
+    bool appends;  /* O_APPEND */
+    uint32_t type; /* the S_IFMT bits of the new node, or 0 if they are not known */
+    jn_id parent;  /* jn_note_create sets it */
 } jn_creation;
 
 typedef enum jn_outcome { JN_UNKNOWN, JN_SUCCEEDED, JN_FELL_SHORT } jn_outcome;

@@ -182,7 +182,12 @@ static bool may_be_created(const jn_plan *plan, const jn_slot *slot, jn_id id)
 {
     const jn_source *maker = &plan->sources[plan->items[slot->creation].source];
     const bool is_by_undo = slot->creation != 0 && maker->is_undo && maker->attempt == plan->attempt;
+    const uint32_t type = plan->items[slot->creation].entry.mode & S_IFMT;
+    const bool is_only_call = slot->creating == 1 && !slot->is_contended && slot->lost_until == 0 && slot->arrived == 0;
 
+    if (is_only_call && type != 0 && type != jn_type(id)) {
+        return false;
+    }
     return slot->creating > (is_by_undo && jn_type(id) != jn_type(plan->nodes[slot->target].id) ? 1 : 0);
 }
 
