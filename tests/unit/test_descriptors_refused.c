@@ -237,9 +237,9 @@ static void others(void)
     bed_refuses(open_inotify, "is an inotify instance that watches a file whose path is unknown,");
     closed_watches();
     bed_refuses(open_other_process, "of another program");
-    bed_refuses(open_removed_directory, "a directory that is no longer at its path");
+    bed_defers(open_removed_directory, NULL, "a directory that is no longer at its path");
     bed_refuses(link_temporary_file, "linked to an unknown name");
-    bed_refuses(share_deleted_file, "/common (deleted) that it shares with process ");
+    bed_defers(share_deleted_file, NULL, "/common (deleted) that it shares with process ");
     bed_refuses(take_lease, "lease");
 }
 
@@ -256,7 +256,7 @@ static void moved_after_scan(void)
 
     MUST(rename("moving", "moved") == 0);
     CU_ASSERT_EQUAL(cairn_fd_describe_named(&scan, &entry, false, &error), CAIRN_E_AGAIN);
-    CU_ASSERT_PTR_NOT_NULL(strstr(error.text, "has just left its path"));
+    CU_ASSERT_PTR_NOT_NULL(strstr(error.text, "is no longer at its path"));
     MUST(close(entry.number) == 0);
 }
 

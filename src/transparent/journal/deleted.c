@@ -140,7 +140,8 @@ cairn_status jn_inspect_deleted(cairn_journal *journal, const char *link, bool w
 }
 
 /* The first host to be cut makes a symbolic link that is named after the file, and has "r" or "w"
- * and the host's name as its target. The image refuses what the ranks of one host share. */
+ * and the host's name as its target. The image finds what the ranks of one host share. The obstacle
+ * passes if the file was only replaced in the middle of a write. */
 static cairn_status claim(const cairn_journal *journal, const jn_deleted *file, uint64_t attempt, cairn_error *error)
 {
     const jn_files *files = &journal->disk.files;
@@ -169,7 +170,7 @@ static cairn_status claim(const cairn_journal *journal, const jn_deleted *file, 
     }
     text[length] = '\0';
     if (strcmp(text + 1, host) != 0 && (file->writes || text[0] == 'w')) {
-        return cairn_fail(error, CAIRN_E_STATE,
+        return cairn_fail(error, CAIRN_E_AGAIN,
                           "the program shares the file %s with a rank on host %s; let it remove that file only after "
                           "it has closed it",
                           file->shown, text + 1);

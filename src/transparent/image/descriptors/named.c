@@ -132,16 +132,6 @@ static cairn_status describe_input(fd_scan *scan, const fd_entry *entry, fd_obje
     return CAIRN_OK;
 }
 
-/* Since the scan, a rank that still runs may have renamed or removed the file. */
-static bool has_just_moved(const fd_entry *entry)
-{
-    char path[CAIRN_PATH_BYTES];
-    char link[CAIRN_PATH_BYTES] = "";
-
-    (void)cairn_proc_path(path, entry->pid, "fd/%d", entry->number);
-    return readlink(path, link, sizeof link - 1) > 0 && strcmp(link, entry->link) != 0;
-}
-
 cairn_status cairn_fd_describe_named(fd_scan *scan, const fd_entry *entry, bool written, cairn_error *error)
 {
     const bool only_path = (entry->flags & O_PATH) != 0;
@@ -159,11 +149,9 @@ cairn_status cairn_fd_describe_named(fd_scan *scan, const fd_entry *entry, bool 
     const bool is_replaceable = S_ISDIR(entry->mode) && cairn_sharing_is_on() && cairn_fd_is_deleted(entry);
     if (!is_replaceable && (statx(AT_FDCWD, entry->link, AT_SYMLINK_NOFOLLOW, STATX_INO, &at_path) != 0 ||
                             (at_path.stx_ino != entry->inode && !of_kernel))) {
-        if (has_just_moved(entry)) {
-            return cairn_fd_defer(entry, error, "a file that has just left its path %s", entry->link);
-        }
-        return cairn_fd_refuse(entry, error, "a %s that is no longer at its path %s (close it before removing it)",
-                               S_ISDIR(entry->mode) ? "directory" : "file", entry->link);
+        /* A rank that still runs may just have renamed or removed it, perhaps on another host. */
+        return cairn_fd_defer(entry, error, "a %s that is no longer at its path %s (close it before removing it)",
+                              S_ISDIR(entry->mode) ? "directory" : "file", entry->link);
     }
     fd_object *object = cairn_fd_add_object(scan->model, FD_NAMED, entry->link, strlen(entry->link));
     if (object == NULL) {

@@ -182,10 +182,11 @@ cairn_status cairn_fd_check_unshared(const fd_scan *scan, cairn_error *error)
     CAIRN_PROC_EACH(pid) {
         const fd_entry *shared = find_shared(scan, pid);
 
+        /* This passes if one rank has just replaced a file that two others are writing. */
         if (shared != NULL) {
-            return cairn_fd_refuse(shared, error,
-                                   "the file %s that it shares with process %d (remove it only after closing it)",
-                                   shared->link, (int)pid);
+            return cairn_fd_defer(shared, error,
+                                  "the file %s that it shares with process %d (remove it only after closing it)",
+                                  shared->link, (int)pid);
         }
     }
     searched = files;
