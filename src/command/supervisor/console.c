@@ -23,6 +23,7 @@
 #include <stdarg.h>
 #include <string.h>
 #include <sys/stat.h>
+#include <unistd.h>
 
 #define SOURCE          "run"
 #define OWN_PREFIX      CAIRN_NOTIFY_PREFIX SOURCE ": "
