@@ -464,7 +464,14 @@ int jn_note_link(jn_recorder *recorder, const char *from, const jn_state *state,
 /* With JN_BY_PATH the node has given up its id, and its JN_NAME describes it instead. */
 int jn_note_unchanged(jn_recorder *recorder, const char *path, const jn_state *before)
 {
+    const jn_known *known = jn_know(recorder, NULL, before, (jn_id){0}, 0);
     slot found;
+
+    /* A failed rename has given the node the path of its goal. Under its true path it would now
+     * pass for a new file with a reused inode, and its changes would be forgotten. */
+    if (known != NULL && !known->is_by_path && jn_know(recorder, path, before, known->id, 0) == NULL) {
+        return ENOMEM;
+    }
     const int failure = examine(recorder, path, &found);
 
     if (failure != 0 || is_by_path(&found)) {
