@@ -5,8 +5,11 @@
 # shellcheck source=tests/mpi/mpis/common.sh
 . "$(dirname "${BASH_SOURCE[0]}")/common.sh"
 
+# Rank 0 reads its input to the end, here and in `lines`. Without Cairn, Hydra dies of SIGPIPE if
+# all ranks have ended before it passes that end on.
 write view <<'SCRIPT'
 #!/bin/sh
+[ "$PMI_RANK" != 0 ] || cat >/dev/null
 echo "rank $PMI_RANK of $PMI_SIZE, local $MPI_LOCALRANKID of $MPI_LOCALNRANKS, ${OMPI_COMM_WORLD_RANK-no Open MPI}," \
     "in $PWD, $(grep Cpus_allowed_list /proc/self/status), A=${A-} B=${B-} KEPT=${KEPT-}: $*"
 SCRIPT
@@ -32,8 +35,8 @@ printf -- '-n 1 view "a  b" %s\n# c\n-n 1 -env A a view\n' "$2" >programs
 try "a file of programs" "$1" -configfile programs
 try "files" "$1" -hosts "$HOSTNAME" -ppn 2 -wdir "$PWD/other" -outfile-pattern 'out.%r' -errfile-pattern errors.%h \
     sh -c 'view; [ $PMI_RANK = 0 ] || echo "line of errors" >&2'
-try "input, statuses" "$1" -n 3 sh -c '[ $PMI_RANK != 0 ] || head -n 1; exit $PMI_RANK' <<<line
-try "a crash" "$1" -n 1 sh -c 'kill -SEGV $$'
+try "input, statuses" "$1" -n 3 sh -c '[ $PMI_RANK != 0 ] || cat; exit $PMI_RANK' <<<line
+try "a crash" "$1" -n 1 sh -c 'cat; kill -SEGV $$'
 "$1" -n 1 ./missing >/dev/null 2>&1 || echo "a missing program fails"
 SCRIPT
 
