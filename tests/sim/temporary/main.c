@@ -142,6 +142,9 @@ static void play_round(chance *dice)
     if (!world->is_rebuilt || !chance_one_in(dice, 3)) {
         begin_session(dice);
     }
+    if (world->outcome.broken != NULL) { /* a resume would remove the entries that explain it */
+        return;
+    }
     if (world->part != 0 && !world->is_rebuilt) {
         launch(0, LAUNCH_WAITS, chance_draw(dice));
     }
