@@ -19,6 +19,9 @@ void jn_count_names(cairn_journal *journal, const jn_state *state, bool gains)
     if (!S_ISREG(state->mode)) {
         return;
     }
+    if (state->links + gains > 1) {
+        journal->temporary.is_incomplete |= !jn_table_set(&journal->aliased, state->inode, 0, 1);
+    }
     if (gains && (known > 0 || state->links == 0)) {
         (void)jn_table_set(&journal->names_left, state->inode, 0, known + 1);
     } else if (!gains && (known > 0 || state->links > 1)) {

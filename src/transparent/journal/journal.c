@@ -194,7 +194,8 @@ void cairn_journal_unwatch(cairn_journal *journal)
     journal->temporary.copies = NULL;
     jn_forget_mapped(journal);
     free(journal->names_left.cells);
-    journal->names_left = (jn_table){0};
+    free(journal->aliased.cells);
+    journal->names_left = journal->aliased = (jn_table){0};
     (void)pthread_mutex_unlock(&journal->lock);
     (void)pthread_mutex_unlock(&journal->syncing);
 }

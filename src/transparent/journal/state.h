@@ -137,6 +137,7 @@ struct cairn_journal {
     jn_named_list long_paths;    /* of files that /proc cannot name */
     jn_table writable;           /* inodes that are or were mapped for writing since the last cut */
     jn_table names_left;         /* by inode, of files that have lost one of several names */
+    jn_table aliased;            /* inodes that have had several names in this launch */
     jn_table threads;            /* that have a JN_PROCESS entry in the segment */
     cairn_error cannot_record;   /* why calls may go unseen, for as long as the program runs */
     cairn_error halt;            /* why a call was not allowed; it is constant once `is_halted` is set */

@@ -205,10 +205,13 @@ int jn_track_rename(cairn_journal *journal, const jn_place *from, const jn_place
 
 int jn_track_other_names(cairn_journal *journal, const char *path, const jn_state *state)
 {
-    const bool has_lost_name = jn_table_get(&journal->names_left, state->inode, 0) != 0;
+    const bool is_aliased = state->links > 1 || jn_table_get(&journal->aliased, state->inode, 0) != 0;
 
-    if (path == NULL || !S_ISREG(state->mode) || (state->links < 2 && !has_lost_name)) {
+    if (path == NULL || !S_ISREG(state->mode) || !is_aliased) {
         return 0;
+    }
+    if (!jn_table_set(&journal->aliased, state->inode, 0, 1)) {
+        return ENOMEM;
     }
     if (has_two_sides(journal) && !jn_table_set(&journal->temporary.linked, state->device, state->inode, 1)) {
         return ENOMEM;

@@ -164,6 +164,12 @@ void jn_own(cairn_journal *journal, const char *path)
     jn_add_made(journal, path, item != NULL && (item->usage & JN_USAGE_APPENDS) != 0);
 }
 
+/* The recorder knows only one of a file's names. */
+static bool may_be_temporary(const cairn_journal *journal, const jn_known *known)
+{
+    return jn_table_get(&journal->aliased, known->inode, 0) != 0 || jn_is_temporary(journal, known->path);
+}
+
 void jn_vouch_segment(cairn_journal *journal)
 {
     const jn_recorder *recorder = &journal->recorder;
@@ -175,7 +181,7 @@ void jn_vouch_segment(cairn_journal *journal)
     jn_forget_facts(&journal->temporary.facts); /* other ranks have added some */
     for (const jn_known *known = recorder->known; known < recorder->known + recorder->known_count; known++) {
         if ((known->last.kind == JN_CHANGE || known->has_new_mode) && !known->is_remote && !known->is_removed &&
-            jn_is_temporary(journal, known->path)) {
+            may_be_temporary(journal, known)) {
             jn_vouch_known(journal, known, &facts);
         }
     }

@@ -136,7 +136,7 @@ void jn_scratch_track_written(cairn_journal *journal)
         if (known->changes > 0 && !known->is_remote) {
             (void)jn_track(journal, known->path, JN_USAGE_CHANGES);
         }
-        if (!known->is_remote && jn_table_get(&journal->names_left, known->inode, 0) != 0) {
+        if (!known->is_remote && jn_table_get(&journal->aliased, known->inode, 0) != 0) {
             journal->temporary.is_incomplete |=
                 !jn_table_set(&journal->temporary.linked, known->device, known->inode, 1);
         }
