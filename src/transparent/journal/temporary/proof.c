@@ -27,7 +27,7 @@ enum {
     NOT_CREATING,     /* that creation has ended */
     CREATING_NOTHING, /* all creations have ended */
     NAMED,            /* the run has given a node this name in this directory */
-    HERITABLE,        /* the run has made the node with this key, or its copy */
+    HERITABLE,        /* the run has made or brought in the node with this key, or made its copy */
     DEFERRED,         /* the rebuild of this session has left this path to this step */
     COPIED,           /* the journal of an unfinished step has all that its snapshot needs of an inode */
     OVERTAKEN,        /* a rebuild has come before the undo of a step's names up to this stamp */
@@ -322,7 +322,8 @@ void jn_vouch(cairn_journal *journal, const char *path)
     }
     const struct statx *about = &found.about;
     const uint64_t digests[] = {digest_of(journal, STATE, about->stx_ino, about->stx_size, JN_NS(about->stx_mtime)),
-                                digest_of(journal, LENGTH, found.node, about->stx_size, 0)};
+                                digest_of(journal, LENGTH, found.node, about->stx_size, 0),
+                                digest_of(journal, HERITABLE, found.key, 0, 0)};
 
     if (S_ISDIR(about->stx_mode)) {
         jn_add_fact(journal, &found, JN_FACT_MODE);

@@ -64,7 +64,8 @@ void jn_end_all_creations(cairn_journal *journal);
 void jn_add_made(cairn_journal *journal, const char *path, bool is_appended);
 /* The run is about to give the node at `from` the name `to`. `spans` adds JN_FACT_SPANS. */
 void jn_add_link(cairn_journal *journal, const char *from, const char *to, bool spans);
-/* All bytes of this file are the run's, or it has set the mode of this directory. */
+/* All bytes of this file are the run's, which makes it heritable, or the run has set the mode of
+ * this directory. */
 void jn_vouch(cairn_journal *journal, const char *path);
 /* The same for a node that the rank has changed in the segment that ends, if the recorder's entries
  * prove it. The facts are added to a list for jn_store_facts. */
@@ -87,8 +88,8 @@ static inline bool jn_is_stranger(cairn_journal *journal, const jn_found *found)
     return jn_find_owner(journal, found) == JN_OWNER_OTHER;
 }
 
-/* Whether the run has made the saved node with this key, or has restored it on this host. A node that
- * an undo makes in its place is then the run's too. */
+/* Whether the run has made the saved node with this key, has brought it in, or has restored it on
+ * this host. A node that an undo makes in its place is then the run's too. */
 bool jn_is_heritable(cairn_journal *journal, uint64_t key);
 void jn_make_heritable(cairn_journal *journal, uint64_t key);
 /* An undo has made this node in the place of the omitted file with this key. */
