@@ -92,15 +92,28 @@ static void choose_path(chance *dice, char path[static CAIRN_PATH_BYTES], const 
     }
 }
 
+enum { REWRITE, OVERWRITE, APPEND, CREATE, UNLINK, RENAME, LINK, SYMLINK, CHMOD, MKDIR, RMDIR, MOVE, CALLS };
+
+static uint64_t choose_call(chance *dice)
+{
+    if (chance_one_in(dice, 8)) {
+        return MKDIR;
+    }
+    if (world->prefers_links && chance_one_in(dice, 6)) {
+        return LINK;
+    }
+    return world->prefers_links && chance_one_in(dice, 8) ? APPEND : chance_below(dice, CALLS);
+}
+
 void change_a_file(chance *dice)
 {
-    enum { REWRITE, OVERWRITE, APPEND, CREATE, UNLINK, RENAME, LINK, SYMLINK, CHMOD, MKDIR, RMDIR, MOVE, CALLS };
     static const char *const names[CALLS] = {"rewrite", "overwrite", "append", "create", "unlink", "rename",
                                              "link",    "symlink",   "chmod",  "mkdir",  "rmdir",  "move"};
-    static const uint64_t crossings[] = {RENAME, RENAME, MOVE, MOVE, LINK};
+    static const uint64_t crossings[] = {RENAME, RENAME, MOVE, MOVE, LINK, LINK, LINK};
+    const size_t choices = CAIRN_COUNT_OF(crossings) - (world->prefers_links ? 0 : 2);
     const bool crosses = world->has_crossings && chance_one_in(dice, 4);
-    const uint64_t any = chance_one_in(dice, 8) ? MKDIR : chance_below(dice, CALLS);
-    const uint64_t call = crosses ? crossings[chance_below(dice, CAIRN_COUNT_OF(crossings))] : any;
+    const uint64_t any = choose_call(dice);
+    const uint64_t call = crosses ? crossings[chance_below(dice, choices)] : any;
     const char *top = chance_one_in(dice, world->has_crossings ? 2 : 6) ? world->work : world->scratch;
     const char *other = top == world->work ? world->scratch : world->work;
     char path[CAIRN_PATH_BYTES];
@@ -109,7 +122,12 @@ void change_a_file(chance *dice)
     bool is_done = false;
 
     choose_path(dice, path, top, call >= MKDIR, call >= UNLINK && call != SYMLINK && call != MKDIR);
-    choose_path(dice, to, crosses ? other : top, call >= MKDIR, false);
+    for (int tries = 0; tries < 5; tries++) {
+        choose_path(dice, to, crosses ? other : top, call >= MKDIR, false);
+        if (!world->prefers_links || (call != LINK && call != MOVE) || access(to, F_OK) != 0) {
+            break;
+        }
+    }
     (void)snprintf(text, sizeof text, "%u;", (unsigned)chance_below(dice, 200));
     note("  %s %s %s", names[call], path, call == RENAME || call == LINK || call == MOVE ? to : text);
     if (world->has_large && call <= APPEND && chance_one_in(dice, 2)) {

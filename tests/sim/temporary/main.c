@@ -24,7 +24,7 @@
 #include <unistd.h>
 
 sim_world *world;
-static bool is_on_disk, has_crossings;
+static bool is_on_disk, has_crossings, prefers_links;
 
 void fail(const char *property, const char *format, ...)
 {
@@ -166,6 +166,7 @@ static void run(uint64_t seed, FILE *trace, void *totals, seeds_outcome *outcome
     *world = (sim_world){.trace = trace, .is_script = seed % 3 != 0, .is_private = seed % 2 != 0};
     world->notes = (char *)(world + 1);
     world->has_crossings = has_crossings;
+    world->prefers_links = prefers_links;
     world->has_inner_tmp = has_crossings && (seed % 5 == 1 || seed % 5 == 4);
     world->has_large = has_crossings && (seed % 5 == 2 || seed % 5 == 4);
     (void)snprintf(world->outcome.world, sizeof world->outcome.world, "a %s, %s",
@@ -228,17 +229,18 @@ static void run_in_new_world(uint64_t seed, FILE *trace, void *totals, seeds_out
 static const char *take(int letter, const char *value)
 {
     (void)value;
-    *(letter == 'd' ? &is_on_disk : &has_crossings) = true;
+    *(letter == 'd' ? &is_on_disk : letter == 'l' ? &prefers_links : &has_crossings) = true;
     return NULL;
 }
 
 int main(int argc, char **argv)
 {
     static const struct option options[] = {
-        {"disk", no_argument, NULL, 'd'}, {"crossing", no_argument, NULL, 'x'}, {0}};
+        {"disk", no_argument, NULL, 'd'}, {"crossing", no_argument, NULL, 'x'}, {"links", no_argument, NULL, 'l'}, {0}};
     static const seeds_kind kind = {.name = "sim_temporary",
                                     .help = "  --disk       temporary files are in /tmp, which may reuse inodes\n"
-                                            "  --crossing   files move between temporary and other directories\n",
+                                            "  --crossing   files move between temporary and other directories\n"
+                                            "  --links      most files have several names\n",
                                     .options = options,
                                     .take = take,
                                     .totals_bytes = sizeof world->counts,

@@ -26,6 +26,7 @@ typedef struct sim_world {
     bool is_script;
     bool is_private;    /* `scratch` is on another file system than DIR */
     bool has_crossings; /* calls move and link nodes between `scratch` and `work` */
+    bool prefers_links; /* more calls link and append, and more links and moves succeed */
     bool has_inner_tmp; /* directories named `tmp` are among the outputs */
     bool has_large;     /* some files get no copy, so the disk is never cleaned */
     bool is_rebuilt;    /* the script has been resumed in this session */
