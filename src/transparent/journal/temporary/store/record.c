@@ -134,9 +134,12 @@ static bool is_changed_by_link(const jn_recording *r, const jn_table *linked, co
     if (jn_identify(r->journal, item->path, &about, &key) != 0) {
         return false;
     }
-    return jn_table_get(linked, key, 0) != 0 ||
-           ((item->flags & JN_ITEM_FOREIGN) == 0 &&
-            jn_table_get(inodes, makedev(about.stx_dev_major, about.stx_dev_minor), about.stx_ino) != 0);
+    /* A restored copy is still listed with the key of its original, which an output may have kept.
+     * When that returns, the copy needs its own key, or a resume would link the two. */
+    const bool has_taken_key = jn_table_get(linked, item->key, 0) != 0 && jn_item_is_alike(item, &about);
+    const bool is_written = jn_table_get(inodes, makedev(about.stx_dev_major, about.stx_dev_minor), about.stx_ino) != 0;
+
+    return jn_table_get(linked, key, 0) != 0 || ((item->flags & JN_ITEM_FOREIGN) == 0 && (is_written || has_taken_key));
 }
 
 /* A directory that has gone has taken its paths along, and a write reaches all names of a file. */
