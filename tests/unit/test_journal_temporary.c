@@ -230,10 +230,34 @@ static void an_output_that_is_moved_back(void)
     bed_end();
 }
 
-UNIT_MAIN("journal_temporary", {"an output that is moved back", an_output_that_is_moved_back},
-          {"a damaged copy", a_damaged_copy}, {"a large file that is rewritten", a_large_file_that_is_rewritten},
-          {"the reserve", the_reserve}, {"a reused inode", a_reused_inode},
-          {"facts of an earlier release", facts_of_an_earlier_release},
+static jn_owner owner_of(const char *name)
+{
+    jn_found found;
+
+    MUST(jn_find_node(bed.journal, absolute(name), &found) == 0);
+    return jn_find_owner(bed.journal, &found);
+}
+
+/* The recorder knows them by paths that they no longer have at the cut. */
+static void files_in_a_renamed_directory(void)
+{
+    begin("mkdir tmp");
+    SHELL("mkdir tmp/old; echo one >tmp/old/log; echo one >tmp/old/common");
+    (void)bed_snapshot();
+    USER("echo theirs >>tmp/old/common");
+    SHELL("echo two >>tmp/old/log; echo two >>tmp/old/common; echo two >tmp/old/part");
+    SHELL("mv tmp/old tmp/new; mv tmp/new/part tmp/new/whole");
+    (void)bed_snapshot();
+    CU_ASSERT_EQUAL(owner_of("tmp/new/log"), JN_OWNER_RUN);
+    CU_ASSERT_EQUAL(owner_of("tmp/new/whole"), JN_OWNER_RUN);
+    CU_ASSERT_EQUAL(owner_of("tmp/new/common"), JN_OWNER_MIXED);
+    bed_end();
+}
+
+UNIT_MAIN("journal_temporary", {"files in a renamed directory", files_in_a_renamed_directory},
+          {"an output that is moved back", an_output_that_is_moved_back}, {"a damaged copy", a_damaged_copy},
+          {"a large file that is rewritten", a_large_file_that_is_rewritten}, {"the reserve", the_reserve},
+          {"a reused inode", a_reused_inode}, {"facts of an earlier release", facts_of_an_earlier_release},
           {"a log that others have made anew", a_log_that_others_have_made_anew},
           {"a log that the snapshot lacks", a_log_that_the_snapshot_lacks},
           {"a file that others have overwritten", a_file_that_others_have_overwritten},

@@ -53,8 +53,11 @@ cairn_status cairn_journal_open(cairn_journal **out, const cairn_journal_options
     journal->data = data;
     journal->caller = JN_CALLER_CACHE;
     jn_disk_init(&journal->disk, about.st_dev);
-    journal->recorder =
-        (jn_recorder){.files = &journal->disk.files, .limits = jn_default_limits, .is_only_rank = options->ranks == 1};
+    journal->recorder = (jn_recorder){.files = &journal->disk.files,
+                                      .limits = jn_default_limits,
+                                      .is_only_rank = options->ranks == 1,
+                                      .forgets = jn_vouch_forgotten,
+                                      .context = journal};
     for (int i = 0; i < 2; i++) {
         (void)jn_look_through(jn_link_of(link, getpid(), STDOUT_FILENO + i), false, &journal->streams[i]);
     }

@@ -114,6 +114,7 @@ static int touch(jn_recorder *recorder, const jn_target *target, jn_known *known
     jn_describe(recorder, target->access, state, known->id, flags);
     known->is_touched = true;
     known->floor = state->size;
+    known->old_mtime = state->mtime;
     recorder->must_sync |= !known->is_born;
     return 0;
 }

@@ -217,6 +217,9 @@ void jn_review_known(jn_recorder *recorder, const char *path, const jn_state *st
     jn_known *known = S_ISREG(state->mode) && state->links == 1 ? find(recorder, state) : NULL;
 
     if (known != NULL && known->unfinished == 0 && !known->is_by_path && strcmp(known->path, path) != 0) {
+        if (recorder->forgets != NULL) {
+            recorder->forgets(recorder->context, known);
+        }
         jn_renew(known, known->id);
         known->is_born = false;
     }
@@ -276,5 +279,7 @@ void jn_recorder_reset(jn_recorder *recorder)
                               .limits = recorder->limits,
                               .separates_guards = recorder->separates_guards,
                               .is_only_rank = recorder->is_only_rank,
+                              .forgets = recorder->forgets,
+                              .context = recorder->context,
                               .appends_paid = recorder->appends_paid};
 }

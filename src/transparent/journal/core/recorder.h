@@ -37,6 +37,7 @@ typedef struct jn_known {
     bool is_touched;    /* it has its JN_FILE entry */
     bool is_listed;     /* in `unsettled` */
     uint64_t floor;     /* bytes from here on are newer than the cut, or were saved when they were cut off */
+    int64_t old_mtime;  /* when `floor` was its size */
     jn_ranges saved;    /* in JN_BYTES entries */
     jn_ranges changed;  /* in JN_CHANGE entries that are never replaced */
     jn_range last_save; /* where writing continues if it is sequential */
@@ -52,13 +53,16 @@ typedef struct jn_known {
     uint64_t unfinished_bytes;
 } jn_known;
 
-/* Set the first five, and leave the rest zero. */
+/* Set the first group, and leave the rest zero. */
 typedef struct jn_recorder {
     const jn_files *files;
     const jn_log *log;
     jn_limits limits;
     bool separates_guards; /* each has a JN_ROOT and slots that no other entry relies on */
     bool is_only_rank;     /* so whatever else appends to its files is another job */
+    /* If set, it gets a record that jn_review_known is about to clear. */
+    void (*forgets)(void *context, const jn_known *known);
+    void *context;
 
     jn_known *known;
     uint32_t known_count, known_capacity;

@@ -365,7 +365,14 @@ static bool put_states(const cairn_journal *journal, const jn_entry *last, bool 
     return true;
 }
 
-void jn_vouch_known(cairn_journal *journal, const jn_known *known, cairn_pack *facts)
+static bool has_state(cairn_journal *journal, uint64_t inode, uint64_t size, uint64_t mtime)
+{
+    return size == 0 || has(journal, digest_of(journal, STATE, inode, size, mtime)) ||
+           has(journal, digest_of(journal, WRITING, inode, size, mtime / SECOND)) ||
+           has(journal, digest_of(journal, WRITING, inode, size, 0));
+}
+
+void jn_vouch_known(cairn_journal *journal, const jn_known *known, bool is_cut, cairn_pack *facts)
 {
     const jn_entry *last = &known->last;
     jn_found found;
@@ -378,20 +385,14 @@ void jn_vouch_known(cairn_journal *journal, const jn_known *known, cairn_pack *f
         }
         return;
     }
-    if (!was_own && is_there && !rewrites(last)) {
-        load(journal, false); /* all ranks come here at each cut */
-        was_own = has(journal, digest_of(journal, LENGTH, found.node, known->floor, 0));
+    if (!was_own && !rewrites(last)) {
+        load(journal, !is_cut); /* all ranks come here at each cut */
+        was_own = has_state(journal, known->inode, known->floor, (uint64_t)known->old_mtime) ||
+                  (is_there && has(journal, digest_of(journal, LENGTH, found.node, known->floor, 0)));
     }
     if (put_states(journal, last, was_own, facts) && is_there && (last->flags & JN_SETTLED) != 0) {
         put(facts, digest_of(journal, LENGTH, found.node, last->size, 0));
     }
-}
-
-static bool has_state(cairn_journal *journal, uint64_t inode, uint64_t size, uint64_t mtime)
-{
-    return size == 0 || has(journal, digest_of(journal, STATE, inode, size, mtime)) ||
-           has(journal, digest_of(journal, WRITING, inode, size, mtime / SECOND)) ||
-           has(journal, digest_of(journal, WRITING, inode, size, 0));
 }
 
 /* ---------------------------------------------------------------- steps that were killed

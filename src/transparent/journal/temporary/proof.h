@@ -67,9 +67,9 @@ void jn_add_link(cairn_journal *journal, const char *from, const char *to, bool 
 /* All bytes of this file are the run's, which makes it heritable, or the run has set the mode of
  * this directory. */
 void jn_vouch(cairn_journal *journal, const char *path);
-/* The same for a node that the rank has changed in the segment that ends, if the recorder's entries
- * prove it. The facts are added to a list for jn_store_facts. */
-void jn_vouch_known(cairn_journal *journal, const jn_known *known, cairn_pack *facts);
+/* The same for a node that the rank has changed in this segment, if the recorder's entries prove
+ * it. The facts are added to a list for jn_store_facts. A cut loads only this rank's facts. */
+void jn_vouch_known(cairn_journal *journal, const jn_known *known, bool is_cut, cairn_pack *facts);
 void jn_store_facts(cairn_journal *journal, const cairn_pack *facts);
 
 /* The following load the facts, which stay until jn_forget_facts. */

@@ -100,6 +100,8 @@ void jn_track_compact(jn_temporary *temporary, bool drops_all);
 void jn_own(cairn_journal *journal, const char *path);
 /* A segment ends, and its files are settled: stores what it proves about them. */
 void jn_vouch_segment(cairn_journal *journal);
+/* The same for one file, whose record ends before the segment. The context is the journal. */
+void jn_vouch_forgotten(void *context, const jn_known *known);
 
 /* crossing.c. These precede the entries of the call, and return 0 or an errno. */
 int jn_track_rename(cairn_journal *journal, const jn_place *from, const jn_place *to, bool exchanges);

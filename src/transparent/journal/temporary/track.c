@@ -165,9 +165,24 @@ void jn_own(cairn_journal *journal, const char *path)
 }
 
 /* The recorder knows only one of a file's names. */
-static bool may_be_temporary(const cairn_journal *journal, const jn_known *known)
+static bool needs_facts(const cairn_journal *journal, const jn_known *known)
 {
+    if ((known->last.kind != JN_CHANGE && !known->has_new_mode) || known->is_remote || known->is_removed) {
+        return false;
+    }
     return jn_table_get(&journal->aliased, known->inode, 0) != 0 || jn_is_temporary(journal, known->path);
+}
+
+void jn_vouch_forgotten(void *context, const jn_known *known)
+{
+    cairn_journal *journal = context;
+    cairn_pack facts = {0};
+
+    if (journal->options.saves_temporary && needs_facts(journal, known)) {
+        jn_vouch_known(journal, known, false, &facts);
+        jn_store_facts(journal, &facts);
+        free(facts.data);
+    }
 }
 
 void jn_vouch_segment(cairn_journal *journal)
@@ -180,9 +195,8 @@ void jn_vouch_segment(cairn_journal *journal)
     }
     jn_forget_facts(&journal->temporary.facts); /* other ranks have added some */
     for (const jn_known *known = recorder->known; known < recorder->known + recorder->known_count; known++) {
-        if ((known->last.kind == JN_CHANGE || known->has_new_mode) && !known->is_remote && !known->is_removed &&
-            may_be_temporary(journal, known)) {
-            jn_vouch_known(journal, known, &facts);
+        if (needs_facts(journal, known)) {
+            jn_vouch_known(journal, known, true, &facts);
         }
     }
     jn_forget_facts(&journal->temporary.facts);
