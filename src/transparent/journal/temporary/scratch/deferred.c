@@ -30,6 +30,7 @@ typedef struct loading {
     const jn_scratch_items *parents; /* the directories in which the run has put temporary files */
     jn_changed_names names;
     jn_table nodes; /* that have got or lost a name, by the volume of its directory and the inode */
+    jn_table named; /* the inodes of those that have got one */
     jn_kind kind;   /* of the entries that are being read: JN_NAME, and then JN_SEEN */
     bool stores;    /* the host is about to be rebuilt */
     bool is_undo;   /* the source that is being read */
@@ -56,6 +57,7 @@ static cairn_status add_entry(void *context, const jn_entry *entry, const char *
         ok &= jn_table_set(slots, parent.inode, name, CHANGED);
         ok &= jn_table_set(&l->nodes, parent.volume, entry->node.inode, 1);
         ok &= jn_table_set(&l->nodes, parent.volume, entry->digest, 1);
+        ok &= entry->digest == 0 || jn_table_set(&l->named, entry->digest, 0, 1);
     } else if (jn_type(entry->node) == S_IFREG && jn_table_get(&l->nodes, parent.volume, entry->node.inode) != 0 &&
                jn_table_get(slots, parent.inode, name) == UNCHANGED) {
         ok = jn_table_set(slots, parent.inode, name, HARD_LINK);
@@ -133,6 +135,9 @@ static bool needs_undo_first(const loading *l)
         if (item->mode == 0 || (item->flags & JN_ITEM_FOREIGN) != 0 || !(is_omitted || temporary->is_directory_local)) {
             continue;
         }
+        if (is_omitted && jn_table_get(&l->named, old_inode_at(&l->names, item->path), 0) != 0) {
+            return true; /* a rebuild removes no name of such a file */
+        }
         if (find_changed(l->journal, &l->names, item->path, top) &&
             (is_omitted || !jn_has_temporary_name(temporary, top))) {
             return true;
@@ -151,7 +156,7 @@ static void load_step(void *context, uint64_t step)
     char dir[CAIRN_PATH_BYTES];
 
     l->names = (jn_changed_names){.step = step};
-    l->nodes = (jn_table){0};
+    l->nodes = l->named = (jn_table){0};
     l->kind = JN_NAME;
     l->is_interrupted = false;
     (void)cairn_rundir_numbered(dir, scratch->dir, RUNDIR_STEP, step, NULL);
@@ -169,6 +174,7 @@ static void load_step(void *context, uint64_t step)
         free(l->names.slots.cells);
     }
     free(l->nodes.cells);
+    free(l->named.cells);
 }
 
 uint64_t jn_deferring_step(const cairn_journal *journal, const char *path)
