@@ -120,7 +120,7 @@ if(CAIRN_TRANSPARENT)
   foreach(seed 196)
     sim_test(temporary_links_${seed} sim_temporary --crossing --links --seed ${seed})
   endforeach()
-  foreach(seed 198 229 823 1041 1215 1218 1533) # each has found a fault
+  foreach(seed 198 229 823 1041 1215 1218 1533 20541) # each has found a fault
     sim_test(temporary_${seed} sim_temporary --seed ${seed})
   endforeach()
 endif()

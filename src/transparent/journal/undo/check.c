@@ -117,14 +117,19 @@ static bool has_copy(void *context, const char *path)
            is_dispensable(context, path) || is_renewed_directory(context, path);
 }
 
-/* An interrupted undo may have begun to make the file anew, and has left no fact about it. */
+/* An interrupted undo may have begun to make the file anew, and has left no fact about it. So may
+ * a program that was killed in the creation, whose file is then empty. */
 static bool may_be_half_made(const jn_plan *plan, const char *path)
 {
+    struct stat about;
+    const bool is_empty = lstat(path, &about) == 0 && about.st_size == 0;
+
     for (uint32_t at = 1; at <= plan->slot_count; at++) {
         const jn_slot *slot = &plan->slots[at];
+        const bool is_by_undo = slot->creation != 0 && plan->sources[plan->items[slot->creation].source].is_undo;
+        const bool is_by_program = is_empty && slot->creating > 0 && slot->target != 0;
 
-        if (slot->creation != 0 && plan->sources[plan->items[slot->creation].source].is_undo &&
-            strcmp(slot->name, jn_base(path)) == 0) {
+        if ((is_by_undo || is_by_program) && strcmp(slot->name, jn_base(path)) == 0) {
             return true;
         }
     }
