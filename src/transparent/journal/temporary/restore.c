@@ -108,11 +108,10 @@ static const char *store_of(restoring *r, const jn_scratch_item *item)
     return r->task.store != NULL ? r->task.store : jn_path(r->store, r->journal->directory, name);
 }
 
-/* Whether the saved file also had a name outside the temporary directories. */
-static bool spans(const restoring *r, const jn_scratch_item *item)
+bool jn_item_spans(cairn_journal *journal, const jn_scratch_item *item)
 {
-    return has(item, JN_ITEM_LINKED) && !r->journal->is_copy &&
-           jn_has_fact(r->journal, &(jn_found){.key = item->key}, JN_FACT_SPANS);
+    return has(item, JN_ITEM_LINKED) && !journal->is_copy &&
+           jn_has_fact(journal, &(jn_found){.key = item->key}, JN_FACT_SPANS);
 }
 
 /* It reads no contents, so the last two findings are not final. The undo cannot follow all links
@@ -133,7 +132,7 @@ static jn_finding examine(const restoring *r, const jn_scratch_item *item, jn_fo
         jn_scratch_is_only_copy(r->journal, present->key)) {
         return JN_FOUND_FOREIGN; /* a step has moved it here, and its undo needs it */
     }
-    if (has_stayed && spans(r, item)) { /* a copy would separate it from its other names */
+    if (has_stayed && jn_item_spans(r->journal, item)) { /* a copy would separate it from its other names */
         return JN_FOUND_KEPT;
     }
     if (!has(item, JN_ITEM_OMITTED) && !(has_stayed && is_undone)) {
@@ -568,7 +567,7 @@ static cairn_status create(restoring *r, const jn_scratch_item *item, const jn_s
         found = JN_FOUND_OWN;
     }
     debug(item, &present, found, "is restored from its copy");
-    if (twin == NULL && spans(r, item)) {
+    if (twin == NULL && jn_item_spans(r->journal, item)) {
         warn_of_separation(r, item);
     }
     const int failure = make_way(r, item, found);
@@ -608,7 +607,7 @@ static cairn_status find_spanning(restoring *r)
     jn_found present;
 
     for (const jn_scratch_item *item = set->items; item < set->items + set->count; item++) {
-        if (!is_due(r, item) || !spans(r, item) || examine(r, item, &present) != JN_FOUND_KEPT) {
+        if (!is_due(r, item) || !jn_item_spans(r->journal, item) || examine(r, item, &present) != JN_FOUND_KEPT) {
             continue;
         }
         if (!r->trusts_undo) {

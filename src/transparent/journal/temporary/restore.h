@@ -47,4 +47,7 @@ typedef enum jn_outlook {
 bool jn_forecast_begin(jn_forecast *forecast, const jn_plan *plan);
 jn_outlook jn_forecast_path(const jn_forecast *forecast, const char *path, char present[static CAIRN_PATH_BYTES]);
 
+/* Whether the saved file also had a name outside the temporary directories. */
+bool jn_item_spans(cairn_journal *journal, const jn_scratch_item *item);
+
 #endif

@@ -1,8 +1,8 @@
 /* A host is rebuilt before its unfinished steps roll back. That would get in the way of a step that
- * has changed a name for which no copy can stand: that of an omitted file, of a directory above one,
- * of one above TMPDIR, or of an output directory above any temporary file. So all names that such a
- * step has changed are *deferred*, with what is below them. They get the script's order: the undo,
- * and then the copies.
+ * has changed a name for which no copy can stand: that of a file which is omitted or is linked to
+ * an output, of a directory above one, of one above TMPDIR, or of an output directory above any
+ * temporary file. So all names that such a step has changed are *deferred*, with what is below
+ * them. They get the script's order: the undo, and then the copies.
  *
  * The same holds after an interrupted undo, whose half-made files only the next undo recognises.
  * But entries that one rebuild has overtaken are never deferred by a later one. */
@@ -139,7 +139,7 @@ static bool needs_undo_first(const loading *l)
             return true; /* a rebuild removes no name of such a file */
         }
         if (find_changed(l->journal, &l->names, item->path, top) &&
-            (is_omitted || !jn_has_temporary_name(temporary, top))) {
+            (is_omitted || jn_item_spans(l->journal, item) || !jn_has_temporary_name(temporary, top))) {
             return true;
         }
     }
