@@ -393,10 +393,6 @@ static bool note_child(void *argument, const char *name)
 static int note_rename_by_path(jn_recorder *recorder, const slot *source, const slot *goal, bool exchanges)
 {
     const bool is_directory = S_ISDIR(goal->state.mode);
-
-    if (!exchanges && goal->state.mode != 0 && is_directory != S_ISDIR(source->state.mode)) {
-        return 0; /* the call fails */
-    }
     int failure = exchanges || is_directory ? note_departure(recorder, goal) : note_loss(recorder, goal, 0);
 
     failure = failure != 0 ? failure : note_departure(recorder, source);
@@ -419,6 +415,9 @@ int jn_note_rename(jn_recorder *recorder, const jn_spot *from, const jn_spot *to
     if (failure != 0 || (exchanges && goal.state.mode == 0) || (source.parent.volume ^ goal.parent.volume) != 0 ||
         (source.node.volume == goal.node.volume && source.node.inode == goal.node.inode)) {
         return failure; /* the call fails, or does nothing */
+    }
+    if (!exchanges && goal.state.mode != 0 && S_ISDIR(goal.state.mode) != S_ISDIR(source.state.mode)) {
+        return 0; /* the call fails */
     }
     if (is_by_path(&goal)) {
         return note_rename_by_path(recorder, &source, &goal, exchanges);
