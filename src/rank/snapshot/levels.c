@@ -102,12 +102,16 @@ bool cairn_levels_due(cairn_process *p, double now)
 typedef struct number_task {
     cairn_task base; /* first */
     uint64_t number;
+    bool syncs; /* files must not roll back behind a local snapshot that a power loss has left */
 } number_task;
 
 static void write_number(cairn_process *p, cairn_task *base)
 {
     cairn_end_if_superseded(p);
     cairn_store_note_number(p->dir, ((const number_task *)base)->number);
+    if (((const number_task *)base)->syncs) {
+        cairn_store_sync_number(p->dir);
+    }
 }
 
 void cairn_levels_note_number(cairn_process *p, uint64_t number)
@@ -118,6 +122,7 @@ void cairn_levels_note_number(cairn_process *p, uint64_t number)
     if (t != NULL) {
         level->noted = number;
         *t = (number_task){.base = {.work = write_number}, .number = number};
+        t->syncs = level->of == CAIRN_LEVEL_LOCAL && p->checkpoint->captured != NULL;
         cairn_writer_post(&p->writer, &t->base);
     }
 }

@@ -151,8 +151,9 @@ static cairn_status read_log(search *s, jn_name name, cairn_error *error)
     char host[CAIRN_HOST_NAME_BYTES];
     jn_header header;
     const cairn_status status = jn_read_header(s->journal->directory, name, &header, &(int64_t){0}, error);
+    const bool is_private = name.rank != 0 || (header.flags & (JN_HOST_FINISHED | JN_DIR_FINISHED)) == JN_HOST_FINISHED;
 
-    if (status != CAIRN_OK || (name.rank != 0 && strcmp(header.host, cairn_host_name(host)) != 0)) {
+    if (status != CAIRN_OK || (is_private && strcmp(header.host, cairn_host_name(host)) != 0)) {
         return status;
     }
     return jn_read_entries(s->journal->directory, name, &header, true, follow_alias, s, error);

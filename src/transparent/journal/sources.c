@@ -200,6 +200,9 @@ static cairn_status choose(jn_sources *sources, const jn_listing *index, const j
     }
     for (size_t i = 0; i < sources->count; i++) {
         sources->uses[i] = jn_use_of(&sources->items[i], sources->position.attempt, sources->items, undos);
+        if ((sources->headers[i].flags & JN_HOST_FINISHED) != 0) {
+            sources->uses[i] = JN_USE_ALIASES;
+        }
     }
 
     if (status != CAIRN_OK) {
@@ -286,11 +289,11 @@ void jn_remove_sources(const char *directory, bool logs, uint64_t generation, jn
     remove_from(directory, logs, generation, attempts);
 }
 
-cairn_journal_position cairn_journal_reachable(const cairn_journal *journal, cairn_journal_position position)
+cairn_journal_position jn_reachable(const char *directory, cairn_journal_position position)
 {
     jn_listing listing = {0};
 
-    (void)jn_list(journal->directory, &listing, NULL); /* the undo reports a failure */
+    (void)jn_list(directory, &listing, NULL); /* the undo reports a failure */
     for (size_t i = 0; i < listing.count; i++) {
         if (jn_is(listing.names[i], "undo") && listing.names[i].generation > position.generation) {
             position.attempt = jn_min(position.attempt, listing.names[i].attempt);
@@ -298,6 +301,11 @@ cairn_journal_position cairn_journal_reachable(const cairn_journal *journal, cai
     }
     free(listing.names);
     return position;
+}
+
+cairn_journal_position cairn_journal_reachable(const cairn_journal *journal, cairn_journal_position position)
+{
+    return jn_reachable(journal->directory, position);
 }
 
 bool jn_set_pruning(const char *directory, uint64_t oldest)

@@ -62,4 +62,32 @@ prolog=make_site resumes "a temporary directory above TMPDIR" "$work" "$site" $l
 site=$work/a/scratch
 resumes "an output directory above TMPDIR" "$work" "$site" 1 "rm -r $work/a"
 resumes "a move of a directory above TMPDIR" "$work" "$site" 1 "mv $work/a $work/b"
+
+what="a step rolls back before the copies, and before the script"
+if [[ $what == *$section* ]]; then
+    afresh "$what" && make_site
+    write_job <<'END'
+gates=$1
+. "$gates/../pause"
+echo script >"$TMPDIR/data"
+mpirun -n 1 bash -c 'gates=$0; . "$gates/../pause"; head -c 2000000 /dev/zero >log
+    echo step | dd of="$TMPDIR/data" conv=notrunc status=none; pause 1; pause 3' "$gates" &
+until [ -e "$gates/1" ]; do sleep 0.02; done
+exec 3<log
+mpirun -n 1 true 3<&- # this saves the script, but not the first step
+pause 2
+wait
+wc -c <log >result
+END
+    TMPDIR=$site begin_transparent --interval off -- "$job" "$gates"
+    reach 1 && reach 2
+    exec 9<"$site/data"
+    lose_job
+    touch "$gates"/{2,3}
+    TMPDIR=$site run_transparent --interval off -- "$job" "$gates"
+    expect_code 0 "$what"
+    expect_text "$err" "the script was reading $work/log, which a step's rollback has removed" "$what"
+    expect_lines "$work/result" "$what" 2000000
+    [ /proc/$$/fd/9 -ef "$site/data" ] || fail "$what: a copy has replaced a file that could roll back"
+fi
 report

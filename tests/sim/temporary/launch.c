@@ -3,6 +3,7 @@
 #include "foundation/os/durable.h"
 #include "foundation/rundir/paths.h"
 #include "transparent/journal/undo/dry_run.h"
+#include "transparent/journal/undo/target.h"
 #include "world.h"
 
 #include <signal.h>
@@ -64,6 +65,17 @@ cairn_status verify(uint32_t part, cairn_error *why)
     return cairn_journal_dry_run(&run, why);
 }
 
+void set_target(uint32_t step)
+{
+    char journal[CAIRN_PATH_BYTES];
+    const bool is_committed = world->undecided.attempt == 0;
+    const cairn_journal_target target = {is_committed ? world->positions[step] : world->undecided, is_committed};
+
+    if (cairn_journal_set_target(journal_of(journal, step), &target, &error) != CAIRN_OK) {
+        fail("setup", "%s", error.text);
+    }
+}
+
 /* It asks for a snapshot after each burst of calls. The last call may be followed by a kill at
  * once, so that the journal never learns its result. */
 static _Noreturn void run_program(cairn_journal *journal, int socket, chance dice)
@@ -97,6 +109,7 @@ static void commit(const char *record, cairn_journal_position position)
     put_text(record, "");
     take_picture(world->picture);
     world->positions[world->part] = position;
+    world->undecided = (cairn_journal_position){0};
     note("committed %s\n", record);
 }
 
@@ -110,6 +123,11 @@ static void take_snapshot(cairn_journal *journal, const char *dir)
     must("snapshot", cairn_journal_sync(journal, &error));
     const uint64_t calls = kill_after(0);
 
+    if (world->has_undecided && world->part != 0 && position.attempt % 3 != 0) {
+        note("the snapshot is written, but not committed\n");
+        world->undecided = position;
+        kill_launch();
+    }
     (void)cairn_rundir_numbered(record, dir, RUNDIR_COMMIT, position.attempt, NULL);
     commit(record, position);
     (void)kill_after(calls);

@@ -24,7 +24,7 @@
 #include <unistd.h>
 
 sim_world *world;
-static bool is_on_disk, has_crossings, prefers_links;
+static bool is_on_disk, has_crossings, prefers_links, has_undecided;
 
 void fail(const char *property, const char *format, ...)
 {
@@ -120,6 +120,9 @@ static void begin_session(chance *dice)
     world->is_rebuilt = false;
     note("a session begins on host %u%s\n", world->host, cleans ? ", whose disk was cleaned" : "");
     (void)cairn_session_begin(world->dir, RUN, NULL);
+    if (world->part != 0) {
+        set_target(world->part);
+    }
     if (cleans) {
         clean_disk();
         world->counts[CLEANINGS]++;
@@ -167,6 +170,7 @@ static void run(uint64_t seed, FILE *trace, void *totals, seeds_outcome *outcome
     world->notes = (char *)(world + 1);
     world->has_crossings = has_crossings;
     world->prefers_links = prefers_links;
+    world->has_undecided = has_undecided;
     world->has_inner_tmp = has_crossings && (seed % 5 == 1 || seed % 5 == 4);
     world->has_large = has_crossings && (seed % 5 == 2 || seed % 5 == 4);
     (void)snprintf(world->outcome.world, sizeof world->outcome.world, "a %s, %s",
@@ -229,18 +233,25 @@ static void run_in_new_world(uint64_t seed, FILE *trace, void *totals, seeds_out
 static const char *take(int letter, const char *value)
 {
     (void)value;
-    *(letter == 'd' ? &is_on_disk : letter == 'l' ? &prefers_links : &has_crossings) = true;
+    is_on_disk |= letter == 'd';
+    has_crossings |= letter == 'x';
+    prefers_links |= letter == 'l';
+    has_undecided |= letter == 'u';
     return NULL;
 }
 
 int main(int argc, char **argv)
 {
-    static const struct option options[] = {
-        {"disk", no_argument, NULL, 'd'}, {"crossing", no_argument, NULL, 'x'}, {"links", no_argument, NULL, 'l'}, {0}};
+    static const struct option options[] = {{"disk", no_argument, NULL, 'd'},
+                                            {"crossing", no_argument, NULL, 'x'},
+                                            {"links", no_argument, NULL, 'l'},
+                                            {"undecided", no_argument, NULL, 'u'},
+                                            {0}};
     static const seeds_kind kind = {.name = "sim_temporary",
                                     .help = "  --disk       temporary files are in /tmp, which may reuse inodes\n"
                                             "  --crossing   files move between temporary and other directories\n"
-                                            "  --links      most files have several names\n",
+                                            "  --links      most files have several names\n"
+                                            "  --undecided  steps go back further than their hosts have expected\n",
                                     .options = options,
                                     .take = take,
                                     .totals_bytes = sizeof world->counts,

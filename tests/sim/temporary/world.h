@@ -29,11 +29,13 @@ typedef struct sim_world {
     bool prefers_links; /* more calls link and append, and more links and moves succeed */
     bool has_inner_tmp; /* directories named `tmp` are among the outputs */
     bool has_large;     /* some files get no copy, so the disk is never cleaned */
+    bool has_undecided; /* steps are killed just before a commit */
     bool is_rebuilt;    /* the script has been resumed in this session */
     unsigned host;
     uint32_t part, steps; /* the part that changes files now; the steps so far */
     uint64_t attempt;
     cairn_journal_position positions[ROUNDS + 2]; /* the last snapshot of each part */
+    cairn_journal_position undecided;             /* a later one of `part`, which does not count */
     char picture[PICTURE_BYTES];                  /* what a resume must bring back */
 } sim_world;
 
@@ -66,6 +68,8 @@ typedef enum launch_kind {
 } launch_kind;
 
 void launch(uint32_t part, launch_kind kind, uint64_t seed);
+/* As the supervisor does before a session. */
+void set_target(uint32_t step);
 cairn_status verify(uint32_t part, cairn_error *error);
 
 #endif

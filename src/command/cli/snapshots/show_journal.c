@@ -122,8 +122,10 @@ static void print_header(const char *file, const jn_header *header)
 {
     printf("%s: version %" PRIu32 ", host", file, header->version);
     jn_print_quoted(stdout, header->host, strlen(header->host));
-    printf(", synced to %" PRIu64 "%s%s%s%s\n", header->durable, (header->flags & JN_STARTED) != 0 ? ", started" : "",
-           (header->flags & JN_FINISHED) != 0 ? ", finished" : "", (header->flags & JN_ENDED) != 0 ? ", closed" : "",
+    printf(", synced to %" PRIu64 "%s%s%s%s%s\n", header->durable, (header->flags & JN_STARTED) != 0 ? ", started" : "",
+           (header->flags & JN_FINISHED) != 0 ? ", finished" : "",
+           (header->flags & JN_HOST_FINISHED) != 0 ? ", finished on this host" : "",
+           (header->flags & JN_ENDED) != 0 ? ", closed" : "",
            (header->flags & JN_DROPPED) != 0 ? ", a sync has failed" : "");
 }
 

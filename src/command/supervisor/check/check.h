@@ -80,7 +80,8 @@ cairn_status cairn_check_record(const char *dir, cairn_run_record **record, cair
  * it makes the repairs. It does nothing for a new run or a step. */
 cairn_status cairn_check_before_resume(cairn_run *run, cairn_error *error);
 
-/* Follows that and cairn_move_begin. Fails if the files of an unfinished step cannot roll back. */
+/* Follows that and cairn_move_begin. Fails if the files of an unfinished step cannot roll back.
+ * It tells the hosts to which snapshots those steps go. */
 cairn_status cairn_check_rollbacks(cairn_run *run, cairn_error *error);
 
 /* For the supervisor of a job script, when all its processes have ended. A failure only makes the

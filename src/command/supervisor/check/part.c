@@ -69,21 +69,20 @@ static void warn(void *check, const char *text)
     cairn_check_warn(check, "%s", text);
 }
 
-/* Sets the run's position to that of a snapshot without a commit record. */
-static bool read_undecided(const checked_part *part, cairn_dry_run *run)
+bool check_read_position(const char *dir, uint64_t number, cairn_journal_position *position, uint32_t *ranks)
 {
     char snapshot[CAIRN_PATH_BYTES];
     char path[CAIRN_PATH_BYTES];
     cairn_part *first = NULL;
 
-    (void)cairn_store_snapshot_path(snapshot, part->dir, part->point.undecided);
+    (void)cairn_store_snapshot_path(snapshot, dir, number);
     if (access(cairn_store_located_path(path, snapshot, 0, CAIRN_NO_HOST), F_OK) != 0) {
         (void)cairn_store_located_path(path, snapshot, 0, 0);
     }
     const bool is_read = cairn_part_open_of(&first, path, 0, NULL, CAIRN_PART_FILE, NULL) == CAIRN_OK &&
-                         cairn_files_position(first, &run->position, NULL) == CAIRN_OK;
+                         cairn_files_position(first, position, NULL) == CAIRN_OK;
 
-    run->ranks = is_read ? cairn_part_get_head(first)->count : run->ranks;
+    *ranks = is_read ? cairn_part_get_head(first)->count : *ranks;
     cairn_part_close(first);
     return is_read;
 }
@@ -117,7 +116,8 @@ static void check_files(cairn_check *check, const checked_part *part)
     }
     const cairn_status status = cairn_journal_dry_run(&run, &error);
 
-    if (status != CAIRN_OK && part->point.undecided > 0 && read_undecided(part, &run) &&
+    if (status != CAIRN_OK && part->point.undecided > 0 &&
+        check_read_position(part->dir, part->point.undecided, &run.position, &run.ranks) &&
         cairn_journal_dry_run(&run, &(cairn_error){0}) == CAIRN_OK) {
         cairn_check_warn(check, "%s can be resumed only if snapshot %" PRIu64 " was committed: %s", name_of(name, part),
                          part->point.undecided, error.text);

@@ -58,6 +58,9 @@ void check_consensus(cairn_check *check, const checked_part *part);
 /* --- part.c --- */
 /* Reads a whole file of tasks. */
 cairn_status check_read_tasks(const char *path, cairn_error *error);
+struct cairn_journal_position;
+/* Reads these from a snapshot, without its commit record. Only a build with the journal has it. */
+bool check_read_position(const char *dir, uint64_t number, struct cairn_journal_position *position, uint32_t *ranks);
 /* Follows check_choose_snapshot. Checks that choice, and the plan that restores the files. */
 void check_rollback(cairn_check *check, checked_part *part);
 cairn_status check_part(cairn_check *check, checked_part *part, cairn_error *error);

@@ -12,7 +12,7 @@
 #include "protocols/snapshot/store/store.h"
 
 #if CAIRN_HAVE_TRANSPARENT
-#include "transparent/journal/journal.h"
+#include "transparent/journal/undo/target.h"
 
 /* The ranks verify the whole snapshot, so this reads only its seal and its position. */
 static void read_position(checked_part *step)
@@ -64,6 +64,40 @@ static cairn_status check_plan(const checked_part *step, cairn_error *error)
     return try_plan(*step, true, error);
 }
 
+/* Finds the newest snapshot that the step's ranks may choose. A damaged one counts, since the user
+ * may yet restore it from a copy. Returns false if they will refuse all. */
+static bool find_target(checked_part step, cairn_journal_target *target)
+{
+    const cairn_check check = {.dir = step.script->dir, .condition = CAIRN_RUN_STOPPED};
+
+    if (check_choose_snapshot(&check, &step, NULL) != CAIRN_OK) {
+        return false;
+    }
+    uint64_t number = step.point.undecided > step.passed_over ? step.point.undecided : step.passed_over;
+
+    if (step.point.may_be_local && cairn_store_latest(step.dir, &number, NULL) != CAIRN_OK) {
+        return false;
+    }
+    target->is_committed = number <= step.point.snapshot;
+    if (target->is_committed) {
+        read_position(&step);
+        target->position = (cairn_journal_position){.attempt = step.point.snapshot, .generation = step.generation};
+    } else if (!check_read_position(step.dir, number, &target->position, &step.ranks)) {
+        target->position = (cairn_journal_position){.attempt = number};
+    }
+    return target->position.attempt >= step.floor;
+}
+
+static cairn_status set_target(const checked_part *step, cairn_error *error)
+{
+    char journal[CAIRN_PATH_BYTES];
+    cairn_journal_target target = {0};
+    const bool has_target = !step->record->finished && find_target(*step, &target);
+
+    (void)cairn_rundir_of_run(journal, step->dir, step->record->run, RUNDIR_JOURNAL, NULL);
+    return cairn_journal_set_target(journal, has_target ? &target : NULL, error);
+}
+
 /* The script's own plan covers a provisional step. */
 static cairn_status check_step(const checked_part *script, uint64_t number, cairn_error *error)
 {
@@ -79,8 +113,11 @@ static cairn_status check_step(const checked_part *script, uint64_t number, cair
     }
     const checked_part step = {
         .dir = dir, .record = record, .workdir = script->workdir, .script = script, .point = {.step = number}};
-    const cairn_status status = record->finished ? CAIRN_OK : check_plan(&step, error);
+    cairn_status status = record->finished || script->workdir == NULL ? CAIRN_OK : check_plan(&step, error);
 
+    if (status == CAIRN_OK) {
+        status = set_target(&step, error);
+    }
     cairn_run_record_free(record);
     return status;
 }
@@ -102,18 +139,19 @@ cairn_status cairn_check_rollbacks(cairn_run *run, cairn_error *error)
 {
     char path[CAIRN_PATH_BYTES];
     cairn_workdir workdir = {0};
-    const checked_part script = {.dir = run->options->dir, .record = run->record, .workdir = &workdir};
-    cairn_status status = CAIRN_OK;
+    checked_part script = {.dir = run->options->dir, .record = run->record};
     uint64_t *numbers = NULL;
     size_t count = 0;
 
-    if (!run->record->script || run->record->launches == 0 || run->options->force) {
+    if (!run->record->script || run->record->launches == 0) {
         return CAIRN_OK;
     }
     (void)cairn_rundir_path(path, script.dir, RUNDIR_STEPS, NULL);
-    if (find_workdir(script.dir, &workdir)) {
-        status = cairn_rundir_list(path, RUNDIR_STEP, &numbers, &count, error);
+    if (!run->options->force && find_workdir(script.dir, &workdir)) { /* or no plan is checked */
+        script.workdir = &workdir;
     }
+    cairn_status status = cairn_rundir_list(path, RUNDIR_STEP, &numbers, &count, error);
+
     while (status == CAIRN_OK && count > 0) {
         status = check_step(&script, numbers[--count], error);
     }

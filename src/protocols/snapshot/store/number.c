@@ -4,12 +4,13 @@
  *   cairn last-number 1\n       the format
  *   00000000000000000007\n      always 20 digits
  *
- * It is overwritten in place, which needs no free space, and is not synced: after a power loss the
- * directories of the snapshots and the consensus log still have the number. For the same reason a
+ * It is overwritten in place, which needs no free space, and is seldom synced: after a power loss
+ * the directories of the snapshots and the consensus log still have the number. For the same reason a
  * missing or damaged file is no error. */
 #include "foundation/base/array.h"
 #include "foundation/base/format.h"
 #include "foundation/base/parse.h"
+#include "foundation/os/durable.h"
 #include "foundation/os/file.h"
 #include "foundation/os/host/filesystem.h"
 #include "foundation/rundir/paths.h"
@@ -58,6 +59,15 @@ void cairn_store_note_number(const char *dir, uint64_t number)
         (void)cairn_write_at(fd, text, (size_t)length, 0, path, NULL);
         (void)close(fd);
     }
+}
+
+void cairn_store_sync_number(const char *dir)
+{
+    char path[CAIRN_PATH_BYTES];
+    int fd = open_mark(path, dir, O_WRONLY);
+
+    (void)cairn_sync_descriptor(fd);
+    cairn_close(&fd);
 }
 
 /* A FUSE client may list a directory from its cache, without the snapshots that another host has

@@ -235,6 +235,7 @@ bool cairn_store_has_kept(const char *dir, const char *run);
 cairn_status cairn_store_latest(const char *dir, uint64_t *number, cairn_error *error);
 /* This number is used, and is the largest. Best effort. */
 void cairn_store_note_number(const char *dir, uint64_t number);
+void cairn_store_sync_number(const char *dir);
 
 /* Keep the newest `keep` (>= 1) usable snapshots of run (checked to `depth`) and remove all older ones; and damaged
  * ones, uncommitted leftovers and those of other runs when they are older than the newest usable one. If none is

@@ -16,6 +16,7 @@
  *   pruned         the oldest attempt that the journal reaches back to
  *   origin         the directory's own path, which tells a copy from the original
  *   identity       tells a copy of the directory, also at the same path (undo/copied.c)
+ *   target         of a step that has not run in this session: its snapshot (undo/target.c)
  *   force          made by the user: the next undo does not stop for anything
  *
  * The index is a second directory, whose name is the first one's with "-index". It gets an empty
@@ -45,8 +46,18 @@
 
 /* JN_DROPPED: a sync has failed, so the storage may have dropped writes of this launch.
  * JN_SYNCS_NAMES: a new name has its durable entry. In version 2 it may lack that without this flag,
- * if it is in a new directory or in a numbered series. */
-enum { JN_ENDED = 1, JN_STARTED = 2, JN_FINISHED = 4, JN_DROPPED = 8, JN_SYNCS_NAMES = 16 };
+ * if it is in a new directory or in a numbered series.
+ * JN_HOST_FINISHED: the undo has rolled back the own disks of the header's host, and with
+ * JN_DIR_FINISHED also the local disk of DIR (undo/steps.c). */
+enum {
+    JN_ENDED = 1,
+    JN_STARTED = 2,
+    JN_FINISHED = 4,
+    JN_DROPPED = 8,
+    JN_SYNCS_NAMES = 16,
+    JN_HOST_FINISHED = 32,
+    JN_DIR_FINISHED = 64
+};
 
 typedef struct jn_header {
     char magic[8];
@@ -109,6 +120,7 @@ typedef struct jn_writer {
     bool is_dirty;                /* something was written since the last sync */
     bool ends_in_new_name;        /* the last record is the JN_NAME of an empty slot */
     uint64_t announced;           /* `durable`, as the header in the file has it */
+    bool ignores_fence;           /* other hosts begin generations of their own meanwhile */
     bool is_broken;               /* entries are dropped */
     double synced_at, checked_at; /* by cairn_monotonic; 0: never */
     char kept[CAIRN_PATH_BYTES];

@@ -213,7 +213,7 @@ int jn_writer_check_fence(const jn_writer *writer)
     const int failure = writer->files->look(
         writer->files->context, jn_fence_path(path, writer->directory, writer->name.generation + 1), true, &state);
 
-    return failure == 0 && state.mode != 0 ? ECANCELED : failure;
+    return failure == 0 && state.mode != 0 && !writer->ignores_fence ? ECANCELED : failure;
 }
 
 static int commit(void *context, bool sync)

@@ -14,7 +14,7 @@
 #include "foundation/rundir/paths.h"
 #include "foundation/rundir/preloads.h"
 #include "foundation/rundir/steps/step.h"
-#include "transparent/journal/state.h"
+#include "transparent/journal/undo/undo.h"
 
 #include <fcntl.h>
 #include <stdio.h>
@@ -98,8 +98,7 @@ int main(int argc, char **argv)
         return has_files ? 1 : 0;
     }
     if (status == CAIRN_OK) {
-        status = jn_scratch_rebuild(journal, JN_PASS_BOTH, NULL,
-                                    access(cairn_path_join(path, step, "force"), F_OK) == 0, &error);
+        status = jn_rebuild_host(journal, NULL, access(cairn_path_join(path, step, "force"), F_OK) == 0, &error);
     }
     if (status != CAIRN_OK) {
         leave_text(step, error.text);

@@ -58,6 +58,12 @@ bool jn_forecast_begin(jn_forecast *forecast, const jn_plan *plan)
     return ok;
 }
 
+void jn_forecast_free(jn_forecast *forecast)
+{
+    free(forecast->slots.cells);
+    free(forecast->files.cells);
+}
+
 /* `rest` is what follows the slot's name in the path. */
 static jn_outlook look_below(const jn_plan *plan, const jn_slot *slot, const char *rest,
                              char present[static CAIRN_PATH_BYTES])
@@ -93,7 +99,7 @@ static jn_outlook follow_names(const jn_forecast *forecast, const char *path, ch
     return JN_OUTLOOK_UNTOUCHED;
 }
 
-jn_outlook jn_forecast_path(const jn_forecast *forecast, const char *path, char present[static CAIRN_PATH_BYTES])
+static jn_outlook follow_plan(const jn_forecast *forecast, const char *path, char present[static CAIRN_PATH_BYTES])
 {
     const jn_outlook outlook = follow_names(forecast, path, present);
     struct stat about;
@@ -102,4 +108,16 @@ jn_outlook jn_forecast_path(const jn_forecast *forecast, const char *path, char 
         return outlook;
     }
     return jn_table_get(&forecast->files, about.st_dev, about.st_ino) != 0 ? JN_OUTLOOK_RESTORED : outlook;
+}
+
+/* The claims let only one part have changes of a path that are yet to roll back. */
+jn_outlook jn_forecast_path(const jn_forecast *forecast, const char *path, char present[static CAIRN_PATH_BYTES])
+{
+    jn_outlook outlook = follow_plan(forecast, path, present);
+
+    while (forecast->next != NULL && outlook == JN_OUTLOOK_UNTOUCHED && strcmp(present, path) == 0) {
+        forecast = forecast->next;
+        outlook = follow_plan(forecast, path, present);
+    }
+    return outlook;
 }

@@ -135,9 +135,6 @@ void jn_take_away(jn_clearing *clearing, const jn_found *found)
     }
     CAIRN_DEBUG(DEBUG_JOURNAL, "%s is a temporary file that the snapshot lacks, and %s", found->path,
                 stays ? "stays, since others may use it" : "is taken away");
-    if (stays && journal->temporary.scratch.is_on) {
-        jn_add_fact(journal, found, JN_FACT_LEFT);
-    }
 }
 
 void jn_unlock_directory(cairn_journal *journal, const jn_found *found)
@@ -158,7 +155,7 @@ void jn_sweep(jn_clearing *clearing, const char *directory)
 
     CAIRN_DIR_EACH(entry, directory) {
         if (jn_find_node(clearing->journal, cairn_path_join(path, directory, entry.name), &found) != 0 ||
-            !jn_is_made(clearing->journal, &found) || jn_deferring_step(clearing->journal, path) != 0) {
+            !jn_is_made(clearing->journal, &found)) {
             continue;
         }
         if (S_ISDIR(found.about.stx_mode)) {
@@ -306,7 +303,7 @@ static cairn_status merge(const pair *p, cairn_error *error)
                           p->found->path, strerror(failure));
     }
     if (p->clearing->journal->temporary.scratch.is_on && appended > 0) {
-        jn_add_fact(p->clearing->journal, p->found, JN_FACT_MERGED);
+        jn_add_fact(p->clearing->journal, p->found, JN_FACT_RESTORED);
     }
     if (appended > 0 && !(continues && p->is_known)) {
         (void)snprintf(text, sizeof text,
@@ -333,8 +330,8 @@ static cairn_status adopt(const pair *p, const jn_scratch_item *wanted, bool has
         wanted->size > 0) { /* it may be from an earlier visit */
         (void)journal->disk.files.set_mode(&journal->disk, p->found->path, wanted->mode & 07777);
     }
-    if (journal->temporary.scratch.is_on) {
-        jn_add_fact(journal, p->found, p->is_known ? JN_FACT_LEFT : JN_FACT_MERGED);
+    if (journal->temporary.scratch.is_on && !p->is_known) {
+        jn_add_fact(journal, p->found, JN_FACT_RESTORED);
     }
     if (!has_all) {
         status = merge(p, error);
@@ -353,7 +350,7 @@ cairn_status jn_reconcile(jn_clearing *clearing, const char *store, const jn_scr
     const bool is_made = found->key == wanted->key || jn_is_made(journal, found);
     const bool has_appended = jn_has_fact(journal, found, JN_FACT_APPENDED);
     /* A copy of a run needs files of its own, and not those to which the original has added. */
-    const bool may_share = !is_made || !(journal->is_copy || jn_has_fact(journal, found, JN_FACT_REWRITTEN));
+    const bool may_share = !is_made || !journal->is_copy;
     const bool may_merge = may_share && (wanted->flags & JN_ITEM_REWRITTEN) == 0 &&
                            ((wanted->flags & JN_ITEM_APPENDED) != 0 || wanted->size == 0);
     const bool may_have_grown = may_share && has_appended && about->stx_size > wanted->size;

@@ -21,17 +21,15 @@ enum {
     STATE = 16, /* an inode had this size and time */
     WRITING,    /* it was being written in this second, or was mapped, and had or got this size */
     LENGTH,     /* a node had this size */
-    CHMOD,      /* a step has changed the mode of an inode since its snapshot */
     /* Of these three, the one that was stored last holds. */
-    CREATING,         /* the run is about to make a node with this name in this directory */
+    CREATING = 20,    /* the run is about to make a node with this name in this directory */
     NOT_CREATING,     /* that creation has ended */
     CREATING_NOTHING, /* all creations have ended */
     NAMED,            /* the run has given a node this name in this directory */
     HERITABLE,        /* the run has made or brought in the node with this key, or made its copy */
-    DEFERRED,         /* the rebuild of this session has left this path to this step */
-    COPIED,           /* the journal of an unfinished step has all that its snapshot needs of an inode */
-    OVERTAKEN,        /* a rebuild has come before the undo of a step's names up to this stamp */
-    REMADE            /* an undo has made a node in the place of the omitted file with this key */
+    REMADE = 28,      /* an undo has made a node in the place of the omitted file with this key */
+    LAUNCHED,         /* this part of a job script has been rolled back, and its program may run */
+    WITHDRAWN         /* the undo of a step has removed this path at a resume from this snapshot */
 };
 
 /* ---------------------------------------------------------------- nodes */
@@ -89,14 +87,10 @@ static uint64_t digest_of(const cairn_journal *journal, uint64_t kind, uint64_t 
 
 static uint64_t digest_of_fact(const cairn_journal *journal, const jn_found *found, jn_fact fact)
 {
-    if (fact == JN_FACT_REWRITTEN) { /* it comes from entries, which have only the inode */
-        return digest_of(journal, fact, found->about.stx_ino, 0, 0);
-    }
     if (fact >= JN_FACT_SPANS) { /* a saved item has only the key */
         return digest_of(journal, fact, found->key, 0, 0);
     }
-    return digest_of(journal, fact, found->node, fact == JN_FACT_MODE ? found->about.stx_mode : 0,
-                     fact >= JN_FACT_LEFT ? journal->temporary.scratch.session : 0);
+    return digest_of(journal, fact, found->node, fact == JN_FACT_MODE ? found->about.stx_mode : 0, 0);
 }
 
 static void put(cairn_pack *facts, uint64_t digest)
@@ -395,91 +389,6 @@ void jn_vouch_known(cairn_journal *journal, const jn_known *known, bool is_cut, 
     }
 }
 
-/* ---------------------------------------------------------------- steps that were killed
- *
- * They could store no facts about their last changes, but their journals have those. */
-
-typedef struct change {
-    jn_entry last;
-    bool was_own;
-} change;
-
-typedef struct segment {
-    cairn_journal *journal;
-    change *items;
-    size_t count, capacity;
-    jn_table by_node; /* the index in `items`, plus 1 */
-    cairn_pack facts;
-} segment;
-
-static cairn_status add_entry(void *context, const jn_entry *entry, const char *payload, uint64_t place,
-                              cairn_error *error)
-{
-    segment *s = context;
-    const jn_id node = entry->node;
-    const uint32_t at = jn_table_get(&s->by_node, node.volume, node.inode);
-
-    (void)payload, (void)place, (void)error;
-    if (entry->kind == JN_MODE) {
-        put(&s->facts, digest_of(s->journal, CHMOD, node.inode, 0, 0));
-    } else if (entry->kind == JN_FILE && (entry->flags & JN_GUARD) == 0) {
-        change *added = CAIRN_APPEND(s->items, s->count, s->capacity);
-
-        if (added == NULL) {
-            return CAIRN_E_NOMEM;
-        }
-        *added = (change){.was_own = has_state(s->journal, node.inode, entry->size, (uint64_t)entry->mtime)};
-        return jn_table_set(&s->by_node, node.volume, node.inode, (uint32_t)s->count) ? CAIRN_OK : CAIRN_E_NOMEM;
-    } else if (entry->kind == JN_CHANGE && at != 0 && (entry->flags & JN_CREATES) == 0) {
-        const bool is_settled = (entry->flags & JN_SETTLED) != 0;
-
-        s->items[at - 1].last = *entry;
-        s->items[at - 1].was_own |=
-            rewrites(entry) || (is_settled && has_state(s->journal, node.inode, entry->size, (uint64_t)entry->mtime));
-    }
-    if (entry->kind == JN_NAME && (entry->flags & JN_REMOVES) != 0) {
-        put(&s->facts, digest_of(s->journal, COPIED, node.inode, 0, 0));
-    }
-    if (entry->kind == JN_CHANGE && rewrites(entry)) {
-        put(&s->facts, digest_of(s->journal, JN_FACT_REWRITTEN, node.inode, 0, 0));
-    }
-    return CAIRN_OK;
-}
-
-static void load_segment(void *context, const char *directory, jn_name name, jn_header *header)
-{
-    segment s = {.journal = context};
-
-    if (!jn_is(name, "segment")) {
-        return;
-    }
-    (void)jn_read_completed(directory, name, header, true, add_entry, &s, NULL);
-    for (const change *item = s.items; item < s.items + s.count; item++) {
-        (void)(item->last.kind == JN_CHANGE && put_states(s.journal, &item->last, item->was_own, &s.facts));
-    }
-    remember(s.journal, s.facts.data, s.facts.bytes);
-    free(s.items);
-    free(s.by_node.cells);
-    free(s.facts.data);
-}
-
-static void load_step(void *context, uint64_t step)
-{
-    jn_each_source_of_step(context, step, load_segment, context);
-}
-
-/* Returns whether there may be more facts now. */
-static bool load_steps(cairn_journal *journal)
-{
-    if (!journal->temporary.scratch.is_on || journal->temporary.facts.has_steps) {
-        return false;
-    }
-    load(journal, true);
-    journal->temporary.facts.has_steps = true;
-    jn_each_unfinished_step(journal, load_step, journal);
-    return true;
-}
-
 /* ---------------------------------------------------------------- questions */
 
 bool jn_has_fact(cairn_journal *journal, const jn_found *found, jn_fact fact)
@@ -489,41 +398,39 @@ bool jn_has_fact(cairn_journal *journal, const jn_found *found, jn_fact fact)
     if (has(journal, digest)) {
         return true;
     }
-    if (fact == JN_FACT_MODE || fact == JN_FACT_REWRITTEN) {
-        (void)load_steps(journal);
-        return has(journal, fact == JN_FACT_MODE ? digest_of(journal, CHMOD, found->about.stx_ino, 0, 0) : digest);
-    }
     return fact == JN_FACT_MADE && has(journal, found->key); /* as release 67d0f18d has stored it */
 }
 
-static uint64_t digest_of_deferral(const cairn_journal *journal, uint64_t step, const char *path)
+void jn_add_launch(cairn_journal *journal)
 {
-    return digest_of(journal, DEFERRED, journal->disk.files.digest(path, strlen(path)), step,
-                     journal->temporary.scratch.session);
-}
-
-void jn_add_deferral(cairn_journal *journal, uint64_t step, const char *path)
-{
-    const uint64_t digest = digest_of_deferral(journal, step, path);
+    const uint64_t digest = digest_of(journal, LAUNCHED, journal->temporary.scratch.part, 0, 0);
 
     store(journal, &digest, sizeof digest, NULL);
 }
 
-bool jn_has_deferral(cairn_journal *journal, const char *path)
+bool jn_is_restored_since_launch(cairn_journal *journal, const jn_found *found)
 {
-    return has(journal, digest_of_deferral(journal, journal->temporary.scratch.part, path));
+    const uint32_t launch = last_record(journal, digest_of(journal, LAUNCHED, journal->temporary.scratch.part, 0, 0));
+
+    return last_record(journal, digest_of_fact(journal, found, JN_FACT_RESTORED)) > launch;
 }
 
-void jn_add_overtaken(cairn_journal *journal, uint64_t step, uint64_t stamp)
+static uint64_t digest_of_withdrawal(const cairn_journal *journal, const char *path)
 {
-    const uint64_t digest = digest_of(journal, OVERTAKEN, step, stamp, 0);
+    const jn_scratch *scratch = &journal->temporary.scratch;
 
-    store(journal, &digest, sizeof digest, NULL);
+    return digest_of(journal, WITHDRAWN, journal->disk.files.digest(path, strlen(path)), scratch->part,
+                     scratch->attempt);
 }
 
-bool jn_is_overtaken(cairn_journal *journal, uint64_t step, uint64_t stamp)
+void jn_put_withdrawal(const cairn_journal *journal, const char *path, cairn_pack *facts)
 {
-    return has(journal, digest_of(journal, OVERTAKEN, step, stamp, 0));
+    put(facts, digest_of_withdrawal(journal, path));
+}
+
+bool cairn_journal_is_withdrawn(cairn_journal *journal, const char *path)
+{
+    return journal->temporary.scratch.is_on && has(journal, digest_of_withdrawal(journal, path));
 }
 
 static bool is_being_created(cairn_journal *journal, const jn_found *found)
@@ -553,7 +460,7 @@ static jn_proof proof_of(cairn_journal *journal, const jn_found *found)
 
     proof.is_announced = !proof.is_made && is_being_created(journal, found);
     if (proof.is_announced && S_ISREG(found->about.stx_mode) && found->about.stx_size > 0) {
-        proof.has_old_data = !proof.is_appended && !jn_has_fact(journal, found, JN_FACT_REWRITTEN);
+        proof.has_old_data = !proof.is_appended;
     }
     if (proof.is_announced && jn_owner_of(proof) == JN_OWNER_RUN) {
         jn_add_made(journal, found->path, false);
@@ -574,11 +481,7 @@ static bool is_last_of_brought(cairn_journal *journal, const jn_found *found)
     if (!S_ISREG(about->stx_mode) || about->stx_nlink > 1 || about->stx_size == 0) {
         return false;
     }
-    if (!jn_has_fact(journal, found, JN_FACT_BROUGHT) || jn_scratch_is_saved(journal, found->key)) {
-        return false;
-    }
-    (void)load_steps(journal);
-    return !has(journal, digest_of(journal, COPIED, about->stx_ino, 0, 0));
+    return jn_has_fact(journal, found, JN_FACT_BROUGHT) && !jn_scratch_is_saved(journal, found->key);
 }
 
 static bool is_doubtful(cairn_journal *journal, const jn_found *found, bool is_appended)
@@ -595,12 +498,7 @@ static bool is_doubtful(cairn_journal *journal, const jn_found *found, bool is_a
     if ((about->stx_size == 0 || is_appended) && jn_is_used_by_others(journal, found->path)) {
         return true;
     }
-    do {
-        if (has_state(journal, about->stx_ino, about->stx_size, JN_NS(about->stx_mtime))) {
-            return false;
-        }
-    } while (load_steps(journal));
-    return true;
+    return !has_state(journal, about->stx_ino, about->stx_size, JN_NS(about->stx_mtime));
 }
 
 jn_owner jn_find_owner(cairn_journal *journal, const jn_found *found)

@@ -5,8 +5,8 @@
  * A fact is stored as its digest, in `made-R` of the journal, or in `made-HOST` of a job script.
  * These files are not synced. Without its facts a file is treated as somebody else's.
  *
- * A kill may come between the creation of a node and its fact. A step's files are rebuilt before
- * its undo could remove that node. So in a job script one more fact precedes each creation, and
+ * A kill may come between the creation of a node and its fact. No undo removes that node if the run
+ * continues on other hosts. So in a job script one more fact precedes each creation, and
  * stands for JN_FACT_MADE until a later one ends it. */
 #ifndef CAIRN_JOURNAL_TEMPORARY_PROOF_H
 #define CAIRN_JOURNAL_TEMPORARY_PROOF_H
@@ -28,18 +28,15 @@ typedef struct jn_found {
 
 typedef enum jn_fact {
     JN_FACT_MADE,
-    JN_FACT_APPENDED, /* the run has opened the file for appending */
-    JN_FACT_MODE,     /* the run has given the directory its present mode */
-    /* The next three hold for one session of a job script. */
-    JN_FACT_LEFT,      /* the rebuild has left the node to the journal of a step */
-    JN_FACT_MERGED,    /* it has adopted the file or appended to it, so older entries do not describe it */
-    JN_FACT_REWRITTEN, /* a step has done more than append to the file since its snapshot */
-    JN_FACT_SPANS,     /* the file may have names in both temporary and other directories */
+    JN_FACT_APPENDED,  /* the run has opened the file for appending */
+    JN_FACT_MODE,      /* the run has given the directory its present mode */
+    JN_FACT_RESTORED,  /* a restoration has made the node, has adopted it, or has appended to it */
+    JN_FACT_SPANS = 6, /* the file may have names in both temporary and other directories */
     JN_FACT_BROUGHT    /* the run has brought the node from another directory */
 } jn_fact;
 
 typedef struct jn_facts {
-    bool is_loaded, has_steps;
+    bool is_loaded;
     jn_table digests; /* the number of the last record of each */
     uint32_t records;
 } jn_facts;
@@ -70,6 +67,8 @@ void jn_vouch(cairn_journal *journal, const char *path);
 /* The same for a node that the rank has changed in this segment, if the recorder's entries prove
  * it. The facts are added to a list for jn_store_facts. A cut loads only this rank's facts. */
 void jn_vouch_known(cairn_journal *journal, const jn_known *known, bool is_cut, cairn_pack *facts);
+/* Adds the fact for cairn_journal_is_withdrawn to such a list. */
+void jn_put_withdrawal(const cairn_journal *journal, const char *path, cairn_pack *facts);
 void jn_store_facts(cairn_journal *journal, const cairn_pack *facts);
 
 /* The following load the facts, which stay until jn_forget_facts. */
@@ -95,12 +94,9 @@ void jn_make_heritable(cairn_journal *journal, uint64_t key);
 /* An undo has made this node in the place of the omitted file with this key. */
 void jn_add_remade(cairn_journal *journal, const jn_found *found, uint64_t key);
 bool jn_is_remade(cairn_journal *journal, const jn_found *found, uint64_t key);
-/* The rebuild of this session leaves a path to a step; whether it has left it to this part. */
-void jn_add_deferral(cairn_journal *journal, uint64_t step, const char *path);
-bool jn_has_deferral(cairn_journal *journal, const char *path);
-/* A rebuild leaves nothing to the step, whose last change of a name has this stamp. */
-void jn_add_overtaken(cairn_journal *journal, uint64_t step, uint64_t stamp);
-bool jn_is_overtaken(cairn_journal *journal, uint64_t step, uint64_t stamp);
+/* This part's entries from now on describe the nodes that restorations have made so far. */
+void jn_add_launch(cairn_journal *journal);
+bool jn_is_restored_since_launch(cairn_journal *journal, const jn_found *found);
 /* Whether the path is in a directory that belongs to this job alone. */
 bool jn_is_in_job_directory(cairn_journal *journal, const char *path);
 void jn_forget_facts(jn_facts *facts);

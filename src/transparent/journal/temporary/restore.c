@@ -14,7 +14,7 @@ typedef struct restoring {
     jn_restoration task;
     cairn_journal *journal;
     const jn_files *files;
-    /* The undo rolls back all writers of these files. That of a job script leaves out its steps. */
+    /* The undo rolls back all writers of these files. A step may have rolled back on other hosts. */
     bool trusts_undo;
     bool has_separated; /* a file from its hard links */
     jn_clearing clearing;
@@ -94,7 +94,7 @@ static bool is_seen_by_all(const restoring *r, const jn_scratch_item *item)
 
 static bool is_due(const restoring *r, const jn_scratch_item *item)
 {
-    if (item->mode == 0 || has(item, JN_ITEM_FOREIGN | JN_ITEM_DECLINED | JN_ITEM_DEFERRED)) {
+    if (item->mode == 0 || has(item, JN_ITEM_FOREIGN | JN_ITEM_DECLINED)) {
         return false;
     }
     return !is_seen_by_all(r, item) || r->journal->options.rank == 0;
@@ -130,7 +130,7 @@ static jn_finding examine(const restoring *r, const jn_scratch_item *item, jn_fo
 
     if (!is_same && r->task.was_here && !has(item, JN_ITEM_OMITTED) &&
         jn_scratch_is_only_copy(r->journal, present->key)) {
-        return JN_FOUND_FOREIGN; /* a step has moved it here, and its undo needs it */
+        return JN_FOUND_FOREIGN; /* nothing else has its data */
     }
     if (has_stayed && jn_item_spans(r->journal, item)) { /* a copy would separate it from its other names */
         return JN_FOUND_KEPT;
@@ -167,9 +167,6 @@ static bool is_right(restoring *r, const jn_scratch_item *item, const jn_found *
     }
     if (about->stx_size != item->size || (about->stx_nlink > 1 && !has(item, JN_ITEM_LINKED))) {
         return false;
-    }
-    if (about->stx_nlink > 1 && !r->trusts_undo && (present->key != item->key || !jn_item_is_alike(item, about))) {
-        return false; /* the undo of a step may yet need it as it is, under another name */
     }
     return (found == JN_FOUND_OWN || jn_item_is_alike(item, about)) &&
            jn_pack_equals(r->journal, store_of(r, item), item);
@@ -370,13 +367,13 @@ cairn_status jn_check_restoration(jn_restoration task, const jn_plan *plan)
     if (!jn_forecast_begin(&forecast, plan)) {
         status = jn_scratch_no_memory(task.error);
     }
+    forecast.next = task.steps;
     for (size_t i = 0; status == CAIRN_OK && i < task.set->count; i++) {
         if (is_due(&r, &task.set->items[i])) {
             status = check_after(&r, &forecast, &task.set->items[i]);
         }
     }
-    free(forecast.slots.cells);
-    free(forecast.files.cells);
+    jn_forecast_free(&forecast);
     end(&r);
     return status;
 }
@@ -390,7 +387,7 @@ static bool is_lost(const restoring *r, const jn_scratch_item *item)
     char parent[CAIRN_PATH_BYTES];
     jn_found present;
 
-    if (!has(item, JN_ITEM_FOREIGN) || has(item, JN_ITEM_DEFERRED) || examine(r, item, &present) == JN_FOUND_KEPT) {
+    if (!has(item, JN_ITEM_FOREIGN) || examine(r, item, &present) == JN_FOUND_KEPT) {
         return false;
     }
     return !r->task.was_here || jn_find_node(r->journal, cairn_path_parent(parent, item->path), &present) != 0 ||
@@ -469,6 +466,15 @@ static cairn_status fill(restoring *r, const jn_scratch_item *item, const char *
     return conclude(r, item, set_attributes(r, item, spare, S_ISDIR(item->mode) ? S_IRWXU : 0));
 }
 
+static void note_restored(const restoring *r, const char *path)
+{
+    jn_found found;
+
+    if (r->journal->temporary.scratch.is_on && jn_find_node(r->journal, path, &found) == 0) {
+        jn_add_fact(r->journal, &found, JN_FACT_RESTORED);
+    }
+}
+
 /* A node gets its name only when it is complete and has its facts. The spare name is the same in
  * each resume of this run, so the next one removes what a kill has left under it. */
 static cairn_status make_node(restoring *r, const jn_scratch_item *item)
@@ -488,6 +494,7 @@ static cairn_status make_node(restoring *r, const jn_scratch_item *item)
     if (status == CAIRN_OK) {
         jn_make_heritable(r->journal, item->key);
         jn_add_made(r->journal, spare, has(item, JN_ITEM_APPENDED));
+        note_restored(r, spare);
         status = conclude(r, item, files->rename(files->context, spare, item->path));
     }
     if (status != CAIRN_OK) {
@@ -610,9 +617,6 @@ static cairn_status find_spanning(restoring *r)
         if (!is_due(r, item) || !jn_item_spans(r->journal, item) || examine(r, item, &present) != JN_FOUND_KEPT) {
             continue;
         }
-        if (!r->trusts_undo) {
-            jn_add_fact(r->journal, &present, JN_FACT_LEFT);
-        }
         if (!jn_table_set(&r->twins, item->key, 0, index_of(r, item) + 1)) {
             return jn_scratch_no_memory(r->task.error);
         }
@@ -654,8 +658,8 @@ static void clear(restoring *r, const jn_scratch_items *parents)
     for (size_t i = r->task.set->count; i-- > 0;) {
         const jn_scratch_item *item = &r->task.set->items[i];
 
-        if (item->mode == 0 && !has(item, JN_ITEM_DEFERRED) && jn_find_node(r->journal, item->path, &present) == 0 &&
-            jn_is_made(r->journal, &present) && !jn_has_fact(r->journal, &present, JN_FACT_LEFT)) {
+        if (item->mode == 0 && jn_find_node(r->journal, item->path, &present) == 0 &&
+            jn_is_made(r->journal, &present)) {
             jn_take_away(&r->clearing, &present);
         }
     }

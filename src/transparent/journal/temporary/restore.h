@@ -11,6 +11,7 @@ typedef struct jn_restoration {
     jn_scratch_items *set;
     const char *store;               /* NULL: each item is from the list of its rank at the snapshot */
     const jn_scratch_items *parents; /* the run's nodes in them go if the set lacks them; may be NULL */
+    const struct jn_forecast *steps; /* of the undos of steps that follow the check, or NULL */
     bool was_here;                   /* the files have not been on another host meanwhile */
     bool force;
     cairn_error *error;
@@ -33,8 +34,9 @@ cairn_status jn_scratch_object(const cairn_journal *journal, bool force, cairn_e
 /* forecast.c */
 typedef struct jn_forecast {
     const jn_plan *plan;
-    jn_table slots; /* those that the plan restores, by the digests of their paths at the snapshot */
-    jn_table files; /* those whose contents it restores, under any name, by device and inode */
+    jn_table slots;                 /* those that the plan restores, by the digests of their paths at the snapshot */
+    jn_table files;                 /* those whose contents it restores, under any name, by device and inode */
+    const struct jn_forecast *next; /* of another plan that is applied too, or NULL */
 } jn_forecast;
 
 typedef enum jn_outlook {
@@ -43,8 +45,9 @@ typedef enum jn_outlook {
     JN_OUTLOOK_UNTOUCHED /* the path will have what is now at `present`, if anything */
 } jn_outlook;
 
-/* Returns false if there is no memory. Free the tables in any case. The plan may be NULL. */
+/* Returns false if there is no memory. Free it in any case. The plan may be NULL. */
 bool jn_forecast_begin(jn_forecast *forecast, const jn_plan *plan);
+void jn_forecast_free(jn_forecast *forecast);
 jn_outlook jn_forecast_path(const jn_forecast *forecast, const char *path, char present[static CAIRN_PATH_BYTES]);
 
 /* Whether the saved file also had a name outside the temporary directories. */

@@ -13,6 +13,12 @@
 static jn_reach reach(void *context, const jn_entry *root)
 {
     const jn_undo *u = context;
+
+    if (u->scope != JN_UNDO_ALL) {
+        const bool is_own = (root->flags & JN_PRIVATE) != 0 && root->digest == u->hosts[0];
+
+        return is_own || (u->scope == JN_UNDO_LOCAL && jn_is_disk_of_dir(root)) ? JN_HERE : JN_ELSEWHERE;
+    }
     const uint32_t leader = (root->flags & JN_PRIVATE) != 0 ? jn_leader_of(u, root->digest) : 0;
 
     return leader == u->rank ? JN_HERE : leader == u->ranks && u->rank == 0 && !u->is_dry ? JN_NOWHERE : JN_ELSEWHERE;
@@ -150,35 +156,14 @@ static bool is_provided(void *context, const char *path)
     return leads_there && lstat(path, &about) == 0 && about.st_uid == geteuid();
 }
 
-/* A step may have moved away a directory such as TMPDIR, whose successor has the copies now. */
-static bool is_successor(const jn_undo *u, const char *path)
-{
-    struct stat about;
-
-    if (!jn_scratch_is_refilled(u->journal, path) || lstat(path, &about) != 0 || !S_ISDIR(about.st_mode)) {
-        return false;
-    }
-    for (uint32_t at = 1; at <= u->plan.slot_count; at++) {
-        const jn_slot *slot = &u->plan.slots[at];
-
-        if (slot->target != 0 && strcmp(slot->name, jn_base(path)) == 0) {
-            return about.st_uid == geteuid() && u->plan.nodes[slot->target].id.inode != about.st_ino;
-        }
-    }
-    return false;
-}
-
 static bool is_superseded(void *context, const char *path)
 {
     const jn_undo *u = context;
 
-    if (is_successor(u, path)) {
-        return true;
-    }
     if (!jn_scratch_is_superseded(u->journal, path) && !jn_catalog_is_superseded(u->journal, path)) {
         return false;
     }
-    return !jn_scratch_is_undone_first(u->journal, path) || !may_be_half_made(&u->plan, path);
+    return !may_be_half_made(&u->plan, path);
 }
 
 static bool is_shared(void *context, const char *path)
@@ -220,7 +205,8 @@ static void add_root(jn_undo *u, const jn_entry *root, const char *payload)
     }
     u->needs_others = u->needs_others || reach(u, root) == JN_ELSEWHERE;
     u->has_remote |= (root->flags & JN_REMOTE) != 0;
-    if ((root->flags & JN_REMOTE) != 0 && header->boot != u->boots[u->rank] && u->rank == 0) {
+    if ((root->flags & JN_REMOTE) != 0 && header->boot != u->boots[u->rank] && u->rank == 0 &&
+        u->scope == JN_UNDO_ALL) {
         jn_disk *disk = &u->journal->disk;
 
         disk->revalidates = true;
@@ -291,7 +277,7 @@ static bool is_read_here(const jn_undo *u, size_t source)
     const jn_files *files = &u->journal->disk.files;
     const char *host = u->sources.headers[source].host;
 
-    return u->rank == 0 || files->digest(host, strlen(host)) == files->host;
+    return (u->rank == 0 && u->scope != JN_UNDO_PRIVATE) || files->digest(host, strlen(host)) == files->host;
 }
 
 static cairn_status find_sources(jn_undo *u)
@@ -304,6 +290,9 @@ static cairn_status find_sources(jn_undo *u)
     u->bytes = u->bytes_read = 0;
     for (size_t i = 0; i < u->sources.count; i++) {
         u->bytes += is_read_here(u, i) ? u->sources.headers[i].durable : 0;
+        if (u->scope == JN_UNDO_PRIVATE && !is_read_here(u, i)) { /* its host may be rolling back too */
+            u->sources.uses[i] = JN_USE_NOTHING;
+        }
     }
     progress(u, JN_LOADING, 0);
     status = find_distant(u);
@@ -334,7 +323,7 @@ static cairn_status load(jn_undo *u)
         }
         u->sources.items[u->source].is_distant &= u->sources.uses[u->source] == JN_USE_ALL;
     }
-    return status;
+    return status == CAIRN_OK ? jn_drop_finished(u) : status;
 }
 
 /* Only the rank that has made what is ahead can repeat it, and a revoked step never runs again. */
@@ -458,4 +447,12 @@ cairn_status jn_check_undo(jn_undo *u)
         status = check(u);
     }
     return status;
+}
+
+void jn_free_undo(jn_undo *u)
+{
+    jn_plan_free(&u->plan);
+    jn_free_sources(&u->sources);
+    free(u->mapped.cells);
+    free(u->grown.cells);
 }

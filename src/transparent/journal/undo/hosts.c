@@ -70,10 +70,17 @@ cairn_status jn_fence(jn_undo *u, uint64_t *generation)
     }
     /* A client's list may lack the newest fences. This creation makes it read the list anew. */
     const int flags = O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC;
-    int fd;
+    int fd = -1;
 
-    while ((fd = open(jn_fence_path(path, directory, *generation), flags, 0600)) < 0 && errno == EEXIST) {
-        ++*generation;
+    for (;; ++*generation) {
+        /* A step removes its target before its own fence, so this one never stops a running step. */
+        if (u->scope == JN_UNDO_PRIVATE && !jn_read_target(directory, &(cairn_journal_target){0})) {
+            return CAIRN_E_STOPPED;
+        }
+        fd = open(jn_fence_path(path, directory, *generation), flags, 0600);
+        if (fd >= 0 || errno != EEXIST) {
+            break;
+        }
     }
     u->is_fenced = fd >= 0;
     return jn_log_failure(u, fd < 0 || close(fd) != 0 ? errno : 0);

@@ -2,11 +2,9 @@
  * and those of its own host. If other hosts have files on their own disks, the lowest rank of each
  * takes part, and all check before any touches a file. The undo of a network file system is
  * complete only when every host sees its result. */
-#include "foundation/base/parse.h"
 #include "foundation/os/debug_log.h"
 #include "foundation/os/host/filesystem.h"
 #include "foundation/os/path.h"
-#include "foundation/rundir/steps/shortened.h"
 #include "transparent/journal/undo/undo.h"
 
 #include <errno.h>
@@ -14,83 +12,6 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <unistd.h>
-
-/* See foundation/rundir/steps/shortened.h. A missing note only makes tail repeat lines. */
-static void note_shortened(const jn_undo *u)
-{
-    const jn_sharing *sharing = u->journal->sharing;
-    char path[CAIRN_PATH_BYTES];
-
-    for (uint32_t i = 1; sharing != NULL && sharing->claimer.part != JN_SCRIPT && i <= u->plan.node_count; i++) {
-        const jn_node *node = &u->plan.nodes[i];
-        char size[24] = "";
-
-        if (!jn_survives(node) || !node->has_size || node->state.size <= node->size) {
-            continue;
-        }
-        (void)cairn_path_format(path, NULL, CAIRN_SHORTENED_FORMAT, sharing->dir, sharing->claimer.part,
-                                (unsigned long long)node->state.inode);
-        (void)!readlink(path, size, sizeof size - 1);
-        (void)snprintf(size, sizeof size, "%" PRIu64, jn_max(node->state.size, cairn_leading_u64(size, 0)));
-        (void)unlink(path);
-        (void)!symlink(size, path);
-    }
-}
-
-/* The undo may give the name of an unfinished creation back to a node that the run has not made. */
-static void end_creations(const jn_undo *u)
-{
-    for (uint32_t at = 1; at <= u->plan.slot_count; at++) {
-        const jn_slot *slot = &u->plan.slots[at];
-        const bool is_here = u->plan.nodes[slot->parent].state.mode != 0;
-        char *path = slot->creating > 0 && is_here ? jn_slot_path(&u->plan, at) : NULL;
-
-        if (path != NULL && jn_is_temporary(u->journal, path)) {
-            jn_end_creation(u->journal, path);
-        }
-        free(path);
-    }
-}
-
-static cairn_status apply(jn_undo *u)
-{
-    cairn_journal *journal = u->journal;
-    const jn_name name = {"undo", u->sources.generation, u->sources.position.attempt, u->rank};
-
-    u->log = jn_writer_new(journal->directory, name, journal->options.clock, &journal->disk.files);
-    if (u->log == NULL) {
-        return jn_log_failure(u, ENOMEM);
-    }
-    jn_writer_add_process(u->log, getpid());
-    cairn_status status = jn_save_unclaimed(u);
-
-    if (status != CAIRN_OK) {
-        return status;
-    }
-    status = jn_log_failure(u, jn_writer_mark(u->log, JN_STARTED));
-    if (status != CAIRN_OK) {
-        return status;
-    }
-    status = u->must_identify ? jn_write_identity(u) : CAIRN_OK;
-    if (status != CAIRN_OK) {
-        return status;
-    }
-    jn_debug_plan(u);
-    note_shortened(u);
-    end_creations(u);
-    const bool ok = (u->plan.node_count == 0 && u->plan.ahead.count == 0) ||
-                    (jn_plan_apply(&u->plan, &u->log->log) && jn_plan_guard(&u->plan, &journal->recorder));
-
-    if (ok) {
-        jn_pass_on_ownership(journal, &u->plan);
-    }
-    status = ok && u->force ? jn_make_deleted(u) : status;
-    jn_disk_forget(&journal->disk);
-    jn_return_permissions(&journal->disk);
-    jn_warn_of_doubts(u);
-    jn_debug_kept(u);
-    return ok ? status : jn_explain(u);
-}
 
 static cairn_status finish(jn_undo *u)
 {
@@ -175,7 +96,7 @@ static cairn_status run_together(jn_undo *u, const uint64_t *values)
     cairn_status status = take_step(u, is_leader && u->rank != 0 && values[HAS_COPIES] != 0, jn_check_copies);
 
     if (status == CAIRN_OK) {
-        status = take_step(u, takes_part, apply);
+        status = take_step(u, takes_part, jn_apply_undo);
     }
     if (status == CAIRN_OK && values[HAS_REMOTE] != 0) {
         status = jn_compare_views(u, is_leader);
@@ -205,12 +126,11 @@ static cairn_status lead(jn_undo *u, uint64_t *values)
     values[HAS_REMOTE] = u->has_remote && jn_second_leader(u) < u->ranks;
     values[FORCE] = u->force;
     values[IS_COPY] = u->is_copy;
-    values[HAS_COPIES] = temporary->catalog.count > 0 || temporary->scratch.has_moved ||
-                         (temporary->scratch.is_stale && u->needs_others);
+    values[HAS_COPIES] = temporary->catalog.count > 0 || temporary->scratch.has_moved;
     if (status != CAIRN_OK || involves_others(u, values)) {
         return status;
     }
-    status = apply(u);
+    status = jn_apply_undo(u);
     if (status != CAIRN_OK) {
         return status;
     }
@@ -350,10 +270,8 @@ cairn_status cairn_journal_undo(cairn_journal *journal, cairn_journal_position p
     } else if (u.rank == 0) {
         CAIRN_DEBUG(DEBUG_JOURNAL, "the rollback %s", status == CAIRN_OK ? "is complete" : "has failed elsewhere");
     }
-    jn_plan_free(&u.plan);
-    jn_free_sources(&u.sources);
-    free(u.mapped.cells);
-    free(u.grown.cells);
+    jn_free_rebuild(&u.rebuild);
+    jn_free_undo(&u);
     if (options->progress != NULL) {
         options->progress(position.attempt, 0, 0);
     }

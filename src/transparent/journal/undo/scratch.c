@@ -96,14 +96,10 @@ cairn_status jn_check_copies(jn_undo *u)
         return jn_catalog_check(u->journal, &u->plan, u->force, u->error);
     }
     if (scratch->part == 0) {
-        return jn_scratch_rebuild(u->journal, JN_PASS_CHECK, &u->plan, u->force, u->error);
+        return jn_check_rebuild(&u->rebuild, u->journal, &u->plan, u->force, u->error);
     }
-    if (u->force) { /* the restoration itself warns */
+    if (u->force || !scratch->has_moved) { /* with `force` the restoration itself warns */
         return CAIRN_OK;
-    }
-    status = jn_scratch_check_deferred(u->journal, &u->plan, u->error);
-    if (!scratch->has_moved) {
-        return status;
     }
     for (uint32_t rank = 0; status == CAIRN_OK && rank < u->ranks; rank++) {
         if (takes_over(u, rank)) {
@@ -136,7 +132,7 @@ cairn_status jn_scratch_before(jn_undo *u)
     if (u->rank == 0 && u->status == CAIRN_OK) {
         jn_scratch_pass_on_warnings(u->journal);
     }
-    const cairn_status status = jn_agree(u, words, count);
+    cairn_status status = jn_agree(u, words, count);
 
     if (status != CAIRN_OK) {
         return status;
@@ -150,9 +146,13 @@ cairn_status jn_scratch_before(jn_undo *u)
                                       "temporary files have moved to other hosts after this snapshot, and cannot roll "
                                       "back to it. Start the run over");
     } else if (scratch->is_leader && scratch->part != 0) {
-        u->status = jn_scratch_rebuild(u->journal, JN_PASS_BOTH, NULL, words[FORCE] != 0, u->error);
+        u->status = jn_rebuild_host(u->journal, &u->sources.position, words[FORCE] != 0, u->error);
     }
-    return for_each_place(u, check_departure);
+    status = for_each_place(u, check_departure);
+    if (status == CAIRN_OK && u->rank == 0) {
+        jn_remove_target(u->journal->directory);
+    }
+    return status;
 }
 
 /* Gives up the part's lists that are newer than its snapshot. */
@@ -209,8 +209,7 @@ static cairn_status restore_places(jn_undo *u)
     const jn_scratch *scratch = &u->journal->temporary.scratch;
     uint64_t value = 0;
 
-    u->status =
-        scratch->part == 0 ? jn_scratch_rebuild(u->journal, JN_PASS_RESTORE, NULL, u->force, u->error) : CAIRN_OK;
+    u->status = scratch->part == 0 ? jn_apply_rebuild(&u->rebuild, u->force, u->error) : CAIRN_OK;
     cairn_status status = for_each_place(u, roll_back);
 
     if (status != CAIRN_OK) {
@@ -231,6 +230,9 @@ cairn_status jn_scratch_after(jn_undo *u)
     jn_scratch *scratch = &u->journal->temporary.scratch;
     const cairn_status status = restore_places(u);
 
+    if (status == CAIRN_OK && scratch->is_leader && jn_log_exists(scratch, scratch->place)) {
+        jn_add_launch(u->journal);
+    }
     jn_scratch_forget(scratch);
     jn_forget_facts(&u->journal->temporary.facts);
     scratch->has_undone = status == CAIRN_OK;

@@ -3,11 +3,16 @@
  *   view.c       describes restored files, and compares a host's view with that
  *   report.c     words the refusals and warnings
  *   decisions.c  writes to the debug log what becomes of each file
+ *   target.c     the snapshot to which a step is expected to roll back
+ *   finished.c   the entries that a host has already undone
  *   hosts.c      agreements of the ranks
  *   copied.c     tells a copy of the journal, and what it shares with the original
  *   check.c      reads the journal, and makes a plan
  *   unclaimed.c  saves what may not be the job's
  *   deleted.c    makes anew the open files that `force` has given up
+ *   apply.c      changes the files
+ *   alone.c      opens a journal for an undo without its ranks
+ *   steps.c      rolls the unfinished steps back on a host, before its copies are restored
  *   scratch.c    checks the temporary files, and restores those of a job script
  *   dry_run.c    makes only the checks, for `cairn verify`
  *   run.c        the order of the steps on all ranks */
@@ -15,11 +20,29 @@
 #define CAIRN_JOURNAL_UNDO_UNDO_H
 
 #include "transparent/journal/state.h"
+#include "transparent/journal/undo/dry_run.h"
+#include "transparent/journal/undo/target.h"
+
+/* The files that an undo rolls back. */
+typedef enum jn_undo_scope {
+    JN_UNDO_ALL,
+    JN_UNDO_LOCAL,  /* those on this host's own disks, and on that of DIR if it is local */
+    JN_UNDO_PRIVATE /* those on this host's own disks */
+} jn_undo_scope;
+
+/* The rebuild of a host, from its check until it is applied. */
+typedef struct jn_rebuild {
+    cairn_journal *journal; /* NULL: the host needs none */
+    struct jn_step_undo *steps;
+    jn_list_name *targets;
+    size_t target_capacity;
+} jn_rebuild;
 
 typedef struct jn_undo {
     cairn_journal *journal;
     uint32_t rank, ranks;
     uint64_t *hosts, *boots, *mounts; /* of each rank; the mounts are those of the journal */
+    jn_undo_scope scope;
     bool force;
     bool is_dry;                 /* only the check runs, on this host, and it writes nothing */
     bool is_fenced;              /* by this rank, which then ends the earlier writers and outwaits caches */
@@ -36,6 +59,7 @@ typedef struct jn_undo {
     jn_plan plan;
     jn_writer *log;
     uint64_t *scratch_words;
+    jn_rebuild rebuild;  /* of a script's host */
     cairn_status status; /* of this rank */
     cairn_error *error;
 } jn_undo;
@@ -64,6 +88,19 @@ void jn_debug_kept(const jn_undo *u);
 /* Follows a check that has failed. */
 void jn_debug_refused(const jn_undo *u);
 
+/* target.c */
+bool jn_read_target(const char *directory, cairn_journal_target *target);
+void jn_remove_target(const char *directory);
+/* Supplies an unknown generation, and goes back as far as earlier undos have. */
+cairn_journal_position jn_complete_position(const char *directory, cairn_journal_position position);
+
+/* finished.c */
+bool jn_is_disk_of_dir(const jn_entry *root);
+/* After jn_apply_undo: records that the scope is finished, which must not be JN_UNDO_ALL. */
+cairn_status jn_finish_scope(const jn_undo *u);
+/* Takes the items of finished scopes out of a plan that has just been loaded. */
+cairn_status jn_drop_finished(jn_undo *u);
+
 /* hosts.c */
 /* The lowest rank on a host, or `ranks`. */
 uint32_t jn_leader_of(const jn_undo *u, uint64_t host);
@@ -71,7 +108,8 @@ uint32_t jn_leader_of(const jn_undo *u, uint64_t host);
 uint32_t jn_second_leader(const jn_undo *u);
 /* Returns the status on which all ranks agree. values[0] is for it. */
 cairn_status jn_agree(jn_undo *u, uint64_t *values, size_t count);
-/* Begins a new generation, which tells the ranks of all earlier launches to stop writing. */
+/* Begins a new generation, which tells the ranks of all earlier launches to stop writing.
+ * CAIRN_E_STOPPED: the scope is JN_UNDO_PRIVATE, and the step has been launched without this host. */
 cairn_status jn_fence(jn_undo *u, uint64_t *generation);
 /* Returns when every host sees what rank 0 has restored. The undo is marked as finished only then,
  * so that the next one begins anew if a host sees something else. */
@@ -88,9 +126,37 @@ cairn_status jn_make_deleted(jn_undo *u);
 
 /* check.c: touches none of the program's files. */
 cairn_status jn_check_undo(jn_undo *u);
+void jn_free_undo(jn_undo *u);
 
 /* unclaimed.c: precedes the first change of a file. */
 cairn_status jn_save_unclaimed(jn_undo *u);
+
+/* apply.c: the journal's recorder gets the guards. */
+cairn_status jn_apply_undo(jn_undo *u);
+
+/* alone.c */
+typedef struct jn_alone {
+    jn_undo undo;
+    cairn_journal journal;
+    jn_sharing sharing;
+    uint64_t boot, mount;
+    _Atomic uint64_t clock;
+    char data[JN_PAYLOAD_BYTES];
+} jn_alone;
+
+/* Prepares a dry run. `alone` must be zeros, and is to be closed after a failure too. */
+cairn_status jn_open_alone(jn_alone *alone, const cairn_dry_run *run, cairn_error *error);
+void jn_close_alone(jn_alone *alone);
+
+/* steps.c. These do nothing if the host has been rebuilt in this session. */
+/* Changes no file. `plan` is the caller's own undo, which precedes jn_apply_rebuild. */
+cairn_status jn_check_rebuild(jn_rebuild *rebuild, cairn_journal *journal, const jn_plan *plan, bool force,
+                              cairn_error *error);
+cairn_status jn_apply_rebuild(jn_rebuild *rebuild, bool force, cairn_error *error);
+void jn_free_rebuild(jn_rebuild *rebuild);
+/* Does all three on another host than the script's. `own` is the snapshot that the calling step has
+ * chosen, or NULL. */
+cairn_status jn_rebuild_host(cairn_journal *journal, const cairn_journal_position *own, bool force, cairn_error *error);
 
 /* scratch.c: these are collective, and come before and after all else. */
 cairn_status jn_scratch_before(jn_undo *u);

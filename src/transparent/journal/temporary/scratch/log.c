@@ -73,6 +73,11 @@ static jn_range committed(const jn_scratch *scratch, uint64_t part)
 
 uint64_t jn_snapshot_of(const jn_scratch *scratch, uint64_t part)
 {
+    for (size_t i = 0; i < scratch->target_count; i++) {
+        if (scratch->targets[i].part == part) {
+            return scratch->targets[i].attempt;
+        }
+    }
     return part == scratch->part ? scratch->attempt : committed(scratch, part).to;
 }
 
@@ -188,22 +193,32 @@ static cairn_status find_lists(jn_scratch_log *log, cairn_error *error)
     return status;
 }
 
-cairn_status jn_log_open(jn_scratch_log *log, cairn_journal *journal, uint64_t place, cairn_error *error)
+cairn_status jn_lock_place(cairn_lock **lock, const jn_scratch *scratch, uint64_t place, const char *name,
+                           cairn_error *error)
 {
     char path[CAIRN_PATH_BYTES];
+    cairn_status status = cairn_make_directories(jn_place_path(path, scratch, place), error);
 
-    *log = (jn_scratch_log){.journal = journal};
-    cairn_status status =
-        cairn_make_directories(jn_place_path(log->directory, &journal->temporary.scratch, place), error);
-
-    cairn_path_join(path, log->directory, "in-use");
-    while (status == CAIRN_OK && log->lock == NULL && !journal->temporary.is_dry) {
-        status = cairn_lock_take(&log->lock, path, CAIRN_LOCK_LOG_TIMEOUT, error);
+    cairn_path_join(path, path, name);
+    while (status == CAIRN_OK && *lock == NULL) {
+        status = cairn_lock_take(lock, path, CAIRN_LOCK_LOG_TIMEOUT, error);
         if (status == CAIRN_E_BUSY || status == CAIRN_E_AGAIN) {
             cairn_sleep(LOCK_SECONDS);
             status = CAIRN_OK;
         }
     }
+    return status;
+}
+
+cairn_status jn_log_open(jn_scratch_log *log, cairn_journal *journal, uint64_t place, cairn_error *error)
+{
+    const jn_scratch *scratch = &journal->temporary.scratch;
+
+    *log = (jn_scratch_log){.journal = journal};
+    (void)jn_place_path(log->directory, scratch, place);
+    const cairn_status status = journal->temporary.is_dry ? cairn_make_directories(log->directory, error)
+                                                          : jn_lock_place(&log->lock, scratch, place, "in-use", error);
+
     if (status != CAIRN_OK) {
         return status;
     }

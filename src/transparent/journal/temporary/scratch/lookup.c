@@ -104,62 +104,24 @@ static bool comes_back(cairn_journal *journal, const char *path)
                         COMES_BACK) != 0;
 }
 
-bool jn_scratch_is_undone_first(cairn_journal *journal, const char *path)
-{
-    const jn_scratch *scratch = &journal->temporary.scratch;
-
-    if (scratch->part == 0) {
-        return true;
-    }
-    (void)jn_scratch_find(journal, path); /* loads the view */
-    return jn_is_deferred(journal, &scratch->view, path);
-}
-
 bool jn_scratch_is_superseded(cairn_journal *journal, const char *path)
 {
-    const jn_scratch *scratch = &journal->temporary.scratch;
     jn_found found;
 
-    if (!scratch->is_stale) {
+    if (!journal->temporary.scratch.is_stale || !jn_is_temporary(journal, path)) {
         return false;
     }
     const jn_scratch_item *item = jn_scratch_find(journal, path);
     const uint64_t flags = item != NULL ? item->flags : 0;
     const bool is_appended = (flags & (JN_ITEM_APPENDED | JN_ITEM_REWRITTEN | JN_ITEM_OMITTED)) == JN_ITEM_APPENDED;
-    const bool is_undone_first = jn_scratch_is_undone_first(journal, path);
 
-    if ((flags & JN_ITEM_OMITTED) != 0 || (is_undone_first && !is_appended)) {
+    if (jn_find_node(journal, path, &found) != 0) {
         return false;
-    }
-    if (!jn_is_temporary(journal, path) || jn_find_node(journal, path, &found) != 0) {
-        return item != NULL && !is_undone_first;
     }
     if (is_appended && found.key != item->key && jn_is_stranger(journal, &found)) { /* it may have the same inode */
         return true;
     }
-    if (is_undone_first || jn_scratch_is_only_copy(journal, found.key)) {
-        return false;
-    }
-    if (jn_has_fact(journal, &found, JN_FACT_MERGED)) {
-        return true;
-    }
-    if (jn_is_made(journal, &found)) {
-        return !jn_has_fact(journal, &found, JN_FACT_LEFT);
-    }
-    /* A dry run comes before the rebuild, which accepts or refuses a stranger under a saved name. */
-    return journal->temporary.is_dry && item != NULL && item->mode != 0 && found.key != item->key;
-}
-
-bool jn_scratch_is_refilled(cairn_journal *journal, const char *directory)
-{
-    const jn_scratch *scratch = &journal->temporary.scratch;
-    char inside[CAIRN_PATH_BYTES];
-
-    if (!scratch->is_stale || scratch->part == 0 || cairn_path_format(inside, NULL, "%s/file", directory) != CAIRN_OK) {
-        return false;
-    }
-    return jn_is_temporary(journal, inside) && jn_scratch_find(journal, directory) == NULL &&
-           comes_back(journal, directory) && !jn_scratch_is_undone_first(journal, directory);
+    return jn_is_restored_since_launch(journal, &found);
 }
 
 bool jn_scratch_has_copy(cairn_journal *journal, const char *path)
@@ -193,7 +155,6 @@ bool cairn_journal_has_scratch_of_part(cairn_journal *journal, const char *path)
 
 void jn_scratch_forget(jn_scratch *scratch)
 {
-    jn_forget_deferred(&scratch->deferred);
     jn_items_free(&scratch->view);
     free(scratch->paths.cells);
     scratch->paths = (jn_table){0};

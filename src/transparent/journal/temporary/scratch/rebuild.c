@@ -8,6 +8,8 @@
 #include <inttypes.h>
 #include <unistd.h>
 
+typedef enum jn_pass { JN_PASS_CHECK, JN_PASS_RESTORE } jn_pass;
+
 /* The start of the file `rebuilt`. The jn_list_name of each list that has counted follows. */
 typedef struct rebuilt_head {
     uint64_t session, boot, host;
@@ -34,9 +36,30 @@ static rebuilt_head read_rebuilt(const jn_scratch *scratch, uint64_t place, char
     return head;
 }
 
-static bool is_current(const jn_scratch *scratch, rebuilt_head head)
+bool jn_scratch_awaits_rebuild(const cairn_journal *journal)
 {
-    return head.session == scratch->session && head.boot == cairn_place_host();
+    const jn_scratch *scratch = &journal->temporary.scratch;
+    const rebuilt_head head = read_rebuilt(scratch, scratch->place, NULL, NULL);
+
+    if (journal->temporary.is_dry) { /* `cairn verify` may run on a host that the job never gets */
+        return head.host == journal->disk.files.host;
+    }
+    return head.session != scratch->session || head.boot != cairn_place_host();
+}
+
+bool jn_scratch_has_files(const cairn_journal *journal)
+{
+    const jn_scratch *scratch = &journal->temporary.scratch;
+    jn_scratch_items parents = {0};
+
+    if (scratch->site_directories.count > 0 || jn_log_exists(scratch, scratch->place)) {
+        return true;
+    }
+    (void)jn_scratch_read_made(journal, NULL, &parents, NULL); /* the rebuild reports a failure */
+    const bool has_made = parents.count > 0;
+
+    jn_items_free(&parents);
+    return has_made;
 }
 
 bool jn_scratch_is_rebuilt(const jn_scratch *scratch, uint64_t place)
@@ -62,9 +85,6 @@ static cairn_status provide_site_directories(const jn_restoration *r, jn_pass pa
         const char *directory = scratch->site_directories.items[i];
 
         if (access(directory, F_OK) == 0 || (pass == JN_PASS_CHECK && r->force)) {
-            continue;
-        }
-        if (jn_deferring_step(r->journal, directory) != 0) { /* it would be in the way of that undo */
             continue;
         }
         cairn_path_join(path, directory, "");
@@ -147,65 +167,52 @@ static cairn_status restore(const jn_restoration *r, const jn_scratch_log *log)
     return status;
 }
 
-static cairn_status rebuild(jn_restoration *r, const jn_scratch_log *log, jn_pass pass, const jn_plan *plan)
+static cairn_status rebuild(jn_restoration r, jn_pass pass, const jn_plan *plan)
 {
-    const jn_scratch *scratch = &r->journal->temporary.scratch;
-    const rebuilt_head head = read_rebuilt(scratch, scratch->place, NULL, NULL);
-
-    if (is_current(scratch, head)) { /* another part has held the lock before */
-        return CAIRN_OK;
-    }
-    r->was_here = head.host == r->journal->disk.files.host;
-    cairn_status status = jn_log_read(log, false, r->set, r->error);
-
-    if (status == CAIRN_OK && !jn_scratch_add_keys(&r->journal->temporary.scratch, r->set)) {
-        status = jn_scratch_no_memory(r->error);
-    }
-    if (status == CAIRN_OK) {
-        jn_defer_items(r->journal, r->set, r->parents, pass != JN_PASS_CHECK);
-    }
-    if (status == CAIRN_OK && pass != JN_PASS_RESTORE) {
-        status = check(r, plan);
-    }
-    if (status == CAIRN_OK && pass != JN_PASS_CHECK) {
-        status = restore(r, log);
-    }
-    jn_forget_deferred(&r->journal->temporary.scratch.deferred);
-    return status;
-}
-
-cairn_status jn_scratch_rebuild(cairn_journal *journal, jn_pass pass, const jn_plan *plan, bool force,
-                                cairn_error *error)
-{
-    const jn_scratch *scratch = &journal->temporary.scratch;
-    const rebuilt_head head = read_rebuilt(scratch, scratch->place, NULL, NULL);
-    const bool is_new_host = head.host != journal->disk.files.host;
+    cairn_journal *journal = r.journal;
+    jn_scratch *scratch = &journal->temporary.scratch;
     jn_scratch_items parents = {0};
     jn_scratch_items set = {0};
     jn_scratch_log log = {0};
-    jn_restoration r = {
-        .journal = journal, .set = &set, .store = log.directory, .parents = &parents, .force = force, .error = error};
+    cairn_status status = jn_scratch_read_made(journal, NULL, &parents, r.error);
 
-    /* `cairn verify` may run on a host that the job never gets. */
-    if (is_current(scratch, head) || (journal->temporary.is_dry && is_new_host)) {
-        return CAIRN_OK;
-    }
-    cairn_status status = jn_scratch_read_made(journal, NULL, &parents, error);
-
+    r.set = &set;
+    r.store = log.directory;
+    r.parents = &parents;
+    r.was_here = read_rebuilt(scratch, scratch->place, NULL, NULL).host == journal->disk.files.host;
     /* Other places' files can be here only if this host has changed its place. */
-    if (scratch->part == 0 || (parents.count > 0 && is_new_host)) {
+    if (scratch->part == 0 || (parents.count > 0 && !r.was_here)) {
         jn_scratch_load_paths(journal);
     }
     if (status == CAIRN_OK) {
-        status = jn_log_open(&log, journal, scratch->place, error);
+        status = jn_log_open(&log, journal, scratch->place, r.error);
     }
     if (status == CAIRN_OK) {
-        status = rebuild(&r, &log, pass, plan);
+        status = jn_log_read(&log, false, &set, r.error);
+    }
+    if (status == CAIRN_OK && !jn_scratch_add_keys(scratch, &set)) {
+        status = jn_scratch_no_memory(r.error);
+    }
+    if (status == CAIRN_OK) {
+        status = pass == JN_PASS_CHECK ? check(&r, plan) : restore(&r, &log);
     }
     jn_log_close(&log);
     jn_items_free(&parents);
     jn_items_free(&set);
     return status;
+}
+
+cairn_status jn_scratch_check_rebuild(cairn_journal *journal, const jn_plan *plan, const jn_forecast *steps, bool force,
+                                      cairn_error *error)
+{
+    const jn_restoration r = {.journal = journal, .steps = steps, .force = force, .error = error};
+
+    return rebuild(r, JN_PASS_CHECK, plan);
+}
+
+cairn_status jn_scratch_rebuild(cairn_journal *journal, bool force, cairn_error *error)
+{
+    return rebuild((jn_restoration){.journal = journal, .force = force, .error = error}, JN_PASS_RESTORE, NULL);
 }
 
 cairn_status jn_scratch_supply(jn_scratch_log *log, jn_scratch_items *set, bool force, cairn_error *error)
@@ -218,25 +225,6 @@ cairn_status jn_scratch_supply(jn_scratch_log *log, jn_scratch_items *set, bool 
         return status;
     }
     return jn_restore(r);
-}
-
-cairn_status jn_scratch_check_deferred(cairn_journal *journal, const jn_plan *plan, cairn_error *error)
-{
-    const jn_scratch *scratch = &journal->temporary.scratch;
-    char store[CAIRN_PATH_BYTES];
-    jn_scratch_items set = {0};
-    const jn_restoration r = {.journal = journal, .set = &set, .store = store, .was_here = true, .error = error};
-
-    if (!jn_may_have_deferred(journal)) {
-        return CAIRN_OK;
-    }
-    (void)jn_place_path(store, scratch, scratch->place);
-    (void)jn_scratch_find(journal, "/"); /* loads the view */
-    const cairn_status status =
-        jn_list_deferred(journal, &scratch->view, &set) ? jn_check_restoration(r, plan) : jn_scratch_no_memory(error);
-
-    jn_items_free(&set);
-    return status;
 }
 
 cairn_status jn_scratch_correct(jn_scratch_log *log, bool force, cairn_error *error)
@@ -256,11 +244,8 @@ cairn_status jn_scratch_correct(jn_scratch_log *log, bool force, cairn_error *er
             status = jn_log_read_list(log, *name, &doubtful, error);
         }
     }
-    if (status == CAIRN_OK && (doubtful.count > 0 || jn_may_have_deferred(log->journal))) {
+    if (status == CAIRN_OK && doubtful.count > 0) {
         status = jn_log_read(log, false, &view, error);
-    }
-    if (status == CAIRN_OK && !jn_list_deferred(log->journal, &view, &doubtful)) {
-        status = jn_scratch_no_memory(error);
     }
     for (size_t i = 0; status == CAIRN_OK && i < doubtful.count; i++) {
         const char *path = doubtful.items[i].path;
@@ -273,12 +258,6 @@ cairn_status jn_scratch_correct(jn_scratch_log *log, bool force, cairn_error *er
     }
     if (status == CAIRN_OK) {
         status = jn_scratch_supply(log, &doubtful, force, error);
-    }
-    if (status == CAIRN_OK && jn_may_have_deferred(log->journal)) {
-        const jn_restoration r = {.journal = log->journal, .force = force, .error = error};
-
-        jn_forget_deferred(&log->journal->temporary.scratch.deferred);
-        status = provide_site_directories(&r, JN_PASS_RESTORE);
     }
     jn_items_free(&doubtful);
     jn_items_free(&view);

@@ -5,8 +5,8 @@
  * The locks between parts ensure that no list has another part's changes that may yet roll back.
  *
  * Within a session (rundir/steps/session.h) the journals roll these files back like all others. In
- * a new session, the first part on a host rebuilds them from the log. A part that is resumed after
- * that leaves them alone, since its journal describes the nodes of an earlier session.
+ * a new session, the first part on a host applies the journals of all parts to its disks, and then
+ * rebuilds from the log what still differs (undo/steps.c).
  *
  * All is in the directory `scratch` of the script's journal:
  *
@@ -19,6 +19,7 @@
  *   PLACE/open-PART-R    the paths that rank R of a step has changed since its last list
  *   PLACE/outputs-PART   the same for the files of `srun --output`, which no journal sees
  *   PLACE/in-use         the lock of the log
+ *   PLACE/rebuilding     the lock of a step that rebuilds the host
  *   PLACE/rebuilt        in which session that was done, and with which lists
  *
  * A file calls only those above it:
@@ -28,8 +29,6 @@
  *   outputs.c  the files to which a step's supervisor writes
  *   place.c    which place this host is
  *   record.c   appends the list of a cut
- *   steps.c    the journals of unfinished steps
- *   deferred.c the paths that a rebuild leaves to such a step
  *   lookup.c   answers about a path
  *   rebuild.c  restores a host from its log, once in a session
  *   move.c     files that follow their ranks
@@ -65,14 +64,6 @@ typedef struct jn_scratch_log {
     uint64_t folded; /* the number of the last list in `base` */
 } jn_scratch_log;
 
-typedef struct jn_changed_names jn_changed_names;
-
-typedef struct jn_deferred {
-    jn_changed_names *steps; /* all that have deferred names during a rebuild, and else this part */
-    size_t count, capacity;
-    bool has_own; /* jn_is_deferred has looked at this part */
-} jn_deferred;
-
 typedef struct jn_scratch {
     bool is_on;
     uint64_t part; /* 0 for the script, or the number of a step */
@@ -92,12 +83,15 @@ typedef struct jn_scratch {
     bool has_undone;  /* successfully */
     uint64_t *places; /* of each rank, while it lasts */
 
+    /* During a rebuild: the snapshots to which it rolls the unfinished steps back. */
+    const jn_list_name *targets;
+    size_t target_count;
+
     /* What lookup.c has loaded. */
     bool has_view, has_paths;
     jn_scratch_items view;           /* of this place, at the part's snapshot */
     jn_table paths;                  /* of all places */
     char homeless[CAIRN_PATH_BYTES]; /* a finished step's file at a place that has no host now, or "" */
-    jn_deferred deferred;
 } jn_scratch;
 
 /* made.c */
@@ -116,6 +110,9 @@ bool jn_is_revoked(const jn_scratch *scratch, uint64_t part);
 uint64_t jn_snapshot_of(const jn_scratch *scratch, uint64_t part);
 /* Whether anything was ever appended. It needs no lock. */
 bool jn_log_exists(const jn_scratch *scratch, uint64_t place);
+/* Waits for the lock of a place that has this name. */
+cairn_status jn_lock_place(cairn_lock **lock, const jn_scratch *scratch, uint64_t place, const char *name,
+                           cairn_error *error);
 /* Waits for the lock. Close the log after a failure too. */
 cairn_status jn_log_open(jn_scratch_log *log, cairn_journal *journal, uint64_t place, cairn_error *error);
 void jn_log_close(jn_scratch_log *log);
@@ -162,25 +159,6 @@ cairn_status jn_scratch_save(cairn_journal *journal, uint64_t attempt, cairn_err
 /* Appends a list that no rollback drops, with the present state of items of another place. */
 cairn_status jn_scratch_record(jn_scratch_log *log, jn_scratch_items *items, cairn_error *error);
 
-/* steps.c */
-typedef void jn_source_visitor(void *context, const char *directory, jn_name name, jn_header *header);
-
-void jn_each_unfinished_step(const cairn_journal *journal, void (*visit)(void *context, uint64_t step), void *context);
-/* This host's segments since the step's snapshot, and the logs of its interrupted undos. */
-void jn_each_source_of_step(const cairn_journal *journal, uint64_t step, jn_source_visitor *visit, void *context);
-
-/* deferred.c */
-/* For a rebuild: sets JN_ITEM_DEFERRED, and with `stores` tells the steps. */
-void jn_defer_items(cairn_journal *journal, jn_scratch_items *set, const jn_scratch_items *parents, bool stores);
-/* After that: the step to which a path is left, or 0. */
-uint64_t jn_deferring_step(const cairn_journal *journal, const char *path);
-void jn_forget_deferred(jn_deferred *deferred);
-/* For a step. `view` has the items of its place. */
-bool jn_may_have_deferred(cairn_journal *journal);
-bool jn_is_deferred(cairn_journal *journal, const jn_scratch_items *view, const char *path);
-/* Adds the items that are left to it, and their hard links. Returns false without memory. */
-bool jn_list_deferred(cairn_journal *journal, const jn_scratch_items *view, jn_scratch_items *set);
-
 /* lookup.c. The caller holds no log. What is loaded stays until jn_scratch_forget. */
 void jn_scratch_load_paths(cairn_journal *journal);
 /* Returns false without memory. The caller may hold a log. */
@@ -190,30 +168,26 @@ bool jn_scratch_is_only_copy(const cairn_journal *journal, uint64_t key);
 bool jn_scratch_is_saved(const cairn_journal *journal, uint64_t key);
 /* Returns NULL if this place has no record of the path. */
 const jn_scratch_item *jn_scratch_find(cairn_journal *journal, const char *path);
-/* Whether this part's undo comes before the copy of a path. */
-bool jn_scratch_is_undone_first(cairn_journal *journal, const char *path);
 /* `has_copy` and `is_superseded` of core/plan.h, and cairn_journal_restores. */
 bool jn_scratch_has_copy(cairn_journal *journal, const char *path);
 bool jn_scratch_is_superseded(cairn_journal *journal, const char *path);
 bool jn_scratch_restores(cairn_journal *journal, const char *path);
-/* For a step: whether the rebuild puts copies into this directory, which has no copy itself. */
-bool jn_scratch_is_refilled(cairn_journal *journal, const char *directory);
 void jn_scratch_forget(jn_scratch *scratch);
 
 /* rebuild.c. It fails as restore.h says. */
 /* Checks and restores some paths from a log, on a host that has been rebuilt. */
 cairn_status jn_scratch_supply(jn_scratch_log *log, jn_scratch_items *set, bool force, cairn_error *error);
 
-typedef enum jn_pass { JN_PASS_CHECK, JN_PASS_RESTORE, JN_PASS_BOTH } jn_pass;
-
-/* Does nothing if this host has been rebuilt in this session. `plan` is the undo that comes between
- * the two passes, or NULL. */
-cairn_status jn_scratch_rebuild(cairn_journal *journal, jn_pass pass, const jn_plan *plan, bool force,
-                                cairn_error *error);
+/* Whether this host is yet to be rebuilt in this session. */
+bool jn_scratch_awaits_rebuild(const cairn_journal *journal);
+/* Whether a rebuild of this host may create or remove anything. */
+bool jn_scratch_has_files(const cairn_journal *journal);
+/* The two passes of a rebuild. `plan` and `steps` are the undos between them, and may be NULL. */
+cairn_status jn_scratch_check_rebuild(cairn_journal *journal, const jn_plan *plan, const jn_forecast *steps, bool force,
+                                      cairn_error *error);
+cairn_status jn_scratch_rebuild(cairn_journal *journal, bool force, cairn_error *error);
 bool jn_scratch_is_rebuilt(const jn_scratch *scratch, uint64_t place);
-/* Checks the paths that the rebuild leaves to this step against the result of its plan. */
-cairn_status jn_scratch_check_deferred(cairn_journal *journal, const jn_plan *plan, cairn_error *error);
-/* Restores those, and the paths for which the rebuild has assumed another snapshot of this part. */
+/* Restores the paths for which the rebuild has assumed another snapshot of this part. */
 cairn_status jn_scratch_correct(jn_scratch_log *log, bool force, cairn_error *error);
 
 /* move.c */

@@ -35,10 +35,9 @@ enum {
     JN_ITEM_MAPPED = 256, /* it is no temporary file, but is mapped for writing; `mode` is 0 */
 
     /* These are never stored. */
-    JN_ITEM_OLDER = 1 << 16,    /* its contents are records of a segment (older.c) */
-    JN_ITEM_OFFERED = 1 << 17,  /* no rank on this host has written it, so it yields to another job's */
-    JN_ITEM_DECLINED = 1 << 18, /* it has done so */
-    JN_ITEM_DEFERRED = 1 << 19  /* a step restores it after its undo (scratch/deferred.c) */
+    JN_ITEM_OLDER = 1 << 16,   /* its contents are records of a segment (older.c) */
+    JN_ITEM_OFFERED = 1 << 17, /* no rank on this host has written it, so it yields to another job's */
+    JN_ITEM_DECLINED = 1 << 18 /* it has done so */
 };
 
 /* A path in a list. The numbers are stored in this order. */

@@ -1,0 +1,333 @@
+/* Gives a host of a job script the order of any other run: all plans and copies are checked, the
+ * plans are applied, and then the copies are restored. The ranks of the unfinished steps do not exist
+ * yet, so one process undoes what those steps have done to the host's disks. The ranks later undo
+ * the rest, which is on network file systems. */
+#include "foundation/base/array.h"
+#include "foundation/base/fail.h"
+#include "foundation/os/debug_log.h"
+#include "foundation/os/dir.h"
+#include "foundation/rundir/paths.h"
+#include "foundation/rundir/steps/provisional.h"
+#include "transparent/journal/undo/undo.h"
+
+#include <errno.h>
+#include <inttypes.h>
+#include <unistd.h>
+
+typedef struct jn_step_undo {
+    struct jn_step_undo *next;
+    cairn_journal_target target;
+    bool is_checked;
+    jn_forecast forecast;
+    cairn_error error;
+    jn_alone alone;
+} jn_step_undo;
+
+/* ---------------------------------------------------------------- finding the steps */
+
+/* `cairn verify` shows the warnings of a step when it checks that step. */
+static void stay_silent(void *context, const char *text)
+{
+    (void)context, (void)text;
+}
+
+/* Turns a dry run into an undo. */
+static void allow_changes(jn_alone *alone, const cairn_journal *host)
+{
+    cairn_journal *journal = &alone->journal;
+
+    alone->undo.is_dry = journal->temporary.is_dry = false;
+    journal->options.saves_temporary = true;
+    journal->options.warn = host->options.warn;
+    journal->options.progress = host->options.progress;
+    journal->recorder =
+        (jn_recorder){.files = &journal->disk.files, .limits = jn_default_limits, .separates_guards = true};
+    jn_use_present_path(journal, journal->directory);
+    alone->mount = cairn_fs_mount_id(journal->directory);
+    alone->sharing.claimer.part = journal->options.step;
+    memcpy(alone->sharing.dir, host->temporary.scratch.dir, sizeof alone->sharing.dir);
+    jn_neighbours_open(journal);
+    jn_collect_grants(journal->directory);
+}
+
+static cairn_status add_step(jn_rebuild *rebuild, uint64_t number, const char *directory, cairn_journal_target target,
+                             cairn_error *error)
+{
+    cairn_journal *host = rebuild->journal;
+    jn_scratch *scratch = &host->temporary.scratch;
+    char script_journal[CAIRN_PATH_BYTES];
+    const cairn_dry_run run = {.directory = directory,
+                               .position = jn_complete_position(directory, target.position),
+                               .ranks = 1,
+                               .workdir = &host->workdir,
+                               .script_dir = scratch->dir,
+                               .script_journal = cairn_path_parent(script_journal, scratch->root),
+                               .step = (uint32_t)number,
+                               .warn = stay_silent,
+                               .context = host->options.context};
+    jn_step_undo *step = calloc(1, sizeof *step);
+
+    if (step == NULL || !CAIRN_RESERVE(rebuild->targets, rebuild->target_capacity, scratch->target_count + 1)) {
+        free(step);
+        return jn_scratch_no_memory(error);
+    }
+    rebuild->targets[scratch->target_count++] = (jn_list_name){.part = number, .attempt = run.position.attempt};
+    scratch->targets = rebuild->targets;
+    step->target = target;
+    step->next = rebuild->steps;
+    rebuild->steps = step;
+    const cairn_status status = jn_open_alone(&step->alone, &run, error);
+
+    step->alone.undo.error = &step->error;
+    step->alone.undo.scope = scratch->part == 0 ? JN_UNDO_LOCAL : JN_UNDO_PRIVATE;
+    step->alone.journal.temporary.scratch.place = scratch->place;
+    if (status == CAIRN_OK && !host->temporary.is_dry) {
+        allow_changes(&step->alone, host);
+    }
+    return status;
+}
+
+static bool find_target(const cairn_journal *host, uint64_t number, const char *directory, cairn_journal_target *target)
+{
+    if (!host->temporary.is_dry) {
+        return jn_read_target(directory, target);
+    }
+    *target = (cairn_journal_target){.position = {.attempt = jn_snapshot_of(&host->temporary.scratch, number)}};
+    return access(directory, F_OK) == 0;
+}
+
+/* The script's own plan covers a provisional step. */
+static cairn_status find_step(jn_rebuild *rebuild, uint64_t number, const cairn_journal_position *own,
+                              cairn_error *error)
+{
+    const jn_scratch *scratch = &rebuild->journal->temporary.scratch;
+    char dir[CAIRN_PATH_BYTES];
+    char runs[CAIRN_PATH_BYTES];
+    cairn_status status = CAIRN_OK;
+
+    (void)cairn_rundir_numbered(dir, scratch->dir, RUNDIR_STEP, number, NULL);
+    if (jn_has_result(scratch, number) || cairn_provisional_attempt(dir) != 0) {
+        return CAIRN_OK;
+    }
+    (void)cairn_rundir_path(runs, dir, RUNDIR_TRANSPARENT, NULL);
+    CAIRN_DIR_EACH(run, runs) {
+        char directory[CAIRN_PATH_BYTES];
+        cairn_journal_target target;
+
+        (void)cairn_rundir_of_run(directory, dir, run.name, RUNDIR_JOURNAL, NULL);
+        if (status != CAIRN_OK || !find_target(rebuild->journal, number, directory, &target)) {
+            continue;
+        }
+        if (own != NULL && number == scratch->part) {
+            target = (cairn_journal_target){*own, true};
+        }
+        status = add_step(rebuild, number, directory, target, error);
+    }
+    return status;
+}
+
+static cairn_status find_steps(jn_rebuild *rebuild, const cairn_journal_position *own, cairn_error *error)
+{
+    char path[CAIRN_PATH_BYTES];
+    uint64_t *numbers = NULL;
+    size_t count = 0;
+
+    (void)cairn_rundir_path(path, rebuild->journal->temporary.scratch.dir, RUNDIR_STEPS, NULL);
+    cairn_status status = cairn_rundir_list(path, RUNDIR_STEP, &numbers, &count, error);
+
+    for (size_t i = 0; status == CAIRN_OK && i < count; i++) {
+        status = find_step(rebuild, numbers[i], own, error);
+    }
+    free(numbers);
+    return status;
+}
+
+/* ---------------------------------------------------------------- one step */
+
+/* The step's ranks write the identity, since they have yet to adopt the other files of a copy. */
+static cairn_status check_step(jn_undo *u)
+{
+    cairn_status status = u->scope == JN_UNDO_LOCAL ? jn_check_identity(u) : CAIRN_OK;
+
+    u->must_identify = false;
+    u->journal->is_copy = u->is_copy;
+    if (status == CAIRN_OK && !u->is_dry) {
+        status = jn_fence(u, &u->sources.generation);
+    }
+    if (status == CAIRN_OK) {
+        status = jn_check_undo(u);
+    }
+    jn_disk_forget(&u->journal->disk); /* a sweep may have more steps than there are descriptors */
+    return status;
+}
+
+static bool has_files_here(const jn_plan *plan)
+{
+    for (uint32_t at = 1; at <= plan->item_count; at++) {
+        if (plan->items[at].entry.kind == JN_ROOT && plan->items[at].reach == JN_HERE) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* The script may have such a file open, as with `tail -f`. */
+static void note_withdrawals(cairn_journal *script, const jn_plan *plan)
+{
+    cairn_pack facts = {0};
+
+    for (uint32_t i = 1; script->temporary.scratch.part == 0 && i <= plan->node_count; i++) {
+        const jn_node *node = &plan->nodes[i];
+        char *path = S_ISREG(node->state.mode) && node->fate == JN_FATE_GOES ? jn_known_path(plan, i) : NULL;
+
+        if (path != NULL) {
+            jn_put_withdrawal(script, path, &facts);
+        }
+        free(path);
+    }
+    jn_store_facts(script, &facts);
+    free(facts.data);
+}
+
+static cairn_status apply_step(jn_undo *u)
+{
+    cairn_journal *journal = u->journal;
+    const jn_name name = {"segment", u->sources.generation, u->sources.position.attempt, 0};
+    jn_writer *guards = jn_writer_new(journal->directory, name, journal->options.clock, &journal->disk.files);
+
+    if (guards == NULL) {
+        return jn_log_failure(u, ENOMEM);
+    }
+    CAIRN_DEBUG(DEBUG_JOURNAL, "the files of step %" PRIu32 " on this host's disks roll back to snapshot %" PRIu64,
+                journal->options.step, name.attempt);
+    journal->recorder.log = &guards->log;
+    cairn_status status = jn_apply_undo(u);
+
+    jn_recorder_reset(&journal->recorder);
+    jn_forget_directories(&journal->disk);
+    jn_writer_end(guards);
+    if (status == CAIRN_OK) {
+        status = jn_finish_scope(u);
+    }
+    jn_writer_end(u->log);
+    u->log = NULL;
+    return status;
+}
+
+/* A step that has meanwhile been launched on other hosts has removed its entries. This host is then
+ * like one that has missed a session, and only the facts tell which files are the run's. */
+static cairn_status conclude(const jn_step_undo *step, cairn_status status, cairn_error *error)
+{
+    const cairn_journal *journal = &step->alone.journal;
+
+    if (status == CAIRN_OK || !jn_read_target(journal->directory, &(cairn_journal_target){0})) {
+        return CAIRN_OK;
+    }
+    return cairn_fail(error, status, "step %" PRIu32 ": %s", journal->options.step, step->error.text);
+}
+
+/* ---------------------------------------------------------------- the host */
+
+static cairn_status check_all(jn_rebuild *rebuild, const jn_plan *plan, bool force, cairn_error *error)
+{
+    const jn_forecast *forecasts = NULL;
+
+    for (jn_step_undo *step = rebuild->steps; step != NULL; step = step->next) {
+        jn_undo *u = &step->alone.undo;
+        const cairn_status status = check_step(u);
+
+        step->is_checked = status == CAIRN_OK && u->plan.fault.error == 0;
+        if (!step->is_checked && u->is_dry) { /* the step's own dry run names the cause */
+            return CAIRN_OK;
+        }
+        /* The files of any other snapshot may never have been synced, so the ranks must decide. */
+        if (step->target.is_committed && conclude(step, status, error) != CAIRN_OK) {
+            return status;
+        }
+        if (!jn_forecast_begin(&step->forecast, step->is_checked ? &u->plan : NULL)) {
+            return jn_scratch_no_memory(error);
+        }
+        step->forecast.next = forecasts;
+        forecasts = &step->forecast;
+    }
+    return jn_scratch_check_rebuild(rebuild->journal, plan, forecasts, force, error);
+}
+
+static cairn_status begin(jn_rebuild *rebuild, cairn_journal *journal, const cairn_journal_position *own,
+                          cairn_error *error)
+{
+    if (!jn_scratch_awaits_rebuild(journal)) {
+        return CAIRN_OK;
+    }
+    rebuild->journal = journal;
+    return jn_scratch_has_files(journal) ? find_steps(rebuild, own, error) : CAIRN_OK;
+}
+
+cairn_status jn_check_rebuild(jn_rebuild *rebuild, cairn_journal *journal, const jn_plan *plan, bool force,
+                              cairn_error *error)
+{
+    const cairn_status status = begin(rebuild, journal, NULL, error);
+
+    if (status != CAIRN_OK || rebuild->journal == NULL) {
+        return status;
+    }
+    return check_all(rebuild, plan, force, error);
+}
+
+cairn_status jn_apply_rebuild(jn_rebuild *rebuild, bool force, cairn_error *error)
+{
+    cairn_status status = CAIRN_OK;
+
+    for (jn_step_undo *step = rebuild->steps; status == CAIRN_OK && step != NULL; step = step->next) {
+        if (step->is_checked && has_files_here(&step->alone.undo.plan)) {
+            note_withdrawals(rebuild->journal, &step->alone.undo.plan);
+            status = conclude(step, apply_step(&step->alone.undo), error);
+        }
+    }
+    if (status != CAIRN_OK || rebuild->journal == NULL) {
+        return status;
+    }
+    return jn_scratch_rebuild(rebuild->journal, force, error);
+}
+
+void jn_free_rebuild(jn_rebuild *rebuild)
+{
+    while (rebuild->steps != NULL) {
+        jn_step_undo *step = rebuild->steps;
+
+        rebuild->steps = step->next;
+        jn_forecast_free(&step->forecast);
+        jn_close_alone(&step->alone);
+        free(step);
+    }
+    if (rebuild->journal != NULL) {
+        rebuild->journal->temporary.scratch.target_count = 0;
+    }
+    free(rebuild->targets);
+    *rebuild = (jn_rebuild){0};
+}
+
+cairn_status jn_rebuild_host(cairn_journal *journal, const cairn_journal_position *own, bool force, cairn_error *error)
+{
+    const jn_scratch *scratch = &journal->temporary.scratch;
+    jn_rebuild rebuild = {0};
+    cairn_lock *lock = NULL;
+
+    if (!jn_scratch_awaits_rebuild(journal)) {
+        return CAIRN_OK;
+    }
+    cairn_status status = jn_lock_place(&lock, scratch, scratch->place, "rebuilding", error);
+
+    if (status == CAIRN_OK) {
+        status = begin(&rebuild, journal, own, error);
+    }
+    if (status == CAIRN_OK && rebuild.journal != NULL) { /* or another step has held the lock before */
+        status = check_all(&rebuild, NULL, force, error);
+    }
+    if (status == CAIRN_OK) {
+        status = jn_apply_rebuild(&rebuild, force, error);
+    }
+    jn_free_rebuild(&rebuild);
+    cairn_lock_release(lock);
+    return status;
+}
