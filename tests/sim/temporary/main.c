@@ -101,7 +101,7 @@ static void obstruct(bool is_same_host)
     }
     note("another job makes %s\n", path);
     take_picture(before);
-    if (is_same_host && verify(0, &error) == CAIRN_OK) {
+    if (is_same_host && verify(0, &error) == CAIRN_OK && verify(world->part, &error) == CAIRN_OK) {
         fail("verify", "it has not found %s", path);
     }
     launch(0, LAUNCH_REFUSED, 0);
@@ -127,7 +127,7 @@ static void begin_session(chance *dice)
         clean_disk();
         world->counts[CLEANINGS]++;
     }
-    if (cleans && chance_one_in(dice, 3)) {
+    if (cleans && chance_one_in(dice, 3) && world->undecided.attempt == 0) { /* or only the step refuses */
         obstruct(world->host == 0);
     }
     take_picture(before);

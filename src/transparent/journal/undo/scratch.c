@@ -110,6 +110,17 @@ cairn_status jn_check_copies(jn_undo *u)
     return status;
 }
 
+static cairn_status prepare_host(const jn_undo *u, bool force)
+{
+    const jn_scratch *scratch = &u->journal->temporary.scratch;
+    const cairn_status status = jn_rebuild_host(u->journal, &u->sources.position, force, u->error);
+
+    if (status != CAIRN_OK || !scratch->is_stale || !jn_log_exists(scratch, scratch->place)) {
+        return status;
+    }
+    return jn_scratch_remove_surplus(u->journal, u->error);
+}
+
 cairn_status jn_scratch_before(jn_undo *u)
 {
     jn_scratch *scratch = &u->journal->temporary.scratch;
@@ -146,7 +157,7 @@ cairn_status jn_scratch_before(jn_undo *u)
                                       "temporary files have moved to other hosts after this snapshot, and cannot roll "
                                       "back to it. Start the run over");
     } else if (scratch->is_leader && scratch->part != 0) {
-        u->status = jn_rebuild_host(u->journal, &u->sources.position, words[FORCE] != 0, u->error);
+        u->status = prepare_host(u, words[FORCE] != 0);
     }
     status = for_each_place(u, check_departure);
     if (status == CAIRN_OK && u->rank == 0) {

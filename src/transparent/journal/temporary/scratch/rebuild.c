@@ -227,10 +227,11 @@ cairn_status jn_scratch_supply(jn_scratch_log *log, jn_scratch_items *set, bool 
     return jn_restore(r);
 }
 
-cairn_status jn_scratch_correct(jn_scratch_log *log, bool force, cairn_error *error)
+/* Lists the paths for which the rebuild has assumed another snapshot of this part, as they are at the
+ * right one. */
+static cairn_status list_corrections(const jn_scratch_log *log, jn_scratch_items *set, cairn_error *error)
 {
     const jn_scratch *scratch = &log->journal->temporary.scratch;
-    jn_scratch_items doubtful = {0};
     jn_scratch_items view = {0};
     cairn_status status = CAIRN_OK;
     char *used = NULL;
@@ -241,26 +242,64 @@ cairn_status jn_scratch_correct(jn_scratch_log *log, bool force, cairn_error *er
         const bool was_used = used != NULL && memmem(used, bytes, name, sizeof *name) != NULL;
 
         if (name->part == scratch->part && was_used != jn_list_counts(log, *name)) {
-            status = jn_log_read_list(log, *name, &doubtful, error);
+            status = jn_log_read_list(log, *name, set, error);
         }
     }
-    if (status == CAIRN_OK && doubtful.count > 0) {
+    if (status == CAIRN_OK && set->count > 0) {
         status = jn_log_read(log, false, &view, error);
     }
-    for (size_t i = 0; status == CAIRN_OK && i < doubtful.count; i++) {
-        const char *path = doubtful.items[i].path;
+    for (size_t i = 0; status == CAIRN_OK && i < set->count; i++) {
+        const char *path = set->items[i].path;
         const jn_scratch_item *right = jn_items_find(&view, path, strlen(path));
 
-        if (!jn_items_put(&doubtful, right != NULL ? right : &(jn_scratch_item){0}, path,
+        if (!jn_items_put(set, right != NULL ? right : &(jn_scratch_item){0}, path,
                           right != NULL ? jn_item_target(right) : "")) {
             status = jn_scratch_no_memory(error);
         }
     }
-    if (status == CAIRN_OK) {
-        status = jn_scratch_supply(log, &doubtful, force, error);
-    }
-    jn_items_free(&doubtful);
     jn_items_free(&view);
     free(used);
+    return status;
+}
+
+cairn_status jn_scratch_remove_surplus(cairn_journal *journal, cairn_error *error)
+{
+    jn_scratch_items set = {0};
+    jn_scratch_items surplus = {0};
+    jn_scratch_log log;
+    jn_found found;
+    cairn_status status = jn_log_open(&log, journal, journal->temporary.scratch.place, error);
+
+    if (status == CAIRN_OK) {
+        status = list_corrections(&log, &set, error);
+    }
+    for (size_t i = 0; status == CAIRN_OK && i < set.count; i++) {
+        const jn_scratch_item *item = &set.items[i];
+
+        if (item->mode != 0 || jn_find_node(journal, item->path, &found) != 0) {
+            continue;
+        }
+        if (jn_is_restored_since_launch(journal, &found) && !jn_items_put(&surplus, item, item->path, "")) {
+            status = jn_scratch_no_memory(error);
+        }
+    }
+    if (status == CAIRN_OK) {
+        status = jn_scratch_supply(&log, &surplus, false, error);
+    }
+    jn_log_close(&log);
+    jn_items_free(&set);
+    jn_items_free(&surplus);
+    return status;
+}
+
+cairn_status jn_scratch_correct(jn_scratch_log *log, bool force, cairn_error *error)
+{
+    jn_scratch_items set = {0};
+    cairn_status status = list_corrections(log, &set, error);
+
+    if (status == CAIRN_OK) {
+        status = jn_scratch_supply(log, &set, force, error);
+    }
+    jn_items_free(&set);
     return status;
 }

@@ -187,7 +187,9 @@ cairn_status jn_scratch_check_rebuild(cairn_journal *journal, const jn_plan *pla
                                       cairn_error *error);
 cairn_status jn_scratch_rebuild(cairn_journal *journal, bool force, cairn_error *error);
 bool jn_scratch_is_rebuilt(const jn_scratch *scratch, uint64_t place);
-/* Restores the paths for which the rebuild has assumed another snapshot of this part. */
+/* These are for a step that goes back further than the rebuild has assumed. The first precedes its
+ * undo, and removes the restored copies that its snapshot lacks. The second restores the others. */
+cairn_status jn_scratch_remove_surplus(cairn_journal *journal, cairn_error *error);
 cairn_status jn_scratch_correct(jn_scratch_log *log, bool force, cairn_error *error);
 
 /* move.c */
