@@ -39,4 +39,30 @@ ln -s open "$room/gate"
 run_transparent --interval off -- "$job" "$room/gate"
 expect_code 0 "$what"
 [ "$(xargs <"$work/result")" = "moss stone" ] || fail "$what: the step has found other files"
+
+# No copy has these files, so each host must undo both steps before a launcher looks for `old`.
+what="two steps on hosts that have kept their disks"
+fresh
+write_job <<'END'
+set -e
+results=$PWD
+mpirun --host stone,moss sh -c 'for step in a b; do mkdir -p /tmp/$step/old && seq 200000 >/tmp/$step/old/data; done'
+for step in a b; do
+    mpirun --host stone,moss --wdir /tmp/$step/old sh -ec 'echo more >>data; mv data moved; mv ../old ../new
+        echo "$0 has moved on $(uname -n)"; until [ -L "$1" ]; do sleep 0.1; done
+        wc -l <moved >"$2/$0.$(uname -n)"' $step "$1" "$results" &
+done
+wait
+END
+rm "$room/gate"
+CAIRN_TEMPORARY_SIZE=1 begin_transparent --interval off -- "$job" "$room/gate"
+for name in {a,b}' has moved on '{stone,moss}; do
+    await_text "$out" "$name"
+done
+kill -KILL "$(pgrep -P "$pid")"
+finish
+ln -s open "$room/gate"
+CAIRN_TEMPORARY_SIZE=1 run_transparent --interval off -- "$job" "$room/gate"
+expect_code 0 "$what"
+[ "$(cat "$work"/{a,b}.{stone,moss} | xargs)" = "200001 200001 200001 200001" ] || fail "$what: the files differ"
 report

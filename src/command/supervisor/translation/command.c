@@ -165,6 +165,13 @@ static bool is_dropped(const cairn_translation *t, const cairn_call_option *opti
            (t->is_relaxed && (cairn_option_places(role) || cairn_dialect_places(t->call.dialect, variable)));
 }
 
+static bool names_workdir(const char *option)
+{
+    const char *const word = option + strspn(option, "-");
+
+    return strcmp(word, "wdir") == 0 || strcmp(word, "wd") == 0 || strcmp(word, "gwdir") == 0;
+}
+
 static cairn_status add_given(const cairn_translation *t, const cairn_call_option *option, cairn_command *command,
                               cairn_error *error)
 {
@@ -181,6 +188,8 @@ static cairn_status add_given(const cairn_translation *t, const cairn_call_optio
         add_packed(t, name, &hosts, command);
     } else if (option->values[1] != NULL) {
         cairn_command_add(command, CAIRN_ARGV(name, option->values[0], option->values[1]));
+    } else if (t->supplies && names_workdir(name)) { /* the supplier may have to restore that directory */
+        add_option(t, name, "/", command);
     } else if (option->values[0] != NULL && option->row->role == OPTION_SURVEYED) { /* such as -wdir */
         add_option(t, name, cairn_call_outside(&t->call, option->values[0], outside), command);
     } else {

@@ -44,10 +44,12 @@ static void supply_step(cairn_translation *t, const char *tool)
 
     memcpy(task, t->tool, sizeof task);
     (void)cairn_path_format(t->tool, NULL, "%s", tool);
+    t->supplies = true;
     if (cairn_survey_begin(&t->survey, &t->caller, &error) == CAIRN_OK &&
         translation_command(t, TRANSLATION_NO_PROGRAM, &command, &error) == CAIRN_OK) {
         (void)cairn_survey_run(&t->survey, t->request, &command, false);
     }
+    t->supplies = false;
     memcpy(t->tool, task, sizeof task);
     cairn_command_free(&command);
 }
