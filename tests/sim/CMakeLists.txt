@@ -118,6 +118,8 @@ if(CAIRN_TRANSPARENT)
   endforeach()
   sim_test(temporary_crossing_disk_1965 sim_temporary --crossing --disk --seed 1965)
   sim_test(temporary_links_disk_1357 sim_temporary --crossing --links --disk --seed 1357)
+  sim_test(temporary_undecided_301 sim_temporary --crossing --undecided --seed 301)
+  sim_test(temporary_undecided_2171 sim_temporary --crossing --undecided --links --disk --seed 2171)
   sim_test(temporary_links_196 sim_temporary --crossing --links --seed 196)
   sim_test(temporary_links_30925 sim_temporary --crossing --links --seed 30925)
   foreach(seed 198 229 823 1041 1215 1218 1533 20541) # each has found a fault

@@ -59,6 +59,7 @@ resumes "its output directory" "$work/a" "$work/a/tmp" 1 "rm -r $work/a"
 unsaved=yes resumes "its directory, before any snapshot" "$work/a" "$work/a/tmp" 1 "rm -r $work/a"
 resumes "its directory, and an output directory" "$site/a" "$work/a/tmp" 1 "rm -r $site/a $work/a"
 prolog=make_site resumes "a temporary directory above TMPDIR" "$work" "$site" $large "rm -r ${site%/*}"
+prolog=make_site resumes "a move of TMPDIR, which the site makes again" "$work" "$site" 1 "mv $site $work/moved"
 site=$work/a/scratch
 resumes "an output directory above TMPDIR" "$work" "$site" 1 "rm -r $work/a"
 resumes "a move of a directory above TMPDIR" "$work" "$site" 1 "mv $work/a $work/b"

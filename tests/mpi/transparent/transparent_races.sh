@@ -30,7 +30,8 @@ mask_temporary() {
 }
 
 has_raced() {
-    [ "$work/out" -nt "$room/begun" ] && [ -d "$work/out/directory-0" ] && pgrep -f "^$room/site_races" >/dev/null
+    local files=${raced_in:-$work/out}
+    [ "$files" -nt "$room/begun" ] && [ -d "$files/directory-0" ] && pgrep -f "^$room/site_races" >/dev/null
 }
 
 # The whole job is killed at any moment, also before its first snapshot.
@@ -47,12 +48,23 @@ case_script() {
         nap "0.$(printf %03d $((RANDOM % 700)))"
         still_lives "$pid" || give_up "$name: the run has ended after $i kills"
         kill_job
+        [ -z "${raced_in-}" ] || ((RANDOM % 3 > 0)) || rm -r "$raced_in"
     done
     rm "$hold"
     start "HOLD=$hold" "${cairn_line[@]}"
     collect killed
     same_results "$expected" killed
     kills_by_way[script]=$kills
+}
+
+# A step races among temporary files, which are sometimes cleaned. Only an argument chooses this.
+case_step() {
+    local raced_in=$TMPDIR/races as_user=("${as_user[@]}" "RACES_DIR=$TMPDIR/races")
+    case_script
+}
+
+mask_step() {
+    mask_temporary
 }
 
 [ $# -gt 0 ] || set -- plain temporary script

@@ -191,6 +191,23 @@ static bool may_be_created(const jn_plan *plan, const jn_slot *slot, jn_id id)
     return slot->creating > (is_by_undo && jn_type(id) != jn_type(plan->nodes[slot->target].id) ? 1 : 0);
 }
 
+/* Whether the job has moved a directory such as TMPDIR away, and the site has made another. That
+ * one gives way if it is empty. */
+static bool is_provided_anew(const jn_plan *plan, uint32_t at)
+{
+    const jn_slot *slot = &plan->slots[at];
+    const jn_node *node = &plan->nodes[slot->occupant];
+
+    if (plan->is_provided == NULL || slot->target == 0 || node->first_item != 0 || jn_type(node->id) != S_IFDIR) {
+        return false;
+    }
+    char *path = jn_slot_path(plan, at);
+    const bool is_provided = path != NULL && plan->is_provided(plan->context, path);
+
+    free(path);
+    return is_provided;
+}
+
 /* Decides which node, if any, has the id of what was found in a slot. */
 static bool assign_id(jn_plan *plan, uint32_t at, jn_id id, const jn_state *state)
 {
@@ -264,7 +281,7 @@ static bool locate_in(jn_plan *plan, uint32_t at)
     }
     node->names += slot->is_changed;
     node->is_born |= has_arrived(plan, slot, &state);
-    if (may_be_created(plan, slot, id) && !has_clear_birth(plan, slot)) {
+    if ((may_be_created(plan, slot, id) && !has_clear_birth(plan, slot)) || is_provided_anew(plan, at)) {
         node->creation = JN_CREATION_OPEN;
     }
     node->lost_until = jn_later(node->lost_until, slot->lost_until);

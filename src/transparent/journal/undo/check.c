@@ -160,6 +160,9 @@ static bool is_superseded(void *context, const char *path)
 {
     const jn_undo *u = context;
 
+    if (jn_scratch_is_restored(u->journal, path)) {
+        return true;
+    }
     if (!jn_scratch_is_superseded(u->journal, path) && !jn_catalog_is_superseded(u->journal, path)) {
         return false;
     }

@@ -106,22 +106,26 @@ static bool comes_back(cairn_journal *journal, const char *path)
 
 bool jn_scratch_is_superseded(cairn_journal *journal, const char *path)
 {
+    const jn_scratch_item *item = journal->temporary.scratch.is_stale ? jn_scratch_find(journal, path) : NULL;
+    jn_found found;
+
+    if (item == NULL || (item->flags & (JN_ITEM_APPENDED | JN_ITEM_REWRITTEN | JN_ITEM_OMITTED)) != JN_ITEM_APPENDED) {
+        return false;
+    }
+    if (!jn_is_temporary(journal, path) || jn_find_node(journal, path, &found) != 0) {
+        return false;
+    }
+    return found.key != item->key && jn_is_stranger(journal, &found); /* it may have the same inode */
+}
+
+bool jn_scratch_is_restored(cairn_journal *journal, const char *path)
+{
     jn_found found;
 
     if (!journal->temporary.scratch.is_stale || !jn_is_temporary(journal, path)) {
         return false;
     }
-    const jn_scratch_item *item = jn_scratch_find(journal, path);
-    const uint64_t flags = item != NULL ? item->flags : 0;
-    const bool is_appended = (flags & (JN_ITEM_APPENDED | JN_ITEM_REWRITTEN | JN_ITEM_OMITTED)) == JN_ITEM_APPENDED;
-
-    if (jn_find_node(journal, path, &found) != 0) {
-        return false;
-    }
-    if (is_appended && found.key != item->key && jn_is_stranger(journal, &found)) { /* it may have the same inode */
-        return true;
-    }
-    return jn_is_restored_since_launch(journal, &found);
+    return jn_find_node(journal, path, &found) == 0 && jn_is_restored_since_launch(journal, &found);
 }
 
 bool jn_scratch_has_copy(cairn_journal *journal, const char *path)
@@ -129,7 +133,8 @@ bool jn_scratch_has_copy(cairn_journal *journal, const char *path)
     const jn_scratch *scratch = &journal->temporary.scratch;
 
     return (scratch->is_stale || scratch->has_moved) &&
-           (comes_back(journal, path) || jn_scratch_is_superseded(journal, path));
+           (comes_back(journal, path) || jn_scratch_is_superseded(journal, path) ||
+            jn_scratch_is_restored(journal, path));
 }
 
 bool jn_scratch_restores(cairn_journal *journal, const char *path)

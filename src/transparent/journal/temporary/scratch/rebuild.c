@@ -267,7 +267,6 @@ cairn_status jn_scratch_remove_surplus(cairn_journal *journal, cairn_error *erro
     jn_scratch_items set = {0};
     jn_scratch_items surplus = {0};
     jn_scratch_log log;
-    jn_found found;
     cairn_status status = jn_log_open(&log, journal, journal->temporary.scratch.place, error);
 
     if (status == CAIRN_OK) {
@@ -276,10 +275,10 @@ cairn_status jn_scratch_remove_surplus(cairn_journal *journal, cairn_error *erro
     for (size_t i = 0; status == CAIRN_OK && i < set.count; i++) {
         const jn_scratch_item *item = &set.items[i];
 
-        if (item->mode != 0 || jn_find_node(journal, item->path, &found) != 0) {
+        if (item->mode != 0 || !jn_scratch_is_restored(journal, item->path)) {
             continue;
         }
-        if (jn_is_restored_since_launch(journal, &found) && !jn_items_put(&surplus, item, item->path, "")) {
+        if (!jn_items_put(&surplus, item, item->path, "")) {
             status = jn_scratch_no_memory(error);
         }
     }

@@ -172,6 +172,8 @@ const jn_scratch_item *jn_scratch_find(cairn_journal *journal, const char *path)
 bool jn_scratch_has_copy(cairn_journal *journal, const char *path);
 bool jn_scratch_is_superseded(cairn_journal *journal, const char *path);
 bool jn_scratch_restores(cairn_journal *journal, const char *path);
+/* Whether the path has a copy that is newer than all entries of this part's program. */
+bool jn_scratch_is_restored(cairn_journal *journal, const char *path);
 void jn_scratch_forget(jn_scratch *scratch);
 
 /* rebuild.c. It fails as restore.h says. */
