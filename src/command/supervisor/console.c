@@ -7,11 +7,11 @@
 #include "foundation/base/parse.h"
 #include "foundation/base/text.h"
 #include "foundation/os/file.h"
-#include "foundation/os/host/reserve.h"
 #include "foundation/os/time.h"
 #include "foundation/rundir/config.h"
 #include "foundation/rundir/debug.h"
 #include "foundation/rundir/paths.h"
+#include "foundation/rundir/spool.h"
 #include "foundation/rundir/unfit.h"
 
 #include <errno.h>
@@ -25,9 +25,8 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#define SOURCE          "run"
-#define OWN_PREFIX      CAIRN_NOTIFY_PREFIX SOURCE ": "
-#define LOG_PIECE_BYTES ((uint64_t)256 << 10) /* the free space is read once for each */
+#define SOURCE     "run"
+#define OWN_PREFIX CAIRN_NOTIFY_PREFIX SOURCE ": "
 
 cairn_status cairn_console_open_log(cairn_console *console, const char *dir, cairn_error *error)
 {
@@ -59,29 +58,24 @@ void cairn_console_close_log(cairn_console *console)
 /* The log repeats the ranks' standard error, so it can have any size. */
 static void leave_reserve(const cairn_console *console, size_t bytes)
 {
-    const off_t size = lseek(fileno(console->log), 0, SEEK_CUR);
-    cairn_disk_space space;
+    char path[CAIRN_PATH_BYTES];
 
-    if (size < 0 || ((uint64_t)size % LOG_PIECE_BYTES) + bytes < LOG_PIECE_BYTES) {
-        return;
-    }
-    cairn_reserve reserve = {.setting = cairn_config_number(CONFIG_DISK_RESERVE, CAIRN_RESERVE_DEFAULT), .writers = 1};
-
-    (void)cairn_space_read(console->copy.dir, &space);
-    if (!cairn_reserve_is_on(&reserve) || cairn_reserve_admits(&reserve, &space, LOG_PIECE_BYTES + bytes)) {
+    (void)cairn_rundir_path(path, console->copy.dir, RUNDIR_LAUNCHER_LOG, NULL);
+    if (!cairn_log_must_shrink(path, fileno(console->log), bytes)) {
         return;
     }
     if (ftruncate(fileno(console->log), 0) == 0) {
         (void)fputs(OWN_PREFIX "the earlier lines were dropped, since the disk was nearly full\n", console->log);
+        (void)fflush(console->log);
     }
 }
 
 void cairn_console_log(cairn_console *console, const char *data, size_t bytes)
 {
     if (console->log != NULL) {
-        leave_reserve(console, bytes);
         (void)fwrite(data, 1, bytes, console->log);
         (void)fflush(console->log);
+        leave_reserve(console, bytes);
     }
 }
 

@@ -1,4 +1,5 @@
 #include "foundation/rundir/debug.h"
+#include "foundation/rundir/spool.h"
 
 #include "foundation/os/durable.h"
 #include "foundation/os/host.h"
@@ -66,5 +67,5 @@ void cairn_rundir_debug_open(const char *dir, bool is_step)
     (void)cairn_make_directories_unsynced(path, &(unsigned){0}, NULL);
     (void)cairn_path_format(path, NULL, "%s/%s.%08x.log", path, host_word(host), (unsigned)cairn_place_host());
     (void)cairn_path_absolute(top, path, NULL); /* a program may change its working directory */
-    cairn_debug_open(top, FILE_BYTES);
+    cairn_debug_open(top, cairn_log_limit(top, FILE_BYTES));
 }

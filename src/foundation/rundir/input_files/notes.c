@@ -9,10 +9,12 @@
 #include "foundation/os/file.h"
 #include "foundation/os/host.h"
 #include "foundation/os/line_log.h"
+#include "foundation/os/notify.h"
 #include "foundation/os/time.h"
 #include "foundation/rundir/claim/contents.h"
 #include "foundation/rundir/paths.h"
 #include "foundation/rundir/run_record.h"
+#include "foundation/rundir/spool.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -245,6 +247,23 @@ static int open_file(const cairn_input_notes *notes)
     return open(notes->path, O_WRONLY | O_APPEND | O_CREAT | O_CLOEXEC, 0600);
 }
 
+/* Rows depend on each other, so the mark of one host's file voids those of all hosts. */
+static bool give_way(const cairn_input_notes *notes)
+{
+    if (!cairn_log_must_shrink(notes->path, notes->fd, notes->lines.bytes) ||
+        !cairn_rundir_match(cairn_path_base(notes->path), RUNDIR_HOST_INPUT_NOTES, NULL)) {
+        return false;
+    }
+    if (cairn_dropped_get(notes->path) < 0) {
+        if (!cairn_dropped_set(notes->path, 0)) {
+            return false;
+        }
+        cairn_notify(CAIRN_WARNING, "the disk of the snapshots is nearly full, so the list of the program's files was "
+                                    "dropped; a resume cannot tell whether they have changed");
+    }
+    return ftruncate(notes->fd, 0) == 0;
+}
+
 cairn_status cairn_input_notes_flush(cairn_input_notes *notes, cairn_error *error)
 {
     if (!cairn_pack_ok(&notes->lines)) {
@@ -256,8 +275,11 @@ cairn_status cairn_input_notes_flush(cairn_input_notes *notes, cairn_error *erro
     if (notes->fd < 0) {
         notes->fd = open_file(notes);
     }
-    if (notes->fd < 0 || !cairn_write_all(notes->fd, notes->lines.data, notes->lines.bytes)) {
-        return cairn_fail_errno(error, errno, notes->path, "write");
+    const bool is_written = notes->fd >= 0 && cairn_write_all(notes->fd, notes->lines.data, notes->lines.bytes);
+    const int failure = errno;
+
+    if (!give_way(notes) && !is_written) {
+        return cairn_fail_errno(error, failure, notes->path, "write");
     }
     notes->lines.bytes = 0;
     notes->is_unsynced = true;
@@ -457,9 +479,14 @@ static void add_released_outputs(cairn_input_list *list, const char *directory)
     list->count = kept;
 }
 
+static bool is_mark(const char *name)
+{
+    return strstr(name, CAIRN_DROPPED_SUFFIX) != NULL;
+}
+
 static bool is_of_notes(const char *name)
 {
-    return cairn_rundir_match(name, RUNDIR_HOST_INPUT_NOTES, NULL) ||
+    return is_mark(name) || cairn_rundir_match(name, RUNDIR_HOST_INPUT_NOTES, NULL) ||
            cairn_rundir_match(name, RUNDIR_LEFT_INPUT_NOTES, NULL);
 }
 
@@ -475,6 +502,12 @@ cairn_status cairn_input_list_read(const char *dir, const char *run_id, cairn_in
 
     status = status == CAIRN_E_NOT_FOUND ? CAIRN_OK : status;
     for (size_t i = 0; i < hosts.count; i++) {
+        if (is_mark(hosts.names[i])) {
+            list->count = 0;
+            status =
+                cairn_fail(error, CAIRN_E_CORRUPT, "the list of the run's files was dropped on a nearly full disk");
+            break;
+        }
         const cairn_status read =
             cairn_input_list_add_file(list, cairn_path_join(path, directory, hosts.names[i]), error);
 
