@@ -786,6 +786,15 @@ static void stored_pieces_are_read(void)
     end();
 }
 
+static void a_stored_start_is_read(void)
+{
+    const cairn_output_position start = cairn_output_read_start(CAIRN_SAMPLES "/dropped", 0);
+
+    CU_ASSERT_EQUAL(start.bytes, 1757184);
+    CU_ASSERT_EQUAL(cairn_output_lines(&start), 1757184 / 2);
+    CU_ASSERT_EQUAL(cairn_output_read_start(CAIRN_SAMPLES "/pieces", 0).bytes, 0);
+}
+
 static unsigned below(unsigned limit)
 {
     static uint64_t state = 1;
@@ -916,4 +925,4 @@ UNIT_MAIN("output", {"a difference in a pipe", a_pipe_is_told_of_a_difference_on
           {"prompts and labels", a_step_shows_prompts_while_its_input_is_open},
           {"a progress bar", a_bar_is_shown_and_holds_up_nobody}, {"files of a step", a_step_may_have_files_of_its_own},
           {"stored formats", stored_formats_are_read}, {"stored pieces", stored_pieces_are_read},
-          {"random histories", random_histories})
+          {"a stored start", a_stored_start_is_read}, {"random histories", random_histories})

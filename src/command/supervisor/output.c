@@ -10,6 +10,7 @@
 #include "foundation/rundir/config.h"
 #include "foundation/rundir/originals.h"
 #include "foundation/rundir/paths.h"
+#include "foundation/rundir/spool.h"
 #include "foundation/rundir/steps/step.h"
 
 #include <errno.h>
@@ -144,8 +145,15 @@ cairn_status cairn_output_sync(cairn_job_output *output, const cairn_console *co
 
         /* A pipe can fail only in a write, which has been reported. */
         status = status == CAIRN_OK && d != NULL && d->is_file ? settled : status;
+        if (d != NULL && d->is_file && !output->has_ended && cairn_dropped_get(d->directory) >= 0) {
+            cairn_console_print(output->console, CAIRN_WARNING,
+                                "the file of %s is its only copy, so resume with >> and not with >", d->name);
+        }
         if (output->slots[i].left_path[0] != '\0') {
-            cairn_output_slot_catch_up(&output->slots[i], output->has_ended);
+            const cairn_status caught_up =
+                cairn_output_slot_catch_up(&output->slots[i], output->has_ended, status == CAIRN_OK ? error : NULL);
+
+            status = status == CAIRN_OK ? caught_up : status;
         }
     }
     /* For the lines of the launcher and of the supervisor. */
@@ -304,6 +312,7 @@ static cairn_status open_stream(cairn_job_output *o, unsigned i, const char *dir
                                        .ranks = o->ranks,
                                        .label = options->streams.label[i],
                                        .is_of_script = options->kind.is_script,
+                                       .is_forced = options->force && !options->kind.is_step,
                                        .only_grows = options->kind.is_step && pattern == NULL,
                                        .may_be_data = i == 0 && !have_one_destination(&options->streams, o->console),
                                        .step = options->kind.is_step ? options->dir : NULL};

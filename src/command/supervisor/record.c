@@ -14,6 +14,7 @@
 #include "foundation/rundir/claim/owner.h"
 #include "foundation/rundir/paths.h"
 #include "foundation/rundir/requests/stop_request.h"
+#include "foundation/rundir/spool.h"
 #include "foundation/rundir/steps/requeued.h"
 #include "protocols/snapshot/store/aside.h"
 
@@ -242,16 +243,16 @@ static void announce_resume(const cairn_run *run, cairn_restart_point point)
     if (options->kind.has_journal && fstat(run->console->out, &out) == 0 && S_ISFIFO(out.st_mode)) {
         (void)cairn_rundir_of_run(output, options->dir, run->record->run, RUNDIR_OUTPUT, NULL);
     }
+    const bool has_all = output[0] != '\0' && cairn_dropped_get(output) < 0;
     /* `cairn resume` has named the command, and there is nothing to add. */
     const bool is_known = run->console->is_terse && options->is_resume && point.may_exist && output[0] == '\0';
 
     diversion->is_on =
         is_known || options->quiet || options->kind.is_step || (was_on && cairn_identity_is_resubmitted(options));
-    cairn_console_print(
-        run->console, CAIRN_NOTE, "resuming the unfinished run in %s%s%s%s", options->dir,
-        cairn_run_describe_start((char[CAIRN_START_TEXT_BYTES]){0}, run, point),
-        output[0] != '\0' ? ". The pipe gets only new lines, so append them, as with `tee -a`; all output is in " : "",
-        output);
+    cairn_console_print(run->console, CAIRN_NOTE, "resuming the unfinished run in %s%s%s%s%s", options->dir,
+                        cairn_run_describe_start((char[CAIRN_START_TEXT_BYTES]){0}, run, point),
+                        output[0] != '\0' ? ". The pipe gets only new lines, so append them, as with `tee -a`" : "",
+                        has_all ? "; all output is in " : "", has_all ? output : "");
     diversion->is_on = was_on;
 }
 

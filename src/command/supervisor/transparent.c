@@ -235,6 +235,9 @@ cairn_verdict cairn_transparent_show_rest(cairn_job_output *output, cairn_monito
     /* A script gets this status like a failure of its program, since a resume cannot fix it. */
     if (status == CAIRN_OK && has_ended &&
         cairn_output_check_end(output, verdict.outcome != CAIRN_OUTCOME_DONE, &error) != CAIRN_OK) {
+        if (control->console->diversion.is_on && control->console->diversion.step == 0) {
+            cairn_console_print(control->console, CAIRN_ERROR, "%s", error.text); /* a note is only logged */
+        }
         verdict = cairn_verdict_failed(CAIRN_EXIT_IO, "%s", error.text);
         verdict.outcome = CAIRN_OUTCOME_ENDED;
         verdict.is_own = true;

@@ -23,6 +23,8 @@
 #define NOTICE_SECONDS_MAX      2.0
 #define CHUNK_BYTES             65536
 #define SYNCED_AT               64 /* in RUNDIR_ROLLBACK */
+#define START_READS             3
+#define START_AT                128
 
 /* The hash is a polynomial of the bytes, so its 64 bits are all that a snapshot has to keep. */
 #define HASH_FACTOR 0x9e3779b97f4a7c15U
@@ -272,6 +274,67 @@ cairn_status cairn_output_write_rollback(const char *directory, uint32_t rank, c
     return status;
 }
 
+/* ---------------------------------------------------------------- the dropped part */
+
+typedef struct stored_start {
+    cairn_output_position position;
+    uint64_t epoch, checksum;
+} stored_start;
+
+static uint64_t checksum_of_start(const stored_start *stored)
+{
+    return cairn_digest_of(stored, offsetof(stored_start, checksum)).low;
+}
+
+bool cairn_output_note_start(const cairn_output_file *file, cairn_output_position start)
+{
+    char path[CAIRN_PATH_BYTES];
+    stored_start stored = {.position = start, .epoch = file->epoch};
+    int fd = open_rollback(path, file->directory, file->rank, O_WRONLY);
+
+    stored.checksum = checksum_of_start(&stored);
+    const bool is_written = fd >= 0 && cairn_write_at(fd, &stored, sizeof stored, START_AT, path, NULL) == CAIRN_OK;
+    const bool is_synced = is_written && cairn_sync_descriptor(fd) == 0;
+
+    cairn_close(&fd);
+    return is_synced;
+}
+
+/* A record that is being overwritten may look damaged for a moment. */
+static bool load_start(const char *directory, uint32_t rank, stored_start *stored)
+{
+    char path[CAIRN_PATH_BYTES];
+
+    (void)cairn_rundir_child(path, directory, RUNDIR_ROLLBACK, rank, NULL);
+    int fd = open(path, O_RDONLY | O_NONBLOCK | O_CLOEXEC);
+    bool is_intact = false;
+
+    for (int i = 0; i < START_READS && !is_intact; i++) {
+        if (cairn_pread_all(fd, stored, sizeof *stored, START_AT) != (ssize_t)sizeof *stored) {
+            break;
+        }
+        is_intact = stored->checksum == checksum_of_start(stored);
+    }
+    cairn_close(&fd);
+    return is_intact;
+}
+
+/* Between a rollback's record and its own, a start that lies beyond the rollback does not count. */
+cairn_output_position cairn_output_read_start(const char *directory, uint32_t rank)
+{
+    stored_start stored = {0};
+    cairn_output_rollback rollback = {0};
+
+    if (!load_start(directory, rank, &stored)) {
+        return (cairn_output_position){0};
+    }
+    const cairn_status status = cairn_output_read_rollback(directory, rank, &rollback, NULL);
+    const bool has_rolled_back =
+        status == CAIRN_OK && rollback.epoch != stored.epoch && rollback.epoch != EPOCH_DAMAGED;
+
+    return has_rolled_back && rollback.to.bytes < stored.position.bytes ? rollback.to : stored.position;
+}
+
 /* ---------------------------------------------------------------- the durable part */
 
 typedef struct stored_position {
@@ -315,12 +378,12 @@ void cairn_output_note_synced(const cairn_output_file *file, cairn_output_positi
 static cairn_status check_rank(const char *directory, uint32_t rank, cairn_error *error)
 {
     const cairn_output_position synced = cairn_output_read_synced(directory, rank);
-    cairn_output_position found = {0};
+    cairn_output_position found = cairn_output_read_start(directory, rank);
     char path[CAIRN_PATH_BYTES];
     struct stat file;
 
     (void)cairn_rundir_child(path, directory, RUNDIR_RANK_OUTPUT, rank, NULL);
-    if (synced.bytes == 0 || (lstat(path, &file) == 0 && S_ISLNK(file.st_mode)) ||
+    if (synced.bytes <= found.bytes || (lstat(path, &file) == 0 && S_ISLNK(file.st_mode)) ||
         (cairn_output_measure(directory, rank, synced.bytes, &found) && cairn_output_is_same(&found, &synced))) {
         return CAIRN_OK;
     }
@@ -379,7 +442,17 @@ cairn_status cairn_output_roll_back(cairn_output_file *file, cairn_output_positi
     if (before.st_size < end) {
         cairn_notify(CAIRN_WARNING, "%s is shorter than at the snapshot; the missing part reads as zeros", file->path);
     }
-    return cairn_output_write_rollback(file->directory, file->rank, *to, &file->epoch, error);
+    if (!load_start(file->directory, file->rank, &(stored_start){0})) {
+        return cairn_output_write_rollback(file->directory, file->rank, *to, &file->epoch, error);
+    }
+    (void)cairn_sync_descriptor(file->fd); /* no hole may come back behind the new start */
+    const cairn_output_position start = cairn_output_read_start(file->directory, file->rank);
+    const cairn_status status = cairn_output_write_rollback(file->directory, file->rank, *to, &file->epoch, error);
+
+    if (status == CAIRN_OK && !cairn_output_note_start(file, start.bytes < to->bytes ? start : *to)) {
+        return cairn_fail_errno(error, errno, file->path, "record its beginning");
+    }
+    return status;
 }
 
 /* Closing any descriptor of a file sends its data to a server of NFS, and reports a full disk. */

@@ -98,6 +98,11 @@ bool cairn_output_flush(const cairn_output_file *file);
 /* False: the launcher does not read, and must get the notice later. One that is gone needs none. */
 bool cairn_output_notify(const cairn_output_file *file, int launcher);
 
+/* A rank's file is a spool (spool.h). Its writer records durably where the file will begin, and
+ * only then drops what precedes that. So a reader that has found zeros must ask afterwards. */
+bool cairn_output_note_start(const cairn_output_file *file, cairn_output_position start);
+cairn_output_position cairn_output_read_start(const char *directory, uint32_t rank);
+
 /* How much of a rank's file is durable. A missing or damaged record says that nothing is. */
 cairn_output_position cairn_output_read_synced(const char *directory, uint32_t rank);
 /* CAIRN_E_CORRUPT: a rank's file of this directory has lost or changed bytes that were durable. It

@@ -106,12 +106,14 @@ static void store(cairn_streams *s)
     }
 }
 
-static size_t read_outlets(cairn_streams *s)
+static size_t read_outlets(cairn_streams *s, double now)
 {
     size_t bytes = 0;
 
     for (unsigned i = 0; i < s->outlet_count; i++) {
-        bytes += outlet_read(&s->outlets[i], s->chunk, &s->error);
+        if (now >= s->outlets[i].read_at) {
+            bytes += outlet_read(&s->outlets[i], s->chunk, &s->error);
+        }
     }
     return bytes;
 }
@@ -121,7 +123,7 @@ static void drain(cairn_streams *s)
     bool has_more = true;
 
     for (uint64_t moved = 0; has_more && !s->is_broken && moved < DRAIN_BYTES; moved += STREAM_HELD_BYTES) {
-        (void)read_outlets(s);
+        (void)read_outlets(s, INFINITY);
         has_more = holds_output(s, STREAM_HELD_BYTES);
         store(s);
     }
@@ -137,12 +139,23 @@ static double store_due(const cairn_streams *s)
 
 static int readable_end(const cairn_streams *s, const stream_outlet *o)
 {
-    return s->is_broken || o->has_ended ? -1 : o->connection.ours;
+    return s->is_broken || o->has_ended || o->read_at > 0 ? -1 : o->connection.ours;
 }
 
 static double notice_due(const cairn_streams *s, const stream_outlet *o)
 {
     return o->owes_notice ? o->notified_at + s->notice_interval : (double)INFINITY;
+}
+
+/* Returns when to call it again. */
+static double give_way(cairn_streams *s)
+{
+    double due = inlet_give_way(&s->inlet, &s->error);
+
+    for (unsigned i = 0; i < s->outlet_count; i++) {
+        due = fmin(due, outlet_give_way(&s->outlets[i], &s->error));
+    }
+    return s->error.status == CAIRN_OK ? due : 0;
 }
 
 static void *serve(void *context)
@@ -153,9 +166,10 @@ static void *serve(void *context)
 
     (void)pthread_mutex_lock(&s->mutex);
     while (!s->is_closing && s->error.status == CAIRN_OK) {
+        const double space_due = give_way(s);
         const double input_due = inlet_due(&s->inlet);
-        const double due =
-            fmin(fmin(input_due, store_due(s)), fmin(notice_due(s, &s->outlets[0]), notice_due(s, &s->outlets[1])));
+        const double due = fmin(fmin(fmin(input_due, space_due), store_due(s)),
+                                fmin(notice_due(s, &s->outlets[0]), notice_due(s, &s->outlets[1])));
         struct pollfd fds[] = {{.fd = s->wake, .events = POLLIN},
                                {.fd = isinf(input_due) ? s->inlet.connection.ours : -1, .events = POLLOUT},
                                {.fd = readable_end(s, &s->outlets[0]), .events = POLLIN},
@@ -169,7 +183,7 @@ static void *serve(void *context)
             (void)eventfd_read(s->wake, &count);
         }
         (void)pthread_mutex_lock(&s->mutex);
-        moved = read_outlets(s);
+        moved = read_outlets(s, cairn_monotonic());
         if (cairn_monotonic() >= store_due(s) || holds_output(s, STREAM_HELD_BYTES)) {
             store(s);
         }
@@ -273,6 +287,7 @@ static cairn_status read_layout(cairn_streams *s, const char *dir, const char *r
     s->outlet_count = layout.errors == CAIRN_ERRORS_APART ? 2 : 1;
     s->inlet.has_input =
         layout.input == CAIRN_INPUT_ALL || (layout.input == CAIRN_INPUT_ONE && rank == layout.input_rank);
+    s->inlet.may_drop = s->inlet.has_input && layout.input == CAIRN_INPUT_ONE && !is_step;
     inlet_find(&s->inlet, dir, run, is_step);
     return CAIRN_OK;
 }
@@ -319,7 +334,7 @@ cairn_status cairn_streams_open(cairn_streams **out, cairn_process *process, cai
     s->failed = s->wake = s->inlet.feed.copy.data = s->inlet.feed.copy.sums = -1;
     s->inlet.connection = s->terminal.connection = (stream_connection){-1, -1};
     for (unsigned i = 0; i < OUTLETS_MAX; i++) {
-        s->outlets[i] = (stream_outlet){.connection = {-1, -1}, .file.fd = -1};
+        s->outlets[i] = (stream_outlet){.connection = {-1, -1}, .file.fd = -1, .spool.peers = cairn_count(process) - 1};
         s->states[i] = (saved_state){.streams = s, .outlet = i};
     }
     (void)pthread_mutex_init(&s->mutex, NULL);

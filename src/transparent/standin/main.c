@@ -286,6 +286,9 @@ static void follow_step(standin *self)
     const bool is_restored = restores != self->restores;
     section s;
 
+    if (is_restored) { /* the disk and the clock may be others */
+        self->outputs[0].spool.next_look = self->outputs[1].spool.next_look = 0;
+    }
     self->restores = restores;
     self->is_told = !is_restored && (self->is_told || is_of_step || is_of_output);
     self->moved_at = is_restored ? now : self->moved_at;
@@ -315,6 +318,7 @@ static bool move_bytes(standin *self)
 
         o->next_sync = expects_reply ? 0 : o->next_sync;
         has_moved |= output_write(o, self->number);
+        output_give_way(o, self->number);
         if (o->lost_lines > LOST_LINES_MAX && !self->has_lost_reader) {
             self->has_lost_reader = true;
             queue_signal(SIGTERM);

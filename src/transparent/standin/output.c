@@ -142,6 +142,24 @@ bool output_write(output *o, uint64_t number)
     return o->start != before;
 }
 
+void output_give_way(output *o, uint64_t number)
+{
+    char path[CAIRN_PATH_BYTES];
+    section s;
+
+    if (cairn_monotonic() < cairn_spool_due(&o->spool, o->offset)) {
+        return;
+    }
+    section_begin(&s, number);
+    const bool must_shrink = cairn_spool_must_shrink(&o->spool, section_path(&s, o->entry, path), o->offset);
+    section_end(&s);
+    if (must_shrink && save_script(number)) {
+        section_begin(&s, number);
+        cairn_spool_drop(&o->spool, section_path(&s, o->entry, path), o->offset);
+        section_end(&s);
+    }
+}
+
 bool output_is_drained(const output *o)
 {
     return o->start == o->end && !o->has_more;
@@ -194,7 +212,12 @@ static void leave_uncorrected(const output *o, uint64_t number, cairn_rundir_ent
     section s;
 
     section_begin(&s, number);
-    if (rename(section_path(&s, corrected, from), section_path(&s, exact, to)) != 0) {
+    if (o->spool.start > 0) {
+        (void)cairn_fail(&s.error, CAIRN_E_IO,
+                         "its output has differed after a rollback, and cannot be corrected since the disk was "
+                         "nearly full; the exact output is in %s",
+                         section_path(&s, corrected, from));
+    } else if (rename(section_path(&s, corrected, from), section_path(&s, exact, to)) != 0) {
         (void)cairn_fail_errno(&s.error, errno, from, "rename");
     } else {
         (void)cairn_sync_directory(s.step, &s.error);

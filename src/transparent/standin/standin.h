@@ -12,6 +12,7 @@
 #define CAIRN_STANDIN_STANDIN_H
 
 #include "foundation/rundir/paths.h"
+#include "foundation/rundir/spool.h"
 #include "foundation/rundir/steps/step.h"
 
 #include <poll.h>
@@ -79,6 +80,7 @@ typedef struct output {
     int file;                 /* that entry, or -1 */
     uint64_t offset, durable; /* in the step's file: read so far, and synced */
     double next_sync;
+    cairn_spool spool;
     bool has_more;       /* the file had more than was read */
     uint64_t lost_lines; /* to a pipe without a reader */
     size_t start, end;   /* what is yet to be written */
@@ -89,6 +91,8 @@ typedef struct output {
 void output_fetch(output *o, section *s, bool is_final);
 /* Writes what the descriptor takes without a wait. Returns whether it took anything. */
 bool output_write(output *o, uint64_t number);
+/* On a nearly full disk, saves the script and drops what it has read. */
+void output_give_way(output *o, uint64_t number);
 bool output_is_drained(const output *o);
 /* Whether it is a regular file that is not open for appending, which other jobs may do too. */
 bool output_may_be_corrected(int fd);

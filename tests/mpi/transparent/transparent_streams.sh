@@ -150,7 +150,8 @@ if small_disk 4M; then
     echo "- a full DIR"
     fresh
     give "$room/small"
-    dir=$room/small/run run_transparent -n 1 --interval off -- "$program" binary=5000000
+    # Without a reserve, the copy of the output does not give way.
+    CAIRN_DISK_RESERVE=0 dir=$room/small/run run_transparent -n 1 --interval off -- "$program" binary=5000000
     expect_code 73 "a full DIR"
     expect_text "$err" 'output/rank-000000.*No space left on device' "a full DIR"
 fi

@@ -4,6 +4,7 @@
 #include "foundation/os/file.h"
 #include "foundation/os/proc.h"
 #include "foundation/rundir/paths.h"
+#include "foundation/rundir/spool.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -71,6 +72,20 @@ static bool write_copy(const cairn_job_input *input, const char *path, bool is_d
 
     cairn_close(&from);
     return to >= 0 && close(to) == 0 && is_written;
+}
+
+bool cairn_job_input_link(const cairn_job_input *input, const char *path)
+{
+    char original[CAIRN_PATH_BYTES];
+    struct stat file;
+
+    if (input->offset != 0 || fstat(input->file, &file) != 0) {
+        return false;
+    }
+    if (cairn_spool_fits(path, (uint64_t)file.st_size) || !find_path(input->file, &file, original)) {
+        return false;
+    }
+    return cairn_input_copy_link(path, original, input->file);
 }
 
 cairn_status cairn_job_input_keep(const cairn_job_input *input, const char *path, cairn_error *error)

@@ -27,6 +27,8 @@ typedef struct cairn_job_input {
 void cairn_job_input_digest(const cairn_job_input *input, char digest[static CAIRN_DIGEST_TEXT_BYTES]);
 /* Writes a durable copy, which may be torn after a failure. */
 cairn_status cairn_job_input_keep(const cairn_job_input *input, const char *path, cairn_error *error);
+/* Makes a link in place of such a copy if the disk has no space for one. Returns whether it has. */
+bool cairn_job_input_link(const cairn_job_input *input, const char *path);
 /* Enters the input in the invocation: its path, or if it has none and `may_copy`, a copy in DIR. */
 cairn_status cairn_job_input_remember(const cairn_job_input *input, const char *dir, bool may_copy,
                                       cairn_invocation *invocation, cairn_error *error);

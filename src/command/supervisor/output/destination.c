@@ -90,6 +90,24 @@ uint64_t cairn_destination_flags(const cairn_destination *d)
     return flags;
 }
 
+bool cairn_destination_lacks_copy(const cairn_destination *d)
+{
+    for (uint32_t rank = 0; rank < d->count; rank++) {
+        if (d->readers[rank].shown.bytes > 0 && cairn_output_read_start(d->directory, rank).bytes > 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
+cairn_status cairn_destination_refuse(const cairn_destination *d, cairn_error *error)
+{
+    return cairn_fail(error, CAIRN_E_CORRUPT,
+                      "%s lacks earlier lines, whose copy was dropped when the disk was nearly full. Resume with >> "
+                      "and the file that has them, continue without them with --force, or use --start-over",
+                      d->name);
+}
+
 bool cairn_destination_is_unused(const cairn_destination *d)
 {
     bool is_unused = true;

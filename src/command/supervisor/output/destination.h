@@ -35,6 +35,7 @@ typedef struct cairn_destination {
     int fd;
     uint32_t count;  /* of ranks */
     bool only_grows; /* it is a step's file, which the script may have read */
+    bool is_forced;  /* the user accepts that lines which the ranks have dropped are missing */
 
     cairn_output_reader *readers;  /* the caller advances one, and adds to `text` what that shows */
     cairn_output_position *agreed; /* up to here, what was shown is what the rank's file has now */
@@ -88,6 +89,10 @@ void cairn_destination_close(cairn_destination *d);
 
 /* The flags of all readers together. */
 uint64_t cairn_destination_flags(const cairn_destination *d);
+/* Whether the file of a rank that has shown output has given way on a full disk. */
+bool cairn_destination_lacks_copy(const cairn_destination *d);
+/* Returns CAIRN_E_CORRUPT, and says that the destination needs such lines. */
+cairn_status cairn_destination_refuse(const cairn_destination *d, cairn_error *error);
 /* Whether no rank's output has been shown. */
 bool cairn_destination_is_unused(const cairn_destination *d);
 /* The size of the file if only this supervisor has written to it since its size was noted. The

@@ -61,6 +61,24 @@ static cairn_status drop_pieces(cairn_destination *d, uint64_t first, cairn_erro
 
 /* ---------------------------------------------------------------- a resumed run */
 
+/* No snapshot has more of a rank's output than was synced, so the rest will be printed again. */
+static bool needs_dropped(const cairn_destination *d)
+{
+    if (d->is_forced || (cairn_destination_flags(d) & CAIRN_READER_RESTARTS) != 0) {
+        return false;
+    }
+    for (uint32_t rank = 0; rank < d->count; rank++) {
+        const cairn_output_position shown = d->was_changed ? (cairn_output_position){0} : d->readers[rank].shown;
+        const cairn_output_position start = cairn_output_read_start(d->directory, rank);
+
+        if (cairn_output_is_before(&shown, &start) &&
+            (d->was_changed || shown.bytes < cairn_output_read_synced(d->directory, rank).bytes)) {
+            return true;
+        }
+    }
+    return false;
+}
+
 /* Each rank continues after its last piece among the first `kept`. Reading its file from the start
  * then shows whether those pieces still hold. */
 static cairn_status keep_pieces(cairn_destination *d, uint64_t kept, cairn_error *error)
@@ -79,6 +97,9 @@ static cairn_status keep_pieces(cairn_destination *d, uint64_t kept, cairn_error
         if (cairn_piece_list_get(&d->pieces, i, &piece)) {
             d->readers[piece.rank].shown = piece.to;
         }
+    }
+    if (needs_dropped(d)) { /* nothing is stored, so the user can still bring the right file */
+        return cairn_destination_refuse(d, error);
     }
     d->text.bytes = 0;
     d->begins_anew = kept == 0;
@@ -126,6 +147,9 @@ static cairn_status continue_file(cairn_destination *d, finding found, bool is_o
                          (cairn_destination_flags(d) & CAIRN_READER_DIFFERS_IN_PIPE) == 0;
 
     d->was_changed = is_appended_to(d) && found.kept > 0 && !found.is_intact;
+    if (d->was_changed && needs_dropped(d)) {
+        return cairn_destination_refuse(d, error);
+    }
     if (d->was_changed && is_optional) {
         return CAIRN_E_MISMATCH;
     }
@@ -151,7 +175,15 @@ static cairn_status change_file(cairn_destination *d, const char *left, const ch
     if (found.is_intact) {
         (void)lseek(d->fd, 0, SEEK_END);
     }
-    return keep_pieces(d, found.is_intact || d->was_changed ? found.kept : 0, error);
+    const cairn_status status = keep_pieces(d, found.is_intact || d->was_changed ? found.kept : 0, error);
+
+    if (status == CAIRN_E_CORRUPT) {
+        const char *const refused = taken;
+        const char *const earlier = left;
+
+        cairn_piece_list_exchange(&d->pieces, d->directory, refused, earlier);
+    }
+    return status;
 }
 
 cairn_status cairn_rewind_begin(cairn_destination *d, bool is_optional, cairn_error *error)
@@ -212,6 +244,23 @@ static uint64_t find_wrong(cairn_destination *d, uint32_t rank, uint64_t index)
         }
     }
     return index;
+}
+
+/* Whether the ranks' files have dropped none of the pieces from `first` on. */
+static bool can_show_again(cairn_destination *d, uint64_t first)
+{
+    bool *const is_checked = calloc(d->count, sizeof *is_checked);
+    bool can = is_checked != NULL;
+    cairn_output_piece piece;
+
+    for (uint64_t i = first; can && i < d->pieces.count; i++) {
+        if (cairn_piece_list_get(&d->pieces, i, &piece) && !is_checked[piece.rank]) {
+            is_checked[piece.rank] = true;
+            can = cairn_output_read_start(d->directory, (uint32_t)piece.rank).bytes <= piece.from.bytes;
+        }
+    }
+    free(is_checked);
+    return can;
 }
 
 /* What was there before this supervisor began may be another job's, which must not move. */
@@ -333,7 +382,7 @@ cairn_rewind_result cairn_rewind_correct(cairn_destination *d, uint32_t rank)
     const bool is_proven = has_no_other_writer(d) && prove(d, fd, first, &start, &other);
 
     cairn_close(&fd);
-    const bool is_shortened = is_proven && shorten(d, start, &other);
+    const bool is_shortened = is_proven && can_show_again(d, first) && shorten(d, start, &other);
 
     free(other.data);
     if (!is_shortened) {

@@ -15,6 +15,7 @@
 
 #define DIFFERS    " has lines that came out differently after a rollback"
 #define WRONG_DATA "the binary data on standard output is wrong, because it differed after a rollback"
+#define NO_COPY    "%s is not exact, and its copy was dropped when the disk was nearly full: %s"
 #define IS_IN      "; the exact output is in %s"
 
 /* ---------------------------------------------------------------- the exact output */
@@ -35,6 +36,9 @@ static const char *name_ranks(const cairn_output_slot *slot, char path[static CA
     (void)cairn_rundir_child(path, slot->directory, RUNDIR_RANK_OUTPUT, last, NULL);
     if (printers > 1) {
         memcpy(strrchr(path, '-'), "-*", sizeof "-*");
+    }
+    if (cairn_destination_lacks_copy(d)) {
+        (void)cairn_text_append(path, CAIRN_PATH_BYTES, ", apart from the beginning that was dropped");
     }
     return path;
 }
@@ -108,16 +112,24 @@ static bool has_lost_beginning(cairn_destination *d)
 
 cairn_status cairn_output_slot_report(cairn_output_slot *slot, bool may_correct, cairn_error *error)
 {
-    const uint64_t flags = cairn_destination_flags(cairn_stream_destination(slot->stream));
+    cairn_destination *const d = cairn_stream_destination(slot->stream);
+    const uint64_t flags = cairn_destination_flags(d);
     const bool differs = (flags & CAIRN_READER_DIFFERS) != 0;
     char path[CAIRN_PATH_BYTES];
     cairn_pack names = {0};
+    const bool is_changed = !differs && slot->setup.step == NULL && has_lost_beginning(d);
+    const bool is_accepted = d->is_forced && slot->setup.step == NULL;
 
+    if ((differs || is_changed) && !is_accepted && cairn_destination_lacks_copy(d)) {
+        return cairn_fail(error, CAIRN_E_MISMATCH, NO_COPY, slot->setup.name,
+                          differs ? "lines came out differently after a rollback"
+                                  : "something else has changed the file");
+    }
     if (slot->setup.step != NULL) {
         return differs ? end_step(slot, may_correct, error) : CAIRN_OK;
     }
     slot->has_warned = differs;
-    if (!differs && has_lost_beginning(cairn_stream_destination(slot->stream))) {
+    if (is_changed) {
         cairn_console_print(slot->setup.console, CAIRN_WARNING,
                             "something else has emptied or changed the file of %s" IS_IN, slot->setup.name,
                             name_ranks(slot, path));
@@ -209,7 +221,7 @@ static bool open_on(cairn_output_slot *slot, int fd)
 
     setup.fd = fd;
     setup.is_optional = true;
-    return fd >= 0 && cairn_stream_open(&slot->stream, &setup, NULL) == CAIRN_OK;
+    return fd >= 0 && cairn_stream_open(&slot->stream, &setup, &slot->left_failure) == CAIRN_OK;
 }
 
 static void tell(const cairn_output_slot *slot, const char *path, bool is_continued)
@@ -247,6 +259,23 @@ static bool continue_left(cairn_output_slot *slot, const cairn_output_file_recor
     return slot->stream != NULL;
 }
 
+/* Tells the ranks whether a file is yet to get what the pipe gets. */
+static cairn_status note_debt(const cairn_output_slot *slot, cairn_error *error)
+{
+    char path[CAIRN_PATH_BYTES];
+
+    (void)cairn_rundir_child(path, slot->directory, RUNDIR_OWED, 0, NULL);
+    if (slot->left_path[0] == '\0') {
+        (void)unlink(path);
+        return CAIRN_OK;
+    }
+    int fd = open(path, O_WRONLY | O_CREAT | O_CLOEXEC, 0600);
+    const cairn_status status = fd >= 0 ? CAIRN_OK : cairn_fail_errno(error, errno, path, "create");
+
+    cairn_close(&fd);
+    return status;
+}
+
 cairn_status cairn_output_slot_open(cairn_output_slot *slot, bool continues, cairn_error *error)
 {
     char path[CAIRN_PATH_BYTES];
@@ -257,9 +286,16 @@ cairn_status cairn_output_slot_open(cairn_output_slot *slot, bool continues, cai
 
     const bool has_left =
         continues && record.path[0] != '\0' && !cairn_output_file_is_recorded(&record, slot->setup.fd);
-    const cairn_status status =
-        has_left && continue_left(slot, &record) ? CAIRN_OK : cairn_stream_open(&slot->stream, &slot->setup, error);
+    const bool is_open = has_left && continue_left(slot, &record);
 
+    if (slot->left_failure.status == CAIRN_E_CORRUPT) {
+        return cairn_fail(error, CAIRN_E_CORRUPT, "%s", slot->left_failure.text);
+    }
+    cairn_status status = record.path[0] != '\0' ? note_debt(slot, error) : CAIRN_OK;
+
+    if (status == CAIRN_OK && !is_open) {
+        status = cairn_stream_open(&slot->stream, &slot->setup, error);
+    }
     if (status == CAIRN_OK) {
         examine_earlier(slot);
     }
@@ -290,25 +326,30 @@ static cairn_status show_all(cairn_stream *stream, cairn_output_phase phase, cai
     return status;
 }
 
-void cairn_output_slot_catch_up(cairn_output_slot *slot, bool has_ended)
+cairn_status cairn_output_slot_catch_up(cairn_output_slot *slot, bool has_ended, cairn_error *error)
 {
     const bool has_damaged_source = cairn_stream_destination(slot->stream)->has_damaged_source;
-    cairn_error error;
+    const bool lacks_copy = cairn_destination_lacks_copy(cairn_stream_destination(slot->stream));
+    cairn_error failure = {0};
 
     cairn_stream_close(slot->stream);
     slot->stream = NULL;
     slot->file = open_left(slot->left_path);
     if (has_damaged_source || is_used_by_other(slot, slot->file) || !open_on(slot, slot->file)) {
         tell(slot, slot->left_path, false);
-    } else if (show_all(slot->stream, CAIRN_OUTPUT_PAUSED, &error) != CAIRN_OK ||
-               (has_ended && show_all(slot->stream, CAIRN_OUTPUT_ENDED, &error) != CAIRN_OK) ||
-               cairn_destination_settle(cairn_stream_destination(slot->stream), &error) != CAIRN_OK) {
-        cairn_console_print(slot->setup.console, CAIRN_WARNING, "%s is incomplete: %s", slot->left_path, error.text);
+        failure = slot->left_failure;
+    } else if (show_all(slot->stream, CAIRN_OUTPUT_PAUSED, &failure) != CAIRN_OK ||
+               (has_ended && show_all(slot->stream, CAIRN_OUTPUT_ENDED, &failure) != CAIRN_OK) ||
+               cairn_destination_settle(cairn_stream_destination(slot->stream), &failure) != CAIRN_OK) {
+        cairn_console_print(slot->setup.console, CAIRN_WARNING, "%s is incomplete: %s", slot->left_path, failure.text);
     } else {
         tell(slot, slot->left_path, true);
-        if (has_ended && !slot->has_warned && cairn_output_slot_report(slot, false, &error) != CAIRN_OK) {
-            cairn_console_print(slot->setup.console, CAIRN_WARNING, "%s", error.text);
+        if (has_ended && !slot->has_warned && cairn_output_slot_report(slot, false, &failure) != CAIRN_OK) {
+            cairn_console_print(slot->setup.console, CAIRN_WARNING, "%s", failure.text);
         }
     }
     slot->left_path[0] = '\0';
+    return lacks_copy && !slot->setup.is_forced && failure.status != CAIRN_OK
+               ? cairn_fail(error, CAIRN_E_IO, "%s", failure.text)
+               : CAIRN_OK;
 }

@@ -18,13 +18,15 @@ typedef struct cairn_output_slot {
     char left_path[CAIRN_PATH_BYTES]; /* the file that is brought up to date at the end, or "" */
     uint64_t left_size;               /* as it was at the start */
     bool has_warned;
+    cairn_error left_failure; /* why the file of an earlier start could not be continued */
 } cairn_output_slot;
 
 /* Opens the stream. With `continues`, the file that it last went to takes the place of a terminal,
  * and is left for cairn_output_slot_catch_up if the stream goes to a pipe. */
 cairn_status cairn_output_slot_open(cairn_output_slot *slot, bool continues, cairn_error *error);
-/* Gives that file what the pipe has got. Nothing can be shown afterwards. */
-void cairn_output_slot_catch_up(cairn_output_slot *slot, bool has_ended);
+/* Gives that file what the pipe has got. Nothing can be shown afterwards. It fails only if the
+ * file is left wrong and DIR has no whole copy. */
+cairn_status cairn_output_slot_catch_up(cairn_output_slot *slot, bool has_ended, cairn_error *error);
 
 /* At the end of the run: if the destination is not exact, says where the exact output is. A step
  * only stores that, for its script to report, or with `may_correct` for its stand-in.

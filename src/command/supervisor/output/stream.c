@@ -9,6 +9,7 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <inttypes.h>
 #include <unistd.h>
 
 #define CHUNK_BYTES (1 << 20) /* a longer line is shown before it is complete */
@@ -23,6 +24,7 @@
 
 typedef struct rank_output {
     bool has_news, is_queued;
+    bool has_begun;                   /* a notice has come, so the file is not about to be rolled back for the resume */
     uint64_t skipped, skipped_binary; /* bytes in this epoch */
 } rank_output;
 
@@ -71,6 +73,7 @@ static void close_files(rank_files *files)
 
 void cairn_stream_set_near(cairn_stream *stream, uint32_t rank, bool is_near)
 {
+    stream->ranks[rank].has_begun = true;
     if (is_near != (rank == stream->near_rank)) {
         close_files(&stream->near_files);
         stream->near_rank = is_near ? rank : NO_RANK;
@@ -182,6 +185,9 @@ static void take_back(cairn_stream *s, uint32_t rank, cairn_output_position to)
         if (cairn_rewind_correct(d, rank) != CAIRN_REWIND_REFUSED) {
             return;
         }
+        if (cairn_destination_lacks_copy(d)) { /* the file is still exact if the lines do come again */
+            return;
+        }
         note_difference(s, rank);
     }
     reader->shown = to;
@@ -203,11 +209,37 @@ static void follow(cairn_stream *s, uint32_t rank, const cairn_output_rollback *
     if ((reader->flags & repeats) != 0) {
         take_back(s, rank, rollback->to);
         reader->flags &= ~repeats;
+        if (cairn_output_is_before(&rollback->to, &reader->shown)) { /* the rank may drop the repeat */
+            (void)cairn_destination_flush(&s->destination, NULL);
+            (void)cairn_destination_settle(&s->destination, NULL);
+        }
     }
     cairn_stream_notice(s, rank);
 }
 
 /* ---------------------------------------------------------------- reading */
+
+/* The rank's file has dropped the bytes before `start`. */
+static cairn_status skip_dropped(cairn_stream *s, uint32_t rank, cairn_output_position start, cairn_error *error)
+{
+    cairn_output_reader *const reader = &s->destination.readers[rank];
+
+    if (cairn_output_is_before(&reader->shown, &start)) {
+        if (!s->ranks[rank].has_begun && s->phase != CAIRN_OUTPUT_ENDED) {
+            return CAIRN_OK;
+        }
+        if (!s->setup.is_forced) {
+            return cairn_destination_refuse(&s->destination, error);
+        }
+        cairn_console_print(s->setup.console, CAIRN_WARNING,
+                            "%s lacks the first %" PRIu64 " bytes of rank %u, or a part of them", s->setup.name,
+                            start.bytes, rank);
+        reader->shown = start;
+    }
+    reader->read = start;
+    cairn_stream_notice(s, rank);
+    return CAIRN_OK;
+}
 
 /* Reads at most `wanted` bytes after the reader's position. *is_valid is false if the file is gone,
  * or a rollback has come in between. */
@@ -232,12 +264,17 @@ static cairn_status read_chunk(cairn_stream *s, uint32_t rank, size_t wanted, si
         cairn_console_print(s->setup.console, CAIRN_WARNING, "%s was removed, so that rank's output cannot be shown",
                             path);
     }
+    const bool may_be_hole = got > 0 && memchr(s->chunk, '\0', (size_t)got) != NULL;
+    const cairn_output_position start =
+        may_be_hole ? cairn_output_read_start(s->directory, rank) : (cairn_output_position){0};
     /* The reader's epoch was read earlier, and no epoch returns. */
     const cairn_status status = cairn_output_reread_rollback(s->directory, rank, &files->rollback, &rollback, error);
     close_files(&once);
     if (status == CAIRN_OK && rollback.epoch != reader->epoch) {
         close_files(files);
         follow(s, rank, &rollback);
+    } else if (status == CAIRN_OK && reader->read.bytes < start.bytes) {
+        return skip_dropped(s, rank, start, error);
     } else if (status == CAIRN_OK && got >= 0) {
         *bytes = (size_t)got;
         *is_valid = true;
@@ -430,6 +467,7 @@ cairn_status cairn_stream_open(cairn_stream **out, const cairn_stream_setup *set
                                          .name = setup->name,
                                          .fd = setup->fd,
                                          .count = setup->ranks,
+                                         .is_forced = setup->is_forced,
                                          .only_grows = setup->only_grows};
 
     cairn_status status = cairn_destination_open(&s->destination, error);

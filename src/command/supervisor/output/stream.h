@@ -23,6 +23,7 @@ typedef struct cairn_stream_setup {
     uint32_t ranks;
     const char *label; /* the pattern of what precedes each line, or NULL */
     bool only_grows;   /* as in cairn_destination */
+    bool is_forced;    /* likewise */
     bool is_optional;  /* as for cairn_rewind_begin */
     bool may_be_data;  /* it is standard output, and standard error goes elsewhere */
     bool is_of_script; /* which may wait for its own log */

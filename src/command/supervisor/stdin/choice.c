@@ -7,8 +7,10 @@
 #include "foundation/os/proc.h"
 #include "foundation/os/time.h"
 #include "foundation/rundir/paths.h"
+#include "foundation/rundir/spool.h"
 #include "foundation/rundir/stdin/check.h"
 
+#include <errno.h>
 #include <inttypes.h>
 #include <math.h>
 #include <stdlib.h>
@@ -201,7 +203,9 @@ cairn_status cairn_input_consider(cairn_job_input *input, const cairn_run_option
     const bool is_readable =
         has_copy && cairn_input_copy_refresh(&input->earlier, NULL) == CAIRN_OK && input->earlier.sums >= 0;
 
-    if (continues && is_readable) {
+    /* A run that begins anew could not get the compared bytes from a copy that has dropped them. */
+    if (continues && is_readable &&
+        (cairn_dropped_get(input->earlier.path) < 0 || record->finished || has_state(record, options))) {
         status = examine_for_copy(input, record, options, console, error);
     } else if (has_copy && (continues || options->repeats_input)) {
         set_digest(input->digest, CAIRN_INPUT_IS_COPIED);
@@ -314,7 +318,8 @@ static cairn_status use_own_copy(cairn_job_input *input, const cairn_run *run, c
 /* `cairn resume` begins a new run with the input of the last one. */
 static cairn_status use_earlier_copy(cairn_job_input *input, const cairn_run *run, const char *dir, cairn_error *error)
 {
-    if (input->earlier.sums < 0 || cairn_input_copy_refresh(&input->earlier, NULL) != CAIRN_OK) {
+    if (input->earlier.sums < 0 || cairn_dropped_get(input->earlier.path) >= 0 ||
+        cairn_input_copy_refresh(&input->earlier, NULL) != CAIRN_OK) {
         return cairn_fail(error, CAIRN_E_STATE, "the run had standard input, which DIR does not have: add < FILE");
     }
     cairn_status status = new_stream(input, run, dir, error);
@@ -352,7 +357,16 @@ static cairn_status keep_file(const cairn_job_input *input, const cairn_run *run
     }
     (void)cairn_rundir_of_run(path, run->options->dir, run->record->run, RUNDIR_KEPT_INPUT, NULL);
     status = cairn_make_directories(cairn_path_parent(parent, path), error);
-    status = status == CAIRN_OK ? cairn_job_input_keep(input, path, error) : status;
+    if (status == CAIRN_OK && !cairn_input_copy_remove(path)) { /* nothing must be written through a link */
+        return cairn_fail_errno(error, errno, path, "remove");
+    }
+    if (status == CAIRN_OK && !cairn_job_input_link(input, path)) {
+        status = cairn_job_input_keep(input, path, error);
+    } else if (status == CAIRN_OK) {
+        cairn_console_print(run->console, CAIRN_WARNING,
+                            "the disk of the snapshots has no space for a copy of standard input, so that file must "
+                            "not change until the run has finished");
+    }
     return status != CAIRN_OK || cairn_input_check_run(run->options->dir, run->record, NULL) == CAIRN_OK
                ? status
                : cairn_fail(error, CAIRN_E_INVALID, "standard input has changed while it was copied to %s", path);

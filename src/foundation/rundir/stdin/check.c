@@ -4,6 +4,7 @@
 #include "foundation/base/fail.h"
 #include "foundation/os/file.h"
 #include "foundation/rundir/paths.h"
+#include "foundation/rundir/spool.h"
 #include "foundation/rundir/stdin/copy.h"
 
 #include <fcntl.h>
@@ -24,10 +25,12 @@ static cairn_status with_cure(cairn_status status, const cairn_error *cause, con
 
 static cairn_status check_blocks(const cairn_input_copy *copy, cairn_error *error)
 {
+    const int64_t dropped = cairn_dropped_get(copy->path);
     char block[CAIRN_INPUT_BLOCK_BYTES];
     cairn_status status = CAIRN_OK;
 
-    for (uint64_t at = 0; status == CAIRN_OK && at < copy->bytes; at += sizeof block) {
+    for (uint64_t at = dropped > 0 ? (uint64_t)dropped : 0; status == CAIRN_OK && at < copy->bytes;
+         at += sizeof block) {
         status = cairn_input_copy_read(copy, at, block, &(size_t){0}, error);
     }
     return status;
@@ -43,10 +46,11 @@ static cairn_status check_kept_file(const char *dir, const cairn_run_record *rec
     (void)cairn_rundir_of_run(path, dir, record->run, RUNDIR_KEPT_INPUT, NULL);
     int fd = open(path, O_RDONLY | O_CLOEXEC);
     const cairn_status status = fd >= 0 ? cairn_digest_fd(fd, 0, &digest, NULL, path, error) : CAIRN_OK;
+    const bool is_unusable = fd >= 0 && (cairn_dropped_get(path) >= 0 || cairn_input_copy_is_stale(path, fd));
 
     cairn_close(&fd);
     cairn_digest_print(digest, text);
-    return status != CAIRN_OK || strcmp(text, record->input) == 0
+    return status != CAIRN_OK || (strcmp(text, record->input) == 0 && !is_unusable)
                ? status
                : cairn_fail(error, CAIRN_E_CORRUPT,
                             "%s, the copy of the run's standard input, is missing or damaged: " SAME_INPUT, path);

@@ -8,6 +8,7 @@
 #include "foundation/os/host/filesystem.h"
 #include "foundation/os/time.h"
 #include "foundation/rundir/paths.h"
+#include "foundation/rundir/spool.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -79,6 +80,74 @@ void cairn_input_copy_close(cairn_input_copy *copy)
     cairn_close(&copy->sums);
 }
 
+/* ---------------------------------------------------------------- a link in place of a copy */
+
+/* The stamp is the target of a second link, which needs no block of the disk. */
+static const char *stamp_path(char buffer[static CAIRN_PATH_BYTES], const char *path)
+{
+    return cairn_path_format(buffer, NULL, "%s.stamp", path) == CAIRN_OK ? buffer : "";
+}
+
+static const char *stamp_of(char stamp[static CAIRN_INPUT_STAMP_BYTES], int fd)
+{
+    struct stat file = {0};
+
+    (void)fstat(fd, &file);
+    (void)snprintf(stamp, CAIRN_INPUT_STAMP_BYTES, "%jd-%jd.%09ld", (intmax_t)file.st_size,
+                   (intmax_t)file.st_mtim.tv_sec, file.st_mtim.tv_nsec);
+    return stamp;
+}
+
+static void read_stamp(char stamp[static CAIRN_INPUT_STAMP_BYTES], const char *path)
+{
+    char buffer[CAIRN_PATH_BYTES];
+    const ssize_t length = readlink(stamp_path(buffer, path), stamp, CAIRN_INPUT_STAMP_BYTES - 1);
+
+    stamp[length > 0 ? length : 0] = '\0';
+}
+
+static bool is_outdated(const char *stamp, int fd)
+{
+    char now[CAIRN_INPUT_STAMP_BYTES];
+
+    return stamp[0] != '\0' && strcmp(stamp, stamp_of(now, fd)) != 0;
+}
+
+bool cairn_input_copy_is_stale(const char *path, int fd)
+{
+    char stamp[CAIRN_INPUT_STAMP_BYTES];
+
+    read_stamp(stamp, path);
+    return is_outdated(stamp, fd);
+}
+
+bool cairn_input_copy_remove(const char *path)
+{
+    char buffer[CAIRN_PATH_BYTES];
+
+    if (unlink(path) != 0 && errno != ENOENT) {
+        return false;
+    }
+    (void)unlink(stamp_path(buffer, path));
+    cairn_dropped_clear(path);
+    return true;
+}
+
+bool cairn_input_copy_link(const char *path, const char *original, int fd)
+{
+    char buffer[CAIRN_PATH_BYTES];
+    char stamp[CAIRN_INPUT_STAMP_BYTES];
+
+    if (symlink(stamp_of(stamp, fd), stamp_path(buffer, path)) != 0) {
+        return false;
+    }
+    if (symlink(original, path) != 0) {
+        (void)unlink(buffer);
+        return false;
+    }
+    return true;
+}
+
 /* ---------------------------------------------------------------- reading */
 
 /* Only a new open makes a client of NFS see a file change. */
@@ -135,6 +204,23 @@ static cairn_status read_header(cairn_input_copy *copy, cairn_error *error)
     return cairn_fail(error, CAIRN_E_CORRUPT, "%s, which has the checksums of standard input, is damaged", path);
 }
 
+/* Without checksums, only the stamp and the mark tell that bytes which were read are wrong. */
+static cairn_status check_plain(const cairn_input_copy *copy, uint64_t start, const char *block, size_t bytes,
+                                cairn_error *error)
+{
+    static const char hole[512];
+
+    if (is_outdated(copy->stamp, copy->data)) {
+        return cairn_fail(error, CAIRN_E_CORRUPT,
+                          "the file of standard input has changed or is not on this host, and the disk had no space "
+                          "for a copy. Repeat the command with the original input, or use --start-over");
+    }
+    if (memmem(block, bytes, hole, sizeof hole) != NULL && (int64_t)start < cairn_dropped_get(copy->path)) {
+        return cairn_fail(error, CAIRN_E_CORRUPT, "%s, the copy of standard input, was dropped", copy->path);
+    }
+    return CAIRN_OK;
+}
+
 /* The end is looked for first, so that the length is final if it is there. */
 cairn_status cairn_input_copy_refresh(cairn_input_copy *copy, cairn_error *error)
 {
@@ -153,6 +239,10 @@ cairn_status cairn_input_copy_refresh(cairn_input_copy *copy, cairn_error *error
         return status;
     }
     status = reopen(&copy->data, copy->path, error);
+    if (status == CAIRN_OK && copy->dir[0] == '\0') {
+        read_stamp(copy->stamp, copy->path);
+        status = check_plain(copy, 0, "", 0, error);
+    }
     if (status == CAIRN_OK && copy->sums < 0) {
         status = copy->data < 0 || fstat(copy->data, &file) == 0
                      ? CAIRN_OK
@@ -184,6 +274,9 @@ cairn_status cairn_input_copy_read(const cairn_input_copy *copy, uint64_t offset
 
     if (got < 0) {
         return cairn_fail_errno(error, errno, copy->path, "read");
+    }
+    if (copy->dir[0] == '\0' && check_plain(copy, start, block, (size_t)got, error) != CAIRN_OK) {
+        return CAIRN_E_CORRUPT;
     }
     if ((size_t)got != length || (copy->sums >= 0 && !has_sum(copy, start, block, length))) {
         return cairn_fail(error, CAIRN_E_CORRUPT,
@@ -223,6 +316,30 @@ static cairn_status repair(cairn_input_copy *copy, const char *data, size_t byte
     return status == CAIRN_OK && is_last ? cairn_input_copy_read(copy, offset, block, &(size_t){0}, error) : status;
 }
 
+/* Only the checksum of a dropped block is left, and a block may be dropped in the middle of its
+ * comparison. So all compared bytes are gathered. A process has one standard input, which one
+ * thread compares. */
+static struct {
+    char block[BLOCK];
+    uint64_t end; /* bytes before it may come a second time, and have passed */
+} gathered;
+
+/* False: these bytes complete a block that has another checksum. */
+static bool gather(const cairn_input_copy *copy, const char *data, size_t bytes, uint64_t offset, bool is_dropped)
+{
+    const size_t within = offset % BLOCK;
+
+    if (offset + bytes <= gathered.end) {
+        return true;
+    }
+    memcpy(gathered.block + within, data, bytes);
+    if (is_dropped && within + bytes == BLOCK && !has_sum(copy, offset - within, gathered.block, BLOCK)) {
+        return false;
+    }
+    gathered.end = offset + bytes;
+    return true;
+}
+
 cairn_status cairn_input_copy_compare(cairn_input_copy *copy, const char *data, size_t bytes, uint64_t offset,
                                       cairn_error *error)
 {
@@ -234,8 +351,14 @@ cairn_status cairn_input_copy_compare(cairn_input_copy *copy, const char *data, 
         const size_t count = end - at < BLOCK - within ? (size_t)(end - at) : BLOCK - within;
         cairn_error cause;
         cairn_status status = cairn_input_copy_read(copy, at, block, &(size_t){0}, &cause);
+        const bool is_dropped = status == CAIRN_E_CORRUPT && (int64_t)at < cairn_dropped_get(copy->path);
 
-        if (status == CAIRN_E_CORRUPT) {
+        if (!gather(copy, data + (at - offset), count, at, is_dropped)) {
+            return fail_as_different(copy, error);
+        }
+        if (is_dropped) {
+            status = CAIRN_OK;
+        } else if (status == CAIRN_E_CORRUPT) {
             status = repair(copy, data + (at - offset), count, at, &cause);
         } else if (status == CAIRN_OK && memcmp(block + within, data + (at - offset), count) != 0) {
             return fail_as_different(copy, error);

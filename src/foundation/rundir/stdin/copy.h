@@ -22,6 +22,7 @@
 #include <stdint.h>
 
 #define CAIRN_INPUT_BLOCK_BYTES 65536
+#define CAIRN_INPUT_STAMP_BYTES 64
 #define CAIRN_INPUT_AHEAD_BYTES ((uint64_t)8 << 20) /* how far a writer reads ahead of the job */
 
 /* What run.json has instead of the input's checksum if the run reads such a copy. */
@@ -33,7 +34,8 @@ typedef struct cairn_input_copy {
     int data, sums;              /* -1: the file does not exist */
     uint64_t bytes, last_sum;
     bool is_complete;
-    bool is_typed; /* its last writer was a terminal */
+    bool is_typed;                       /* its last writer was a terminal */
+    char stamp[CAIRN_INPUT_STAMP_BYTES]; /* of the user's file, if the copy is a link; or "" */
 } cairn_input_copy;
 
 /* The directory of the copy of a run that is no step. Returns `path`. */
@@ -49,6 +51,14 @@ void cairn_input_copy_close(cairn_input_copy *copy);
  * damaged. */
 cairn_status cairn_input_copy_read(const cairn_input_copy *copy, uint64_t offset,
                                    char block[static CAIRN_INPUT_BLOCK_BYTES], size_t *bytes, cairn_error *error);
+
+/* Makes the plain copy at `path` a link to `original`, which `fd` has open. Its size and time are
+ * recorded beside the link, and a read fails once they have changed. */
+bool cairn_input_copy_link(const char *path, const char *original, int fd);
+/* Removes a plain copy or such a link, and what is recorded beside it. False sets errno. */
+bool cairn_input_copy_remove(const char *path);
+/* Whether `path` is such a link, and the file that `fd` has open is not as it was then. */
+bool cairn_input_copy_is_stale(const char *path, int fd);
 
 /* Compares input that has arrived again with the copy, as far as that reaches, and repairs damaged
  * blocks with it. CAIRN_E_STATE: it differs, or goes beyond the end of a complete copy. */

@@ -1,5 +1,9 @@
 #include "transparent/companion/streams/parts.h"
 
+#include "foundation/base/fail.h"
+#include "foundation/os/host/filesystem.h"
+#include "foundation/os/notify.h"
+#include "foundation/os/path.h"
 #include "foundation/rundir/paths.h"
 
 #include <fcntl.h>
@@ -31,10 +35,35 @@ void inlet_move(stream_inlet *in, cairn_error *error)
     }
 }
 
+/* With the lower mark, the supervisor takes the missing blocks for damage, which the same input
+ * repairs. The copy of a file has no checksums of blocks, and is made again as a whole. */
+static void check_dropped(stream_inlet *in, uint64_t from, cairn_error *error)
+{
+    const cairn_input_copy *const copy = &in->feed.copy;
+    char directory[CAIRN_PATH_BYTES];
+
+    cairn_fs_refresh(AT_FDCWD, cairn_path_parent(directory, copy->path));
+    const int64_t dropped = cairn_dropped_get(copy->path);
+
+    in->spool = (cairn_spool){.start = dropped > 0 ? (uint64_t)dropped : 0};
+    if (from >= in->spool.start) {
+        return;
+    }
+    if (copy->dir[0] != '\0') {
+        (void)cairn_dropped_set(copy->path, from - (from % CAIRN_INPUT_BLOCK_BYTES));
+    }
+    (void)cairn_fail(error, CAIRN_E_CORRUPT,
+                     "the copy of standard input was dropped when the disk was nearly full. Free some space, and "
+                     "repeat the command with the same input");
+}
+
 void inlet_begin(stream_inlet *in, uint64_t from, cairn_error *error)
 {
     inlet_close(in);
     cairn_input_feed_begin(&in->feed, from);
+    if (in->may_drop) {
+        check_dropped(in, from, error);
+    }
     if (in->has_input) {
         stream_open_pipe(&in->connection, true, error);
         inlet_move(in, error);
@@ -54,6 +83,26 @@ uint64_t inlet_position(const stream_inlet *in, cairn_error *error)
         stream_fail(error, "the program's standard input", "find its position");
     }
     return in->feed.fed - (uint64_t)unread;
+}
+
+double inlet_give_way(stream_inlet *in, cairn_error *error)
+{
+    const char *const path = in->feed.copy.path;
+
+    if (!in->may_drop || in->feed.copy.is_typed || isinf(cairn_spool_due(&in->spool, in->feed.fed))) {
+        return INFINITY;
+    }
+    const uint64_t end = inlet_position(in, error) / CAIRN_INPUT_BLOCK_BYTES * CAIRN_INPUT_BLOCK_BYTES;
+    const bool must_shrink = cairn_spool_must_shrink(&in->spool, path, end);
+
+    if (must_shrink && cairn_dropped_set(path, end)) {
+        if (in->spool.start == 0) {
+            cairn_notify(CAIRN_WARNING, "the disk of the snapshots is nearly full, so Cairn keeps no copy of standard "
+                                        "input. After a failure, repeat the command with the same input");
+        }
+        cairn_spool_drop(&in->spool, path, end);
+    }
+    return cairn_spool_due(&in->spool, end);
 }
 
 void inlet_close(stream_inlet *in)

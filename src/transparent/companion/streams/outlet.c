@@ -2,17 +2,26 @@
 
 #include "foundation/os/durable.h"
 #include "foundation/os/file.h"
+#include "foundation/os/notify.h"
 #include "foundation/os/time.h"
 #include "foundation/rundir/config.h"
+#include "foundation/rundir/paths.h"
 #include "foundation/rundir/requests/news.h"
 
 #include <errno.h>
 #include <fcntl.h>
+#include <math.h>
 #include <string.h>
 #include <unistd.h>
 
 /* Less than the silence after which a rank is replaced. */
 #define FENCE_SECONDS 0.04
+
+#define DROP_BYTES ((uint64_t)512 << 10) /* fewer are not worth a sync */
+/* Between two looks at the supervisor's progress. */
+#define PAUSE_SECONDS_MIN 0.005
+#define PAUSE_SECONDS_MAX 1.0
+#define PAUSE_SHARE       0.1
 
 static bool open_file(stream_outlet *o, cairn_error *error)
 {
@@ -50,9 +59,12 @@ void outlet_begin(stream_outlet *o, cairn_output_position from, bool is_repeated
     stream_disconnect(&o->connection);
     o->has_ended = false;
     o->written = from;
+    o->spool = (cairn_spool){.peers = o->spool.peers};
+    o->backlog_since = o->read_at = 0;
     if ((is_repeated || o->file.fd >= 0) && error->status == CAIRN_OK && open_file(o, error)) {
         (void)cairn_output_roll_back(&o->file, &o->written, error);
         o->owes_notice = o->written.bytes > 0;
+        o->spool.start = cairn_output_read_start(o->file.directory, o->file.rank).bytes;
     }
     if (!may_be_terminal || !stream_open_terminal(&o->connection)) {
         stream_open_pipe(&o->connection, false, error);
@@ -80,6 +92,7 @@ size_t outlet_read(stream_outlet *o, char chunk[static STREAM_CHUNK_BYTES], cair
            cairn_pack_ok(&o->held) && (got = read(o->connection.ours, chunk, STREAM_CHUNK_BYTES)) > 0) {
         cairn_pack_bytes(&o->held, chunk, (size_t)got);
         look_for_bypass(o, chunk, (size_t)got);
+        o->read_at = 0;
     }
     if ((got < 0 && errno != EAGAIN) || !cairn_pack_ok(&o->held)) {
         stream_fail(error, "the program's output", "read");
@@ -98,6 +111,110 @@ void outlet_store(stream_outlet *o, cairn_error *error)
         o->owes_notice = true;
         o->needs_sync = true;
     }
+}
+
+/* The supervisor does not record its way through repeated lines, and needs only their hash. */
+static cairn_output_position passed_on(const stream_outlet *o)
+{
+    const cairn_output_reader reader = cairn_output_read_shown(o->file.directory, o->file.rank);
+    const bool skips_repeats = (reader.flags & (CAIRN_READER_REPEATS | CAIRN_READER_RESTARTS)) == 0;
+
+    if (skips_repeats && !cairn_output_is_before(&reader.shown, &o->written)) {
+        return o->written;
+    }
+    if (reader.epoch == o->file.epoch && reader.read.bytes <= o->written.bytes) {
+        return reader.read;
+    }
+    return (cairn_output_position){0};
+}
+
+/* After a crash, the supervisor must not take itself to be behind the start. */
+static bool sync_shown(const stream_outlet *o)
+{
+    char path[CAIRN_PATH_BYTES];
+
+    (void)cairn_rundir_child(path, o->file.directory, RUNDIR_SHOWN, 0, NULL);
+    int fd = open(path, O_RDONLY | O_CLOEXEC);
+    const bool is_synced = fd >= 0 && cairn_sync_descriptor(fd) == 0;
+
+    cairn_close(&fd);
+    return is_synced && cairn_sync_directory(o->file.directory, NULL) == CAIRN_OK;
+}
+
+static bool drop(stream_outlet *o, cairn_output_position end, cairn_error *error)
+{
+    /* The directory's mark keeps other ranks from repeating this. A step's output goes to DIR. */
+    if (!cairn_config_is_set(CONFIG_STEP) && cairn_dropped_get(o->file.directory) < 0) {
+        if (!cairn_dropped_set(o->file.directory, 0)) {
+            return false;
+        }
+        cairn_notify(CAIRN_WARNING,
+                     "the disk of the snapshots is nearly full, so Cairn keeps no copy of standard %s. If that goes "
+                     "to a file, resume with >> and not with >",
+                     o->file.is_errors ? "error" : "output");
+    }
+    bool may_drop = sync_shown(o);
+
+    may_drop = may_drop && owns_file(o, error);
+    may_drop = may_drop && cairn_output_note_start(&o->file, end);
+    if (may_drop) {
+        cairn_spool_drop(&o->spool, o->file.path, end.bytes);
+    }
+    return may_drop;
+}
+
+/* A link leads to the user's own file, which nobody passes on. */
+static bool must_stay(const stream_outlet *o)
+{
+    char path[CAIRN_PATH_BYTES];
+
+    (void)cairn_rundir_child(path, o->file.directory, RUNDIR_OWED, 0, NULL);
+    return access(path, F_OK) == 0 || readlink(o->file.path, &(char){0}, 1) > 0;
+}
+
+static double let_flow(stream_outlet *o)
+{
+    o->backlog_since = o->read_at = 0;
+    return cairn_spool_due(&o->spool, o->written.bytes);
+}
+
+/* The program waits for a slow reader, as it would without Cairn. In case the supervisor has only
+ * failed to record its progress, some output is taken each time that the wait has doubled. */
+double outlet_give_way(stream_outlet *o, cairn_error *error)
+{
+    const double now = cairn_monotonic();
+
+    if (o->backlog_since > 0) {
+        o->spool.next_look = 0;
+    }
+    if (now < cairn_spool_due(&o->spool, o->written.bytes)) {
+        return let_flow(o);
+    }
+    const bool must_shrink = cairn_spool_must_shrink(&o->spool, o->file.path, o->written.bytes);
+
+    if (cairn_spool_can_pass(&o->spool, o->written.bytes) || must_stay(o)) {
+        return let_flow(o);
+    }
+    const cairn_output_position passed = passed_on(o);
+
+    /* Nobody drops anything after the program's end, so what is left by then must fit twice. */
+    if (!must_shrink && cairn_spool_can_pass(&o->spool, o->written.bytes - passed.bytes)) {
+        return let_flow(o);
+    }
+    if (must_shrink && passed.bytes >= o->spool.start + DROP_BYTES) {
+        if (!drop(o, passed, error)) { /* waiting would not help */
+            o->spool.next_look = now + PAUSE_SECONDS_MAX;
+            return let_flow(o);
+        }
+        o->backlog_since = 0;
+        o->read_at = now + PAUSE_SECONDS_MIN;
+        return now;
+    }
+    if (o->backlog_since <= 0 || o->read_at <= 0) {
+        o->backlog_since = o->backlog_since > 0 ? o->backlog_since : now;
+        o->read_at = now + fmax(now - o->backlog_since, PAUSE_SECONDS_MAX);
+    }
+    return now + fmin(fmax(PAUSE_SHARE * (now - o->backlog_since), PAUSE_SECONDS_MIN), PAUSE_SECONDS_MAX);
 }
 
 void outlet_note_synced(stream_outlet *o, cairn_output_position synced, cairn_error *error)

@@ -6,6 +6,7 @@
 #include "foundation/base/pack.h"
 #include "foundation/os/rank/mpi_family.h"
 #include "foundation/rundir/output.h"
+#include "foundation/rundir/spool.h"
 #include "foundation/rundir/stdin/feed.h"
 #include "foundation/rundir/terminal.h"
 
@@ -33,6 +34,9 @@ typedef struct stream_outlet {
     cairn_output_position written;
     cairn_pack held; /* read from the program, and not yet known to precede any death in its tree */
     bool has_ended;  /* nothing more is read from this connection */
+    cairn_spool spool;
+    double backlog_since; /* the file must shrink, but the supervisor has not caught up; or 0 */
+    double read_at;       /* the program waits until then */
     double fenced_at, notified_at;
     bool owes_notice, needs_sync, is_name_durable;
     char seam[2 * CAIRN_BYPASS_SIGN_BYTES]; /* the end of the last chunk, and the start of the next */
@@ -46,6 +50,9 @@ void outlet_begin(stream_outlet *o, cairn_output_position from, bool is_repeated
 size_t outlet_read(stream_outlet *o, char chunk[static STREAM_CHUNK_BYTES], cairn_error *error);
 /* Appends what is held to the file. */
 void outlet_store(stream_outlet *o, cairn_error *error);
+/* Drops what the supervisor has passed on, if the disk is nearly full. Returns when to call it
+ * again, and sets `read_at`. */
+double outlet_give_way(stream_outlet *o, cairn_error *error);
 void outlet_note_synced(stream_outlet *o, cairn_output_position synced, cairn_error *error);
 void outlet_flush(stream_outlet *o, cairn_error *error);
 void outlet_notify(stream_outlet *o, cairn_error *error);
@@ -73,6 +80,8 @@ bool log_await(const cairn_output_file *file, uint64_t lines);
 typedef struct stream_inlet {
     stream_connection connection;
     bool has_input; /* otherwise the rank reads /dev/null */
+    bool may_drop;  /* it is the only reader, and the user can give the input again */
+    cairn_spool spool;
     cairn_input_feed feed;
 } stream_inlet;
 
@@ -86,6 +95,8 @@ double inlet_due(const stream_inlet *in);
 void inlet_move(stream_inlet *in, cairn_error *error);
 /* The bytes that the program has read. */
 uint64_t inlet_position(const stream_inlet *in, cairn_error *error);
+/* Drops those bytes, if the disk is nearly full. Returns when to call it again. */
+double inlet_give_way(stream_inlet *in, cairn_error *error);
 void inlet_close(stream_inlet *in);
 
 #endif
