@@ -15,7 +15,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#define SMALL_BYTES      ((uint64_t)2 << 20)  /* more than the incomplete line that a reader holds back */
+#define SMALL_BYTES      ((uint64_t)2 << 20)  /* more than a reader holds back of a line */
 #define MARGIN_BYTES     ((uint64_t)64 << 20) /* the job may write these between two looks */
 #define BYTES_PER_SECOND 2e9
 #define LOOK_SECONDS_MAX 60.0

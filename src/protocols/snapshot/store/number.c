@@ -5,8 +5,8 @@
  *   00000000000000000007\n      always 20 digits
  *
  * It is overwritten in place, which needs no free space, and is seldom synced: after a power loss
- * the directories of the snapshots and the consensus log still have the number. For the same reason a
- * missing or damaged file is no error. */
+ * the directories of the snapshots and the consensus log still have the number. For the same reason
+ * a missing or damaged file is no error. */
 #include "foundation/base/array.h"
 #include "foundation/base/format.h"
 #include "foundation/base/parse.h"

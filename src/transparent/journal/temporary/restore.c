@@ -14,7 +14,7 @@ typedef struct restoring {
     jn_restoration task;
     cairn_journal *journal;
     const jn_files *files;
-    /* The undo rolls back all writers of these files. A step may have rolled back on other hosts. */
+    /* The undo rolls back all writers of these files. A step may have done so elsewhere. */
     bool trusts_undo;
     bool has_separated; /* a file from its hard links */
     jn_clearing clearing;

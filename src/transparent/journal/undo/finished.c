@@ -1,5 +1,6 @@
 /* A finished undo removes its sources. One that covers only the disks of a host cannot, since they
- * have entries about other files too. It marks its log instead, and later plans skip its entries. */
+ * have entries about other files too. It marks its log instead, and later plans skip the entries
+ * that it has undone. */
 #include "transparent/journal/undo/undo.h"
 
 #include <errno.h>

@@ -73,7 +73,7 @@ cairn_status jn_fence(jn_undo *u, uint64_t *generation)
     int fd = -1;
 
     for (;; ++*generation) {
-        /* A step removes its target before its own fence, so this one never stops a running step. */
+        /* A step removes its target before its own fence, so this one stops no running step. */
         if (u->scope == JN_UNDO_PRIVATE && !jn_read_target(directory, &(cairn_journal_target){0})) {
             return CAIRN_E_STOPPED;
         }

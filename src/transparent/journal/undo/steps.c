@@ -1,7 +1,7 @@
 /* Gives a host of a job script the order of any other run: all plans and copies are checked, the
- * plans are applied, and then the copies are restored. The ranks of the unfinished steps do not exist
- * yet, so one process undoes what those steps have done to the host's disks. The ranks later undo
- * the rest, which is on network file systems. */
+ * plans are applied, and then the copies are restored. The ranks of the unfinished steps do not
+ * exist yet, so one process undoes what those steps have done to the host's disks. The ranks later
+ * undo the rest, which is on network file systems. */
 #include "foundation/base/array.h"
 #include "foundation/base/fail.h"
 #include "foundation/os/debug_log.h"
@@ -65,14 +65,14 @@ static cairn_status add_step(jn_rebuild *rebuild, uint64_t number, const char *d
                                .step = (uint32_t)number,
                                .warn = stay_silent,
                                .context = host->options.context};
-    jn_step_undo *step = calloc(1, sizeof *step);
+    jn_list_name *added = CAIRN_APPEND(rebuild->targets, scratch->target_count, rebuild->target_capacity);
+    jn_step_undo *step = added != NULL ? calloc(1, sizeof *step) : NULL;
 
-    if (step == NULL || !CAIRN_RESERVE(rebuild->targets, rebuild->target_capacity, scratch->target_count + 1)) {
-        free(step);
+    scratch->targets = rebuild->targets;
+    if (step == NULL) {
         return jn_scratch_no_memory(error);
     }
-    rebuild->targets[scratch->target_count++] = (jn_list_name){.part = number, .attempt = run.position.attempt};
-    scratch->targets = rebuild->targets;
+    *added = (jn_list_name){.part = number, .attempt = run.position.attempt};
     step->target = target;
     step->next = rebuild->steps;
     rebuild->steps = step;
@@ -278,13 +278,16 @@ cairn_status jn_apply_rebuild(jn_rebuild *rebuild, bool force, cairn_error *erro
 {
     cairn_status status = CAIRN_OK;
 
+    if (rebuild->journal == NULL) {
+        return CAIRN_OK;
+    }
     for (jn_step_undo *step = rebuild->steps; status == CAIRN_OK && step != NULL; step = step->next) {
         if (step->is_checked && has_files_here(&step->alone.undo.plan)) {
             note_withdrawals(rebuild->journal, &step->alone.undo.plan);
             status = conclude(step, apply_step(&step->alone.undo), error);
         }
     }
-    if (status != CAIRN_OK || rebuild->journal == NULL) {
+    if (status != CAIRN_OK) {
         return status;
     }
     return jn_scratch_rebuild(rebuild->journal, force, error);

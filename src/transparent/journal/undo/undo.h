@@ -109,7 +109,7 @@ uint32_t jn_second_leader(const jn_undo *u);
 /* Returns the status on which all ranks agree. values[0] is for it. */
 cairn_status jn_agree(jn_undo *u, uint64_t *values, size_t count);
 /* Begins a new generation, which tells the ranks of all earlier launches to stop writing.
- * CAIRN_E_STOPPED: the scope is JN_UNDO_PRIVATE, and the step has been launched without this host. */
+ * CAIRN_E_STOPPED: the scope is JN_UNDO_PRIVATE, and the step was launched without this host. */
 cairn_status jn_fence(jn_undo *u, uint64_t *generation);
 /* Returns when every host sees what rank 0 has restored. The undo is marked as finished only then,
  * so that the next one begins anew if a host sees something else. */

@@ -227,8 +227,8 @@ cairn_status jn_scratch_supply(jn_scratch_log *log, jn_scratch_items *set, bool 
     return jn_restore(r);
 }
 
-/* Lists the paths for which the rebuild has assumed another snapshot of this part, as they are at the
- * right one. */
+/* Lists the paths for which the rebuild has assumed another snapshot of this part, as they are at
+ * the right one. */
 static cairn_status list_corrections(const jn_scratch_log *log, jn_scratch_items *set, cairn_error *error)
 {
     const jn_scratch *scratch = &log->journal->temporary.scratch;
