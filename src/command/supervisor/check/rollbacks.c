@@ -7,6 +7,7 @@
 #include "command/supervisor/restart/files.h"
 #include "command/supervisor/restart/move.h"
 #include "command/supervisor/steps/end.h"
+#include "command/supervisor/steps/signals.h"
 #include "foundation/rundir/state.h"
 #include "foundation/rundir/steps/provisional.h"
 #include "protocols/snapshot/store/store.h"
@@ -92,7 +93,8 @@ static cairn_status set_target(const checked_part *step, cairn_error *error)
 {
     char journal[CAIRN_PATH_BYTES];
     cairn_journal_target target = {0};
-    const bool has_target = !step->record->finished && find_target(*step, &target);
+    const bool runs_again = !step->record->finished && !cairn_step_is_killed(step->dir);
+    const bool has_target = runs_again && find_target(*step, &target);
 
     (void)cairn_rundir_of_run(journal, step->dir, step->record->run, RUNDIR_JOURNAL, NULL);
     return cairn_journal_set_target(journal, has_target ? &target : NULL, error);

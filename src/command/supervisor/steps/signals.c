@@ -17,6 +17,18 @@ static bool ends_launcher(int signal)
     return signal == SIGTERM || signal == SIGINT || signal == SIGHUP || signal == SIGQUIT || signal == SIGKILL;
 }
 
+bool cairn_step_is_killed(const char *step)
+{
+    int number = 0;
+
+    for (uint64_t index = 1; cairn_step_signal_read(step, index, &number, NULL) == CAIRN_OK; index++) {
+        if (ends_launcher(number)) {
+            return true;
+        }
+    }
+    return false;
+}
+
 int cairn_step_pass_signals(const char *step, pid_t launcher)
 {
     size_t count = 0;

@@ -1,0 +1,51 @@
+#!/bin/bash
+# With temporary files, an unfinished step rolls back before its ranks or the script exist.
+# wide
+# covers: src/transparent/journal/undo src/command/supervisor/check
+readme_form=yes
+# shellcheck source=tests/mpi/script/scratch.bash
+. "$(dirname "$0")/scratch.bash"
+
+site=$room/tmp/site section=${1-}
+
+write_job <<'END'
+gates=$1
+. "$gates/../pause"
+echo script >"$TMPDIR/data"
+seq 400000 >old
+mpirun -n 1 bash -c 'gates=$0; . "$gates/../pause"; eval "$1"' "$gates" "$2" &
+until [ -e "$gates/1" ]; do sleep 0.02; done
+eval "$3"
+END
+
+launch() {
+    TMPDIR=$site begin_transparent --interval off -- "$job" "$gates" "${commands[@]}"
+}
+
+# begins WHAT STEP SCRIPT: the script runs its commands after the step's phase 1.
+begins() {
+    [[ $1 == *$section* ]] || return 1
+    afresh "$1"
+    rm -rf "$site" && "${as_user[@]}" mkdir -p "$site"
+    commands=("${@:2}")
+    launch
+    reach 1
+}
+
+# resumes STATUS
+resumes() {
+    touch "$gates"/{2,3}
+    launch
+    finish
+    expect_code "$1" "$what"
+}
+
+if begins "a step that the script is killing keeps its files" 'trap : TERM; seq 3 >out; pause 1; pause 9' \
+    'kill $!; wait; cat out >result'; then
+    touch "$gates/1"
+    await_text "$(step_dir 1)/signals" end
+    lose_job
+    resumes 0
+    expect_lines "$work/result" "$what" 1 2 3
+fi
+report
