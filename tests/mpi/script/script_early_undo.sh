@@ -48,4 +48,21 @@ if begins "a step that the script is killing keeps its files" 'trap : TERM; seq 
     resumes 0
     expect_lines "$work/result" "$what" 1 2 3
 fi
+
+cat >"$room/mapper.py" <<'END'
+import mmap, time
+file = open("old", "r+b")
+data = mmap.mmap(file.fileno(), 0)
+data[0:1] = b"S"
+print("phase 1:", flush=True)
+time.sleep(600)
+END
+chmod a+r "$room/mapper.py"
+if [ -x /usr/bin/python3 ] && begins "a refusal for a mapped file comes first" "/usr/bin/python3 $room/mapper.py" \
+    'printf X | dd of=old conv=notrunc status=none; mpirun -n 1 true; pause 2; wait'; then
+    reach 2 && lose_job
+    resumes 66
+    expect_text "$err" "was mapped for writing" "$what"
+    [ "$(head -1 "$work/old")" = X ] || fail "$what: the script's change is lost"
+fi
 report

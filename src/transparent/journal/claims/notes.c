@@ -69,6 +69,30 @@ static void warn_of_note(const jn_sharing *sharing, jn_note note, const char *pa
     sharing->options->warn(sharing->options->context, text);
 }
 
+static cairn_status refuse_mixed(const char *path, cairn_error *error)
+{
+    return cairn_fail(error, CAIRN_E_MISMATCH,
+                      "%s was mapped for writing while another part of the job changed it, so neither can roll it "
+                      "back alone. Give each a file of its own, and start over",
+                      path);
+}
+
+cairn_status jn_sharing_check(const jn_sharing *sharing, cairn_error *error)
+{
+    char path[256] = "";
+    uint64_t label;
+    uint64_t key;
+    jn_note note;
+
+    CAIRN_DIR_EACH(entry, sharing->own) {
+        if (path[0] == '\0' && jn_parse_note(entry.name, &note, &label, &key) && label >= sharing->restored &&
+            note == JN_NOTE_MIXED) {
+            (void)!readlinkat(entry.fd, entry.name, path, sizeof path - 1);
+        }
+    }
+    return path[0] != '\0' ? refuse_mixed(path, error) : CAIRN_OK;
+}
+
 /* Of many files, the first stands for all. */
 static cairn_status report_notes(const jn_sharing *sharing, uint64_t snapshot, bool force, cairn_error *error)
 {
@@ -90,10 +114,7 @@ static cairn_status report_notes(const jn_sharing *sharing, uint64_t snapshot, b
         }
     }
     if (paths[JN_NOTE_MIXED][0] != '\0' && !force) {
-        return cairn_fail(error, CAIRN_E_MISMATCH,
-                          "%s was mapped for writing while another part of the job changed it, so neither can roll it "
-                          "back alone. Give each a file of its own, and start over",
-                          paths[JN_NOTE_MIXED]);
+        return refuse_mixed(paths[JN_NOTE_MIXED], error);
     }
     for (note = JN_NOTE_GROWN; note < JN_NOTES; note++) {
         if (paths[note][0] != '\0') {

@@ -112,6 +112,8 @@ void jn_sharing_cut(cairn_journal *journal, uint64_t attempt);
 void jn_sharing_prune(jn_sharing *sharing, uint64_t oldest_snapshot);
 
 /* notes.c */
+/* Refuses what jn_sharing_undo would refuse for the snapshot `restored`, and writes nothing. */
+cairn_status jn_sharing_check(const jn_sharing *sharing, cairn_error *error);
 /* Before an undo to this snapshot. CAIRN_E_MISMATCH: another part has made it impossible. */
 cairn_status jn_sharing_undo(jn_sharing *sharing, uint64_t snapshot, bool force, cairn_error *error);
 /* Whether another part has changed a further open file since then, or since the last call. */

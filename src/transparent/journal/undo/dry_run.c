@@ -69,6 +69,9 @@ static cairn_status check(jn_undo *u, const cairn_dry_run *run)
     cairn_status status = jn_check_identity(u);
 
     u->journal->is_copy = u->is_copy;
+    if (status == CAIRN_OK && !u->force && u->journal->sharing != NULL) {
+        status = jn_sharing_check(u->journal->sharing, u->error);
+    }
     if (status == CAIRN_OK && run->ends_writers) {
         status = jn_fence(u, &u->sources.generation);
     }

@@ -151,6 +151,9 @@ static cairn_status check_step(jn_undo *u)
 
     u->must_identify = false;
     u->journal->is_copy = u->is_copy;
+    if (status == CAIRN_OK && !u->force) {
+        status = jn_sharing_check(u->journal->sharing, u->error);
+    }
     if (status == CAIRN_OK && !u->is_dry) {
         status = jn_fence(u, &u->sources.generation);
     }
