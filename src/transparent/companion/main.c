@@ -263,7 +263,7 @@ static cairn_status open_parts(companion *c, cairn_error *error)
     cairn_mapped_files_trust(is_restored, c);
     cairn_descriptors_follow_inputs(&(cairn_writable_inputs){is_input, recall_input, c});
     if (cairn_config_flag(CONFIG_SCRIPT) || cairn_config_flag(CONFIG_STEP)) {
-        cairn_sharing_begin(sharing_of, c);
+        cairn_sharing_begin(sharing_of, c, c->is_script);
     }
     return cairn_journal_open(&c->journal, &options, error);
 }

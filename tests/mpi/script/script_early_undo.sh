@@ -65,4 +65,17 @@ if [ -x /usr/bin/python3 ] && begins "a refusal for a mapped file comes first" "
     expect_text "$err" "was mapped for writing" "$what"
     [ "$(head -1 "$work/old")" = X ] || fail "$what: the script's change is lost"
 fi
+
+# reads WHAT STEP FILE LINES: the second step saves the script, but not the first step.
+reads() {
+    begins "the script reads a file that a step has $1" "$2; pause 1; pause 3" \
+        "exec 3<$3; mpirun -n 1 true 3<&-; pause 2; wait; wc -l <&3 >result" || return 0
+    reach 2 && lose_job
+    resumes 0
+    expect_lines "$work/result" "$what" "$4"
+}
+
+reads made 'seq 500000 >new' new 500000
+reads moved 'mkdir sub; mv old sub/new' sub/new 400000
+reads replaced 'seq 500000 >new; mv new old' old 500000
 report

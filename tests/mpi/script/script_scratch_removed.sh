@@ -87,7 +87,6 @@ END
     touch "$gates"/{2,3}
     TMPDIR=$site run_transparent --interval off -- "$job" "$gates"
     expect_code 0 "$what"
-    expect_text "$err" "the script was reading $work/log, which a step's rollback has removed" "$what"
     expect_lines "$work/result" "$what" 2000000
     [ /proc/$$/fd/9 -ef "$site/data" ] || fail "$what: a copy has replaced a file that could roll back"
 fi

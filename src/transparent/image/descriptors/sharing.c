@@ -1,8 +1,10 @@
 #include "transparent/image/descriptors/sharing.h"
 
+#include "foundation/base/array.h"
 #include "foundation/base/parse.h"
 #include "foundation/os/dir.h"
 #include "foundation/os/file.h"
+#include "foundation/os/host/filesystem.h"
 #include "foundation/os/notify.h"
 #include "foundation/os/path.h"
 #include "foundation/os/proc.h"
@@ -20,10 +22,14 @@
 static struct {
     cairn_sharing (*sharing_of)(void *context, const char *path); /* NULL: the tree is no part */
     void *context;
+    bool is_script;
+    int *held;
+    size_t held_count, held_capacity;
 } run;
 
-void cairn_sharing_begin(cairn_sharing (*sharing_of)(void *context, const char *path), void *context)
+void cairn_sharing_begin(cairn_sharing (*sharing_of)(void *context, const char *path), void *context, bool is_script)
 {
+    run.is_script = is_script;
     run.sharing_of = sharing_of;
     run.context = context;
 }
@@ -55,7 +61,7 @@ static uint64_t identify(int directory, const char *path, uint64_t *born)
 {
     struct statx about;
 
-    if (statx(directory, path, AT_SYMLINK_NOFOLLOW, STATX_INO | STATX_BTIME, &about) != 0) {
+    if (statx(directory, path, AT_SYMLINK_NOFOLLOW | AT_EMPTY_PATH, STATX_INO | STATX_BTIME, &about) != 0) {
         return 0;
     }
     *born = (about.stx_mask & STATX_BTIME) != 0
@@ -114,6 +120,44 @@ static bool is_original(const fd_object *object, int directory, const char *path
     uint64_t born = 0;
 
     return identify(directory, path, &born) == object->named.inode && born == object->named.born_ns;
+}
+
+static bool is_unsaved_input(const fd_object *object)
+{
+    return object->kind == FD_NAMED && S_ISREG(object->named.mode) && object->content.bytes != object->named.size &&
+           (object->named.check == FD_CHECK_TIME || object->named.check == FD_CHECK_DIGEST);
+}
+
+void cairn_sharing_hold(const cairn_descriptors *model)
+{
+    cairn_sharing_release();
+    for (uint32_t i = 0; run.is_script && i < model->object_count; i++) {
+        const fd_object *object = &model->objects[i];
+
+        if (!is_unsaved_input(object) || cairn_fs_kind_of(cairn_fs_type_at(object->path)) != CAIRN_FS_LOCAL) {
+            continue;
+        }
+        if (CAIRN_RESERVE(run.held, run.held_capacity, run.held_count + 1)) {
+            run.held[run.held_count++] = open(object->path, O_PATH | O_CLOEXEC);
+        }
+    }
+}
+
+void cairn_sharing_release(void)
+{
+    while (run.held_count > 0) {
+        cairn_close(&run.held[--run.held_count]);
+    }
+}
+
+static int open_held(const fd_object *object, int flags)
+{
+    for (size_t i = 0; i < run.held_count; i++) {
+        if (is_original(object, run.held[i], "")) {
+            return cairn_fd_reopen(run.held[i], flags & ~O_NOFOLLOW);
+        }
+    }
+    return -1;
 }
 
 /* As after `mv log log.1`. Without a time of birth, a new file with the inode would pass for it. */
@@ -183,6 +227,9 @@ int cairn_fd_open_shared(const fd_object *object, int flags)
     /* A file that has come back from a copy has another inode. */
     if (stat(object->path, &about) == 0 && S_ISREG(about.st_mode) && (!is_input || cairn_fd_has_former_end(object))) {
         return cairn_fd_open_own(object->path, flags, object->named.mode);
+    }
+    if ((fd = open_held(object, flags)) >= 0) {
+        return fd;
     }
     const bool is_whole = is_input && object->content.bytes == object->named.size;
 

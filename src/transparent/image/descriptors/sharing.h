@@ -17,10 +17,16 @@ typedef enum cairn_sharing {
 } cairn_sharing;
 
 /* Declares that the trees of this process are such a part. */
-void cairn_sharing_begin(cairn_sharing (*sharing_of)(void *context, const char *path), void *context);
+void cairn_sharing_begin(cairn_sharing (*sharing_of)(void *context, const char *path), void *context, bool is_script);
 bool cairn_sharing_is_on(void);
 /* If a directory was removed, before the capture or by another part, this creates an empty one to
  * stand for it. The caller enters or opens that, and removes it. */
 bool cairn_sharing_replace_directory(const char *path, char substitute[static CAIRN_PATH_BYTES]);
+
+struct cairn_descriptors;
+/* Steps may roll back between the check of a script's image and its restore. Meanwhile this holds
+ * the files that the script reads, so that it keeps them whatever becomes of their names. */
+void cairn_sharing_hold(const struct cairn_descriptors *model);
+void cairn_sharing_release(void);
 
 #endif

@@ -345,6 +345,9 @@ cairn_status cairn_tree_check(const cairn_tree_options *options, const cairn_byt
     cairn_status status = parse(&restore, bytes, error);
 
     status = status == CAIRN_OK ? check(&restore, false, error) : status;
+    if (status == CAIRN_OK) {
+        cairn_sharing_hold(restore.descriptors);
+    }
     release(&restore);
     return status;
 }
@@ -362,6 +365,7 @@ cairn_status cairn_tree_restore(cairn_tree **out, const cairn_tree_options *opti
     status = status == CAIRN_OK ? cairn_restore_start_containers(&restore, error) : status;
     status = status == CAIRN_OK ? check(&restore, true, error) : status;
     status = status == CAIRN_OK ? prepare(&restore, error) : status;
+    cairn_sharing_release();
     if (status == CAIRN_OK) {
         cairn_restore_shape(&restore);
         load_processes(&restore);
