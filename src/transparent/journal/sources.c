@@ -92,7 +92,7 @@ static cairn_status add_step(jn_sources *sources, jn_name step, cairn_error *err
     return status;
 }
 
-static cairn_status read_pruned(const char *directory, uint64_t *oldest, cairn_error *error)
+cairn_status jn_read_pruned(const char *directory, uint64_t *oldest, cairn_error *error)
 {
     char path[CAIRN_PATH_BYTES];
     char line[32];
@@ -110,7 +110,7 @@ static cairn_status check_reach(const jn_sources *sources, const jn_listing *lis
     const cairn_journal_position position = sources->position;
     char path[CAIRN_PATH_BYTES];
     uint64_t oldest;
-    const cairn_status status = read_pruned(sources->directory, &oldest, error);
+    const cairn_status status = jn_read_pruned(sources->directory, &oldest, error);
     bool has_begun = position.generation == 0;
 
     for (size_t i = 0; i < undos; i++) {
@@ -328,7 +328,7 @@ void cairn_journal_prune(cairn_journal *journal, uint64_t oldest_snapshot)
         return;
     }
     (void)pthread_mutex_lock(&journal->syncing);
-    if (read_pruned(journal->directory, &oldest, NULL) == CAIRN_OK) {
+    if (jn_read_pruned(journal->directory, &oldest, NULL) == CAIRN_OK) {
         (void)jn_list(journal->directory, &listing, NULL);
     }
     for (size_t i = 0; i < listing.count; i++) {

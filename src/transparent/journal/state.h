@@ -360,6 +360,7 @@ typedef struct jn_sources {
 
 /* Takes all sources for distant. CAIRN_E_MISMATCH: the journal does not reach back to the position. */
 cairn_status jn_find_sources(jn_sources *sources, cairn_error *error);
+cairn_status jn_read_pruned(const char *directory, uint64_t *oldest, cairn_error *error);
 /* As cairn_journal_reachable. */
 cairn_journal_position jn_reachable(const char *directory, cairn_journal_position position);
 const char *jn_source_directory(const jn_sources *sources, size_t index);

@@ -78,4 +78,19 @@ reads() {
 reads made 'seq 500000 >new' new 500000
 reads moved 'mkdir sub; mv old sub/new' sub/new 400000
 reads replaced 'seq 500000 >new; mv new old' old 500000
+
+dir=$work/run
+if begins "a copy of the run is killed in its rollback" \
+    'mkdir a b; (cd a; seq 1500 | xargs touch); pause 1; mv a/* b; pause 2' 'wait; ls b | wc -l >result'; then
+    save_step 1
+    reach 2 && lose_job
+    mv "$work" "$work.old" && cp -a "$work.old" "$work" && rm -r "$work.old"
+    launch
+    for ((end = SECONDS + 20; SECONDS < end; )); do
+        [[ ! -e $work/a/1 && ! -e $work/a/999 ]] || break
+    done
+    lose_job
+    resumes 0
+    expect_lines "$work/result" "$what" 1500
+fi
 report

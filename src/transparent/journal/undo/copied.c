@@ -102,6 +102,22 @@ cairn_status jn_write_identity(jn_undo *u)
     return cairn_replace_file(cairn_path_join(path, journal->directory, "identity"), text, (size_t)bytes, u->error);
 }
 
+cairn_status jn_remain_copy(const jn_undo *u, uint64_t oldest)
+{
+    const char *directory = u->journal->directory;
+    char path[CAIRN_PATH_BYTES];
+    char text[IDENTITY_BYTES];
+    const int bytes = snprintf(text, sizeof text, "ffffffffffffffff 1 %" PRIx64 "\n",
+                               digest_of(u->journal, cairn_workdir_name(&u->journal->workdir)));
+    const cairn_status status =
+        cairn_replace_file(cairn_path_join(path, directory, "identity"), text, (size_t)bytes, u->error);
+
+    if (status != CAIRN_OK) {
+        return status;
+    }
+    return jn_set_pruning(directory, oldest) ? CAIRN_OK : jn_log_failure(u, errno);
+}
+
 /* ---------------------------------------------------------------- files outside */
 
 /* The first file outside the working directory that the undo works on, to be freed; or NULL. Each
@@ -144,12 +160,16 @@ static const char *find_temporary(cairn_journal *journal)
     return NULL;
 }
 
+/* A host's own disks are not copied. */
 static bool has_interrupted_undo(const jn_plan *plan)
 {
     bool has = false;
 
     for (uint32_t at = 1; at <= plan->item_count && !has; at++) {
-        has = plan->items[at].entry.kind == JN_NAME && plan->sources[plan->items[at].source].is_undo;
+        const jn_item *item = &plan->items[at];
+
+        has = item->entry.kind == JN_NAME && plan->sources[item->source].is_undo &&
+              (jn_volume_flags(plan, &plan->nodes[plan->slots[item->slot].parent]) & JN_PRIVATE) == 0;
     }
     return has;
 }

@@ -217,6 +217,20 @@ static cairn_status apply_step(jn_undo *u)
     return status;
 }
 
+/* An interrupted undo can be continued only by the inodes of its files. So a copy has its own
+ * identity meanwhile. The ranks must still find a copy, since they may go back further. */
+static cairn_status apply_in_copy(jn_undo *u)
+{
+    uint64_t oldest = 0;
+    cairn_status status = jn_read_pruned(u->journal->directory, &oldest, u->error);
+
+    u->must_identify = true;
+    if (status == CAIRN_OK) {
+        status = apply_step(u);
+    }
+    return status == CAIRN_OK ? jn_remain_copy(u, oldest) : status;
+}
+
 /* A step that has meanwhile been launched on other hosts has removed its entries. This host is then
  * like one that has missed a session, and only the facts tell which files are the run's. */
 static cairn_status conclude(const jn_step_undo *step, cairn_status status, cairn_error *error)
@@ -285,9 +299,11 @@ cairn_status jn_apply_rebuild(jn_rebuild *rebuild, bool force, cairn_error *erro
         return CAIRN_OK;
     }
     for (jn_step_undo *step = rebuild->steps; status == CAIRN_OK && step != NULL; step = step->next) {
-        if (step->is_checked && has_files_here(&step->alone.undo.plan)) {
-            note_withdrawals(rebuild->journal, &step->alone.undo.plan);
-            status = conclude(step, apply_step(&step->alone.undo), error);
+        jn_undo *u = &step->alone.undo;
+
+        if (step->is_checked && has_files_here(&u->plan)) {
+            note_withdrawals(rebuild->journal, &u->plan);
+            status = conclude(step, u->is_copy && !u->has_remote ? apply_in_copy(u) : apply_step(u), error);
         }
     }
     if (status != CAIRN_OK) {

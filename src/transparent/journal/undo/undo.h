@@ -120,6 +120,8 @@ cairn_status jn_check_identity(jn_undo *u);
 cairn_status jn_check_copy(const jn_undo *u);
 /* If u->must_identify: precedes the first change of a file. */
 cairn_status jn_write_identity(jn_undo *u);
+/* Takes that back in a copy, by an identity that no directory has. The journal reached to `oldest`. */
+cairn_status jn_remain_copy(const jn_undo *u, uint64_t oldest);
 
 /* deleted.c: follows jn_plan_apply. */
 cairn_status jn_make_deleted(jn_undo *u);
