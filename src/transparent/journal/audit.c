@@ -13,6 +13,7 @@ typedef struct audit {
     jn_disk disk;
     char *buffer;
     const jn_source *source; /* that is being read */
+    bool is_undone;          /* so its links may be gone */
     jn_table suspects;       /* the nodes whose links differ */
 } audit;
 
@@ -53,7 +54,7 @@ static cairn_status suspect(void *context, const jn_entry *entry, const char *pa
     audit *a = context;
 
     (void)payload, (void)place;
-    return !is_link(entry) || is_intact(a, entry) ||
+    return !is_link(entry) || a->is_undone || is_intact(a, entry) ||
                    jn_table_set(&a->suspects, entry->node.volume, entry->node.inode, SUSPECT)
                ? CAIRN_OK
                : cairn_fail_errno(error, ENOMEM, a->source->kept, "read");
@@ -85,12 +86,27 @@ static cairn_status report(void *context, const jn_entry *entry, const char *pay
                : CAIRN_OK;
 }
 
+/* Such an undo has removed its links, but has left the entries (undo/finished.c). */
+static bool is_undone_by_host(const jn_sources *sources, const jn_source *source)
+{
+    for (size_t i = 0; i < sources->count; i++) {
+        const jn_source *log = &sources->items[i];
+
+        if ((sources->headers[i].flags & JN_DIR_FINISHED) != 0 && log->generation > source->generation &&
+            log->attempt <= source->attempt) {
+            return true;
+        }
+    }
+    return false;
+}
+
 static cairn_status read_all(audit *a, const jn_sources *sources, jn_each each, cairn_error *error)
 {
     cairn_status status = CAIRN_OK;
 
     for (size_t i = 0; status == CAIRN_OK && i < sources->count; i++) {
         a->source = &sources->items[i];
+        a->is_undone = is_undone_by_host(sources, a->source);
         status = jn_read_source(sources, i, each, a, error);
     }
     return status;
