@@ -192,6 +192,11 @@ static cairn_status open_manifest(companion *c, cairn_error *error)
     return status == CAIRN_OK ? cairn_outputs_open(&c->outputs, dir, (uint32_t)step, error) : status;
 }
 
+static void before_step_undo(void *context, uint32_t step, uint64_t attempt)
+{
+    cairn_outputs_inherit_step(((const companion *)context)->process->dir, step, attempt);
+}
+
 static bool is_stopping(void *context)
 {
     return cairn_captured_is_last(((const companion *)context)->process);
@@ -251,6 +256,7 @@ static cairn_status open_parts(companion *c, cairn_error *error)
         .before_read = before_read,
         .check_change = check_change,
         .before_change = before_change,
+        .before_step_undo = c->is_script ? before_step_undo : NULL,
         .before_watch = cairn_descriptors_note_watch,
         .is_input = is_input,
         .part_dir = c->is_script || step != 0 ? c->process->dir : NULL,

@@ -530,3 +530,20 @@ cairn_status cairn_outputs_open(cairn_outputs **out, const char *dir, uint32_t s
 
     return status == CAIRN_OK ? cairn_input_notes_open(&outputs->notes, dir, NULL, true, error) : status;
 }
+
+void cairn_outputs_inherit_step(const char *dir, uint32_t step, uint64_t attempt)
+{
+    cairn_outputs *outputs = NULL;
+
+    if (cairn_outputs_open(&outputs, dir, step, NULL) == CAIRN_OK && outputs != NULL) {
+        cairn_outputs_begin(outputs, attempt);
+        cairn_outputs_inherit(outputs);
+        cairn_input_notes_close(&outputs->notes);
+        for (size_t i = 0; i < outputs->count; i++) {
+            free(outputs->marks[i].name);
+        }
+        free(outputs->marks);
+        free(outputs->by_name.cells);
+    }
+    free(outputs);
+}

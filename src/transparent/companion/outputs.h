@@ -15,6 +15,8 @@ cairn_status cairn_outputs_open(cairn_outputs **out, const char *dir, uint32_t s
 void cairn_outputs_begin(cairn_outputs *outputs, uint64_t attempt);
 /* Follows that on one rank, if the part has run before: marks all that the rollback may change. */
 void cairn_outputs_inherit(cairn_outputs *outputs);
+/* The same for a step that has no ranks yet. They inherit these marks in turn. */
+void cairn_outputs_inherit_step(const char *dir, uint32_t step, uint64_t attempt);
 
 /* The journal's `before_change`. */
 void cairn_outputs_mark(cairn_outputs *outputs, const char *path, cairn_change_kind kind, uint64_t end);

@@ -76,6 +76,8 @@ typedef struct cairn_journal_options {
      * first after each cut. An append ends at `end`, or later if others append too. It may be NULL,
      * and must not call the journal. */
     void (*before_change)(void *context, const char *path, cairn_change_kind kind, uint64_t end);
+    /* In a job script: precedes the rollback of a step's outputs by this rank. It may be NULL. */
+    void (*before_step_undo)(void *context, uint32_t step, uint64_t attempt);
     /* Precedes inotify_add_watch with the real path, and inotify_rm_watch with NULL. It may be
      * NULL. */
     void (*before_watch)(const char *path, uint32_t mask);

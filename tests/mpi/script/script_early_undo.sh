@@ -79,6 +79,27 @@ reads made 'seq 500000 >new' new 500000
 reads moved 'mkdir sub; mv old sub/new' sub/new 400000
 reads replaced 'seq 500000 >new; mv new old' old 500000
 
+# Loses a resumed job once the script has made `restored`, which is before the step has ranks.
+lose_before_step() {
+    touch "$gates/4"
+    launch
+    for ((end = SECONDS + 20; SECONDS < end; )); do
+        [ ! -e "$work/restored" ] || break
+    done
+    lose_job
+}
+
+if begins "a kill between the rollback and the step's launch" \
+    'seq 3 >out; pause 1; seq 5 >out; rm old; pause 2' 'pause 4; : >restored; wait'; then
+    save_step 1
+    reach 2 && save_step 1
+    lose_job
+    rm -r "$(step_dir 1)/snapshots/000002" # as if it had not been completed
+    lose_before_step
+    "${as_user[@]}" "$cairn" verify "$dir" >"$err" 2>&1 || fail "$what: verify finds a fault"
+    resumes 0
+fi
+
 dir=$work/run
 if begins "a copy of the run is killed in its rollback" \
     'mkdir a b; (cd a; seq 1500 | xargs touch); pause 1; mv a/* b; pause 2' 'wait; ls b | wc -l >result'; then

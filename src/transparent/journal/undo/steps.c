@@ -174,6 +174,13 @@ static bool has_files_here(const jn_plan *plan)
     return false;
 }
 
+static void announce(const cairn_journal_options *host, const jn_undo *u)
+{
+    if (host->before_step_undo != NULL) {
+        host->before_step_undo(host->context, u->journal->options.step, u->sources.position.attempt);
+    }
+}
+
 /* The script may have such a file open, as with `tail -f`. */
 static void note_withdrawals(cairn_journal *script, const jn_plan *plan)
 {
@@ -302,6 +309,7 @@ cairn_status jn_apply_rebuild(jn_rebuild *rebuild, bool force, cairn_error *erro
         jn_undo *u = &step->alone.undo;
 
         if (step->is_checked && has_files_here(&u->plan)) {
+            announce(&rebuild->journal->options, u);
             note_withdrawals(rebuild->journal, &u->plan);
             status = conclude(step, u->is_copy && !u->has_remote ? apply_in_copy(u) : apply_step(u), error);
         }
