@@ -34,24 +34,27 @@ room=${0%/*}
 gate() { until [ -e "$room/$1" ]; do sleep 0.05; done; }
 mkdir "$1" && cd "$1"
 mkdir -p r/a/b/c/d/e/f/g s/d x && touch r/a/b/c/d/e/f/g/last
-ln -s ../z s/d/link && seq 20000 >s/z && tar cf in.tar s/d s/z
+ln -s ../z s/d/link && seq 40000 >s/z && tar cf in.tar s/d s/z
 { printf 'y\n%.0s' {1..8}; gate go; printf 'y\n%.0s' {1..9}; } | rm -ri r 2>questions &
 rm=$!
 { head -c 40960 in.tar; gate go; tail -c +40961 in.tar; } | tar xf - -C x &
 tar=$!
+(set -o pipefail; tar cf - s | { head -c 20000; : >packing; gate go; cat; } >/dev/null) &
+packer=$!
 gate go | python3 "$room/remember.py"
 wait $rm
 wait $tar
+wait $packer
 [ ! -e r ]
 [ -L x/s/d/link ]
-rm -r x p
+rm -r x p s
 mkdir new-{1..30} removed
 gate end
 END
 chmod a+rx "$room/job" "$room/remember.py"
 
 is_midway() {
-    [ -e "$tree/remembered" ] && [ -e "$tree/x/s/z" ] && grep -q last "$tree/questions"
+    [ -e "$tree/remembered" ] && [ -e "$tree/packing" ] && [ -e "$tree/x/s/z" ] && grep -q last "$tree/questions"
 }
 
 launch() {

@@ -39,6 +39,11 @@ uint64_t cairn_inodes_show(uint64_t shown_device, uint64_t inode);
 /* Whether the program may see this number as it is, whatever its device. */
 bool cairn_inodes_pass(uint64_t inode);
 void cairn_inodes_restore(void);
+/* ctimes.c: corrects a status that has the shown numbers, and that the kernel gave after this many
+ * restores. `fd` is -1 if a path has named the file. */
+struct stat;
+void cairn_ctimes_show(int fd, struct stat *status, uint32_t restores);
+void cairn_ctimes_restore(void);
 /* tail.c: the size of an open regular file, as the program is to see it. */
 int64_t cairn_tail_correct_size(int fd, uint64_t inode, int64_t size);
 /* paths.c: for syscall(2), by which libuv makes this call. */

@@ -189,6 +189,7 @@ void cairn_state_restore_process(void)
     cairn_clocks_restore();
     cairn_system_v_restore();
     cairn_inodes_restore();
+    cairn_ctimes_restore();
 }
 
 /* ---------------------------------------------------------------- threads */

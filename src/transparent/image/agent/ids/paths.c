@@ -268,9 +268,13 @@ static int status_of(int directory, const char *path, struct stat *status, int f
         const uint32_t restores = cairn_self.restores;
         const int result = try_status(directory, path, status, flags);
 
-        if (restores == cairn_self.restores) {
-            return result;
+        if (restores != cairn_self.restores) {
+            continue;
         }
+        if (result == 0) {
+            cairn_ctimes_show(path == by_descriptor ? directory : -1, status, restores);
+        }
+        return result;
     }
 }
 
