@@ -98,9 +98,6 @@ static cairn_sharing sharing_of(void *context, const char *path)
     const companion *const c = context;
     const cairn_part_change change = cairn_journal_changed_by_part(c->journal, path);
 
-    if (c->is_script && access(path, F_OK) != 0 && cairn_journal_is_withdrawn(c->journal, path)) {
-        return CAIRN_SHARING_WITHDRAWN;
-    }
     if (change == CAIRN_PART_CHANGED && cairn_journal_is_copy(c->journal)) {
         char text[WARNING_BYTES];
 

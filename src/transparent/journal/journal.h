@@ -147,9 +147,6 @@ cairn_renumbering cairn_journal_find_renumbered(cairn_journal *journal, cairn_jo
 /* After cairn_journal_undo in a job script or a step: whether another part was the last to change
  * this temporary file, and has removed it or has done so before the run was resumed. */
 bool cairn_journal_has_scratch_of_part(cairn_journal *journal, const char *path);
-/* After cairn_journal_undo in a job script: whether a step had made this file, and its rollback has
- * removed it before the script could open it again. */
-bool cairn_journal_is_withdrawn(cairn_journal *journal, const char *path);
 /* After cairn_journal_unwatch, when a step ends for good: saves the temporary files that the rank
  * has changed since its last cut. It does nothing in other runs. */
 cairn_status cairn_journal_save_last(cairn_journal *journal, cairn_error *error);

@@ -100,6 +100,18 @@ if begins "a kill between the rollback and the step's launch" \
     resumes 0
 fi
 
+# The step waits in its survey, as in a queue, since its launcher reads this FIFO.
+export OMPI_MCA_mca_base_param_files=$room/parameters
+: >"$room/parameters"
+if begins "the script kills a step that has rolled back" 'seq 3 >out; pause 1; pause 9' 'pause 2; kill $!; wait'; then
+    reach 2 && lose_job
+    rm "$room/parameters" && mkfifo -m 666 "$room/parameters"
+    unset OMPI_MCA_mca_base_param_files
+    resumes 0
+    expect_text "$err" "step 1 was ended before it could resume" "$what"
+fi
+unset OMPI_MCA_mca_base_param_files
+
 dir=$work/run
 if begins "a copy of the run is killed in its rollback" \
     'mkdir a b; (cd a; seq 1500 | xargs touch); pause 1; mv a/* b; pause 2' 'wait; ls b | wc -l >result'; then

@@ -52,6 +52,9 @@ void cairn_steps_reaped(cairn_steps *steps, pid_t pid, int wait_status)
 
     CAIRN_DEBUG(DEBUG_STEPS, "step %" PRIu64 ": its supervisor has ended with signal %d and status %d, %s a result",
                 s->life.number, event.signal, event.exit_status, event.has_result ? "with" : "without");
+    if (event.has_result) {
+        cairn_steps_warn_if_rolled_back(steps, s->life.number);
+    }
     cairn_steps_tell(steps, (size_t)(s - steps->of), event);
     cairn_steps_record_lost(steps->options->dir, steps->set.stopper > 0, &steps->lost_hosts, steps->console);
 }

@@ -33,6 +33,16 @@ bool cairn_steps_has_file(const cairn_steps *steps, uint64_t number, cairn_rundi
     return access(path, F_OK) == 0;
 }
 
+void cairn_steps_warn_if_rolled_back(const cairn_steps *steps, uint64_t number)
+{
+    if (cairn_steps_has_file(steps, number, RUNDIR_STEP_ROLLED_BACK)) {
+        cairn_console_print(steps->console, CAIRN_WARNING,
+                            "step %" PRIu64 " was ended before it could resume, so its files lack what it had written "
+                            "after its last snapshot",
+                            number);
+    }
+}
+
 /* Needs no listing, so that a look costs the same after any number of steps. It may move the
  * list. */
 static void find_directories(cairn_steps *steps)
@@ -153,6 +163,7 @@ static uint64_t act(cairn_steps *steps, step *s, const cairn_step_event *event)
         (void)kill(s->child, CAIRN_STEP_FORCE);
         break;
     case CAIRN_STEP_DO_WRITE_RESULT:
+        cairn_steps_warn_if_rolled_back(steps, number);
         return cairn_step_result_write(path, SIGNAL_STATUS + SIGKILL, NULL) == CAIRN_OK;
     case CAIRN_STEP_DO_DISCARD_STATE:
         cairn_step_discard_state(path);

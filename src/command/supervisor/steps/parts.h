@@ -39,6 +39,8 @@ struct cairn_steps {
 /* --- life.c --- */
 const char *cairn_steps_path(char path[CAIRN_PATH_BYTES], const cairn_steps *steps, uint64_t number);
 bool cairn_steps_has_file(const cairn_steps *steps, uint64_t number, cairn_rundir_entry entry);
+/* For a step that has ended. */
+void cairn_steps_warn_if_rolled_back(const cairn_steps *steps, uint64_t number);
 /* It may move the list. */
 void cairn_steps_find_requests(cairn_steps *steps);
 /* These give an event to the step with this index, or to each, and may move the list. */

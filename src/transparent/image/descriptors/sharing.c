@@ -5,7 +5,6 @@
 #include "foundation/os/dir.h"
 #include "foundation/os/file.h"
 #include "foundation/os/host/filesystem.h"
-#include "foundation/os/notify.h"
 #include "foundation/os/path.h"
 #include "foundation/os/proc.h"
 #include "foundation/rundir/config.h"
@@ -233,12 +232,6 @@ int cairn_fd_open_shared(const fd_object *object, int flags)
     }
     const bool is_whole = is_input && object->content.bytes == object->named.size;
 
-    if (!is_whole && is_input && sharing == CAIRN_SHARING_WITHDRAWN) {
-        cairn_notify(CAIRN_WARNING,
-                     "the script was reading %s, which a step's rollback has removed; it finds the end of that file",
-                     object->path);
-        return cairn_fd_open_kept(&(fd_object){0}, flags);
-    }
     /* The process would have kept the file without its name. */
     return is_whole || !cairn_fd_reads((uint32_t)flags) ? cairn_fd_open_kept(object, flags) : -1;
 }

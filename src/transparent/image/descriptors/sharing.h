@@ -9,12 +9,7 @@
 #include <stdbool.h>
 
 /* What another part may have changed of a path, without a refusal of the restore. */
-typedef enum cairn_sharing {
-    CAIRN_SHARING_NONE,
-    CAIRN_SHARING_NAME,
-    CAIRN_SHARING_ALL,
-    CAIRN_SHARING_WITHDRAWN /* it had made the file, and its rollback has removed it */
-} cairn_sharing;
+typedef enum cairn_sharing { CAIRN_SHARING_NONE, CAIRN_SHARING_NAME, CAIRN_SHARING_ALL } cairn_sharing;
 
 /* Declares that the trees of this process are such a part. */
 void cairn_sharing_begin(cairn_sharing (*sharing_of)(void *context, const char *path), void *context, bool is_script);

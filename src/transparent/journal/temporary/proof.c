@@ -28,8 +28,7 @@ enum {
     NAMED,            /* the run has given a node this name in this directory */
     HERITABLE,        /* the run has made or brought in the node with this key, or made its copy */
     REMADE = 28,      /* an undo has made a node in the place of the omitted file with this key */
-    LAUNCHED,         /* this part of a job script has been rolled back, and its program may run */
-    WITHDRAWN         /* the undo of a step has removed this path at a resume from this snapshot */
+    LAUNCHED          /* this part of a job script has been rolled back, and its program may run */
 };
 
 /* ---------------------------------------------------------------- nodes */
@@ -413,24 +412,6 @@ bool jn_is_restored_since_launch(cairn_journal *journal, const jn_found *found)
     const uint32_t launch = last_record(journal, digest_of(journal, LAUNCHED, journal->temporary.scratch.part, 0, 0));
 
     return last_record(journal, digest_of_fact(journal, found, JN_FACT_RESTORED)) > launch;
-}
-
-static uint64_t digest_of_withdrawal(const cairn_journal *journal, const char *path)
-{
-    const jn_scratch *scratch = &journal->temporary.scratch;
-
-    return digest_of(journal, WITHDRAWN, journal->disk.files.digest(path, strlen(path)), scratch->part,
-                     scratch->attempt);
-}
-
-void jn_put_withdrawal(const cairn_journal *journal, const char *path, cairn_pack *facts)
-{
-    put(facts, digest_of_withdrawal(journal, path));
-}
-
-bool cairn_journal_is_withdrawn(cairn_journal *journal, const char *path)
-{
-    return journal->temporary.scratch.is_on && has(journal, digest_of_withdrawal(journal, path));
 }
 
 static bool is_being_created(cairn_journal *journal, const jn_found *found)

@@ -67,8 +67,6 @@ void jn_vouch(cairn_journal *journal, const char *path);
 /* The same for a node that the rank has changed in this segment, if the recorder's entries prove
  * it. The facts are added to a list for jn_store_facts. A cut loads only this rank's facts. */
 void jn_vouch_known(cairn_journal *journal, const jn_known *known, bool is_cut, cairn_pack *facts);
-/* Adds the fact for cairn_journal_is_withdrawn to such a list. */
-void jn_put_withdrawal(const cairn_journal *journal, const char *path, cairn_pack *facts);
 void jn_store_facts(cairn_journal *journal, const cairn_pack *facts);
 
 /* The following load the facts, which stay until jn_forget_facts. */

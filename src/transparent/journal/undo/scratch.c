@@ -160,8 +160,8 @@ cairn_status jn_scratch_before(jn_undo *u)
         u->status = prepare_host(u, words[FORCE] != 0);
     }
     status = for_each_place(u, check_departure);
-    if (status == CAIRN_OK && u->rank == 0) {
-        jn_remove_target(u->journal->directory);
+    if (status == CAIRN_OK && u->rank == 0 && scratch->part != 0) {
+        jn_take_over_undo(u->journal);
     }
     return status;
 }

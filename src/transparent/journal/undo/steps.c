@@ -6,11 +6,13 @@
 #include "foundation/base/fail.h"
 #include "foundation/os/debug_log.h"
 #include "foundation/os/dir.h"
+#include "foundation/os/file.h"
 #include "foundation/rundir/paths.h"
 #include "foundation/rundir/steps/provisional.h"
 #include "transparent/journal/undo/undo.h"
 
 #include <errno.h>
+#include <fcntl.h>
 #include <inttypes.h>
 #include <unistd.h>
 
@@ -181,22 +183,33 @@ static void announce(const cairn_journal_options *host, const jn_undo *u)
     }
 }
 
-/* The script may have such a file open, as with `tail -f`. */
-static void note_withdrawals(cairn_journal *script, const jn_plan *plan)
+static const char *mark_of(char path[static CAIRN_PATH_BYTES], const jn_scratch *scratch)
 {
-    cairn_pack facts = {0};
+    (void)cairn_rundir_numbered(path, scratch->dir, RUNDIR_STEP_ROLLED_BACK, scratch->part, NULL);
+    return path;
+}
 
-    for (uint32_t i = 1; script->temporary.scratch.part == 0 && i <= plan->node_count; i++) {
-        const jn_node *node = &plan->nodes[i];
-        char *path = S_ISREG(node->state.mode) && node->fate == JN_FATE_GOES ? jn_known_path(plan, i) : NULL;
+/* The supervisor warns if the script kills the step before that can repeat its changes. */
+static void mark_if_changed(const jn_undo *u)
+{
+    char path[CAIRN_PATH_BYTES];
 
-        if (path != NULL) {
-            jn_put_withdrawal(script, path, &facts);
+    for (uint32_t at = 1; at <= u->plan.item_count; at++) {
+        if (u->plan.items[at].entry.kind == JN_NAME || u->plan.items[at].entry.kind == JN_CHANGE) {
+            int fd = jn_open(mark_of(path, &u->journal->temporary.scratch), O_WRONLY | O_CREAT);
+
+            cairn_close(&fd);
+            return;
         }
-        free(path);
     }
-    jn_store_facts(script, &facts);
-    free(facts.data);
+}
+
+void jn_take_over_undo(const cairn_journal *step)
+{
+    char path[CAIRN_PATH_BYTES];
+
+    jn_remove_target(step->directory);
+    (void)unlink(mark_of(path, &step->temporary.scratch));
 }
 
 static cairn_status apply_step(jn_undo *u)
@@ -310,7 +323,7 @@ cairn_status jn_apply_rebuild(jn_rebuild *rebuild, bool force, cairn_error *erro
 
         if (step->is_checked && has_files_here(&u->plan)) {
             announce(&rebuild->journal->options, u);
-            note_withdrawals(rebuild->journal, &u->plan);
+            mark_if_changed(u);
             status = conclude(step, u->is_copy && !u->has_remote ? apply_in_copy(u) : apply_step(u), error);
         }
     }

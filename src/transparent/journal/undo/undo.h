@@ -120,7 +120,7 @@ cairn_status jn_check_identity(jn_undo *u);
 cairn_status jn_check_copy(const jn_undo *u);
 /* If u->must_identify: precedes the first change of a file. */
 cairn_status jn_write_identity(jn_undo *u);
-/* Takes that back in a copy, by an identity that no directory has. The journal reached to `oldest`. */
+/* Takes that back in a copy, by an identity of no directory. The journal reached to `oldest`. */
 cairn_status jn_remain_copy(const jn_undo *u, uint64_t oldest);
 
 /* deleted.c: follows jn_plan_apply. */
@@ -159,6 +159,8 @@ void jn_free_rebuild(jn_rebuild *rebuild);
 /* Does all three on another host than the script's. `own` is the snapshot that the calling step has
  * chosen, or NULL. */
 cairn_status jn_rebuild_host(cairn_journal *journal, const cairn_journal_position *own, bool force, cairn_error *error);
+/* For rank 0 of a step, once its hosts are rebuilt: no other host rolls it back from now on. */
+void jn_take_over_undo(const cairn_journal *step);
 
 /* scratch.c: these are collective, and come before and after all else. */
 cairn_status jn_scratch_before(jn_undo *u);
