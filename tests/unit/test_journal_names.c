@@ -286,8 +286,47 @@ static void many_files(void)
     bed_end();
 }
 
+/* A file that has been read lingers, also over a snapshot, until something ends that. */
+static void lingering(void)
+{
+    enum { END, OLDER_SNAPSHOT, OTHER_HOST, MOVED_DIRECTORY, WAYS };
+
+    for (int way = 0; way < WAYS && cairn_journal_can_hide(); way++) {
+        bed_begin(0, ":");
+        bed_close();
+        bed.options.lets_files_linger = true;
+        bed_open();
+        bed_resume(START);
+        SHELL("mkdir out");
+        cairn_journal_position position = bed_snapshot();
+
+        SHELL("cd out; echo 1 | tee read unread >taken; cp -p read dated");
+        USER("cd out; touch -a -d '+1 min' read taken dated");
+        bed_resume(position);
+        position = bed_snapshot();
+        bed_resume(position);
+        SHELL("test -z \"$(ls out)\"");
+        USER("cd out; test \"$(echo *)\" = 'read taken'; echo other >taken");
+        if (way == END) {
+            cairn_journal_end_leftovers(bed.journal);
+        } else if (way == MOVED_DIRECTORY) {
+            SHELL("mv out moved; mv moved out");
+        } else {
+            bed_kill();
+            bed_close();
+            bed.options.lets_files_linger = way != OTHER_HOST;
+            bed_open();
+            bed_resume(way == OTHER_HOST ? position : START);
+        }
+        USER("test \"$(cat out/*)\" = other");
+        CU_ASSERT_STRING_EQUAL(bed.warning, "");
+        bed_end();
+    }
+}
+
 UNIT_MAIN("journal_names", {"new directories", new_directories}, {"a series", series},
           {"an earlier release", earlier_release}, {"files in memory", memory},
           {"the bytes of another job", bytes_of_another_job}, {"forced, and private", forced_and_private},
           {"no space to keep them", no_space_to_keep}, {"paths that change", paths_that_change},
-          {"a mode after a failed removal", mode_after_failed_removal}, {"many files", many_files})
+          {"a mode after a failed removal", mode_after_failed_removal}, {"many files", many_files},
+          {"files that linger", lingering})

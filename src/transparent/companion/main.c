@@ -259,6 +259,7 @@ static cairn_status open_parts(companion *c, cairn_error *error)
         .part_dir = c->is_script || step != 0 ? c->process->dir : NULL,
         .step = step,
         .is_of_job = is_of_job,
+        .lets_files_linger = cairn_journal_can_hide(),
         .saves_temporary = true,
         .is_stopping = is_stopping,
         .temporary_bytes = (uint64_t)(cairn_config_number(CONFIG_TEMPORARY_SIZE, TEMPORARY_MIB) * (1 << 20)),
@@ -342,7 +343,7 @@ static void sync_if_finished(companion *c)
     cairn_error error;
 
     if (is_final || c->ending.is_own) {
-        cairn_journal_warn_of_leftovers(c->journal);
+        cairn_journal_end_leftovers(c->journal);
     }
     if ((is_final && sync_last(c, &error) != CAIRN_OK) || cairn_journal_save_last(c->journal, &error) != CAIRN_OK) {
         c->is_ending = false;

@@ -283,6 +283,9 @@ static cairn_file_facts describe(closing *c, const char *path, uint64_t end)
     if (cairn_journal_is_temporary(c->journal, path)) {
         return nothing;
     }
+    if (cairn_journal_is_hidden(c->journal, path)) {
+        return nothing;
+    }
     if (S_ISLNK(about.st_mode)) {
         return (cairn_file_facts){.type = CAIRN_FACTS_SYMLINK};
     }

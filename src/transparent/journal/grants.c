@@ -198,6 +198,16 @@ void jn_end_grants(cairn_journal *journal)
 
 /* ---------------------------------------------------------------- opening */
 
+static bool has_anything_ahead(const jn_ahead *ahead)
+{
+    for (size_t i = 0; i < ahead->count; i++) {
+        if (!ahead->items[i].lingers || jn_ahead_is_due(&ahead->items[i])) {
+            return true;
+        }
+    }
+    return false;
+}
+
 static void create_table(cairn_journal *journal)
 {
     if (!jn_has_space(journal, sizeof(cairn_grants))) {
@@ -216,7 +226,8 @@ static void create_table(cairn_journal *journal)
     }
     advance(&journal->grants);
     /* Neither of these conditions can end before the segment does. */
-    table->admits_reads = journal->sharing != NULL && journal->sharing->is_alone && journal->ahead.count == 0;
+    table->admits_reads =
+        journal->sharing != NULL && journal->sharing->is_alone && !has_anything_ahead(&journal->ahead);
 }
 
 bool jn_answer_grants(cairn_journal *journal, const jn_call *call)

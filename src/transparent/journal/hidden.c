@@ -1,10 +1,17 @@
 #include "transparent/journal/hidden.h"
 
 #include "foundation/os/debug_log.h"
+#include "foundation/os/file.h"
+#include "foundation/os/host/features.h"
+#include "foundation/os/notify.h"
 #include "foundation/os/path.h"
+#include "foundation/os/pid_handle.h"
 
+#include <errno.h>
 #include <inttypes.h>
 #include <stdio.h>
+#include <sys/uio.h>
+#include <unistd.h>
 
 /* Another rank may make the file again with the same size and time, as `cp -p` does. */
 static int64_t ctime_of(const cairn_journal *journal, const char *path)
@@ -35,7 +42,7 @@ void jn_give_up_hidden(const cairn_journal *journal, jn_ahead_node *node)
  * several ranks, a missing file is one that another rank is making again. */
 static bool has_escaped(const cairn_journal *journal, const jn_ahead_node *node, const jn_state *state)
 {
-    if (node->inode == 0 || node->rank == JN_ANY_RANK) {
+    if (node->lingers || node->inode == 0 || node->rank == JN_ANY_RANK) {
         return false;
     }
     if (state->mode == 0) {
@@ -54,7 +61,7 @@ static bool is_still_hidden(cairn_journal *journal, jn_ahead_node *node)
     if (journal->disk.files.look(&journal->disk, node->path, true, &state) != 0) {
         return false; /* the program's call meets that error too */
     }
-    const int64_t ctime = ctime_of(journal, node->path);
+    const int64_t ctime = node->lingers ? 0 : ctime_of(journal, node->path);
 
     if (jn_ahead_describes(node, &state) && (node->ctime == 0 || node->ctime == ctime)) {
         node->ctime = ctime;
@@ -98,12 +105,88 @@ void jn_review_hidden(cairn_journal *journal)
     }
 }
 
-bool jn_has_hidden(const cairn_journal *journal)
+bool jn_has_hidden(cairn_journal *journal)
 {
+    jn_ahead *ahead = &journal->ahead;
+
+    while (ahead->visible < ahead->count && ahead->items[ahead->visible].flags != JN_REMOVES) {
+        ahead->visible++;
+    }
+    return ahead->visible < ahead->count;
+}
+
+bool cairn_journal_is_hidden(cairn_journal *journal, const char *path)
+{
+    (void)pthread_mutex_lock(&journal->syncing); /* an undo replaces the list */
+    (void)pthread_mutex_lock(&journal->lock);
+    const bool is_hidden = jn_find_hidden(journal, path) != NULL;
+    (void)pthread_mutex_unlock(&journal->lock);
+    (void)pthread_mutex_unlock(&journal->syncing);
+    return is_hidden;
+}
+
+bool cairn_journal_can_hide(void)
+{
+    const struct iovec byte = {&(char){0}, 1};
+    cairn_pid_handle self;
+
+    if (cairn_yama_scope() > 1) {
+        return false;
+    }
+    if (process_vm_writev(getpid(), &byte, 1, &byte, 1, 0) != 1) {
+        return false;
+    }
+    if (!cairn_pid_open(&self, getpid())) {
+        return false;
+    }
+    int fd = cairn_pid_get_fd(&self, self.fd);
+    const bool has_copy = fd >= 0;
+
+    cairn_close(&fd);
+    cairn_pid_close(&self);
+    return has_copy;
+}
+
+/* The next cut has no entry that would hide the file, so a power cut must not bring it back. */
+int jn_remove_lingering(cairn_journal *journal, jn_ahead_node *node)
+{
+    char directory[CAIRN_PATH_BYTES];
+
+    if (!is_still_hidden(journal, node)) {
+        return 0;
+    }
+    const int failure = journal->disk.files.remove(&journal->disk, node->path);
+
+    if (failure != 0 && failure != ENOENT) {
+        return failure;
+    }
+    node->flags = 0;
+    return jn_sync_path(cairn_path_parent(directory, node->path));
+}
+
+void jn_end_lingering(cairn_journal *journal, const char *directory)
+{
+    const char *first = NULL;
+    size_t count = 0;
+    char more[40] = "";
+
     for (size_t i = 0; i < journal->ahead.count; i++) {
-        if (journal->ahead.items[i].flags == JN_REMOVES) {
-            return true;
+        jn_ahead_node *node = &journal->ahead.items[i];
+
+        if (!node->lingers || !cairn_path_is_within(node->path, directory) || !is_still_hidden(journal, node)) {
+            continue;
+        }
+        if (jn_remove_lingering(journal, node) == 0) {
+            first = first != NULL ? first : node->path;
+            count++;
         }
     }
-    return false;
+    if (count > 1) {
+        (void)snprintf(more, sizeof more, " (and %zu more)", count - 1);
+    }
+    if (count > 0) {
+        cairn_notify(CAIRN_NOTE,
+                     "%s%s is removed: a rollback left it for its readers, and the job has not made it again", first,
+                     more);
+    }
 }

@@ -8,12 +8,16 @@
 /* Stops hiding the files that have changed. The first call must precede the programs of all ranks. */
 void jn_review_hidden(cairn_journal *journal);
 /* Whether the filter must stop lookups. */
-bool jn_has_hidden(const cairn_journal *journal);
+bool jn_has_hidden(cairn_journal *journal);
 /* These return the hidden file at a path, which may be NULL, or one below a directory; else NULL. */
 jn_ahead_node *jn_find_hidden(cairn_journal *journal, const char *path);
 jn_ahead_node *jn_find_hidden_below(cairn_journal *journal, const char *directory);
 /* Stops hiding a file that nobody has made again, with a warning. */
 void jn_give_up_hidden(const cairn_journal *journal, jn_ahead_node *node);
+/* Removes a lingering file without an entry, unless it has changed. Returns 0 or an errno. */
+int jn_remove_lingering(cairn_journal *journal, jn_ahead_node *node);
+/* The same for all below a directory, with a note. Those that cannot be removed stay hidden. */
+void jn_end_lingering(cairn_journal *journal, const char *directory);
 
 /* lookups.c: precedes the decoding of a call that names files. Returns true if that is not needed:
  * the call is answered, must wait, or only looks a name up. */

@@ -90,6 +90,9 @@ typedef struct cairn_journal_options {
     /* A thread of this very process calls cairn_journal_attach, once. Its calls wait from each undo
      * to the next cairn_journal_watch. No recorded thread may call the other functions. */
     bool watches_itself;
+    /* An undo leaves the new files that have been read, and hides them. It needs
+     * cairn_journal_can_hide, and a call of cairn_journal_end_leftovers. */
+    bool lets_files_linger;
     /* Each cut copies the rank's temporary files (temporary/temporary.h), up to so many bytes. */
     bool saves_temporary;
     uint64_t temporary_bytes;
@@ -163,9 +166,13 @@ cairn_status cairn_journal_check(const cairn_journal *journal, cairn_error *erro
 /* The recorded processes are gone. Does nothing if the journal does not watch. */
 void cairn_journal_unwatch(cairn_journal *journal);
 
-/* The program has ended for good: warns of each file or directory that a rollback has left in place
- * for other jobs, and that the program has not written or made again. Thread-safe. */
-void cairn_journal_warn_of_leftovers(cairn_journal *journal);
+/* The program has ended for good. Of what a rollback has left for others and the program has not
+ * made again, this removes the lingering files, and warns of the rest. Thread-safe. */
+void cairn_journal_end_leftovers(cairn_journal *journal);
+/* Whether this host lets the journal keep a file out of the program's directory listings. */
+bool cairn_journal_can_hide(void);
+/* Whether the program cannot see the file at this path. Any thread but the journal's may ask. */
+bool cairn_journal_is_hidden(cairn_journal *journal, const char *path);
 
 /* Whether a call has been recorded since the last cut or undo. */
 bool cairn_journal_has_changes(cairn_journal *journal);

@@ -183,7 +183,13 @@ static void make_way(jn_request *request, const uint64_t name[static 2], uint64_
     if (node == NULL || !jn_is_in_turn(request, &(jn_intent){JN_SCOPE_NAMES, {&place}, {JN_EFFECT_REPLACES}})) {
         return;
     }
-    if (remove_hidden(request, &place)) {
+    if (node->lingers) {
+        const int failure = jn_remove_lingering(request->journal, node);
+
+        if (failure != 0) {
+            answer(request, failure);
+        }
+    } else if (remove_hidden(request, &place)) {
         node->flags = 0;
     }
 }
@@ -210,6 +216,7 @@ static void remove_all_below(jn_request *request, const char *directory)
     cairn_journal *journal = request->journal;
     jn_spot spot;
 
+    jn_end_lingering(journal, directory);
     for (jn_ahead_node *node = jn_find_hidden_below(journal, directory); node != NULL;
          node = jn_find_hidden_below(journal, directory)) {
         if (jn_look_at_spot(&journal->disk.files, node->path, &spot) != 0) {
@@ -287,6 +294,12 @@ static void replace(jn_request *request, const uint64_t *a)
     if (!jn_is_in_turn(request, &(jn_intent){JN_SCOPE_NAMES, {&from, &to}, {JN_EFFECT_REPLACES, JN_EFFECT_REPLACES}})) {
         return;
     }
+    if (node->lingers) {
+        if (jn_find_hidden(journal, to.path) == NULL) { /* another rank has had its turn first */
+            return;
+        }
+        to.state = (jn_state){0}; /* for the journal the name is free */
+    }
     jn_close_grants(journal, NULL);
     jn_rename_place(request, &from, &to, 0);
     if (!commit(request)) {
@@ -299,6 +312,9 @@ static void replace(jn_request *request, const uint64_t *a)
     jn_use_turn(request);
     const int failure = journal->disk.files.replace(&journal->disk, from.path, to.path);
 
+    if (failure != 0 && node->lingers) { /* or the call's result would record it */
+        (void)jn_remove_lingering(journal, node);
+    }
     node->flags = failure == 0 ? 0 : node->flags;
     answer(request, failure);
 }

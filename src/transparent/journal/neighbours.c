@@ -409,16 +409,6 @@ static bool is_needed(cairn_journal *journal, const char *path, need what)
     return is_needed_here(journal, path, what) || is_announced(journal, key_of(journal, path, what));
 }
 
-static bool has_process_beside(cairn_journal *journal, const char *path)
-{
-    char directory[CAIRN_PATH_BYTES];
-
-    if (is_needed_here(journal, cairn_path_parent(directory, path), NEEDS_NODE)) {
-        return true;
-    }
-    return getcwd(directory, sizeof directory) != NULL && is_needed_here(journal, directory, NEEDS_NODE);
-}
-
 bool jn_is_used_by_others(cairn_journal *journal, const char *path)
 {
     jn_state state = {0};
@@ -444,10 +434,7 @@ jn_interest jn_interest_of_others(cairn_journal *journal, const char *path)
     if (is_needed(journal, path, NEEDS_CONTENTS)) {
         return JN_INTEREST_SHOWN;
     }
-    if (is_needed_here(journal, path, NEEDS_INODE)) {
-        return JN_INTEREST_OPEN;
-    }
-    return has_process_beside(journal, path) ? JN_INTEREST_NEARBY : JN_INTEREST_UNKNOWN;
+    return is_needed_here(journal, path, NEEDS_INODE) ? JN_INTEREST_OPEN : JN_INTEREST_UNKNOWN;
 }
 
 /* /proc shows neither a writer on another host, nor one whose `open` is still emptying the file. */

@@ -336,10 +336,11 @@ static void warn_of_node(const cairn_journal *journal, const jn_ahead_node *node
     journal->options.warn(journal->options.context, text);
 }
 
-void cairn_journal_warn_of_leftovers(cairn_journal *journal)
+void cairn_journal_end_leftovers(cairn_journal *journal)
 {
     (void)pthread_mutex_lock(&journal->lock);
     jn_review_hidden(journal);
+    jn_end_lingering(journal, "/");
     for (size_t i = 0; i < journal->ahead.count; i++) {
         jn_ahead_node *node = &journal->ahead.items[i];
 

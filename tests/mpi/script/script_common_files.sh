@@ -100,12 +100,11 @@ in_other_task 'cat case/in full/new *moved/tmp.* moved/deep/*'
 started+=("$!")
 until_true "$limit" test -s "$room/watcher"
 roll_back "${script[@]}"
-expect_lines <(ls "$work") "$what: after the rollback" full moved removed template
+expect_lines <(ls "$work") "$what: after the rollback" full moved removed template watched
 take_snapshot
 pass begin end
 await_text "$out" 'at last' && kill_job
 expect_text "$err" 'warning: .*/case/in is used by something other than this job' "$what"
-expect_text "$notes" '/watched was written after the snapshot, and is rolled back' "$what"
 pass last
 resume
 expect_code 0 "$what"
@@ -170,7 +169,7 @@ rm "$gates/begin"
 roll_back "${script[@]}"
 expect_lines <(ls "$work") "$what" index
 let_finish
-expect_no_text "$notes" '/unread was written after the snapshot' "$what"
+expect_text "$notes" '/unread was written after the snapshot' "$what"
 
 begin_case "two tasks that create the same files at once"
 write_job <<'EOF'
@@ -220,11 +219,72 @@ run_and_kill "${script[@]}"
 beside ./mapped -c 'exec 3<renamed 4<viewed; gate held'
 beside "$cairn" run --dir "$dir-2" --script -- bash -c 'exec 3<of_job 4<common/table; : >common/own; gate held'
 roll_back "${script[@]}"
-expect_lines <(in_work 'ls . common | xargs') "$what" '.: common mapped of_job renamed common: own table'
+expect_lines <(in_work 'ls . common | xargs') "$what" '.: common mapped of_job renamed viewed common: own table'
 let_finish
 expect_lines "$work/seen" "$what: what the job has found" '*ed of_* common/t*'
 pass held
 wait "$neighbour"
+
+# Sets the access times as a reader does, also on a mount that keeps none.
+read_and_close() {
+    in_work "sleep 0.02; cat $* >/dev/null"
+    if findmnt -no OPTIONS -T "$work" | grep -q noatime; then in_work "touch -a -d '+1 min' $*"; fi
+}
+
+begin_case "a plain job that has read and closed the files"
+write_job <<'EOF'
+mkdir out && echo old >out/again && gate first
+rm out/again
+gate begin
+echo out/* >seen
+seq 3 | tee out/table out/again out/unread "$(mktemp -p out)" >new && mv new out/index
+gate end
+EOF
+begin_transparent "${script[@]}"
+await_text "$out" 'at first' && take_snapshot
+pass first
+await_text "$out" 'at begin' && take_snapshot
+pass begin
+await_text "$out" 'at end' && kill_job
+read_and_close 'out/again out/index out/t*'
+for round in first second; do
+    rm "$gates/begin"
+    roll_back "${script[@]}"
+    expect_lines <(in_work 'ls out | cut -d. -f1') "$what: the $round rollback" again index table tmp
+    take_snapshot
+    pass begin
+    await "the repeated work" test -s "$work/out/unread" -a ! -e "$work/new" && kill_job
+done
+begin_transparent "${script[@]}"
+let_finish
+expect_text "$notes" 'and 2 more. was written after the snapshot, and is rolled back' "$what"
+expect_lines "$work/seen" "$what: what the job has found" 'out/*'
+expect_lines <(in_work 'ls out | cut -d. -f1') "$what: at the end" again index table tmp unread
+
+begin_case "a file that was read, and a rollback to an older snapshot"
+write_job <<'EOF'
+gate first
+echo ou* >seen
+mkdir out
+gate begin
+echo text >"$(mktemp -p out)"
+gate end
+EOF
+begin_transparent -n 1 --interval off -- "$job"
+await_text "$out" 'at first' && take_snapshot
+pass first
+await_text "$out" 'at begin' && take_snapshot
+pass begin
+await_text "$out" 'at end' && kill_job
+read_and_close 'out/*'
+rm "$gates/begin"
+roll_back -n 1 --interval off -- "$job"
+kill_job
+expect_lines <(in_work 'cat out/*') "$what" text
+pass begin end
+run "${as_user[@]}" "$cairn" resume --from 1 "$dir"
+expect_code 0 "$what"
+expect_lines <(in_work 'cat seen out/*') "$what: at the end" 'ou*' text
 
 begin_case "a neighbour that is writing the same bytes"
 write_job <<'EOF'
@@ -324,9 +384,11 @@ write_job <<'EOF'
 gate begin
 if [ "${OMPI_COMM_WORLD_RANK:-$PMI_RANK}" = 0 ]; then
     until [ -e seen ]; do sleep 0.05; done
-    cp -p source new && mv new index
+    [ -e table ] && cp -p source new && mv new index
 else
-    echo inde* >seen
+    found=$(echo inde* tabl*)
+    echo text >table
+    echo "$found" >seen
     until [ -e index ]; do sleep 0.05; done
     gate end
 fi
@@ -334,10 +396,11 @@ EOF
 other source text
 run_and_kill -n 2 --interval off -- "$job"
 in_other_task 'cat index'
+read_and_close table
 roll_back -n 2 --interval off -- "$job"
-expect_lines "$work/index" "$what" text
+expect_lines <(in_work 'cat index table') "$what" text text
 let_finish
-expect_lines "$work/seen" "$what: what the other rank has found" 'inde*'
+expect_lines "$work/seen" "$what: what the other rank has found" 'inde* tabl*'
 
 as_user+=("$(reachable "$tools/plain_no_listener")")
 has_reader "a reader, with ptrace"

@@ -311,7 +311,8 @@ static int look(void *context, const char *path, bool fresh, jn_state *state)
     const node *file = &the.fs.nodes[inode];
 
     (void)context, (void)fresh;
-    *state = (jn_state){1, inode + (the.mounts * MOUNT_STEP), file->now.size, file->now.mtime, file->mode, file->links};
+    *state = (jn_state){
+        1, inode + (the.mounts * MOUNT_STEP), file->now.size, file->now.mtime, file->mode, file->links, false};
     state->inode ^= S_ISLNK(file->mode) ? digest(file->now.bytes, file->now.size) : 0;
     return failure == ENOENT ? 0 : failure;
 }

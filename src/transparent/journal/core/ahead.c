@@ -101,9 +101,24 @@ bool jn_ahead_hide(jn_ahead *ahead, const char *path, uint32_t rank, const jn_st
     }
     node->rank = rank;
     node->flags = JN_REMOVES;
+    node->lingers = false;
     node->size = state->size;
     node->mtime = state->mtime;
     return true;
+}
+
+bool jn_ahead_linger(jn_ahead *ahead, const char *path, uint32_t rank, const jn_state *state)
+{
+    if (!jn_ahead_hide(ahead, path, rank, state)) {
+        return false;
+    }
+    jn_ahead_find_hidden(ahead, path)->lingers = true;
+    return true;
+}
+
+bool jn_ahead_entry_lingers(const jn_entry *entry)
+{
+    return entry->kind == JN_AHEAD && entry->flags == JN_REMOVES && entry->digest != 0;
 }
 
 bool jn_ahead_add_creation(jn_ahead *ahead, const char *path, uint32_t rank, uint64_t size)
@@ -129,6 +144,9 @@ bool jn_ahead_describes(const jn_ahead_node *hidden, const jn_state *state)
 
 bool jn_ahead_load(jn_ahead *ahead, const char *path, uint32_t rank, const jn_entry *entry)
 {
+    if (jn_ahead_entry_lingers(entry)) {
+        return jn_ahead_linger(ahead, path, rank, &(jn_state){.size = entry->size, .mtime = entry->mtime});
+    }
     if (entry->flags == JN_REMOVES) {
         return jn_ahead_hide(ahead, path, rank, &(jn_state){.size = entry->size, .mtime = entry->mtime});
     }
@@ -147,6 +165,7 @@ static void put_range(const jn_log *log, const jn_ahead_node *node, uint32_t fla
                             .length = bytes.to - bytes.from,
                             .size = node->size,
                             .mtime = node->mtime,
+                            .digest = node->lingers,
                             .mode = node->rank,
                             .payload_bytes = (uint32_t)strlen(node->path)};
 

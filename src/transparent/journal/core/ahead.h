@@ -26,6 +26,7 @@ typedef struct jn_ahead_node {
     uint32_t misses; /* appends since then */
     jn_range line;   /* the repeated pieces of a line that has not ended */
     bool is_reported, was_seen;
+    bool lingers;                         /* a hidden file that is the job's alone, and whose removal is only put off */
     uint32_t older_of_rank, older_of_any; /* the nodes that it has displaced in `newest` */
 } jn_ahead_node;
 
@@ -33,6 +34,7 @@ typedef struct jn_ahead_node {
 typedef struct jn_ahead {
     jn_ahead_node *items;
     size_t count, capacity;
+    size_t visible;  /* so many of the first items are known not to be hidden */
     jn_table newest; /* by the hash of a path, and a rank or JN_ANY_RANK: an index, plus 1 */
 } jn_ahead;
 
@@ -41,9 +43,11 @@ typedef struct jn_ahead {
 /* Returns false if there is no memory. */
 bool jn_ahead_add(jn_ahead *ahead, const char *path, uint32_t rank, uint32_t flags, jn_range bytes);
 bool jn_ahead_hide(jn_ahead *ahead, const char *path, uint32_t rank, const jn_state *state);
+bool jn_ahead_linger(jn_ahead *ahead, const char *path, uint32_t rank, const jn_state *state);
 bool jn_ahead_add_creation(jn_ahead *ahead, const char *path, uint32_t rank, uint64_t size);
-/* One of these three, for a JN_AHEAD entry. */
+/* One of these four, for a JN_AHEAD entry. */
 bool jn_ahead_load(jn_ahead *ahead, const char *path, uint32_t rank, const jn_entry *entry);
+bool jn_ahead_entry_lingers(const jn_entry *entry);
 jn_ahead_node *jn_ahead_find_hidden(const jn_ahead *ahead, const char *path);
 /* Whether this is the hidden file as it was left. */
 bool jn_ahead_describes(const jn_ahead_node *hidden, const jn_state *state);

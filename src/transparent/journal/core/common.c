@@ -1,6 +1,7 @@
 /* Decides about *common* files: those that the job has written as a whole, and that another job has
  * read, or has written again with the same bytes. Neither is a conflict. A new one stays for the
- * others, and is hidden from the job until that makes it again (ahead.h).
+ * others, and is hidden from the job until that makes it again (ahead.h). A file that anything
+ * has read *lingers*: it is hidden too, but goes in the end, as the reader may be the job itself.
  * docs/internals/shared-files.md has the reasons. */
 #include "transparent/journal/core/review.h"
 #include "transparent/journal/core/same.h"
@@ -8,6 +9,9 @@
 #include <assert.h>
 #include <stdlib.h>
 #include <string.h>
+
+#define NS            INT64_C(1000000000)
+#define LINGERING_MAX 4096 /* each costs the undo a sync, and each listing a comparison */
 
 typedef struct common_file {
     jn_plan *plan;
@@ -155,12 +159,15 @@ static void stay(const common_file *f)
     f->slot->is_changed = false;
 }
 
-static bool hide(const common_file *f)
+static bool hide(const common_file *f, bool lingers)
 {
     jn_plan *plan = f->plan;
     const jn_source *maker = &plan->sources[plan->items[f->slot->last_item].source];
 
     stay(f);
+    if (lingers) {
+        return jn_ahead_linger(&plan->ahead, f->now.path, maker->rank, &f->node->state) || jn_no_memory(plan);
+    }
     return jn_ahead_hide(&plan->ahead, f->now.path, maker->rank, &f->node->state) || jn_no_memory(plan);
 }
 
@@ -208,7 +215,7 @@ static void yield_to_writer(const common_file *f, const char **why)
     }
 }
 
-/* A viewer such as `tail -f` must not change a rollback. But it follows a file that is being written,
+/* A viewer such as `tail -f` is no job. It follows a file that is being written,
  * whereas one that the job has renamed into place is meant for others. */
 static bool has_reader(const common_file *f)
 {
@@ -216,6 +223,46 @@ static bool has_reader(const common_file *f)
         return f->slot->is_changed && f->slot->creation == 0;
     }
     return f->interest == JN_INTEREST_SHOWN || f->interest == JN_INTEREST_WRITES;
+}
+
+/* A lingering file is known by its size and time alone. So these must not change any more, and the
+ * job's next version must get another time. */
+static bool has_telling_time(const common_file *f)
+{
+    const jn_plan *plan = f->plan;
+    bool may_lag = false;
+
+    for (uint32_t at = f->node->first_item; at != 0; at = plan->items[at].next) {
+        const jn_entry *entry = &plan->items[at].entry;
+        const jn_source *source = &plan->sources[plan->items[at].source];
+
+        if (entry->kind != JN_CHANGE) {
+            continue;
+        }
+        if (has(entry, JN_UNTIMED) || has(entry, JN_MAPPED)) {
+            return false;
+        }
+        may_lag = source->is_distant && !source->is_ended && !is_settled(entry);
+    }
+    return !may_lag && (f->node->state.was_read || f->node->state.mtime % NS != 0);
+}
+
+static bool should_linger(const common_file *f)
+{
+    const jn_plan *plan = f->plan;
+    const jn_entry *first = &plan->items[f->slot->first_name].entry;
+    const bool is_read = f->node->state.was_read || f->interest != JN_INTEREST_UNKNOWN;
+
+    if (!is_read || !plan->can_linger || plan->ahead.count >= LINGERING_MAX || jn_is_cache(f->now.path)) {
+        return false;
+    }
+    if ((jn_volume_flags(plan, f->node) & (JN_PRIVATE | JN_BY_PATH)) != 0) { /* a later launch may miss it */
+        return false;
+    }
+    if (S_ISDIR(first->mode)) { /* paths below the name would fail with ENOTDIR */
+        return false;
+    }
+    return f->node->is_born && has_telling_time(f) && may_hide(f);
 }
 
 static bool judge(common_file *f, const char **why)
@@ -245,12 +292,14 @@ static bool judge(common_file *f, const char **why)
         return true;
     }
     if (is_used && node->is_born && may_hide(f)) {
-        return hide(f);
+        return hide(f, false);
     }
     if (is_used) {
         withdraw(f);
-    } else if (f->interest != JN_INTEREST_UNKNOWN) {
-        add_to(&plan->unwatched, f, "was written after the snapshot, and is rolled back");
+    } else if (should_linger(f)) {
+        return hide(f, true);
+    } else {
+        add_to(&plan->taken_back, f, NULL);
     }
     return true;
 }

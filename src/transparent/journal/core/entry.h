@@ -126,6 +126,7 @@ typedef struct jn_state {
     uint64_t device, inode, size;
     int64_t mtime;
     uint32_t mode, links;
+    bool was_read; /* since its last change, by its access time; only a fresh look tells */
 } jn_state;
 
 /* A file system. Paths are absolute and of any length. The functions return 0 or an errno. */

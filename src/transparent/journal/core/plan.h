@@ -92,11 +92,11 @@ typedef enum jn_phase { JN_LOADING, JN_LOCATING, JN_CHECKING, JN_CHECKED, JN_APP
 /* Whether another job relies on the contents of a file. */
 typedef enum jn_interest {
     JN_INTEREST_UNKNOWN,
-    JN_INTEREST_NEARBY, /* a process works in the file's directory, or in the job's */
-    JN_INTEREST_OPEN,   /* a process has the file open, but may be a mere viewer */
-    JN_INTEREST_SHOWN,  /* a job has opened the file, or a process has mapped it */
-    JN_INTEREST_WRITES, /* it has opened the file while that was empty, to write all of it too */
-    JN_INTEREST_IGNORED /* a temporary file, which has rules of its own */
+    JN_INTEREST_EARLIER, /* an earlier undo has let a file linger under this name */
+    JN_INTEREST_OPEN,    /* a process has the file open, but may be a mere viewer */
+    JN_INTEREST_SHOWN,   /* a job has opened the file, or a process has mapped it */
+    JN_INTEREST_WRITES,  /* it has opened the file while that was empty, to write all of it too */
+    JN_INTEREST_IGNORED  /* a temporary file, which has rules of its own */
 } jn_interest;
 
 /* Set the fields of the first group, and leave the others zero. */
@@ -129,7 +129,8 @@ typedef struct jn_plan {
     jn_interest (*interest_in)(void *context, const char *path);
     /* Whether something is writing the file, or has written it since it was `seen`. May be NULL. */
     bool (*is_in_flux)(void *context, const char *path, const jn_state *seen);
-    bool can_hide; /* the driver can keep all of the job from seeing a file */
+    bool can_hide;   /* the driver can keep all of the job from seeing a file */
+    bool can_linger; /* and can remove it later, so that no result shows that it was there */
     /* Is told how much of a phase is done, from 0 to 1. May be NULL. */
     void (*progress)(void *context, jn_phase phase, double fraction);
 
@@ -142,7 +143,7 @@ typedef struct jn_plan {
     jn_fault forced;            /* the other ones, which `force` rolls back */
     jn_fault doubtful;          /* files that stay, and in which lines of the job may be doubled */
     jn_fault withdrawn;         /* common files that cannot stay as they are */
-    jn_fault unwatched;         /* whole files that are taken back, and that may have readers */
+    jn_fault taken_back;        /* whole files that are taken back, and that may have readers */
     jn_fault ceded;             /* new files that stay, since something else is writing them anew */
     jn_ahead ahead;             /* complete after jn_plan_apply, which writes it to the log */
     jn_entry *adoptions;        /* JN_ALIAS entries, for the log */
@@ -261,6 +262,7 @@ bool jn_is_replaced_by_equal(jn_plan *plan, uint32_t index);
 bool jn_leave_appended(jn_plan *plan, uint32_t index);
 /* Begins plan->ahead with what earlier undos have left. */
 bool jn_collect_ahead(jn_plan *plan);
+bool jn_has_current_ahead(const jn_plan *plan, const jn_source *source);
 /* Whether the job has made this directory, and the snapshot needs neither its name nor that of a
  * new directory above it. It then stays if others use it. */
 bool jn_may_stay(const jn_plan *plan, uint32_t index);

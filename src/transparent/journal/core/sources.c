@@ -560,7 +560,7 @@ bool jn_build_from_sources(jn_plan *plan)
 
 /* A snapshot's cut repeats what was ahead then. The log of an undo has all that is ahead of its
  * snapshot, and so of the older ones, until another undo has gone back as far. */
-static bool is_current(const jn_plan *plan, const jn_source *source)
+bool jn_has_current_ahead(const jn_plan *plan, const jn_source *source)
 {
     for (size_t i = 0; source->is_undo && i < plan->source_count; i++) {
         const jn_source *later = &plan->sources[i];
@@ -582,9 +582,12 @@ bool jn_collect_ahead(jn_plan *plan)
         const jn_item *item = &plan->items[at];
         const jn_entry *entry = &item->entry;
 
+        if (jn_ahead_entry_lingers(entry)) { /* the driver keeps these from the plan */
+            continue;
+        }
         if (entry->kind == JN_AHEAD && item->source != source) {
             source = item->source;
-            counts = is_current(plan, &plan->sources[source]);
+            counts = jn_has_current_ahead(plan, &plan->sources[source]);
         }
         if (entry->kind == JN_AHEAD && counts && !jn_ahead_load(&plan->ahead, item->text, entry->mode, entry)) {
             return jn_no_memory(plan);
@@ -617,7 +620,7 @@ void jn_plan_free(jn_plan *plan)
     free(plan->by_old_id.cells);
     free(plan->doubtful.path);
     free(plan->withdrawn.path);
-    free(plan->unwatched.path);
+    free(plan->taken_back.path);
     free(plan->ceded.path);
     jn_ahead_free(&plan->ahead);
     *plan = (jn_plan){0};

@@ -8,6 +8,7 @@
 #include "foundation/os/host/filesystem.h"
 #include "foundation/os/links.h"
 #include "foundation/os/path.h"
+#include "transparent/journal/core/ahead.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -96,10 +97,29 @@ static uint64_t digest(const void *data, size_t bytes)
     return cairn_digest_of(data, bytes).low;
 }
 
+/* Even with `relatime`, the first read after a change sets the access time. */
+static bool was_read(const struct statx *about)
+{
+    const struct statx_timestamp used = about->stx_atime;
+    const struct statx_timestamp changed = about->stx_ctime;
+
+    if ((about->stx_mask & STATX_ATIME) == 0) {
+        return false;
+    }
+    return used.tv_sec != changed.tv_sec ? used.tv_sec > changed.tv_sec : used.tv_nsec > changed.tv_nsec;
+}
+
+static bool is_unseen(const jn_disk *disk, const char *path)
+{
+    const jn_ahead_node *node = disk != NULL && disk->unseen != NULL ? jn_ahead_find_hidden(disk->unseen, path) : NULL;
+
+    return node != NULL && node->inode != 0;
+}
+
 static int examine(int directory, const char *name, int flags, bool with_time, jn_state *state)
 {
-    const unsigned mask =
-        STATX_TYPE | STATX_MODE | STATX_NLINK | STATX_INO | STATX_SIZE | (with_time ? STATX_MTIME : 0);
+    const unsigned mask = STATX_TYPE | STATX_MODE | STATX_NLINK | STATX_INO | STATX_SIZE |
+                          (with_time ? STATX_MTIME | STATX_ATIME | STATX_CTIME : 0);
     struct statx about;
 
     *state = (jn_state){0};
@@ -110,7 +130,8 @@ static int examine(int directory, const char *name, int flags, bool with_time, j
                         .inode = about.stx_ino,
                         .size = about.stx_size,
                         .mode = about.stx_mode,
-                        .links = about.stx_nlink};
+                        .links = about.stx_nlink,
+                        .was_read = with_time && was_read(&about)};
     if (with_time && about.stx_mtime.tv_sec > -(INT64_MAX / NS) && about.stx_mtime.tv_sec < INT64_MAX / NS) {
         state->mtime = (about.stx_mtime.tv_sec * NS) + about.stx_mtime.tv_nsec;
     }
@@ -142,6 +163,10 @@ static int look(void *context, const char *path, bool fresh, jn_state *state)
     const int flags = (is_descriptor(path) ? 0 : AT_SYMLINK_NOFOLLOW) | (fresh ? AT_STATX_FORCE_SYNC : 0);
     SPOT(at, path);
 
+    if (is_unseen(context, path)) {
+        *state = (jn_state){0};
+        return 0;
+    }
     if (fresh && at.directory != -1 && !is_descriptor(path) && needs_refresh(context, path)) {
         char parent[CAIRN_PATH_BYTES];
 
@@ -212,6 +237,9 @@ static int open_file(jn_disk *disk, const char *path, bool writes)
     disk->fd = jn_open(path, (writes ? O_WRONLY : O_RDONLY) | (is_descriptor(path) ? 0 : O_NOFOLLOW) | O_NONBLOCK);
     if (disk->fd < 0) {
         return errno;
+    }
+    if (!writes) { /* the journal is no reader; this fails only for the files of other users */
+        (void)fcntl(disk->fd, F_SETFL, O_NONBLOCK | O_NOATIME);
     }
     disk->path = jn_copy(path);
     disk->is_writable = writes;
@@ -437,9 +465,9 @@ static int replace_file(void *context, const char *from, const char *to)
 static int list(void *context, const char *path, bool (*each)(void *argument, const char *name), void *argument)
 {
     char link[64];
+    char child[CAIRN_PATH_BYTES];
     int fd = jn_open(path, O_PATH | O_DIRECTORY | O_NOFOLLOW);
 
-    (void)context;
     if (fd < 0) {
         return errno;
     }
@@ -449,7 +477,8 @@ static int list(void *context, const char *path, bool (*each)(void *argument, co
     }
     cairn_dir dir = cairn_dir_open(link);
     for (bool more = each != NULL; more && cairn_dir_next(&dir);) {
-        more = jn_is_litter(&dir) || each(argument, dir.name);
+        (void)cairn_path_join(child, path, dir.name);
+        more = jn_is_litter(&dir) || is_unseen(context, child) || each(argument, dir.name);
     }
     cairn_dir_close(&dir);
     cairn_close(&fd);

@@ -30,6 +30,7 @@ typedef struct jn_disk {
     /* Whether another job has a file open for writing now. NULL: that must be assumed. */
     bool (*has_other_writer)(void *owner, const char *path);
     void *owner;
+    const struct jn_ahead *unseen; /* `look` and `list` omit its files that have an inode */
     /* The file that was read or written last. */
     char *path;
     int fd;

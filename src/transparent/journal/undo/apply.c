@@ -70,6 +70,11 @@ cairn_status jn_apply_undo(jn_undo *u)
     if (status != CAIRN_OK) {
         return status;
     }
+    status = jn_settle_lingering(u);
+    if (status != CAIRN_OK) {
+        return status;
+    }
+    jn_report_taken_back(u);
     jn_debug_plan(u);
     note_shortened(u);
     end_creations(u);

@@ -189,7 +189,11 @@ static void progress(void *context, jn_phase phase, double fraction)
 
 static jn_interest interest_in(void *context, const char *path)
 {
-    return jn_interest_of_others(((const jn_undo *)context)->journal, path);
+    const jn_undo *u = context;
+    const jn_interest interest = jn_interest_of_others(u->journal, path);
+    const bool has_lingered = jn_ahead_find_hidden(&u->lingering, path) != NULL;
+
+    return interest == JN_INTEREST_UNKNOWN && has_lingered ? JN_INTEREST_EARLIER : interest;
 }
 
 static bool is_in_flux(void *context, const char *path, const jn_state *seen)
@@ -319,6 +323,8 @@ static cairn_status load(jn_undo *u)
      * A revoked step gets another journal. */
     u->plan.can_hide = !u->journal->options.watches_itself && u->sources.last_rank == 0 &&
                        (u->journal->sharing == NULL || u->journal->sharing->is_alone);
+    /* Ranks on several hosts may lack the locks that keep one from removing another's new file. */
+    u->plan.can_linger = u->plan.can_hide && u->journal->options.lets_files_linger && jn_second_leader(u) == u->ranks;
     for (u->source = 0; status == CAIRN_OK && u->source < u->sources.count; u->source++) {
         if (is_read_here(u, u->source)) {
             status = jn_read_source(&u->sources, u->source, add_entry, u, u->error);
@@ -416,8 +422,15 @@ static cairn_status check(jn_undo *u)
     }
     journal->disk.lends = !u->is_dry;
     cairn_sleep(u->is_fenced ? journal->disk.cache_seconds : 0);
+    const cairn_status found = jn_find_lingering(u);
+
+    if (found != CAIRN_OK) {
+        return found;
+    }
+    journal->disk.unseen = &u->lingering;
     const bool is_possible = jn_plan_check(&u->plan);
 
+    journal->disk.unseen = NULL;
     jn_neighbours_forget(&journal->neighbours);
     jn_trust_caches(&journal->disk);
     if (u->rank == 0 && u->plan.fault.error == 0 && jn_check_copy(u) != CAIRN_OK) {
@@ -456,6 +469,7 @@ void jn_free_undo(jn_undo *u)
 {
     jn_plan_free(&u->plan);
     jn_free_sources(&u->sources);
+    jn_ahead_free(&u->lingering);
     free(u->mapped.cells);
     free(u->grown.cells);
 }

@@ -254,6 +254,19 @@ void jn_warn_of_unclaimed(const jn_undo *u, const char *top)
     }
 }
 
+/* No sign of a reader is reliable, so this does not wait for one. */
+void jn_report_taken_back(const jn_undo *u)
+{
+    jn_fault files = u->plan.taken_back;
+    char text[sizeof u->error->text];
+
+    if (files.count > 0) {
+        files.why = "was written after the snapshot, and is rolled back until the job writes it again";
+        describe(u, &files, text, sizeof text);
+        cairn_notify(CAIRN_NOTE, "%s", text);
+    }
+}
+
 void jn_warn_of_doubts(const jn_undo *u)
 {
     char text[sizeof u->error->text];
@@ -289,13 +302,6 @@ void jn_warn_of_plan(const jn_undo *u)
     if (u->plan.ceded.count > 0) {
         describe(u, &u->plan.ceded, text, sizeof text);
         jn_warn(u, text, "that is harmless if both write the same bytes, and otherwise the two conflict");
-    }
-    if (u->plan.unwatched.count > 0 && !u->is_dry) {
-        describe(u, &u->plan.unwatched, text, sizeof text);
-        cairn_notify(CAIRN_NOTE,
-                     "%s; another program has it open or works beside it, and can use it again when this job has "
-                     "rewritten it",
-                     text);
     }
     warn_of_mappings(u);
     warn_of_lost_names(u);

@@ -7,6 +7,7 @@
  *   finished.c   the entries that a host has already undone
  *   hosts.c      agreements of the ranks
  *   copied.c     tells a copy of the journal, and what it shares with the original
+ *   lingering.c  the files that earlier undos have left for their readers
  *   check.c      reads the journal, and makes a plan
  *   unclaimed.c  saves what may not be the job's
  *   deleted.c    makes anew the open files that `force` has given up
@@ -56,6 +57,8 @@ typedef struct jn_undo {
     uint64_t bytes, bytes_read; /* of the sources */
     jn_table grown;             /* by path: the files that the job has only appended to */
     jn_phase grown_in;
+    jn_ahead lingering;     /* from the check until the plan is applied */
+    bool goes_further_back; /* than an undo that has left one of them */
     jn_plan plan;
     jn_writer *log;
     uint64_t *scratch_words;
@@ -74,12 +77,18 @@ cairn_status jn_explain(const jn_undo *u);
 /* `failure` is 0, or the errno of a write to the journal. */
 cairn_status jn_log_failure(const jn_undo *u, int failure);
 void jn_warn(const jn_undo *u, const char *what, const char *consequence);
+void jn_report_taken_back(const jn_undo *u);
 /* After jn_plan_apply. */
 void jn_warn_of_doubts(const jn_undo *u);
 /* Warns of all that a checked plan passes over. */
 void jn_warn_of_plan(const jn_undo *u);
 /* Says that the nodes with `is_unclaimed` are kept in `top`. */
 void jn_warn_of_unclaimed(const jn_undo *u, const char *top);
+
+/* lingering.c */
+/* These precede jn_plan_check and jn_plan_apply. */
+cairn_status jn_find_lingering(jn_undo *u);
+cairn_status jn_settle_lingering(jn_undo *u);
 
 /* decisions.c */
 /* These precede and follow jn_plan_apply. */
