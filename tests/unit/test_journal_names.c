@@ -286,6 +286,42 @@ static void many_files(void)
     bed_end();
 }
 
+static _Atomic ino_t unsynced_inode;
+
+/* NOLINTNEXTLINE(readability-inconsistent-declaration-parameter-name): unistd.h's is reserved */
+int fsync(int fd)
+{
+    struct stat about;
+
+    if (fstat(fd, &about) == 0 && about.st_ino == unsynced_inode) {
+        unsynced_inode = 0;
+    }
+    return (int)syscall(SYS_fsync, fd);
+}
+
+static void unlink_in_vain(void)
+{
+    MUST(unlinkat(AT_FDCWD, "new", AT_SYMLINK_FOLLOW) != 0);
+}
+
+static void sync_after_failed_removal(void)
+{
+    struct stat about;
+
+    bed_begin(0, ":");
+    bed_resume(START);
+    SHELL("echo text >new");
+    CALL(unlink_in_vain);
+    SHELL("mv new final");
+    MUST(stat("final", &about) == 0);
+    unsynced_inode = about.st_ino;
+    (void)bed_snapshot();
+    CU_ASSERT_EQUAL(unsynced_inode, 0);
+    CU_ASSERT_EQUAL(bed_undo(START), CAIRN_OK);
+    USER("test ! -e new -a ! -e final");
+    bed_end();
+}
+
 /* A file that has been read lingers, also over a snapshot, until something ends that. */
 static void lingering(void)
 {
@@ -329,4 +365,4 @@ UNIT_MAIN("journal_names", {"new directories", new_directories}, {"a series", se
           {"the bytes of another job", bytes_of_another_job}, {"forced, and private", forced_and_private},
           {"no space to keep them", no_space_to_keep}, {"paths that change", paths_that_change},
           {"a mode after a failed removal", mode_after_failed_removal}, {"many files", many_files},
-          {"files that linger", lingering})
+          {"files that linger", lingering}, {"a sync after a failed removal", sync_after_failed_removal})
