@@ -215,8 +215,8 @@ static void yield_to_writer(const common_file *f, const char **why)
     }
 }
 
-/* A viewer such as `tail -f` is no job. It follows a file that is being written,
- * whereas one that the job has renamed into place is meant for others. */
+/* A viewer such as `tail -f` is no job. It follows a file that is being written, whereas one that
+ * the job has renamed into place is meant for others. */
 static bool has_reader(const common_file *f)
 {
     if (f->interest == JN_INTEREST_OPEN) {
