@@ -26,7 +26,7 @@ typedef struct jn_ahead_node {
     uint32_t misses; /* appends since then */
     jn_range line;   /* the repeated pieces of a line that has not ended */
     bool is_reported, was_seen;
-    bool lingers;                         /* a hidden file that is the job's alone, and whose removal is only put off */
+    bool lingers;                         /* the removal of this hidden file is only put off */
     uint32_t older_of_rank, older_of_any; /* the nodes that it has displaced in `newest` */
 } jn_ahead_node;
 

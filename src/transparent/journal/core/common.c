@@ -256,7 +256,8 @@ static bool should_linger(const common_file *f)
     if (!is_read || !plan->can_linger || plan->ahead.count >= LINGERING_MAX || jn_is_cache(f->now.path)) {
         return false;
     }
-    if ((jn_volume_flags(plan, f->node) & (JN_PRIVATE | JN_BY_PATH)) != 0) { /* a later launch may miss it */
+    /* A later launch may not find it there. */
+    if ((jn_volume_flags(plan, f->node) & (JN_PRIVATE | JN_BY_PATH)) != 0) {
         return false;
     }
     if (S_ISDIR(first->mode)) { /* paths below the name would fail with ENOTDIR */

@@ -484,7 +484,7 @@ int jn_note_unchanged(jn_recorder *recorder, const char *path, const jn_state *b
         const jn_entry entry = {.kind = JN_SEEN, .node = found.node, .parent = found.parent};
 
         jn_put(recorder, entry, jn_base(path), strlen(jn_base(path)));
-        /* `preserve` has given the node up, so the next sync would not follow it to another name. */
+        /* `preserve` has given the node up, so a sync would not follow it to another name. */
         if (known == NULL && know(recorder, &found) == NULL) {
             return ENOMEM;
         }

@@ -18,7 +18,7 @@ static bool counts(const jn_plan *plan, const jn_item *item)
            jn_has_current_ahead(plan, source);
 }
 
-/* The node has an inode if the file is still there. Of several entries, at most one describes it. */
+/* The node has an inode if the file is still there. Of several entries, at most one fits it. */
 static bool add_file(jn_undo *u, const jn_item *item)
 {
     jn_disk *disk = &u->journal->disk;
