@@ -3,6 +3,7 @@
 #include "foundation/base/fail.h"
 #include "foundation/os/path.h"
 #include "support/journal_bed.h"
+#include "transparent/journal/store/disk.h"
 #include "transparent/journal/store/segment.h"
 
 #include <sys/mman.h>
@@ -360,9 +361,23 @@ static void lingering(void)
     }
 }
 
+static void removed_by_both(void)
+{
+    char path[CAIRN_PATH_BYTES];
+    jn_disk disk;
+
+    bed_begin(0, ":");
+    jn_disk_init(&disk, 0);
+    (void)cairn_path_join(path, bed.top, "lock");
+    CU_ASSERT_EQUAL(jn_cut_back(&disk, path, &(jn_state){0}, JN_END), 0);
+    CU_ASSERT_EQUAL(jn_cut_back(&disk, path, &(jn_state){0}, 0), ENOENT);
+    bed_end();
+}
+
 UNIT_MAIN("journal_names", {"new directories", new_directories}, {"a series", series},
           {"an earlier release", earlier_release}, {"files in memory", memory},
           {"the bytes of another job", bytes_of_another_job}, {"forced, and private", forced_and_private},
           {"no space to keep them", no_space_to_keep}, {"paths that change", paths_that_change},
           {"a mode after a failed removal", mode_after_failed_removal}, {"many files", many_files},
-          {"files that linger", lingering}, {"a sync after a failed removal", sync_after_failed_removal})
+          {"files that linger", lingering}, {"a sync after a failed removal", sync_after_failed_removal},
+          {"a file that two jobs remove", removed_by_both})

@@ -59,6 +59,12 @@ static int cut_open_file(jn_disk *disk, int fd, const char *path, uint64_t expec
     return ftruncate(fd, (off_t)size) == 0 ? 0 : errno;
 }
 
+/* Two jobs that have created a file at the same moment may both remove it. */
+static int result_of_cut(int failure, uint64_t size)
+{
+    return failure == ENOENT && size == JN_END ? 0 : failure;
+}
+
 int jn_cut_back(void *context, const char *path, const jn_state *state, uint64_t size)
 {
     if (size != JN_END && size > state->size) {
@@ -68,13 +74,13 @@ int jn_cut_back(void *context, const char *path, const jn_state *state, uint64_t
     int fd = jn_open(path, O_WRONLY | O_NOFOLLOW | O_NONBLOCK);
 
     if (fd < 0) {
-        return errno;
+        return result_of_cut(errno, size);
     }
     const int failure = cut_open_file(context, fd, path, state->size, size);
 
     cairn_appenders_admit(fd);
     cairn_close(&fd);
-    return failure;
+    return result_of_cut(failure, size);
 }
 
 /* All jobs of a user on a host share that directory, and each has one in it with its process id. */
