@@ -261,6 +261,20 @@ expect_text "$notes" 'and 2 more. was written after the snapshot, and is rolled 
 expect_lines "$work/seen" "$what: what the job has found" 'out/*'
 expect_lines <(in_work 'ls out | cut -d. -f1') "$what: at the end" again index table tmp unread
 
+begin_case "a file that was read, and whose space the job may need"
+write_job <<'EOF'
+gate begin
+echo text | tee small >large
+truncate -s "$(($(stat -f -c '%a * %S' .) / 50))" large
+gate end
+rm large
+EOF
+run_and_kill "${script[@]}"
+in_work "touch -a -d '+1 min' small large"
+roll_back "${script[@]}"
+expect_lines <(ls "$work") "$what" small
+let_finish
+
 begin_case "a file that was read, and a rollback to an older snapshot"
 write_job <<'EOF'
 gate first

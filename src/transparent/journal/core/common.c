@@ -263,7 +263,10 @@ static bool should_linger(const common_file *f)
     if (S_ISDIR(first->mode)) { /* paths below the name would fail with ENOTDIR */
         return false;
     }
-    return f->node->is_born && has_telling_time(f) && may_hide(f);
+    if (!f->node->is_born || !has_telling_time(f) || !may_hide(f)) {
+        return false;
+    }
+    return plan->admit_lingering(plan->context, f->now.path, f->node->state.size);
 }
 
 static bool judge(common_file *f, const char **why)

@@ -131,6 +131,8 @@ typedef struct jn_plan {
     bool (*is_in_flux)(void *context, const char *path, const jn_state *seen);
     bool can_hide;   /* the driver can keep all of the job from seeing a file */
     bool can_linger; /* and can remove it later, so that no result shows that it was there */
+    /* With can_linger: whether the job can spare the space of one more such file. */
+    bool (*admit_lingering)(void *context, const char *path, uint64_t bytes);
     /* Is told how much of a phase is done, from 0 to 1. May be NULL. */
     void (*progress)(void *context, jn_phase phase, double fraction);
 

@@ -395,6 +395,7 @@ static cairn_status check(jn_undo *u)
                            .progress = progress,
                            .has_copy = has_copy,
                            .interest_in = interest_in,
+                           .admit_lingering = jn_admit_lingering,
                            .is_in_flux = is_in_flux,
                            .is_shared = is_shared,
                            .is_provided = is_provided,

@@ -57,8 +57,9 @@ typedef struct jn_undo {
     uint64_t bytes, bytes_read; /* of the sources */
     jn_table grown;             /* by path: the files that the job has only appended to */
     jn_phase grown_in;
-    jn_ahead lingering;     /* from the check until the plan is applied */
-    bool goes_further_back; /* than an undo that has left one of them */
+    jn_ahead lingering;                        /* from the check until the plan is applied */
+    bool goes_further_back;                    /* than an undo that has left one of them */
+    uint64_t lingering_bytes, lingering_files; /* that this undo leaves */
     jn_plan plan;
     jn_writer *log;
     uint64_t *scratch_words;
@@ -89,6 +90,8 @@ void jn_warn_of_unclaimed(const jn_undo *u, const char *top);
 /* These precede jn_plan_check and jn_plan_apply. */
 cairn_status jn_find_lingering(jn_undo *u);
 cairn_status jn_settle_lingering(jn_undo *u);
+/* Counts the file, if its disk has plenty of space. `context` is the undo. */
+bool jn_admit_lingering(void *context, const char *path, uint64_t bytes);
 
 /* decisions.c */
 /* These precede and follow jn_plan_apply. */
