@@ -275,6 +275,28 @@ static void clear_out(jn_request *request, const uint64_t name[static 2], depart
     }
 }
 
+/* Lingering files go before a new mode of a directory above them forbids that. */
+static void clear_for_mode(jn_request *request, const uint64_t name[static 2], uint64_t flags, uint64_t mode)
+{
+    cairn_journal *journal = request->journal;
+    PLACE(place);
+
+    if (is_decided(request) || (mode & S_IRWXU) == S_IRWXU) {
+        return;
+    }
+    const bool is_found = name[1] != 0
+                              ? resolve(request, name, flags, &place)
+                              : jn_resolve(&journal->disk, request->call->thread, (int)name[0], "", true, &place) == 0;
+
+    if (!is_found || !S_ISDIR(place.state.mode) || place.path == NULL) {
+        return;
+    }
+    if (jn_find_hidden_below(journal, place.path) != NULL &&
+        jn_is_in_turn(request, &(jn_intent){JN_SCOPE_TREE, {&place}, {JN_EFFECT_MARKS}})) {
+        jn_end_lingering(journal, place.path);
+    }
+}
+
 /* The journal makes this rename, since RENAME_NOREPLACE, which `mv` sets, must not keep it from
  * replacing the hidden file. So other jobs never find the name missing. */
 static void replace(jn_request *request, const uint64_t *a)
@@ -356,11 +378,16 @@ static void hide_from_call(jn_request *request, long number, const uint64_t *a)
         break;
     case SYS_newfstatat:
     case SYS_utimensat:
-    case CAIRN_SYS_FCHMODAT2:
         deny(request, a, a[3]);
         break;
     case SYS_fchmodat:
-        deny(request, a, 0);
+    case CAIRN_SYS_FCHMODAT2:
+        flags = number == SYS_fchmodat ? 0 : a[3];
+        deny(request, a, flags);
+        clear_for_mode(request, a, flags, a[2]);
+        break;
+    case SYS_fchmod:
+        clear_for_mode(request, (uint64_t[]){a[0], 0}, 0, a[1]);
         break;
     case CAIRN_SYS_SETXATTRAT:
         deny(request, a, a[2]);

@@ -275,6 +275,24 @@ roll_back "${script[@]}"
 expect_lines <(ls "$work") "$what" small
 let_finish
 
+begin_case "files that were read, in directories that become read-only"
+write_job <<'EOF'
+mkdir by_name by_fd
+gate begin
+echo text | tee "$(mktemp -p by_name)" >"$(mktemp -p by_fd)"
+chmod a-w by_name
+python3 -Sc 'import os; os.fchmod(os.open("by_fd", 0), 0o555)'
+gate end
+EOF
+begin_transparent "${script[@]}"
+await_text "$out" 'at begin' && take_snapshot
+pass begin
+await_text "$out" 'at end' && kill_job
+read_and_close 'by_*/*'
+begin_transparent "${script[@]}"
+let_finish
+expect_lines <(in_work 'cat by_*/*; chmod u+w by_*') "$what" text text
+
 begin_case "a file that was read, and a rollback to an older snapshot"
 write_job <<'EOF'
 gate first

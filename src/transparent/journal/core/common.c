@@ -251,6 +251,7 @@ static bool should_linger(const common_file *f)
 {
     const jn_plan *plan = f->plan;
     const jn_entry *first = &plan->items[f->slot->first_name].entry;
+    const jn_node *parent = &plan->nodes[f->slot->parent];
     const bool is_read = f->node->state.was_read || f->interest != JN_INTEREST_UNKNOWN;
 
     if (!is_read || !plan->can_linger || plan->ahead.count >= LINGERING_MAX || jn_is_cache(f->now.path)) {
@@ -261,6 +262,9 @@ static bool should_linger(const common_file *f)
         return false;
     }
     if (S_ISDIR(first->mode)) { /* paths below the name would fail with ENOTDIR */
+        return false;
+    }
+    if (parent->has_mode && (parent->mode & S_IRWXU) != S_IRWXU) { /* it could not be removed later */
         return false;
     }
     if (!f->node->is_born || !has_telling_time(f) || !may_hide(f)) {
