@@ -374,10 +374,33 @@ static void removed_by_both(void)
     bed_end();
 }
 
+static void open_lock(void)
+{
+    (void)open("lock", O_WRONLY | O_APPEND);
+}
+
+/* The job that has made the lock file rolls back, and may make it again. */
+static void lock_of_another_job(void)
+{
+    static const char *const rollbacks[] = {"rm lock", ": >new && mv new lock", "rm lock"};
+
+    bed_begin(0, ": >lock");
+    bed_resume(START);
+    CALL(open_lock);
+    const cairn_journal_position position = bed_snapshot();
+
+    for (size_t i = 0; i < sizeof rollbacks / sizeof *rollbacks; i++) {
+        CU_ASSERT_EQUAL(bed_system(rollbacks[i]), 0);
+        CU_ASSERT_EQUAL(bed_undo(position), CAIRN_OK);
+        CU_ASSERT_EQUAL(access("lock", F_OK), 0);
+    }
+    bed_end();
+}
+
 UNIT_MAIN("journal_names", {"new directories", new_directories}, {"a series", series},
           {"an earlier release", earlier_release}, {"files in memory", memory},
           {"the bytes of another job", bytes_of_another_job}, {"forced, and private", forced_and_private},
           {"no space to keep them", no_space_to_keep}, {"paths that change", paths_that_change},
           {"a mode after a failed removal", mode_after_failed_removal}, {"many files", many_files},
           {"files that linger", lingering}, {"a sync after a failed removal", sync_after_failed_removal},
-          {"a file that two jobs remove", removed_by_both})
+          {"the lock file of another job", lock_of_another_job}, {"a file that two jobs remove", removed_by_both})

@@ -401,14 +401,33 @@ static bool retire(jn_plan *plan, uint32_t at)
            jn_type(entry->node) == S_IFDIR || jn_swap_ids(plan, entry->node, (jn_id){entry->node.volume, at});
 }
 
-/* Another job may have replaced a new file, and the next one may have got its inode. */
+bool jn_is_empty_lock(const jn_plan *plan, const jn_node *node)
+{
+    bool is_open = false;
+
+    for (uint32_t at = node->first_item; at != 0; at = plan->items[at].next) {
+        const jn_entry *entry = &plan->items[at].entry;
+        const bool is_guard = entry->kind == JN_FILE && (~entry->flags & (JN_GUARD | JN_APPEND)) == 0;
+
+        if (entry->kind != JN_SEEN && !(is_guard && entry->size == 0)) {
+            return false;
+        }
+        is_open |= is_guard && plan->sources[plan->items[at].source].attempt == plan->attempt;
+    }
+    return is_open;
+}
+
+/* Another job may have replaced a new file or a lock, and the next one may have got its inode. */
 static bool separate_rebirth(jn_plan *plan, uint32_t at)
 {
     const jn_entry *entry = &plan->items[at].entry;
     const jn_node *node = &plan->nodes[jn_table_get(&plan->by_id, entry->node.volume, entry->node.inode)];
     const uint32_t birth = JN_CREATES | JN_BORN;
 
-    if ((entry->flags & birth) != birth || !node->is_born || jn_is_target(node) || jn_is_by_path(plan, node)) {
+    if ((entry->flags & birth) != birth || jn_is_target(node) || jn_is_by_path(plan, node)) {
+        return true;
+    }
+    if (!node->is_born && !jn_is_empty_lock(plan, node)) {
         return true;
     }
     if ((plan->items[node->last_item].entry.flags & JN_CREATES) != 0) { /* two calls have created it at once */

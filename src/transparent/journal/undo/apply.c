@@ -83,8 +83,11 @@ cairn_status jn_apply_undo(jn_undo *u)
 
     if (ok) {
         jn_pass_on_ownership(journal, &u->plan);
+        status = jn_renew_locks(u);
     }
-    status = ok && u->force ? jn_make_deleted(u) : status;
+    if (ok && status == CAIRN_OK && u->force) {
+        status = jn_make_deleted(u);
+    }
     jn_disk_forget(&journal->disk);
     jn_return_permissions(&journal->disk);
     jn_warn_of_doubts(u);

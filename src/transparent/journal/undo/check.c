@@ -49,6 +49,8 @@ static bool has_only_grown(const jn_plan *plan, const jn_node *node)
     return is_changed;
 }
 
+enum { GROWN = 1, LOCK };
+
 /* The paths change when the nodes are located. A file that is not listed is needed. */
 static void list_grown(jn_undo *u)
 {
@@ -57,13 +59,23 @@ static void list_grown(jn_undo *u)
     u->grown_in = u->plan.phase;
     for (uint32_t i = 1; i <= u->plan.node_count; i++) {
         const jn_node *node = &u->plan.nodes[i];
-        char *path = node->hint != 0 && has_only_grown(&u->plan, node) ? jn_node_path(&u->plan, i) : NULL;
+        const bool is_lock = jn_is_renewable_lock(&u->plan, node);
+        char *path = is_lock || (node->hint != 0 && has_only_grown(&u->plan, node)) ? jn_node_path(&u->plan, i) : NULL;
 
         if (path != NULL) {
-            (void)jn_table_set(&u->grown, u->plan.files->digest(path, strlen(path)), strlen(path), 1);
+            (void)jn_table_set(&u->grown, u->plan.files->digest(path, strlen(path)), strlen(path),
+                               is_lock ? LOCK : GROWN);
         }
         free(path);
     }
+}
+
+static uint32_t find_grown(jn_undo *u, const char *path)
+{
+    if (u->grown_in != u->plan.phase) {
+        list_grown(u);
+    }
+    return jn_table_get(&u->grown, u->plan.files->digest(path, strlen(path)), strlen(path));
 }
 
 /* In any run: whether this is a temporary file that the job has first written after the snapshot,
@@ -81,10 +93,7 @@ static bool is_dispensable(jn_undo *u, const char *path)
     if (item != NULL && item->mode != 0 && (item->flags & JN_ITEM_FOREIGN) == 0) {
         return false;
     }
-    if (u->grown_in != u->plan.phase) {
-        list_grown(u);
-    }
-    return jn_table_get(&u->grown, u->plan.files->digest(path, strlen(path)), strlen(path)) != 0;
+    return find_grown(u, path) == GROWN;
 }
 
 /* Whether this is a directory for temporary files, such as TMPDIR, that a cleaning has replaced by
@@ -119,6 +128,9 @@ static bool has_copy(void *context, const char *path)
 {
     cairn_journal *journal = ((const jn_undo *)context)->journal;
 
+    if (find_grown(context, path) == LOCK && !jn_is_temporary(journal, path)) { /* jn_renew_locks */
+        return true;
+    }
     return jn_scratch_has_copy(journal, path) || (jn_catalog_find(journal, path) & JN_COMES_BACK) != 0 ||
            is_dispensable(context, path) || is_renewed_directory(context, path);
 }

@@ -1,5 +1,5 @@
 /* A file that the program has open for writing must exist, or no restore is possible. If it was
- * deleted, a forced undo makes it anew. */
+ * deleted, a forced undo makes it anew. Any undo does so for an empty lock file. */
 #include "foundation/base/fail.h"
 #include "foundation/os/durable.h"
 #include "transparent/journal/undo/undo.h"
@@ -63,6 +63,41 @@ cairn_status jn_make_deleted(jn_undo *u)
             status = path != NULL ? make(u, path, size) : jn_log_failure(u, ENOMEM);
             free(path);
         }
+    }
+    return status;
+}
+
+bool jn_is_renewable_lock(const jn_plan *plan, const jn_node *node)
+{
+    const jn_node *directory = &plan->nodes[plan->slots[node->hint].parent];
+
+    return node->hint != 0 && node->state.mode == 0 && jn_survives(directory) && jn_is_empty_lock(plan, node);
+}
+
+static cairn_status renew(const jn_undo *u, const char *path)
+{
+    const jn_files *files = &u->journal->disk.files;
+    int failure = files->make(files->context, path, S_IFREG | 0666, NULL);
+
+    if (failure == 0 || failure == EEXIST) {
+        failure = jn_note_guard(&u->journal->recorder, path, JN_STILL | JN_APPEND);
+    }
+    return failure == 0 ? CAIRN_OK : cairn_fail_errno(u->error, failure, path, "create");
+}
+
+cairn_status jn_renew_locks(jn_undo *u)
+{
+    const jn_plan *plan = &u->plan;
+    cairn_status status = CAIRN_OK;
+
+    for (uint32_t i = 1; status == CAIRN_OK && i <= plan->node_count; i++) {
+        const jn_node *node = &plan->nodes[i];
+        char *path = jn_is_renewable_lock(plan, node) ? jn_slot_path(plan, node->hint) : NULL;
+
+        if (path != NULL && !jn_is_temporary(u->journal, path)) {
+            status = renew(u, path);
+        }
+        free(path);
     }
     return status;
 }

@@ -8,9 +8,9 @@
  *   hosts.c      agreements of the ranks
  *   copied.c     tells a copy of the journal, and what it shares with the original
  *   lingering.c  the files that earlier undos have left for their readers
+ *   deleted.c    makes anew the open files that are gone
  *   check.c      reads the journal, and makes a plan
  *   unclaimed.c  saves what may not be the job's
- *   deleted.c    makes anew the open files that `force` has given up
  *   apply.c      changes the files
  *   alone.c      opens a journal for an undo without its ranks
  *   steps.c      rolls the unfinished steps back on a host, before its copies are restored
@@ -135,7 +135,11 @@ cairn_status jn_write_identity(jn_undo *u);
 /* Takes that back in a copy, by an identity of no directory. The journal reached to `oldest`. */
 cairn_status jn_remain_copy(const jn_undo *u, uint64_t oldest);
 
-/* deleted.c: follows jn_plan_apply. */
+/* deleted.c */
+/* Whether an empty lock file is gone, and its directory is not. */
+bool jn_is_renewable_lock(const jn_plan *plan, const jn_node *node);
+/* These follow jn_plan_apply. */
+cairn_status jn_renew_locks(jn_undo *u);
 cairn_status jn_make_deleted(jn_undo *u);
 
 /* check.c: touches none of the program's files. */
