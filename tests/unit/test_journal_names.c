@@ -394,6 +394,8 @@ static void lock_of_another_job(void)
         CU_ASSERT_EQUAL(bed_undo(position), CAIRN_OK);
         CU_ASSERT_EQUAL(access("lock", F_OK), 0);
     }
+    USER("rm lock");
+    CU_ASSERT_EQUAL(bed_undo(START), CAIRN_OK);
     bed_end();
 }
 

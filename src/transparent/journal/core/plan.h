@@ -264,7 +264,7 @@ bool jn_is_replaced_by_equal(jn_plan *plan, uint32_t index);
 bool jn_leave_appended(jn_plan *plan, uint32_t index);
 /* Begins plan->ahead with what earlier undos have left. */
 bool jn_collect_ahead(jn_plan *plan);
-/* Whether the snapshot has this empty file open for appending, and the job has not changed it. The
+/* Whether a cut has found this empty file open for appending, and the job has not changed it. The
  * rollback of the job that has made such a lock file may remove it, and any other one serves. */
 bool jn_is_empty_lock(const jn_plan *plan, const jn_node *node);
 bool jn_has_current_ahead(const jn_plan *plan, const jn_source *source);

@@ -412,7 +412,7 @@ bool jn_is_empty_lock(const jn_plan *plan, const jn_node *node)
         if (entry->kind != JN_SEEN && !(is_guard && entry->size == 0)) {
             return false;
         }
-        is_open |= is_guard && plan->sources[plan->items[at].source].attempt == plan->attempt;
+        is_open |= is_guard;
     }
     return is_open;
 }

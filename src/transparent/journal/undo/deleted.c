@@ -74,6 +74,17 @@ bool jn_is_renewable_lock(const jn_plan *plan, const jn_node *node)
     return node->hint != 0 && node->state.mode == 0 && jn_survives(directory) && jn_is_empty_lock(plan, node);
 }
 
+/* A later cut may have been the first to find it. */
+static bool is_open_at_snapshot(const jn_plan *plan, const jn_node *node)
+{
+    for (uint32_t at = node->first_item; at != 0; at = plan->items[at].next) {
+        if (plan->items[at].entry.kind == JN_FILE && plan->sources[plan->items[at].source].attempt == plan->attempt) {
+            return true;
+        }
+    }
+    return false;
+}
+
 static cairn_status renew(const jn_undo *u, const char *path)
 {
     const jn_files *files = &u->journal->disk.files;
@@ -92,7 +103,8 @@ cairn_status jn_renew_locks(jn_undo *u)
 
     for (uint32_t i = 1; status == CAIRN_OK && i <= plan->node_count; i++) {
         const jn_node *node = &plan->nodes[i];
-        char *path = jn_is_renewable_lock(plan, node) ? jn_slot_path(plan, node->hint) : NULL;
+        const bool is_due = jn_is_renewable_lock(plan, node) && is_open_at_snapshot(plan, node);
+        char *path = is_due ? jn_slot_path(plan, node->hint) : NULL;
 
         if (path != NULL && !jn_is_temporary(u->journal, path)) {
             status = renew(u, path);
