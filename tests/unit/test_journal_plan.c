@@ -464,6 +464,24 @@ static void test_evidence(void)
     expect_evidence("echo mine >gone", "(expected nothing, found inode ");
 }
 
+/* The job was killed in an append, and the file has those bytes only further on. */
+static void append_that_may_be_anothers(void)
+{
+    begin();
+    const jn_id file = add_old_file("log", 0, 0, JN_APPEND);
+
+    USER("printf 'other\\nsame\\n' >>log");
+    add((jn_entry){.kind = JN_CHANGE,
+                   .flags = JN_WRITE | JN_APPEND | JN_DIGEST,
+                   .node = file,
+                   .length = 5,
+                   .digest = files.digest("same\n", 5)},
+        "");
+    CU_ASSERT(jn_plan_check(&plan));
+    CU_ASSERT_EQUAL(plan.unconfirmed.count, 1);
+    end();
+}
+
 /* The job was killed before its second append, and another job's byte lies before that. */
 static void append_that_was_never_made(void)
 {
@@ -509,5 +527,6 @@ static void write_against_truncation(void)
 }
 
 UNIT_MAIN("journal_plan", {"a write against a truncation", write_against_truncation},
-          {"an append that was never made", append_that_was_never_made}, {"ranges", test_ranges},
+          {"an append that was never made", append_that_was_never_made},
+          {"an append that may be another job's", append_that_may_be_anothers}, {"ranges", test_ranges},
           {"invariants", test_invariants}, {"growth", test_growth}, {"evidence", test_evidence})

@@ -371,6 +371,22 @@ static bool has_twin(tail *t, const append *a, uint64_t *spent)
     return true;
 }
 
+/* The call may never have been made, and the only line with its text may be another job's. A lost
+ * host leaves nearly every last append without a result, so there only another offset counts. */
+static void note_unconfirmed(const tail *t, const append *a)
+{
+    jn_fault *files = &t->plan->unconfirmed;
+    const bool is_displaced = a->found.from != a->item->entry.offset;
+
+    if (!has(&a->item->entry, JN_APPEND) || (a->source->is_distant && !is_displaced)) {
+        return;
+    }
+    if (files->count++ == 0) {
+        files->why = "has a line that the job was just appending when it was ended";
+        files->path = jn_copy(t->path);
+    }
+}
+
 /* In a file with lines of others, an append that may never have been made is not taken for a line
  * that they write too. One without such a twin was made, and so were those of its source before it. */
 static bool disown_twins(tail *t)
@@ -391,6 +407,7 @@ static bool disown_twins(tail *t)
             a->found = (jn_range){0};
             a->length = 0;
         } else {
+            note_unconfirmed(t, a);
             ok = jn_table_set(&proved, a->item->source, 0, 1);
         }
     }

@@ -144,6 +144,7 @@ typedef struct jn_plan {
     jn_fault assumed;           /* nodes with `is_unclaimed` that a lost host or dropped writes explain */
     jn_fault forced;            /* the other ones, which `force` rolls back */
     jn_fault doubtful;          /* files that stay, and in which lines of the job may be doubled */
+    jn_fault unconfirmed;       /* those in which another job's line may pass for the last append */
     jn_fault withdrawn;         /* common files that cannot stay as they are */
     jn_fault taken_back;        /* whole files that are taken back, and that may have readers */
     jn_fault ceded;             /* new files that stay, since something else is writing them anew */

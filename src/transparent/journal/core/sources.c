@@ -638,6 +638,7 @@ void jn_plan_free(jn_plan *plan)
     free(plan->arrivals.cells);
     free(plan->by_old_id.cells);
     free(plan->doubtful.path);
+    free(plan->unconfirmed.path);
     free(plan->withdrawn.path);
     free(plan->taken_back.path);
     free(plan->ceded.path);

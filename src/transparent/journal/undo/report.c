@@ -275,6 +275,10 @@ void jn_warn_of_doubts(const jn_undo *u)
         describe(u, &u->plan.doubtful, text, sizeof text);
         jn_warn(u, text, "they may be another job's, so they stay, and some of the job's lines may be doubled");
     }
+    if (u->plan.unconfirmed.count > 0) {
+        describe(u, &u->plan.unconfirmed, text, sizeof text);
+        jn_warn(u, text, "it is not written again, so one line may be missing if other jobs write the very same text");
+    }
 }
 
 void jn_warn_of_plan(const jn_undo *u)
