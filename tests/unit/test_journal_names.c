@@ -3,6 +3,7 @@
 #include "foundation/base/fail.h"
 #include "foundation/os/path.h"
 #include "support/journal_bed.h"
+#include "transparent/journal/state.h"
 #include "transparent/journal/store/disk.h"
 #include "transparent/journal/store/segment.h"
 
@@ -399,10 +400,35 @@ static void lock_of_another_job(void)
     bed_end();
 }
 
+static void append_in_vain(void)
+{
+    char path[CAIRN_PATH_BYTES];
+    jn_target target = {.path = realpath("log", path), .access = path};
+    const jn_entry change = {
+        .flags = JN_WRITE | JN_APPEND | JN_DIGEST, .length = 5, .digest = bed.journal->disk.files.digest("same\n", 5)};
+
+    MUST(bed_undo(START) == CAIRN_OK);
+    MUST(jn_look(path, &target.state) == 0);
+    MUST(jn_note_change(&bed.journal->recorder, &target, change, &(uint32_t){0}) == 0);
+}
+
+/* The job is killed between the entry and its sync, and another one appends the same line. */
+static void killed_in_sync(void)
+{
+    bed_begin(0, "echo old >log");
+    bed_kill_job(append_in_vain);
+    USER("echo same >>log");
+    bed_resume(START);
+    SHELL("echo same >>log");
+    USER("[ $(grep -c same log) = 2 ]");
+    bed_end();
+}
+
 UNIT_MAIN("journal_names", {"new directories", new_directories}, {"a series", series},
           {"an earlier release", earlier_release}, {"files in memory", memory},
           {"the bytes of another job", bytes_of_another_job}, {"forced, and private", forced_and_private},
           {"no space to keep them", no_space_to_keep}, {"paths that change", paths_that_change},
           {"a mode after a failed removal", mode_after_failed_removal}, {"many files", many_files},
           {"files that linger", lingering}, {"a sync after a failed removal", sync_after_failed_removal},
-          {"the lock file of another job", lock_of_another_job}, {"a file that two jobs remove", removed_by_both})
+          {"the lock file of another job", lock_of_another_job}, {"a kill in the sync of an append", killed_in_sync},
+          {"a file that two jobs remove", removed_by_both})

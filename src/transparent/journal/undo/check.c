@@ -233,6 +233,25 @@ static void add_root(jn_undo *u, const jn_entry *root, const char *payload)
     }
 }
 
+/* An append with JN_PROMISES runs only when its entry is synced, and the header says so. A kill
+ * often falls into that sync. The header is read anew, since its writer may have ended just now. */
+static bool was_never_made(const jn_undo *u, const jn_entry *entry, uint64_t place)
+{
+    const uint32_t flags = entry->flags & (JN_APPEND | JN_PROMISES | JN_DONE | JN_SETTLED | JN_OVERLAPPED);
+    jn_header header = u->sources.headers[u->source];
+
+    if (entry->kind != JN_CHANGE || flags != (JN_APPEND | JN_PROMISES) || entry->replaced.to != 0) {
+        return false;
+    }
+    if (u->sources.items[u->source].is_distant || header.version < 3 || place < header.durable) {
+        return false;
+    }
+    const cairn_status status = jn_read_header(jn_source_directory(&u->sources, u->source),
+                                               u->sources.origins[u->source].name, &header, &(int64_t){0}, NULL);
+
+    return status == CAIRN_OK && place >= header.durable;
+}
+
 static cairn_status add_entry(void *context, const jn_entry *entry, const char *payload, uint64_t place,
                               cairn_error *error)
 {
@@ -252,6 +271,9 @@ static cairn_status add_entry(void *context, const jn_entry *entry, const char *
         add_root(u, entry, payload);
     }
     if (u->sources.uses[u->source] == JN_USE_ALIASES && entry->kind != JN_ALIAS && entry->kind != JN_AHEAD) {
+        return CAIRN_OK;
+    }
+    if (was_never_made(u, entry, place)) {
         return CAIRN_OK;
     }
     if (!jn_plan_add(&u->plan, (uint32_t)u->source, entry, payload, place)) {
