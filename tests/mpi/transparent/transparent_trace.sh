@@ -42,8 +42,8 @@ for way in lanes fabric companions; do
     # however many pieces they take.
     run "${as_user[@]}" "$cairn" trace list --process 0 "$dir"
     rounds=$(grep -c MPI_Allreduce "$out")
-    sends=$(grep -Ec 'sends? .*to 1' "$out")
-    ((rounds > 50 && sends >= 2 * rounds && sends <= 3 * rounds + 20)) || fail "$way: $sends sends in $rounds rounds"
+    sends=$(grep -Ec 'sends message .*to 1' "$out")
+    ((rounds > 50 && sends >= 2 * rounds && sends <= 3 * rounds + 10)) || fail "$way: $sends sends in $rounds rounds"
     expect_text "$out" 'channel' "$way: the messages that cross a cut"
 done
 run "${as_user[@]}" "$cairn" trace draw -o trace.html "$dir"
