@@ -153,7 +153,9 @@ cairn_status cairn_output_sync(cairn_job_output *output, const cairn_console *co
             const cairn_status caught_up =
                 cairn_output_slot_catch_up(&output->slots[i], output->has_ended, status == CAIRN_OK ? error : NULL);
 
-            status = status == CAIRN_OK ? caught_up : status;
+            if (status == CAIRN_OK) { /* the other stream must catch up after a failure too */
+                status = caught_up;
+            }
         }
     }
     /* For the lines of the launcher and of the supervisor. */

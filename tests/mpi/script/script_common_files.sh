@@ -225,9 +225,15 @@ expect_lines "$work/seen" "$what: what the job has found" '*ed of_* common/t*'
 pass held
 wait "$neighbour"
 
+has_ticked() {
+    touch "$room/now" && [ "$room/now" -nt "$room/before" ]
+}
+
 # Sets the access times as a reader does, also on a mount that keeps none.
 read_and_close() {
-    in_work "sleep 0.02; cat $* >/dev/null"
+    touch "$room/before"
+    await "the next tick of the files' clock" has_ticked
+    in_work "cat $* >/dev/null"
     if findmnt -no OPTIONS -T "$work" | grep -q noatime; then in_work "touch -a -d '+1 min' $*"; fi
 }
 

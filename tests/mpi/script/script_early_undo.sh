@@ -50,12 +50,13 @@ if begins "a step that the script is killing keeps its files" 'trap : TERM; seq 
 fi
 
 cat >"$room/mapper.py" <<'END'
-import mmap, time
+import mmap, signal
 file = open("old", "r+b")
 data = mmap.mmap(file.fileno(), 0)
 data[0:1] = b"S"
 print("phase 1:", flush=True)
-time.sleep(600)
+while True:
+    signal.pause()
 END
 chmod a+r "$room/mapper.py"
 if [ -x /usr/bin/python3 ] && begins "a refusal for a mapped file comes first" "/usr/bin/python3 $room/mapper.py" \

@@ -366,7 +366,10 @@ static cairn_status load(jn_undo *u)
         }
         u->sources.items[u->source].is_distant &= u->sources.uses[u->source] == JN_USE_ALL;
     }
-    return status == CAIRN_OK ? jn_drop_finished(u) : status;
+    if (status != CAIRN_OK) {
+        return status;
+    }
+    return jn_drop_finished(u);
 }
 
 /* Only the rank that has made what is ahead can repeat it, and a revoked step never runs again. */

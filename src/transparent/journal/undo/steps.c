@@ -248,7 +248,10 @@ static cairn_status apply_in_copy(jn_undo *u)
     if (status == CAIRN_OK) {
         status = apply_step(u);
     }
-    return status == CAIRN_OK ? jn_remain_copy(u, oldest) : status;
+    if (status != CAIRN_OK) {
+        return status;
+    }
+    return jn_remain_copy(u, oldest);
 }
 
 /* A step that has meanwhile been launched on other hosts has removed its entries. This host is then
