@@ -109,22 +109,38 @@ static uint32_t first_birth(const jn_plan *plan, const jn_node *node, uint32_t r
     return first;
 }
 
+/* The item that has removed the snapshot's node, or 0. A third rank may have removed the new node,
+ * from its birthplace or after moving it. Only the first change of a name is beyond doubt. */
+static uint32_t find_death(const jn_plan *plan, const jn_node *node)
+{
+    uint32_t death = 0;
+
+    for (uint32_t at = node->first_item; at != 0; at = plan->items[at].next) {
+        const jn_item *item = &plan->items[at];
+
+        if (!has(&item->entry, JN_FREES) || item->birth != 0) {
+            continue;
+        }
+        const bool is_first_change = plan->slots[item->slot].first_name == at;
+
+        if ((death != 0 && !is_first_change) || first_birth(plan, node, plan->sources[item->source].rank) <= at) {
+            continue;
+        }
+        if (is_first_change) {
+            return at;
+        }
+        death = at;
+    }
+    return death;
+}
+
 /* Returns whether stamps have changed. */
 static bool reorder(jn_plan *plan, uint32_t index)
 {
     jn_node *node = &plan->nodes[index];
     const uint32_t birth = first_birth(plan, node, UINT32_MAX);
-    uint32_t death = 0;
+    const uint32_t death = find_death(plan, node);
 
-    for (uint32_t at = node->first_item; at != 0 && death == 0; at = plan->items[at].next) {
-        const jn_item *item = &plan->items[at];
-
-        /* A third rank may have removed the new node from its birthplace. */
-        if ((item->entry.flags & JN_FREES) != 0 && item->birth == 0 &&
-            first_birth(plan, node, plan->sources[item->source].rank) > at) {
-            death = at;
-        }
-    }
     if (birth > death || plan->items[birth].era != plan->items[death].era) {
         return false;
     }
