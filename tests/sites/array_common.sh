@@ -85,6 +85,7 @@ array_scenario() {
     local task task_job=() placed=() lost_host='' begun=$SECONDS
     echo "- $mount, ${#hosts[@]} hosts, seed $seed: $case"
     power_on "${hosts[@]}"
+    vm_root server "date -s '+2 minutes' >/dev/null" || give_up "$what: the server's clock cannot be set ahead"
     rm -rf "$gates" && install -d -m 755 "$gates" && install -m 755 "$array_job" "$shared"
     vm_on "${hosts[0]}" "mkdir -p /nfs/$((++runs))/$array_runs"
     for task in "${array_tasks[@]}"; do

@@ -7,6 +7,7 @@
  *
  *   files      after an undo, names, modes, contents and times are those of the snapshot
  *   alarm      the undo refuses nothing that only the job has changed
+ *   alone      nor does it see another job's work in that
  *   foreign    it refuses what the user has changed, and touches no file then; or the file stays
  *   stranger   after a loss it takes a user's file only from a name that the job has changed, and
  *              only if its time fits; it has the file saved first
@@ -247,6 +248,12 @@ static bool stays(const jn_plan *plan, uint32_t inode)
     return false;
 }
 
+static jn_interest no_interest(void *context, const char *path)
+{
+    (void)context, (void)path;
+    return JN_INTEREST_UNKNOWN;
+}
+
 /* Returns false if it was interrupted. */
 static bool undo(uint32_t index)
 {
@@ -259,8 +266,13 @@ static bool undo(uint32_t index)
     the.host = 0;
     clock = 0;
     plan_load(&plan, goal->attempt);
+    plan.interest_in = no_interest;
     job_begin(generation, goal->attempt);
     bool is_done = check(&plan);
+
+    if (is_done && plan.withdrawn.count > 0 && !the.lacks_locks) {
+        fail("alone", "%s %s", plan.withdrawn.path, plan.withdrawn.why);
+    }
     if (is_done) {
         the.totals->unclaimed += plan.assumed.count;
         const jn_source about = {

@@ -87,6 +87,24 @@ static bool has_other_time(const common_file *f)
     return !has(last, JN_UNTIMED) && f->node->state.mtime > latest;
 }
 
+/* A call of another rank may have ended after the last one that the journal has. */
+static bool has_unfinished_change(const common_file *f)
+{
+    const jn_item *items = f->plan->items;
+    const jn_item *before = NULL;
+
+    for (uint32_t at = f->node->first_item; at != 0; at = items[at].next) {
+        if (items[at].entry.kind != JN_CHANGE) {
+            continue;
+        }
+        if (before != NULL && before->source != items[at].source && !is_settled(&before->entry)) {
+            return true;
+        }
+        before = &items[at];
+    }
+    return false;
+}
+
 static bool has_old_bytes(const common_file *f)
 {
     return f->old != NULL && jn_has_old_bytes(f->plan, f->old, f->now);
@@ -273,6 +291,28 @@ static bool should_linger(const common_file *f)
     return plan->admit_lingering(plan->context, f->now.path, f->node->state.size);
 }
 
+/* Whether only another job can have put the known bytes there. An unknown inode does not prove it if
+ * a creation may lack its entry or its result. Nor does a file server's time while the job was still
+ * running, since that server has its own clock and may write late. */
+static bool is_written_by_other(const common_file *f, const char *why)
+{
+    const jn_node *node = f->node;
+
+    if (why != NULL) {
+        return true;
+    }
+    if (jn_is_assumed(node) || node->state.mtime <= node->lost_until) {
+        return false;
+    }
+    if (f->is_stranger) {
+        return !jn_may_be_new(node) || f->now.size > 0;
+    }
+    if ((jn_volume_flags(f->plan, node) & JN_REMOTE) != 0) {
+        return node->state.mtime > jn_deadline(&f->plan->sources[f->plan->items[node->last_item].source]);
+    }
+    return !has_unfinished_change(f);
+}
+
 static bool judge(common_file *f, const char **why)
 {
     jn_plan *plan = f->plan;
@@ -281,6 +321,7 @@ static bool judge(common_file *f, const char **why)
     const bool differs = *why != NULL || f->is_stranger || jn_is_assumed(node);
     const bool is_compared = !is_moved && (differs || has_other_time(f));
     bool is_used = has_reader(f);
+    bool may_be_used = is_used; /* that is enough to keep the file, but not to warn */
 
     if (f->interest == JN_INTEREST_IGNORED) {
         return true;
@@ -289,7 +330,8 @@ static bool judge(common_file *f, const char **why)
         f->likeness = jn_compare_written(plan, f->own, f->slot->last_item, f->now);
     }
     if (is_compared && has_known_bytes(f)) {
-        is_used |= !jn_is_assumed(node); /* a lost host explains the difference too */
+        is_used |= is_written_by_other(f, *why);
+        may_be_used |= is_used || !jn_is_assumed(node);
         node->is_born |= !jn_survives(node);
         jn_set_assumed(node, false);
         *why = NULL;
@@ -299,7 +341,7 @@ static bool judge(common_file *f, const char **why)
         }
         return true;
     }
-    if (is_used && node->is_born && may_hide(f)) {
+    if (may_be_used && node->is_born && may_hide(f)) {
         return hide(f, false);
     }
     if (is_used) {
