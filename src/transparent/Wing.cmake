@@ -92,8 +92,9 @@ target_link_libraries(cairn_submit PRIVATE ${CMAKE_DL_LIBS})
 cairn_tool(cairn_submit cairn-submit)
 
 # The agent preloads itself into it.
-file(GLOB standin_files CONFIGURE_DEPENDS transparent/standin/*.c)
-add_executable(cairn_standin ${standin_files})
+file(GLOB_RECURSE standin_files CONFIGURE_DEPENDS transparent/standin/*.c)
+add_executable(cairn_standin ${standin_files} transparent/port/port.c transparent/port/stamped.c
+               transparent/companion/relay/environment.c transparent/companion/streams/connection.c)
 target_link_libraries(cairn_standin PRIVATE cairn_agent cairn_serial)
 target_link_options(cairn_standin PRIVATE LINKER:--as-needed)
 cairn_tool(cairn_standin cairn-standin)

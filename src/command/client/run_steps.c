@@ -125,7 +125,8 @@ cairn_status cairn_run_steps_read(cairn_run_status *status, unsigned flags, size
         (void)cairn_rundir_numbered(path, status->dir, RUNDIR_STEP, numbers[i], NULL);
         const bool has_ended = has(path, RUNDIR_STEP_RESULT);
 
-        if (!has_ended && !has(path, RUNDIR_STEP_REQUEST)) {
+        /* A joined step is a command of the script, and its result is not that of its ranks. */
+        if (has_ended ? has(path, RUNDIR_STEP_JOINED) : !has(path, RUNDIR_STEP_REQUEST)) {
             continue;
         }
         steps->total++;

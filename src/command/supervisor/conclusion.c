@@ -6,6 +6,7 @@
 #include "command/supervisor/launcher/preload.h"
 #include "command/supervisor/restart/back.h"
 #include "command/supervisor/steps/end.h"
+#include "command/supervisor/steps/join.h"
 #include "command/supervisor/steps/lost.h"
 #include "command/supervisor/steps/standin.h"
 #include "command/supervisor/summary.h"
@@ -15,6 +16,9 @@
 #include "foundation/os/time.h"
 #include "foundation/rundir/config.h"
 #include "foundation/rundir/paths.h"
+#include "foundation/rundir/steps/ties.h"
+
+#include <inttypes.h>
 
 /* ---------------------------------------------------------------- the verdict */
 
@@ -321,6 +325,38 @@ static int drive(supervisor *s, const cairn_monitor *monitor, const cairn_verdic
     }
 }
 
+/* What the ranks have printed and the supervisor has not yet shown is dropped. */
+static int join_script(supervisor *s)
+{
+    const int exit_status = cairn_supervisor_sync_output(s, CAIRN_EXIT_OK);
+    cairn_error error;
+
+    if (exit_status != CAIRN_EXIT_OK) {
+        return exit_status;
+    }
+    if (cairn_join(&s->options, s->output, &error) != CAIRN_OK) {
+        cairn_console_print(&s->console, CAIRN_ERROR, "%s", error.text);
+        return cairn_exit_code(error.status);
+    }
+    cairn_console_print(&s->console, CAIRN_NOTE, "the step talks to its script, so it begins again within the script");
+    s->end.has_result = true;
+    return CAIRN_EXIT_OK;
+}
+
+/* Nothing counts that a script has done after a failure or a stop has ended a tied step. */
+static void blame_tied_step(const supervisor *s, cairn_verdict *verdict)
+{
+    const bool has_ended = verdict->outcome == CAIRN_OUTCOME_DONE || verdict->is_own;
+    uint64_t step = cairn_steps_get_outcome(s->control.steps).torn;
+
+    if (step == 0 && has_ended && s->options.kind.is_script && s->control.shutdown.phase != CAIRN_SHUTDOWN_NONE) {
+        step = cairn_ties_find_unfinished(s->options.dir);
+    }
+    if (step != 0 && (has_ended || verdict->outcome == CAIRN_OUTCOME_RESTART)) {
+        *verdict = cairn_verdict_restart("step %" PRIu64 " was interrupted while it talked to another part", step);
+    }
+}
+
 int cairn_conclude_launch(supervisor *s, const cairn_monitor *monitor, cairn_verdict verdict)
 {
     const cairn_evidence *const evidence = cairn_monitor_evidence(monitor);
@@ -333,6 +369,15 @@ int cairn_conclude_launch(supervisor *s, const cairn_monitor *monitor, cairn_ver
                             s->options.dir);
         return CAIRN_EXIT_CANNOT_WRITE;
     }
+    const cairn_join_wish wish = s->options.kind.is_step ? cairn_join_take_wish(s->options.dir) : CAIRN_JOIN_UNASKED;
+
+    if (wish == CAIRN_JOIN_READY) {
+        return join_script(s);
+    }
+    if (wish == CAIRN_JOIN_MISSED && verdict.outcome == CAIRN_OUTCOME_ENDED) {
+        verdict = cairn_verdict_restart("the step was too late to join its script");
+    }
+    blame_tied_step(s, &verdict);
     blame_cluster(s, evidence, &verdict);
     verdict.is_own = verdict.is_own || (s->options.layout != NULL && cairn_step_is_failure_final(&s->run, &verdict));
     if (s->options.kind.is_launcher || (!verdict.is_own && cairn_step_outlasts_failure(&s->run))) {

@@ -2,6 +2,7 @@
 
 #include "command/supervisor/output/neighbours.h"
 #include "command/supervisor/output/pattern.h"
+#include "command/supervisor/output/rewind.h"
 #include "command/supervisor/output/slot.h"
 #include "foundation/base/parse.h"
 #include "foundation/base/text.h"
@@ -175,6 +176,26 @@ bool cairn_output_has_shown(const cairn_job_output *output)
             has_shown || (destination_of(output, i) != NULL && !cairn_destination_is_unused(destination_of(output, i)));
     }
     return has_shown;
+}
+
+cairn_output_position cairn_output_shown_of(const cairn_job_output *output, unsigned stream, uint32_t rank)
+{
+    const cairn_destination *const d = destination_of(output, stream);
+
+    return d != NULL ? d->readers[rank].shown : (cairn_output_position){0};
+}
+
+cairn_status cairn_output_take_back(cairn_job_output *output, const uint64_t kept[static CAIRN_OUTPUT_STREAMS],
+                                    cairn_error *error)
+{
+    for (unsigned i = 0; i < CAIRN_OUTPUT_STREAMS; i++) {
+        cairn_destination *const d = destination_of(output, i);
+
+        if (d != NULL && d->only_grows && cairn_rewind_to(d, kept[i], error) != CAIRN_OK) {
+            return error->status;
+        }
+    }
+    return CAIRN_OK;
 }
 
 cairn_status cairn_output_check_end(cairn_job_output *output, bool has_failed, cairn_error *error)

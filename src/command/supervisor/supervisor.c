@@ -19,9 +19,11 @@
 #include "command/supervisor/steps/end.h"
 #include "command/supervisor/steps/files.h"
 #include "command/supervisor/steps/signals.h"
+#include "command/supervisor/steps/standin.h"
 #include "command/supervisor/summary.h"
 #include "command/supervisor/transparent.h"
 #include "foundation/base/array.h"
+#include "foundation/os/durable.h"
 #include "foundation/os/long_wait.h"
 #include "foundation/os/time.h"
 #include "foundation/rundir/claim/owner.h"
@@ -30,6 +32,7 @@
 #include "foundation/rundir/preloads.h"
 #include "foundation/rundir/steps/signals.h"
 #include "foundation/rundir/steps/step.h"
+#include "foundation/rundir/steps/ties.h"
 
 #include <errno.h>
 #include <unistd.h>
@@ -292,6 +295,26 @@ static int open_output(supervisor *s)
     return status == CAIRN_OK ? CONTINUE : fail_setup(s, status, &error);
 }
 
+/* A reopened step may have printed after the end of its peer. The restored script has read none of that.
+ * Without a stand-in, all lines are shown anew. */
+static int reopen_output(supervisor *s)
+{
+    const char *const step = s->options.dir;
+    uint64_t read[CAIRN_OUTPUT_STREAMS] = {0};
+    char mark[CAIRN_PATH_BYTES];
+    cairn_error error;
+
+    if (!s->options.kind.is_step || !cairn_step_has(step, RUNDIR_STEP_REOPENED)) {
+        return CONTINUE;
+    }
+    (void)cairn_standin_find_offsets(s->options.step, read);
+    if (cairn_output_take_back(s->output, read, &error) != CAIRN_OK) {
+        return fail_setup(s, error.status, &error);
+    }
+    (void)unlink(cairn_step_path(mark, step, RUNDIR_STEP_REOPENED));
+    return cairn_sync_directory(step, &error) == CAIRN_OK ? CONTINUE : fail_setup(s, error.status, &error);
+}
+
 /* Takes DIR, and begins a run in it or finds the one to resume. */
 static int choose_run(supervisor *s)
 {
@@ -360,7 +383,7 @@ typedef int setup_stage(supervisor *s);
 /* The output has a file for each rank, so that of a launcher's run must await its ranks. */
 static int set_up(supervisor *s)
 {
-    static setup_stage *const usual[] = {choose_run, open_output, open_run, prepare_launches, NULL};
+    static setup_stage *const usual[] = {choose_run, open_output, reopen_output, open_run, prepare_launches, NULL};
     static setup_stage *const of_launcher[] = {choose_run, open_run, place_ranks, open_output, prepare_launches, NULL};
     setup_stage *const *stage = s->options.kind.is_launcher ? of_launcher : usual;
     int exit_status = CONTINUE;
@@ -453,6 +476,9 @@ static int launch_once(supervisor *s)
     cairn_launch launch;
     cairn_error error;
 
+    if (s->options.kind.is_step && cairn_tie_read(s->options.dir) != 0) { /* the script must roll back too */
+        return CAIRN_EXIT_AGAIN;
+    }
     const int signal = s->options.kind.is_step ? cairn_step_pass_signals(s->options.dir, 0) : 0;
     if (signal != 0) {
         return cairn_conclude_unlaunched(s, signal);
@@ -480,7 +506,8 @@ static int launch_once(supervisor *s)
 /* Returns the exit status of this process. That of a step is 0 once its result is written. */
 static int conclude_part(supervisor *s, int exit_status)
 {
-    const bool is_routine = exit_status == CAIRN_EXIT_STOPPED && s->has_launched;
+    const bool is_routine = (exit_status == CAIRN_EXIT_STOPPED && s->has_launched) ||
+                            (exit_status == CAIRN_EXIT_AGAIN && s->options.kind.is_step);
     /* A launcher would have said which rank has failed. */
     const bool is_explained = s->end.has_result && !(s->options.kind.is_launcher && exit_status != CAIRN_EXIT_OK);
 

@@ -116,6 +116,7 @@ enum {
     CAIRN_READER_DIFFERS_IN_FILE = 4, /* a regular file has lines that the rank's file does not */
     CAIRN_READER_DIFFERS_IN_PIPE = 8, /* another destination has got such lines */
     CAIRN_READER_IS_DATA = 16,        /* they were binary data */
+    CAIRN_READER_IS_VOID = 32,        /* nothing more is shown until the rank has rolled back */
     CAIRN_READER_DIFFERS = CAIRN_READER_DIFFERS_IN_FILE | CAIRN_READER_DIFFERS_IN_PIPE
 };
 

@@ -7,6 +7,7 @@
 #include "foundation/rundir/steps/provisional.h"
 #include "rank/snapshot/captured.h"
 #include "transparent/companion/awaited.h"
+#include "transparent/companion/part.h"
 #include "transparent/image/host/files.h"
 
 #include <stdlib.h>
@@ -132,6 +133,9 @@ static cairn_status begin(void *context, uint64_t attempt)
     }
     if (status == CAIRN_OK) {
         status = check_program(c, &error);
+    }
+    if (status == CAIRN_OK) {
+        status = part_check_ties(c, attempt, &error);
     }
     if (status == CAIRN_OK) {
         status = cairn_journal_cut(c->journal, attempt, &now.position, &error);

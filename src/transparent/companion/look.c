@@ -7,6 +7,7 @@
 #include "foundation/base/text.h"
 #include "foundation/os/host/descendants.h"
 #include "foundation/os/proc.h"
+#include "transparent/companion/part.h"
 
 #include <math.h>
 #include <stdlib.h>
@@ -49,6 +50,9 @@ static uint64_t fingerprint_of(const cairn_tree *tree)
 
 cairn_status look_for_obstacle(companion *c, cairn_error *error)
 {
+    if (part_check_ties(c, 0, error) != CAIRN_OK) {
+        return error->status;
+    }
     cairn_status status = cairn_tree_stop(c->program.tree, error);
 
     if (status == CAIRN_OK) {

@@ -12,6 +12,7 @@
 #include "foundation/rundir/preloads.h"
 #include "foundation/rundir/steps/renewal.h"
 #include "foundation/rundir/steps/step.h"
+#include "foundation/rundir/steps/ties.h"
 #include "rank/membership/transfer_meter.h"
 #include "rank/runtime/proxy.h"
 #include "transparent/companion/cores.h"
@@ -365,7 +366,7 @@ static cairn_status run(companion *c)
         (void)program_end(c, NULL); /* output that is lost here is printed again after a rollback */
         cairn_relay_end(c->relay);
         cairn_journal_unwatch(c->journal);
-        if (status == CAIRN_OK) {
+        if (status == CAIRN_OK && !ending_is_for_joining(c)) {
             sync_if_finished(c);
         }
         obstacles_flush_warning(c);
@@ -378,6 +379,9 @@ static cairn_status run(companion *c)
         }
         if (status != CAIRN_E_ROLLBACK) {
             break;
+        }
+        if (c->is_step && cairn_tie_read(c->process->dir) != 0) { /* it goes back only with its script */
+            ending_abort(c);
         }
         status = take_snapshot(c, cairn_recover(c->process, &restored), &restored);
     }

@@ -3,6 +3,7 @@
 #include "foundation/base/array.h"
 #include "foundation/rundir/steps/provisional.h"
 #include "foundation/rundir/steps/signals.h"
+#include "foundation/rundir/steps/ties.h"
 #include "rank/membership/membership.h"
 #include "rank/runtime/idle.h"
 #include "transparent/companion/task.h"
@@ -10,6 +11,8 @@
 #include <inttypes.h>
 #include <signal.h>
 #include <string.h>
+
+#define JOIN_ADVICE "if all ranks are on the script's host, set CAIRN_JOIN=1 for the launcher to save them together"
 
 #define NUMBER_MASK   0xff
 #define ENDS_STEP     0x100
@@ -34,6 +37,34 @@ cairn_status part_check_floor(const companion *c, cairn_error *error)
                       "Nothing was changed; to discard the run: --start-over",
                       c->is_script ? "script" : "step", which,
                       c->is_script ? "its steps rely" : "the script or another step relies");
+}
+
+cairn_status part_check_ties(const companion *c, uint64_t attempt, cairn_error *error)
+{
+    uint64_t step = 0;
+
+    if (c->is_step && cairn_tie_read(c->process->dir) != 0) {
+        return cairn_fail(error, CAIRN_E_STATE,
+                          "its step talks to the script or to another step through a FIFO or a socket; " JOIN_ADVICE);
+    }
+    if (c->is_script && cairn_ties_close(c->process->dir, attempt, &step, error) != CAIRN_OK) {
+        return error->status;
+    }
+    if (step == 0) {
+        return CAIRN_OK;
+    }
+    return cairn_fail(
+        error, CAIRN_E_STATE,
+        "step %" PRIu64 " talks to the script or to another step through a FIFO or a socket; " JOIN_ADVICE, step);
+}
+
+void step_review_joining(companion *c)
+{
+    if (!c->is_ending && cairn_journal_is_joining(c->journal)) {
+        (void)program_end(c, NULL);
+        ending_declare(c,
+                       &(cairn_ending){.status = CAIRN_EXIT_USAGE, .text = "the step is about to talk to its script"});
+    }
 }
 
 void part_read_requests(companion *c)

@@ -27,4 +27,10 @@ void step_deliver_signals(companion *c, step_signals *signals);
 /* If the program has died of such a signal, this ends the step, and returns true. */
 bool step_has_died_of_signal(companion *c, const step_signals *signals);
 
+/* Refuses an attempt of a tied step, or of a script with such a step (rundir/steps/ties.h). The program
+ * is stopped. With attempt 0 this is only a look. */
+cairn_status part_check_ties(const companion *c, uint64_t attempt, cairn_error *error);
+/* Ends the launch if a call has shown that the step must join its script. */
+void step_review_joining(companion *c);
+
 #endif

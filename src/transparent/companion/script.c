@@ -9,6 +9,7 @@
 #include "foundation/os/rank/request_signals.h"
 #include "foundation/rundir/config.h"
 #include "foundation/rundir/requests/script_signal.h"
+#include "foundation/rundir/steps/ties.h"
 #include "transparent/image/control.h"
 
 #include <signal.h>
@@ -23,6 +24,8 @@
 
 #define LEFTOVER_SECONDS 1.0  /* a filter that has just been forked does not read its pipe yet */
 #define FILTER_SECONDS   30.0 /* for the rest of its input */
+/* The failure of a tied step may have ended the script, and its supervisor must notice that first. */
+#define TIED_SECONDS 20.0
 
 /* ---------------------------------------------------------------- the start */
 
@@ -168,5 +171,5 @@ bool script_end_leftovers(companion *c)
         cairn_pid_close(&handle);
     }
     free(pids);
-    return is_any_left;
+    return is_any_left || (now < own->exited_at + TIED_SECONDS && cairn_ties_find_unfinished(c->process->dir) != 0);
 }

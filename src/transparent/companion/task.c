@@ -7,7 +7,6 @@
 #include "foundation/os/proc.h"
 #include "foundation/rundir/config.h"
 #include "foundation/rundir/paths.h"
-#include "foundation/rundir/preloads.h"
 #include "foundation/rundir/steps/home.h"
 #include "foundation/rundir/steps/outside.h"
 #include "foundation/rundir/steps/task.h"
@@ -16,10 +15,6 @@
 #include <signal.h>
 #include <unistd.h>
 
-#define SIGNAL_STATUS 128
-#define CPUS_MAX      8192
-#define SANITIZER     "ASAN_OPTIONS"
-
 /* A companion serves one rank, and these last as long as it does. */
 static cairn_step_task task;
 static cairn_strings command, environment;
@@ -27,43 +22,20 @@ static cairn_strings command, environment;
 /* A rank that was moved from a lost host has no cores of its own. */
 static void bind_to_cores(void)
 {
-    char host[CAIRN_HOST_NAME_BYTES];
-    const char *const home = cairn_task_get(&task, TASK_HOST);
-    const char *at = cairn_task_get(&task, TASK_CPUS);
-    cpu_set_t cpus[CPUS_MAX / CPU_SETSIZE] = {0};
+    cairn_task_cores cores;
 
-    if (at == NULL || home == NULL || strcmp(home, cairn_host_name(host)) != 0) {
-        return;
+    if (cairn_task_find_cores(&task, &cores)) {
+        cores_bind(cores.sets, sizeof cores.sets);
     }
-    for (uint32_t cpu; cairn_take_u32(&at, &cpu) && cairn_take_text(&at, ",");) {
-        CPU_SET_S(cpu, sizeof cpus, cpus);
-    }
-    cores_bind(cpus, sizeof cpus);
 }
 
 static void build_command(void)
 {
-    const char *const sanitizer = cairn_task_getenv(&task, SANITIZER);
-    const char *const preloads = cairn_task_getenv(&task, CAIRN_PRELOAD);
     char self[CAIRN_PATH_BYTES];
     char tools[CAIRN_PATH_BYTES];
 
     command.has_failed = !cairn_proc_program(0, self);
-    cairn_strings_add(&command, "%s/" CAIRN_TASK_TOOL, command.has_failed ? "" : cairn_path_parent(tools, self));
-    cairn_strings_add(&command, "run");
-    for (size_t i = 0; i < task.count; i++) {
-        if (task.items[i][0] != TASK_VARIABLE && task.items[i][0] != TASK_CPUS) {
-            cairn_strings_add(&command, "%s", task.items[i]);
-        }
-    }
-    cairn_task_list(&task, TASK_VARIABLE, &environment);
-    if (preloads != NULL) { /* they are for the program, which the tool executes */
-        cairn_strings_remove(&environment, CAIRN_PRELOAD);
-        cairn_strings_add(&environment, CAIRN_HELD_PRELOAD "=%s", preloads);
-    }
-    cairn_strings_remove(&environment, SANITIZER); /* see supervisor/launcher/environment.c */
-    cairn_strings_add(&environment, SANITIZER "=verify_asan_link_order=0%s%s", sanitizer != NULL ? ":" : "",
-                      sanitizer != NULL ? sanitizer : "");
+    cairn_task_command(&task, command.has_failed ? "" : cairn_path_parent(tools, self), &command, &environment);
 }
 
 cairn_status task_adopt(companion *c, cairn_error *error)
@@ -152,9 +124,7 @@ bool task_is_overdue(const companion *c, cairn_ending *ending)
 
 int task_status_on_signal(int signal)
 {
-    const char *const status = cairn_task_get(&task, TASK_SIGNAL_STATUS);
-
-    return status != NULL ? (int)cairn_leading_u64(status, (uint64_t)signal) : SIGNAL_STATUS + signal;
+    return cairn_task_status_on_signal(&task, signal);
 }
 
 int task_status_without_memory(void)

@@ -9,4 +9,8 @@
 /* The dynamic loader's variables have this prefix, since they are meant for the step's programs. */
 #define CAIRN_STANDIN_HIDDEN "cairn-hidden-"
 
+/* The mode of the terminals that it makes for the ranks of a joined step. Like those of any rank, they
+ * get other names at a restore without a warning. */
+#define CAIRN_STANDIN_TERMINAL_MODE 0700
+
 #endif

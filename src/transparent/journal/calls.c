@@ -159,6 +159,7 @@ static void open_file(jn_request *request, int directory, uint64_t address, uint
     }
     const bool may_block = S_ISFIFO(place.state.mode) || S_ISCHR(place.state.mode);
 
+    jn_before_fifo(request, &place);
     if (!may_change || may_block || is_in_turn(request, address, &place, effect_of_open(&place.state, flags))) {
         jn_open_place(request, &place, flags);
     }
@@ -206,6 +207,9 @@ static void act(jn_request *request, action what, int directory, uint64_t addres
     if (!is_in_turn(request, address, &place, effect)) {
         return;
     }
+    if (what == CREATE) {
+        jn_before_new_end(request, &place);
+    }
     if (what == CREATE || what == MAKE_SYMLINK) {
         jn_create_place(request, &place, (jn_creation){.type = what == MAKE_SYMLINK ? S_IFLNK : 0});
     } else if (what == MAKE_DIRECTORY) {
@@ -244,6 +248,7 @@ static void bind_socket(jn_request *request, uint64_t address, uint32_t bytes)
         return;
     }
     if (is_in_turn(request, address, &place, effect_of(CREATE, &place.state))) {
+        jn_before_new_end(request, &place);
         jn_create_place(request, &place, (jn_creation){0});
     }
 }
@@ -422,6 +427,7 @@ static void decode_names(jn_request *request, long number, const uint64_t *a)
         act(request, MAKE_SYMLINK, (int)a[1], a[2], AT_SYMLINK_NOFOLLOW);
         break;
     case SYS_bind:
+        jn_before_bind(request, a[1], (uint32_t)a[2]);
         bind_socket(request, a[1], (uint32_t)a[2]);
         break;
     case SYS_unlinkat:
@@ -488,6 +494,10 @@ static bool decode_read(jn_request *request, long number, const uint64_t *a)
         jn_hide_ahead(request, (int)a[0], a[1], (uint32_t)a[2]);
     } else if (number == SYS_execve) {
         jn_read_path(request, AT_FDCWD, a[0]);
+    } else if (number == SYS_listen) {
+        jn_before_listen(request, (int)a[0], (int)a[1]);
+    } else if (number == SYS_connect) {
+        jn_before_connect(request, a[1], (uint32_t)a[2]);
     } else if (number == SYS_inotify_add_watch || number == SYS_inotify_rm_watch) {
         announce_watch(request, number == SYS_inotify_add_watch ? a[1] : 0, (uint32_t)a[2]);
     } else {

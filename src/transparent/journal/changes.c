@@ -526,6 +526,7 @@ void jn_read_path(jn_request *request, int directory, uint64_t address)
         is_named(request, &place) && jn_claims_read(journal->sharing, place.path)) {
         (void)claims(request, place.path, JN_CLAIM_READ);
     }
+    jn_before_fifo(request, &place);
     jn_place_free(&place);
 }
 

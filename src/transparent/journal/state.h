@@ -286,6 +286,15 @@ bool jn_repeat_append(jn_request *request, jn_target *target, const char *path, 
 bool jn_repeat_mkdir(jn_request *request, const jn_place *place);
 bool jn_refuse_truncation(jn_request *request, const jn_place *place);
 
+/* contacts.c: these do nothing outside a job script's run. */
+/* A FIFO or a socket is about to be made at this place. */
+void jn_before_new_end(jn_request *request, const jn_place *place);
+/* What is at this place is about to be opened. */
+void jn_before_fifo(jn_request *request, const jn_place *place);
+void jn_before_bind(jn_request *request, uint64_t pointer, uint32_t bytes);
+void jn_before_listen(jn_request *request, int fd, int backlog);
+void jn_before_connect(jn_request *request, uint64_t pointer, uint32_t bytes);
+
 /* changes.c */
 bool jn_rolls_back(const cairn_journal *journal, const jn_place *place);
 /* Finds the file of a descriptor of the program. */

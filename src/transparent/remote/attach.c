@@ -1,5 +1,6 @@
 #include "transparent/remote/attach.h"
 
+#include "foundation/base/parse.h"
 #include "foundation/os/file.h"
 #include "foundation/os/notify.h"
 #include "mpi/back.h"
@@ -17,6 +18,7 @@
 port remote_port;
 
 static char *bell_file;
+static bool is_alone;
 static uint32_t rank, size; /* they outlast the port */
 
 /* ---------------------------------------------------------------- the job */
@@ -118,7 +120,26 @@ static void report_exit(int status, void *unused)
 
 bool remote_is_alone(void)
 {
-    return cairn_agent_script_dir() != NULL;
+    return is_alone;
+}
+
+/* Within a script, the stand-in of a joined step has the companion's files. */
+int remote_open_memfd(pid_t pid, int fd)
+{
+    return cairn_agent_script_dir() != NULL ? cairn_port_open_file(pid, fd) : cairn_agent_open_memfd(pid, fd);
+}
+
+static int open_joined_port(void)
+{
+    const char *text = getenv(PORT_OF_JOINED_RANK);
+    uint32_t pid = 0;
+    uint32_t fd = 0;
+
+    if (!cairn_take_u32(&text, &pid) || !cairn_take_spaces(&text) || !cairn_take_u32(&text, &fd)) {
+        errno = EINVAL;
+        return -1;
+    }
+    return remote_open_memfd((pid_t)pid, (int)fd);
 }
 
 void *remote_map_private(size_t bytes)
@@ -132,7 +153,7 @@ void *remote_map_private(size_t bytes)
 static int open_port(port_header *header)
 {
     const size_t bytes = offsetof(port_header, phase);
-    int fd = cairn_agent_open_external(PORT_EXTERNAL);
+    int fd = cairn_agent_script_dir() != NULL ? open_joined_port() : cairn_agent_open_external(PORT_EXTERNAL);
 
     if (fd >= 0 && (cairn_pread_all(fd, header, bytes, 0) != (ssize_t)bytes || header->magic != PORT_MAGIC)) {
         cairn_close(&fd);
@@ -163,7 +184,7 @@ static bool map(int fd, const port_header *header)
         return false;
     }
     remote_port = port_at(memory, header->count);
-    int bell_fd = cairn_agent_open_memfd(header->companion, header->bell_fd);
+    int bell_fd = remote_open_memfd(header->companion, header->bell_fd);
 
     bell_file = bell_fd < 0 ? NULL : port_map(NULL, bell_fd, 0, CAIRN_BELL_FILE_BYTES);
     cairn_close(&bell_fd);
@@ -218,7 +239,8 @@ static void attach_alone(void)
 
 void remote_attach(void)
 {
-    if (remote_is_alone()) {
+    is_alone = cairn_agent_script_dir() != NULL && getenv(PORT_OF_JOINED_RANK) == NULL;
+    if (is_alone) {
         attach_alone();
         return;
     }
@@ -254,6 +276,5 @@ int remote_open_offered(void)
 {
     const port_header *header = remote_port.header;
 
-    return header == NULL || header->offered_fd < 0 ? -1
-                                                    : cairn_agent_open_memfd(header->companion, header->offered_fd);
+    return header == NULL || header->offered_fd < 0 ? -1 : remote_open_memfd(header->companion, header->offered_fd);
 }

@@ -30,5 +30,7 @@ _Noreturn void remote_fail(const char *what, int cause);
 /* A new descriptor of the file that the companion has given to cairn_relay_offer, or -1. Call it
  * between cairn_agent_defer and cairn_agent_allow. */
 int remote_open_offered(void);
+/* The same for a file that a port names. */
+int remote_open_memfd(pid_t pid, int fd);
 
 #endif

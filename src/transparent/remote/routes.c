@@ -91,7 +91,7 @@ static __attribute__((noinline)) void reconnect(route *r, uint32_t to)
     r->epoch = atomic_load(&remote_port.header->epoch);
     if (remote_port.addresses[to].pid != 0) {
         r->neighbour =
-            port_map_neighbour(cairn_agent_open_memfd, &remote_port.addresses[to], layout, back_rank(), &lane.data);
+            port_map_neighbour(remote_open_memfd, &remote_port.addresses[to], layout, back_rank(), &lane.data);
     }
     if (r->neighbour != NULL) {
         lane.control = port_control(r->neighbour, layout, back_rank());

@@ -9,8 +9,10 @@
 #include "foundation/rundir/requests/news.h"
 #include "foundation/rundir/steps/awaited.h"
 #include "foundation/rundir/steps/provisional.h"
+#include "foundation/rundir/steps/ties.h"
 #include "transparent/image/agent/agent.h"
 #include "transparent/image/standin.h"
+#include "transparent/standin/joined/joined.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -25,7 +27,6 @@
 #define TOLD_SECONDS         300.0 /* between two reviews while it is told of changes */
 #define UNTOLD_SECONDS       2.0   /* the same while it cannot count on that */
 #define UNTOLD_SHARE         0.05  /* of the time without a change */
-#define LOST_LINES_MAX       10    /* mpirun ends its job after as many writes to a pipe without a reader */
 
 typedef struct standin {
     uint64_t number; /* of the step */
@@ -35,6 +36,7 @@ typedef struct standin {
     input input;
     output outputs[2];
     bool has_result, has_lost_reader;
+    bool is_joined, is_tied; /* known with the result */
     int status;
     double unsaved_at, next_save; /* the script could not be saved then; 0: it was */
     double moved_at, reviewed_at;
@@ -108,6 +110,11 @@ static void catch_signals(void)
     (void)sigprocmask(SIG_UNBLOCK, &news, NULL);
     (void)signal(SIGPIPE, SIG_IGN);
     (void)signal(SIGXFSZ, SIG_IGN);
+}
+
+static int take_signal(void)
+{
+    return signals.received != signals.delivered ? signals.numbers[signals.delivered++ % SIGNALS_KEPT] : 0;
 }
 
 static void deliver_signals(standin *self)
@@ -191,6 +198,7 @@ static void publish(standin *self, cairn_step_request *request)
     }
     input_begin(&self->input, &s);
     if (is_new && s.error.status == CAIRN_OK) {
+        request->joins = self->broadcast.is_on ? CAIRN_JOINS_NEVER : request_choose_joining();
         broadcast_prepare(&self->broadcast, &s, request);
     }
     if (is_new && s.error.status == CAIRN_OK) {
@@ -245,11 +253,16 @@ static void review(standin *self)
     cairn_close(&self->outputs[0].file); /* a review goes by the names, and so notices a lost file */
     if (!self->has_result && section_size(&s, RUNDIR_STEP_RESULT) >= 0) {
         self->has_result = cairn_step_result_read(s.step, &self->status, &s.error) == CAIRN_OK;
+        self->is_joined = cairn_step_has(s.step, RUNDIR_STEP_JOINED);
+        self->is_tied = cairn_tie_read(s.step) != 0;
         check_result(&s);
     } else if (!self->has_result) {
         check_request(&s);
     }
     input_review(&self->input, &s, self->has_result);
+    if (self->is_joined) { /* the rest is for the ranks */
+        self->input.limit = self->input.stored;
+    }
     for (size_t i = 0; i < CAIRN_COUNT_OF(self->outputs); i++) {
         output_fetch(&self->outputs[i], &s, self->has_result);
     }
@@ -319,7 +332,7 @@ static bool move_bytes(standin *self)
         o->next_sync = expects_reply ? 0 : o->next_sync;
         has_moved |= output_write(o, self->number);
         output_give_way(o, self->number);
-        if (o->lost_lines > LOST_LINES_MAX && !self->has_lost_reader) {
+        if (output_has_lost_reader(o) && !self->has_lost_reader) {
             self->has_lost_reader = true;
             queue_signal(SIGTERM);
         }
@@ -379,8 +392,8 @@ static int await_step(standin *self)
         if (!self->has_result) {
             deliver_signals(self);
             retry_saving(self);
-        } else if (signals.received != signals.delivered && !self->has_lost_reader) {
-            const int number = signals.numbers[signals.delivered++ % SIGNALS_KEPT];
+        } else if (signals.received != signals.delivered && !self->has_lost_reader && !self->is_joined) {
+            const int number = take_signal();
 
             if (number != SIGUSR1 && number != SIGUSR2) { /* nothing reads the rest of the output */
                 return 128 + number;
@@ -392,6 +405,25 @@ static int await_step(standin *self)
             await_events(self);
         }
     }
+}
+
+/* A signal that has ended a step on its way into the script must end it there too. */
+static int run_joined(standin *self, const cairn_step_request *request)
+{
+    static joined_step step;
+
+    step = (joined_step){.number = self->number,
+                         .family = cairn_step_request_family(request),
+                         .merges_errors = request->merges_errors != 0,
+                         .input = &self->input,
+                         .outputs = self->outputs,
+                         .take_signal = take_signal};
+    for (uint32_t i = 0; i < signals.delivered && i < SIGNALS_KEPT; i++) {
+        if (cairn_launcher_ends_on(signals.numbers[i])) {
+            return cairn_launcher_status_on_signal(step.family, signals.numbers[i]);
+        }
+    }
+    return joined_run(&step);
 }
 
 int main(int argc, char **argv)
@@ -421,6 +453,13 @@ int main(int argc, char **argv)
     }
     prepare_step(&self, &request);
     publish(&self, &request);
+    int status = await_step(&self);
+
+    if (self.is_joined) {
+        status = run_joined(&self, &request);
+    } else if (self.is_tied) { /* that confirms the result, unless other tied steps still run */
+        (void)save_script(self.number);
+    }
     cairn_step_request_free(&request);
-    return await_step(&self);
+    return status;
 }

@@ -6,6 +6,7 @@
 #include "foundation/os/durable.h"
 #include "foundation/os/file.h"
 #include "foundation/os/time.h"
+#include "transparent/image/agent/agent.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -19,6 +20,7 @@
 /* Between two syncs: at least that time, and that multiple of the last one's duration. */
 #define SYNC_GAP_SECONDS 0.01
 #define SYNC_GAP_FACTOR  2.0
+#define LOST_LINES_MAX   10 /* mpirun ends its job after as many writes to a pipe without a reader */
 
 static void sync_file(output *o, section *s, const char *path, uint64_t size)
 {
@@ -43,9 +45,29 @@ static int64_t find_size(output *o, section *s)
     return got >= 0 && got < OUTPUT_BYTES ? (int64_t)o->offset + got : section_size(s, o->entry);
 }
 
+/* A reopened step has printed its last lines after the end of its peer. Its supervisor removes what this
+ * process has not read, and until then nothing more is read. */
+static bool is_void(output *o, section *s)
+{
+    if (o->restores == cairn_agent_restores()) {
+        return false;
+    }
+    o->durable = o->offset;
+    o->has_more = false;
+    if (section_size(s, RUNDIR_STEP_REOPENED) >= 0) {
+        return true;
+    }
+    o->restores = cairn_agent_restores();
+    return false;
+}
+
 void output_fetch(output *o, section *s, bool is_final)
 {
     char path[CAIRN_PATH_BYTES];
+
+    if (is_void(o, s)) {
+        return;
+    }
     const int64_t size = find_size(o, s);
 
     if (size < (int64_t)o->offset) {
@@ -165,6 +187,11 @@ bool output_is_drained(const output *o)
     return o->start == o->end && !o->has_more;
 }
 
+bool output_has_lost_reader(const output *o)
+{
+    return o->lost_lines > LOST_LINES_MAX;
+}
+
 /* ---------------------------------------------------------------- the exact output */
 
 /* Fills the buffer from one of the step's files, and returns the number of bytes. */
@@ -203,6 +230,18 @@ static bool ends_with_output(output *o, uint64_t number, uint64_t start)
     return at == o->offset && fstat(o->fd, &now) == 0 && (uint64_t)now.st_size == start + at;
 }
 
+bool output_take_back(output *o, uint64_t number)
+{
+    struct stat file;
+    const off_t start = fstat(o->fd, &file) == 0 && S_ISREG(file.st_mode) ? file.st_size - (off_t)o->offset : -1;
+
+    if (start < 0 || !ends_with_output(o, number, (uint64_t)start) || ftruncate(o->fd, start) != 0) {
+        return false;
+    }
+    (void)lseek(o->fd, start, SEEK_SET);
+    return true;
+}
+
 /* The script's supervisor warns of a file by that name when the script ends. */
 static void leave_uncorrected(const output *o, uint64_t number, cairn_rundir_entry corrected)
 {
@@ -229,7 +268,6 @@ void output_correct(output *o, uint64_t number)
 {
     const cairn_rundir_entry exact =
         o->fd == STDOUT_FILENO ? RUNDIR_STEP_CORRECTED_OUTPUT : RUNDIR_STEP_CORRECTED_ERRORS;
-    struct stat file;
     section s;
 
     section_begin(&s, number);
@@ -238,13 +276,10 @@ void output_correct(output *o, uint64_t number)
     if (!differs) {
         return;
     }
-    const off_t start = fstat(o->fd, &file) == 0 ? file.st_size - (off_t)o->offset : -1;
-
-    if (start < 0 || !ends_with_output(o, number, (uint64_t)start) || ftruncate(o->fd, start) != 0) {
+    if (!output_take_back(o, number)) {
         leave_uncorrected(o, number, exact);
         return;
     }
-    (void)lseek(o->fd, start, SEEK_SET);
     for (uint64_t at = 0; (o->end = read_piece(o, number, exact, at)) > 0; at += o->end) {
         o->start = 0;
         while (o->start < o->end) {

@@ -3,10 +3,15 @@
 #include "foundation/base/fail.h"
 #include "foundation/base/parse.h"
 #include "foundation/base/text.h"
+#include "foundation/os/dir.h"
+#include "foundation/os/proc.h"
 #include "foundation/os/time.h"
+#include "foundation/rundir/stdin/arrival.h"
+#include "transparent/image/control.h"
 #include "transparent/image/standin.h"
 
 #include <errno.h>
+#include <fcntl.h>
 #include <sys/resource.h>
 #include <sys/stat.h>
 #include <unistd.h>
@@ -85,4 +90,65 @@ cairn_status request_describe(cairn_step_request *request, char **argv, cairn_er
         cairn_strings_add(&request->limits, "%u=%llu", resource, (unsigned long long)limit.rlim_cur);
     }
     return request->launcher != NULL ? CAIRN_OK : cairn_fail(error, CAIRN_E_NOMEM, "out of memory");
+}
+
+/* Whether a process has this pipe open with that access, which is the mode of its link in /proc. */
+static bool has_pipe(pid_t process, int pipe, mode_t access)
+{
+    char path[CAIRN_PATH_BYTES];
+    char name[CAIRN_PATH_BYTES];
+    struct stat about;
+
+    if (fstat(pipe, &about) != 0 || !S_ISFIFO(about.st_mode)) {
+        return false;
+    }
+    (void)cairn_path_format(name, NULL, "pipe:[%llu]", (unsigned long long)about.st_ino);
+    CAIRN_DIR_EACH(entry, cairn_proc_path(path, process, "fd")) {
+        char target[64] = "";
+
+        if (readlinkat(entry.fd, entry.name, target, sizeof target - 1) > 0 && strcmp(target, name) == 0 &&
+            fstatat(entry.fd, entry.name, &about, AT_SYMLINK_NOFOLLOW) == 0 && (about.st_mode & access) != 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static pid_t parent_of(pid_t process)
+{
+    char *const status = cairn_proc_read(process, "status", NULL);
+    const char *const field = status != NULL ? strstr(status, "\nPPid:") : NULL;
+    const pid_t parent = field != NULL ? (pid_t)cairn_leading_u64(field + strlen("\nPPid:"), 0) : 0;
+
+    free(status);
+    return parent;
+}
+
+static bool is_of_script(pid_t process)
+{
+    return cairn_proc_has_mapped(process, "/" CAIRN_AGENT_NAME);
+}
+
+/* A driver keeps the launcher's input open and reads its output, perhaps through a shell. */
+static bool has_driver(void)
+{
+    pid_t process = getppid();
+
+    if (cairn_input_is_empty(STDIN_FILENO)) {
+        return false;
+    }
+    for (; process > 1 && is_of_script(process); process = parent_of(process)) {
+        if (has_pipe(process, STDIN_FILENO, S_IWUSR) && has_pipe(process, STDOUT_FILENO, S_IRUSR)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+cairn_step_joins request_choose_joining(void)
+{
+    if (cairn_leading_u64(getenv(STANDIN_JOIN), 0) != 0) {
+        return CAIRN_JOINS_BY_ORDER;
+    }
+    return has_driver() ? CAIRN_JOINS_AT_ONCE : CAIRN_JOINS_ON_CONTACT;
 }

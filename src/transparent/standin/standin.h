@@ -5,6 +5,7 @@
  *     main.c     the start, the wait and signals      request.c  describes the call
  *     dir.c      sections; snapshots of the script    output.c   standard output and error
  *     input.c    standard input                       broadcast.c  sbcast
+ *     joined/    runs the ranks of a step that has joined the script
  *
  * It is saved and rolled back with the script, and the files of the step are not. So whatever it
  * does to them can be repeated, and its positions in them are in its memory. */
@@ -51,6 +52,10 @@ double pause_after(double since);
 
 /* ---------------------------------------------------------------- request.c */
 
+#define STANDIN_JOIN "CAIRN_JOIN" /* the user's variable; 1: the step joins the script at once */
+
+/* Call it just before the request is written. */
+cairn_step_joins request_choose_joining(void);
 /* Free the request after a failure too. */
 cairn_status request_describe(cairn_step_request *request, char **argv, cairn_error *error);
 
@@ -79,6 +84,7 @@ typedef struct output {
     cairn_rundir_entry entry;
     int file;                 /* that entry, or -1 */
     uint64_t offset, durable; /* in the step's file: read so far, and synced */
+    uint32_t restores;        /* of this process, when the file was last known to be valid */
     double next_sync;
     cairn_spool spool;
     bool has_more;       /* the file had more than was read */
@@ -94,6 +100,10 @@ bool output_write(output *o, uint64_t number);
 /* On a nearly full disk, saves the script and drops what it has read. */
 void output_give_way(output *o, uint64_t number);
 bool output_is_drained(const output *o);
+/* Whether a launcher would now end its job. */
+bool output_has_lost_reader(const output *o);
+/* When all is written: removes it again, if it is at the end of a regular file. */
+bool output_take_back(output *o, uint64_t number);
 /* Whether it is a regular file that is not open for appending, which other jobs may do too. */
 bool output_may_be_corrected(int fd);
 /* When all is written: if the step's output has differed after a rollback, replaces it in a regular

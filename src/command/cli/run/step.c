@@ -9,6 +9,7 @@
 #include "command/supervisor/launcher/carrier.h"
 #include "command/supervisor/steps/child.h"
 #include "command/supervisor/steps/files.h"
+#include "command/supervisor/steps/join.h"
 #include "command/supervisor/steps/signals.h"
 #include "command/supervisor/supervisor.h"
 #include "command/supervisor/translation/translation.h"
@@ -115,6 +116,25 @@ static cairn_job_kind job_kind(const char *step)
     return kind;
 }
 
+static int run_translated(const cairn_run_options *options, const cairn_step_request *request, bool has_begun)
+{
+    const char *const hindrance = cairn_join_find_hindrance(options);
+    cairn_error error;
+
+    if (has_begun && open_streams(options->dir, request, &error) != CAIRN_OK) {
+        return fail(options, &error);
+    }
+    if (!has_begun && request->joins >= CAIRN_JOINS_AT_ONCE && hindrance == NULL) {
+        return cairn_join(options, NULL, &error) == CAIRN_OK ? end_unstarted(options, 0) : fail(options, &error);
+    }
+    if (!has_begun && request->joins == CAIRN_JOINS_BY_ORDER) {
+        (void)dprintf(CAIRN_STEP_NOTICES, "cairn: warning: step %u: CAIRN_JOIN has no effect, since %s\n",
+                      options->step, hindrance);
+    }
+    cairn_join_offer(options->dir, request->joins != CAIRN_JOINS_NEVER && hindrance == NULL);
+    return cairn_supervise(options);
+}
+
 /* A step that has begun must not be skipped because this allocation does not suit it. So the reason
  * goes to the user, and the script sees nothing. */
 static int supervise(cairn_run_options *options, const cairn_step_request *request)
@@ -129,19 +149,26 @@ static int supervise(cairn_run_options *options, const cairn_step_request *reque
     if (cairn_step_request_is_command(request)) {
         return execute(options, request);
     }
+    if (cairn_step_has(options->dir, RUNDIR_STEP_JOINED)) { /* an earlier supervisor has died before the result */
+        return open_streams(options->dir, request, &error) == CAIRN_OK ? end_unstarted(options, 0)
+                                                                       : fail(options, &error);
+    }
     if (!has_begun && open_streams(options->dir, request, &error) != CAIRN_OK) {
         return fail(options, &error);
     }
     int status = cairn_translate(request, options->dir, job_kind(options->dir), options, &translation);
 
     if (status == CAIRN_TRANSLATED) {
-        status = !has_begun || open_streams(options->dir, request, &error) == CAIRN_OK ? cairn_supervise(options)
-                                                                                       : fail(options, &error);
+        status = run_translated(options, request, has_begun);
     } else if (status != CAIRN_EXIT_CANNOT_WRITE && status != CAIRN_EXIT_STOPPED && status != CAIRN_EXIT_GAVE_UP &&
                status != CAIRN_EXIT_NO_SNAPSHOT) {
         const bool is_killed = cairn_step_pass_signals(options->dir, 0) != 0; /* by the script */
 
         status = has_begun && !is_killed ? CAIRN_EXIT_NO_SNAPSHOT : end_unstarted(options, status & ~CAIRN_OF_LAUNCHER);
+    }
+    if (status == CAIRN_EXIT_OK && cairn_step_request_family(request) == LAUNCHER_SLURM &&
+        cairn_step_has(options->dir, RUNDIR_STEP_JOINED)) {
+        cairn_join_hold(options);
     }
     cairn_translation_free(translation);
     return status;

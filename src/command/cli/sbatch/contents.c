@@ -14,6 +14,7 @@
 #include "foundation/rundir/steps/provisional.h"
 #include "foundation/rundir/steps/requeued.h"
 #include "foundation/rundir/steps/step.h"
+#include "foundation/rundir/steps/ties.h"
 #include "protocols/snapshot/store/store.h"
 
 #include <inttypes.h>
@@ -103,7 +104,9 @@ void contents_progress(const char *dir, cairn_pack *text)
         if (cairn_provisional_is_revoked(step) || cairn_provisional_attempt(step) > saved) {
             continue; /* the script will start it anew */
         }
-        if (cairn_step_result_read(step, &(int){0}, NULL) == CAIRN_OK) {
+        if (cairn_tie_read(step) > saved) { /* the snapshots before its contact are taken in each job */
+            has_live_step = true;
+        } else if (cairn_step_result_read(step, &(int){0}, NULL) == CAIRN_OK) {
             ended++;
         } else if (access(request, F_OK) == 0) {
             snapshots += newest_snapshot(step);

@@ -47,7 +47,7 @@ static cairn_step_action on_news(cairn_step_set *set, cairn_step_life *life, con
 
 static bool may_start(const cairn_step_set *set)
 {
-    return set->is_restored && set->stopper == 0;
+    return set->is_restored && set->stopper == 0 && set->torn == 0;
 }
 
 static void note_start(cairn_step_set *set, cairn_step_life *life, bool has_started)
@@ -102,6 +102,12 @@ static cairn_step_action on_child_ended(cairn_step_set *set, cairn_step_life *li
     life->state = event->has_result ? CAIRN_STEP_ENDED : CAIRN_STEP_WAITING;
     if (event->has_result) { /* a child that exits with 0 has removed the snapshots */
         return only_if(event->signal != 0 || event->exit_status != 0, CAIRN_STEP_DO_DISCARD_STATE);
+    }
+    if (event->is_tied) {
+        set->torn = life->number;
+        if (event->signal != 0 || event->exit_status == CAIRN_EXIT_AGAIN) {
+            return CAIRN_STEP_DO_END_SCRIPT;
+        }
     }
     if (event->signal == 0) {
         fail(set, life, event->exit_status != 0 ? event->exit_status : CAIRN_EXIT_FAILURE);
@@ -237,6 +243,24 @@ void cairn_step_set_relaunch(cairn_step_set *set)
 {
     set->is_restored = false;
     set->newest_request = 0;
+}
+
+cairn_step_fate cairn_step_fate_of(cairn_step_marks marks, uint64_t snapshot)
+{
+    if (marks.provisional > snapshot) {
+        return CAIRN_STEP_IS_REVOKED;
+    }
+    return marks.tie > snapshot ? CAIRN_STEP_IS_REOPENED : CAIRN_STEP_STAYS;
+}
+
+void cairn_step_life_roll_back(cairn_step_set *set, cairn_step_life *life, cairn_step_fate fate)
+{
+    if (fate == CAIRN_STEP_STAYS) {
+        return;
+    }
+    *life = (cairn_step_life){.number = life->number};
+    life->state = fate == CAIRN_STEP_IS_REVOKED ? CAIRN_STEP_ENDED : CAIRN_STEP_WAITING;
+    set->torn = 0;
 }
 
 #define TEXT(name, text) text,

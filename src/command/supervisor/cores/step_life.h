@@ -8,7 +8,11 @@
  *       has stopped. A new step waits until those that had begun have their processors.
  *   S3  A step whose stand-in is gone is ended only when the floor lies after the stand-in's end.
  *   S4  A step's streams are removed only when the floor lies after its stand-in's end.
- *   S5  A child that exits without a result, or dies more than --restarts times, stops the run. */
+ *   S5  A child that exits without a result, or dies more than --restarts times, stops the run.
+ *   S6  A tied step is never launched again by itself. If it fails, no step starts until the script
+ *       has rolled back, and no end of the script counts.
+ *   S7  A rollback of the script revokes the steps that its snapshot does not know, and reopens the
+ *       tied ones whose results it does not have. S1 holds for all others. */
 #ifndef CAIRN_SUPERVISOR_CORES_STEP_LIFE_H
 #define CAIRN_SUPERVISOR_CORES_STEP_LIFE_H
 
@@ -48,6 +52,7 @@ typedef struct cairn_step_set {
     bool is_restored;        /* the script is known to have run in this launch */
     uint64_t newest_request; /* the highest step of this launch that is not provisional */
     bool is_stopping;
+    uint64_t torn; /* a tied step that has failed since the script last rolled back; 0: none */
 
     /* These two describe the current tick. */
     bool has_queued;     /* a step that had begun has yet to get its processors */
@@ -82,6 +87,7 @@ typedef struct cairn_step_set {
     X(START_CHILD, "start its supervisor")                                                                             \
     X(REPORT_DEATH, "report that its supervisor was killed")                                                           \
     X(REPORT_LOSS, "warn that its last snapshot may be missing")                                                       \
+    X(END_SCRIPT, "end the script's launch, since the step is tied to it")                                             \
     X(READ_LOSS, "note what its stop has lost")                                                                        \
     X(RAISE_FLOOR, "raise the script's floor, since its stand-in is gone")                                             \
     X(TELL_TO_END, "tell it to end")                                                                                   \
@@ -98,6 +104,7 @@ typedef enum cairn_step_action { CAIRN_STEP_ACTIONS(CAIRN_STEP_ACTION_ENUM) } ca
 typedef struct cairn_step_event {
     cairn_step_event_kind kind;
     bool has_result;         /* FOUND and CHILD_ENDED */
+    bool is_tied;            /* CHILD_ENDED */
     int signal, exit_status; /* CHILD_ENDED */
     double seconds;          /* CHILD_ENDED: how long the child has lived */
     uint64_t snapshot;       /* SNAPSHOT_COMMITTED */
@@ -112,6 +119,20 @@ bool cairn_step_life_step(cairn_step_set *set, cairn_step_life *life, cairn_step
 bool cairn_step_set_tick(cairn_step_set *set);
 /* The script is launched, or gone. The requests of the earlier launch must be found before. */
 void cairn_step_set_relaunch(cairn_step_set *set);
+
+/* The first snapshots of the script that know a provisional step, and that have a tied one's result.
+ * 0: the step is not of that kind. */
+typedef struct cairn_step_marks {
+    uint64_t provisional, tie;
+} cairn_step_marks;
+
+typedef enum cairn_step_fate { CAIRN_STEP_STAYS, CAIRN_STEP_IS_REVOKED, CAIRN_STEP_IS_REOPENED } cairn_step_fate;
+
+/* What becomes of a step if the script returns to this snapshot. The driver ends all steps that do not
+ * stay, and only then revokes or reopens them. */
+cairn_step_fate cairn_step_fate_of(cairn_step_marks marks, uint64_t snapshot);
+/* The driver has done that. */
+void cairn_step_life_roll_back(cairn_step_set *set, cairn_step_life *life, cairn_step_fate fate);
 
 const char *cairn_step_event_text(cairn_step_event_kind kind);
 /* It is empty for an action that only looks. */

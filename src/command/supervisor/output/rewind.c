@@ -212,6 +212,39 @@ cairn_status cairn_rewind_begin(cairn_destination *d, bool is_optional, cairn_er
     return status;
 }
 
+cairn_status cairn_rewind_to(cairn_destination *d, uint64_t offset, cairn_error *error)
+{
+    cairn_output_piece piece = {0};
+    cairn_output_rollback newest;
+
+    if (cairn_destination_settle(d, error) != CAIRN_OK) {
+        return error->status;
+    }
+    uint64_t kept = d->pieces.count;
+
+    while (kept > 0 && (!cairn_piece_list_get(&d->pieces, kept - 1, &piece) || piece.text.offset >= offset)) {
+        kept--;
+    }
+    const uint64_t size = kept > 0 && end_of(&piece) > offset ? end_of(&piece) : offset;
+
+    for (uint32_t rank = 0; rank < d->count; rank++) {
+        if (cairn_output_read_rollback(d->directory, rank, &newest, error) != CAIRN_OK) {
+            return error->status;
+        }
+        d->readers[rank].epoch = newest.epoch;
+        d->readers[rank].flags |= CAIRN_READER_IS_VOID;
+    }
+    if (size < cairn_output_fd_size(d->fd) && ftruncate(d->fd, (off_t)size) != 0) {
+        return cairn_fail_errno(error, errno, d->name, "shorten");
+    }
+    (void)lseek(d->fd, 0, SEEK_END);
+    cairn_destination_note_size(d);
+    if (keep_pieces(d, kept, error) != CAIRN_OK) {
+        return error->status;
+    }
+    return cairn_destination_sync_file(d->fd, d->name, error);
+}
+
 /* ---------------------------------------------------------------- a repeat that differs */
 
 /* Finds the piece that has the first byte of the rank's that may be wrong. False: the pieces from

@@ -21,4 +21,7 @@ typedef enum cairn_rewind_result {
  * refuse. A failure to write lasts in `d`. */
 cairn_rewind_result cairn_rewind_correct(cairn_destination *d, uint32_t rank);
 
+/* Keeps only the pieces that begin before this offset, and shows no more until the ranks roll back. */
+cairn_status cairn_rewind_to(cairn_destination *d, uint64_t offset, cairn_error *error);
+
 #endif

@@ -206,6 +206,7 @@ static void follow(cairn_stream *s, uint32_t rank, const cairn_output_rollback *
     }
     s->ranks[rank].skipped = s->ranks[rank].skipped_binary = 0;
     cairn_output_follow(reader, rollback);
+    reader->flags &= ~(uint64_t)CAIRN_READER_IS_VOID;
     if ((reader->flags & repeats) != 0) {
         take_back(s, rank, rollback->to);
         reader->flags &= ~repeats;
@@ -273,6 +274,8 @@ static cairn_status read_chunk(cairn_stream *s, uint32_t rank, size_t wanted, si
     if (status == CAIRN_OK && rollback.epoch != reader->epoch) {
         close_files(files);
         follow(s, rank, &rollback);
+    } else if ((reader->flags & CAIRN_READER_IS_VOID) != 0) {
+        return status;
     } else if (status == CAIRN_OK && reader->read.bytes < start.bytes) {
         return skip_dropped(s, rank, start, error);
     } else if (status == CAIRN_OK && got >= 0) {

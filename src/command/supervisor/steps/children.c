@@ -10,6 +10,7 @@
 #include "foundation/os/time.h"
 #include "foundation/rundir/requests/news.h"
 #include "foundation/rundir/steps/signals.h"
+#include "foundation/rundir/steps/ties.h"
 
 #include <inttypes.h>
 #include <sys/wait.h>
@@ -38,13 +39,16 @@ static step *find_child(const cairn_steps *steps, pid_t pid)
 void cairn_steps_reaped(cairn_steps *steps, pid_t pid, int wait_status)
 {
     step *const s = find_child(steps, pid);
+    char path[CAIRN_PATH_BYTES];
 
     if (s == NULL) {
         return;
     }
     cairn_steps_pass_notices(steps);
     cairn_standin_wake(s->life.number, steps->launcher, &s->standin, CAIRN_NEWS_OF_STEP);
+    s->is_tied = cairn_tie_read(cairn_steps_path(path, steps, s->life.number)) != 0;
     const cairn_step_event event = {.kind = CAIRN_STEP_ON_CHILD_ENDED,
+                                    .is_tied = s->is_tied,
                                     .has_result = cairn_steps_has_file(steps, s->life.number, RUNDIR_STEP_RESULT),
                                     .signal = WIFSIGNALED(wait_status) ? WTERMSIG(wait_status) : 0,
                                     .exit_status = WIFEXITED(wait_status) ? WEXITSTATUS(wait_status) : 0,

@@ -8,13 +8,13 @@
 #include "foundation/rundir/requests/news.h"
 #include "foundation/rundir/steps/home.h"
 #include "foundation/rundir/steps/step.h"
+#include "foundation/rundir/steps/ties.h"
 #include "protocols/snapshot/store/files.h"
 #include "protocols/snapshot/store/store.h"
 
 #include <signal.h>
 #include <string.h>
 
-#define SIGNAL_STATUS  128
 #define NOT_EXECUTABLE 126 /* as in a shell */
 #define NOT_FOUND      127
 #define NAME_BYTES     64
@@ -74,24 +74,10 @@ bool cairn_step_outlasts_failure(const cairn_run *run)
                                               (run->record->local != NULL && run->newest_snapshot > 0));
 }
 
-/* A launcher dies of the signals that it does not catch. */
-static int status_on_signal(cairn_launcher_family family, int signal)
-{
-    if (signal != SIGTERM && signal != SIGINT && (signal != SIGHUP || family != LAUNCHER_OPEN_MPI)) {
-        return SIGNAL_STATUS + signal;
-    }
-    const int statuses[] = {[LAUNCHER_OPEN_MPI] = CAIRN_EXIT_FAILURE,
-                            [LAUNCHER_SLURM] = SIGNAL_STATUS + signal,
-                            [LAUNCHER_HYDRA] = signal,
-                            [LAUNCHER_INTEL] = UINT8_MAX};
-
-    return statuses[family];
-}
-
 cairn_verdict cairn_step_verdict_on_signal(const char *step, int signal)
 {
-    cairn_verdict verdict =
-        cairn_verdict_failed(status_on_signal(family_of(step), signal), "ended by the script (signal %d)", signal);
+    cairn_verdict verdict = cairn_verdict_failed(cairn_launcher_status_on_signal(family_of(step), signal),
+                                                 "ended by the script (signal %d)", signal);
 
     verdict.outcome = CAIRN_OUTCOME_ENDED;
     verdict.is_own = true;
@@ -110,8 +96,7 @@ void cairn_step_report(const cairn_run *run, const char *failure)
     cairn_console_write_err(run->console, line, strlen(line));
 }
 
-/* Tasks may have failed one by one. srun exits with their highest status, and names them. Hydra
- * combines the bits of all. */
+/* Tasks may have failed one by one. srun names them. */
 static int add_failed_tasks(const cairn_run *run, int result)
 {
     char buffer[CAIRN_PATH_BYTES];
@@ -123,13 +108,13 @@ static int add_failed_tasks(const cairn_run *run, int result)
 
     (void)cairn_rundir_path(path, home, RUNDIR_TASKS, NULL);
     (void)cairn_rundir_list(path, RUNDIR_TASK_STATUS, &tasks, &count, NULL);
-    const bool is_slurm = count > 0 && family_of(home) == LAUNCHER_SLURM;
+    const cairn_launcher_family family = count > 0 ? family_of(home) : LAUNCHER_OPEN_MPI;
 
     while (count-- > 0) {
         (void)cairn_rundir_numbered(path, home, RUNDIR_TASK_STATUS, tasks[count], NULL);
         const int status = cairn_file_read_line(path, text, sizeof text) ? (int)cairn_leading_u64(text, 1) : 1;
 
-        if (status != 0 && is_slurm) {
+        if (status != 0 && family == LAUNCHER_SLURM) {
             (void)snprintf(text, sizeof text, "task %llu ended with exit status %d", (unsigned long long)tasks[count],
                            status);
             if (run->options->kind.is_step) {
@@ -138,7 +123,7 @@ static int add_failed_tasks(const cairn_run *run, int result)
                 cairn_console_print(run->console, CAIRN_NOTE, "%s", text);
             }
         }
-        result = !is_slurm ? result | status : status > result ? status : result;
+        result = cairn_launcher_add_status(family, result, status);
     }
     free(tasks);
     return result;
@@ -164,6 +149,7 @@ int cairn_step_end(cairn_run *run, int result)
 {
     const char *const step = run->options->dir;
     cairn_error error;
+    const bool may_be_reopened = cairn_tie_read(step) != 0;
 
     result = add_failed_tasks(run, result);
     if (cairn_step_result_write(step, result, &error) != CAIRN_OK) {
@@ -171,7 +157,7 @@ int cairn_step_end(cairn_run *run, int result)
         return CAIRN_EXIT_CANNOT_WRITE;
     }
     cairn_standin_tell(run->options->step, CAIRN_NEWS_OF_STEP);
-    if (run->record != NULL && run->record->launches > 0) {
+    if (run->record != NULL && run->record->launches > 0 && !may_be_reopened) {
         (void)cairn_run_record_finish(step, run->record, NULL); /* only the result counts */
         if (run->record->local != NULL) {
             (void)cairn_store_prune_local(run->record->local, run->record->run, UINT64_MAX, &(cairn_local_freed){0},

@@ -8,6 +8,7 @@
 #include "foundation/rundir/paths.h"
 #include "foundation/rundir/steps/provisional.h"
 #include "foundation/rundir/steps/step.h"
+#include "foundation/rundir/steps/ties.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -63,7 +64,11 @@ void cairn_step_discard_state(const char *step)
     const bool may_be_revoked = cairn_provisional_attempt(step) != 0;
     char path[CAIRN_PATH_BYTES];
 
+    if (cairn_tie_read(step) != 0) { /* it may be reopened */
+        return;
+    }
     prune_pool(step);
+    (void)unlink(cairn_step_path(path, step, RUNDIR_STEP_MAY_JOIN));
     for (size_t i = 0; i < CAIRN_COUNT_OF(entries); i++) {
         if (may_be_revoked && (entries[i] == RUNDIR_TRANSPARENT || entries[i] == RUNDIR_TASKS)) {
             continue;
@@ -126,6 +131,8 @@ void cairn_steps_discard_shared(const char *dir)
     (void)cairn_rundir_remove(path, RUNDIR_STEP_COPIES, NULL);
     (void)cairn_rundir_path(path, dir, RUNDIR_CLAIMS, NULL);
     (void)cairn_rundir_remove(path, RUNDIR_CLAIMS, NULL);
+    (void)cairn_rundir_path(path, dir, RUNDIR_ENDS, NULL);
+    (void)cairn_rundir_remove(path, RUNDIR_ENDS, NULL);
 }
 
 /* The new record comes first, so that the earlier run is never resumed without its steps. DIR may

@@ -13,6 +13,7 @@
 #include "foundation/rundir/steps/provisional.h"
 #include "foundation/rundir/steps/signals.h"
 #include "foundation/rundir/steps/step.h"
+#include "foundation/rundir/steps/ties.h"
 
 #include <inttypes.h>
 #include <unistd.h>
@@ -58,7 +59,9 @@ static void find_directories(cairn_steps *steps)
         if (!CAIRN_RESERVE(steps->of, steps->capacity, steps->count + 1)) {
             return;
         }
-        steps->of[steps->count++] = (step){.life.number = steps->next, .provisional = cairn_provisional_attempt(path)};
+        steps->of[steps->count++] = (step){.life.number = steps->next,
+                                           .provisional = cairn_provisional_attempt(path),
+                                           .is_tied = cairn_tie_read(path) != 0};
         cairn_steps_tell(steps, steps->count - 1,
                          (cairn_step_event){.kind = CAIRN_STEP_ON_FOUND, .has_result = has_ended});
     }
@@ -151,6 +154,11 @@ static uint64_t act(cairn_steps *steps, step *s, const cairn_step_event *event)
                        "step %" PRIu64 ": its supervisor was killed (signal %d), so the last snapshot may be missing",
                        number, event->signal);
         cairn_console_print(steps->console, CAIRN_WARNING, "%s", steps->loss);
+        break;
+    case CAIRN_STEP_DO_END_SCRIPT:
+        if (steps->launcher > 0) {
+            (void)kill(steps->launcher, SIGKILL);
+        }
         break;
     case CAIRN_STEP_DO_READ_LOSS:
         note_loss(steps, s);

@@ -11,6 +11,7 @@ typedef struct step {
     cairn_step_life life;
     pid_t child;
     uint64_t provisional; /* its mark, until it is confirmed and has ended; 0: none */
+    bool is_tied;         /* when it was found or its child ended, and it is not yet confirmed */
     double started;
     cairn_pid_handle standin; /* in the current launch of the script */
 } step;
@@ -48,7 +49,7 @@ void cairn_steps_tell(cairn_steps *steps, size_t index, cairn_step_event event);
 void cairn_steps_tell_each(cairn_steps *steps, cairn_step_event_kind kind);
 
 /* --- revoke.c --- */
-/* Confirms the provisional steps that this snapshot or the script's floor knows. */
+/* Confirms the provisional and tied steps that this snapshot or the script's floor knows. */
 void cairn_steps_confirm(cairn_steps *steps, uint64_t snapshot);
 
 /* --- children.c --- */

@@ -1,4 +1,5 @@
-/* The steps that began while the script could not be saved (rundir/steps/provisional.h). */
+/* The steps that go back with the script: those that began while it could not be saved
+ * (rundir/steps/provisional.h), and those that are tied to it (rundir/steps/ties.h). */
 #include "command/supervisor/steps/parts.h"
 
 #include "command/supervisor/monitor/processes.h"
@@ -15,6 +16,7 @@
 #include "foundation/rundir/steps/signals.h"
 #include "foundation/rundir/steps/step.h"
 #include "foundation/rundir/steps/task.h"
+#include "foundation/rundir/steps/ties.h"
 #include "transparent/journal/journal.h"
 
 #include <errno.h>
@@ -27,37 +29,68 @@
 #define POLL_SECONDS     0.05
 #define PATIENCE_SECONDS 120.0
 
+static cairn_step_marks marks_of(const char *path)
+{
+    return (cairn_step_marks){cairn_provisional_attempt(path), cairn_tie_read(path)};
+}
+
+/* Removes the marks that this snapshot of the script has made needless. */
+static cairn_status confirm_step(const cairn_steps *steps, const char *path, uint64_t snapshot, cairn_error *error)
+{
+    const cairn_step_marks marks = marks_of(path);
+
+    if (marks.provisional != 0 && marks.provisional <= snapshot &&
+        cairn_provisional_confirm(steps->options->dir, path, error) != CAIRN_OK) {
+        return error->status;
+    }
+    return marks.tie != 0 && marks.tie <= snapshot ? cairn_tie_confirm(steps->options->dir, path, error) : CAIRN_OK;
+}
+
 void cairn_steps_confirm(cairn_steps *steps, uint64_t snapshot)
 {
-    const char *const dir = steps->options->dir;
     char path[CAIRN_PATH_BYTES];
     uint64_t floor = 0;
+    cairn_error error;
 
     for (step *s = steps->of; s < steps->of + steps->count; s++) {
-        if (s->provisional == 0) {
+        if (s->provisional == 0 && !s->is_tied) {
             continue;
         }
         if (floor == 0) {
-            (void)cairn_floor_read(dir, &floor, NULL);
+            (void)cairn_floor_read(steps->options->dir, &floor, NULL);
         }
-        if ((s->provisional > snapshot && s->provisional > floor) ||
-            cairn_provisional_confirm(dir, cairn_steps_path(path, steps, s->life.number), NULL) != CAIRN_OK) {
+        const uint64_t known = snapshot > floor ? snapshot : floor;
+
+        if (s->provisional > known ||
+            confirm_step(steps, cairn_steps_path(path, steps, s->life.number), known, &error) != CAIRN_OK) {
             continue;
         }
-        if (s->life.state >= CAIRN_STEP_ENDED) {
+        if (s->life.state >= CAIRN_STEP_ENDED && cairn_tie_read(path) == 0) {
             cairn_step_discard_state(path);
             s->provisional = 0;
+            s->is_tied = false;
         }
     }
 }
 
+static void kill_ranks(const char *path)
+{
+    cairn_run_record *record = NULL;
+
+    if (cairn_run_record_read(path, &record, NULL) == CAIRN_OK) {
+        cairn_processes_kill((cairn_run_key){record->run, path});
+    }
+    cairn_run_record_free(record);
+}
+
 /* A supervisor that was killed may have left the step's own, which is no child of this one. */
-static cairn_status end_step(cairn_steps *steps, const step *s, const char *path, cairn_error *error)
+static cairn_status end_step(cairn_steps *steps, step *s, const char *path, cairn_step_fate fate, cairn_error *error)
 {
     const double deadline = cairn_monotonic() + PATIENCE_SECONDS;
+    const bool may_run = s->life.state == CAIRN_STEP_RUNNING || cairn_rundir_is_held(path, false, NULL);
     cairn_long_wait wait = {0};
 
-    if (s->life.state == CAIRN_STEP_RUNNING || cairn_rundir_is_held(path, false, NULL)) {
+    if (may_run && fate == CAIRN_STEP_IS_REVOKED) {
         (void)cairn_part_signals_append(path, (cairn_part_signal){CAIRN_SIGNAL_ENDS, SIGKILL}, NULL);
     }
     if (s->life.state == CAIRN_STEP_RUNNING) {
@@ -68,6 +101,7 @@ static cairn_status end_step(cairn_steps *steps, const step *s, const char *path
         }
         cairn_long_wait_end(&wait);
         cairn_steps_pass_notices(steps);
+        s->life.state = CAIRN_STEP_WAITING;
     }
     while (cairn_rundir_is_held(path, true, NULL)) {
         if (cairn_monotonic() > deadline) {
@@ -75,6 +109,36 @@ static cairn_status end_step(cairn_steps *steps, const step *s, const char *path
                               s->life.number);
         }
         cairn_sleep(POLL_SECONDS);
+    }
+    kill_ranks(path);
+    return CAIRN_OK;
+}
+
+/* A step may tie another one until it has ended, so this looks again until it finds no more. */
+static cairn_status end_steps(cairn_steps *steps, uint64_t snapshot, cairn_error *error)
+{
+    char path[CAIRN_PATH_BYTES];
+    size_t before = SIZE_MAX;
+    size_t ended = 0;
+
+    while (ended != before) {
+        before = ended;
+        ended = 0;
+        for (step *s = steps->of; s < steps->of + steps->count; s++) {
+            const cairn_step_marks marks = marks_of(cairn_steps_path(path, steps, s->life.number));
+            const cairn_step_fate fate = cairn_step_fate_of(marks, snapshot);
+
+            if (marks.provisional == UINT64_MAX) {
+                return cairn_fail(error, CAIRN_E_IO, "%.400s cannot be read", path);
+            }
+            if (confirm_step(steps, path, snapshot, error) != CAIRN_OK) {
+                return error->status;
+            }
+            if (fate != CAIRN_STEP_STAYS && end_step(steps, s, path, fate, error) != CAIRN_OK) {
+                return error->status;
+            }
+            ended += fate != CAIRN_STEP_STAYS;
+        }
     }
     return CAIRN_OK;
 }
@@ -110,14 +174,13 @@ static cairn_status hand_over_journal(const cairn_steps *steps, const char *run,
     if (status != CAIRN_OK) {
         return status == CAIRN_E_NOT_FOUND ? CAIRN_OK : status;
     }
-    cairn_processes_kill((cairn_run_key){record->run, path});
     (void)cairn_rundir_of_run(script_journal, steps->options->dir, run, RUNDIR_JOURNAL, NULL);
     (void)cairn_rundir_of_run(step_journal, path, record->run, RUNDIR_JOURNAL, NULL);
     const cairn_adoption adoption = {
         .script_journal = script_journal,
         .step_journal = step_journal,
         .step = (uint32_t)s->life.number,
-        .attempt = s->provisional,
+        .attempt = cairn_provisional_attempt(path),
         .obstacle =
             has_output_files(path) ? "its launcher writes its output to files; redirect it with > instead" : NULL};
 
@@ -130,57 +193,75 @@ static cairn_status hand_over_journal(const cairn_steps *steps, const char *run,
     return status;
 }
 
-/* The mark is renamed last, so that the next launch repeats an interrupted call. */
-static cairn_status revoke_step(cairn_steps *steps, const char *run, size_t index, cairn_error *error)
+/* The mark is renamed last, so that the next launch repeats an interrupted call. The script's own
+ * journal has the files of a joined step. */
+static cairn_status revoke_step(const cairn_steps *steps, const char *run, const step *s, cairn_error *error)
 {
-    step *const s = &steps->of[index];
     char path[CAIRN_PATH_BYTES];
-    cairn_status status = end_step(steps, s, cairn_steps_path(path, steps, s->life.number), error);
 
-    if (status == CAIRN_OK && !cairn_steps_has_file(steps, s->life.number, RUNDIR_STEP_RESULT)) {
-        status = cairn_step_result_write(path, KILLED_STATUS, error);
+    (void)cairn_steps_path(path, steps, s->life.number);
+    if (!cairn_step_has(path, RUNDIR_STEP_RESULT) && cairn_step_result_write(path, KILLED_STATUS, error) != CAIRN_OK) {
+        return error->status;
     }
-    status = status == CAIRN_OK ? hand_over_journal(steps, run, s, error) : status;
-    status = status == CAIRN_OK ? cairn_provisional_revoke(path, error) : status;
-    cairn_console_print(steps->console, CAIRN_NOTE,
-                        "step %" PRIu64 " began while the script could not be saved, so it is undone and runs again",
-                        s->life.number);
-    s->provisional = 0;
-    cairn_steps_tell(steps, index, (cairn_step_event){.kind = CAIRN_STEP_ON_FOUND, .has_result = true});
-    return status;
+    if (!cairn_step_has(path, RUNDIR_STEP_JOINED) && hand_over_journal(steps, run, s, error) != CAIRN_OK) {
+        return error->status;
+    }
+    if (cairn_tie_remove(path, error) != CAIRN_OK || cairn_provisional_revoke(path, error) != CAIRN_OK) {
+        return error->status;
+    }
+    cairn_step_discard_state(path);
+    return CAIRN_OK;
 }
 
-/* Snapshots on the hosts' disks may be newer than those in DIR, and only the rank can tell. If the
- * steps stay as they are, the rank refuses a snapshot below the provisional floor. */
+static cairn_status roll_back_step(cairn_steps *steps, const char *run, step *s, uint64_t snapshot, cairn_error *error)
+{
+    char path[CAIRN_PATH_BYTES];
+    const cairn_step_fate fate = cairn_step_fate_of(marks_of(cairn_steps_path(path, steps, s->life.number)), snapshot);
+    const bool is_revoked = fate == CAIRN_STEP_IS_REVOKED;
+
+    if (fate == CAIRN_STEP_STAYS) {
+        return CAIRN_OK;
+    }
+    if (s->life.state == CAIRN_STEP_RUNNING && end_step(steps, s, path, fate, error) != CAIRN_OK) {
+        return error->status; /* it has tied itself a moment ago */
+    }
+    if ((is_revoked ? revoke_step(steps, run, s, error) : cairn_tie_reopen(path, error)) != CAIRN_OK) {
+        return error->status;
+    }
+    cairn_console_print(steps->console, CAIRN_NOTE, "step %" PRIu64 " %s", s->life.number,
+                        is_revoked ? "began while the script could not be saved, so it is undone and runs again"
+                                   : "has talked to another part of the job, so it goes back with the script");
+    s->provisional = 0;
+    s->is_tied = false;
+    cairn_step_life_roll_back(&steps->set, &s->life, fate);
+    return CAIRN_OK;
+}
+
+/* Snapshots on the hosts' disks may be newer than those in DIR, and only the rank can tell. Then all
+ * marks that have a number are confirmed, and the rank refuses a snapshot below them. */
 cairn_status cairn_steps_revoke(cairn_steps *steps, const cairn_run_record *record, cairn_error *error)
 {
+    const char *const dir = steps != NULL ? steps->options->dir : NULL;
     char path[CAIRN_PATH_BYTES];
     uint64_t floor = 0;
 
-    if (steps == NULL || record->local != NULL || !cairn_rundir_has(steps->options->dir, RUNDIR_PROVISIONAL_FLOOR)) {
+    if (dir == NULL || !(cairn_rundir_has(dir, RUNDIR_PROVISIONAL_FLOOR) || cairn_rundir_has(dir, RUNDIR_TIES))) {
         return CAIRN_OK;
     }
-    const cairn_restart_point point = cairn_restart_point_of(steps->options->dir, record->run);
-    cairn_status status = cairn_floor_read(steps->options->dir, &floor, error);
+    const cairn_restart_point point = cairn_restart_point_of(dir, record->run);
+    const uint64_t snapshot = record->local != NULL ? CAIRN_TIE_OPEN - 1 : point.snapshot;
+    cairn_status status = cairn_floor_read(dir, &floor, error);
 
-    if (status != CAIRN_OK || point.snapshot < floor || (point.snapshot == 0 && point.may_exist)) {
+    if (status != CAIRN_OK || snapshot < floor || (snapshot == 0 && point.may_exist)) {
         return status;
     }
     cairn_steps_find_requests(steps);
-    for (step *s = steps->of; s < steps->of + steps->count; s++) {
-        s->provisional = cairn_provisional_attempt(cairn_steps_path(path, steps, s->life.number));
-        if (s->provisional == UINT64_MAX) {
-            return cairn_fail(error, CAIRN_E_IO, "%.400s cannot be read", path);
-        }
-        status = status == CAIRN_OK && s->provisional <= point.snapshot
-                     ? cairn_provisional_confirm(steps->options->dir, path, error)
-                     : status;
+    status = end_steps(steps, snapshot, error);
+    for (step *s = steps->of; status == CAIRN_OK && s < steps->of + steps->count; s++) {
+        status = roll_back_step(steps, record->run, s, snapshot, error);
     }
-    for (size_t i = 0; status == CAIRN_OK && i < steps->count; i++) {
-        status = steps->of[i].provisional > point.snapshot ? revoke_step(steps, record->run, i, error) : CAIRN_OK;
-    }
-    (void)cairn_rundir_path(path, steps->options->dir, RUNDIR_PROVISIONAL_FLOOR, NULL);
-    if (status == CAIRN_OK && unlink(path) != 0) {
+    (void)cairn_rundir_path(path, dir, RUNDIR_PROVISIONAL_FLOOR, NULL);
+    if (status == CAIRN_OK && unlink(path) != 0 && errno != ENOENT) {
         return cairn_fail_errno(error, errno, path, "remove");
     }
     return status;

@@ -124,8 +124,10 @@ cairn_steps_outcome cairn_steps_get_outcome(const cairn_steps *steps)
     if (steps == NULL) {
         return (cairn_steps_outcome){0};
     }
-    cairn_steps_outcome outcome = {
-        .stopper = steps->set.stopper, .failed = steps->set.failed, .exit_status = steps->set.exit_status};
+    cairn_steps_outcome outcome = {.stopper = steps->set.stopper,
+                                   .failed = steps->set.failed,
+                                   .torn = steps->set.torn,
+                                   .exit_status = steps->set.exit_status};
 
     memcpy(outcome.loss, steps->loss, sizeof outcome.loss);
     return outcome;

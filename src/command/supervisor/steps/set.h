@@ -3,12 +3,13 @@
  *
  *   set.c      the events of a tick, and the snapshots of the script that they need
  *   life.c     finds the steps, and carries out what ../cores/step_life.h decides
- *   revoke.c   confirms or revokes the steps that began while the script could not be saved
+ *   revoke.c   confirms, revokes or reopens the steps that go back with the script
  *   children.c signals to the children, and their end
  *   child.c    a child's command line
  *   standin.c  whether the script still waits for a step
  *   files.c    removing what is no longer needed
  *   signals.c  in the child: what the script sends to the launcher
+ *   join.c     in the child: hands the ranks over to the stand-in
  *   end.c      in the child: the result
  *
  * All functions accept NULL, which is the set of a run that is no script. */
@@ -30,6 +31,7 @@ struct cairn_run_record;
 typedef struct cairn_steps_outcome {
     uint64_t stopper;                  /* the first step that has stopped by itself, or cannot continue; 0: none */
     uint64_t failed;                   /* the first that cannot continue */
+    uint64_t torn;                     /* a tied step that has failed, so that the script must roll back */
     int exit_status;                   /* of the run then */
     char loss[CAIRN_STEPS_LOSS_BYTES]; /* work that a stop has lost, or "" */
 } cairn_steps_outcome;
@@ -40,7 +42,7 @@ cairn_status cairn_steps_open(cairn_steps **out, const cairn_run_options *option
 void cairn_steps_close(cairn_steps *steps);
 
 /* Before each launch of the script: ends the steps that its snapshot does not know, and leaves
- * their files to its rollback. */
+ * their files to its rollback. It reopens the tied steps whose results that snapshot lacks. */
 cairn_status cairn_steps_revoke(cairn_steps *steps, const struct cairn_run_record *record, cairn_error *error);
 /* The script was launched by this process, or with 0, is gone. */
 void cairn_steps_set_script(cairn_steps *steps, pid_t launcher);

@@ -12,17 +12,12 @@
 
 static int known_ending;
 
-static bool ends_launcher(int signal)
-{
-    return signal == SIGTERM || signal == SIGINT || signal == SIGHUP || signal == SIGQUIT || signal == SIGKILL;
-}
-
 bool cairn_step_is_killed(const char *step)
 {
     int number = 0;
 
     for (uint64_t index = 1; cairn_step_signal_read(step, index, &number, NULL) == CAIRN_OK; index++) {
-        if (ends_launcher(number)) {
+        if (cairn_launcher_ends_on(number)) {
             return true;
         }
     }
@@ -43,7 +38,8 @@ int cairn_step_pass_signals(const char *step, pid_t launcher)
     }
     free(list);
     while (ending == 0 && cairn_step_signal_read(step, ++passed, &number, NULL) == CAIRN_OK) {
-        const cairn_part_signal signal = {ends_launcher(number) ? CAIRN_SIGNAL_ENDS : CAIRN_SIGNAL_FROM_SCRIPT, number};
+        const cairn_part_signal signal = {cairn_launcher_ends_on(number) ? CAIRN_SIGNAL_ENDS : CAIRN_SIGNAL_FROM_SCRIPT,
+                                          number};
 
         ending = signal.kind == CAIRN_SIGNAL_ENDS ? number : 0;
         if (cairn_part_signals_append(step, signal, NULL) != CAIRN_OK) {

@@ -105,3 +105,15 @@ void cairn_standin_await_output(uint64_t step)
         (void)poll(NULL, 0, LOOK_MS);
     }
 }
+
+bool cairn_standin_find_offsets(uint64_t step, uint64_t offsets[static 2])
+{
+    cairn_awaited_step mark;
+
+    if (!cairn_standin_exists(step, getppid(), &own_standin) || !cairn_mark_find(own_standin.pid, &mark)) {
+        return false;
+    }
+    offsets[0] = mark.offsets[0];
+    offsets[1] = mark.offsets[1];
+    return true;
+}

@@ -22,5 +22,7 @@ void cairn_standin_tell_of_output(uint64_t step);
 /* Waits until it has read those files, or is gone or stuck. For a step that ends without a result,
  * whose last lines would otherwise be shown only by a resume. */
 void cairn_standin_await_output(uint64_t step);
+/* How far it has read those two files. Returns false if it is gone. */
+bool cairn_standin_find_offsets(uint64_t step, uint64_t offsets[static 2]);
 
 #endif

@@ -4,24 +4,13 @@
 #include "foundation/os/durable.h"
 #include "foundation/rundir/paths.h"
 #include "foundation/rundir/steps/floor.h"
+#include "foundation/rundir/steps/step.h"
+#include "foundation/rundir/steps/ties.h"
 
 #include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <unistd.h>
-
-static const char *path_in(char path[CAIRN_PATH_BYTES], const char *step, cairn_rundir_entry entry)
-{
-    (void)cairn_rundir_child(path, step, entry, 0, NULL);
-    return path;
-}
-
-static bool has(const char *step, cairn_rundir_entry entry)
-{
-    char path[CAIRN_PATH_BYTES];
-
-    return access(path_in(path, step, entry), F_OK) == 0;
-}
 
 cairn_status cairn_provisional_mark(const char *dir, const char *step, uint64_t attempt, cairn_error *error)
 {
@@ -30,8 +19,9 @@ cairn_status cairn_provisional_mark(const char *dir, const char *step, uint64_t 
     (void)cairn_rundir_path(path, dir, RUNDIR_PROVISIONAL_FLOOR, NULL);
     const cairn_status status = cairn_floor_file_raise(path, attempt, error);
 
-    return status == CAIRN_OK ? cairn_floor_file_raise(path_in(path, step, RUNDIR_STEP_PROVISIONAL), attempt, error)
-                              : status;
+    return status == CAIRN_OK
+               ? cairn_floor_file_raise(cairn_step_path(path, step, RUNDIR_STEP_PROVISIONAL), attempt, error)
+               : status;
 }
 
 uint64_t cairn_provisional_attempt(const char *step)
@@ -39,7 +29,7 @@ uint64_t cairn_provisional_attempt(const char *step)
     char path[CAIRN_PATH_BYTES];
     uint64_t attempt = UINT64_MAX;
 
-    (void)cairn_floor_file_read(path_in(path, step, RUNDIR_STEP_PROVISIONAL), &attempt, NULL);
+    (void)cairn_floor_file_read(cairn_step_path(path, step, RUNDIR_STEP_PROVISIONAL), &attempt, NULL);
     return attempt;
 }
 
@@ -47,7 +37,7 @@ cairn_status cairn_provisional_confirm(const char *dir, const char *step, cairn_
 {
     char path[CAIRN_PATH_BYTES];
     uint64_t attempt = 0;
-    cairn_status status = cairn_floor_file_read(path_in(path, step, RUNDIR_STEP_PROVISIONAL), &attempt, error);
+    cairn_status status = cairn_floor_file_read(cairn_step_path(path, step, RUNDIR_STEP_PROVISIONAL), &attempt, error);
 
     status = status == CAIRN_OK ? cairn_floor_raise(dir, attempt, error) : status;
     if (status == CAIRN_OK && unlink(path) != 0 && errno != ENOENT) {
@@ -61,7 +51,8 @@ cairn_status cairn_provisional_revoke(const char *step, cairn_error *error)
     char from[CAIRN_PATH_BYTES];
     char to[CAIRN_PATH_BYTES];
 
-    if (rename(path_in(from, step, RUNDIR_STEP_PROVISIONAL), path_in(to, step, RUNDIR_STEP_REVOKED)) != 0) {
+    if (rename(cairn_step_path(from, step, RUNDIR_STEP_PROVISIONAL), cairn_step_path(to, step, RUNDIR_STEP_REVOKED)) !=
+        0) {
         return cairn_fail_errno(error, errno, from, "rename");
     }
     return cairn_sync_directory(step, error);
@@ -69,7 +60,7 @@ cairn_status cairn_provisional_revoke(const char *step, cairn_error *error)
 
 bool cairn_provisional_is_revoked(const char *step)
 {
-    return has(step, RUNDIR_STEP_REVOKED);
+    return cairn_step_has(step, RUNDIR_STEP_REVOKED);
 }
 
 /* UINT64_MAX if that cannot be told. */
@@ -101,10 +92,10 @@ bool cairn_provisional_has_firm_rival(const char *dir)
         if (cairn_rundir_numbered(step, dir, RUNDIR_STEP, number, NULL) != CAIRN_OK || access(step, F_OK) != 0) {
             return false;
         }
-        if (has(step, RUNDIR_STEP_RESULT)) {
+        if (cairn_step_has(step, RUNDIR_STEP_RESULT) || cairn_tie_read(step) != 0) {
             continue;
         }
-        const bool is_requested = has(step, RUNDIR_STEP_REQUEST); /* the mark comes before the request */
+        const bool is_requested = cairn_step_has(step, RUNDIR_STEP_REQUEST); /* the mark comes before the request */
         const uint64_t attempt = cairn_provisional_attempt(step);
 
         if (attempt == 0 ? is_requested : attempt <= saved) {

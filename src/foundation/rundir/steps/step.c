@@ -29,7 +29,7 @@
 static const cairn_member members[] = {
     MEMBER(TEXT, launcher), MEMBER(LIST, arguments), MEMBER(LIST, environment),     MEMBER(LIST, limits),
     MEMBER(TEXT, workdir),  MEMBER(NUMBER, umask),   MEMBER(NUMBER, merges_errors), MEMBER(NUMBER, terminals),
-    MEMBER(NUMBER, time),   MEMBER(NUMBER, files),
+    MEMBER(NUMBER, time),   MEMBER(NUMBER, files),   MEMBER(NUMBER, joins),
 };
 static const cairn_command_layout layout = {.format = 1, .members = members, .count = CAIRN_COUNT_OF(members)};
 
@@ -253,4 +253,49 @@ cairn_status cairn_step_result_read(const char *step, int *status, cairn_error *
     }
     *status = (int)value;
     return CAIRN_OK;
+}
+
+const char *cairn_step_path(char path[CAIRN_PATH_BYTES], const char *step, cairn_rundir_entry entry)
+{
+    (void)cairn_rundir_child(path, step, entry, 0, NULL);
+    return path;
+}
+
+bool cairn_step_has(const char *step, cairn_rundir_entry entry)
+{
+    char path[CAIRN_PATH_BYTES];
+
+    return access(cairn_step_path(path, step, entry), F_OK) == 0;
+}
+
+/* ---------------------------------------------------------------- a launcher's exit status */
+
+bool cairn_launcher_ends_on(int signal)
+{
+    return signal == SIGTERM || signal == SIGINT || signal == SIGHUP || signal == SIGQUIT || signal == SIGKILL;
+}
+
+/* A launcher dies of the signals that it does not catch. */
+int cairn_launcher_status_on_signal(cairn_launcher_family family, int signal)
+{
+    const int of_death = 128 + signal;
+
+    if (signal != SIGTERM && signal != SIGINT && (signal != SIGHUP || family != LAUNCHER_OPEN_MPI)) {
+        return of_death;
+    }
+    const int statuses[] = {[LAUNCHER_OPEN_MPI] = CAIRN_EXIT_FAILURE,
+                            [LAUNCHER_SLURM] = of_death,
+                            [LAUNCHER_HYDRA] = signal,
+                            [LAUNCHER_INTEL] = UINT8_MAX};
+
+    return statuses[family];
+}
+
+/* srun exits with the highest status. Hydra combines the bits of all. */
+int cairn_launcher_add_status(cairn_launcher_family family, int so_far, int status)
+{
+    if (family != LAUNCHER_SLURM) {
+        return so_far | status;
+    }
+    return status > so_far ? status : so_far;
 }

@@ -8,8 +8,17 @@
 
 #include "foundation/base/string_list.h"
 #include "foundation/os/path.h"
+#include "foundation/rundir/paths.h"
 
 #include <stdint.h>
+
+/* Whether the stand-in runs the ranks itself (docs/internals/connected-parts.md). */
+typedef enum cairn_step_joins {
+    CAIRN_JOINS_NEVER, /* it is of an earlier release */
+    CAIRN_JOINS_ON_CONTACT,
+    CAIRN_JOINS_AT_ONCE,
+    CAIRN_JOINS_BY_ORDER /* the same, and the user is told if it cannot */
+} cairn_step_joins;
 
 /* How the script has called the launcher. */
 typedef struct cairn_step_request {
@@ -23,6 +32,7 @@ typedef struct cairn_step_request {
     uint64_t terminals;     /* bit 0: standard output is one; bit 1: standard error is */
     uint64_t files;         /* the same for regular files, which the stand-in can correct */
     uint64_t time;          /* of the call, in seconds since 1970 */
+    uint64_t joins;         /* a cairn_step_joins */
 } cairn_step_request;
 
 /* Creates the directory of a new step, which nothing looks at before it has a request. Numbers
@@ -32,6 +42,9 @@ cairn_status cairn_step_create(const char *dir, uint64_t *number, cairn_error *e
 uint64_t cairn_step_count(const char *dir);
 /* Whether `step` is the directory of a step, and then its script's DIR and its number. */
 bool cairn_step_locate(const char *step, char dir[CAIRN_PATH_BYTES], uint64_t *number);
+/* Writes the path of one of a step's files, and returns `path`. */
+const char *cairn_step_path(char path[CAIRN_PATH_BYTES], const char *step, cairn_rundir_entry entry);
+bool cairn_step_has(const char *step, cairn_rundir_entry entry);
 
 /* The request is durable, and only its owner can read it. */
 cairn_status cairn_step_request_write(const char *step, const cairn_step_request *request, cairn_error *error);
@@ -48,6 +61,11 @@ typedef enum cairn_launcher_family {
 } cairn_launcher_family;
 /* For any other request. */
 cairn_launcher_family cairn_step_request_family(const cairn_step_request *request);
+/* Whether a launcher ends its ranks on this signal, and its exit status then. */
+bool cairn_launcher_ends_on(int signal);
+int cairn_launcher_status_on_signal(cairn_launcher_family family, int signal);
+/* A launcher's exit status after one more task has failed. */
+int cairn_launcher_add_status(cairn_launcher_family family, int so_far, int status);
 /* Gives this process the request's working directory, umask and limits. */
 cairn_status cairn_step_request_adopt(const cairn_step_request *request, cairn_error *error);
 

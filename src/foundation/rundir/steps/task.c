@@ -5,10 +5,13 @@
 #include "foundation/base/text.h"
 #include "foundation/os/durable.h"
 #include "foundation/os/file.h"
+#include "foundation/os/host.h"
 #include "foundation/os/path.h"
+#include "foundation/rundir/preloads.h"
 
 #include <errno.h>
 #include <fcntl.h>
+#include <string.h>
 #include <sys/resource.h>
 #include <sys/stat.h>
 
@@ -205,4 +208,50 @@ void cairn_task_set_limit(const char *limit)
         now.rlim_cur = soft < now.rlim_max ? soft : now.rlim_max;
         (void)setrlimit(resource, &now);
     }
+}
+
+bool cairn_task_find_cores(const cairn_step_task *task, cairn_task_cores *cores)
+{
+    char host[CAIRN_HOST_NAME_BYTES];
+    const char *const home = cairn_task_get(task, TASK_HOST);
+    const char *at = cairn_task_get(task, TASK_CPUS);
+
+    if (at == NULL || home == NULL || strcmp(home, cairn_host_name(host)) != 0) {
+        return false;
+    }
+    *cores = (cairn_task_cores){0};
+    for (uint32_t cpu; cairn_take_u32(&at, &cpu) && cairn_take_text(&at, ",");) {
+        CPU_SET_S(cpu, sizeof cores->sets, cores->sets);
+    }
+    return true;
+}
+
+void cairn_task_command(const cairn_step_task *task, const char *tools, cairn_strings *command,
+                        cairn_strings *environment)
+{
+    const char *const sanitizer = cairn_task_getenv(task, "ASAN_OPTIONS");
+    const char *const preloads = cairn_task_getenv(task, CAIRN_PRELOAD);
+
+    cairn_strings_add(command, "%s/" CAIRN_TASK_TOOL, tools);
+    cairn_strings_add(command, "run");
+    for (size_t i = 0; i < task->count; i++) {
+        if (task->items[i][0] != TASK_VARIABLE && task->items[i][0] != TASK_CPUS) {
+            cairn_strings_add(command, "%s", task->items[i]);
+        }
+    }
+    cairn_task_list(task, TASK_VARIABLE, environment);
+    if (preloads != NULL) { /* they are for the program, which the tool executes */
+        cairn_strings_remove(environment, CAIRN_PRELOAD);
+        cairn_strings_add(environment, CAIRN_HELD_PRELOAD "=%s", preloads);
+    }
+    cairn_strings_remove(environment, "ASAN_OPTIONS"); /* see supervisor/launcher/environment.c */
+    cairn_strings_add(environment, "ASAN_OPTIONS=verify_asan_link_order=0%s%s", sanitizer != NULL ? ":" : "",
+                      sanitizer != NULL ? sanitizer : "");
+}
+
+int cairn_task_status_on_signal(const cairn_step_task *task, int signal)
+{
+    const char *const status = cairn_task_get(task, TASK_SIGNAL_STATUS);
+
+    return status != NULL ? (int)cairn_leading_u64(status, (uint64_t)signal) : 128 + signal;
 }

@@ -9,6 +9,8 @@
 
 #include "foundation/base/string_list.h"
 
+#include <sched.h>
+
 #define CAIRN_TASK_TOOL   "cairn-task" /* src/transparent/task */
 #define CAIRN_TASK_NOTICE "cairn-task has reported; tasks: "
 
@@ -42,6 +44,11 @@ typedef enum cairn_task_field {
     TASK_ENDS_ALONE = 'k',    /* present if its own failure leaves the other tasks running */
     TASK_MEMORY_STATUS = 'M', /* the step's if it is killed for lack of memory; absent: as for SIGKILL */
 
+    /* Only in RUNDIR_STEP_JOINED. */
+    TASK_READS_INPUT = 'I',  /* present if it gets the launcher's standard input */
+    TASK_SHOWN_OUTPUT = 'w', /* the four numbers of a cairn_output_position, up to which it was shown */
+    TASK_SHOWN_ERRORS = 'W',
+
     /* Only in an allocation (allocations.h). RUNDIR_ENVIRONMENT has the first too, for defaults. */
     TASK_OTHER_VARIABLE = 'v', /* repeated */
     TASK_SUBMISSION = 'S'
@@ -56,6 +63,18 @@ const char *cairn_task_get(const cairn_step_task *task, cairn_task_field field);
 void cairn_task_list(const cairn_step_task *task, cairn_task_field field, cairn_strings *values);
 /* The value of one of its variables, or NULL. */
 const char *cairn_task_getenv(const cairn_step_task *task, const char *name);
+
+typedef struct cairn_task_cores {
+    cpu_set_t sets[8192 / CPU_SETSIZE];
+} cairn_task_cores;
+
+/* Returns false if the task has no cores on this host. */
+bool cairn_task_find_cores(const cairn_step_task *task, cairn_task_cores *cores);
+/* Appends the call of CAIRN_TASK_TOOL, in the directory `tools`, that runs the task. */
+void cairn_task_command(const cairn_step_task *task, const char *tools, cairn_strings *command,
+                        cairn_strings *environment);
+/* The launcher's exit status if the task dies of this signal. */
+int cairn_task_status_on_signal(const cairn_step_task *task, int signal);
 
 /* The contents of a file of tasks. */
 void cairn_tasks_pack(cairn_pack *pack, const cairn_step_task *tasks, uint32_t count);

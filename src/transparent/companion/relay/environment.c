@@ -1,11 +1,15 @@
 /* The program's environment is the companion's, without what belongs to the launch. The numbers of
  * ranks that programs and wrapper scripts read are those of the job, which has no spares. */
-#include "transparent/companion/relay/parts.h"
+#include "transparent/companion/relay/environment.h"
 
 #include "foundation/base/array.h"
+#include "foundation/base/pack.h"
 #include "foundation/base/text.h"
 #include "foundation/rundir/config.h"
 #include "transparent/image/guards.h"
+
+#include <stdlib.h>
+#include <string.h>
 
 #define PRELOAD "LD_PRELOAD="
 #define LIBRARY "libcairn-remote.so"
@@ -148,14 +152,13 @@ static char **to_list(const cairn_pack *text)
     return list;
 }
 
-char **cairn_relay_environment(const cairn_relay *relay, const char *const *original, const char *tools)
+char **cairn_rank_environment(cairn_rank_numbers numbers, bool has_task, const char *const *original, const char *tools)
 {
-    const uint32_t values[] = {[RANK] = relay->rank,
-                               [SIZE] = relay->count,
-                               [LOCAL_RANK] = relay->local_rank,
-                               [LOCAL_SIZE] = relay->local_count};
+    const uint32_t values[] = {[RANK] = numbers.rank,
+                               [SIZE] = numbers.count,
+                               [LOCAL_RANK] = numbers.local_rank,
+                               [LOCAL_SIZE] = numbers.local_count};
     const char *preloaded = find(original, PRELOAD);
-    const bool has_task = cairn_config_flag(CONFIG_TASKS);
     const bool has_held = find(original, CAIRN_HELD_PREFIX "=") != NULL;
     cairn_pack text = {0};
 

@@ -4,9 +4,11 @@
 #include "foundation/base/parse.h"
 #include "foundation/os/file.h"
 #include "foundation/os/host.h"
+#include "foundation/rundir/config.h"
 #include "rank/channel/bell.h"
 #include "rank/runtime/idle.h"
 #include "rank/snapshot/checkpoint.h"
+#include "transparent/companion/relay/environment.h"
 
 #include <errno.h>
 #include <malloc.h>
@@ -161,6 +163,13 @@ void cairn_relay_close(cairn_relay *relay)
 cairn_tree_externals cairn_relay_externals(const cairn_relay *relay)
 {
     return (cairn_tree_externals){.items = relay->externals, .count = RELAY_EXTERNALS};
+}
+
+char **cairn_relay_environment(const cairn_relay *relay, const char *const *original, const char *tools)
+{
+    const cairn_rank_numbers numbers = {relay->rank, relay->count, relay->local_rank, relay->local_count};
+
+    return cairn_rank_environment(numbers, cairn_config_flag(CONFIG_TASKS), original, tools);
 }
 
 _Atomic uint64_t *cairn_relay_clock(cairn_relay *relay)

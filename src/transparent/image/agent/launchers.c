@@ -174,8 +174,11 @@ static void start_standin(const char *launcher, char **argv)
         count++;
     }
     char **const variables = (char **)calloc(count + 3, sizeof *variables);
-    bool is_complete = variables != NULL && asprintf(&variables[count], "LD_PRELOAD=%s/" CAIRN_AGENT_NAME, tools) > 0 &&
-                       asprintf(&variables[count + 1], CAIRN_STANDIN_LAUNCHER "=%s", launcher) > 0;
+    /* The ranks of a joined step inherit the first library. */
+    bool is_complete =
+        variables != NULL &&
+        asprintf(&variables[count], "LD_PRELOAD=%s/libcairn-remote.so:%s/" CAIRN_AGENT_NAME, tools, tools) > 0 &&
+        asprintf(&variables[count + 1], CAIRN_STANDIN_LAUNCHER "=%s", launcher) > 0;
 
     for (size_t i = 0; is_complete && i < count; i++) {
         variables[i] = environ[i];

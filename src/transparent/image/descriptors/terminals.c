@@ -9,6 +9,7 @@
 #include "foundation/os/file.h"
 #include "foundation/os/proc.h"
 #include "transparent/image/descriptors/kinds.h"
+#include "transparent/image/standin.h"
 
 #include <asm/termbits.h>
 #include <errno.h>
@@ -353,7 +354,8 @@ static bool make_master(cairn_descriptors *model, fd_object *object)
     terminal t;
 
     object->fd = open_master(object->master.number);
-    if (object->fd >= 0 && ioctl(object->fd, TIOCGPTN, &number) == 0 && number != object->master.number) {
+    if (object->fd >= 0 && ioctl(object->fd, TIOCGPTN, &number) == 0 && number != object->master.number &&
+        object->master.mode != CAIRN_STANDIN_TERMINAL_MODE) {
         (void)cairn_fail(&model->warnings[CAIRN_DESCRIPTORS_TERMINAL_NAME], CAIRN_E_MISMATCH,
                          "the program's terminal /dev/pts/%u is /dev/pts/%u now; its descriptors work, but the old "
                          "name may lead to another terminal",

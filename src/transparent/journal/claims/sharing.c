@@ -137,7 +137,7 @@ cairn_status jn_sharing_open(cairn_journal *journal, cairn_error *error)
         replace_link(sharing->own, "journal", journal->directory);
         replace_link(journal->directory, "parts", sharing->claims);
     }
-    return failure != 0 ? cairn_fail_errno(error, failure, sharing->claims, "write") : CAIRN_OK;
+    return failure != 0 ? cairn_fail_errno(error, failure, sharing->claims, "write") : jn_ends_open(sharing, error);
 }
 
 void jn_sharing_close(cairn_journal *journal)
@@ -150,6 +150,7 @@ void jn_sharing_close(cairn_journal *journal)
         free(sharing->parts);
         free(sharing->by_number.cells);
         free(sharing->changed.cells);
+        free(sharing->wanted_snapshots.cells);
         free(sharing);
     }
     journal->sharing = NULL;

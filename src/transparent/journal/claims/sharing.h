@@ -3,6 +3,7 @@
  *
  *   board.c    the claims and the notes, as files in the script's DIR
  *   parts.c    how far another part has committed; asks it for a snapshot
+ *   ends.c     the owners of FIFOs and sockets
  *   sharing.c  claims for calls and cuts
  *   notes.c    what an undo must know of the others
  *
@@ -13,6 +14,9 @@
 #include "transparent/journal/core/claims.h"
 #include "transparent/journal/core/plan.h"
 #include "transparent/journal/journal.h"
+
+#include <stdatomic.h>
+#include <sys/socket.h>
 
 #define JN_PART_NAME_BYTES 32
 
@@ -59,6 +63,13 @@ typedef struct jn_sharing {
     bool has_warned_of_cost, has_warned_of_wait;
     uint64_t restored; /* the snapshot of the last undo */
     jn_table changed;  /* by key: the cairn_part_change since then */
+
+    /* For ends.c and ../contacts.c. */
+    bool has_listed_host;
+    atomic_bool is_joining;
+    uint16_t bound_port;       /* by the last bind */
+    uint64_t outside_port;     /* the key of one that was called and is no other part's; UINT64_MAX: several */
+    jn_table wanted_snapshots; /* by part: the one that a contact with it waits for */
 } jn_sharing;
 
 /* board.c */
@@ -86,6 +97,23 @@ int jn_raise_floor(void *context, uint32_t part, uint64_t snapshot);
 void jn_ask_part(void *context, uint32_t part);
 /* Drops the requests for snapshots that were last needed before this time. */
 void jn_forget_requests(jn_sharing *sharing, double before);
+
+/* ends.c */
+typedef struct jn_end {
+    uint64_t key, host;
+} jn_end;
+
+/* A path or an abstract address on this host. */
+jn_end jn_end_of_name(const jn_sharing *sharing, const char *name, size_t bytes);
+/* `host` is NULL for this one. */
+jn_end jn_end_of_port(const jn_sharing *sharing, uint16_t port, const struct sockaddr *host);
+/* The part's ends are on this host too from now on. */
+cairn_status jn_ends_open(jn_sharing *sharing, cairn_error *error);
+/* Finds another part that owns the end, and has not ended. */
+bool jn_end_find_owner(const jn_sharing *sharing, jn_end end, uint32_t *part);
+/* This part becomes an owner of the end, or its only owner. */
+cairn_status jn_end_share(jn_sharing *sharing, jn_end end, cairn_error *error);
+cairn_status jn_end_take(jn_sharing *sharing, jn_end end, cairn_error *error);
 
 /* sharing.c */
 cairn_status jn_sharing_open(cairn_journal *journal, cairn_error *error);

@@ -135,12 +135,14 @@ static bool is_uninterruptible(pid_t thread, cairn_arch_call call)
         return (int)a[1] == F_DUPFD || (int)a[1] == F_DUPFD_CLOEXEC || (int)a[1] == F_SETFL;
     case SYS_accept:
     case SYS_accept4:
+    case SYS_connect:
         return is_nonblocking(thread, (int)a[0]);
     case SYS_recvmsg:
     case SYS_recvmmsg:
         return ((call.number == SYS_recvmsg ? a[2] : a[3]) & MSG_DONTWAIT) != 0 || is_nonblocking(thread, (int)a[0]);
     case SYS_mmap:
     case SYS_execve:
+    case SYS_listen:
     case SYS_clone:
     case CAIRN_SYS_CLONE3:
     case SYS_rt_sigaction:

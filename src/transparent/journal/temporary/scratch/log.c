@@ -8,6 +8,8 @@
 #include "foundation/rundir/paths.h"
 #include "foundation/rundir/steps/floor.h"
 #include "foundation/rundir/steps/provisional.h"
+#include "foundation/rundir/steps/step.h"
+#include "foundation/rundir/steps/ties.h"
 #include "transparent/journal/state.h"
 
 #include <errno.h>
@@ -46,7 +48,8 @@ bool jn_is_revoked(const jn_scratch *scratch, uint64_t part)
 {
     char step[CAIRN_PATH_BYTES];
 
-    return part != 0 && cairn_provisional_is_revoked(dir_of(step, scratch, part));
+    return part != 0 &&
+           (cairn_provisional_is_revoked(dir_of(step, scratch, part)) || cairn_step_has(step, RUNDIR_STEP_JOINED));
 }
 
 /* The oldest and the newest committed snapshot of a part, or zeros. */
@@ -98,7 +101,7 @@ static bool is_permanent(const jn_scratch *scratch, jn_list_name name)
         return false;
     }
     (void)cairn_floor_read(dir_of(step, scratch, name.part), &floor, NULL);
-    return name.attempt <= floor || jn_has_result(scratch, name.part) ||
+    return name.attempt <= floor || (jn_has_result(scratch, name.part) && cairn_tie_read(step) == 0) ||
            name.attempt <= committed(scratch, name.part).from;
 }
 

@@ -1,0 +1,279 @@
+/* A contact is a call that connects one part of a job script's run to another: it opens a FIFO, or
+ * connects to a socket, that the other one owns. The call waits here until the step has joined the script
+ * or is tied (docs/internals/connected-parts.md). */
+#include "foundation/os/file.h"
+#include "foundation/os/time.h"
+#include "foundation/rundir/paths.h"
+#include "foundation/rundir/steps/step.h"
+#include "foundation/rundir/steps/ties.h"
+#include "transparent/journal/intercept/memory.h"
+#include "transparent/journal/state.h"
+
+#include <fcntl.h>
+#include <netinet/in.h>
+#include <stddef.h>
+#include <stdio.h>
+#include <sys/un.h>
+#include <unistd.h>
+
+#define JOIN_SECONDS  60.0 /* a step repeats no more than this in order to join */
+#define RETRY_SECONDS 0.02
+#define DNS_PORT      53
+
+typedef union socket_address {
+    struct sockaddr any;
+    struct sockaddr_in inet; /* the port of IPv6 has the same place */
+    struct sockaddr_un local;
+    struct sockaddr_storage space; /* it is longer than `local`, so a path is terminated */
+} socket_address;
+
+/* A call that cannot be noted is never made. */
+static void halt(jn_request *request, const cairn_error *cause)
+{
+    cairn_journal *journal = request->journal;
+
+    if (!atomic_load(&journal->is_halted)) {
+        journal->halt = *cause;
+        atomic_store(&journal->is_halted, true);
+    }
+    request->must_wait = true;
+}
+
+/* ---------------------------------------------------------------- a contact */
+
+static bool is_tied(const jn_sharing *sharing, uint32_t part)
+{
+    char step[CAIRN_PATH_BYTES];
+
+    if (part == JN_SCRIPT) {
+        return cairn_ties_find_unfinished(sharing->dir) != 0;
+    }
+    (void)cairn_rundir_numbered(step, sharing->dir, RUNDIR_STEP, part, NULL);
+    return cairn_tie_read(step) != 0;
+}
+
+/* Only a step that has hardly begun starts again, and only if no server may have heard of it. */
+static bool asks_to_join(const jn_sharing *sharing, jn_end end)
+{
+    const char *const step = sharing->options->part_dir;
+    const bool has_called_others = sharing->outside_port != 0 && sharing->outside_port != end.key;
+    char offer[CAIRN_PATH_BYTES];
+    char wish[CAIRN_PATH_BYTES];
+
+    if (sharing->claimer.label == 0 && cairn_monotonic() < sharing->began + JOIN_SECONDS && !has_called_others) {
+        (void)rename(cairn_step_path(offer, step, RUNDIR_STEP_MAY_JOIN),
+                     cairn_step_path(wish, step, RUNDIR_STEP_JOINING));
+    }
+    return cairn_step_has(step, RUNDIR_STEP_JOINING);
+}
+
+/* The owner's new snapshot has the end, and shows that the owner is not being restored or stopped. */
+static bool awaits_snapshot(jn_sharing *sharing, uint32_t owner)
+{
+    const uint32_t wanted = jn_table_get(&sharing->wanted_snapshots, owner, 0);
+    jn_standing standing;
+
+    sharing->round++;
+    if (jn_read_standing(sharing, owner, &standing) != 0 || standing.is_unsavable) {
+        return false;
+    }
+    if (wanted != 0 && standing.committed >= wanted) {
+        (void)jn_raise_floor(sharing, owner, standing.committed);
+        return false;
+    }
+    if (wanted == 0) {
+        (void)jn_table_set(&sharing->wanted_snapshots, owner, 0, (uint32_t)standing.committed + 1);
+    }
+    jn_ask_part(sharing, owner);
+    return true;
+}
+
+static void tie(jn_request *request, uint32_t part)
+{
+    const jn_sharing *sharing = request->journal->sharing;
+    cairn_error error;
+
+    if (part != JN_SCRIPT && !is_tied(sharing, part) && cairn_tie_make(sharing->dir, part, &error) != CAIRN_OK) {
+        halt(request, &error);
+    }
+}
+
+/* Returns whether another part owns the end. */
+static bool approach(jn_request *request, jn_end end)
+{
+    jn_sharing *sharing = request->journal->sharing;
+    const uint32_t own = sharing->claimer.part;
+    uint32_t owner = 0;
+
+    if (sharing->is_alone || !jn_end_find_owner(sharing, end, &owner)) {
+        return false;
+    }
+    if (owner == JN_SCRIPT && !is_tied(sharing, own) && asks_to_join(sharing, end)) {
+        atomic_store(&sharing->is_joining, true);
+    } else if (is_tied(sharing, owner) || !awaits_snapshot(sharing, owner)) {
+        tie(request, owner);
+        tie(request, own);
+        return true;
+    }
+    sharing->next_try = cairn_monotonic() + RETRY_SECONDS;
+    request->must_wait = true;
+    return true;
+}
+
+bool cairn_journal_is_joining(const cairn_journal *journal)
+{
+    return journal->sharing != NULL && atomic_load(&journal->sharing->is_joining);
+}
+
+/* ---------------------------------------------------------------- the calls */
+
+static bool is_of_part(const jn_request *request)
+{
+    return request->journal->sharing != NULL && !request->must_wait && request->failure == 0;
+}
+
+static jn_end end_at(const jn_request *request, const jn_place *place)
+{
+    return jn_end_of_name(request->journal->sharing, place->path, strlen(place->path));
+}
+
+static void take(jn_request *request, jn_end end)
+{
+    cairn_error error;
+
+    if (jn_end_take(request->journal->sharing, end, &error) != CAIRN_OK) {
+        halt(request, &error);
+    }
+}
+
+void jn_before_new_end(jn_request *request, const jn_place *place)
+{
+    if (is_of_part(request) && place->path != NULL && place->state.mode == 0) {
+        take(request, end_at(request, place));
+    }
+}
+
+/* A FIFO that no part has made belongs to the first that opens it. Of two at once, one sees the other. */
+void jn_before_fifo(jn_request *request, const jn_place *place)
+{
+    cairn_error error;
+
+    if (!is_of_part(request) || !S_ISFIFO(place->state.mode) || place->path == NULL || place->path[0] != '/') {
+        return;
+    }
+    const jn_end end = end_at(request, place);
+
+    if (approach(request, end)) {
+        return;
+    }
+    if (jn_end_share(request->journal->sharing, end, &error) != CAIRN_OK) {
+        halt(request, &error);
+        return;
+    }
+    (void)approach(request, end);
+}
+
+static bool fetch_address(const jn_request *request, uint64_t pointer, uint32_t bytes, socket_address *address)
+{
+    const size_t wanted = jn_min(bytes, sizeof address->local);
+
+    memset(address, 0, sizeof *address);
+    return is_of_part(request) && bytes > sizeof(sa_family_t) &&
+           jn_peek(&request->journal->channel, request->call->thread, pointer, address, wanted) == 0;
+}
+
+/* Returns 0 unless it is an address of the internet. */
+static uint16_t port_of(const socket_address *address)
+{
+    return address->any.sa_family == AF_INET || address->any.sa_family == AF_INET6 ? ntohs(address->inet.sin_port) : 0;
+}
+
+static bool is_abstract(const socket_address *address)
+{
+    return address->any.sa_family == AF_UNIX && address->local.sun_path[0] == '\0';
+}
+
+static jn_end abstract_end(const jn_request *request, const socket_address *address)
+{
+    return jn_end_of_name(request->journal->sharing, address->local.sun_path, sizeof address->local.sun_path);
+}
+
+void jn_before_bind(jn_request *request, uint64_t pointer, uint32_t bytes)
+{
+    socket_address address;
+
+    if (!fetch_address(request, pointer, bytes, &address)) {
+        return;
+    }
+    request->journal->sharing->bound_port = port_of(&address);
+    if (is_abstract(&address)) {
+        take(request, abstract_end(request, &address));
+    }
+}
+
+/* Only the socket knows a port that the kernel has chosen. Before Linux 5.6 it cannot be asked. */
+static uint16_t find_port(const jn_request *request, int fd, int backlog)
+{
+    int process = (int)syscall(CAIRN_SYS_PIDFD_OPEN, jn_process_of(request->call->thread), 0);
+    int copy = (int)syscall(CAIRN_SYS_PIDFD_GETFD, process, fd, 0);
+    socket_address address = {.space = {0}};
+
+    cairn_close(&process);
+    if (copy < 0) {
+        return request->journal->sharing->bound_port;
+    }
+    (void)getsockname(copy, &address.any, &(socklen_t){sizeof address});
+    if (address.any.sa_family != AF_UNIX && port_of(&address) == 0 && listen(copy, backlog) == 0) {
+        (void)getsockname(copy, &address.any, &(socklen_t){sizeof address});
+    }
+    cairn_close(&copy);
+    return port_of(&address);
+}
+
+void jn_before_listen(jn_request *request, int fd, int backlog)
+{
+    const uint16_t port = is_of_part(request) ? find_port(request, fd, backlog) : 0;
+
+    if (port != 0) {
+        take(request, jn_end_of_port(request->journal->sharing, port, NULL));
+    }
+}
+
+static void connect_to_port(jn_request *request, const socket_address *address)
+{
+    jn_sharing *sharing = request->journal->sharing;
+    const jn_end end = jn_end_of_port(sharing, port_of(address), &address->any);
+
+    /* A client may try its port before the script listens there. */
+    if (!approach(request, end) && port_of(address) != DNS_PORT && sharing->outside_port != end.key) {
+        sharing->outside_port = sharing->outside_port == 0 ? end.key : UINT64_MAX;
+    }
+}
+
+/* The socket is missing while its owner rolls back, and the call must wait then too. */
+static void connect_to_path(jn_request *request, const char *path)
+{
+    jn_place place = {0};
+
+    if (jn_resolve(&request->journal->disk, request->call->thread, AT_FDCWD, path, true, &place) == 0 &&
+        place.path != NULL) {
+        (void)approach(request, end_at(request, &place));
+    }
+    jn_place_free(&place);
+}
+
+void jn_before_connect(jn_request *request, uint64_t pointer, uint32_t bytes)
+{
+    socket_address address;
+
+    if (!fetch_address(request, pointer, bytes, &address)) {
+        return;
+    }
+    if (port_of(&address) != 0) {
+        connect_to_port(request, &address);
+    } else if (is_abstract(&address)) {
+        (void)approach(request, abstract_end(request, &address));
+    } else if (address.any.sa_family == AF_UNIX) {
+        connect_to_path(request, address.local.sun_path);
+    }
+}

@@ -1,0 +1,52 @@
+#!/bin/bash
+# A step that talks to its script on one host joins it, and the script's snapshots have both.
+# covers: src/transparent/standin src/transparent/journal/contacts src/command/supervisor/steps/join
+# shellcheck source=tests/mpi/script/connected.bash
+. "$(dirname "$0")/connected.bash"
+
+begins "a FIFO" <<'END' && continues_after_kill_and_stop plain_engine
+mkfifo channel
+"$driver" fifo &
+echo "result: $(mpirun -n 3 "$engine" fifo channel)"
+rm channel
+END
+
+begins "a port that the kernel has chosen" <<'END' && continues_after_kill_and_stop plain_engine
+"$driver" port mpirun -n 2 "$engine"
+END
+
+begins "the launcher's input and output" <<'END' && continues_after_kill_and_stop plain_engine
+"$driver" stdio sh -c 'mpirun -n 2 "$engine" stdio -; exit'
+END
+
+begins "a server that is a step, with CAIRN_JOIN" <<'END' && continues_after_kill_and_stop plain_engine
+CAIRN_JOIN=1 mpirun -n 1 "$driver" socket | { read -r && mpirun -n 2 "$engine" socket channel; }
+END
+
+begins "input and output from before the contact" <<'END' && ends_as_without_cairn
+mkfifo channel
+rank='read -r line; echo "$line"; echo once >>log; until [ -s "$0" ]; do sleep 0.1; done; cat channel -'
+echo fed >channel &
+seq 2 | mpirun -n 1 bash -c "$rank" piped | cat >piped
+echo fed >channel &
+seq 2 | mpirun -n 1 bash -c "$rank" direct >direct
+END
+
+begins "exit statuses and signals" <<'END' && ends_as_without_cairn
+export CAIRN_JOIN=1
+for number in -1 -2 -3; do
+    echo "$number" | mpirun -n 2 "$engine" stdio - >/dev/null 2>&1
+    echo "$number gives $?"
+done
+for signal in TERM KILL; do
+    mpirun -n 1 bash -c 'while echo runs; do sleep 0.2; done' >"$signal" &
+    until [ -s "$signal" ]; do sleep 0.1; done
+    kill -"$signal" $!
+    wait $!
+    echo "$signal gives $?"
+    rm "$signal"
+done
+END
+[ "$(step_events 0 launch)" -eq 1 ] || [ -n "$section" ] || fail "$what: the script has rolled back"
+
+report

@@ -1,0 +1,70 @@
+#!/bin/bash
+# Parts that talk to each other, and cannot be saved together, go back together. Each of them takes the
+# end of its peer for the end of its input, and that must not count. A labelled step cannot join.
+# wide
+# covers: src/foundation/rundir/steps/ties src/transparent/journal/contacts src/command/supervisor/steps/revoke
+# shellcheck source=tests/mpi/script/connected.bash
+. "$(dirname "$0")/connected.bash"
+
+has_engine_begun_again() {
+    [ "$(grep -c total "$work/log")" -eq 1 ]
+}
+
+# interrupt COMMAND...: after the second number.
+interrupt() {
+    reach 2 && rm "$gates/2"
+    "$@"
+    await "the new beginning" has_engine_begun_again
+}
+
+begins_again_after_kills_and_stop() {
+    await_text "$err" 'warning: .*talks to the script or to another step.*CAIRN_JOIN=1'
+    interrupt kill_named plain_engine
+    interrupt kill_named driver.py
+    interrupt stop_and_resume
+    ends_as_without_cairn
+}
+
+begins "a FIFO from the script" <<'END' && begins_again_after_kills_and_stop
+mkfifo channel
+"$driver" fifo &
+mpirun --tag-output -n 2 "$engine" fifo channel | sed 's/.*: *//'
+rm channel
+END
+
+begins "a step is the script's server" <<'END' && begins_again_after_kills_and_stop
+mpirun -n 1 "$driver" socket | { read -r && "$engine" socket channel; }
+END
+
+begins "two steps" <<'END' && begins_again_after_kills_and_stop
+mpirun -n 1 "$driver" socket | { read -r && mpirun -n 2 "$engine" socket channel; }
+END
+
+# The supervisor is held up, so that the step has all the time to end with a wrong total.
+if begins "a result after the script's death" <<'END'; then
+mkfifo channel
+"$driver" fifo &
+mpirun --tag-output -n 1 "$engine" fifo channel | sed 's/.*: *//'
+END
+    reach 2
+    kill -STOP "$pid"
+    must_kill "$(find_named driver.py)"
+    until_true "$limit" step_has_ended 1 || fail "$what: the step does not end"
+    expect_text "$(step_dir 1)/stdout" 'the total is 3$' "$what"
+    kill -CONT "$pid"
+    ends_as_without_cairn
+fi
+
+if begins "a confirmed result stays" <<'END'; then
+"$driver" socket mpirun --tag-output -n 1 "$engine" >/dev/null
+echo ended
+until [ -e "$gates/1" ]; do sleep 0.1; done
+END
+    touch "$gates"/{2..5}
+    await_text "$out" ended
+    kill_script
+    ends_as_without_cairn
+    [ "$(step_events 1 launch)" -eq 1 ] || fail "$what: the step has run again"
+fi
+
+report
