@@ -4,12 +4,14 @@
  * A script with up to five steps is submitted to a batch system. Until faults cease, ranks,
  * supervisors and whole jobs are killed, hosts are lost or cut off, Slurm is slow or silent or acts
  * without a reply, and the user cancels or stops the job. The user resumes a run that has ended
- * early. These properties are checked at each event:
+ * early. Some steps begin while the script cannot be saved, and some get tied to it.
+ * These properties are checked at each event:
  *
- *   once       a step that has ended does not run again, and a step has one supervisor
+ *   once       a step that has ended runs again only with its script, and has one supervisor
  *   holder     one start holds DIR, and none overwrites the record of a later one
  *   kept       no snapshot, stream or step is given up while the run may need it
  *   result     a result is the program's own, and follows its durable output
+ *   together   nothing counts that a part has done after a failure or a stop has ended its peer
  *   excuse     a run ends early only on the user's order, at a stated limit or after an error, and
  *              then with a message and a status that is not 0
  *   order      the user's orders and limits are obeyed, and steps start in their order
@@ -90,6 +92,8 @@ static void choose_world(void)
         const unsigned kind = between(0, 5);
 
         c->kind = kind == 0 ? BACKGROUND : kind == 1 ? TIMED_OUT : AWAITED;
+        c->is_obstacle = between(0, 4) == 0;
+        c->talks = between(0, 2) == 0;
         c->work = between(1, 20);
         c->status = between(0, 4) == 0 ? OWN_FAILURE : CAIRN_EXIT_OK;
     }

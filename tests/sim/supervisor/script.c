@@ -29,11 +29,48 @@ static bool may_await(const supervisor *run, unsigned step)
 
 /* ---------------------------------------------------------------- the script */
 
-void save_script(const supervisor *run)
+/* A rollback may cost the whole command, and the numbers of steps must last. */
+static bool has_fallbacks(void)
 {
-    if (run->is_script_restored) {
-        w.dir.saves[++w.dir.snapshot % SAVES_MAX] = run->script;
+    return w.now < w.calm && w.dir.step_count < STEPS_MAX / 2;
+}
+
+static bool is_unfinished(const saved_step *step)
+{
+    return step->is_requested && step->result == NO_STATUS;
+}
+
+static bool has_unfinished_tie(void)
+{
+    for (unsigned n = 1; n <= w.dir.step_count; n++) {
+        if (w.dir.steps[n].marks.tie != 0 && is_unfinished(&w.dir.steps[n])) {
+            return true;
+        }
     }
+    return false;
+}
+
+/* A contact waits until the script runs. */
+void tie_now_and_then(const supervisor *run, saved_step *step)
+{
+    if (w.commands[step->command].talks && run->is_script_restored && has_fallbacks() && between(0, 3) == 0) {
+        step->marks.tie = UINT64_MAX;
+    }
+}
+
+bool save_script(const supervisor *run)
+{
+    const bool has_obstacle = run->script.awaited != 0 && w.commands[run->script.at].is_obstacle && has_fallbacks();
+
+    if (!run->is_script_restored || has_obstacle || has_unfinished_tie()) {
+        return false;
+    }
+    require(!run->script.is_misled, "together", "a script is saved after the failure of its peer");
+    w.dir.saves[++w.dir.snapshot % SAVES_MAX] = run->script;
+    for (saved_step *step = w.dir.steps + 1; step <= w.dir.steps + w.dir.step_count; step++) {
+        step->marks.tie = step->marks.tie == UINT64_MAX ? w.dir.snapshot : step->marks.tie;
+    }
+    return true;
 }
 
 /* The newest snapshots may be damaged. */
@@ -53,21 +90,27 @@ static void call_launcher(supervisor *run)
     w.dir.steps[step] =
         (saved_step){.command = run->script.at, .has_state = true, .has_streams = true, .result = NO_STATUS};
     run->script.awaited = step;
+    run->script.has_requested = false;
     run->script.standins |= bit(step);
     effect(run->own.start, step, "create the directory");
 }
 
 static void request_step(supervisor *run, saved_step *step)
 {
-    save_script(run);
+    const bool is_saved = save_script(run);
+
     effect(run->own.start, 0, "save the script");
     if (!is_alive(&run->own)) {
         return;
     }
-    w.dir.floor = w.dir.snapshot;
+    if (is_saved) {
+        w.dir.floor = w.dir.snapshot;
+    } else {
+        step->marks.provisional = w.dir.snapshot + 1;
+    }
     for (unsigned n = 1; n <= w.dir.step_count; n++) {
-        require(!w.dir.steps[n].is_requested || w.dir.steps[n].command != step->command, "once",
-                "a command gets a second step");
+        require(!w.dir.steps[n].is_requested || w.dir.steps[n].is_revoked || w.dir.steps[n].command != step->command,
+                "once", "a command gets a second step");
     }
     step->is_requested = true;
 }
@@ -78,10 +121,18 @@ static void run_standin(supervisor *run)
     saved_step *const step = &w.dir.steps[self->awaited];
     const script_command *const program = &w.commands[self->at];
 
+    if (step->is_revoked) {
+        require(!self->has_requested, "kept", "a step is revoked that the script waits for");
+        self->standins &= ~bit(self->awaited);
+        self->awaited = 0;
+        return;
+    }
     if (!step->is_requested) {
         request_step(run, step);
         return;
     }
+    self->has_requested = true;
+    require(!step->is_misled, "together", "the script waits for a step that has seen it die");
     require(step->has_streams, "kept", "the script waits for streams that are removed");
     require(step->result != KILLED || program->kind == BACKGROUND, "kept",
             "the script waits for a step that is killed");
@@ -104,15 +155,15 @@ bool run_script(supervisor *run)
         return false;
     }
     if (run->request == REQUESTED || between(0, 7) == 0) {
-        const bool commits = !fault(2);
+        const bool commits = !fault(2) && save_script(run);
 
-        if (commits) {
-            save_script(run);
-        }
         if (run->request == REQUESTED) {
             run->request = commits ? COMMITTED : REFUSED;
             run->reply = w.dir.snapshot;
         }
+    }
+    if (run->script.is_misled && between(0, 1) == 0) {
+        return true;
     }
     if (run->script.awaited != 0) {
         run_standin(run);
@@ -144,6 +195,7 @@ static bool start_child(supervisor *run, unsigned step)
     const unsigned deaths = child->deaths;
 
     require(w.dir.steps[step].result == NO_STATUS, "once", "a step that has ended is started");
+    require(w.dir.steps[step].marks.tie == 0, "together", "a tied step starts again without its script");
     require(child->phase == GONE, "once", "a step gets a second supervisor");
     require(w.dir.steps[step].is_requested, "order", "a step starts without a request");
     require(run->is_script_restored, "order", "a step starts before the script is restored");
@@ -169,7 +221,7 @@ static uint64_t act(supervisor *run, unsigned n, const cairn_step_event *event)
 
     switch (event->action) {
     case CAIRN_STEP_DO_HAS_REQUEST:
-        return step->is_requested;
+        return step->marks.provisional != 0 ? CAIRN_STEP_PROVISIONAL : step->is_requested;
     case CAIRN_STEP_DO_HAS_BEGUN:
         return step->has_begun;
     case CAIRN_STEP_DO_HAS_LOCK:
@@ -184,6 +236,9 @@ static uint64_t act(supervisor *run, unsigned n, const cairn_step_event *event)
         return run->known + 1;
     case CAIRN_STEP_DO_START_CHILD:
         return start_child(run, n);
+    case CAIRN_STEP_DO_END_SCRIPT:
+        run->is_script_killed = true;
+        return true;
     case CAIRN_STEP_DO_RAISE_FLOOR:
         if (fault(4)) {
             return false;
@@ -201,7 +256,7 @@ static uint64_t act(supervisor *run, unsigned n, const cairn_step_event *event)
         step->result = KILLED;
         return true;
     case CAIRN_STEP_DO_DISCARD_STATE:
-        step->has_state = false;
+        step->has_state &= step->marks.tie != 0;
         return true;
     case CAIRN_STEP_DO_DISCARD_STREAMS:
         require(!may_await(run, n), "kept", "streams are removed that the script may still read");
@@ -243,11 +298,16 @@ static void reap(supervisor *run, unsigned n)
     part *const child = &run->children[n];
     const cairn_step_event event = {.kind = CAIRN_STEP_ON_CHILD_ENDED,
                                     .has_result = w.dir.steps[n].result != NO_STATUS,
+                                    .is_tied = w.dir.steps[n].marks.tie != 0,
                                     .signal = child->signal,
                                     .exit_status = child->exit_status,
                                     .seconds = TICK_SECONDS * (w.now - child->began)};
 
     child->phase = GONE;
+    if (event.is_tied && (event.signal != 0 || event.exit_status == CAIRN_EXIT_AGAIN)) {
+        tell(run, n, event);
+        return;
+    }
     if (!event.has_result && event.signal != 0) {
         w.seen->child_deaths++;
         child->deaths = event.seconds > 60 ? 1 : child->deaths + 1;
@@ -277,12 +337,54 @@ static void find_requests(supervisor *run)
     tell_each(run, CAIRN_STEP_ON_NEWS);
 }
 
+static void confirm(uint64_t *mark)
+{
+    if (*mark <= w.dir.snapshot) {
+        w.dir.floor = *mark > w.dir.floor ? *mark : w.dir.floor;
+        *mark = 0;
+    }
+}
+
+static void roll_back_step(supervisor *run, unsigned n)
+{
+    saved_step *const step = &w.dir.steps[n];
+    const cairn_step_fate fate = cairn_step_fate_of(step->marks, w.dir.snapshot);
+
+    w.seen->confirmed_ties += step->marks.tie != 0 && fate == CAIRN_STEP_STAYS;
+    confirm(&step->marks.provisional);
+    confirm(&step->marks.tie);
+    if (fate == CAIRN_STEP_STAYS) {
+        return;
+    }
+    require(step->marks.provisional != 0 || step->marks.tie != 0, "once", "a confirmed step goes back");
+    run->children[n] = (part){.phase = GONE};
+    step->is_revoked = fate == CAIRN_STEP_IS_REVOKED;
+    w.seen->revoked_steps += step->is_revoked;
+    w.seen->reopened_steps += !step->is_revoked;
+    w.seen->withdrawn_results += !step->is_revoked && step->result != NO_STATUS;
+    step->result = step->is_revoked ? KILLED : NO_STATUS;
+    effect(run->own.start, n, step->is_revoked ? "revoke it" : "reopen it");
+    if (is_alive(&run->own)) {
+        step->marks = (cairn_step_marks){0};
+        step->is_misled = false;
+        cairn_step_life_roll_back(&run->set, &run->lives[n], fate);
+    }
+}
+
+void roll_back_steps(supervisor *run)
+{
+    find_requests(run);
+    for (unsigned n = 1; n <= run->known && is_alive(&run->own); n++) {
+        roll_back_step(run, n);
+    }
+}
+
 void forget_script(supervisor *run)
 {
     find_requests(run);
     run->request = NO_REQUEST;
     run->script = (script){0};
-    run->is_script_restored = false;
+    run->is_script_restored = run->is_script_killed = false;
     cairn_step_set_relaunch(&run->set);
     tell_each(run, CAIRN_STEP_ON_SCRIPT_LAUNCHED);
 }

@@ -33,8 +33,24 @@ void begin_part(part *p, start *s, unsigned step)
     *p = (part){.phase = QUEUED, .start = s, .step = step, .began = w.now, .until = w.now + between(0, 2)};
 }
 
+/* The peers of a part that is interrupted see the end of their input. */
+static void mislead_peers(const part *p)
+{
+    if (w.dir.holder != p->start) {
+        return;
+    }
+    if (p->step > 0) {
+        p->start->run.script.is_misled |= saved_of(p)->marks.tie != 0 && saved_of(p)->result == NO_STATUS;
+        return;
+    }
+    for (saved_step *step = w.dir.steps + 1; step <= w.dir.steps + w.dir.step_count; step++) {
+        step->is_misled |= step->marks.tie == UINT64_MAX;
+    }
+}
+
 static void exit_part(part *p, int exit_status)
 {
+    mislead_peers(p);
     p->phase = ZOMBIE;
     p->exit_status = exit_status;
     if (p->step > 0) {
@@ -176,7 +192,7 @@ static void write_result(part *p)
     step->result = p->end.exit_status;
     effect(p->start, p->step, "write the result");
     if (is_alive(p)) {
-        step->has_state = false;
+        step->has_state = step->marks.tie != 0;
         exit_part(p, CAIRN_EXIT_OK);
     }
 }
@@ -247,6 +263,7 @@ static void end_launch(part *p, cairn_outcome outcome, int exit_status)
         cairn_launch_end_cancel(&p->end, &facts);
     }
     if (p->step == 0) {
+        mislead_peers(p);
         forget_script(&p->start->run);
     }
 }
@@ -262,7 +279,7 @@ static void save_step(part *p)
 {
     saved_step *const step = saved_of(p);
 
-    if (p->work == step->saved) {
+    if (p->work == step->saved || step->marks.tie != 0) {
         return;
     }
     step->older = step->snapshot;
@@ -280,6 +297,8 @@ static void watch_step(part *p)
     require(step->result == NO_STATUS, "once", "a step that has ended runs");
     if (step->is_told_to_end) {
         end_launch(p, CAIRN_OUTCOME_ENDED, KILLED);
+    } else if (step->is_misled) {
+        end_program(p, program->status);
     } else if (p->is_stopping && fault(1)) { /* the stop's SIGTERM has ended the program */
         w.seen->failures_in_stops++;
         end_launch(p, CAIRN_OUTCOME_ENDED, 128 + SIGTERM);
@@ -293,6 +312,23 @@ static void watch_step(part *p)
         end_program(p, program->status);
     } else if (between(0, 1) == 0) {
         save_step(p);
+    } else {
+        tie_now_and_then(&p->start->run, saved_of(p));
+    }
+}
+
+/* The script lingers until the supervisor knows how its tied steps stand. */
+static void end_script(part *p)
+{
+    supervisor *const run = &p->start->run;
+
+    serve_steps(run);
+    if (run->set.torn != 0) {
+        w.seen->void_ends++;
+        end_launch(p, CAIRN_OUTCOME_RESTART, 0);
+    } else if (is_alive(p)) {
+        require(!run->script.is_misled, "together", "a script ends after the failure of its peer");
+        end_program(p, w.script_status);
     }
 }
 
@@ -300,11 +336,13 @@ static void watch_script(part *p)
 {
     supervisor *const run = &p->start->run;
 
-    if (p->is_stopping) {
-        save_script(run);
+    if (run->is_script_killed) {
+        end_launch(p, CAIRN_OUTCOME_RESTART, 0);
+    } else if (p->is_stopping) {
+        (void)save_script(run);
         end_launch(p, CAIRN_OUTCOME_STOPPED, 0);
     } else if (run_script(run)) {
-        end_program(p, w.script_status);
+        end_script(p);
     } else {
         serve_steps(run);
     }
@@ -333,6 +371,10 @@ static void launch(part *p)
 {
     saved_step *const step = saved_of(p);
 
+    if (step->marks.tie != 0) {
+        exit_part(p, CAIRN_EXIT_AGAIN);
+        return;
+    }
     if (step->is_told_to_end) {
         end_launch(p, CAIRN_OUTCOME_ENDED, KILLED);
         return;
@@ -342,6 +384,7 @@ static void launch(part *p)
     p->has_run = step->is_synced = false;
     p->crash = 0;
     if (p->step == 0) {
+        roll_back_steps(&p->start->run);
         forget_script(&p->start->run);
     }
     effect(p->start, p->step, "launch");

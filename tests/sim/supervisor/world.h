@@ -32,7 +32,8 @@
     X(forgotten_steps) X(requeues) X(links) X(lost_replies) X(cut_offs) X(superseded) X(superseded_late) \
     X(takeovers) X(guards) X(refusals) X(cancellations) X(stops) X(limits) X(idle_ends) \
     X(total_ends) X(outages) X(unfit_starts) X(exclusions) X(unfit_ends) \
-    X(kills_between_effects) X(resumes)
+    X(kills_between_effects) X(resumes) X(revoked_steps) X(reopened_steps) X(withdrawn_results) \
+    X(confirmed_ties) X(void_ends)
 // clang-format on
 
 typedef struct totals {
@@ -47,13 +48,17 @@ typedef struct script_command {
     enum { AWAITED, TIMED_OUT, BACKGROUND } kind; /* the script may kill the launcher of the second */
     unsigned work;
     int status;
+    bool is_obstacle; /* the script cannot be saved during it */
+    bool talks;       /* to the script, so its step gets tied */
 } script_command;
 
 /* What a snapshot of the script has. */
 typedef struct script {
-    unsigned at;       /* the command */
-    unsigned awaited;  /* the step of its stand-in, or 0 */
-    uint64_t standins; /* a bit for each step that has one */
+    unsigned at;        /* the command */
+    unsigned awaited;   /* the step of its stand-in, or 0 */
+    bool has_requested; /* that stand-in knows of its request */
+    uint64_t standins;  /* a bit for each step that has one */
+    bool is_misled;     /* it has taken the failure of a tied step for the end of its input */
 } script;
 
 typedef struct saved_step {
@@ -64,6 +69,9 @@ typedef struct saved_step {
     unsigned saved, older_saved;       /* the work in them */
     unsigned aside_saved;              /* the work in one that a trial has set aside */
     uint64_t poisoned;                 /* the snapshot from which the program crashes */
+    cairn_step_marks marks;
+    bool is_revoked;
+    bool is_misled; /* as for the script */
 } saved_step;
 
 /* RUNDIR_SBATCH_STATE. Jobs count from 1. */
@@ -114,7 +122,7 @@ typedef struct part {
 typedef struct supervisor {
     part own, children[STEPS_MAX + 1];
     script script;
-    bool is_script_restored, has_stopped_step, has_ended_steps;
+    bool is_script_restored, is_script_killed, has_stopped_step, has_ended_steps;
     cairn_step_set set;
     cairn_step_life lives[STEPS_MAX + 1];
     unsigned known; /* steps */
@@ -207,7 +215,11 @@ bool is_alive(const part *p);
 /* --- script.c --- */
 /* Returns whether the script has ended. */
 bool run_script(supervisor *run);
-void save_script(const supervisor *run);
+/* Returns false if it cannot be saved now. */
+bool save_script(const supervisor *run);
+void tie_now_and_then(const supervisor *run, saved_step *step);
+/* Before a launch of the script. */
+void roll_back_steps(supervisor *run);
 void serve_steps(supervisor *run);
 /* Returns whether any step still runs. */
 bool await_steps(supervisor *run, bool is_finished);
