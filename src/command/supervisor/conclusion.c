@@ -6,18 +6,20 @@
 #include "command/supervisor/launcher/preload.h"
 #include "command/supervisor/restart/back.h"
 #include "command/supervisor/steps/end.h"
-#include "command/supervisor/steps/join.h"
 #include "command/supervisor/steps/lost.h"
 #include "command/supervisor/steps/standin.h"
 #include "command/supervisor/summary.h"
 #include "command/supervisor/transparent.h"
 #include "foundation/base/invariant.h"
 #include "foundation/os/debug_log.h"
+#include "foundation/os/host/filesystem.h"
 #include "foundation/os/time.h"
 #include "foundation/rundir/config.h"
 #include "foundation/rundir/paths.h"
+#include "foundation/rundir/steps/step.h"
 #include "foundation/rundir/steps/ties.h"
 
+#include <fcntl.h>
 #include <inttypes.h>
 
 /* ---------------------------------------------------------------- the verdict */
@@ -325,22 +327,10 @@ static int drive(supervisor *s, const cairn_monitor *monitor, const cairn_verdic
     }
 }
 
-/* What the ranks have printed and the supervisor has not yet shown is dropped. */
-static int join_script(supervisor *s)
+static bool has_rolled_back(const char *step)
 {
-    const int exit_status = cairn_supervisor_sync_output(s, CAIRN_EXIT_OK);
-    cairn_error error;
-
-    if (exit_status != CAIRN_EXIT_OK) {
-        return exit_status;
-    }
-    if (cairn_join(&s->options, s->output, &error) != CAIRN_OK) {
-        cairn_console_print(&s->console, CAIRN_ERROR, "%s", error.text);
-        return cairn_exit_code(error.status);
-    }
-    cairn_console_print(&s->console, CAIRN_NOTE, "the step talks to its script, so it begins again within the script");
-    s->end.has_result = true;
-    return CAIRN_EXIT_OK;
+    cairn_fs_refresh(AT_FDCWD, step);
+    return !cairn_step_has(step, RUNDIR_STEP_REOPENED);
 }
 
 /* Nothing counts that a script has done after a failure or a stop has ended a tied step. */
@@ -369,13 +359,8 @@ int cairn_conclude_launch(supervisor *s, const cairn_monitor *monitor, cairn_ver
                             s->options.dir);
         return CAIRN_EXIT_CANNOT_WRITE;
     }
-    const cairn_join_wish wish = s->options.kind.is_step ? cairn_join_take_wish(s->options.dir) : CAIRN_JOIN_UNASKED;
-
-    if (wish == CAIRN_JOIN_READY) {
-        return join_script(s);
-    }
-    if (wish == CAIRN_JOIN_MISSED && verdict.outcome == CAIRN_OUTCOME_ENDED) {
-        verdict = cairn_verdict_restart("the step was too late to join its script");
+    if (s->only_rolls_back && has_rolled_back(s->options.dir)) {
+        return CAIRN_EXIT_AGAIN;
     }
     blame_tied_step(s, &verdict);
     blame_cluster(s, evidence, &verdict);

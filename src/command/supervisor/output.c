@@ -178,13 +178,6 @@ bool cairn_output_has_shown(const cairn_job_output *output)
     return has_shown;
 }
 
-cairn_output_position cairn_output_shown_of(const cairn_job_output *output, unsigned stream, uint32_t rank)
-{
-    const cairn_destination *const d = destination_of(output, stream);
-
-    return d != NULL ? d->readers[rank].shown : (cairn_output_position){0};
-}
-
 cairn_status cairn_output_take_back(cairn_job_output *output, const uint64_t kept[static CAIRN_OUTPUT_STREAMS],
                                     cairn_error *error)
 {

@@ -19,7 +19,6 @@
 
 #include "command/supervisor/options.h"
 #include "command/supervisor/output/stream.h"
-#include "foundation/rundir/output.h"
 
 #define CAIRN_OUTPUT_STREAMS 2
 
@@ -61,8 +60,6 @@ cairn_status cairn_output_check_end(cairn_job_output *output, bool has_failed, c
  * is nothing to resume, so what was shown stays in a file, as it would without Cairn. */
 void cairn_output_allow_repeats(cairn_job_output *output, bool is_other_attempt);
 
-/* How far a rank's standard output (0) or standard error (1) has been shown. */
-cairn_output_position cairn_output_shown_of(const cairn_job_output *output, unsigned stream, uint32_t rank);
 /* For a reopened step: takes back what its streams have beyond these offsets. */
 cairn_status cairn_output_take_back(cairn_job_output *output, const uint64_t kept[static CAIRN_OUTPUT_STREAMS],
                                     cairn_error *error);

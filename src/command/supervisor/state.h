@@ -39,7 +39,8 @@ typedef struct supervisor {
     cairn_verdict failure; /* the last one */
     bool is_failure_unannounced;
     bool has_launched;
-    bool is_forced; /* DIR may have files of --force */
+    bool only_rolls_back; /* the step is reopened, so its ranks undo their files and end */
+    bool is_forced;       /* DIR may have files of --force */
     unsigned spurious_crashes;
 } supervisor;
 

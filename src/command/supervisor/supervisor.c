@@ -23,7 +23,6 @@
 #include "command/supervisor/summary.h"
 #include "command/supervisor/transparent.h"
 #include "foundation/base/array.h"
-#include "foundation/os/durable.h"
 #include "foundation/os/long_wait.h"
 #include "foundation/os/time.h"
 #include "foundation/rundir/claim/owner.h"
@@ -301,18 +300,14 @@ static int reopen_output(supervisor *s)
 {
     const char *const step = s->options.dir;
     uint64_t read[CAIRN_OUTPUT_STREAMS] = {0};
-    char mark[CAIRN_PATH_BYTES];
     cairn_error error;
 
-    if (!s->options.kind.is_step || !cairn_step_has(step, RUNDIR_STEP_REOPENED)) {
+    s->only_rolls_back = s->options.kind.is_step && cairn_step_has(step, RUNDIR_STEP_REOPENED);
+    if (!s->only_rolls_back) {
         return CONTINUE;
     }
     (void)cairn_standin_find_offsets(s->options.step, read);
-    if (cairn_output_take_back(s->output, read, &error) != CAIRN_OK) {
-        return fail_setup(s, error.status, &error);
-    }
-    (void)unlink(cairn_step_path(mark, step, RUNDIR_STEP_REOPENED));
-    return cairn_sync_directory(step, &error) == CAIRN_OK ? CONTINUE : fail_setup(s, error.status, &error);
+    return cairn_output_take_back(s->output, read, &error) == CAIRN_OK ? CONTINUE : fail_setup(s, error.status, &error);
 }
 
 /* Takes DIR, and begins a run in it or finds the one to resume. */
@@ -476,7 +471,7 @@ static int launch_once(supervisor *s)
     cairn_launch launch;
     cairn_error error;
 
-    if (s->options.kind.is_step && cairn_tie_read(s->options.dir) != 0) { /* the script must roll back too */
+    if (s->has_launched && cairn_tie_read(s->options.dir) != 0) { /* the script must roll back too */
         return CAIRN_EXIT_AGAIN;
     }
     const int signal = s->options.kind.is_step ? cairn_step_pass_signals(s->options.dir, 0) : 0;

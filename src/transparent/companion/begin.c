@@ -7,6 +7,7 @@
 #include "foundation/os/notify.h"
 #include "foundation/rundir/paths.h"
 #include "rank/snapshot/captured.h"
+#include "transparent/companion/part.h"
 #include "transparent/image/descriptors/descriptors.h"
 
 #include <signal.h>
@@ -196,11 +197,18 @@ cairn_status begin_program(companion *c)
         status = undo(c, &own, &worst);
     }
     if (status == CAIRN_OK && worst == 0) {
+        status = step_end_if_reopened(c);
+    }
+    if (c->is_ending) {
+        return status;
+    }
+    if (status == CAIRN_OK && worst == 0) {
         status = launch(c, &own, &worst);
     }
     if (status != CAIRN_OK || worst != 0) {
         return status != CAIRN_OK ? status : give_up(c, &own, worst);
     }
+    script_await_reopened(c);
     if (c->snapshot > 0 && c->program.tree != NULL) {
         cairn_tree_resume(c->program.tree);
     }

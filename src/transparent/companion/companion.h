@@ -221,8 +221,6 @@ void obstacles_review(companion *c);
 void ending_declare(companion *c, const cairn_ending *ending);
 /* Another rank has declared so. */
 void ending_join(companion *c, int status);
-/* Whether the launch ends because its step joins the script. */
-bool ending_is_for_joining(const companion *c);
 /* Makes the ending final. Collective, when the program is gone. */
 cairn_status ending_confirm(companion *c);
 /* The same for a rank that cannot reach the others. */

@@ -6,7 +6,6 @@
 #include "foundation/os/host.h"
 #include "foundation/os/notify.h"
 #include "foundation/rundir/paths.h"
-#include "foundation/rundir/steps/step.h"
 #include "rank/membership/membership.h"
 #include "transparent/companion/task.h"
 
@@ -52,14 +51,9 @@ void ending_write(const companion *c)
     }
 }
 
-bool ending_is_for_joining(const companion *c)
-{
-    return c->is_step && c->is_ending && cairn_step_has(c->process->dir, RUNDIR_STEP_JOINING);
-}
-
 /* A barrier. If the program has turned out to be a job script, or a script to be a rank's wrapper,
  * and no snapshot is lost by that, all ranks then roll its files back, so that `cairn run` can
- * start it again in the other mode. The same holds for a step that joins its script. */
+ * start it again in the other mode. */
 static cairn_status await_others(companion *c)
 {
     char path[CAIRN_PATH_BYTES];
@@ -67,7 +61,6 @@ static cairn_status await_others(companion *c)
     cairn_error error;
 
     cairn_snapshot_get_stats(c->process, &stats);
-    c->program.is_script_after_all |= c->rank == 0 && ending_is_for_joining(c);
     uint64_t any[] = {c->program.is_script_after_all, c->snapshot > 0 || stats.attempts > 0};
     const cairn_status status = cairn_allreduce(c->process, any, any, 2, CAIRN_U64, CAIRN_MAX);
 
@@ -77,7 +70,7 @@ static cairn_status await_others(companion *c)
     }
     if (c->program.is_script_after_all &&
         cairn_rundir_path(path, c->process->dir, RUNDIR_IS_SCRIPT, NULL) == CAIRN_OK &&
-        cairn_replace_file(path, "", 0, NULL) == CAIRN_OK && c->ending.text[0] != '\0' && !c->is_step) {
+        cairn_replace_file(path, "", 0, NULL) == CAIRN_OK && c->ending.text[0] != '\0') {
         (void)snprintf(c->ending.text, sizeof c->ending.text, "%s; its files are rolled back",
                        c->is_script ? "the job has called MPI_Init without a launcher, so it runs in every rank (-n), "
                                       "and is no job script (--script)"

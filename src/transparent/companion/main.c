@@ -366,7 +366,7 @@ static cairn_status run(companion *c)
         (void)program_end(c, NULL); /* output that is lost here is printed again after a rollback */
         cairn_relay_end(c->relay);
         cairn_journal_unwatch(c->journal);
-        if (status == CAIRN_OK && !ending_is_for_joining(c)) {
+        if (status == CAIRN_OK) {
             sync_if_finished(c);
         }
         obstacles_flush_warning(c);

@@ -1,8 +1,11 @@
 #include "transparent/companion/part.h"
 
 #include "foundation/base/array.h"
+#include "foundation/os/durable.h"
+#include "foundation/rundir/requests/news.h"
 #include "foundation/rundir/steps/provisional.h"
 #include "foundation/rundir/steps/signals.h"
+#include "foundation/rundir/steps/step.h"
 #include "foundation/rundir/steps/ties.h"
 #include "rank/membership/membership.h"
 #include "rank/runtime/idle.h"
@@ -11,9 +14,11 @@
 #include <inttypes.h>
 #include <signal.h>
 #include <string.h>
+#include <unistd.h>
 
 #define JOIN_ADVICE "if all ranks are on the script's host, set CAIRN_JOIN=1 for the launcher to save them together"
 
+#define HELD_SECONDS  0.05 /* between two looks at the reopened steps */
 #define NUMBER_MASK   0xff
 #define ENDS_STEP     0x100
 #define IS_EARLY      0x200 /* it was sent before this start or rollback */
@@ -58,13 +63,51 @@ cairn_status part_check_ties(const companion *c, uint64_t attempt, cairn_error *
         "step %" PRIu64 " talks to the script or to another step through a FIFO or a socket; " JOIN_ADVICE, step);
 }
 
-void step_review_joining(companion *c)
+cairn_status step_end_if_reopened(companion *c)
 {
-    if (!c->is_ending && cairn_journal_is_joining(c->journal)) {
-        (void)program_end(c, NULL);
-        ending_declare(c,
-                       &(cairn_ending){.status = CAIRN_EXIT_USAGE, .text = "the step is about to talk to its script"});
+    const char *const step = c->process->dir;
+    char mark[CAIRN_PATH_BYTES];
+
+    if (!c->is_step) {
+        return CAIRN_OK;
     }
+    uint64_t is_reopened = c->rank == 0 && unlink(cairn_step_path(mark, step, RUNDIR_STEP_REOPENED)) == 0;
+
+    if (is_reopened != 0) {
+        (void)cairn_sync_directory(step, NULL); /* otherwise it only rolls back once more */
+        ending_declare(c, &(cairn_ending){.status = CAIRN_EXIT_USAGE, .text = "the step has rolled back"});
+    }
+    const cairn_status status = cairn_broadcast(c->process, 0, &is_reopened, sizeof is_reopened);
+
+    if (is_reopened != 0) {
+        ending_join(c, CAIRN_EXIT_USAGE);
+    }
+    return status;
+}
+
+/* The supervisor starts those steps when it finds the mark, and removes the mark if the run stops. */
+void script_await_reopened(companion *c)
+{
+    const char *const dir = c->process->dir;
+    char mark[CAIRN_PATH_BYTES];
+    cairn_error error;
+
+    if (!c->is_script || !cairn_ties_have_reopened(dir)) {
+        return;
+    }
+    (void)cairn_rundir_path(mark, dir, RUNDIR_HELD, NULL);
+    if (cairn_replace_file(mark, "", 0, &error) != CAIRN_OK) {
+        cairn_notify(CAIRN_ERROR, "%s", error.text);
+    }
+    (void)cairn_news_ring(dir);
+    while (cairn_ties_have_reopened(dir)) {
+        if (access(mark, F_OK) != 0) {
+            ending_abort(c);
+        }
+        cairn_sleep(HELD_SECONDS);
+    }
+    (void)unlink(mark);
+    (void)cairn_news_ring(dir);
 }
 
 void part_read_requests(companion *c)
@@ -97,6 +140,12 @@ void step_add_signal(companion *c, step_signals *signals, uint16_t signal)
 {
     const int number = signal & NUMBER_MASK;
 
+    /* The script may be answering the death of a tied step, which must then not count as ended. */
+    const bool has_failed = cairn_tie_read(c->process->dir) != 0 && program_observe(c) == PROGRAM_KILLED;
+
+    if (has_failed) {
+        return;
+    }
     if ((signal & ENDS_STEP) != 0 && !c->is_ending) {
         send_signal(c, number == SIGKILL ? SIGKILL : SIGTERM);
         end_step(c, number);

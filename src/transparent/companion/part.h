@@ -30,7 +30,9 @@ bool step_has_died_of_signal(companion *c, const step_signals *signals);
 /* Refuses an attempt of a tied step, or of a script with such a step (rundir/steps/ties.h). The program
  * is stopped. With attempt 0 this is only a look. */
 cairn_status part_check_ties(const companion *c, uint64_t attempt, cairn_error *error);
-/* Ends the launch if a call has shown that the step must join its script. */
-void step_review_joining(companion *c);
+/* Collective, after the undo. The launch of a reopened step ends there. */
+cairn_status step_end_if_reopened(companion *c);
+/* Before a restored script continues: it must not see the files of steps that have yet to roll back. */
+void script_await_reopened(companion *c);
 
 #endif

@@ -370,14 +370,13 @@ static cairn_status act(loop *l)
     if (!c->is_ending && cairn_journal_check(c->journal, &error) != CAIRN_OK) {
         fail_on_journal(c, &error);
     }
-    step_review_joining(c);
     /* A restore's warnings do not wait for a tick: in a short run, each rank would print its
      * own. */
     cairn_status status = l->ticks == 0 && !c->is_ending ? tell_warning(c) : CAIRN_OK;
 
     status = status == CAIRN_OK && !c->is_ending ? act_on_program(l) : status;
     if (status == CAIRN_OK && c->is_ending && l->leave_at <= 0) {
-        l->leave_at = cairn_monotonic() + (ending_is_for_joining(c) ? 0 : LAST_WORDS_SECONDS);
+        l->leave_at = cairn_monotonic() + LAST_WORDS_SECONDS;
         status = c->rank == 0 ? tell_others(l, NOTE_ENDING, (uint64_t)c->exit_status)
                               : tell(l, 0, NOTE_ENDING, (uint64_t)c->exit_status);
     }

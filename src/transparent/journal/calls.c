@@ -314,6 +314,7 @@ static void rename_or_link(jn_request *request, bool links, const uint64_t a[sta
     if (!jn_is_in_turn(request, &intent)) {
         return;
     }
+    jn_before_second_name(request, &from, &to);
     if (links) {
         jn_link_place(request, &from, &to);
     } else {

@@ -1,24 +1,22 @@
 /* A contact is a call that connects one part of a job script's run to another: it opens a FIFO, or
- * connects to a socket, that the other one owns. The call waits here until the step has joined the script
- * or is tied (docs/internals/connected-parts.md). */
+ * connects to a socket, that the other one owns. The call waits here until both are tied
+ * (docs/internals/connected-parts.md). */
 #include "foundation/os/file.h"
+#include "foundation/os/proc.h"
 #include "foundation/os/time.h"
-#include "foundation/rundir/paths.h"
-#include "foundation/rundir/steps/step.h"
+#include "foundation/rundir/steps/offers.h"
 #include "foundation/rundir/steps/ties.h"
 #include "transparent/journal/intercept/memory.h"
 #include "transparent/journal/state.h"
+#include "transparent/port/port.h"
 
 #include <fcntl.h>
 #include <netinet/in.h>
 #include <stddef.h>
-#include <stdio.h>
 #include <sys/un.h>
 #include <unistd.h>
 
-#define JOIN_SECONDS  60.0 /* a step repeats no more than this in order to join */
 #define RETRY_SECONDS 0.02
-#define DNS_PORT      53
 
 typedef union socket_address {
     struct sockaddr any;
@@ -40,32 +38,6 @@ static void halt(jn_request *request, const cairn_error *cause)
 }
 
 /* ---------------------------------------------------------------- a contact */
-
-static bool is_tied(const jn_sharing *sharing, uint32_t part)
-{
-    char step[CAIRN_PATH_BYTES];
-
-    if (part == JN_SCRIPT) {
-        return cairn_ties_find_unfinished(sharing->dir) != 0;
-    }
-    (void)cairn_rundir_numbered(step, sharing->dir, RUNDIR_STEP, part, NULL);
-    return cairn_tie_read(step) != 0;
-}
-
-/* Only a step that has hardly begun starts again, and only if no server may have heard of it. */
-static bool asks_to_join(const jn_sharing *sharing, jn_end end)
-{
-    const char *const step = sharing->options->part_dir;
-    const bool has_called_others = sharing->outside_port != 0 && sharing->outside_port != end.key;
-    char offer[CAIRN_PATH_BYTES];
-    char wish[CAIRN_PATH_BYTES];
-
-    if (sharing->claimer.label == 0 && cairn_monotonic() < sharing->began + JOIN_SECONDS && !has_called_others) {
-        (void)rename(cairn_step_path(offer, step, RUNDIR_STEP_MAY_JOIN),
-                     cairn_step_path(wish, step, RUNDIR_STEP_JOINING));
-    }
-    return cairn_step_has(step, RUNDIR_STEP_JOINING);
-}
 
 /* The owner's new snapshot has the end, and shows that the owner is not being restored or stopped. */
 static bool awaits_snapshot(jn_sharing *sharing, uint32_t owner)
@@ -93,36 +65,27 @@ static void tie(jn_request *request, uint32_t part)
     const jn_sharing *sharing = request->journal->sharing;
     cairn_error error;
 
-    if (part != JN_SCRIPT && !is_tied(sharing, part) && cairn_tie_make(sharing->dir, part, &error) != CAIRN_OK) {
+    if (part != JN_SCRIPT && !jn_part_is_tied(sharing, part) &&
+        cairn_tie_make(sharing->dir, part, &error) != CAIRN_OK) {
         halt(request, &error);
     }
 }
 
-/* Returns whether another part owns the end. */
-static bool approach(jn_request *request, jn_end end)
+static void approach(jn_request *request, jn_end end)
 {
     jn_sharing *sharing = request->journal->sharing;
-    const uint32_t own = sharing->claimer.part;
     uint32_t owner = 0;
 
     if (sharing->is_alone || !jn_end_find_owner(sharing, end, &owner)) {
-        return false;
+        return;
     }
-    if (owner == JN_SCRIPT && !is_tied(sharing, own) && asks_to_join(sharing, end)) {
-        atomic_store(&sharing->is_joining, true);
-    } else if (is_tied(sharing, owner) || !awaits_snapshot(sharing, owner)) {
-        tie(request, owner);
-        tie(request, own);
-        return true;
+    if (!jn_part_is_tied(sharing, owner) && awaits_snapshot(sharing, owner)) {
+        sharing->next_try = cairn_monotonic() + RETRY_SECONDS;
+        request->must_wait = true;
+        return;
     }
-    sharing->next_try = cairn_monotonic() + RETRY_SECONDS;
-    request->must_wait = true;
-    return true;
-}
-
-bool cairn_journal_is_joining(const cairn_journal *journal)
-{
-    return journal->sharing != NULL && atomic_load(&journal->sharing->is_joining);
+    tie(request, owner);
+    tie(request, sharing->claimer.part);
 }
 
 /* ---------------------------------------------------------------- the calls */
@@ -146,31 +109,65 @@ static void take(jn_request *request, jn_end end)
     }
 }
 
+static void offer(const jn_request *request, const jn_place *place)
+{
+    const jn_sharing *sharing = request->journal->sharing;
+
+    if (sharing->claimer.part == JN_SCRIPT) {
+        cairn_offer_path(sharing->dir, end_at(request, place).key, place->path);
+    }
+}
+
 void jn_before_new_end(jn_request *request, const jn_place *place)
 {
     if (is_of_part(request) && place->path != NULL && place->state.mode == 0) {
         take(request, end_at(request, place));
+        offer(request, place);
     }
 }
 
-/* A FIFO that no part has made belongs to the first that opens it. Of two at once, one sees the other. */
-void jn_before_fifo(jn_request *request, const jn_place *place)
+static bool is_fifo_of_part(const jn_request *request, const jn_place *place)
+{
+    return is_of_part(request) && S_ISFIFO(place->state.mode) && place->path != NULL && place->path[0] == '/';
+}
+
+static void share(jn_request *request, const jn_place *place)
 {
     cairn_error error;
 
-    if (!is_of_part(request) || !S_ISFIFO(place->state.mode) || place->path == NULL || place->path[0] != '/') {
-        return;
-    }
-    const jn_end end = end_at(request, place);
-
-    if (approach(request, end)) {
-        return;
-    }
-    if (jn_end_share(request->journal->sharing, end, &error) != CAIRN_OK) {
+    if (jn_end_share(request->journal->sharing, end_at(request, place), &error) != CAIRN_OK) {
         halt(request, &error);
-        return;
     }
-    (void)approach(request, end);
+    offer(request, place);
+}
+
+/* A FIFO belongs to all parts that have made or opened it. Of two at once, one sees the other. */
+void jn_before_fifo(jn_request *request, const jn_place *place)
+{
+    if (is_fifo_of_part(request, place)) {
+        share(request, place);
+        approach(request, end_at(request, place));
+    }
+}
+
+void jn_note_open_fifo(cairn_journal *journal, const jn_place *place)
+{
+    jn_request request = {.journal = journal};
+
+    if (is_fifo_of_part(&request, place)) {
+        share(&request, place);
+    }
+}
+
+/* The end of another part keeps that owner under the old name, so this counts as a contact. */
+void jn_before_second_name(jn_request *request, const jn_place *from, const jn_place *to)
+{
+    const bool is_end = S_ISFIFO(from->state.mode) || S_ISSOCK(from->state.mode);
+
+    if (is_of_part(request) && is_end && from->path != NULL && to->path != NULL) {
+        share(request, to);
+        approach(request, end_at(request, from));
+    }
 }
 
 static bool fetch_address(const jn_request *request, uint64_t pointer, uint32_t bytes, socket_address *address)
@@ -234,20 +231,27 @@ void jn_before_listen(jn_request *request, int fd, int backlog)
 {
     const uint16_t port = is_of_part(request) ? find_port(request, fd, backlog) : 0;
 
-    if (port != 0) {
-        take(request, jn_end_of_port(request->journal->sharing, port, NULL));
+    if (port == 0) {
+        return;
+    }
+    const jn_sharing *sharing = request->journal->sharing;
+
+    take(request, jn_end_of_port(sharing, port, NULL));
+    if (sharing->claimer.part == JN_SCRIPT) {
+        cairn_offer_port(sharing->dir, port);
     }
 }
 
-static void connect_to_port(jn_request *request, const socket_address *address)
+static void connect_to(jn_request *request, jn_end end)
 {
-    jn_sharing *sharing = request->journal->sharing;
-    const jn_end end = jn_end_of_port(sharing, port_of(address), &address->any);
+    const jn_sharing *sharing = request->journal->sharing;
+    char value[32];
 
-    /* A client may try its port before the script listens there. */
-    if (!approach(request, end) && port_of(address) != DNS_PORT && sharing->outside_port != end.key) {
-        sharing->outside_port = sharing->outside_port == 0 ? end.key : UINT64_MAX;
+    if (sharing->claimer.part == JN_SCRIPT && jn_end_is_own(sharing, end) &&
+        !cairn_proc_getenv(request->call->thread, PORT_OF_JOINED_RANK, value, sizeof value)) {
+        cairn_offers_note_own_call(sharing->dir);
     }
+    approach(request, end);
 }
 
 /* The socket is missing while its owner rolls back, and the call must wait then too. */
@@ -257,7 +261,7 @@ static void connect_to_path(jn_request *request, const char *path)
 
     if (jn_resolve(&request->journal->disk, request->call->thread, AT_FDCWD, path, true, &place) == 0 &&
         place.path != NULL) {
-        (void)approach(request, end_at(request, &place));
+        connect_to(request, end_at(request, &place));
     }
     jn_place_free(&place);
 }
@@ -270,9 +274,9 @@ void jn_before_connect(jn_request *request, uint64_t pointer, uint32_t bytes)
         return;
     }
     if (port_of(&address) != 0) {
-        connect_to_port(request, &address);
+        connect_to(request, jn_end_of_port(request->journal->sharing, port_of(&address), &address.any));
     } else if (is_abstract(&address)) {
-        (void)approach(request, abstract_end(request, &address));
+        approach(request, abstract_end(request, &address));
     } else if (address.any.sa_family == AF_UNIX) {
         connect_to_path(request, address.local.sun_path);
     }

@@ -268,12 +268,20 @@ bool cairn_journal_rolls_back(cairn_journal *journal, int fd, char path[static C
 }
 
 /* Without memory, another part's removal of the directory counts as foreign. */
-static void inspect_directory(cairn_journal *journal, const char *link)
+static void inspect_directory_or_fifo(cairn_journal *journal, const char *link)
 {
     jn_place place = {0};
 
-    if (journal->sharing != NULL && jn_look_through(link, false, &place.state) == 0 && S_ISDIR(place.state.mode) &&
-        jn_find_open_file(journal, link, &place) == 0 && place.path != NULL && jn_rolls_back(journal, &place)) {
+    if (journal->sharing == NULL || jn_look_through(link, false, &place.state) != 0) {
+        return;
+    }
+    if (S_ISFIFO(place.state.mode)) {
+        char path[CAIRN_PATH_BYTES] = "";
+
+        (void)!readlink(link, path, sizeof path - 1);
+        jn_note_open_fifo(journal, &(jn_place){.path = path, .state = place.state});
+    } else if (S_ISDIR(place.state.mode) && jn_find_open_file(journal, link, &place) == 0 && place.path != NULL &&
+               jn_rolls_back(journal, &place)) {
         (void)jn_add_named(&journal->directories, place.path, &place.state, false);
     }
     jn_place_free(&place);
@@ -295,7 +303,7 @@ static cairn_status inspect(cairn_journal *journal, pid_t process, cairn_error *
     char directory[JN_LINK_BYTES];
     char link[CAIRN_PATH_BYTES];
 
-    inspect_directory(journal, jn_link_of(directory, process, AT_FDCWD));
+    inspect_directory_or_fifo(journal, jn_link_of(directory, process, AT_FDCWD));
     (void)snprintf(directory, sizeof directory, JN_PROC "/%d/fd", process);
     CAIRN_DIR_EACH(entry, directory) {
         jn_place place = {0};
@@ -307,7 +315,7 @@ static cairn_status inspect(cairn_journal *journal, pid_t process, cairn_error *
         const bool writes = (about.st_mode & S_IWUSR) != 0; /* the mode of the link is that of the descriptor */
 
         (void)cairn_path_join(link, directory, entry.name);
-        inspect_directory(journal, link);
+        inspect_directory_or_fifo(journal, link);
         if (!(writes || journal->sharing != NULL) || !find_recorded_file(journal, link, &place)) {
             status = jn_inspect_deleted(journal, link, writes, error);
         } else if ((writes || jn_claims_read(journal->sharing, place.path)) &&

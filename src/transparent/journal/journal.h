@@ -163,8 +163,6 @@ int cairn_journal_attach(void *journal);
  * ever, and the caller must end the program. The same holds after a failed sync. Snapshots stay
  * usable. The function never waits. */
 cairn_status cairn_journal_check(const cairn_journal *journal, cairn_error *error);
-/* Whether a call of this step waits for ever, since the step is to join its script. */
-bool cairn_journal_is_joining(const cairn_journal *journal);
 /* The recorded processes are gone. Does nothing if the journal does not watch. */
 void cairn_journal_unwatch(cairn_journal *journal);
 

@@ -8,6 +8,7 @@
 #include "foundation/rundir/requests/snapshot_request.h"
 #include "foundation/rundir/steps/floor.h"
 #include "foundation/rundir/steps/provisional.h"
+#include "foundation/rundir/steps/ties.h"
 #include "transparent/image/agent/agent.h"
 
 #include <errno.h>
@@ -140,13 +141,36 @@ bool save_script(uint64_t number)
     return is_saved;
 }
 
+/* While ties keep the script from being saved, an older step goes back with it too. A call of sbatch
+ * cannot. Returns whether the step is tied now. */
+static bool tie_rival(section *s, uint64_t number)
+{
+    char step[CAIRN_PATH_BYTES];
+    cairn_step_request request;
+
+    (void)cairn_rundir_numbered(step, s->dir, RUNDIR_STEP, number, NULL);
+    const bool is_command =
+        cairn_step_request_read(step, &request, NULL) == CAIRN_OK && cairn_step_request_is_command(&request);
+
+    cairn_step_request_free(&request);
+    return !is_command && cairn_ties_find_unfinished(s->dir) != 0 &&
+           cairn_tie_make(s->dir, number, &s->error) == CAIRN_OK;
+}
+
 /* A step that stays must not run beside one that may be revoked, since it could use that one's
  * files. Each stand-in looks for the other kind after it has shown its own, so one of two sees the
  * other. */
 static bool becomes_provisional(section *s, uint64_t attempt)
 {
-    return cairn_provisional_mark(s->dir, s->step, attempt, &s->error) == CAIRN_OK &&
-           !cairn_provisional_has_firm_rival(s->dir);
+    if (cairn_provisional_mark(s->dir, s->step, attempt, &s->error) != CAIRN_OK) {
+        return false;
+    }
+    for (uint64_t rival; (rival = cairn_provisional_find_firm_rival(s->dir)) != 0;) {
+        if (!tie_rival(s, rival)) {
+            return false;
+        }
+    }
+    return true;
 }
 
 void confirm_rivals(section *s)

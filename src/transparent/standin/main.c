@@ -117,6 +117,25 @@ static int take_signal(void)
     return signals.received != signals.delivered ? signals.numbers[signals.delivered++ % SIGNALS_KEPT] : 0;
 }
 
+/* A tied step that is reopened forgets the signal that has ended it, and all later ones. */
+static bool can_take_back_signals(const standin *self)
+{
+    section s;
+
+    section_begin(&s, self->number);
+    const bool is_tied = cairn_tie_read(s.step) != 0;
+    section_end(&s);
+    return is_tied && cairn_launcher_ends_on(signals.numbers[signals.delivered % SIGNALS_KEPT]);
+}
+
+static void recall_signals(const section *s)
+{
+    while (signals.delivered > 0 &&
+           cairn_step_signal_read(s->step, signals.delivered, &(int){0}, NULL) == CAIRN_E_NOT_FOUND) {
+        signals.delivered--;
+    }
+}
+
 static void deliver_signals(standin *self)
 {
     const uint32_t received = signals.received;
@@ -125,7 +144,9 @@ static void deliver_signals(standin *self)
     if (received == signals.delivered) {
         return;
     }
-    prepare_effect(self, RUNDIR_STEP_SIGNAL, received, false);
+    if (!can_take_back_signals(self)) {
+        prepare_effect(self, RUNDIR_STEP_SIGNAL, received, false);
+    }
     section_begin(&s, self->number);
     for (; signals.delivered != received && s.error.status == CAIRN_OK; signals.delivered++) {
         (void)cairn_step_signal_write(s.step, signals.delivered + 1, signals.numbers[signals.delivered % SIGNALS_KEPT],
@@ -258,11 +279,9 @@ static void review(standin *self)
         check_result(&s);
     } else if (!self->has_result) {
         check_request(&s);
+        recall_signals(&s);
     }
     input_review(&self->input, &s, self->has_result);
-    if (self->is_joined) { /* the rest is for the ranks */
-        self->input.limit = self->input.stored;
-    }
     for (size_t i = 0; i < CAIRN_COUNT_OF(self->outputs); i++) {
         output_fetch(&self->outputs[i], &s, self->has_result);
     }

@@ -230,7 +230,8 @@ static bool ends_with_output(output *o, uint64_t number, uint64_t start)
     return at == o->offset && fstat(o->fd, &now) == 0 && (uint64_t)now.st_size == start + at;
 }
 
-bool output_take_back(output *o, uint64_t number)
+/* Removes all that was written, if that is the end of a regular file. */
+static bool take_back(output *o, uint64_t number)
 {
     struct stat file;
     const off_t start = fstat(o->fd, &file) == 0 && S_ISREG(file.st_mode) ? file.st_size - (off_t)o->offset : -1;
@@ -276,7 +277,7 @@ void output_correct(output *o, uint64_t number)
     if (!differs) {
         return;
     }
-    if (!output_take_back(o, number)) {
+    if (!take_back(o, number)) {
         leave_uncorrected(o, number, exact);
         return;
     }

@@ -147,8 +147,10 @@ static bool has_driver(void)
 
 cairn_step_joins request_choose_joining(void)
 {
-    if (cairn_leading_u64(getenv(STANDIN_JOIN), 0) != 0) {
-        return CAIRN_JOINS_BY_ORDER;
+    const char *const order = getenv("CAIRN_JOIN");
+
+    if (order != NULL && order[0] != '\0') {
+        return strcmp(order, "0") != 0 ? CAIRN_JOINS_BY_ORDER : CAIRN_JOINS_NEVER;
     }
-    return has_driver() ? CAIRN_JOINS_AT_ONCE : CAIRN_JOINS_ON_CONTACT;
+    return has_driver() ? CAIRN_JOINS_ITS_DRIVER : CAIRN_JOINS_ON_OFFER;
 }

@@ -52,8 +52,6 @@ double pause_after(double since);
 
 /* ---------------------------------------------------------------- request.c */
 
-#define STANDIN_JOIN "CAIRN_JOIN" /* the user's variable; 1: the step joins the script at once */
-
 /* Call it just before the request is written. */
 cairn_step_joins request_choose_joining(void);
 /* Free the request after a failure too. */
@@ -102,8 +100,6 @@ void output_give_way(output *o, uint64_t number);
 bool output_is_drained(const output *o);
 /* Whether a launcher would now end its job. */
 bool output_has_lost_reader(const output *o);
-/* When all is written: removes it again, if it is at the end of a regular file. */
-bool output_take_back(output *o, uint64_t number);
 /* Whether it is a regular file that is not open for appending, which other jobs may do too. */
 bool output_may_be_corrected(int fd);
 /* When all is written: if the step's output has differed after a rollback, replaces it in a regular

@@ -58,11 +58,21 @@ void tie_now_and_then(const supervisor *run, saved_step *step)
     }
 }
 
+static bool is_held(const supervisor *run)
+{
+    for (unsigned n = 1; n <= w.dir.step_count; n++) {
+        if (w.dir.steps[n].is_reopened && is_unfinished(&w.dir.steps[n])) {
+            return run->is_script_restored;
+        }
+    }
+    return false;
+}
+
 bool save_script(const supervisor *run)
 {
     const bool has_obstacle = run->script.awaited != 0 && w.commands[run->script.at].is_obstacle && has_fallbacks();
 
-    if (!run->is_script_restored || has_obstacle || has_unfinished_tie()) {
+    if (!run->is_script_restored || is_held(run) || has_obstacle || has_unfinished_tie()) {
         return false;
     }
     require(!run->script.is_misled, "together", "a script is saved after the failure of its peer");
@@ -154,6 +164,9 @@ bool run_script(supervisor *run)
         }
         return false;
     }
+    if (is_held(run)) {
+        return false;
+    }
     if (run->request == REQUESTED || between(0, 7) == 0) {
         const bool commits = !fault(2) && save_script(run);
 
@@ -196,6 +209,7 @@ static bool start_child(supervisor *run, unsigned step)
 
     require(w.dir.steps[step].result == NO_STATUS, "once", "a step that has ended is started");
     require(w.dir.steps[step].marks.tie == 0, "together", "a tied step starts again without its script");
+    require(!is_held(run) || w.dir.steps[step].is_reopened, "together", "a step starts among files that must go back");
     require(child->phase == GONE, "once", "a step gets a second supervisor");
     require(w.dir.steps[step].is_requested, "order", "a step starts without a request");
     require(run->is_script_restored, "order", "a step starts before the script is restored");
@@ -229,6 +243,8 @@ static uint64_t act(supervisor *run, unsigned n, const cairn_step_event *event)
         return is_alive(&run->children[n]) && run->children[n].phase != QUEUED;
     case CAIRN_STEP_DO_HAS_RESULT:
         return step->result != NO_STATUS;
+    case CAIRN_STEP_DO_HAS_TIE:
+        return step->marks.tie != 0;
     case CAIRN_STEP_DO_HAS_STANDIN:
         return (run->script.standins & bit(n)) != 0;
     case CAIRN_STEP_DO_NEXT_NUMBER:
@@ -246,7 +262,8 @@ static uint64_t act(supervisor *run, unsigned n, const cairn_step_event *event)
         w.dir.floor = event->snapshot > w.dir.floor ? event->snapshot : w.dir.floor;
         return true;
     case CAIRN_STEP_DO_TELL_TO_END:
-        require(!may_await(run, n), "kept", "a step is ended that the script may still wait for");
+        require(!may_await(run, n) || step->marks.tie != 0, "kept",
+                "a step is ended that the script may still wait for");
         w.seen->abandoned_steps += event->kind == CAIRN_STEP_ON_SNAPSHOT_COMMITTED;
         w.seen->unawaited_steps += event->kind == CAIRN_STEP_ON_SCRIPT_FINISHED;
         step->is_told_to_end = true;
@@ -304,7 +321,7 @@ static void reap(supervisor *run, unsigned n)
                                     .seconds = TICK_SECONDS * (w.now - child->began)};
 
     child->phase = GONE;
-    if (event.is_tied && (event.signal != 0 || event.exit_status == CAIRN_EXIT_AGAIN)) {
+    if ((event.is_tied && event.signal != 0) || event.exit_status == CAIRN_EXIT_AGAIN) {
         tell(run, n, event);
         return;
     }
@@ -362,6 +379,8 @@ static void roll_back_step(supervisor *run, unsigned n)
     w.seen->revoked_steps += step->is_revoked;
     w.seen->reopened_steps += !step->is_revoked;
     w.seen->withdrawn_results += !step->is_revoked && step->result != NO_STATUS;
+    step->is_told_to_end = false;
+    step->is_reopened = !step->is_revoked;
     step->result = step->is_revoked ? KILLED : NO_STATUS;
     effect(run->own.start, n, step->is_revoked ? "revoke it" : "reopen it");
     if (is_alive(&run->own)) {
@@ -394,6 +413,11 @@ void serve_steps(supervisor *run)
     (void)reap_all(run);
     if (!cairn_step_set_tick(&run->set)) {
         return;
+    }
+    run->set.is_held = is_held(run);
+    run->set.is_restored |= run->set.is_held;
+    for (unsigned n = 1; n <= run->known; n++) {
+        run->lives[n].is_reopened = w.dir.steps[n].is_reopened;
     }
     if (between(0, 3) > 0) { /* the news may be late */
         find_requests(run);

@@ -371,7 +371,8 @@ static void launch(part *p)
 {
     saved_step *const step = saved_of(p);
 
-    if (step->marks.tie != 0) {
+    if (step->marks.tie != 0 || step->is_reopened) {
+        step->is_reopened = false;
         exit_part(p, CAIRN_EXIT_AGAIN);
         return;
     }

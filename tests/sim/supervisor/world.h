@@ -70,7 +70,7 @@ typedef struct saved_step {
     unsigned aside_saved;              /* the work in one that a trial has set aside */
     uint64_t poisoned;                 /* the snapshot from which the program crashes */
     cairn_step_marks marks;
-    bool is_revoked;
+    bool is_revoked, is_reopened;
     bool is_misled; /* as for the script */
 } saved_step;
 

@@ -118,20 +118,14 @@ static cairn_job_kind job_kind(const char *step)
 
 static int run_translated(const cairn_run_options *options, const cairn_step_request *request, bool has_begun)
 {
-    const char *const hindrance = cairn_join_find_hindrance(options);
     cairn_error error;
 
     if (has_begun && open_streams(options->dir, request, &error) != CAIRN_OK) {
         return fail(options, &error);
     }
-    if (!has_begun && request->joins >= CAIRN_JOINS_AT_ONCE && hindrance == NULL) {
-        return cairn_join(options, NULL, &error) == CAIRN_OK ? end_unstarted(options, 0) : fail(options, &error);
+    if (!has_begun && cairn_join_is_due(options, request)) {
+        return cairn_join(options, &error) == CAIRN_OK ? end_unstarted(options, 0) : fail(options, &error);
     }
-    if (!has_begun && request->joins == CAIRN_JOINS_BY_ORDER) {
-        (void)dprintf(CAIRN_STEP_NOTICES, "cairn: warning: step %u: CAIRN_JOIN has no effect, since %s\n",
-                      options->step, hindrance);
-    }
-    cairn_join_offer(options->dir, request->joins != CAIRN_JOINS_NEVER && hindrance == NULL);
     return cairn_supervise(options);
 }
 

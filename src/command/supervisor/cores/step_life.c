@@ -45,8 +45,11 @@ static cairn_step_action on_news(cairn_step_set *set, cairn_step_life *life, con
     return CAIRN_STEP_DO_NOTHING;
 }
 
-static bool may_start(const cairn_step_set *set)
+static bool may_start(const cairn_step_set *set, const cairn_step_life *life)
 {
+    if (set->is_held && !life->is_reopened) {
+        return false;
+    }
     return set->is_restored && set->stopper == 0 && set->torn == 0;
 }
 
@@ -61,7 +64,7 @@ static void note_start(cairn_step_set *set, cairn_step_life *life, bool has_star
 
 static cairn_step_action on_resume(cairn_step_set *set, cairn_step_life *life, const cairn_step_event *event)
 {
-    if (event->action == CAIRN_STEP_DO_NOTHING && !may_start(set)) {
+    if (event->action == CAIRN_STEP_DO_NOTHING && !may_start(set, life)) {
         return CAIRN_STEP_DO_NOTHING;
     }
     if (event->action == CAIRN_STEP_DO_NOTHING && life->state == CAIRN_STEP_WAITING) {
@@ -91,7 +94,8 @@ static cairn_step_action on_start(cairn_step_set *set, cairn_step_life *life, co
         note_start(set, life, event->answer);
         return CAIRN_STEP_DO_NOTHING;
     }
-    return only_if(may_start(set) && !set->has_queued && life->state == CAIRN_STEP_WAITING, CAIRN_STEP_DO_START_CHILD);
+    return only_if(may_start(set, life) && !set->has_queued && life->state == CAIRN_STEP_WAITING,
+                   CAIRN_STEP_DO_START_CHILD);
 }
 
 static cairn_step_action on_child_ended(cairn_step_set *set, cairn_step_life *life, const cairn_step_event *event)
@@ -108,6 +112,9 @@ static cairn_step_action on_child_ended(cairn_step_set *set, cairn_step_life *li
         if (event->signal != 0 || event->exit_status == CAIRN_EXIT_AGAIN) {
             return CAIRN_STEP_DO_END_SCRIPT;
         }
+    }
+    if (event->exit_status == CAIRN_EXIT_AGAIN) { /* it has only rolled back */
+        return CAIRN_STEP_DO_NOTHING;
     }
     if (event->signal == 0) {
         fail(set, life, event->exit_status != 0 ? event->exit_status : CAIRN_EXIT_FAILURE);
@@ -148,7 +155,14 @@ static cairn_step_action on_snapshot_due(cairn_step_set *set, cairn_step_life *l
     if (event->action == CAIRN_STEP_DO_HAS_STANDIN) {
         return only_if(!event->answer, CAIRN_STEP_DO_HAS_RESULT);
     }
-    life->is_abandoned = event->action == CAIRN_STEP_DO_HAS_RESULT && !event->answer;
+    if (event->action == CAIRN_STEP_DO_HAS_RESULT && !event->answer) {
+        return CAIRN_STEP_DO_HAS_TIE;
+    }
+    if (event->action == CAIRN_STEP_DO_HAS_TIE && event->answer) { /* it prevents that snapshot */
+        return CAIRN_STEP_DO_TELL_TO_END;
+    }
+    life->is_told_to_end |= event->action == CAIRN_STEP_DO_TELL_TO_END && event->answer;
+    life->is_abandoned = event->action == CAIRN_STEP_DO_HAS_TIE;
     set->needs_snapshot = set->needs_snapshot || life->is_abandoned || (is_unfinished(life) && !set->is_restored);
     return only_if(event->action == CAIRN_STEP_DO_NOTHING && set->is_restored && is_unfinished(life),
                    CAIRN_STEP_DO_HAS_STANDIN);
@@ -242,6 +256,7 @@ bool cairn_step_set_tick(cairn_step_set *set)
 void cairn_step_set_relaunch(cairn_step_set *set)
 {
     set->is_restored = false;
+    set->is_held = false;
     set->newest_request = 0;
 }
 

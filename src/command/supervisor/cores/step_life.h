@@ -6,13 +6,15 @@
  *   S1  A step that has a result is never started, and only such a step loses its snapshots.
  *   S2  A step has at most one child. None starts before the script is restored, or after a step
  *       has stopped. A new step waits until those that had begun have their processors.
- *   S3  A step whose stand-in is gone is ended only when the floor lies after the stand-in's end.
+ *   S3  A step whose stand-in is gone is ended only when the floor lies after the stand-in's end,
+ *       or if it is tied.
  *   S4  A step's streams are removed only when the floor lies after its stand-in's end.
  *   S5  A child that exits without a result, or dies more than --restarts times, stops the run.
  *   S6  A tied step is never launched again by itself. If it fails, no step starts until the script
  *       has rolled back, and no end of the script counts.
  *   S7  A rollback of the script revokes the steps that its snapshot does not know, and reopens the
- *       tied ones whose results it does not have. S1 holds for all others. */
+ *       tied ones whose results it does not have. S1 holds for all others.
+ *   S8  While the script is held, only reopened steps start. */
 #ifndef CAIRN_SUPERVISOR_CORES_STEP_LIFE_H
 #define CAIRN_SUPERVISOR_CORES_STEP_LIFE_H
 
@@ -40,6 +42,7 @@ typedef struct cairn_step_life {
     uint32_t deaths;  /* of its children, in a row */
     bool is_resuming; /* it had begun, and its child may still be queued for processors */
     bool is_told_to_end;
+    bool is_reopened; /* its next child only rolls it back */
 
     /* These describe the current launch of the script. */
     bool is_abandoned; /* it had no stand-in when the outstanding snapshot was requested */
@@ -52,6 +55,7 @@ typedef struct cairn_step_set {
     bool is_restored;        /* the script is known to have run in this launch */
     uint64_t newest_request; /* the highest step of this launch that is not provisional */
     bool is_stopping;
+    bool is_held;  /* the script waits until the reopened steps have rolled back */
     uint64_t torn; /* a tied step that has failed since the script last rolled back; 0: none */
 
     /* These two describe the current tick. */
@@ -82,6 +86,7 @@ typedef struct cairn_step_set {
     X(HAS_BEGUN, "")                                                                                                   \
     X(HAS_LOCK, "") /* its child has, and so has its processors */                                                     \
     X(HAS_RESULT, "")                                                                                                  \
+    X(HAS_TIE, "")                                                                                                     \
     X(HAS_STANDIN, "")                                                                                                 \
     X(NEXT_NUMBER, "") /* the answer is the first number that has no directory */                                      \
     X(START_CHILD, "start its supervisor")                                                                             \

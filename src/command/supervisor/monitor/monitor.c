@@ -31,6 +31,7 @@
 #include "foundation/os/time.h"
 #include "foundation/rundir/ending.h"
 #include "foundation/rundir/memory_kill.h"
+#include "foundation/rundir/steps/ties.h"
 
 #include <errno.h>
 #include <math.h>
@@ -415,6 +416,14 @@ static void pass_signals(cairn_monitor *m, double now)
     }
 }
 
+/* The script may have ended a tied step because that had failed already. */
+static bool may_have_caused_signal(const cairn_monitor *m, const cairn_verdict *verdict)
+{
+    const bool was_aborted = m->evidence.ranks.joined == 0 || cairn_monotonic() - m->signalled_at > SIGNAL_SECONDS;
+
+    return verdict->outcome != CAIRN_OUTCOME_ENDED && !was_aborted && cairn_tie_read(m->requests.dir) != 0;
+}
+
 /* Companions join at once, and exit with their programs. Other ranks may work for any time before
  * they join and after they finish. */
 static void report_slow_launcher(cairn_monitor *m)
@@ -740,7 +749,8 @@ cairn_verdict cairn_monitor_watch(cairn_monitor *monitor, cairn_launch *launch)
     }
 
     cairn_verdict verdict = final_verdict(monitor);
-    if (monitor->ending_signal != 0 && verdict.outcome != CAIRN_OUTCOME_DONE) {
+    if (monitor->ending_signal != 0 && verdict.outcome != CAIRN_OUTCOME_DONE &&
+        !may_have_caused_signal(monitor, &verdict)) {
         verdict = cairn_step_verdict_on_signal(monitor->requests.dir, monitor->ending_signal);
     }
     if (verdict.outcome == CAIRN_OUTCOME_DONE) {

@@ -68,7 +68,6 @@ void cairn_step_discard_state(const char *step)
         return;
     }
     prune_pool(step);
-    (void)unlink(cairn_step_path(path, step, RUNDIR_STEP_MAY_JOIN));
     for (size_t i = 0; i < CAIRN_COUNT_OF(entries); i++) {
         if (may_be_revoked && (entries[i] == RUNDIR_TRANSPARENT || entries[i] == RUNDIR_TASKS)) {
             continue;
@@ -125,14 +124,13 @@ static cairn_status discard_step(const cairn_run *run, const char *step, cairn_e
 
 void cairn_steps_discard_shared(const char *dir)
 {
+    static const cairn_rundir_entry entries[] = {RUNDIR_STEP_COPIES, RUNDIR_CLAIMS, RUNDIR_ENDS, RUNDIR_OFFERS};
     char path[CAIRN_PATH_BYTES];
 
-    (void)cairn_rundir_path(path, dir, RUNDIR_STEP_COPIES, NULL);
-    (void)cairn_rundir_remove(path, RUNDIR_STEP_COPIES, NULL);
-    (void)cairn_rundir_path(path, dir, RUNDIR_CLAIMS, NULL);
-    (void)cairn_rundir_remove(path, RUNDIR_CLAIMS, NULL);
-    (void)cairn_rundir_path(path, dir, RUNDIR_ENDS, NULL);
-    (void)cairn_rundir_remove(path, RUNDIR_ENDS, NULL);
+    for (size_t i = 0; i < CAIRN_COUNT_OF(entries); i++) {
+        (void)cairn_rundir_path(path, dir, entries[i], NULL);
+        (void)cairn_rundir_remove(path, entries[i], NULL);
+    }
 }
 
 /* The new record comes first, so that the earlier run is never resumed without its steps. DIR may

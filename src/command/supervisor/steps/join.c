@@ -2,19 +2,18 @@
 
 #include "command/supervisor/steps/child.h"
 #include "command/supervisor/steps/standin.h"
+#include "foundation/base/array.h"
 #include "foundation/base/fail.h"
-#include "foundation/os/file.h"
 #include "foundation/os/host.h"
 #include "foundation/os/time.h"
 #include "foundation/rundir/paths.h"
 #include "foundation/rundir/requests/news.h"
+#include "foundation/rundir/steps/offers.h"
 #include "foundation/rundir/steps/step.h"
 #include "foundation/rundir/steps/task.h"
-#include "foundation/rundir/steps/ties.h"
 
-#include <fcntl.h>
-#include <inttypes.h>
 #include <signal.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
@@ -43,11 +42,11 @@ static const char *hindrance_of(const cairn_step_task *task)
     return cairn_task_get(task, TASK_TIME_LIMIT) != NULL ? "it has a time limit" : NULL;
 }
 
-const char *cairn_join_find_hindrance(const cairn_run_options *options)
+static const char *find_hindrance(const cairn_run_options *options)
 {
     const char *found = options->container != NULL ? "the run has --container" : NULL;
 
-    for (unsigned i = 0; i < CAIRN_OUTPUT_STREAMS; i++) {
+    for (unsigned i = 0; i < CAIRN_COUNT_OF(options->streams.label); i++) {
         if (options->streams.label[i] != NULL || options->streams.file[i] != NULL) {
             return "its launcher labels its output, or writes it to files";
         }
@@ -62,50 +61,36 @@ const char *cairn_join_find_hindrance(const cairn_run_options *options)
     return found;
 }
 
-/* Without the file the step is tied instead, so a failure does no harm. */
-void cairn_join_offer(const char *step, bool is_possible)
+static bool is_wanted(const char *step, const cairn_step_request *request)
 {
-    char path[CAIRN_PATH_BYTES];
+    char dir[CAIRN_PATH_BYTES];
 
-    (void)unlink(cairn_step_path(path, step, RUNDIR_STEP_JOINING));
-    (void)cairn_step_path(path, step, RUNDIR_STEP_MAY_JOIN);
-    if (!is_possible) {
-        (void)unlink(path);
-        return;
+    if (request->joins != CAIRN_JOINS_ON_OFFER) {
+        return request->joins != CAIRN_JOINS_NEVER;
     }
-    int fd = open(path, O_WRONLY | O_CREAT | O_CLOEXEC, CAIRN_FILE_MODE);
-
-    cairn_close(&fd);
+    return cairn_step_locate(step, dir, &(uint64_t){0}) && cairn_offers_are_open(dir);
 }
 
-cairn_join_wish cairn_join_take_wish(const char *step)
+bool cairn_join_is_due(const cairn_run_options *options, const cairn_step_request *request)
 {
-    char path[CAIRN_PATH_BYTES];
-
-    if (unlink(cairn_step_path(path, step, RUNDIR_STEP_JOINING)) != 0) {
-        return CAIRN_JOIN_UNASKED;
+    if (!is_wanted(options->dir, request)) {
+        return false;
     }
-    return cairn_rundir_has(step, RUNDIR_IS_SCRIPT) && cairn_tie_read(step) == 0 ? CAIRN_JOIN_READY : CAIRN_JOIN_MISSED;
+    const char *const hindrance = find_hindrance(options);
+
+    if (hindrance != NULL && request->joins == CAIRN_JOINS_BY_ORDER) {
+        (void)dprintf(CAIRN_STEP_NOTICES, "cairn: step %u: warning: CAIRN_JOIN has no effect, since %s\n",
+                      options->step, hindrance);
+    }
+    return hindrance == NULL;
 }
 
-static void add_streams(cairn_step_task *task, uint32_t rank, const cairn_run_options *options,
-                        const cairn_job_output *output)
+static bool reads_input(const cairn_stream_options *streams, uint32_t rank)
 {
-    const cairn_stream_options *const streams = &options->streams;
-
-    if (streams->input == CAIRN_INPUT_ALL || (streams->input == CAIRN_INPUT_ONE && streams->input_rank == rank)) {
-        cairn_task_add(task, TASK_READS_INPUT, "1");
-    }
-    for (unsigned i = 0; output != NULL && i < CAIRN_OUTPUT_STREAMS; i++) {
-        const cairn_output_position shown = cairn_output_shown_of(output, i, rank);
-
-        cairn_task_add(task, i == 0 ? TASK_SHOWN_OUTPUT : TASK_SHOWN_ERRORS,
-                       "%" PRIu64 " %" PRIu64 " %" PRIu64 " %" PRIu64, shown.bytes, shown.lines, shown.column,
-                       shown.hash);
-    }
+    return streams->input == CAIRN_INPUT_ALL || (streams->input == CAIRN_INPUT_ONE && streams->input_rank == rank);
 }
 
-cairn_status cairn_join(const cairn_run_options *options, const cairn_job_output *output, cairn_error *error)
+cairn_status cairn_join(const cairn_run_options *options, cairn_error *error)
 {
     cairn_step_task *const tasks = calloc(options->ranks, sizeof *tasks);
     char path[CAIRN_PATH_BYTES];
@@ -116,7 +101,9 @@ cairn_status cairn_join(const cairn_run_options *options, const cairn_job_output
     }
     for (uint32_t rank = 0; status == CAIRN_OK && rank < options->ranks; rank++) {
         status = read_task(options->dir, rank, &tasks[rank], error);
-        add_streams(&tasks[rank], rank, options, output);
+        if (reads_input(&options->streams, rank)) {
+            cairn_task_add(&tasks[rank], TASK_READS_INPUT, "1");
+        }
     }
     if (status == CAIRN_OK) {
         status =

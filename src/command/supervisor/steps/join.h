@@ -4,24 +4,12 @@
 #define CAIRN_SUPERVISOR_STEPS_JOIN_H
 
 #include "command/supervisor/options.h"
-#include "command/supervisor/output.h"
+#include "foundation/rundir/steps/step.h"
 
-/* Why the translated step cannot join its script, or NULL. */
-const char *cairn_join_find_hindrance(const cairn_run_options *options);
-/* Tells the ranks whether they may ask to join. */
-void cairn_join_offer(const char *step, bool is_possible);
-
-typedef enum cairn_join_wish {
-    CAIRN_JOIN_UNASKED,
-    CAIRN_JOIN_READY, /* the ranks have undone their files */
-    CAIRN_JOIN_MISSED /* a snapshot or a failure has come in between */
-} cairn_join_wish;
-
-/* After a launch. Ranks that have asked once cannot ask again. */
-cairn_join_wish cairn_join_take_wish(const char *step);
-/* Writes RUNDIR_STEP_JOINED, which the result must follow. `output` has what the ranks have printed so
- * far, and is NULL if they were never launched. */
-cairn_status cairn_join(const cairn_run_options *options, const cairn_job_output *output, cairn_error *error);
+/* Whether a step that has just been translated for the first time is to join its script. */
+bool cairn_join_is_due(const cairn_run_options *options, const cairn_step_request *request);
+/* Writes RUNDIR_STEP_JOINED, which the result must follow. */
+cairn_status cairn_join(const cairn_run_options *options, cairn_error *error);
 /* Keeps the processors that srun has reserved, until the stand-in is gone or the run stops. */
 void cairn_join_hold(const cairn_run_options *options);
 

@@ -138,6 +138,8 @@ static uint64_t act(cairn_steps *steps, step *s, const cairn_step_event *event)
         return cairn_rundir_is_held(path, false, &holder) && holder.is_local && holder.pid == s->child;
     case CAIRN_STEP_DO_HAS_RESULT:
         return cairn_steps_has_file(steps, number, RUNDIR_STEP_RESULT);
+    case CAIRN_STEP_DO_HAS_TIE:
+        return cairn_tie_read(path) != 0;
     case CAIRN_STEP_DO_HAS_STANDIN:
         return cairn_standin_exists(number, steps->launcher, &s->standin);
     case CAIRN_STEP_DO_NEXT_NUMBER:

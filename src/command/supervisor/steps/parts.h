@@ -21,6 +21,7 @@ struct cairn_steps {
     cairn_console *console;
     double started;
     bool has_started_one;
+    bool has_had_ties; /* before this launch of the script, which may therefore be held */
     int notices[2];
 
     step *of; /* without those that are forgotten, so that old steps cost nothing */
@@ -51,6 +52,11 @@ void cairn_steps_tell_each(cairn_steps *steps, cairn_step_event_kind kind);
 /* --- revoke.c --- */
 /* Confirms the provisional and tied steps that this snapshot or the script's floor knows. */
 void cairn_steps_confirm(cairn_steps *steps, uint64_t snapshot);
+
+/* Lets the reopened steps roll back while the restored script is held. */
+void cairn_steps_review_hold(cairn_steps *steps);
+/* No step will roll back any more, so a script that is held must give up. */
+void cairn_steps_cancel_hold(const cairn_steps *steps);
 
 /* --- children.c --- */
 void cairn_steps_pass_notices(const cairn_steps *steps);

@@ -193,8 +193,7 @@ static cairn_status hand_over_journal(const cairn_steps *steps, const char *run,
     return status;
 }
 
-/* The mark is renamed last, so that the next launch repeats an interrupted call. The script's own
- * journal has the files of a joined step. */
+/* The mark is renamed last, so that the next launch repeats an interrupted call. */
 static cairn_status revoke_step(const cairn_steps *steps, const char *run, const step *s, cairn_error *error)
 {
     char path[CAIRN_PATH_BYTES];
@@ -203,7 +202,7 @@ static cairn_status revoke_step(const cairn_steps *steps, const char *run, const
     if (!cairn_step_has(path, RUNDIR_STEP_RESULT) && cairn_step_result_write(path, KILLED_STATUS, error) != CAIRN_OK) {
         return error->status;
     }
-    if (!cairn_step_has(path, RUNDIR_STEP_JOINED) && hand_over_journal(steps, run, s, error) != CAIRN_OK) {
+    if (hand_over_journal(steps, run, s, error) != CAIRN_OK) {
         return error->status;
     }
     if (cairn_tie_remove(path, error) != CAIRN_OK || cairn_provisional_revoke(path, error) != CAIRN_OK) {
@@ -255,6 +254,9 @@ cairn_status cairn_steps_revoke(cairn_steps *steps, const cairn_run_record *reco
     if (status != CAIRN_OK || snapshot < floor || (snapshot == 0 && point.may_exist)) {
         return status;
     }
+    steps->has_had_ties = cairn_rundir_has(dir, RUNDIR_TIES);
+    (void)cairn_rundir_path(path, dir, RUNDIR_HELD, NULL);
+    (void)unlink(path);
     cairn_steps_find_requests(steps);
     status = end_steps(steps, snapshot, error);
     for (step *s = steps->of; status == CAIRN_OK && s < steps->of + steps->count; s++) {
@@ -265,4 +267,26 @@ cairn_status cairn_steps_revoke(cairn_steps *steps, const cairn_run_record *reco
         return cairn_fail_errno(error, errno, path, "remove");
     }
     return status;
+}
+
+void cairn_steps_review_hold(cairn_steps *steps)
+{
+    if (!steps->has_had_ties || (steps->set.is_restored && !steps->set.is_held)) {
+        return;
+    }
+    steps->set.is_held = cairn_rundir_has(steps->options->dir, RUNDIR_HELD);
+    steps->set.is_restored |= steps->set.is_held;
+    for (step *s = steps->of; s < steps->of + steps->count; s++) {
+        s->life.is_reopened = steps->set.is_held && cairn_steps_has_file(steps, s->life.number, RUNDIR_STEP_REOPENED);
+    }
+}
+
+void cairn_steps_cancel_hold(const cairn_steps *steps)
+{
+    char path[CAIRN_PATH_BYTES];
+
+    if (steps->has_had_ties && cairn_ties_have_reopened(steps->options->dir)) {
+        (void)cairn_rundir_path(path, steps->options->dir, RUNDIR_HELD, NULL);
+        (void)unlink(path);
+    }
 }

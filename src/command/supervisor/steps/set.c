@@ -73,8 +73,10 @@ void cairn_steps_serve(cairn_steps *steps, bool has_news)
     }
     cairn_steps_pass_notices(steps);
     if (steps->launcher == 0 || !cairn_step_set_tick(&steps->set)) {
+        cairn_steps_cancel_hold(steps);
         return;
     }
+    cairn_steps_review_hold(steps);
     if (has_news) {
         cairn_steps_find_requests(steps);
         cairn_steps_confirm(steps, 0);

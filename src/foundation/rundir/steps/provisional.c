@@ -83,14 +83,14 @@ static uint64_t newest_snapshot(const char *dir)
     return newest;
 }
 
-bool cairn_provisional_has_firm_rival(const char *dir)
+uint64_t cairn_provisional_find_firm_rival(const char *dir)
 {
     const uint64_t saved = newest_snapshot(dir);
     char step[CAIRN_PATH_BYTES];
 
     for (uint64_t number = 1;; number++) {
         if (cairn_rundir_numbered(step, dir, RUNDIR_STEP, number, NULL) != CAIRN_OK || access(step, F_OK) != 0) {
-            return false;
+            return 0;
         }
         if (cairn_step_has(step, RUNDIR_STEP_RESULT) || cairn_tie_read(step) != 0) {
             continue;
@@ -99,7 +99,7 @@ bool cairn_provisional_has_firm_rival(const char *dir)
         const uint64_t attempt = cairn_provisional_attempt(step);
 
         if (attempt == 0 ? is_requested : attempt <= saved) {
-            return true;
+            return number;
         }
     }
 }

@@ -21,9 +21,9 @@ cairn_status cairn_provisional_confirm(const char *dir, const char *step, cairn_
 /* Durable. The step must have a result. */
 cairn_status cairn_provisional_revoke(const char *step, cairn_error *error);
 bool cairn_provisional_is_revoked(const char *step);
-/* Whether a step has begun and not ended that the script's newest snapshot knows. A tied step
- * does not count, since it goes back with the script. */
-bool cairn_provisional_has_firm_rival(const char *dir);
+/* A step that has begun and not ended, and that the script's newest snapshot knows; or 0. A tied
+ * step does not count, since it goes back with the script. */
+uint64_t cairn_provisional_find_firm_rival(const char *dir);
 
 /* The higher one of the floor and the provisional floor, of a script or a step. */
 cairn_status cairn_provisional_floor(const char *dir, uint64_t *snapshot, cairn_error *error);

@@ -78,3 +78,19 @@ cairn_part_signal *cairn_part_signals_read(const char *dir, size_t *count)
     free(text);
     return list;
 }
+
+cairn_status cairn_part_signals_withdraw_ending(const char *dir, cairn_error *error)
+{
+    char path[CAIRN_PATH_BYTES];
+    char *text = NULL;
+
+    (void)cairn_rundir_path(path, dir, RUNDIR_SIGNALS, NULL);
+    cairn_status status = cairn_file_read(path, SIZE_MAX, &text, NULL, error);
+    const char *const ending = status == CAIRN_OK ? strstr(text, kinds[CAIRN_SIGNAL_ENDS]) : NULL;
+
+    if (ending != NULL) {
+        status = cairn_replace_file(path, text, (size_t)(ending - text), error);
+    }
+    free(text);
+    return status == CAIRN_E_NOT_FOUND ? CAIRN_OK : status;
+}

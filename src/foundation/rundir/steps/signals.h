@@ -24,5 +24,7 @@ cairn_status cairn_part_signals_prepare(const char *dir, cairn_error *error);
 cairn_status cairn_part_signals_append(const char *dir, cairn_part_signal signal, cairn_error *error);
 /* Returns a list that the caller frees. A file that cannot be read has none. */
 cairn_part_signal *cairn_part_signals_read(const char *dir, size_t *count);
+/* Removes the first CAIRN_SIGNAL_ENDS and all that follows. No rank may run. */
+cairn_status cairn_part_signals_withdraw_ending(const char *dir, cairn_error *error);
 
 #endif

@@ -14,10 +14,10 @@
 
 /* Whether the stand-in runs the ranks itself (docs/internals/connected-parts.md). */
 typedef enum cairn_step_joins {
-    CAIRN_JOINS_NEVER, /* it is of an earlier release */
-    CAIRN_JOINS_ON_CONTACT,
-    CAIRN_JOINS_AT_ONCE,
-    CAIRN_JOINS_BY_ORDER /* the same, and the user is told if it cannot */
+    CAIRN_JOINS_NEVER,    /* also if it is of an earlier release */
+    CAIRN_JOINS_ON_OFFER, /* offers.h */
+    CAIRN_JOINS_ITS_DRIVER,
+    CAIRN_JOINS_BY_ORDER /* the user is told if it cannot */
 } cairn_step_joins;
 
 /* How the script has called the launcher. */

@@ -45,9 +45,7 @@ typedef enum cairn_task_field {
     TASK_MEMORY_STATUS = 'M', /* the step's if it is killed for lack of memory; absent: as for SIGKILL */
 
     /* Only in RUNDIR_STEP_JOINED. */
-    TASK_READS_INPUT = 'I',  /* present if it gets the launcher's standard input */
-    TASK_SHOWN_OUTPUT = 'w', /* the four numbers of a cairn_output_position, up to which it was shown */
-    TASK_SHOWN_ERRORS = 'W',
+    TASK_READS_INPUT = 'I', /* present if it gets the launcher's standard input */
 
     /* Only in an allocation (allocations.h). RUNDIR_ENVIRONMENT has the first too, for defaults. */
     TASK_OTHER_VARIABLE = 'v', /* repeated */

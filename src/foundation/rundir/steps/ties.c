@@ -7,6 +7,7 @@
 #include "foundation/os/host/filesystem.h"
 #include "foundation/rundir/paths.h"
 #include "foundation/rundir/steps/floor.h"
+#include "foundation/rundir/steps/signals.h"
 #include "foundation/rundir/steps/step.h"
 
 #include <errno.h>
@@ -160,12 +161,34 @@ cairn_status cairn_tie_confirm(const char *dir, const char *step, cairn_error *e
     return status == CAIRN_OK ? cairn_tie_remove(step, error) : status;
 }
 
+/* The last signal goes first, so that their numbers never have a gap. */
+static cairn_status withdraw_endings(const char *step, cairn_error *error)
+{
+    char path[CAIRN_PATH_BYTES];
+    uint64_t count = 0;
+    uint64_t kept = 0;
+
+    for (int signal; cairn_step_signal_read(step, count + 1, &signal, NULL) == CAIRN_OK; count++) {
+        kept += kept == count && !cairn_launcher_ends_on(signal);
+    }
+    for (; count > kept; count--) {
+        (void)cairn_rundir_child(path, step, RUNDIR_STEP_SIGNAL, count, NULL);
+        if (unlink(path) != 0) {
+            return cairn_fail_errno(error, errno, path, "remove");
+        }
+    }
+    return cairn_part_signals_withdraw_ending(step, error);
+}
+
 cairn_status cairn_tie_reopen(const char *step, cairn_error *error)
 {
     static const cairn_rundir_entry of_end[] = {RUNDIR_STEP_RESULT, RUNDIR_STEP_EXACT_OUTPUT, RUNDIR_STEP_EXACT_ERRORS,
                                                 RUNDIR_STEP_CORRECTED_OUTPUT, RUNDIR_STEP_CORRECTED_ERRORS};
     char path[CAIRN_PATH_BYTES];
 
+    if (withdraw_endings(step, error) != CAIRN_OK) {
+        return error->status;
+    }
     for (size_t i = 0; i < CAIRN_COUNT_OF(of_end); i++) {
         if (unlink(cairn_step_path(path, step, of_end[i])) != 0 && errno != ENOENT) {
             return cairn_fail_errno(error, errno, path, "remove");
@@ -174,4 +197,17 @@ cairn_status cairn_tie_reopen(const char *step, cairn_error *error)
     const cairn_status status = cairn_replace_file(cairn_step_path(path, step, RUNDIR_STEP_REOPENED), "", 0, error);
 
     return status == CAIRN_OK ? cairn_tie_remove(step, error) : status;
+}
+
+bool cairn_ties_have_reopened(const char *dir)
+{
+    char step[CAIRN_PATH_BYTES];
+
+    for (uint64_t number = cairn_rundir_has(dir, RUNDIR_TIES) ? cairn_step_count(dir) : 0; number > 0; number--) {
+        (void)cairn_rundir_numbered(step, dir, RUNDIR_STEP, number, NULL);
+        if (cairn_step_has(step, RUNDIR_STEP_REOPENED) && !cairn_step_has(step, RUNDIR_STEP_RESULT)) {
+            return true;
+        }
+    }
+    return false;
 }

@@ -109,6 +109,12 @@ cairn_status jn_ends_open(jn_sharing *sharing, cairn_error *error)
     return is_listed(sharing, ANY_HOST, sharing->claimer.part) ? add_host(sharing, error) : CAIRN_OK;
 }
 
+bool jn_end_is_own(const jn_sharing *sharing, jn_end end)
+{
+    return sharing->has_listed_host && is_listed(sharing, end.key, sharing->claimer.part) &&
+           is_listed(sharing, end.host, sharing->claimer.part);
+}
+
 bool jn_end_find_owner(const jn_sharing *sharing, jn_end end, uint32_t *part)
 {
     static const cairn_rundir_entry above[] = {RUNDIR_STEPS, RUNDIR_ENDS};

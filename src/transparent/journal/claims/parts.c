@@ -9,6 +9,7 @@
 #include "foundation/rundir/run_record.h"
 #include "foundation/rundir/steps/floor.h"
 #include "foundation/rundir/steps/provisional.h"
+#include "foundation/rundir/steps/ties.h"
 #include "transparent/journal/claims/sharing.h"
 
 #include <errno.h>
@@ -52,6 +53,16 @@ bool jn_part_has_ended(const jn_sharing *sharing, uint32_t part)
     char path[CAIRN_PATH_BYTES];
 
     return part != JN_SCRIPT && holds(dir_of(path, sharing, part), RUNDIR_STEP_RESULT, 0);
+}
+
+bool jn_part_is_tied(const jn_sharing *sharing, uint32_t part)
+{
+    char path[CAIRN_PATH_BYTES];
+
+    if (part == JN_SCRIPT) {
+        return cairn_ties_find_unfinished(sharing->dir) != 0;
+    }
+    return cairn_tie_read(dir_of(path, sharing, part)) != 0;
 }
 
 bool jn_step_exists(const jn_sharing *sharing, uint64_t step)
@@ -141,6 +152,7 @@ int jn_read_standing(void *context, uint32_t number, jn_standing *standing)
         /* A floor that seems too low only makes this part wait, or raise it again. */
         (void)cairn_provisional_floor(dir_of(path, sharing, number), &known->floor, NULL);
         known->has_ended = jn_part_has_ended(sharing, number);
+        known->goes_back_too = jn_part_is_tied(sharing, sharing->claimer.part) && jn_part_is_tied(sharing, number);
         part->read_in = sharing->round;
     }
     *standing = *known;

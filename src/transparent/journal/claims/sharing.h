@@ -15,7 +15,6 @@
 #include "transparent/journal/core/plan.h"
 #include "transparent/journal/journal.h"
 
-#include <stdatomic.h>
 #include <sys/socket.h>
 
 #define JN_PART_NAME_BYTES 32
@@ -66,9 +65,7 @@ typedef struct jn_sharing {
 
     /* For ends.c and ../contacts.c. */
     bool has_listed_host;
-    atomic_bool is_joining;
     uint16_t bound_port;       /* by the last bind */
-    uint64_t outside_port;     /* the key of one that was called and is no other part's; UINT64_MAX: several */
     jn_table wanted_snapshots; /* by part: the one that a contact with it waits for */
 } jn_sharing;
 
@@ -89,6 +86,8 @@ uint64_t jn_time_of(const char *path, bool of_inode);
 /* parts.c */
 const char *jn_part_name(char name[static JN_PART_NAME_BYTES], uint32_t part);
 bool jn_part_has_ended(const jn_sharing *sharing, uint32_t part);
+/* The script counts as tied while it waits for a tied step. */
+bool jn_part_is_tied(const jn_sharing *sharing, uint32_t part);
 bool jn_step_exists(const jn_sharing *sharing, uint64_t step);
 uint64_t jn_newest_snapshot(const jn_sharing *sharing, uint32_t part);
 /* These three are functions of the board. */
@@ -109,6 +108,7 @@ jn_end jn_end_of_name(const jn_sharing *sharing, const char *name, size_t bytes)
 jn_end jn_end_of_port(const jn_sharing *sharing, uint16_t port, const struct sockaddr *host);
 /* The part's ends are on this host too from now on. */
 cairn_status jn_ends_open(jn_sharing *sharing, cairn_error *error);
+bool jn_end_is_own(const jn_sharing *sharing, jn_end end);
 /* Finds another part that owns the end, and has not ended. */
 bool jn_end_find_owner(const jn_sharing *sharing, jn_end end, uint32_t *part);
 /* This part becomes an owner of the end, or its only owner. */

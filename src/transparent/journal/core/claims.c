@@ -78,6 +78,14 @@ static bool is_live(attempt *a, const jn_claim *claim, jn_standing *standing)
            (claim->mode == JN_CLAIM_REREAD || standing->floor <= claim->label);
 }
 
+/* Tied parts may read what the other changes, since both repeat their work or neither does. */
+static bool is_read_in_tie(const attempt *a, const jn_claim *claim, const jn_standing *standing)
+{
+    const bool reads = a->own.mode == JN_CLAIM_READ || claim->mode == JN_CLAIM_READ || claim->mode == JN_CLAIM_REREAD;
+
+    return reads && standing->goes_back_too && standing->committed <= claim->label;
+}
+
 static jn_bid *find_bid(const jn_claimer *claimer, const jn_claim *own)
 {
     for (size_t i = 0; i < claimer->bid_count; i++) {
@@ -135,7 +143,7 @@ static void meet(attempt *a, const jn_claim *claim)
     jn_standing standing;
 
     a->result->is_fresh |= is_change(claim->mode);
-    if (!is_live(a, claim, &standing)) {
+    if (!is_live(a, claim, &standing) || is_read_in_tie(a, claim, &standing)) {
         return;
     }
     if (claim->mode == JN_CLAIM_REREAD) {
@@ -248,12 +256,14 @@ static void settle(attempt *a)
                 own->rank != JN_READER_RANKS) {
                 a->board->remove(a->board->context, claim);
             }
-        } else if (is_change(own->mode) && uses && is_live(a, claim, &standing)) {
+        } else if (is_change(own->mode) && uses && is_live(a, claim, &standing) &&
+                   !is_read_in_tie(a, claim, &standing)) {
             if (claim->mode != JN_CLAIM_MAPPED || standing.committed <= claim->label) {
                 relate(a, own, claim, standing.committed > claim->label);
             }
         } else if ((own->mode == JN_CLAIM_READ || is_open(own->mode)) && is_change(claim->mode) &&
-                   is_live(a, claim, &standing) && standing.committed <= claim->label) {
+                   is_live(a, claim, &standing) && standing.committed <= claim->label &&
+                   !is_read_in_tie(a, claim, &standing)) {
             relate(a, claim, own, false);
         }
     }

@@ -46,6 +46,7 @@ typedef struct jn_claim {
 typedef struct jn_standing {
     uint64_t floor, committed; /* snapshots; 0: none */
     bool has_ended, is_unsavable;
+    bool goes_back_too; /* it and this part are tied, so neither rolls back alone */
 } jn_standing;
 
 /* What a part must know when it rolls back. It holds for the snapshots up to a label. */

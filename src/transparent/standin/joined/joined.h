@@ -8,7 +8,6 @@
 #ifndef CAIRN_STANDIN_JOINED_JOINED_H
 #define CAIRN_STANDIN_JOINED_JOINED_H
 
-#include "foundation/rundir/output.h"
 #include "foundation/rundir/steps/task.h"
 #include "transparent/port/port.h"
 #include "transparent/standin/standin.h"
@@ -22,8 +21,6 @@ typedef struct joined_rank {
     port port;
     int streams[JOINED_STREAMS]; /* this process's ends of its standard streams, or -1 */
     size_t fed;                  /* bytes of the pending input */
-    /* Of its output and its errors. The lines up to `shown` were passed on before the step joined. */
-    cairn_output_position read[2], shown[2];
 } joined_rank;
 
 typedef struct joined_step {
@@ -40,7 +37,6 @@ typedef struct joined_step {
     pid_t group;        /* of all ranks */
     cairn_pack pending; /* input that some rank has yet to get */
     uint32_t turns[2];  /* the rank whose output is read first */
-    bool has_warned;
     bool is_ending;
     double kill_at; /* 0: no kill is due */
     int status;
@@ -51,8 +47,6 @@ typedef struct joined_step {
 cairn_status joined_make_ports(joined_step *step, cairn_error *error);
 
 /* streams.c */
-/* Finds what the step has read and printed before it joined. */
-void joined_recall_streams(joined_step *step);
 /* Sets the rank's ends of its streams. The caller closes them. */
 cairn_status joined_open_streams(const joined_step *step, joined_rank *rank, int ends[JOINED_STREAMS],
                                  cairn_error *error);

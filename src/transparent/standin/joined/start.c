@@ -175,7 +175,6 @@ void joined_start(joined_step *step)
 
     allow_many_descriptors();
     read_tasks(step);
-    joined_recall_streams(step);
     if (start_group(step, &error) != CAIRN_OK || joined_make_ports(step, &error) != CAIRN_OK) {
         end_run(step, &error);
     }

@@ -1,68 +1,16 @@
-/* Passes the stand-in's input to the ranks, and their output back. The step has begun once before. So
- * the ranks get the input that it had read, and the lines that it had printed are left out. */
+/* Passes the stand-in's input to the ranks, and their output back. */
 #include "transparent/standin/joined/joined.h"
 
 #include "foundation/base/fail.h"
-#include "foundation/base/parse.h"
 #include "foundation/os/file.h"
-#include "foundation/os/notify.h"
 #include "foundation/rundir/stdin/arrival.h"
-#include "foundation/rundir/stdin/copy.h"
 #include "transparent/companion/streams/parts.h"
 #include "transparent/image/standin.h"
 
 #include <errno.h>
 #include <fcntl.h>
-#include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
-
-/* ---------------------------------------------------------------- the start */
-
-static void recall_input(joined_step *step)
-{
-    char *const block = step->input->buffer;
-    cairn_input_copy copy;
-    size_t bytes = 1;
-    section s;
-
-    section_begin(&s, step->number);
-    cairn_input_copy_init(&copy, s.step);
-    (void)cairn_input_copy_refresh(&copy, &s.error);
-    for (uint64_t at = 0; s.error.status == CAIRN_OK && bytes > 0 && at < copy.bytes; at += bytes) {
-        if (cairn_input_copy_read(&copy, at, block, &bytes, &s.error) == CAIRN_OK) {
-            cairn_pack_bytes(&step->pending, block, bytes);
-        }
-    }
-    cairn_input_copy_close(&copy);
-    section_end(&s);
-}
-
-static cairn_output_position parse_position(const char *text)
-{
-    uint64_t words[4] = {0};
-
-    for (size_t i = 0; i < sizeof words / sizeof *words && cairn_take_u64(&text, &words[i]); i++) {
-        (void)cairn_take_spaces(&text);
-    }
-    return (cairn_output_position){.bytes = words[0], .lines = words[1], .column = words[2], .hash = words[3]};
-}
-
-void joined_recall_streams(joined_step *step)
-{
-    recall_input(step);
-    for (unsigned i = 0; i < 2; i++) {
-        output *const o = &step->outputs[i];
-
-        if (o->offset == 0 || (output_may_be_corrected(o->fd) && output_take_back(o, step->number))) {
-            continue;
-        }
-        for (joined_rank *rank = step->ranks; rank < step->ranks + step->count; rank++) {
-            rank->shown[i] =
-                parse_position(cairn_task_get(&rank->task, i == 0 ? TASK_SHOWN_OUTPUT : TASK_SHOWN_ERRORS));
-        }
-    }
-}
 
 cairn_status joined_open_streams(const joined_step *step, joined_rank *rank, int ends[JOINED_STREAMS],
                                  cairn_error *error)
@@ -158,27 +106,6 @@ static void move_input(joined_step *step)
 
 /* ---------------------------------------------------------------- output */
 
-/* Returns the number of bytes that repeat what the step has printed before it joined. */
-static size_t skip_repeat(joined_step *step, joined_rank *rank, unsigned i, const char *data, size_t bytes)
-{
-    if (!cairn_output_is_before(&rank->read[i], &rank->shown[i])) {
-        return 0;
-    }
-    const size_t skipped = cairn_output_skip(&rank->read[i], &rank->shown[i], data, bytes);
-    const bool is_over = !cairn_output_is_before(&rank->read[i], &rank->shown[i]);
-
-    if (is_over && !cairn_output_is_same(&rank->read[i], &rank->shown[i]) && !step->has_warned) {
-        step->has_warned = true;
-        cairn_notify(CAIRN_WARNING,
-                     "%s has started its ranks a second time, since they talk to the script. The first %llu lines of "
-                     "rank %u are those of its first start, and have differed now. Set " STANDIN_JOIN
-                     "=1 for that command to start it only once",
-                     program_invocation_short_name, (unsigned long long)cairn_output_lines(&rank->shown[i]),
-                     rank->port.header->rank);
-    }
-    return skipped;
-}
-
 /* A terminal that has lost its last writer fails with EIO. */
 static void collect(joined_step *step, joined_rank *rank, unsigned i)
 {
@@ -186,8 +113,7 @@ static void collect(joined_step *step, joined_rank *rank, unsigned i)
     int *const fd = &rank->streams[o->fd];
 
     while (*fd >= 0 && o->end < OUTPUT_BYTES) {
-        char *const data = o->buffer + o->end;
-        const ssize_t got = read(*fd, data, OUTPUT_BYTES - o->end);
+        const ssize_t got = read(*fd, o->buffer + o->end, OUTPUT_BYTES - o->end);
 
         if (got <= 0) {
             const bool is_awaited = !step->is_ending || step->kill_at > 0; /* a daemon may outlive the kill */
@@ -197,10 +123,7 @@ static void collect(joined_step *step, joined_rank *rank, unsigned i)
             }
             return;
         }
-        const size_t skipped = skip_repeat(step, rank, i, data, (size_t)got);
-
-        memmove(data, data + skipped, (size_t)got - skipped);
-        o->end += (size_t)got - skipped;
+        o->end += (size_t)got;
     }
 }
 

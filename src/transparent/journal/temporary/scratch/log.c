@@ -8,7 +8,6 @@
 #include "foundation/rundir/paths.h"
 #include "foundation/rundir/steps/floor.h"
 #include "foundation/rundir/steps/provisional.h"
-#include "foundation/rundir/steps/step.h"
 #include "foundation/rundir/steps/ties.h"
 #include "transparent/journal/state.h"
 
@@ -48,8 +47,7 @@ bool jn_is_revoked(const jn_scratch *scratch, uint64_t part)
 {
     char step[CAIRN_PATH_BYTES];
 
-    return part != 0 &&
-           (cairn_provisional_is_revoked(dir_of(step, scratch, part)) || cairn_step_has(step, RUNDIR_STEP_JOINED));
+    return part != 0 && cairn_provisional_is_revoked(dir_of(step, scratch, part));
 }
 
 /* The oldest and the newest committed snapshot of a part, or zeros. */
