@@ -3,6 +3,8 @@
 #ifndef CAIRN_TESTS_SUPPORT_WAITS_H
 #define CAIRN_TESTS_SUPPORT_WAITS_H
 
+#include "transparent/image/system_call.h"
+
 #include <errno.h>
 #include <linux/futex.h>
 #include <poll.h>
@@ -25,12 +27,17 @@
 #define DURATION(ms)        (&(struct timespec){(ms) / 1000, (long)((ms) % 1000) * 1000000})
 #define DEADLINE(clock, ms) deadline_in(&(struct timespec){0}, clock, ms)
 
-static struct timespec *deadline_in(struct timespec *time, clockid_t clock, int ms)
+static void add_ms(struct timespec *time, int ms)
 {
-    (void)clock_gettime(clock, time);
     time->tv_nsec += (long)(ms % 1000) * 1000000;
     time->tv_sec += (ms / 1000) + (time->tv_nsec / 1000000000);
     time->tv_nsec %= 1000000000;
+}
+
+static struct timespec *deadline_in(struct timespec *time, clockid_t clock, int ms)
+{
+    (void)clock_gettime(clock, time);
+    add_ms(time, ms);
     return time;
 }
 
@@ -141,12 +148,22 @@ static int by_futex_deadline(int ms)
         syscall(SYS_futex, &(int){0}, FUTEX_WAIT_BITSET_PRIVATE, 0, DEADLINE(CLOCK_MONOTONIC, ms), NULL, -1));
 }
 
+static int by_timerfd_on(clockid_t clock, int ms)
+{
+    const int fd = timerfd_create(clock, 0);
+
+    (void)timerfd_settime(fd, TFD_TIMER_ABSTIME, &(struct itimerspec){.it_value = *DEADLINE(clock, ms)}, NULL);
+    return outcome_of(poll(&(struct pollfd){.fd = fd, .events = POLLIN}, 1, -1));
+}
+
 static int by_timerfd(int ms)
 {
-    const int fd = timerfd_create(CLOCK_BOOTTIME, 0);
+    return by_timerfd_on(CLOCK_BOOTTIME, ms);
+}
 
-    (void)timerfd_settime(fd, TFD_TIMER_ABSTIME, &(struct itimerspec){.it_value = *DEADLINE(CLOCK_BOOTTIME, ms)}, NULL);
-    return outcome_of(poll(&(struct pollfd){.fd = fd, .events = POLLIN}, 1, -1));
+static int by_calendar_timerfd(int ms)
+{
+    return by_timerfd_on(CLOCK_REALTIME, ms);
 }
 
 static int by_timer(int ms)
@@ -196,6 +213,38 @@ static int by_condition(int ms)
 static int by_calendar_condition(int ms)
 {
     return by_condition_on(CLOCK_REALTIME, ms);
+}
+
+static int by_calendar_sleep(int ms)
+{
+    return clock_nanosleep(CLOCK_REALTIME, TIMER_ABSTIME, DEADLINE(CLOCK_REALTIME, ms), NULL);
+}
+
+static int by_calendar_mutex(int ms)
+{
+    pthread_mutex_t mutex = PTHREAD_MUTEX_INITIALIZER;
+
+    (void)pthread_mutex_lock(&mutex);
+    return timed_out(pthread_mutex_timedlock(&mutex, DEADLINE(CLOCK_REALTIME, ms)));
+}
+
+static int by_calendar_rwlock(int ms)
+{
+    pthread_rwlock_t lock = PTHREAD_RWLOCK_INITIALIZER;
+
+    (void)pthread_rwlock_rdlock(&lock);
+    return timed_out(pthread_rwlock_timedwrlock(&lock, DEADLINE(CLOCK_REALTIME, ms)));
+}
+
+static int by_c11_condition(int ms)
+{
+    mtx_t mutex;
+    cnd_t condition;
+
+    (void)mtx_init(&mutex, mtx_plain);
+    (void)cnd_init(&condition);
+    (void)mtx_lock(&mutex);
+    return cnd_timedwait(&condition, &mutex, DEADLINE(CLOCK_REALTIME, ms)) == thrd_timedout ? 0 : ECANCELED;
 }
 
 #if __GLIBC_PREREQ(2, 30)
@@ -269,6 +318,17 @@ static int by_raw_sleep(int ms)
     return (int)-result;
 }
 
+/* As a static program waits for a condition. */
+static int by_raw_calendar_futex(int ms)
+{
+    struct timespec time = {0};
+
+    (void)CAIRN_SYSTEM_CALL(SYS_clock_gettime, CLOCK_REALTIME, &time);
+    add_ms(&time, ms);
+    return timed_out((int)-CAIRN_SYSTEM_CALL(SYS_futex, &(int){0}, FUTEX_WAIT_BITSET_PRIVATE | FUTEX_CLOCK_REALTIME, 0,
+                                             &time, NULL, -1));
+}
+
 static int by_poll_by_number(int ms)
 {
     return outcome_of(syscall(SYS_poll, NULL, 0, ms));
@@ -334,6 +394,11 @@ static const wait_kind WAITS[] = {
     {"semaphore", by_semaphore, CLOCK_REALTIME, true, true},
     {"condition", by_condition, CLOCK_MONOTONIC, true, false},
     {"calendar condition", by_calendar_condition, CLOCK_REALTIME, true, false},
+    {"calendar timerfd", by_calendar_timerfd, CLOCK_REALTIME, true, true},
+    {"calendar sleep", by_calendar_sleep, CLOCK_REALTIME, true, true},
+    {"calendar mutex", by_calendar_mutex, CLOCK_REALTIME, true, false},
+    {"calendar rwlock", by_calendar_rwlock, CLOCK_REALTIME, true, false},
+    {"C11 condition", by_c11_condition, CLOCK_REALTIME, true, false},
 #if __GLIBC_PREREQ(2, 30)
     {"semaphore clock", by_semaphore_clock, ORDINARY},
     {"condition clock", by_condition_clock, CLOCK_MONOTONIC, true, false},
@@ -344,6 +409,7 @@ static const wait_kind WAITS[] = {
     {"wide stream", by_wide_stream, ORDINARY},
 #ifdef __x86_64__
     {"raw sleep", by_raw_sleep, ORDINARY},
+    {"raw calendar futex", by_raw_calendar_futex, CLOCK_REALTIME, true, true},
     {"poll by number", by_poll_by_number, ORDINARY},
 #endif
     {"ppoll by number", by_ppoll_by_number, ORDINARY},

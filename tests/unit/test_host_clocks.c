@@ -31,12 +31,20 @@ static void count_signal(int signal)
     signals++;
 }
 
+/* The file "queued" appears while the tree is saved, and SHORT_MS pass until its restore. A wait
+ * that began before that time, and ends after it, must have lasted so much longer. */
+static bool has_lost_time(uint64_t began_ns)
+{
+    return access("queued", F_OK) == 0 && cairn_wall_ns() - began_ns < UINT64_C(2000000) * SHORT_MS;
+}
+
 static void *run_wait(void *argument)
 {
     const wait_kind *kind = argument;
 
     (void)pthread_barrier_wait(&begun);
     const uint64_t began = cairn_clock_ns(kind->clock);
+    const uint64_t began_by_day = cairn_wall_ns();
     const int result = kind->wait(wait_ms);
     const uint64_t ms = (cairn_clock_ns(kind->clock) - began) / 1000000;
 
@@ -44,6 +52,7 @@ static void *run_wait(void *argument)
         dprintf(2, "%s: result %d after %d ms and %d signals\n", kind->name, result, (int)ms, signals);
         _exit(1);
     }
+    MUST(!has_lost_time(began_by_day) || dprintf(2, "%s has counted the time of the stop\n", kind->name) < 0);
     return NULL;
 }
 
@@ -351,6 +360,18 @@ static void save_when_waiting(saved_tree *t)
     tree_save(t);
 }
 
+static void wait_in_queue(void)
+{
+    saved_tree t;
+
+    tree_start(&t, CAIRN_ARGV("./program", "timeouts"));
+    save_when_waiting(&t);
+    MUST(close(creat("queued", 0600)) == 0 && by_nanosleep(SHORT_MS) == 0);
+    tree_restore(&t);
+    MUST(takes(t.input, "x"));
+    tree_expect_success(&t);
+}
+
 static void first_host(void)
 {
     saved_tree t;
@@ -421,6 +442,12 @@ static void whole_writes(void)
     CU_ASSERT(in_child(cut_writes));
 }
 
+static void time_left(void)
+{
+    CU_ASSERT(in_child(wait_in_queue));
+    CU_ASSERT(unlink("queued") == 0);
+}
+
 static void other_uptimes(void)
 {
     CU_ASSERT(on_host(100, first_host) && on_host(10, second_host) && on_host(300, third_host));
@@ -428,11 +455,9 @@ static void other_uptimes(void)
 
 int main(int argc, char **argv)
 {
-    static const unit_test tests[] = {{"begin", tree_bed_enter},
-                                      {"timeouts", timeouts},
-                                      {"the program's own signals", own_signals},
-                                      {"whole writes", whole_writes},
-                                      {"other uptimes", other_uptimes}};
+    static const unit_test tests[] = {
+        {"begin", tree_bed_enter},      {"timeouts", timeouts},   {"the program's own signals", own_signals},
+        {"whole writes", whole_writes}, {"time left", time_left}, {"other uptimes", other_uptimes}};
 
     for (size_t i = 0; i < sizeof text; i++) {
         text[i] = (char)(i % 251);

@@ -39,7 +39,14 @@ static usage process_usage;
 static usage children_usage;
 static _Thread_local usage thread_usage;
 
+/* The kernel's time of day at the last cut, and how far restores have moved it forward. */
+static struct {
+    int64_t saved, last_jump;
+    volatile int64_t all_jumps;
+} day;
+
 static _Atomic bool is_main_stopped;
+static _Thread_local bool was_restored;
 static _Thread_local bool was_stopped;
 static _Thread_local struct {
     volatile cairn_deadline program;
@@ -264,9 +271,23 @@ static void translate_deadline(void)
     do {
         before = restores();
         const cairn_deadline program = deadline.program;
+        const int64_t shift =
+            cairn_is_time_of_day(program.clock) ? program.shift + day.all_jumps : -cairn_clock_offset(program.clock);
 
-        deadline.kernel = cairn_time_plus(program.given, -cairn_clock_offset(program.clock));
+        deadline.kernel = cairn_time_plus(program.given, shift);
     } while (before != restores());
+}
+
+static int64_t shift_of_day(void)
+{
+    uint32_t before = 0;
+    int64_t shift = 0;
+
+    do {
+        before = restores();
+        shift = -cairn_clock_offset(CLOCK_REALTIME) - day.all_jumps;
+    } while (before != restores());
+    return shift;
 }
 
 const struct timespec *cairn_deadline_begin(cairn_deadline *outer, clockid_t clock, const struct timespec *given)
@@ -275,7 +296,7 @@ const struct timespec *cairn_deadline_begin(cairn_deadline *outer, clockid_t clo
     if (given == NULL) {
         return NULL;
     }
-    deadline.program = (cairn_deadline){clock, *given};
+    deadline.program = (cairn_deadline){clock, *given, shift_of_day()};
     translate_deadline();
     return &deadline.kernel;
 }
@@ -284,6 +305,11 @@ void cairn_deadline_end(const cairn_deadline *outer)
 {
     deadline.program = *outer;
     translate_deadline();
+}
+
+int64_t cairn_deadline_delay(const struct timespec *kernel)
+{
+    return was_restored && kernel != &deadline.kernel ? day.last_jump : 0;
 }
 
 const struct timespec *cairn_countdown_next(cairn_countdown *countdown)
@@ -349,8 +375,18 @@ void cairn_clocks_save(void)
         }
     }
     shared->phase = SAVED;
+    day.saved = kernel_ns(CLOCK_REALTIME);
     save_usage(&process_usage, RUSAGE_SELF, CLOCK_PROCESS_CPUTIME_ID);
     save_usage(&children_usage, RUSAGE_CHILDREN, CLOCK_PROCESS_CPUTIME_ID);
+}
+
+/* On a host whose clock is behind, a wait must still not end before its deadline. */
+static void note_jump(void)
+{
+    const int64_t jump = kernel_ns(CLOCK_REALTIME) - day.saved;
+
+    day.last_jump = jump > 0 ? jump : 0;
+    day.all_jumps += day.last_jump;
 }
 
 void cairn_clocks_restore(void)
@@ -369,6 +405,7 @@ void cairn_clocks_restore(void)
     while (shared->phase == BEING_SET) {
         (void)CAIRN_SYSTEM_CALL(SYS_sched_yield);
     }
+    note_jump();
     restore_usage(&process_usage, CAIRN_SYSTEM_CALL(SYS_getpid));
     restore_usage(&children_usage, process_usage.owner);
     subtract_stand_ins(&children_usage.earlier);
@@ -425,6 +462,7 @@ static void let_main_thread_choose(uint64_t blocked)
 
 void cairn_clocks_leave(ucontext_t *context, bool restored)
 {
+    was_restored = restored;
     if (restored) {
         translate_deadline();
     }

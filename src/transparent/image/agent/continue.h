@@ -18,6 +18,7 @@ typedef struct cairn_continuation {
     cairn_arch_rest rest; /* it is first, and its `stack` is 0 if the continuation is not in use */
     uint64_t age;         /* the lowest is reused if all are in use */
     int64_t deadline;     /* on the program's monotonic clock; 0 until a cut has ended a timed wait */
+    int64_t delay;        /* by which restores have moved a deadline by the time of day */
 
     /* What the steps' arguments point to. */
     struct timespec left;

@@ -5,6 +5,7 @@
 #include "transparent/image/agent/timing.h"
 
 #include <linux/futex.h>
+#include <mqueue.h>
 #include <pthread.h>
 #include <semaphore.h>
 #include <stdarg.h>
@@ -14,6 +15,7 @@
 #include <sys/resource.h>
 #include <sys/timerfd.h>
 #include <sys/times.h>
+#include <threads.h>
 #include <unistd.h>
 
 /* Returns the result of `call`, in which `kernel` is the translated deadline. */
@@ -76,7 +78,49 @@ CAIRN_WRAPPER int pthread_cond_timedwait(pthread_cond_t *condition, pthread_mute
 
 CAIRN_WRAPPER int sem_timedwait(sem_t *semaphore, const struct timespec *time)
 {
-    return CAIRN_REPEAT(CAIRN_NEXT(sem_timedwait)(semaphore, time));
+    return UNTIL(CLOCK_REALTIME, time, CAIRN_REPEAT(CAIRN_NEXT(sem_timedwait)(semaphore, kernel)));
+}
+
+CAIRN_WRAPPER int pthread_mutex_timedlock(pthread_mutex_t *mutex, const struct timespec *time)
+{
+    return UNTIL(CLOCK_REALTIME, time, CAIRN_NEXT(pthread_mutex_timedlock)(mutex, kernel));
+}
+
+CAIRN_WRAPPER int pthread_rwlock_timedrdlock(pthread_rwlock_t *lock, const struct timespec *time)
+{
+    return UNTIL(CLOCK_REALTIME, time, CAIRN_NEXT(pthread_rwlock_timedrdlock)(lock, kernel));
+}
+
+CAIRN_WRAPPER int pthread_rwlock_timedwrlock(pthread_rwlock_t *lock, const struct timespec *time)
+{
+    return UNTIL(CLOCK_REALTIME, time, CAIRN_NEXT(pthread_rwlock_timedwrlock)(lock, kernel));
+}
+
+CAIRN_WRAPPER int pthread_timedjoin_np(pthread_t thread, void **value, const struct timespec *time)
+{
+    return UNTIL(CLOCK_REALTIME, time, CAIRN_NEXT(pthread_timedjoin_np)(thread, value, kernel));
+}
+
+CAIRN_WRAPPER int cnd_timedwait(cnd_t *condition, mtx_t *mutex, const struct timespec *time)
+{
+    return UNTIL(CLOCK_REALTIME, time, CAIRN_NEXT(cnd_timedwait)(condition, mutex, kernel));
+}
+
+CAIRN_WRAPPER int mtx_timedlock(mtx_t *mutex, const struct timespec *time)
+{
+    return UNTIL(CLOCK_REALTIME, time, CAIRN_NEXT(mtx_timedlock)(mutex, kernel));
+}
+
+CAIRN_WRAPPER int mq_timedsend(mqd_t queue, const char *message, size_t bytes, unsigned priority,
+                               const struct timespec *time)
+{
+    return UNTIL(CLOCK_REALTIME, time, CAIRN_NEXT(mq_timedsend)(queue, message, bytes, priority, kernel));
+}
+
+CAIRN_WRAPPER ssize_t mq_timedreceive(mqd_t queue, char *message, size_t bytes, unsigned *priority,
+                                      const struct timespec *time)
+{
+    return UNTIL(CLOCK_REALTIME, time, CAIRN_NEXT(mq_timedreceive)(queue, message, bytes, priority, kernel));
 }
 
 CAIRN_WRAPPER int sem_clockwait(sem_t *semaphore, clockid_t clock, const struct timespec *time)

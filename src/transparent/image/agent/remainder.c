@@ -55,12 +55,35 @@ static bool shorten(cairn_continuation *call, long *timeout, long rest)
     return true;
 }
 
+/* For a deadline by the time of day. A time namespace continues the other clocks. */
+static bool postpone(cairn_continuation *call, long *deadline)
+{
+    const struct timespec *given = (const struct timespec *)*deadline;
+
+    call->delay += cairn_deadline_delay(given);
+    if (call->delay > 0 && cairn_is_readable(given, sizeof *given)) {
+        call->left = cairn_time_plus(*given, call->delay);
+        *deadline = (long)&call->left;
+    }
+    return true;
+}
+
+static bool continue_futex(cairn_continuation *call, long *step)
+{
+    const int operation = (int)step[1] & ~FUTEX_PRIVATE_FLAG;
+
+    if (operation == (FUTEX_WAIT_BITSET | FUTEX_CLOCK_REALTIME)) {
+        return postpone(call, &step[3]);
+    }
+    return (operation & FUTEX_CMD_MASK) != FUTEX_WAIT || shorten(call, &step[3], 0);
+}
+
 static bool continue_sleep(cairn_continuation *call, long *step)
 {
     const clockid_t clock = (clockid_t)step[0];
 
     if ((step[1] & TIMER_ABSTIME) != 0) {
-        return true;
+        return !cairn_is_time_of_day(clock) || postpone(call, &step[2]);
     }
     if (clock == CLOCK_PROCESS_CPUTIME_ID || clock < 0) { /* which only the kernel can count down */
         if (step[3] == 0) {
@@ -97,7 +120,7 @@ static bool continue_wait(cairn_continuation *call, long *step)
     case SYS_rt_sigtimedwait:
         return shorten(call, &step[2], 0);
     case SYS_futex:
-        return ((int)step[1] & FUTEX_CMD_MASK) != FUTEX_WAIT || shorten(call, &step[3], 0);
+        return continue_futex(call, step);
     case SYS_nanosleep:
         return shorten(call, &step[0], step[1]);
     case SYS_clock_nanosleep:

@@ -16,6 +16,12 @@ static inline int64_t cairn_time_ns(struct timespec time)
     return (time.tv_sec * CAIRN_NS) + time.tv_nsec;
 }
 
+static inline bool cairn_is_time_of_day(clockid_t clock)
+{
+    return clock == CLOCK_REALTIME || clock == CLOCK_REALTIME_COARSE || clock == CLOCK_REALTIME_ALARM ||
+           clock == CLOCK_TAI;
+}
+
 /* Nanoseconds to add to the kernel's clock; 0 for the calendar. */
 int64_t cairn_clock_offset(clockid_t clock);
 /* The kernel's id for a clock that names a thread or a process. */
@@ -29,12 +35,17 @@ struct timespec cairn_time_plus(struct timespec time, int64_t ns);
 typedef struct cairn_deadline {
     clockid_t clock;
     struct timespec given;
+    int64_t shift; /* for a time of day: what makes it the kernel's, apart from the jumps of restores */
 } cairn_deadline;
 
 /* Returns the kernel's time for a deadline of the program, in memory of this thread that a restore
  * corrects. So a C library that repeats its system call reads the right time. Passes NULL on. */
 const struct timespec *cairn_deadline_begin(cairn_deadline *outer, clockid_t clock, const struct timespec *given);
 void cairn_deadline_end(const cairn_deadline *outer);
+
+/* While a cut ends: how far it moves a deadline by the kernel's time of day, so that the wait keeps
+ * the time that it had left. It is 0 for one of cairn_deadline_begin, which has moved already. */
+int64_t cairn_deadline_delay(const struct timespec *kernel);
 
 /* Whether a wrapper will repeat this thread's call. The cut itself continues others
  * (continue.h). */

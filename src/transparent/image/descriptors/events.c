@@ -4,7 +4,6 @@
 #include "foundation/base/fail.h"
 #include "foundation/base/parse.h"
 #include "foundation/os/file.h"
-#include "foundation/os/time.h"
 #include "transparent/image/descriptors/inotify/inotify.h"
 #include "transparent/image/descriptors/kinds.h"
 
@@ -67,16 +66,14 @@ static bool take_time(const char *at, uint64_t *ns)
     return taken;
 }
 
-/* A deadline by the calendar is stored as such, and any other as the time that is left. */
+/* A deadline is stored as the time that is left. Only the images of earlier releases have flags,
+ * with a time of day. */
 static bool describe_timer(const fd_entry *entry, fd_object *object)
 {
     const char *clock = cairn_fd_field(entry, "clockid");
     const char *ticks = cairn_fd_field(entry, "ticks");
-    const char *flags = cairn_fd_field(entry, "settime flags");
-    uint32_t set_with = 0;
 
     if (!cairn_take_u64(&clock, &object->timer.clock) || !cairn_take_u64(&ticks, &object->timer.ticks) ||
-        !cairn_fd_take_octal(&flags, &set_with) ||
         !take_time(cairn_fd_field(entry, "it_value"), &object->timer.value_ns) ||
         !take_time(cairn_fd_field(entry, "it_interval"), &object->timer.interval_ns)) {
         return false;
@@ -84,10 +81,6 @@ static bool describe_timer(const fd_entry *entry, fd_object *object)
     /* A periodic timer that has expired starts again only when it is read. */
     if (object->timer.value_ns == 0 && object->timer.ticks > 0) {
         object->timer.value_ns = object->timer.interval_ns;
-    }
-    if (object->timer.clock == CLOCK_REALTIME && (set_with & TFD_TIMER_ABSTIME) != 0 && object->timer.value_ns > 0) {
-        object->timer.flags = set_with;
-        object->timer.value_ns += cairn_wall_ns();
     }
     return true;
 }
