@@ -72,13 +72,6 @@ static bool is_lease_alive(cairn_run_status *s, bool waits)
 
 /* ---------------------------------------------------------------- snapshots */
 
-static double parse_timestamp(const char *text)
-{
-    struct tm utc = {0};
-
-    return strptime(text, "%Y-%m-%dT%H:%M:%S", &utc) != NULL ? (double)timegm(&utc) : 0;
-}
-
 /* The parts may be thousands, so often only the commit record is read. */
 static void examine(const cairn_run_status *s, bool checks_parts, uint64_t number, cairn_entry *entry)
 {
@@ -111,7 +104,7 @@ static void find_shared_snapshot(cairn_run_status *s, bool checks_parts)
         if (entry.use == CAIRN_USE_YES) {
             s->shared_snapshot = (cairn_run_snapshot){.number = entry.number,
                                                       .steps = entry.commit->step + 1,
-                                                      .time = parse_timestamp(entry.commit->committed)};
+                                                      .time = cairn_timestamp_parse(entry.commit->committed)};
             s->ranks = s->ranks > 0 ? s->ranks : entry.commit->count;
         } else if (entry.use != CAIRN_USE_UNCOMMITTED && entry.use != CAIRN_USE_OTHER_RUN) {
             char text[sizeof entry.why + 64];

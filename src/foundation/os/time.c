@@ -47,3 +47,10 @@ const char *cairn_timestamp(char text[static CAIRN_TIMESTAMP_BYTES], time_t when
     }
     return text;
 }
+
+double cairn_timestamp_parse(const char *text)
+{
+    struct tm utc = {0};
+
+    return strptime(text, "%Y-%m-%dT%H:%M:%S", &utc) != NULL ? (double)timegm(&utc) : 0;
+}

@@ -68,5 +68,7 @@ int cairn_ms_until(double deadline);
 /* Writes "2024-05-17T09:30:00Z", or "" for a time that has no such form, and returns `text`. */
 #define CAIRN_TIMESTAMP_BYTES 21
 const char *cairn_timestamp(char text[static CAIRN_TIMESTAMP_BYTES], time_t when);
+/* The reverse, in seconds since 1970. Returns 0 for another text. */
+double cairn_timestamp_parse(const char *text);
 
 #endif

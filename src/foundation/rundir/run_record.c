@@ -88,6 +88,21 @@ static bool put_history(json_t *root, const cairn_run_record *record)
                                                            "asked", (json_int_t)back->asked)) == 0);
 }
 
+static bool take_clock_gaps(const json_t *root, cairn_clock_gaps *gaps)
+{
+    const json_t *text = json_object_get(root, "clock_gaps");
+
+    return text == NULL || (json_is_string(text) && cairn_clock_gaps_parse(json_string_value(text), gaps));
+}
+
+static bool put_clock_gaps(json_t *root, const cairn_clock_gaps *gaps)
+{
+    char text[CAIRN_CLOCK_GAPS_TEXT_BYTES];
+
+    return gaps->count == 0 ||
+           json_object_set_new(root, "clock_gaps", json_string(cairn_clock_gaps_format(text, gaps))) == 0;
+}
+
 static cairn_status take_record(const json_t *root, const char *path, cairn_run_record *record, cairn_error *error)
 {
     const json_t *run = json_object_get(root, "run");
@@ -112,6 +127,9 @@ static cairn_status take_record(const json_t *root, const char *path, cairn_run_
     }
     if (!take_history(root, record)) {
         return cairn_fail(error, CAIRN_E_CORRUPT, "%s: from or back is wrong", path);
+    }
+    if (!take_clock_gaps(root, &record->clock_gaps)) {
+        return cairn_fail(error, CAIRN_E_CORRUPT, "%s: clock_gaps is wrong", path);
     }
     record->previous = (uint64_t)json_integer_value(previous);
     if (transparent != NULL && (json_integer_value(transparent) < 1 || json_integer_value(transparent) > UINT32_MAX)) {
@@ -231,7 +249,7 @@ cairn_status cairn_run_record_write(const char *dir, const cairn_run_record *rec
         good = good && json_object_set_new(root, "script", json_true()) == 0;
     }
     good = good && root != NULL && put_history(root, record) && put_digest(root, "input", record->input) &&
-           put_digest(root, "program", record->program);
+           put_digest(root, "program", record->program) && put_clock_gaps(root, &record->clock_gaps);
     text = good ? cairn_json_dump_checked(root, UNCHECKED_MEMBER) : NULL;
     status =
         text != NULL ? cairn_make_directories(dir, error) : cairn_fail(error, CAIRN_E_NOMEM, "%s: no memory", path);

@@ -2,15 +2,17 @@
  *
  *   {"format":1, "run":"0123456789abcdef", "finished":false, "launches":1, "arguments":["scan",...]}
  *
- * The members "local", "input", "program", "previous", "from", "back" and "script" are optional. A
- * string that is not UTF-8 is stored as the array of its bytes. Only a record with the member
- * "transparent" has format 2, so that earlier releases refuse it and still read the others.
+ * The members "local", "input", "program", "previous", "from", "back", "script" and "clock_gaps"
+ * are optional. A string that is not UTF-8 is stored as the array of its bytes. Only a record with
+ * the member "transparent" has format 2, so that earlier releases refuse it and still read the
+ * others.
  *
  * "cairn" and "commit" name the build that wrote the record last. They are for people: nothing reads
  * them, and releases before 0.3.0 neither write nor keep them. */
 #ifndef CAIRN_RUNDIR_RUN_RECORD_H
 #define CAIRN_RUNDIR_RUN_RECORD_H
 
+#include "foundation/base/clock_gaps.h"
 #include "foundation/base/limits.h"
 #include "foundation/os/lock.h"
 
@@ -46,6 +48,7 @@ typedef struct cairn_run_record {
     char *from;                  /* owned; the DIR with whose snapshot the run began, or NULL */
     uint64_t from_snapshot;
     cairn_run_back back;
+    cairn_clock_gaps clock_gaps;
 } cairn_run_record;
 
 /* CAIRN_E_NOT_FOUND: there is none. CAIRN_E_CORRUPT names the fault. */
