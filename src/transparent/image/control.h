@@ -6,6 +6,7 @@
 #ifndef CAIRN_IMAGE_CONTROL_H
 #define CAIRN_IMAGE_CONTROL_H
 
+#include "foundation/base/clock_gaps.h"
 #include "transparent/image/addresses.h"
 #include "transparent/image/ipc/table.h"
 #include "transparent/image/pause.h"
@@ -200,6 +201,8 @@ typedef struct cairn_tree_control {
     cairn_addresses addresses;
     uint32_t renumbered_count;
     cairn_renumbered renumbered[CAIRN_RENUMBERED_MAX]; /* cairn_tree_options.renumbered */
+    cairn_clock_gaps clock_gaps;
+    _Atomic uint32_t clock_followers; /* the restored processes whose agents know `clock_gaps` */
 } cairn_tree_control;
 
 /* The part of it that every agent has mapped. */

@@ -98,6 +98,7 @@ cairn_status cairn_tree_create(cairn_tree **out, const cairn_tree_options *optio
     (void)snprintf(tree->control->tools, sizeof tree->control->tools, "%s", options->tools);
     (void)snprintf(tree->control->script.dir, sizeof tree->control->script.dir, "%s",
                    options->script_dir != NULL ? options->script_dir : "");
+    tree->control->clock_gaps = options->clock_gaps;
     tree->control->notes_reads = options->notes_reads;
     tree->control->pauses.offered = options->script_dir != NULL ? CAIRN_PAUSE_BEFORE_OBSTACLE : 0;
     tree->control->script.is_step = options->is_step;

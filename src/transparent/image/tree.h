@@ -9,6 +9,7 @@
 #define CAIRN_IMAGE_TREE_H
 
 #include "foundation/base/byte_source.h"
+#include "foundation/base/clock_gaps.h"
 #include "transparent/image/renumbered.h"
 
 #include <cairn/status.h>
@@ -59,6 +60,8 @@ typedef struct cairn_tree_options {
     /* Pairs of variables, "NAME=VALUE", that end with NULL; or NULL. A new program that has the
      * first of a pair gets the second instead, or loses the variable if that is only "NAME". */
     const char *const *renewals;
+    /* These periods are left out of the time of day, and of the times of files. */
+    cairn_clock_gaps clock_gaps;
     /* The agents report the files that they read. They wait if the owner leaves cairn_tree_reads full. */
     bool notes_reads;
     /* Commands in containers become part of the tree (container/service.h). It needs `warn`, which

@@ -1,4 +1,5 @@
-/* The program's clocks. After a restore each of them continues from its value at the cut. */
+/* The program's clocks. After a restore each of them continues from its value at the cut, except
+ * for the time of day (calendar.c). */
 #include "transparent/image/agent/clocks.h"
 
 #include "transparent/image/agent/continue.h"
@@ -130,6 +131,9 @@ int64_t cairn_clock_offset(clockid_t clock)
 
     if (shared == NULL) {
         return 0;
+    }
+    if (cairn_is_time_of_day(clock)) {
+        return -cairn_self.control->clock_gaps.lag * CAIRN_NS;
     }
     switch (clock) {
     case CLOCK_MONOTONIC:
@@ -406,6 +410,7 @@ void cairn_clocks_restore(void)
         (void)CAIRN_SYSTEM_CALL(SYS_sched_yield);
     }
     note_jump();
+    cairn_self.control->clock_followers++;
     restore_usage(&process_usage, CAIRN_SYSTEM_CALL(SYS_getpid));
     restore_usage(&children_usage, process_usage.owner);
     subtract_stand_ins(&children_usage.earlier);

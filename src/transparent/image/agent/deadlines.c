@@ -1,4 +1,5 @@
 /* Calls with an absolute deadline, which is a time of the program's clock (clocks.c). */
+#include "transparent/image/agent/calendar.h"
 #include "transparent/image/agent/continue.h"
 #include "transparent/image/agent/parts.h"
 #include "transparent/image/agent/system_v.h"
@@ -180,8 +181,10 @@ static struct itimerspec translate(clockid_t clock, const struct itimerspec *tim
 /* The kernel is left to reject a setting that is not valid. */
 static bool needs_translation(bool is_absolute, const struct itimerspec *times)
 {
-    return is_absolute && (cairn_clock_offset(CLOCK_MONOTONIC) != 0 || cairn_self.restores > 0) &&
-           cairn_is_readable(times, sizeof *times) && times->it_value.tv_sec >= 0 && times->it_interval.tv_sec >= 0 &&
+    const bool has_offsets = cairn_clock_offset(CLOCK_MONOTONIC) != 0 || cairn_clock_offset(CLOCK_REALTIME) != 0;
+
+    return is_absolute && (has_offsets || cairn_self.restores > 0) && cairn_is_readable(times, sizeof *times) &&
+           times->it_value.tv_sec >= 0 && times->it_interval.tv_sec >= 0 &&
            (unsigned long)times->it_value.tv_nsec < CAIRN_NS && (unsigned long)times->it_interval.tv_nsec < CAIRN_NS;
 }
 
@@ -337,7 +340,7 @@ CAIRN_WRAPPER long syscall(long number, ...)
         return result == -EFAULT ? cairn_agent_result(result) : times((struct tms *)a[0]);
     default:
         if (cairn_system_v_syscall(number, a, &result) || cairn_forks_call(number, a, &result) ||
-            cairn_agent_syscall(number, a, &result)) {
+            cairn_calendar_syscall(number, a, &result) || cairn_agent_syscall(number, a, &result)) {
             return result;
         }
     }

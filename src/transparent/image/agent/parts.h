@@ -13,6 +13,7 @@
  *     clocks.c     continues the clocks             deadlines.c absolute times; syscall(2)
  *     waits.c      repeats sleeps and polls         continue.c  continues all other calls
  *     remainder.c  what is left of such a call      transfers.c names the calls that move bytes
+ *     calendar.c   the time of day, and of files
  *
  * New processes and programs:
  *

@@ -22,7 +22,7 @@ static inline bool cairn_is_time_of_day(clockid_t clock)
            clock == CLOCK_TAI;
 }
 
-/* Nanoseconds to add to the kernel's clock; 0 for the calendar. */
+/* Nanoseconds to add to the kernel's clock. */
 int64_t cairn_clock_offset(clockid_t clock);
 /* The kernel's id for a clock that names a thread or a process. */
 clockid_t cairn_clock_real_id(clockid_t clock);

@@ -1,5 +1,6 @@
 /* Paths in /proc that a restore would change: those with a process id or a thread id, and the link
  * to the executable, which names the loader. A tree in a PID namespace needs neither as a rule. */
+#include "transparent/image/agent/calendar.h"
 #include "transparent/image/agent/parts.h"
 #include "transparent/image/agent/pause.h"
 #include "transparent/image/agent/reads/reads.h"
@@ -273,6 +274,7 @@ static int status_of(int directory, const char *path, struct stat *status, int f
         }
         if (result == 0) {
             cairn_ctimes_show(path == by_descriptor ? directory : -1, status, restores);
+            cairn_calendar_show(status);
         }
         return result;
     }
@@ -300,6 +302,7 @@ static int try_extended_status(__typeof__(&statx) call, int directory, const cha
         status->stx_dev_major = major(device);
         status->stx_dev_minor = minor(device);
         status->stx_ino = cairn_inodes_show(device, status->stx_ino);
+        cairn_calendar_show_extended(status);
     }
     return result;
 }
