@@ -182,6 +182,10 @@ cairn_status program_launch(companion *c, cairn_error *error)
     own->has_lacked_memory = false;
     own->is_kill_own = false;
 
+    const char *const gaps = cairn_config_text(CONFIG_CLOCK_GAPS);
+    if (gaps != NULL && !cairn_clock_gaps_parse(gaps, &options.clock_gaps)) {
+        return cairn_fail(error, CAIRN_E_INVALID, "%s is not a list of periods", cairn_config_name(CONFIG_CLOCK_GAPS));
+    }
     cairn_status status = cairn_streams_begin(c->streams, &own->streams, error);
     if (status == CAIRN_OK) {
         status = cairn_journal_watch(c->journal, error);

@@ -206,11 +206,43 @@ static void warn_of_translation(const cairn_image_restore *restore)
     }
 }
 
+static size_t count_living(const cairn_image_restore *restore)
+{
+    size_t count = 0;
+
+    for (size_t i = 0; i < restore->image.process_count; i++) {
+        count += restore->origin.processes[i].executable[0] != '\0';
+    }
+    return count;
+}
+
+/* No namespace shifts the time of day, so only the agent's wrappers can. */
+static void warn_of_true_time(const cairn_image_restore *restore)
+{
+    if (restore->options->clock_gaps.count == 0) {
+        return;
+    }
+    if (restore->origin.processes == NULL || restore->tree->control->clock_followers < count_living(restore)) {
+        cairn_restore_warn(restore, "--pause-clock does not reach the processes that an earlier release of Cairn has "
+                                    "started, so they see the time of day jump");
+        return;
+    }
+    const char *const program = find_raw_caller(restore);
+
+    if (program != NULL) {
+        cairn_restore_warn(restore,
+                           "--pause-clock may not reach %.64s: a program that reads the time of day without the "
+                           "shared C library sees it jump",
+                           program);
+    }
+}
+
 void cairn_restore_identities(cairn_image_restore *restore)
 {
     cairn_tree_control *control = restore->tree->control;
     const int64_t now = cairn_tree_clock(CAIRN_TREE_BOOTTIME) + control->namespace.clock_shifts[CAIRN_TREE_BOOTTIME];
 
+    warn_of_true_time(restore);
     if (restore->origin.processes == NULL) {
         for (size_t i = 0; i < restore->image.process_count; i++) {
             control->sent[restore->processes[i].inner_id] |= CAIRN_SENT_IS_WATCHED; /* old agents do not say */
