@@ -59,6 +59,9 @@ endif()
 
 # Those for --transparent: transparent/plain_NAME.c becomes build/tests/plain_NAME.
 file(GLOB programs CONFIGURE_DEPENDS transparent/plain_*.c)
+if(NOT CAIRN_TRANSPARENT)
+  list(FILTER programs EXCLUDE REGEX plain_clock)
+endif()
 foreach(file ${programs})
   get_filename_component(name ${file} NAME_WE)
   add_executable(${name} ${file})
@@ -141,7 +144,7 @@ set_target_properties(mutant_unlocked PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${PROJ
 
 file(GLOB preloads CONFIGURE_DEPENDS preload/*.c)
 if(NOT CAIRN_TRANSPARENT)
-  list(FILTER preloads EXCLUDE REGEX strange_libc)
+  list(FILTER preloads EXCLUDE REGEX "strange_libc|/later[.]c$")
 endif()
 foreach(file ${preloads})
   get_filename_component(name ${file} NAME_WE)

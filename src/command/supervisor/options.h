@@ -65,6 +65,7 @@ typedef struct cairn_run_options {
     bool start_over, other_input, from_finished, obey_stop;
     bool ignore_cpu_features;
     bool force;          /* resume although files have changed or are missing (restart/force.h) */
+    bool pause_clock;    /* the time of day leaves out the wait before a resume (restart/clock.h) */
     bool is_resume;      /* the command is `cairn resume` */
     bool cannot_pause;   /* a script: the launcher of its steps cannot pause them */
     bool repeats_input;  /* `cairn resume`: the input is the copy that DIR has */

@@ -4,6 +4,7 @@
 #include "command/supervisor/monitor/processes.h"
 #include "command/supervisor/restart/back.h"
 #include "command/supervisor/restart/branch.h"
+#include "command/supervisor/restart/clock.h"
 #include "command/supervisor/restart/earlier.h"
 #include "command/supervisor/restart/origin.h"
 #include "foundation/base/array.h"
@@ -22,6 +23,8 @@
 #include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
+
+#define NOTABLE_JUMP_SECONDS 10
 
 const char *cairn_run_describe_start(char text[CAIRN_START_TEXT_BYTES], const cairn_run *run, cairn_restart_point point)
 {
@@ -245,12 +248,14 @@ static void announce_resume(const cairn_run *run, cairn_restart_point point)
     }
     const bool has_all = output[0] != '\0' && cairn_dropped_get(output) < 0;
     /* `cairn resume` has named the command, and there is nothing to add. */
-    const bool is_known = run->console->is_terse && options->is_resume && point.may_exist && output[0] == '\0';
+    const bool is_known = run->console->is_terse && options->is_resume && point.may_exist && output[0] == '\0' &&
+                          cairn_clock_jump(run) < NOTABLE_JUMP_SECONDS;
 
     diversion->is_on =
         is_known || options->quiet || options->kind.is_step || (was_on && cairn_identity_is_resubmitted(options));
-    cairn_console_print(run->console, CAIRN_NOTE, "resuming the unfinished run in %s%s%s%s%s", options->dir,
+    cairn_console_print(run->console, CAIRN_NOTE, "resuming the unfinished run in %s%s%s%s%s%s", options->dir,
                         cairn_run_describe_start((char[CAIRN_START_TEXT_BYTES]){0}, run, point),
+                        cairn_clock_describe((char[CAIRN_CLOCK_TEXT_BYTES]){0}, run),
                         output[0] != '\0' ? ". The pipe gets only new lines, so append them, as with `tee -a`" : "",
                         has_all ? "; all output is in " : "", has_all ? output : "");
     diversion->is_on = was_on;
@@ -307,6 +312,7 @@ static cairn_status resume(cairn_run *run, const cairn_identity *identity, cairn
     run->has_started = run->record->launches > 0;
     const cairn_status status = enter_identity(run, identity, point.may_exist, error);
     if (status == CAIRN_OK) {
+        cairn_clock_find_stop(run, point);
         announce_resume(run, point);
     }
     return status;

@@ -21,6 +21,7 @@ typedef struct cairn_run {
     cairn_console *console;
     cairn_run_record *record;
     uint64_t newest_snapshot; /* committed, as far as is known without listing them; 0: none */
+    double saved_at;          /* the time of the newest work that a resume of processes keeps; 0: none */
     bool has_started;         /* an earlier launch got as far as the program */
     bool has_state;           /* this supervisor has found something to resume */
     bool has_gone_back;       /* by --from N */

@@ -9,6 +9,7 @@
 #include "command/supervisor/mistakes.h"
 #include "command/supervisor/monitor/processes.h"
 #include "command/supervisor/output/passed.h"
+#include "command/supervisor/restart/clock.h"
 #include "command/supervisor/restart/earlier.h"
 #include "command/supervisor/restart/experience.h"
 #include "command/supervisor/restart/force.h"
@@ -351,7 +352,8 @@ static int prepare_launches(supervisor *s)
     if (s->output == NULL) {
         cairn_output_check_passed(options->dir, s->run.record->launches == 0, &s->console);
     }
-    if (list_hosts(s, &error) != CAIRN_OK || cairn_inputs_note_start(&s->run, &s->program, &error) != CAIRN_OK) {
+    if (list_hosts(s, &error) != CAIRN_OK || cairn_inputs_note_start(&s->run, &s->program, &error) != CAIRN_OK ||
+        cairn_clock_start(&s->run, &error) != CAIRN_OK) {
         return fail(s, &error, cairn_exit_code(error.status));
     }
     cairn_summary_resumed(&s->run);
@@ -404,6 +406,7 @@ static void plan_launch(supervisor *s, cairn_launch_plan *plan)
         .input = &s->input,
         .output = s->output,
         .run_id = s->run.record->run,
+        .clock_gaps = &s->run.record->clock_gaps,
         .number = s->run.record->launches,
         .reason = s->failure_count > 0 ? s->failure.text : first_reason,
         .elapsed = cairn_monotonic() - s->started,

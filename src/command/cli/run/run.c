@@ -358,6 +358,9 @@ static int check_transparent(command_line *line)
     const cairn_run_options *const options = &line->settings.run;
     bool kills_by_progress = false;
 
+    if (options->pause_clock && !options->kind.saves_processes) {
+        return REFUSE("--pause-clock is for --transparent");
+    }
     if (options->container != NULL && !options->kind.saves_processes) {
         return REFUSE("--container is for --transparent; otherwise put the container's command before the program");
     }

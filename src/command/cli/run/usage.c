@@ -45,6 +45,9 @@ static const cairn_usage_row rows[] = {
         "like --transparent, for a job script: it runs once, and each mpirun or srun in it is a step with snapshots "
         "of its own. --transparent chooses this if the job's text calls a launcher or has #SBATCH lines"),
     FLAG("start-over", start_over, "start a new run even if DIR holds an unfinished one"),
+    FLAG("pause-clock", pause_clock,
+         "with --transparent: the program's time of day stands still while the run is stopped, so that a time limit "
+         "of its own does not count the wait. It may also be given first at a resume"),
     FLAG("other-input", other_input, "resume an unfinished run even if its standard input has changed"),
     FLAG("force", force,
          "resume although something else has changed or removed files of the job. Each such file gets a warning, and "

@@ -9,6 +9,9 @@ static const cairn_usage_row rows[] = {
         "remembers and then those given here. DIR may be a job id, or be left out if there is only one run here"),
     USAGE_FLAG("force", 0, 'f',
                "with --resume: continue although something else has changed or removed files of the job"),
+    USAGE_FLAG("pause-clock", 0, 'p',
+               "the job's time of day stands still while it waits between two starts, so that a program's own time "
+               "limit does not count the wait"),
     USAGE_OPTION("cairn-dir", 0, 'd', "DIR", USAGE_DIRECTORY,
                  "directory for the snapshots, which all nodes must share (default: .cairn/JOBID in the job's working "
                  "directory). Each task of an array has DIR/TASK"),
@@ -84,6 +87,9 @@ static const cairn_usage_row qsub_rows[] = {
         "remembers and then those given here. DIR may be a job id, or be left out if there is only one run here"),
     USAGE_FLAG("force", 0, 'f',
                "with --resume: continue although something else has changed or removed files of the job"),
+    USAGE_FLAG("pause-clock", 0, 'p',
+               "the job's time of day stands still while it waits between two starts, so that a program's own time "
+               "limit does not count the wait"),
     USAGE_OPTION("cairn-dir", 0, 'd', "DIR", USAGE_DIRECTORY,
                  "directory for the snapshots, which all nodes must share (default: .cairn/JOBID here). Each task of "
                  "an array has DIR/TASK"),

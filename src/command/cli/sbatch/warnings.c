@@ -15,6 +15,23 @@
 #define WARN(format, ...) fprintf(stderr, "cairn: %s: warning: " format, submitter()->command, __VA_ARGS__)
 #define COMMAND           "^([^#]*[;&|(`]|[[:space:]]*(then|do|else))?[[:space:]]*"
 
+/* The time limits of GROMACS, Quantum ESPRESSO, CP2K, LAMMPS, GNU parallel, R, Optuna and bash.
+ * timeout(1) is not among them, since its timer keeps the time that it had left. */
+static const char time_limits[] =
+    "^([^#]*[^#[:alnum:]_$])?(-maxh([[:space:]]|$)|max_seconds[[:space:]]*=|WALLTIME[[:space:]]+[0-9$]|"
+    "timer[[:space:]]+timeout|parallel[[:space:]][^#]*--timeout|set(Session)?TimeLimit|optimize[(][^#]*timeout|"
+    "[$]?[{]?SECONDS[}\"]*[[:space:]]+-[lg][te]|[(][(][^#)]*\\<SECONDS[^#)]*[<>])";
+
+static bool pauses_clock(const cairn_strings *submission)
+{
+    FIELDS_EACH(option, submission, "option") {
+        if (strcmp(option, "pause-clock") == 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
 static void check_script(const cairn_strings *submission, bool is_chain)
 {
     const struct {
@@ -31,6 +48,9 @@ static void check_script(const cairn_strings *submission, bool is_chain)
          "after a rerun the script continues, and does not begin again"},
         {"^[^#]*(srun|mpirun|mpiexec)[[:space:]][^;&|]*scontrol[[:space:]]+requeue",
          "after a requeue from within a step the script continues, and does not begin again"},
+        {pauses_clock(submission) ? NULL : time_limits,
+         "this time limit may count the wait in the queue between two starts, and end the work early. Remove it, or "
+         "give --pause-clock"},
         {"^[^#]*inotifywait.*close_write", "a step that resumes or rolls back closes its unfinished files too"},
         {COMMAND "(cairn_batch|cairn[[:space:]]+run)[[:space:]]",
          "the script is saved already: call mpirun or srun instead, or submit it without `cairn`"},

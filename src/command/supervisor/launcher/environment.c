@@ -3,6 +3,7 @@
 
 #include "command/scheduler/job.h"
 #include "command/supervisor/launcher/openmpi/archive.h"
+#include "foundation/base/clock_gaps.h"
 #include "foundation/base/duration.h"
 #include "foundation/base/text.h"
 #include "foundation/rundir/config.h"
@@ -108,6 +109,7 @@ static void describe_launch(const cairn_launch_plan *plan, cairn_command *comman
     char spares[16] = "";
     char lacks[16] = "";
     char step[16] = "";
+    char gaps[CAIRN_CLOCK_GAPS_TEXT_BYTES];
     char tools[CAIRN_PATH_BYTES];
 
     if (plan->options->in_place) {
@@ -125,6 +127,8 @@ static void describe_launch(const cairn_launch_plan *plan, cairn_command *comman
     pass_number(command, CONFIG_RANKS, cairn_plan_ranks(plan));
     cairn_command_setenv(command, cairn_config_name(CONFIG_HANG_TIMEOUT), "%g", plan->options->hang_timeout);
     override(command, CONFIG_REASON, plan->number > 0 ? plan->reason : "");
+    override(command, CONFIG_CLOCK_GAPS,
+             plan->clock_gaps != NULL ? cairn_clock_gaps_format(gaps, plan->clock_gaps) : "");
     override(command, CONFIG_SURVIVE, plan->options->survive ? "1" : "");
     override(command, CONFIG_IGNORE_CPU_FEATURES, plan->options->ignore_cpu_features ? "1" : "");
     override(command, CONFIG_SCRIPT, plan->options->kind.is_script ? "1" : "");

@@ -38,11 +38,12 @@ typedef struct cairn_launch_plan {
     struct cairn_job_output *output; /* with --transparent; otherwise NULL */
     cairn_placement placement;
     const char *run_id;
-    uint32_t number;           /* 0 for the first launch of a run */
-    const char *reason;        /* why this is a relaunch, or "" */
-    double elapsed;            /* seconds since the supervisor started */
-    int lock;                  /* the descriptor that holds DIR/lock */
-    cairn_interval_facts past; /* what the earlier launches have shown */
+    const struct cairn_clock_gaps *clock_gaps; /* may be NULL */
+    uint32_t number;                           /* 0 for the first launch of a run */
+    const char *reason;                        /* why this is a relaunch, or "" */
+    double elapsed;                            /* seconds since the supervisor started */
+    int lock;                                  /* the descriptor that holds DIR/lock */
+    cairn_interval_facts past;                 /* what the earlier launches have shown */
 } cairn_launch_plan;
 
 typedef struct cairn_launcher {

@@ -1,5 +1,6 @@
 #include "command/supervisor/restart/back.h"
 
+#include "command/supervisor/restart/clock.h"
 #include "command/supervisor/restart/files.h"
 #include "foundation/base/parse.h"
 #include "foundation/os/shell.h"
@@ -98,7 +99,8 @@ static void announce(const cairn_run *run)
         }
     }
     cairn_console_event(run->console, &(cairn_run_event){.kind = RUN_EVENT_WENT_BACK, .snapshot = run->newest_snapshot},
-                        "the run in %s goes back to snapshot %" PRIu64, dir, run->newest_snapshot);
+                        "the run in %s goes back to snapshot %" PRIu64 "%s", dir, run->newest_snapshot,
+                        cairn_clock_describe((char[CAIRN_CLOCK_TEXT_BYTES]){0}, run));
     if (newest == 0) {
         return;
     }
@@ -147,6 +149,7 @@ cairn_status cairn_back_on_request(cairn_run *run, cairn_error *error)
     status = status == CAIRN_OK ? cairn_back_move(run, snapshot, error) : status;
     if (status == CAIRN_OK) {
         run->has_gone_back = true;
+        cairn_clock_find_stop(run, cairn_restart_point_of(run->options->dir, run->record->run));
         announce(run);
         discard_local(run);
     }

@@ -1,5 +1,6 @@
 #include "command/supervisor/restart/point.h"
 
+#include "foundation/os/time.h"
 #include "protocols/snapshot/store/store.h"
 
 cairn_restart_point cairn_restart_point_of(const char *dir, const char *run_id)
@@ -15,6 +16,8 @@ cairn_restart_point cairn_restart_point_of(const char *dir, const char *run_id)
         const cairn_entry *const entry = &entries[i];
 
         point.snapshot = entry->use == CAIRN_USE_YES ? entry->number : 0;
+        point.committed = point.snapshot > 0 ? cairn_timestamp_parse(entry->commit->committed) : 0;
+        point.has_undecided = point.has_undecided || entry->undecided;
         point.may_exist = point.may_exist || entry->use == CAIRN_USE_YES || entry->use == CAIRN_USE_DAMAGED ||
                           entry->use == CAIRN_USE_UNREADABLE || entry->use == CAIRN_USE_NEWER || entry->undecided;
     }

@@ -6,8 +6,10 @@
 #include <stdint.h>
 
 typedef struct cairn_restart_point {
-    uint64_t snapshot; /* the newest usable one; 0: none */
-    bool may_exist;    /* also if all are unusable, or if only the ranks can decide which are committed */
+    uint64_t snapshot;  /* the newest usable one; 0: none */
+    bool may_exist;     /* also if all are unusable, or if only the ranks can decide which are committed */
+    double committed;   /* when that snapshot was, in whole seconds since 1970 */
+    bool has_undecided; /* the ranks may find that a newer one is committed */
 } cairn_restart_point;
 
 /* Lists the snapshots of a run, which takes some time. */
