@@ -14,6 +14,7 @@ declare -A conda_packages=(
     [apps]='mpich=4.3 pymeep=*=mpi_mpich_* petsc4py'
     [libfabric2]='libfabric=2'
     [ompi5py]='openmpi=5.0 mpi4py'
+    [julia]='julia'
     [torch]='pytorch-cpu numpy'
 )
 

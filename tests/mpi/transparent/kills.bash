@@ -23,6 +23,10 @@ ways=(in_place:4 in_snapshot:4 in_undo:4 whole_job:4 relaunched:0 in_undo:0 in_s
 without_undo() {
     ways=("${ways[@]/#in_undo/in_snapshot}")
 }
+# The first interruption of each program is `cairn stop` and a resume, which counts as a kill.
+with_stop() {
+    ways=(stopped:4 "${ways[@]}")
+}
 declare -A kills_by_way=()
 run_options=() # further options of Cairn
 
@@ -157,6 +161,17 @@ kill_whole_job() {
     program=$(program_of 0) && kill -STOP "$program" 2>/dev/null && still_lives "$program" || return 1
     kill_job
     find "$TMPDIR" -mindepth 1 -delete # as on another host
+    note_messages
+    start_for $((done + 1))
+    expect_resume restarted
+}
+
+kill_stopped() {
+    "${as_user[@]}" "$cairn" stop "$dir" >/dev/null 2>&1
+    ! grep -q '"finished": true' "$dir/run.json" || return 1
+    finish
+    expect_code 85 "$name, $way"
+    has_snapshot_after 0
     note_messages
     start_for $((done + 1))
     expect_resume restarted

@@ -80,12 +80,19 @@ set_up_python() {
         program python 2 /usr/bin/python3 matrices.py 800
 }
 
+# transparent_languages.sh stops the MPI programs of the other languages.
+survives_stop() {
+    local ways=(stopped:0)
+    survives 1
+}
+
 for subject in "${subjects[@]}"; do
     "set_up_$subject" || continue
     under_mpirun
     undisturbed
     same_results mpirun undisturbed
     survives "$kills"
+    [ "$subject" != python ] || survives_stop
 done
 [ ${#kills_by_way[@]} -gt 0 ] || [ "$failures" -gt 0 ] || skip "none of the programs is installed"
 report_kills
