@@ -23,14 +23,18 @@ begins "a server that is a step, with CAIRN_JOIN" <<'END' && continues_after_kil
 CAIRN_JOIN=1 mpirun -n 1 "$driver" socket | { read -r && mpirun -n 2 "$engine" socket channel; }
 END
 
-begins "input and output from before the contact" <<'END' && ends_as_without_cairn
+if begins "steps stay apart if no channel waits for them" <<'END'; then
 mkfifo channel
-rank='read -r line; echo "$line"; echo once >>log; until [ -s "$0" ]; do sleep 0.1; done; cat channel -'
-echo fed >channel &
-seq 2 | mpirun -n 1 bash -c "$rank" piped | cat >piped
-echo fed >channel &
-seq 2 | mpirun -n 1 bash -c "$rank" direct >direct
+CAIRN_JOIN=0 mpirun -n 1 true
+rm channel
+/usr/bin/python3 -c 'import os, socket
+door = socket.create_server(("127.0.0.1", 0))
+link = socket.create_connection(door.getsockname()), door.accept()
+os.system("seq 2 | mpirun -n 1 cat | cat")'
 END
+    ends_as_without_cairn
+    [ "$(step_events 1 launch)$(step_events 2 launch)" = 11 ] || fail "$what: a step has joined"
+fi
 
 begins "exit statuses and signals" <<'END' && ends_as_without_cairn
 export CAIRN_JOIN=1

@@ -44,7 +44,10 @@ END
 if begins "a result after the script's death" <<'END'; then
 mkfifo channel
 "$driver" fifo &
-mpirun --tag-output -n 1 "$engine" fifo channel | sed 's/.*: *//'
+CAIRN_JOIN=0 mpirun -n 1 sh -c '"$engine" fifo channel | tee part; mv part result' >output &
+until [ -e result ]; do sleep 0.1; done
+cat result
+wait
 END
     reach 2
     kill -STOP "$pid"
@@ -54,6 +57,35 @@ END
     kill -CONT "$pid"
     ends_as_without_cairn
 fi
+
+if begins "files whose names go through the channel" <<'END'; then
+mkfifo channel names
+"$driver" fifo &
+CAIRN_JOIN=0 mpirun -n 1 sh -c 'while read -r name; do cat "$name" >>log; done <names' &
+while read -r number; do echo "total $number" >"in$number" && echo "in$number"; done <channel >names
+wait
+END
+    interrupt stop_and_resume
+    ends_as_without_cairn
+    expect_no_text "$err" 'may be wrong|cannot be resumed' "$what"
+fi
+
+# The engine keeps the script from being saved, so the other step is ended for a second time.
+for signal in TERM KILL; do
+    begins "SIG$signal ends a tied step" <<END || continue
+export CAIRN_JOIN=0
+mkfifo channel greeting
+"$driver" fifo &
+mpirun -n 1 "$engine" fifo channel &
+mpirun -n 1 flock lock sh -c 'echo hello >greeting; while echo runs; do sleep 0.2; done' >/dev/null &
+until [ -e "$gates/1" ]; do sleep 0.1; done
+cat greeting && kill -$signal \$! && flock lock echo ended
+wait
+END
+    reach 2 && touch "$gates/1" && await_text "$out" ended
+    stop_and_resume
+    ends_as_without_cairn
+done
 
 if begins "a confirmed result stays" <<'END'; then
 "$driver" socket mpirun --tag-output -n 1 "$engine" >/dev/null

@@ -57,6 +57,7 @@ static void note_start(cairn_step_set *set, cairn_step_life *life, bool has_star
 {
     if (has_started) {
         life->state = CAIRN_STEP_RUNNING;
+        life->only_rolls_back = life->is_reopened;
     } else {
         fail(set, life, CAIRN_EXIT_GAVE_UP);
     }
@@ -113,7 +114,7 @@ static cairn_step_action on_child_ended(cairn_step_set *set, cairn_step_life *li
             return CAIRN_STEP_DO_END_SCRIPT;
         }
     }
-    if (event->exit_status == CAIRN_EXIT_AGAIN) { /* it has only rolled back */
+    if (life->only_rolls_back && event->exit_status == CAIRN_EXIT_AGAIN) {
         return CAIRN_STEP_DO_NOTHING;
     }
     if (event->signal == 0) {

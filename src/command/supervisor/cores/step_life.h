@@ -42,7 +42,8 @@ typedef struct cairn_step_life {
     uint32_t deaths;  /* of its children, in a row */
     bool is_resuming; /* it had begun, and its child may still be queued for processors */
     bool is_told_to_end;
-    bool is_reopened; /* its next child only rolls it back */
+    bool is_reopened;     /* it has yet to roll back */
+    bool only_rolls_back; /* its child was started for that */
 
     /* These describe the current launch of the script. */
     bool is_abandoned; /* it had no stand-in when the outstanding snapshot was requested */
