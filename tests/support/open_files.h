@@ -267,7 +267,8 @@ static inline cairn_status bed_save(bed *b, bool disturbs_nothing)
     for (size_t i = 0; i < count; i++) {
         MUST(cairn_read_all(sockets[i], &processes[i].pid, sizeof(pid_t)) == sizeof(pid_t));
     }
-    const cairn_descriptors_tree tree = {processes, count, bed_externals(b, externals), bed_borrow, sockets, 0, NULL};
+    const cairn_descriptors_tree tree = {processes, count, bed_externals(b, externals), bed_borrow, sockets, 0,
+                                         NULL,      NULL};
     cairn_status status = bed_capture(b, &tree);
     status = status == CAIRN_OK ? bed_capture(b, &tree) : status;
     MUST(close(sockets[1]) == 0 && (!disturbs_nothing || cairn_write_all(sockets[0], &(int){-1}, sizeof(int))));

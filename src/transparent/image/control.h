@@ -8,6 +8,7 @@
 
 #include "foundation/base/clock_gaps.h"
 #include "transparent/image/addresses.h"
+#include "transparent/image/connects.h"
 #include "transparent/image/ipc/table.h"
 #include "transparent/image/pause.h"
 #include "transparent/image/reads.h"
@@ -203,6 +204,7 @@ typedef struct cairn_tree_control {
     cairn_renumbered renumbered[CAIRN_RENUMBERED_MAX]; /* cairn_tree_options.renumbered */
     cairn_clock_gaps clock_gaps;
     _Atomic uint32_t clock_followers; /* the restored processes whose agents know `clock_gaps` */
+    cairn_connects connects;
 } cairn_tree_control;
 
 /* The part of it that every agent has mapped. */

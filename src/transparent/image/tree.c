@@ -328,6 +328,11 @@ cairn_reads *cairn_tree_reads(cairn_tree *tree)
     return &tree->control->reads;
 }
 
+const cairn_connects *cairn_tree_connects(const cairn_tree *tree)
+{
+    return &tree->control->connects;
+}
+
 cairn_pauses *cairn_tree_pauses(cairn_tree *tree)
 {
     return &tree->control->pauses;

@@ -158,6 +158,8 @@ int cairn_tree_refusal_status(const cairn_tree *tree);
 bool cairn_tree_is_script_after_all(const cairn_tree *tree);
 /* See image/reads.h. Any thread may use it until the tree is freed. */
 struct cairn_reads *cairn_tree_reads(cairn_tree *tree);
+/* See image/connects.h. */
+const struct cairn_connects *cairn_tree_connects(const cairn_tree *tree);
 /* See image/pause.h. */
 struct cairn_pauses *cairn_tree_pauses(cairn_tree *tree);
 /* The program's present process id. */

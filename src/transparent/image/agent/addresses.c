@@ -7,6 +7,7 @@
 #include <ifaddrs.h>
 #include <net/if.h>
 #include <string.h>
+#include <unistd.h>
 
 typedef struct address_call {
     int fd;
@@ -183,12 +184,24 @@ static int connect_named(int fd, __CONST_SOCKADDR_ARG address, socklen_t bytes)
     return CAIRN_NAMED(SYS_connect, fd, address.__sockaddr__, CAIRN_NEXT(connect)(fd, address, bytes));
 }
 
+static void count_connect(const struct sockaddr *server, socklen_t bytes)
+{
+    cairn_tree_control *control = cairn_agent_attach();
+
+    if (control != NULL) {
+        control->connects.counts[cairn_connect_counter(getpid(), server, bytes)]++;
+    }
+}
+
 /* The kernel repeats a call that a snapshot has interrupted, and a restore has finished its work. */
 CAIRN_WRAPPER int connect(int fd, __CONST_SOCKADDR_ARG address, socklen_t bytes)
 {
     const uint32_t restores = cairn_agent_restores();
     const int result = call_with_address(connect_named, true, fd, address, bytes);
 
+    if (result == 0 || errno == EINPROGRESS) {
+        count_connect(address.__sockaddr__, bytes);
+    }
     return result != 0 && errno == EISCONN && cairn_agent_restores() != restores ? 0 : result;
 }
 

@@ -29,6 +29,14 @@ static int borrow(void *context, size_t process, int number)
     return cairn_tree_borrow(running->tree, running->indexes[process], number);
 }
 
+static pid_t known_id(void *context, size_t process)
+{
+    const running_processes *running = context;
+    const cairn_tree *tree = running->tree;
+
+    return cairn_id_stable(tree->control, cairn_proc_inner_id(tree->processes[running->indexes[process]].pid));
+}
+
 static cairn_status describe_descriptors(cairn_image_capture *capture, cairn_tree_externals externals)
 {
     cairn_tree *tree = capture->tree;
@@ -37,6 +45,7 @@ static cairn_status describe_descriptors(cairn_image_capture *capture, cairn_tre
     cairn_descriptors_tree described = {.processes = processes,
                                         .externals = externals,
                                         .borrow = borrow,
+                                        .known_id = known_id,
                                         .context = &running,
                                         .addresses = &tree->control->addresses};
     const bool has_memory = processes != NULL && running.indexes != NULL;

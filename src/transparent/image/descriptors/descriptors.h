@@ -27,6 +27,8 @@ typedef struct cairn_descriptors_tree {
     void *context;
     size_t zombie_count;              /* these follow the others in `processes`; a pidfd may refer to one */
     const cairn_addresses *addresses; /* of its control block; may be NULL */
+    /* What getpid returns in a process. It is called only after cairn_outside_set. */
+    pid_t (*known_id)(void *context, size_t process);
 } cairn_descriptors_tree;
 
 /* CAIRN_E_STATE: a descriptor cannot be saved, and the error names it. CAIRN_E_AGAIN: the same for
@@ -80,6 +82,7 @@ enum {
     CAIRN_DESCRIPTORS_FORCED_INPUT,
     CAIRN_DESCRIPTORS_EARLY_CLOSE,
     CAIRN_DESCRIPTORS_OTHER_PORT,
+    CAIRN_DESCRIPTORS_CLOSED,
     CAIRN_DESCRIPTORS_WARNINGS
 };
 const char *cairn_descriptors_warning(const cairn_descriptors *descriptors, size_t kind);
