@@ -87,13 +87,23 @@ cairn_status cairn_fd_add_socket(fd_scan *scan, const fd_entry *entry, cairn_err
     return cairn_fd_check_no_owner(entry, fd, error);
 }
 
+static cairn_status place_all(fd_scan *scan, cairn_error *error)
+{
+    static cairn_status (*const steps[])(fd_scan *, cairn_error *) = {
+        cairn_socket_describe_hosts, cairn_socket_place_outside, cairn_socket_place_unix, cairn_socket_place_inet};
+    cairn_status status = CAIRN_OK;
+
+    for (size_t i = 0; i < sizeof steps / sizeof *steps && status == CAIRN_OK; i++) {
+        status = steps[i](scan, error);
+    }
+    return status;
+}
+
 cairn_status cairn_fd_describe_sockets(fd_scan *scan, cairn_error *error)
 {
     cairn_descriptors *model = scan->model;
-    cairn_status status = cairn_socket_describe_hosts(scan, error);
+    cairn_status status = place_all(scan, error);
 
-    status = status == CAIRN_OK ? cairn_socket_place_unix(scan, error) : status;
-    status = status == CAIRN_OK ? cairn_socket_place_inet(scan, error) : status;
     for (uint32_t i = 0; i < model->object_count && status == CAIRN_OK; i++) {
         fd_socket *socket = cairn_fd_socket(model, i);
 

@@ -20,7 +20,7 @@ static fd_socket *inet_socket(const cairn_descriptors *model, uint32_t index)
 {
     fd_socket *socket = cairn_fd_socket(model, index);
 
-    return socket != NULL && socket->domain != AF_UNIX ? socket : NULL;
+    return socket != NULL && socket->domain != AF_UNIX && !cairn_fd_led_outside(socket) ? socket : NULL;
 }
 
 static bool is_connection(const fd_socket *socket)
@@ -225,14 +225,6 @@ static cairn_status check_listener(const cairn_descriptors *model, uint32_t inde
                                 cairn_address_text(&listener->own, text));
 }
 
-static uint32_t option_memory(int fd)
-{
-    uint32_t memory[SK_MEMINFO_VARS] = {0};
-
-    (void)getsockopt(fd, SOL_SOCKET, SO_MEMINFO, memory, &(socklen_t){sizeof memory});
-    return memory[SK_MEMINFO_OPTMEM];
-}
-
 static bool is_output_closed(const fd_socket *socket)
 {
     fd_inet_facts *list = NULL;
@@ -253,7 +245,7 @@ static cairn_status check_udp(fd_socket *saved, int fd, cairn_error *error)
 {
     int fresh = socket((int)saved->domain, SOCK_DGRAM | SOCK_CLOEXEC, 0);
     /* Memberships cannot be read, but their memory is charged to the socket. */
-    const bool is_member = option_memory(fd) > option_memory(fresh);
+    const bool is_member = cairn_socket_memory(fd, SK_MEMINFO_OPTMEM) > cairn_socket_memory(fresh, SK_MEMINFO_OPTMEM);
 
     cairn_close(&fresh);
     saved->flags |= is_output_closed(saved) ? FD_OUTPUT_CLOSED : 0;

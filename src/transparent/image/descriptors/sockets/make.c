@@ -159,6 +159,9 @@ static bool configure(const cairn_descriptors *model, uint32_t index)
     fd_socket *socket = object->socket;
     bool ok = true;
 
+    if (cairn_fd_led_outside(socket)) {
+        return cairn_socket_close_and_watch(object);
+    }
     if (socket->state == FD_CONNECTED && cairn_fd_is_udp(socket)) {
         ok = connect(object->fd, &socket->remote.any, socket->remote.bytes) == 0;
     } else if (socket->state == FD_CONNECTED && socket->peer != FD_NONE && !cairn_fd_is_mutual(model, index)) {
@@ -201,6 +204,7 @@ cairn_status cairn_fd_fill_sockets(cairn_descriptors *model, cairn_error *error)
             }
         }
     }
+    cairn_socket_warn_of_closed(model);
     return CAIRN_OK;
 }
 

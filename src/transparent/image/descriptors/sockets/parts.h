@@ -4,6 +4,7 @@
  *     unix.c      finds Unix sockets' peers  make_unix.c  binds and connects them
  *     inet.c      the same for TCP and UDP   make_inet.c  the same for TCP and UDP
  *     queue.c     peeks at queued data       stored.c     the stored form
+ *     outside.c   connections out of the job closed.c     watches them once they are closed
  *     hosts.c     the addresses of earlier hosts
  *     address.c, options.c; diag.c asks the kernel through sock_diag(7) */
 #ifndef CAIRN_IMAGE_DESCRIPTORS_SOCKETS_PARTS_H
@@ -48,7 +49,9 @@ enum {
     FD_OUTPUT_CLOSED = 2,
     FD_WAS_RESET = 4, /* the peer was closed with unread data, and ECONNRESET is pending */
     FD_HAS_FILE = 8,  /* its name is a path that still leads to it */
-    FD_SOCKET_FLAGS = 15
+    /* Its server is outside the job (closed.h). The object's path and `backlog` are its fd_server. */
+    FD_LED_OUTSIDE = 16,
+    FD_SOCKET_FLAGS = 31
 };
 
 /* The object's path is the directory against which a relative name is resolved. */
@@ -96,6 +99,11 @@ static inline bool cairn_fd_is_tcp(const fd_socket *socket)
 static inline bool cairn_fd_is_udp(const fd_socket *socket)
 {
     return socket->domain != AF_UNIX && socket->type == SOCK_DGRAM;
+}
+
+static inline bool cairn_fd_led_outside(const fd_socket *socket)
+{
+    return socket != NULL && (socket->flags & FD_LED_OUTSIDE) != 0;
 }
 
 /* Whether two connected sockets are each other's peers. Datagram sockets need not be. */
@@ -165,6 +173,8 @@ bool cairn_diag_inet(int protocol, uint16_t port, fd_inet_facts **list, size_t *
 int cairn_socket_events(int fd);
 /* The result of ioctl(2) with SIOCINQ or SIOCOUTQ, or -1. */
 int cairn_socket_queued(int fd, unsigned long request);
+/* An element of SO_MEMINFO, or 0. */
+uint32_t cairn_socket_memory(int fd, size_t element);
 cairn_status cairn_socket_save_queue(fd_scan *scan, uint32_t index, cairn_error *error);
 
 /* describe.c: names a socket that leads outside the tree. */
@@ -172,6 +182,21 @@ cairn_status cairn_socket_refuse(const fd_socket *socket, cairn_error *error);
 /* unix.c and inet.c: these find the state and the peer of all their sockets. */
 cairn_status cairn_socket_place_unix(fd_scan *scan, cairn_error *error);
 cairn_status cairn_socket_place_inet(fd_scan *scan, cairn_error *error);
+/* The object of the socket with this inode, or FD_NONE. */
+uint32_t cairn_socket_find_inode(const cairn_descriptors *model, uint64_t inode);
+/* outside.c: it precedes those two, which skip the sockets that it has described. */
+cairn_status cairn_socket_place_outside(fd_scan *scan, cairn_error *error);
+
+/* closed.c */
+typedef struct fd_server {
+    char name[FD_ADDRESS_TEXT_BYTES];
+    uint32_t counter; /* of image/connects.h */
+} fd_server;
+/* Takes the socket's stand-in. False sets errno. */
+bool cairn_socket_close_and_watch(const fd_object *object);
+void cairn_socket_warn_of_closed(cairn_descriptors *model);
+/* Whether a restore has closed this socket, and the program has not replaced it. */
+bool cairn_socket_find_closed(uint64_t inode, fd_server *server);
 
 /* stored.c */
 fd_socket *cairn_socket_new(void);

@@ -6,6 +6,7 @@
 #include "transparent/image/descriptors/sockets/parts.h"
 
 #include <errno.h>
+#include <linux/sock_diag.h>
 #include <linux/sockios.h>
 #include <poll.h>
 #include <sys/ioctl.h>
@@ -29,6 +30,14 @@ typedef struct walk {
     fd_socket *socket; /* NULL while descriptors in transit are searched */
     uint32_t index, rights_seen;
 } walk;
+
+uint32_t cairn_socket_memory(int fd, size_t element)
+{
+    uint32_t memory[SK_MEMINFO_VARS] = {0};
+
+    (void)getsockopt(fd, SOL_SOCKET, SO_MEMINFO, memory, &(socklen_t){sizeof memory});
+    return memory[element];
+}
 
 int cairn_socket_events(int fd)
 {

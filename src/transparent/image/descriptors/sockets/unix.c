@@ -16,7 +16,7 @@ static fd_socket *unplaced(const cairn_descriptors *model, uint32_t index)
     return socket != NULL && socket->domain == AF_UNIX && !socket->is_placed ? socket : NULL;
 }
 
-static uint32_t find_inode(const cairn_descriptors *model, uint32_t inode)
+uint32_t cairn_socket_find_inode(const cairn_descriptors *model, uint64_t inode)
 {
     for (uint32_t i = 0; i < model->object_count; i++) {
         if (cairn_fd_socket(model, i) != NULL && cairn_fd_socket(model, i)->entry->inode == inode) {
@@ -93,7 +93,7 @@ static cairn_status place_clients(const cairn_descriptors *model, uint32_t index
 
     (void)cairn_address_text(&listener->own, name);
     for (uint32_t place = 0; place < facts->waiting_count; place++) {
-        const uint32_t found = find_inode(model, facts->waiting[place]);
+        const uint32_t found = cairn_socket_find_inode(model, facts->waiting[place]);
 
         if (found == FD_NONE && facts->waiting[place] != 0) {
             return cairn_fd_refuse(listener->entry, error,
@@ -124,7 +124,7 @@ static cairn_status place(cairn_descriptors *model, uint32_t index, const fd_uni
         status = status == CAIRN_OK ? place_clients(model, index, facts, error) : status;
     }
     if (socket->state == FD_CONNECTED) {
-        socket->peer = find_inode(model, facts->peer);
+        socket->peer = cairn_socket_find_inode(model, facts->peer);
     }
     socket->is_placed =
         socket->state != FD_CONNECTED || socket->peer != FD_NONE || (socket->type == SOCK_DGRAM && facts->peer == 0);
