@@ -107,6 +107,16 @@ static pid_t read_inner(int64_t id, const char *label, pid_t outer)
     return (pid_t)inner;
 }
 
+pid_t cairn_proc_parent(int64_t pid)
+{
+    char *status = cairn_proc_read(pid, "status", NULL);
+    const char *field = status != NULL ? strstr(status, "\nPPid:") : NULL;
+    const pid_t parent = field != NULL ? (pid_t)cairn_leading_u64(field + strlen("\nPPid:"), 0) : -1;
+
+    free(status);
+    return parent;
+}
+
 pid_t cairn_proc_inner_id(int64_t id)
 {
     return read_inner(id, "\nNSpid:", (pid_t)id);

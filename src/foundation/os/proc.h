@@ -37,6 +37,8 @@ const char *cairn_proc_path(char path[static CAIRN_PATH_BYTES], int64_t pid, con
     CAIRN_PRINTF(3, 4);
 /* Returns /proc/PID/FILE with a NUL appended, to be freed, or NULL. `bytes` may be NULL. */
 char *cairn_proc_read(int64_t pid, const char *file, size_t *bytes);
+/* 0: the process has no parent in this PID namespace. -1: it has ended, or is hidden. */
+pid_t cairn_proc_parent(int64_t pid);
 /* The id by which a process or a thread knows itself, which differs in a PID namespace below this
  * process's. 0: it has ended. */
 pid_t cairn_proc_inner_id(int64_t id);

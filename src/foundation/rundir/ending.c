@@ -10,6 +10,7 @@
 #include <fcntl.h>
 #include <inttypes.h>
 #include <stdio.h>
+#include <string.h>
 #include <unistd.h>
 
 #define LINE_BYTES      768
@@ -104,4 +105,9 @@ void cairn_obstacle_read(const char *dir, uint32_t launch, char *text, size_t ca
                         cairn_take_u32(&at, &found) && found == launch && cairn_take_text(&at, " ");
 
     (void)snprintf(text, capacity, "%s", exists ? at : "");
+}
+
+bool cairn_obstacle_prevents_stop(const char *text)
+{
+    return text[0] != '\0' && strstr(text, CAIRN_OBSTACLE_IDLE) == NULL;
 }

@@ -34,4 +34,9 @@ bool cairn_ending_read(const char *dir, uint32_t launch, cairn_ending *ending);
 void cairn_obstacle_write(const char *dir, uint32_t launch, const char *text);
 void cairn_obstacle_read(const char *dir, uint32_t launch, char *text, size_t capacity);
 
+/* The end of the text of an obstacle that does not prevent a last snapshot. */
+#define CAIRN_OBSTACLE_IDLE                                                                                            \
+    "It is idle, so a stop saves it as closed; add --close-connections to let every snapshot do so"
+bool cairn_obstacle_prevents_stop(const char *text);
+
 #endif

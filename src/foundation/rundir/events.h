@@ -20,6 +20,10 @@
 
 /* The supervisor learns of a commit after DIR shows it, so a reader drops this warning then. */
 #define CAIRN_WARNING_NO_SNAPSHOT "there is no snapshot, and with --interval off one is taken only on request"
+/* With these in its warning, a run cannot take a last snapshot either. */
+#define CAIRN_WARNING_FULL      ", since the disk is full"
+#define CAIRN_WARNING_NO_DISKS  "the ranks' disks are full or have failed"
+#define CAIRN_WARNING_LOST_RANK "the job has lost a rank, and takes no more snapshots"
 
 #define CAIRN_EVENTS_FORMAT 1
 

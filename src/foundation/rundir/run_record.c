@@ -71,7 +71,7 @@ static bool take_history(const json_t *root, cairn_run_record *record)
            (back == NULL ||
             (take_number(back, "to", &record->back.to) && take_number(back, "last", &record->back.last) &&
              take_number(back, "job", &record->back.job) && take_number(back, "asked", &record->back.asked) &&
-             record->back.to > 0));
+             record->back.last > 0));
 }
 
 static bool put_history(json_t *root, const cairn_run_record *record)
@@ -82,10 +82,10 @@ static bool put_history(json_t *root, const cairn_run_record *record)
             json_object_set_new(root, "from",
                                 json_pack("{s:o, s:I}", "dir", cairn_json_text(record->from), "snapshot",
                                           (json_int_t)record->from_snapshot)) == 0) &&
-           (back->to == 0 || json_object_set_new(root, "back",
-                                                 json_pack("{s:I, s:I, s:I, s:I}", "to", (json_int_t)back->to, "last",
-                                                           (json_int_t)back->last, "job", (json_int_t)back->job,
-                                                           "asked", (json_int_t)back->asked)) == 0);
+           (back->last == 0 || json_object_set_new(root, "back",
+                                                   json_pack("{s:I, s:I, s:I, s:I}", "to", (json_int_t)back->to, "last",
+                                                             (json_int_t)back->last, "job", (json_int_t)back->job,
+                                                             "asked", (json_int_t)back->asked)) == 0);
 }
 
 static bool take_clock_gaps(const json_t *root, cairn_clock_gaps *gaps)

@@ -22,7 +22,7 @@
 
 /* The last time that a run went back, or began with a snapshot. All zeros: it never did. */
 typedef struct cairn_run_back {
-    uint64_t to;
+    uint64_t to;   /* 0: to its start */
     uint64_t last; /* the highest snapshot number that was used by then */
     /* The Slurm job that last asked to go back, and to which snapshot. 0: none. */
     uint64_t job, asked;

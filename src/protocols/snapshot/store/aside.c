@@ -82,7 +82,7 @@ cairn_status cairn_store_settle(const char *dir, const cairn_run_back *back, cai
     uint64_t *numbers = NULL;
     size_t count = 0;
 
-    if (back->to == 0) {
+    if (back->last == 0) {
         return CAIRN_OK;
     }
     cairn_status status = cairn_store_bring_back(dir, back->to, error);

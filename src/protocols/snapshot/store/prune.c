@@ -5,6 +5,7 @@
 
 #include "foundation/os/dir.h"
 #include "foundation/os/path.h"
+#include "foundation/rundir/closed.h"
 #include "foundation/rundir/paths.h"
 
 #include <errno.h>
@@ -85,10 +86,30 @@ static bool may_go(const char *dir, const cairn_entry *entry, uint32_t usable, u
     return usable > 0;
 }
 
-/* The snapshots that run.json protects. */
+uint64_t cairn_store_before_closed(const char *dir, const char *run)
+{
+    uint64_t *numbers = NULL;
+    size_t count = 0;
+    uint64_t found = 0;
+
+    if (cairn_closed_newest(dir, run) == 0 || cairn_store_numbers(dir, &numbers, &count, NULL) != CAIRN_OK) {
+        return 0;
+    }
+    for (size_t i = 0; i < count && found == 0; i++) {
+        if (!cairn_closed_is_marked(dir, run, numbers[i]) &&
+            cairn_store_check(dir, numbers[i], run, CAIRN_DEPTH_SEALS, &(cairn_error){0}) == CAIRN_OK) {
+            found = numbers[i];
+        }
+    }
+    free(numbers);
+    return found;
+}
+
+/* The snapshots that the run protects. */
 typedef struct protection {
     uint64_t previous;
     cairn_run_back back; /* those that are yet to be set aside */
+    uint64_t before_closed;
 } protection;
 
 static protection protection_of(const char *dir)
@@ -97,7 +118,8 @@ static protection protection_of(const char *dir)
     protection found = {0};
 
     if (cairn_run_record_read(dir, &record, NULL) == CAIRN_OK) {
-        found = (protection){record->previous, record->back};
+        found = (protection){record->previous, record->back,
+                             record->transparent > 0 ? cairn_store_before_closed(dir, record->run) : 0};
     }
     cairn_run_record_free(record);
     return found;
@@ -149,6 +171,9 @@ cairn_status cairn_store_prune_checked(const char *dir, const char *run, uint32_
                 usable += entry.use == CAIRN_USE_YES;
                 continue;
             }
+        }
+        if (numbers[i] == spared.before_closed) {
+            continue;
         }
         if (check != NULL) {
             check(context);
@@ -207,7 +232,7 @@ uint64_t cairn_store_oldest(const char *dir, const char *run)
         cairn_store_free(commit);
     }
     free(numbers);
-    return oldest;
+    return cairn_closed_is_marked(dir, run, oldest) && cairn_store_before_closed(dir, run) == 0 ? 0 : oldest;
 }
 
 /* ---------------------------------------------------------------- a full disk */
@@ -229,6 +254,7 @@ static uint64_t choose_kept(const cairn_entry *entries, size_t count, uint64_t n
 static cairn_status give_way(const char *dir, const cairn_entry *entries, size_t count, cairn_space *space,
                              cairn_error *error)
 {
+    const uint64_t before_closed = protection_of(dir).before_closed;
     uint64_t oldest = 0;
     cairn_status status = CAIRN_OK;
     bool any = false;
@@ -243,7 +269,7 @@ static cairn_status give_way(const char *dir, const cairn_entry *entries, size_t
             space->pinned++;
         } else if (entry->use != CAIRN_USE_UNCOMMITTED) {
             space->left++;
-            oldest = entry->number != space->kept ? entry->number : oldest;
+            oldest = entry->number != space->kept && entry->number != before_closed ? entry->number : oldest;
         } else if (entry->bytes > 0 && (space->kept != 0 || !entry->undecided)) {
             status = cairn_store_remove(dir, entry->number, &any, error);
             space->freed = space->freed || any;

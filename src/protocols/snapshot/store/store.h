@@ -253,6 +253,9 @@ cairn_status cairn_store_prune_checked(const char *dir, const char *run, uint32_
 /* The oldest snapshot in dir that is not known to be of another run, in whatever condition; 0: there is none, or the
  * directory cannot be read. */
 uint64_t cairn_store_oldest(const char *dir, const char *run);
+/* In a run that has closed connections (rundir/closed.h): its newest usable snapshot without any,
+ * which is never pruned. If there is none, this and cairn_store_oldest return 0. */
+uint64_t cairn_store_before_closed(const char *dir, const char *run);
 
 /* Free space for a snapshot that did not fit. Only numbers below `failed` are considered. Uncommitted leftovers go if
  * there are any, since the caller has rebuilt every record that it can; else the oldest snapshot goes. Snapshot `needed`

@@ -5,6 +5,7 @@
 #include "foundation/os/durable.h"
 #include "foundation/os/file.h"
 #include "foundation/os/time.h"
+#include "foundation/rundir/closed.h"
 #include "foundation/rundir/paths.h"
 #include "foundation/rundir/steps/floor.h"
 #include "foundation/rundir/steps/provisional.h"
@@ -99,8 +100,13 @@ static bool is_permanent(const jn_scratch *scratch, jn_list_name name)
         return false;
     }
     (void)cairn_floor_read(dir_of(step, scratch, name.part), &floor, NULL);
-    return name.attempt <= floor || (jn_has_result(scratch, name.part) && cairn_tie_read(step) == 0) ||
-           name.attempt <= committed(scratch, name.part).from;
+    if (name.attempt <= floor || (jn_has_result(scratch, name.part) && cairn_tie_read(step) == 0)) {
+        return true;
+    }
+    const uint64_t oldest = committed(scratch, name.part).from;
+
+    /* The part may have to go back to its start if even that snapshot has closed connections. */
+    return name.attempt <= oldest && !cairn_closed_is_marked(dir_of(step, scratch, name.part), NULL, oldest);
 }
 
 /* ---------------------------------------------------------------- files */
