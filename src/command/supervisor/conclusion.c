@@ -5,6 +5,7 @@
 #include "command/supervisor/input_files/named.h"
 #include "command/supervisor/launcher/preload.h"
 #include "command/supervisor/restart/back.h"
+#include "command/supervisor/restart/connections.h"
 #include "command/supervisor/steps/end.h"
 #include "command/supervisor/steps/lost.h"
 #include "command/supervisor/steps/standin.h"
@@ -363,6 +364,10 @@ int cairn_conclude_launch(supervisor *s, const cairn_monitor *monitor, cairn_ver
         return CAIRN_EXIT_AGAIN;
     }
     blame_tied_step(s, &verdict);
+    if (verdict.outcome != CAIRN_OUTCOME_STOPPED && !verdict.is_requested && !verdict.is_of_output &&
+        cairn_connections_have_failed(&s->run)) {
+        verdict = cairn_verdict_restart("the program could not continue with a closed connection");
+    }
     blame_cluster(s, evidence, &verdict);
     verdict.is_own = verdict.is_own || (s->options.layout != NULL && cairn_step_is_failure_final(&s->run, &verdict));
     if (s->options.kind.is_launcher || (!verdict.is_own && cairn_step_outlasts_failure(&s->run))) {

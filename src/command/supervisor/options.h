@@ -86,6 +86,7 @@ typedef struct cairn_run_options {
     uint32_t keep, trace_size;
     const char *incremental; /* the value of CAIRN_INCREMENTAL; NULL: neither option was given */
     bool no_copy, trace;
+    bool close_connections;
     const char *final_from;
     bool final_snapshot;
     cairn_kill_order kills[CAIRN_KILLS_MAX];

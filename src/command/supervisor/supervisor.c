@@ -10,6 +10,7 @@
 #include "command/supervisor/monitor/processes.h"
 #include "command/supervisor/output/passed.h"
 #include "command/supervisor/restart/clock.h"
+#include "command/supervisor/restart/connections.h"
 #include "command/supervisor/restart/earlier.h"
 #include "command/supervisor/restart/experience.h"
 #include "command/supervisor/restart/force.h"
@@ -480,6 +481,9 @@ static int launch_once(supervisor *s)
     const int signal = s->options.kind.is_step ? cairn_step_pass_signals(s->options.dir, 0) : 0;
     if (signal != 0) {
         return cairn_conclude_unlaunched(s, signal);
+    }
+    if (cairn_connections_go_back(&s->run, &error) != CAIRN_OK) {
+        return fail(s, &error, cairn_exit_code(error.status));
     }
     if (cairn_steps_revoke(s->control.steps, s->run.record, &error) != CAIRN_OK) {
         return fail(s, &error, cairn_exit_code(error.status));

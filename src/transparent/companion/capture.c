@@ -8,6 +8,7 @@
 #include "rank/snapshot/captured.h"
 #include "transparent/companion/awaited.h"
 #include "transparent/companion/part.h"
+#include "transparent/companion/connections/connections.h"
 #include "transparent/image/host/files.h"
 
 #include <stdlib.h>
@@ -94,6 +95,7 @@ static cairn_status stop_program(companion *c, cairn_error *error)
     if (program_observe(c) != PROGRAM_RUNS) {
         return CAIRN_OK;
     }
+    connections_before_stop(c);
     const cairn_status status = cairn_tree_stop(c->program.tree, error);
     c->is_stopped_for_it = status == CAIRN_OK;
     if (status == CAIRN_OK) {

@@ -10,6 +10,7 @@
  *   cores.c      a replacement takes the cores of the lost rank
  *   task.c       in a step: what the script's launcher would have given this rank
  *   effort.c     whether the program computes, or only waits
+ *   connections/ closing connections to the outside, and failures that follow from it
  *   program.c    starting, watching and ending the program; what its end means
  *   ending.c     a rank dies, or ends the run
  *   part.c       the floor of a script or a step, and a step's signals
@@ -90,12 +91,23 @@ typedef struct companion_warning {
     char text[WARNING_BYTES];
 } companion_warning;
 
+typedef enum obstacle_kind {
+    OBSTACLE_NONE,
+    OBSTACLE_IDLE, /* a connection that a stop would close */
+    OBSTACLE_FIRM,
+    OBSTACLE_KINDS
+} obstacle_kind;
+
 /* What rank 0 knows of all ranks' obstacles. It is used under the runtime's gate. */
 typedef struct obstacle_log {
     uint64_t attempt; /* the last that has failed; 0: a snapshot was committed since */
     double since;
     bool is_reported, is_reported_as_lasting; /* since then */
     bool was_ever_reported;
+    bool has_reported_idle;
+    uint32_t found_by[OBSTACLE_KINDS];   /* the ranks whose looks find an obstacle of each kind */
+    char idle[WARNING_BYTES];            /* the last one of that kind, */
+    uint32_t idle_rank;                  /* and who has it */
     uint64_t printed[4 * WARNINGS_KEPT]; /* a ring of the digests of warnings, */
     size_t printed_count;
     uint64_t warned_at; /* since this snapshot is the newest */

@@ -7,6 +7,7 @@
 #include "foundation/os/notify.h"
 #include "foundation/rundir/paths.h"
 #include "rank/membership/membership.h"
+#include "transparent/companion/connections/connections.h"
 #include "transparent/companion/task.h"
 
 #include <errno.h>
@@ -152,6 +153,10 @@ void ending_die(companion *c)
     const int signal = c->program.signal;
     cairn_ending ending = {.status = task_status_on_signal(signal), .is_own = true};
 
+    if (connections_have_failed()) { /* a spare would restore the same snapshot */
+        obstacles_flush_warning(c);
+        ending_abort(c);
+    }
     CAIRN_DEBUG(DEBUG_FAILURE, "this rank fails: a process of its program has died of signal %d (%s)", signal,
                 strsignal(signal));
     (void)program_end(c, NULL); /* its last words on standard error may tell why */

@@ -8,6 +8,7 @@
 #include "foundation/os/host/descendants.h"
 #include "foundation/os/proc.h"
 #include "transparent/companion/part.h"
+#include "transparent/companion/connections/connections.h"
 
 #include <math.h>
 #include <stdlib.h>
@@ -53,6 +54,7 @@ cairn_status look_for_obstacle(companion *c, cairn_error *error)
     if (part_check_ties(c, 0, error) != CAIRN_OK) {
         return error->status;
     }
+    connections_before_stop(c);
     cairn_status status = cairn_tree_stop(c->program.tree, error);
 
     if (status == CAIRN_OK) {
@@ -71,13 +73,16 @@ static void look_now(look *l, companion *c)
     const double now = cairn_monotonic();
 
     l->earliest = now + fmax(GAP_SECONDS, GAP_FACTOR * (now - start));
-    l->latest = now + (now - l->began);
+    l->latest = connections_may_change() ? l->earliest : now + (now - l->began);
     if (status == CAIRN_OK) {
         l->findings = 0;
         l->obstacle.status = CAIRN_OK;
     } else if (++l->findings >= (status == CAIRN_E_AGAIN ? TEMPORARY_FINDINGS : LASTING_FINDINGS)) {
         l->obstacle = error;
         l->obstacle.status = status;
+        if (obstacles_kind_of(&l->obstacle) == OBSTACLE_IDLE) {
+            l->findings = 1; /* a passing obstacle beside it must still be confirmed */
+        }
     } else {
         l->earliest = l->latest = now + CONFIRM_SECONDS;
     }
@@ -85,7 +90,6 @@ static void look_now(look *l, companion *c)
 
 bool look_review(look *l, companion *c)
 {
-    const bool had_obstacle = l->obstacle.status != CAIRN_OK;
     const bool is_suspended = c->program.frozen_samples > 0;
     const bool is_replaced = is_suspended && c->process->recover; /* soon, by program_sample */
     const double now = cairn_monotonic();
@@ -112,5 +116,7 @@ bool look_review(look *l, companion *c)
             look_now(l, c);
         }
     }
-    return had_obstacle != (l->obstacle.status != CAIRN_OK);
+    l->earlier_kind = l->kind;
+    l->kind = obstacles_kind_of(&l->obstacle);
+    return l->kind != l->earlier_kind;
 }

@@ -3,7 +3,6 @@
 
 #include "foundation/base/array.h"
 #include "foundation/base/fail.h"
-#include "foundation/base/parse.h"
 #include "foundation/os/notify.h"
 #include "foundation/os/proc.h"
 #include "foundation/os/thread.h"
@@ -85,11 +84,7 @@ static bool is_of_job(void *context, pid_t process)
     (void)context;
     (void)cairn_proc_getenv(getpid(), cairn_config_name(CONFIG_RUN), run, sizeof run);
     while (process > 0 && !cairn_proc_has_env(process, cairn_config_name(CONFIG_RUN), run)) {
-        char *status = cairn_proc_read(process, "status", NULL);
-        const char *parent = status != NULL ? strstr(status, "\nPPid:") : NULL;
-
-        process = parent != NULL ? (pid_t)cairn_leading_u64(parent + strlen("\nPPid:"), 0) : -1;
-        free(status);
+        process = cairn_proc_parent(process);
     }
     return process != 0;
 }

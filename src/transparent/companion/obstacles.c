@@ -8,6 +8,7 @@
 #include "foundation/base/checksum.h"
 #include "foundation/os/notify.h"
 #include "foundation/rundir/requests/news.h"
+#include "foundation/rundir/steps/provisional.h"
 
 #include <inttypes.h>
 #include <string.h>
@@ -61,46 +62,81 @@ void obstacles_review(companion *c)
     cairn_exit_call(c->process);
 }
 
-/* The user of a job script needs to know that all the rest of the job is safe. */
-static void report_for_part(const companion *c, const cairn_refusal *found)
+obstacle_kind obstacles_kind_of(const cairn_error *obstacle)
+{
+    if (obstacle->status == CAIRN_OK) {
+        return OBSTACLE_NONE;
+    }
+    return cairn_obstacle_prevents_stop(obstacle->text) ? OBSTACLE_FIRM : OBSTACLE_IDLE;
+}
+
+static void report_for_script(const cairn_refusal *found)
+{
+    cairn_notify(CAIRN_WARNING,
+                 "a command cannot be saved: %s. If the job is interrupted while such a command runs, %s",
+                 found->cause.text,
+                 found->newest > 0 ? "it returns to its last snapshot before it, with its files and its log, and "
+                                     "repeats what came after. The work before that is kept"
+                                   : "it starts from the beginning, since it has no snapshot yet");
+}
+
+/* The user needs to know whether the rest of the job is safe. The script of a provisional step has
+ * not been saved. */
+static void report_for_step(const companion *c, const cairn_refusal *found)
 {
     char then[64] = "begins again";
 
     if (found->newest > 0) {
         (void)snprintf(then, sizeof then, "returns to its snapshot %" PRIu64, found->newest);
     }
-    if (c->is_script) {
-        cairn_notify(CAIRN_WARNING,
-                     "a command cannot be saved: %s. If the job is interrupted while such a command "
-                     "runs, it returns to its last snapshot before it, with its files and its log, and "
-                     "repeats what came after. The work before that is kept",
-                     found->cause.text);
-    } else {
-        cairn_notify(CAIRN_WARNING,
-                     "rank %u cannot be saved: %s. If the job is interrupted while that lasts, this step %s, with its "
-                     "files as they were then. The work before it is kept",
-                     found->rank, found->cause.text, then);
-    }
+    cairn_notify(CAIRN_WARNING,
+                 "rank %u cannot be saved: %s. If the job is interrupted while that lasts, this step %s, with its "
+                 "files as they were then%s",
+                 found->rank, found->cause.text, then,
+                 cairn_provisional_attempt(c->process->dir) == 0 ? ". The work before it is kept" : "");
 }
 
-static void report(const companion *c, const cairn_refusal *found)
+static void report_for_program(const companion *c, const cairn_refusal *found)
 {
+    char who[32] = "a command";
     char then[64] = "starts from the beginning";
 
-    if (c->is_script && c->obstacles.was_ever_reported) {
-        return;
-    }
-    if (c->is_script || c->is_step) {
-        report_for_part(c, found);
-        return;
+    if (!c->is_script) {
+        (void)snprintf(who, sizeof who, "rank %u", found->rank);
     }
     if (found->newest > 0) {
         (void)snprintf(then, sizeof then, "resumes from snapshot %" PRIu64, found->newest);
     }
     cairn_notify(CAIRN_WARNING,
-                 "rank %u cannot be saved: %s. While that lasts, the program runs on without snapshots; after a "
+                 "%s cannot be saved: %s. While that lasts, the program runs on without snapshots; after a "
                  "failure it %s",
-                 found->rank, found->cause.text, then);
+                 who, found->cause.text, then);
+}
+
+static void report(const companion *c, const cairn_refusal *found)
+{
+    if (c->is_step) {
+        report_for_step(c, found);
+    } else if (!c->is_script) {
+        report_for_program(c, found);
+    } else if (!c->obstacles.was_ever_reported) {
+        report_for_script(found);
+    }
+}
+
+/* An idle connection must not hide an obstacle that prevents a stop too. */
+static void add_idle(companion *c, const cairn_refusal *found)
+{
+    obstacle_log *const log = &c->obstacles;
+
+    if (log->found_by[OBSTACLE_FIRM] > 0) {
+        return;
+    }
+    publish(c, found->rank, found->cause.text);
+    if (!log->has_reported_idle) {
+        report_for_program(c, found);
+        log->has_reported_idle = log->is_reported = true;
+    }
 }
 
 void obstacles_add(void *context, const cairn_refusal *found)
@@ -116,6 +152,10 @@ void obstacles_add(void *context, const cairn_refusal *found)
     }
     log->since = log->since > 0 ? log->since : now;
     log->attempt = found->attempt;
+    if (obstacles_kind_of(&found->cause) == OBSTACLE_IDLE) {
+        add_idle(c, found);
+        return;
+    }
     if (is_lasting || now - log->since > TEMPORARY_SECONDS) {
         publish(c, found->rank, found->cause.text);
     }
@@ -130,20 +170,57 @@ void obstacles_add(void *context, const cairn_refusal *found)
     }
 }
 
-void obstacles_add_found(companion *c, uint32_t rank, const char *cause)
+static void add_found(companion *c, uint32_t rank, const char *cause, uint64_t newest)
 {
     obstacle_log *const log = &c->obstacles;
-    cairn_refusal found = {.rank = rank, .newest = newest_snapshot(c)};
+    cairn_refusal found = {.rank = rank, .newest = newest};
 
     (void)cairn_fail(&found.cause, CAIRN_E_STATE, "%s", cause);
-    cairn_enter(c->process);
-    note_commit(c, found.newest);
+    note_commit(c, newest);
     log->since = log->since > 0 ? log->since : cairn_monotonic();
-    log->attempt = log->attempt > found.newest ? log->attempt : found.newest;
+    log->attempt = log->attempt > newest ? log->attempt : newest;
+    if (obstacles_kind_of(&found.cause) == OBSTACLE_IDLE) {
+        add_idle(c, &found);
+        return;
+    }
     publish(c, rank, cause);
     if (!log->is_reported_as_lasting) {
         report(c, &found);
         log->is_reported = log->is_reported_as_lasting = log->was_ever_reported = true;
+    }
+}
+
+static obstacle_kind gravest_found(const obstacle_log *log)
+{
+    if (log->found_by[OBSTACLE_FIRM] > 0) {
+        return OBSTACLE_FIRM;
+    }
+    return log->found_by[OBSTACLE_IDLE] > 0 ? OBSTACLE_IDLE : OBSTACLE_NONE;
+}
+
+/* The first rank with the gravest kind speaks for all. */
+void obstacles_note_look(companion *c, uint32_t rank, obstacle_kind before, obstacle_kind now, const char *cause)
+{
+    obstacle_log *const log = &c->obstacles;
+    const uint64_t newest = newest_snapshot(c);
+
+    cairn_enter(c->process);
+    const obstacle_kind shown = gravest_found(log);
+
+    log->found_by[before] -= before != OBSTACLE_NONE;
+    log->found_by[now] += now != OBSTACLE_NONE;
+    if (now == OBSTACLE_IDLE) {
+        (void)snprintf(log->idle, sizeof log->idle, "%s", cause);
+        log->idle_rank = rank;
+    }
+    const obstacle_kind gravest = gravest_found(log);
+
+    if (gravest == OBSTACLE_NONE) {
+        publish(c, 0, NULL);
+    } else if (gravest != shown && gravest == OBSTACLE_IDLE) {
+        add_found(c, log->idle_rank, log->idle, newest);
+    } else if (gravest != shown) {
+        add_found(c, rank, cause, newest);
     }
     cairn_exit_call(c->process);
 }
@@ -151,6 +228,7 @@ void obstacles_add_found(companion *c, uint32_t rank, const char *cause)
 void obstacles_withdraw(companion *c)
 {
     cairn_enter(c->process);
+    memset(c->obstacles.found_by, 0, sizeof c->obstacles.found_by);
     publish(c, 0, NULL);
     cairn_exit_call(c->process);
 }

@@ -13,6 +13,7 @@
 #include "foundation/rundir/paths.h"
 #include "foundation/rundir/steps/step.h"
 #include "foundation/rundir/unfit.h"
+#include "transparent/companion/connections/connections.h"
 #include "transparent/companion/script.h"
 #include "transparent/companion/task.h"
 
@@ -181,6 +182,7 @@ cairn_status program_launch(companion *c, cairn_error *error)
     own->memory_kills = c->is_script || c->has_task ? cairn_memory_kills_read("").count : 0;
     own->has_lacked_memory = false;
     own->is_kill_own = false;
+    connections_begin(c);
 
     const char *const gaps = cairn_config_text(CONFIG_CLOCK_GAPS);
     if (gaps != NULL && !cairn_clock_gaps_parse(gaps, &options.clock_gaps)) {
@@ -218,7 +220,7 @@ cairn_status program_capture(companion *c, cairn_tree_image **image, cairn_error
     if (!list_externals(c, &externals)) {
         return cairn_fail(error, CAIRN_E_NOMEM, "no memory for the program's descriptors");
     }
-    const cairn_status status = cairn_tree_capture(c->program.tree, externals, image, error);
+    const cairn_status status = connections_capture(c, externals, image, error);
     free_externals(externals);
     return status;
 }
@@ -511,6 +513,9 @@ program_state program_observe(companion *c)
 
     if (own->tree != NULL && (own->state == PROGRAM_RUNS || own->state == PROGRAM_LINGERS)) {
         own->state = c->is_script ? judge_script(c) : judge(c);
+        if (connections_judge(c)) {
+            own->state = killed(own, SIGKILL);
+        }
     }
     return own->state;
 }

@@ -35,7 +35,7 @@ enum note_tag {
     NOTE_ENDING,
     /* From rank 0: all programs have ended, and their output is durable. */
     NOTE_FINISH,
-    /* To rank 0. number: 1 if a look has found the obstacle `warning`, 0 if that is gone. */
+    /* To rank 0. number: the look's earlier kind of obstacle, and that of `warning`, as digits. */
     NOTE_OBSTACLE,
     /* From rank 0. number: the next of a step's signals. */
     NOTE_SIGNAL
@@ -64,7 +64,6 @@ typedef struct loop {
     cairn_look for_signals;
 
     /* On rank 0. */
-    uint32_t obstructed; /* ranks whose looks find an obstacle */
     uint32_t done;
     uint32_t with_mpi, done_without_mpi; /* any such rank */
 } loop;
@@ -100,7 +99,7 @@ static cairn_status tell_warning(companion *c)
 
 static cairn_status tell_obstacle(const loop *l)
 {
-    note n = new_note(l->c, l->look.obstacle.status != CAIRN_OK);
+    note n = new_note(l->c, ((uint64_t)l->look.earlier_kind * OBSTACLE_KINDS) + l->look.kind);
 
     (void)snprintf(n.warning.text, sizeof n.warning.text, "%s", l->look.obstacle.text);
     return cairn_send(l->c->process, 0, NOTE_OBSTACLE, &n, sizeof n);
@@ -161,11 +160,8 @@ static cairn_status take_note(loop *l, const cairn_message *message, const void 
         ending_join(c, (int)n.number);
         break;
     case NOTE_OBSTACLE:
-        if (n.number != 0 && l->obstructed++ == 0) { /* the first rank speaks for all */
-            obstacles_add_found(c, message->from, n.warning.text);
-        } else if (n.number == 0 && --l->obstructed == 0) {
-            obstacles_withdraw(c);
-        }
+        obstacles_note_look(c, message->from, (obstacle_kind)(n.number / OBSTACLE_KINDS),
+                            (obstacle_kind)(n.number % OBSTACLE_KINDS), n.warning.text);
         break;
     case NOTE_SIGNAL:
         step_add_signal(c, &l->signals, (uint16_t)n.number);

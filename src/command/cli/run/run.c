@@ -361,6 +361,9 @@ static int check_transparent(command_line *line)
     if (options->pause_clock && !options->kind.saves_processes) {
         return REFUSE("--pause-clock is for --transparent");
     }
+    if (options->close_connections && !options->kind.saves_processes) {
+        return REFUSE("--close-connections is for --transparent");
+    }
     if (options->container != NULL && !options->kind.saves_processes) {
         return REFUSE("--container is for --transparent; otherwise put the container's command before the program");
     }

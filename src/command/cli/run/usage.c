@@ -77,6 +77,9 @@ static const cairn_usage_row rows[] = {
     INTEGER("keep", keep, "K", 1, 1e6, "number of snapshots to keep (default 2)"),
     WORD("files", files, "MODE", "auto rank host",
          "store a snapshot in one file for each rank, or for each host; auto (default): host above 64 ranks"),
+    FLAG("close-connections", close_connections,
+         "with --transparent: let every snapshot save an idle connection to a server outside the job as closed by that "
+         "server (default: only the last snapshot of a stop does)"),
     FLAG("no-copy", no_copy,
          "copy nothing, even if memory is free: write the state from where it is, while the ranks wait"),
     USAGE_FLAG(

@@ -134,6 +134,7 @@ static void describe_launch(const cairn_launch_plan *plan, cairn_command *comman
     override(command, CONFIG_SCRIPT, plan->options->kind.is_script ? "1" : "");
     override(command, CONFIG_STEP, step);
     override(command, CONFIG_TASKS, plan->options->layout != NULL ? "1" : "");
+    override(command, CONFIG_CLOSE_CONNECTIONS, plan->options->close_connections ? "1" : "");
     override(command, CONFIG_SPARES, spares);
     override(command, CONFIG_HOST_LACKS, lacks);
     override(command, CONFIG_ANCHOR, plan->traits->has_anchor ? "1" : "");

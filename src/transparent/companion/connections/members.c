@@ -1,0 +1,136 @@
+/* Whether the other end of a connection belongs to the job. On this host its process is looked for.
+ * Those of other hosts cannot be seen, so everything on a host of the job counts as a part of it. */
+#include "transparent/companion/connections/parts.h"
+
+#include "foundation/base/checksum.h"
+#include "foundation/os/file.h"
+#include "foundation/os/host/filesystem.h"
+#include "foundation/os/proc.h"
+#include "foundation/rundir/config.h"
+#include "foundation/rundir/paths.h"
+#include "foundation/rundir/steps/step.h"
+#include "transparent/image/addresses.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <ifaddrs.h>
+#include <net/if.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#define REMEMBERED 64 /* sockets outside the job, for which /proc need not be searched again */
+
+static const char *job_dir(char path[static CAIRN_PATH_BYTES], const char *dir)
+{
+    return cairn_step_locate(dir, path, &(uint64_t){0}) ? path : dir;
+}
+
+/* ---------------------------------------------------------------- hosts */
+
+static const char *address_path(char path[static CAIRN_PATH_BYTES], const char *job, const struct in6_addr *host)
+{
+    (void)cairn_rundir_numbered(path, job, RUNDIR_ADDRESS, cairn_digest_of(host, sizeof *host).low >> 8, NULL);
+    return path;
+}
+
+static void add_address(const char *job, const struct sockaddr *address)
+{
+    cairn_ip_address ip = {.v6 = {0}};
+    char path[CAIRN_PATH_BYTES];
+
+    memcpy(&ip, address, address->sa_family == AF_INET ? sizeof ip.v4 : sizeof ip.v6);
+    const cairn_host_address own = cairn_host_address_of(&ip);
+
+    if (access(address_path(path, job, &own.host), F_OK) != 0) {
+        int fd = cairn_fs_create(path, O_WRONLY, 0644);
+
+        cairn_close(&fd);
+    }
+}
+
+void members_add_host(const char *dir)
+{
+    char path[CAIRN_PATH_BYTES];
+    const char *const job = job_dir(path, dir);
+    struct ifaddrs *list = NULL;
+
+    if (getifaddrs(&list) != 0) {
+        return;
+    }
+    for (const struct ifaddrs *item = list; item != NULL; item = item->ifa_next) {
+        if (item->ifa_addr != NULL && (item->ifa_flags & IFF_LOOPBACK) == 0 &&
+            (item->ifa_addr->sa_family == AF_INET || item->ifa_addr->sa_family == AF_INET6)) {
+            add_address(job, item->ifa_addr);
+        }
+    }
+    freeifaddrs(list);
+}
+
+bool members_have_host(const char *dir, const struct in6_addr *host)
+{
+    char path[CAIRN_PATH_BYTES];
+    char other[CAIRN_PATH_BYTES];
+
+    (void)address_path(path, job_dir(other, dir), host);
+    cairn_fs_refresh(AT_FDCWD, cairn_path_parent(other, path));
+    return access(path, F_OK) == 0 || errno != ENOENT;
+}
+
+/* ---------------------------------------------------------------- processes */
+
+static bool has_socket(pid_t pid, uint64_t inode)
+{
+    char path[CAIRN_PATH_BYTES];
+
+    CAIRN_DIR_EACH(entry, cairn_proc_path(path, pid, "fd")) {
+        if (readers_socket_at(entry.fd, entry.name) == inode) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* Whether the process has the variables of a rank of this job, or of one that cannot be told. */
+static bool is_rank_of(pid_t pid, const char *dir)
+{
+    char value[CAIRN_PATH_BYTES];
+    char relative[CAIRN_PATH_BYTES];
+    char path[CAIRN_PATH_BYTES];
+    struct stat own;
+    struct stat other;
+
+    if (!cairn_proc_has_env(pid, cairn_config_name(CONFIG_RUN), NULL) ||
+        !cairn_proc_getenv(pid, cairn_config_name(CONFIG_DIR), value, sizeof value)) {
+        return false;
+    }
+    const char *const its_dir = value[0] == '/' ? value : cairn_proc_path(relative, pid, "cwd/%s", value);
+
+    return stat(job_dir(path, dir), &own) != 0 || stat(job_dir(path, its_dir), &other) != 0 ||
+           (own.st_dev == other.st_dev && own.st_ino == other.st_ino);
+}
+
+/* A program may have any environment, but its companion is among its ancestors. */
+static bool is_member(pid_t pid, const char *dir)
+{
+    while (pid > 0 && !is_rank_of(pid, dir)) {
+        pid = cairn_proc_parent(pid);
+    }
+    return pid > 0;
+}
+
+bool members_have_socket(const char *dir, uint64_t inode)
+{
+    static uint64_t outsiders[REMEMBERED];
+
+    if (outsiders[inode % REMEMBERED] == inode) {
+        return false;
+    }
+    CAIRN_PROC_EACH(pid) {
+        if (has_socket(pid, inode) && is_member(pid, dir)) {
+            return true;
+        }
+    }
+    outsiders[inode % REMEMBERED] = inode;
+    return false;
+}
