@@ -7,6 +7,7 @@
 #include "command/cli/status.h"
 #include "command/client/run_status.h"
 #include "command/client/run_steps.h"
+#include "command/client/stop_loss.h"
 #include "foundation/os/shell.h"
 #include "foundation/os/time.h"
 #include "foundation/rundir/claim/owner.h"
@@ -28,7 +29,7 @@
 
 typedef struct stop_settings {
     double timeout; /* < 0: the default */
-    bool withdraw, strict;
+    bool withdraw, strict, force;
     const char *url;
 } stop_settings;
 
@@ -37,6 +38,7 @@ static const cairn_usage_row rows[] = {
                "wait this long for the run to end (default: its grace period and " USAGE_NUMBER(
                    MARGIN_SECONDS) " s); 0: do not wait"),
     USAGE_BOOL("withdraw", 'w', stop_settings, withdraw, "remove a request that no run has acted on yet"),
+    USAGE_BOOL("force", 'f', stop_settings, force, "on a terminal: stop the run although it cannot be saved now"),
     USAGE_BOOL("strict", 0, stop_settings, strict, "exit with status 73 if the run ends without a last snapshot"),
     USAGE_STRING("url", 0, stop_settings, url, "URL", USAGE_TEXT,
                  "instead of DIR: stop the job of the `cairn serve` at URL, with the bearer token in `CAIRN_TOKEN`"),
@@ -48,8 +50,8 @@ static const cairn_usage_status statuses[] = {
     {CAIRN_EXIT_OK, "the run has ended or was not running; with --timeout 0, the request was made"},
     {CAIRN_EXIT_FAILURE, "DIR is not the directory of a run"},
     {CAIRN_EXIT_USAGE, "wrong usage"},
-    {CAIRN_EXIT_CANNOT_WRITE,
-     "DIR cannot be written, or is another user's; with --strict, the run has ended without a last snapshot"},
+    {CAIRN_EXIT_CANNOT_WRITE, "DIR cannot be written, or is another user's; with --strict, the run has ended without a "
+                              "last snapshot; on a terminal, it cannot be saved now and goes on"},
     {CAIRN_EXIT_AGAIN, "still running after the timeout; the request remains"},
     {0, NULL},
 };
@@ -73,6 +75,8 @@ const cairn_usage cairn_stop_usage = {
         "Ask the `cairn run` that uses DIR to take a last snapshot and exit with status 85, and wait until it has. "
         "Cairn's batch scripts then do not requeue the job. The request is the file DIR/stop, so it works from any "
         "host that shares DIR. Without DIR, it is the only run here, or the only running one.\n"
+        "If you type this command on a terminal, and the run is known to be unable to take a snapshot, it only says "
+        "what would be lost. In a script it always stops the run.\n"
         "If nothing is running in DIR, the request remains, and a queued or requeued job exits as soon as it "
         "starts. Running `cairn run` or sbatch yourself clears the request; an automatic requeue does not.",
     .rows = rows,
@@ -217,6 +221,23 @@ static int stop(const char *dir, double timeout, bool is_strict)
     return CAIRN_EXIT_OK;
 }
 
+/* Returns whether a user at a terminal must insist, and then says why and how. */
+static bool asks_first(const char *dir)
+{
+    char loss[CAIRN_STOP_LOSS_BYTES];
+    char quoted[CAIRN_PATH_BYTES];
+    cairn_rundir_holder holder;
+
+    if (!cairn_stop_is_typed() || is_requested(dir) || !cairn_stop_would_lose(dir, loss) ||
+        !cairn_rundir_is_held(dir, true, &holder)) {
+        return false;
+    }
+    (void)cairn_shell_quote(quoted, sizeof quoted, dir);
+    fprintf(stderr, "cairn: stop: %s. The run goes on; to stop it anyway: %s stop --force %s\n", loss,
+            cairn_program_name(), quoted);
+    return true;
+}
+
 static int withdraw(const char *dir)
 {
     if (!is_requested(dir)) {
@@ -241,6 +262,9 @@ int cairn_cli_stop(int argc, char **argv)
     if (settings.strict && (settings.url != NULL || settings.withdraw || !islessgreater(settings.timeout, 0.0))) {
         return cairn_cli_usage_error("stop", "--strict waits for a run in DIR: omit --url, --withdraw and --timeout 0");
     }
+    if (settings.force && (settings.url != NULL || settings.withdraw)) {
+        return cairn_cli_usage_error("stop", "--force stops a run in DIR: omit --url and --withdraw");
+    }
     if (settings.url != NULL && argc == optind && !settings.withdraw) {
         return cairn_cli_stop_remote(settings.url, settings.timeout < 0 ? TIMEOUT_SECONDS : settings.timeout);
     }
@@ -262,6 +286,9 @@ int cairn_cli_stop(int argc, char **argv)
         fprintf(stderr, "cairn: stop: %s: %s\n", dir,
                 chain_is_array(dir) ? "this is an array: name one task, as in 123_4" : "not the directory of a run");
         return CAIRN_EXIT_FAILURE;
+    }
+    if (!settings.withdraw && !settings.force && asks_first(dir)) {
+        return CAIRN_EXIT_CANNOT_WRITE;
     }
     return settings.withdraw ? withdraw(dir) : stop(dir, settings.timeout, settings.strict);
 }

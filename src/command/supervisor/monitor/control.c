@@ -1,5 +1,6 @@
 #include "command/supervisor/monitor/control.h"
 
+#include "command/client/stop_loss.h"
 #include "command/supervisor/steps/child.h"
 #include "foundation/base/duration.h"
 #include "foundation/os/debug_log.h"
@@ -17,12 +18,14 @@
 #include <string.h>
 #include <sys/prctl.h>
 #include <sys/signalfd.h>
+#include <sys/stat.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
 #define REQUESTER_BYTES 128
 #define GROWTH_SECONDS  1.0  /* less than this leaves a measured duration valid */
 #define REPEAT_SECONDS  0.05 /* one press of Ctrl-C may arrive as two signals */
+#define INSIST_SECONDS  60.0
 
 void cairn_monitor_control_prepare(void)
 {
@@ -179,6 +182,38 @@ static bool is_forcing(const cairn_monitor_control *control, uint32_t signal, do
     return !is_expected && signal != SIGUSR2 && now - shutdown->requested_at > REPEAT_SECONDS;
 }
 
+static bool is_pipe(int fd)
+{
+    struct stat about;
+
+    return fstat(fd, &about) == 0 && (S_ISFIFO(about.st_mode) || S_ISSOCK(about.st_mode));
+}
+
+/* Ctrl-C also ends the other commands of a pipeline, without which the run cannot go on. */
+static bool may_decline(const struct signalfd_siginfo *info)
+{
+    return info->ssi_signo == SIGINT && info->ssi_code == SI_KERNEL && cairn_stop_is_typed() &&
+           !is_pipe(STDIN_FILENO) && !is_pipe(STDOUT_FILENO);
+}
+
+/* Returns whether the signal is a first Ctrl-C that would lose work, and then tells the user so. */
+static bool asks_first(cairn_monitor_control *control, const struct signalfd_siginfo *info, double now)
+{
+    char loss[CAIRN_STOP_LOSS_BYTES];
+
+    if (control->shutdown.phase != CAIRN_SHUTDOWN_NONE || !may_decline(info)) {
+        return false;
+    }
+    if ((control->asked_at > 0 && now < control->asked_at + INSIST_SECONDS) ||
+        !cairn_stop_would_lose(control->options->dir, loss)) {
+        return false;
+    }
+    control->asked_at = now;
+    cairn_console_print(control->console, CAIRN_WARNING,
+                        "%s. The run goes on; to stop it anyway, press Ctrl-C again within a minute", loss);
+    return true;
+}
+
 /* Returns whether that has begun a stop. */
 static bool take_stop_signal(cairn_monitor_control *control, const struct signalfd_siginfo *info, double now)
 {
@@ -221,7 +256,7 @@ bool cairn_monitor_control_read_signals(cairn_monitor_control *control, double n
             cairn_steps_signal(control->steps, info.ssi_int & UINT8_MAX);
         } else if (info.ssi_signo == SIGTSTP) {
             is_suspended = true;
-        } else if (info.ssi_signo != SIGCHLD) {
+        } else if (info.ssi_signo != SIGCHLD && !asks_first(control, &info, now)) {
             is_new = take_stop_signal(control, &info, now) || is_new;
         }
     }

@@ -49,6 +49,7 @@ typedef struct cairn_monitor_control {
     int signals;        /* readable when a signal is pending, SIGCHLD included */
     bool snapshot_requested;
     cairn_shutdown shutdown;
+    double asked_at; /* when Ctrl-C was last answered with what a stop would lose; 0: never */
     cairn_time_limit time_limit;
     bool has_warned_of_end;
     beat_schedule schedule; /* as the ranks have last published it */

@@ -192,15 +192,15 @@ void cairn_progress_assess(cairn_progress_display *display, const cairn_evidence
         return;
     }
     if (evidence->plan->options->survive && ranks->summary.lost > 0 && history->first.at > 0) {
-        (void)snprintf(text, sizeof display->warning, "the job has lost a rank, and takes no more snapshots");
+        (void)snprintf(text, sizeof display->warning, CAIRN_WARNING_LOST_RANK);
     } else if (cairn_ranks_lack_consensus(ranks)) {
-        (void)snprintf(text, sizeof display->warning, "the ranks' disks are full or have failed");
+        (void)snprintf(text, sizeof display->warning, CAIRN_WARNING_NO_DISKS);
     } else if (display->obstacle[0] != '\0') {
         (void)snprintf(text, sizeof display->warning, "%s", display->obstacle);
     } else if (misses->count > 0 && !is_outdated) {
         (void)snprintf(text, sizeof display->warning, "%llu snapshot%s in a row failed%s",
                        (unsigned long long)misses->count, cairn_plural(misses->count),
-                       misses->is_full ? ", since the disk is full" : " (see log/mpirun.log in DIR)");
+                       misses->is_full ? CAIRN_WARNING_FULL : " (see log/mpirun.log in DIR)");
         if (misses->is_full) {
             note_shortage(display, ranks, has_ended, now);
         }
