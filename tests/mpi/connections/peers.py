@@ -1,0 +1,113 @@
+"""The two ends of a connection: peers.py server ADDRESS FILE, or peers.py KIND ADDRESS.
+
+An address is HOST:PORT or a path. The server writes its own to FILE. A client waits at gates, which
+the test opens, and its result is the file `log`.
+"""
+import os
+import select
+import socket
+import sys
+import threading
+import time
+
+kind, name = sys.argv[1:3]
+family = socket.AF_INET if ":" in name else socket.AF_UNIX
+address = (name.split(":")[0], int(name.split(":")[1])) if ":" in name else name
+rank = os.environ.get("OMPI_COMM_WORLD_RANK", "0")
+
+
+def await_gate(number):
+    while not os.path.islink(f"{os.environ['room']}/gate-{number}"):
+        time.sleep(0.05)
+
+
+def answer(link):
+    with link:
+        for line in link.makefile("rb"):
+            if line == b"stream\n":
+                link.sendall(b"first\n")
+                await_gate(2)
+                link.sendall(b"second\n")
+                return
+            if line.startswith(b"store "):
+                os.symlink("stored", line.split()[1])
+            else:
+                link.sendall(line)
+
+
+def server():
+    os.umask(0)
+    listener = socket.create_server(address, family=family)
+    with open(sys.argv[3], "w") as file:
+        print("%s:%d" % listener.getsockname() if ":" in name else name, file=file)
+    while True:
+        threading.Thread(target=answer, args=listener.accept()[:1]).start()
+
+
+def log(text):
+    with open("log" if rank == "0" else "log" + rank, "a") as file:
+        print(text, file=file)
+
+
+def gate(number):
+    log(f"gate {number}")
+    await_gate(number)
+
+
+def ask(link, line=b"hello\n"):
+    link.sendall(line)
+    return link.recv(6)  # one line
+
+
+def connect(line=b"hello\n"):
+    link = socket.socket(family)
+    link.connect(address)
+    assert ask(link, line)
+    return link
+
+
+def pool():
+    """Connects again when a request fails, or when it sees that the connection is closed."""
+    link = connect()
+    gate(1)
+    link = link if ask(link) else connect()
+    gate(2)
+    link = connect() if select.select([link], [], [], 0)[0] else link
+    assert ask(link)
+
+
+def brittle():
+    gate(0)
+    link = connect()
+    gate(1)
+    assert not select.select([link], [], [], 0)[0], "it is closed"
+    gate(2)
+
+
+def reader():
+    """Takes any end of a stream for the true one, and goes on to the next."""
+    link = connect(b"stream\n")
+    gate(1)
+    print("the rest:", link.makefile().read().strip(), flush=True)
+    connect()
+
+
+def careless():
+    link = connect()
+    gate(1)
+    reply = ask(link).decode().strip()
+    print("the reply:", reply, flush=True)
+    log(reply)
+
+
+def writer():
+    link = connect()
+    gate(1)
+    link.sendall(f"store {os.environ['room']}/stored\n".encode())
+
+
+if kind != "server":
+    with open("stamp" + rank, "w") as stamp:
+        print(time.time_ns(), file=stamp)
+globals()[kind]()
+log("end")
