@@ -229,16 +229,16 @@ static uint16_t find_port(const jn_request *request, int fd, int backlog)
 
 void jn_before_listen(jn_request *request, int fd, int backlog)
 {
-    const uint16_t port = is_of_part(request) ? find_port(request, fd, backlog) : 0;
+    const uint16_t number = is_of_part(request) ? find_port(request, fd, backlog) : 0;
 
-    if (port == 0) {
+    if (number == 0) {
         return;
     }
     const jn_sharing *sharing = request->journal->sharing;
 
-    take(request, jn_end_of_port(sharing, port, NULL));
+    take(request, jn_end_of_port(sharing, number, NULL));
     if (sharing->claimer.part == JN_SCRIPT) {
-        cairn_offer_port(sharing->dir, port);
+        cairn_offer_port(sharing->dir, number);
     }
 }
 
