@@ -1,8 +1,8 @@
 #include "command/supervisor/companion.h"
 
-#include "command/supervisor/launcher/inspect.h"
 #include "foundation/arch/core.h"
 #include "foundation/base/array.h"
+#include "foundation/os/host/features.h"
 #include "foundation/os/rank/container_call.h"
 #include "foundation/os/rank/container_runtime.h"
 
@@ -85,6 +85,17 @@ static cairn_status check_front(const char *executable, const cairn_inspection *
     return CAIRN_OK;
 }
 
+const char *cairn_companion_static_cure(const cairn_inspection *found)
+{
+    if (found->has_static_mpi) {
+        return "link MPI as a shared library";
+    }
+    /* The journal could not read the names of the files that it changes. */
+    return found->is_static && !cairn_feature_exists(CAIRN_FEATURE_PEEK)
+               ? "link it dynamically, or use a host that allows ptrace"
+               : NULL;
+}
+
 cairn_status cairn_companion_choose(cairn_program *program, const cairn_run_options *options, cairn_console *console,
                                     cairn_error *error)
 {
@@ -107,11 +118,7 @@ cairn_status cairn_companion_choose(cairn_program *program, const cairn_run_opti
     program->uses_open_mpi = found.family == CAIRN_MPI_OPEN_MPI;
     if (options->kind.is_script) { /* its commands keep their own MPI */
         program->kind = CAIRN_PROGRAM_TRANSPARENT;
-        return found.is_static && !cairn_is_launcher_name(name)
-                   ? cairn_fail(error, CAIRN_E_INVALID,
-                                "--script: %s is linked statically, so it cannot be saved, nor its launchers be seen",
-                                name)
-                   : CAIRN_OK;
+        return CAIRN_OK;
     }
     if (found.uses_cairn) {
         return cairn_fail(error, CAIRN_E_INVALID,
@@ -121,21 +128,21 @@ cairn_status cairn_companion_choose(cairn_program *program, const cairn_run_opti
     if (found.uses_mpi && check_front(executable, &found, error) != CAIRN_OK) {
         return CAIRN_E_INVALID;
     }
-    const char *const cure =
-        found.is_go ? "build it with CGO_ENABLED=1 and -ldflags=-linkmode=external" : "link it without -static";
-    if (found.is_static && options->in_place) {
+    const char *const cure = cairn_companion_static_cure(&found);
+    if (cure != NULL && options->in_place) {
         return cairn_fail(error, CAIRN_E_INVALID,
                           "--spares: %s is linked statically, so it cannot be saved, and would use the spares as "
                           "ranks: %s",
                           name, cure);
     }
-    if (found.is_static) {
+    if (cure != NULL) {
         program->kind = CAIRN_PROGRAM_UNMODIFIED;
         program->static_cure = cure;
         cairn_console_print(console, CAIRN_WARNING,
                             "%s is linked statically, so Cairn cannot save it: it runs without snapshots, and "
-                            "%s after a failure. To have it saved, %s",
-                            name, options->restarts > 0 ? "starts from the beginning" : "is not restarted", cure);
+                            "is not restarted after a failure, since its files cannot be rolled back. To have it "
+                            "saved, %s",
+                            name, cure);
         return CAIRN_OK;
     }
     if (found.missing > 0) {

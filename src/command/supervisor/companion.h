@@ -3,6 +3,7 @@
 #ifndef CAIRN_SUPERVISOR_COMPANION_H
 #define CAIRN_SUPERVISOR_COMPANION_H
 
+#include "command/supervisor/launcher/inspect.h"
 #include "command/supervisor/launcher/program.h"
 
 /* Whether this build and installation have --transparent; the error says why not. */
@@ -15,6 +16,9 @@ cairn_status cairn_undo_files_check(cairn_program *program, cairn_error *error);
 /* For the end of a message about a program without snapshots: names the option, or is "" if it is
  * missing. */
 const char *cairn_companion_hint(const cairn_run_options *options);
+
+/* NULL, unless this is a static program that cannot run under a companion. Then what to do. */
+const char *cairn_companion_static_cure(const cairn_inspection *found);
 
 /* Inspects the program, and makes it CAIRN_PROGRAM_TRANSPARENT unless it can only run without
  * snapshots, which is printed. program->companion is set. CAIRN_E_INVALID: it cannot run this

@@ -93,8 +93,9 @@ static int examine(supervisor *s)
                             s->program.name, options->ranks,
                             options->kind.saves_processes ? ", or --script if it is a job script" : "");
     }
-    if (options->kind.saves_processes && s->program.kind != CAIRN_PROGRAM_TRANSPARENT) { /* it names its own state */
+    if (options->kind.saves_processes && s->program.kind != CAIRN_PROGRAM_TRANSPARENT) {
         options->kind = cairn_named_run;
+        options->restarts = 0; /* without a journal it would begin again over its own output */
     }
     if (options->kind.ranks_keep_journal && cairn_undo_files_check(&s->program, &error) != CAIRN_OK) {
         return fail(s, &error, CAIRN_EXIT_USAGE);

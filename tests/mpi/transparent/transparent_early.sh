@@ -43,13 +43,12 @@ begin_transparent -n 1 --interval 1h -- sh -c 'sleep 1000 & kill -STOP $!; wait'
 await "the warning" warns 'rank 0 cannot be saved: .* is suspended'
 kill_job
 
-echo "- a static program is told its cure before the launch"
-echo 'char go[] __attribute__((section(".go.buildinfo"))) = "x";' >>"$room/watcher.c"
+echo "- a static program that cannot be saved is told its cure"
 gcc -static "$room/watcher.c" -o "$room/static" || { left_out "a static program: none can be linked" && report; }
 fresh
-begin_transparent -n 1 -- "$room/static"
-await "the warning" warns '.*(linked statically|statically linked).*CGO_ENABLED=1'
-expect_text "$err" 'static is linked statically.*CGO_ENABLED=1 and -ldflags=-linkmode=external' "a static program"
+CAIRN_PID_NAMESPACE=0 begin_transparent -n 1 -- "$room/static"
+await "the warning" warns '.*statically linked.*CGO_ENABLED=1'
+expect_text "$err" 'static .* is statically linked.*CGO_ENABLED=1 go build -ldflags=-linkmode=external' "a static program"
 [ -z "$readme_form" ] || expect_no_text "$err" 'run: |--transparent' "a static program"
 touch "$work"/{1,2,3} && finish
 expect_code 0 "a static program"

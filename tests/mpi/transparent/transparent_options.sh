@@ -31,13 +31,18 @@ refuses 'cairn-companion: not found' -- cairn-companion
 echo "- programs that cannot run this way"
 refuses 'heat is linked with Cairn' -n 1 -- "$(reachable "$jobs/heat")"
 [ ! -e "$dir" ] || fail "a refused command has created DIR"
-if echo 'int puts(const char *); int main(void) { return puts("static") < 0; }' |
+if echo 'int puts(const char *), raise(int); const char *name = "MPI_COMM_WORLD";
+    int main(int count, char **words) { return count > 1 ? raise(9) : puts("static") < 0; }' |
     gcc -x c -static -o "$work/static" -; then
     refuses 'would use the spares as ranks' -n 2 --spares 1 -- ./static
     run_transparent -n 2 -- ./static
     expect_code 0 "a static program"
     expect_text "$err" 'static is linked statically, .* runs without snapshots' "a static program"
     [ "$(grep -c '^static$' "$out")" -eq 2 ] || fail "a static program has not run on two ranks"
+    rm -r "$dir"
+    run_transparent -n 1 -- ./static killed
+    [ "$code" -ne 0 ] || fail "a static MPI that is killed has succeeded"
+    expect_text "$dir/run.json" '"launches": 1,' "a static MPI begins again without a rollback"
 else
     left_out "a static program: there is no static C library"
 fi

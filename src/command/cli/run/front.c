@@ -7,7 +7,7 @@
 #include "command/cli/run/line.h"
 #include "command/cli/run/remember.h"
 #include "command/cli/suggest.h"
-#include "command/supervisor/launcher/inspect.h"
+#include "command/supervisor/companion.h"
 #include "command/supervisor/launcher/program.h"
 #include "command/supervisor/translation/typed.h"
 #include "foundation/base/parse.h"
@@ -157,19 +157,30 @@ static int refuse_behind_launcher(const run_settings *settings)
     return CAIRN_EXIT_USAGE;
 }
 
+static bool runs_without_companion(const char *name)
+{
+    char path[CAIRN_PATH_BYTES];
+
+    if (!find_program(name, path)) {
+        return false;
+    }
+    const cairn_inspection found = cairn_inspect_mpi(path);
+
+    return cairn_companion_static_cure(&found) != NULL;
+}
+
 /* Without -n the command runs once, as a job script. One rank takes its place where a script would
- * not do: a container encloses only ranks, --kill and --spares act only on them, and a static
- * program can only be one. */
+ * not do: a container encloses only ranks, --kill and --spares act only on them, and a program
+ * without a companion can only be one. */
 static bool needs_rank(const run_settings *settings)
 {
     const cairn_run_options *const options = &settings->run;
-    char path[CAIRN_PATH_BYTES];
 
     if (run_continues_one_rank(settings)) {
         return true;
     }
     return (options->container != NULL || options->kill_count > 0 || options->spares != NO_SPARES ||
-            (find_program(options->job[0], path) && cairn_inspect(path, &(cairn_elf){0}).is_static)) &&
+            runs_without_companion(options->job[0])) &&
            run_detect_mode(options->job, true) != RUN_AS_SCRIPT;
 }
 

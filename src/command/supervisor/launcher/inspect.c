@@ -213,7 +213,8 @@ static cairn_inspection inspect(const char *name, const char *const *environment
         const char *const loader = cairn_elf_loader(&program);
 
         found.is_static = loader == NULL;
-        found.is_go = found.is_static && cairn_elf_holds(&program, ".go.buildinfo");
+        /* Every MPI has this text for MPI_Comm_get_name, also when its symbols are stripped. */
+        found.has_static_mpi = found.is_static && cairn_elf_holds(&program, "MPI_COMM_WORLD");
         if (loader != NULL && list_libraries(loader, path, environment, &libraries)) {
             inspect_linked(&program, &libraries, wanted, &found);
         }

@@ -11,7 +11,7 @@
 
 typedef struct cairn_inspection {
     bool is_static;
-    bool is_go;
+    bool has_static_mpi;
     bool uses_mpi;   /* of any family */
     bool uses_cairn; /* either of the two libraries */
     bool uses_cairnmpi;
