@@ -1,6 +1,6 @@
 # The modules and tools of --transparent and --undo-files; src/CMakeLists.txt includes this file.
 cairn_module(transparent/port PURE "(stamped|kept)")
-cairn_module(transparent/image WITHOUT agent keeper loader USES ${xxhash})
+cairn_module(transparent/image WITHOUT agent bare/agent bare/inject keeper loader USES ${xxhash})
 cairn_module(transparent/journal LIBCAIRN PURE core/ WITHOUT tracer supplier USES ${xxhash})
 cairn_module(transparent/undo_files LIBCAIRN MPI)
 list(APPEND rank_modules undo_files)
@@ -15,7 +15,7 @@ cairn_module(transparent/companion MPI WITHOUT relay)
 
 # What runs inside a process tree.
 add_executable(cairn_keeper transparent/image/keeper/main.c transparent/image/keeper/broker.c
-               transparent/image/keeper/namespace.c)
+               transparent/image/keeper/namespace.c transparent/image/keeper/trace.c)
 target_link_libraries(cairn_keeper PRIVATE cairn_serial)
 target_link_options(cairn_keeper PRIVATE LINKER:--as-needed) # it starts without LD_LIBRARY_PATH
 cairn_tool(cairn_keeper cairn-keeper)
@@ -128,6 +128,33 @@ add_executable(cairn_tracer transparent/journal/tracer/main.c)
 target_link_libraries(cairn_tracer PRIVATE cairn_serial)
 target_link_options(cairn_tracer PRIVATE LINKER:--as-needed)
 cairn_tool(cairn_tracer cairn-tracer)
+
+# The agent for static programs (transparent/image/bare/bare.h), if the port has one. The linker
+# keeps only what a stop and a restore reach of the agent's files.
+set(bare_layout ${CMAKE_CURRENT_SOURCE_DIR}/${arch}/bare/layout.ld)
+if(EXISTS ${bare_layout})
+  set(shared_files attach clocks continue cut guest handlers lend remainder settings state timers waits ids/clone
+                   ids/ids ids/paths)
+  list(TRANSFORM shared_files REPLACE ".+" "transparent/image/agent/\\0.c")
+  file(GLOB bare_files CONFIGURE_DEPENDS transparent/image/bare/agent/*.c ${arch}/agent/*.c)
+  add_executable(cairn_bare ${bare_files} ${shared_files} ${arch}/bare/agent.c ${arch}/sigreturn.c)
+  cairn_without_sanitizers(cairn_bare)
+  set_target_properties(cairn_bare PROPERTIES POSITION_INDEPENDENT_CODE OFF LINK_DEPENDS ${bare_layout})
+  target_compile_definitions(cairn_bare PRIVATE CAIRN_IS_BARE=1 constructor=unused) # none is run
+  target_compile_options(cairn_bare PRIVATE -ffreestanding -fPIE -fno-stack-protector -ftls-model=local-exec
+                         -mgeneral-regs-only -ffunction-sections -fdata-sections)
+  target_link_options(cairn_bare PRIVATE -static -nostdlib
+                      LINKER:--gc-sections,--no-relax,--build-id=none,-T,${bare_layout})
+  cairn_tool(cairn_bare cairn-bare)
+
+  file(GLOB inject_files CONFIGURE_DEPENDS transparent/image/bare/inject/*.c)
+  add_library(cairn_inject STATIC EXCLUDE_FROM_ALL ${inject_files} ${arch}/bare/traced.c)
+  target_link_libraries(cairn_inject PUBLIC cairn_serial)
+  foreach(tracer cairn_keeper cairn_tracer)
+    target_link_libraries(${tracer} PRIVATE cairn_inject)
+    add_dependencies(${tracer} cairn_bare)
+  endforeach()
+endif()
 
 if(CAIRN_MPI)
   # The chooser is preloaded into every process of a tree, and loads the front for its MPI.

@@ -22,6 +22,7 @@ static void check_refusal(const char *const *argv, const char *text)
 
 static void refusals(void)
 {
+    /* These cannot get cairn-bare, which the bed does not install. */
     check_refusal(CAIRN_ARGV("./static_subject"), "is statically linked");
     check_refusal(CAIRN_ARGV("sh", "-c", "./static_subject; exit $?"), "static_subject (process");
     check_refusal(SUBJECT("no_agent"), "without libcairn-agent.so in LD_PRELOAD");

@@ -103,7 +103,8 @@ static void without_mounts(void)
     CU_ASSERT(strstr(bed.warnings, "process ids are emulated (cannot ") != NULL);
     CU_ASSERT_EQUAL(bed_finish(&bed), 0);
 
-    bed_start(&bed, CAIRN_ARGV("sh", "-c", "install image_subject tail; echo rustix >>tail; exec ./tail gate"));
+    bed_start(&bed,
+              CAIRN_ARGV("sh", "-c", "install image_subject all; echo rustix >>all; ln -s all tail; exec ./tail gate"));
     CU_ASSERT_FATAL(bed_await_gate(&bed));
     BED_OK(&bed, bed_save(&bed));
     bed_restore(&bed);

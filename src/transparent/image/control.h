@@ -205,6 +205,7 @@ typedef struct cairn_tree_control {
     cairn_clock_gaps clock_gaps;
     _Atomic uint32_t clock_followers; /* the restored processes whose agents know `clock_gaps` */
     cairn_connects connects;
+    _Atomic uint64_t injection_failure;                /* a thread's id in the upper half, and an errno (bare/) */
 } cairn_tree_control;
 
 /* The part of it that every agent has mapped. */
@@ -238,6 +239,11 @@ typedef struct cairn_stopped_thread {
 static inline uint64_t cairn_slot_wanted(uint32_t round, int32_t thread)
 {
     return (uint64_t)round << 32 | (uint64_t)thread << 3 | CAIRN_SLOT_WANTED;
+}
+
+static inline int32_t cairn_slot_thread(uint64_t wanted)
+{
+    return (int32_t)((uint32_t)wanted >> 3);
 }
 
 static inline int32_t cairn_id_real(const cairn_tree_control *control, int32_t stable)

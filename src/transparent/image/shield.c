@@ -1,7 +1,6 @@
 /* The agent has this file too, so it makes its system calls without the C library. */
 #include "transparent/image/shield.h"
 
-#include <elf.h>
 #include <fcntl.h>
 #include <limits.h>
 #include <stdlib.h>
@@ -9,62 +8,84 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#define HEAD_BYTES 512 /* PT_INTERP is among the first program headers */
+#define HEAD_BYTES 512
 
 typedef union head {
     Elf64_Ehdr elf;
     char text[HEAD_BYTES];
 } head;
 
-static bool read_head(const char *path, head *start)
+/* Only a dynamic program starts an agent, which lowers the shield. */
+typedef enum linking { UNKNOWN, STATIC, DYNAMIC } linking;
+
+static bool read_at(long fd, void *into, size_t bytes, uint64_t offset)
+{
+    return CAIRN_SYSTEM_CALL(SYS_pread64, fd, into, bytes, offset) == (long)bytes;
+}
+
+static linking read_dynamic_section(long fd, uint64_t offset)
+{
+    for (Elf64_Dyn entry = {0}; read_at(fd, &entry, sizeof entry, offset); offset += sizeof entry) {
+        if (entry.d_tag == DT_NULL || cairn_shows_library(&entry)) {
+            return entry.d_tag == DT_NULL ? STATIC : DYNAMIC;
+        }
+    }
+    return UNKNOWN;
+}
+
+static linking read_segments(long fd, const Elf64_Ehdr *header)
+{
+    Elf64_Phdr segment = {0};
+
+    if (memcmp(header->e_ident, ELFMAG, SELFMAG) != 0 || header->e_ident[EI_CLASS] != ELFCLASS64 ||
+        header->e_machine != CAIRN_ARCH_ELF_MACHINE) {
+        return UNKNOWN;
+    }
+    for (uint64_t i = 0; i < header->e_phnum; i++) {
+        if (!read_at(fd, &segment, sizeof segment, header->e_phoff + (i * sizeof segment))) {
+            return UNKNOWN;
+        }
+        if (segment.p_type == PT_DYNAMIC) {
+            return read_dynamic_section(fd, segment.p_offset);
+        }
+    }
+    return STATIC;
+}
+
+static linking read_file(const char *path, head *start)
 {
     struct stat file = {0};
 
     *start = (head){.text = ""};
     if (CAIRN_SYSTEM_CALL(SYS_newfstatat, AT_FDCWD, path, &file) != 0 || !S_ISREG(file.st_mode) ||
         (file.st_mode & (S_ISUID | S_ISGID)) != 0) {
-        return false;
+        return UNKNOWN;
     }
     const long fd = CAIRN_SYSTEM_CALL(SYS_openat, AT_FDCWD, path, O_RDONLY | O_CLOEXEC);
 
     if (fd < 0) {
-        return false;
+        return UNKNOWN;
     }
-    const long bytes = CAIRN_SYSTEM_CALL(SYS_read, fd, start->text, sizeof start->text - 1);
+    (void)CAIRN_SYSTEM_CALL(SYS_read, fd, start->text, sizeof start->text - 1);
+    const linking found = read_segments(fd, &start->elf);
 
     (void)CAIRN_SYSTEM_CALL(SYS_close, fd);
-    return bytes > 0;
+    return found;
 }
-
-/* Only the dynamic loader starts an agent, which lowers the shield. */
-typedef enum linking { UNKNOWN, STATIC, DYNAMIC } linking;
 
 static linking linking_of(const char *path)
 {
     head start;
-    Elf64_Phdr segment = {0};
+    char interpreter[HEAD_BYTES] = "";
+    const linking found = read_file(path, &start);
 
-    if (!read_head(path, &start)) {
-        return UNKNOWN;
+    if (strncmp(start.text, "#!", 2) != 0) {
+        return found;
     }
-    if (strncmp(start.text, "#!", 2) == 0) {
-        char interpreter[HEAD_BYTES] = "";
-        const char *const name = start.text + 2 + strspn(start.text + 2, " \t");
+    const char *const name = start.text + 2 + strspn(start.text + 2, " \t");
 
-        memcpy(interpreter, name, strcspn(name, " \t\n"));
-        if (!read_head(interpreter, &start)) {
-            return UNKNOWN;
-        }
-    }
-    if (memcmp(start.text, ELFMAG, SELFMAG) != 0 || start.elf.e_machine != CAIRN_ARCH_ELF_MACHINE) {
-        return UNKNOWN;
-    }
-    for (uint64_t i = 0, at = start.elf.e_phoff;
-         i < start.elf.e_phnum && at < sizeof start - sizeof segment && segment.p_type != PT_INTERP;
-         i++, at += sizeof segment) {
-        memcpy(&segment, start.text + at, sizeof segment);
-    }
-    return segment.p_type == PT_INTERP ? DYNAMIC : STATIC;
+    memcpy(interpreter, name, strcspn(name, " \t\n"));
+    return read_file(interpreter, &start);
 }
 
 static linking find_linking(const char *name, bool searches)

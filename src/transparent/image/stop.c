@@ -13,8 +13,9 @@
 #include "foundation/os/host/descendants.h"
 #include "foundation/os/proc.h"
 #include "foundation/os/time.h"
+#include "transparent/image/bare/owner.h"
 #include "transparent/image/blocked_call.h"
-#include "transparent/image/system_call.h"
+#include "transparent/image/thread_status.h"
 #include "transparent/image/tree_parts.h"
 
 #include <elf.h>
@@ -50,15 +51,6 @@ static bool is_stopped(const cairn_tree *tree, size_t slot)
     return value != 0 && (value & CAIRN_SLOT_WANTED) == 0;
 }
 
-static bool has_cut_signal(const char *status, const char *label)
-{
-    const char *at = strstr(status, label);
-    uint64_t set = 0;
-
-    return at != NULL && cairn_take_text(&at, label) && cairn_take_hex(&at, &set) &&
-           (set & CAIRN_SIGNAL_BIT(CAIRN_CUT_SIGNAL)) != 0;
-}
-
 /* The sum of the seccomp mode and the number of filters, which Linux shows from 5.9 on. */
 static uint64_t seccomp_state(const char *status)
 {
@@ -71,38 +63,59 @@ static uint64_t seccomp_state(const char *status)
     return sum;
 }
 
-static bool is_traced_within(const cairn_tree *tree, const char *status)
+/* The signal is sent only to a thread that handles it or gets a tracer, and never piles up in one
+ * that blocks it. */
+static cairn_status send_signal(const stop_round *round, pid_t pid, size_t slot, const char *status)
 {
-    const char *at = strstr(status, "\nTracerPid:");
-
-    return cairn_take_text(&at, "\nTracerPid:") && cairn_tree_has_member(tree, (pid_t)cairn_leading_u64(at, 0));
-}
-
-/* The signal is sent only to a process that handles it, and never piles up in a thread that blocks
- * it. */
-static void signal_thread(stop_round *round, const cairn_tree_process *process, size_t slot)
-{
-    const pid_t id = round->tree->threads[slot].id;
+    const cairn_tree_thread *thread = &round->tree->threads[slot];
+    const uint64_t wanted = cairn_slot_wanted(round->number, thread->inner_id);
     _Atomic uint64_t *value = &round->tree->control->slots[slot];
-    char *status = cairn_proc_read(id, "status", NULL);
     siginfo_t info = {.si_signo = CAIRN_CUT_SIGNAL, .si_code = SI_QUEUE};
 
+    if (thread->is_bare && strstr(status, "\nState:\tT") != NULL) {
+        return CAIRN_OK; /* with a tracer it would no longer show as suspended */
+    }
+    if (cairn_status_has_signal(status, "\nSigPnd:\t", CAIRN_CUT_SIGNAL) ||
+        !(thread->is_bare || cairn_status_has_signal(status, "\nSigCgt:\t", CAIRN_CUT_SIGNAL))) {
+        return CAIRN_OK;
+    }
+    *value = wanted;
+    if (thread->is_bare) {
+        return cairn_bare_signal(round->tree, slot, cairn_status_tracer(status), round->error);
+    }
     info.si_value.sival_int = (int)slot;
-    if (status != NULL && seccomp_state(status) > round->seccomp) { /* it might kill the agent's handler */
+    cairn_blocked_call_describe(thread->id, &info);
+    if (CAIRN_SYSTEM_CALL(SYS_rt_tgsigqueueinfo, pid, thread->id, CAIRN_CUT_SIGNAL, &info) != 0) {
+        (void)atomic_compare_exchange_strong(value, &(uint64_t){wanted}, 0);
+    }
+    return CAIRN_OK;
+}
+
+static void signal_thread(stop_round *round, const cairn_tree_process *process, size_t slot)
+{
+    char *status = cairn_proc_read(round->tree->threads[slot].id, "status", NULL);
+
+    if (status == NULL) {
+        return;
+    }
+    round->tree->threads[slot].is_bare = process->agent == CAIRN_AGENT_BARE;
+    if (seccomp_state(status) > round->seccomp) { /* it might kill the agent's handler */
         round->status = cairn_tree_fail(round->error, CAIRN_E_STATE, process->pid, "has installed a seccomp filter");
-    } else if (status != NULL && is_traced_within(round->tree, status)) {
+    } else if (cairn_tree_has_member(round->tree, cairn_status_tracer(status))) {
         round->status = cairn_tree_fail(round->error, CAIRN_E_STATE, process->pid,
                                         "is traced by another process of the program; run it without strace or gdb");
-    } else if (status != NULL && has_cut_signal(status, "\nSigCgt:\t") && !has_cut_signal(status, "\nSigPnd:\t")) {
-        const uint64_t wanted = cairn_slot_wanted(round->number, round->tree->threads[slot].inner_id);
-
-        *value = wanted;
-        cairn_blocked_call_describe(id, &info);
-        if (CAIRN_SYSTEM_CALL(SYS_rt_tgsigqueueinfo, process->pid, id, CAIRN_CUT_SIGNAL, &info) != 0) {
-            (void)atomic_compare_exchange_strong(value, &(uint64_t){wanted}, 0);
-        }
+    } else {
+        round->status = send_signal(round, process->pid, slot, status);
     }
     free(status);
+}
+
+/* A bare process that cannot be saved counts as one without an agent, so a short one can end. */
+static cairn_agent_kind find_agent(cairn_tree *tree, pid_t thread)
+{
+    const cairn_agent_kind kind = cairn_agent_kind_of(thread);
+
+    return kind == CAIRN_AGENT_BARE && cairn_bare_check(tree, thread, NULL) != CAIRN_OK ? CAIRN_AGENT_NONE : kind;
 }
 
 static void no_memory(stop_round *round)
@@ -182,9 +195,10 @@ static void visit_thread(stop_round *round, uint32_t index, pid_t id)
             note_late(round, process->pid);
         }
         if (value == 0 || (value & CAIRN_SLOT_DECLINED) != 0) {
-            process->has_agent = process->has_agent || cairn_proc_has_mapped(id, "/memfd:" CAIRN_CONTROL_NAME);
-            process->lacks_agent = !process->has_agent;
-            if (process->has_agent && is_due) {
+            if (process->agent == CAIRN_AGENT_UNKNOWN || process->agent == CAIRN_AGENT_NONE) {
+                process->agent = find_agent(tree, id);
+            }
+            if (process->agent != CAIRN_AGENT_NONE && is_due) {
                 signal_thread(round, process, slot);
             }
         }
@@ -241,7 +255,7 @@ static void track_agents(stop_round *round)
     pid_t found = 0;
 
     for (size_t i = 0; i < tree->process_count; i++) {
-        if (tree->processes[i].lacks_agent &&
+        if (tree->processes[i].agent == CAIRN_AGENT_NONE &&
             (round->without_agent < 0 || round->without_agent == tree->processes[i].pid)) {
             found = tree->processes[i].pid;
         }
@@ -366,20 +380,7 @@ static cairn_status save(cairn_tree *tree, cairn_error *error)
             return cairn_tree_fail(error, CAIRN_E_AGAIN, pid, "has not finished saving its state");
         }
     }
-    return CAIRN_OK;
-}
-
-static uint64_t auxiliary_value(const char *auxv, size_t bytes, uint64_t type)
-{
-    uint64_t pair[2];
-
-    for (size_t at = 0; at + sizeof pair <= bytes; at += sizeof pair) {
-        memcpy(pair, auxv + at, sizeof pair);
-        if (pair[0] == type) {
-            return pair[1];
-        }
-    }
-    return 0;
+    return cairn_bare_check_stopped(tree, error);
 }
 
 /* A process that exits gives up its memory some time before it is a zombie. */
@@ -393,25 +394,23 @@ static bool is_exiting(pid_t pid)
 }
 
 /* CAIRN_E_TIMEOUT: the agent may still come. */
-static cairn_status explain_no_agent(pid_t pid, cairn_error *error)
+static cairn_status explain_no_agent(cairn_tree *tree, pid_t pid, cairn_error *error)
 {
+    if (cairn_agent_kind_of(pid) == CAIRN_AGENT_BARE) {
+        return cairn_bare_check(tree, pid, error) != CAIRN_OK ? CAIRN_E_STATE : CAIRN_E_TIMEOUT;
+    }
     size_t bytes = 0;
-    char *auxv = cairn_proc_read(pid, "auxv", &bytes);
-    const bool is_readable = auxv != NULL;
-    const bool has_begun = is_readable && auxiliary_value(auxv, bytes, AT_ENTRY) != 0;
-    const bool is_static = has_begun && auxiliary_value(auxv, bytes, AT_BASE) == 0;
+    uint64_t entry = 0;
+    const bool is_readable = cairn_read_auxiliary(pid, AT_ENTRY, &entry);
     char *environment = cairn_proc_read(pid, "environ", &bytes);
     const bool preloads =
         environment != NULL && memmem(environment, bytes, CAIRN_AGENT_NAME, strlen(CAIRN_AGENT_NAME)) != NULL;
     const char *reason = NULL;
 
-    free(auxv);
     free(environment);
     if (!is_readable) {
         reason = "cannot be inspected: it is set-user-ID, or has made itself undumpable";
-    } else if (is_static) {
-        reason = "is statically linked; link it dynamically (Go: CGO_ENABLED=1 go build -ldflags=-linkmode=external)";
-    } else if (has_begun && !preloads) {
+    } else if (entry != 0 && !preloads) {
         reason = "was started without " CAIRN_AGENT_NAME " in LD_PRELOAD";
     }
     if (reason == NULL || cairn_proc_has_mapped(pid, CAIRN_AGENT_NAME) || is_exiting(pid)) {
@@ -432,7 +431,8 @@ static cairn_status find_obstacle(const stop_round *round)
     if (cairn_tree_read_stat(round->late, &stat) && stat.state == 'T') {
         return cairn_tree_fail(round->error, CAIRN_E_AGAIN, round->late, "is suspended");
     }
-    return round->without_agent > 0 ? explain_no_agent(round->without_agent, round->error) : CAIRN_E_TIMEOUT;
+    return round->without_agent > 0 ? explain_no_agent(round->tree, round->without_agent, round->error)
+                                    : CAIRN_E_TIMEOUT;
 }
 
 static cairn_status explain_late(const stop_round *round)

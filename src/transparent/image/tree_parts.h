@@ -4,6 +4,7 @@
 #define CAIRN_IMAGE_TREE_PARTS_H
 
 #include "foundation/base/pack.h"
+#include "transparent/image/bare/bare.h"
 #include "transparent/image/maps.h"
 #include "transparent/image/tree.h"
 
@@ -11,10 +12,10 @@
 
 typedef struct cairn_tree_process {
     pid_t pid;
-    pid_t live;                  /* a thread that has not exited, through which /proc shows the process */
-    uint32_t parent;             /* an earlier index, or CAIRN_TREE_NONE for the keeper */
-    bool has_agent, lacks_agent; /* neither: it was not looked for */
-    bool is_running;             /* in this pass, one of its threads has not stopped */
+    pid_t live;             /* a thread that has not exited, through which /proc shows the process */
+    uint32_t parent;        /* an earlier index, or CAIRN_TREE_NONE for the keeper */
+    cairn_agent_kind agent; /* if it was looked for in this pass */
+    bool is_running;        /* in this pass, one of its threads has not stopped */
     bool is_zombie;
     int wait_status;
     uint64_t started; /* of `live`, as CAIRN_STAT_STARTED; from a capture */
@@ -30,7 +31,7 @@ typedef struct cairn_tree_thread {
     pid_t id, inner_id;
     uint32_t process;
     bool is_listed; /* in the newest pass over the tree; otherwise it has exited */
-    bool was_stopped;
+    bool was_stopped, is_bare;
 } cairn_tree_thread;
 
 typedef enum cairn_tree_state { CAIRN_TREE_RUNNING, CAIRN_TREE_STOPPED, CAIRN_TREE_RESTORED } cairn_tree_state;
@@ -48,6 +49,9 @@ struct cairn_tree {
     char *files_directory;
     bool has_old_agents;  /* it was restored from an image that has agents of version 1 */
     cairn_pack first_cpu; /* the section CPU of the image that it was restored from */
+    bool translates_ids;
+    bool knows_bare_obstacle;
+    const char *bare_obstacle; /* why none of its bare processes can be saved, or NULL */
 
     cairn_tree_state state;
     /* While it is stopped. The program is the first process. */

@@ -38,9 +38,10 @@ open_gate first
 end_case first
 expect_no_text "$err" 'all work is lost' "$what"
 
+# Its obstacle is a netlink socket.
 export static=$room/static
-if cc -static -xc -o "$static" - 2>/dev/null <<<'int system(const char *);
-    int main(int count, char **words) { return count != 2 || system(words[1]) != 0; }'; then
+if cc -static -xc -o "$static" - 2>/dev/null <<<'int system(const char *), socket(int, int, int);
+    int main(int count, char **words) { return count != 2 || socket(16, 3, 0) < 0 || system(words[1]) != 0; }'; then
     chmod a+rx "$static"
     begin_case "a static program" first <<'EOF'
 "$stamp" before

@@ -89,7 +89,7 @@ mpirun -n 1 sh -c "$gated" second
 EOF
 if cc -static -xc -o "$site/static" - <<<'int pause(void); int main(void) { return pause(); }' 2>/dev/null; then
     rm "$room/open"
-    begin_transparent --script --interval off -- "$job"
+    CAIRN_PID_NAMESPACE=0 begin_transparent --script --interval off -- "$job"
     await_text "$out" "second begins"
     [ "$(grep -c 'the job script cannot be saved' "$err")" -eq 1 ] || fail "$what: not one warning"
     kill_program 0

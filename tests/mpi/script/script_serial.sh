@@ -75,11 +75,11 @@ expect_code 4 "$what"
 [ "$(cat "$out" "$work/log" | xargs)" = "3 2 1 3 2 1" ] || show=$out fail "$what: the output is incomplete"
 expect_none_left "$what"
 
-afresh "a static command runs, and is reported once"
+afresh "a static command without a namespace runs, and is reported once"
 echo '#include <unistd.h>
 int main(int argc, char **argv) { while (access(argv[argc - 1], F_OK) != 0) usleep(10000); return 0; }' |
     cc -static -x c -o "$room/bin/static" - || give_up "cannot link statically"
-begin_script bash -c 'echo "phase 1:"; static "$1/1"; gate 2' bash "$gates"
+CAIRN_PID_NAMESPACE=0 begin_script bash -c 'echo "phase 1:"; static "$1/1"; gate 2' bash "$gates"
 reach 1 && await "the command" program_of 0 static && kill -USR1 "$pid" && await_text "$err" 'statically linked'
 reach 2 && take_snapshot
 open_gates && finish

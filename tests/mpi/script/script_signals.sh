@@ -82,6 +82,7 @@ int main(int argc, char **argv) { signal(SIGTERM, leave);
     return write(1, "whole", 5) != 5; }' |
     cc -static -x c -o "$room/bin/obedient" - || give_up "cannot link statically"
 command=(bash -c 'gate 1; obedient "$1/2" >result; gate 3' bash "$gates")
+export CAIRN_PID_NAMESPACE=0 # the warning then shows that the command was seen
 begin_script "${command[@]}"
 reach 1 && take_snapshot && : >"$gates/1" && await_text "$err" 'statically linked'
 mapfile -t all < <(companion_of 0 && processes_of 0)
@@ -91,6 +92,7 @@ open_gates
 begin_script "${command[@]}" && finish
 expect_code 0 "$what"
 expect_text "$work/result" '^whole$' "$what"
+unset CAIRN_PID_NAMESPACE
 
 afresh "the user's own signal reaches the script's trap, also after a restore"
 command=(bash -c 'trap "echo trapped" USR1; gate 1; gate 2 & wait; wait; trap - USR1; gate 3 & wait')

@@ -33,8 +33,9 @@ rehearses 6 'an endless job' --time $((2 * slowness)) sh -c '. ../gate.sh; echo 
 says 'The job has not ended'
 rehearses 5 'an endless job that is silent' --time 1 sh -c 'sleep 1000'
 
-cc -static -x c -o static - <<<'int pause(void); int main(void) { return pause(); }' || give_up 'no static program'
-rehearses 1 'a job that cannot be saved' --time $((2 * slowness)) sh -c './static; echo end'
+cc -x c -o netlink - <<<'int pause(void), socket(int, int, int);
+    int main(void) { return socket(16, 3, 0) < 0 || pause(); }' || give_up 'no program with a netlink socket'
+rehearses 1 'a job that cannot be saved' --time $((2 * slowness)) sh -c './netlink; echo end'
 says '^the job cannot be saved$'
 
 mkdir bin

@@ -124,6 +124,13 @@ has_fabric() {
     [ -x "$tools/program_stranger" ]
 }
 
+# Ends the test where no static program can be saved.
+needs_bare_agent() {
+    [ "$(uname -m)" = x86_64 ] || { left_out "the bare agent exists only for x86-64" && report; }
+    "${ordinary[@]}" unshare --map-root-user --pid --time --fork --mount-proc true 2>/dev/null ||
+        { left_out "static programs: there are no PID and time namespaces" && report; }
+}
+
 # The warning of a run that cannot use the fabric.
 fallback='messages between [a-z0-9 ]* go through the companions'
 

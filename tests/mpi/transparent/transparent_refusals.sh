@@ -75,14 +75,14 @@ expect_code 73 "$what"
 expect_count "$err" 'was removed during the run.* --dir outside' 1
 expect_count "$err" '; restart |to resume from' 0
 
-afresh "a static program"
+afresh "a static program without a namespace"
 echo '#include <stdio.h>
 #include <unistd.h>
 int main(int n, char **a) { puts("phase 1:"); fflush(stdout);
     while (access(a[n - 1], F_OK)) usleep(10000); return 0; }' |
     cc -static -x c -o "$room/static" - 2>/dev/null || { left_out "a static program: none can be linked" && report; }
-# shellcheck disable=SC2016 # for the inner shell, behind which `cairn run` cannot see it
-begin_transparent -n 1 --interval off -- sh -c '"$@"; exit' sh "$room/static" "$gates/1"
+# shellcheck disable=SC2016 # for the inner shell
+CAIRN_PID_NAMESPACE=0 begin_transparent -n 1 --interval off -- sh -c '"$@"; exit' sh "$room/static" "$gates/1"
 reach 1 && kill -USR1 "$pid"
 await_text "$err" '^cairn: warning: rank 0 cannot be saved: .*static'
 open_gates && finish

@@ -3,8 +3,10 @@
 #include "transparent/image/agent/parts.h"
 #include "transparent/image/container/holder.h"
 #include "transparent/image/introduce.h"
+#include "transparent/image/shield.h"
 
 #include <fcntl.h>
+#include <link.h>
 #include <string.h>
 #include <sys/mman.h>
 
@@ -129,9 +131,8 @@ static cairn_tree_control *map_control(int32_t keeper)
 }
 
 /* Returns 0 if there is none, and -1 if an ancestor has ended meanwhile. */
-static int32_t find_keeper(void)
+static int32_t find_keeper(int32_t pid)
 {
-    int32_t pid = (int32_t)CAIRN_SYSTEM_CALL(SYS_getppid);
     char path[32];
     char line[128]; /* "PID (NAME) S PARENT ..." */
 
@@ -161,13 +162,30 @@ uint64_t cairn_agent_number(const char *text, unsigned base)
     return value;
 }
 
+bool cairn_agent_is_member(int32_t pid)
+{
+    return find_keeper(pid) == cairn_self.control->keeper;
+}
+
+/* The dynamic loader also preloads the agent into a program that needs no library, such as a PIE of
+ * Go. That makes its threads itself, and is left to the bare agent. */
+static bool uses_libraries(void)
+{
+    const Elf64_Dyn *entry = _r_debug.r_map != NULL ? _r_debug.r_map->l_ld : NULL;
+
+    while (entry != NULL && entry->d_tag != DT_NULL && !cairn_shows_library(entry)) {
+        entry++;
+    }
+    return entry == NULL || entry->d_tag != DT_NULL;
+}
+
 cairn_tree_control *cairn_agent_attach(void)
 {
     if (cairn_self.pid == 0) {
-        int32_t keeper = -1;
+        int32_t keeper = CAIRN_IS_BARE || uses_libraries() ? -1 : 0;
 
         for (int tries = 0; keeper < 0 && tries < 8; tries++) {
-            keeper = find_keeper();
+            keeper = find_keeper((int32_t)CAIRN_SYSTEM_CALL(SYS_getppid));
         }
         cairn_self.control = keeper > 0 ? map_control(keeper) : NULL;
         if (keeper > 0 && cairn_self.control == NULL) { /* a container's user namespace hides the keeper's files */
@@ -259,6 +277,14 @@ const char *cairn_agent_script_dir(void)
 pid_t cairn_agent_pid(void)
 {
     return (pid_t)CAIRN_SYSTEM_CALL(SYS_getpid);
+}
+
+bool cairn_agent_has_main_exited(void)
+{
+    char line[128]; /* "PID (NAME) S ..." */
+    const char *end = cairn_agent_read("/proc/self/stat", line, sizeof line) > 0 ? strrchr(line, ')') : NULL;
+
+    return end != NULL && end[2] == 'Z';
 }
 
 void *cairn_agent_clock_state(void)

@@ -126,9 +126,27 @@ static bool stop(uint32_t slot, const ucontext_t *context)
     }
     thread.context = context;
     thread.is_main = thread.shown.id == cairn_self.pid;
-    cairn_children_settle();
+    if (!CAIRN_IS_BARE) {
+        cairn_children_settle();
+    }
     cairn_clocks_enter();
     return cairn_arch_suspend(&thread, wait_stopped, &thread.stack);
+}
+
+bool cairn_cut_serve(const siginfo_t *info, ucontext_t *context)
+{
+    const int error_number = errno;
+
+    cairn_gate_interrupt(context);
+    const bool is_restored = stop((uint32_t)info->si_value.sival_int, context);
+
+    if (is_restored) {
+        cairn_arch_abort_call_if(context);
+    }
+    cairn_continue_learn(info);
+    cairn_clocks_leave(context, is_restored);
+    errno = error_number;
+    return is_restored;
 }
 
 static void on_signal(int signal, siginfo_t *info, void *context)
@@ -137,18 +155,7 @@ static void on_signal(int signal, siginfo_t *info, void *context)
     if (cairn_arch_thread_pointer() == cairn_guest.thread_pointer) {
         cairn_guest_on_signal(signal, info, context);
     } else if (info->si_code == SI_QUEUE) {
-        const int error_number = errno;
-
-        cairn_gate_interrupt(context);
-        const bool is_restored = stop((uint32_t)info->si_value.sival_int, context);
-
-        if (is_restored) {
-            cairn_arch_abort_call_if(context);
-        }
-        cairn_continue_learn(info);
-        cairn_clocks_leave(context, is_restored);
-        errno = error_number;
-        if (is_restored) {
+        if (cairn_cut_serve(info, context)) {
             cairn_arch_fit_frame(context);
         }
     } else if (info->si_code == CAIRN_CODE_CREDENTIALS) {
@@ -158,19 +165,25 @@ static void on_signal(int signal, siginfo_t *info, void *context)
     }
 }
 
-void cairn_cut_claim(void)
+void cairn_cut_install(void (*handler)(int, siginfo_t *, void *), cairn_kernel_action *replaced)
 {
-    const cairn_kernel_action action = {.handler = (uint64_t)on_signal,
+    const cairn_kernel_action action = {.handler = (uint64_t)handler,
                                         .flags = SA_SIGINFO | SA_ONSTACK | SA_RESTART | CAIRN_SA_RESTORER,
                                         .restorer = (uint64_t)cairn_arch_sigreturn,
                                         .mask = UINT64_MAX};
     cairn_kernel_action old = {0};
 
-    /* Before the constructor has run, the agent is not ready for the signal. */
-    if (cairn_shown_process.entry != 0 && CAIRN_SYSTEM_CALL(SYS_rt_sigaction, CAIRN_CUT_SIGNAL, NULL, &old, 8) == 0 &&
-        old.handler != action.handler) {
-        library_action = old;
+    if (cairn_agent_set_action(CAIRN_CUT_SIGNAL, NULL, &old) == 0 && old.handler != action.handler) {
+        *replaced = old;
         (void)cairn_agent_set_action(CAIRN_CUT_SIGNAL, &action, NULL);
+    }
+}
+
+/* Before the constructor has run, the agent is not ready for the signal. */
+void cairn_cut_claim(void)
+{
+    if (cairn_shown_process.entry != 0) {
+        cairn_cut_install(on_signal, &library_action);
     }
 }
 
@@ -192,7 +205,7 @@ static _Noreturn void continue_thread(const cairn_thread_state *thread)
     if (parent == control->keeper) {
         control->can_accept_deaths = true;
     }
-    while (!has_main && thread == saved_threads && !cairn_threads_has_main_exited()) {
+    while (!has_main && thread == saved_threads && !cairn_agent_has_main_exited()) {
         cairn_system_nap();
     }
     control->restored++;
@@ -248,7 +261,9 @@ static _Noreturn void enter(uint64_t vdso, uint64_t bytes)
     cairn_self.pid = (pid_t)CAIRN_SYSTEM_CALL(SYS_getpid);
     cairn_self.restores++;
     cairn_guest_forget();
-    (void)cairn_linker_correct(saved_threads);
+    if (!CAIRN_IS_BARE) {
+        (void)cairn_linker_correct(saved_threads);
+    }
     cairn_state_restore_process();
     const bool has_others = saved_threads->next != NULL || !saved_threads->is_main;
 
@@ -277,8 +292,11 @@ static _Noreturn void enter(uint64_t vdso, uint64_t bytes)
 void cairn_cut_after_fork(void)
 {
     cairn_self.pid = (pid_t)CAIRN_SYSTEM_CALL(SYS_getpid);
-    cairn_this_thread.real_id = 0;
     save_lock = 0;
+    if (CAIRN_IS_BARE) {
+        return;
+    }
+    cairn_this_thread.real_id = 0;
     cairn_introduce(true);
     cairn_handlers_after_fork();
     cairn_notify_after_fork();
@@ -290,6 +308,18 @@ uint64_t cairn_cut_vdso(void)
     return vdso_start;
 }
 
+void cairn_cut_start(uint64_t vdso)
+{
+    cairn_settings_start();
+    cairn_arch_start_frames();
+    vdso_start = vdso;
+    if (vdso != 0) {
+        vdso_bytes = cairn_vdso_find((const char *)vdso, cairn_shown_process.vdso_functions);
+    }
+    cairn_shown_process.first_vdso = vdso;
+    cairn_shown_process.entry = (uint64_t)enter;
+}
+
 __attribute__((constructor)) static void start(void)
 {
     const uint64_t signal = CAIRN_SIGNAL_BIT(CAIRN_CUT_SIGNAL);
@@ -299,14 +329,7 @@ __attribute__((constructor)) static void start(void)
     if (stack != NULL && pthread_atfork(NULL, NULL, cairn_cut_after_fork) == 0) {
         cairn_library_verify();
         cairn_stack_use(stack);
-        cairn_settings_start();
-        cairn_arch_start_frames();
-        vdso_start = getauxval(AT_SYSINFO_EHDR);
-        if (vdso_start != 0) {
-            vdso_bytes = cairn_vdso_find((const char *)vdso_start, cairn_shown_process.vdso_functions);
-        }
-        cairn_shown_process.first_vdso = vdso_start;
-        cairn_shown_process.entry = (uint64_t)enter;
+        cairn_cut_start(getauxval(AT_SYSINFO_EHDR));
         cairn_handlers_start();
         cairn_cut_claim();
         (void)CAIRN_SYSTEM_CALL(SYS_rt_sigprocmask, SIG_UNBLOCK, &signal, NULL, 8);

@@ -34,8 +34,15 @@ bool cairn_agent_is_from_outside(const siginfo_t *info)
 {
     const cairn_tree_control *control = cairn_self.control;
 
-    return info->si_code == SI_USER && info->si_pid != control->owner &&
-           !cairn_ring_has(&control->senders, info->si_pid, info->si_signo);
+    if (info->si_code != SI_USER || info->si_pid == control->owner ||
+        cairn_ring_has(&control->senders, info->si_pid, info->si_signo)) {
+        return false;
+    }
+    if (!cairn_agent_is_member(info->si_pid)) {
+        return true;
+    }
+    cairn_ids_note_own_signal(info->si_signo); /* the sender has bypassed the wrapper of kill */
+    return false;
 }
 
 bool cairn_signal_filter_drops(const siginfo_t *info)
@@ -112,7 +119,7 @@ void cairn_handler_run(int signal, ucontext_t *context, uint64_t mask)
 /* Go's runtime reads the alternate stack by a raw system call, adopts it, and expects its handlers
  * there. It is known by its action for SIGURG. A program that is mistaken for it loses little: its
  * handlers with SA_ONSTACK run on the agent's stack. */
-static bool is_of_go(int signal, const cairn_kernel_action *action)
+bool cairn_is_action_of_go(int signal, const cairn_kernel_action *action)
 {
     const uint64_t never_blocked = CAIRN_SIGNAL_BIT(SIGKILL) | CAIRN_SIGNAL_BIT(SIGSTOP) |
                                    CAIRN_SIGNAL_BIT(CAIRN_CANCEL_SIGNAL) | CAIRN_SIGNAL_BIT(CAIRN_CUT_SIGNAL);
@@ -130,7 +137,7 @@ static cairn_kernel_action wrap(int signal, cairn_kernel_action action)
         (action.handler == (uint64_t)SIG_DFL && !is_filtered(signal) && !is_fault)) {
         return action;
     }
-    if (is_of_go(signal, &action)) {
+    if (cairn_is_action_of_go(signal, &action)) {
         cairn_stack_note_adoption();
     }
     cairn_program_actions[signal] = action;

@@ -59,6 +59,11 @@
 #include <fcntl.h>
 #include <stddef.h>
 
+/* Some files are also built into the bare agent (image/bare/), which has no C library to wrap. */
+#ifndef CAIRN_IS_BARE
+#define CAIRN_IS_BARE 0
+#endif
+
 #define CAIRN_WRAPPER __attribute__((visibility("default")))
 
 /* The function of this name that the agent's hides. All are looked up when the agent starts: dlsym
@@ -66,12 +71,20 @@
  * dlopen. Before glibc 2.36 it finds a function's oldest version, so name the version where that
  * one differs. */
 #define CAIRN_NEXT(name) CAIRN_NEXT_VERSION(name, NULL)
+#if CAIRN_IS_BARE
+#define CAIRN_NEXT_VERSION(name, version)                                                                              \
+    __extension__({                                                                                                    \
+        extern __typeof__(name) cairn_next_##name;                                                                     \
+        &cairn_next_##name;                                                                                            \
+    })
+#else
 #define CAIRN_NEXT_VERSION(name, version)                                                                              \
     __extension__({                                                                                                    \
         static cairn_hidden_function next_                                                                             \
             __attribute__((section("cairn_hidden"), aligned(8))) = {#name, version, NULL};                             \
         (__typeof__(&(name)))(next_.address != NULL ? next_.address : cairn_agent_look_up(&next_));                    \
     })
+#endif
 
 /* Calls a function that an older C library lacks. A program that looks for it at run time finds the
  * wrapper even there, and gets `absent`: ENOSYS, or CAIRN_ABSENT if the function sets errno. */
@@ -112,6 +125,10 @@ extern _Thread_local cairn_agent_thread cairn_this_thread;
 
 /* Returns the control block, or NULL. Other libraries' constructors may call before the agent's. */
 cairn_tree_control *cairn_agent_attach(void);
+/* Whether the process with this id of the kernel's descends from the tree's keeper. */
+bool cairn_agent_is_member(int32_t pid);
+/* Whether the main thread of this process has exited. */
+bool cairn_agent_has_main_exited(void);
 
 /* The result of CAIRN_SYSTEM_CALL as the C library returns it. */
 static inline long cairn_agent_result(long result)
@@ -165,6 +182,12 @@ cairn_tree_control_id *cairn_agent_entry(int32_t previous);
 
 /* cut.c: makes the agent's handler that of the signal, and passes glibc's uses of it on. */
 void cairn_cut_claim(void);
+/* The parts that the bare agent uses too. The first makes the process ready for a stop. The second
+ * sets *replaced unless the kernel has that handler already. The third stops the thread within the
+ * handler, and returns whether it has been restored. */
+void cairn_cut_start(uint64_t vdso);
+void cairn_cut_install(void (*handler)(int, siginfo_t *, void *), cairn_kernel_action *replaced);
+bool cairn_cut_serve(const siginfo_t *info, ucontext_t *context);
 /* In a new process with a copy of its parent's memory. Async-signal-safe. */
 void cairn_cut_after_fork(void);
 /* The address of this kernel's vDSO. */
@@ -199,7 +222,6 @@ bool cairn_settings_call(long number, const long arguments[6], long *result);
  * cairn_threads_prepare that has happened. */
 void cairn_threads_prepare(void);
 bool cairn_threads_start_own(void *(*function)(void *), pthread_t *thread);
-bool cairn_threads_has_main_exited(void);
 /* The agent's signal with this code asks a restored thread to change its credentials. */
 #define CAIRN_CODE_CREDENTIALS (-100)
 void cairn_threads_follow(void *change);
@@ -275,6 +297,8 @@ void cairn_handlers_take_cancel(void);
 /* From now on SIGSEGV comes to the entry, with its siginfo, also if it has its default action. */
 void cairn_handlers_take_faults(void);
 void cairn_handlers_after_fork(void);
+/* Go's runtime is known by its action for SIGURG. */
+bool cairn_is_action_of_go(int signal, const cairn_kernel_action *action);
 bool cairn_signal_filter_drops(const siginfo_t *info);
 
 /* stacks.c: a new stack is NULL if there is no memory. The thread that uses it frees it at its

@@ -105,7 +105,7 @@ static void save_pending(int signal, int32_t thread, bool with_process)
     const size_t end = pending_count;
     pending_count = first;
     for (size_t i = first; i < end; i++) {
-        if (!cairn_signal_filter_drops(&list[i].info) && !cairn_timers_take(&list[i].info)) {
+        if ((CAIRN_IS_BARE || !cairn_signal_filter_drops(&list[i].info)) && !cairn_timers_take(&list[i].info)) {
             (void)queue(&list[i].info, list[i].thread != 0);
             list[pending_count++] = list[i];
         }
@@ -147,10 +147,12 @@ static uint64_t save_process(void)
     cairn_arch_save_frames();
     cairn_shown_process.has_keys = !cairn_arch_keys_are_off();
     cairn_paths_save();
-    cairn_objects_save();
-    cairn_grants_drop();
     cairn_clocks_save();
-    refuse(cairn_system_v_save());
+    if (!CAIRN_IS_BARE) {
+        cairn_objects_save();
+        cairn_grants_drop();
+        refuse(cairn_system_v_save());
+    }
     pending_count = 0;
     do {
         set = pending_set();
@@ -172,7 +174,9 @@ void cairn_state_restore_process(void)
                                 "cannot set the action of a signal");
         }
     }
-    cairn_handlers_restore();
+    if (!CAIRN_IS_BARE) {
+        cairn_handlers_restore();
+    }
     restore_pending(0);
     (void)CAIRN_SYSTEM_CALL(SYS_umask, creation_mask);
     (void)CAIRN_SYSTEM_CALL(SYS_prctl, PR_SET_CHILD_SUBREAPER, is_subreaper);
@@ -187,9 +191,11 @@ void cairn_state_restore_process(void)
                             "cannot set an interval timer");
     }
     cairn_clocks_restore();
-    cairn_system_v_restore();
-    cairn_inodes_restore();
-    cairn_ctimes_restore();
+    if (!CAIRN_IS_BARE) {
+        cairn_system_v_restore();
+        cairn_inodes_restore();
+        cairn_ctimes_restore();
+    }
 }
 
 /* ---------------------------------------------------------------- threads */
@@ -197,7 +203,10 @@ void cairn_state_restore_process(void)
 /* The kernel looks at an impossible address only if the thread has no area. */
 static void save_rseq(cairn_thread_state *thread)
 {
-    thread->rseq = cairn_this_thread.rseq.area != 0 ? cairn_this_thread.rseq : cairn_library_rseq();
+    thread->rseq = cairn_this_thread.rseq;
+    if (!CAIRN_IS_BARE && thread->rseq.area == 0) {
+        thread->rseq = cairn_library_rseq();
+    }
     if (thread->rseq.area == 0 && CAIRN_SYSTEM_CALL(CAIRN_SYS_RSEQ, UINT64_MAX << 55, RSEQ_BYTES) == -EINVAL) {
         refuse("has registered restartable sequences (rseq) without the C library");
     }
@@ -212,6 +221,15 @@ static void restore_rseq(const cairn_rseq *rseq)
         cairn_agent_require(cairn_this_thread.rseq.area != 0 ? result : 0, "cannot register restartable sequences");
         ((int32_t *)rseq->area)[1] = -2; /* this makes glibc ask the kernel */
     }
+}
+
+/* In a child of clone, glibc still has the id of the parent. */
+static int32_t find_library_id(const cairn_thread_state *thread)
+{
+    const int32_t id = thread->exit_word != NULL ? cairn_library_thread_id(pthread_self()) : 0;
+
+    refuse(thread->exit_word == NULL && !thread->is_main ? "has a thread that the C library has not created" : NULL);
+    return id > 0 ? id : thread->shown.id;
 }
 
 void cairn_state_save(cairn_thread_state *thread, bool is_first)
@@ -229,10 +247,7 @@ void cairn_state_save(cairn_thread_state *thread, bool is_first)
     (void)CAIRN_SYSTEM_CALL(SYS_prctl, PR_GET_PDEATHSIG, &thread->death_signal);
     (void)CAIRN_SYSTEM_CALL(SYS_get_robust_list, 0, &thread->robust_list, &thread->robust_list_bytes);
     (void)CAIRN_SYSTEM_CALL(SYS_prctl, PR_GET_TID_ADDRESS, &thread->exit_word);
-    /* In a child of clone, glibc still has the id of the parent. */
-    const int32_t library_id = thread->exit_word != NULL ? cairn_library_thread_id(pthread_self()) : 0;
-    thread->shown.library_id = library_id > 0 ? library_id : thread->shown.id;
-    refuse(thread->exit_word == NULL && !thread->is_main ? "has a thread that the C library has not created" : NULL);
+    thread->shown.library_id = CAIRN_IS_BARE ? thread->shown.id : find_library_id(thread);
     refuse(cairn_settings_save(&thread->settings));
     refuse(cairn_arch_check_frame(thread->context));
     save_rseq(thread);
@@ -248,7 +263,9 @@ void cairn_state_restore_thread(const cairn_thread_state *thread)
     if (thread->robust_list != 0) {
         cairn_agent_require(CAIRN_SYSTEM_CALL(SYS_set_robust_list, thread->robust_list, thread->robust_list_bytes),
                             "cannot register robust mutexes");
-        cairn_robust_restore();
+        if (!CAIRN_IS_BARE) {
+            cairn_robust_restore();
+        }
     }
     restore_rseq(&thread->rseq);
     cairn_arch_restore_frame(thread->context, cairn_agent_require);
@@ -256,5 +273,7 @@ void cairn_state_restore_thread(const cairn_thread_state *thread)
     (void)CAIRN_SYSTEM_CALL(SYS_prctl, PR_SET_NAME, thread->name);
     restore_pending(thread->shown.id);
     cairn_clocks_restore_thread();
-    cairn_addresses_restore_thread();
+    if (!CAIRN_IS_BARE) {
+        cairn_addresses_restore_thread();
+    }
 }

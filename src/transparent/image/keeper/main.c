@@ -9,11 +9,13 @@
 #include "foundation/os/file.h"
 #include "foundation/os/host/suspend.h"
 #include "foundation/os/proc.h"
+#include "transparent/image/bare/bare.h"
 #include "transparent/image/control.h"
 #include "transparent/image/introduce.h"
 #include "transparent/image/ipc/ipc.h"
 #include "transparent/image/keeper/broker.h"
 #include "transparent/image/keeper/namespace.h"
+#include "transparent/image/keeper/trace.h"
 #include "transparent/image/shield.h"
 #include "transparent/image/terminal.h"
 
@@ -104,6 +106,26 @@ static sigset_t first_mask(const cairn_tree_control *control, char *const *argv)
     return mask;
 }
 
+/* The first agent of a launch notes the settings that the program inherits (agent/settings.c). A
+ * static program gets its agent too late for that. */
+static void note_settings(const cairn_tree_control *control, char *const *argv)
+{
+    char path[CAIRN_PATH_BYTES];
+    sigset_t all;
+    pid_t pid = 0;
+
+    if (!CAIRN_BARE_IS_PORTED || control->program != 0 || argv == NULL || !cairn_is_static(argv[0], true)) {
+        return;
+    }
+    (void)sigfillset(&all);
+    const cairn_child child = {.argv = CAIRN_ARGV(cairn_path_join(path, control->tools, CAIRN_BARE_NAME)),
+                               .blocked = &all};
+
+    if (cairn_child_start(&child, &pid, NULL) == CAIRN_OK) {
+        (void)cairn_child_wait(pid);
+    }
+}
+
 /* The program leads a process group, as under mpirun. Returns an errno, or 0. */
 static int start_program(cairn_tree_control *control)
 {
@@ -116,6 +138,7 @@ static int start_program(cairn_tree_control *control)
         return EIO;
     }
     char **argv = split_command(text, bytes, &environ);
+    note_settings(control, argv);
     const sigset_t mask = first_mask(control, argv);
     const cairn_child child = {.argv = (const char *const *)argv,
                                .blocked = &mask,
@@ -138,6 +161,10 @@ static void reap(cairn_tree_control *control)
     siginfo_t child = {0};
 
     while (!control->has_ended && waitid(P_ALL, 0, &child, WEXITED | WNOHANG | WNOWAIT) == 0 && child.si_pid != 0) {
+        if (child.si_code == CLD_TRAPPED) {
+            cairn_keeper_serve_traced(control);
+            continue;
+        }
         if (child.si_pid == control->program) {
             control->wait_status = child.si_code == CLD_EXITED
                                        ? W_EXITCODE(child.si_status, 0)
@@ -191,7 +218,9 @@ static void serve(const keeper *self)
     while ((poll(events, CAIRN_COUNT_OF(events), is_suspended ? SUSPENDED_MS : RUNNING_MS) >= 0 || errno == EINTR) &&
            events[0].revents == 0) {
         is_suspended = !is_inside(self) && follow_owner(control, is_suspended);
-        (void)!read(self->signals, &signal, sizeof signal);
+        if (read(self->signals, &signal, sizeof signal) > 0 && signal.ssi_signo != SIGCHLD) {
+            cairn_keeper_trace(control, signal.ssi_ptr);
+        }
         if (events[2].revents != 0) {
             cairn_broker_serve(self->broker);
         }
@@ -201,6 +230,7 @@ static void serve(const keeper *self)
             }
             continue;
         }
+        cairn_keeper_serve_traced(control);
         reap(control);
         if (deaths != control->deaths.count) {
             deaths = control->deaths.count;
@@ -268,6 +298,7 @@ static bool start(keeper *self)
 
     (void)sigemptyset(&set);
     (void)sigaddset(&set, SIGCHLD);
+    (void)sigaddset(&set, CAIRN_KEEPER_TRACE_SIGNAL);
     self->signals = signalfd(-1, &set, SFD_CLOEXEC | SFD_NONBLOCK);
     if (!is_outside(self)) {
         const bool is_ready =

@@ -1,9 +1,11 @@
 /* Gives a restored tree what /proc has shown of it: ids, start times and executables. */
 #include "foundation/base/parse.h"
+#include "foundation/base/text.h"
 #include "foundation/os/debug_log.h"
 #include "foundation/os/file.h"
 #include "foundation/os/path.h"
 #include "foundation/os/proc.h"
+#include "transparent/image/bare/owner.h"
 #include "transparent/image/restore/parts.h"
 #include "transparent/image/standin.h"
 
@@ -12,9 +14,11 @@
 #include <sys/mman.h>
 #include <sys/prctl.h>
 #include <sys/stat.h>
+#include <unistd.h>
 
 #define LOWEST_NEW_ID  300 /* the kernel begins here after it has wrapped around */
 #define DEFAULT_ID_MAX 32768
+#define CAUSE_BYTES    128
 #define SEARCHED_BYTES (16 << 20) /* of an executable */
 /* With glibc 2.43, the agents of earlier releases have stored a state of the thread in place of the
  * id that glibc knows. */
@@ -146,17 +150,23 @@ static bool has_rustix(const char *executable)
     return is_found;
 }
 
-/* The name of a program that is likely to bypass the C library, or NULL. Go is known by its handler
- * for SIGURG, which Cairn's stand-in has too. */
+/* Whether a process is likely to bypass the shared C library. Go is known by its handler for SIGURG,
+ * which Cairn's stand-in has too. */
+static bool is_raw_caller(const cairn_image_restore *restore, size_t index)
+{
+    const char *const executable = restore->origin.processes[index].executable;
+
+    return index == cairn_bare_find(&restore->image) ||
+           (strcmp(cairn_path_base(executable), CAIRN_STANDIN_NAME) != 0 &&
+            (cairn_proc_catches(restore->processes[index].pid, SIGURG) || has_rustix(executable)));
+}
+
+/* The name of the first such program, or NULL. */
 static const char *find_raw_caller(const cairn_image_restore *restore)
 {
     for (size_t i = 0; i < restore->image.process_count; i++) {
-        const char *const executable = restore->origin.processes[i].executable;
-        const char *const name = cairn_path_base(executable);
-
-        if (strcmp(name, CAIRN_STANDIN_NAME) != 0 &&
-            (cairn_proc_catches(restore->processes[i].pid, SIGURG) || has_rustix(executable))) {
-            return name;
+        if (is_raw_caller(restore, i)) {
+            return cairn_path_base(restore->origin.processes[i].executable);
         }
     }
     return NULL;
@@ -168,7 +178,7 @@ static bool has_own_clocks(pid_t pid)
     struct stat own;
     struct stat other;
 
-    return stat(cairn_proc_path(path, 0, "ns/time"), &own) == 0 &&
+    return stat(cairn_proc_path(path, getpid(), "ns/time"), &own) == 0 &&
            (stat(cairn_proc_path(path, pid, "ns/time"), &other) != 0 || own.st_ino != other.st_ino);
 }
 
@@ -185,24 +195,81 @@ static void warn_of_clocks(const cairn_image_restore *restore)
     }
 }
 
-static void warn_of_translation(const cairn_image_restore *restore)
+static const char *explain_translation(const cairn_image_restore *restore, char text[static CAUSE_BYTES])
 {
     const cairn_tree_control_namespace *request = &restore->tree->control->namespace;
-    const char *const program = find_raw_caller(restore);
-    char cause[128] = "an earlier resume has translated them";
 
-    if (restore->container_count > 0) {
-        (void)snprintf(cause, sizeof cause, "it has a container");
-    } else if (request->parent_id != 0) {
-        (void)snprintf(cause, sizeof cause, "cannot %.*s: %s", (int)sizeof request->step, request->step,
-                       strerror(request->error));
+    if (request->parent_id == 0) {
+        return restore->container_count > 0 ? "it has a container" : "an earlier resume has translated them";
     }
+    (void)snprintf(text, CAUSE_BYTES, "cannot %.*s: %s", (int)sizeof request->step, request->step,
+                   strerror(request->error));
+    return text;
+}
+
+static cairn_status refuse_bare(const cairn_image_restore *restore, const char *cause, cairn_error *error)
+{
+    const cairn_origin_process *const all = restore->origin.processes;
+
+    return cairn_fail(error, CAIRN_E_MISMATCH,
+                      "%.64s is statically linked, and cannot get its process ids and clocks back (%s); resume it "
+                      "on a host that allows PID and time namespaces",
+                      all != NULL ? cairn_path_base(all[cairn_bare_find(&restore->image)].executable) : "the program",
+                      cause);
+}
+
+cairn_status cairn_restore_check_bare(const cairn_image_restore *restore, cairn_error *error)
+{
+    if (cairn_bare_find(&restore->image) == CAIRN_IMAGE_NONE) {
+        return CAIRN_OK;
+    }
+    const char *const lack = cairn_bare_lacks_namespaces(restore->options->translates_ids);
+
+    return lack != NULL ? refuse_bare(restore, lack, error) : CAIRN_OK;
+}
+
+void cairn_restore_confirm_bare(cairn_image_restore *restore)
+{
+    cairn_batch *const batch = &restore->batch;
+    char text[CAUSE_BYTES];
+
+    if (batch->status != CAIRN_OK || cairn_bare_find(&restore->image) == CAIRN_IMAGE_NONE) {
+        return;
+    }
+    if (!restore->tree->control->namespace.is_active) {
+        batch->status = refuse_bare(restore, explain_translation(restore, text), batch->error);
+    } else if (!has_own_clocks(restore->processes[0].pid)) {
+        batch->status = refuse_bare(restore, "cannot create a time namespace", batch->error);
+    }
+}
+
+/* Each is named as ps does, since all of Rust's coreutils may be one executable. */
+static void list_raw_callers(const cairn_image_restore *restore, char *names, size_t capacity)
+{
+    char path[CAIRN_PATH_BYTES];
+    char name[32];
+
+    for (size_t i = 0; i < restore->image.process_count; i++) {
+        if (cairn_file_read_line(cairn_proc_path(path, restore->processes[i].pid, "comm"), name, sizeof name) &&
+            strstr(names, name) == NULL && is_raw_caller(restore, i)) {
+            (void)cairn_text_append(names, capacity, "%s%s", names[0] != '\0' ? " and " : "", name);
+        }
+    }
+}
+
+static void warn_of_translation(const cairn_image_restore *restore)
+{
+    char text[CAUSE_BYTES];
+    const char *const cause = explain_translation(restore, text);
+    char names[128] = "";
+
     CAIRN_DEBUG(DEBUG_RESTORE, "process ids are translated: %s", cause);
-    if (program != NULL) {
+    list_raw_callers(restore, names, sizeof names);
+    if (names[0] != '\0') {
         cairn_restore_warn(restore,
-                           "the program's old process ids are emulated (%s). %.64s may make system calls without the C "
+                           "the program's old process ids are emulated (%s). %s may make system calls without the C "
                            "library, which see new ids and this host's clocks",
-                           cause, program);
+                           cause, names);
     }
 }
 

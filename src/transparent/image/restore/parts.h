@@ -125,6 +125,10 @@ void cairn_restore_release_containers(cairn_image_restore *restore);
 
 /* Asks for a namespace if the image and the options allow one. */
 void cairn_restore_request_namespace(cairn_image_restore *restore);
+/* A bare process needs the namespaces. The first asks the host, and the second fails the batch if
+ * the loaders have not got them after all. */
+cairn_status cairn_restore_check_bare(const cairn_image_restore *restore, cairn_error *error);
+void cairn_restore_confirm_bare(cairn_image_restore *restore);
 /* Returns an id that nothing of the image has, and that it has not returned before. */
 int32_t cairn_restore_spare_id(cairn_image_restore *restore);
 /* Starts the keeper, and makes a loader for each process, with its parent, session and group. */

@@ -108,6 +108,9 @@ static cairn_status check_host(cairn_image_restore *restore, cairn_error *error)
     if (status == CAIRN_OK && !cairn_tree_is_supported()) {
         status = cairn_fail(error, CAIRN_E_MISMATCH, CAIRN_TREE_UNSUPPORTED);
     }
+    if (status == CAIRN_OK) {
+        status = cairn_restore_check_bare(restore, error);
+    }
     return note_if_unfit(options, status, error);
 }
 
@@ -368,6 +371,7 @@ cairn_status cairn_tree_restore(cairn_tree **out, const cairn_tree_options *opti
     cairn_sharing_release();
     if (status == CAIRN_OK) {
         cairn_restore_shape(&restore);
+        cairn_restore_confirm_bare(&restore);
         load_processes(&restore);
         status = restore.batch.status == CAIRN_OK ? await_agents(&restore, error) : restore.batch.status;
     }

@@ -236,14 +236,6 @@ CAIRN_WRAPPER int pthread_mutexattr_setprotocol(pthread_mutexattr_t *attributes,
 
 /* ---------------------------------------------------------------- restored threads */
 
-bool cairn_threads_has_main_exited(void)
-{
-    char line[128]; /* "PID (NAME) S ..." */
-    const char *end = cairn_agent_read("/proc/self/stat", line, sizeof line) > 0 ? strrchr(line, ')') : NULL;
-
-    return end != NULL && end[2] == 'Z';
-}
-
 /* A pthread_t is the thread pointer, from which the agent's variables are equally far in all
  * threads. */
 static const cairn_agent_thread *variables_of(pthread_t thread)
@@ -411,7 +403,7 @@ static void tell_restored_threads(credentials_change *change)
         }
         /* A thread may exit instead, but a main thread that has done so keeps its id. */
         while (!change->is_done && CAIRN_SYSTEM_CALL(SYS_tgkill, pid, id->real, 0) == 0 &&
-               !(id->real == pid && cairn_threads_has_main_exited())) {
+               !(id->real == pid && cairn_agent_has_main_exited())) {
             (void)CAIRN_SYSTEM_CALL(SYS_futex, &change->is_done, FUTEX_WAIT_PRIVATE, 0,
                                     &(struct timespec){.tv_nsec = 1000000});
         }
