@@ -10,6 +10,7 @@
 #include "foundation/rundir/config.h"
 #include "foundation/rundir/requests/script_signal.h"
 #include "foundation/rundir/steps/ties.h"
+#include "transparent/image/bare/bare.h"
 #include "transparent/image/control.h"
 
 #include <signal.h>
@@ -103,8 +104,7 @@ void script_sample(companion *c, const pid_t *pids, size_t count)
         return;
     }
     for (size_t i = 0; i < count && found == 0; i++) {
-        found =
-            cairn_proc_has_mapped(pids[i], "/memfd:" CAIRN_CONTROL_NAME) || cairn_proc_has_ended(pids[i]) ? 0 : pids[i];
+        found = cairn_agent_kind_of(pids[i]) == CAIRN_AGENT_PRELOADED || cairn_proc_has_ended(pids[i]) ? 0 : pids[i];
     }
     own->is_unfiltered = found != 0 && found == own->without_agent;
     own->without_agent = found;

@@ -16,6 +16,7 @@
 #include "foundation/os/host/passing.h"
 #include "foundation/os/host/peek.h"
 #include "foundation/os/proc.h"
+#include "transparent/image/bare/bare.h"
 #include "transparent/journal/intercept/caller.h"
 #include "transparent/journal/intercept/filter.h"
 
@@ -182,6 +183,8 @@ static void handle_stop(pid_t thread, int status)
         (void)ptrace(PTRACE_DETACH, thread, NULL, NULL);
     } else if (event == PTRACE_EVENT_STOP && signal != SIGTRAP) { /* job control */
         (void)ptrace(PTRACE_LISTEN, thread, NULL, NULL);
+    } else if (CAIRN_BARE_IS_PORTED && event == 0 && cairn_bare_intercept(thread, &(int){0})) {
+        (void)ptrace(PTRACE_CONT, thread, NULL, NULL);
     } else {
         if (event == 0 && is_beside_listener) {
             restart_call(thread);
