@@ -16,6 +16,7 @@ declare -A conda_packages=(
     [ompi5py]='openmpi=5.0 mpi4py'
     [julia]='julia'
     [torch]='pytorch-cpu numpy'
+    [wandb]='wandb=0.25'
 )
 
 # conda_install NAME: installs it from conda-forge into build/mpis/NAME, once, and sets $mpi_prefix.
