@@ -65,7 +65,7 @@ CAIRN_JOIN=0 mpirun -n 1 sh -c 'while read -r name; do cat "$name" >>log; done <
 while read -r number; do echo "total $number" >"in$number" && echo "in$number"; done <channel >names
 wait
 END
-    interrupt stop_and_resume
+    reach 2 && stop_and_resume
     ends_as_without_cairn
     expect_no_text "$err" 'may be wrong|cannot be resumed' "$what"
 fi
