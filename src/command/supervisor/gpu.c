@@ -13,8 +13,7 @@
 #define REQUEST_BYTES     400
 #define NO_DEVICE_BUFFERS "Do not pass device memory to MPI"
 
-/* Whether "NAME=VALUE" says that the job has a GPU. The batch node may have none of its job's. */
-static bool gives_gpu(const char *variable)
+bool cairn_gpu_is_given_by(const char *variable)
 {
     static const char *const hiding[] = {"", "-1", "NoDevFiles", "none", "void"};
     const char *const value = strchr(variable, '=');
@@ -48,7 +47,7 @@ static bool find_in_words(const char *const *words, char request[REQUEST_BYTES])
             words[i + 1] != NULL && strchr(words[i], '=') == NULL && (sets_variable || strcmp(words[i], "--gres") == 0);
 
         (void)snprintf(request, REQUEST_BYTES, "%s%s%s", words[i], is_joined ? "=" : "", is_joined ? words[i + 1] : "");
-        if (is_gpu_option(request) || (strchr(request, '=') != NULL && gives_gpu(request))) {
+        if (is_gpu_option(request) || (strchr(request, '=') != NULL && cairn_gpu_is_given_by(request))) {
             return true;
         }
     }
@@ -66,7 +65,7 @@ static bool find_request(const cairn_run_options *options, char request[REQUEST_
     free((void *)words);
     for (char **variable = environ; !is_found && *variable != NULL; variable++) {
         (void)snprintf(request, REQUEST_BYTES, "%s", *variable);
-        is_found = gives_gpu(*variable);
+        is_found = cairn_gpu_is_given_by(*variable);
     }
     return is_found;
 }

@@ -4,11 +4,11 @@
 #include "foundation/os/file.h"
 #include "foundation/os/proc.h"
 #include "foundation/os/time.h"
+#include "foundation/rundir/config.h"
 #include "foundation/rundir/steps/offers.h"
 #include "foundation/rundir/steps/ties.h"
 #include "transparent/journal/intercept/memory.h"
 #include "transparent/journal/state.h"
-#include "transparent/port/port.h"
 
 #include <fcntl.h>
 #include <netinet/in.h>
@@ -248,7 +248,7 @@ static void connect_to(jn_request *request, jn_end end)
     char value[32];
 
     if (sharing->claimer.part == JN_SCRIPT && jn_end_is_own(sharing, end) &&
-        !cairn_proc_getenv(request->call->thread, PORT_OF_JOINED_RANK, value, sizeof value)) {
+        !cairn_proc_getenv(request->call->thread, cairn_config_name(CONFIG_JOINED_PORT), value, sizeof value)) {
         cairn_offers_note_own_call(sharing->dir);
     }
     approach(request, end);

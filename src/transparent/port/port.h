@@ -21,8 +21,6 @@
 #define PORT_VERSION 1U
 
 #define PORT_EXTERNAL 16 /* its id in the process tree (image/tree.h) */
-/* A rank of a joined step has this variable instead: its stand-in's pid, and the descriptor there. */
-#define PORT_OF_JOINED_RANK "CAIRN_JOINED_PORT"
 
 #define PORT_RELAY_SPAN (4U << 20)   /* of `up` and `down` */
 #define PORT_PIECE_MAX  (512U << 10) /* the longest body of a piece */

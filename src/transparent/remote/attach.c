@@ -3,6 +3,7 @@
 #include "foundation/base/parse.h"
 #include "foundation/os/file.h"
 #include "foundation/os/notify.h"
+#include "foundation/rundir/config.h"
 #include "mpi/back.h"
 #include "rank/channel/bell.h"
 #include "transparent/image/agent/agent.h"
@@ -131,7 +132,7 @@ int remote_open_memfd(pid_t pid, int fd)
 
 static int open_joined_port(void)
 {
-    const char *text = getenv(PORT_OF_JOINED_RANK);
+    const char *text = getenv(cairn_config_name(CONFIG_JOINED_PORT));
     uint32_t pid = 0;
     uint32_t fd = 0;
 
@@ -239,7 +240,7 @@ static void attach_alone(void)
 
 void remote_attach(void)
 {
-    is_alone = cairn_agent_script_dir() != NULL && getenv(PORT_OF_JOINED_RANK) == NULL;
+    is_alone = cairn_agent_script_dir() != NULL && getenv(cairn_config_name(CONFIG_JOINED_PORT)) == NULL;
     if (is_alone) {
         attach_alone();
         return;

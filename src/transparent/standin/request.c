@@ -6,6 +6,7 @@
 #include "foundation/os/dir.h"
 #include "foundation/os/proc.h"
 #include "foundation/os/time.h"
+#include "foundation/rundir/config.h"
 #include "foundation/rundir/stdin/arrival.h"
 #include "transparent/image/control.h"
 #include "transparent/image/standin.h"
@@ -147,7 +148,7 @@ static bool has_driver(void)
 
 cairn_step_joins request_choose_joining(void)
 {
-    const char *const order = getenv("CAIRN_JOIN");
+    const char *const order = getenv(cairn_config_name(CONFIG_JOIN));
 
     if (order != NULL && order[0] != '\0') {
         return strcmp(order, "0") != 0 ? CAIRN_JOINS_BY_ORDER : CAIRN_JOINS_NEVER;

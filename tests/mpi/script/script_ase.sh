@@ -1,7 +1,7 @@
 #!/bin/bash
 # ASE drives LAMMPS on two ranks, through the launcher's streams and files, and through i-PI's socket.
 # wide
-# covers: src/transparent/standin/joined src/transparent/journal/contacts
+# covers: src/transparent/standin/joined src/transparent/journal/contacts.c
 # shellcheck source=tests/mpi/script/connected.bash
 . "$(dirname "$0")/connected.bash"
 command -v lmp >/dev/null || skip "there is no LAMMPS"

@@ -1,6 +1,6 @@
 #!/bin/bash
 # A step that talks to its script on one host joins it, and the script's snapshots have both.
-# covers: src/transparent/standin src/transparent/journal/contacts src/command/supervisor/steps/join
+# covers: src/transparent/standin src/transparent/journal/contacts.c src/command/supervisor/steps/join.c
 # shellcheck source=tests/mpi/script/connected.bash
 . "$(dirname "$0")/connected.bash"
 

@@ -2,7 +2,7 @@
 # Parts that talk to each other, and cannot be saved together, go back together. Each of them takes the
 # end of its peer for the end of its input, and that must not count. A labelled step cannot join.
 # wide
-# covers: src/foundation/rundir/steps/ties src/transparent/journal/contacts src/command/supervisor/steps/revoke
+# covers: src/foundation/rundir/steps/ties.c src/transparent/journal/contacts.c src/command/supervisor/steps/revoke.c
 # shellcheck source=tests/mpi/script/connected.bash
 . "$(dirname "$0")/connected.bash"
 
@@ -76,7 +76,7 @@ for signal in TERM KILL; do
 export CAIRN_JOIN=0
 mkfifo channel greeting
 "$driver" fifo &
-mpirun -n 1 "$engine" fifo channel &
+mpirun -n 1 "$engine" fifo channel >result &
 mpirun -n 1 flock lock sh -c 'echo hello >greeting; while echo runs; do sleep 0.2; done' >/dev/null &
 until [ -e "$gates/1" ]; do sleep 0.1; done
 cat greeting && kill -$signal \$! && flock lock echo ended

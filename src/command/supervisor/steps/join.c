@@ -1,5 +1,6 @@
 #include "command/supervisor/steps/join.h"
 
+#include "command/supervisor/gpu.h"
 #include "command/supervisor/steps/child.h"
 #include "command/supervisor/steps/standin.h"
 #include "foundation/base/array.h"
@@ -36,8 +37,10 @@ static const char *hindrance_of(const cairn_step_task *task)
     if (host == NULL || strcmp(host, cairn_host_name(here)) != 0) {
         return "it has ranks on another host";
     }
-    if (cairn_task_getenv(task, "SLURM_STEP_GPUS") != NULL) { /* their numbers hold only within its job step */
-        return "it has GPUs";
+    for (size_t i = 0; i < task->count; i++) { /* the numbers of GPUs hold only within srun's job step */
+        if (task->items[i][0] == TASK_VARIABLE && cairn_gpu_is_given_by(task->items[i] + 1)) {
+            return "the job has GPUs";
+        }
     }
     return cairn_task_get(task, TASK_TIME_LIMIT) != NULL ? "it has a time limit" : NULL;
 }

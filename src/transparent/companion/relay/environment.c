@@ -91,7 +91,8 @@ static bool is_of_cairn(const char *variable)
     for (int i = 0; i < CONFIG_COUNT; i++) {
         const char *name = cairn_config_name((cairn_config)i);
 
-        if (i != CONFIG_TOKEN && cairn_starts_with(variable, name) && variable[strlen(name)] == '=') {
+        if (i != CONFIG_TOKEN && i != CONFIG_JOINED_PORT && cairn_starts_with(variable, name) &&
+            variable[strlen(name)] == '=') {
             return true;
         }
     }

@@ -6,6 +6,7 @@
 #include "foundation/os/child.h"
 #include "foundation/os/dir.h"
 #include "foundation/os/file.h"
+#include "foundation/rundir/config.h"
 #include "transparent/companion/relay/environment.h"
 #include "transparent/image/agent/agent.h"
 
@@ -122,8 +123,9 @@ static void become_rank(const joined_step *step, uint32_t index, const int ends[
         (void)sched_setaffinity(0, sizeof cores.sets, cores.sets);
     }
     cairn_task_command(&rank->task, cairn_agent_tools(), &command, &variables);
-    cairn_strings_remove(&variables, PORT_OF_JOINED_RANK);
-    cairn_strings_add(&variables, PORT_OF_JOINED_RANK "=%d %d", rank->port.header->companion, rank->port_fd);
+    cairn_strings_remove(&variables, cairn_config_name(CONFIG_JOINED_PORT));
+    cairn_strings_add(&variables, "%s=%d %d", cairn_config_name(CONFIG_JOINED_PORT), rank->port.header->companion,
+                      rank->port_fd);
     environ = NULL;
     if (!command.has_failed && !variables.has_failed) {
         environ = cairn_rank_environment(numbers, true, (const char *const *)variables.items, cairn_agent_tools());
