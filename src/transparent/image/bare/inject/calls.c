@@ -3,6 +3,7 @@
 #include "transparent/image/bare/inject/parts.h"
 
 #include <sys/wait.h>
+#include <unistd.h>
 
 #define IS_EVENT_STOP(status) ((status) >> 8 == PTRACE_EVENT_STOP)
 

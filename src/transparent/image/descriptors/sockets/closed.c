@@ -17,6 +17,7 @@
 #include <pthread.h>
 #include <stdio.h>
 #include <sys/stat.h>
+#include <unistd.h>
 
 #define FIN_MS          5000
 #define REQUEST_SECONDS 1.0 /* for the rest of a request; later writes fail */
