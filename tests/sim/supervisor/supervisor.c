@@ -297,8 +297,6 @@ static void watch_step(part *p)
     require(step->result == NO_STATUS, "once", "a step that has ended runs");
     if (step->is_told_to_end) {
         end_launch(p, CAIRN_OUTCOME_ENDED, KILLED);
-    } else if (step->is_misled) {
-        end_program(p, program->status);
     } else if (p->is_stopping && fault(1)) { /* the stop's SIGTERM has ended the program */
         w.seen->failures_in_stops++;
         end_launch(p, CAIRN_OUTCOME_ENDED, 128 + SIGTERM);
@@ -308,7 +306,7 @@ static void watch_step(part *p)
     } else if ((step->poisoned != 0 && step->poisoned == step->snapshot && w.now < w.calm) || fault(20)) {
         p->crash = SIGSEGV;
         end_launch(p, CAIRN_OUTCOME_RESTART, 0);
-    } else if (++p->work >= program->work) {
+    } else if (step->is_misled || ++p->work >= program->work) {
         end_program(p, program->status);
     } else if (between(0, 1) == 0) {
         save_step(p);
