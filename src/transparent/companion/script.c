@@ -94,13 +94,18 @@ void script_serve(companion *c, cairn_look *look)
     }
 }
 
+static bool was_told_to_end(void)
+{
+    return cairn_signal_has_arrived(SIGTERM) || cairn_signal_has_arrived(SIGUSR2);
+}
+
 /* Every process lacks the agent for a moment when it starts. */
 void script_sample(companion *c, const pid_t *pids, size_t count)
 {
     program *const own = &c->program;
     pid_t found = 0;
 
-    if (!c->has_signal_filter || cairn_signal_has_arrived(SIGTERM)) {
+    if (!c->has_signal_filter || was_told_to_end()) {
         return;
     }
     for (size_t i = 0; i < count && found == 0; i++) {
@@ -112,7 +117,7 @@ void script_sample(companion *c, const pid_t *pids, size_t count)
 
 bool script_may_have_obeyed(const companion *c)
 {
-    return c->program.is_unfiltered && cairn_signal_has_arrived(SIGTERM);
+    return c->program.is_unfiltered && was_told_to_end();
 }
 
 /* ---------------------------------------------------------------- the end */

@@ -12,8 +12,8 @@ cairn_status script_start(companion *c, const cairn_tree_options *options, cairn
 void script_serve(companion *c, cairn_look *look);
 /* Once a second, with its processes. */
 void script_sample(companion *c, const pid_t *pids, size_t count);
-/* Whether the batch system's SIGTERM may have reached a command that has no signal filter, which
- * might then end with any status and leave its work undone. */
+/* Whether the batch system's SIGTERM or SIGUSR2 may have reached a command that has no signal
+ * filter, which might then end with any status and leave its work undone. */
 bool script_may_have_obeyed(const companion *c);
 
 /* The script has exited. Ends the processes that it has left, as a batch system does, but lets

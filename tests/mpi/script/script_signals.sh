@@ -73,25 +73,27 @@ expect_no_text "$out" failed "$what"
 expect_no_text "$err" Terminated "$what"
 expect_count "$out" '^124$' 1
 
-afresh "no snapshot has what a static command has left undone at SIGTERM"
 echo '#include <signal.h>
 #include <unistd.h>
 static void leave(int number) { _exit(0); }
-int main(int argc, char **argv) { signal(SIGTERM, leave);
+int main(int argc, char **argv) { signal(SIGTERM, leave); signal(SIGUSR2, leave);
     while (access(argv[argc - 1], F_OK) != 0) usleep(10000);
     return write(1, "whole", 5) != 5; }' |
     cc -static -x c -o "$room/bin/obedient" - || give_up "cannot link statically"
 command=(bash -c 'gate 1; obedient "$1/2" >result; gate 3' bash "$gates")
 export CAIRN_PID_NAMESPACE=0 # the warning then shows that the command was seen
-begin_script "${command[@]}"
-reach 1 && take_snapshot && : >"$gates/1" && await_text "$err" 'statically linked'
-mapfile -t all < <(companion_of 0 && processes_of 0)
-kill -TERM "${all[@]}" "$pid" && finish
-expect_code 85 "$what"
-open_gates
-begin_script "${command[@]}" && finish
-expect_code 0 "$what"
-expect_text "$work/result" '^whole$' "$what"
+for signal in TERM USR2; do
+    afresh "no snapshot has what a static command has left undone at SIG$signal"
+    begin_script "${command[@]}"
+    reach 1 && take_snapshot && : >"$gates/1" && await_text "$err" 'statically linked'
+    mapfile -t all < <(companion_of 0 && processes_of 0)
+    kill -"$signal" "${all[@]}" "$pid" && finish
+    expect_code 85 "$what"
+    open_gates
+    begin_script "${command[@]}" && finish
+    expect_code 0 "$what"
+    expect_text "$work/result" '^whole$' "$what"
+done
 unset CAIRN_PID_NAMESPACE
 
 afresh "the user's own signal reaches the script's trap, also after a restore"
