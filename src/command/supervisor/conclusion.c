@@ -120,6 +120,7 @@ static int finish(supervisor *s, const cairn_evidence *evidence, const cairn_ver
                                 ? "--from would repeat the steps after its newest one"
                                 : "it cannot be extended");
     }
+    cairn_connections_warn_at_end(&s->run);
     const cairn_journal_cost journal = cairn_price_of_journal(&s->run);
     const bool is_finished = !s->options.kind.is_step && cairn_run_finish(&s->run);
 

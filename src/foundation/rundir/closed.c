@@ -11,8 +11,10 @@
 #include <unistd.h>
 
 #define FAILURE_BYTE 0
+#define SET          1
+#define RESTORED     2
 
-static cairn_status set_byte(const char *dir, const char *run, uint64_t offset, cairn_error *error)
+static cairn_status set_byte(const char *dir, const char *run, uint64_t offset, char value, cairn_error *error)
 {
     char path[CAIRN_PATH_BYTES];
     char parent[CAIRN_PATH_BYTES];
@@ -22,7 +24,7 @@ static cairn_status set_byte(const char *dir, const char *run, uint64_t offset, 
     if (fd < 0) {
         return cairn_fail_errno(error, errno, path, "create");
     }
-    const cairn_status status = cairn_write_at(fd, "\1", 1, offset, path, error);
+    const cairn_status status = cairn_write_at(fd, &value, 1, offset, path, error);
     const int failure = cairn_sync_descriptor(fd);
 
     cairn_close(&fd);
@@ -74,12 +76,17 @@ static bool is_set(const char *dir, const char *run, uint64_t offset)
 
 cairn_status cairn_closed_mark(const char *dir, const char *run, uint64_t snapshot, cairn_error *error)
 {
-    return set_byte(dir, run, snapshot, error);
+    return set_byte(dir, run, snapshot, SET, error);
+}
+
+cairn_status cairn_closed_mark_restored(const char *dir, const char *run, uint64_t snapshot, cairn_error *error)
+{
+    return set_byte(dir, run, snapshot, RESTORED, error);
 }
 
 cairn_status cairn_closed_mark_failure(const char *dir, const char *run, cairn_error *error)
 {
-    return set_byte(dir, run, FAILURE_BYTE, error);
+    return set_byte(dir, run, FAILURE_BYTE, SET, error);
 }
 
 bool cairn_closed_is_marked(const char *dir, const char *run, uint64_t snapshot)
@@ -99,4 +106,17 @@ uint64_t cairn_closed_newest(const char *dir, const char *run)
 
     cairn_close(&fd);
     return bytes > 0 ? (uint64_t)bytes - 1 : 0;
+}
+
+bool cairn_closed_was_restored(const char *dir, const cairn_run_record *record)
+{
+    int fd = open_of_run(dir, record->run);
+    bool is_found = false;
+    char byte = 0;
+
+    for (uint64_t snapshot = 0; fd >= 0 && !is_found && read(fd, &byte, 1) == 1; snapshot++) {
+        is_found = byte == RESTORED && !cairn_run_has_left(&record->back, snapshot);
+    }
+    cairn_close(&fd);
+    return is_found;
 }

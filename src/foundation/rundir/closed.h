@@ -1,8 +1,9 @@
 /* The snapshots that have closed connections (docs/internals/connections.md). The program may not
  * be able to continue from them, so the run keeps its way back to the newest snapshot without any.
  *
- * Byte N of RUNDIR_CLOSED is 1 if snapshot N has such a connection. Byte 0 is 1 once the program
- * has failed over one. All ranks write the same values, so they need no lock. */
+ * Byte N of RUNDIR_CLOSED is 1 if snapshot N has such a connection, and 2 once it has been
+ * restored. Byte 0 is 1 once the program has failed over one. Ranks that write at the same time
+ * write the same value, so they need no lock. */
 #ifndef CAIRN_RUNDIR_CLOSED_H
 #define CAIRN_RUNDIR_CLOSED_H
 
@@ -10,8 +11,11 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-/* Both are durable. A snapshot is marked before it is committed. */
+struct cairn_run_record;
+
+/* These are durable. A snapshot is marked before it is committed. */
 cairn_status cairn_closed_mark(const char *dir, const char *run, uint64_t snapshot, cairn_error *error);
+cairn_status cairn_closed_mark_restored(const char *dir, const char *run, uint64_t snapshot, cairn_error *error);
 cairn_status cairn_closed_mark_failure(const char *dir, const char *run, cairn_error *error);
 
 /* With NULL for `run`, these take the run of DIR's record. */
@@ -19,5 +23,8 @@ bool cairn_closed_is_marked(const char *dir, const char *run, uint64_t snapshot)
 bool cairn_closed_has_failed(const char *dir, const char *run);
 /* The highest marked number, or 0. */
 uint64_t cairn_closed_newest(const char *dir, const char *run);
+
+/* Whether the run has continued from a marked snapshot, and has not gone back to before it. */
+bool cairn_closed_was_restored(const char *dir, const struct cairn_run_record *record);
 
 #endif

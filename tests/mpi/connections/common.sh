@@ -9,6 +9,8 @@ readme_form=yes
 export room peers=$room/peers
 { echo '#!/usr/bin/python3 -S' && cat "$top/tests/mpi/connections/peers.py"; } >"$peers" && chmod a+rx "$peers"
 
+doubt='warning: .*has continued with connections that Cairn had closed'
+
 # serve ADDRESS [PREFIX...]: starts a server outside the job, and sets $server to its address.
 serve() {
     rm -f "$room/address"

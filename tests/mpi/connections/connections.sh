@@ -13,6 +13,7 @@ open_gates 1 && await_gate 2
 stop_and_resume && await_closed 2
 open_gates 2
 end_case continued 'gate 1' 'gate 2'
+expect_text "$err" "$doubt" "$what"
 
 begin_case "the reader of a stream" --script -- "$peers" reader "$server"
 await_gate 1
@@ -23,6 +24,7 @@ open_gates 1 2
 end_case repeated 'gate 1'
 expect_lines "$out" "$what" 'the rest: second'
 expect_text "$err" 'may take that for the end of its data' "$what"
+expect_no_text "$err" "$doubt" "$what"
 
 serve "$room/socket"
 begin_case "a program that fails" --close-connections --keep 1 --script -- "$peers" brittle "$server"

@@ -97,6 +97,81 @@ EOF
     expect_text "$err" 'needs a connection that was closed, and cannot go back .* --start-over' "$what"
 }
 
+# These programs lose data, but look like pools. The warning must outlast snapshots and resumes.
+unseen() {
+    begin_case "a reader that peeks" --script -- "$peers" peeker "$server"
+    await_gate 1
+    stop_and_resume && await_closed
+    open_gates 1 && await_gate 3
+    stop_and_resume
+    open_gates 3
+    end_case continued 'gate 1' 'gate 3'
+    expect_text "$err" "$doubt" "$what"
+
+    write_job <<<"mpirun -n 1 $peers skipper $server"
+    begin_case "a step that skips a reply" --script -- "$job"
+    await_gate 1
+    stop_and_resume && await_closed
+    open_gates 1
+    end_case continued 'gate 1' ''
+    expect_text "$err" "$doubt" "$what"
+
+    begin_case "a snapshot that is never restored" --close-connections --script -- "$peers" pool "$server"
+    await_gate 1 && take_snapshot
+    open_gates 1 2
+    end_case continued 'gate 1' 'gate 2'
+    expect_no_text "$err" "$doubt" "$what"
+}
+
+# begin_connected WHAT COMMANDS: a script has a connection while it runs them, and needs it later.
+begin_connected() {
+    write_job <<'EOF'
+gate() { echo "gate $1" >>log && until [ -L "$room/gate-$1" ]; do sleep 0.1; done; }
+step() { mpirun -n 1 sh -c 'echo step >>log' 3<&-; }
+date +%s%N >stamp0
+exec 3<>"/dev/tcp/${server/://}"
+echo hello >&3 && read -r line <&3
+eval "$1"
+read -r line <&3
+echo "$line" >>log
+EOF
+    begin_case "$1" --script -- "$job" "$2"
+    await_gate 1
+}
+
+# Without the option, no step keeps its script from going back.
+way_back() {
+    begin_connected "a step after the resume" 'gate 1; step; echo end >&3'
+    stop_and_resume && await_closed
+    open_gates 1
+    end_case repeated 'gate 1' step
+
+    begin_connected "a step after a lost request" 'gate 1; echo end >&3; step'
+    stop_and_resume && await_closed
+    open_gates 1
+    end_case repeated 'gate 1' step
+
+    begin_connected "a step between two stops" 'gate 1; step; gate 2; echo end >&3'
+    stop_and_resume && await_closed
+    open_gates 1 && await_gate 2
+    stop_and_resume && await_closed 2
+    open_gates 2
+    end_case repeated 'gate 1' step 'gate 2'
+
+    # shellcheck disable=SC2016 # for the script
+    begin_connected "a step before the connection" \
+        'exec 3<&-; step; exec 3<>"/dev/tcp/${server/://}"; echo a >&3; read <&3; gate 1; step; echo end >&3'
+    stop_and_resume && await_closed
+    open_gates 1
+    end_case continued step 'gate 1' step
+
+    begin_connected "a stop within a step" 'step; export -f gate; mpirun -n 1 bash -c "gate 1" 3<&-; echo end >&3'
+    stop_and_resume
+    open_gates 1
+    end_case repeated step 'gate 1'
+    expect_text "$err" 'could not be undone .* --close-connections' "$what"
+}
+
 # The client's part is asked alone, since the server's end would prevent a snapshot anyway.
 own_server() {
     write_job <<'EOF'
@@ -147,6 +222,6 @@ hosts() {
     expect_unsaved_stop 'which cannot be saved'
 }
 
-[ $# -gt 0 ] || set -- ranks unanswered steps own_server hosts
+[ $# -gt 0 ] || set -- ranks unanswered unseen steps way_back own_server hosts
 for section; do "$section"; done
 report

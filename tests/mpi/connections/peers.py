@@ -100,6 +100,22 @@ def careless():
     log(reply)
 
 
+def peeker():
+    """Sees the end of its stream without reading it."""
+    link = connect(b"stream\n")
+    gate(1)
+    while link.recv(1, socket.MSG_PEEK):
+        log(link.recv(64).decode().strip())
+    link.close()
+    gate(3)
+
+
+def skipper():
+    """Accepts a missing reply, and connects again for its next request."""
+    careless()
+    connect()
+
+
 def writer():
     link = connect()
     gate(1)

@@ -51,3 +51,12 @@ cairn_status cairn_connections_go_back(cairn_run *run, cairn_error *error)
                         where);
     return CAIRN_OK;
 }
+
+void cairn_connections_warn_at_end(const cairn_run *run)
+{
+    if (run->options->kind.saves_processes && cairn_closed_was_restored(run->options->dir, run->record)) {
+        cairn_console_print(run->console, CAIRN_WARNING,
+                            "the program has continued with connections that Cairn had closed. Check its result if "
+                            "it may have taken that for the end of its data, or may not have repeated a request");
+    }
+}

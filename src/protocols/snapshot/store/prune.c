@@ -92,7 +92,7 @@ uint64_t cairn_store_before_closed(const char *dir, const char *run)
     size_t count = 0;
     uint64_t found = 0;
 
-    if (cairn_closed_newest(dir, run) == 0 || cairn_store_numbers(dir, &numbers, &count, NULL) != CAIRN_OK) {
+    if (cairn_store_numbers(dir, &numbers, &count, NULL) != CAIRN_OK) {
         return 0;
     }
     for (size_t i = 0; i < count && found == 0; i++) {
@@ -118,8 +118,10 @@ static protection protection_of(const char *dir)
     protection found = {0};
 
     if (cairn_run_record_read(dir, &record, NULL) == CAIRN_OK) {
-        found = (protection){record->previous, record->back,
-                             record->transparent > 0 ? cairn_store_before_closed(dir, record->run) : 0};
+        const bool has_closed = record->transparent > 0 && cairn_closed_newest(dir, record->run) > 0;
+
+        found =
+            (protection){record->previous, record->back, has_closed ? cairn_store_before_closed(dir, record->run) : 0};
     }
     cairn_run_record_free(record);
     return found;

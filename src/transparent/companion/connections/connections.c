@@ -5,10 +5,15 @@
 #include "foundation/base/text.h"
 #include "foundation/rundir/closed.h"
 #include "foundation/rundir/config.h"
+#include "foundation/rundir/paths.h"
+#include "foundation/rundir/steps/floor.h"
+#include "foundation/rundir/steps/provisional.h"
+#include "protocols/snapshot/store/store.h"
 #include "transparent/companion/connections/parts.h"
 #include "transparent/image/descriptors/sockets/closed.h"
 
 #include <string.h>
+#include <unistd.h>
 
 #define REPLY_SECONDS 3.0 /* for which a stop waits until a connection is idle */
 #define RETRY_SECONDS 5.0 /* within which an attempt is taken for the repetition of the last one */
@@ -18,7 +23,7 @@ static struct {
     awaited_sockets awaited;
     bool has_met[CAIRN_CONNECTION_KINDS]; /* in the last capture, as are the next two */
     bool has_met_unreplaced;
-    cairn_error idle;
+    char name[300];     /* of an idle connection, or else of a closed one */
     double deferred_at; /* when an attempt was last refused as a passing matter */
     double stopping_at; /* when a stop has first met a busy connection */
     bool is_on_trial;   /* the restore has closed connections, and no later cut was free of them */
@@ -52,19 +57,25 @@ static void found(void *context, cairn_connection_kind kind, const char *text)
 {
     (void)context;
     own.has_met[kind] = true;
-    if (kind == CAIRN_CONNECTION_IDLE) {
-        (void)cairn_fail(&own.idle, CAIRN_E_STATE, "%s. " CAIRN_OBSTACLE_IDLE, text);
+    if (kind == CAIRN_CONNECTION_IDLE || !own.has_met[CAIRN_CONNECTION_IDLE]) {
+        (void)snprintf(own.name, sizeof own.name, "%s", text);
     }
 }
 
 void connections_begin(companion *c)
 {
+    cairn_error error;
+
     if (!c->has_run) {
         members_add_host(c->process->dir);
         cairn_outside_set(&(cairn_outside){has_peer, is_awaited, found, c});
     }
     cairn_closed_forget();
     own.is_on_trial = cairn_closed_is_marked(c->process->dir, c->process->run, c->snapshot);
+    if (own.is_on_trial && c->rank == 0 &&
+        cairn_closed_mark_restored(c->process->dir, c->process->run, c->snapshot, &error) != CAIRN_OK) {
+        cairn_notify(CAIRN_ERROR, "%s", error.text);
+    }
 }
 
 void connections_before_stop(const companion *c)
@@ -93,7 +104,7 @@ static cairn_status refuse_busy(bool is_for_stop, cairn_error *error)
  * coordinator has an attempt repeated before it refuses for good. */
 static cairn_status refuse_idle(const companion *c, bool is_attempt, cairn_error *error)
 {
-    *error = own.idle;
+    (void)cairn_fail(error, CAIRN_E_STATE, "%s. " CAIRN_OBSTACLE_IDLE, own.name);
     if (is_attempt && c->rank != 0) {
         const double now = cairn_monotonic();
         const bool is_repeated = own.deferred_at > 0 && now < own.deferred_at + RETRY_SECONDS;
@@ -104,19 +115,60 @@ static cairn_status refuse_idle(const companion *c, bool is_attempt, cairn_error
     return error->status;
 }
 
+/* A stand-in creates its step's directory before it has the script saved. */
+static bool has_first_step(const char *dir)
+{
+    char step[CAIRN_PATH_BYTES];
+
+    return cairn_rundir_numbered(step, dir, RUNDIR_STEP, 1, NULL) == CAIRN_OK && access(step, F_OK) == 0;
+}
+
+/* Whether the script can still go back, but could not once a snapshot has confirmed its steps. */
+static bool would_lose_way_back(const cairn_process *p)
+{
+    uint64_t provisional = 0;
+    uint64_t firm = 0;
+
+    (void)cairn_provisional_floor(p->dir, &provisional, NULL);
+    (void)cairn_floor_read(p->dir, &firm, NULL);
+    if (provisional <= firm) {
+        return false;
+    }
+    const uint64_t target = cairn_store_before_closed(p->dir, p->run);
+
+    return firm <= target && target < provisional;
+}
+
+/* No step may rely on a snapshot with closed connections. A refusal makes a new one provisional. */
+static cairn_status check_without_option(const companion *c, bool is_attempt, bool is_for_stop, cairn_error *error)
+{
+    const bool has_steps = c->is_script && has_first_step(c->process->dir);
+
+    if (has_steps && would_lose_way_back(c->process)) {
+        return cairn_fail(error, CAIRN_E_STATE,
+                          "%s. If it were saved as closed, the script's steps could not be undone any more; add "
+                          "--close-connections if the script can do without it",
+                          own.name);
+    }
+    if (!is_for_stop && (own.has_met[CAIRN_CONNECTION_IDLE] || has_steps)) {
+        return refuse_idle(c, is_attempt, error);
+    }
+    return CAIRN_OK;
+}
+
 static cairn_status admit(const companion *c, bool is_attempt, bool is_for_stop, cairn_error *error)
 {
-    if (own.has_met[CAIRN_CONNECTION_IDLE] && !is_for_stop && !cairn_config_flag(CONFIG_CLOSE_CONNECTIONS)) {
-        return refuse_idle(c, is_attempt, error);
+    const bool closes = own.has_met[CAIRN_CONNECTION_IDLE] || own.has_met[CAIRN_CONNECTION_CLOSED];
+
+    if (closes && !cairn_config_flag(CONFIG_CLOSE_CONNECTIONS) &&
+        check_without_option(c, is_attempt, is_for_stop, error) != CAIRN_OK) {
+        return error->status;
     }
     if (!is_attempt) {
         return CAIRN_OK;
     }
     own.is_on_trial = own.has_met[CAIRN_CONNECTION_CLOSED];
-    if (!own.has_met[CAIRN_CONNECTION_IDLE] && !own.has_met[CAIRN_CONNECTION_CLOSED]) {
-        return CAIRN_OK;
-    }
-    return cairn_closed_mark(c->process->dir, c->process->run, c->saved.position.attempt, error);
+    return closes ? cairn_closed_mark(c->process->dir, c->process->run, c->saved.position.attempt, error) : CAIRN_OK;
 }
 
 cairn_status connections_capture(companion *c, cairn_tree_externals externals, cairn_tree_image **image,

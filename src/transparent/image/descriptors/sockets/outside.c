@@ -172,7 +172,8 @@ static cairn_status describe(const fd_scan *scan, fd_object *object, cairn_error
     cairn_error named;
 
     if (cairn_socket_find_closed(socket->entry->inode, &server)) {
-        outside.found(outside.context, CAIRN_CONNECTION_CLOSED, "");
+        (void)cairn_fd_defer(socket->entry, &named, "a socket that was connected to %s", server.name);
+        outside.found(outside.context, CAIRN_CONNECTION_CLOSED, named.text);
         return describe_as_closed(object, &server, error);
     }
     if (!leads_outside(scan->model, socket)) {
