@@ -74,6 +74,7 @@ target_compile_definitions(unit_output PRIVATE CAIRN_SAMPLES="${PROJECT_SOURCE_D
 target_compile_definitions(unit_input_copy PRIVATE CAIRN_SAMPLES="${PROJECT_SOURCE_DIR}/tests/released")
 target_compile_definitions(unit_steps PRIVATE CAIRN_SAMPLES="${PROJECT_SOURCE_DIR}/tests/released")
 target_compile_definitions(unit_checked PRIVATE CAIRN_SAMPLES="${PROJECT_SOURCE_DIR}/tests/released")
+target_compile_definitions(unit_closed PRIVATE CAIRN_SAMPLES="${PROJECT_SOURCE_DIR}/tests/released")
 target_compile_definitions(unit_translation PRIVATE CAIRN_SAMPLES="${PROJECT_SOURCE_DIR}/tests/released")
 target_sources(unit_fragment PRIVATE ${PROJECT_SOURCE_DIR}/src/rank/channel/fragment.c)
 set(copy_sources arena.c copy.c discardable.c)

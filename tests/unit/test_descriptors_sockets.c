@@ -3,6 +3,8 @@
 
 #include "foundation/base/pack.h"
 #include "released/addresses.h"
+#include "released/connection.h"
+#include "transparent/image/descriptors/sockets/closed.h"
 
 #include <arpa/inet.h>
 #include <netinet/tcp.h>
@@ -370,6 +372,21 @@ static void absent_address(void)
     bed_expect(&b, bed_restore(&b), CAIRN_E_CORRUPT, "damaged");
 }
 
+static void check_closed(void)
+{
+    MUST(read(10, block, 1) == 0);
+}
+
+static void closed_connection(void)
+{
+    bed b = {.check = check_closed, .section = (uint8_t *)released_connection, .bytes = sizeof released_connection - 1};
+
+    bed_expect(&b, bed_restore(&b), CAIRN_OK, NULL);
+    CU_ASSERT(strstr(b.warnings[CAIRN_DESCRIPTORS_CLOSED], "to 127.0.0.1:5432 closed") != NULL);
+    CU_ASSERT(cairn_closed_glance() == CAIRN_CLOSED_MISREAD);
+    cairn_closed_forget();
+}
+
 static size_t sent;
 
 static void fill_connection(void)
@@ -455,4 +472,4 @@ UNIT_MAIN("descriptors: sockets", {"begin", begin}, {"Unix sockets", unix_socket
           {"descriptors in transit", descriptors_in_transit}, {"TCP", tcp}, {"UDP", udp},
           {"a shared port", shared_port}, {"a taken port", taken_port},
           {"a connection's taken port", taken_port_of_connection}, {"an absent address", absent_address},
-          {"passing states", passing_states}, {"version 1", version_1})
+          {"a closed connection", closed_connection}, {"passing states", passing_states}, {"version 1", version_1})
