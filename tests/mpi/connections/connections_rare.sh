@@ -172,17 +172,20 @@ way_back() {
     expect_text "$err" 'could not be undone .* --close-connections' "$what"
 }
 
-# The client's part is asked alone, since the server's end would prevent a snapshot anyway.
+# The step joins its script, so their connection is saved with both ends.
 own_server() {
     write_job <<'EOF'
 env -i room="$room" "$peers" server 127.0.0.1:0 address &
 until [ -s address ]; do sleep 0.1; done
 mpirun -n 1 "$peers" pool "$(cat address)"
+kill $!
 EOF
     begin_case "a step with its script" --close-connections --script -- "$job"
     await_gate 1
-    await_text "$err" 'rank 0 cannot be saved: .* connected to .*, which cannot be saved'
-    kill_job
+    stop_and_resume
+    open_gates 1 2
+    end_case continued 'gate 1' 'gate 2'
+    expect_no_text "$err" 'finds its connection' "$what"
 }
 
 # The hosts are two network namespaces.
