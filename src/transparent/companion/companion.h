@@ -63,15 +63,16 @@ typedef struct program {
     int child_signal;             /* of the last crash of another of its processes; 0: none */
     double missed_at;             /* when its MPI process was found gone without a trace; 0: it was not */
     /* Its age is the time that it has run for in the history that was not rolled back. */
-    double born_at;           /* cairn_monotonic() at which it was 0 */
-    uint32_t frozen_samples;  /* in a row that found one of its processes stopped */
-    pid_t without_agent;      /* in a script's last sample; 0: no process was */
-    bool is_script_after_all; /* it is refused for calling a launcher */
-    bool is_unfiltered;       /* that process had none in the sample before, either */
-    uint64_t memory_kills;    /* in its control group, that are dealt with */
-    bool has_lacked_memory;   /* the kernel has killed one of its processes for that */
-    bool is_kill_own;         /* the last result of crash_is_own_kill */
-    _Atomic size_t memory;    /* bytes of an image, about */
+    double born_at;             /* cairn_monotonic() at which it was 0 */
+    uint32_t frozen_samples;    /* in a row that found one of its processes stopped */
+    pid_t without_agent;        /* in a script's last sample; 0: no process was */
+    bool is_script_after_all;   /* it is refused for calling a launcher */
+    bool is_unfiltered;         /* one was static, or had no agent in the sample before, either */
+    _Atomic int static_samples; /* a static command that has started counts until so many more */
+    uint64_t memory_kills;      /* in its control group, that are dealt with */
+    bool has_lacked_memory;     /* the kernel has killed one of its processes for that */
+    bool is_kill_own;           /* the last result of crash_is_own_kill */
+    _Atomic size_t memory;      /* bytes of an image, about */
     effort effort;
 } program;
 

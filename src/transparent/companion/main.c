@@ -16,10 +16,12 @@
 #include "rank/runtime/proxy.h"
 #include "transparent/companion/cores.h"
 #include "transparent/companion/part.h"
+#include "transparent/companion/script.h"
 #include "transparent/companion/task.h"
 #include "transparent/image/descriptors/descriptors.h"
 #include "transparent/image/descriptors/sharing.h"
 #include "transparent/image/host/files.h"
+#include "transparent/image/raw_kills.h"
 
 #include <errno.h>
 #include <stdlib.h>
@@ -251,6 +253,8 @@ static cairn_status open_parts(companion *c, cairn_error *error)
         .before_change = before_change,
         .before_step_undo = c->is_script ? before_step_undo : NULL,
         .before_watch = cairn_descriptors_note_watch,
+        .before_kill = cairn_raw_kills_note,
+        .before_exec = c->is_script ? script_before_exec : NULL,
         .is_input = is_input,
         .part_dir = c->is_script || step != 0 ? c->process->dir : NULL,
         .step = step,

@@ -158,6 +158,13 @@ static cairn_status restore(companion *c, cairn_tree_options *options, cairn_err
     const cairn_status status = cairn_tree_restore(&c->program.tree, options, c->image, c->image_bytes, error);
 
     free(options->renumbered.items);
+    if (status == CAIRN_OK && c->is_script) {
+        size_t count = 0;
+        pid_t *const pids = cairn_descendants(cairn_tree_keeper(c->program.tree), &count);
+
+        script_sample(c, pids, count);
+        free(pids);
+    }
     return status;
 }
 

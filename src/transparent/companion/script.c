@@ -12,6 +12,7 @@
 #include "foundation/rundir/steps/ties.h"
 #include "transparent/image/bare/bare.h"
 #include "transparent/image/control.h"
+#include "transparent/image/shield.h"
 
 #include <signal.h>
 #include <sys/stat.h>
@@ -99,25 +100,54 @@ static bool was_told_to_end(void)
     return cairn_signal_has_arrived(SIGTERM) || cairn_signal_has_arrived(SIGUSR2);
 }
 
-/* Every process lacks the agent for a moment when it starts. */
+/* A static command may end before any sample sees it, and may not have begun at the next one. */
+void script_before_exec(void *context, pid_t thread, const char *path)
+{
+    companion *const c = context;
+    char base[CAIRN_PATH_BYTES];
+    char file[CAIRN_PATH_BYTES];
+
+    if (!c->has_signal_filter || cairn_starts_with(path, c->tools)) {
+        return;
+    }
+    (void)cairn_proc_path(base, thread, path[0] == '/' ? "root" : "cwd");
+    if (cairn_path_format(file, NULL, "%s/%s", base, path) == CAIRN_OK && cairn_is_static(file, false)) {
+        c->program.static_samples = 2;
+    }
+}
+
+/* Every dynamically linked process lacks the agent for a moment when it starts. */
 void script_sample(companion *c, const pid_t *pids, size_t count)
 {
     program *const own = &c->program;
     pid_t found = 0;
+    bool has_static = false;
 
-    if (!c->has_signal_filter || was_told_to_end()) {
+    if (!c->has_signal_filter) {
         return;
     }
-    for (size_t i = 0; i < count && found == 0; i++) {
-        found = cairn_agent_kind_of(pids[i]) == CAIRN_AGENT_PRELOADED || cairn_proc_has_ended(pids[i]) ? 0 : pids[i];
+    for (size_t i = 0; i < count && !has_static; i++) {
+        const cairn_agent_kind kind = cairn_agent_kind_of(pids[i]);
+
+        has_static = kind == CAIRN_AGENT_BARE;
+        if (found == 0 && kind == CAIRN_AGENT_NONE && !cairn_proc_has_ended(pids[i])) {
+            found = pids[i];
+        }
     }
-    own->is_unfiltered = found != 0 && found == own->without_agent;
+    if (was_told_to_end()) { /* a command that is gone now may have obeyed */
+        own->is_unfiltered = own->is_unfiltered || has_static;
+        return;
+    }
+    own->is_unfiltered = has_static || (found != 0 && found == own->without_agent);
     own->without_agent = found;
+    if (own->static_samples > 0) {
+        own->static_samples--;
+    }
 }
 
 bool script_may_have_obeyed(const companion *c)
 {
-    return c->program.is_unfiltered && was_told_to_end();
+    return (c->program.is_unfiltered || c->program.static_samples > 0) && was_told_to_end();
 }
 
 /* ---------------------------------------------------------------- the end */

@@ -10,7 +10,9 @@ cairn_status script_start(companion *c, const cairn_tree_options *options, cairn
 
 /* Call it a few times a second: passes requested signals on. */
 void script_serve(companion *c, cairn_look *look);
-/* Once a second, with its processes. */
+/* For cairn_journal_options, with the companion as the context. */
+void script_before_exec(void *context, pid_t thread, const char *path);
+/* After a restore and once a second, with its processes. */
 void script_sample(companion *c, const pid_t *pids, size_t count);
 /* Whether the batch system's SIGTERM or SIGUSR2 may have reached a command that has no signal
  * filter, which might then end with any status and leave its work undone. */

@@ -12,7 +12,7 @@
 /* The kernel ignores the upper half of an argument of type int, and the filter reads a mark there:
  * in the descriptor, or the signal. */
 #define CAIRN_MARK_PASS    0xca1a55edU /* writes, fcntl, and openat for reading, are not stopped */
-#define CAIRN_MARK_AGENT   0xca1a55efU /* nor are openat, mmap, recvmsg and rt_sigaction */
+#define CAIRN_MARK_AGENT   0xca1a55efU /* nor are openat, mmap, recvmsg, kill and rt_sigaction */
 #define CAIRN_MARK_ASK     0xca1a55eeU /* a write is, and the journal may open a grant for it */
 #define CAIRN_GRANT_OPENED (-4000)     /* the result of a call that was not made for that reason */
 /* In the sixth argument of a call that has fewer: a guest makes it, and it is not stopped. */

@@ -12,6 +12,7 @@
 #include "foundation/os/proc.h"
 #include "transparent/image/container/service.h"
 #include "transparent/image/ipc/ipc.h"
+#include "transparent/image/raw_kills.h"
 #include "transparent/image/terminal.h"
 #include "transparent/image/tree_parts.h"
 
@@ -93,6 +94,7 @@ cairn_status cairn_tree_create(cairn_tree **out, const cairn_tree_options *optio
         return CAIRN_E_NOMEM;
     }
     tree->control = control;
+    cairn_raw_kills_record_in(tree->control);
     tree->control->version = CAIRN_CONTROL_VERSION;
     tree->control->owner = getpid();
     tree->control->has_signal_filter = options->has_signal_filter;
@@ -537,6 +539,7 @@ void cairn_tree_free(cairn_tree *tree)
     cairn_close(&tree->control_fd);
     if (tree->control != NULL) {
         cairn_ipc_remove(tree->control);
+        cairn_raw_kills_record_in(NULL);
         (void)munmap(tree->control, sizeof *tree->control);
     }
     if (tree->files != NULL) {

@@ -3,6 +3,7 @@
 #include "foundation/os/host/features.h"
 #include "transparent/journal/hidden.h"
 #include "transparent/journal/intercept/actions.h"
+#include "transparent/journal/intercept/caller.h"
 #include "transparent/journal/intercept/memory.h"
 #include "transparent/journal/state.h"
 
@@ -487,6 +488,24 @@ static void announce_watch(jn_request *request, uint64_t address, uint32_t mask)
     }
 }
 
+static void announce_exec(const jn_request *request, uint64_t address)
+{
+    cairn_journal *journal = request->journal;
+    char text[CAIRN_PATH_BYTES];
+
+    if (journal->options.before_exec != NULL &&
+        jn_peek_string(&journal->channel, request->call->thread, address, text) == 0) {
+        journal->options.before_exec(journal->options.context, request->call->thread, text);
+    }
+}
+
+static void announce_kill(const jn_request *request, pid_t target, int signal)
+{
+    if (request->journal->options.before_kill != NULL) {
+        request->journal->options.before_kill(jn_process_of(request->call->thread), target, signal);
+    }
+}
+
 /* These calls end no grant, and bring no descriptor that can be written to. */
 static bool decode_read(jn_request *request, long number, const uint64_t *a)
 {
@@ -495,6 +514,9 @@ static bool decode_read(jn_request *request, long number, const uint64_t *a)
         jn_hide_ahead(request, (int)a[0], a[1], (uint32_t)a[2]);
     } else if (number == SYS_execve) {
         jn_read_path(request, AT_FDCWD, a[0]);
+        announce_exec(request, a[0]);
+    } else if (number == SYS_kill) {
+        announce_kill(request, (pid_t)a[0], (int)a[1]);
     } else if (number == SYS_listen) {
         jn_before_listen(request, (int)a[0], (int)a[1]);
     } else if (number == SYS_connect) {

@@ -96,6 +96,38 @@ for signal in TERM USR2; do
 done
 unset CAIRN_PID_NAMESPACE
 
+afresh "nor has it what a static command has left undone right after its start, or its restore"
+has_handler() { grep -qs '^SigCgt:.*4800$' "/proc/$(program_of 0 obedient)/status"; }
+terminate_all() {
+    await "the command's handler" has_handler
+    mapfile -t all < <(companion_of 0 && processes_of 0)
+    kill -TERM "${all[@]}" "$pid" && finish
+    expect_code 85 "$what"
+}
+begin_script "${command[@]}"
+reach 1 && take_snapshot && : >"$gates/1" && terminate_all
+begin_script "${command[@]}"
+await "the command's handler" has_handler && stop_script
+begin_script "${command[@]}"
+terminate_all
+open_gates
+begin_script "${command[@]}" && finish
+expect_code 0 "$what"
+expect_text "$work/result" '^whole$' "$what"
+
+afresh "a signal from a static command is the script's own"
+echo '#include <signal.h>
+#include <stdlib.h>
+int main(int argc, char **argv) { return kill(atoi(argv[2]), atoi(argv[1])) != 0; }' |
+    cc -static -x c -o "$room/bin/static-kill" - || give_up "cannot link statically"
+begin_script bash -c 'set -m; for signal in 9 15; do for sign in "" -; do
+    tail -f /dev/null & static-kill "$signal" "$sign$!"; wait "$!"; echo "$?"; done; done'
+finish
+expect_code 0 "$what"
+expect_count "$out" '^137$' 2
+expect_count "$out" '^143$' 2
+grep -q '"launches": 1,' "$dir/run.json" || fail "$what: the script was restarted"
+
 afresh "the user's own signal reaches the script's trap, also after a restore"
 command=(bash -c 'trap "echo trapped" USR1; gate 1; gate 2 & wait; wait; trap - USR1; gate 3 & wait')
 begin_script "${command[@]}"

@@ -8,6 +8,7 @@
 #include "transparent/image/agent/pause.h"
 #include "transparent/image/agent/system_v.h"
 #include "transparent/image/introduce.h"
+#include "transparent/image/sent.h"
 #include "transparent/image/vdso.h"
 
 #include <linux/futex.h>
@@ -215,7 +216,7 @@ static _Noreturn void continue_thread(const cairn_thread_state *thread)
     }
     if (thread->death_signal != 0 && CAIRN_SYSTEM_CALL(SYS_prctl, PR_SET_PDEATHSIG, thread->death_signal) == 0 &&
         CAIRN_SYSTEM_CALL(SYS_getppid) != parent) {
-        (void)CAIRN_SYSTEM_CALL(SYS_kill, cairn_self.pid, thread->death_signal);
+        (void)cairn_kill_directly(cairn_self.pid, thread->death_signal);
     }
     cairn_arch_resume(thread->stack);
 }

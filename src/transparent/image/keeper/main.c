@@ -16,6 +16,7 @@
 #include "transparent/image/keeper/broker.h"
 #include "transparent/image/keeper/namespace.h"
 #include "transparent/image/keeper/trace.h"
+#include "transparent/image/sent.h"
 #include "transparent/image/shield.h"
 #include "transparent/image/terminal.h"
 
@@ -244,7 +245,7 @@ static void kill_children(void)
     CAIRN_PROC_EACH(pid) {
         /* Only a child can be waited for, and it keeps its id until this process reaps it. */
         if (waitid(P_PID, (id_t)pid, &(siginfo_t){0}, WEXITED | WNOHANG | WNOWAIT | __WALL) == 0) {
-            (void)kill(pid, SIGKILL);
+            (void)cairn_kill_directly(pid, SIGKILL);
         }
     }
 }
@@ -256,7 +257,7 @@ static void kill_tree(pid_t program, int signals)
     pid_t reaped = 0;
 
     if (program > 0) {
-        (void)kill(-program, SIGKILL);
+        (void)cairn_kill_directly(-program, SIGKILL);
     }
     while (reaped >= 0) {
         reaped = waitpid(-1, NULL, WNOHANG | __WALL);
@@ -351,7 +352,7 @@ int main(void)
         return CAIRN_EXIT_OK;
     }
     if (is_outside(&self)) {
-        (void)kill(self.first, SIGKILL);
+        (void)cairn_kill_directly(self.first, SIGKILL);
         (void)cairn_child_wait(self.first); /* it ends last of its namespace */
     } else {
         kill_tree(control->program, self.signals);

@@ -56,6 +56,8 @@ static int install(uint32_t action, unsigned flags, bool stops_queries, bool sto
             LOAD(args[1]), IS(F_DUPFD, 2, 0), IS(F_DUPFD_CLOEXEC, 1, 0), IS(F_SETFL, 0, 1), STOP, ALLOW,
         ALWAYS(IF(stops_reads, SYS_execve)), ALWAYS(IF(stops_reads, SYS_listen)),
         ALWAYS(IF(stops_reads, SYS_connect)),
+        IS(IF(stops_reads, SYS_kill), 0, 6), LOAD_MARK(1), IS(CAIRN_MARK_AGENT, 3, 0),
+            LOAD(args[1]), IS(0, 1, 0), STOP, ALLOW,
         IS(SYS_mmap, 0, 7), LOAD(args[3]), HAS(MAP_ANONYMOUS, 4, 0), HAS(MAP_SHARED, 0, 3),
             LOAD_MARK(4), IS(CAIRN_MARK_AGENT, 1, 0), STOP, ALLOW,
         IS(SYS_ioctl, 0, 5), LOAD(args[1]), IS(JN_FICLONE, 1, 0), IS(JN_FICLONERANGE, 0, 1), STOP, ALLOW,

@@ -62,7 +62,7 @@ enum {
 /* Which of the calls that change nothing are stopped. */
 typedef enum jn_reads {
     JN_READS_PASS,
-    JN_READS_OPENS,  /* those that open a file for reading, or execute it; listen and connect */
+    JN_READS_OPENS,  /* those that open a file for reading, or execute it; listen, connect, kill */
     JN_READS_LOOKUPS /* also those that show whether a name exists */
 } jn_reads;
 

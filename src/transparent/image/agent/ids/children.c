@@ -4,6 +4,7 @@
 #include "transparent/image/agent/parts.h"
 #include "transparent/image/agent/pause.h"
 #include "transparent/image/agent/reads/reads.h"
+#include "transparent/image/sent.h"
 
 #include <pthread.h>
 #include <pty.h>
@@ -160,7 +161,7 @@ void cairn_children_settle(void)
     }
     if (control != NULL && (info->si_code == CLD_KILLED || info->si_code == CLD_DUMPED) &&
         cairn_tree_control_note_death(control, info->si_pid, info->si_status)) {
-        (void)CAIRN_SYSTEM_CALL(SYS_kill, control->keeper, SIGCHLD);
+        (void)cairn_kill_directly(control->keeper, SIGCHLD);
     }
     newest.stable = cairn_ids_stable(info->si_pid);
 }
@@ -190,7 +191,7 @@ static long await_child(idtype_t type, pid_t real, int options, bool *has_child)
         cairn_tree_control *const control = restores == cairn_self.restores ? cairn_agent_attach() : NULL;
 
         if (control != NULL && cairn_tree_control_note_death(control, info.si_pid, info.si_status)) {
-            (void)CAIRN_SYSTEM_CALL(SYS_kill, control->keeper, SIGCHLD);
+            (void)cairn_kill_directly(control->keeper, SIGCHLD);
         }
         cairn_agent_allow();
     }

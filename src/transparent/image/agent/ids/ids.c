@@ -2,6 +2,7 @@
  * The control block has the table; it is empty in a tree that has not been restored, or that has
  * its old ids in a PID namespace. */
 #include "transparent/image/agent/parts.h"
+#include "transparent/image/sent.h"
 
 #include <sched.h>
 #include <stdarg.h>
@@ -97,20 +98,9 @@ static void note_signal(int32_t target, int signal)
 {
     cairn_tree_control *control = cairn_self.control;
 
-    if (control != NULL && signal > 0 && signal < NSIG) {
-        const int32_t sender = (int32_t)CAIRN_SYSTEM_CALL(SYS_getpid);
-
-        if (!cairn_ring_has(&control->senders, sender, signal)) {
-            cairn_ring_add(&control->senders, sender, signal);
-        }
-        if (target <= 0) {
-            cairn_ring_add(&control->sent_to_groups, 0, signal);
-        }
-        target = target != 0 ? target : -(int32_t)CAIRN_SYSTEM_CALL(SYS_getpgid, 0); /* the leader is known */
-        if ((target != sender || !cairn_signal_is_crash(signal)) && target > -CAIRN_ID_LIMIT &&
-            target < CAIRN_ID_LIMIT) {
-            control->sent[target < 0 ? -target : target] |= cairn_sent_bit(signal);
-        }
+    if (control != NULL && signal != 0) {
+        cairn_sent_note(control, (int32_t)CAIRN_SYSTEM_CALL(SYS_getpid),
+                        target != 0 ? target : -(int32_t)CAIRN_SYSTEM_CALL(SYS_getpgid, 0), signal);
     }
 }
 
@@ -167,7 +157,8 @@ static long translate(long number, const long given[6])
     } else if (number == SYS_tgkill || number == SYS_rt_tgsigqueueinfo) {
         note_signal((int32_t)first, (int)given[2]);
     }
-    long result = cairn_system_call(number, first, second, given[2], given[3], given[4], given[5]);
+    long result = number == SYS_kill ? cairn_kill_directly((int32_t)first, (int)second)
+                                     : cairn_system_call(number, first, second, given[2], given[3], given[4], given[5]);
     if ((ids & RESULT) != 0) {
         result = number == SYS_getsid ? cairn_ids_session((int32_t)result) : cairn_ids_stable((int32_t)result);
     }
