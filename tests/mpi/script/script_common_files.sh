@@ -217,13 +217,14 @@ gate end
 EOF
 run_and_kill "${script[@]}"
 beside ./mapped -c 'exec 3<renamed 4<viewed; gate held'
+plain_neighbour=$neighbour
 beside "$cairn" run --dir "$dir-2" --script -- bash -c 'exec 3<of_job 4<common/table; : >common/own; gate held'
 roll_back "${script[@]}"
 expect_lines <(in_work 'ls . common | xargs') "$what" '.: common mapped of_job renamed viewed common: own table'
 let_finish
 expect_lines "$work/seen" "$what: what the job has found" '*ed of_* common/t*'
 pass held
-wait "$neighbour"
+wait "$plain_neighbour" "$neighbour" # before the next case closes their gate
 
 has_ticked() {
     touch "$room/now" && [ "$room/now" -nt "$room/before" ]
