@@ -143,6 +143,7 @@ expect_lines "$room/sorted" "several steps" "step "{1,2}{1,2,3,4}
 echo "- input that grows: a dialogue through a rollback, and an endless writer; binary output"
 fresh
 write_job <<EOF
+export CAIRN_JOIN=0 # as on several hosts; otherwise a step in a dialogue joins the script
 coproc mpirun -n 2 $program 'text=first?' copy=1 gate=1 gate=2 'text=second?' copy=1 2>errors
 exec {from}<&"\${COPROC[0]}" {to}>&"\${COPROC[1]}"
 for answer in one two; do
