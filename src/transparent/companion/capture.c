@@ -7,8 +7,8 @@
 #include "foundation/rundir/steps/provisional.h"
 #include "rank/snapshot/captured.h"
 #include "transparent/companion/awaited.h"
-#include "transparent/companion/part.h"
 #include "transparent/companion/connections/connections.h"
+#include "transparent/companion/part.h"
 #include "transparent/image/host/files.h"
 
 #include <stdlib.h>

@@ -7,8 +7,8 @@
 #include "foundation/base/text.h"
 #include "foundation/os/host/descendants.h"
 #include "foundation/os/proc.h"
-#include "transparent/companion/part.h"
 #include "transparent/companion/connections/connections.h"
+#include "transparent/companion/part.h"
 
 #include <math.h>
 #include <stdlib.h>

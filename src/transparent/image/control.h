@@ -205,7 +205,7 @@ typedef struct cairn_tree_control {
     cairn_clock_gaps clock_gaps;
     _Atomic uint32_t clock_followers; /* the restored processes whose agents know `clock_gaps` */
     cairn_connects connects;
-    _Atomic uint64_t injection_failure;                /* a thread's id in the upper half, and an errno (bare/) */
+    _Atomic uint64_t injection_failure; /* a thread's id in the upper half, and an errno (bare/) */
 } cairn_tree_control;
 
 /* The part of it that every agent has mapped. */
