@@ -46,6 +46,11 @@ in_other_task() {
     expect_code 0 "$what: the other task"
 }
 
+# Until the journal has a write's result, the job itself may have left the file empty.
+has_recorded_write() {
+    "${as_user[@]}" "$cairn" show --journal "$dir" | grep " WRITE .* SETTLED .*/$1\"" >/dev/null
+}
+
 script=(--script --interval off -- "$job")
 
 has_reader() {
@@ -331,7 +336,9 @@ for name in whole begun old looped; do echo text >$name; done
 gate end
 EOF
 other old text
-run_and_kill "${script[@]}"
+begin_transparent "${script[@]}"
+await_text "$out" 'at end'
+await "the result of the write" has_recorded_write begun && kill_job
 in_work ': >begun; touch -d "+1 hour" begun'
 resume
 expect_code 66 "a file that was only emptied"
