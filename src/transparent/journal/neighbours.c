@@ -2,7 +2,6 @@
  * this host /proc shows it. The tasks of an array also tell each other, by links in the array's
  * directory: the first task that finds a path there already leaves a link with the path's digest as
  * its name and the task's number as its target, and a second task leaves another. */
-#include "foundation/base/parse.h"
 #include "foundation/os/dir.h"
 #include "foundation/os/file.h"
 #include "foundation/os/path.h"
@@ -284,16 +283,6 @@ void jn_warn_of_lost_directory(jn_request *request, int directory, uint64_t addr
 
 /* ---------------------------------------------------------------- the processes of this host */
 
-static pid_t parent_of(pid_t process)
-{
-    char *status = cairn_proc_read(process, "status", NULL);
-    const char *parent = status != NULL ? strstr(status, "\nPPid:") : NULL;
-    const pid_t found = parent != NULL ? (pid_t)cairn_leading_u64(parent + strlen("\nPPid:"), 0) : 0;
-
-    free(status);
-    return found;
-}
-
 typedef enum membership {
     IN_NO_RUN,
     IN_OTHER_RUN,
@@ -306,12 +295,12 @@ static membership membership_of(const jn_neighbours *neighbours, pid_t process)
     char dir[CAIRN_PATH_BYTES];
     membership found = IN_NO_RUN;
 
-    for (pid_t above = getpid(); above > 0; above = parent_of(above)) {
+    for (pid_t above = getpid(); above > 0; above = cairn_proc_parent(above)) {
         if (above == process) {
             return IN_THIS_RUN;
         }
     }
-    for (; process > 0 && neighbours->dir[0] != '\0'; process = parent_of(process)) {
+    for (; process > 0 && neighbours->dir[0] != '\0'; process = cairn_proc_parent(process)) {
         if (!cairn_proc_getenv(process, cairn_config_name(CONFIG_DIR), text, sizeof text)) {
             continue;
         }

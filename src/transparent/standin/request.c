@@ -115,16 +115,6 @@ static bool has_pipe(pid_t process, int pipe, mode_t access)
     return false;
 }
 
-static pid_t parent_of(pid_t process)
-{
-    char *const status = cairn_proc_read(process, "status", NULL);
-    const char *const field = status != NULL ? strstr(status, "\nPPid:") : NULL;
-    const pid_t parent = field != NULL ? (pid_t)cairn_leading_u64(field + strlen("\nPPid:"), 0) : 0;
-
-    free(status);
-    return parent;
-}
-
 static bool is_of_script(pid_t process)
 {
     return cairn_proc_has_mapped(process, "/" CAIRN_AGENT_NAME);
@@ -138,7 +128,7 @@ static bool has_driver(void)
     if (cairn_input_is_empty(STDIN_FILENO)) {
         return false;
     }
-    for (; process > 1 && is_of_script(process); process = parent_of(process)) {
+    for (; process > 1 && is_of_script(process); process = cairn_proc_parent(process)) {
         if (has_pipe(process, STDIN_FILENO, S_IWUSR) && has_pipe(process, STDOUT_FILENO, S_IRUSR)) {
             return true;
         }

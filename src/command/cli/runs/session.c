@@ -1,26 +1,12 @@
 #include "command/cli/runs/session.h"
 
 #include "foundation/base/checksum.h"
-#include "foundation/base/parse.h"
 #include "foundation/os/host.h"
 #include "foundation/os/proc.h"
 #include "foundation/scheduler/scheduler.h"
 
 #include <stdlib.h>
 #include <unistd.h>
-
-#define PARENT_FIELD "\nPPid:\t"
-
-/* Returns 0 if there is none. */
-static pid_t parent_of(pid_t pid)
-{
-    char *const status = cairn_proc_read(pid, "status", NULL);
-    const char *const field = status != NULL ? strstr(status, PARENT_FIELD) : NULL;
-    const uint64_t parent = field != NULL ? cairn_leading_u64(field + strlen(PARENT_FIELD), 0) : 0;
-
-    free(status);
-    return (pid_t)parent;
-}
 
 static bool is_in_session(pid_t pid, const char *job)
 {
@@ -74,7 +60,7 @@ runs_session runs_session_find(void)
     const char *const job = cairn_scheduler_getenv(SCHEDULER_JOB_ID);
     pid_t first = getpid();
 
-    for (pid_t parent = getppid(); is_in_session(parent, job); parent = parent_of(parent)) {
+    for (pid_t parent = getppid(); is_in_session(parent, job); parent = cairn_proc_parent(parent)) {
         first = parent;
     }
     runs_session session = {.id = identify(job),

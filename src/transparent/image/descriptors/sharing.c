@@ -80,18 +80,13 @@ static bool is_log(const fd_entry *entry)
         cairn_config_equals(CONFIG_SCRIPT_ERRORS, entry->link)) {
         return true;
     }
-    for (pid_t process = getppid(); process > 1;) {
+    for (pid_t process = getppid(); process > 1; process = cairn_proc_parent(process)) {
         for (int fd = STDOUT_FILENO; fd <= STDERR_FILENO; fd++) {
             if (stat(cairn_proc_path(path, process, "fd/%d", fd), &about) == 0 && about.st_ino == entry->inode &&
                 about.st_dev == entry->device) {
                 return true;
             }
         }
-        char *status = cairn_proc_read(process, "status", NULL);
-        const char *parent = status != NULL ? strstr(status, "\nPPid:") : NULL;
-
-        process = parent != NULL ? (pid_t)cairn_leading_u64(parent + strlen("\nPPid:"), 0) : 0;
-        free(status);
     }
     return false;
 }
