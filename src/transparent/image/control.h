@@ -138,7 +138,7 @@ typedef struct cairn_tree_control {
     _Atomic int32_t restore_error;
     char restore_step[64];
 
-    cairn_tree_control_ring sent_to_groups; /* signals from processes of the tree, without an id */
+    cairn_tree_control_ring sent_to_groups; /* by the tree; the id is the group's, or 0 for any */
     cairn_tree_control_ring senders;        /* of any signal, in the tree */
     cairn_tree_control_ring deaths;         /* by signals that the tree has not sent */
     _Alignas(8) unsigned char clocks[CAIRN_CONTROL_CLOCK_BYTES];
@@ -336,8 +336,9 @@ static inline uint32_t cairn_sent_bit(int signal)
  * parent that does without it, as Go does, also kills its children where no agent sees that. */
 #define CAIRN_SENT_IS_WATCHED (1U << SIGPIPE)
 
-/* The signals that the tree has sent to a process, or to any group while the process existed. */
-static inline uint32_t cairn_tree_control_sent_to(const cairn_tree_control *control, int32_t pid)
+/* The signals that the tree has sent to a process, or to its group while the process existed. A
+ * `group` that is not positive is unknown, and then the signals to all groups count. */
+static inline uint32_t cairn_tree_control_sent_to(const cairn_tree_control *control, int32_t pid, int32_t group)
 {
     const uint32_t entry = control->sent[pid];
     const uint32_t count = control->sent_to_groups.count;
@@ -345,20 +346,24 @@ static inline uint32_t cairn_tree_control_sent_to(const cairn_tree_control *cont
     uint32_t sent = entry & UINT16_MAX;
 
     for (uint32_t i = 1; i <= since && i <= CAIRN_CONTROL_RING; i++) {
-        sent |=
-            cairn_sent_bit((int)(control->sent_to_groups.events[(count - i) % CAIRN_CONTROL_RING] / CAIRN_ID_LIMIT));
+        const uint32_t event = control->sent_to_groups.events[(count - i) % CAIRN_CONTROL_RING];
+        const int32_t target = (int32_t)(event % CAIRN_ID_LIMIT);
+
+        if (target == 0 || group <= 0 || target == group) {
+            sent |= cairn_sent_bit((int)(event / CAIRN_ID_LIMIT));
+        }
     }
     return sent;
 }
 
 /* Records that a signal has killed a process, unless that is the program's own business. Returns
  * whether it is news, of which the keeper must be told by SIGCHLD. */
-static inline bool cairn_tree_control_note_death(cairn_tree_control *control, int32_t pid, int signal)
+static inline bool cairn_tree_control_note_death(cairn_tree_control *control, int32_t pid, int32_t group, int signal)
 {
     const bool is_failure = cairn_signal_is_crash(signal) || signal == CAIRN_CUT_SIGNAL ||
                             (cairn_signal_is_kill(signal) && (control->sent[pid] & CAIRN_SENT_IS_WATCHED) != 0);
 
-    if (!is_failure || (cairn_tree_control_sent_to(control, pid) & cairn_sent_bit(signal)) != 0 ||
+    if (!is_failure || (cairn_tree_control_sent_to(control, pid, group) & cairn_sent_bit(signal)) != 0 ||
         cairn_ring_has(&control->deaths, pid, signal)) {
         return false;
     }

@@ -15,8 +15,8 @@ static inline void cairn_sent_note(cairn_tree_control *control, int32_t sender, 
     if (!cairn_ring_has(&control->senders, sender, signal)) {
         cairn_ring_add(&control->senders, sender, signal);
     }
-    if (target <= 0) {
-        cairn_ring_add(&control->sent_to_groups, 0, signal);
+    if (target <= 0 && target > -CAIRN_ID_LIMIT) {
+        cairn_ring_add(&control->sent_to_groups, target != -1 ? -target : 0, signal);
     }
     if ((target != sender || !cairn_signal_is_crash(signal)) && target > -CAIRN_ID_LIMIT && target < CAIRN_ID_LIMIT) {
         control->sent[target < 0 ? -target : target] |= cairn_sent_bit(signal);

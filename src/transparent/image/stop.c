@@ -216,7 +216,7 @@ static void visit_zombie(stop_round *round, cairn_tree_process *process, int wai
         note_late(round, process->pid); /* the keeper is about to reap it */
     } else if (WIFSIGNALED(wait_status) &&
                cairn_tree_control_note_death(tree->control, cairn_tree_inner(tree, process->pid),
-                                             WTERMSIG(wait_status))) {
+                                             cairn_proc_inner_group(process->pid), WTERMSIG(wait_status))) {
         (void)kill(tree->parent, SIGCHLD);
     }
 }

@@ -2,6 +2,7 @@
  * it tells the parent, so the others can act on the death while no agent knows of it yet. /proc
  * shows the signal earlier than that. */
 #include "foundation/os/host/descendants.h"
+#include "foundation/os/proc.h"
 #include "transparent/image/tree_parts.h"
 
 #include <sys/wait.h>
@@ -35,12 +36,13 @@ static bool ends_tree(const cairn_tree *tree, pid_t pid)
         return true;
     }
     const pid_t inner = cairn_tree_inner(tree, pid);
+    const pid_t group = cairn_proc_inner_group(pid);
 
     if (pid == tree->program) {
         return cairn_signal_is_kill(signal) &&
-               (cairn_tree_control_sent_to(control, control->program) & cairn_sent_bit(signal)) == 0;
+               (cairn_tree_control_sent_to(control, control->program, group) & cairn_sent_bit(signal)) == 0;
     }
-    if (inner > 0 && cairn_tree_control_note_death(control, inner, signal)) {
+    if (inner > 0 && cairn_tree_control_note_death(control, inner, group, signal)) {
         (void)kill(tree->parent, SIGCHLD);
     }
     return false;

@@ -128,6 +128,14 @@ expect_count "$out" '^137$' 2
 expect_count "$out" '^143$' 2
 grep -q '"launches": 1,' "$dir/run.json" || fail "$what: the script was restarted"
 
+afresh "a kill of one group does not excuse a death in another"
+begin_script bash -c 'perl -e "select undef, undef, undef, 0.05 until -e qq($1/1)" & solver=$!
+    timeout -s KILL 0.01 tail -f /dev/null; gate 1; wait "$solver"; echo "solver $?"' bash "$gates"
+reach 1 && kill_program 0 perl
+open_gates && finish
+expect_code 0 "$what"
+expect_text "$out" '^solver 0$' "$what"
+
 afresh "the user's own signal reaches the script's trap, also after a restore"
 command=(bash -c 'trap "echo trapped" USR1; gate 1; gate 2 & wait; wait; trap - USR1; gate 3 & wait')
 begin_script "${command[@]}"

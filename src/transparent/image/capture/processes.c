@@ -213,10 +213,11 @@ cairn_status cairn_capture_process(cairn_image_capture *capture, size_t index)
     const cairn_tree *tree = capture->tree;
     const cairn_tree_process *member = &tree->processes[index];
     const pid_t group = getpgid(member->pid);
+    const uint32_t sent = cairn_tree_control_sent_to(tree->control, cairn_tree_inner(tree, member->pid),
+                                                     cairn_proc_inner_group(member->pid));
     cairn_image_process process = {.parent = member->parent,
                                    .group = CAIRN_IMAGE_NONE,
-                                   .sent =
-                                       cairn_tree_control_sent_to(tree->control, cairn_tree_inner(tree, member->pid)),
+                                   .sent = sent,
                                    .flags = getsid(member->pid) == member->pid ? CAIRN_PROCESS_LEADS_SESSION : 0};
     cairn_status status = CAIRN_OK;
 

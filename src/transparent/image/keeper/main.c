@@ -175,7 +175,7 @@ static void reap(cairn_tree_control *control)
             return;
         }
         if (child.si_code != CLD_EXITED) {
-            (void)cairn_tree_control_note_death(control, child.si_pid, child.si_status);
+            (void)cairn_tree_control_note_death(control, child.si_pid, getpgid(child.si_pid), child.si_status);
         }
         control->sent[child.si_pid] = 0;
         (void)waitpid(child.si_pid, NULL, 0);

@@ -57,8 +57,6 @@ void joined_watch_streams(const joined_step *step, struct pollfd *events);
 
 /* start.c: a failure ends the run. */
 void joined_start(joined_step *step);
-/* Signals the ranks and their descendants, but not the guard that leads their group. */
-void joined_signal(pid_t group, int signal);
 
 /* launch.c: returns the launcher's exit status. */
 int joined_run(joined_step *step);

@@ -21,7 +21,7 @@ static void end_ranks(joined_step *step, int status)
         step->is_ending = true;
         step->status = status;
         step->kill_at = cairn_monotonic() + GRACE_SECONDS;
-        joined_signal(step->group, SIGTERM);
+        (void)kill(-step->group, SIGTERM);
     }
 }
 
@@ -113,7 +113,7 @@ static void pass_signals(joined_step *step)
         if (cairn_launcher_ends_on(number)) {
             end_ranks(step, cairn_launcher_status_on_signal(step->family, number));
         } else {
-            joined_signal(step->group, number);
+            (void)kill(-step->group, number);
         }
     }
     if (output_has_lost_reader(&step->outputs[0]) || output_has_lost_reader(&step->outputs[1])) {
@@ -125,7 +125,7 @@ static void pass_signals(joined_step *step)
 static void kill_ranks(joined_step *step)
 {
     step->kill_at = 0;
-    joined_signal(step->group, SIGKILL);
+    (void)kill(-step->group, SIGKILL);
     for (const joined_rank *rank = step->ranks; rank < step->ranks + step->count; rank++) {
         if (rank->pid != 0) {
             (void)kill(rank->pid, SIGKILL);
@@ -178,7 +178,6 @@ int joined_run(joined_step *step)
     await_ranks(step, events, event_count);
     free(events);
     kill_ranks(step);
-    (void)kill(step->group, SIGKILL);
     (void)waitpid(step->group, NULL, 0);
     if (step->failure[0] != '\0') {
         (void)fprintf(stderr, "%s: error: %s\n", program_invocation_short_name, step->failure);

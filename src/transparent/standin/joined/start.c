@@ -6,7 +6,6 @@
 #include "foundation/os/child.h"
 #include "foundation/os/dir.h"
 #include "foundation/os/file.h"
-#include "foundation/os/proc.h"
 #include "foundation/rundir/config.h"
 #include "transparent/companion/relay/environment.h"
 #include "transparent/image/agent/agent.h"
@@ -17,8 +16,6 @@
 #include <sys/prctl.h>
 #include <sys/resource.h>
 #include <unistd.h>
-
-#define KILL_ROUNDS 4
 
 static void end_run(const joined_step *step, const cairn_error *cause)
 {
@@ -63,29 +60,6 @@ static void close_from(int lowest)
     cairn_agent_allow();
 }
 
-/* Returns whether it has found a process. */
-static bool signal_members(pid_t group, int signal)
-{
-    bool has_found = false;
-
-    cairn_agent_defer();
-    CAIRN_PROC_EACH(process) {
-        if (process != group && getpgid(process) == group && !cairn_proc_has_ended(process)) {
-            has_found |= kill(process, signal) == 0;
-        }
-    }
-    cairn_agent_allow();
-    return has_found;
-}
-
-/* After a signal to a whole group, the agent would take any later death by that signal for the script's
- * own doing (image/control.h). A member may fork just before it is killed. */
-void joined_signal(pid_t group, int signal)
-{
-    for (int round = 1; signal_members(group, signal) && signal == SIGKILL && round < KILL_ROUNDS; round++) {
-    }
-}
-
 /* Kills the ranks when the stand-in is gone. A signal from the kernel, as with PR_SET_PDEATHSIG, would
  * count as a failure and roll the script back. */
 static _Noreturn void guard_ranks(int lifeline)
@@ -99,7 +73,7 @@ static _Noreturn void guard_ranks(int lifeline)
     close_from(STDOUT_FILENO);
     while (read(STDIN_FILENO, &(char){0}, 1) < 0 && errno == EINTR) {
     }
-    joined_signal(getpid(), SIGKILL);
+    (void)kill(-getpid(), SIGKILL);
     _exit(0);
 }
 

@@ -151,6 +151,13 @@ typedef struct wait_result {
 
 static _Thread_local wait_result newest;
 
+static void note_death(cairn_tree_control *control, const siginfo_t *info, int32_t group)
+{
+    if (control != NULL && cairn_tree_control_note_death(control, info->si_pid, group, info->si_status)) {
+        (void)cairn_kill_directly(control->keeper, SIGCHLD);
+    }
+}
+
 void cairn_children_settle(void)
 {
     cairn_tree_control *control = cairn_agent_attach();
@@ -159,9 +166,8 @@ void cairn_children_settle(void)
     if (info->si_pid == 0 || newest.stable != 0) {
         return;
     }
-    if (control != NULL && (info->si_code == CLD_KILLED || info->si_code == CLD_DUMPED) &&
-        cairn_tree_control_note_death(control, info->si_pid, info->si_status)) {
-        (void)cairn_kill_directly(control->keeper, SIGCHLD);
+    if (info->si_code == CLD_KILLED || info->si_code == CLD_DUMPED) {
+        note_death(control, info, 0);
     }
     newest.stable = cairn_ids_stable(info->si_pid);
 }
@@ -190,9 +196,7 @@ static long await_child(idtype_t type, pid_t real, int options, bool *has_child)
         cairn_agent_defer();
         cairn_tree_control *const control = restores == cairn_self.restores ? cairn_agent_attach() : NULL;
 
-        if (control != NULL && cairn_tree_control_note_death(control, info.si_pid, info.si_status)) {
-            (void)cairn_kill_directly(control->keeper, SIGCHLD);
-        }
+        note_death(control, &info, (int32_t)CAIRN_SYSTEM_CALL(SYS_getpgid, info.si_pid));
         cairn_agent_allow();
     }
     return result;
