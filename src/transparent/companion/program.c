@@ -490,7 +490,7 @@ static program_state judge_script(companion *c)
         return refused(own);
     }
     if (script_may_have_obeyed(c)) {
-        return killed(own, SIGTERM);
+        return killed(own, cairn_signal_has_arrived(SIGTERM) ? SIGTERM : SIGUSR2);
     }
     if (!own->has_exited) {
         return PROGRAM_RUNS;

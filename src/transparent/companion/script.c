@@ -10,6 +10,7 @@
 #include "foundation/rundir/config.h"
 #include "foundation/rundir/requests/script_signal.h"
 #include "foundation/rundir/steps/ties.h"
+#include "foundation/scheduler/scheduler.h"
 #include "transparent/image/bare/bare.h"
 #include "transparent/image/control.h"
 #include "transparent/image/shield.h"
@@ -175,6 +176,21 @@ static void warn_of_filter(companion *c, const char *name)
     obstacles_warn(c, CAIRN_WARNING, text);
 }
 
+/* A batch system would kill it too. A `sleep` often remains of a loop that the script has ended. */
+static void warn_of_leftover(companion *c, const char *name)
+{
+    char text[WARNING_BYTES];
+
+    if (cairn_in_batch_job() || strcmp(name, "sleep") == 0) {
+        return;
+    }
+    (void)snprintf(text, sizeof text,
+                   "%s was still running when the command had ended, and was killed. To let it finish, the command "
+                   "must wait for it",
+                   name);
+    obstacles_warn(c, CAIRN_WARNING, text);
+}
+
 bool script_end_leftovers(companion *c)
 {
     program *const own = &c->program;
@@ -197,6 +213,7 @@ bool script_end_leftovers(companion *c)
         }
         /* These are not awaited, or a stand-in would look as if the script had killed it. */
         if (!is_filter(c, pids[i]) && now > own->exited_at + LEFTOVER_SECONDS) {
+            warn_of_leftover(c, name);
             (void)cairn_pid_signal(&handle, SIGKILL);
         } else if (now <= own->exited_at + FILTER_SECONDS) {
             is_any_left = true;

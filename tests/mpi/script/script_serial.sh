@@ -70,9 +70,11 @@ expect_code 0 "$what"
 expect_launches 2
 
 afresh "what a script leaves in the background ends, and its filters finish"
-run_transparent --script -- bash -c 'exec > >(tac | tee log); sleep 1000 & setsid sleep 1000 & seq 3; exit 4'
+run_transparent --script -- bash -c 'exec > >(tac | tee log); sleep 1000 & setsid tail -f /dev/null & seq 3; exit 4'
 expect_code 4 "$what"
 [ "$(cat "$out" "$work/log" | xargs)" = "3 2 1 3 2 1" ] || show=$out fail "$what: the output is incomplete"
+expect_text "$err" 'warning: .*tail was still running' "$what"
+expect_no_text "$err" 'sleep was' "$what"
 expect_none_left "$what"
 
 afresh "a static command without a namespace runs, and is reported once"
