@@ -16,9 +16,9 @@
 
 #define CAUSE_BYTES 600
 
-bool cairn_stop_is_typed(void)
+bool cairn_stop_is_typed(int terminal)
 {
-    return tcgetpgrp(STDERR_FILENO) == getpid();
+    return tcgetpgrp(terminal) == getpid();
 }
 
 /* Whether the newest launch goes on, and has not been told to stop. */

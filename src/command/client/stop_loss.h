@@ -6,9 +6,9 @@
 
 #define CAIRN_STOP_LOSS_BYTES 800
 
-/* Whether a user has typed this very command: it leads the foreground job of the terminal that gets
- * its messages. The command of a script does not, since the script's shell leads that job. */
-bool cairn_stop_is_typed(void);
+/* Whether a user has typed this very command: it leads the foreground job of this terminal. The
+ * command of a script does not, since the script's shell leads that job. */
+bool cairn_stop_is_typed(int terminal);
 /* Whether the active run in `dir`, or one of its steps, is known to be unable to take a last
  * snapshot. If so, `text` says what would be lost, and why. It does not touch DIR's lock. */
 bool cairn_stop_would_lose(const char *dir, char text[static CAIRN_STOP_LOSS_BYTES]);

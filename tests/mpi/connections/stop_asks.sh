@@ -19,7 +19,7 @@ os.execl(os.environ["peers"], "peers", "pool", os.environ["server"])
 EOF
 chmod a+rx "$unsaved"
 
-# type_run WHAT COMMAND WARNING: starts the run on a terminal, and waits until it has warned.
+# type_run WHAT COMMAND WARNING [LOG]: starts the run on a terminal, and waits until it has warned.
 type_run() {
     new_case "$1"
     out=$room/out show=$room/out
@@ -31,7 +31,7 @@ type_run() {
     started+=("$pid")
     await_text "$work/log" gate
     kill -USR1 "$(supervisor_of 0)"
-    await_text "$out" "$3"
+    await_text "${4:-$out}" "$3"
 }
 
 # type_stop LINE STATUS [PATTERN]: on another terminal.
@@ -54,6 +54,12 @@ open_gates 1 && await_gate 2
 printf '\003' >&"$keyboard"
 expect_stopped
 expect_no_text "$out" 'is kept|killed before' "$what"
+
+type_run "Ctrl-C with a log" "$unsaved >all 2>&1" netlink "$work/all"
+printf '\003' >&"$keyboard"
+await_text "$out" 'press Ctrl-C again'
+printf '\003' >&"$keyboard"
+expect_stopped
 
 type_run "a signal" "$unsaved" netlink
 kill -INT "$(supervisor_of 0)"

@@ -4,6 +4,7 @@
 #include "command/supervisor/steps/child.h"
 #include "foundation/base/duration.h"
 #include "foundation/os/debug_log.h"
+#include "foundation/os/file.h"
 #include "foundation/os/time.h"
 #include "foundation/rundir/config.h"
 #include "foundation/rundir/paths.h"
@@ -11,6 +12,7 @@
 #include "foundation/rundir/requests/stop_request.h"
 
 #include <errno.h>
+#include <fcntl.h>
 #include <inttypes.h>
 #include <math.h>
 #include <poll.h>
@@ -26,6 +28,7 @@
 #define GROWTH_SECONDS  1.0  /* less than this leaves a measured duration valid */
 #define REPEAT_SECONDS  0.05 /* one press of Ctrl-C may arrive as two signals */
 #define INSIST_SECONDS  60.0
+#define HOW_TO_INSIST   "The run goes on; to stop it anyway, press Ctrl-C again within a minute"
 
 void cairn_monitor_control_prepare(void)
 {
@@ -192,8 +195,23 @@ static bool is_pipe(int fd)
 /* Ctrl-C also ends the other commands of a pipeline, without which the run cannot go on. */
 static bool may_decline(const struct signalfd_siginfo *info)
 {
-    return info->ssi_signo == SIGINT && info->ssi_code == SI_KERNEL && cairn_stop_is_typed() &&
-           !is_pipe(STDIN_FILENO) && !is_pipe(STDOUT_FILENO);
+    return info->ssi_signo == SIGINT && info->ssi_code == SI_KERNEL && !is_pipe(STDIN_FILENO) &&
+           !is_pipe(STDOUT_FILENO) && !is_pipe(STDERR_FILENO);
+}
+
+/* Returns false if no user has typed the command. Its messages may be going to a file. */
+static bool tell_user(cairn_console *console, const char *loss)
+{
+    if (cairn_stop_is_typed(STDERR_FILENO)) {
+        cairn_console_print(console, CAIRN_WARNING, "%s. " HOW_TO_INSIST, loss);
+        return true;
+    }
+    int terminal = open("/dev/tty", O_WRONLY | O_NONBLOCK | O_CLOEXEC);
+    const bool is_told =
+        cairn_stop_is_typed(terminal) && dprintf(terminal, "\ncairn: warning: %s. " HOW_TO_INSIST "\n", loss) > 0;
+
+    cairn_close(&terminal);
+    return is_told;
 }
 
 /* Returns whether the signal is a first Ctrl-C that would lose work, and then tells the user so. */
@@ -208,9 +226,10 @@ static bool asks_first(cairn_monitor_control *control, const struct signalfd_sig
         !cairn_stop_would_lose(control->options->dir, loss)) {
         return false;
     }
+    if (!tell_user(control->console, loss)) {
+        return false;
+    }
     control->asked_at = now;
-    cairn_console_print(control->console, CAIRN_WARNING,
-                        "%s. The run goes on; to stop it anyway, press Ctrl-C again within a minute", loss);
     return true;
 }
 
