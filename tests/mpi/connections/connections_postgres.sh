@@ -14,8 +14,10 @@ data=$room/data
 port=$(/usr/bin/python3 -c 'import socket; print(socket.create_server(("127.0.0.1", 0)).getsockname()[1])')
 mkdir "$data" && give "$data"
 as_server=("${ordinary[@]}" env -C "$data")
-"${as_server[@]}" "$bin/initdb" --no-sync --no-locale -E UTF8 -A trust -U test "$data" >/dev/null || give_up "no database"
-"${as_server[@]}" openssl req -x509 -newkey rsa:2048 -nodes -subj /CN=test -keyout server.key -out server.crt 2>/dev/null
+"${as_server[@]}" "$bin/initdb" --no-sync --no-locale -E UTF8 -A trust -U test "$data" >/dev/null ||
+    give_up "no database"
+"${as_server[@]}" openssl req -x509 -newkey rsa:2048 -nodes -subj /CN=test \
+    -keyout server.key -out server.crt 2>/dev/null
 "${as_server[@]}" "$bin/postgres" -D "$data" -k "$data" -h 127.0.0.1 -p "$port" -F -l 2>"$room/server.log" {leash}>&- &
 postgres=$!
 started+=("$postgres")

@@ -68,7 +68,8 @@ reach() {
 
 # find_named NAME: prints the id of the job's newest such process.
 find_named() {
-    job_processes | xargs ps -o pid=,comm= --sort start_time -p | awk -v name="$1" '$2 == name { id = $1 } END { print id }'
+    job_processes | xargs ps -o pid=,comm= --sort start_time -p |
+        awk -v name="$1" '$2 == name { id = $1 } END { print id }'
 }
 
 # kill_named NAME: kills that process, and waits until the script has rolled back.

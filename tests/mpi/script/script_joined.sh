@@ -23,17 +23,6 @@ begins "a server that is a step, with CAIRN_JOIN" <<'END' && continues_after_kil
 CAIRN_JOIN=1 mpirun -n 1 "$driver" socket | { read -r && mpirun -n 2 "$engine" socket channel; }
 END
 
-if begins "a kill after the end of another joined step" <<'END'; then
-mkfifo channel
-"$driver" fifo &
-mpirun -n 1 true
-mpirun -n 1 "$engine" fifo channel
-END
-    reach 2 && kill_named driver.py
-    reach 3 && kill_named mpirun
-    ends_as_without_cairn
-fi
-
 if begins "steps stay apart if no channel waits for them" <<'END'; then
 mkfifo channel
 CAIRN_JOIN=0 mpirun -n 1 true

@@ -48,7 +48,8 @@ gcc -static "$room/watcher.c" -o "$room/static" || { left_out "a static program:
 fresh
 CAIRN_PID_NAMESPACE=0 begin_transparent -n 1 -- "$room/static"
 await "the warning" warns '.*statically linked.*CGO_ENABLED=1'
-expect_text "$err" 'static .* is statically linked.*CGO_ENABLED=1 go build -ldflags=-linkmode=external' "a static program"
+expect_text "$err" 'static .* is statically linked.*CGO_ENABLED=1 go build -ldflags=-linkmode=external' \
+    "a static program"
 [ -z "$readme_form" ] || expect_no_text "$err" 'run: |--transparent' "a static program"
 touch "$work"/{1,2,3} && finish
 expect_code 0 "a static program"

@@ -26,7 +26,8 @@ cairn_status cairn_ties_close(const char *dir, uint64_t attempt, uint64_t *unfin
 
 /* The script has a snapshot that confirms the step. */
 cairn_status cairn_tie_confirm(const char *dir, const char *step, cairn_error *error);
-/* It also takes back the signals that end the step. No process of the step may be left. An interrupted call can be repeated. */
+/* It also takes back the signals that end the step. No process of the step may be left. An
+ * interrupted call can be repeated. */
 cairn_status cairn_tie_reopen(const char *step, cairn_error *error);
 /* Whether a reopened step has yet to roll back. */
 bool cairn_ties_have_reopened(const char *dir);
