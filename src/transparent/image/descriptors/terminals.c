@@ -366,22 +366,33 @@ static bool make_master(cairn_descriptors *model, fd_object *object)
            ioctl(object->other_fd, TIOCSWINSZ, &t.size) == 0 && fill(object->fd, object->other_fd, &t);
 }
 
+/* If TIOCGPTPEER got O_CLOEXEC, /proc would show that flag for the program's copies too, and the next
+ * restore would set it. */
+static int open_for_program(int master, const fd_description *description)
+{
+    const int fd = ioctl(master, TIOCGPTPEER, (int)(description->flags & O_ACCMODE) | O_NOCTTY);
+
+    if (fd >= 0) {
+        (void)fcntl(fd, F_SETFD, FD_CLOEXEC);
+    }
+    return fd;
+}
+
 cairn_status cairn_fd_open_terminal(cairn_descriptors *model, fd_description *description, cairn_error *error)
 {
     const fd_object *object = &model->objects[description->object];
     const uint64_t index = object->kind == FD_MASTER ? description->object : object->slave.master;
-    const int flags = (int)(description->flags & O_ACCMODE) | O_NOCTTY | O_CLOEXEC;
 
     if (index == FD_NONE) {
         int master = open_master(0);
 
-        description->fd = master < 0 ? -1 : ioctl(master, TIOCGPTPEER, flags);
+        description->fd = master < 0 ? -1 : open_for_program(master, description);
         cairn_close(&master);
     } else if (model->objects[index].fd >= 0 || make_master(model, &model->objects[index])) {
         const int master = model->objects[index].fd;
 
         description->fd =
-            object->kind == FD_MASTER ? fcntl(master, F_DUPFD_CLOEXEC, 0) : ioctl(master, TIOCGPTPEER, flags);
+            object->kind == FD_MASTER ? fcntl(master, F_DUPFD_CLOEXEC, 0) : open_for_program(master, description);
     }
     return description->fd >= 0 ? CAIRN_OK
                                 : cairn_fail_errno(error, errno, "a pseudo-terminal of the program", "restore");
