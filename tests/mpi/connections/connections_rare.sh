@@ -34,6 +34,12 @@ unanswered() {
     end_case repeated 'gate 1'
     until_true "$limit" test -L "$room/stored" || fail "$what: the server has not got it"
 
+    begin_case "a reply that is awaited for ever" --script -- "$peers" stubborn "$server"
+    await_gate 1
+    stop_and_resume && await_closed
+    open_gates 1
+    end_case repeated 'gate 1'
+
     write_job <<'EOF'
 exec 3<>"/dev/tcp/${server/://}"
 echo hello >&3 && read -r -n 1 <&3

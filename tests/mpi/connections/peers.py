@@ -116,6 +116,15 @@ def skipper():
     connect()
 
 
+def stubborn():
+    """Waits for its reply, even after the end."""
+    link = connect()
+    gate(1)
+    link.sendall(b"hello\n")
+    while not os.read(link.fileno(), 6):
+        time.sleep(0.05)
+
+
 def writer():
     link = connect()
     gate(1)

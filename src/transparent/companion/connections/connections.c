@@ -210,6 +210,7 @@ static bool find_failure(const program *p, cairn_error *why)
 
     switch (cairn_closed_review(cairn_tree_connects(p->tree), why)) {
     case CAIRN_CLOSED_MISREAD:
+    case CAIRN_CLOSED_OVERDUE:
         return true;
     case CAIRN_CLOSED_UNREPLACED:
         return has_crashed || has_given_up || is_done;

@@ -20,7 +20,8 @@
 #include <unistd.h>
 
 #define FIN_MS          5000
-#define REQUEST_SECONDS 1.0 /* for the rest of a request; later writes fail */
+#define REQUEST_SECONDS 1.0  /* for the rest of a request; later writes fail */
+#define RETRY_SECONDS   30.0 /* for a new connection; some clients wait for their reply for ever */
 #define HEAD_BYTES      5
 #define NAMES_BYTES     300
 
@@ -184,7 +185,7 @@ static cairn_closed_use follow_request(watch *w, bool has_recovered)
         cairn_close(&w->stand_in);
     }
     if (!has_recovered) {
-        return CAIRN_CLOSED_UNREPLACED;
+        return cairn_monotonic() > w->sent_at + RETRY_SECONDS ? CAIRN_CLOSED_OVERDUE : CAIRN_CLOSED_UNREPLACED;
     }
     cairn_close(&w->fd);
     return CAIRN_CLOSED_HARMLESS;

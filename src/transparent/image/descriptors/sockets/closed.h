@@ -34,6 +34,7 @@ void cairn_outside_set(const cairn_outside *outside);
 typedef enum cairn_closed_use {
     CAIRN_CLOSED_HARMLESS,   /* it is unused, or was replaced after a request had failed */
     CAIRN_CLOSED_UNREPLACED, /* the program has sent data, and has not recovered from that so far */
+    CAIRN_CLOSED_OVERDUE,    /* nor for so long that it may never do so */
     CAIRN_CLOSED_MISREAD     /* it has read the end without a request, as the reader of a stream does */
 } cairn_closed_use;
 
