@@ -429,7 +429,7 @@ static void decode_names(jn_request *request, long number, const uint64_t *a)
         act(request, MAKE_SYMLINK, (int)a[1], a[2], AT_SYMLINK_NOFOLLOW);
         break;
     case SYS_bind:
-        jn_before_bind(request, a[1], (uint32_t)a[2]);
+        jn_before_bind(request, (int)a[0], a[1], (uint32_t)a[2]);
         bind_socket(request, a[1], (uint32_t)a[2]);
         break;
     case SYS_unlinkat:

@@ -1,6 +1,7 @@
 /* A contact is a call that connects one part of a job script's run to another: it opens a FIFO, or
  * connects to a socket, that the other one owns. The call waits here until both are tied
  * (docs/internals/connected-parts.md). */
+#include "foundation/base/text.h"
 #include "foundation/os/file.h"
 #include "foundation/os/proc.h"
 #include "foundation/os/time.h"
@@ -14,6 +15,7 @@
 #include <netinet/in.h>
 #include <stddef.h>
 #include <sys/un.h>
+#include <sys/xattr.h>
 #include <unistd.h>
 
 #define RETRY_SECONDS 0.02
@@ -195,7 +197,33 @@ static jn_end abstract_end(const jn_request *request, const socket_address *addr
     return jn_end_of_name(request->journal->sharing, address->local.sun_path, sizeof address->local.sun_path);
 }
 
-void jn_before_bind(jn_request *request, uint64_t pointer, uint32_t bytes)
+static void offer_port(const jn_sharing *sharing, uint16_t number)
+{
+    if (sharing->claimer.part == JN_SCRIPT) {
+        cairn_offer_port(sharing->dir, number);
+    }
+}
+
+/* A server of UDP never calls listen. Another part may own the TCP port with this number. */
+static void share_udp_port(jn_request *request, int fd, uint16_t number)
+{
+    jn_sharing *sharing = request->journal->sharing;
+    char link[CAIRN_PATH_BYTES];
+    char protocol[32] = "";
+    cairn_error error;
+
+    (void)getxattr(cairn_proc_path(link, request->call->thread, "fd/%d", fd), "system.sockprotoname", protocol,
+                   sizeof protocol - 1);
+    if (!cairn_starts_with(protocol, "UDP")) {
+        return;
+    }
+    if (jn_end_share(sharing, jn_end_of_port(sharing, number, NULL), &error) != CAIRN_OK) {
+        halt(request, &error);
+    }
+    offer_port(sharing, number);
+}
+
+void jn_before_bind(jn_request *request, int fd, uint64_t pointer, uint32_t bytes)
 {
     socket_address address;
 
@@ -205,6 +233,8 @@ void jn_before_bind(jn_request *request, uint64_t pointer, uint32_t bytes)
     request->journal->sharing->bound_port = port_of(&address);
     if (is_abstract(&address)) {
         take(request, abstract_end(request, &address));
+    } else if (port_of(&address) != 0) {
+        share_udp_port(request, fd, port_of(&address));
     }
 }
 
@@ -237,9 +267,7 @@ void jn_before_listen(jn_request *request, int fd, int backlog)
     const jn_sharing *sharing = request->journal->sharing;
 
     take(request, jn_end_of_port(sharing, number, NULL));
-    if (sharing->claimer.part == JN_SCRIPT) {
-        cairn_offer_port(sharing->dir, number);
-    }
+    offer_port(sharing, number);
 }
 
 static void connect_to(jn_request *request, jn_end end)

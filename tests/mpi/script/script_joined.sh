@@ -23,6 +23,32 @@ begins "a server that is a step, with CAIRN_JOIN" <<'END' && continues_after_kil
 CAIRN_JOIN=1 mpirun -n 1 "$driver" socket | { read -r && mpirun -n 2 "$engine" socket channel; }
 END
 
+if begins "a rank starts a command after two restores" <<'END'; then
+mkfifo channel
+"$driver" fifo &
+mpirun -n 1 sh -c '"$engine" fifo channel; /bin/echo last'
+rm channel
+END
+    continues_after_kill_and_stop plain_engine
+fi
+
+# Only this test uses that address, so the port is free.
+export address=127.78.$(($$ / 256 % 256)).$(($$ % 256))
+begins "datagrams to the script" <<'END' && continues_after_kill_and_stop plain_engine
+/usr/bin/python3 -uc 'import os, socket
+door = socket.socket(type=socket.SOCK_DGRAM)
+door.bind((os.environ["address"], 27878))
+print()
+for _ in range(5): print(int(door.recv(9)))' | {
+    read -r
+    mpirun -n 1 bash -c 'for number in 1 2 3 4 5; do
+        until [ $number = 1 ] || [ -e "$gates/$number" ]; do sleep 0.05; done
+        echo $number >"/dev/udp/$address/27878"; done' </dev/null &
+    "$engine" stdio -
+    wait
+}
+END
+
 if begins "steps stay apart if no channel waits for them" <<'END'; then
 mkfifo channel
 CAIRN_JOIN=0 mpirun -n 1 true

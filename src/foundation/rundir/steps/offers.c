@@ -54,20 +54,21 @@ void cairn_offers_note_own_call(const char *dir)
     add(dir, OWN_CALL, ".");
 }
 
-/* A listener has a peer of zeros, and the state 0A. */
+/* A listener has a peer of zeros, and the state 0A with TCP, or 07 with UDP. */
 static bool is_listened_on(const char *port)
 {
     static const struct {
         const char *name;
         int digits;
-    } tables[] = {{"net/tcp", 8}, {"net/tcp6", 32}};
+        unsigned state;
+    } tables[] = {{"net/tcp", 8, 0x0A}, {"net/tcp6", 32, 0x0A}, {"net/udp", 8, 0x07}, {"net/udp6", 32, 0x07}};
     char wanted[64];
     bool is_found = false;
 
     for (size_t i = 0; i < CAIRN_COUNT_OF(tables) && !is_found; i++) {
         char *const text = cairn_proc_read(getpid(), tables[i].name, NULL);
 
-        (void)snprintf(wanted, sizeof wanted, "%.5s %0*d:0000 0A", port, tables[i].digits, 0);
+        (void)snprintf(wanted, sizeof wanted, "%.5s %0*d:0000 %02X", port, tables[i].digits, 0, tables[i].state);
         is_found = text != NULL && strstr(text, wanted) != NULL;
         free(text);
     }
