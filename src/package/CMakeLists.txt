@@ -43,6 +43,7 @@ endif()
 if(NOT CAIRN_MPI)
   return()
 endif()
+install(DIRECTORY ${PROJECT_SOURCE_DIR}/packaging/recipes DESTINATION ${share} COMPONENT runtime USE_SOURCE_PERMISSIONS)
 if(CAIRN_JOBS) # installed by jobs/CMakeLists.txt
   install(DIRECTORY ${PROJECT_SOURCE_DIR}/slurm ${PROJECT_SOURCE_DIR}/jobs/examples ${PROJECT_SOURCE_DIR}/data
           DESTINATION ${share} COMPONENT runtime USE_SOURCE_PERMISSIONS)
