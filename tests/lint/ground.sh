@@ -69,6 +69,7 @@ slurm src/command/cli/suggest.c suggests `cairn sbatch`
 slurm src/command/cli/report/run.c shows the submission that `cairn sbatch` has stored
 proc src/transparent/port/port.c opens another process's memfd
 proc src/transparent/image/agent/ids/proc.c recognises the program's directories of /proc
+proc src/transparent/image/agent/ids/confined.c lists /proc in a signal handler, without the library
 proc src/transparent/image/keeper/namespace.c mounts /proc in a new namespace
 proc src/extras/tables/cli/lab/hosts.c mounts /proc in a new namespace
 proc src/transparent/journal/store/disk.h the journal opens the descriptors and directories of the calling threads

@@ -131,7 +131,7 @@ if [ "${1-}" = apptainer ]; then
     options="--no-home -B $room,results:/data"
     box="apptainer -s exec $options $room/image.sif"
     in_directory="singularity -s exec $options $image"
-    with_pid="apptainer -s exec --pid $options $room/image.sif"
+    with_pid="apptainer -s exec --containall $options $room/image.sif"
     in_memory="apptainer -s exec --scratch /opt/own $options $image"
 else
     command -v bwrap >/dev/null || skip "bwrap is not installed (.ci/install sites)"
@@ -232,7 +232,7 @@ open_gates && finish
 expect_reference
 
 write_job <<<"$with_pid phases own; echo \$?"
-runs_unsaved "a PID namespace" 'the option --(unshare-)?pid'
+runs_unsaved "a PID namespace" 'the option --(unshare-pid|containall)'
 
 write_job <<<"$in_directory mpirun --no-such-option >/dev/null 2>&1; echo \$?"
 runs_unsaved "a launcher within the container" 'within a container'

@@ -3,7 +3,7 @@
  *
  *   cairn-container replace EXECUTABLE ARGV0 ARGUMENT...      replace.c
  *       The agent executes it in place of a runtime. It asks the owner for the container, joins
- *       that, and executes the command.
+ *       that, and executes the command. With --pid, init.c stays above the command.
  *   cairn-container start MEMBER                              start.c
  *       The owner starts it to answer a request. It runs the user's runtime.
  *   cairn-container hold PROGRAM IDENTITY                     hold.c
@@ -20,6 +20,10 @@
 
 /* Appends what the holder must have in common with the tree: a word for each property. */
 void hold_describe_identity(cairn_pack *text);
+
+/* Starts the processes that stand for a PID namespace, and returns in their child, which is to
+ * become the command. Returns false with errno set. */
+bool init_start(void);
 
 /* Each returns the exit status. */
 int replace_main(const char *executable, char **argv);

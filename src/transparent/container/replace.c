@@ -251,6 +251,9 @@ static int run_command(const cairn_container_call *call, char **argv, const cont
     if (chdir(report[CAIRN_REPORT_WORKDIR]) != 0) {
         return fail("cannot enter", report[CAIRN_REPORT_WORKDIR]);
     }
+    if (call->needs_init && !init_start()) {
+        return fail("cannot start", CAIRN_INIT_NAME);
+    }
     errno = ENOMEM;
     if (!words.has_failed && !variables.has_failed) {
         environ = variables.items;

@@ -22,7 +22,7 @@ static const option_table global_options = {
 
 static const option_table action_options = {
     {" -c -e -u -w --contain --cleanenv --userns --writable --writable-tmpfs --no-home --no-eval --no-umask --no-init "
-     "--nv --rocm --no-nv --no-rocm --disable-cache --no-https --unsquash ",
+     "--nv --rocm --no-nv --no-rocm --disable-cache --no-https --unsquash -p --pid --no-pid ",
      " -B -H -S -W -o --bind --home --scratch --workdir --overlay --mount --no-mount --env --env-file --pwd --cwd "
      "--app --authfile ",
      ""}};
@@ -99,6 +99,37 @@ static bool skip_options(const option_table *table, char *const *argv, size_t *a
     return true;
 }
 
+/* The index of the subcommand's next option. */
+static size_t next_option(char *const *argv, size_t at)
+{
+    return at + 1 + (size_t)count_following(&action_options, argv[at]);
+}
+
+/* Whether a word is one of these options without a value, or has one among its letters. */
+static bool is_flag(const char *word, const char *names)
+{
+    if (word[1] == '-' || strchr(word, '=') != NULL) {
+        return lists(names, word, strlen(word));
+    }
+    for (char name[] = {'-', *++word}; *word != '\0' && count_values(&action_options, name, 2) == 0;
+         name[1] = *++word) {
+        if (lists(names, name, 2)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static bool has_flag(const cairn_container_call *call, char *const *argv, const char *names)
+{
+    for (size_t at = call->subcommand + 1; at < call->options_end; at = next_option(argv, at)) {
+        if (is_flag(argv[at], names)) {
+            return true;
+        }
+    }
+    return false;
+}
+
 static void refuse(cairn_container_call *call, const char *cause, const char *word)
 {
     call->verdict = CAIRN_CALL_IS_UNSAVED;
@@ -144,6 +175,9 @@ static void parse_apptainer(cairn_container_call *call, char *const *argv)
         refuse_option(call, argv[at]);
         return;
     }
+    call->options_end = at;
+    /* The runtime decides between options that contradict each other, and the holder sees how. */
+    call->needs_init = has_flag(call, argv, " -p --pid ") && !has_flag(call, argv, " --no-pid --pid=false ");
     at = skip_hyphens(argv, at);
     call->image = argv[at];
     if (call->image == NULL) {
@@ -193,24 +227,33 @@ static void add_subcommand(cairn_strings *words, const char *subcommand)
     }
 }
 
+static void add_words(cairn_strings *words, char *const *argv, size_t begin, size_t end)
+{
+    for (size_t i = begin; i < end; i++) {
+        cairn_strings_add(words, "%s", argv[i]);
+    }
+}
+
 void cairn_container_add_prefix(cairn_strings *words, const char *executable, char *const *prefix, size_t count,
                                 const char *tools)
 {
-    const size_t subcommand = is_bwrap(executable) ? 0 : cairn_container_parse(executable, prefix).subcommand;
-
-    for (size_t i = 0; i < count; i++) {
-        if (i == 0 || i != subcommand) {
-            cairn_strings_add(words, "%s", prefix[i]);
-            continue;
-        }
-        add_subcommand(words, "exec");
-        cairn_strings_add(words, "--bind=%s", tools);
-    }
     if (is_bwrap(executable)) {
+        add_words(words, prefix, 0, count);
         cairn_strings_add(words, "--ro-bind");
         cairn_strings_add(words, "%s", tools);
         cairn_strings_add(words, "%s", tools);
+        return;
     }
+    const cairn_container_call call = cairn_container_parse(executable, prefix);
+
+    add_words(words, prefix, 0, call.subcommand);
+    add_subcommand(words, "exec");
+    cairn_strings_add(words, "--bind=%s", tools);
+    add_words(words, prefix, call.subcommand + 1, call.options_end);
+    if (call.needs_init) {
+        cairn_strings_add(words, "--pid=false");
+    }
+    add_words(words, prefix, call.options_end, count);
 }
 
 void cairn_container_add_unsaved(cairn_strings *words, const cairn_container_call *call, char *const *argv)

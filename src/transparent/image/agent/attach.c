@@ -130,8 +130,7 @@ static cairn_tree_control *map_control(int32_t keeper)
     return control;
 }
 
-/* Returns 0 if there is none, and -1 if an ancestor has ended meanwhile. */
-static int32_t find_keeper(int32_t pid)
+int32_t cairn_agent_find_ancestor(int32_t pid, const char *name)
 {
     char path[32];
     char line[128]; /* "PID (NAME) S PARENT ..." */
@@ -143,12 +142,17 @@ static int32_t find_keeper(int32_t pid)
         if (end == NULL) {
             return -1;
         }
-        if (strstr(line, " (" CAIRN_KEEPER_NAME ") ") != NULL) {
+        if (strstr(line, name) != NULL) {
             return pid;
         }
         pid = (int32_t)cairn_agent_number(end + strlen(") S "), 10);
     }
     return 0;
+}
+
+static int32_t find_keeper(int32_t pid)
+{
+    return cairn_agent_find_ancestor(pid, " (" CAIRN_KEEPER_NAME ") ");
 }
 
 uint64_t cairn_agent_number(const char *text, unsigned base)

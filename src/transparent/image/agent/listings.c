@@ -2,6 +2,7 @@
  * script would not have found it without Cairn: a loop over all subdirectories would enter it, and
  * `cp -a` would put an old copy back. So its listings omit that entry. Those of the script and its
  * steps also omit the directories of Cairn's launchers (command/supervisor/launcher/scratch.h). */
+#include "transparent/image/agent/ids/confined.h"
 #include "transparent/image/agent/parts.h"
 
 #include <dirent.h>
@@ -69,6 +70,9 @@ static bool is_omitted(DIR *directory, const struct dirent64 *entry)
     if (control == NULL) {
         return false;
     }
+    if (cairn_confined_hides(dirfd(directory), entry->d_name)) {
+        return true;
+    }
     if (is_of_launcher(entry->d_name) && (control->script.dir[0] != '\0' || control->script.is_step)) {
         return true;
     }
@@ -89,7 +93,7 @@ static void correct_inode(DIR *directory, struct dirent64 *entry)
     errno = error_number;
 }
 
-static struct dirent64 *next_entry(DIR *directory)
+static struct dirent64 *read_entry(DIR *directory)
 {
     struct dirent64 *entry = CAIRN_NEXT(readdir64)(directory);
 
@@ -100,6 +104,16 @@ static struct dirent64 *next_entry(DIR *directory)
         correct_inode(directory, entry);
     }
     return cairn_proc_correct_entry(directory, entry);
+}
+
+static struct dirent64 *next_entry(DIR *directory)
+{
+    struct dirent64 *entry = read_entry(directory);
+
+    while (cairn_confined_rewind(directory)) {
+        entry = read_entry(directory);
+    }
+    return entry;
 }
 
 CAIRN_WRAPPER struct dirent64 *readdir64(DIR *directory)

@@ -128,6 +128,9 @@ extern _Thread_local cairn_agent_thread cairn_this_thread;
 cairn_tree_control *cairn_agent_attach(void);
 /* Whether the process with this id of the kernel's descends from the tree's keeper. */
 bool cairn_agent_is_member(int32_t pid);
+/* Finds the first process from `pid` upwards whose name is given as " (NAME) ". Returns 0 if there
+ * is none, and -1 if one of them has ended meanwhile. */
+int32_t cairn_agent_find_ancestor(int32_t pid, const char *name);
 /* Whether the main thread of this process has exited. */
 bool cairn_agent_has_main_exited(void);
 

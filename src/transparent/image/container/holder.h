@@ -18,6 +18,8 @@
 #include <sched.h>
 #include <sys/syscall.h>
 
+#define CAIRN_INIT_NAME "cairn-init" /* of the process above a command with --pid */
+
 /* The holder's descriptors. It writes its report to standard output (request.h). */
 enum {
     CAIRN_HOLDER_CONNECTION = 3,

@@ -1,6 +1,7 @@
 /* Gives the program the same process ids and thread ids after a restore, and the kernel its own.
  * The control block has the table; it is empty in a tree that has not been restored, or that has
  * its old ids in a PID namespace. */
+#include "transparent/image/agent/ids/confined.h"
 #include "transparent/image/agent/parts.h"
 #include "transparent/image/sent.h"
 
@@ -141,6 +142,15 @@ static long own_id(long number)
     }
 }
 
+static long send_signal(int32_t target, int signal)
+{
+    if (target == -1 && cairn_is_confined()) {
+        return cairn_confined_kill_all(signal);
+    }
+    note_signal(target, signal);
+    return cairn_kill_directly(target, signal);
+}
+
 /* The signal is blocked instead of deferred, because a call may run a handler that never
  * returns. */
 static long translate(long number, const long given[6])
@@ -152,12 +162,12 @@ static long translate(long number, const long given[6])
     (void)CAIRN_SYSTEM_CALL(SYS_rt_sigprocmask, SIG_BLOCK, &signal, &mask, 8);
     const long first = (ids & FIRST) != 0 ? cairn_ids_real((int32_t)given[0]) : given[0];
     const long second = (ids & SECOND) != 0 ? cairn_ids_real((int32_t)given[1]) : given[1];
-    if (number == SYS_kill || number == SYS_rt_sigqueueinfo) {
+    if (number == SYS_rt_sigqueueinfo) {
         note_signal((int32_t)first, (int)second);
     } else if (number == SYS_tgkill || number == SYS_rt_tgsigqueueinfo) {
         note_signal((int32_t)first, (int)given[2]);
     }
-    long result = number == SYS_kill ? cairn_kill_directly((int32_t)first, (int)second)
+    long result = number == SYS_kill ? send_signal((int32_t)first, (int)second)
                                      : cairn_system_call(number, first, second, given[2], given[3], given[4], given[5]);
     if ((ids & RESULT) != 0) {
         result = number == SYS_getsid ? cairn_ids_session((int32_t)result) : cairn_ids_stable((int32_t)result);
