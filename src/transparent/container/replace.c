@@ -22,6 +22,7 @@
 
 #define STATUS_NOT_EXECUTABLE 126 /* as in a shell */
 #define PRELOAD               "LD_PRELOAD="
+#define UNPACK                "APPTAINER_UNSQUASH=1"
 #define UCX_MONITOR           "UCX_VFS_ENABLE" /* the companion turns it off, since no image can hold it */
 
 static int fail(const char *what, const char *path)
@@ -101,7 +102,7 @@ static int run_as_it_is(const char *executable, const cairn_container_call *call
     /* The journal examines a file while the caller waits, and a FUSE server under its filter would
      * wait for the journal in turn. So the image is unpacked. */
     if (call->subcommand > 0 && geteuid() != 0) {
-        cairn_strings_add(&variables, "APPTAINER_UNSQUASH=1");
+        cairn_strings_add(&variables, UNPACK);
     }
     /* A launcher gives its ranks a real MPI, which the guards of a rank would stop. */
     for (size_t i = 0; !cairn_container_is_known(executable) && i < CAIRN_COUNT_OF(cairn_bypass_guards); i++) {
@@ -126,6 +127,9 @@ static void pack_recipe(cairn_pack *recipe, const char *executable, const cairn_
     cairn_strings variables = {0};
 
     add_own_environment(&variables);
+    if (call->needs_unpacking && geteuid() != 0 && cairn_strings_find(&variables, UNPACK) == NULL) {
+        cairn_strings_add(&variables, UNPACK);
+    }
     cairn_pack_printf(recipe, "%s%c%s%c%zu%c", getcwd(workdir, sizeof workdir) != NULL ? workdir : "", 0, executable, 0,
                       call->prefix, 0);
     for (size_t i = 0; i < call->prefix; i++) {

@@ -62,8 +62,8 @@ static cairn_status check_call(char *const *words, cairn_strings *tried, cairn_e
     for (size_t i = 1; i < call.prefix; i++) {
         if (strcmp(words[i], "--writable-tmpfs") == 0) {
             return cairn_fail(obstacle, CAIRN_E_STATE,
-                              UNSAVED "it has the option %s. If it changes a file of the image, a resume needs "
-                                      "--force; bind the directories that it writes to instead",
+                              "this container has the option %s, so its image is unpacked, and it is saved only "
+                              "until it changes a file of that; bind the directories that it writes to instead",
                               words[i]);
         }
     }

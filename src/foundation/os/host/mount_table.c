@@ -27,6 +27,16 @@ static const char *unescape(char *text)
     return text;
 }
 
+/* An overlay shows only the path of its upper layer. This one is that of Apptainer's
+ * --writable-tmpfs. */
+static bool is_in_memory(const char *type, const char *options)
+{
+    if (strcmp(type, "overlay") == 0) {
+        return options != NULL && strstr(options, "/mnt/session/tmpfs/upper,workdir=") != NULL;
+    }
+    return strcmp(type, "tmpfs") == 0 || strcmp(type, "ramfs") == 0;
+}
+
 /* After a hyphen, a line has the type, the source and the options of the file system. */
 static bool parse_line(char *line, cairn_mount *mount)
 {
@@ -47,6 +57,7 @@ static bool parse_line(char *line, cairn_mount *mount)
                            .root = unescape(fields[FIELD_ROOT]),
                            .point = unescape(fields[FIELD_POINT]),
                            .type = type,
+                           .is_in_memory = is_in_memory(type, rest),
                            .is_writable = cairn_starts_with(fields[FIELD_OPTIONS], "rw") && rest != NULL &&
                                           cairn_starts_with(rest, "rw")};
     return true;
@@ -72,14 +83,19 @@ void cairn_mount_table_free(cairn_mount_table *table)
     *table = (cairn_mount_table){0};
 }
 
+const cairn_mount *cairn_mount_table_find(const cairn_mount_table *table, const char *device)
+{
+    for (size_t i = 0; i < table->count; i++) {
+        if (strcmp(table->items[i].device, device) == 0) {
+            return &table->items[i];
+        }
+    }
+    return NULL;
+}
+
 bool cairn_mount_table_has_device(const cairn_mount_table *table, const char *device)
 {
-    bool is_found = false;
-
-    for (size_t i = 0; i < table->count && !is_found; i++) {
-        is_found = strcmp(table->items[i].device, device) == 0;
-    }
-    return is_found;
+    return cairn_mount_table_find(table, device) != NULL;
 }
 
 /* Replaces the directory `from` at the beginning of a path by `to`. Returns false if the path does

@@ -15,6 +15,7 @@ typedef struct cairn_mount {
     const char *point;
     const char *type;
     bool is_writable;
+    bool is_in_memory; /* what is written to it ends with it */
 } cairn_mount;
 
 /* All zeros is an empty one. */
@@ -27,6 +28,8 @@ typedef struct cairn_mount_table {
 /* Free the table after a failure too. */
 bool cairn_mount_table_read(pid_t process, cairn_mount_table *table);
 void cairn_mount_table_free(cairn_mount_table *table);
+/* Returns the first mount of this device, or NULL. */
+const cairn_mount *cairn_mount_table_find(const cairn_mount_table *table, const char *device);
 bool cairn_mount_table_has_device(const cairn_mount_table *table, const char *device);
 
 /* Finds the path by which this process reaches the file that `process` knows as the absolute path

@@ -22,9 +22,10 @@ static const option_table global_options = {
 
 static const option_table action_options = {
     {" -c -e -u -w --contain --cleanenv --userns --writable --writable-tmpfs --no-home --no-eval --no-umask --no-init "
-     "--nv --rocm --no-nv --no-rocm --disable-cache --no-https --unsquash -p --pid --no-pid ",
+     "--nv --rocm --no-nv --no-rocm --disable-cache --no-https --unsquash -p --pid --no-pid "
+     "--no-privs --ignore-subuid --ignore-fakeroot-command --ignore-userns ",
      " -B -H -S -W -o --bind --home --scratch --workdir --overlay --mount --no-mount --env --env-file --pwd --cwd "
-     "--app --authfile ",
+     "--app --authfile --no-env --tmpdir ",
      ""}};
 
 static const option_table bwrap_options = {
@@ -178,6 +179,7 @@ static void parse_apptainer(cairn_container_call *call, char *const *argv)
     call->options_end = at;
     /* The runtime decides between options that contradict each other, and the holder sees how. */
     call->needs_init = has_flag(call, argv, " -p --pid ") && !has_flag(call, argv, " --no-pid --pid=false ");
+    call->needs_unpacking = has_flag(call, argv, " --writable-tmpfs ");
     at = skip_hyphens(argv, at);
     call->image = argv[at];
     if (call->image == NULL) {
@@ -188,6 +190,8 @@ static void parse_apptainer(cairn_container_call *call, char *const *argv)
         refuse(call, "only exec and run are saved, and not", subcommand);
     } else if (cairn_starts_with(call->image, "instance://")) {
         refuse(call, "it joins", call->image);
+    } else if (geteuid() == 0 && has_flag(call, argv, " --no-privs --no-privs=true ")) {
+        refuse_option(call, "--no-privs"); /* root keeps its capabilities at a join */
     } else if (call->program != NULL || argv[call->command] != NULL) {
         call->verdict = CAIRN_CALL_IS_HELD;
     }

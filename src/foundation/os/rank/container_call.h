@@ -12,14 +12,15 @@ typedef enum cairn_container_verdict {
 
 typedef struct cairn_container_call {
     cairn_container_verdict verdict;
-    char obstacle[200];  /* why it is CAIRN_CALL_IS_UNSAVED */
-    size_t subcommand;   /* the index of Apptainer's, if that starts a container; or 0 */
-    size_t options_end;  /* the index behind the options of that subcommand */
-    size_t prefix;       /* the number of words that describe the container */
-    size_t command;      /* the index of the first word that is the container's */
-    const char *program; /* what is executed with the words from `command` on, if not the first of them */
-    const char *image;   /* or NULL */
-    bool needs_init;     /* it has --pid, which Cairn provides in place of the runtime */
+    char obstacle[200];   /* why it is CAIRN_CALL_IS_UNSAVED */
+    size_t subcommand;    /* the index of Apptainer's, if that starts a container; or 0 */
+    size_t options_end;   /* the index behind the options of that subcommand */
+    size_t prefix;        /* the number of words that describe the container */
+    size_t command;       /* the index of the first word that is the container's */
+    const char *program;  /* what is executed with the words from `command` on, if not the first of them */
+    const char *image;    /* or NULL */
+    bool needs_init;      /* it has --pid, which Cairn provides in place of the runtime */
+    bool needs_unpacking; /* FUSE would hide the container's files from the host's processes */
 } cairn_container_call;
 
 /* `executable` is a path or a name. The other functions take only one for which this holds. */

@@ -87,6 +87,9 @@ static cairn_status describe(cairn_image_capture *capture, cairn_tree_externals 
         capture->externals[capture->external_count++] = (cairn_capture_external){cairn_inode_of(given->fd), given->id};
     }
     cairn_capture_find_holders(tree);
+    if (cairn_capture_check_containers(tree, capture->error) != CAIRN_OK) {
+        return CAIRN_E_STATE;
+    }
     (void)cairn_capture_affinity(capture, tree->keeper);
     cairn_status status = cairn_kernel_vdso_read(&vdso, capture->error);
     status =

@@ -56,11 +56,21 @@ static cairn_status add_container(cairn_image_capture *capture, const cairn_tree
     cairn_pack_u32(section, (uint32_t)member->holder);
     cairn_pack_text(section, recipe, bytes);
     free(recipe);
-    if (cairn_container_find_own_files(member->holder, path)) {
-        return cairn_tree_fail(capture->error, CAIRN_E_STATE, member->pid,
-                               "is in a container with files of its own in %s, which a restore cannot make again; bind "
-                               "a directory of the host there",
-                               path);
+    return CAIRN_OK;
+}
+
+cairn_status cairn_capture_check_containers(const cairn_tree *tree, cairn_error *error)
+{
+    char path[CAIRN_PATH_BYTES];
+
+    for (size_t i = 0; i < tree->process_count; i++) {
+        if (is_first_in_container(tree, i) && cairn_container_find_own_files(tree->processes[i].holder, path)) {
+            return cairn_tree_fail(
+                error, CAIRN_E_STATE, tree->processes[i].pid,
+                "is in a container with files of its own in %s, which a restore cannot make again; bind "
+                "a directory of the host there",
+                strcmp(path, "/") == 0 ? "its writable overlay or its /tmp" : path);
+        }
     }
     return CAIRN_OK;
 }

@@ -85,6 +85,8 @@ cairn_tree_image *cairn_capture_image(const cairn_image_capture *capture);
 void cairn_capture_find_holders(cairn_tree *tree);
 /* Appends to the section TREE, which must have its cairn_image_tree. */
 cairn_status cairn_capture_containers(cairn_image_capture *capture);
+/* Refuses a container with files of its own. It comes first, since those files would look removed. */
+cairn_status cairn_capture_check_containers(const cairn_tree *tree, cairn_error *error);
 
 /* Adds a process with its threads and mappings. */
 cairn_status cairn_capture_process(cairn_image_capture *capture, size_t index);

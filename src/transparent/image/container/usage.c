@@ -16,11 +16,6 @@
 
 #define LINE_BYTES 80
 
-static bool is_in_memory(const cairn_mount *mount)
-{
-    return strcmp(mount->type, "tmpfs") == 0 || strcmp(mount->type, "ramfs") == 0;
-}
-
 /* The point of a mount that another covers leads to the other's files. */
 static bool leads_to(const char *path, const cairn_mount *mount)
 {
@@ -55,7 +50,7 @@ void cairn_container_describe_usage(cairn_pack *text)
 
     (void)cairn_mount_table_read(getpid(), &mounts);
     for (size_t i = 0; i < mounts.count; i++) {
-        if (is_in_memory(&mounts.items[i])) {
+        if (mounts.items[i].is_in_memory) {
             cairn_pack_printf(text, "%s", describe(getpid(), &mounts.items[i], line));
         }
     }
@@ -67,7 +62,7 @@ static bool may_have_changed(pid_t holder, const cairn_mount *mount, const char 
     char path[CAIRN_PATH_BYTES];
     char line[LINE_BYTES];
 
-    if (is_in_memory(mount)) {
+    if (mount->is_in_memory) {
         return strstr(at_start, describe(holder, mount, line)) == NULL;
     }
     return cairn_fs_kind_of(cairn_fs_type_at(cairn_proc_path(path, holder, "root%s", mount->point))) !=

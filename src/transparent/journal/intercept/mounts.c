@@ -35,16 +35,21 @@ static bool translate(const jn_files *files, pid_t thread, const char *shown, jn
     return place->path != NULL;
 }
 
-static bool is_on_own_device(const char *link)
+static bool is_in_memory(pid_t thread, const char *device)
 {
-    char device[32];
-    struct stat about;
-    cairn_mount_table own = {0};
+    cairn_mount_table mounts = {0};
 
-    if (stat(link, &about) != 0) {
-        return true;
-    }
-    (void)snprintf(device, sizeof device, "%u:%u", major(about.st_dev), minor(about.st_dev));
+    (void)cairn_mount_table_read(thread, &mounts);
+    const cairn_mount *const mount = cairn_mount_table_find(&mounts, device);
+    const bool is_found = mount != NULL && mount->is_in_memory;
+
+    cairn_mount_table_free(&mounts);
+    return is_found;
+}
+
+static bool is_own_device(const char *device)
+{
+    cairn_mount_table own = {0};
     const bool is_found = !cairn_mount_table_read(getpid(), &own) || cairn_mount_table_has_device(&own, device);
 
     cairn_mount_table_free(&own);
@@ -52,10 +57,12 @@ static bool is_on_own_device(const char *link)
 }
 
 /* Whether no change of the node can outlast the caller's mount namespace. */
-static bool is_transient(const char *link)
+static bool is_transient(pid_t thread, const char *link)
 {
     const uint32_t type = cairn_fs_type_at(link);
     struct statvfs about;
+    struct stat node;
+    char device[32];
 
     if (cairn_fs_kind_of(type) == CAIRN_FS_VIRTUAL) {
         return true;
@@ -63,14 +70,19 @@ static bool is_transient(const char *link)
     if (statvfs(link, &about) == 0 && (about.f_flag & ST_RDONLY) != 0) {
         return true;
     }
-    return type == CAIRN_FS_TMPFS && !is_on_own_device(link);
+    if (stat(link, &node) != 0) {
+        return false;
+    }
+    (void)snprintf(device, sizeof device, "%u:%u", major(node.st_dev), minor(node.st_dev));
+    return (type == CAIRN_FS_TMPFS || is_in_memory(thread, device)) && !is_own_device(device);
 }
 
 void jn_find_across_mounts(const jn_files *files, pid_t thread, const char *link, jn_place *place)
 {
     char shown[CAIRN_PATH_BYTES] = "";
 
-    if (readlink(link, shown, sizeof shown - 1) > 0 && !translate(files, thread, shown, place) && is_transient(link)) {
+    if (readlink(link, shown, sizeof shown - 1) > 0 && !translate(files, thread, shown, place) &&
+        is_transient(thread, link)) {
         place->state.links = 0;
     }
 }
