@@ -79,6 +79,9 @@ static void ignore_batch_signals(void)
 /* Returns when the runtime has ended. */
 static int run_runtime(cairn_strings *recipe, int recipe_fd, const char *tool, const char *program)
 {
+    static cairn_strings variables;
+    static char *none[] = {NULL};
+    const bool is_restore = program[0] == '\0';
     char tools[CAIRN_PATH_BYTES];
     cairn_strings words = {0};
     cairn_pack identity = {0};
@@ -99,16 +102,17 @@ static int run_runtime(cairn_strings *recipe, int recipe_fd, const char *tool, c
 
     hold_describe_identity(&identity);
     cairn_container_add_prefix(&words, executable, recipe->items + CAIRN_RECIPE_ARGUMENTS, count,
-                               cairn_path_parent(tools, tool));
+                               cairn_path_parent(tools, tool), is_restore);
+    cairn_container_add_variables(&variables, recipe->items + CAIRN_RECIPE_ARGUMENTS + count, is_restore);
     cairn_strings_add(&words, "%s", tool);
     cairn_strings_add(&words, "hold");
     cairn_strings_add(&words, "%s", program);
     cairn_strings_take(&words, &identity);
-    if (words.has_failed) {
+    if (words.has_failed || variables.has_failed) {
         return fail("the runtime's command line");
     }
     ignore_batch_signals();
-    environ = recipe->items + CAIRN_RECIPE_ARGUMENTS + count;
+    environ = variables.count > 0 ? variables.items : none;
     const cairn_child child = {.argv = (const char *const *)words.items,
                                .program = executable,
                                .fds = {{CAIRN_HOLDER_CONNECTION, CAIRN_HOLDER_CONNECTION},

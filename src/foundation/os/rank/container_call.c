@@ -238,8 +238,28 @@ static void add_words(cairn_strings *words, char *const *argv, size_t begin, siz
     }
 }
 
+/* Whether a restore omits this option or variable. Its value follows a '=', or else is `next`. */
+static bool is_outdated(const char *word, const char *next)
+{
+    const size_t length = strcspn(word, "=");
+
+    if (lists(" --tmpdir TMPDIR APPTAINER_TMPDIR SINGULARITY_TMPDIR ", word, length)) {
+        return access(word[length] == '=' ? word + length + 1 : next, W_OK) != 0;
+    }
+    return lists(" --env-file APPTAINER_ENV_FILE SINGULARITY_ENV_FILE ", word, length);
+}
+
+void cairn_container_add_variables(cairn_strings *variables, char *const *given, bool is_restore)
+{
+    for (; *given != NULL; given++) {
+        if (!is_restore || !is_outdated(*given, "")) {
+            cairn_strings_add(variables, "%s", *given);
+        }
+    }
+}
+
 void cairn_container_add_prefix(cairn_strings *words, const char *executable, char *const *prefix, size_t count,
-                                const char *tools)
+                                const char *tools, bool is_restore)
 {
     if (is_bwrap(executable)) {
         add_words(words, prefix, 0, count);
@@ -253,7 +273,11 @@ void cairn_container_add_prefix(cairn_strings *words, const char *executable, ch
     add_words(words, prefix, 0, call.subcommand);
     add_subcommand(words, "exec");
     cairn_strings_add(words, "--bind=%s", tools);
-    add_words(words, prefix, call.subcommand + 1, call.options_end);
+    for (size_t at = call.subcommand + 1; at < call.options_end; at = next_option(prefix, at)) {
+        if (!is_restore || !is_outdated(prefix[at], prefix[at + 1])) {
+            add_words(words, prefix, at, next_option(prefix, at));
+        }
+    }
     if (call.needs_init) {
         cairn_strings_add(words, "--pid=false");
     }

@@ -27,9 +27,12 @@ typedef struct cairn_container_call {
 bool cairn_container_is_known(const char *executable);
 cairn_container_call cairn_container_parse(const char *executable, char *const *argv);
 /* Appends the words, from argv[0] on, that precede a command which needs the directory `tools`.
- * `prefix` has the `count` words that describe the container. */
+ * `prefix` has the `count` words that describe the container. A restore omits the files of
+ * variables, which its processes have already, and a temporary directory that is gone. */
 void cairn_container_add_prefix(cairn_strings *words, const char *executable, char *const *prefix, size_t count,
-                                const char *tools);
+                                const char *tools, bool is_restore);
+/* Appends the runtime's environment, with the same omissions. */
+void cairn_container_add_variables(cairn_strings *variables, char *const *given, bool is_restore);
 /* Appends the words of a call that is to run as it is, under the journal's filter. */
 void cairn_container_add_unsaved(cairn_strings *words, const cairn_container_call *call, char *const *argv);
 
