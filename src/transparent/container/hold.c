@@ -74,6 +74,20 @@ static bool is_executable(const char *path)
     return stat(path, &about) == 0 && S_ISREG(about.st_mode) && access(path, X_OK) == 0;
 }
 
+/* Apptainer tries them in this order. */
+static const char *choose_runscript(void)
+{
+    static const char *const scripts[] = {"/.singularity.d/runscript", "/apptainer"};
+
+    for (size_t i = 0; i < CAIRN_COUNT_OF(scripts); i++) {
+        if (is_executable(scripts[i])) {
+            return scripts[i];
+        }
+    }
+    /* Singularity would run this one and Apptainer would not, so the call is left to the runtime. */
+    return is_executable("/singularity") ? scripts[0] : "/bin/sh";
+}
+
 /* A restore asks for no program. */
 static bool find_program(const char *name, char path[static CAIRN_PATH_BYTES])
 {
@@ -180,6 +194,9 @@ int hold_main(const char *program, const char *identity)
     if (difference != NULL) {
         (void)fprintf(stderr, "the container has its own %s\n", difference);
         return CAIRN_EXIT_FAILURE;
+    }
+    if (strcmp(program, CAIRN_CONTAINER_RUNSCRIPT) == 0) {
+        program = choose_runscript();
     }
     if (!find_program(program, path)) {
         (void)fprintf(stderr, "the container has no program %s\n", program);

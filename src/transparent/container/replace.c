@@ -245,7 +245,7 @@ static int run_command(const cairn_container_call *call, char **argv, const cont
         cairn_strings_add(&variables, UCX_MONITOR "=%s", monitor);
     }
     if (call->program != NULL) {
-        cairn_strings_add(&words, "%s", call->program);
+        cairn_strings_add(&words, "%s", report[CAIRN_REPORT_PROGRAM]);
     }
     for (char **at = argv + call->command; *at != NULL; at++) {
         cairn_strings_add(&words, "%s", *at);

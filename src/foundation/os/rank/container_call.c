@@ -9,7 +9,6 @@
 #include <stdio.h>
 #include <unistd.h>
 
-#define RUNSCRIPT  "/.singularity.d/runscript"
 #define VALUES_MAX 2
 
 /* By the number of their values. Each name is between two spaces. */
@@ -171,7 +170,7 @@ static void parse_apptainer(cairn_container_call *call, char *const *argv)
     const char *const subcommand = argv[at];
 
     call->subcommand = at++;
-    call->program = strcmp(subcommand, "run") == 0 ? RUNSCRIPT : NULL;
+    call->program = strcmp(subcommand, "run") == 0 ? CAIRN_CONTAINER_RUNSCRIPT : NULL;
     if (!skip_options(&action_options, argv, &at)) {
         refuse_option(call, argv[at]);
         return;

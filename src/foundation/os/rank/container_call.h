@@ -4,6 +4,9 @@
 
 #include "foundation/base/string_list.h"
 
+/* As a program, this stands for what `apptainer run` would execute. */
+#define CAIRN_CONTAINER_RUNSCRIPT "(runscript)"
+
 typedef enum cairn_container_verdict {
     CAIRN_CALL_IS_HELD,
     CAIRN_CALL_IS_UNSAVED,    /* it runs as it is, with a warning */
