@@ -259,12 +259,16 @@ apptainer exec \$image mpirun program
 podman run image program
 apptainer exec $image static
 apptainer exec --writable-tmpfs \$image program
+"\$RUNTIME" exec --compat \$image program
+\$CONDA run -n tools program
+set +u; env - PATH="\$PATH" apptainer exec --no-home --pid -B /data \$image program
 JOB
 run "${as_user[@]}" sh -c 'PATH=$0:$PATH exec "$@"' "$room/slurm" "$cairn" sbatch --test-only "$job"
-expect_no_text "$err" 'line [23]:' "$what"
+expect_no_text "$err" 'line (2|3|10|11):' "$what"
 expect_text "$err" 'line 4: .* the option --containall' "$what"
 expect_text "$err" 'line 5: .* put mpirun before apptainer' "$what"
 expect_text "$err" 'line 6: .* only those of apptainer' "$what"
 [ -z "${1-}" ] || expect_text "$err" 'line 7: .* has no glibc' "$what"
 expect_text "$err" 'line 8: .* the option --writable-tmpfs' "$what"
+expect_text "$err" 'line 9: .* the option --compat' "$what"
 report

@@ -43,13 +43,30 @@ static bool is_new_local_image(const char *image, cairn_strings *tried)
     return true;
 }
 
-/* `words` begins with the runtime. */
-static cairn_status check_call(char *const *words, cairn_strings *tried, cairn_error *obstacle)
+/* Other tools have `exec` and `run` too, so a variable counts as Apptainer only if the call has
+ * something that they lack. */
+static bool is_apptainer_by_variable(char *const *words)
 {
-    if (!cairn_container_is_known(words[0])) {
+    static const char *const marks[] = {".sif",         "docker://", "--bind",     "--writable-tmpfs", "--contain",
+                                        "--containall", "--compat",  "--fakeroot", "--cleanenv"};
+
+    for (char *const *at = words + 1; words[0][0] == '$' && *at != NULL; at++) {
+        for (size_t i = 0; i < CAIRN_COUNT_OF(marks); i++) {
+            if (marks[i][0] == '-' ? strcmp(*at, marks[i]) == 0 : strstr(*at, marks[i]) != NULL) {
+                return true;
+            }
+        }
+    }
+    return false;
+}
+
+/* `words` begins with the script's word for the runtime. */
+static cairn_status check_call(const char *runtime, char *const *words, cairn_strings *tried, cairn_error *obstacle)
+{
+    if (!cairn_container_is_known(runtime)) {
         return cairn_fail(obstacle, CAIRN_E_STATE, UNSAVED "only those of apptainer, singularity and bwrap are saved");
     }
-    const cairn_container_call call = cairn_container_parse(words[0], words);
+    const cairn_container_call call = cairn_container_parse(runtime, words);
 
     if (call.verdict != CAIRN_CALL_IS_HELD) {
         return call.verdict == CAIRN_CALL_IS_UNSAVED ? cairn_fail(obstacle, CAIRN_E_STATE, UNSAVED "%s", call.obstacle)
@@ -67,7 +84,7 @@ static cairn_status check_call(char *const *words, cairn_strings *tried, cairn_e
                               words[i]);
         }
     }
-    if (is_new_local_image(call.image, tried) && lacks_c_library(words[0], call.image)) {
+    if (words[0][0] != '$' && is_new_local_image(call.image, tried) && lacks_c_library(words[0], call.image)) {
         return cairn_fail(obstacle, CAIRN_E_STATE,
                           UNSAVED "%s has no glibc, or an older one than Cairn needs. Under a launcher, an MPI program "
                                   "in it cannot start",
@@ -88,7 +105,9 @@ bool containers_find_obstacle(const char *line, cairn_strings *tried, cairn_erro
         }
         if (at[1] != NULL && cairn_is_container_runtime(cairn_path_base(*at)) &&
             (at == words || strchr(*at, '/') == NULL || cairn_container_is_known(*at))) {
-            status = check_call(at, tried, obstacle);
+            status = check_call(*at, at, tried, obstacle);
+        } else if (is_apptainer_by_variable(at)) {
+            status = check_call("apptainer", at, tried, obstacle);
         }
     }
     free((void *)words);
