@@ -329,7 +329,7 @@ static void older_snapshots(void)
         SHELL("echo again >>d/f");
     }
     CU_ASSERT_TRUE(bed_refuses(positions[2], CAIRN_E_MISMATCH, "rolled back to an older snapshot before"));
-    USER("rm $JOURNAL/* $JOURNAL-index/*");
+    USER("rm -r $JOURNAL/* $JOURNAL-index/*");
     CU_ASSERT_TRUE(bed_refuses(positions[1], CAIRN_E_MISMATCH, "no longer reaches back"));
     for (size_t i = 0; i < 4; i++) {
         free(pictures[i]);

@@ -6,6 +6,7 @@
 #include "foundation/os/host/filesystem.h"
 #include "foundation/os/thread.h"
 #include "foundation/os/time.h"
+#include "foundation/rundir/disks.h"
 #include "foundation/rundir/input_files/changes.h"
 #include "foundation/rundir/input_files/manifest.h"
 #include "foundation/rundir/input_files/places.h"
@@ -302,7 +303,11 @@ static void set_place(const cairn_inputs *inputs, const char *path, cairn_input_
         }
     }
     if (device_of(path) != inputs->dir_device && cairn_fs_kind_of(cairn_fs_type_at(path)) == CAIRN_FS_LOCAL) {
-        note->origin.host = cairn_input_disk_host();
+        char journal[CAIRN_PATH_BYTES];
+
+        (void)cairn_rundir_of_run(journal, inputs->notes.dir, inputs->notes.run, RUNDIR_JOURNAL, NULL);
+        (void)cairn_disk_note(journal, path); /* without it the file is compared only under this name */
+        note->origin.host = cairn_disk_host(NULL) | 1U;
     }
 }
 

@@ -5,6 +5,7 @@
 #include "foundation/base/fail.h"
 #include "foundation/os/debug_log.h"
 #include "transparent/journal/state.h"
+#include "transparent/journal/store/volumes.h"
 
 #include <fcntl.h>
 #include <sys/sysmacros.h>
@@ -82,6 +83,7 @@ typedef struct search {
     jn_table by_id;            /* the index in `aliased` plus 1 */
     jn_table taken;            /* by device: the inodes that `aliased` has brought into `files` */
     bool has_failed;           /* for lack of memory */
+    jn_volumes volumes;
 } search;
 
 static void append(search *s, cairn_renumbering *list, cairn_renumbered item)
@@ -137,10 +139,14 @@ static cairn_status follow_alias(void *context, const jn_entry *entry, const cha
     (void)place;
     (void)error;
     if (entry->kind == JN_ALIAS) {
-        const uint64_t was = take_node(s, entry->node);
+        jn_entry alias = *entry;
 
-        put_node(s, entry->node, take_node(s, entry->parent), 0);
-        put_node(s, entry->parent, was, device_of(&s->journal->disk.files, entry, payload));
+        s->has_failed |= !jn_volumes_learn(&s->volumes, entry, payload);
+        (void)jn_volumes_translate(&s->volumes, &alias);
+        const uint64_t was = take_node(s, alias.node);
+
+        put_node(s, alias.node, take_node(s, alias.parent), 0);
+        put_node(s, alias.parent, was, device_of(&s->journal->disk.files, &alias, payload));
     }
     return CAIRN_OK;
 }
@@ -171,6 +177,7 @@ static cairn_status read_logs(search *s, cairn_journal_position position, cairn_
 {
     jn_listing listing;
 
+    s->volumes = (jn_volumes){.disk = &s->journal->disk};
     cairn_fs_refresh(AT_FDCWD, s->journal->directory);
     cairn_status status = jn_list(s->journal->directory, &listing, error);
 
@@ -183,6 +190,7 @@ static cairn_status read_logs(search *s, cairn_journal_position position, cairn_
         }
     }
     free(listing.names);
+    jn_volumes_free(&s->volumes);
     for (size_t i = 0; i < s->aliased.count; i++) {
         const cairn_renumbered node = s->aliased.items[i];
 

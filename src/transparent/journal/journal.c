@@ -23,6 +23,7 @@ static cairn_status open_parts(cairn_journal *journal, cairn_error *error)
 {
     const cairn_status status = jn_workdir_open(journal, error);
 
+    memcpy(journal->disk.run_journal, journal->directory, sizeof journal->directory);
     jn_temporary_open(journal);
     if (status != CAIRN_OK) {
         return status;
@@ -71,6 +72,11 @@ cairn_status cairn_journal_open(cairn_journal **out, const cairn_journal_options
     jn_neighbours_open(journal);
     *out = journal;
     return CAIRN_OK;
+}
+
+const char *cairn_journal_of_run(const cairn_journal *journal)
+{
+    return journal->disk.run_journal;
 }
 
 /* Records how the program has left its files, and hands them and the segment over to the next

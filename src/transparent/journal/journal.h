@@ -235,4 +235,7 @@ cairn_status cairn_journal_adopt(const cairn_adoption *adoption, cairn_error *er
  * CAIRN_E_MISMATCH: the journal does not reach back to the position. */
 cairn_status cairn_journal_verify(const char *directory, cairn_journal_position position, cairn_error *error);
 
+/* After an undo: the directory of the whole run's journal, which for a step is its script's. */
+const char *cairn_journal_of_run(const cairn_journal *journal);
+
 #endif

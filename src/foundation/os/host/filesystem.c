@@ -44,7 +44,7 @@ cairn_fs_kind cairn_fs_kind_of(uint32_t type)
     case 0xca451a4e: /* bcachefs */
     case 0x858458f6: /* ramfs */
     case 0x958458f6: /* hugetlbfs */
-    case 0x794c7630: /* overlayfs */
+    case CAIRN_FS_OVERLAY:
     case CAIRN_FS_TMPFS:
         return CAIRN_FS_LOCAL;
     case 0x62656572: /* sysfs */
@@ -67,7 +67,7 @@ cairn_fs_kind cairn_fs_kind_of(uint32_t type)
 /* The upper layer of an overlay is ext4 or XFS as a rule. */
 bool cairn_fs_overwrites_in_place(uint32_t type)
 {
-    return type == 0xef53 || type == 0x58465342 || type == 0x794c7630 || type == CAIRN_FS_TMPFS;
+    return type == 0xef53 || type == 0x58465342 || type == CAIRN_FS_OVERLAY || type == CAIRN_FS_TMPFS;
 }
 
 /* NFS checks its cache of a directory's names when the directory is opened. */
@@ -172,4 +172,16 @@ uint64_t cairn_fs_mount_id(const char *path)
     struct stat about;
 
     return stat(path, &about) != 0 ? 0 : (((sysfs_inode(about.st_dev) << 32) ^ about.st_dev) % INT64_MAX) + 1;
+}
+
+/* Most types derive f_fsid from their UUID, but XFS and F2FS put the device number there. */
+uint64_t cairn_fs_lasting_id(const char *path)
+{
+    struct statfs about;
+    uint64_t id = 0;
+
+    if (statfs(path, &about) == 0) {
+        memcpy(&id, &about.f_fsid, sizeof id);
+    }
+    return id > UINT32_MAX ? id : 0;
 }

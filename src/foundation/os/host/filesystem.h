@@ -7,11 +7,12 @@
 #include <sys/types.h>
 
 /* The types that callers single out. */
-#define CAIRN_FS_FUSE   0x65735546U
-#define CAIRN_FS_MQUEUE 0x19800202U
-#define CAIRN_FS_NFS    0x6969U
-#define CAIRN_FS_PROC   0x9fa0U
-#define CAIRN_FS_TMPFS  0x01021994U
+#define CAIRN_FS_FUSE    0x65735546U
+#define CAIRN_FS_MQUEUE  0x19800202U
+#define CAIRN_FS_NFS     0x6969U
+#define CAIRN_FS_OVERLAY 0x794c7630U
+#define CAIRN_FS_PROC    0x9fa0U
+#define CAIRN_FS_TMPFS   0x01021994U
 
 typedef enum cairn_fs_kind {
     CAIRN_FS_OTHER,   /* other hosts may see it: NFS, Lustre, FUSE and all unknown ones */
@@ -52,5 +53,7 @@ bool cairn_fs_invents_inodes(const char *directory);
 /* A number from 1 to INT64_MAX that changes when a path's file system is mounted anew on this host,
  * but not with the mount namespace. 0: the path cannot be examined. */
 uint64_t cairn_fs_mount_id(const char *path);
+/* The id that a path's file system keeps when it is attached to another host, or 0. */
+uint64_t cairn_fs_lasting_id(const char *path);
 
 #endif

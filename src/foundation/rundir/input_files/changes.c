@@ -4,7 +4,9 @@
 #include "foundation/os/debug_log.h"
 #include "foundation/os/host/filesystem.h"
 #include "foundation/os/time.h"
+#include "foundation/rundir/disks.h"
 #include "foundation/rundir/input_files/manifest.h"
+#include "foundation/rundir/paths.h"
 #include "foundation/rundir/run_record.h"
 
 #include <assert.h>
@@ -77,7 +79,7 @@ static cairn_file_use use_of_input(const cairn_input_list *notes, const cairn_in
     }
 }
 
-static cairn_file_use use_of(const cairn_input_list *notes, const cairn_input_note *row)
+static cairn_file_use use_of(const char *journal, const cairn_input_list *notes, const cairn_input_note *row)
 {
     switch (row->kind) {
     case CAIRN_NOTED_CONTESTED:
@@ -95,7 +97,12 @@ static cairn_file_use use_of(const cairn_input_list *notes, const cairn_input_no
     if (row->target != row->name && cairn_manifest_is_written(notes, row->target)) {
         return CAIRN_USE_NONE;
     }
-    return row->origin.host == 0 || row->origin.host == cairn_input_disk_host() ? use : CAIRN_USE_NONE;
+    const char *const path = row->target[0] == '/' ? row->target : row->name;
+
+    if (row->origin.host != 0 && cairn_disk_compare(journal, row->origin.host, path) != CAIRN_DISK_SAME) {
+        return CAIRN_USE_NONE;
+    }
+    return use;
 }
 
 /* A file that the job has read and rewritten, as by `sed -i`, is an input as the job has left it. */
@@ -122,6 +129,7 @@ static cairn_file_use use_of_closed(const cairn_input_list *notes, const char *n
 
 typedef struct comparison {
     const char *workdir;
+    char journal[CAIRN_PATH_BYTES];
     cairn_workdir earlier;
     double deadline; /* of the second look; 0 during the first */
     char path[CAIRN_PATH_BYTES];
@@ -254,7 +262,7 @@ static bool compare_name(comparison *c, cairn_manifest_rows rows, cairn_input_ch
 
     c->file.path = NULL;
     for (const cairn_input_note *row = rows.begin; row != rows.end; row++) {
-        judge(c, notes, use_of(notes, row), row, &change);
+        judge(c, notes, use_of(c->journal, notes, row), row, &change);
     }
     if (cairn_manifest_output(notes, rows, &closed.facts) == CAIRN_OUTPUT_CLOSED) {
         judge(c, notes, use_of_closed(notes, change.name, &closed.facts), &closed, &change);
@@ -307,6 +315,7 @@ cairn_status cairn_inputs_compare(const char *dir, const char *workdir, cairn_in
     if (status != CAIRN_OK) {
         return status;
     }
+    (void)cairn_rundir_of_run(c.journal, dir, record->run, RUNDIR_JOURNAL, NULL);
     (void)cairn_workdir_read(dir, &c.earlier, NULL);
     status = compare_twice(&c, dir, record->run, changes, error);
     cairn_workdir_free(&c.earlier);

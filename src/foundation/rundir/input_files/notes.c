@@ -41,14 +41,6 @@ static const char *const signs[] = {
 
 /* ---------------------------------------------------------------- files */
 
-uint64_t cairn_input_disk_host(void)
-{
-    char name[CAIRN_HOST_NAME_BYTES];
-
-    (void)cairn_host_name(name);
-    return cairn_digest_of(name, strlen(name)).low | 1U;
-}
-
 /* The largest file that a process digests, after it has read so much. Libraries and data sets
  * elsewhere have an account of their own, so that they take nothing from the files that people edit. */
 static uint64_t digest_limit(uint64_t digested, bool is_outside)

@@ -37,7 +37,7 @@ typedef enum cairn_input_kind {
 
 #define CAIRN_NO_NAME "." /* of a row that is about no file */
 
-/* The writer of an output's row. An input has at most `host`, a cairn_input_disk_host. */
+/* The writer of an output's row. An input has at most `host`, a cairn_disk_host. */
 typedef struct cairn_note_origin {
     uint64_t host;
     uint64_t writer;  /* a random number for a rank between two rollbacks */
@@ -53,9 +53,6 @@ typedef struct cairn_input_note {
     const char *target; /* the name without symbolic links */
     cairn_note_origin origin;
 } cairn_input_note;
-
-/* Stands for this host's own disks, also after a reboot. */
-uint64_t cairn_input_disk_host(void);
 
 /* ---------------------------------------------------------------- writing */
 

@@ -138,6 +138,8 @@ typedef struct jn_files {
     int (*look)(void *context, const char *path, bool fresh, jn_state *state);
     /* Sets JN_PRIVATE, JN_IN_MEMORY, JN_REMOTE and JN_BY_PATH for a mount point. */
     int (*classify)(void *context, const char *path, uint32_t *flags);
+    /* Precedes a JN_ROOT with JN_PRIVATE, so that other hosts recognise the disk. May be NULL. */
+    int (*note_disk)(void *context, const char *path);
     /* A number up to JN_END that changes when the file system is mounted anew. May be NULL. */
     uint64_t (*mount_id)(const char *path);
     /* Makes the next read of this range ask the server of a network file system. May be NULL. */

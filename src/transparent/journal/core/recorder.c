@@ -79,6 +79,16 @@ int jn_look_at_spot(const jn_files *files, const char *path, jn_spot *spot)
     return failure != 0 ? failure : jn_look_above(files, path, &spot->directory);
 }
 
+static int examine_root(const jn_files *files, const char *path, uint32_t *flags)
+{
+    const int failure = files->classify(files->context, path, flags);
+
+    if (failure != 0 || (*flags & JN_PRIVATE) == 0 || files->note_disk == NULL) {
+        return failure;
+    }
+    return files->note_disk(files->context, path);
+}
+
 static int note_root(jn_recorder *recorder, const char *path, const jn_state *state, jn_id *id, uint32_t *flags)
 {
     const jn_files *files = recorder->files;
@@ -87,7 +97,7 @@ static int note_root(jn_recorder *recorder, const char *path, const jn_state *st
     const uint32_t cached = jn_table_get(&recorder->slots, key, state->inode);
 
     *flags = cached >> 1;
-    const int failure = cached == 0 ? files->classify(files->context, path, flags) : 0;
+    const int failure = cached == 0 ? examine_root(files, path, flags) : 0;
     if (failure != 0) {
         return failure;
     }

@@ -4,10 +4,10 @@
 #include "foundation/base/text.h"
 #include "foundation/os/dir.h"
 #include "foundation/os/file.h"
-#include "foundation/os/host.h"
 #include "foundation/os/host/filesystem.h"
 #include "foundation/os/links.h"
 #include "foundation/os/path.h"
+#include "foundation/rundir/disks.h"
 #include "transparent/journal/core/ahead.h"
 
 #include <errno.h>
@@ -218,6 +218,11 @@ static int classify(void *context, const char *path, uint32_t *flags)
         *flags = JN_REMOTE | (cairn_fs_invents_inodes(path) ? JN_BY_PATH : 0);
     }
     return failure;
+}
+
+static int note_disk(void *context, const char *path)
+{
+    return cairn_disk_note(((const jn_disk *)context)->run_journal, path);
 }
 
 void jn_disk_forget(jn_disk *disk)
@@ -506,15 +511,13 @@ static int sync_file(void *context, const char *path)
 
 void jn_disk_init(jn_disk *disk, uint64_t shared_device)
 {
-    char host[CAIRN_HOST_NAME_BYTES];
-
-    cairn_host_name(host);
     *disk = (jn_disk){.shared_device = shared_device, .fd = -1, .stale_seconds = STALE_SECONDS};
     disk->files = (jn_files){.context = disk,
-                             .host = digest(host, strlen(host)),
+                             .host = cairn_disk_host(NULL),
                              .digest = digest,
                              .look = look,
                              .classify = classify,
+                             .note_disk = note_disk,
                              .mount_id = cairn_fs_mount_id,
                              .uncache = uncache,
                              .read = read_file,

@@ -25,8 +25,9 @@ typedef struct jn_directory {
 
 typedef struct jn_disk {
     jn_files files;
-    uint64_t shared_device;       /* of the journal's directory, which all hosts reach */
-    const cairn_workdir *workdir; /* if the run was moved, and else NULL */
+    uint64_t shared_device;             /* of the journal's directory, which all hosts reach */
+    const cairn_workdir *workdir;       /* if the run was moved, and else NULL */
+    char run_journal[CAIRN_PATH_BYTES]; /* for rundir/disks.h; "": no disk is recorded */
     /* Whether another job has a file open for writing now. NULL: that must be assumed. */
     bool (*has_other_writer)(void *owner, const char *path);
     void *owner;

@@ -11,6 +11,7 @@
  *   temporary-G-A-R/ the rank's temporary files at that cut (temporary/save.c)
  *   step-G-A-N/    the journal of step N, which is revoked and so counts as a segment after attempt A
  *   hosts-G        the digest of each rank's host in that generation
+ *   disks/         which host has had which local disk (foundation/rundir/disks.h)
  *   made-R         what the rank can prove about temporary files (temporary/proof.h)
  *   fence-G        that undo has begun: writers of earlier generations must stop
  *   pruned         the oldest attempt that the journal reaches back to

@@ -65,6 +65,8 @@ cairn_status jn_open_alone(jn_alone *alone, const cairn_dry_run *run, cairn_erro
         .ranks = run->ranks, .step = run->step, .clock = &alone->clock, .warn = run->warn, .context = run->context};
     jn_disk_init(&journal->disk, about.st_dev);
     journal->disk.workdir = run->workdir->moves > 0 ? &journal->workdir : NULL;
+    (void)cairn_path_absolute(journal->disk.run_journal, run->script_dir != NULL ? run->script_journal : run->directory,
+                              NULL);
     jn_temporary_open(journal);
     (void)jn_list(journal->directory, &listing, NULL); /* the check reports a failure */
     free(listing.names);

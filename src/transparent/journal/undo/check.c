@@ -366,6 +366,9 @@ static cairn_status load(jn_undo *u)
         }
         u->sources.items[u->source].is_distant &= u->sources.uses[u->source] == JN_USE_ALL;
     }
+    if (status == CAIRN_OK && u->rank == 0) {
+        status = jn_inherit_disks(u);
+    }
     if (status != CAIRN_OK) {
         return status;
     }
@@ -478,7 +481,7 @@ static cairn_status check(jn_undo *u)
         jn_debug_refused(u);
         return warn_if_locked_out(u) ? CAIRN_OK : jn_explain(u);
     }
-    if (check_revoked(u) != CAIRN_OK) {
+    if (check_revoked(u) != CAIRN_OK || jn_check_doubtful_disks(u) != CAIRN_OK) {
         return CAIRN_E_MISMATCH;
     }
     /* They go when the run meets that host again, unless they are a revoked step's. */

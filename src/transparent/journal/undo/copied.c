@@ -18,17 +18,6 @@ static uint64_t digest_of(const cairn_journal *journal, const char *name)
     return name[0] != '\0' ? journal->disk.files.digest(name, strlen(name)) : 0;
 }
 
-/* Refuses, or with `force` warns. */
-static cairn_status object(const jn_undo *u, const char *what, const char *cure, const char *consequence)
-{
-    if (u->force) {
-        jn_warn(u, what, consequence);
-        return CAIRN_OK;
-    }
-    return cairn_fail(u->error, CAIRN_E_MISMATCH, "%s. No file was touched. %s, or add --force to resume all the same",
-                      what, cure);
-}
-
 /* A copy of DIR alone has the files of the original, whose run may still need them. */
 static cairn_status check_origin(const jn_undo *u)
 {
@@ -45,7 +34,7 @@ static cairn_status check_origin(const jn_undo *u)
     if (u->journal->workdir.original[0] == '\0' &&
         stat(cairn_journal_present_path(u->journal, origin, present), &there) == 0 && stat(directory, &here) == 0 &&
         (there.st_ino != here.st_ino || there.st_dev != here.st_dev) &&
-        object(u, text, "Copy the working directory with its DIR", "both runs write the same files") != CAIRN_OK) {
+        jn_object(u, text, "Copy the working directory with its DIR", "both runs write the same files") != CAIRN_OK) {
         return CAIRN_E_MISMATCH;
     }
     return u->is_dry || strcmp(origin, directory) == 0
@@ -76,7 +65,8 @@ cairn_status jn_check_identity(jn_undo *u)
         has_name |= name == digest_of(u->journal, workdir->names.items[i]);
     }
     (void)snprintf(what, sizeof what, "%.300s names another working directory than DIR/workdir", path);
-    if (!has_name && object(u, what, "Restore them from a copy", "the programs may write to the old one") != CAIRN_OK) {
+    if (!has_name &&
+        jn_object(u, what, "Restore them from a copy", "the programs may write to the old one") != CAIRN_OK) {
         return CAIRN_E_MISMATCH;
     }
     return check_origin(u);
@@ -188,16 +178,16 @@ cairn_status jn_check_copy(const jn_undo *u)
         (void)snprintf(text, sizeof text,
                        "another copy of this run is running on this host, and both need the temporary file %.200s",
                        temporary);
-        status = object(u, text, "Resume when that has ended, or on another host", "their results may be wrong");
+        status = jn_object(u, text, "Resume when that has ended, or on another host", "their results may be wrong");
     }
     if (status == CAIRN_OK && outside != NULL) {
         (void)snprintf(text, sizeof text,
                        "%.200s is outside the working directory, so another copy of this run writes it too", outside);
-        status = object(u, text, "Remove the other copy's DIR", "what the other has written to it may be lost");
+        status = jn_object(u, text, "Remove the other copy's DIR", "what the other has written to it may be lost");
     }
     free(outside);
     return status == CAIRN_OK && u->is_copy && has_interrupted_undo(&u->plan)
-               ? object(u, "the run was copied in the middle of a rollback",
-                        "Resume and stop the original before you copy it", "its files may be taken for one another")
+               ? jn_object(u, "the run was copied in the middle of a rollback",
+                           "Resume and stop the original before you copy it", "its files may be taken for one another")
                : status;
 }

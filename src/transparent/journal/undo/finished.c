@@ -1,6 +1,7 @@
 /* A finished undo removes its sources. One that covers only the disks of a host cannot, since they
  * have entries about other files too. It marks its log instead, and later plans skip the entries
  * that it has undone. */
+#include "foundation/rundir/disks.h"
 #include "transparent/journal/undo/undo.h"
 
 #include <errno.h>
@@ -44,6 +45,26 @@ static bool keep_newest(const jn_sources *sources, jn_table *logs, uint64_t host
     return jn_table_set(logs, host, kind, index + 1);
 }
 
+/* The script's host has also undone what others have written to the disks that it had. */
+static uint32_t log_of(const jn_undo *u, const jn_table *logs, const jn_item *root)
+{
+    const jn_disk *disk = &u->journal->disk;
+    const jn_source *sources = u->sources.items;
+    const uint32_t of_script = jn_table_get(logs, 0, DISK_OF_DIR);
+    const uint32_t own = jn_table_get(logs, root->entry.digest, OWN_DISKS);
+
+    if (jn_is_disk_of_dir(&root->entry)) {
+        return of_script;
+    }
+    if (of_script == 0 || root->entry.digest != disk->files.host ||
+        (own != 0 && sources[own - 1].generation >= sources[of_script - 1].generation)) {
+        return own;
+    }
+    const uint64_t host = cairn_disk_host(u->sources.headers[of_script - 1].host);
+
+    return cairn_disk_compare(disk->run_journal, host, root->text) == CAIRN_DISK_SAME ? of_script : own;
+}
+
 static bool find_logs(const jn_undo *u, jn_table *logs)
 {
     bool ok = true;
@@ -52,8 +73,7 @@ static bool find_logs(const jn_undo *u, jn_table *logs)
         const jn_header *header = &u->sources.headers[i];
 
         if ((header->flags & JN_HOST_FINISHED) != 0) {
-            ok &=
-                keep_newest(&u->sources, logs, u->plan.files->digest(header->host, strlen(header->host)), OWN_DISKS, i);
+            ok &= keep_newest(&u->sources, logs, cairn_disk_host(header->host), OWN_DISKS, i);
         }
         if ((header->flags & JN_DIR_FINISHED) != 0) {
             ok &= keep_newest(&u->sources, logs, 0, DISK_OF_DIR, i);
@@ -65,8 +85,7 @@ static bool find_logs(const jn_undo *u, jn_table *logs)
         if (root->kind != JN_ROOT || (root->flags & JN_REMOTE) != 0) {
             continue;
         }
-        const uint32_t log =
-            jn_is_disk_of_dir(root) ? jn_table_get(logs, 0, DISK_OF_DIR) : jn_table_get(logs, root->digest, OWN_DISKS);
+        const uint32_t log = log_of(u, logs, &u->plan.items[at]);
 
         ok &= log == 0 || jn_table_set(logs, root->node.volume >> 4, VOLUME, log);
     }

@@ -142,6 +142,16 @@ void jn_warn(const jn_undo *u, const char *what, const char *consequence)
     u->journal->options.warn(u->journal->options.context, text);
 }
 
+cairn_status jn_object(const jn_undo *u, const char *what, const char *cure, const char *consequence)
+{
+    if (u->force) {
+        jn_warn(u, what, consequence);
+        return CAIRN_OK;
+    }
+    return cairn_fail(u->error, CAIRN_E_MISMATCH, "%s. No file was touched. %s, or add --force to resume all the same",
+                      what, cure);
+}
+
 /* The fence stops system calls, but no store. */
 static void warn_of_mappings(const jn_undo *u)
 {

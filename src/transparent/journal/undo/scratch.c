@@ -136,6 +136,9 @@ cairn_status jn_scratch_before(jn_undo *u)
     scratch->attempt = u->sources.position.attempt;
     scratch->places = words + OLD_PLACES + u->ranks;
     u->status = jn_scratch_locate(u->journal, u->error);
+    if (u->status == CAIRN_OK && scratch->part == 0) {
+        u->status = jn_scratch_inherit_facts(u->journal, jn_scratch_last_host(scratch), u->error);
+    }
     scratch->places[u->rank] = scratch->place;
     if (u->rank == 0) {
         read_last_launch(u, words);

@@ -4,6 +4,7 @@
  *   report.c     words the refusals and warnings
  *   decisions.c  writes to the debug log what becomes of each file
  *   target.c     the snapshot to which a step is expected to roll back
+ *   inherited.c  the disks that have had another host name
  *   finished.c   the entries that a host has already undone
  *   hosts.c      agreements of the ranks
  *   copied.c     tells a copy of the journal, and what it shares with the original
@@ -78,6 +79,8 @@ cairn_status jn_explain(const jn_undo *u);
 /* `failure` is 0, or the errno of a write to the journal. */
 cairn_status jn_log_failure(const jn_undo *u, int failure);
 void jn_warn(const jn_undo *u, const char *what, const char *consequence);
+/* Refuses, or with `force` warns. */
+cairn_status jn_object(const jn_undo *u, const char *what, const char *cure, const char *consequence);
 void jn_report_taken_back(const jn_undo *u);
 /* After jn_plan_apply. */
 void jn_warn_of_doubts(const jn_undo *u);
@@ -105,6 +108,12 @@ bool jn_read_target(const char *directory, cairn_journal_target *target);
 void jn_remove_target(const char *directory);
 /* Supplies an unknown generation, and goes back as far as earlier undos have. */
 cairn_journal_position jn_complete_position(const char *directory, cairn_journal_position position);
+
+/* inherited.c */
+/* Makes such disks this host's own in a plan that has just been loaded. */
+cairn_status jn_inherit_disks(jn_undo *u);
+/* Refuses a checked plan that leaves a file to an absent host, although it may be here. */
+cairn_status jn_check_doubtful_disks(const jn_undo *u);
 
 /* finished.c */
 bool jn_is_disk_of_dir(const jn_entry *root);

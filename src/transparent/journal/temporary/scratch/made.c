@@ -1,18 +1,20 @@
 /* A record is the digest of a fact (proof.h), and a path with a NUL. If the run makes a node,
  * that is the path of its directory, unless this process's last such record has it. Otherwise it is
  * empty. Only one host appends to the file, so appending is atomic. */
+#include "foundation/os/durable.h"
 #include "foundation/os/file.h"
 #include "foundation/os/path.h"
+#include "foundation/rundir/disks.h"
 #include "transparent/journal/state.h"
 
 #include <fcntl.h>
 #include <inttypes.h>
 #include <stdio.h>
+#include <unistd.h>
 
-static const char *path_of(char path[static CAIRN_PATH_BYTES], const cairn_journal *journal)
+static const char *path_of(char path[static CAIRN_PATH_BYTES], const cairn_journal *journal, uint64_t host)
 {
-    (void)cairn_path_format(path, NULL, "%s/made-%016" PRIx64, journal->temporary.scratch.root,
-                            journal->disk.files.host);
+    (void)cairn_path_format(path, NULL, "%s/made-%016" PRIx64, journal->temporary.scratch.root, host);
     return path;
 }
 
@@ -32,7 +34,7 @@ void jn_scratch_store_facts(cairn_journal *journal, const void *digests, size_t 
         cairn_pack_bytes(&records, parent, strlen(parent) + 1);
         parent[0] = '\0';
     }
-    int fd = open(path_of(path, journal), O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC, 0600);
+    int fd = open(path_of(path, journal, journal->disk.files.host), O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC, 0600);
 
     (void)(fd >= 0 && cairn_pack_ok(&records) && cairn_write_all(fd, records.data, records.bytes));
     cairn_close(&fd);
@@ -45,7 +47,8 @@ cairn_status jn_scratch_read_made(const cairn_journal *journal, jn_facts *facts,
     char path[CAIRN_PATH_BYTES];
     char *data = NULL;
     size_t bytes = 0;
-    const cairn_status status = cairn_file_read(path_of(path, journal), SIZE_MAX, &data, &bytes, error);
+    const cairn_status status =
+        cairn_file_read(path_of(path, journal, journal->disk.files.host), SIZE_MAX, &data, &bytes, error);
     bool ok = true;
 
     for (size_t at = 0; status == CAIRN_OK && ok && at + sizeof(uint64_t) < bytes;) {
@@ -60,4 +63,36 @@ cairn_status jn_scratch_read_made(const cairn_journal *journal, jn_facts *facts,
     }
     free(data);
     return !ok ? jn_scratch_no_memory(error) : status == CAIRN_E_NOT_FOUND ? CAIRN_OK : status;
+}
+
+static bool has_nodes_here(const cairn_journal *journal, uint64_t host, const char *records, size_t bytes)
+{
+    for (size_t at = sizeof(uint64_t); at < bytes; at += strlen(records + at) + 1 + sizeof(uint64_t)) {
+        if (records[at] == '/' &&
+            cairn_disk_compare(journal->disk.run_journal, host, records + at) == CAIRN_DISK_SAME) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* A fact describes one node, so those about the other disks of that host fit nothing here. */
+cairn_status jn_scratch_inherit_facts(const cairn_journal *journal, uint64_t host, cairn_error *error)
+{
+    char own[CAIRN_PATH_BYTES];
+    char former[CAIRN_PATH_BYTES];
+    char *data = NULL;
+    size_t bytes = 0;
+
+    if (access(path_of(own, journal, journal->disk.files.host), F_OK) == 0 ||
+        access(path_of(former, journal, host), F_OK) != 0) {
+        return CAIRN_OK;
+    }
+    cairn_status status = cairn_file_read(former, SIZE_MAX, &data, &bytes, error);
+
+    if (status == CAIRN_OK && has_nodes_here(journal, host, data, bytes)) {
+        status = cairn_replace_file(own, data, bytes, error);
+    }
+    free(data);
+    return status;
 }

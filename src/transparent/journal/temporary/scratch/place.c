@@ -273,8 +273,8 @@ cairn_status jn_scratch_locate(cairn_journal *journal, cairn_error *error)
     if (status != CAIRN_OK) {
         return status;
     }
-    (void)cairn_rundir_of_run(scratch->root, scratch->dir, session.run, RUNDIR_JOURNAL, NULL);
-    (void)cairn_path_format(scratch->root, NULL, "%s/scratch", scratch->root);
+    (void)cairn_rundir_of_run(journal->disk.run_journal, scratch->dir, session.run, RUNDIR_JOURNAL, NULL);
+    (void)cairn_path_join(scratch->root, journal->disk.run_journal, "scratch");
     find_job(scratch);
     status = jn_scratch_read_origin(journal, error);
     if (status != CAIRN_OK) {

@@ -36,6 +36,11 @@ static rebuilt_head read_rebuilt(const jn_scratch *scratch, uint64_t place, char
     return head;
 }
 
+uint64_t jn_scratch_last_host(const jn_scratch *scratch)
+{
+    return read_rebuilt(scratch, scratch->place, NULL, NULL).host;
+}
+
 bool jn_scratch_awaits_rebuild(const cairn_journal *journal)
 {
     const jn_scratch *scratch = &journal->temporary.scratch;
@@ -179,7 +184,7 @@ static cairn_status rebuild(jn_restoration r, jn_pass pass, const jn_plan *plan)
     r.set = &set;
     r.store = log.directory;
     r.parents = &parents;
-    r.was_here = read_rebuilt(scratch, scratch->place, NULL, NULL).host == journal->disk.files.host;
+    r.was_here = jn_scratch_last_host(scratch) == journal->disk.files.host;
     /* Other places' files can be here only if this host has changed its place. */
     if (scratch->part == 0 || (parents.count > 0 && !r.was_here)) {
         jn_scratch_load_paths(journal);

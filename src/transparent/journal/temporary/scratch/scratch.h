@@ -100,6 +100,8 @@ void jn_scratch_store_facts(cairn_journal *journal, const void *digests, size_t 
 /* Either `facts` gets the digests, or `parents` the directories in which nodes were made. */
 cairn_status jn_scratch_read_made(const cairn_journal *journal, jn_facts *facts, jn_scratch_items *parents,
                                   cairn_error *error);
+/* A host without facts gets those of `host`, if it has a disk on which that has made nodes. */
+cairn_status jn_scratch_inherit_facts(const cairn_journal *journal, uint64_t host, cairn_error *error);
 
 /* log.c */
 const char *jn_place_path(char path[static CAIRN_PATH_BYTES], const jn_scratch *scratch, uint64_t place);
@@ -180,6 +182,8 @@ void jn_scratch_forget(jn_scratch *scratch);
 /* Checks and restores some paths from a log, on a host that has been rebuilt. */
 cairn_status jn_scratch_supply(jn_scratch_log *log, jn_scratch_items *set, bool force, cairn_error *error);
 
+/* The host on which this place was last rebuilt, or 0. */
+uint64_t jn_scratch_last_host(const jn_scratch *scratch);
 /* Whether this host is yet to be rebuilt in this session. */
 bool jn_scratch_awaits_rebuild(const cairn_journal *journal);
 /* Whether a rebuild of this host may create or remove anything. */
