@@ -99,6 +99,7 @@ static cairn_tree_options options_of(companion *c)
 {
     return (cairn_tree_options){.tools = c->tools,
                                 .files = c->mapped,
+                                .run_journal = cairn_journal_of_run(c->journal),
                                 .has_signal_filter = c->has_signal_filter,
                                 .script_dir = c->is_script ? c->script_dir : NULL,
                                 .is_step = c->has_task,

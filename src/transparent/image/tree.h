@@ -37,8 +37,9 @@ typedef struct cairn_tree_externals {
 #define CAIRN_TREE_DISPOSABLE "cairn-disposable"
 
 typedef struct cairn_tree_options {
-    const char *tools; /* the directory of the agent, the loader and the keeper */
-    const char *files; /* a directory for copies of mapped files, which all hosts can reach */
+    const char *tools;       /* the directory of the agent, the loader and the keeper */
+    const char *files;       /* a directory for copies of mapped files, which all hosts can reach */
+    const char *run_journal; /* by which a restore recognises disks (rundir/disks.h); may be NULL */
     /* A file that lists the tree's System V objects, so that the tree which replaces it can remove
      * those that it has left. May be NULL. */
     const char *system_v;

@@ -57,8 +57,9 @@ bool cairn_descriptors_find_unnamed(const cairn_descriptors *descriptors, const 
  * not one of `process_count` processes. */
 cairn_status cairn_descriptors_read(cairn_descriptors **out, const void *section, size_t bytes, uint64_t unnamed_bytes,
                                     size_t process_count, cairn_error *error);
-/* Files on the file system of this directory have come along with it, also to another host. */
-void cairn_descriptors_set_shared(cairn_descriptors *descriptors, const char *directory);
+/* Files on the file system of this directory have come along with it, also to another host.
+ * `run_journal` tells which other disks have (rundir/disks.h). It is borrowed, and may be NULL. */
+void cairn_descriptors_set_shared(cairn_descriptors *descriptors, const char *directory, const char *run_journal);
 /* The owner may know that a file which is open for writing has only been read. An image keeps that
  * knowledge, and a restore hands it back. This holds for all trees of the process. */
 typedef struct cairn_writable_inputs {

@@ -148,6 +148,7 @@ struct cairn_descriptors {
     size_t process_count, zombie_count;
     char host[CAIRN_HOST_NAME_BYTES], boot[FD_BOOT_BYTES];
     uint64_t shared_device; /* cairn_descriptors_set_shared */
+    const char *run_journal;
     cairn_pack head;        /* the section */
     uint64_t earlier_limit; /* see image/host/limit.h */
     cairn_error warnings[CAIRN_DESCRIPTORS_WARNINGS];

@@ -7,6 +7,7 @@
 #include "foundation/os/file.h"
 #include "foundation/os/host/filesystem.h"
 #include "foundation/os/proc.h"
+#include "foundation/rundir/disks.h"
 #include "foundation/rundir/input_files/compare.h"
 #include "transparent/image/descriptors/files.h"
 #include "transparent/image/descriptors/kinds.h"
@@ -208,14 +209,15 @@ static cairn_status check_input(const fd_object *object, const struct stat *abou
                       found == CAIRN_FILE_RETIMED ? "modification time differs" : "contents differ", cure);
 }
 
-/* A host keeps its disks after a reboot, and its containers have other names. */
-static bool is_other_host(const cairn_descriptors *model)
+/* Under the same kernel the journal alone decides, as runs of earlier releases need. */
+static bool is_on_other_disk(const cairn_descriptors *model, const fd_object *object)
 {
-    char host[CAIRN_HOST_NAME_BYTES];
+    const char *const journal = model->run_journal != NULL ? model->run_journal : "";
     char boot[FD_BOOT_BYTES];
 
     cairn_host_boot_id(boot, sizeof boot);
-    return strcmp(cairn_host_name(host), model->host) != 0 && strcmp(boot, model->boot) != 0;
+    return strcmp(boot, model->boot) != 0 &&
+           cairn_disk_compare(journal, cairn_disk_host(model->host), object->path) != CAIRN_DISK_SAME;
 }
 
 static cairn_status refuse_scratch(const cairn_descriptors *model, const fd_object *object, cairn_error *error)
@@ -240,9 +242,9 @@ static cairn_status check(const cairn_descriptors *model, const fd_object *objec
     if (object->named.check == FD_CHECK_TIME || object->named.check == FD_CHECK_DIGEST) {
         return check_input(object, &about, fd, error);
     }
-    /* The same inode means the same disk, under another host name. */
+    /* On the same disk, a file with another inode is one that the rollback has made anew. */
     if (object->named.check == FD_CHECK_SCRATCH && about.st_ino != object->named.inode &&
-        about.st_dev != model->shared_device && is_other_host(model) &&
+        about.st_dev != model->shared_device && is_on_other_disk(model, object) &&
         cairn_fs_kind_of(cairn_fs_type_at(object->path)) == CAIRN_FS_LOCAL) {
         return refuse_scratch(model, object, error);
     }
@@ -279,7 +281,7 @@ static cairn_status open_present(cairn_descriptors *model, fd_description *descr
     if (why == EMFILE || why == ENFILE || why == ENOMEM || why == EIO) {
         return cairn_fail_errno(error, why, object->path, "open it for the program");
     }
-    if (object->named.check == FD_CHECK_SCRATCH && is_other_host(model)) {
+    if (object->named.check == FD_CHECK_SCRATCH && is_on_other_disk(model, object)) {
         return refuse_scratch(model, object, error);
     }
     return cairn_fail(error, CAIRN_E_MISMATCH, "%s, which the program had open on %s, cannot be opened again: %s",

@@ -111,11 +111,12 @@ static cairn_status open_description(cairn_descriptors *model, fd_description *d
     return adjust(object, description, error);
 }
 
-void cairn_descriptors_set_shared(cairn_descriptors *descriptors, const char *directory)
+void cairn_descriptors_set_shared(cairn_descriptors *descriptors, const char *directory, const char *run_journal)
 {
     struct stat about;
 
     descriptors->shared_device = stat(directory, &about) == 0 ? about.st_dev : 0;
+    descriptors->run_journal = run_journal;
 }
 
 cairn_status cairn_descriptors_open(cairn_descriptors *descriptors, cairn_tree_externals externals,

@@ -125,7 +125,7 @@ static cairn_status check(cairn_image_restore *restore, bool with_data, cairn_er
                                                  image->bytes[CAIRN_SECTION_DESCRIPTORS],
                                                  image->bytes[CAIRN_SECTION_UNNAMED], restore->running_count, error);
     if (status == CAIRN_OK) {
-        cairn_descriptors_set_shared(restore->descriptors, restore->options->files);
+        cairn_descriptors_set_shared(restore->descriptors, restore->options->files, restore->options->run_journal);
         status = cairn_ipc_read(restore, error);
     }
     if (status == CAIRN_OK) {
