@@ -20,7 +20,8 @@ static bool is_on_temporary_side(const cairn_journal *journal, const char *path,
 {
     char inside[CAIRN_PATH_BYTES];
 
-    if (S_ISDIR(mode) && cairn_path_format(inside, NULL, "%s/file", path) == CAIRN_OK) {
+    if (S_ISDIR(mode) && !jn_is_in_layer(journal, path) &&
+        cairn_path_format(inside, NULL, "%s/file", path) == CAIRN_OK) {
         return jn_has_temporary_name(&journal->temporary, inside) &&
                jn_kind_above(&journal->disk, path, &(uint64_t){0}) == CAIRN_FS_LOCAL;
     }

@@ -128,6 +128,10 @@ static jn_finding examine(const restoring *r, const jn_scratch_item *item, jn_fo
     const bool has_stayed = is_same && (r->task.was_here || is_seen_by_all(r, item));
     const bool is_undone = r->trusts_undo && !has(item, JN_ITEM_LINKED) && !r->journal->is_copy;
 
+    if (!is_same && !has(item, JN_ITEM_OMITTED) && !S_ISDIR(present->about.stx_mode) &&
+        jn_is_from_image(r->journal, item->path)) {
+        return JN_FOUND_OWN;
+    }
     if (!is_same && r->task.was_here && !has(item, JN_ITEM_OMITTED) &&
         jn_scratch_is_only_copy(r->journal, present->key)) {
         return JN_FOUND_FOREIGN; /* nothing else has its data */

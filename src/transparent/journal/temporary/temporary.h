@@ -4,6 +4,7 @@
  * undo, and afterwards restores what that has left open. See docs/internals/temporary-files.md.
  *
  *   proof.c       the facts that show whose a node is
+ *   layer.c       the files of a container that are on no volume
  *   track.c       the paths that a rank has changed
  *   crossing.c    renames and links between temporary and other directories
  *   store/        lists and copies
@@ -59,11 +60,18 @@ enum {
     JN_IS_APPENDED = 16 /* the job has only appended to it */
 };
 
+typedef struct jn_layer {
+    uint64_t device;  /* 0: there is none, or DIR is in it too */
+    uint64_t born_ns; /* 0: unknown */
+    bool has_warned;
+} jn_layer;
+
 typedef struct jn_temporary {
     char work[CAIRN_PATH_BYTES], variable[CAIRN_PATH_BYTES]; /* the working directory and TMPDIR, or "" */
     bool is_directory_local;                                 /* the journal's */
     bool is_dry;                                             /* no fact is stored, and no log is locked */
     bool has_warned, is_incomplete;
+    jn_layer layer;
     jn_tracked *items;
     size_t count, capacity;
     jn_table by_path;
@@ -83,10 +91,19 @@ typedef struct jn_temporary {
     jn_scratch scratch;
 } jn_temporary;
 
+/* layer.c */
+void jn_find_layer(cairn_journal *journal);
+/* Only the directory of the path must exist. */
+bool jn_is_in_layer(const cairn_journal *journal, const char *path);
+/* Whether the node is as the container's image has it, so that replacing it loses nothing. */
+bool jn_is_from_image(const cairn_journal *journal, const char *path);
+/* Precedes the removal of a name. No list can say that a file of the image is gone. */
+void jn_warn_of_removal(cairn_journal *journal, const char *path);
+
 /* track.c */
 void jn_temporary_open(cairn_journal *journal);
 bool jn_is_temporary(const cairn_journal *journal, const char *path);
-/* The part of that rule which applies if DIR is on a local disk. The path need not exist. */
+/* The part of that rule which applies outside a layer if DIR is local. The path need not exist. */
 bool jn_has_temporary_name(const jn_temporary *temporary, const char *path);
 /* `usage` combines values of jn_usage. Returns whether it is a temporary file. Accepts NULL. */
 bool jn_track(cairn_journal *journal, const char *path, uint32_t usage);

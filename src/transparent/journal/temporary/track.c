@@ -23,6 +23,7 @@ void jn_temporary_open(cairn_journal *journal)
     jn_use_present_path(journal, work);
     jn_use_present_path(journal, temporary->variable);
     temporary->is_directory_local = files->classify(files->context, journal->directory, &flags) == 0 && flags == 0;
+    jn_find_layer(journal);
     jn_scratch_open(journal);
 }
 
@@ -38,13 +39,17 @@ bool jn_has_temporary_name(const jn_temporary *temporary, const char *path)
     return is_in_variable || strstr(path, "/tmp/") != NULL || cairn_path_is_within(path, "/dev/shm");
 }
 
-/* A run whose DIR is on a local disk stays on its host, where only cleaning loses files. */
+/* A run whose DIR is on a local disk keeps its other disks too, where only cleaning loses files.
+ * But it outlives a container. */
 static bool is_temporary(const cairn_journal *journal, const char *present, const char *path, bool *is_private)
 {
     uint64_t device;
 
-    if (strlen(path) >= CAIRN_PATH_BYTES ||
-        (journal->temporary.is_directory_local && !jn_has_temporary_name(&journal->temporary, path))) {
+    if (strlen(path) >= CAIRN_PATH_BYTES) {
+        return false;
+    }
+    if (journal->temporary.is_directory_local && !jn_has_temporary_name(&journal->temporary, path) &&
+        !jn_is_in_layer(journal, present)) {
         return false;
     }
     const bool is_local = jn_kind_above(&journal->disk, present, &device) == CAIRN_FS_LOCAL;
@@ -101,6 +106,9 @@ bool jn_track_moved(cairn_journal *journal, const char *present, const char *pat
 
     if (path == NULL || !journal->options.saves_temporary) {
         return false;
+    }
+    if (usage == JN_USAGE_REMOVES) {
+        jn_warn_of_removal(journal, path);
     }
     jn_tracked *known = find(journal, path);
 

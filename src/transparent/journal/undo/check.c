@@ -124,6 +124,12 @@ static bool is_renewed_directory(const jn_undo *u, const char *path)
     return false;
 }
 
+/* In a new container such a node has none of the job's changes. Its copy has those that count. */
+static bool is_pristine(const jn_undo *u, const char *path)
+{
+    return (u->journal->options.saves_temporary || u->is_dry) && jn_is_from_image(u->journal, path);
+}
+
 static bool has_copy(void *context, const char *path)
 {
     cairn_journal *journal = ((const jn_undo *)context)->journal;
@@ -132,7 +138,7 @@ static bool has_copy(void *context, const char *path)
         return true;
     }
     return jn_scratch_has_copy(journal, path) || (jn_catalog_find(journal, path) & JN_COMES_BACK) != 0 ||
-           is_dispensable(context, path) || is_renewed_directory(context, path);
+           is_dispensable(context, path) || is_renewed_directory(context, path) || is_pristine(context, path);
 }
 
 /* An interrupted undo may have begun to make the file anew, and has left no fact about it. So may
@@ -171,7 +177,11 @@ static bool is_provided(void *context, const char *path)
 static bool is_superseded(void *context, const char *path)
 {
     const jn_undo *u = context;
+    jn_state state;
 
+    if (is_pristine(u, path) && jn_look(path, &state) == 0 && !S_ISDIR(state.mode)) {
+        return true;
+    }
     if (jn_scratch_is_restored(u->journal, path)) {
         return true;
     }
@@ -418,6 +428,20 @@ static bool warn_if_locked_out(const jn_undo *u)
     return true;
 }
 
+/* Whether the absent disks are only an earlier container's layer and memory. */
+static bool lacks_only_container(const jn_undo *u)
+{
+    for (uint32_t at = 1; at <= u->plan.item_count; at++) {
+        const jn_item *item = &u->plan.items[at];
+        const bool is_absent = item->entry.kind == JN_ROOT && item->reach == JN_NOWHERE;
+
+        if (is_absent && (item->entry.flags & JN_IN_MEMORY) == 0 && strcmp(item->text, "/") != 0) {
+            return false;
+        }
+    }
+    return u->journal->temporary.layer.device != 0 && u->journal->temporary.is_directory_local;
+}
+
 static cairn_status check(jn_undo *u)
 {
     cairn_journal *journal = u->journal;
@@ -485,7 +509,7 @@ static cairn_status check(jn_undo *u)
         return CAIRN_E_MISMATCH;
     }
     /* They go when the run meets that host again, unless they are a revoked step's. */
-    if (journal->temporary.scratch.is_on && u->sources.last_rank == 0) {
+    if ((journal->temporary.scratch.is_on && u->sources.last_rank == 0) || lacks_only_container(u)) {
         u->plan.skipped.count = 0;
     }
     jn_warn_of_plan(u);

@@ -204,6 +204,15 @@ static bool is_news(const jn_recording *r, const jn_scratch_item *wanted, const 
            !(may_be_equal && jn_pack_matches(r->journal, known));
 }
 
+/* A container's image may have files of root that the job is meant to write to. */
+static bool is_listable(const jn_recording *r, const char *path, const struct statx *about, uint64_t usages)
+{
+    if (about->stx_uid == geteuid() || (usages & JN_ITEM_APPENDED) != 0) {
+        return !S_ISSOCK(about->stx_mode);
+    }
+    return S_ISREG(about->stx_mode) && jn_is_in_layer(r->journal, path) && !jn_is_from_image(r->journal, path);
+}
+
 /* A file that is yet to be copied gets no `pack`, and an estimate of `stored`. */
 static void examine(jn_recording *r, const jn_scratch_item *wanted)
 {
@@ -225,8 +234,7 @@ static void examine(jn_recording *r, const jn_scratch_item *wanted)
     if (failure == EACCES) { /* the job has locked its directory */
         item.mode = S_IFREG;
         item.flags = JN_ITEM_OMITTED;
-    } else if (failure == 0 && (about.stx_uid == geteuid() || (usages & JN_ITEM_APPENDED) != 0) &&
-               !S_ISSOCK(about.stx_mode)) {
+    } else if (failure == 0 && is_listable(r, path, &about, usages)) {
         item.mode = about.stx_mode;
         item.mtime = JN_NS(about.stx_mtime);
         item.ctime = JN_NS(about.stx_ctime);

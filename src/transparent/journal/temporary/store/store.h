@@ -16,7 +16,7 @@
 
 #include <stdio.h>
 
-#define JN_NS(time) (((uint64_t)(time).tv_sec * 1000000000) + (time).tv_nsec)
+#define JN_NS(time) (((uint64_t)(time).tv_sec * 1000000000) + (uint64_t)(time).tv_nsec)
 
 enum {
     JN_ITEM_OMITTED = 1, /* its contents were not saved */
