@@ -2,6 +2,7 @@
 
 #include "foundation/rundir/input_files/changes.h"
 #include "foundation/rundir/input_files/manifest.h"
+#include "foundation/rundir/input_files/places.h"
 #include "foundation/rundir/paths.h"
 #include "foundation/rundir/run_record.h"
 
@@ -29,7 +30,7 @@ static void add_contested(cairn_input_notes *notes)
         const char *const path = cairn_input_path_of(notes, row.name, buffer);
         const cairn_output_state state = cairn_manifest_output(&list, rows, &row.facts);
 
-        if (state == CAIRN_OUTPUT_NONE || access(path, F_OK) != 0) {
+        if (state == CAIRN_OUTPUT_NONE || cairn_place_is_cache(notes->workdir, path) || access(path, F_OK) != 0) {
             continue;
         }
         const bool is_known = state == CAIRN_OUTPUT_CLOSED && !cairn_manifest_has(&list, row.name, CAIRN_NOTED_LINKED);
