@@ -3,6 +3,7 @@
 #include "foundation/base/array.h"
 #include "foundation/os/dir.h"
 #include "foundation/os/host.h"
+#include "foundation/os/host/filesystem.h"
 #include "foundation/os/time.h"
 #include "foundation/rundir/input_files/manifest.h"
 #include "foundation/rundir/input_files/places.h"
@@ -36,6 +37,7 @@ struct cairn_outputs {
     pthread_mutex_t closing; /* keeps the marks in their places; it is taken before the journal's lock */
     pthread_mutex_t lock;    /* for the rest; it is taken after the journal's */
     cairn_input_notes notes;
+    dev_t dir_device;         /* 0: DIR is on no local disk */
     cairn_note_origin origin; /* of the next row */
     cairn_note_origin cut;    /* of the rows of the last cut; its time is 0 if there was none */
     mark *marks;
@@ -131,6 +133,21 @@ static void drop_closed_marks(cairn_outputs *outputs)
     outputs->count = left;
 }
 
+/* A local DIR may reach a container or a machine that lacks the other local disks, and snapshots
+ * have no copies of their files. So even a cache there gets a row, by which its loss is named. */
+static bool may_stay_behind(const cairn_outputs *outputs, const char *path)
+{
+    char parent[CAIRN_PATH_BYTES];
+    struct stat about;
+
+    if (outputs->dir_device == 0 || cairn_path_is_within(path, outputs->notes.workdir) ||
+        strstr(path, CAIRN_PYTHON_CACHE) != NULL) {
+        return false;
+    }
+    return stat(cairn_path_parent(parent, path), &about) == 0 && about.st_dev != outputs->dir_device &&
+           cairn_fs_kind_of(cairn_fs_type_at(parent)) == CAIRN_FS_LOCAL;
+}
+
 /* All parts of a run must agree on this, since one's rows need the other's marks. */
 static bool may_have_row(const cairn_outputs *outputs, const char *path)
 {
@@ -139,7 +156,8 @@ static bool may_have_row(const cairn_outputs *outputs, const char *path)
     if (strlen(path) >= CAIRN_PATH_BYTES || cairn_input_is_in_dir(&outputs->notes, path)) {
         return false;
     }
-    return !cairn_place_is_temporary(workdir, path) && !cairn_place_is_cache(workdir, path);
+    return !cairn_place_is_temporary(workdir, path) &&
+           (!cairn_place_is_cache(workdir, path) || may_stay_behind(outputs, path));
 }
 
 /* ---------------------------------------------------------------- changes */
@@ -521,9 +539,13 @@ void cairn_outputs_inherit(cairn_outputs *outputs)
 cairn_status cairn_outputs_open(cairn_outputs **out, const char *dir, uint32_t step, cairn_error *error)
 {
     cairn_outputs *const outputs = calloc(1, sizeof *outputs);
+    struct stat about;
 
     if (outputs == NULL) {
         return cairn_fail(error, CAIRN_E_NOMEM, "no memory for the list of output files");
+    }
+    if (cairn_fs_kind_of(cairn_fs_type_at(dir)) == CAIRN_FS_LOCAL && stat(dir, &about) == 0) {
+        outputs->dir_device = about.st_dev;
     }
     outputs->origin = (cairn_note_origin){.host = cairn_place_host(), .step = step};
     (void)pthread_mutex_init(&outputs->closing, NULL);

@@ -6,6 +6,7 @@
 #include "foundation/os/time.h"
 #include "foundation/rundir/disks.h"
 #include "foundation/rundir/input_files/manifest.h"
+#include "foundation/rundir/input_files/places.h"
 #include "foundation/rundir/paths.h"
 #include "foundation/rundir/run_record.h"
 
@@ -265,7 +266,10 @@ static bool compare_name(comparison *c, cairn_manifest_rows rows, cairn_input_ch
         judge(c, notes, use_of(c->journal, notes, row), row, &change);
     }
     if (cairn_manifest_output(notes, rows, &closed.facts) == CAIRN_OUTPUT_CLOSED) {
-        judge(c, notes, use_of_closed(notes, change.name, &closed.facts), &closed, &change);
+        const bool is_cache = change.name[0] == '/' && cairn_place_is_cache(c->workdir, change.name);
+
+        judge(c, notes, is_cache ? CAIRN_USE_LISTED : use_of_closed(notes, change.name, &closed.facts), &closed,
+              &change);
     }
     if (change.consequence == GO) {
         return true;

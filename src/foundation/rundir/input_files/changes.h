@@ -17,7 +17,7 @@ typedef enum cairn_file_use {
     CAIRN_USE_DIRECTORY, /* the same, but it was empty, so that other jobs may remove it */
     CAIRN_USE_LINKED,    /* an output that the job may have written under another name */
     CAIRN_USE_CONTESTED, /* an output that another run of the program may write too */
-    CAIRN_USE_LISTED,    /* an old output of which release 1576480a has kept only the name */
+    CAIRN_USE_LISTED,    /* a cache, or an output of which release 1576480a has kept only the name */
     CAIRN_USES
 } cairn_file_use;
 
