@@ -42,8 +42,8 @@ static const char *const ignored[] = {
     "VSCODE_* GIT_ASKPASS INSIDE_EMACS NVIM JPY_* JUPYTER*",
     /* Containers and clouds. */
     "container container_uuid CONTAINER_ID CONTAINER_NAME APPTAINER_* SINGULARITY_* ENROOT_* KUBERNETES_* POD_NAME "
-    "POD_IP *_SERVICE_HOST *_SERVICE_PORT* *_PORT_[0-9]*_TCP* ECS_* AWS_CONTAINER_* AWS_BATCH_JOB_ID "
-    "AWS_BATCH_JOB_ATTEMPT",
+    "POD_IP *_SERVICE_HOST *_SERVICE_PORT* *_PORT_[0-9]*_TCP* *_PORT_[0-9]*_UDP* *_PORT_[0-9]*_SCTP* ECS_* "
+    "AWS_CONTAINER_* AWS_BATCH_JOB_ID AWS_BATCH_JOB_ATTEMPT",
     /* Allocations, besides what the rows of the batch systems have, and tools that start commands. */
     "SBATCH_* SALLOC_* _CONDOR_* ALPS_* PALS_* SLINGSHOT_* XALT_* MASTER_ADDR MASTER_PORT PARALLEL_PID "
     "PARALLEL_JOBSLOT PARALLEL_TMP MAKEFLAGS MFLAGS MAKELEVEL MAKE_TERM* _ModuleTable* _LMFILES_* LMOD_* *_modshare "
@@ -83,6 +83,18 @@ static const char *name_of(char name[NAME_BYTES], const char *variable)
     return name;
 }
 
+/* Kubernetes gives a pod NAME_PORT and NAME_SERVICE_HOST for each existing service. */
+static bool is_port_of_service(const char *name)
+{
+    char host[NAME_BYTES + sizeof "SERVICE_HOST"];
+
+    if (!matches(name, "*_PORT")) {
+        return false;
+    }
+    (void)snprintf(host, sizeof host, "%.*sSERVICE_HOST", (int)(strlen(name) - strlen("PORT")), name);
+    return getenv(host) != NULL;
+}
+
 static bool is_ignored(const char *name, const char *variable)
 {
     for (size_t i = 0; i < CAIRN_COUNT_OF(ignored); i++) {
@@ -95,7 +107,7 @@ static bool is_ignored(const char *name, const char *variable)
         (matches(name, "TMP TEMP") && variable[strlen(name) + 1] == '/')) {
         return true;
     }
-    return cairn_scheduler_is_of_job(variable) ||
+    return is_port_of_service(name) || cairn_scheduler_is_of_job(variable) ||
            (cairn_scheduler_is_seen_by_mpi(variable) && (!matches(name, "FLUX_*") || getenv("FLUX_URI") != NULL));
 }
 
