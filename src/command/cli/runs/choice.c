@@ -8,6 +8,8 @@
 #include "command/cli/runs/contested.h"
 #include "command/cli/runs/directory.h"
 #include "command/supervisor/identity.h"
+#include "command/supervisor/restart/move.h"
+#include "command/supervisor/restart/origin.h"
 #include "command/supervisor/restart/point.h"
 #include "foundation/base/text.h"
 #include "foundation/os/dir.h"
@@ -357,6 +359,55 @@ static int check_given(runs_choice *c)
     return RUN_CONTINUE;
 }
 
+/* Whether the run in DIR would continue in another working directory than this one, which is set. */
+static bool works_elsewhere(const char *dir, char place[CAIRN_PATH_BYTES])
+{
+    char real[CAIRN_PATH_BYTES];
+    char beside[CAIRN_PATH_BYTES];
+    cairn_workdir last = {0};
+    const bool is_known = realpath(dir, real) != NULL && cairn_workdir_read(dir, &last, NULL) == CAIRN_OK;
+
+    if (is_known) {
+        (void)cairn_move_follow(&last, real, place, beside);
+    }
+    cairn_workdir_free(&last);
+    return is_known && !cairn_is_same_directory(place, ".");
+}
+
+/* A workflow tool retries a task in a new directory, and looks for the results there. As with
+ * variables, `cairn run --dir` only warns. The supervisor judges an old directory that is gone. */
+static int check_workdir(const runs_choice *c)
+{
+    const cairn_run_options *const options = &c->settings->run;
+    char place[CAIRN_PATH_BYTES];
+    char command[CAIRN_SHELL_COMMAND_BYTES];
+    cairn_run_record *record = NULL;
+
+    if (options->is_resume || options->start_over || cairn_rundir_check_owner(c->dir, NULL) != CAIRN_OK ||
+        !works_elsewhere(c->dir, place) || cairn_run_record_read(c->dir, &record, NULL) != CAIRN_OK) {
+        return RUN_CONTINUE;
+    }
+    const bool is_repeated =
+        !record->finished && runs_command_compare_arguments(&c->command, record).likeness == RUNS_SAME;
+    const bool continues = record->transparent > 0 && has_work(c->dir, record);
+    const bool rolls_back = has_journal(c->dir, record);
+
+    cairn_run_record_free(record);
+    if (!is_repeated || !(continues || rolls_back)) {
+        return RUN_CONTINUE;
+    }
+    if (continues && c->settings->is_in_front && !options->force && access(place, F_OK) == 0) {
+        cairn_notify(CAIRN_ERROR,
+                     "the unfinished run in %s has its files in %s, and not in this working directory. To begin here, "
+                     "add --start-over or give another --dir; to continue there: %s",
+                     c->dir, place, cairn_shell_command(command, "resume", c->dir));
+        return CAIRN_EXIT_USAGE;
+    }
+    cairn_notify(CAIRN_WARNING, "the run in %s has its files in %s, and not in this working directory; it %s there",
+                 c->dir, place, continues ? "continues" : "rolls them back");
+    return RUN_CONTINUE;
+}
+
 /* ---------------------------------------------------------------- during and after the run */
 
 static bool is_stopped_beside(const runs_choice *c, const char *dir)
@@ -445,7 +496,9 @@ int runs_choice_begin(runs_choice *choice, run_settings *settings)
     }
     if (options->dir != NULL) {
         (void)cairn_path_format(choice->dir, NULL, "%s", options->dir);
-        return check_given(choice);
+        const int verdict = check_workdir(choice);
+
+        return verdict == RUN_CONTINUE ? check_given(choice) : verdict;
     }
     const int status = choose_default(choice);
 
