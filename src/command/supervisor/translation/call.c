@@ -504,15 +504,15 @@ cairn_status cairn_call_parse(cairn_call *call, const cairn_step_request *reques
     return status == CAIRN_OK ? complete_programs(call, error) : status;
 }
 
-cairn_status cairn_call_preview(const cairn_dialect *dialect, char *const *words, cairn_error *error)
+cairn_status cairn_call_preview(cairn_call *call, const cairn_dialect *dialect, char *const *words, cairn_error *error)
 {
-    cairn_call call = {.dialect = dialect};
-    cairn_status status = add_program(&call, error);
+    *call = (cairn_call){.dialect = dialect};
+    if (add_program(call, error) != CAIRN_OK) {
+        return CAIRN_E_NOT_FOUND;
+    }
+    const cairn_status status = take_words(call, words, error);
 
-    status = status == CAIRN_OK ? take_words(&call, words, error) : status;
-    status = status == CAIRN_OK || call.is_unsupported ? status : CAIRN_E_NOT_FOUND;
-    cairn_call_free(&call);
-    return status;
+    return status == CAIRN_OK || call->is_unsupported ? status : CAIRN_E_NOT_FOUND;
 }
 
 void cairn_call_free(cairn_call *call)

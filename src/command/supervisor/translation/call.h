@@ -40,8 +40,8 @@ cairn_status cairn_call_parse(cairn_call *call, const cairn_step_request *reques
                               const cairn_workdir *workdir, cairn_error *error);
 /* Parses the words after a launcher's name before there is a step, so it reads no file and asks no
  * launcher. CAIRN_E_INVALID: an option is refused. CAIRN_E_NOT_FOUND: the dialect has no such
- * call. */
-cairn_status cairn_call_preview(const cairn_dialect *dialect, char *const *words, cairn_error *error);
+ * call. Free the call in any case. */
+cairn_status cairn_call_preview(cairn_call *call, const cairn_dialect *dialect, char *const *words, cairn_error *error);
 /* For a run that was moved: the path under which this process finds what the script means. Returns
  * `path` or `buffer`. */
 const char *cairn_call_outside(const cairn_call *call, const char *path, char buffer[CAIRN_PATH_BYTES]);

@@ -4,7 +4,6 @@
  *   dialect.c      finds a dialect, and its options
  *   call.c         parses the command line
  *   typed.c        makes a request of a command that the user has typed
- *   preview.c      finds refused options in the text of a script
  *   moved.c        the paths of a script that was moved, outside its view
  *   present.c      the present allocation, and the names of earlier ones
  *   survey.c       runs the script's launcher, with cairn-task for each program
@@ -12,6 +11,7 @@
  *   command.c      the command line and the environment of a survey
  *   patterns.c     Hydra's options for output
  *   streams.c      the other options for input and output
+ *   preview.c      finds refused options in the text of a script
  *   table.c        completes what the tasks have reported
  *   carrier.c      the options of the run that starts the companions
  *   translation.c  which surveys are tried, and what their failure means */
@@ -84,6 +84,8 @@ cairn_status translation_add_patterns(cairn_translation *t, cairn_error *error);
 /* --- streams.c --- */
 /* Adds the fields for streams to the surveyed tasks. CAIRN_E_INVALID: an option is refused. */
 cairn_status translation_add_streams(cairn_translation *t, cairn_error *error);
+/* The same refusals of srun's output, as far as its words show them. */
+cairn_status translation_preview_output(const cairn_call *call, cairn_error *error);
 void translation_set_streams(cairn_translation *t, const cairn_step_task *first, cairn_run_options *options);
 /* Whether the launcher of a task is Open MPI 4's. */
 bool translation_is_orte(const cairn_step_task *task);

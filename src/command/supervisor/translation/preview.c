@@ -1,6 +1,6 @@
 #include "command/supervisor/translation/preview.h"
 
-#include "command/supervisor/translation/call.h"
+#include "command/supervisor/translation/parts.h"
 #include "foundation/os/shell.h"
 
 #define OPERATORS ";&|(`"
@@ -26,6 +26,18 @@ int cairn_preview_count_values(const char *launcher, const char *option)
     return count > 0 ? count : 0;
 }
 
+static cairn_status preview(const cairn_dialect *dialect, char *const *words, cairn_error *error)
+{
+    cairn_call call;
+    cairn_status status = cairn_call_preview(&call, dialect, words, error);
+
+    if (status == CAIRN_OK && dialect->is_srun) {
+        status = translation_preview_output(&call, error);
+    }
+    cairn_call_free(&call);
+    return status;
+}
+
 /* The name does not tell which MPI an mpirun belongs to. So its option is refused if one dialect
  * refuses it, and none accepts it. */
 static bool is_refused(const char *launcher, char *const *words, cairn_error *refusal)
@@ -34,13 +46,13 @@ static bool is_refused(const char *launcher, char *const *words, cairn_error *re
     cairn_error error;
 
     if (strcmp(launcher, cairn_dialect_srun.name) == 0) {
-        return cairn_call_preview(&cairn_dialect_srun, words, refusal) == CAIRN_E_INVALID;
+        return preview(&cairn_dialect_srun, words, refusal) == CAIRN_E_INVALID;
     }
     if (strcmp(launcher, "mpirun") != 0 && strcmp(launcher, "mpiexec") != 0 && strcmp(launcher, "mpiexec.hydra") != 0) {
         return false;
     }
     for (const cairn_dialect *const *dialect = of_mpi; *dialect != NULL; dialect++) {
-        const cairn_status status = cairn_call_preview(*dialect, words, &error);
+        const cairn_status status = preview(*dialect, words, &error);
 
         if (status == CAIRN_OK) {
             return false;

@@ -144,11 +144,41 @@ static void add_own_files(cairn_translation *t, const char *name, cairn_task_fie
     }
 }
 
+static cairn_status check_output(const cairn_call *call, const cairn_call_option *option, bool names_several,
+                                 cairn_error *error)
+{
+    if (option->program == 0 && (!names_several || cairn_call_find(call, OPTION_LABEL, CAIRN_ANY_PROGRAM) == NULL)) {
+        return CAIRN_OK;
+    }
+    return cairn_fail(error, CAIRN_E_INVALID, "%s %s is not supported under Cairn %s", option->name, option->values[0],
+                      option->program > 0 ? "after ':'" : "together with --label, if it names several files");
+}
+
+cairn_status translation_preview_output(const cairn_call *call, cairn_error *error)
+{
+    static const cairn_option_role roles[] = {OPTION_OUTPUT, OPTION_ERRORS};
+    const bool has_one_task = cairn_leading_u64(cairn_call_value(call, OPTION_COUNT, CAIRN_ANY_PROGRAM), 0) == 1;
+
+    for (size_t i = 0; i < CAIRN_COUNT_OF(roles); i++) {
+        const cairn_call_option *const option = cairn_call_find(call, roles[i], CAIRN_ANY_PROGRAM);
+
+        if (option == NULL || strcasecmp(option->values[0], "all") == 0) {
+            continue;
+        }
+        const char *const name = option->values[0];
+        const bool varies = has_letter(name, 't') || has_letter(name, 'n') || has_letter(name, 'N');
+
+        if (check_output(call, option, varies && !has_one_task, error) != CAIRN_OK) {
+            return error->status;
+        }
+    }
+    return CAIRN_OK;
+}
+
 static cairn_status add_output(cairn_translation *t, const cairn_call_option *option, bool is_errors,
                                cairn_error *error)
 {
     const char *const name = option != NULL ? option->values[0] : "all";
-    const bool is_labelled = cairn_call_find(&t->call, OPTION_LABEL, CAIRN_ANY_PROGRAM) != NULL;
     const bool is_number = name[strspn(name, "0123456789")] == '\0';
     const bool is_for_each = has_letter(name, 't') && t->survey.count > 1;
     const bool is_by_host = (has_letter(name, 'n') || has_letter(name, 'N')) && !is_on_one_host(&t->survey);
@@ -157,9 +187,8 @@ static cairn_status add_output(cairn_translation *t, const cairn_call_option *op
     if (strcasecmp(name, "all") == 0) {
         return CAIRN_OK;
     }
-    if (option->program > 0 || (is_labelled && (is_for_each || is_by_host))) {
-        return cairn_fail(error, CAIRN_E_INVALID, "%s %s is not supported under Cairn %s", option->name, name,
-                          option->program > 0 ? "after ':'" : "together with --label");
+    if (check_output(&t->call, option, is_for_each || is_by_host, error) != CAIRN_OK) {
+        return error->status;
     }
     if (is_number || is_by_host || (is_for_each && appends(&t->call))) {
         add_own_files(t, name, is_errors ? TASK_OWN_ERRORS : TASK_OWN_OUTPUT);
