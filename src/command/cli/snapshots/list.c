@@ -3,6 +3,7 @@
 #include "command/cli/common.h"
 #include "command/cli/options.h"
 #include "command/cli/remote.h"
+#include "command/cli/sbatch/chain.h"
 #include "command/cli/snapshots/steps.h"
 #include "foundation/rundir/paths.h"
 #include "protocols/snapshot/store/aside.h"
@@ -361,6 +362,11 @@ int cairn_cli_list(int argc, char **argv)
         return list_remote(options.url, options.json);
     }
     code = cairn_cli_dir_operand("list", argv[optind], dir);
+    if (code < 0 && chain_is_array(dir)) {
+        fprintf(stderr, "cairn: list: %s: this is an array: name one task, as in 123_4. `cairn status` lists them\n",
+                dir);
+        return CAIRN_EXIT_FAILURE;
+    }
     if (code < 0) {
         cairn_cli_explain_private("list", dir);
     }
