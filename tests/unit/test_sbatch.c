@@ -1,9 +1,9 @@
 /* What `cairn sbatch` reads: sbatch's options, scripts, dependencies and the output of Slurm. */
 #include "command/cli/sbatch/dependency.h"
 #include "command/cli/sbatch/job/clock.h"
-#include "command/cli/sbatch/job/log.h"
 #include "command/cli/sbatch/request.h"
 #include "command/cli/sbatch/submission.h"
+#include "command/supervisor/output/notices.h"
 #include "foundation/base/text.h"
 #include "support/unit.h"
 
@@ -177,8 +177,8 @@ static void slurm_is_understood(void)
     CU_ASSERT_TRUE(strcmp(id, "17") == 0 && strcmp(cluster, "b") == 0);
     CU_ASSERT_FALSE(slurm_parse_submitted("3 hours are left\n", id, cluster));
     CU_ASSERT_TRUE(slurm_is_id("12_3") && !slurm_is_id("12_") && !slurm_is_id("../1"));
-    CU_ASSERT_EQUAL(job_log_find_notice(ended, "7"), 3);
-    CU_ASSERT_EQUAL(job_log_find_notice(ended, "77"), strlen(ended));
+    CU_ASSERT_EQUAL(cairn_notices_find(ended, "7", true), 3);
+    CU_ASSERT_EQUAL(cairn_notices_find(ended, "77", false), strlen(ended));
 }
 
 #define CLOCK(limit, total, signal)                                                                                    \

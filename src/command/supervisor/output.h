@@ -13,6 +13,7 @@
  *   output/batch.c        lets a file get everything exactly once
  *   output/pieces.c       knows where each piece of output has gone
  *   output/file.c         remembers the file for a resumed run
+ *   output/notices.c      removes Slurm's notices from the end of a job's log
  *   output/passed.c       for any other run, notices a file that was emptied */
 #ifndef CAIRN_SUPERVISOR_OUTPUT_H
 #define CAIRN_SUPERVISOR_OUTPUT_H

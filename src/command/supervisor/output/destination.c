@@ -1,6 +1,7 @@
 #include "command/supervisor/output/destination.h"
 
 #include "command/supervisor/output/neighbours.h"
+#include "command/supervisor/output/notices.h"
 #include "foundation/base/array.h"
 #include "foundation/os/durable.h"
 #include "foundation/os/file.h"
@@ -8,6 +9,7 @@
 #include "foundation/os/thread.h"
 #include "foundation/os/time.h"
 #include "foundation/rundir/paths.h"
+#include "foundation/scheduler/scheduler.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -272,8 +274,18 @@ static void release(const cairn_destination *d, int *file)
     }
 }
 
+/* A notice that the batch would bury could never be removed. */
+static void remove_notices(const cairn_destination *d, uint64_t from)
+{
+    if (d->job_id != NULL) {
+        cairn_notices_remove(d->fd, d->job_id, true, from);
+    }
+}
+
 static void write_batch(cairn_destination *d)
 {
+    remove_notices(d, d->has_appended ? d->log.place + d->log.text_bytes : d->first_size);
+
     const uint64_t first_piece = d->pieces.count;
     const uint64_t expected = next_offset(d);
 
@@ -291,6 +303,8 @@ static void write_batch(cairn_destination *d)
         d->record_failure.status = CAIRN_OK;
         return;
     }
+    remove_notices(d, expected); /* the record has taken a while */
+
     int file = -1; /* closing it releases the lock */
     const bool is_written = append_text(d, is_recorded, &file);
 
@@ -550,6 +564,9 @@ cairn_status cairn_destination_open(cairn_destination *d, cairn_error *error)
     d->is_shared = d->is_file && !d->only_grows && cairn_neighbours_may_append(d->fd);
     d->may_collide = cairn_neighbours_may_collide(d->fd);
     d->has_errors = cairn_output_fds_are_one(d->fd, d->console->err);
+    if (d->has_errors && !d->only_grows && !d->is_shared && cairn_output_fd_appends(d->fd)) {
+        d->job_id = cairn_scheduler_getenv(SCHEDULER_JOB_ID);
+    }
     d->log.is_private = d->only_grows;
     (void)cairn_rundir_child(d->shown_path, d->directory, RUNDIR_SHOWN, 0, NULL);
     (void)cairn_rundir_child(d->log.path, d->directory, RUNDIR_BATCH, 0, NULL);

@@ -52,6 +52,7 @@ typedef struct cairn_destination {
     bool begins_anew;        /* the file lacked all of the earlier output */
     bool was_changed;        /* by somebody else, so that it is not known what it lacks */
     uint64_t base_size;      /* of the file, without what the console has written to it */
+    const char *job_id;      /* if the file is that job's own log (notices.h); or NULL */
     uint64_t first_size;     /* of the file; what precedes it was not written by this supervisor */
 
     char shown_path[CAIRN_PATH_BYTES];

@@ -2,6 +2,7 @@
 
 #include "command/cli/sbatch/submission.h"
 #include "command/supervisor/output/neighbours.h"
+#include "command/supervisor/output/notices.h"
 #include "foundation/os/dir.h"
 #include "foundation/os/file.h"
 #include "foundation/os/host/filesystem.h"
@@ -12,7 +13,6 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#define TAIL_BYTES         512
 #define COPY_BYTES         65536
 #define MESSAGES_BYTES_MAX ((size_t)1 << 20)
 
@@ -131,51 +131,9 @@ void job_log_begin_again(const cairn_strings *submission)
     }
 }
 
-/* "slurmstepd: error: *** JOB 12 ON moss CANCELLED AT 2024-05-17T09:30:00 DUE TO JOB REQUEUE ***"
- * may follow an incomplete line of the script. */
-size_t job_log_find_notice(const char *text, const char *id)
-{
-    const size_t length = strlen(text);
-    char middle[2 * CAIRN_JOB_ID_BYTES];
-    size_t line = length > 0 ? length - 1 : 0;
-
-    while (line > 0 && text[line - 1] != '\n') {
-        line--;
-    }
-    (void)snprintf(middle, sizeof middle, "error: *** JOB %s ON ", id);
-    const char *const notice = strstr(text + line, middle);
-    const char *const name = strstr(text + line, "slurmstepd");
-
-    if (notice == NULL || strstr(notice, " ***\n") == NULL) {
-        return length;
-    }
-    if (name != NULL && name < notice) {
-        return (size_t)(name - text);
-    }
-    /* Newer releases begin with the time, in brackets. */
-    const char *const bracket = memrchr(text + line, '[', (size_t)(notice - text) - line);
-    return (size_t)((bracket != NULL ? bracket : notice) - text);
-}
-
 void job_log_remove_notice(const char *id)
 {
-    char tail[TAIL_BYTES + 1] = "";
-
-    if (id == NULL || !cairn_output_fd_is_file(STDERR_FILENO)) {
-        return;
-    }
-    int fd = cairn_output_fd_reopen(STDERR_FILENO);
-    const uint64_t size = cairn_output_fd_size(fd);
-    const size_t bytes = size < TAIL_BYTES ? (size_t)size : TAIL_BYTES;
-    const bool is_read = cairn_pread_all(fd, tail, bytes, size - bytes) == (ssize_t)bytes && strlen(tail) == bytes;
-    const size_t kept = is_read ? job_log_find_notice(tail, id) : bytes;
-
-    cairn_close(&fd);
-    if (kept < bytes && cairn_neighbours_exclude(STDERR_FILENO)) {
-        (void)(cairn_output_fd_size(STDERR_FILENO) != size ||
-               ftruncate(STDERR_FILENO, (off_t)(size - (bytes - kept))) == 0);
-        cairn_appenders_admit(STDERR_FILENO);
-    }
+    cairn_notices_remove(STDERR_FILENO, id, false, 0);
 }
 
 void job_log_note_paths(cairn_strings *state)

@@ -16,11 +16,9 @@ void job_log_continue(const cairn_strings *submission, const cairn_strings *stat
 /* When the script begins again: empties them if plain sbatch would, unless other jobs share
  * them. */
 void job_log_begin_again(const cairn_strings *submission);
-/* At a later start: removes the line with which Slurm has announced the end of job `id`, if that is
- * the last one, and no other job can append meanwhile. */
+/* At a later start: removes the lines with which Slurm has announced the end of job `id`
+ * (supervisor/output/notices.h). */
 void job_log_remove_notice(const char *id);
-/* The offset of that line in a text; the text's length if it has none. */
-size_t job_log_find_notice(const char *text, const char *id);
 /* Where the system replaces a log by this job's at its end: puts the present contents before this
  * job's messages. */
 void job_log_keep_earlier(void);
