@@ -179,6 +179,17 @@ set_source_files_properties(command/cli/snapshots/show_journal.c PROPERTIES COMP
 add_executable(cairn_command command/main.c)
 set_target_properties(cairn_command PROPERTIES OUTPUT_NAME cairn)
 target_link_libraries(cairn_command PRIVATE cairn_serial)
+# The sbatch for PATH has a directory of its own. It and the command find each other by relative paths.
+add_executable(cairn_sbatch command/sbatch.c)
+set_target_properties(cairn_sbatch PROPERTIES OUTPUT_NAME sbatch EXCLUDE_FROM_ALL ON
+                      RUNTIME_OUTPUT_DIRECTORY ${PROJECT_BINARY_DIR}/libexec/cairn-sbatch)
+target_link_libraries(cairn_sbatch PRIVATE cairn_serial)
+add_dependencies(cairn_command cairn_sbatch)
+file(RELATIVE_PATH bindir ${CMAKE_INSTALL_FULL_LIBEXECDIR}/cairn-sbatch ${CMAKE_INSTALL_FULL_BINDIR})
+file(RELATIVE_PATH libexecdir ${CMAKE_INSTALL_FULL_BINDIR} ${CMAKE_INSTALL_FULL_LIBEXECDIR})
+target_compile_definitions(cairn_sbatch PRIVATE CAIRN_BINDIR="${bindir}")
+set_source_files_properties(command/cli/sbatch/stand_in.c PROPERTIES COMPILE_DEFINITIONS
+                            CAIRN_LIBEXECDIR="${libexecdir}")
 include(package/Carrier.cmake)
 
 # extras

@@ -62,6 +62,7 @@ tests:
       include: [cairn/cairn.h]
   - script:
       - cairn --version
+      - test -x "$(cairn sbatch --print-path)/sbatch"
       - cairn run -n 2 -- heat --steps 10
       - if: x86_64 or aarch64
         then: cairn run --transparent -n 1 -- true

@@ -7,6 +7,7 @@ include(CMakePackageConfigHelpers)
 set(share ${CMAKE_INSTALL_DATADIR}/cairn)
 
 install(TARGETS cairn_command RUNTIME DESTINATION ${CMAKE_INSTALL_BINDIR} COMPONENT runtime)
+install(TARGETS cairn_sbatch RUNTIME DESTINATION ${CMAKE_INSTALL_LIBEXECDIR}/cairn-sbatch COMPONENT runtime)
 set(doc ${CMAKE_INSTALL_DATADIR}/doc/cairn)
 install(FILES ${PROJECT_SOURCE_DIR}/LICENSE DESTINATION ${doc} COMPONENT runtime RENAME copyright)
 foreach(page README CHANGELOG ARCHITECTURE CONTRIBUTING)

@@ -41,7 +41,7 @@ export CAIRN_RUN_OPTIONS="--interval 0.5"
 topics=("$@")
 # Those that need the cluster for themselves are the last. "killed" must not run beside "local",
 # since a slurmd that is killed never runs the epilog of a job that is just ending on its node.
-[ $# -gt 0 ] || topics=(site life scripts strict sbatch chain set_down array same_dir export check batch
+[ $# -gt 0 ] || topics=(site life scripts strict sbatch chain set_down array same_dir export check batch stand_in
     unchanged commands itself launchers in_front job_steps environment fallback connected scratch local stopped rehearse
     alone killed kinds sbatch_lost cut_off)
 for topic in "${topics[@]}"; do

@@ -50,6 +50,7 @@ RULES
 cat >"$work/exceptions" <<'EXCEPTIONS'
 slurm src/command/scheduler/slurm.c is Slurm's driver
 slurm src/command/cli/sbatch/ is `cairn sbatch`, which takes sbatch's options and submits to Slurm
+slurm src/command/sbatch.c starts `cairn sbatch`
 slurm src/command/supervisor/launcher/srun.c is srun as a launcher
 slurm src/command/supervisor/translation/dialect_srun.c has srun's options and variables
 slurm src/command/supervisor/translation/carrier.c keeps srun's variables for a step from the carrier

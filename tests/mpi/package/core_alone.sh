@@ -27,6 +27,8 @@ for file in man/man1/cairn.1 bash-completion/completions/cairn cairn/examples/nb
     doc/cairn/licenses/{PACKAGES.txt,openmpi/LICENSE,libgcc/COPYING3}; do
     [ -s "installed/share/$file" ] || fail "the archive has no share/$file"
 done
+run "$("$core" sbatch --print-path)/sbatch" --cairn-total-time=x --wrap true
+expect_text "$err" '^cairn: sbatch: --cairn-total-time' "the archive's sbatch for PATH"
 
 echo "- named state"
 heat=(heat --size 64 --steps 400 --work 1000)

@@ -17,6 +17,8 @@ for file in bin/cairn libexec/cairn/{heat,scan,bank,coord,stations,philosophers,
     share/bash-completion/completions/cairn; do
     [ -f "$prefix/$file" ] || fail "$file was not installed"
 done
+run "$("$prefix/bin/cairn" sbatch --print-path)/sbatch" --cairn-total-time=x --wrap true
+expect_text "$err" '^cairn: sbatch: --cairn-total-time' "the installed sbatch for PATH"
 expected=$(sed -n '/^sanity_check_paths/,/^}/p' "$top"/packaging/easybuild/*.eb |
     grep -oE "'[a-z]+/[^']+'" | tr -d "'" |
     sed 's/%s$/so/')

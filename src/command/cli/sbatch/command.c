@@ -10,6 +10,7 @@
 #include "command/cli/sbatch/job/guard.h"
 #include "command/cli/sbatch/request.h"
 #include "command/cli/sbatch/script/path.h"
+#include "command/cli/sbatch/stand_in.h"
 #include "command/cli/sbatch/warnings.h"
 #include "command/supervisor/restart/move.h"
 #include "foundation/base/array.h"
@@ -42,6 +43,7 @@ typedef struct call {
     cairn_strings submission;
     cairn_strings words; /* for the command, in this job only */
     bool resumes;
+    bool stands_in; /* for sbatch itself (stand_in.h) */
 } call;
 
 static int fail(const char *subject, const char *why)
@@ -72,6 +74,14 @@ static int take_script(call *c, const char *name, const char *text, size_t bytes
     const char *const fault = c->syntax != NULL ? request_check_text(text, bytes) : request_check_script(text, bytes);
     char cwd[CAIRN_PATH_BYTES];
 
+    if (c->stands_in && bytes == 0) { /* by these words of sbatch, a step learns that it needs input */
+        fprintf(stderr, "sbatch: error: Batch script is empty!\n");
+        return CAIRN_EXIT_FAILURE;
+    }
+    if (submission_is_wrapper(text)) {
+        return fail("", "Cairn has written this script itself. If a wrapper in PATH has passed it back to Cairn, "
+                        "let that wrapper first remove its own directory from PATH");
+    }
     if (fault != NULL || getcwd(cwd, sizeof cwd) == NULL) {
         return fault != NULL ? fail(name, fault) : fail("the working directory", strerror(errno));
     }
@@ -234,6 +244,7 @@ static int recall_script(call *c)
                       submitter_of(&c->submission)->system->name, submitter_of(&c->submission)->command);
     }
     cairn_strings_remove(&c->submission, "tasks");
+    cairn_strings_remove(&c->submission, "warning");
     FIELDS_EACH(option, &c->submission, "option") {
         if (run_find_option(option) == NULL || !run_is_one_time(run_find_option(option))) {
             cairn_strings_add(&options, "%s", option);
@@ -303,6 +314,19 @@ static int merge_requests(call *c)
     add_all(&c->submission, "variable", &c->variables.passed);
     add_all(&c->submission, "sbatch", &c->directives.moved);
     add_all(&c->submission, "sbatch", &c->line.passed);
+    return CONTINUE;
+}
+
+/* Workflow tools forbid a requeue because their scripts must not begin twice, which they do not
+ * under Cairn. They watch one id, and would take the end of a chain's first job for a failure. */
+static int choose_requeue(call *c)
+{
+    if (c->stands_in) {
+        fields_set(&c->submission, "requeue", "yes");
+        cairn_strings_remove(&c->seen, "no-requeue");
+    } else if (fields_get(&c->seen, "requeue") != NULL || fields_get(&c->seen, "no-requeue") != NULL) {
+        cairn_strings_remove(&c->submission, "requeue"); /* a resumed run may have it */
+    }
     return CONTINUE;
 }
 
@@ -504,6 +528,22 @@ static int add_first_words(call *c)
     return CONTINUE;
 }
 
+/* A tool that calls sbatch may parse its standard error too, and seldom shows it. */
+static void warn(call *c)
+{
+    cairn_strings warnings = {0};
+
+    warnings_collect(&c->submission, &c->seen, &warnings);
+    for (size_t i = 0; i < warnings.count; i++) {
+        if (c->stands_in) {
+            cairn_strings_add(&c->submission, "warning=%s", warnings.items[i]);
+        } else {
+            fprintf(stderr, "cairn: %s: warning: %s\n", submitter()->command, warnings.items[i]);
+        }
+    }
+    cairn_strings_free(&warnings);
+}
+
 static int complete(call *c)
 {
     const char *const workdir = fields_get(&c->seen, "chdir");
@@ -532,7 +572,7 @@ static int complete(call *c)
     fields_set(&c->submission, "token", "%016" PRIx64, token);
     fields_set(&c->submission, "time", "%" PRIu64, cairn_wall_ns());
     if (!c->resumes) {
-        warnings_print(&c->submission, &c->seen);
+        warn(c);
     }
     return CONTINUE;
 }
@@ -573,6 +613,44 @@ static void note_job(const call *c, const char *id, char dir[CAIRN_PATH_BYTES])
     cairn_strings_free(&queued);
 }
 
+static bool would_accept(call *c, const char *requeue)
+{
+    cairn_strings words = {0};
+    char *output = NULL;
+
+    for (size_t i = 0; i < c->words.count; i++) {
+        cairn_strings_add(&words, "%s", c->words.items[i]);
+    }
+    cairn_strings_add(&words, "--test-only");
+    fields_set(&c->submission, "requeue", "%s", requeue);
+    const int status = submission_send(&c->submission, &words, CAIRN_CHILD_NULL, &output);
+
+    free(output);
+    cairn_strings_free(&words);
+    return status == 0;
+}
+
+/* A site may reject the --requeue that Cairn has added. But an sbatch that has timed out may have
+ * submitted its job, so two trials must show that cause. In this order, a controller that comes back
+ * between them does not look like it. */
+static int send_as_allowed(call *c, char **output)
+{
+    const bool was_chain = fields_equal(&c->submission, "requeue", "no");
+    const int status = submission_send(&c->submission, &c->words, STDERR_FILENO, output);
+
+    if (status == 0 || c->syntax != NULL || fields_get(&c->seen, "requeue") != NULL ||
+        fields_get(&c->seen, "no-requeue") != NULL || was_chain || !would_accept(c, "no") || would_accept(c, "yes")) {
+        return status;
+    }
+    fprintf(stderr,
+            "cairn: sbatch: warning: this site rejects --requeue, so the job is submitted with --no-requeue. "
+            "After each time limit the run continues under a new job id%s\n",
+            c->stands_in ? ", which a workflow tool may take for a failure" : "");
+    free(*output);
+    fields_set(&c->submission, "requeue", "no");
+    return submission_send(&c->submission, &c->words, STDERR_FILENO, output);
+}
+
 static int submit(call *c)
 {
     const bool is_test = fields_get(&c->seen, "test-only") != NULL;
@@ -585,7 +663,7 @@ static int submit(call *c)
     if (!is_test && fields_get(&c->submission, "dir") != NULL) {
         (void)cairn_stop_clear(fields_get(&c->submission, "dir"));
     }
-    const int status = submission_send(&c->submission, &c->words, STDERR_FILENO, &output);
+    const int status = send_as_allowed(c, &output);
     const bool is_submitted =
         status == 0 && !is_test && output != NULL && submitter()->parse_submitted(output, id, cluster);
 
@@ -611,12 +689,15 @@ static int show_help(call *c)
     pid_t pid;
     cairn_error error;
 
-    if (fields_get(&c->line.seen, "help") != NULL) {
+    if (fields_get(&c->line.seen, "help") != NULL && !c->stands_in) {
         const char *const form = fields_get(&c->line.seen, "help");
 
         return cairn_usage_help(c->usage, form[0] != '\0' ? form : NULL);
     }
-    for (const char *const *option = CAIRN_ARGV("--version", "--usage"); *option != NULL; option++) {
+    for (const char *const *option = CAIRN_ARGV("--help", "--version", "--usage"); *option != NULL; option++) {
+        if (fields_get(&c->line.seen, *option + 2) != NULL && c->syntax == NULL) {
+            return stand_in_pass_on(CAIRN_ARGV(*option));
+        }
         if (fields_get(&c->line.seen, *option + 2) != NULL) {
             return cairn_child_start(&(cairn_child){.argv = CAIRN_ARGV(submitter()->command, *option)}, &pid, &error) ==
                            CAIRN_OK
@@ -627,12 +708,12 @@ static int show_help(call *c)
     return CONTINUE;
 }
 
-static int run_steps(const cairn_usage *usage, const char *const *words)
+static int run_steps(const cairn_usage *usage, const char *const *words, bool stands_in)
 {
-    static int (*const steps[])(call *) = {show_help,        get_script,        merge_requests,
-                                           read_own_options, check_own_options, read_withheld,
-                                           add_first_words,  complete,          submit};
-    call c = {.usage = usage, .syntax = submitter()->syntax};
+    static int (*const steps[])(call *) = {
+        show_help,         get_script,    merge_requests,  choose_requeue, read_own_options,
+        check_own_options, read_withheld, add_first_words, complete,       submit};
+    call c = {.usage = usage, .syntax = submitter()->syntax, .stands_in = stands_in};
     int status = CONTINUE;
 
     c.operands =
@@ -651,11 +732,21 @@ static int run_steps(const cairn_usage *usage, const char *const *words)
 
 int cairn_cli_sbatch(int argc, char **argv)
 {
+    const bool stands_in = argc > 1 && strcmp(argv[1], STAND_IN_OPTION) == 0;
+    const char *const *const words = (const char *const *)argv + 1 + stands_in;
+
+    if (argc == 2 && strcmp(argv[1], "--print-path") == 0) {
+        return stand_in_print_path();
+    }
+    /* What a wrapper adds for sbatch is passed on, but not what it adds for `cairn sbatch`. */
+    if (stand_in_has_returned()) {
+        return stand_in_pass_on(stands_in ? words : NULL);
+    }
     if (argc > 1 && strcmp(argv[1], "-h") == 0) {
         return cairn_usage_help(&cairn_sbatch_usage, cairn_usage_form(argv[1], NULL));
     }
     (void)submitter_choose("sbatch");
-    return run_steps(&cairn_sbatch_usage, (const char *const *)argv + 1);
+    return run_steps(&cairn_sbatch_usage, words, stands_in);
 }
 
 int cairn_cli_qsub(int argc, char **argv)
@@ -670,5 +761,5 @@ int cairn_cli_qsub(int argc, char **argv)
                         "Professional. With another qsub, call `cairn COMMAND` in the job, or use `cairn sbatch`\n");
         return CAIRN_EXIT_FAILURE;
     }
-    return run_steps(&cairn_qsub_usage, (const char *const *)argv + 1);
+    return run_steps(&cairn_qsub_usage, (const char *const *)argv + 1, false);
 }

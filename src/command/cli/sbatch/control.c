@@ -1,5 +1,6 @@
 #include "command/cli/sbatch/control.h"
 
+#include "command/cli/sbatch/stand_in.h"
 #include "command/scheduler/call.h"
 #include "foundation/base/parse.h"
 #include "foundation/base/text.h"
@@ -45,6 +46,7 @@ bool slurm_submit_helper(const cairn_scheduler_job *like, const char *name, cons
                          const char *const *arguments, char id[CAIRN_JOB_ID_BYTES])
 {
     char cairn[CAIRN_PATH_BYTES] = "cairn";
+    char program[CAIRN_PATH_BYTES];
     char cluster[CAIRN_JOB_WORD_BYTES];
     cairn_strings words = {0};
     cairn_strings environment = {0};
@@ -69,10 +71,13 @@ bool slurm_submit_helper(const cairn_scheduler_job *like, const char *name, cons
     cairn_shell_join(&command, arguments);
     cairn_strings_take(&words, &command);
     slurm_leave_job(&environment);
-    const cairn_scheduler_call sbatch = {
-        .child = {.argv = (const char *const *)words.items, .env = (const char *const *)environment.items},
-        .timeout = SLURM_CALL_SECONDS};
-    const bool is_submitted = !words.has_failed && cairn_scheduler_run(&sbatch, &output, NULL) == 0 && output != NULL &&
+    const bool is_ready = !words.has_failed && stand_in_bypass((const char *const *)words.items + 1, program,
+                                                               &environment, &(cairn_error){0}) == CAIRN_OK;
+    const cairn_scheduler_call sbatch = {.child = {.argv = (const char *const *)words.items,
+                                                   .program = program,
+                                                   .env = (const char *const *)environment.items},
+                                         .timeout = SLURM_CALL_SECONDS};
+    const bool is_submitted = is_ready && cairn_scheduler_run(&sbatch, &output, NULL) == 0 && output != NULL &&
                               slurm_parse_submitted(output, id, cluster);
 
     free(output);

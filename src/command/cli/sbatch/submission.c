@@ -2,6 +2,7 @@
 
 #include "command/cli/sbatch/request.h"
 #include "command/cli/sbatch/script/path.h"
+#include "command/cli/sbatch/stand_in.h"
 #include "command/scheduler/call.h"
 #include "foundation/base/duration.h"
 #include "foundation/base/parse.h"
@@ -16,6 +17,7 @@
 #include <unistd.h>
 
 #define PREFIX          "#cairn "
+#define RUN_WORDS       " slurm-job run \"$0\"\n"
 #define BYTES_MAX       ((size_t)64 << 20)
 #define REQUEUE_SECONDS 30 /* for the processes to end, and the job to be requeued */
 
@@ -59,7 +61,7 @@ void submission_wrap(const cairn_strings *submission, cairn_pack *text)
 {
     cairn_pack_printf(text, "#!/bin/bash -p\n");
     if (submitter_of(submission)->syntax == NULL) {
-        cairn_pack_printf(text, "#SBATCH --requeue --job-name");
+        cairn_pack_printf(text, "#SBATCH%s --job-name", fields_equal(submission, "requeue", "no") ? "" : " --requeue");
         request_quote(text, fields_get(submission, "name"));
         cairn_pack_printf(text, "\n");
     }
@@ -68,8 +70,13 @@ void submission_wrap(const cairn_strings *submission, cairn_pack *text)
     }
     cairn_pack_printf(text, "exec ");
     cairn_shell_join(text, CAIRN_ARGV(fields_get(submission, "cairn")));
-    cairn_pack_printf(text, " slurm-job run \"$0\"\n");
+    cairn_pack_printf(text, RUN_WORDS);
     fields_print(submission, PREFIX, text);
+}
+
+bool submission_is_wrapper(const char *text)
+{
+    return strstr(text, RUN_WORDS PREFIX) != NULL;
 }
 
 cairn_status submission_unwrap(const char *path, cairn_strings *submission, cairn_error *error)
@@ -87,6 +94,27 @@ static int enter(void *directory)
     return chdir(directory) == 0 ? 0 : errno;
 }
 
+static int call_command(const cairn_strings *submission, const cairn_strings *argv, cairn_strings *environment,
+                        int input, int errors, char **output, cairn_error *error)
+{
+    const char *const *const words = (const char *const *)argv->items;
+    const bool is_sbatch = submitter()->syntax == NULL;
+    char program[CAIRN_PATH_BYTES];
+
+    if (is_sbatch && stand_in_bypass(words + 1, program, environment, error) != CAIRN_OK) {
+        return -1;
+    }
+    const cairn_scheduler_call call = {.child = {.argv = words,
+                                                 .program = is_sbatch ? program : NULL,
+                                                 .env = (const char *const *)environment->items,
+                                                 .fds = {{STDIN_FILENO, input}, {STDERR_FILENO, errors}},
+                                                 .before_exec = enter,
+                                                 .context = (void *)fields_get(submission, "cwd")},
+                                       .has_user_arguments = true};
+
+    return cairn_scheduler_run(&call, output, error);
+}
+
 int submission_send(const cairn_strings *submission, const cairn_strings *words, int errors, char **output)
 {
     cairn_strings argv = {0};
@@ -100,6 +128,9 @@ int submission_send(const cairn_strings *submission, const cairn_strings *words,
     FIELDS_EACH(word, submission, "sbatch") {
         cairn_strings_add(&argv, "%s", word);
     }
+    FIELDS_EACH(choice, submission, "requeue") {
+        cairn_strings_add(&argv, "--%srequeue", strcmp(choice, "no") == 0 ? "no-" : "");
+    }
     for (size_t i = 0; i < words->count; i++) {
         cairn_strings_add(&argv, "%s", words->items[i]);
     }
@@ -110,12 +141,6 @@ int submission_send(const cairn_strings *submission, const cairn_strings *words,
     script_path_pass(submission, &environment);
     submission_wrap(submission, &script);
     int input = memfd_create("script", MFD_CLOEXEC);
-    const cairn_scheduler_call sbatch = {.child = {.argv = (const char *const *)argv.items,
-                                                   .env = (const char *const *)environment.items,
-                                                   .fds = {{STDIN_FILENO, input}, {STDERR_FILENO, errors}},
-                                                   .before_exec = enter,
-                                                   .context = (void *)fields_get(submission, "cwd")},
-                                         .has_user_arguments = true};
 
     *output = NULL;
     if (submission->has_failed || words->has_failed || argv.has_failed || environment.has_failed ||
@@ -123,7 +148,7 @@ int submission_send(const cairn_strings *submission, const cairn_strings *words,
         lseek(input, 0, SEEK_SET) != 0) {
         (void)cairn_fail(&error, CAIRN_E_NOMEM, "no memory for the script");
     } else {
-        status = cairn_scheduler_run(&sbatch, output, &error);
+        status = call_command(submission, &argv, &environment, input, errors, output, &error);
     }
     if (status < 0) {
         (void)dprintf(errors, "cairn: %s: %s\n", submitter()->command, error.text);

@@ -15,6 +15,8 @@
  *   index      the root of the index (index.h)
  *   signal     the user's --signal
  *   guard      seconds between the checks of the batch node, with --no-kill
+ *   requeue    "yes" or "no", if Cairn overrides what sbatch's options say about that
+ *   warning    one that was not printed at the submission, for DIR's log
  *   requeues   their maximum number; total-time: the user's --cairn-total-time
  *   open-mode  the user's; own-log: no other job has a log of this name
  *   tasks      of an array of qsub; task: the one that a plain job of PBS continues
@@ -43,8 +45,9 @@ bool submission_parse_total_time(const char *text, double *seconds);
 /* The seconds that all starts of the submission may use, or `standard` if the user has not said. */
 double submission_total_time(const cairn_strings *submission, double standard);
 
-/* Writes the script for the batch system, and reads the submission back from it. */
+/* Writes the script for the batch system, recognises one, and reads the submission back from it. */
 void submission_wrap(const cairn_strings *submission, cairn_pack *text);
+bool submission_is_wrapper(const char *text);
 cairn_status submission_unwrap(const char *path, cairn_strings *submission, cairn_error *error);
 
 /* Calls sbatch or qsub, with `words` after the submission's own, and returns its exit status. Its

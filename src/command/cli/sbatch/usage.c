@@ -22,6 +22,9 @@ static const cairn_usage_row rows[] = {
         "The script gets its --signal only before the end of a total time that you have given"),
     USAGE_OPTION("cairn-spares", 0, 's', "S", USAGE_TEXT, "spare ranks for each step"),
     USAGE_FLAG("cairn-verbose", 0, 'v', "write each decision of Cairn and its reason to DIR/log/debug"),
+    USAGE_FLAG(
+        "print-path", 0, 'P',
+        "as the only argument: print a directory for PATH whose sbatch submits through Cairn, for workflow tools"),
     USAGE_HELP('h'),
     USAGE_PARAGRAPH(
         "Options of `cairn run` can be given with the prefix `cairn-`, in CAIRN_RUN_OPTIONS, or in a line such as "

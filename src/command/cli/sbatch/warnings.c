@@ -9,11 +9,10 @@
 #include "foundation/os/host/filesystem.h"
 
 #include <regex.h>
-#include <stdio.h>
 #include <unistd.h>
 
-#define WARN(format, ...) fprintf(stderr, "cairn: %s: warning: " format, submitter()->command, __VA_ARGS__)
-#define COMMAND           "^([^#]*[;&|(`]|[[:space:]]*(then|do|else))?[[:space:]]*"
+#define WARN(...) cairn_strings_add(warnings, __VA_ARGS__)
+#define COMMAND   "^([^#]*[;&|(`]|[[:space:]]*(then|do|else))?[[:space:]]*"
 
 /* The time limits of GROMACS, Quantum ESPRESSO, CP2K, LAMMPS, GNU parallel, R, Optuna and bash.
  * timeout(1) is not among them, since its timer keeps the time that it had left. */
@@ -32,7 +31,7 @@ static bool pauses_clock(const cairn_strings *submission)
     return false;
 }
 
-static void check_script(const cairn_strings *submission, bool is_chain)
+static void check_script(const cairn_strings *submission, bool is_chain, cairn_strings *warnings)
 {
     const struct {
         const char *pattern, *text; /* NULL: the rule does not apply */
@@ -69,13 +68,13 @@ static void check_script(const cairn_strings *submission, bool is_chain)
             number++;
         }
         if (line != NULL) {
-            WARN("line %zu (%.40s): %s\n", number, line + strspn(line, " \t"), rules[i].text);
+            WARN("line %zu (%.40s): %s", number, line + strspn(line, " \t"), rules[i].text);
         }
         regfree(&pattern);
     }
 }
 
-static void check_launchers(const cairn_strings *submission)
+static void check_launchers(const cairn_strings *submission, cairn_strings *warnings)
 {
     cairn_pack joined = {0};
     cairn_strings images = {0};
@@ -94,10 +93,10 @@ static void check_launchers(const cairn_strings *submission)
             continue;
         }
         if (cairn_pack_string(&joined) != NULL && cairn_preview_finds_refusal((const char *)joined.data, &refusal)) {
-            WARN("line %zu: %s\n", first, refusal.text);
+            WARN("line %zu: %s", first, refusal.text);
         }
         if (cairn_pack_ok(&joined) && containers_find_obstacle((const char *)joined.data, &images, &refusal)) {
-            WARN("line %zu: %s\n", first, refusal.text);
+            WARN("line %zu: %s", first, refusal.text);
         }
         joined.bytes = 0;
     }
@@ -105,7 +104,7 @@ static void check_launchers(const cairn_strings *submission)
     free(joined.data);
 }
 
-static void check_dir(const char *dir)
+static void check_dir(const char *dir, cairn_strings *warnings)
 {
     char path[CAIRN_PATH_BYTES];
     char parent[CAIRN_PATH_BYTES];
@@ -115,13 +114,13 @@ static void check_dir(const char *dir)
         (void)cairn_path_format(path, NULL, "%s", cairn_path_parent(parent, path));
     }
     if (access(path, W_OK) != 0) {
-        WARN("%s cannot be written here; if that holds for the job, give --cairn-dir\n", dir);
+        WARN("%s cannot be written here; if that holds for the job, give --cairn-dir", dir);
     } else if (cairn_fs_type_at(path) == CAIRN_FS_TMPFS) {
-        WARN("%s is in this node's memory: give a --cairn-dir that all nodes share\n", dir);
+        WARN("%s is in this node's memory: give a --cairn-dir that all nodes share", dir);
     }
 }
 
-void warnings_print(const cairn_strings *submission, const cairn_strings *seen)
+void warnings_collect(const cairn_strings *submission, const cairn_strings *seen, cairn_strings *warnings)
 {
     const char *const dir = fields_get(submission, "dir");
     const char *const resources = fields_get(seen, "gres");
@@ -151,10 +150,10 @@ void warnings_print(const cairn_strings *submission, const cairn_strings *seen)
     };
     for (size_t i = 0; i < CAIRN_COUNT_OF(rules); i++) {
         if (rules[i].applies) {
-            WARN("%s\n", rules[i].text);
+            WARN("%s", rules[i].text);
         }
     }
-    check_dir(dir != NULL ? dir : fields_get(submission, "parent"));
-    check_script(submission, is_chain);
-    check_launchers(submission);
+    check_dir(dir != NULL ? dir : fields_get(submission, "parent"), warnings);
+    check_script(submission, is_chain, warnings);
+    check_launchers(submission, warnings);
 }

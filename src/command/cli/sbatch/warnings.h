@@ -5,6 +5,6 @@
 #include "foundation/base/string_list.h"
 
 /* `seen` has sbatch's options (request.h). */
-void warnings_print(const cairn_strings *submission, const cairn_strings *seen);
+void warnings_collect(const cairn_strings *submission, const cairn_strings *seen, cairn_strings *warnings);
 
 #endif

@@ -89,6 +89,9 @@ cairn_status job_store_submission(job *j, cairn_error *error)
 
     if (status == CAIRN_OK && is_new_run) {
         job_log_truncate(&j->submission, j->dir);
+        FIELDS_EACH(text, &j->submission, "warning") {
+            NOTE("warning: %s", text);
+        }
         if (cairn_rundir_keep_other(j->dir, RUNDIR_RECORD, &warning)) {
             slurm_log(NULL, j->start.id, "%s", warning.text);
         }

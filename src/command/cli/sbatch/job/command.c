@@ -6,6 +6,7 @@
 #include "command/cli/sbatch/job/guard.h"
 #include "command/cli/sbatch/job/job.h"
 #include "command/cli/sbatch/script/wait.h"
+#include "command/cli/sbatch/stand_in.h"
 #include "foundation/base/array.h"
 #include "foundation/base/parse.h"
 #include "foundation/os/time.h"
@@ -107,6 +108,7 @@ int cairn_cli_slurm_job(int argc, char **argv)
                  {"index", 1, add_to_index},
                  {"note-end", 2, note_end}};
 
+    stand_in_enter_job();
     for (size_t i = 0; i < CAIRN_COUNT_OF(verbs); i++) {
         if (argc == 2 + verbs[i].count && strcmp(argv[1], verbs[i].name) == 0) {
             return verbs[i].run(argv + 2);

@@ -6,6 +6,7 @@
 #include "command/cli/sbatch/request.h"
 #include "command/cli/sbatch/script/path.h"
 #include "command/cli/sbatch/script/wait.h"
+#include "command/cli/sbatch/stand_in.h"
 #include "foundation/base/text.h"
 #include "foundation/os/file.h"
 #include "foundation/os/time.h"
@@ -66,6 +67,9 @@ static void add_cairn(const script_call *call, cairn_strings *words)
 
     cairn_strings_add(words, "%s", fields_get(&call->submission, "cairn"));
     cairn_strings_add(words, "sbatch");
+    if (stand_in_is(call->request->launcher)) {
+        cairn_strings_add(words, STAND_IN_OPTION);
+    }
     FIELDS_EACH(option, &call->submission, "option") {
         const cairn_usage_row *const row = run_find_option(option);
 
