@@ -17,6 +17,7 @@ declare -A conda_packages=(
     [julia]='julia'
     [torch]='pytorch-cpu numpy'
     [wandb]='wandb=0.25'
+    [workflows]='python=3.12 aiida-core=2 submitit'
 )
 
 # conda_install NAME: installs it from conda-forge into build/mpis/NAME, once, and sets $mpi_prefix.
