@@ -179,7 +179,7 @@ set_source_files_properties(command/cli/snapshots/show_journal.c PROPERTIES COMP
 add_executable(cairn_command command/main.c)
 set_target_properties(cairn_command PROPERTIES OUTPUT_NAME cairn)
 target_link_libraries(cairn_command PRIVATE cairn_serial)
-# The sbatch for PATH has a directory of its own. It and the command find each other by relative paths.
+# The sbatch for PATH and the command find each other by relative paths.
 add_executable(cairn_sbatch command/sbatch.c)
 set_target_properties(cairn_sbatch PROPERTIES OUTPUT_NAME sbatch EXCLUDE_FROM_ALL ON
                       RUNTIME_OUTPUT_DIRECTORY ${PROJECT_BINARY_DIR}/libexec/cairn-sbatch)

@@ -1,5 +1,5 @@
-/* The sbatch for PATH, which only starts `cairn sbatch` (cli/sbatch/stand_in.h). It is a program and
- * no script, so that its call in a job script becomes a step, as that of Slurm's sbatch does. */
+/* The sbatch for PATH, which only starts `cairn sbatch` (cli/sbatch/stand_in.h). It is a program
+ * and no script, so that its call in a job script becomes a step, as that of Slurm's sbatch does. */
 #include "command/cli/sbatch/stand_in.h"
 #include "foundation/os/child.h"
 #include "foundation/os/proc.h"

@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # timeout: 400
-# covers: src/command/sbatch.c src/command/cli/sbatch tests/cluster/workflows packaging/recipes/snakemake
+# covers: src/command/sbatch.c src/command/cli/sbatch
+# covers: tests/cluster/workflows packaging/recipes/snakemake
 # Workflow tools on a real Slurm, with Cairn's sbatch first in PATH. The task of each one lasts
 # through three time limits of a minute. Snakemake, submitit and AiiDA are real, and Nextflow is
 # imitated. They run side by side.
@@ -25,7 +26,7 @@ has_met_three_limits() {
     [ "$(grep -c 'the time limit is near' "$dir/log/slurm.log")" -ge 3 ] && noted "start 3 on"
 }
 
-# through_limits NAME COMMAND...: the command runs count.sh as a task, and puts its output in `result`.
+# through_limits NAME COMMAND...: the command runs count.sh as a task, with its output in `result`.
 through_limits() {
     local tool word count
     begin_case "$1"

@@ -1,5 +1,5 @@
 # shellcheck shell=bash disable=SC2016,SC2034,SC2154 # the variables are shared with common.sh
-# An sbatch in PATH that leads to Cairn, for the calls that jobs make. ../workflows.sh has the tools.
+# An sbatch in PATH that leads to Cairn, for the calls that jobs make.
 
 stand_in_nested() {
     local PATH=$stand_in:$PATH

@@ -359,7 +359,7 @@ static int check_given(runs_choice *c)
     return RUN_CONTINUE;
 }
 
-/* Whether the run in DIR would continue in another working directory than this one, which is set. */
+/* Whether the run in DIR would continue in a `place` other than this working directory. */
 static bool works_elsewhere(const char *dir, char place[CAIRN_PATH_BYTES])
 {
     char real[CAIRN_PATH_BYTES];

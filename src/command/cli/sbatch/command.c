@@ -631,8 +631,8 @@ static bool would_accept(call *c, const char *requeue)
 }
 
 /* A site may reject the --requeue that Cairn has added. But an sbatch that has timed out may have
- * submitted its job, so two trials must show that cause. In this order, a controller that comes back
- * between them does not look like it. */
+ * submitted its job, so two trials must show that cause. In this order, a controller that comes
+ * back between them does not look like it. */
 static int send_as_allowed(call *c, char **output)
 {
     const bool was_chain = fields_equal(&c->submission, "requeue", "no");

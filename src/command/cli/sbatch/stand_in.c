@@ -1,6 +1,7 @@
 #include "command/cli/sbatch/stand_in.h"
 
 #include "command/supervisor/launcher/program.h"
+#include "foundation/base/array.h"
 #include "foundation/base/fail.h"
 #include "foundation/base/text.h"
 #include "foundation/os/child.h"
@@ -32,15 +33,18 @@ bool stand_in_is(const char *program)
 
 int stand_in_print_path(void)
 {
+    static const char *const places[] = {CAIRN_LIBEXECDIR "/" DIRECTORY "/sbatch", /* installed */
+                                         "../libexec/" DIRECTORY "/sbatch"};       /* built */
     char path[CAIRN_PATH_BYTES];
 
-    if (!cairn_resolve_installed(CAIRN_LIBEXECDIR "/" DIRECTORY "/sbatch", path) &&
-        !cairn_resolve_installed("../libexec/" DIRECTORY "/sbatch", path)) { /* in the build tree */
-        fprintf(stderr, "cairn: sbatch: this installation of Cairn has no " DIRECTORY "/sbatch\n");
-        return CAIRN_EXIT_FAILURE;
+    for (size_t i = 0; i < CAIRN_COUNT_OF(places); i++) {
+        if (cairn_resolve_installed(places[i], path)) {
+            printf("%s\n", cairn_path_parent(path, path));
+            return CAIRN_EXIT_OK;
+        }
     }
-    printf("%s\n", cairn_path_parent(path, path));
-    return CAIRN_EXIT_OK;
+    fprintf(stderr, "cairn: sbatch: this installation of Cairn has no " DIRECTORY "/sbatch\n");
+    return CAIRN_EXIT_FAILURE;
 }
 
 static bool was_tried(const char *program)
