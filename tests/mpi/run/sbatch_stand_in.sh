@@ -37,13 +37,17 @@ expect_one_job() {
 write_sbatch filter '[ -z "$STRICT" ] || [[ $* == *--no-requeue* ]] || { echo "sbatch: error: policy" >&2; exit 1; }' \
     '[[ $* != *--test-only* ]] || exit 0' '[ "$1" != --help ] || exec echo "Usage: sbatch"' 'echo "$*" >>"$calls"' \
     '[ -z "$TIMES_OUT" ] || exit 5' "exec $room/slurm/sbatch"
-printf '%s\n' '#!/bin/sh' '#SBATCH --no-requeue --signal B:USR2@30' 'echo ran' >job.sh
+printf '%s\n' '#!/bin/sh' '#SBATCH --no-requeue --signal B:USR2@30' 'echo ran' 'true || ssh secret' >job.sh
 
 submit "it keeps one id, and prints only what sbatch prints" "$stand_in:$stand_in" sbatch --no-requeue job.sh
 expect_one_job ' --requeue$'
 [ ! -s "$err" ] || fail "$what: it has printed more"
 run env SLURM_JOB_ID=7 bash "$queue/7"
 expect_text .cairn/7/log/slurm.log 'warning: --signal is not sent' "$what"
+expect_text .cairn/7/log/slurm.log 'warning: line 4 .*secret' "$what"
+run "$cairn" report --output report.txt .cairn/7
+show=report.txt expect_text report.txt 'warning: line ' "its report"
+show=report.txt expect_no_text report.txt 'ssh secret' "its report"
 submit "its help is that of sbatch" "$stand_in" sbatch -h
 expect_text "$out" '^Usage: sbatch$' "$what"
 submit "cairn sbatch still obeys --no-requeue" "$stand_in" "$cairn" sbatch --no-requeue job.sh

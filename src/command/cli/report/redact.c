@@ -169,7 +169,7 @@ void report_redact_option(cairn_pack *line, const char *option)
 static const char *find_quotation(const char *message)
 {
     static const char *const introductions[] = {"To resume", "To start from the beginning", "arguments (",
-                                                "leave out `run`", "-args '", " near '", " -- ",
+                                                "leave out `run`", "-args '", " near '", " -- ", "warning: line ",
                                                 /* A log may have the messages of earlier releases. */
                                                 "cairn run -n ", "is at work here ("};
     const char *first = NULL;
