@@ -41,11 +41,33 @@ EOF
     took "$what"
 }
 
+# A job step from outside stands for one that Slurm fails to end after the loss of a host.
+stale_step() {
+    begin_case "a job step keeps its cores after a node is lost"
+    cat >"$work/job.sh" <<EOF
+#!/bin/bash
+echo waiting
+until [ -L $work/blocked ]; do sleep 0.5; done
+srun true
+EOF
+    submit_script -p mixed -N2 --ntasks-per-node=1 --no-kill job.sh
+    await 60 "$what" says waiting || return
+    touch "$work.ready"
+    await 160 "$what" has_only_first_node || return
+    user srun --jobid="$id" -N1 -n1 sh -c 'ln -s open blocked; exec sleep infinity' >/dev/null 2>&1 &
+    expect_end COMPLETED
+    took "$what"
+}
+
+has_only_first_node() {
+    [ "$(on head squeue --noheader --jobs="$id" --format=%N)" = "${names[1]}" ]
+}
+
 are_ready() {
     [ "$(find "$room" -maxdepth 1 -name 'case-*.ready' | wc -l)" -eq "$1" ]
 }
 
-most=8
+most=9
 # The lightest node is chosen first, and as the first of a job's nodes it runs the batch script.
 on head scontrol update NodeName="${rough[1]},${rough[2]}" Weight=2
 beside disturbed "preempted and requeued" -N1 -w "${names[0]}"
@@ -57,8 +79,9 @@ beside disturbed "the batch node of a chain is lost, with --no-kill" -p rough -N
 on head scontrol create PartitionName=mixed Nodes="${names[1]},${rough[0]},${rough[1]}"
 beside staged "a node with temporary files is lost"
 beside staged "a node with temporary files is lost, with --no-kill" --no-kill
+beside stale_step
 what="lost allocations"
-await 100 "$what" are_ready 8
+await 100 "$what" are_ready 9
 on head sbatch --output=/dev/null --partition=urgent --exclusive -w "${names[0]}" --wrap true >/dev/null
 power_off "${rough[0]}"
 ln -s open "$room/lost"
