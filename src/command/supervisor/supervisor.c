@@ -483,6 +483,9 @@ static int launch_once(supervisor *s)
     if (signal != 0) {
         return cairn_conclude_unlaunched(s, signal);
     }
+    if (s->has_launched && cairn_check_authors(&s->run, &error) != CAIRN_OK) {
+        return fail(s, &error, cairn_exit_code(error.status));
+    }
     if (cairn_connections_go_back(&s->run, &error) != CAIRN_OK) {
         return fail(s, &error, cairn_exit_code(error.status));
     }

@@ -101,6 +101,10 @@ cairn_status cairn_check_before_resume(cairn_run *run, cairn_error *error)
     cairn_check check = {.dir = run->options->dir, .condition = CAIRN_RUN_STOPPED};
     checked_part part = {.dir = check.dir, .record = run->record};
 
+    if (cairn_check_authors(run, error) != CAIRN_OK) {
+        cairn_back_revoke(run);
+        return CAIRN_E_ACCESS;
+    }
     if (run->options->kind.is_step || run->record->launches == 0) {
         return CAIRN_OK;
     }

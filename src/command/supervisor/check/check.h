@@ -76,8 +76,11 @@ void cairn_check_free(cairn_check *check);
 /* As cairn_run_record_read, but the loss of a record is damage, and the error names a cure. */
 cairn_status cairn_check_record(const char *dir, cairn_run_record **record, cairn_error *error);
 
+/* CAIRN_E_ACCESS: another user may have written what the run's next launch would execute. */
+cairn_status cairn_check_authors(const cairn_run *run, cairn_error *error);
+
 /* For the holder of DIR's lock: prints the warnings, and fails with the first refusal. Otherwise
- * it makes the repairs. It does nothing for a new run or a step. */
+ * it makes the repairs. Of a new run or a step it checks only the authors. */
 cairn_status cairn_check_before_resume(cairn_run *run, cairn_error *error);
 
 /* Follows that and cairn_move_begin. Fails if the files of an unfinished step cannot roll back.

@@ -4,6 +4,7 @@
 #include "foundation/base/text.h"
 #include "foundation/os/durable.h"
 #include "foundation/os/file.h"
+#include "foundation/rundir/claim/author.h"
 #include "foundation/rundir/paths.h"
 
 #include <errno.h>
@@ -51,28 +52,19 @@ static const char *describe(char text[OWNER_BYTES], uid_t user)
     return text;
 }
 
-/* A file system may show other ids than the host has, as NFS does with root_squash or without a
- * mapping, and as sshfs and CIFS do. Only a new file tells which one it gives to this process. */
 static bool is_me(const char *dir, uid_t user)
 {
-    char path[CAIRN_PATH_BYTES];
     struct stat file;
 
     if (user == geteuid()) {
         return true;
     }
-    (void)cairn_path_join(path, dir, ".cairn-owner-XXXXXX");
-    int fd = mkostemp(path, O_CLOEXEC);
-    if (fd < 0) {
-        /* The owner must be able to prune a full disk. The modes still hold others back. */
-        return cairn_errno_status(errno) == CAIRN_E_FULL && stat(dir, &file) == 0 && geteuid() != 0 &&
-               file.st_uid == user && (file.st_mode & (S_IWGRP | S_IWOTH)) == 0;
+    if (cairn_author_sample(dir, &file)) {
+        return file.st_uid == user;
     }
-    const bool is_same = fstat(fd, &file) == 0 && file.st_uid == user;
-
-    cairn_close(&fd);
-    (void)unlink(path);
-    return is_same;
+    /* The owner must be able to prune a full disk. The modes still hold others back. */
+    return cairn_errno_status(errno) == CAIRN_E_FULL && stat(dir, &file) == 0 && geteuid() != 0 &&
+           file.st_uid == user && (file.st_mode & (S_IWGRP | S_IWOTH)) == 0;
 }
 
 /* Returns false if DIR has no run, not even one that is starting or queued. A file of root counts

@@ -7,6 +7,7 @@
 #include "foundation/os/file.h"
 #include "foundation/os/path.h"
 #include "foundation/rundir/checked_text.h"
+#include "foundation/rundir/claim/author.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -72,12 +73,7 @@ cairn_status cairn_command_file_check_author(int fd, const char *path, cairn_err
     if (fstat(fd, &file) != 0 || !S_ISREG(file.st_mode)) {
         return cairn_fail(error, CAIRN_E_CORRUPT, "%s: not a file that Cairn wrote", path);
     }
-    if (file.st_uid != geteuid()) {
-        return cairn_fail(error, CAIRN_E_ACCESS, "%s belongs to another user", path);
-    }
-    return (file.st_mode & (S_IWGRP | S_IWOTH)) == 0
-               ? CAIRN_OK
-               : cairn_fail(error, CAIRN_E_ACCESS, "%s can be written by other users", path);
+    return cairn_author_check(path, &file, error);
 }
 
 cairn_status cairn_command_file_read(const char *path, const cairn_command_layout *layout, void *record,

@@ -36,7 +36,7 @@ cairn_status cairn_command_file_write(const char *path, const cairn_command_layo
                                       cairn_error *error);
 void cairn_command_file_free(const cairn_command_layout *layout, void *record);
 
-/* Checks that only this user can have written a file. `fd` is the open file at `path`. */
+/* Checks that `fd`, the open file at `path`, is regular and passes the rule of claim/author.h. */
 cairn_status cairn_command_file_check_author(int fd, const char *path, cairn_error *error);
 
 #endif
