@@ -227,6 +227,8 @@ runs_difference runs_command_compare_variables(const runs_command *command, cons
 
     if (status == CAIRN_OK) {
         difference = runs_variables_compare(&stored, &command->variables);
+    } else if (status == CAIRN_E_ACCESS) {
+        difference = differs(RUNS_DOUBTFUL, "ways that are unknown, since another user could have written its files");
     } else if (status != CAIRN_E_NOT_FOUND) {
         difference = differs(RUNS_DOUBTFUL, "ways that are unknown, since its list of variables cannot be read");
     }

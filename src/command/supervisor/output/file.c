@@ -3,6 +3,7 @@
 #include "foundation/base/array.h"
 #include "foundation/base/checksum.h"
 #include "foundation/os/file.h"
+#include "foundation/os/notify.h"
 #include "foundation/os/proc.h"
 #include "foundation/rundir/requests/command_file.h"
 
@@ -146,9 +147,14 @@ void cairn_output_file_recall(const char *record_path, cairn_output_file_record 
 {
     char workdir[CAIRN_PATH_BYTES];
     stored_file stored = {0};
+    cairn_error error;
+    const cairn_status status = cairn_command_file_read(record_path, &layout, &stored, &error);
 
+    if (status == CAIRN_E_ACCESS) {
+        cairn_notify(CAIRN_WARNING, "%s, so it is not known which file has the earlier output", error.text);
+    }
     *record = (cairn_output_file_record){0};
-    if (cairn_command_file_read(record_path, &layout, &stored, NULL) == CAIRN_OK && stored.path != NULL) {
+    if (status == CAIRN_OK && stored.path != NULL) {
         find_workdir(workdir);
         (void)cairn_path_format(record->path, NULL, "%s", stored.path);
         record->is_of_other_place =
