@@ -13,11 +13,13 @@
 #include "foundation/os/dir.h"
 #include "foundation/os/file.h"
 #include "foundation/os/path.h"
+#include "foundation/os/time.h"
 #include "transparent/journal/claims/sharing.h"
 
 #include <errno.h>
 #include <fcntl.h>
 #include <inttypes.h>
+#include <math.h>
 #include <stdio.h>
 #include <unistd.h>
 
@@ -91,21 +93,29 @@ int jn_touch(const char *path)
     return failure;
 }
 
-uint64_t jn_time_of(const char *path, bool of_inode)
+uint64_t jn_time_of(const char *path)
 {
     struct statx about;
 
-    if (statx(AT_FDCWD, path, AT_SYMLINK_NOFOLLOW | AT_STATX_FORCE_SYNC, STATX_MTIME | STATX_CTIME, &about) != 0) {
+    if (statx(AT_FDCWD, path, AT_SYMLINK_NOFOLLOW | AT_STATX_FORCE_SYNC, STATX_MTIME, &about) != 0) {
         return 0;
     }
-    const struct statx_timestamp time = of_inode ? about.stx_ctime : about.stx_mtime;
+    return ((uint64_t)about.stx_mtime.tv_sec * JN_SECOND) + about.stx_mtime.tv_nsec;
+}
 
-    return ((uint64_t)time.tv_sec * JN_SECOND) + time.tv_nsec;
+void jn_date_anchor(jn_sharing *sharing)
+{
+    const double now = cairn_monotonic();
+
+    if (now >= sharing->next_dating) {
+        (void)utimensat(AT_FDCWD, sharing->anchor, NULL, 0);
+        sharing->next_dating = now + fmax(JN_DATING_SECONDS, JN_DATING_SHARE * (now - sharing->cut_at));
+    }
 }
 
 static int add(void *context, const jn_claim *claim)
 {
-    const jn_sharing *sharing = context;
+    jn_sharing *sharing = context;
     char path[CAIRN_PATH_BYTES];
     char bucket[CAIRN_PATH_BYTES];
     bool is_made = link(sharing->anchor, path_of(path, sharing, claim)) == 0 || errno == EEXIST;
@@ -114,10 +124,10 @@ static int add(void *context, const jn_claim *claim)
         is_made = link(sharing->anchor, path) == 0 || errno == EEXIST;
     }
     if (is_made) {
+        jn_date_anchor(sharing);
         return 0;
     }
-    /* The file system has no hard links, or no more for that file. Its ctime dates the last
-     * claim. */
+    /* The file system has no hard links, or no more for that file. Or the anchor is missing. */
     (void)jn_touch(sharing->anchor);
     return jn_touch(path);
 }

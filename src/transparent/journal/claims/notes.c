@@ -30,8 +30,8 @@ static int protect_reads(jn_sharing *sharing, uint64_t snapshot)
 {
     const uint32_t part = sharing->claimer.part;
     char path[CAIRN_PATH_BYTES];
-    const uint64_t last = jn_time_of(sharing->anchor, true);
-    const uint64_t cut = jn_time_of(jn_cut_mark(path, sharing, part, snapshot), false);
+    const uint64_t last = jn_time_of(sharing->anchor);
+    const uint64_t cut = jn_time_of(jn_cut_mark(path, sharing, part, snapshot));
     const uint64_t lost = cut != 0 && last > cut ? last - cut : 0;
     undone u = {&sharing->claimer, snapshot, cairn_wall_ns() + (2 * lost) + REREAD_NS};
 

@@ -185,8 +185,8 @@ static void pause_after_snapshot(const jn_sharing *sharing, jn_part *part, doubl
     if (snapshot == part->paused_for) {
         return;
     }
-    const uint64_t cut = jn_time_of(jn_cut_mark(path, sharing, part->number, snapshot), false);
-    const uint64_t commit = jn_time_of(snapshot_of(path, sharing, part->number, RUNDIR_COMMIT, snapshot), true);
+    const uint64_t cut = jn_time_of(jn_cut_mark(path, sharing, part->number, snapshot));
+    const uint64_t commit = jn_time_of(snapshot_of(path, sharing, part->number, RUNDIR_COMMIT, snapshot));
     const uint64_t factor = part->number == JN_SCRIPT ? 1 : PAUSE_FACTOR; /* a script mostly waits */
     const uint64_t pause = cut != 0 && commit > cut ? factor * (commit - cut) : 0;
     const uint64_t passed = jn_max(cairn_wall_ns(), commit) - commit;

@@ -28,8 +28,6 @@
 #define COSTLY_SHARE      0.2
 #define SWEEP_FACTOR      50 /* so that sweeps take 2% of the time */
 #define GROUP_READS       32
-#define DATING_SECONDS    20.0
-#define DATING_SHARE      0.25
 
 static void breach(void *context, uint32_t part, jn_breach why, const char *path)
 {
@@ -67,7 +65,7 @@ static int find_workdirs(jn_sharing *sharing)
 
     (void)cairn_path_join(link, sharing->claims, "workdir");
     (void)cairn_path_join(mark, sharing->claims, "extensions");
-    if (sharing->claimer.part == JN_SCRIPT && jn_time_of(link, false) == 0) {
+    if (sharing->claimer.part == JN_SCRIPT && jn_time_of(link) == 0) {
         (void)jn_touch(mark);
     }
     sharing->claimer.reads_extensions = access(mark, F_OK) == 0;
@@ -78,7 +76,7 @@ static int find_workdirs(jn_sharing *sharing)
     if (readlink(link, sharing->workdirs[1], CAIRN_PATH_BYTES - 1) <= 0) {
         memcpy(sharing->workdirs[1], sharing->workdirs[0], CAIRN_PATH_BYTES);
     }
-    sharing->run_began = (int64_t)(jn_time_of(link, false) / JN_SECOND);
+    sharing->run_began = (int64_t)(jn_time_of(link) / JN_SECOND);
     return 0;
 }
 
@@ -247,18 +245,6 @@ static void account(jn_sharing *sharing, const char *path, const jn_claim_result
     }
 }
 
-/* A rollback takes the time that a step has lost from its anchor, which each new claim changes.
- * Reads in a group change it so seldom that twice that time and a minute still cover them. */
-static void date_read(jn_sharing *sharing)
-{
-    const double now = cairn_monotonic();
-
-    if (now >= sharing->next_dating) {
-        (void)utimensat(AT_FDCWD, sharing->anchor, NULL, 0);
-        sharing->next_dating = now + fmax(DATING_SECONDS, DATING_SHARE * (now - sharing->cut_at));
-    }
-}
-
 bool jn_sharing_claim(cairn_journal *journal, const char *path, jn_claim_mode mode, bool *is_fresh)
 {
     jn_sharing *sharing = journal->sharing;
@@ -277,7 +263,7 @@ bool jn_sharing_claim(cairn_journal *journal, const char *path, jn_claim_mode mo
         account(sharing, path, &result);
     }
     if (result.is_covered) {
-        date_read(sharing);
+        jn_date_anchor(sharing);
     }
     *is_fresh = result.is_fresh && mode != JN_CLAIM_READ;
     return failure == 0 && !result.must_wait;
@@ -323,7 +309,7 @@ void jn_sharing_begin(jn_sharing *sharing, uint64_t label)
     sharing->is_alone = part == JN_SCRIPT && !jn_step_exists(sharing, sharing->ended_steps + 1);
     sharing->next_try = 0;
     sharing->cut_at = cairn_monotonic();
-    sharing->next_dating = sharing->cut_at + DATING_SECONDS;
+    sharing->next_dating = sharing->cut_at + JN_DATING_SECONDS;
     if (sharing->claimer.rank == 0) {
         (void)jn_touch(jn_cut_mark(path, sharing, part, label));
     }

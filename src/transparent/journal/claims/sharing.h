@@ -57,7 +57,7 @@ typedef struct jn_sharing {
     double next_sweep;    /* guarded by the journal's `syncing` */
     double began, waited; /* of this launch */
     double cut_at;        /* or when the last undo was */
-    double next_dating;   /* of the reads that a group covers */
+    double next_dating;   /* of the anchor */
     uint32_t handovers;
     bool has_warned_of_cost, has_warned_of_wait;
     uint64_t restored; /* the snapshot of the last undo */
@@ -80,8 +80,13 @@ const char *jn_cut_mark(char path[static CAIRN_PATH_BYTES], const jn_sharing *sh
 /* Parses a name in that directory. A mark has the kind JN_NOTES. */
 bool jn_parse_note(const char *name, jn_note *note, uint64_t *label, uint64_t *key);
 int jn_touch(const char *path);
-/* Nanoseconds since 1970 by the clock of the file system, or 0. `of_inode`: the ctime. */
-uint64_t jn_time_of(const char *path, bool of_inode);
+/* A file's mtime in nanoseconds, or 0. Its ctime may be that of a mount, as under fsGroup. */
+uint64_t jn_time_of(const char *path);
+/* A rollback takes the time that a step has lost from its anchor. New claims and reads in a group
+ * set that time so seldom that twice the lost time and a minute still cover them. */
+void jn_date_anchor(jn_sharing *sharing);
+#define JN_DATING_SECONDS 20.0
+#define JN_DATING_SHARE   0.25
 
 /* parts.c */
 const char *jn_part_name(char name[static JN_PART_NAME_BYTES], uint32_t part);
