@@ -84,6 +84,11 @@ for chosen; do
     [[ $chosen != *rank ]] || options=(-n 1)
     launch
     take_snapshot
+    if [ "$chosen" = outputs ]; then
+        kill_job
+        chmod -R g+w "$tree" # as Kubernetes' fsGroup does
+        launch
+    fi
     remove_and_kill
     launch
     take_snapshot # of processes that see other numbers than the kernel

@@ -30,10 +30,11 @@ static uint64_t mix(uint64_t hash, uint64_t word)
     return hash ^ (hash >> 32);
 }
 
-/* A rollback restores neither the size nor the time of a directory. */
+/* A rollback restores neither the size nor the time of a directory. Kubernetes' fsGroup changes
+ * the permissions of all files before a restore. */
 static uint64_t key_of(const struct stat *status)
 {
-    const uint64_t key = mix(mix(mix(0, status->st_dev), status->st_ino), status->st_mode);
+    const uint64_t key = mix(mix(mix(0, status->st_dev), status->st_ino), status->st_mode & S_IFMT);
 
     if (S_ISDIR(status->st_mode)) {
         return key;
