@@ -106,7 +106,8 @@ static cairn_status copy(int from, const struct stat *about, const char *part, c
     }
     cairn_status status = cairn_reserve_take(fd, path, (uint64_t)about->st_size, error);
     if (status == CAIRN_OK) {
-        status = copy_pieces(from, fd, path) && futimens(fd, times) == 0
+        /* A volume that gives all files to one user lets no other set their times. */
+        status = copy_pieces(from, fd, path) && (futimens(fd, times) == 0 || errno == EPERM)
                      ? cairn_digest_fd(fd, 0, &found, NULL, path, error)
                      : cairn_fail_errno(error, errno, path, "write");
     }
