@@ -508,6 +508,31 @@ static void failed_fence(void)
     sample_remove(folder);
 }
 
+static void freed_for_another_taker(void)
+{
+    int calls = 1;
+    const cairn_lock_options options = {.timeout = NEVER, .fence = count_fence, .context = &calls};
+    cairn_lock *lock = NULL;
+
+    begin(WORKS);
+    cairn_lock *const first = hold("a", NEVER);
+    host = "b";
+    CU_ASSERT_EQUAL(cairn_lock_free_expired(path, NEVER), CAIRN_E_AGAIN);
+    CU_ASSERT_EQUAL(cairn_lock_verify(first, NULL), CAIRN_OK);
+    while (probe("b", SHORT) != CAIRN_OK) {
+        cairn_sleep(0.01);
+    }
+    /* What was seen under one name of the lock holds for another. */
+    CU_ASSERT_EQUAL(cairn_lock_free_expired(inside("./lock"), SHORT), CAIRN_OK);
+    CU_ASSERT_EQUAL(cairn_lock_verify(first, NULL), CAIRN_E_STATE);
+    host = "c";
+    CU_ASSERT_EQUAL(cairn_lock_take_with(&lock, path, &options, NULL), CAIRN_OK);
+    CU_ASSERT_EQUAL(calls, 2);
+    cairn_lock_release(lock);
+    cairn_lock_release(first);
+    sample_remove(folder);
+}
+
 static void exit_on_loss(void *context)
 {
     (void)context;
@@ -618,4 +643,4 @@ UNIT_MAIN("lock", {"a live holder", live_holder}, {"a killed holder", killed_hol
           {"a directory that is removed during a pause", removed_during_pause}, {"leftovers", leftovers},
           {"an earlier release", earlier_release}, {"a stored lease", stored_lease}, {"a later release", later_release},
           {"a cached list", cached_list}, {"a fence that fails", failed_fence}, {"a guarded command", guarded_command},
-          {"paused acceptors", paused_acceptors})
+          {"a lease that is freed for another taker", freed_for_another_taker}, {"paused acceptors", paused_acceptors})

@@ -8,6 +8,7 @@
 #include "foundation/os/proc.h"
 #include "foundation/os/shell.h"
 #include "foundation/os/time.h"
+#include "foundation/rundir/claim/leases.h"
 #include "foundation/rundir/events.h"
 #include "foundation/rundir/paths.h"
 #include "foundation/rundir/requests/stop_request.h"
@@ -190,6 +191,20 @@ static bool has_ended(pid_t pid)
     return kill(pid, 0) == 0 ? pid > 0 && cairn_proc_has_ended(pid) : errno == ESRCH;
 }
 
+/* The console knows where the notes of a batch job and of a step go. */
+static void watch_leases(const cairn_run_options *options, const holder *other, double waited, bool *has_explained,
+                         cairn_console *console)
+{
+    cairn_leases_watch(options->dir);
+    if (!cairn_in_batch_job() && !options->kind.is_step) {
+        cairn_leases_explain(options->dir, other->process.text, waited);
+    } else if (waited > PROBE_SECONDS && !*has_explained) {
+        *has_explained = true;
+        cairn_console_print(console, CAIRN_NOTE, CAIRN_LEASE_WAIT_FORMAT, options->dir, other->process.text,
+                            CAIRN_LOCK_DIR_TIMEOUT);
+    }
+}
+
 static cairn_status await_lock(cairn_dir_lock *lock, const char *path, const cairn_run_options *options,
                                const cairn_identity *identity, cairn_console *console, cairn_error *error)
 {
@@ -208,11 +223,8 @@ static cairn_status await_lock(cairn_dir_lock *lock, const char *path, const cai
         const double waited = now - started;
 
         busy_since = status == CAIRN_E_BUSY ? busy_since : now;
-        if (status == CAIRN_E_AGAIN && waited > PROBE_SECONDS && !has_explained) {
-            has_explained = true;
-            cairn_console_print(console, CAIRN_NOTE,
-                                "%s was in use by %s: checking for up to %.0f s whether it still is", options->dir,
-                                other.process.text, CAIRN_LOCK_DIR_TIMEOUT);
+        if (status == CAIRN_E_AGAIN) {
+            watch_leases(options, &other, waited, &has_explained, console);
         }
         if (is_orphaned && now - busy_since > PROBE_SECONDS && !has_explained) {
             has_explained = true;
@@ -276,7 +288,11 @@ cairn_status cairn_dir_lock_take(cairn_dir_lock *lock, const cairn_run_options *
     lock->messages = options->kind.is_step ? console->diversion.user : STDERR_FILENO;
     lock->file = cairn_lock_file(lock->lease);
     cairn_run_record_fence(lock->lease);
-    return cairn_lock_guard(lock->lease, end_at_once, lock, error);
+    status = cairn_lock_guard(lock->lease, end_at_once, lock, error);
+    if (status == CAIRN_OK) {
+        cairn_leases_free_expired(options->dir);
+    }
+    return status;
 }
 
 void cairn_dir_lock_release(cairn_dir_lock *lock)

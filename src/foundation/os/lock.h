@@ -30,6 +30,9 @@ cairn_status cairn_lock_take(cairn_lock **out, const char *path, double timeout,
 /* Checks the lock without taking it. CAIRN_OK: the lock is free; otherwise as cairn_lock_take.
  * `holder` gets the holder's description of itself, or "". */
 cairn_status cairn_lock_probe(const char *path, double timeout, char *holder, size_t bytes);
+/* Frees a lock whose lease this process has seen expire, so that another process need not wait
+ * again. That one still fences the holder. CAIRN_E_AGAIN: the lease may yet expire. */
+cairn_status cairn_lock_free_expired(const char *path, double timeout);
 /* Whether the holder that PATH describes has a lease, alive or not. One of an earlier release has none. */
 bool cairn_lock_has_lease(const char *path);
 /* Whether the lock is known to have been taken over. Does no I/O. False for NULL. */

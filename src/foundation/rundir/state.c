@@ -2,6 +2,7 @@
 
 #include "foundation/base/parse.h"
 #include "foundation/os/time.h"
+#include "foundation/rundir/claim/leases.h"
 #include "foundation/rundir/paths.h"
 
 #include <stdio.h>
@@ -25,12 +26,15 @@ cairn_rundir_holder cairn_rundir_holder_of(const char *text)
 
 bool cairn_rundir_is_held(const char *dir, bool wait, cairn_rundir_holder *holder)
 {
+    const double began = cairn_monotonic();
     char path[CAIRN_PATH_BYTES];
     char text[CAIRN_LOCK_TEXT_BYTES];
     cairn_status status;
 
     (void)cairn_rundir_path(path, dir, RUNDIR_LOCK, NULL);
     while ((status = cairn_lock_probe(path, CAIRN_LOCK_DIR_TIMEOUT, text, sizeof text)) == CAIRN_E_AGAIN && wait) {
+        cairn_leases_watch(dir);
+        cairn_leases_explain(dir, text, cairn_monotonic() - began);
         cairn_sleep(0.1);
     }
     if (holder != NULL) {

@@ -18,8 +18,9 @@ typedef struct cairn_rundir_holder {
 } cairn_rundir_holder;
 
 /* Whether a run holds DIR, on this host or another. It takes no lock. The lease of another host
- * must be watched for up to CAIRN_LOCK_DIR_TIMEOUT seconds. With `wait` this call does that;
- * without, DIR counts as held until a later call finds the lease expired. `holder` may be NULL. */
+ * must be watched for up to CAIRN_LOCK_DIR_TIMEOUT seconds. With `wait` this call does that, and
+ * says so (claim/leases.h). Without, DIR counts as held until a later call finds the lease expired.
+ * `holder` may be NULL. */
 bool cairn_rundir_is_held(const char *dir, bool wait, cairn_rundir_holder *holder);
 
 /* Parses the first line of the contents of RUNDIR_LOCK. */

@@ -224,6 +224,23 @@ cairn_status cairn_lock_take(cairn_lock **out, const char *path, double timeout,
     return cairn_lock_take_with(out, path, &(cairn_lock_options){.timeout = timeout}, error);
 }
 
+static cairn_status leave_unfenced(cairn_lock *lock, void *context, cairn_error *error)
+{
+    (void)lock, (void)context, (void)error;
+    return CAIRN_E_STATE;
+}
+
+/* A take whose fence fails leaves a lease that is given up, and that asks for the fence. */
+cairn_status cairn_lock_free_expired(const char *path, double timeout)
+{
+    const cairn_lock_options options = {.timeout = timeout, .period = (double)INFINITY, .fence = leave_unfenced};
+    cairn_lock *lock = NULL;
+    const cairn_status status = cairn_lock_take_with(&lock, path, &options, NULL);
+
+    cairn_lock_release(lock);
+    return status == CAIRN_E_STATE ? CAIRN_OK : status;
+}
+
 int cairn_lock_file(const cairn_lock *lock)
 {
     return lock->has_flock ? lock->file : -1;

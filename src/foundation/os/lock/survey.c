@@ -51,10 +51,18 @@ static observation **find_observation(const char *path)
     return link;
 }
 
+/* A command may name one lock in several ways, and must not wait anew for each. */
+static const char *key_of(const char *path, char real[static CAIRN_PATH_BYTES])
+{
+    return realpath(path, real) != NULL ? real : path;
+}
+
 void cairn_lock_forget(const char *path)
 {
+    char real[CAIRN_PATH_BYTES];
+
     (void)pthread_mutex_lock(&observations_mutex);
-    observation **const link = find_observation(path);
+    observation **const link = observations != NULL ? find_observation(key_of(path, real)) : &observations;
     observation *const found = *link;
     if (found != NULL) {
         *link = found->next;
@@ -257,7 +265,7 @@ cairn_status cairn_lock_look(cairn_lock_survey *survey, const char *path, int fi
     }
     const bool is_stale = survey->name[0] != '\0' && is_outdated(directory, survey->name);
     const uint64_t state = cairn_lease_digest(survey->name) + cairn_lease_digest(old_lease);
-    const cairn_status status = watch(path, state, is_stale, began, timeout);
+    const cairn_status status = watch(key_of(path, (char[CAIRN_PATH_BYTES]){0}), state, is_stale, began, timeout);
 
     survey->has_expired =
         status == CAIRN_OK || (status == CAIRN_E_AGAIN && !is_stale && predates_boot(survey, directory));
