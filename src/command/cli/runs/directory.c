@@ -11,6 +11,7 @@
 #include "foundation/os/notify.h"
 #include "foundation/os/time.h"
 #include "foundation/rundir/claim/contents.h"
+#include "foundation/rundir/claim/leases.h"
 #include "foundation/rundir/claim/owner.h"
 #include "foundation/scheduler/scheduler.h"
 #include "protocols/snapshot/store/store.h"
@@ -37,6 +38,9 @@ cairn_lock *runs_directory_reserve(const char *dir, bool creates)
 
         if (status != CAIRN_E_BUSY && status != CAIRN_E_AGAIN && !(status == CAIRN_E_NOT_FOUND && creates)) {
             break;
+        }
+        if (status == CAIRN_E_AGAIN) {
+            cairn_leases_watch(dir);
         }
         cairn_sleep(cairn_pause_after(cairn_monotonic() - began, 0.005, 0.4));
     }
