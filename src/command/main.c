@@ -18,6 +18,7 @@
 #include <cairn/status.h>
 #include <cairn/version.h>
 #include <fcntl.h>
+#include <signal.h>
 #include <stdio.h>
 #include <string.h>
 #include <unistd.h>
@@ -175,6 +176,20 @@ static void reserve_standard_streams(void)
     }
 }
 
+static void exit_as_if_killed(int signal)
+{
+    _exit(128 + signal);
+}
+
+/* The first process of a container gets only the signals that it catches. It would miss a notice
+ * that comes before the run has begun, and then start a job that SIGKILL ends. */
+static void obey_sigterm_as_init(void)
+{
+    if (getpid() == 1) {
+        (void)signal(SIGTERM, exit_as_if_killed);
+    }
+}
+
 /* The command that a user types keeps the user's libraries, as a launcher would. In a job of `cairn
  * sbatch` they are meant for the script. */
 static void shed_preloads_in_job(int argc, char **argv, char **variables)
@@ -194,6 +209,7 @@ CAIRN_BEFORE_LIBRARIES(shed_preloads_in_job);
 int main(int argc, char **argv)
 {
     reserve_standard_streams();
+    obey_sigterm_as_init();
     cairn_thread_limit_stacks();
     list_commands();
     if (argc < 2) {

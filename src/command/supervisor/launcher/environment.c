@@ -5,11 +5,13 @@
 #include "command/supervisor/launcher/openmpi/archive.h"
 #include "foundation/base/clock_gaps.h"
 #include "foundation/base/duration.h"
+#include "foundation/base/parse.h"
 #include "foundation/base/text.h"
 #include "foundation/rundir/config.h"
 #include "foundation/rundir/paths.h"
 
 #include <math.h>
+#include <signal.h>
 #include <stdlib.h>
 #include <unistd.h>
 
@@ -147,7 +149,7 @@ static void describe_launch(const cairn_launch_plan *plan, cairn_command *comman
     set_kills(plan, command);
 }
 
-static void set_for_allocation(const cairn_launch_plan *plan, cairn_command *command)
+static void set_for_allocation(cairn_command *command)
 {
     const cairn_scheduler *const system = cairn_scheduler_current();
 
@@ -156,8 +158,30 @@ static void set_for_allocation(const cairn_launch_plan *plan, cairn_command *com
         cairn_command_default_env(command, system->variables[SCHEDULER_OVERLAP], "1");
     }
     cairn_scheduler_prepare_launcher(SCHEDULER_ANY_LAUNCHER, &command->environment);
-    /* The system warns the ranks too. They use the grace period for a last snapshot. */
-    if (system->warning_signals != 0 && !plan->program->is_preloaded) {
+}
+
+/* By default, systemd stops a unit with SIGTERM to all of its processes. It names the first one. */
+static bool is_systemd_service(const cairn_run_options *options)
+{
+    const char *const first = getenv("SYSTEMD_EXEC_PID");
+
+    return first != NULL && cairn_leading_i64(first, -1) == (options->kind.is_step ? getppid() : getpid());
+}
+
+uint32_t cairn_launch_warning_signals(const cairn_run_options *options)
+{
+    if (options->allocation.nodes.count > 0) {
+        return cairn_scheduler_current()->warning_signals;
+    }
+    return is_systemd_service(options) || cairn_config_is_set(CONFIG_TERM) ? 1U << SIGTERM : 0;
+}
+
+/* The system warns the ranks too. They use the grace period for a last snapshot. */
+static void set_for_warnings(const cairn_launch_plan *plan, cairn_command *command)
+{
+    const bool is_set_by_user = plan->options->allocation.nodes.count == 0 && cairn_config_is_set(CONFIG_TERM);
+
+    if (cairn_launch_warning_signals(plan->options) != 0 && !plan->program->is_preloaded && !is_set_by_user) {
         const bool is_given = plan->options->grace >= 0;
 
         cairn_command_setenv(command, cairn_config_name(CONFIG_TERM), "%g",
@@ -189,8 +213,9 @@ void cairn_launch_environment(const cairn_launch_plan *plan, cairn_command *comm
     /* UCX would print its warnings among the job's results. From standard error they reach the log. */
     cairn_command_default_env(command, "UCX_LOG_FILE", "stderr");
     if (plan->options->allocation.nodes.count > 0) {
-        set_for_allocation(plan, command);
+        set_for_allocation(command);
     }
+    set_for_warnings(plan, command);
     if (plan->program->is_preloaded || plan->options->kind.saves_processes) {
         /* An unmodified program may compute for hours while other ranks wait for its message. */
         cairn_command_default_env(command, cairn_config_name(CONFIG_WAIT_TIMEOUT), "1e9");

@@ -94,6 +94,9 @@ extern const cairn_launcher cairn_mpirun, cairn_hydra, cairn_srun;
 /* Sets the variables that do not depend on the launcher (environment.c). */
 void cairn_launch_environment(const cairn_launch_plan *plan, cairn_command *command);
 
+/* The signals that every process of the run may get before its end, as bits 1 << SIGNAL. */
+uint32_t cairn_launch_warning_signals(const cairn_run_options *options);
+
 static inline bool cairn_launcher_can_pause(const cairn_launcher *launcher, bool is_local)
 {
     return !launcher->keeps_sigtstp || (is_local && !launcher->has_detached_ranks);

@@ -190,6 +190,7 @@ static void announce_shutdown(cairn_monitor *m)
         plan = "stopping without a last snapshot, since the ranks' disks are full or have failed";
     }
     cairn_monitor_control_announce(m->control, plan);
+    m->lookout.has_rung = true; /* the request need not wait for the next tick */
 }
 
 /* An unmodified program has no snapshots, so it gets SIGUSR1 as it would without Cairn. */

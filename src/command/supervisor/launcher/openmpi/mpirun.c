@@ -156,8 +156,7 @@ static cairn_status probe(const cairn_run_options *options, const cairn_program 
         options->in_place && openmpi->agent_without_epoll != NULL && cairn_config_number(CONFIG_SPAWNS, 1) > 0;
     /* When Slurm ends a job it sends SIGTERM to all processes at once, and SIGKILL after KillWait.
      * The ranks need mpirun and its daemons for a last snapshot in between. */
-    const bool gets_sigterm =
-        options->allocation.nodes.count > 0 && (cairn_scheduler_current()->warning_signals & 1U << SIGTERM) != 0;
+    const bool gets_sigterm = (cairn_launch_warning_signals(options) & 1U << SIGTERM) != 0;
     traits->blocks_sigterm = gets_sigterm && cairn_no_sigterm_prefix(traits->no_sigterm);
     /* A user who sets the verbosity may have turned the reports off. */
     traits->reports_rank_ends = !is_set(options, traits, openmpi->end_reports);
