@@ -225,6 +225,9 @@ static void print_outlook(const cairn_run_status *s, bool is_step, cairn_pack *o
         cairn_pack_printf(out, "%s of work%s\n", duration(TEXT, s->account.at_risk),
                           s->script.total > 0 ? " of the script itself" : "");
     }
+    if (s->stop > 0 && !is_step) {
+        cairn_pack_printf(out, LABEL "would take about %s\n", "a stop", duration(TEXT, s->stop));
+    }
 }
 
 static void print_origin(const cairn_run_status *s, cairn_pack *out)

@@ -1,5 +1,6 @@
 #include "command/client/run_status.h"
 
+#include "command/client/snapshot_time.h"
 #include "foundation/base/duration.h"
 #include "foundation/base/fail.h"
 #include "foundation/base/parse.h"
@@ -290,6 +291,17 @@ static void find_warning(cairn_run_status *s)
     }
 }
 
+/* A snapshot that is under way ends before the last one begins. */
+static void estimate_stop(cairn_run_status *s)
+{
+    const double snapshot = cairn_snapshot_estimate(&s->events, s->next.cost);
+    const double rest = s->transfer.left > 0 ? s->transfer.left : snapshot;
+
+    if (s->next.why != NULL) {
+        s->stop = CAIRN_RUN_EXIT_SECONDS + snapshot + (s->transfer.kind == RUN_TRANSFER_SAVING ? rest : 0);
+    }
+}
+
 /* The last heartbeat tells what the ranks do and plan, unless their launch has ended since. */
 static void find_outlook(cairn_run_status *s)
 {
@@ -304,6 +316,7 @@ static void find_outlook(cairn_run_status *s)
         }
         if (s->phase == RUN_PHASE_COMPUTING) {
             s->next = (cairn_run_schedule){last->text, last->next, last->duration, last->cost};
+            estimate_stop(s);
         }
     }
 }

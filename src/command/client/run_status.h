@@ -21,6 +21,7 @@
  *   shared_snapshot?  the same for the newest in DIR
  *   next_snapshot? {time?, seconds?, why, interval?, cost?}; without a time none is due
  *   seconds_at_risk?  the work that a failure would undo now
+ *   seconds_to_stop?  how long a stop would take now, with the last snapshots of all steps
  *   transfer?      {kind, snapshot, bytes_done, bytes_total, seconds_left?};
  *                  kind: "saving", "checking", "restoring" or "rollback"
  *   snapshots      {count, seconds_paused, seconds_writing}
@@ -39,6 +40,9 @@
 #include "foundation/base/string_list.h"
 #include "foundation/rundir/run_record.h"
 #include "foundation/rundir/state.h"
+
+/* Of a stop, besides its snapshots: for the request to reach the ranks, and for all to exit. */
+#define CAIRN_RUN_EXIT_SECONDS 1.0
 
 typedef enum cairn_run_phase {
     RUN_PHASE_NONE, /* it is not running */
@@ -101,6 +105,7 @@ typedef struct cairn_run_status {
     const char *host_names; /* the first few */
     cairn_run_snapshot snapshot, shared_snapshot;
     cairn_run_schedule next;
+    double stop; /* the seconds that a stop would take; run_steps.h adds those of the steps */
     cairn_run_transfer transfer;
     bool is_resumable;
     cairn_run_steps script;

@@ -210,6 +210,7 @@ json_t *cairn_run_status_json(const cairn_run_status *status)
         {"shared_snapshot", snapshot_json(&status->shared_snapshot, status->now)},
         {"next_snapshot", next_json(&status->next, status->now)},
         {"seconds_at_risk", real_if(true, account->at_risk)},
+        {"seconds_to_stop", real_if(status->stop > 0, status->stop)},
         {"transfer", transfer_json(&status->transfer)},
         {"snapshots", snapshots_json(account)},
         {"failures", failures_json(account)},

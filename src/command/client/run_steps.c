@@ -95,6 +95,14 @@ static void adopt_deadlock(cairn_run_status *script, const cairn_run_step *step)
     }
 }
 
+/* The parts save at the same time, but to the same disk. */
+static void add_stop(cairn_run_status *script, const cairn_run_step *step)
+{
+    if (script->stop > 0 && step->status.stop > 0 && step->status.state == RUN_RUNNING) {
+        script->stop += step->status.stop - CAIRN_RUN_EXIT_SECONDS;
+    }
+}
+
 static int by_number(const void *left, const void *right)
 {
     return cairn_descending_u64(&((const cairn_run_step *)right)->number, &((const cairn_run_step *)left)->number);
@@ -146,6 +154,7 @@ cairn_status cairn_run_steps_read(cairn_run_status *status, unsigned flags, size
             has_memory = read_step(step, path, status, flags, result);
             adopt_warning(status, step);
             adopt_deadlock(status, step);
+            add_stop(status, step);
             has_wait = has_wait || (!has_ended && cairn_run_status_note_wait(status, path, numbers[i]));
         }
     }

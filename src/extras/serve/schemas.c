@@ -177,6 +177,7 @@ const serve_schema serve_schemas[] = {
            HAS("shared_snapshot", "NewestSnapshot|null", "in DIR"),
            HAS("next_snapshot", "NextSnapshot|null", "while it computes"),
            HAS("seconds_at_risk", "number|null", "the work that a failure would undo now"),
+           HAS("seconds_to_stop", "number|null", "how long a stop would take now"),
            HAS("transfer", "Transfer|null", "a snapshot or restore that has lasted for more than a second"),
            HAS("snapshots", "SnapshotCosts", "of all snapshots"),
            HAS("failures", "Failure[]", "the oldest first"),

@@ -59,6 +59,8 @@ what="the next snapshot"
 on_terminal run --dir "$dir" -n 2 --interval 1h --grace "$patience" -- "$heat" --size 1400 --steps 100000 --work 200000
 await_status "$dir" '"next_snapshot":\{"time":"20[^"]*Z","seconds":3[0-9]{3}\.[0-9]*,"why":"as --interval says"'
 expect_status "$dir" '"interval":3600' "\"seconds_at_risk\":$positive" '"transfer":null'
+expect_status "$dir" "\"seconds_to_stop\":$positive"
+expect_report "$dir" '^  a stop +would take about [0-9.]+ s$'
 expect_report "$dir" '^  next snapshot in (1 h|5. min).*: as --interval says$' '^  at risk +[0-9.]+ m?s of work$'
 
 what="a long snapshot"

@@ -150,13 +150,14 @@ void cairn_monitor_control_close(const char *dir, cairn_lock *lease)
 static cairn_time_limit_facts facts_at(const cairn_monitor_control *control, double now)
 {
     const cairn_run_options *const options = control->options;
-    const double measured = cairn_snapshot_seconds(&control->console->record.events);
+    const cairn_run_events *const events = &control->console->record.events;
+    const double measured = cairn_snapshot_seconds(events);
     const bool has_grown = control->schedule.is_estimated != 0 && control->schedule.cost > measured + GROWTH_SECONDS;
 
     return (cairn_time_limit_facts){.now = now,
                                     .grace = options->grace < 0 ? options->base_grace : options->grace,
                                     .is_default = options->grace < 0,
-                                    .snapshot_seconds = fmax(measured, control->schedule.cost),
+                                    .snapshot_seconds = cairn_snapshot_estimate(events, control->schedule.cost),
                                     .is_estimated = measured <= 0 || has_grown,
                                     .is_step = options->kind.is_step};
 }

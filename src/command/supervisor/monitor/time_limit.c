@@ -4,28 +4,11 @@
 
 #include <math.h>
 
-#define RECENT_SNAPSHOTS  32    /* incremental snapshots write every block within so many */
 #define STOP_SNAPSHOTS    2     /* one that is under way, and the last one */
 #define ESTIMATE_ERROR    3     /* a file system may be so much slower than the ranks guess */
 #define REQUEUE_SECONDS   10.0  /* for the ranks to exit, and the script to requeue the job */
 #define SHORT_JOB_SECONDS 60.0  /* so long a job runs before its end is looked up to measure */
 #define REREAD_SECONDS    600.0 /* an administrator may change the limit */
-
-double cairn_snapshot_seconds(const cairn_run_events *events)
-{
-    double longest = 0;
-    uint64_t seen = 0;
-
-    for (size_t i = events->count; i > 0 && seen < RECENT_SNAPSHOTS; i--) {
-        const cairn_run_event *const event = &events->of[i - 1];
-
-        if (event->kind == RUN_EVENT_SNAPSHOT && event->level == RUN_LEVEL_SHARED && event->count > 0) {
-            longest = fmax(longest, event->duration / (double)event->count);
-            seen += event->count;
-        }
-    }
-    return longest;
-}
 
 double cairn_time_limit_advice(double snapshot_seconds)
 {

@@ -4,7 +4,7 @@
 #ifndef CAIRN_SUPERVISOR_MONITOR_TIME_LIMIT_H
 #define CAIRN_SUPERVISOR_MONITOR_TIME_LIMIT_H
 
-#include "foundation/rundir/events.h"
+#include "command/client/snapshot_time.h"
 
 /* An ample grace period has a snapshot that is under way, the last one, one in reserve for a busy
  * file system, and the time to reach a safe point. */
@@ -16,7 +16,7 @@ typedef struct cairn_time_limit_facts {
     double now;
     double grace;
     bool is_default;         /* the user has not chosen `grace`, which is only a minimum then */
-    double snapshot_seconds; /* from cairn_snapshot_seconds, or from the ranks if they expect more */
+    double snapshot_seconds; /* from cairn_snapshot_estimate */
     bool is_estimated;       /* it has not been measured, or comes mostly from the job's memory */
     bool is_periodic;        /* snapshots are not only taken on request */
     bool is_step;            /* its script's supervisor stops it too */
@@ -39,10 +39,7 @@ typedef enum cairn_time_limit_action {
     CAIRN_TIME_LIMIT_STOP
 } cairn_time_limit_action;
 
-/* The longest that the run's recent snapshots in DIR took, in earlier jobs too. 0: there is
- * none. */
-double cairn_snapshot_seconds(const cairn_run_events *events);
-/* The ample grace period for such snapshots. */
+/* The ample grace period for snapshots of that duration. */
 double cairn_time_limit_advice(double snapshot_seconds);
 
 /* Call it at each tick at which the ranks compute and no stop has been requested. */
