@@ -40,9 +40,9 @@ waiting='echo "$RANDOM" | tee -a "first$SGE_TASK_ID"; until [ -L gate ]; do slee
 begin_case "a job outlasts h_rt, while another one and -sync y wait" limit
 echo 'greet() { echo "hello $1"; }; echo profile' >"$room/home/.bash_profile"
 cat >"$work/job.sh" <<'EOF'
-#$ -cwd -S /bin/bash -sync y
+#$ -cwd -S /bin/bash -sync y -l h_rt=9000 -v "WORDS=two words"
 #$ -pe mpi 2
-greet "$1" && echo complaint >&2
+greet "$1" && echo "$WORDS" >&2
 #$ -l h_rt=30
 mpirun sh -c 'echo step; until [ -L gate ]; do sleep 0.5; done'
 echo done >result
@@ -60,7 +60,7 @@ wait "$submitter"
 await grid_is_over "$dependent"
 expect_lines seen 'done'
 expect_lines "job.sh.o$id" profile 'hello an argument' step step
-expect_lines "job.sh.e$id" complaint
+expect_lines "job.sh.e$id" 'two words'
 as_cluster_user / cairn status "$id" >/dev/null || fail "$what: the job's id does not name the run"
 rm "$room/home/.bash_profile"
 

@@ -57,27 +57,48 @@ static void options_of_pbs_are_sorted(void)
     request_discard(&request);
 }
 
-static void directives_stay_or_move(void)
+static void directives_are_sorted(void)
 {
     batch_request request = {0};
 
     qsub_read_script(&request, GRID_ENGINE->syntax, NULL,
                      "#!/bin/sh\n#$ -clear\n#$ -o 'a b' # -h\n#CAIRN --spares 1\n #$ -h\ntrue\n# other\n"
                      "#$ -N \"c d\" -t 1-2\n#CAIRN --late\n");
-    expect_list(&request.passed, "#$ -clear|#$ -o 'a b' # -h|");
-    expect_list(&request.moved, "-N|c d|");
+    expect_list(&request.passed, "#$ -clear|#$ -o 'a b' # -h|#$ -N \"c d\"|");
     expect_list(&request.first, "-t|1-2|");
     expect_list(&request.own, "--spares|1|");
     CU_ASSERT_STRING_EQUAL(request.refusal, "");
     request_discard(&request);
     qsub_read_script(&request, PBS->syntax, NULL, "#PBS -q \\\nlong\n  #PBS -h -j oe\n# site\ntrue\n#PBS -J 1-2\n");
-    expect_list(&request.passed, "#PBS -q long|# site|");
-    expect_list(&request.moved, "-j|oe|");
+    expect_list(&request.passed, "#PBS -q long|#PBS -j oe|# site|");
     expect_list(&request.first, "-h|");
     request_discard(&request);
     qsub_read_script(&request, PBS->syntax, "#X", "#X -h\n#X -I\n");
     expect_list(&request.first, "-h|");
     CU_ASSERT_TRUE(cairn_starts_with(request.refusal, "-I: "));
+    request_discard(&request);
+}
+
+static void expect_header(const cairn_scheduler_submitter *system, const char *script, const char *expected)
+{
+    batch_request request = {0};
+
+    qsub_read_script(&request, system->syntax, NULL, script);
+    expect_list(&request.passed, expected);
+    CU_ASSERT_STRING_EQUAL(request.refusal, "");
+    request_discard(&request);
+}
+
+static void directives_keep_their_order(void)
+{
+    batch_request request = {0};
+
+    expect_header(GRID_ENGINE, "#$ -S /bin/sh -l h_rt=100\n#$ -t 1-2\n#$ -l h_rt=900\n",
+                  "#$ -l h_rt=100|#$ -l h_rt=900|");
+    expect_header(GRID_ENGINE, "#$ -h -soft\n#$ -q a\n", "#$ -soft|#$ -q a|");
+    expect_header(PBS, "#PBS -hV -v 'A=\"b,c\"' -A ''\n", "#PBS -V -v 'A=\"b,c\"' -A \"\"|");
+    qsub_read_script(&request, PBS->syntax, NULL, "#PBS -h -v A=\\\"\\'\n");
+    CU_ASSERT_PTR_NOT_NULL(strstr(request.refusal, "both kinds of quotes"));
     request_discard(&request);
 }
 
@@ -129,7 +150,7 @@ static void the_stored_sample_is_read(void)
 }
 
 UNIT_MAIN("qsub", {"options of Grid Engine are sorted", options_of_grid_engine_are_sorted},
-          {"options of PBS are sorted", options_of_pbs_are_sorted},
-          {"directives stay or move", directives_stay_or_move}, {"ids have one form", ids_have_one_form},
+          {"options of PBS are sorted", options_of_pbs_are_sorted}, {"directives are sorted", directives_are_sorted},
+          {"directives keep their order", directives_keep_their_order}, {"ids have one form", ids_have_one_form},
           {"dependencies of PBS are rewritten", dependencies_of_pbs_are_rewritten},
           {"the stored sample is read", the_stored_sample_is_read})

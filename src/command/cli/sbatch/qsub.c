@@ -170,9 +170,30 @@ size_t qsub_read_words(batch_request *request, const qsub_syntax *syntax, const 
 
 /* ---------------------------------------------------------------- directives */
 
-/* Returns whether the line stays as it is. Only qsub knows exactly how it reads a line, so the
- * others are not rewritten: their remaining options go to the command line. */
-static bool read_directive(batch_request *request, const qsub_syntax *syntax, const char *text)
+/* Both systems read either kind of quotes, and neither has an escape within them. */
+static void rewrite_directive(batch_request *request, const char *prefix, const cairn_strings *words)
+{
+    cairn_pack line = {0};
+
+    cairn_pack_printf(&line, "%s", prefix);
+    for (size_t i = 0; i < words->count; i++) {
+        const char *const word = words->items[i];
+        const char quote = strchr(word, '"') != NULL ? '\'' : '"';
+
+        if (strchr(word, quote) != NULL) {
+            refuse(request, word, "an option with both kinds of quotes needs a directive of its own");
+        } else if (word[0] == '\0' || strpbrk(word, " \t\\'\"#") != NULL) {
+            cairn_pack_printf(&line, " %c%s%c", quote, word, quote);
+        } else {
+            cairn_pack_printf(&line, " %s", word);
+        }
+    }
+    cairn_strings_take(&request->passed, &line);
+}
+
+/* Returns whether the line stays as it is. Otherwise a line with its remaining options takes its
+ * place, since the order of directives decides which of them counts. */
+static bool read_directive(batch_request *request, const qsub_syntax *syntax, const char *prefix, const char *text)
 {
     char **const words = request_split_directive(text);
     cairn_strings passed = {0};
@@ -185,10 +206,10 @@ static bool read_directive(batch_request *request, const qsub_syntax *syntax, co
     if (r.has_withheld && other != NULL) {
         refuse(request, other, "a directive has only options");
     }
-    for (size_t i = 0; r.has_withheld && i < passed.count; i++) {
-        cairn_strings_add(&request->moved, "%s", passed.items[i]);
+    if (r.has_withheld && passed.count > 0) {
+        rewrite_directive(request, prefix, &passed);
     }
-    request->moved.has_failed |= passed.has_failed;
+    request->passed.has_failed |= passed.has_failed;
     cairn_strings_free(&passed);
     free((void *)words);
     return !r.has_withheld;
@@ -229,7 +250,7 @@ void qsub_read_script(batch_request *request, const qsub_syntax *syntax, const c
         if (rest == NULL) {
             request->passed.has_failed = true;
         } else if (is_directive) {
-            stays = read_directive(request, syntax, rest + skipped + strlen(prefix));
+            stays = read_directive(request, syntax, prefix, rest + skipped + strlen(prefix));
         } else if (is_header && cairn_take_text(&rest, "#CAIRN") && isblank((unsigned char)*rest)) {
             request_read_own_directive(request, rest);
         } else {

@@ -36,8 +36,7 @@ typedef struct qsub_syntax {
 /* Reads options up to the first other word, and returns its index. */
 size_t qsub_read_words(batch_request *request, const qsub_syntax *syntax, const char *const *words);
 /* Reads the directives, which begin with `prefix` unless that is NULL, and the lines #CAIRN.
- * `passed` gets the lines that stay as they are, and `moved` the options for each job from the
- * other lines. */
+ * `passed` gets the lines for qsub, which have only the options for each job. */
 void qsub_read_script(batch_request *request, const qsub_syntax *syntax, const char *prefix, const char *script);
 /* Adds an option for each job to a submission, unless `seen` has `meaning`. */
 void qsub_add_default(cairn_strings *submission, const cairn_strings *seen, const char *meaning, const char *word,
