@@ -312,7 +312,6 @@ static int merge_requests(call *c)
         }
     }
     add_all(&c->submission, "variable", &c->variables.passed);
-    add_all(&c->submission, "sbatch", &c->directives.moved);
     add_all(&c->submission, "sbatch", &c->line.passed);
     return CONTINUE;
 }

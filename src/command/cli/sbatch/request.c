@@ -309,7 +309,6 @@ void request_discard(batch_request *request)
     cairn_strings_free(&request->passed);
     cairn_strings_free(&request->own);
     cairn_strings_free(&request->first);
-    cairn_strings_free(&request->moved);
 }
 
 bool request_names_interpreter(const char *script)

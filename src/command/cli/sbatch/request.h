@@ -15,7 +15,6 @@ typedef struct batch_request {
     bool is_heterogeneous;
     /* Only for qsub (qsub.h). */
     cairn_strings first; /* the words for the run's first job only */
-    cairn_strings moved; /* words of directives, for the command line */
     char refusal[192];   /* the first option that cannot be honoured, and why */
 } batch_request;
 
