@@ -102,6 +102,15 @@ static void directives_keep_their_order(void)
     request_discard(&request);
 }
 
+static void the_header_is_that_of_pbs(void)
+{
+    expect_header(PBS, ": ${STEPS:=100}\n\f\n#PBS -q a\n : indented\n#PBS -q b\n", "#PBS -q a|");
+    (void)setenv("PBS_DPREFIX", "#X", 1);
+    expect_header(PBS, "#X -J 1-2 -q a\n#PBS -I\n", "#X -q a|#PBS -I|");
+    expect_header(GRID_ENGINE, "#$ -h -q a\n", "#$ -q a|");
+    (void)unsetenv("PBS_DPREFIX");
+}
+
 static void ids_have_one_form(void)
 {
     static const char *const pairs[][2] = {{"12", "12"},         {"12.head.site", "12"}, {"12[].head", "12"},
@@ -151,6 +160,7 @@ static void the_stored_sample_is_read(void)
 
 UNIT_MAIN("qsub", {"options of Grid Engine are sorted", options_of_grid_engine_are_sorted},
           {"options of PBS are sorted", options_of_pbs_are_sorted}, {"directives are sorted", directives_are_sorted},
-          {"directives keep their order", directives_keep_their_order}, {"ids have one form", ids_have_one_form},
+          {"directives keep their order", directives_keep_their_order},
+          {"the header is that of PBS", the_header_is_that_of_pbs}, {"ids have one form", ids_have_one_form},
           {"dependencies of PBS are rewritten", dependencies_of_pbs_are_rewritten},
           {"the stored sample is read", the_stored_sample_is_read})

@@ -77,7 +77,8 @@ run env -C / "$cairn" status "$id"
 expect_code 0 "the first id names the run"
 
 begin_case "the tasks of an array outlast the time limit" array && write_script
-id=$(typed cairn qsub -J 2-3 -joe job.sh) || give_up "$what: cairn qsub"
+sed -i 's/^#PBS/#OWN -J 2-3 -joe/' "$work/job.sh"
+id=$(PBS_DPREFIX='#OWN' typed cairn qsub job.sh) || give_up "$what: cairn qsub"
 submit_dependent qsub -W "depend=afterok:$id"
 number=${id%%\[*}
 for task in 2 3; do

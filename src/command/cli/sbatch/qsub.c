@@ -9,6 +9,7 @@
 #include <sys/stat.h>
 
 #define WORD_BYTES 32
+#define SPACES     " \t\f\v\r"
 
 typedef struct reader {
     batch_request *request;
@@ -228,16 +229,28 @@ static const char *take_line(const char *at, bool joins, cairn_pack *line)
     return at;
 }
 
+/* For POSIX, a line that begins with a colon is no command. */
+static bool is_command(const qsub_syntax *syntax, const char *line)
+{
+    return strchr("#\n", line[strspn(line, SPACES)]) == NULL && !(syntax->is_posix && line[0] == ':');
+}
+
+static const char *default_prefix(const qsub_syntax *syntax)
+{
+    const char *const given = syntax->is_posix ? getenv(QSUB_PREFIX_VARIABLE) : NULL;
+
+    return given != NULL ? given : syntax->directive;
+}
+
 /* Sites' wrappers of qsub read other comments of the header too. */
 void qsub_read_script(batch_request *request, const qsub_syntax *syntax, const char *prefix, const char *script)
 {
     bool is_header = true;
 
-    prefix = prefix != NULL ? prefix : syntax->directive;
+    prefix = prefix != NULL ? prefix : default_prefix(syntax);
     for (const char *next = script; *next != '\0';) {
         const char *const start = next;
-        const size_t indent = strspn(start, " \t");
-        const size_t skipped = syntax->is_posix ? indent : 0;
+        const size_t skipped = syntax->is_posix ? strspn(start, SPACES) : 0;
         const bool is_directive =
             (is_header || !syntax->is_posix) && prefix[0] != '\0' && cairn_starts_with(start + skipped, prefix);
         cairn_pack line = {0};
@@ -246,7 +259,7 @@ void qsub_read_script(batch_request *request, const qsub_syntax *syntax, const c
         const char *rest = cairn_pack_string(&line);
         bool stays = false;
 
-        is_header = is_header && (is_directive || strchr("#\n", start[indent]) != NULL);
+        is_header = is_header && (is_directive || !is_command(syntax, start));
         if (rest == NULL) {
             request->passed.has_failed = true;
         } else if (is_directive) {

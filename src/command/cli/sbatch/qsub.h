@@ -4,6 +4,8 @@
 
 #include "command/cli/sbatch/request.h"
 
+#define QSUB_PREFIX_VARIABLE "PBS_DPREFIX" /* in POSIX, the default of -C */
+
 typedef enum qsub_use {
     QSUB_EACH_JOB, /* it reaches qsub as it was given */
     QSUB_FIRST_JOB,

@@ -76,6 +76,18 @@ static bool read_cluster(char name[CAIRN_JOB_WORD_BYTES])
 
 /* ---------------------------------------------------------------- submitting */
 
+/* Later jobs are submitted in another environment, and must get the same directives. */
+static void keep_prefix(cairn_strings *submission)
+{
+    const char *const prefix = getenv(QSUB_PREFIX_VARIABLE);
+
+    if (prefix != NULL) {
+        cairn_strings_add(submission, "variable=" QSUB_PREFIX_VARIABLE "=%s", prefix);
+    } else {
+        cairn_strings_add(submission, "variable=" QSUB_PREFIX_VARIABLE);
+    }
+}
+
 static const char *complete(const cairn_strings *seen, cairn_strings *submission)
 {
     const char *const keep = fields_get(seen, "keep");
@@ -85,6 +97,7 @@ static const char *complete(const cairn_strings *seen, cairn_strings *submission
     const bool writes_directly = keep != NULL && strchr(keep, 'd') != NULL;
 
     qsub_add_default(submission, seen, "job-name", "-N", fields_get(submission, "name"));
+    keep_prefix(submission);
     if (!writes_directly) {
         fields_set(submission, "own-log", "1");
     }
