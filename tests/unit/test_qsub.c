@@ -35,7 +35,7 @@ static void options_of_grid_engine_are_sorted(void)
     expect_list(&request.passed, "-pe|mpi|4|-binding|env|linear:1|-p|-5|-site|value|-l|gpu=1,s_rt=60|-V|");
     expect_list(&request.first, "-h|-t|1-9:2|");
     expect_list(&request.own, "--interval=5m|");
-    expect_list(&request.seen, "wait=yes|array=1-9:2|soft-limit=60|gpus==1,s_rt=60|");
+    expect_list(&request.seen, "wait=yes|array=1-9:2|soft-limit=yes|gpus=yes|");
     CU_ASSERT_STRING_EQUAL(request.refusal, "");
     CU_ASSERT_TRUE(qsub_count_tasks("1-9:2") == 5 && qsub_count_tasks("7") == 1 && qsub_count_tasks("0-3%2") == 4);
     (void)qsub_read_words(&request, GRID_ENGINE->syntax, CAIRN_ARGV("-pe", "mpi"));
@@ -111,6 +111,39 @@ static void the_header_is_that_of_pbs(void)
     (void)unsetenv("PBS_DPREFIX");
 }
 
+static void options_have_several_values(void)
+{
+    batch_request request = {0};
+
+    CU_ASSERT_EQUAL(qsub_read_words(&request, GRID_ENGINE->syntax,
+                                    CAIRN_ARGV("-mods", "l_hard", "s_rt", "0:30:00", "-adds", "l_hard", "gpu", "1",
+                                               "-clears", "l_hard", "h_rt", "-xd", "--rm", "job.sh")),
+                    13);
+    expect_list(&request.passed, "-mods|l_hard|s_rt|0:30:00|-adds|l_hard|gpu|1|-clears|l_hard|h_rt|-xd|--rm|");
+    expect_list(&request.seen, "soft-limit=yes|gpus=yes|");
+    request_discard(&request);
+    expect_header(GRID_ENGINE, "#$ -site /bin/sh b c -t 1-2\n", "#$ -site /bin/sh b c|");
+}
+
+static bool wants_gpus(const cairn_scheduler_submitter *system, const char *resources)
+{
+    batch_request request = {0};
+
+    (void)qsub_read_words(&request, system->syntax, CAIRN_ARGV("-l", resources));
+    const bool wants = fields_get(&request.seen, "gpus") != NULL;
+
+    request_discard(&request);
+    return wants;
+}
+
+static void only_a_request_for_gpus_counts(void)
+{
+    CU_ASSERT_TRUE(wants_gpus(GRID_ENGINE, "h_rt=1:00:00,gpu") && wants_gpus(GRID_ENGINE, "GPU_card=0.5"));
+    CU_ASSERT_TRUE(wants_gpus(PBS, "select=1:ngpus=0+2:ngpus=4:mem=1gb"));
+    CU_ASSERT_FALSE(wants_gpus(GRID_ENGINE, "h=!gpu*") || wants_gpus(GRID_ENGINE, "gpu=FALSE,h_rt=5"));
+    CU_ASSERT_FALSE(wants_gpus(PBS, "ngpus=0") || wants_gpus(PBS, "select=1:ngpus=0:host=gpu1"));
+}
+
 static void ids_have_one_form(void)
 {
     static const char *const pairs[][2] = {{"12", "12"},         {"12.head.site", "12"}, {"12[].head", "12"},
@@ -161,6 +194,8 @@ static void the_stored_sample_is_read(void)
 UNIT_MAIN("qsub", {"options of Grid Engine are sorted", options_of_grid_engine_are_sorted},
           {"options of PBS are sorted", options_of_pbs_are_sorted}, {"directives are sorted", directives_are_sorted},
           {"directives keep their order", directives_keep_their_order},
-          {"the header is that of PBS", the_header_is_that_of_pbs}, {"ids have one form", ids_have_one_form},
+          {"the header is that of PBS", the_header_is_that_of_pbs},
+          {"options have several values", options_have_several_values},
+          {"only a request for GPUs counts", only_a_request_for_gpus_counts}, {"ids have one form", ids_have_one_form},
           {"dependencies of PBS are rewritten", dependencies_of_pbs_are_rewritten},
           {"the stored sample is read", the_stored_sample_is_read})

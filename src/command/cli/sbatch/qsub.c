@@ -6,16 +6,18 @@
 
 #include <ctype.h>
 #include <stdio.h>
+#include <strings.h>
 #include <sys/stat.h>
 
-#define WORD_BYTES 32
-#define SPACES     " \t\f\v\r"
+#define WORD_BYTES     32
+#define RESOURCE_BYTES 256
+#define SPACES         " \t\f\v\r"
 
 typedef struct reader {
     batch_request *request;
     const qsub_syntax *syntax;
     cairn_strings *passed;
-    bool has_withheld;
+    bool is_directive, has_withheld;
 } reader;
 
 static bool is_listed(const char *list, const char *word)
@@ -34,24 +36,81 @@ static void refuse(batch_request *request, const char *word, const char *why)
 
 /* ---------------------------------------------------------------- options */
 
-/* A site's version may have more options. The word after such a one is its value, unless it is a
- * file. */
-static size_t count_values(const qsub_syntax *syntax, const char *word, const char *next)
+static const qsub_option *find_option(const qsub_syntax *syntax, const char *word)
 {
-    struct stat file;
-
     for (const qsub_option *row = syntax->options; row->word != NULL; row++) {
         if (strcmp(row->word, word) == 0) {
-            return row->value == QSUB_TWO_VALUES ? 2 : row->value != QSUB_NO_VALUE;
+            return row;
         }
     }
-    if (strcmp(word, "-binding") == 0 && next != NULL) { /* Grid Engine's has an optional first value */
-        return is_listed(" env pe set ", next) ? 2 : 1;
+    return NULL;
+}
+
+/* A site's version may have more options. In a directive, such a one has all words up to the next
+ * option. On the command line it has one, unless that is a file. */
+static size_t guess_values(const reader *r, const char *const *values)
+{
+    struct stat file;
+    size_t count = 0;
+
+    while (values[count] != NULL && values[count][0] != '-') {
+        count++;
     }
-    if (is_listed(syntax->flags, word) || is_listed(syntax->others, word)) {
-        return is_listed(syntax->others, word);
+    if (r->is_directive || count == 0) {
+        return count;
     }
-    return next != NULL && next[0] != '-' && (stat(next, &file) != 0 || !S_ISREG(file.st_mode));
+    return stat(values[0], &file) != 0 || !S_ISREG(file.st_mode);
+}
+
+static size_t count_values(const reader *r, const char *word, const char *const *values)
+{
+    static const size_t counts[] = {
+        [QSUB_VALUE] = 1, [QSUB_YES_OR_NO] = 1, [QSUB_RESOURCES] = 1, [QSUB_TWO_VALUES] = 2, [QSUB_LIST_ENTRY] = 3};
+    const qsub_option *const row = find_option(r->syntax, word);
+
+    if (row != NULL) {
+        return counts[row->value];
+    }
+    if (strcmp(word, "-binding") == 0 && values[0] != NULL) { /* Grid Engine's has an optional first value */
+        return is_listed(" env pe set ", values[0]) ? 2 : 1;
+    }
+    if (is_listed(r->syntax->flags, word) || is_listed(r->syntax->others, word)) {
+        return is_listed(r->syntax->others, word);
+    }
+    return guess_values(r, values);
+}
+
+/* Whether a list has a resource with `part` in its name, and a value other than 0 or false. PBS has
+ * further resources within a value, as in "select=2:ngpus=1+1:ncpus=4". */
+static bool wants_resource(const qsub_syntax *syntax, const char *list, const char *part)
+{
+    for (const char *at = list; *at != '\0'; at += *at != '\0') {
+        const size_t length = strcspn(at, syntax->is_posix ? ", :+" : ", ");
+        char resource[RESOURCE_BYTES];
+        char *value = resource;
+
+        (void)snprintf(resource, sizeof resource, "%.*s", (int)length, at);
+        if (strcasestr(strsep(&value, "="), part) != NULL &&
+            (value == NULL || (strcmp(value, "0") != 0 && strcasecmp(value, "false") != 0))) {
+            return true;
+        }
+        at += length;
+    }
+    return false;
+}
+
+/* What a row notes of a value, or NULL if it does not match. */
+static const char *match(const qsub_syntax *syntax, const qsub_option *row, const char *value)
+{
+    if (row->part == NULL) {
+        return value;
+    }
+    if (row->value == QSUB_RESOURCES) {
+        return wants_resource(syntax, value, row->part) ? "yes" : NULL;
+    }
+    const char *const found = strstr(value, row->part);
+
+    return found != NULL ? found + strlen(row->part) : NULL;
 }
 
 static qsub_use note(reader *r, const char *word, const char *value)
@@ -59,13 +118,12 @@ static qsub_use note(reader *r, const char *word, const char *value)
     const qsub_option *first = NULL;
 
     for (const qsub_option *row = r->syntax->options; row->word != NULL; row++) {
-        const char *noted = row->part != NULL ? strstr(value, row->part) : value;
+        const char *noted = strcmp(row->word, word) == 0 ? match(r->syntax, row, value) : NULL;
 
-        if (strcmp(row->word, word) != 0 || noted == NULL) {
+        if (noted == NULL) {
             continue;
         }
         first = first != NULL ? first : row;
-        noted += row->part != NULL ? strlen(row->part) : 0;
         if (row->value == QSUB_YES_OR_NO) {
             noted = noted[0] != '\0' && strchr("yYtT1", noted[0]) != NULL ? "yes" : "no";
         }
@@ -83,6 +141,12 @@ static void take_option(reader *r, const char *word, const char *const *values, 
     const qsub_use use = note(r, word, count > 0 ? values[0] : "");
     cairn_strings *const list = use == QSUB_EACH_JOB ? r->passed : &r->request->first;
 
+    if (count == 3 && is_listed(" l_hard l_soft ", values[0])) { /* QSUB_LIST_ENTRY */
+        char resource[RESOURCE_BYTES];
+
+        (void)snprintf(resource, sizeof resource, "%s=%s", values[1], values[2]);
+        (void)note(r, "-l", resource);
+    }
     r->has_withheld = r->has_withheld || use != QSUB_EACH_JOB;
     for (size_t i = 0; i <= count && (use == QSUB_EACH_JOB || use == QSUB_FIRST_JOB); i++) {
         cairn_strings_add(list, "%s", i == 0 ? word : values[i - 1]);
@@ -114,7 +178,7 @@ static void take_attributes(reader *r, const char *list)
 /* These return the number of words that they have read. */
 static size_t read_option(reader *r, const char *word, const char *const *values)
 {
-    const size_t needed = count_values(r->syntax, word, values[0]);
+    const size_t needed = count_values(r, word, values);
     size_t count = 0;
 
     while (count < needed && values[count] != NULL) {
@@ -198,7 +262,7 @@ static bool read_directive(batch_request *request, const qsub_syntax *syntax, co
 {
     char **const words = request_split_directive(text);
     cairn_strings passed = {0};
-    reader r = {.request = request, .syntax = syntax, .passed = &passed};
+    reader r = {.request = request, .syntax = syntax, .passed = &passed, .is_directive = true};
     /* As the first directive, it removes only the site's defaults. */
     const bool only_clears = words != NULL && words[0] != NULL && words[1] == NULL && strcmp(words[0], "-clear") == 0 &&
                              request->seen.count == 0;

@@ -13,7 +13,14 @@ typedef enum qsub_use {
     QSUB_REFUSED
 } qsub_use;
 
-typedef enum qsub_value { QSUB_NO_VALUE, QSUB_VALUE, QSUB_YES_OR_NO, QSUB_TWO_VALUES } qsub_value;
+typedef enum qsub_value {
+    QSUB_NO_VALUE,
+    QSUB_VALUE,
+    QSUB_YES_OR_NO,
+    QSUB_RESOURCES, /* a list, in which `part` matches only the name of a resource that is wanted */
+    QSUB_TWO_VALUES,
+    QSUB_LIST_ENTRY /* three values: a list such as l_hard, a name in it, and its value */
+} qsub_value;
 
 /* All rows that match an option are noted, and the first one decides on its use. */
 typedef struct qsub_option {

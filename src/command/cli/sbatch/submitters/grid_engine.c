@@ -12,6 +12,7 @@
 static const qsub_option options[] = {
     {"-t", QSUB_VALUE, QSUB_FIRST_JOB, "array", NULL},
     {"-tc", QSUB_VALUE, QSUB_FIRST_JOB, NULL, NULL},
+    {"-tcon", QSUB_VALUE, QSUB_FIRST_JOB, NULL, NULL},
     {"-a", QSUB_VALUE, QSUB_FIRST_JOB, NULL, NULL},
     {"-dl", QSUB_VALUE, QSUB_FIRST_JOB, NULL, NULL},
     {"-now", QSUB_VALUE, QSUB_FIRST_JOB, NULL, NULL},
@@ -33,9 +34,12 @@ static const qsub_option options[] = {
     {"-e", QSUB_VALUE, QSUB_EACH_JOB, "error", NULL},
     {"-r", QSUB_YES_OR_NO, QSUB_EACH_JOB, "rerun", NULL},
     {"-notify", QSUB_NO_VALUE, QSUB_EACH_JOB, "notify", NULL},
-    {"-l", QSUB_VALUE, QSUB_EACH_JOB, "soft-limit", "s_rt="},
-    {"-l", QSUB_VALUE, QSUB_EACH_JOB, "gpus", "gpu"},
+    {"-l", QSUB_RESOURCES, QSUB_EACH_JOB, "soft-limit", "s_rt"},
+    {"-l", QSUB_RESOURCES, QSUB_EACH_JOB, "gpus", "gpu"},
     {"-pe", QSUB_TWO_VALUES, QSUB_EACH_JOB, NULL, NULL},
+    {"-adds", QSUB_LIST_ENTRY, QSUB_EACH_JOB, NULL, NULL},
+    {"-mods", QSUB_LIST_ENTRY, QSUB_EACH_JOB, NULL, NULL},
+    {"-clears", QSUB_TWO_VALUES, QSUB_EACH_JOB, NULL, NULL},
     {"-ckpt", QSUB_VALUE, QSUB_REFUSED, "Cairn takes the job's checkpoints itself", NULL},
     {"-@", QSUB_VALUE, QSUB_REFUSED, "give the options of that file in the script or on the command line", NULL},
     {"-clear", QSUB_NO_VALUE, QSUB_REFUSED, "it must be the script's first directive, on a line of its own", NULL},
@@ -46,7 +50,8 @@ static const qsub_syntax syntax = {
     .directive = "#$",
     .options = options,
     .flags = " -cwd -hard -soft -V ",
-    .others = " -ac -ar -A -c -dc -j -jc -js -jsv -m -M -masterq -P -p -pty -q -R -sc -v -w ",
+    .others = " -ac -ar -A -c -dc -j -jc -js -jsv -m -M -masterq -P -p -pty -q -R -sc -v -w "
+              "-clearp -masterl -mbind -par -rdi -rou -si -umask -xd -xdv ", /* these are Univa's */
 };
 
 static bool is_installed(void)

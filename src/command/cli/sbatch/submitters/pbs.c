@@ -31,7 +31,7 @@ static const qsub_option options[] = {
     {"-k", QSUB_VALUE, QSUB_EACH_JOB, "keep", NULL},
     {"-m", QSUB_VALUE, QSUB_EACH_JOB, "mail", NULL},
     {"-r", QSUB_YES_OR_NO, QSUB_EACH_JOB, "rerun", NULL},
-    {"-l", QSUB_VALUE, QSUB_EACH_JOB, "gpus", "gpu"},
+    {"-l", QSUB_RESOURCES, QSUB_EACH_JOB, "gpus", "gpu"},
     {"-I", QSUB_NO_VALUE, QSUB_REFUSED, "an interactive job cannot be continued; call `cairn COMMAND` in it", NULL},
     {"-W", QSUB_VALUE, QSUB_FIRST_JOB, "dependency", "depend="},
     {"-W", QSUB_VALUE, QSUB_FIRST_JOB, "throttle", "max_run_subjobs="},
