@@ -135,8 +135,8 @@ void warnings_collect(const cairn_strings *submission, const cairn_strings *seen
         bool applies;
         const char *text;
     } rules[] = {
-        {has_gpus, "a command that uses a GPU cannot be saved, so it must fit in one --time. After an interruption it "
-                   "begins again, with the files and the log as they were before it; the work before it is kept"},
+        {has_gpus, "a command that uses a GPU cannot be saved, so it must fit in one allocation. After an interruption "
+                   "it begins again, with the files and the log as they were before it; the work before it is kept"},
         {fields_get(seen, "signal") != NULL && fields_get(submission, "total-time") == NULL,
          "--signal is not sent, since the run continues after each time limit. If the script needs it to end, give "
          "--cairn-total-time"},

@@ -69,7 +69,7 @@ static job_action check_progress(job_course *course, const job_facts *facts)
     return abandon(course, CAIRN_EXIT_GAVE_UP,
                    "the last " USAGE_NUMBER(
                        JOB_IDLE_STARTS_MAX) " starts have saved no work: the script hangs, or the job needs a "
-                                            "longer --time; see `cairn status`");
+                                            "longer time limit; see `cairn status`");
 }
 
 /* ---------------------------------------------------------------- the end */
