@@ -3,7 +3,11 @@
 #include "command/cli/sbatch/dependency.h"
 #include "command/cli/sbatch/submission.h"
 #include "foundation/base/text.h"
+#include "foundation/os/dir.h"
+#include "foundation/os/durable.h"
 #include "support/unit.h"
+
+#include <sys/stat.h>
 
 extern const cairn_scheduler_submitter cairn_grid_engine_submitter, cairn_pbs_submitter;
 #define GRID_ENGINE (&cairn_grid_engine_submitter)
@@ -144,6 +148,38 @@ static void only_a_request_for_gpus_counts(void)
     CU_ASSERT_FALSE(wants_gpus(PBS, "ngpus=0") || wants_gpus(PBS, "select=1:ngpus=0:host=gpu1"));
 }
 
+static bool needs_rerun(const char *parameters)
+{
+    cairn_strings seen = {0};
+    cairn_strings submission = {0};
+
+    (void)setenv("parameters", parameters, 1);
+    fields_set(&seen, "rerun", "no");
+    fields_set(&submission, "name", "job");
+    const bool is_refused = GRID_ENGINE->complete(&seen, &submission) != NULL;
+
+    cairn_strings_free(&seen);
+    cairn_strings_free(&submission);
+    return is_refused;
+}
+
+static void settings_of_grid_engine_have_values(void)
+{
+    static const char qconf[] = "#!/bin/sh\nprintf 'qmaster_params  %s\\nother FORBID_RESCHEDULE' \"$parameters\"\n";
+    char directory[] = "/tmp/cairn-qsub-XXXXXX";
+    char path[CAIRN_PATH_BYTES];
+
+    CU_ASSERT_FATAL(mkdtemp(directory) != NULL && setenv("PATH", directory, 1) == 0);
+    CU_ASSERT_EQUAL(cairn_replace_file(cairn_path_join(path, directory, "qconf"), qconf, strlen(qconf), NULL),
+                    CAIRN_OK);
+    CU_ASSERT_EQUAL(chmod(path, S_IRWXU), 0);
+    CU_ASSERT_TRUE(needs_rerun("FORBID_RESCHEDULE") && needs_rerun("A=0, \\\n  FORBID_RESCHEDULE=1"));
+    CU_ASSERT_TRUE(needs_rerun("A;forbid_reschedule=True;B"));
+    CU_ASSERT_FALSE(needs_rerun("none") || needs_rerun("FORBID_RESCHEDULE=false"));
+    CU_ASSERT_FALSE(needs_rerun("FORBID_RESCHEDULE,FORBID_RESCHEDULE=0"));
+    CU_ASSERT_EQUAL(cairn_remove_tree(directory, NULL), CAIRN_OK);
+}
+
 static void ids_have_one_form(void)
 {
     static const char *const pairs[][2] = {{"12", "12"},         {"12.head.site", "12"}, {"12[].head", "12"},
@@ -196,6 +232,8 @@ UNIT_MAIN("qsub", {"options of Grid Engine are sorted", options_of_grid_engine_a
           {"directives keep their order", directives_keep_their_order},
           {"the header is that of PBS", the_header_is_that_of_pbs},
           {"options have several values", options_have_several_values},
-          {"only a request for GPUs counts", only_a_request_for_gpus_counts}, {"ids have one form", ids_have_one_form},
+          {"only a request for GPUs counts", only_a_request_for_gpus_counts},
+          {"settings of Grid Engine have values", settings_of_grid_engine_have_values},
+          {"ids have one form", ids_have_one_form},
           {"dependencies of PBS are rewritten", dependencies_of_pbs_are_rewritten},
           {"the stored sample is read", the_stored_sample_is_read})

@@ -7,6 +7,8 @@
 #include "foundation/base/parse.h"
 #include "foundation/base/text.h"
 
+#include <strings.h>
+
 #define WARNING "cairn: qsub: warning: "
 
 static const qsub_option options[] = {
@@ -75,18 +77,27 @@ static bool read_cluster(char name[CAIRN_JOB_WORD_BYTES])
 
 /* ---------------------------------------------------------------- submitting */
 
-/* Whether a line of the cluster's configuration has this word in its value. */
-static bool is_configured(const char *configuration, const char *line, const char *word)
+/* Whether a list in the cluster's configuration has this word, alone or with a true value. As in
+ * Grid Engine, case is ignored, and the last such entry counts. */
+static bool is_configured(const char *configuration, const char *list, const char *word)
 {
-    const char *at = configuration != NULL ? strstr(configuration, line) : NULL;
+    const char *at = configuration != NULL ? strstr(configuration, list) : NULL;
+    bool is_set = false;
 
-    for (; at != NULL && (*at != '\n' || at[-1] == '\\'); at = at[1] != '\0' ? at + 1 : NULL) {
-        if (strchr(" \t,", *at) != NULL && cairn_starts_with(at + 1, word) &&
-            strchr(" ,=\n", at[1 + strlen(word)]) != NULL) {
-            return true;
+    while (at != NULL && *at != '\n' && *at != '\0') {
+        const size_t length = strcspn(at, " \t,;\\\n");
+        char entry[CAIRN_JOB_WORD_BYTES];
+        char *value = entry;
+
+        (void)snprintf(entry, sizeof entry, "%.*s", (int)length, at);
+        if (strcasecmp(strsep(&value, "="), word) == 0) {
+            is_set = value == NULL || value[0] == '1' || strcasecmp(value, "true") == 0;
+        }
+        if (!cairn_take_text(&at, "\\\n")) {
+            at += length > 0 ? length : 1;
         }
     }
-    return false;
+    return is_set;
 }
 
 static bool is_own_log(const char *pattern, bool is_array)
