@@ -10,6 +10,8 @@
 #include "command/cli/sbatch/control.h"
 #include "command/cli/sbatch/qsub.h"
 
+#define SUBMITTER_CAUSE_BYTES 256
+
 struct dependency; /* dependency.h */
 
 /* For a system on which a run may continue in another job (chain.h). Lists of dependencies, and the
@@ -59,7 +61,11 @@ typedef struct cairn_scheduler_submitter {
     const submitter_chains *chains; /* NULL: a run has only one job */
 
     /* The rest is for the job itself. Any function may be NULL. */
-    void (*enter_job)(const cairn_strings *submission);
+    void (*enter_job)(cairn_strings *submission); /* later jobs get what it adds */
+    /* Why a signal has come, if the job's state does not show that. FATE_INTERRUPTED: its time is
+     * used up. FATE_CANCELLED: it has exceeded a limit that another start would exceed too, which
+     * `cause` then names. FATE_RUNNING: the reason is unknown. */
+    cairn_scheduler_fate (*explain_signal)(char cause[SUBMITTER_CAUSE_BYTES]);
     /* Adds the shell that runs the script, unless the system would follow its line #!. */
     bool (*add_shell)(const cairn_strings *submission, bool names_interpreter, cairn_strings *argv);
     /* Where the system spools a log: the file that it replaces at the job's end, as "HOST:PATH". */

@@ -83,6 +83,20 @@ static void await_node_down(const job *j)
     }
 }
 
+static cairn_scheduler_fate ask_fate(job *j)
+{
+    const bool can_explain = j->course.event == JOB_ON_SIGTERM && submitter()->explain_signal != NULL;
+    const cairn_scheduler_fate explained = can_explain ? submitter()->explain_signal(j->excess) : FATE_RUNNING;
+    cairn_scheduler_job said;
+    const cairn_scheduler_fate fate = cairn_scheduler_fate_of(&j->start, &said);
+
+    if (explained != FATE_RUNNING && (fate == FATE_RUNNING || fate == FATE_SILENT)) {
+        return explained;
+    }
+    j->excess[0] = '\0';
+    return fate;
+}
+
 /* Carries out a request to the batch system, and returns its answer. */
 static int ask(job *j)
 {
@@ -95,7 +109,7 @@ static int ask(job *j)
     case JOB_ASK_IF_CHAINED:
         return cairn_scheduler_read_job(j->start.id, &said) && said.forbids_requeue;
     case JOB_ASK_FATE:
-        return (int)cairn_scheduler_fate_of(&j->start, &said);
+        return (int)ask_fate(j);
     case JOB_ASK_SUCCESSOR:
         return cairn_scheduler_read_job(fields_get(&j->state, "next"), &said) && !said.is_active;
     case JOB_REQUEUE:
@@ -150,7 +164,7 @@ static bool is_refused(const job *j)
 
 static int act(job *j)
 {
-    const char *const why = j->course.why;
+    const char *const why = j->excess[0] != '\0' ? j->excess : j->course.why;
 
     switch (j->course.action) {
     case JOB_REFUSE_STALE:

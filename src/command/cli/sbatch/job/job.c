@@ -86,7 +86,7 @@ static void block_signals(job *j)
     (void)sigprocmask(SIG_BLOCK, &j->signals, NULL);
 }
 
-static void prepare_environment(const cairn_strings *submission)
+static void prepare_environment(cairn_strings *submission)
 {
     if (fields_get(submission, "path") != NULL) {
         (void)setenv("PATH", fields_get(submission, "path"), 0); /* --export=NAME leaves none */

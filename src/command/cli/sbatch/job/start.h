@@ -20,6 +20,7 @@ typedef struct job {
     int run_status;      /* of that supervisor */
     cairn_strings unfit; /* "HOST=CAUSE" for the hosts that it could not resume the run on */
     job_course course;
+    char excess[SUBMITTER_CAUSE_BYTES]; /* the limit for which the system is ending the job, or "" */
     job_clock clock;
     double silent_since;      /* when a requeue first got no reply; 0: never */
     double asked_at;          /* when the script was found to have asked for its requeue; 0: it has not */

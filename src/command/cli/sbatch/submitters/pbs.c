@@ -200,7 +200,7 @@ static void cancel(const char *id)
 
 /* The job needs PBS's commands, which the submitter's PATH has. No job can depend on a task, so its
  * successor waits here until the task's log has been copied. */
-static void enter_job(const cairn_strings *submission)
+static void enter_job(cairn_strings *submission)
 {
     const char *const before = fields_get(submission, "follows");
     const double until = cairn_monotonic() + PREDECESSOR_SECONDS;

@@ -78,7 +78,7 @@ static void cancel(const char *id)
     (void)slurm_call(CAIRN_ARGV("scancel", id), NULL);
 }
 
-static void enter_job(const cairn_strings *submission)
+static void enter_job(cairn_strings *submission)
 {
     const char *const mode = fields_get(submission, "open-mode");
 
