@@ -10,7 +10,7 @@ plain_environment=yes
 export HOME=$room/home PATH=$room/pbs:${cairn%/*}:$PATH OMPI_ALLOW_RUN_AS_ROOT=1 OMPI_ALLOW_RUN_AS_ROOT_CONFIRM=1
 unset XDG_STATE_HOME
 mkdir "$HOME" "$room/pbs"
-for name in qsub qstat qselect qalter qrls qdel server; do
+for name in qsub qstat qselect qalter qrls qdel exceed server; do
     ln -s "$top/tests/mpi/script/pbs/imitation" "$room/pbs/$name"
 done
 "$room/pbs/server" &
@@ -111,6 +111,20 @@ typed timeout "$patience" cairn qsub -W block=true --resume run >/dev/null
 grep -v 'cairn: ' "$work/$log" >"$work/printed"
 expect_lines printed "$first" last
 expect_lines first "$first"
+
+begin_case "a run outlasts cput, and ends at the limit of its memory" exceeded && write_script
+id=$(typed cairn qsub -joe -l walltime=3600 job.sh) || give_up "$what: cairn qsub"
+number=${id%.*}
+until_true 30 grep -qs complaint "$room/pbs/jobs/$number/OU" || give_up "$what: the script does not begin"
+exceed "$id" 'cput 61 exceeded limit 60'
+until_true 30 has_started "$number" 1 && until_true 30 typed cairn snapshot "$id" || give_up "$what: no second start"
+exceed $((number + 1)) 'mem 2048kb exceeded limit 1024kb' 'node 1 (moss) requested job die, code 1099'
+until_true 30 is_queue_empty || give_up "$what: the job does not end, or has a successor"
+expect_text "$work/job.sh.o$number" 'cairn: .*mem 2048kb exceeded limit 1024kb.* To resume the run' "$what"
+ln -s open "$work/gate"
+typed timeout "$patience" cairn qsub -W block=true -l mem=1gb --resume "$id" >/dev/null || fail "$what: --resume"
+grep -v 'cairn: ' "$work/job.sh.o$number" >"$work/printed"
+expect_lines printed 'begin ' complaint 'step '
 
 begin_case "an interrupted block=true deletes the job once" interrupted && write_script
 env -C "$work" cairn qsub -joe -W block=true -l walltime=3600 -o "head:$work/log" job.sh >"$work/id" &

@@ -5,8 +5,10 @@
 #include "command/cli/sbatch/submission.h"
 #include "command/scheduler/call.h"
 #include "command/supervisor/launcher/program.h"
+#include "command/supervisor/output/file.h"
 #include "foundation/base/parse.h"
 #include "foundation/base/text.h"
+#include "foundation/os/file.h"
 #include "foundation/os/proc.h"
 #include "foundation/os/shell.h"
 #include "foundation/os/time.h"
@@ -17,6 +19,9 @@
 #define WARNING             "cairn: qsub: warning: "
 #define STAGES              "PBS would remove these files at the first time limit; copy them in the script"
 #define PREDECESSOR_SECONDS 600.0
+#define KILLED              "=>> PBS: job killed: "
+#define EXCEEDED            " exceeded limit "
+#define TAIL_BYTES          65536
 
 static const qsub_option options[] = {
     {"-J", QSUB_VALUE, QSUB_FIRST_JOB, "array", NULL},
@@ -244,6 +249,48 @@ static bool find_log(int fd, char path[CAIRN_PATH_BYTES])
     return is_found;
 }
 
+/* Finds the last line like "=>> PBS: job killed: mem 2048kb exceeded limit 1024kb". */
+static bool find_excess(const char *log, size_t bytes, char excess[CAIRN_JOB_WORD_BYTES])
+{
+    bool is_found = false;
+
+    for (const char *at = log; (at = memmem(at, bytes - (size_t)(at - log), KILLED, strlen(KILLED))) != NULL;) {
+        at += strlen(KILLED);
+        const size_t length = strcspn(at, "\n");
+
+        if (memmem(at, length, EXCEEDED, strlen(EXCEEDED)) != NULL) {
+            (void)snprintf(excess, CAIRN_JOB_WORD_BYTES, "%.*s", (int)length, at);
+            is_found = true;
+        }
+    }
+    return is_found;
+}
+
+/* A node ends a job that exceeds a limit without telling the server. It appends the reason to the
+ * job's standard error just before the signal. */
+static cairn_scheduler_fate explain_signal(char cause[SUBMITTER_CAUSE_BYTES])
+{
+    char tail[TAIL_BYTES + 1] = "";
+    char excess[CAIRN_JOB_WORD_BYTES];
+
+    if (!cairn_output_fd_is_file(STDERR_FILENO)) {
+        return FATE_RUNNING;
+    }
+    int fd = cairn_output_fd_reopen(STDERR_FILENO);
+    const uint64_t size = cairn_output_fd_size(fd);
+    const ssize_t bytes = cairn_pread_all(fd, tail, TAIL_BYTES, size > TAIL_BYTES ? size - TAIL_BYTES : 0);
+
+    cairn_close(&fd);
+    if (bytes <= 0 || !find_excess(tail, (size_t)bytes, excess)) {
+        return FATE_RUNNING;
+    }
+    if (cairn_starts_with(excess, "walltime ") || cairn_starts_with(excess, "cput ")) {
+        return FATE_INTERRUPTED;
+    }
+    (void)snprintf(cause, SUBMITTER_CAUSE_BYTES, "PBS has ended the job (%s), so give it more with -l", excess);
+    return FATE_CANCELLED;
+}
+
 /* ---------------------------------------------------------------- chains */
 
 static void add_predecessor(const cairn_strings *state, cairn_strings *words)
@@ -453,6 +500,7 @@ const cairn_scheduler_submitter cairn_pbs_submitter = {
     .cancel = cancel,
     .chains = &chains,
     .enter_job = enter_job,
+    .explain_signal = explain_signal,
     .add_shell = add_shell,
     .find_log = find_log,
     .stop_signals = 1U << SIGTERM,
