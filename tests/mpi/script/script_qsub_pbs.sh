@@ -56,7 +56,7 @@ write_script() {
 cd "$PBS_O_WORKDIR"
 echo "begin $PBS_ARRAY_INDEX" && echo complaint >&2
 until [ -L gate ]; do sleep 0.5; done
-mpirun -n 1 sh -c 'echo "step $PBS_ARRAY_INDEX"'
+mpirun -n 1 sh -c 'echo "step $PBS_ARRAY_ID$PBS_ARRAY_INDEX"'
 echo done >"result$PBS_ARRAY_INDEX"
 EOF
 }
@@ -86,8 +86,8 @@ for task in 2 3; do
 done
 ln -s open "$work/gate"
 until_true 30 is_queue_empty || give_up "$what: the jobs do not end"
-expect_lines "job.sh.o$number.2" 'begin 2' complaint 'step 2'
-expect_lines "job.sh.o$number.3" 'begin 3' complaint 'step 3'
+expect_lines "job.sh.o$number.2" 'begin 2' complaint "step ${id}2"
+expect_lines "job.sh.o$number.3" 'begin 3' complaint "step ${id}3"
 [ "$(cat "$work"/seen.* | xargs)" = 'done done' ] || fail "$what: the dependent job was early, or was deleted"
 
 begin_case "a deleted job is resumed" deleted

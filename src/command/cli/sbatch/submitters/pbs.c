@@ -203,6 +203,21 @@ static void cancel(const char *id)
 
 /* ---------------------------------------------------------------- in the job */
 
+/* The plain jobs that continue a task get its variables. */
+static void keep_task(cairn_strings *submission)
+{
+    const char *const array = getenv("PBS_ARRAY_ID");
+
+    if (array != NULL && strchr(cairn_scheduler_this_start().id, '[') != NULL) {
+        fields_set(submission, "array-id", "%s", array);
+    } else if (fields_get(submission, "array-id") != NULL) {
+        (void)setenv("PBS_ARRAY_ID", fields_get(submission, "array-id"), 1);
+    }
+    if (fields_get(submission, "task") != NULL) {
+        (void)setenv("PBS_ARRAY_INDEX", fields_get(submission, "task"), 1);
+    }
+}
+
 /* The job needs PBS's commands, which the submitter's PATH has. No job can depend on a task, so its
  * successor waits here until the task's log has been copied. */
 static void enter_job(cairn_strings *submission)
@@ -216,9 +231,7 @@ static void enter_job(cairn_strings *submission)
         cairn_path_format(path, NULL, "%s:%s", getenv("PATH"), fields_get(submission, "path")) == CAIRN_OK) {
         (void)setenv("PATH", path, 1);
     }
-    if (fields_get(submission, "task") != NULL) {
-        (void)setenv("PBS_ARRAY_INDEX", fields_get(submission, "task"), 1);
-    }
+    keep_task(submission);
     while (before != NULL && strchr(before, '_') != NULL && cairn_scheduler_read_job(before, &job) && job.is_active &&
            cairn_monotonic() < until) {
         cairn_sleep(1);
