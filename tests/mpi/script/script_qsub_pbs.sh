@@ -77,7 +77,7 @@ run env -C / "$cairn" status "$id"
 expect_code 0 "the first id names the run"
 
 begin_case "the tasks of an array outlast the time limit" array && write_script
-sed -i 's/^#PBS/#OWN -J 2-3 -joe/' "$work/job.sh"
+sed -i 's/^#PBS/#OWN -J 2-3 -joe -l storage=a+b -l mem=9gb -l place=excl/' "$work/job.sh"
 id=$(PBS_DPREFIX='#OWN' typed cairn qsub job.sh) || give_up "$what: cairn qsub"
 submit_dependent qsub -W "depend=afterok:$id"
 number=${id%%\[*}
@@ -89,6 +89,8 @@ until_true 30 is_queue_empty || give_up "$what: the jobs do not end"
 expect_lines "job.sh.o$number.2" 'begin 2' complaint "step ${id}2"
 expect_lines "job.sh.o$number.3" 'begin 3' complaint "step ${id}3"
 [ "$(cat "$work"/seen.* | xargs)" = 'done done' ] || fail "$what: the dependent job was early, or was deleted"
+helper=$(grep -l cairn-array "$room"/pbs/ended/*/Job_Name | tail -n 1)
+[ "$(cat "${helper%/*}"/Resource_List.* | xargs)" = 'a+b low 30:00' ] || fail "$what: the helper job's resources"
 
 begin_case "a deleted job is resumed" deleted
 # shellcheck disable=SC2016 # for the job

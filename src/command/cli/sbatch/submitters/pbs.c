@@ -8,17 +8,20 @@
 #include "command/supervisor/output/file.h"
 #include "foundation/base/parse.h"
 #include "foundation/base/text.h"
+#include "foundation/os/dir.h"
 #include "foundation/os/file.h"
 #include "foundation/os/proc.h"
 #include "foundation/os/shell.h"
 #include "foundation/os/time.h"
 #include "foundation/rundir/claim/owner.h"
 
+#include <ctype.h>
 #include <unistd.h>
 
 #define WARNING             "cairn: qsub: warning: "
 #define STAGES              "PBS would remove these files at the first time limit; copy them in the script"
 #define PREDECESSOR_SECONDS 600.0
+#define RESOURCE            "Resource_List."
 #define KILLED              "=>> PBS: job killed: "
 #define EXCEEDED            " exceeded limit "
 #define TAIL_BYTES          65536
@@ -451,6 +454,67 @@ static int status_of_link(void)
     return have_moved(group + strlen("beforeok:"), id) ? CAIRN_EXIT_OK : CAIRN_EXIT_STOPPED;
 }
 
+/* All tasks of an array have the same options. */
+static void read_any_task(const char *dir, cairn_strings *submission)
+{
+    char path[CAIRN_PATH_BYTES];
+
+    CAIRN_DIR_EACH(entry, dir) {
+        if (fields_read(cairn_path_join(path, dir, entry.name), RUNDIR_SBATCH_SUBMISSION, submission, NULL) ==
+            CAIRN_OK) {
+            return;
+        }
+    }
+}
+
+/* The server and its hooks add resources that a user may not request. */
+static bool is_requested(const cairn_strings *submission, const char *name)
+{
+    char request[CAIRN_JOB_WORD_BYTES + 1];
+
+    (void)snprintf(request, sizeof request, "%s=", name);
+    for (const char *const *field = CAIRN_ARGV("header", "sbatch"); *field != NULL; field++) {
+        FIELDS_EACH(text, submission, *field) {
+            if (strstr(text, request) != NULL) {
+                return true;
+            }
+        }
+    }
+    return false;
+}
+
+/* Whether a resource is an amount, a placement or a licence, none of which the gate needs. */
+static bool is_for_work(const char *name, const char *value)
+{
+    for (const char *const *known = CAIRN_ARGV("select", "place", "nodes", "host", "vnode", "software"); *known != NULL;
+         known++) {
+        if (strcmp(name, *known) == 0) {
+            return true;
+        }
+    }
+    return isdigit((unsigned char)value[0]) || strstr(name, "gpu") != NULL;
+}
+
+/* Sites choose a job's file systems by resources of their own, such as storage=scratch/a. */
+static void add_site_resources(const char *job, const char *dir, cairn_strings *words)
+{
+    cairn_strings submission = {0};
+    char attribute[CAIRN_JOB_WORD_BYTES];
+    char value[CAIRN_PATH_BYTES];
+    const char *const name = attribute + strlen(RESOURCE);
+
+    read_any_task(dir, &submission);
+    for (const char *at = job; at != NULL && (at = strstr(at, RESOURCE)) != NULL; at++) {
+        (void)snprintf(attribute, sizeof attribute, "%.*s", (int)strcspn(at, " "), at);
+        if (pbs_attribute(job, attribute, value) && is_requested(&submission, name) && !is_for_work(name, value)) {
+            const char *const quote = strchr(value, ',') != NULL && strpbrk(value, "'\"") == NULL ? "\"" : "";
+
+            cairn_strings_add(words, "-l%s=%s%s%s", name, quote, value, quote);
+        }
+    }
+    cairn_strings_free(&submission);
+}
+
 /* The job's own queue may take jobs only from the routing queue to which it was submitted. A
  * command gets no login shell, and so needs this PATH. */
 static bool submit_gate(const char *name, const char *dir, const char *array, const char *after,
@@ -473,6 +537,7 @@ static bool submit_gate(const char *name, const char *dir, const char *array, co
             cairn_strings_add(&words, "%s%s", shared[i][0], shared[i][1]);
         }
     }
+    add_site_resources(text, dir, &words);
     (void)cairn_proc_program(0, cairn);
     for (const char *const *word = CAIRN_ARGV("-f", "-V", "-N", name, "-lwalltime=30:00", "-joe", "-o/dev/null", "--",
                                               cairn, "slurm-job", "gate", dir, array);
