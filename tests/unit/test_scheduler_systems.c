@@ -102,10 +102,34 @@ static void lsf(void)
     enter_job(CAIRN_ARGV("LSB_JOBID", "7", "LSB_JOBINDEX", "0", "LSB_DJOB_HOSTFILE", "nodes"));
     CU_ASSERT_STRING_EQUAL(cairn_scheduler_this_start().id, "7");
     expect_hosts("b.site\nb.site\nb.site\na\n");
-    write_file("bjobs", "#!/bin/sh\necho '2:5 L'\n");
-    CU_ASSERT_TRUE(has_seconds_left(7500));
-    write_file("bjobs", "#!/bin/sh\necho '2:5 E'\n");
-    CU_ASSERT_TRUE(isinf(cairn_allocation_seconds_left()));
+    leave_job();
+}
+
+static void time_limits_of_lsf(void)
+{
+    static const struct {
+        const char *left, *limit;
+        double seconds; /* 0: unknown */
+    } cases[] = {
+        {"2:5 L", "", 7500},
+        {"2:5 X", "", 7500},
+        {"02:05:07 L", "", 7507},
+        {"-", "", HUGE_VAL},
+        {"2:5 E", "- 600 second(s)", HUGE_VAL},
+        {"2:5 E", "180.0/a 600 second(s)", 10200},
+        {"02:05:00 E", "03:00:00 00:10:00", 10200},
+        {"2:5 E", "", 0},
+    };
+
+    enter_job(CAIRN_ARGV("LSB_JOBID", "7"));
+    write_file("bjobs", "#!/bin/sh\n[ \"$3\" = time_left ] && echo $left || echo $limit\n");
+    for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
+        double seconds = 0;
+
+        (void)setenv("left", cases[i].left, 1);
+        (void)setenv("limit", cases[i].limit, 1);
+        CU_ASSERT_EQUAL(cairn_allocation_ask_seconds_left(&seconds) ? seconds : 0, cases[i].seconds);
+    }
     leave_job();
 }
 
@@ -139,5 +163,5 @@ static void submissions_from_standard_input(void)
 }
 
 UNIT_MAIN("scheduler_systems", {"Grid Engine", grid_engine}, {"PBS and Torque", pbs_and_torque}, {"LSF", lsf},
-          {"a bad node file is named", a_bad_node_file_is_named},
+          {"time limits of LSF", time_limits_of_lsf}, {"a bad node file is named", a_bad_node_file_is_named},
           {"submissions from standard input", submissions_from_standard_input})
