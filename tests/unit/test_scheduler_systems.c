@@ -102,6 +102,10 @@ static void lsf(void)
     enter_job(CAIRN_ARGV("LSB_JOBID", "7", "LSB_JOBINDEX", "0", "LSB_DJOB_HOSTFILE", "nodes"));
     CU_ASSERT_STRING_EQUAL(cairn_scheduler_this_start().id, "7");
     expect_hosts("b.site\nb.site\nb.site\na\n");
+    (void)setenv("CSM_ALLOCATION_ID", "9", 1);
+    expect_hosts("b.site\nb.site\nb.site\na\n");
+    (void)setenv("LSB_DJOB_NUMPROC", "5", 1);
+    expect_hosts("launch\nb.site\nb.site\nb.site\na\n");
     leave_job();
 }
 

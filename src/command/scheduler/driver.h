@@ -19,8 +19,8 @@ typedef struct cairn_scheduler_driver {
     /* "NAME=VALUE" sets a variable of that launcher, and "NAME" removes one. */
     cairn_scheduler_list for_launcher[SCHEDULER_LAUNCHER_COUNT];
 
-    /* Fills `nodes` and `tasks`, in a job. A number of tasks that is unknown may be 0. The default
-     * reads SCHEDULER_HOST_FILE (host_file.h). */
+    /* Fills `nodes` and `tasks`, in a job. A number of tasks that is unknown may be 0. It sets
+     * `ranks` only if SCHEDULER_TASKS is wrong. The default reads SCHEDULER_HOST_FILE (host_file.h). */
     cairn_status (*read_hosts)(cairn_allocation *allocation, cairn_error *error);
     bool (*list_hosts)(const char *id, cairn_nodelist *allocated, cairn_strings *failed);
     bool (*read_seconds_left)(const char *id, double *seconds);

@@ -104,7 +104,7 @@ cairn_status cairn_allocation_read(cairn_allocation *allocation, cairn_error *er
         allocation->tasks[i] = allocation->tasks[i] > 0 ? allocation->tasks[i] : 1;
         total += allocation->tasks[i];
     }
-    const uint64_t requested = cairn_scheduler_number(SCHEDULER_TASKS);
+    const uint64_t requested = allocation->ranks > 0 ? allocation->ranks : cairn_scheduler_number(SCHEDULER_TASKS);
     allocation->ranks = (uint32_t)(requested > 0 && requested < UINT32_MAX ? requested : total);
     return CAIRN_OK;
 }

@@ -1,6 +1,7 @@
 /* Asks LSF by bjobs. */
 #include "command/scheduler/call.h"
 #include "command/scheduler/driver.h"
+#include "command/scheduler/host_file.h"
 #include "foundation/base/parse.h"
 
 #include <math.h>
@@ -8,6 +9,25 @@
 #define MINUTE 60
 
 extern const cairn_scheduler cairn_lsf;
+
+/* Under IBM's Cluster System Management, a job's script runs on a launch node that many jobs share.
+ * That node comes first, with one slot, and is not for ranks. */
+static cairn_status read_hosts(cairn_allocation *allocation, cairn_error *error)
+{
+    const cairn_status status = cairn_host_file_read(allocation, error);
+    cairn_nodelist *const nodes = &allocation->nodes;
+
+    if (status != CAIRN_OK || getenv("CSM_ALLOCATION_ID") == NULL || nodes->count < 2 || allocation->tasks[0] != 1) {
+        return status;
+    }
+    nodes->count--;
+    for (uint32_t i = 0; i < nodes->count; i++) {
+        memcpy(nodes->names[i], nodes->names[i + 1], sizeof *nodes->names);
+        allocation->tasks[i] = allocation->tasks[i + 1];
+        allocation->ranks += allocation->tasks[i];
+    }
+    return CAIRN_OK;
+}
 
 /* Reads a time whose last number counts `unit` seconds. With LSB_HMS_TIME_FORMAT, every field has
  * the form "HOURS:MINUTES:SECONDS" instead. */
@@ -74,5 +94,6 @@ static bool read_seconds_left(const char *id, double *seconds)
 
 const cairn_scheduler_driver cairn_lsf_driver = {
     .system = &cairn_lsf,
+    .read_hosts = read_hosts,
     .read_seconds_left = read_seconds_left,
 };
