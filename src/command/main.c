@@ -210,7 +210,7 @@ int main(int argc, char **argv)
 {
     reserve_standard_streams();
     obey_sigterm_as_init();
-    cairn_thread_limit_stacks();
+    cairn_thread_limit_memory();
     list_commands();
     if (argc < 2) {
         fprintf(stderr, "cairn: no command: expected one to run, as in `cairn mpirun -n 4 ./solver`, or one of ");

@@ -2,9 +2,15 @@
 
 #include <errno.h>
 #include <link.h>
+#include <malloc.h>
 #include <signal.h>
 #include <stdlib.h>
 #include <sys/prctl.h>
+#include <sys/resource.h>
+
+#define ARENA_BYTES ((rlim_t)64 << 20)
+#define ARENA_SHARE 8  /* arenas may take one part in so many of `ulimit -v` */
+#define ARENAS_MAX  16 /* a limit that has space for so many is no obstacle */
 
 typedef struct thread_task {
     void *(*run)(void *);
@@ -42,13 +48,29 @@ static void init_attributes(pthread_attr_t *attributes)
     (void)pthread_attr_setstacksize(attributes, bytes);
 }
 
-void cairn_thread_limit_stacks(void)
+/* malloc reserves addresses for an arena in each thread, until none are left for anything else. */
+static void limit_arenas(void)
+{
+    struct rlimit limit;
+
+    if (getrlimit(RLIMIT_AS, &limit) != 0) {
+        return;
+    }
+    const rlim_t arenas = limit.rlim_cur / ARENA_SHARE / ARENA_BYTES;
+
+    if (arenas < ARENAS_MAX) {
+        (void)mallopt(M_ARENA_MAX, 1 + (int)arenas); /* the main thread's arena reserves nothing */
+    }
+}
+
+void cairn_thread_limit_memory(void)
 {
     pthread_attr_t attributes;
 
     init_attributes(&attributes);
     (void)pthread_setattr_default_np(&attributes);
     (void)pthread_attr_destroy(&attributes);
+    limit_arenas();
 }
 
 int cairn_thread_start(pthread_t *thread, void *(*run)(void *), void *argument)

@@ -13,8 +13,9 @@
 /* pthread_create with all signals blocked in the new thread, so that they reach the program's own
  * threads. Returns 0 or an errno. */
 int cairn_thread_start(pthread_t *thread, void *(*run)(void *), void *argument);
-/* Gives that stack to the threads of libraries too. It is only for Cairn's own processes. */
-void cairn_thread_limit_stacks(void);
+/* Gives that stack to the threads of libraries too, and keeps the threads' heaps from using up
+ * `ulimit -v`. It is only for Cairn's own processes. */
+void cairn_thread_limit_memory(void);
 /* Initialises a condition whose timed waits take cairn_timespec(cairn_monotonic() + seconds). */
 void cairn_condition_init(pthread_cond_t *condition);
 

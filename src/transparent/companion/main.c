@@ -462,7 +462,7 @@ int main(int argc, char **argv)
         cairn_notify(CAIRN_ERROR, "out of memory");
         return CAIRN_EXIT_FAILURE;
     }
-    cairn_thread_limit_stacks(); /* the user's limit is meant for the program */
+    cairn_thread_limit_memory(); /* the user's limit is meant for the program */
     cairn_preloads_withhold();
     cairn_proxy.is_on = true;
     const cairn_status status = init_runtime(c, &argc, &argv);

@@ -40,6 +40,18 @@ as_user=("${unlimited[@]}")
 run_transparent --script --interval off -- "$job"
 expect_code 0 "$what"
 
+what="the address space has no room for a heap in each thread"
+write_job <<'JOB'
+sh -c "$gated" waiting
+JOB
+fresh && rm "$room/open"
+as_user+=(prlimit --as=512000000:)
+begin_transparent --script --interval off -- "$job"
+await_text "$out" 'waiting begins' && take_snapshot && kill_program 0
+open_ranks && finish
+expect_code 0 "$what"
+as_user=("${unlimited[@]}")
+
 what="no second stack of the program's size fits into the address space"
 (ulimit -S -s 4000000 -v 4000000) 2>/dev/null || { left_out "a large stack: the hard limit is lower" && report; }
 write_job <<'JOB'
