@@ -232,7 +232,8 @@ static const struct {
                                      true,
                                      "no PID namespace can be made",
                                      {NULL, NULL, "after a restore, raw system calls see new process ids"},
-                                     "ask for user namespaces if the program makes such calls, as Go does"},
+                                     "if the program makes such calls, as Go and Rust's coreutils do, ask for user "
+                                     "namespaces (on Ubuntu: kernel.apparmor_restrict_unprivileged_userns=0)"},
     [CAIRN_FEATURE_TIME_NAMESPACE] = {"time_namespace",
                                       has_time_namespace,
                                       true,
