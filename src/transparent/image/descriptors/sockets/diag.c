@@ -1,6 +1,6 @@
 /* What sock_diag(7) tells about sockets. It needs no privilege. */
 #include "foundation/base/array.h"
-#include "foundation/os/file.h"
+#include "foundation/os/host/socket_diag.h"
 #include "transparent/image/descriptors/sockets/parts.h"
 
 #include <linux/inet_diag.h>
@@ -9,51 +9,7 @@
 #include <linux/unix_diag.h>
 #include <netinet/tcp.h>
 
-#define REPLY_BYTES   32768
 #define SEND_SHUTDOWN 2
-
-/* Takes a netlink message or attribute, whose header of this size begins with its length. */
-static cairn_unpack take_record(cairn_unpack *in, void *header, size_t header_bytes, size_t length_bytes)
-{
-    cairn_unpack ahead = *in;
-    const size_t bytes = cairn_unpack_uint(&ahead, length_bytes);
-    const uint8_t *record = cairn_unpack_bytes(in, NLMSG_ALIGN(bytes));
-
-    if (record == NULL || bytes < header_bytes) {
-        in->bad = true;
-        return (cairn_unpack){.bad = true};
-    }
-    memcpy(header, record, header_bytes);
-    return (cairn_unpack){.data = record + header_bytes, .bytes = bytes - header_bytes};
-}
-
-/* Calls `take` for each reply. */
-static bool query(const void *body, size_t bytes, bool is_dump, bool (*take)(void *, cairn_unpack), void *context)
-{
-    struct nlmsghdr header = {.nlmsg_len = (uint32_t)(sizeof header + bytes),
-                              .nlmsg_type = SOCK_DIAG_BY_FAMILY,
-                              .nlmsg_flags = NLM_F_REQUEST | (is_dump ? NLM_F_DUMP : 0)};
-    struct iovec parts[] = {{&header, sizeof header}, {(void *)body, bytes}};
-    uint8_t reply[REPLY_BYTES];
-    int fd = socket(AF_NETLINK, SOCK_DGRAM | SOCK_CLOEXEC, NETLINK_SOCK_DIAG);
-    bool ok = fd >= 0 && sendmsg(fd, &(struct msghdr){.msg_iov = parts, .msg_iovlen = 2}, 0) > 0;
-
-    for (bool is_done = false; ok && !is_done;) {
-        const ssize_t got = recv(fd, reply, sizeof reply, MSG_DONTWAIT);
-        cairn_unpack in = {.data = reply, .bytes = got > 0 ? (size_t)got : 0};
-
-        for (ok = got > 0; ok && !is_done && cairn_unpack_left(&in) > 0;) {
-            cairn_unpack message = take_record(&in, &header, sizeof header, sizeof header.nlmsg_len);
-
-            is_done = !is_dump || header.nlmsg_type == NLMSG_DONE;
-            ok = !in.bad &&
-                 (header.nlmsg_type == NLMSG_DONE ? cairn_unpack_u32(&message) == 0
-                                                  : header.nlmsg_type == SOCK_DIAG_BY_FAMILY && take(context, message));
-        }
-    }
-    cairn_close(&fd);
-    return ok;
-}
 
 static bool take_unix(void *context, cairn_unpack in)
 {
@@ -61,20 +17,20 @@ static bool take_unix(void *context, cairn_unpack in)
 
     (void)cairn_unpack_bytes(&in, sizeof(struct unix_diag_msg));
     while (cairn_unpack_left(&in) > 0) {
-        struct nlattr header = {0};
-        cairn_unpack value = take_record(&in, &header, sizeof header, sizeof header.nla_len);
+        uint16_t type = 0;
+        cairn_unpack value = cairn_socket_diag_attribute(&in, &type);
 
-        if (header.nla_type == UNIX_DIAG_PEER) {
+        if (type == UNIX_DIAG_PEER) {
             facts->peer = cairn_unpack_u32(&value);
-        } else if (header.nla_type == UNIX_DIAG_VFS) {
+        } else if (type == UNIX_DIAG_VFS) {
             facts->file = cairn_unpack_u32(&value);
-        } else if (header.nla_type == UNIX_DIAG_RQLEN) {
+        } else if (type == UNIX_DIAG_RQLEN) {
             (void)cairn_unpack_u32(&value);
             facts->backlog = cairn_unpack_u32(&value);
-        } else if (header.nla_type == UNIX_DIAG_SHUTDOWN) {
+        } else if (type == UNIX_DIAG_SHUTDOWN) {
             facts->is_output_closed = (cairn_unpack_u8(&value) & SEND_SHUTDOWN) != 0;
         }
-        while (header.nla_type == UNIX_DIAG_ICONS && cairn_unpack_left(&value) > 0) {
+        while (type == UNIX_DIAG_ICONS && cairn_unpack_left(&value) > 0) {
             if (facts->waiting_count == CAIRN_COUNT_OF(facts->waiting)) {
                 return false;
             }
@@ -94,7 +50,7 @@ bool cairn_diag_unix(uint64_t inode, fd_unix_facts *facts)
                                           .udiag_cookie = {UINT32_MAX, UINT32_MAX}};
 
     memset(facts, 0, offsetof(fd_unix_facts, waiting));
-    return query(&request, sizeof request, false, take_unix, facts);
+    return cairn_socket_diag_query(&request, sizeof request, false, take_unix, facts);
 }
 
 typedef struct inet_list {
@@ -126,10 +82,10 @@ static bool take_inet(void *context, cairn_unpack in)
     memcpy(&found, bytes, sizeof found);
     bool is_output_closed = false;
     while (cairn_unpack_left(&in) > 0) {
-        struct nlattr header = {0};
-        cairn_unpack value = take_record(&in, &header, sizeof header, sizeof header.nla_len);
+        uint16_t type = 0;
+        cairn_unpack value = cairn_socket_diag_attribute(&in, &type);
 
-        is_output_closed |= header.nla_type == INET_DIAG_SHUTDOWN && (cairn_unpack_u8(&value) & SEND_SHUTDOWN) != 0;
+        is_output_closed |= type == INET_DIAG_SHUTDOWN && (cairn_unpack_u8(&value) & SEND_SHUTDOWN) != 0;
     }
     if (ntohs(found.id.idiag_sport) == list->port) {
         list->items[list->count++] = (fd_inet_facts){
@@ -150,12 +106,12 @@ bool cairn_diag_inet(int protocol, uint16_t port, fd_inet_facts **list, size_t *
                                        .id = {.idiag_sport = htons(port)}};
     inet_list found = {.port = port};
 
-    if (!query(&request, sizeof request, true, take_inet, &found)) {
+    if (!cairn_socket_diag_query(&request, sizeof request, true, take_inet, &found)) {
         free(found.items);
         return false;
     }
     request.sdiag_family = AF_INET6;
-    (void)query(&request, sizeof request, true, take_inet, &found); /* a host may have no IPv6 */
+    (void)cairn_socket_diag_query(&request, sizeof request, true, take_inet, &found); /* a host may have no IPv6 */
     *list = found.items;
     *count = found.count;
     return true;
