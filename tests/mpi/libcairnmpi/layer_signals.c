@@ -5,6 +5,7 @@
  * WHEN: it installs its handlers `before` or `after` MPI_Init, or `never`. It passes safe points
  * until DIRECTORY/hold exists. Then it waits for SIGTERM or DIRECTORY/go, and ends as END says:
  * `finalize`, `exit` (without MPI_Finalize), or `complete` (reports all work done, and finalizes).
+ * With `early`, rank 0 finalizes without waiting.
  * Its exit status is 0 even after CAIRN_E_STOPPED, which it sees if DIRECTORY/alone exists. */
 #ifndef PLAIN
 #include <cairn/mpi.h>
@@ -98,9 +99,15 @@ int main(int argc, char **argv)
     if (strcmp(argv[1], "after") == 0) {
         install(false);
     }
+    int rank = 0;
+
+    MPI_Comm_rank(MPI_COMM_WORLD, &rank);
+    const bool is_early = rank == 0 && strcmp(argv[2], "early") == 0;
+
     if (compute()) {
+        (void)nanosleep(&moment, NULL); /* stands for work between MPI_Init and MPI_Finalize */
         (void)fputs("waiting\n", stderr);
-        while (terminated == 0 && access("go", F_OK) != 0) {
+        while (!is_early && terminated == 0 && access("go", F_OK) != 0) {
             (void)nanosleep(&moment, NULL);
         }
     }

@@ -111,12 +111,14 @@ finish
 expect_code 85 "$what"
 expect_no_text "$err" '^got USR2' "$what"
 
-# Here mpirun is always suspended before the ranks get their signal. Above, that is a race.
-what="an unmodified program gets through MPI_Finalize during a stop"
-echo "- $what"
-start before finalize
-"$cairn" stop --timeout 0 "$dir" >/dev/null
-finish
-expect_code 85 "$what"
-expect_count "$err" '^finalized$' 2
+# mpirun has read the request of an early rank before it is suspended.
+for end in finalize early; do
+    what="an unmodified program gets through MPI_Finalize during a stop: $end"
+    echo "- $what"
+    start before $end
+    "$cairn" stop --timeout 0 "$dir" >/dev/null
+    finish
+    expect_code 85 "$what"
+    expect_count "$err" '^finalized$' 2
+done
 report

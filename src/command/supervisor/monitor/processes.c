@@ -3,6 +3,7 @@
 #include "foundation/base/array.h"
 #include "foundation/base/limits.h"
 #include "foundation/base/parse.h"
+#include "foundation/os/host/socket_diag.h"
 #include "foundation/os/pid_handle.h"
 #include "foundation/os/proc.h"
 #include "foundation/os/rank/launcher_numbers.h"
@@ -11,6 +12,8 @@
 #include "foundation/rundir/requests/run_request.h"
 #include "foundation/rundir/workdir.h"
 
+#include <linux/inet_diag.h>
+#include <netinet/in.h>
 #include <netinet/tcp.h>
 #include <signal.h>
 #include <string.h>
@@ -160,32 +163,41 @@ void cairn_processes_end_late_ranks(cairn_run_key run)
     }
 }
 
-/* Reads "A:B" in hexadecimal, and keeps B. */
-static bool take_second(const char **at, uint64_t *value)
+/* Counts a server's connection if data is unread, or has arrived since the server last sent any. */
+static bool take_connection(void *count, cairn_unpack in)
 {
-    return cairn_take_spaces(at) && cairn_take_hex(at, value) && cairn_take_text(at, ":") && cairn_take_hex(at, value);
-}
+    struct inet_diag_msg connection;
+    struct tcp_info ages = {0};
+    const uint8_t *const bytes = cairn_unpack_bytes(&in, sizeof connection);
 
-/* The number of connections to a local port that have data which their server has not read. */
-static size_t count_unread(uint64_t server_port)
-{
-    char *const table = cairn_proc_read(getpid(), "net/tcp", NULL);
-    size_t count = 0;
+    if (bytes == NULL) {
+        return false;
+    }
+    memcpy(&connection, bytes, sizeof connection);
+    while (cairn_unpack_left(&in) > 0) {
+        uint16_t type = 0;
+        const cairn_unpack value = cairn_socket_diag_attribute(&in, &type);
 
-    for (const char *at = table; at != NULL && (at = strchr(at, '\n')) != NULL && (at = strchr(at, ':')) != NULL;) {
-        uint64_t port = 0;
-        uint64_t peer_port = 0;
-        uint64_t state = 0;
-        uint64_t unread = 0;
-
-        at++;
-        if (take_second(&at, &port) && take_second(&at, &peer_port) && cairn_take_spaces(&at) &&
-            cairn_take_hex(&at, &state) && take_second(&at, &unread)) {
-            count += port == server_port && state == TCP_ESTABLISHED && unread > 0;
+        if (type == INET_DIAG_INFO) {
+            memcpy(&ages, value.data, value.bytes < sizeof ages ? value.bytes : sizeof ages);
         }
     }
-    free(table);
-    return count;
+    *(size_t *)count += connection.idiag_rqueue > 0 || ages.tcpi_last_data_recv < ages.tcpi_last_data_sent;
+    return true;
+}
+
+/* The number of connections to a local port whose last request has no reply yet. */
+static size_t count_unanswered(uint16_t server_port)
+{
+    const struct inet_diag_req_v2 request = {.sdiag_family = AF_INET,
+                                             .sdiag_protocol = IPPROTO_TCP,
+                                             .idiag_ext = 1U << (INET_DIAG_INFO - 1),
+                                             .idiag_states = 1U << TCP_ESTABLISHED,
+                                             .id = {.idiag_sport = htons(server_port)}};
+    size_t count = 0;
+
+    return server_port != 0 && cairn_socket_diag_query(&request, sizeof request, true, take_connection, &count) ? count
+                                                                                                                : 0;
 }
 
 /* A rank may have several processes, of which one is connected to mpirun's PMIx server. */
@@ -214,7 +226,7 @@ bool cairn_processes_ranks_await_launcher(cairn_run_key run)
     free(ranks);
     const char *const colon = is_known ? strrchr(server, ':') : NULL;
 
-    return colon != NULL && count_unread(cairn_leading_u64(colon + 1, 0)) >= count;
+    return colon != NULL && count_unanswered((uint16_t)cairn_leading_u64(colon + 1, 0)) >= count;
 }
 
 /* Loading may take long on a busy file system, and Cairn's mark is missing meanwhile. So a process

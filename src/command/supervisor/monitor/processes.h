@@ -34,7 +34,7 @@ unsigned cairn_processes_signal_ranks(cairn_run_key run, int signal);
 bool cairn_processes_ranks_catch(cairn_run_key run, int signal);
 /* Ends the ranks that the suspended launcher was still starting when the others got SIGTERM. */
 void cairn_processes_end_late_ranks(cairn_run_key run);
-/* Whether there are ranks, and each has sent a request that the suspended mpirun has not read. */
+/* Whether there are ranks, and each has a request that the suspended mpirun has not answered. */
 bool cairn_processes_ranks_await_launcher(cairn_run_key run);
 
 /* What has been loaded into the processes other than the launcher. */
