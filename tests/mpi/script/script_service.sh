@@ -1,6 +1,6 @@
 #!/bin/bash
-# A script with a step is a service of systemd, which sends SIGTERM to all of its processes. Its
-# images are not executed once others can write them.
+# A script with a step is a service of systemd, which sends SIGTERM to all of its processes. Once
+# others can write its images, `cairn resume` refuses them, and its own command warns.
 in_memory=yes readme_form=yes
 # shellcheck source=tests/mpi/script/common.sh
 . "$(dirname "$0")/common.sh"
@@ -25,12 +25,12 @@ has_committed "$(step_dir 1)" || give_up "$what: the step has no last snapshot"
 what="an image that others can write"
 touch "$room"/round-{2,3}
 chmod g+w "$dir"/snapshots/*/*-000000.h5
-run_transparent "${command[@]}"
+run "${as_user[@]}" "$cairn" resume "$dir"
 expect_code 73 "$what"
 expect_text "$err" '000000.h5 can be written by other users, so nothing .* is executed' "$what"
-chmod -R go-w "$dir"
 
 what="the resume"
 begin_transparent "${command[@]}"
 expect_all_rounds
+expect_text "$err" 'warning: .*000000.h5 can be written by other users' "$what"
 report

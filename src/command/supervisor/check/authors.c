@@ -85,6 +85,14 @@ cairn_status cairn_check_authors(const cairn_run *run, cairn_error *error)
     if (!run->options->kind.saves_processes || check_entries(run->options->dir, run->record, &why) == CAIRN_OK) {
         return CAIRN_OK;
     }
+    /* Every release has let users repeat their own command on such a volume. */
+    if (!run->options->is_resume && !run->options->kind.is_step && !run->options->kind.is_launcher) {
+        cairn_console_print(run->console, CAIRN_WARNING,
+                            "%.300s, so they could change what a resume executes. Give a --dir that only you can "
+                            "write, or set %s=1 if nobody else writes to this one",
+                            why.text, cairn_config_name(CONFIG_PRIVATE_VOLUME));
+        return CAIRN_OK;
+    }
     return cairn_fail(error, CAIRN_E_ACCESS,
                       "%.300s, so nothing that is stored there is executed. Give a --dir that only you can write. If "
                       "nobody else writes to this one, use `chmod -R go-w` on it, or set %s=1",
