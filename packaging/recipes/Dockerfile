@@ -2,7 +2,7 @@
 #   docker build -t model .
 #   docker run --rm --stop-timeout 120 -v model-work:/work -v model-results:/results model
 # The same `docker run` resumes the job after a stop (status 85) or a kill.
-ARG BASE=docker.io/library/python:3.12-slim
+ARG BASE=python:3.12-slim
 FROM $BASE
 COPY cairn/ /opt/cairn/
 COPY app/ /app/

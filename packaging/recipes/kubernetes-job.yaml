@@ -26,7 +26,7 @@ spec:
         fsGroupChangePolicy: OnRootMismatch # the default changes all modes at each start
       containers:
         - name: model
-          image: registry.example.org/model:1.0 # every pod must get the same image
+          image: model:1.0 # every pod must get the same image
           env:
             - { name: HOME, value: /work }
           volumeMounts:

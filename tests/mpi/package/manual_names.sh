@@ -135,4 +135,8 @@ for message in "${messages[@]}"; do
         fail "docs/reference/troubleshooting.md: the source has no message '$message'"
 done
 
+# The page of recipes shows the files that are installed and tested.
+for recipe in packaging/recipes/{Dockerfile,*.yaml,*.service,*.sub,snakemake/*}; do
+    [[ $(<docs/reference/recipes.md) == *"$(<"$recipe")"* ]] || fail "docs/reference/recipes.md differs from $recipe"
+done
 report
