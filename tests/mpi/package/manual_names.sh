@@ -67,6 +67,7 @@ tr ' ' '\n' >"$room/others" <<'TEXT'
 --no-eval --no-home --no-init --no-mount --no-umask --nv --overlay --pwd --rocm --scratch
 --unshare-user --unsquash --userns --writable-tmpfs
 --archive --cpus --gpus --leg --nodelist --nproc-per-node --overlap --partition --standalone
+--compat --no-env --no-pid --no-privs --now --profile --rm --stop-timeout --tmpdir --underlay
 TEXT
 options_in "$room/help" >"$room/offered"
 options_in "${for_users[@]}" >"$room/documented"

@@ -23,14 +23,18 @@ expect_no_text "$err" 'warning|killed' "$what"
 has_committed "$(step_dir 1)" || give_up "$what: the step has no last snapshot"
 
 what="an image that others can write"
-touch "$room"/round-{2,3}
 chmod g+w "$dir"/snapshots/*/*-000000.h5
 run "${as_user[@]}" "$cairn" resume "$dir"
 expect_code 73 "$what"
 expect_text "$err" '000000.h5 can be written by other users, so nothing .* is executed' "$what"
 
+what="the user's own command"
+begin_transparent "${command[@]}"
+await_text "$err" 'warning: .*000000.h5 can be written by other users' && kill_job
+chmod -R go-w "$dir"
+
 what="the resume"
+touch "$room"/round-{2,3}
 begin_transparent "${command[@]}"
 expect_all_rounds
-expect_text "$err" 'warning: .*000000.h5 can be written by other users' "$what"
 report
