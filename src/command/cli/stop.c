@@ -22,6 +22,7 @@
 #include <math.h>
 #include <signal.h>
 #include <string.h>
+#include <unistd.h>
 
 #define TIMEOUT_SECONDS 120 /* the default is at least this */
 #define MARGIN_SECONDS  90
