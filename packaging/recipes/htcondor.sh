@@ -59,7 +59,6 @@ stop_after_interval() {
 interval=$1
 shift
 export PATH # HTCondor may set none.
-export CAIRN_IGNORE_VARIABLES='*' # The job is the same on each machine.
 find_cairn
 unpack_checkpoint
 
@@ -70,7 +69,12 @@ disown
 set +m
 
 status=0
-"$cairn" --dir "$dir" --keep 1 "$@" || status=$?
+if [ -d "$dir" ]; then
+    # Unlike the repeated command, this accepts another machine's variables and .machine.ad.
+    "$cairn" resume "$dir" || status=$?
+else
+    "$cairn" --dir "$dir" --keep 1 "$@" || status=$?
+fi
 kill -KILL -- "-$timer" 2>/dev/null || true
 if [ "$status" -eq "$stopped" ]; then
     list_files

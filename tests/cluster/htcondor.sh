@@ -33,6 +33,7 @@ export gates=$1
 mkdir results && ln -s results link
 near=$(mktemp) far=$(mktemp -p /tmp)
 tee "$near" <input >"$far" && rm input
+cat "${_CONDOR_MACHINE_AD:-/dev/null}" >/dev/null
 echo first >&2
 gate 1
 gate 2
@@ -95,5 +96,5 @@ expect_text "$work/job.log" 'return value 0' "the status"
 diff -r "$room/plain/results" "$work/results" || fail "the files differ"
 diff "$room/plain/job.out" "$work/job.out" || fail "the output differs"
 grep -v '^cairn: ' "$work/job.err" | diff "$room/plain/job.err" - || fail "the errors differ"
-show=$work/job.err expect_no_text "$work/job.err" 'warning|error' "Cairn's messages"
+! grep -v '[.]machine[.]ad' "$work/job.err" | grep -E 'warning|error' || fail "Cairn has warned"
 report
