@@ -694,6 +694,9 @@ void jn_link_place(jn_request *request, const jn_place *from, const jn_place *to
             announce(request, from->path, CAIRN_CHANGE_LINKS, 0);
             announce(request, to->path, CAIRN_CHANGE_CREATES, 0);
             (void)jn_track(request->journal, to->path, JN_USAGE_CHANGES);
+            if (from->path != NULL && jn_is_from_image(request->journal, from->path)) { /* a restore must link both */
+                (void)jn_track(request->journal, from->path, JN_USAGE_CHANGES);
+            }
             jn_count_names(request->journal, &state, true);
             if (state.links == 0) { /* it may have been mapped unseen */
                 (void)jn_table_set(&request->journal->writable, state.inode, 0, 1);
@@ -712,6 +715,9 @@ void jn_chmod_place(jn_request *request, const jn_place *place)
     if (place->state.mode != 0 && !S_ISLNK(place->state.mode) && is_named(request, place) &&
         may_write_name(request, place->path, CAIRN_PATH_WRITE)) {
         announce(request, place->path, CAIRN_CHANGE_SETS_MODE, 0);
+        if (S_ISDIR(place->state.mode)) {
+            jn_warn_of_directory_mode(request->journal, place->path);
+        }
         (void)jn_track(request->journal, place->path, JN_USAGE_CHANGES);
         request->failure = jn_track_other_names(request->journal, place->path, &place->state);
         if (request->failure == 0) {

@@ -227,6 +227,7 @@ void cairn_journal_close(cairn_journal *journal)
     (void)pthread_mutex_destroy(&journal->syncing);
     (void)pthread_mutex_destroy(&journal->lock);
     jn_track_compact(&journal->temporary, true);
+    free(journal->temporary.layer.from_image.cells);
     jn_catalog_free(&journal->temporary.catalog);
     jn_items_free(&journal->numbered);
     jn_forget_facts(&journal->temporary.facts);

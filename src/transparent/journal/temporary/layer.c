@@ -1,5 +1,6 @@
 /* A container's layer: the overlay at the root, which has all that is on no volume. The next
  * container begins with the files of the image again. */
+#include "foundation/os/dir.h"
 #include "foundation/os/file.h"
 #include "transparent/journal/state.h"
 
@@ -43,19 +44,61 @@ bool jn_is_from_image(const cairn_journal *journal, const char *path)
            JN_NS(about.st_ctim) < journal->temporary.layer.born_ns;
 }
 
-void jn_warn_of_removal(cairn_journal *journal, const char *path)
+static uint64_t key_of(const cairn_journal *journal, const char *path)
+{
+    return journal->disk.files.digest(path, strlen(path));
+}
+
+bool jn_remember_if_from_image(cairn_journal *journal, const char *path)
+{
+    if (!jn_is_from_image(journal, path)) {
+        return false;
+    }
+    (void)jn_table_set(&journal->temporary.layer.from_image, key_of(journal, path), 0, 1);
+    return true;
+}
+
+static bool has_entries(const char *directory)
+{
+    CAIRN_DIR_EACH(entry, directory) {
+        return true;
+    }
+    return false;
+}
+
+static void warn(cairn_journal *journal, const char *change, const char *path)
 {
     jn_layer *layer = &journal->temporary.layer;
     char text[600];
-    struct stat about;
 
-    if (layer->has_warned || !jn_is_from_image(journal, path) || lstat(path, &about) != 0 || S_ISDIR(about.st_mode)) {
+    if (layer->has_warned) {
         return;
     }
     (void)snprintf(text, sizeof text,
-                   "the job removes or moves %.300s, which is part of the container's image. A new container has such "
-                   "files again, so keep them on a volume if the job relies on their absence",
-                   path);
+                   "the job %s %.300s, which is part of the container's image. A new container has the image's removed "
+                   "files and the modes of its directories again, so use a volume if the job relies on such a change",
+                   change, path);
     layer->has_warned = true;
     journal->options.warn(journal->options.context, text);
+}
+
+/* An overlay neither removes nor renames a directory of the image that has entries. */
+void jn_warn_of_removal(cairn_journal *journal, const char *path)
+{
+    const jn_layer *layer = &journal->temporary.layer;
+    struct stat about;
+
+    if (layer->device == 0 || jn_table_get(&layer->from_image, key_of(journal, path), 0) == 0) {
+        return;
+    }
+    if (lstat(path, &about) == 0 && (!S_ISDIR(about.st_mode) || !has_entries(path))) {
+        warn(journal, "removes or moves", path);
+    }
+}
+
+void jn_warn_of_directory_mode(cairn_journal *journal, const char *path)
+{
+    if (journal->options.saves_temporary && jn_is_from_image(journal, path)) {
+        warn(journal, "changes the mode of", path);
+    }
 }

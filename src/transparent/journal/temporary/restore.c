@@ -129,7 +129,7 @@ static jn_finding examine(const restoring *r, const jn_scratch_item *item, jn_fo
     const bool is_undone = r->trusts_undo && !has(item, JN_ITEM_LINKED) && !r->journal->is_copy;
 
     if (!is_same && !has(item, JN_ITEM_OMITTED) && !S_ISDIR(present->about.stx_mode) &&
-        jn_is_from_image(r->journal, item->path)) {
+        jn_remember_if_from_image(r->journal, item->path)) {
         return JN_FOUND_OWN;
     }
     if (!is_same && r->task.was_here && !has(item, JN_ITEM_OMITTED) &&

@@ -61,8 +61,9 @@ enum {
 };
 
 typedef struct jn_layer {
-    uint64_t device;  /* 0: there is none, or DIR is in it too */
-    uint64_t born_ns; /* 0: unknown */
+    uint64_t device;     /* 0: there is none, or DIR is in it too */
+    uint64_t born_ns;    /* 0: unknown */
+    jn_table from_image; /* the digests of the paths at which this launch has found a node of the image */
     bool has_warned;
 } jn_layer;
 
@@ -97,8 +98,11 @@ void jn_find_layer(cairn_journal *journal);
 bool jn_is_in_layer(const cairn_journal *journal, const char *path);
 /* Whether the node is as the container's image has it, so that replacing it loses nothing. */
 bool jn_is_from_image(const cairn_journal *journal, const char *path);
-/* Precedes the removal of a name. No list can say that a file of the image is gone. */
+/* The same before a change, after which the node would not show its origin. */
+bool jn_remember_if_from_image(cairn_journal *journal, const char *path);
+/* These precede the two changes of the image that a restore does not repeat. */
 void jn_warn_of_removal(cairn_journal *journal, const char *path);
+void jn_warn_of_directory_mode(cairn_journal *journal, const char *path);
 
 /* track.c */
 void jn_temporary_open(cairn_journal *journal);

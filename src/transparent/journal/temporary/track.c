@@ -107,11 +107,14 @@ bool jn_track_moved(cairn_journal *journal, const char *present, const char *pat
     if (path == NULL || !journal->options.saves_temporary) {
         return false;
     }
+    jn_tracked *known = find(journal, path);
+
+    if (known == NULL) {
+        (void)jn_remember_if_from_image(journal, path);
+    }
     if (usage == JN_USAGE_REMOVES) {
         jn_warn_of_removal(journal, path);
     }
-    jn_tracked *known = find(journal, path);
-
     if (known != NULL) {
         note_appending(journal, path, usage & ~known->usage);
         known->usage |= item.usage;

@@ -95,6 +95,7 @@ void jn_close_alone(jn_alone *alone)
     jn_return_permissions(&journal->disk);
     jn_forget_directories(&journal->disk);
     jn_neighbours_close(&journal->neighbours);
+    free(journal->temporary.layer.from_image.cells);
     jn_catalog_free(&journal->temporary.catalog);
     jn_scratch_forget(&journal->temporary.scratch);
     cairn_strings_free(&journal->temporary.scratch.site_directories);
