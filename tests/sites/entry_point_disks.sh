@@ -77,6 +77,28 @@ afresh "the job removes a file of the image" 65534
 start_job 'rm ~/early' && end_by TERM
 expect_text "$err" 'warning: .*removes or moves /home/job/early' "$what"
 
+afresh "the job removes a file of the image that an earlier container has changed" 65534
+start_job 'echo more >>~/early' 'rm ~/early' && end_by TERM
+start "${job[@]}" && reach 2 && end_by TERM
+expect_text "$err" 'warning: .*removes or moves /home/job/early' "$what"
+
+afresh "the job changes the mode of a directory of the image, and a file through a link" 0
+start_job 'chmod 700 /app && ln ~/early ~/link && echo more >>~/link' 'cat ~/early >/results/table' && end_by TERM
+expect_text "$err" 'warning: .*changes the mode of /app' "$what"
+run_to_end "${job[@]}"
+expect_table 'of the image more'
+
+afresh "the working directory is on no volume" 65534
+directory=/home/job run_to_end cairn true
+expect_text "$err" 'warning: .* is on no volume' "$what"
+
+afresh "the root is read-only" 65534
+options=(--remount-ro /)
+start_job true 'echo row >>/results/table' && end_by TERM
+run_to_end "${job[@]}"
+expect_table row
+options=()
+
 afresh "a file in the layer is too large for a copy" 65534
 job=(env CAIRN_TEMPORARY_SIZE=1 cairn --interval off bash /app/phases
     'head -c 2M /dev/urandom | tee /results/large >~/large')

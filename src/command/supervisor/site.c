@@ -3,6 +3,7 @@
 #include "command/site/local.h"
 #include "foundation/os/file.h"
 #include "foundation/os/host/features.h"
+#include "foundation/os/host/filesystem.h"
 #include "foundation/os/time.h"
 #include "foundation/rundir/config.h"
 #include "foundation/rundir/paths.h"
@@ -10,6 +11,7 @@
 #include <cairn/version.h>
 #include <fcntl.h>
 #include <string.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 static cairn_probe_mode mode_of(const cairn_run_options *options)
@@ -95,6 +97,23 @@ static void warn_of(const json_t *results, size_t first, cairn_console *console)
     }
 }
 
+/* Only an entry point is warned, since a container in which somebody works is usually kept. */
+static void warn_of_missing_volume(const char *dir, cairn_console *console)
+{
+    struct stat root;
+    struct stat own;
+
+    if ((getpid() != 1 && getppid() != 1) || cairn_fs_type_at("/") != CAIRN_FS_OVERLAY) {
+        return;
+    }
+    if (stat("/", &root) == 0 && stat(dir, &own) == 0 && root.st_dev == own.st_dev) {
+        cairn_console_print(console, CAIRN_WARNING,
+                            "%s is on no volume, so its snapshots end with this container. Another container would "
+                            "begin anew, and would not roll this job's files back",
+                            dir);
+    }
+}
+
 void cairn_probe_log(const cairn_run_options *options, const cairn_launcher_traits *traits, cairn_console *console)
 {
     /* The limits of a login node say nothing about the ranks. */
@@ -117,6 +136,7 @@ void cairn_probe_log(const cairn_run_options *options, const cairn_launcher_trai
     write_log(options, results);
     if (!options->kind.is_step) { /* since the script has started, only the space can have changed */
         warn_of(announced, 0, console);
+        warn_of_missing_volume(options->dir, console);
     }
     warn_of(results, first_of_space, console);
     json_decref(announced);

@@ -41,8 +41,9 @@ static const char *const ignored[] = {
     "XTERM_* KITTY_* ALACRITTY_* WEZTERM_* GHOSTTY_* TILIX_* ITERM_* WT_SESSION WT_PROFILE_ID WSL* SWAYSOCK I3SOCK "
     "VSCODE_* GIT_ASKPASS INSIDE_EMACS NVIM JPY_* JUPYTER*",
     /* Containers and clouds. */
-    "container container_uuid CONTAINER_ID CONTAINER_NAME APPTAINER_* SINGULARITY_* ENROOT_* KUBERNETES_* POD_NAME "
-    "POD_IP *_SERVICE_HOST *_SERVICE_PORT* *_PORT_[0-9]*_TCP* *_PORT_[0-9]*_UDP* *_PORT_[0-9]*_SCTP* ECS_* "
+    "container container_uuid CONTAINER_ID CONTAINER_NAME APPTAINER_* SINGULARITY_* ENROOT_* KUBERNETES_* "
+    "POD_NAME POD_IP POD_UID MY_POD_* MY_NODE_NAME K8S_* "
+    " *_SERVICE_HOST *_SERVICE_PORT* *_PORT_[0-9]*_TCP* *_PORT_[0-9]*_UDP* *_PORT_[0-9]*_SCTP* ECS_* "
     "AWS_CONTAINER_* AWS_BATCH_JOB_ID AWS_BATCH_JOB_ATTEMPT",
     /* Allocations, besides what the rows of the batch systems have, and tools that start commands. */
     "SBATCH_* SALLOC_* _CONDOR_* ALPS_* PALS_* SLINGSHOT_* XALT_* MASTER_ADDR MASTER_PORT PARALLEL_PID "

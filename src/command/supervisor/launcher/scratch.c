@@ -66,7 +66,7 @@ static const char *session_base(bool is_for_script)
     struct statvfs space;
 
     if (tmpdir == NULL || tmpdir[0] != '/') {
-        return "/tmp";
+        return access("/tmp", W_OK) == 0 ? "/tmp" : "/dev/shm"; /* a container's root may be read-only */
     }
     const bool avoids_tmpdir = is_for_script && access("/tmp", W_OK) == 0 && statvfs("/tmp", &space) == 0 &&
                                space.f_bavail * space.f_frsize >= SESSION_BYTES;
