@@ -11,7 +11,7 @@
 cat >"$app/phase" <<'END'
 set -e
 phase=$1 rank=$2
-for place in /work/out /work/tmp /results/out /results/tmp ~/.cache/model /tmp/model; do
+for place in {"$PWD",/results}/{out,tmp} ~/.cache/model /tmp/model; do
     mkdir -p "$place/$rank" && cd "$place/$rank"
     echo "$*" >>log
     echo "$*" >>"new-$phase"

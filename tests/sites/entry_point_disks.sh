@@ -29,7 +29,7 @@ expect_table() {
 kill_after_first_row() {
     host=first start_job true 'echo row >>/results/table'
     take_snapshot && reach 2 && end_by KILL
-    records=$(echo "$room"/work/cairn-*/transparent/*/journal/disks)
+    records=$(echo "$room/work"/cairn-*/transparent/*/journal/disks)
 }
 
 afresh "a journal of an earlier release has no records of disks" 65534
