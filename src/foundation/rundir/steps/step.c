@@ -94,19 +94,25 @@ cairn_status cairn_step_create(const char *dir, uint64_t *number, cairn_error *e
     return cairn_sync_directory(steps, error);
 }
 
-bool cairn_step_locate(const char *step, char dir[CAIRN_PATH_BYTES], uint64_t *number)
+bool cairn_step_split(const char *step, char dir[CAIRN_PATH_BYTES], uint64_t *number)
 {
-    char real[CAIRN_PATH_BYTES];
     char path[CAIRN_PATH_BYTES];
     uint64_t found = 0;
 
-    if (realpath(step, real) == NULL || !cairn_rundir_match(cairn_path_base(real), RUNDIR_STEP, &found) ||
-        !cairn_rundir_match(cairn_path_base(cairn_path_parent(path, real)), RUNDIR_STEPS, NULL)) {
+    if (!cairn_rundir_match(cairn_path_base(step), RUNDIR_STEP, &found) ||
+        !cairn_rundir_match(cairn_path_base(cairn_path_parent(path, step)), RUNDIR_STEPS, NULL)) {
         return false;
     }
     (void)cairn_path_parent(dir, path);
     *number = found;
     return true;
+}
+
+bool cairn_step_locate(const char *step, char dir[CAIRN_PATH_BYTES], uint64_t *number)
+{
+    char real[CAIRN_PATH_BYTES];
+
+    return realpath(step, real) != NULL && cairn_step_split(real, dir, number);
 }
 
 /* ---------------------------------------------------------------- the request */

@@ -42,6 +42,8 @@ cairn_status cairn_step_create(const char *dir, uint64_t *number, cairn_error *e
 uint64_t cairn_step_count(const char *dir);
 /* Whether `step` is the directory of a step, and then its script's DIR and its number. */
 bool cairn_step_locate(const char *step, char dir[CAIRN_PATH_BYTES], uint64_t *number);
+/* The same by the text of the path alone, so it costs the file system nothing. */
+bool cairn_step_split(const char *step, char dir[CAIRN_PATH_BYTES], uint64_t *number);
 /* Writes the path of one of a step's files, and returns `path`. */
 const char *cairn_step_path(char path[CAIRN_PATH_BYTES], const char *step, cairn_rundir_entry entry);
 bool cairn_step_has(const char *step, cairn_rundir_entry entry);

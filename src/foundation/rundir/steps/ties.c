@@ -28,12 +28,14 @@ static bool find_ties(char ties[CAIRN_PATH_BYTES], const char *dir)
     return true;
 }
 
+/* Each rank asks at each look for obstacles, so the path is resolved only if that is needed. */
 static bool find_tie(char path[CAIRN_PATH_BYTES], const char *step)
 {
     char dir[CAIRN_PATH_BYTES];
     uint64_t number = 0;
+    const bool is_step = cairn_step_split(step, dir, &number) || cairn_step_locate(step, dir, &number);
 
-    if (!cairn_step_locate(step, dir, &number) || !find_ties(path, dir)) {
+    if (!is_step || !find_ties(path, dir)) {
         return false;
     }
     (void)cairn_rundir_numbered(path, dir, RUNDIR_TIE, number, NULL);
