@@ -9,7 +9,8 @@ struct cairn_tree_control;
 
 /* Names the owner's current tree, or none by NULL. */
 void cairn_raw_kills_record_in(struct cairn_tree_control *control);
-/* `sender` is an id in the owner's namespace. The others are the arguments of the call. */
-void cairn_raw_kills_note(pid_t sender, pid_t target, int signal);
+/* `sender` is an id in the owner's namespace. The others are the arguments of the call. Returns
+ * `target`, or the kernel's id if that is the emulated id of a process. */
+pid_t cairn_raw_kills_note(pid_t sender, pid_t target, int signal);
 
 #endif

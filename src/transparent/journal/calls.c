@@ -11,6 +11,7 @@
 #include <fcntl.h>
 #include <linux/aio_abi.h>
 #include <linux/audit.h>
+#include <signal.h>
 #include <stdio.h>
 #include <sys/inotify.h>
 #include <sys/mman.h>
@@ -499,10 +500,20 @@ static void announce_exec(const jn_request *request, uint64_t address)
     }
 }
 
-static void announce_kill(const jn_request *request, pid_t target, int signal)
+/* Signal 0 asks whether a process exists. The kernel would deny that of an emulated id, so the
+ * journal asks in the caller's place. It sends no real signal, which would have the wrong sender. */
+static void announce_kill(jn_request *request, pid_t target, int signal)
 {
-    if (request->journal->options.before_kill != NULL) {
-        request->journal->options.before_kill(jn_process_of(request->call->thread), target, signal);
+    cairn_journal *journal = request->journal;
+
+    if (journal->options.before_kill == NULL) {
+        return;
+    }
+    const pid_t real = journal->options.before_kill(jn_process_of(request->call->thread), target, signal);
+
+    if (signal == 0 && real != target) {
+        (void)jn_channel_complete(&journal->channel, request->call, kill(real, 0) == 0 ? 0 : -errno);
+        request->is_answered = true;
     }
 }
 

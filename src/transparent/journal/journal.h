@@ -81,8 +81,9 @@ typedef struct cairn_journal_options {
     /* Precedes inotify_add_watch with the real path, and inotify_rm_watch with NULL. It may be
      * NULL. */
     void (*before_watch)(const char *path, uint32_t mask);
-    /* In a job script and its steps: precedes a kill that no agent has seen. It may be NULL. */
-    void (*before_kill)(pid_t sender, pid_t target, int signal);
+    /* In a job script and its steps: precedes a kill that no agent has seen, and returns the
+     * kernel's id of the target. It may be NULL. */
+    pid_t (*before_kill)(pid_t sender, pid_t target, int signal);
     /* In a job script: precedes the execution of a file, which the thread names by this path. It
      * may be NULL, and must not call the journal. */
     void (*before_exec)(void *context, pid_t thread, const char *path);

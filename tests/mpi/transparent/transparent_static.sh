@@ -65,6 +65,24 @@ await_text "$err" 'waiter is given a process id from before the resume'
 touch "$work/2" && finish
 expect_count "$err" 'is given a process id' 1
 
+what="a raw kill with signal 0 finds a process by its emulated id, until that has ended"
+fresh
+cc -static -x c -o "$room/exists" - <<'END' || give_up "$what"
+#include <signal.h>
+#include <stdio.h>
+#include <stdlib.h>
+int main(int argc, char **argv) { return puts(kill(atoi(argv[1]), 0) == 0 ? "alive" : "gone") < 0; }
+END
+# shellcheck disable=SC2016 # for the inner shell
+script=(sh -c 'sleep 1000 & echo 1 >log; until [ -e 1 ]; do sleep 0.05; done
+    "$0/exists" $! >before; kill $!; wait; "$0/exists" $! >after' "$room")
+CAIRN_PID_NAMESPACE=0 begin_transparent --interval off -- "${script[@]}"
+await_text "$work/log" 1 && take_snapshot && kill_program 0 && await_recoveries 1
+touch "$work/1" && finish
+expect_code 0 "$what"
+expect_count "$work/before" alive 1
+expect_count "$work/after" gone 1
+
 what="a static program's SIGTERM passes the filter of its child"
 fresh
 cc -static -x c -o "$room/parent" - <<'END' || give_up "$what"

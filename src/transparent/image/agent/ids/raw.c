@@ -1,5 +1,5 @@
-/* Warns of a new program that is given a translated id and may bypass the wrappers, such as Rust's
- * `tail --pid`. restore/identity.c warns of the programs that were running already. */
+/* Warns of a new program that is given a translated id and may bypass the wrappers.
+ * restore/identity.c warns of the programs that were running already. */
 #include "transparent/image/agent/parts.h"
 
 #include <link.h>
@@ -45,7 +45,7 @@ static void warn(void)
 
     (void)snprintf(text, sizeof text,
                    "%.64s is given a process id from before the resume, which Cairn emulates. It may make system calls "
-                   "without the C library, which do not find that process",
+                   "without the C library, most of which do not find that process",
                    program_invocation_short_name);
     cairn_agent_defer();
     const int connection = cairn_agent_connect_for_container();
