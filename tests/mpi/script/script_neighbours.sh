@@ -173,6 +173,28 @@ expect_code 0 "$what"
 expect_lines "$work/results/deep/own" "$what" own
 expect_lines "$work/results/deep/other" "$what" other
 
+is_header_settled() {
+    "${as_user[@]}" "$cairn" show --journal "$dir" | grep ' WRITE .* SETTLED .*/table.txt"' >/dev/null
+}
+
+begin_case "a header and a pause, in which the journal examines the file"
+write_job <<'EOF'
+[ -e table.txt ] || echo header >table.txt
+gate middle
+echo own >>table.txt
+gate end
+EOF
+begin_transparent --script --interval off -- "$job"
+await_text "$out" 'at middle'
+await "the journal's look at the header" is_header_settled
+pass middle
+await_text "$out" 'at end' && kill_job
+other table.txt other
+pass end
+resume
+expect_code 0 "$what"
+expect_lines "$work/table.txt" "$what" header own other
+
 for condition in '[ -e table.txt ]' false; do
     begin_case "a header after \`$condition ||\`"
     write_job <<EOF

@@ -85,6 +85,16 @@ static void drop_undone(tail *t, const jn_entry *step)
     t->is_chain = false; /* others may have appended as much as it has cut off */
 }
 
+/* Whether a write began at the end of a new file. A settled entry has the size after its call, so
+ * there the job's previous write shows where the end was. */
+static bool began_at_end(const tail *t, const jn_entry *write)
+{
+    const append *previous = t->count > 0 ? &t->appends[t->count - 1] : NULL;
+    const uint64_t end = previous != NULL ? previous->item->entry.offset + previous->length : 0;
+
+    return write->offset == write->size || (is_settled(write) && write->offset == end);
+}
+
 /* Returns false if the change is none that leaves room for others. A new file may also have been
  * written from its beginning, as with a header line. */
 static bool add_change(tail *t, const jn_item *item)
@@ -102,8 +112,7 @@ static bool add_change(tail *t, const jn_item *item)
     if (has(entry, JN_WRITE)) {
         t->is_for_appending = has(entry, JN_APPEND);
         t->truncation = t->is_for_appending || t->truncation != NULL ? t->truncation : item;
-        return (t->is_for_appending || (is_new && entry->length > 0 && entry->offset == entry->size)) &&
-               add_append(t, item);
+        return (t->is_for_appending || (is_new && entry->length > 0 && began_at_end(t, entry))) && add_append(t, item);
     }
     if (has(entry, JN_UNTIMED)) { /* touch */
         t->is_for_appending |= is_new && t->truncation == NULL;
