@@ -75,6 +75,22 @@ void cairn_run_keep_other(const char *dir, cairn_rundir_entry entry, cairn_conso
     }
 }
 
+void cairn_run_reclaim_record(const cairn_run *run)
+{
+    cairn_error error;
+
+    if (!cairn_rundir_keep_other(run->options->dir, RUNDIR_RECORD, &error)) {
+        return;
+    }
+    cairn_console_print(run->console, CAIRN_WARNING, "%s", error.text);
+    if (cairn_rundir_has(run->options->dir, RUNDIR_RECORD)) { /* the job's file could not be moved */
+        return;
+    }
+    if (cairn_run_record_write(run->options->dir, run->record, &error) != CAIRN_OK) {
+        cairn_console_print(run->console, CAIRN_WARNING, "the run cannot be resumed: %s", error.text);
+    }
+}
+
 /* ---------------------------------------------------------------- a new run */
 
 /* Returns NULL if there is no memory. */

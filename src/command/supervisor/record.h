@@ -58,5 +58,7 @@ const char *cairn_run_describe_start(char text[CAIRN_START_TEXT_BYTES], const ca
 cairn_status cairn_run_check_dir(const cairn_run_options *options, cairn_error *error);
 /* Call this before replacing a file of DIR: the job may have put one of its own there. */
 void cairn_run_keep_other(const char *dir, cairn_rundir_entry entry, cairn_console *console);
+/* Writes the record again if the job has replaced it, since a resume needs it. */
+void cairn_run_reclaim_record(const cairn_run *run);
 
 #endif

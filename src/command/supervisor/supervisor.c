@@ -572,6 +572,9 @@ int cairn_supervise(const cairn_run_options *options)
     if (exit_status != CAIRN_EXIT_OK && (s.run.has_started || s.end.has_result)) {
         exit_status = cairn_supervisor_sync_output(&s, exit_status);
     }
+    if (s.has_launched && exit_status != CAIRN_EXIT_OK) {
+        cairn_run_reclaim_record(&s.run);
+    }
     if (s.has_launched) {
         cairn_inputs_note_end(&s.run);
     }

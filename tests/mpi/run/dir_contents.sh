@@ -126,8 +126,10 @@ put stop snapshots/snap_000.hdf5
 "${as_user[@]}" "$cairn" stop . 2>"$room/said"
 [ $? -eq 73 ] || fail "$what: cairn stop has not refused"
 expect_text "$room/said" "stop is not Cairn's.*SIGTERM" "$what"
+put run.json
 kill -TERM "$pid" && finish
 expect_code 85 "$what"
+expect_text "$err" 'Cairn needs the name .*run.json' "$what"
 
 mv "$work/snapshots/000001" "$work/archive" && ln -s ../archive "$work/snapshots/000001"
 user "$cairn" prune --keep 1 .
