@@ -10,6 +10,7 @@
 #include "foundation/base/text.h"
 #include "foundation/os/rank/container_runtime.h"
 #include "foundation/os/time.h"
+#include "foundation/rundir/originals.h"
 #include "foundation/rundir/paths.h"
 #include "foundation/scheduler/scheduler.h"
 #include "protocols/snapshot/store/store.h"
@@ -254,9 +255,12 @@ void cairn_summary_stopped(const cairn_run *run, const cairn_shutdown *shutdown,
 
 void cairn_summary_step_failed(const cairn_run *run, uint64_t step)
 {
+    const bool is_resumable = !cairn_is_rehearsed(run->options->dir);
+
     cairn_console_forget(run->console);
-    cairn_console_print(run->console, CAIRN_ERROR, "step %llu cannot continue, so the run has stopped. To resume: %s",
-                        (unsigned long long)step, run->options->resume_command);
+    cairn_console_print(run->console, CAIRN_ERROR, "step %llu cannot continue, so the run has stopped%s%s",
+                        (unsigned long long)step, is_resumable ? ". To resume: " : "",
+                        is_resumable ? run->options->resume_command : "");
 }
 
 /* The launcher may have refused an option, which a plain `cairn resume` would repeat. */

@@ -42,6 +42,7 @@ mkdir bin
 cp "$(type -P touch)" bin/sbatch
 PATH=$PWD/bin:$PATH rehearses 5 'a script that submits a job' sh -c 'sbatch submitted; echo end'
 says 'calls sbatch'
+expect_no_text <(cat "$out" "$err") 'To resume' 'a script that submits a job'
 
 if [ "${#ordinary[@]}" -gt 0 ]; then
     echo mine >unreadable && chmod 200 unreadable
@@ -103,6 +104,14 @@ gate
 until [ -e $room/end ]; do sleep 0.1; done
 echo two >&3
 END
+begin "${ordinary[@]}" "$cairn" --dir saved sh -c 'echo begun; exec sleep 1000'
+until_true "$limit" grep begun "$out" || give_up 'the run with --dir does not begin'
+run "${ordinary[@]}" "$cairn" rehearse true
+expect_text "$err" 'saved is running' 'beside a run with --dir'
+kill -TERM "$pid"
+finish
+rm -r saved
+
 begin "${ordinary[@]}" "$cairn" sh real.sh
 until_true "$limit" grep one result || give_up 'the real run does not begin'
 run "${ordinary[@]}" "$cairn" rehearse sh real.sh

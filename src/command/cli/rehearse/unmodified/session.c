@@ -3,6 +3,7 @@
 #include "command/cli/rehearse/unmodified/unmodified.h"
 
 #include "foundation/os/child.h"
+#include "foundation/os/dir.h"
 #include "foundation/os/host/filesystem.h"
 #include "foundation/os/shell.h"
 #include "foundation/os/time.h"
@@ -65,6 +66,11 @@ static cairn_status check_neighbours(const job_rehearsal *r, cairn_error *error)
         status = refuse_running(dirs.names[i], error);
     }
     cairn_names_free(&dirs);
+    CAIRN_DIR_EACH(entry, ".") { /* a run's --dir may have any name */
+        if (status == CAIRN_OK && cairn_rundir_has(entry.name, RUNDIR_RECORD)) {
+            status = refuse_running(entry.name, error);
+        }
+    }
     return status == CAIRN_OK ? refuse_running(cairn_path_join(earlier, r->dir, REHEARSAL_RUN_DIR), error) : status;
 }
 
