@@ -181,6 +181,16 @@ cmp -s "$out" "$room/expected" || fail "$what: another answer"
 expect_text "$work/cairn-ring/run.json" '"transparent": ?2' "$what"
 dir=$work/cairn-ring expect_freed
 
+what="options that need ranks"
+echo "- $what are not ignored in silence"
+typed --watch mpi --dir watched ./ring 1
+expect_text "$err" 'warning: --watch applies only to the ranks' "$what"
+typed --interval local=1 --local "$work" true
+expect_code 0 "$what"
+expect_text "$err" 'warning: .*local.* applies only to the ranks' "$what"
+typed --watch mpi sh -c 'mpirun -n 1 true'
+expect_no_text "$err" 'applies only' "$what"
+
 what="a program that links Cairn"
 echo "- $what is sent to cairn run"
 cp "$jobs/heat" "$work/"

@@ -13,6 +13,7 @@
 #include "foundation/base/parse.h"
 #include "foundation/os/child.h"
 #include "foundation/os/shell.h"
+#include "protocols/snapshot/interval.h"
 
 #include <ctype.h>
 #include <dlfcn.h>
@@ -184,6 +185,32 @@ static bool needs_rank(const run_settings *settings)
            run_detect_mode(options->job, true) != RUN_AS_SCRIPT;
 }
 
+/* Names a given option that a script only passes on to its steps, or returns NULL. */
+static const char *option_for_steps(const cairn_run_options *options)
+{
+    cairn_intervals levels;
+
+    if (options->interval != NULL && cairn_intervals_parse(options->interval, &levels) &&
+        (levels.local >= 0 || levels.memory >= 0)) {
+        return "an interval for `local` or `memory`";
+    }
+    if (options->watch != NULL) {
+        return "--watch";
+    }
+    return options->wait_timeout > 0 ? "--wait-timeout" : NULL;
+}
+
+static void warn_without_ranks(const cairn_run_options *options)
+{
+    const char *const option = option_for_steps(options);
+
+    if (option != NULL && run_detect_mode(options->job, true) != RUN_AS_SCRIPT) {
+        fprintf(stderr,
+                "cairn: warning: %s applies only to the ranks of a launcher. Without one, give Cairn -n 1\n",
+                option);
+    }
+}
+
 static int choose_mode(run_settings *settings)
 {
     const cairn_run_options *const options = &settings->run;
@@ -194,6 +221,9 @@ static int choose_mode(run_settings *settings)
     }
     if (options->ranks == 0 && !settings->script && needs_rank(settings)) {
         status = run_take_option(settings, run_find_option("processes"), "1");
+    }
+    if (options->ranks == 0 && !settings->script) {
+        warn_without_ranks(options);
     }
     return status == RUN_CONTINUE
                ? run_take_option(settings, run_find_option(options->ranks == 0 ? "script" : "transparent"), NULL)
