@@ -51,10 +51,10 @@ static cairn_status begin_group(cairn_process *p, const cairn_group *group, cair
         char record[CAIRN_PATH_BYTES];
 
         (void)cairn_rundir_path(record, p->dir, RUNDIR_GROUP_RECORD, NULL);
-        return cairn_fail(
-            error, CAIRN_E_CORRUPT,
-            "%s is missing, but the consensus logs exist: it is unknown what was committed, so nothing was changed",
-            record);
+        return cairn_fail(error, CAIRN_E_CORRUPT,
+                          "%s is missing, but the consensus logs exist: it is unknown what was committed, so nothing "
+                          "was changed. Restore that file, or use another --dir",
+                          record);
     }
     if ((p->incarnation > 0 && has_computed(p)) ||
         (cairn_store_has_committed(p->dir) && !began_from_snapshot(p->dir))) {

@@ -117,8 +117,8 @@ bool task_is_overdue(const companion *c, cairn_ending *ending)
         return false;
     }
     *ending = (cairn_ending){.status = (int)status, .is_own = true};
-    (void)snprintf(ending->text, sizeof ending->text, "the %s has reached its time limit of %u s",
-                   c->is_step ? "step" : "job", seconds);
+    (void)snprintf(ending->text, sizeof ending->text, "the %s has reached its time limit of %u s%s",
+                   c->is_step ? "step" : "job", seconds, c->is_step ? "" : ", which a resume does not extend");
     return true;
 }
 

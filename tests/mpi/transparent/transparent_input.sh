@@ -72,7 +72,7 @@ echo "- $what"
 damage "$dir"/standard-input/*/stdin 5
 run_transparent --other-input "${command[@]}"
 expect_code 66 "$what"
-expect_text "$err" 'stdin, the copy of standard input, is missing or damaged.*input that it was started with' "$what"
+expect_text "$err" 'stdin, the copy of standard input, is missing or damaged.*with the same input' "$what"
 run "${as_user[@]}" sh -c 'printf "%s\n" one two three four | "$@"' - "$cairn" resume "$dir"
 expect_code 0 "$what"
 expect_seen "one two three four end"

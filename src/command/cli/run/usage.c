@@ -68,12 +68,13 @@ static const cairn_usage_row rows[] = {
     STRING("interval", interval, "LEVELS", USAGE_TEXT,
            "an interval for each storage level, as in `shared=10m,local=1m,memory=10s`. `shared` is DIR, `local` is "
            "--local on each host, and `memory` needs --copies. `flush=TIME` copies the newest local snapshot to DIR in "
-           "the background; `shared` is then off unless it is given"),
+           "the background; `shared` is then off unless it is given. `local` and `memory` apply to the ranks of a "
+           "launcher or of -n"),
     STRING("local", local, "PATH", USAGE_DIRECTORY,
            "absolute path of a directory on each host, such as /dev/shm or a local disk, for `--interval local=TIME`"),
     TIME("mtbf", mtbf, 1e-3, 1e12,
          "mean time between failures of the whole job. The default interval is then the optimum for it, even if "
-         "snapshots take more than 0.5 % of the time"),
+         "snapshots take more than 0.5 % of the time, but at least 30 s"),
     INTEGER("keep", keep, "K", 1, 1e6, "number of snapshots to keep (default 2)"),
     WORD("files", files, "MODE", "auto rank host",
          "store a snapshot in one file for each `rank`, or for each `host`. The default, `auto`, chooses `host` above "
@@ -125,7 +126,7 @@ static const cairn_usage_row rows[] = {
                "write each decision and its reason to DIR/log/debug, also after `cairn resume`. "
                "CAIRN_LOG=restore,journal chooses topics instead: snapshot, restore, journal, failure, launch, steps, "
                "batch, message"),
-    FLAG("trace", trace, "record every message and snapshot in DIR/trace, for `cairn trace`"),
+    FLAG("trace", trace, "record every message and snapshot in DIR/trace, or in a step's directory, for `cairn trace`"),
     INTEGER("trace-size", trace_size, "MIB", 1, TRACE_MIB_MAX,
             "size of each rank's trace (default " USAGE_NUMBER(TRACE_MIB_DEFAULT) "); the oldest events are dropped"),
     WORD("clock", clock, "KIND", "lamport vector", "logical clock: lamport (default) or vector"),
@@ -154,7 +155,8 @@ static const cairn_usage_row rows[] = {
                "launch the ranks with the `mpirun` of the MPI that Cairn was built with (default), or with `srun` in a "
                "Slurm allocation"),
     USAGE_STRING("mpirun-args", 0, run_settings, mpirun_args, "ARGS", USAGE_TEXT,
-                 "additional arguments for mpirun, quoted as in a shell: `--mpirun-args '--map-by node'`"),
+                 "additional arguments for mpirun, quoted as in a shell: `--mpirun-args '--mca NAME VALUE'`. If your "
+                 "command calls a launcher, give --map-by and --bind-to to that one"),
     USAGE_STRING("srun-args", 0, run_settings, srun_args, "ARGS", USAGE_TEXT,
                  "additional arguments for srun, with `--launcher srun`"),
     STRING("container", container, "COMMAND", USAGE_TEXT,

@@ -12,7 +12,7 @@
 #include <unistd.h>
 
 #define START_OVER "start a new run with --start-over"
-#define SAME_INPUT "give the run the input that it was started with, or " START_OVER
+#define SAME_INPUT "repeat the command that started the run, with the same input, or " START_OVER
 
 static cairn_status with_cure(cairn_status status, const cairn_error *cause, const char *cure, cairn_error *error)
 {

@@ -285,8 +285,8 @@ __attribute__((constructor(101))) static void replace_launcher(int argc, char **
     if (control->script.dir[0] == '\0') {
         cairn_self.control->is_script_after_all = true;
         refuse(CAIRN_EXIT_USAGE, name,
-               "was called by a rank of a transparent run: to run a job script, whose launchers become steps, use "
-               "`cairn run --transparent --script`");
+               "was called by a rank of a transparent run: to run a job script, whose launchers become steps, give "
+               "Cairn `--script --start-over`");
     }
     if (kind == LAUNCHER) {
         (void)call_on_guess(SYS_unlinkat);
