@@ -78,8 +78,9 @@ const cairn_usage cairn_stop_usage = {
         "host that shares DIR. Without DIR, it is the only run here, or the only running one.\n"
         "If you type this command on a terminal, and the run is known to be unable to take a snapshot, it only says "
         "what would be lost. In a script it always stops the run.\n"
-        "If nothing is running in DIR, the request remains, and a queued or requeued job exits as soon as it "
-        "starts. Starting or submitting the job yourself clears the request; an automatic requeue does not.",
+        "If nothing is running in DIR, the request remains, and a queued job that uses `cairn sbatch` or --obey-stop "
+        "exits as soon as it starts. Starting or submitting the job yourself clears the request; a requeue by Slurm or "
+        "Grid Engine does not.",
     .rows = rows,
     .statuses = statuses,
     .operands = USAGE_DIRECTORY,
@@ -194,8 +195,9 @@ static void report_idle(const char *dir)
         printf("%s: nothing to stop: the run is done\n", dir);
     } else {
         (void)cairn_shell_quote(quoted, sizeof quoted, dir);
-        printf("%s: not running; a queued job will exit when it starts. To undo that: %s stop --withdraw %s\n", dir,
-               cairn_program_name(), quoted);
+        printf("%s: not running; a queued job will exit when it starts, if it uses `cairn sbatch` or --obey-stop. To "
+               "undo that: %s stop --withdraw %s\n",
+               dir, cairn_program_name(), quoted);
     }
     cairn_run_record_free(record);
 }
