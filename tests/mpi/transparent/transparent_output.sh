@@ -102,10 +102,28 @@ finish
 show=$room/terminal expect_text "$room/terminal" 'standard output continues in second' "a terminal"
 show=$room/terminal expect_no_text "$room/terminal" 'line 4' "a terminal"
 touch "$room/state/"{4,5}
-"${as_user[@]}" "$cairn" resume "$dir" 2>"$err" </dev/null | cat >"$work/rest"
+# The file has a reader meanwhile, as with `tail -f`.
+"${as_user[@]}" "$cairn" resume "$dir" 2>"$err" </dev/null | cat >"$work/rest" 3<"$work/second"
 expect_file rest "a pipe" 'line 5'
 expect_file second "the remembered file" 'line '{1..5}
 expect_file first "the file that was left" 'line '{1,2}
+
+echo "- a file that another process may be writing is left to it, with a warning if it has not grown"
+for reader in 'tee -a log' 'cat 3>>log'; do
+    fresh
+    write_program lines <<<'echo one; gate go; echo two'
+    start "--dir $dir ./lines >log"
+    await_text "$work/log" one
+    stop_run
+    touch "$room/state/go"
+    start "resume $dir | $reader >/dev/null"
+    finish
+    if [[ $reader == tee* ]]; then
+        expect_file log "$reader" one two
+    else
+        expect_text "$err" 'warning: .*log, where standard output went before, is not continued' "$reader"
+    fi
+done
 
 # The result is the number of files in $room/state/tries, which the test changes.
 changing='echo start; echo "result $(ls '$room'/state/tries | wc -l)"; echo aside >&2; gate go; echo end'

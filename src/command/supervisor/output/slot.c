@@ -13,10 +13,11 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#define DIFFERS    " has lines that came out differently after a rollback"
-#define WRONG_DATA "the binary data on standard output is wrong, because it differed after a rollback"
-#define NO_COPY    "%s is not exact, and its copy was dropped when the disk was nearly full: %s"
-#define IS_IN      "; the exact output is in %s"
+#define DIFFERS       " has lines that came out differently after a rollback"
+#define WRONG_DATA    "the binary data on standard output is wrong, because it differed after a rollback"
+#define NO_COPY       "%s is not exact, and its copy was dropped when the disk was nearly full: %s"
+#define NOT_CONTINUED "%s, where %s went before, is not continued"
+#define IS_IN         "; the exact output is in %s"
 
 /* ---------------------------------------------------------------- the exact output */
 
@@ -227,8 +228,7 @@ static bool open_on(cairn_output_slot *slot, int fd)
 static void tell(const cairn_output_slot *slot, const char *path, bool is_continued)
 {
     if (!is_continued) {
-        cairn_console_print(slot->setup.console, CAIRN_NOTE, "%s, where %s went before, is not continued", path,
-                            slot->setup.name);
+        cairn_console_print(slot->setup.console, CAIRN_NOTE, NOT_CONTINUED, path, slot->setup.name);
     } else if (!slot->is_quiet) {
         cairn_console_print(slot->setup.console, CAIRN_NOTE, "%s continues in %s", slot->setup.name, path);
     }
@@ -304,15 +304,18 @@ cairn_status cairn_output_slot_open(cairn_output_slot *slot, bool continues, cai
 
 /* ---------------------------------------------------------------- a file beside a pipe */
 
-/* The pipe may lead to the same file, as with `| tee -a`. A lease is refused while another process
- * has the file open. SIGURG is ignored, in case one opens it at this moment. */
-static bool is_used_by_other(const cairn_output_slot *slot, int fd)
+/* A read lease is refused while any process has the file open for writing. SIGURG is ignored, in
+ * case one opens it at this moment. */
+static bool has_writer(const char *path)
 {
+    int fd = open(path, O_RDONLY | O_NONBLOCK | O_NOCTTY | O_CLOEXEC);
+
     (void)fcntl(fd, F_SETSIG, SIGURG);
-    const bool is_open = fcntl(fd, F_SETLEASE, F_WRLCK) != 0 && errno == EAGAIN;
+    const bool is_refused = fcntl(fd, F_SETLEASE, F_RDLCK) != 0 && errno == EAGAIN;
 
     (void)fcntl(fd, F_SETLEASE, F_UNLCK);
-    return is_open || cairn_output_fd_size(fd) != slot->left_size;
+    cairn_close(&fd);
+    return is_refused;
 }
 
 static cairn_status show_all(cairn_stream *stream, cairn_output_phase phase, cairn_error *error)
@@ -330,13 +333,20 @@ cairn_status cairn_output_slot_catch_up(cairn_output_slot *slot, bool has_ended,
 {
     const bool has_damaged_source = cairn_stream_destination(slot->stream)->has_damaged_source;
     const bool lacks_copy = cairn_destination_lacks_copy(cairn_stream_destination(slot->stream));
+    const bool may_be_written = has_writer(slot->left_path); /* the pipe may lead to it, as with `| tee -a` */
+    char exact[CAIRN_PATH_BYTES];
     cairn_error failure = {0};
 
+    (void)name_ranks(slot, exact);
     cairn_stream_close(slot->stream);
     slot->stream = NULL;
     slot->file = open_left(slot->left_path);
-    if (has_damaged_source || is_used_by_other(slot, slot->file) || !open_on(slot, slot->file)) {
+    if (cairn_output_fd_size(slot->file) != slot->left_size) {
         tell(slot, slot->left_path, false);
+    } else if (has_damaged_source || may_be_written || !open_on(slot, slot->file)) {
+        cairn_console_print(slot->setup.console, CAIRN_WARNING, NOT_CONTINUED "%s; the output is in %s",
+                            slot->left_path, slot->setup.name,
+                            may_be_written ? ", because another process may be writing it" : "", exact);
         failure = slot->left_failure;
     } else if (show_all(slot->stream, CAIRN_OUTPUT_PAUSED, &failure) != CAIRN_OK ||
                (has_ended && show_all(slot->stream, CAIRN_OUTPUT_ENDED, &failure) != CAIRN_OK) ||
