@@ -5,6 +5,7 @@
 #include "foundation/os/host/features.h"
 #include "foundation/os/rank/container_call.h"
 #include "foundation/os/rank/container_runtime.h"
+#include "foundation/rundir/originals.h"
 
 #include <unistd.h>
 
@@ -134,6 +135,10 @@ cairn_status cairn_companion_choose(cairn_program *program, const cairn_run_opti
                           "--spares: %s is linked statically, so it cannot be saved, and would use the spares as "
                           "ranks: %s",
                           name, cure);
+    }
+    if (cure != NULL && cairn_is_rehearsed(options->dir)) {
+        return cairn_fail(error, CAIRN_E_INVALID,
+                          "%s is linked statically, so a rehearsal could not put its files back: %s", name, cure);
     }
     if (cure != NULL) {
         program->kind = CAIRN_PROGRAM_UNMODIFIED;

@@ -38,6 +38,14 @@ cc -x c -o netlink - <<<'int pause(void), socket(int, int, int);
 rehearses 1 'a job that cannot be saved' --time $((2 * slowness)) sh -c './netlink; echo end'
 says '^the job cannot be saved$'
 
+# A statically linked MPI runs without a journal, so nothing would put its files back.
+cc -static -x c -o static - <<'END' || give_up 'the static program does not compile'
+#include <stdio.h>
+int main(void) { return fputs("MPI_COMM_WORLD", fopen("result", "w")) < 0; }
+END
+rehearses 5 'a statically linked MPI' ./static
+expect_text "$err" 'a rehearsal could not put its files back' "$what"
+
 mkdir bin
 cp "$(type -P touch)" bin/sbatch
 PATH=$PWD/bin:$PATH rehearses 5 'a script that submits a job' sh -c 'sbatch submitted; echo end'
