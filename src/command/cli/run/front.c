@@ -205,8 +205,7 @@ static void warn_without_ranks(const cairn_run_options *options)
     const char *const option = option_for_steps(options);
 
     if (option != NULL && run_detect_mode(options->job, true) != RUN_AS_SCRIPT) {
-        fprintf(stderr,
-                "cairn: warning: %s applies only to the ranks of a launcher. Without one, give Cairn -n 1\n",
+        fprintf(stderr, "cairn: warning: %s applies only to the ranks of a launcher. Without one, give Cairn -n 1\n",
                 option);
     }
 }
