@@ -64,7 +64,7 @@ tr ' ' '\n' >"$room/others" <<'TEXT'
 --unshare-user --unsquash --userns --writable-tmpfs
 --archive --cpus --gpus --leg --nodelist --nproc-per-node --overlap --partition --standalone
 --compat --no-env --no-pid --no-privs --now --profile --rm --stop-timeout --tmpdir --underlay
---cpu-bind
+--authfile --cpu-bind --disable-cache --no-https --tag-output
 --cairn --np
 TEXT
 options_in "$room/help" >"$room/offered"

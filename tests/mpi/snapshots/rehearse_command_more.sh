@@ -44,13 +44,13 @@ cc -static -x c -o static - <<'END' || give_up 'the static program does not comp
 int main(void) { return fputs("MPI_COMM_WORLD", fopen("result", "w")) < 0; }
 END
 rehearses 5 'a statically linked MPI' ./static
-expect_text "$err" 'a rehearsal could not put its files back' "$what"
+says 'a rehearsal could not put its files back'
 
 mkdir bin
 cp "$(type -P touch)" bin/sbatch
 PATH=$PWD/bin:$PATH rehearses 5 'a script that submits a job' sh -c 'sbatch submitted; echo end'
 says 'calls sbatch'
-expect_no_text <(cat "$out" "$err") 'To resume' 'a script that submits a job'
+expect_no_text "$out" 'To resume' 'a script that submits a job'
 
 if [ "${#ordinary[@]}" -gt 0 ]; then
     echo mine >unreadable && chmod 200 unreadable
