@@ -194,14 +194,15 @@ static void fail_on_output(companion *c, const cairn_error *cause)
     ending_declare(c, &ending);
 }
 
-/* The program waits in a call whose change cannot be recorded, or what it has written is lost. */
+/* The program waits in a call whose change cannot be recorded, or that does not fit the present
+ * hosts, or what it has written is lost. */
 static void fail_on_journal(companion *c, const cairn_error *cause)
 {
     cairn_ending ending = {.status = cairn_exit_code(cause->status)};
 
     (void)program_end(c, NULL);
     (void)snprintf(ending.text, sizeof ending.text, "rank %u%s: %s", c->rank,
-                   cairn_journal_has_lost_data(c->journal)
+                   cairn_journal_has_lost_data(c->journal) || cause->status == CAIRN_E_MISMATCH
                        ? ""
                        : " was ended before a change of a file that could not have been rolled back",
                    cause->text);

@@ -531,7 +531,7 @@ static bool decode_read(jn_request *request, long number, const uint64_t *a)
     } else if (number == SYS_listen) {
         jn_before_listen(request, (int)a[0], (int)a[1]);
     } else if (number == SYS_connect) {
-        jn_before_connect(request, a[1], (uint32_t)a[2]);
+        jn_before_connect(request, (int)a[0], a[1], (uint32_t)a[2]);
     } else if (number == SYS_inotify_add_watch || number == SYS_inotify_rm_watch) {
         announce_watch(request, number == SYS_inotify_add_watch ? a[1] : 0, (uint32_t)a[2]);
     } else {

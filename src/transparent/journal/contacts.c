@@ -1,6 +1,7 @@
 /* A contact is a call that connects one part of a job script's run to another: it opens a FIFO, or
  * connects to a socket, that the other one owns. The call waits here until both are tied
  * (docs/internals/connected-parts.md). */
+#include "foundation/base/fail.h"
 #include "foundation/base/text.h"
 #include "foundation/os/file.h"
 #include "foundation/os/proc.h"
@@ -9,6 +10,7 @@
 #include "foundation/rundir/steps/offers.h"
 #include "foundation/rundir/steps/ties.h"
 #include "transparent/journal/intercept/memory.h"
+#include "transparent/journal/intercept/sockets.h"
 #include "transparent/journal/state.h"
 
 #include <fcntl.h>
@@ -19,10 +21,12 @@
 #include <unistd.h>
 
 #define RETRY_SECONDS 0.02
+#define NO_CONTACT    UINT32_MAX
 
 typedef union socket_address {
     struct sockaddr any;
     struct sockaddr_in inet; /* the port of IPv6 has the same place */
+    struct sockaddr_in6 inet6;
     struct sockaddr_un local;
     struct sockaddr_storage space; /* it is longer than `local`, so a path is terminated */
 } socket_address;
@@ -73,21 +77,23 @@ static void tie(jn_request *request, uint32_t part)
     }
 }
 
-static void approach(jn_request *request, jn_end end)
+/* Returns the owner if the call is a contact that may be made now, and otherwise NO_CONTACT. */
+static uint32_t approach(jn_request *request, jn_end end)
 {
     jn_sharing *sharing = request->journal->sharing;
     uint32_t owner = 0;
 
     if (sharing->is_alone || !jn_end_find_owner(sharing, end, &owner)) {
-        return;
+        return NO_CONTACT;
     }
     if (!jn_part_is_tied(sharing, owner) && awaits_snapshot(sharing, owner)) {
         sharing->next_try = cairn_monotonic() + RETRY_SECONDS;
         request->must_wait = true;
-        return;
+        return NO_CONTACT;
     }
     tie(request, owner);
     tie(request, sharing->claimer.part);
+    return request->must_wait ? NO_CONTACT : owner;
 }
 
 /* ---------------------------------------------------------------- the calls */
@@ -239,13 +245,11 @@ void jn_before_bind(jn_request *request, int fd, uint64_t pointer, uint32_t byte
 }
 
 /* Only the socket knows a port that the kernel has chosen. Before Linux 5.6 it cannot be asked. */
-static uint16_t find_port(const jn_request *request, int fd, int backlog)
+static uint16_t find_port(const jn_request *request, int fd, int backlog, bool *is_on_all_addresses)
 {
-    int process = (int)syscall(CAIRN_SYS_PIDFD_OPEN, jn_process_of(request->call->thread), 0);
-    int copy = (int)syscall(CAIRN_SYS_PIDFD_GETFD, process, fd, 0);
+    int copy = jn_copy_socket(request->call, fd);
     socket_address address = {.space = {0}};
 
-    cairn_close(&process);
     if (copy < 0) {
         return request->journal->sharing->bound_port;
     }
@@ -254,23 +258,32 @@ static uint16_t find_port(const jn_request *request, int fd, int backlog)
         (void)getsockname(copy, &address.any, &(socklen_t){sizeof address});
     }
     cairn_close(&copy);
+    *is_on_all_addresses = address.any.sa_family == AF_INET ? address.inet.sin_addr.s_addr == INADDR_ANY
+                                                            : IN6_IS_ADDR_UNSPECIFIED(&address.inet6.sin6_addr);
     return port_of(&address);
 }
 
 void jn_before_listen(jn_request *request, int fd, int backlog)
 {
-    const uint16_t number = is_of_part(request) ? find_port(request, fd, backlog) : 0;
+    bool is_on_all_addresses = false;
+    const uint16_t number = is_of_part(request) ? find_port(request, fd, backlog, &is_on_all_addresses) : 0;
 
     if (number == 0) {
         return;
     }
     const jn_sharing *sharing = request->journal->sharing;
+    const jn_end end = jn_end_of_port(sharing, number, NULL);
+    cairn_error error;
 
-    take(request, jn_end_of_port(sharing, number, NULL));
+    take(request, end);
+    if (jn_end_serve(sharing, end, is_on_all_addresses, &error) != CAIRN_OK) {
+        halt(request, &error);
+    }
     offer_port(sharing, number);
 }
 
-static void connect_to(jn_request *request, jn_end end)
+/* Returns the same as approach. */
+static uint32_t connect_to(jn_request *request, jn_end end)
 {
     const jn_sharing *sharing = request->journal->sharing;
     char value[32];
@@ -279,7 +292,33 @@ static void connect_to(jn_request *request, jn_end end)
         !cairn_proc_getenv(request->call->thread, cairn_config_name(CONFIG_JOINED_PORT), value, sizeof value)) {
         cairn_offers_note_own_call(sharing->dir);
     }
-    approach(request, end);
+    return approach(request, end);
+}
+
+/* A restored client remembers where its server was. If it called that host, the server would wait
+ * for it for ever. */
+static void connect_to_port(jn_request *request, int fd, const socket_address *address)
+{
+    const jn_sharing *sharing = request->journal->sharing;
+    const jn_end end = jn_end_of_port(sharing, port_of(address), &address->any);
+    const uint32_t owner = connect_to(request, end);
+    jn_server_move move;
+    char name[JN_PART_NAME_BYTES];
+    cairn_error error;
+
+    if (owner == NO_CONTACT || !jn_end_has_moved(sharing, end, owner, &move)) {
+        return;
+    }
+    if (move.is_on_all_addresses && jn_redirect_connect(&request->journal->channel, request->call, fd, &address->any,
+                                                        move.to, &request->is_answered)) {
+        return;
+    }
+    (void)cairn_fail(
+        &error, CAIRN_E_MISMATCH,
+        "a program calls %s at port %u of %s, but it has moved to %s. To redirect the call, Cairn needs a "
+        "listener on all addresses, a host name that resolves, Linux 5.6 and ptrace. Resume on the earlier hosts",
+        jn_part_name(name, owner), port_of(address), move.from, move.to);
+    halt(request, &error);
 }
 
 /* The socket is missing while its owner rolls back, and the call must wait then too. */
@@ -294,7 +333,7 @@ static void connect_to_path(jn_request *request, const char *path)
     jn_place_free(&place);
 }
 
-void jn_before_connect(jn_request *request, uint64_t pointer, uint32_t bytes)
+void jn_before_connect(jn_request *request, int fd, uint64_t pointer, uint32_t bytes)
 {
     socket_address address;
 
@@ -302,7 +341,7 @@ void jn_before_connect(jn_request *request, uint64_t pointer, uint32_t bytes)
         return;
     }
     if (port_of(&address) != 0) {
-        connect_to(request, jn_end_of_port(request->journal->sharing, port_of(&address), &address.any));
+        connect_to_port(request, fd, &address);
     } else if (is_abstract(&address)) {
         approach(request, abstract_end(request, &address));
     } else if (address.any.sa_family == AF_UNIX) {

@@ -297,7 +297,7 @@ void jn_note_open_fifo(cairn_journal *journal, const jn_place *place);
 void jn_before_second_name(jn_request *request, const jn_place *from, const jn_place *to);
 void jn_before_bind(jn_request *request, int fd, uint64_t pointer, uint32_t bytes);
 void jn_before_listen(jn_request *request, int fd, int backlog);
-void jn_before_connect(jn_request *request, uint64_t pointer, uint32_t bytes);
+void jn_before_connect(jn_request *request, int fd, uint64_t pointer, uint32_t bytes);
 
 /* changes.c */
 bool jn_rolls_back(const cairn_journal *journal, const jn_place *place);

@@ -1,9 +1,16 @@
 /* Which part owns a FIFO or a socket's address, together called an end. RUNDIR_ENDS has a directory for
  * the key of each end, and in that one for each part that owns it. A host's name and addresses have keys
- * too, which list the parts that have ends there. So a restore on another host adds only those. */
+ * too, which list the parts that have ends there. So a restore on another host adds only those.
+ *
+ * A rank that has listened on a TCP port is a server, and has the name PART.RANK. A file of that
+ * name in the port's directory says whether it listens on all addresses. A directory of that name
+ * has a file for the key of each address that the server has had, which names the last host on
+ * which it had it. The file for ANY_HOST names its present host. */
 #include "foundation/base/parse.h"
+#include "foundation/base/text.h"
 #include "foundation/os/dir.h"
 #include "foundation/os/durable.h"
+#include "foundation/os/file.h"
 #include "foundation/os/host.h"
 #include "foundation/os/host/filesystem.h"
 #include "foundation/rundir/paths.h"
@@ -13,10 +20,13 @@
 #include <ifaddrs.h>
 #include <inttypes.h>
 #include <netinet/in.h>
+#include <stdio.h>
 #include <string.h>
 #include <unistd.h>
 
 #define ANY_HOST 0 /* the key that lists all parts which have an end */
+
+#define SERVER_NAME_BYTES 24
 
 static const char *key_path(char path[static CAIRN_PATH_BYTES], const jn_sharing *sharing, uint64_t key)
 {
@@ -104,11 +114,6 @@ static cairn_status add_host(jn_sharing *sharing, cairn_error *error)
     return status == CAIRN_OK ? add_own(sharing, ANY_HOST, error) : status;
 }
 
-cairn_status jn_ends_open(jn_sharing *sharing, cairn_error *error)
-{
-    return is_listed(sharing, ANY_HOST, sharing->claimer.part) ? add_host(sharing, error) : CAIRN_OK;
-}
-
 bool jn_end_is_own(const jn_sharing *sharing, jn_end end)
 {
     return sharing->has_listed_host && is_listed(sharing, end.key, sharing->claimer.part) &&
@@ -148,4 +153,120 @@ cairn_status jn_end_take(jn_sharing *sharing, jn_end end, cairn_error *error)
     while (jn_end_find_owner(sharing, end, &earlier) && rmdir(entry_path(path, sharing, end.key, earlier)) == 0) {
     }
     return jn_end_share(sharing, end, error);
+}
+
+/* ---------------------------------------------------------------- the hosts of servers */
+
+static const char *own_server_name(char name[static SERVER_NAME_BYTES], const jn_sharing *sharing)
+{
+    (void)snprintf(name, SERVER_NAME_BYTES, "%" PRIu32 ".%" PRIu32, sharing->claimer.part, sharing->options->rank);
+    return name;
+}
+
+static const char *address_path(char path[static CAIRN_PATH_BYTES], const jn_sharing *sharing, const char *server,
+                                uint64_t key)
+{
+    (void)cairn_rundir_path(path, sharing->dir, RUNDIR_ENDS, NULL);
+    (void)cairn_path_format(path, NULL, "%s/%s/%016" PRIx64, path, server, key);
+    return path;
+}
+
+/* Returns false if the server has never had the address with this key. */
+static bool read_host(const jn_sharing *sharing, const char *server, uint64_t key,
+                      char host[static CAIRN_HOST_NAME_BYTES])
+{
+    char path[CAIRN_PATH_BYTES];
+    char parent[CAIRN_PATH_BYTES];
+
+    cairn_fs_refresh(AT_FDCWD, cairn_path_parent(parent, address_path(path, sharing, server, key)));
+    return cairn_file_read_line(path, host, CAIRN_HOST_NAME_BYTES);
+}
+
+/* A file that has this text already is left alone, which saves two syncs. */
+static cairn_status store_text(const char *path, const char *text, cairn_error *error)
+{
+    char stored[CAIRN_HOST_NAME_BYTES];
+    char parent[CAIRN_PATH_BYTES];
+
+    if (cairn_file_read_line(path, stored, sizeof stored) && strcmp(stored, text) == 0) {
+        return CAIRN_OK;
+    }
+    const cairn_status status = cairn_make_directories(cairn_path_parent(parent, path), error);
+
+    return status == CAIRN_OK ? cairn_replace_file(path, text, strlen(text), error) : status;
+}
+
+/* Loopback addresses are left out, since a call of one must stay on the caller's host. */
+static cairn_status store_own_host(const jn_sharing *sharing, cairn_error *error)
+{
+    char server[SERVER_NAME_BYTES];
+    char host[CAIRN_HOST_NAME_BYTES];
+    char path[CAIRN_PATH_BYTES];
+    struct ifaddrs *list = NULL;
+    cairn_status status = CAIRN_OK;
+
+    (void)own_server_name(server, sharing);
+    (void)cairn_host_name(host);
+    if (getifaddrs(&list) == 0) {
+        for (const struct ifaddrs *item = list; status == CAIRN_OK && item != NULL; item = item->ifa_next) {
+            const uint64_t key = key_of_host(sharing, item->ifa_addr);
+
+            if (key != key_of_this_host(sharing)) {
+                status = store_text(address_path(path, sharing, server, key), host, error);
+            }
+        }
+        freeifaddrs(list);
+    }
+    return status == CAIRN_OK ? store_text(address_path(path, sharing, server, ANY_HOST), host, error) : status;
+}
+
+cairn_status jn_end_serve(const jn_sharing *sharing, jn_end end, bool is_on_all_addresses, cairn_error *error)
+{
+    char server[SERVER_NAME_BYTES];
+    char path[CAIRN_PATH_BYTES];
+    const cairn_status status = store_own_host(sharing, error);
+
+    (void)cairn_path_format(path, NULL, "%s/%s", key_path(path, sharing, end.key), own_server_name(server, sharing));
+    return status == CAIRN_OK ? store_text(path, is_on_all_addresses ? "all" : "one", error) : status;
+}
+
+bool jn_end_has_moved(const jn_sharing *sharing, jn_end end, uint32_t owner, jn_server_move *move)
+{
+    char port[CAIRN_PATH_BYTES];
+    char prefix[SERVER_NAME_BYTES];
+    bool has_moved = false;
+
+    (void)snprintf(prefix, sizeof prefix, "%" PRIu32 ".", owner);
+    CAIRN_DIR_EACH(entry, key_path(port, sharing, end.key)) {
+        jn_server_move found;
+        char path[CAIRN_PATH_BYTES];
+        char scope[8];
+
+        if (!cairn_starts_with(entry.name, prefix) || !read_host(sharing, entry.name, end.host, found.from) ||
+            !read_host(sharing, entry.name, ANY_HOST, found.to)) {
+            continue;
+        }
+        if (strcmp(found.from, found.to) == 0) {
+            return false;
+        }
+        (void)cairn_path_format(path, NULL, "%s/%s", port, entry.name);
+        found.is_on_all_addresses = cairn_file_read_line(path, scope, sizeof scope) && strcmp(scope, "all") == 0;
+        *move = found;
+        has_moved = true;
+    }
+    return has_moved;
+}
+
+cairn_status jn_ends_open(jn_sharing *sharing, cairn_error *error)
+{
+    char server[SERVER_NAME_BYTES];
+    char host[CAIRN_HOST_NAME_BYTES];
+
+    if (!is_listed(sharing, ANY_HOST, sharing->claimer.part)) {
+        return CAIRN_OK;
+    }
+    const bool is_server = read_host(sharing, own_server_name(server, sharing), ANY_HOST, host);
+    const cairn_status status = add_host(sharing, error);
+
+    return status == CAIRN_OK && is_server ? store_own_host(sharing, error) : status;
 }

@@ -11,6 +11,7 @@
 #ifndef CAIRN_JOURNAL_CLAIMS_SHARING_H
 #define CAIRN_JOURNAL_CLAIMS_SHARING_H
 
+#include "foundation/os/host.h"
 #include "transparent/journal/core/claims.h"
 #include "transparent/journal/core/plan.h"
 #include "transparent/journal/journal.h"
@@ -119,6 +120,16 @@ bool jn_end_find_owner(const jn_sharing *sharing, jn_end end, uint32_t *part);
 /* This part becomes an owner of the end, or its only owner. */
 cairn_status jn_end_share(jn_sharing *sharing, jn_end end, cairn_error *error);
 cairn_status jn_end_take(jn_sharing *sharing, jn_end end, cairn_error *error);
+
+typedef struct jn_server_move {
+    char from[CAIRN_HOST_NAME_BYTES], to[CAIRN_HOST_NAME_BYTES];
+    bool is_on_all_addresses;
+} jn_server_move;
+
+/* This rank listens on the TCP port, so its host is recorded now and at each later launch. */
+cairn_status jn_end_serve(const jn_sharing *sharing, jn_end end, bool is_on_all_addresses, cairn_error *error);
+/* Whether the owner has served the port at this address, and now does so only on another host. */
+bool jn_end_has_moved(const jn_sharing *sharing, jn_end end, uint32_t owner, jn_server_move *move);
 
 /* sharing.c */
 cairn_status jn_sharing_open(cairn_journal *journal, cairn_error *error);
