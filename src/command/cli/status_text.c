@@ -7,6 +7,7 @@
 #include "foundation/base/text.h"
 #include "foundation/os/shell.h"
 #include "foundation/rundir/paths.h"
+#include "foundation/rundir/steps/step.h"
 
 #include <inttypes.h>
 #include <math.h>
@@ -60,11 +61,14 @@ static const char *progress(char text[TEXT_BYTES], const cairn_run_status *s, in
 static const char *resume_command(char text[CAIRN_SHELL_COMMAND_BYTES], const cairn_run_status *s)
 {
     char words[CAIRN_JOB_WORD_BYTES] = "resume";
+    char script[CAIRN_PATH_BYTES];
+    const bool is_step = cairn_step_locate(s->dir, script, &(uint64_t){0}) && cairn_rundir_has(script, RUNDIR_FLOOR);
+    const char *const dir = is_step ? script : s->dir; /* A step resumes only with its script. */
 
-    if (cairn_rundir_has(s->dir, RUNDIR_SBATCH_SUBMISSION)) {
-        (void)snprintf(words, sizeof words, "%s --resume", submitter_command_of(s->dir));
+    if (cairn_rundir_has(dir, RUNDIR_SBATCH_SUBMISSION)) {
+        (void)snprintf(words, sizeof words, "%s --resume", submitter_command_of(dir));
     }
-    return cairn_shell_command(text, words, s->dir);
+    return cairn_shell_command(text, words, dir);
 }
 
 /* ---------------------------------------------------------------- one run */

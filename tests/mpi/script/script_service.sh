@@ -21,6 +21,8 @@ finish
 expect_code 85 "$what"
 expect_no_text "$err" 'warning|killed' "$what"
 has_committed "$(step_dir 1)" || give_up "$what: the step has no last snapshot"
+run "${as_user[@]}" "$cairn" status "$(step_dir 1)"
+expect_text "$out" "to resume .* resume $dir\$" "the status of a stopped step"
 
 what="an image that others can write"
 chmod g+w "$dir"/snapshots/*/*-000000.h5
