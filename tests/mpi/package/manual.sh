@@ -180,6 +180,7 @@ prepare() {
     fi
     cat - "$base.sh" >"$base.page" <<TEXT
 set -e -o pipefail
+trap 'echo "after \$SECONDS s: \$BASH_COMMAND" >>"$base.commands"' DEBUG
 export PKG_CONFIG_PATH='$pkgconfig' CMAKE_PREFIX_PATH='$prefix'
 at() {
     echo "\$1" >'$base.at'
@@ -217,6 +218,7 @@ run_examples() {
         [ -f "$base.page" ] || continue
         [ "$(cat "$base.page.status")" -eq 0 ] || show=$base.$(cat "$base.at").got \
             fail "$page:$(cat "$base.at"): the example ended with status $(cat "$base.page.status")"
+        [ "$(cat "$base.page.status")" -eq 0 ] || tail -n 3 "$base.commands"
         compare "$page" "$base"
     done
 }
