@@ -35,8 +35,8 @@ static const cairn_usage_row rows[] = {
 
 static const cairn_usage_status statuses[] = {
     {CAIRN_EXIT_OK, "the job was submitted"},
-    {CAIRN_EXIT_FAILURE, "the job was not submitted: sbatch has failed, or DIR is in use, another user's, or has other "
-                         "files under Cairn's names"},
+    {CAIRN_EXIT_FAILURE, "the job was not submitted: sbatch has exited with 1, or DIR is in use, another user's, or "
+                         "has other files under Cairn's names"},
     {CAIRN_EXIT_USAGE, "an option of Cairn is wrong, or the job is heterogeneous"},
     {-1, "the status of sbatch, or of the script if sbatch is told to wait"},
     {0, NULL},
