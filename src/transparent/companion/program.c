@@ -196,7 +196,7 @@ cairn_status program_launch(companion *c, cairn_error *error)
     if (gaps != NULL && !cairn_clock_gaps_parse(gaps, &options.clock_gaps)) {
         return cairn_fail(error, CAIRN_E_INVALID, "%s is not a list of periods", cairn_config_name(CONFIG_CLOCK_GAPS));
     }
-    cairn_status status = cairn_streams_begin(c->streams, &own->streams, error);
+    cairn_status status = cairn_streams_begin(c->streams, task_has_terminal(), &own->streams, error);
     if (status == CAIRN_OK) {
         status = cairn_journal_watch(c->journal, error);
     }

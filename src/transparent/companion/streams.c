@@ -422,15 +422,16 @@ void cairn_streams_close(cairn_streams *streams)
 }
 
 /* A serial command has a terminal where the user has one, and a rank where its launcher gives it. */
-static bool is_terminal(unsigned outlet)
+static bool is_terminal(unsigned outlet, bool is_given_terminal)
 {
     if (cairn_config_flag(CONFIG_SCRIPT)) {
         return (cairn_leading_u64(cairn_config_text(CONFIG_NO_TERMINAL), 0) >> outlet & 1) == 0;
     }
-    return outlet == 0 && isatty(STDOUT_FILENO);
+    return outlet == 0 && is_given_terminal;
 }
 
-cairn_status cairn_streams_begin(cairn_streams *streams, cairn_tree_externals *externals, cairn_error *error)
+cairn_status cairn_streams_begin(cairn_streams *streams, bool is_given_terminal, cairn_tree_externals *externals,
+                                 cairn_error *error)
 {
     cairn_streams *const s = streams;
     const bool is_repeated = cairn_incarnation(s->process) > 0;
@@ -439,7 +440,7 @@ cairn_status cairn_streams_begin(cairn_streams *streams, cairn_tree_externals *e
     (void)pthread_mutex_lock(&s->mutex);
     inlet_begin(&s->inlet, first.input, &s->error);
     for (unsigned i = 0; i < s->outlet_count; i++) {
-        outlet_begin(&s->outlets[i], s->states[i].output, is_repeated, is_terminal(i), &s->error);
+        outlet_begin(&s->outlets[i], s->states[i].output, is_repeated, is_terminal(i, is_given_terminal), &s->error);
         s->states[i] = (saved_state){.streams = s, .outlet = i};
     }
     terminal_begin(&s->terminal, first.has_terminal ? &first.terminal : NULL, s->outlets);

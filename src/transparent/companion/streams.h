@@ -22,8 +22,10 @@ void cairn_streams_close(cairn_streams *streams);
 
 /* Rolls back to the state that was loaded since the last call, or else to the start. Returns
  * externals 0 to 2 for a new tree, and its terminal if the user has one. They are valid until the
- * next call. The earlier tree must be gone. */
-cairn_status cairn_streams_begin(cairn_streams *streams, cairn_tree_externals *externals, cairn_error *error);
+ * next call. The earlier tree must be gone. `is_given_terminal` says whether the launcher would
+ * make the standard output of this rank a terminal. */
+cairn_status cairn_streams_begin(cairn_streams *streams, bool is_given_terminal, cairn_tree_externals *externals,
+                                 cairn_error *error);
 
 /* Becomes readable when a stream has failed; cairn_streams_drain then says why. It never
  * changes. */

@@ -98,6 +98,14 @@ cairn_status task_add_exports(companion *c, cairn_error *error)
     return CAIRN_OK;
 }
 
+/* Without a task, the companion's own launcher is the only one. */
+bool task_has_terminal(void)
+{
+    const char *const reported = cairn_task_get(&task, TASK_TERMINAL);
+
+    return reported != NULL ? reported[0] == '1' : isatty(STDOUT_FILENO) == 1;
+}
+
 const char *task_node(const char *host)
 {
     const char *const home = cairn_task_get(&task, TASK_HOST);

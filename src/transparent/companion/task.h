@@ -19,6 +19,8 @@ int task_status_without_memory(void);
 /* Records the program's exit status for the step's result. Returns true if the other tasks are to
  * continue whatever it is. */
 bool task_ends_alone(const companion *c, int exit_status);
+/* Whether the launcher gives the program a terminal as its standard output. */
+bool task_has_terminal(void);
 /* The launcher's name of this host, which has the name `host`. */
 const char *task_node(const char *host);
 

@@ -106,6 +106,7 @@ static void describe(cairn_step_task *task, char *const *words)
     cairn_task_add(task, TASK_HOST, "%s", cairn_host_name(host));
     cairn_task_add(task, TASK_PROGRAM, "%s", words[WORD_PROGRAM]);
     cairn_task_add(task, TASK_UMASK, "%u", mask);
+    cairn_task_add(task, TASK_TERMINAL, "%d", isatty(STDOUT_FILENO));
     add_cpus(task);
     if (getcwd(path, sizeof path) != NULL) {
         cairn_task_add(task, TASK_WORKDIR, "%s", path);

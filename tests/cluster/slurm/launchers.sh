@@ -49,6 +49,9 @@ export KEPT=kept
 second=$(scontrol show hostnames | tail -n 1)
 
 try srun ./tell
+try srun -N1 -n1 test -t 1
+try srun -N1 -n1 --unbuffered test -t 1
+try mpirun -n 1 test -t 1
 try srun -lm cyclic -n3 --chdir other --export=SET=set "$PWD/tell"
 try srun -N1 -n1 -c2 -w "$second" -o 'out-%j-%3t' --job-name=one cat <<<line
 try srun -o 'host-%N' -e 'task-%t' --open-mode=truncate sh -c 'echo out; echo "error $SLURM_PROCID" >&2'

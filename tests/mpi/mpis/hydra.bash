@@ -10,6 +10,7 @@
 write view <<'SCRIPT'
 #!/bin/sh
 [ "$PMI_RANK" != 0 ] || cat >/dev/null
+[ ! -t 1 ] || echo "rank $PMI_RANK has a terminal"
 echo "rank $PMI_RANK of $PMI_SIZE, local $MPI_LOCALRANKID of $MPI_LOCALNRANKS, ${OMPI_COMM_WORLD_RANK-no Open MPI}," \
     "in $PWD, $(grep Cpus_allowed_list /proc/self/status), A=${A-} B=${B-} KEPT=${KEPT-}: $*"
 SCRIPT

@@ -14,6 +14,12 @@ SCRIPT
 same_as_plain "the options of Hydra" more
 expect_text "$room/reference.out" '^\[2\] rank 2 of 3, .*/other, .* A=a b B= KEPT=kept: two$' "$what, without Cairn"
 
+mpicc.mpich -x c - -o "$room/bin/unflushed" <<<'#include <mpi.h>
+    #include <stdio.h>
+    #include <unistd.h>
+    int main(void) { MPI_Init(0, 0); puts("first"); return write(1, "second\n", 7) != 7 || MPI_Finalize(); }'
+same_as_plain "MPI_Init ends the buffering of standard output" sh -c 'mpiexec.mpich -n 1 unflushed'
+
 survives_mixed mpich
 
 afresh "what cannot be honoured is refused, and a time limit ends a step"

@@ -35,7 +35,7 @@ static const cairn_option_row options[] = {
     {OPTION_SURVEYED, VALUE_OPTIONAL, " exclusive overlap I immediate propagate resv-ports nice external-launcher ",
      NULL},
 
-    {OPTION_IMPLIED, 0, " u unbuffered ", NULL},
+    {OPTION_SURVEYED, 0, " u unbuffered ", NULL},
     {OPTION_IMPLIED, VALUE_OPTIONAL, " k no-kill oom-kill-step ", NULL},
     {OPTION_MULTI, 0, " multi-prog ", NULL},
     {OPTION_INPUT, 1, " i input ", NULL},
@@ -73,7 +73,6 @@ static const cairn_option_variable variables[] = {
     {"SLURM_KILL_BAD_EXIT", "kill-on-bad-exit"},
     {"SLURM_WAIT", "wait"},
     {"SLURM_MPI_TYPE", "mpi"},
-    {"SLURM_UNBUFFEREDIO", "unbuffered"},
     {"SLURM_NO_KILL", "no-kill"},
     {"SLURM_OOM_KILL_STEP", "oom-kill-step"},
     {"SLURM_HOSTFILE", "nodelist"},

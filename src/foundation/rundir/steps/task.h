@@ -24,6 +24,7 @@ typedef enum cairn_task_field {
     TASK_VARIABLE = 'e', /* repeated */
     TASK_PROGRAM = 'p',  /* its index on the command line */
     TASK_FOUND = 'f',    /* the path of the executable; absent if there is none */
+    TASK_TERMINAL = 'T', /* "1" if standard output is a terminal, or "0"; absent before 0.4.0 */
     TASK_HOLDER = 'H',   /* the socket of a reporter that stays, and starts ranks in its job step */
 
     /* Added by the supervisor. */

@@ -4,6 +4,8 @@
 #include "foundation/os/rank/loaded.h"
 #include "mpi/front/memory.h"
 
+#include <stdio.h>
+
 /* The local half has these (mpi/local/local.h). libcairnmpi has MPICH itself in its place. */
 extern void local_begin(void (*end)(int code, const char *call), MPI_Comm (*fallback)(void)) __attribute__((weak));
 extern int local_call_handler(MPI_Errhandler handler, void *handle, int code, const char *call) __attribute__((weak));
@@ -24,6 +26,8 @@ void abi_begin(void (*end)(int code, const char *call), MPI_Comm (*fallback)(voi
     end_run = end;
     if (local_begin != NULL) {
         local_begin(end, fallback);
+        /* MPICH's own MPI_Init does this, since its launchers give the ranks pipes. */
+        (void)setvbuf(stdout, NULL, _IONBF, 0);
     }
 }
 

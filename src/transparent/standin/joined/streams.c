@@ -15,9 +15,11 @@
 cairn_status joined_open_streams(const joined_step *step, joined_rank *rank, int ends[JOINED_STREAMS],
                                  cairn_error *error)
 {
+    const char *const reported = cairn_task_get(&rank->task, TASK_TERMINAL);
+
     error->status = CAIRN_OK;
     for (int fd = STDIN_FILENO; fd <= STDERR_FILENO; fd++) {
-        const bool wants_terminal = fd == STDOUT_FILENO && step->family == LAUNCHER_OPEN_MPI;
+        const bool wants_terminal = fd == STDOUT_FILENO && reported != NULL && reported[0] == '1';
         stream_connection connection = {-1, -1};
 
         if (fd == STDIN_FILENO && cairn_task_get(&rank->task, TASK_READS_INPUT) == NULL) {
