@@ -143,7 +143,7 @@ static void options_reach_the_survey(void)
     static const char *const cases[][2] = {
         {"mpirun -np 2 --map-by=core -mca a b --tag-output ./p -n 3", " -np 2 --map-by core -mca a b TOOL report"},
         {"mpiexec -n 1 a : -x A=1 -wdir /w -- b", " 0 a / : -x A=1 -wdir /w TOOL "},
-        {"srun -lun4 -N 2 --ntasks-per-n 2 --exclusive -K p", "=1 -n4 -N2 --ntasks-per-n=2 --exclusive TOOL "},
+        {"srun -lun4 -N 2 --ntasks-per-n 2 --exclusive -K p", "=1 -u -n4 -N2 --ntasks-per-n=2 --exclusive TOOL "},
         {"srun --mpi=pmix -t 5 -o out -I3 p", "^srun --no-kill --mpi=none --kill-on-bad-exit=1 -I3 TOOL "},
         {"srun -n1 : -n2 p", " 0 p / : -n2 TOOL "},
         {"mpiexec.hydra -genv A 1 -env B=2 -l -NP=2 p", "^mpiexec.hydra -genv A 1 -env B=2 -NP 2 TOOL report"},
