@@ -174,10 +174,11 @@ by_srun() {
 
 # --- jobs of `cairn sbatch`, which the cluster's user submits in $work ---
 
+# A process id would not do as the directory's name: the ids wrap around during a whole run.
 begin_case() {
-    what=$1 work=$room/case-$BASHPID
+    what=$1 work=$(mktemp -d "$room/case-XXXXXX")
     echo "- $what"
-    user_directory "$work"
+    chmod 755 "$work" && user_directory "$work"
 }
 
 user() {

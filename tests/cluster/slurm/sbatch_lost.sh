@@ -11,13 +11,13 @@ disturbed() {
     submit_script --ntasks-per-node=1 "${@:2}" job.sh
     local first=$id
     await 60 "$what" says waiting || return
-    user sbatch --output=/dev/null --dependency="afterok:$first" --wrap 'cp slurm-*.out copy' >/dev/null
+    user sbatch --output=copy.log --dependency="afterok:$first" --wrap 'cp slurm-*.out copy' >/dev/null
     touch "$work.ready"
     await_start 1 || return
     open_gate
     expect_end COMPLETED
     expect_log before waiting "step done" after
-    await 60 "$what" cmp "$log" "$work/copy"
+    await 60 "$what" cmp "$log" "$work/copy" || { ls -l "$work" && cat "$work/copy.log"; }
     took "$what"
 }
 

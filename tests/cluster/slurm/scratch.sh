@@ -10,7 +10,7 @@ scratch_job() {
 # scratch_case WHAT <<EOF: job.sh. `pause N` waits until the test opens that gate.
 scratch_case() {
     begin_case "$1"
-    dir=$work/run log=$work/log show=$work/log scratch=/tmp/scratch-$BASHPID
+    dir=$work/run log=$work/log show=$work/log scratch=/tmp/scratch-${work##*-}
     cat >"$work/pause" <<EOF
 scratch=$scratch results=$work
 pause() {
