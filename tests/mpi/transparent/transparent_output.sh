@@ -229,5 +229,17 @@ finish
 expect_code 0 "an emptied file"
 expect_text "$err" 'warning: something else has emptied .* the exact output is in' "an emptied file"
 
+echo "- equal lines do not hide that the file was emptied, and the large copy stays"
+fresh
+write_program same <<<'echo same; gate go; yes same | head -n 300000'
+start "--dir $dir ./same >>result"
+await_text "$work/result" same
+: >"$work/result"
+touch "$room/state/go"
+finish
+expect_code 0 "equal lines"
+expect_text "$err" 'warning: something else has emptied .* the exact output is in' "equal lines"
+[ "$(cat "$dir"/transparent/*/output/rank-* | wc -l)" -eq 300001 ] || fail "equal lines: the copy is not whole"
+
 expect_none_left "the end"
 report

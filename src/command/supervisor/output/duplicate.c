@@ -79,7 +79,7 @@ bool cairn_duplicate_prove(cairn_destination *d)
     }
     cairn_output_position *const ends = calloc(d->count, sizeof *ends);
     int file = cairn_output_fd_reopen(d->fd);
-    const bool is_proven = ends != NULL && has_all(d, file, ends);
+    const bool is_proven = ends != NULL && cairn_piece_list_fits(&d->pieces, file) && has_all(d, file, ends);
 
     cairn_close(&file);
     free(ends);

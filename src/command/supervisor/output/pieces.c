@@ -74,6 +74,19 @@ bool cairn_piece_list_get(cairn_piece_list *pieces, uint64_t index, cairn_output
     return piece->checksum == checksum_of(piece) && piece->rank < pieces->ranks;
 }
 
+bool cairn_piece_list_fits(cairn_piece_list *pieces, int file)
+{
+    uint64_t bytes = 0;
+    cairn_output_piece piece;
+
+    for (uint64_t i = 0; i < pieces->count; i++) {
+        if (cairn_piece_list_get(pieces, i, &piece) && piece.text.offset != CAIRN_PIECE_IN_PIPE) {
+            bytes += piece.text.bytes;
+        }
+    }
+    return bytes <= cairn_output_fd_size(file);
+}
+
 void cairn_piece_list_put(cairn_piece_list *pieces, uint64_t index, cairn_output_piece *items, size_t count)
 {
     for (size_t i = 0; i < count; i++) {

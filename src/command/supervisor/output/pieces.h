@@ -39,6 +39,9 @@ bool cairn_piece_list_is_aside(const char *directory, const char *file);
 
 /* False: that piece is damaged. */
 bool cairn_piece_list_get(cairn_piece_list *pieces, uint64_t index, cairn_output_piece *piece);
+/* Whether the file is large enough for all pieces that have gone to it. Looking for their text does
+ * not show that: if the file was emptied, equal lines of later pieces may lie in their place. */
+bool cairn_piece_list_fits(cairn_piece_list *pieces, int file);
 /* Replaces the pieces from `index` on, which are at most `count`. It sets their checksums. */
 void cairn_piece_list_put(cairn_piece_list *pieces, uint64_t index, cairn_output_piece *items, size_t count);
 /* The last pieces, which were to lie at `expected` or later and have so many bytes in all, begin at

@@ -98,14 +98,15 @@ static cairn_status end_step(cairn_output_slot *slot, bool may_correct, cairn_er
 }
 
 /* A second `cairn run ... >FILE` is refused, but its shell has emptied the file by then. */
-static bool has_lost_beginning(cairn_destination *d)
+static bool has_lost_text(cairn_destination *d)
 {
     cairn_output_piece piece;
     int fd = d->is_file && !d->was_changed && cairn_destination_wait(d, NULL) == CAIRN_OK
                  ? cairn_output_fd_reopen(d->fd)
                  : -1;
     const bool has_lost = fd >= 0 && d->pieces.count > 0 && cairn_piece_list_get(&d->pieces, 0, &piece) &&
-                          piece.text.offset != CAIRN_PIECE_IN_PIPE && !cairn_output_extent_is_in(&piece.text, fd);
+                          piece.text.offset != CAIRN_PIECE_IN_PIPE &&
+                          (!cairn_output_extent_is_in(&piece.text, fd) || !cairn_piece_list_fits(&d->pieces, fd));
 
     cairn_close(&fd);
     return has_lost;
@@ -118,7 +119,7 @@ cairn_status cairn_output_slot_report(cairn_output_slot *slot, bool may_correct,
     const bool differs = (flags & CAIRN_READER_DIFFERS) != 0;
     char path[CAIRN_PATH_BYTES];
     cairn_pack names = {0};
-    const bool is_changed = !differs && slot->setup.step == NULL && has_lost_beginning(d);
+    const bool is_changed = !differs && slot->setup.step == NULL && has_lost_text(d);
     const bool is_accepted = d->is_forced && slot->setup.step == NULL;
 
     if ((differs || is_changed) && !is_accepted && cairn_destination_lacks_copy(d)) {
