@@ -164,8 +164,10 @@ resume
 expect_code 66 "$what, with a copy of the job's file"
 expect_text "$err" 'results/deep/own was replaced by a copy' "$what"
 expect_lines "$work/results/deep/own" "$what, with a copy of the job's file" own
-"${as_user[@]}" sed -i '1i a heading' results/deep/own
+# The copy is edited in place, since a new file could get the inode that the job's file had.
+"${as_user[@]}" sh -c 'printf "a heading\nown\n" >results/deep/own'
 resume
+expect_code 66 "$what, with its line at another offset"
 expect_text "$err" 'results/deep/own was replaced by a copy' "$what, with its line at another offset"
 rm "$work/results/deep/own"
 resume
