@@ -121,7 +121,7 @@ void cairn_summary_done(const cairn_run *run, const cairn_evidence *evidence, do
     char price[CAIRN_PRICE_TEXT_BYTES];
     char snapshot[64] = "";
 
-    if (run->options->kill_count > 0 && evidence->ranks.joined == 0) {
+    if (run->options->kill_count > 0 && !run->options->kind.is_script && evidence->ranks.joined == 0) {
         cairn_console_print(run->console, CAIRN_NOTE, "--kill did nothing, since %s does not use Cairn",
                             run->options->job[0]);
     }

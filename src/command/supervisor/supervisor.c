@@ -551,7 +551,6 @@ int cairn_supervise(const cairn_run_options *options)
                                           .is_quiet = options->quiet,
                                           .publish = in_allocation && !is_step ? cairn_scheduler_set_comment : NULL,
                                           .started = s.started};
-    s.options.kill_count = options->kind.is_script ? 0 : options->kill_count; /* they are for its steps */
     cairn_monitor_control_prepare();
     cairn_choose_checks();
 

@@ -159,15 +159,6 @@ EOF
 fails_and_resumes 2 mpirun -n 2 sh a.sh
 fails_and_resumes 1 ./a.sh
 
-what="--kill without a launcher"
-echo "- $what"
-write_scripts a.sh
-begin "${as_user[@]}" cairn --kill 0@0.1 sh a.sh
-await_recoveries 1
-open_ranks
-finish
-expect_code 0 "$what"
-
 what="what cairn run cannot save"
 echo "- $what is told this form, whose -n starts ranks"
 cp "$tools/plain_ring" "$work/ring"

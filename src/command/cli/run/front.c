@@ -171,8 +171,7 @@ static bool runs_without_companion(const char *name)
 }
 
 /* Without -n the command runs once, as a job script. One rank takes its place where a script would
- * not do: a container encloses only ranks, --kill and --spares act only on them, and a program
- * without a companion can only be one. */
+ * not do: a container encloses only ranks, and a program without a companion can only be one. */
 static bool needs_rank(const run_settings *settings)
 {
     const cairn_run_options *const options = &settings->run;
@@ -180,8 +179,7 @@ static bool needs_rank(const run_settings *settings)
     if (run_continues_one_rank(settings)) {
         return true;
     }
-    return (options->container != NULL || options->kill_count > 0 || options->spares != NO_SPARES ||
-            runs_without_companion(options->job[0])) &&
+    return (options->container != NULL || runs_without_companion(options->job[0])) &&
            run_detect_mode(options->job, true) != RUN_AS_SCRIPT;
 }
 
@@ -194,20 +192,33 @@ static const char *option_for_steps(const cairn_run_options *options)
         (levels.local >= 0 || levels.memory >= 0)) {
         return "an interval for `local` or `memory`";
     }
+    if (options->spares != NO_SPARES) {
+        return "--spares";
+    }
     if (options->watch != NULL) {
         return "--watch";
     }
     return options->wait_timeout > 0 ? "--wait-timeout" : NULL;
 }
 
-static void warn_without_ranks(const cairn_run_options *options)
+static int check_without_ranks(const cairn_run_options *options)
 {
     const char *const option = option_for_steps(options);
 
-    if (option != NULL && run_detect_mode(options->job, true) != RUN_AS_SCRIPT) {
+    if ((option == NULL && options->kill_count == 0) || run_detect_mode(options->job, true) == RUN_AS_SCRIPT) {
+        return RUN_CONTINUE;
+    }
+    for (uint32_t i = 0; i < options->kill_count; i++) {
+        if (options->kills[i].rank > 0) {
+            return cairn_cli_usage_error("run", "--kill: there is no rank %u; a command without a launcher is rank 0",
+                                         options->kills[i].rank);
+        }
+    }
+    if (option != NULL) {
         fprintf(stderr, "cairn: warning: %s applies only to the ranks of a launcher. Without one, give Cairn -n 1\n",
                 option);
     }
+    return RUN_CONTINUE;
 }
 
 static int choose_mode(run_settings *settings)
@@ -222,7 +233,7 @@ static int choose_mode(run_settings *settings)
         status = run_take_option(settings, run_find_option("processes"), "1");
     }
     if (options->ranks == 0 && !settings->script) {
-        warn_without_ranks(options);
+        status = check_without_ranks(options);
     }
     return status == RUN_CONTINUE
                ? run_take_option(settings, run_find_option(options->ranks == 0 ? "script" : "transparent"), NULL)

@@ -145,6 +145,7 @@ static int resolve_kind(command_line *line)
     options->kind = kind_of(settings);
     if (options->kind.is_script) {
         options->ranks = 1;
+        options->shows_no_launcher = options->kill_count > 0 && run_detect_mode(options->job, true) != RUN_AS_SCRIPT;
         return CONTINUE;
     }
     if (cairn_is_launcher_name(cairn_path_base(options->job[0])) && options->kind.saves_processes) {

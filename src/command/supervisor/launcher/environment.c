@@ -87,13 +87,15 @@ static void override_number(cairn_command *command, cairn_config variable, doubl
     override(command, variable, value > 0 ? text : "");
 }
 
-/* Passes on the orders of --kill that have not been carried out, timed from this launch. */
+/* Passes on the orders of --kill that have not been carried out, timed from this launch. A script
+ * that calls a launcher leaves them to its steps. */
 static void set_kills(const cairn_launch_plan *plan, cairn_command *command)
 {
+    const bool is_for_steps = plan->options->kind.is_script && !plan->options->shows_no_launcher;
     char orders[CAIRN_KILLS_MAX * 48] = "";
     char path[CAIRN_PATH_BYTES];
 
-    for (uint32_t i = 0; i < plan->options->kill_count; i++) {
+    for (uint32_t i = 0; i < plan->options->kill_count && !is_for_steps; i++) {
         const cairn_kill_order *const order = &plan->options->kills[i];
 
         if (cairn_rundir_numbered(path, plan->options->dir, RUNDIR_KILLED, i, NULL) == CAIRN_OK &&

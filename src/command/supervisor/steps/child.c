@@ -2,13 +2,16 @@
 
 #include "foundation/base/fail.h"
 #include "foundation/os/child.h"
+#include "foundation/os/file.h"
 #include "foundation/os/proc.h"
 #include "foundation/os/shell.h"
+#include "foundation/rundir/steps/step.h"
 
+#include <fcntl.h>
 #include <math.h>
 #include <unistd.h>
 
-static void add_options(cairn_strings *words, const cairn_run_options *options, double elapsed, bool is_first)
+static void add_options(cairn_strings *words, const cairn_run_options *options)
 {
     const cairn_strings *const remembered = &options->invocation->options;
 
@@ -18,15 +21,42 @@ static void add_options(cairn_strings *words, const cairn_run_options *options, 
     if (options->ignore_cpu_features) {
         cairn_strings_add(words, "--ignore-cpu-features");
     }
+}
+
+static bool has_ranks(const char *step)
+{
+    cairn_step_request request = {0};
+    const bool has =
+        cairn_step_request_read(step, &request, NULL) == CAIRN_OK && !cairn_step_request_is_command(&request);
+
+    cairn_step_request_free(&request);
+    return has;
+}
+
+/* Takes an order of --kill from the script's own rank. Returns false if that no longer has it. */
+static bool take_kill(const char *dir, uint32_t index)
+{
+    char path[CAIRN_PATH_BYTES];
+
+    (void)cairn_rundir_numbered(path, dir, RUNDIR_KILLED, index, NULL);
+    int fd = open(path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0644);
+    const bool is_taken = fd >= 0;
+
+    cairn_close(&fd);
+    return is_taken;
+}
+
+static void add_kills(cairn_strings *words, const cairn_run_options *options, double elapsed)
+{
     for (uint32_t i = 0; i < options->kill_count; i++) {
-        if (options->kills[i].at > elapsed || is_first) {
+        if (take_kill(options->dir, i) || options->kills[i].at > elapsed) {
             cairn_strings_add(words, "--kill=%u@%.3f", options->kills[i].rank, fmax(options->kills[i].at - elapsed, 0));
         }
     }
 }
 
-cairn_status cairn_step_start(const cairn_run_options *options, const char *step, double elapsed, bool is_first,
-                              int notices, pid_t *pid, cairn_error *error)
+cairn_status cairn_step_start(const cairn_run_options *options, const char *step, double elapsed, int notices,
+                              pid_t *pid, cairn_error *error)
 {
     char self[CAIRN_PATH_BYTES];
     cairn_strings words = {0};
@@ -39,7 +69,10 @@ cairn_status cairn_step_start(const cairn_run_options *options, const char *step
     cairn_strings_add(&words, "%s", cairn_program_name());
     cairn_strings_add(&words, CAIRN_STEP_COMMAND);
     cairn_strings_add(&words, "%s", step);
-    add_options(&words, options, elapsed, is_first);
+    add_options(&words, options);
+    if (options->kill_count > 0 && has_ranks(step)) {
+        add_kills(&words, options, elapsed);
+    }
     const cairn_child child = {
         .argv = (const char *const *)words.items,
         .program = cairn_proc_path(self, getpid(), "exe"), /* even if Cairn was installed anew */

@@ -15,8 +15,8 @@
 #define CAIRN_STEP_FORCE SIGQUIT
 
 /* `options` are the script's, whose supervisor has run for `elapsed` seconds. The first step
- * that it starts also gets the orders of --kill whose time has passed. */
-cairn_status cairn_step_start(const cairn_run_options *options, const char *step, double elapsed, bool is_first,
-                              int notices, pid_t *pid, cairn_error *error);
+ * with ranks also gets the orders of --kill that are overdue. */
+cairn_status cairn_step_start(const cairn_run_options *options, const char *step, double elapsed, int notices,
+                              pid_t *pid, cairn_error *error);
 
 #endif

@@ -69,13 +69,11 @@ static void find_directories(cairn_steps *steps)
 
 static bool start_child(cairn_steps *steps, step *s, const char *path)
 {
-    const bool is_first = !steps->has_started_one;
     cairn_error error;
 
-    steps->has_started_one = true;
     s->started = cairn_monotonic();
-    if (cairn_step_start(steps->options, path, s->started - steps->started, is_first, steps->notices[1], &s->child,
-                         &error) != CAIRN_OK) {
+    if (cairn_step_start(steps->options, path, s->started - steps->started, steps->notices[1], &s->child, &error) !=
+        CAIRN_OK) {
         cairn_console_print(steps->console, CAIRN_ERROR, "step %" PRIu64 ": %s", s->life.number, error.text);
         return false;
     }

@@ -20,7 +20,6 @@ struct cairn_steps {
     const cairn_run_options *options;
     cairn_console *console;
     double started;
-    bool has_started_one;
     bool has_had_ties; /* before this launch of the script, which may therefore be held */
     int notices[2];
 
