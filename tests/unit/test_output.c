@@ -407,7 +407,7 @@ static void a_failed_attempt_stays_only_without_a_snapshot(void)
     }
 }
 
-static void incomplete_lines_wait_for_the_end(void)
+static void incomplete_lines_come_last(void)
 {
     begin();
     print(2, "two\nhalf");
@@ -418,6 +418,50 @@ static void incomplete_lines_wait_for_the_end(void)
     CU_ASSERT(shows("one\n"));
     show_rest(CAIRN_OUTPUT_ENDED);
     CU_ASSERT(shows("half"));
+    end();
+}
+
+static void incomplete_lines_wait_for_a_moment(void)
+{
+    begin();
+    print(0, "working");
+    CU_ASSERT(shows(""));
+    now += 1;
+    CU_ASSERT(shows("working"));
+    print(1, "one\n");
+    for (int i = 0; i < 2; i++) {
+        now += 1.5;
+        print(0, ".");
+        CU_ASSERT(shows(i == 0 ? "." : ".one\n"));
+    }
+    end();
+
+    begin();
+    options.ranks = 1;
+    replace_supervisor();
+    print(0, "a\nvalue? ");
+    CU_ASSERT(shows("a\nvalue? "));
+    end();
+}
+
+static void a_shared_file_gets_whole_lines(void)
+{
+    char buffer[4097] = "";
+
+    begin();
+    redirect("log", O_APPEND);
+    print(1, memset(buffer, 'x', sizeof buffer - 1));
+    print(0, "alone");
+    show();
+    now += 60;
+    CU_ASSERT(file_has("log", "alone"));
+    print(0, "\n");
+    show();
+    append_foreign("other\n");
+    print(0, "half");
+    show();
+    now += 60;
+    CU_ASSERT(file_has("log", "alone\nother\n"));
     end();
 }
 
@@ -913,7 +957,8 @@ UNIT_MAIN("output", {"a difference in a pipe", a_pipe_is_told_of_a_difference_on
           {"a job's own log", a_log_is_known_by_the_id_in_its_name},
           {"another file", any_file_gets_all_output_in_its_order},
           {"a failed attempt", a_failed_attempt_stays_only_without_a_snapshot},
-          {"incomplete lines", incomplete_lines_wait_for_the_end},
+          {"incomplete lines", incomplete_lines_come_last}, {"prompts and dots", incomplete_lines_wait_for_a_moment},
+          {"whole lines in a shared file", a_shared_file_gets_whole_lines},
           {"a long line", a_long_line_holds_other_ranks_back_for_a_while},
           {"a line shown in part", a_line_that_was_shown_in_part_continues},
           {"a failed program", a_failed_program_repeats_its_message}, {"damaged records", damaged_records_lose_nothing},

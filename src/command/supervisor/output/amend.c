@@ -132,11 +132,14 @@ void cairn_amend(cairn_destination *d, uint32_t rank, const char *label)
         cairn_lines lines = {.data = (char *)repeat.data, .bytes = repeat.bytes};
 
         merge_equal_lines(&shown);
-        while (cairn_lines_next(&lines) && !lines.is_torn) {
+        if (d->readers[rank].shown.column > 0) { /* a line that was shown in part begins again */
+            cairn_pack_u8(&d->text, '\n');
+        }
+        while (cairn_lines_next(&lines)) {
             shown_line *const line =
                 bsearch(&(shown_line){.hash = hash_of(&lines)}, shown.items, shown.count, sizeof *line, by_hash);
 
-            if (line != NULL && line->count > 0) {
+            if (line != NULL && line->count > 0 && !lines.is_torn) {
                 line->count--;
             } else {
                 cairn_pack_bytes(&d->text, lines.data + lines.begin, lines.end - lines.begin);

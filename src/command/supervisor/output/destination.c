@@ -167,6 +167,12 @@ uint64_t cairn_destination_expected_size(const cairn_destination *d)
     return d->base_size + console_bytes(d);
 }
 
+bool cairn_destination_has_neighbours(const cairn_destination *d)
+{
+    return d->is_shared && (cairn_scheduler_getenv(SCHEDULER_ARRAY_TASK) != NULL ||
+                            cairn_output_fd_size(d->fd) != cairn_destination_expected_size(d));
+}
+
 static void store_grown_piece(cairn_destination *d)
 {
     if (d->has_grown) {

@@ -102,6 +102,8 @@ bool cairn_destination_is_unused(const cairn_destination *d);
  * thread must be idle. */
 uint64_t cairn_destination_expected_size(const cairn_destination *d);
 void cairn_destination_note_size(cairn_destination *d);
+/* Whether other jobs are known to append to the file. The thread must be idle. */
+bool cairn_destination_has_neighbours(const cairn_destination *d);
 
 /* For poll(2): what to await until cairn_destination_capacity is worth a call. */
 struct pollfd cairn_destination_event(const cairn_destination *d);

@@ -10,6 +10,7 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <inttypes.h>
+#include <math.h>
 #include <unistd.h>
 
 #define CHUNK_BYTES (1 << 20) /* a longer line is shown before it is complete */
@@ -17,6 +18,8 @@
 #define CHUNKS      8         /* of these, reads that fill the chunk */
 /* How long other ranks wait for more of a line that is shown in part. */
 #define OPEN_LINE_SECONDS 2.0
+#define HOLD_SECONDS      0.5  /* for the rest of an incomplete line */
+#define BUFFER_BYTES      4096 /* the least that a program writes because its buffer is full */
 #define SLACK_BYTES       4096 /* by which the lines of a plan's step may have grown */
 #define NO_RANK           UINT32_MAX
 /* Output is binary data if one byte in so many is no text. Of random bytes it is one in eight. */
@@ -26,6 +29,8 @@ typedef struct rank_output {
     bool has_news, is_queued;
     bool has_begun;                   /* a notice has come, so the file is not about to be rolled back for the resume */
     uint64_t skipped, skipped_binary; /* bytes in this epoch */
+    uint64_t seen;                    /* the size of its file at the last read */
+    double held_until;                /* its incomplete line is shown then; 0: it has none */
 } rank_output;
 
 typedef struct rank_files {
@@ -45,6 +50,8 @@ struct cairn_stream {
     uint32_t queue_start, queue_length;
     uint32_t open_rank; /* its last line is shown in part */
     double open_until;
+    double now;
+    double release_at; /* no held line is due earlier */
 
     uint32_t near_rank;
     rank_files near_files;
@@ -285,9 +292,8 @@ static cairn_status read_chunk(cairn_stream *s, uint32_t rank, size_t wanted, si
     return status;
 }
 
-/* An incomplete line may end differently after a rollback, a stop lets others print into it, and
- * other ranks must wait for it. So it is shown early only where somebody is watching, or where a
- * script may have to answer it. */
+/* An incomplete line does not wait if no other rank or job can print into it, if somebody is
+ * watching, or if a script may have to answer it. */
 static bool shows_incomplete(cairn_stream *s)
 {
     char path[CAIRN_PATH_BYTES];
@@ -296,8 +302,42 @@ static bool shows_incomplete(cairn_stream *s)
         (void)cairn_rundir_child(path, s->setup.step, RUNDIR_STEP_INPUT_END, 0, NULL);
         s->may_prompt = access(path, F_OK) != 0;
     }
-    return s->phase == CAIRN_OUTPUT_ENDED ||
-           (s->phase == CAIRN_OUTPUT_RUNNING && (s->destination.is_terminal || s->setup.is_watched || s->may_prompt));
+    const bool is_alone = s->setup.ranks == 1 && !s->destination.is_shared;
+
+    return is_alone || s->destination.is_terminal || s->setup.is_watched || s->may_prompt;
+}
+
+/* Any other incomplete line waits for a moment. In a file, one that a full buffer has cut waits for
+ * its rest, and so does one that other jobs would print into. `size` is that of the rank's file. */
+static bool has_waited(cairn_stream *s, rank_output *r, uint64_t size, bool is_new_line)
+{
+    const bool is_cut = s->destination.is_file && size >= r->seen + BUFFER_BYTES;
+
+    if (is_cut || cairn_destination_has_neighbours(&s->destination)) {
+        r->held_until = INFINITY;
+    } else if (is_new_line || r->held_until <= 0 || (isinf(r->held_until) && size != r->seen)) {
+        r->held_until = s->now + HOLD_SECONDS;
+    }
+    if (s->now >= r->held_until) {
+        r->held_until = 0;
+        return true;
+    }
+    s->release_at = fmin(s->release_at, r->held_until);
+    return false;
+}
+
+static void release_lines(cairn_stream *s)
+{
+    s->release_at = INFINITY;
+    for (uint32_t rank = 0; rank < s->setup.ranks; rank++) {
+        const double due = s->ranks[rank].held_until;
+
+        if (due > s->now) {
+            s->release_at = fmin(s->release_at, due);
+        } else if (due > 0) {
+            cairn_stream_notice(s, rank);
+        }
+    }
 }
 
 /* Whether this end of an incomplete line redraws it, as a progress bar does. Such a line may last
@@ -314,6 +354,7 @@ static void take_chunk(cairn_stream *s, uint32_t rank, size_t bytes, bool is_all
 {
     rank_output *const r = &s->ranks[rank];
     cairn_output_reader *const reader = &s->destination.readers[rank];
+    const uint64_t size = reader->read.bytes + bytes;
     const size_t start = cairn_output_skip(&reader->read, &reader->shown, s->chunk, bytes);
     const bool is_repeat_over =
         !cairn_output_is_before(&reader->read, &reader->shown) || (is_all && s->phase == CAIRN_OUTPUT_ENDED);
@@ -326,8 +367,14 @@ static void take_chunk(cairn_stream *s, uint32_t rank, size_t bytes, bool is_all
     const char *const newline = memrchr(s->chunk + start, '\n', bytes - start);
     const size_t rest = newline != NULL ? (size_t)(newline + 1 - s->chunk) : start;
     const bool has_bar = is_bar(s->chunk + rest, bytes - rest, newline != NULL || reader->read.column == 0);
-    const bool shows_part = shows_incomplete(s) || (has_bar && s->phase == CAIRN_OUTPUT_RUNNING);
+    bool shows_part = s->phase == CAIRN_OUTPUT_ENDED;
 
+    if (rest == bytes) {
+        r->held_until = 0;
+    } else if (s->phase == CAIRN_OUTPUT_RUNNING && is_all) {
+        shows_part = shows_incomplete(s) || has_bar || has_waited(s, r, size, newline != NULL);
+    }
+    r->seen = is_all ? size : r->seen;
     s->chunk_rank = rank;
     s->chunk_at = start;
     if (newline != NULL) {
@@ -402,8 +449,17 @@ static cairn_status write_some(cairn_stream *s, size_t capacity, double now, cai
     cairn_output_advance(&reader->read, data, bytes);
     d->agreed[s->chunk_rank] = reader->shown = reader->read;
     s->chunk_at += bytes;
+
+    /* A row of dots must not keep other ranks waiting for as long as it grows. */
+    const bool delays_others = s->open_rank == s->chunk_rank && reader->read.column < CHUNK_BYTES &&
+                               s->queue_length > (s->ranks[s->chunk_rank].is_queued ? 1U : 0U);
+
     s->open_rank = reader->read.column > 0 ? s->chunk_rank : NO_RANK;
-    s->open_until = s->open_rank != NO_RANK && is_bar(data, bytes, from.column == 0) ? now : now + OPEN_LINE_SECONDS;
+    if (s->open_rank != NO_RANK && is_bar(data, bytes, from.column == 0)) {
+        s->open_until = now;
+    } else if (!delays_others) {
+        s->open_until = now + OPEN_LINE_SECONDS;
+    }
     return cairn_destination_add(d, s->chunk_rank, from, start, error);
 }
 
@@ -414,7 +470,7 @@ static bool has_work(const cairn_stream *s, double now)
 
 bool cairn_stream_is_pending(const cairn_stream *stream, double now)
 {
-    return stream->destination.is_busy || has_work(stream, now);
+    return stream->destination.is_busy || has_work(stream, now) || now >= stream->release_at;
 }
 
 cairn_status cairn_stream_show(cairn_stream *stream, double now, cairn_error *error)
@@ -423,6 +479,10 @@ cairn_status cairn_stream_show(cairn_stream *stream, double now, cairn_error *er
     cairn_status status = CAIRN_OK;
     unsigned chunks = 0;
 
+    s->now = now;
+    if (now >= s->release_at) {
+        release_lines(s);
+    }
     for (unsigned step = 0; status == CAIRN_OK && step < STEPS && chunks < CHUNKS; step++) {
         size_t capacity = 0;
         size_t bytes = 0;
@@ -462,6 +522,7 @@ cairn_status cairn_stream_open(cairn_stream **out, const cairn_stream_setup *set
     (void)cairn_path_format(s->directory, NULL, "%s", setup->directory);
     s->may_prompt = setup->step != NULL;
     s->open_rank = s->near_rank = NO_RANK;
+    s->release_at = INFINITY;
     s->near_files = (rank_files){-1, -1};
     s->ranks = calloc(setup->ranks, sizeof *s->ranks);
     s->queue = calloc(setup->ranks, sizeof *s->queue);
