@@ -32,6 +32,7 @@ proc;os;os/proc.h;f("/proc/%d/stat");"/proc(/%|")
 slurm;scheduler;scheduler/scheduler.h or command/scheduler/job.h;getenv("SLURM_JOB_ID");"(SLURMD?_|SRUN_|#?SBATCH)|\
 "s(queue|control|info|batch|cancel|acct|alloc)"|\bs(queue|control|info|cancel) (-|show|update)
 arrays;base;base/array.h or base/pack.h;p = realloc(p, n);$(call 'realloc|reallocarray')
+assertions;base;CAIRN_ASSERT of base/invariant.h;assert(count > 0);$(call assert)
 numbers;base;base/parse.h;n = strtoul(text, NULL, 10);$(call 'strto(u?ll?|[uf]|u?imax|l?d)(_l)?|ato([ifl]|ll)|sscanf')
 variables;rundir;rundir/config.h;getenv("CAIRN_DIR");"CAIRN_[A-Z_]+(=[^ ]*)?"
 paths;rundir;rundir/paths.h;f("%s/run.json", dir);("%[.0-9*]*s/|path_join[(].*, ")($names)([/"%]|$)

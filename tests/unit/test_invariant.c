@@ -33,4 +33,16 @@ static void broken_core_ends_the_process(void)
     free(memory);
 }
 
-UNIT_MAIN("invariant", {"broken_core_ends_the_process", broken_core_ends_the_process})
+static void assert_checks(void)
+{
+    CAIRN_ASSERT(cairn_cores_are_checked);
+}
+
+static void assertion_needs_no_switch(void)
+{
+    cairn_cores_are_checked = false;
+    CU_ASSERT_TRUE(is_broken(assert_checks, "assert_checks: cairn_cores_are_checked does not hold"));
+}
+
+UNIT_MAIN("invariant", {"assertion_needs_no_switch", assertion_needs_no_switch},
+          {"broken_core_ends_the_process", broken_core_ends_the_process})

@@ -3,8 +3,8 @@
 
 #include "command/cli/common.h"
 #include "command/cli/suggest.h"
+#include "foundation/base/invariant.h"
 
-#include <assert.h>
 #include <string.h>
 
 cli_options cairn_cli_options(const cairn_usage *usage, int argc, char **argv)
@@ -66,8 +66,7 @@ int cairn_cli_parse(const cairn_usage *usage, int argc, char **argv, void *setti
 
     o.settings = settings;
     bool untyped = cairn_cli_next(&o);
-    assert(!untyped);
-    (void)untyped;
+    CAIRN_ASSERT(!untyped);
     return o.code;
 }
 

@@ -29,11 +29,11 @@ extern bool cairn_cores_are_checked;
         }                                                                                                              \
     } while (0)
 
-/* Asserts an invariant outside the cores, and is checked whenever they are. Unlike `assert`, it is
- * therefore active in the tests, whose builds define NDEBUG. The condition must have no effect. */
+/* Unlike `assert`, this is checked in every build and every program, so the condition must be
+ * cheap. */
 #define CAIRN_ASSERT(condition)                                                                                        \
     do {                                                                                                               \
-        if (__builtin_expect(cairn_cores_are_checked, 0) && !(condition)) {                                            \
+        if (__builtin_expect(!(condition), 0)) {                                                                       \
             cairn_broken("%s: %s does not hold", __func__, #condition);                                                \
         }                                                                                                              \
     } while (0)

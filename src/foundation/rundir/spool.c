@@ -1,5 +1,6 @@
 #include "foundation/rundir/spool.h"
 
+#include "foundation/base/invariant.h"
 #include "foundation/os/debug_log.h"
 #include "foundation/os/durable.h"
 #include "foundation/os/file.h"
@@ -8,7 +9,6 @@
 #include "foundation/os/time.h"
 #include "foundation/rundir/config.h"
 
-#include <assert.h>
 #include <fcntl.h>
 #include <inttypes.h>
 #include <math.h>
@@ -133,7 +133,7 @@ bool cairn_spool_can_pass(const cairn_spool *spool, uint64_t bytes)
 
 void cairn_spool_drop(cairn_spool *spool, const char *path, uint64_t end)
 {
-    assert(end > spool->start);
+    CAIRN_ASSERT(end > spool->start);
     const bool is_done = punch(path, 0, end);
 
     CAIRN_DEBUG(DEBUG_SNAPSHOT, "the disk is nearly full: %s %s its first %" PRIu64 " bytes", path,

@@ -1,10 +1,10 @@
 #include "foundation/usage/usage.h"
 
 #include "foundation/base/duration.h"
+#include "foundation/base/invariant.h"
 #include "foundation/base/parse.h"
 #include "foundation/base/text.h"
 
-#include <assert.h>
 #include <inttypes.h>
 #include <string.h>
 
@@ -155,7 +155,7 @@ void cairn_usage_getopt(cairn_getopt *arrays, const cairn_usage *usage, const ch
         if (!is_option(row) || is_there(arrays, count, row->name)) {
             continue;
         }
-        assert(count < CAIRN_USAGE_OPTIONS_MAX);
+        CAIRN_ASSERT(count < CAIRN_USAGE_OPTIONS_MAX);
         arrays->options[count++] = (struct option){row->name,
                                                    row->kind == USAGE_IS_HELP ? optional_argument
                                                    : row->value != NULL       ? required_argument

@@ -1,6 +1,7 @@
 #include "transparent/companion/outputs.h"
 
 #include "foundation/base/array.h"
+#include "foundation/base/invariant.h"
 #include "foundation/os/dir.h"
 #include "foundation/os/host.h"
 #include "foundation/os/host/filesystem.h"
@@ -12,7 +13,6 @@
 #include "transparent/journal/core/sets.h"
 #include "transparent/journal/held.h"
 
-#include <assert.h>
 #include <pthread.h>
 
 /* A snapshot reads whole files up to the first size until it has read the second, and samples the
@@ -84,7 +84,7 @@ static mark *find_mark(const cairn_outputs *outputs, const char *name)
     if (number == 0 || number == WAS_CLOSED) {
         return NULL;
     }
-    assert(number <= outputs->count);
+    CAIRN_ASSERT(number <= outputs->count);
     return &outputs->marks[number - 1];
 }
 
@@ -329,7 +329,7 @@ static void add_closed(closing *c, const cairn_input_note *row)
     if (found == NULL || found->used_ns < c->cut.time_ns) {
         cairn_input_notes_add(&c->outputs->notes, row);
         if (found != NULL) {
-            assert(row->origin.time_ns >= found->used_ns);
+            CAIRN_ASSERT(row->origin.time_ns >= found->used_ns);
             found->is_open = false;
         }
     }
@@ -505,7 +505,7 @@ static void retire_writers(inheritance *h)
         if (fate_of(h, row) == FATE_OF_OTHER_PART || jn_table_get(&seen, row->origin.writer, 0) != 0) {
             continue;
         }
-        assert(row->origin.writer != h->outputs->origin.writer);
+        CAIRN_ASSERT(row->origin.writer != h->outputs->origin.writer);
         (void)jn_table_set(&seen, row->origin.writer, 0, 1);
         if (!cairn_manifest_is_retired(&h->list, row->origin.writer)) {
             cairn_input_notes_add(
@@ -523,7 +523,7 @@ void cairn_outputs_inherit(cairn_outputs *outputs)
     const bool is_whole = cairn_input_list_read(outputs->notes.dir, outputs->notes.run, &h.list, NULL) == CAIRN_OK;
 
     (void)pthread_mutex_lock(&outputs->lock);
-    assert(outputs->count == 0);
+    CAIRN_ASSERT(outputs->count == 0);
     for (cairn_manifest_rows rows = {0}; cairn_manifest_next(&h.list, &rows);) {
         inherit_name(&h, rows);
     }

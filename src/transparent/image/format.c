@@ -2,10 +2,10 @@
 
 #include "foundation/base/array.h"
 #include "foundation/base/format.h"
+#include "foundation/base/invariant.h"
 #include "transparent/image/loader/orders.h"
 #include "transparent/image/reader.h"
 
-#include <assert.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/mman.h>
@@ -289,7 +289,7 @@ cairn_image_machine cairn_image_this_machine(void)
 
     while (strcmp(ARCHITECTURES[own.architecture], CAIRN_ARCH_PLATFORM) != 0) {
         own.architecture++;
-        assert(own.architecture < CAIRN_COUNT_OF(ARCHITECTURES));
+        CAIRN_ASSERT(own.architecture < CAIRN_COUNT_OF(ARCHITECTURES));
     }
     return own;
 }

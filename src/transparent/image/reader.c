@@ -2,8 +2,8 @@
 
 #include "foundation/arch/core.h"
 #include "foundation/base/fail.h"
+#include "foundation/base/invariant.h"
 
-#include <assert.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -36,7 +36,7 @@ static cairn_status move_window(cairn_image_reader *reader, cairn_error *error)
     const uint64_t left = reader->end - reader->position;
     const size_t bytes = left < WINDOW_BYTES ? left : WINDOW_BYTES;
 
-    assert(reader->position < reader->end);
+    CAIRN_ASSERT(reader->position < reader->end);
     if (reader->buffers == NULL && (reader->buffers = aligned_alloc(ALIGNMENT, 2 * WINDOW_BYTES)) == NULL) {
         (void)cairn_fail(error, CAIRN_E_NOMEM, "no memory to read a process image");
         return CAIRN_E_NOMEM;

@@ -2,11 +2,11 @@
  * entry of the write that has asked for it. To the recorder that write is unfinished while the
  * grant is open (core/grants.h). */
 #include "foundation/base/array.h"
+#include "foundation/base/invariant.h"
 #include "foundation/os/path.h"
 #include "foundation/os/time.h"
 #include "transparent/journal/state.h"
 
-#include <assert.h>
 #include <errno.h>
 #include <stdio.h>
 #include <sys/mman.h>
@@ -300,8 +300,8 @@ static void publish(cairn_grant *grant, const jn_writer *writer, const jn_known 
     const double seconds = writer->checked_at + JN_FENCE_SECONDS - cairn_monotonic();
     jn_record first = {.entry = file->last};
 
-    assert(terms->kind != JN_GRANT_NONE);
-    assert(terms->bar_count <= CAIRN_GRANT_BARS);
+    CAIRN_ASSERT(terms->kind != JN_GRANT_NONE);
+    CAIRN_ASSERT(terms->bar_count <= CAIRN_GRANT_BARS);
     first.check = jn_record_check(&first, file->last_place);
     grant->state = 0;
     memcpy(grant->record, &first, sizeof first);

@@ -1,5 +1,6 @@
 /* Answers the calls that would find a hidden file, or that make it again. */
 #include "foundation/arch/lookups.h"
+#include "foundation/base/invariant.h"
 #include "foundation/os/dir.h"
 #include "foundation/os/file.h"
 #include "foundation/os/path.h"
@@ -8,7 +9,6 @@
 #include "transparent/journal/hidden.h"
 #include "transparent/journal/intercept/memory.h"
 
-#include <assert.h>
 #include <dirent.h>
 #include <errno.h>
 #include <stdio.h>
@@ -31,7 +31,7 @@ static size_t drop_hidden_entries(cairn_journal *journal, const char *directory,
         const char *entry = journal->data + at;
 
         memcpy(&length, entry + offsetof(struct dirent64, d_reclen), sizeof length);
-        assert(length > name_at);
+        CAIRN_ASSERT(length > name_at);
         if (jn_find_hidden(journal, cairn_path_join(path, directory, entry + name_at)) == NULL) {
             memmove(journal->data + left, entry, length);
             left += length;

@@ -1,6 +1,7 @@
 #include "transparent/journal/space.h"
 
 #include "foundation/base/array.h"
+#include "foundation/base/invariant.h"
 #include "foundation/os/debug_log.h"
 #include "foundation/os/host/reserve.h"
 #include "foundation/os/time.h"
@@ -8,7 +9,6 @@
 #include "foundation/rundir/originals.h"
 #include "transparent/journal/state.h"
 
-#include <assert.h>
 #include <errno.h>
 #include <inttypes.h>
 #include <stdio.h>
@@ -111,7 +111,7 @@ static uint64_t give_up_oldest(cairn_journal *journal)
         return 0;
     }
     if (is_earlier) {
-        assert(space->earlier_bytes >= oldest.bytes);
+        CAIRN_ASSERT(space->earlier_bytes >= oldest.bytes);
         space->earlier_bytes -= oldest.bytes;
         space->count--;
         memmove(space->earlier, space->earlier + 1, space->count * sizeof *space->earlier);
@@ -177,7 +177,7 @@ static void after_overflow(void *context)
     cairn_journal *journal = context;
     const jn_writer *writer = journal->writer;
 
-    assert(writer->failure == ENOSPC || writer->failure == EDQUOT);
+    CAIRN_ASSERT(writer->failure == ENOSPC || writer->failure == EDQUOT);
     look(journal);
     forget_removed(journal);
     const uint64_t held = held_bytes(journal);

@@ -1,6 +1,7 @@
 #include "foundation/rundir/input_files/changes.h"
 
 #include "foundation/base/array.h"
+#include "foundation/base/invariant.h"
 #include "foundation/os/debug_log.h"
 #include "foundation/os/host/filesystem.h"
 #include "foundation/os/time.h"
@@ -10,7 +11,6 @@
 #include "foundation/rundir/paths.h"
 #include "foundation/rundir/run_record.h"
 
-#include <assert.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <inttypes.h>
@@ -230,7 +230,7 @@ static void judge(comparison *c, const cairn_input_list *notes, cairn_file_use u
     cairn_consequence consequence = consequences[use].of[found];
     bool may_be_own = use == CAIRN_USE_ARGUMENT || (use == CAIRN_USE_LINKED && consequence == WARN);
 
-    assert(consequences[use].noun != NULL);
+    CAIRN_ASSERT(consequences[use].noun != NULL);
     if (consequence >= ALONE && use < CAIRN_USE_OUTPUT && is_explained(notes, row, c->file.path, found)) {
         consequence = consequence == ALONE ? HINT : WARN;
         may_be_own = true;

@@ -1,13 +1,13 @@
 #include "foundation/rundir/input_files/compact.h"
 
 #include "foundation/base/array.h"
+#include "foundation/base/invariant.h"
 #include "foundation/os/debug_log.h"
 #include "foundation/os/dir.h"
 #include "foundation/os/durable.h"
 #include "foundation/rundir/input_files/manifest.h"
 #include "foundation/rundir/paths.h"
 
-#include <assert.h>
 #include <stdio.h>
 #include <unistd.h>
 
@@ -55,7 +55,7 @@ static bool is_in_force(const cairn_input_list *list, const cairn_input_note *ro
     if (row->kind == CAIRN_NOTED_MARK) {
         return cairn_manifest_is_open_mark(list, row);
     }
-    assert(newest != NULL);
+    CAIRN_ASSERT(newest != NULL);
     if (row->origin.time_ns == newest->origin.time_ns || cairn_manifest_may_follow(row, newest)) {
         return true;
     }
@@ -145,7 +145,7 @@ void cairn_manifest_compact(const char *dir, const char *run_id)
     if (is_open && cairn_input_list_read(dir, run_id, &list, NULL) == CAIRN_OK) {
         const size_t kept = add_all_needed(&notes, &list);
 
-        assert(kept <= list.count);
+        CAIRN_ASSERT(kept <= list.count);
         if (list.count - kept > list.count / WORTHY_SHARE && replace_files(&notes)) {
             CAIRN_DEBUG(DEBUG_RESTORE, "the manifest keeps %zu of %zu rows", kept, list.count);
         }

@@ -1,5 +1,6 @@
 #include "foundation/rundir/input_files/compare.h"
 
+#include "foundation/base/invariant.h"
 #include "foundation/os/file.h"
 #include "foundation/os/host/digests.h"
 #include "foundation/os/host/file_time.h"
@@ -7,7 +8,6 @@
 #include "foundation/os/proc.h"
 #include "foundation/os/time.h"
 
-#include <assert.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <unistd.h>
@@ -120,7 +120,7 @@ static int read_like(const cairn_file_facts *expected, cairn_present_file *file)
 {
     cairn_file_facts *const read = &file->read;
 
-    assert(expected->size <= file->now.size);
+    CAIRN_ASSERT(expected->size <= file->now.size);
     if (cairn_facts_have_digest(read) && read->size == expected->size && read->is_sampled == expected->is_sampled) {
         return 0;
     }

@@ -1,6 +1,7 @@
 #include "foundation/rundir/input_files/manifest.h"
 
-#include <assert.h>
+#include "foundation/base/invariant.h"
+
 #include <string.h>
 
 #define CLOCK_SLACK_NS UINT64_C(60000000000) /* by which the clocks of two hosts may differ */
@@ -55,8 +56,8 @@ bool cairn_manifest_next(const cairn_input_list *list, cairn_manifest_rows *rows
         return false;
     }
     *rows = cairn_manifest_find(list, next->name);
-    assert(rows->begin == next);
-    assert(has_any(*rows));
+    CAIRN_ASSERT(rows->begin == next);
+    CAIRN_ASSERT(has_any(*rows));
     return true;
 }
 

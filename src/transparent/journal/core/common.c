@@ -3,10 +3,10 @@
  * others, and is hidden from the job until that makes it again (ahead.h). A file that anything
  * has read *lingers*: it is hidden too, but goes in the end, as the reader may be the job itself.
  * docs/internals/shared-files.md has the reasons. */
+#include "foundation/base/invariant.h"
 #include "transparent/journal/core/review.h"
 #include "transparent/journal/core/same.h"
 
-#include <assert.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -169,9 +169,9 @@ static bool has_known_bytes(const common_file *f)
 
 static void stay(const common_file *f)
 {
-    assert(!jn_survives(f->node));
-    assert(f->slot->is_changed);
-    assert(f->slot->target == 0);
+    CAIRN_ASSERT(!jn_survives(f->node));
+    CAIRN_ASSERT(f->slot->is_changed);
+    CAIRN_ASSERT(f->slot->target == 0);
     f->node->sharing = JN_SHARING_STAYS;
     f->node->has_size = f->node->has_mode = false;
     f->slot->is_changed = false;

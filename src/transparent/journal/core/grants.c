@@ -1,6 +1,6 @@
 #include "transparent/journal/core/grants.h"
 
-#include <assert.h>
+#include "foundation/base/invariant.h"
 
 static jn_grant_kind find_kind(const jn_known *known)
 {
@@ -29,7 +29,7 @@ static jn_grant_kind find_kind(const jn_known *known)
  * first changes tell whose copy is right (pieces.c), so each of several ranks records those. */
 void jn_find_terms(const jn_recorder *recorder, uint32_t file, jn_terms *terms)
 {
-    assert(file < recorder->known_count);
+    CAIRN_ASSERT(file < recorder->known_count);
     const jn_known *known = &recorder->known[file];
     const jn_ranges *open = recorder->is_only_rank ? &known->saved : &known->changed;
     jn_range rest = {0, known->floor};
@@ -51,7 +51,7 @@ void jn_find_terms(const jn_recorder *recorder, uint32_t file, jn_terms *terms)
 
 jn_entry jn_granted_entry(const jn_granted *granted, uint32_t index, const jn_entry *before)
 {
-    assert(index < jn_granted_count(granted));
+    CAIRN_ASSERT(index < jn_granted_count(granted));
     const bool is_run = index < granted->run_count;
     const jn_range range = is_run ? granted->runs[index].range : granted->pending;
     jn_entry entry = *before;

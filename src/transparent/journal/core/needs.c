@@ -1,6 +1,7 @@
 #include "transparent/journal/core/needs.h"
 
-#include <assert.h>
+#include "foundation/base/invariant.h"
+
 #include <string.h>
 
 static bool contains(const jn_need *outer, const jn_need *inner)
@@ -24,7 +25,7 @@ static void add(jn_needs *needs, jn_need need)
             needs->items[left++] = other;
         }
     }
-    assert(left < (size_t)JN_NEEDS_MAX);
+    CAIRN_ASSERT(left < (size_t)JN_NEEDS_MAX);
     needs->items[left] = need;
     needs->count = left + 1;
 }

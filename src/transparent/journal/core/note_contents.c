@@ -1,8 +1,8 @@
 /* What the recorder writes about the contents of files. */
 #include "foundation/base/array.h"
+#include "foundation/base/invariant.h"
 #include "transparent/journal/core/grants.h"
 
-#include <assert.h>
 #include <errno.h>
 
 #define SPARE_SYNCS 10 /* for the first appends after pauses */
@@ -416,8 +416,8 @@ void jn_note_granted(jn_recorder *recorder, uint32_t file, const jn_granted *gra
     jn_known *known = &recorder->known[file];
     const jn_range unmade = {granted->runs[0].range.to, jn_range_of(&known->last).to};
 
-    assert(known->unfinished == 1); /* G2 */
-    assert(granted->run_count > 0);
+    CAIRN_ASSERT(known->unfinished == 1); /* G2 */
+    CAIRN_ASSERT(granted->run_count > 0);
     if (unmade.from < unmade.to && !jn_ranges_remove(&known->changed, unmade)) {
         free(known->changed.items);
         known->changed = (jn_ranges){0};

@@ -2,9 +2,9 @@
  * whose names are all known gets a further one only by a rename or a link of the job. So what has
  * its inode under any other name is another file. docs/internals/shared-files.md has the details. */
 #include "foundation/base/array.h"
+#include "foundation/base/invariant.h"
 #include "transparent/journal/core/review.h"
 
-#include <assert.h>
 #include <stdlib.h>
 
 /* The first JN_NAME that has brought the item's inode to the slot, or 0. */
@@ -274,7 +274,7 @@ static bool mark_successors(jn_plan *plan, const bond *bonds, uint32_t last, boo
     for (uint32_t at = last; bonds[at].previous != 0; at = bonds[at].previous) {
         jn_item *item = &plan->items[at];
 
-        assert(bonds[at].previous < at);
+        CAIRN_ASSERT(bonds[at].previous < at);
         named = item->slot != 0 ? item : named;
         oldest = older_of(oldest, bonds[at].oldest);
         is_freed |= has(&item->entry, JN_FREES);

@@ -2,11 +2,11 @@
 
 #include "foundation/base/array.h"
 #include "foundation/base/checksum.h"
+#include "foundation/base/invariant.h"
 #include "foundation/os/file.h"
 #include "foundation/os/path.h"
 #include "transparent/journal/store/disk.h"
 
-#include <assert.h>
 #include <fcntl.h>
 #include <inttypes.h>
 
@@ -61,7 +61,7 @@ static bool read_bytes(jn_lender *lender, const char *directory, jn_name name, c
 {
     char kept[CAIRN_PATH_BYTES];
 
-    assert(jn_is_borrowed(reference));
+    CAIRN_ASSERT(jn_is_borrowed(reference));
     if (lender->fd < 0 || lender->link != reference->digest) {
         name.kind = "kept";
         (void)cairn_path_format(lender->path, NULL, "%s/%016" PRIx64, jn_path(kept, directory, name),

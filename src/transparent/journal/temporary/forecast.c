@@ -1,9 +1,8 @@
 /* What a path will hold when a checked plan has been applied. So the copies of temporary files are
  * checked against the plan's result before it changes anything. */
+#include "foundation/base/invariant.h"
 #include "foundation/os/path.h"
 #include "transparent/journal/temporary/restore.h"
-
-#include <assert.h>
 
 static uint32_t final_node(const jn_slot *slot)
 {
@@ -36,7 +35,7 @@ bool jn_forecast_begin(jn_forecast *forecast, const jn_plan *plan)
     if (plan == NULL || plan->order_count == 0) {
         return true;
     }
-    assert(plan->log == NULL); /* it has not been applied */
+    CAIRN_ASSERT(plan->log == NULL); /* it has not been applied */
     char **paths = (char **)calloc((size_t)plan->node_count + 1, sizeof *paths);
     bool ok = paths != NULL;
 

@@ -1,10 +1,10 @@
 #include "foundation/base/fail.h"
+#include "foundation/base/invariant.h"
 #include "foundation/base/text.h"
 #include "foundation/os/debug_log.h"
 #include "foundation/os/file.h"
 #include "transparent/journal/state.h"
 
-#include <assert.h>
 #include <errno.h>
 #include <inttypes.h>
 #include <stdarg.h>
@@ -81,8 +81,8 @@ static bool has(const jn_scratch_item *item, uint64_t flags)
 
 static uint32_t index_of(const restoring *r, const jn_scratch_item *item)
 {
-    assert(item >= r->task.set->items);
-    assert(item < r->task.set->items + r->task.set->count);
+    CAIRN_ASSERT(item >= r->task.set->items);
+    CAIRN_ASSERT(item < r->task.set->items + r->task.set->count);
     return (uint32_t)(item - r->task.set->items);
 }
 
@@ -688,7 +688,7 @@ cairn_status jn_restore(jn_restoration task)
     cairn_status status = begin(&r, task);
     const jn_scratch_item *items = task.set->items;
 
-    assert(!task.journal->temporary.is_dry);
+    CAIRN_ASSERT(!task.journal->temporary.is_dry);
     if (status == CAIRN_OK) {
         own_copies(&r);
         warn_of_lost(&r);

@@ -1,12 +1,12 @@
 /* The temporary files of a rank outside a job script. Each cut writes the directory
  * `temporary-G-A-R`, with one pack and a `list` of all paths that the rank has changed in the run. */
 #include "foundation/base/fail.h"
+#include "foundation/base/invariant.h"
 #include "foundation/os/durable.h"
 #include "foundation/os/file.h"
 #include "foundation/os/time.h"
 #include "transparent/journal/state.h"
 
-#include <assert.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <unistd.h>
@@ -148,7 +148,7 @@ static cairn_status save_rank(cairn_journal *journal, uint64_t attempt, cairn_er
 {
     jn_temporary *temporary = &journal->temporary;
 
-    assert(temporary->copies == NULL);
+    CAIRN_ASSERT(temporary->copies == NULL);
     for (size_t i = 0; i < journal->open_files.count; i++) {
         (void)jn_track(journal, journal->open_files.items[i].path, JN_USAGE_HOLDS);
     }
