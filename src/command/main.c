@@ -10,6 +10,7 @@
 #include "foundation/base/array.h"
 #include "foundation/base/build.h"
 #include "foundation/base/text.h"
+#include "foundation/os/given.h"
 #include "foundation/os/shell.h"
 #include "foundation/os/thread.h"
 #include "foundation/rundir/config.h"
@@ -208,6 +209,10 @@ CAIRN_BEFORE_LIBRARIES(shed_preloads_in_job);
 
 int main(int argc, char **argv)
 {
+    if (!cairn_given_note()) {
+        fprintf(stderr, "cairn: out of memory\n");
+        return CAIRN_EXIT_FAILURE;
+    }
     reserve_standard_streams();
     obey_sigterm_as_init();
     cairn_thread_limit_memory();

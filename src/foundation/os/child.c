@@ -7,6 +7,7 @@
 #include "foundation/os/long_wait.h"
 #include "foundation/os/time.h"
 
+#include <alloca.h>
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
@@ -67,29 +68,62 @@ static bool close_all_on_exec(void)
     return bytes == 0;
 }
 
-/* All sources, and *report, first move above all targets, so that no target overwrites one of them. */
-static bool place_fds(const cairn_child_fd *fds, int *report)
+static cairn_child_fd fd_at(const cairn_child *child, size_t index)
 {
-    int sources[CAIRN_CHILD_FDS];
-    int above = STDERR_FILENO + 1;
+    return index < CAIRN_CHILD_FDS ? child->fds[index] : child->more_fds[index - CAIRN_CHILD_FDS];
+}
 
-    for (size_t i = 0; i < CAIRN_CHILD_FDS; i++) {
-        above = fds[i].child != fds[i].parent && fds[i].child >= above ? fds[i].child + 1 : above;
+static bool is_target(const cairn_child *child, int fd)
+{
+    for (size_t i = 0; i < CAIRN_CHILD_FDS + child->more_count; i++) {
+        if (fd_at(child, i).child == fd) {
+            return true;
+        }
     }
-    const int moved = fcntl(*report, F_DUPFD_CLOEXEC, above);
+    return false;
+}
+
+/* Returns the descriptor or a duplicate of it that no target overwrites, or -1. */
+static int move_aside(const cairn_child *child, int fd)
+{
+    while (fd >= 0 && is_target(child, fd)) {
+        fd = fcntl(fd, F_DUPFD_CLOEXEC, STDERR_FILENO + 1);
+    }
+    return fd;
+}
+
+static bool place_fd(cairn_child_fd fd, int source)
+{
+    if (fd.parent == CAIRN_CHILD_CLOSED) {
+        (void)close(fd.child);
+        return true;
+    }
+    if (fd.child == fd.parent) {
+        return fd.child == 0 || fcntl(fd.child, F_SETFD, 0) == 0;
+    }
+    return dup2(source, fd.child) >= 0;
+}
+
+static bool place_fds(const cairn_child *child, int *report)
+{
+    const size_t count = CAIRN_CHILD_FDS + child->more_count;
+    int *const sources = alloca(count * sizeof *sources);
+    const int moved = move_aside(child, *report);
+
     if (moved < 0) {
         return false;
     }
     *report = moved;
-    for (size_t i = 0; i < CAIRN_CHILD_FDS; i++) {
-        sources[i] = fds[i].parent == CAIRN_CHILD_NULL ? open("/dev/null", O_RDWR | O_CLOEXEC) : fds[i].parent;
-        if (fds[i].child != fds[i].parent && (sources[i] = fcntl(sources[i], F_DUPFD_CLOEXEC, above)) < 0) {
+    for (size_t i = 0; i < count; i++) {
+        const cairn_child_fd fd = fd_at(child, i);
+
+        sources[i] = fd.parent == CAIRN_CHILD_NULL ? open("/dev/null", O_RDWR | O_CLOEXEC) : fd.parent;
+        if (fd.child != fd.parent && (sources[i] = move_aside(child, sources[i])) == -1) {
             return false;
         }
     }
-    for (size_t i = 0; i < CAIRN_CHILD_FDS; i++) {
-        if (fds[i].child != fds[i].parent ? dup2(sources[i], fds[i].child) < 0
-                                          : fds[i].child != 0 && fcntl(fds[i].child, F_SETFD, 0) != 0) {
+    for (size_t i = 0; i < count; i++) {
+        if (!place_fd(fd_at(child, i), sources[i])) {
             return false;
         }
     }
@@ -107,7 +141,7 @@ exec_child(const cairn_child *child, char **environment, pid_t parent, int repor
     set_death_signal(child->death_signal, parent);
     errno = child->before_exec != NULL ? child->before_exec(child->context) : 0;
     if (errno == 0 && (child->new_session ? setsid() >= 0 : !child->new_group || setpgid(0, 0) == 0) &&
-        (!child->close_others || close_all_on_exec()) && place_fds(child->fds, &report) &&
+        (!child->close_others || close_all_on_exec()) && place_fds(child, &report) &&
         sigprocmask(SIG_SETMASK, child->blocked != NULL ? child->blocked : &none, NULL) == 0) {
         (void)execvpe(child->program != NULL ? child->program : child->argv[0], (char *const *)child->argv,
                       environment);

@@ -16,8 +16,9 @@
 /* A list of strings that ends with NULL. It lives until the end of the enclosing block. */
 #define CAIRN_ARGV(...) ((const char *const[]){__VA_ARGS__, NULL})
 
-#define CAIRN_CHILD_FDS  8
-#define CAIRN_CHILD_NULL (-1) /* as `parent`: /dev/null */
+#define CAIRN_CHILD_FDS    8
+#define CAIRN_CHILD_NULL   (-1) /* as `parent`: /dev/null */
+#define CAIRN_CHILD_CLOSED (-2) /* as `parent`: the child has that descriptor closed */
 
 /* The child gets the parent's descriptor `parent` as `child`. {fd, fd} passes on a descriptor that is
  * close-on-exec, and with it its locks. The order does not matter. {0, 0} is an unused entry. */
@@ -32,6 +33,8 @@ typedef struct cairn_child {
     /* Changes to the environment: "NAME=VALUE" sets, "NAME" removes, "PREFIX*" removes all that match. */
     const char *const *env;
     cairn_child_fd fds[CAIRN_CHILD_FDS];
+    const cairn_child_fd *more_fds; /* these continue `fds` */
+    size_t more_count;
     bool close_others;       /* of the descriptors above 2, the child gets only those in `fds` */
     bool new_group;          /* the child leads a process group by the time that the call returns */
     bool new_session;        /* the same with a session, which has no terminal */

@@ -3,6 +3,7 @@
 
 #include "foundation/base/array.h"
 #include "foundation/base/fail.h"
+#include "foundation/os/given.h"
 #include "foundation/os/notify.h"
 #include "foundation/os/proc.h"
 #include "foundation/os/thread.h"
@@ -455,6 +456,10 @@ int main(int argc, char **argv)
 
     if (argc < 2 || !cairn_config_is_set(CONFIG_RUN) || !cairn_config_is_set(CONFIG_DIR)) {
         cairn_notify(CAIRN_ERROR, "cairn-companion is started by `cairn run --transparent -- PROGRAM ARGS...`");
+        return CAIRN_EXIT_JOB_USAGE;
+    }
+    if (cairn_config_is_set(CONFIG_GIVEN) && !cairn_given_adopt(cairn_config_text(CONFIG_GIVEN))) {
+        cairn_notify(CAIRN_ERROR, "the command's descriptors were closed on their way to cairn-companion");
         return CAIRN_EXIT_JOB_USAGE;
     }
     argc--; /* snapshots and traces name the program */

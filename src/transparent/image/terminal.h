@@ -10,5 +10,7 @@
 #define CAIRN_TERMINAL_EXTERNAL 3
 /* The keeper's descriptor for it, which is /dev/null if there is none. */
 #define CAIRN_KEEPER_TERMINAL (CAIRN_KEEPER_COMMAND + 1)
+/* The first of those for the further descriptors of the program. */
+#define CAIRN_KEEPER_FURTHER (CAIRN_KEEPER_TERMINAL + 1)
 
 #endif

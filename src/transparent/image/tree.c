@@ -105,9 +105,11 @@ cairn_status cairn_tree_create(cairn_tree **out, const cairn_tree_options *optio
     tree->control->notes_reads = options->notes_reads;
     tree->control->pauses.offered = options->script_dir != NULL ? CAIRN_PAUSE_BEFORE_OBSTACLE : 0;
     tree->control->script.is_step = options->is_step;
-    for (size_t i = 0; i < options->externals.count && i < CAIRN_CONTROL_EXTERNALS; i++) {
-        tree->control->externals[i].id = options->externals.items[i].id;
-        tree->control->externals[tree->control->external_count++].fd = options->externals.items[i].fd;
+    for (size_t i = 0; i < options->externals.count && tree->control->external_count < CAIRN_CONTROL_EXTERNALS; i++) {
+        if (options->externals.items[i].id < CAIRN_FURTHER_EXTERNAL) {
+            tree->control->externals[tree->control->external_count].id = options->externals.items[i].id;
+            tree->control->externals[tree->control->external_count++].fd = options->externals.items[i].fd;
+        }
     }
     publish_journal(tree->control, options->journal);
     publish_renewals(tree->control, options->renewals);
@@ -156,12 +158,36 @@ static bool owner_has_terminal(void)
     return has_one;
 }
 
+/* Fills `fds` with the keeper's further descriptors, and returns their count. The keeper's argument,
+ * `places`, has a pair "NUMBER=FD," for each of them, and for each closed standard stream. */
+static size_t place_further(cairn_tree_externals externals, cairn_child_fd *fds, cairn_pack *places)
+{
+    size_t count = 0;
+
+    for (size_t i = 0; i < externals.count; i++) {
+        const cairn_tree_external *const external = &externals.items[i];
+
+        if (external->fd == CAIRN_CHILD_CLOSED) {
+            cairn_pack_printf(places, "%u=%d,", (uint32_t)external->id, CAIRN_CHILD_CLOSED);
+        } else if (external->id >= CAIRN_FURTHER_EXTERNAL) {
+            fds[count] = (cairn_child_fd){CAIRN_KEEPER_FURTHER + (int)count, external->fd};
+            cairn_pack_printf(places, "%u=%d,", (uint32_t)external->id, fds[count++].child);
+        }
+    }
+    return count;
+}
+
 cairn_status cairn_tree_launch(cairn_tree *tree, const cairn_tree_options *options, const char *const *argv,
                                const char *const *environment, const int streams[3], cairn_error *error)
 {
     char keeper[CAIRN_PATH_BYTES];
     const int terminal = cairn_tree_find_external(options->externals, CAIRN_TERMINAL_EXTERNAL);
-    int command = write_command(argv, environment);
+    const bool is_restore = tree->control->program != 0;
+    cairn_child_fd *const further = calloc(options->externals.count + 1, sizeof *further);
+    cairn_pack places = {.failed = further == NULL};
+    const size_t further_count =
+        further == NULL || is_restore ? 0 : place_further(options->externals, further, &places);
+    int command = cairn_pack_string(&places) != NULL ? write_command(argv, environment) : -1;
     int ends[2] = {-1, -1};
     cairn_status status = CAIRN_OK;
     char byte = 0;
@@ -174,7 +200,8 @@ cairn_status cairn_tree_launch(cairn_tree *tree, const cairn_tree_options *optio
         /* In a group of its own the keeper outlives a signal to the owner's group, or to the
          * program's. Until it runs, the child dies with the owner: before_exec may wait for the
          * owner, and would keep all its descriptors and locks. */
-        const cairn_child child = {.argv = CAIRN_ARGV(cairn_path_join(keeper, options->tools, CAIRN_KEEPER_NAME)),
+        const cairn_child child = {.argv = CAIRN_ARGV(cairn_path_join(keeper, options->tools, CAIRN_KEEPER_NAME),
+                                                      places.bytes > 0 ? (const char *)places.data : NULL),
                                    .env = CAIRN_ARGV("*"),
                                    .fds = {{STDIN_FILENO, streams[0]},
                                            {STDOUT_FILENO, streams[1]},
@@ -183,6 +210,8 @@ cairn_status cairn_tree_launch(cairn_tree *tree, const cairn_tree_options *optio
                                            {CAIRN_KEEPER_CONTROL, tree->control_fd},
                                            {CAIRN_KEEPER_COMMAND, command},
                                            {CAIRN_KEEPER_TERMINAL, terminal}},
+                                   .more_fds = further,
+                                   .more_count = further_count,
                                    .close_others = true,
                                    .new_group = true,
                                    .new_session = terminal >= 0 || owner_has_terminal(),
@@ -195,6 +224,8 @@ cairn_status cairn_tree_launch(cairn_tree *tree, const cairn_tree_options *optio
     tree->socket = ends[0];
     cairn_close(&ends[1]);
     cairn_close(&command);
+    free(further);
+    free(places.data);
     if (status == CAIRN_OK && cairn_read_all(tree->socket, &byte, 1) != 1) {
         return cairn_fail(error, CAIRN_E_PEER, "%s: ended before it started %s", keeper, argv[0]);
     }
@@ -255,7 +286,9 @@ cairn_status cairn_tree_start(cairn_tree **out, const cairn_tree_options *option
         return cairn_fail(error, CAIRN_E_INVALID, "%s: cannot be preloaded: its path has a space or a colon", agent);
     }
     for (unsigned i = 0; i < 3; i++) {
-        streams[i] = cairn_tree_find_external(options->externals, i); /* -1 is CAIRN_CHILD_NULL */
+        const int fd = cairn_tree_find_external(options->externals, i);
+
+        streams[i] = fd >= 0 ? fd : CAIRN_CHILD_NULL;
     }
     const char **with_agent = add_agent(environment, agent, &preload);
     cairn_status status = CAIRN_E_NOMEM;

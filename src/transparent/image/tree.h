@@ -28,6 +28,11 @@ typedef struct cairn_tree_external {
     int fd;
 } cairn_tree_external;
 
+/* An id with this bit is that of a further descriptor, whose number is in the lower 32 bits. With the
+ * second bit its locks are not the tree's, and are not saved. */
+#define CAIRN_FURTHER_EXTERNAL (UINT64_C(1) << 32)
+#define CAIRN_LOCKED_EXTERNAL  (UINT64_C(1) << 33)
+
 typedef struct cairn_tree_externals {
     const cairn_tree_external *items;
     size_t count;
@@ -83,7 +88,7 @@ typedef struct cairn_tree_options {
 } cairn_tree_options;
 
 /* Starts a program with exactly this environment, plus the agent in LD_PRELOAD. Of the externals it
- * inherits the standard streams only. */
+ * inherits the standard streams, which may be CAIRN_CHILD_CLOSED, and the further descriptors. */
 cairn_status cairn_tree_start(cairn_tree **out, const cairn_tree_options *options, const char *const *argv,
                               const char *const *environment, cairn_error *error);
 

@@ -4,12 +4,15 @@
 #include "command/supervisor/launcher/layout.h"
 #include "command/supervisor/launcher/preload.h"
 #include "command/supervisor/terminal/relay.h"
+#include "foundation/base/array.h"
 #include "foundation/base/text.h"
 #include "foundation/os/debug_log.h"
 #include "foundation/os/durable.h"
 #include "foundation/os/file.h"
+#include "foundation/os/given.h"
 #include "foundation/os/shell.h"
 #include "foundation/os/time.h"
+#include "foundation/rundir/config.h"
 #include "foundation/rundir/ending.h"
 #include "foundation/rundir/findings.h"
 #include "foundation/rundir/paths.h"
@@ -194,13 +197,23 @@ static int reset_signals(void *unused)
     return 0;
 }
 
-static cairn_status start_launcher(cairn_launch *launch, const cairn_launch_plan *plan, const cairn_command *command,
+static bool pass_given(cairn_given_passing *given, cairn_command *command)
+{
+    if (!cairn_given_begin_passing(given)) {
+        return false;
+    }
+    cairn_command_setenv(command, cairn_config_name(CONFIG_GIVEN), "%s", (const char *)given->text.data);
+    return !command->environment.has_failed;
+}
+
+static cairn_status start_launcher(cairn_launch *launch, const cairn_launch_plan *plan, cairn_command *command,
                                    const cairn_console *console, cairn_error *error)
 {
     const bool separates_output = plan->options->launcher->separates_output;
     const int log = console->log != NULL ? fileno(console->log) : CAIRN_CHILD_NULL;
     const bool passes_input = !plan->options->launcher->takes_no_input && cairn_plan_has_launcher_input(plan);
     int input = passes_input ? cairn_job_input_open(plan->input) : -1;
+    cairn_given_passing given = {0};
     int out = -1;
     int err = -1;
     cairn_status status;
@@ -212,6 +225,8 @@ static cairn_status start_launcher(cairn_launch *launch, const cairn_launch_plan
     }
     if (passes_input && input < 0) {
         status = cairn_fail_errno(error, errno, "standard input", "open");
+    } else if (plan->options->launcher->is_the_rank && !pass_given(&given, command)) {
+        status = cairn_fail_errno(error, errno, "the command's descriptors", "pass them on");
     } else if (open_pipe(&launch->out, &out) && open_pipe(&launch->err, &err)) {
         const cairn_child launcher = {
             .argv = (const char *const *)command->arguments.items,
@@ -225,6 +240,8 @@ static cairn_status start_launcher(cairn_launch *launch, const cairn_launch_plan
                     inherit_lock(plan->lock),
                     inherit_lock(launch->scratch.session.lock),
                     inherit_lock(launch->scratch.shared_memory.lock)},
+            .more_fds = given.fds,
+            .more_count = CAIRN_COUNT_OF(given.fds),
             .new_group = true,
             .blocked = &blocked,
             .before_exec = plan->options->launcher->is_the_rank ? reset_signals : NULL,
@@ -236,6 +253,7 @@ static cairn_status start_launcher(cairn_launch *launch, const cairn_launch_plan
     } else {
         status = cairn_fail(error, CAIRN_E_IO, "cannot create a pipe for the launcher: %s", strerror(errno));
     }
+    cairn_given_end_passing(&given);
     cairn_close(&input);
     cairn_close(&out);
     cairn_close(&err);

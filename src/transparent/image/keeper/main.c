@@ -43,8 +43,10 @@
 typedef struct keeper {
     cairn_tree_control *control;
     int signals;
-    int broker;  /* or -1 */
-    pid_t first; /* as cairn_namespace_enter has returned it */
+    int broker;             /* or -1 */
+    pid_t first;            /* as cairn_namespace_enter has returned it */
+    cairn_child_fd *places; /* the further descriptors of the program, and its closed streams */
+    size_t place_count;
 } keeper;
 
 static bool is_inside(const keeper *self)
@@ -129,8 +131,9 @@ static void note_settings(const cairn_tree_control *control, char *const *argv)
 }
 
 /* The program leads a process group, as under mpirun. Returns an errno, or 0. */
-static int start_program(cairn_tree_control *control)
+static int start_program(const keeper *self)
 {
+    cairn_tree_control *const control = self->control;
     char **const own_environment = environ;
     char *text = NULL;
     size_t bytes = 0;
@@ -144,6 +147,8 @@ static int start_program(cairn_tree_control *control)
     const sigset_t mask = first_mask(control, argv);
     const cairn_child child = {.argv = (const char *const *)argv,
                                .blocked = &mask,
+                               .more_fds = self->places,
+                               .more_count = self->place_count,
                                .close_others = true,
                                .new_group = true,
                                .death_signal = SIGKILL,
@@ -310,12 +315,16 @@ static bool start(keeper *self)
 
         control->keeper = getpid();
         control->real_session = getsid(0);
-        control->start_error = is_ready ? start_program(control) : errno;
+        control->start_error = is_ready ? start_program(self) : errno;
         cairn_namespace_drop_capabilities(&control->namespace);
     }
     for (int fd = STDIN_FILENO; fd <= STDERR_FILENO; fd++) {
         (void)close(fd);
     }
+    for (size_t i = 0; i < self->place_count; i++) {
+        cairn_close(&self->places[i].parent);
+    }
+    free(self->places);
     (void)close(CAIRN_KEEPER_COMMAND);
     (void)close(CAIRN_KEEPER_TERMINAL);
     if (!is_outside(self)) {
@@ -324,7 +333,21 @@ static bool start(keeper *self)
     return control->start_error == 0;
 }
 
-int main(void)
+/* The text has pairs "NUMBER=FD,". Returns false without memory. */
+static bool read_places(keeper *self, const char *text)
+{
+    int64_t number = 0;
+    int64_t fd = 0;
+
+    self->places = calloc(strlen(text) + 1, sizeof *self->places);
+    while (self->places != NULL && cairn_take_i64(&text, &number) && cairn_take_text(&text, "=") &&
+           cairn_take_i64(&text, &fd) && cairn_take_text(&text, ",")) {
+        self->places[self->place_count++] = (cairn_child_fd){(int)number, (int)fd};
+    }
+    return self->places != NULL;
+}
+
+int main(int argc, char **argv)
 {
     cairn_tree_control *control =
         mmap(NULL, sizeof *control, PROT_READ | PROT_WRITE, MAP_SHARED, CAIRN_KEEPER_CONTROL, 0);
@@ -347,7 +370,7 @@ int main(void)
     if (control->namespace.parent_id != 0) {
         enter_namespace(&self);
     }
-    if (!start(&self)) {
+    if (!read_places(&self, argc > 1 ? argv[1] : "") || !start(&self)) {
         return CAIRN_EXIT_FAILURE;
     }
     serve(&self);
