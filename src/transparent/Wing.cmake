@@ -22,7 +22,7 @@ cairn_tool(cairn_keeper cairn-keeper)
 
 file(GLOB_RECURSE agent_files CONFIGURE_DEPENDS transparent/image/agent/*.c ${arch}/agent/*.c)
 add_library(cairn_agent SHARED ${agent_files} transparent/image/shield.c transparent/image/addresses.c
-            ${arch}/sigreturn.c)
+            foundation/os/rank/symbols.c ${arch}/sigreturn.c)
 cairn_without_sanitizers(cairn_agent)
 target_include_directories(cairn_agent SYSTEM PRIVATE $<TARGET_PROPERTY:${xxhash},INTERFACE_INCLUDE_DIRECTORIES>)
 # A signal handler can resolve no symbol and allocate no thread-local storage.
@@ -160,7 +160,7 @@ if(CAIRN_MPI)
   # The chooser is preloaded into every process of a tree, and loads the front for its MPI.
   file(GLOB chooser_files CONFIGURE_DEPENDS transparent/chooser/*.c)
   add_library(cairn_remote MODULE ${chooser_files} ${arch}/chooser.c ${recognising_mpi}
-              foundation/os/rank/relocations.c)
+              foundation/os/rank/linker_heap.c foundation/os/rank/relocations.c)
   cairn_without_sanitizers(cairn_remote)
   target_link_libraries(cairn_remote PRIVATE cairn_agent ${CMAKE_DL_LIBS})
   target_link_options(cairn_remote PRIVATE LINKER:-z,now LINKER:-z,defs)

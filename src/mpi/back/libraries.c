@@ -11,12 +11,13 @@
  * Before glibc 2.34 a namespace would load a second libpthread, which corrupts the first one's list
  * of threads. There they are loaded with RTLD_LOCAL, and bound to their own symbols. The loader
  * then still offers them to a later dlopen that asks for the same soname. */
+#include "foundation/os/rank/linker_heap.h"
 #include "foundation/os/rank/relocations.h"
+#include "foundation/os/rank/symbols.h"
 #include "mpi/back/parts.h"
 
 #include <dlfcn.h>
 #include <errno.h>
-#include <gnu/lib-names.h>
 #include <gnu/libc-version.h>
 #include <stdio.h>
 #include <string.h>
@@ -31,7 +32,7 @@
 
 typedef struct private_library {
     const char *path;
-    void *handle;
+    cairn_symbols symbols;
     bool is_shared; /* the program had loaded the same file */
 } private_library;
 
@@ -63,8 +64,8 @@ static struct dl_phdr_info library_at(const void *address)
 }
 
 typedef struct binding {
-    uintptr_t base; /* of the library that is bound */
-    void *libc;     /* the program's */
+    uintptr_t base;     /* of the library that is bound */
+    cairn_symbols libc; /* the program's */
 } binding;
 
 /* For a private library: its own symbols, and the C library as the program sees it. */
@@ -74,7 +75,7 @@ static void *choose_for_library(const char *name, const ElfW(Sym) * symbol, cons
 
     (void)entry;
     if (symbol->st_shndx == SHN_UNDEF) {
-        return dlsym(with->libc, name) != NULL ? dlsym(RTLD_DEFAULT, name) : NULL;
+        return cairn_symbols_find(&with->libc, name) != NULL ? dlsym(RTLD_DEFAULT, name) : NULL;
     }
     return ELF64_ST_TYPE(symbol->st_info) == STT_GNU_IFUNC ? NULL : (void *)(with->base + symbol->st_value);
 }
@@ -97,7 +98,7 @@ static void *choose_for_cairn(const char *name, const ElfW(Sym) * symbol, const 
     }
     name += strlen(PREFIX);
     for (const private_library *library = libraries; library->path != NULL; library++) {
-        void *address = dlsym(library->handle, name);
+        void *address = cairn_symbols_address(&library->symbols, name);
 
         if (address != NULL) {
             return library->is_shared ? shared_address(name, address) : address;
@@ -111,22 +112,23 @@ static bool load(private_library *library, Lmid_t *space)
 {
     /* On another machine it may be elsewhere. */
     const char *name = access(library->path, F_OK) == 0 ? library->path : strrchr(library->path, '/') + 1;
-    void *libc = dlopen(LIBC_SO, RTLD_LAZY | RTLD_NOLOAD);
+    void *handle = *space == LM_ID_BASE ? dlmopen(LM_ID_BASE, name, RTLD_LAZY | RTLD_NOLOAD) : NULL;
     struct link_map *map = NULL;
 
-    library->handle = *space == LM_ID_BASE ? dlmopen(LM_ID_BASE, name, RTLD_LAZY | RTLD_NOLOAD) : NULL;
-    library->is_shared = library->handle != NULL;
-    if (library->is_shared) {
-        return true;
-    }
-    library->handle = dlmopen(*space, name, RTLD_NOW);
-    if (library->handle == NULL || dlinfo(library->handle, RTLD_DI_LMID, space) != 0 ||
-        dlinfo(library->handle, RTLD_DI_LINKMAP, (void *)&map) != 0) {
+    library->is_shared = handle != NULL;
+    handle = library->is_shared ? handle : dlmopen(*space, name, RTLD_NOW);
+    if (handle == NULL || dlinfo(handle, RTLD_DI_LMID, space) != 0 ||
+        dlinfo(handle, RTLD_DI_LINKMAP, (void *)&map) != 0) {
         return false;
     }
     const struct dl_phdr_info loaded = library_at(map->l_ld);
+    const struct dl_phdr_info libc = library_at(gnu_get_libc_release());
 
-    cairn_relocations_rebind(&loaded, choose_for_library, &(binding){.base = map->l_addr, .libc = libc});
+    library->symbols = cairn_symbols_of(&loaded);
+    if (!library->is_shared) {
+        cairn_relocations_rebind(&loaded, choose_for_library,
+                                 &(binding){.base = map->l_addr, .libc = cairn_symbols_of(&libc)});
+    }
     return true;
 }
 
@@ -151,6 +153,8 @@ __attribute__((constructor)) void libraries_load(void)
     loaded = true;
     const int saved_errno = errno;
     const struct dl_phdr_info self = library_at(libraries);
+
+    cairn_linker_heap_begin();
     /* Namespaces, and the thread-local memory for them, can also run out. */
     const bool is_apart = strverscmp(gnu_get_libc_version(), "2.34") >= 0 && load_all(LM_ID_NEWLM);
 
@@ -159,5 +163,6 @@ __attribute__((constructor)) void libraries_load(void)
     }
     cairn_relocations_rebind(&self, choose_for_cairn, NULL);
     (void)dlerror(); /* failed searches are not the program's errors */
+    cairn_linker_heap_end();
     errno = saved_errno;
 }

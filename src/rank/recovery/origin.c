@@ -14,9 +14,14 @@
 #include <stdbool.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/mman.h>
 #include <unistd.h>
 
+#define LINE_BYTES_MAX (6 << 20) /* Linux allows no longer command line */
+
 static cairn_origin own, launched;
+static char *first_line;
+static ssize_t first_line_bytes;
 
 /* Splits `text`, whose words each end with a NUL, into a list that ends with NULL and keeps the
  * text. Returns NULL if there is no word or no memory. */
@@ -34,22 +39,31 @@ static char **split_words(char *text, size_t bytes)
         }
         words[count++] = text + at;
     }
-    if (words == NULL) {
-        free(text);
-    }
     return words;
+}
+
+/* The program may change its directory and its arguments. This runs before main, and so must not
+ * call malloc. */
+static void note_start(void)
+{
+    static char folder[CAIRN_PATH_BYTES];
+
+    own.folder = getcwd(folder, sizeof folder);
+    first_line = mmap(NULL, LINE_BYTES_MAX, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
+    if (first_line != MAP_FAILED) {
+        first_line_bytes = cairn_file_read_start("/proc/self/cmdline", first_line, LINE_BYTES_MAX);
+    }
 }
 
 static void note_own(void)
 {
     static char program[CAIRN_PATH_BYTES];
-    char *text = NULL;
-    size_t bytes = 0;
 
-    own.folder = own.folder == NULL ? getcwd(NULL, 0) : own.folder;
-    if (own.words == NULL && cairn_proc_program(0, program)) {
-        (void)cairn_file_read("/proc/self/cmdline", SIZE_MAX, &text, &bytes, NULL);
-        own.words = split_words(text, bytes);
+    if (own.folder == NULL) {
+        note_start();
+    }
+    if (own.words == NULL && first_line_bytes > 0 && cairn_proc_program(0, program)) {
+        own.words = split_words(first_line, (size_t)first_line_bytes);
     }
     if (own.words != NULL) {
         own.words[0] = program;
@@ -80,6 +94,9 @@ const cairn_origin *cairn_origin_get(const char *dir)
         (void)cairn_rundir_path(path, dir, RUNDIR_COMMAND, NULL);
         (void)cairn_file_read(path, SIZE_MAX, &text, &bytes, NULL);
         launched = (cairn_origin){.folder = folder != NULL ? folder : own.folder, .words = split_words(text, bytes)};
+        if (launched.words == NULL) {
+            free(text);
+        }
     }
     return launched.words == NULL || is_this_program(launched.words[0]) ? &own : &launched;
 }
@@ -87,6 +104,6 @@ const cairn_origin *cairn_origin_get(const char *dir)
 __attribute__((constructor)) static void note_origin(void)
 {
     if (cairn_config_is_set(CONFIG_SPARES)) {
-        note_own();
+        note_start();
     }
 }

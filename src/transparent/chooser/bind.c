@@ -9,7 +9,6 @@
 #include "foundation/os/rank/relocations.h"
 #include "transparent/chooser/front.h"
 
-#include <stdlib.h>
 #include <sys/mman.h>
 #include <unistd.h>
 
@@ -74,8 +73,8 @@ bool chooser_bind_library(chooser_binding *binding)
 {
     const size_t bytes = cairn_symbols_count(&binding->libmpi) * sizeof *binding->originals;
 
-    binding->originals = malloc(bytes);
-    if (binding->originals == NULL) {
+    binding->originals = mmap(NULL, bytes, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
+    if (binding->originals == MAP_FAILED) {
         return false;
     }
     memcpy(binding->originals, binding->libmpi.table, bytes);

@@ -8,6 +8,7 @@
  * An MPI that cannot be served is refused only when it is started: tools load one and never do. */
 #include "transparent/chooser/parts.h"
 
+#include "foundation/os/rank/linker_heap.h"
 #include "transparent/image/agent/agent.h"
 
 #include <cairn/status.h>
@@ -111,7 +112,9 @@ static void choose(const cairn_symbols *libmpi, cairn_mpi_family family)
     if (front != NULL && access(find_front(front, path), F_OK) == 0) {
         binding.family = family;
         binding.libmpi = *libmpi;
+        cairn_linker_heap_begin();
         load_front(libmpi, path);
+        cairn_linker_heap_end();
     } else if (cairn_agent_script_dir() != NULL) {
         return; /* a command of a job script is a job of one process, which its own MPI can run */
     } else if (front == NULL) {

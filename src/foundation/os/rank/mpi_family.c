@@ -1,9 +1,8 @@
 #include "foundation/os/rank/mpi_family.h"
 
 #include "foundation/base/array.h"
+#include "foundation/base/pattern.h"
 #include "foundation/base/text.h"
-
-#include <fnmatch.h>
 
 bool cairn_shows_bypass(const char *text, size_t bytes)
 {
@@ -94,10 +93,11 @@ bool cairn_mpi_needs_front(cairn_mpi_family family, const char *function)
     static const char left_to_any[] = "@(Get_version|Get_library_version|Abi_get_version)";
     static const char left_to_open_mpi[] =
         "@(T_*|Type_*|Info_*|Pack*|Unpack*|Status_*|Errhandler_*|Error_*|Add_error_*|*_errhandler|*_c2f|*_f2c|Address|"
-        "Get_@(address|count|elements|elements_x|processor_name)|Alloc_mem|Free_mem|Wtime|Wtick|Pcontrol|Dims_create|"
-        "Is_thread_main|Op_create|Op_commutative|Reduce_local|Buffer_@(attach|detach)|Test_cancelled|"
-        "File_@(delete|seek|set_info|get_@(byte_offset|info|position|size|type_extent|view))|Register_datarep|"
-        "Win_[gs]et_@(info|name)|Aint_*)";
+        "Get_address|Get_count|Get_elements|Get_elements_x|Get_processor_name|"
+        "Alloc_mem|Free_mem|Wtime|Wtick|Pcontrol|Dims_create|"
+        "Is_thread_main|Op_create|Op_commutative|Reduce_local|Buffer_attach|Buffer_detach|Test_cancelled|"
+        "File_delete|File_seek|File_[gs]et_info|File_get_byte_offset|File_get_position|File_get_size|"
+        "File_get_type_extent|File_get_view|Register_datarep|Win_[gs]et_info|Win_[gs]et_name|Aint_*)";
     const char *const plain = function + (function[0] == 'P');
 
     if (!cairn_starts_with(plain, "MPI_") && !cairn_starts_with(plain, "MPIX_") && !cairn_starts_with(plain, "MPII_")) {
@@ -105,8 +105,8 @@ bool cairn_mpi_needs_front(cairn_mpi_family family, const char *function)
     }
     const char *const rest = strchr(plain, '_') + 1;
 
-    return strpbrk(rest, "abcdefghijklmnopqrstuvwxyz") != NULL && fnmatch(left_to_any, rest, FNM_EXTMATCH) != 0 &&
-           (family != CAIRN_MPI_OPEN_MPI || fnmatch(left_to_open_mpi, rest, FNM_EXTMATCH) != 0);
+    return strpbrk(rest, "abcdefghijklmnopqrstuvwxyz") != NULL && !cairn_pattern_matches(left_to_any, rest) &&
+           (family != CAIRN_MPI_OPEN_MPI || !cairn_pattern_matches(left_to_open_mpi, rest));
 }
 
 bool cairn_is_inside_mpi(const cairn_symbols *loaded)

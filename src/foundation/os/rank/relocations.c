@@ -75,7 +75,7 @@ static tables tables_of(const struct dl_phdr_info *library, const ElfW(Dyn) * it
 }
 
 /* The loader may have made the table read-only after filling it, in whole pages. */
-static void set_entry(const struct dl_phdr_info *library, uintptr_t at, uintptr_t address)
+void cairn_relocations_set(const struct dl_phdr_info *library, uintptr_t at, uintptr_t address)
 {
     const segment *relro = segment_of(library, PT_GNU_RELRO);
     const uintptr_t page = (uintptr_t)sysconf(_SC_PAGESIZE);
@@ -107,7 +107,7 @@ static void rebind_table(const struct dl_phdr_info *library, const tables *all, 
         const uintptr_t addend = relocations->entry == sizeof *one ? (uintptr_t)one->r_addend : 0;
 
         if (address != 0) {
-            set_entry(library, entry, address + addend);
+            cairn_relocations_set(library, entry, address + addend);
         }
     }
 }

@@ -15,5 +15,7 @@ typedef void *cairn_relocations_choice(const char *name, const ElfW(Sym) * symbo
 
 /* Calls `choose` for each reference of the library to a symbol, except for thread-local ones. */
 void cairn_relocations_rebind(const struct dl_phdr_info *library, cairn_relocations_choice *choose, void *context);
+/* Changes one entry, even if the loader has made it read-only. */
+void cairn_relocations_set(const struct dl_phdr_info *library, uintptr_t at, uintptr_t address);
 
 #endif

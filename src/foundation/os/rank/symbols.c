@@ -1,6 +1,8 @@
 #include "foundation/os/rank/symbols.h"
 
-#include <string.h>
+#include <sys/auxv.h>
+
+#define OLDER_VERSION 0x8000 /* in a symbol's version: it is not the default */
 
 /* The header of DT_GNU_HASH, which a Bloom filter, the buckets and the chains follow. */
 enum { GNU_BUCKETS, GNU_FIRST_SYMBOL, GNU_FILTER_WORDS, GNU_HEADER = 4 };
@@ -21,6 +23,10 @@ static void read_dynamic(const ElfW(Dyn) * item, cairn_symbols *symbols)
             symbols->gnu_hash = address;
         } else if (item->d_tag == DT_HASH) {
             symbols->hash = address;
+        } else if (item->d_tag == DT_VERSYM) {
+            symbols->versions = address;
+        } else if (item->d_tag == DT_VERDEF) {
+            symbols->version_list = address;
         } else if (item->d_tag == DT_SONAME) {
             soname = item;
         }
@@ -109,14 +115,42 @@ size_t cairn_symbols_count(const cairn_symbols *symbols)
     return (size_t)last + 1;
 }
 
-static bool defines(const cairn_symbols *symbols, uint32_t index, const char *name)
+/* A sanitizer has its own strcmp, which does not work until the sanitizer has started. */
+static bool is_same(const char *one, const char *other)
+{
+    for (; *one != '\0' && *one == *other; one++) {
+        other++;
+    }
+    return *one == *other;
+}
+
+/* The version NULL stands for the default one, and "" for any. */
+static bool has_version(const cairn_symbols *symbols, uint32_t index, const char *version)
+{
+    if (symbols->versions == NULL || (version != NULL && version[0] == '\0')) {
+        return true;
+    }
+    if (version == NULL) {
+        return (symbols->versions[index] & OLDER_VERSION) == 0;
+    }
+    const ElfW(Verdef) *item = symbols->version_list;
+
+    while (item != NULL && item->vd_ndx != (symbols->versions[index] & ~OLDER_VERSION)) {
+        item = item->vd_next != 0 ? (const ElfW(Verdef) *)((uintptr_t)item + item->vd_next) : NULL;
+    }
+    return item != NULL &&
+           is_same(symbols->names + ((const ElfW(Verdaux) *)((uintptr_t)item + item->vd_aux))->vda_name, version);
+}
+
+static bool defines(const cairn_symbols *symbols, uint32_t index, const char *name, const char *version)
 {
     const ElfW(Sym) *symbol = &symbols->table[index];
 
-    return symbol->st_shndx != SHN_UNDEF && strcmp(symbols->names + symbol->st_name, name) == 0;
+    return symbol->st_shndx != SHN_UNDEF && is_same(symbols->names + symbol->st_name, name) &&
+           has_version(symbols, index, version);
 }
 
-static uint32_t find_by_gnu_hash(const cairn_symbols *symbols, const char *name)
+static uint32_t find_by_gnu_hash(const cairn_symbols *symbols, const char *name, const char *version)
 {
     const uint32_t *table = symbols->gnu_hash;
     uint32_t hash = 5381;
@@ -126,13 +160,13 @@ static uint32_t find_by_gnu_hash(const cairn_symbols *symbols, const char *name)
     }
     uint32_t index = table[GNU_BUCKETS] > 0 ? buckets_of(table)[hash % table[GNU_BUCKETS]] : 0;
 
-    while (index != 0 && ((link_of(table, index) | 1) != (hash | 1) || !defines(symbols, index, name))) {
+    while (index != 0 && ((link_of(table, index) | 1) != (hash | 1) || !defines(symbols, index, name, version))) {
         index = (link_of(table, index) & 1) == 0 ? index + 1 : 0;
     }
     return index;
 }
 
-static uint32_t find_by_hash(const cairn_symbols *symbols, const char *name)
+static uint32_t find_by_hash(const cairn_symbols *symbols, const char *name, const char *version)
 {
     const uint32_t buckets = symbols->hash[0];
     uint32_t hash = 0;
@@ -143,22 +177,30 @@ static uint32_t find_by_hash(const cairn_symbols *symbols, const char *name)
     }
     uint32_t index = buckets > 0 ? symbols->hash[2 + (hash % buckets)] : 0;
 
-    while (index != 0 && !defines(symbols, index, name)) {
+    while (index != 0 && !defines(symbols, index, name, version)) {
         index = symbols->hash[2 + buckets + index];
     }
     return index;
 }
 
-const ElfW(Sym) * cairn_symbols_find(const cairn_symbols *symbols, const char *name)
+static const ElfW(Sym) * find(const cairn_symbols *symbols, const char *name, const char *version)
 {
     uint32_t index = 0;
 
+    if (symbols->table == NULL || symbols->names == NULL) {
+        return NULL;
+    }
     if (symbols->gnu_hash != NULL) {
-        index = find_by_gnu_hash(symbols, name);
+        index = find_by_gnu_hash(symbols, name, version);
     } else if (symbols->hash != NULL) {
-        index = find_by_hash(symbols, name);
+        index = find_by_hash(symbols, name, version);
     }
     return index != 0 ? &symbols->table[index] : NULL;
+}
+
+const ElfW(Sym) * cairn_symbols_find(const cairn_symbols *symbols, const char *name)
+{
+    return find(symbols, name, "");
 }
 
 void *cairn_symbols_address(const cairn_symbols *symbols, const char *name)
@@ -166,4 +208,26 @@ void *cairn_symbols_address(const cairn_symbols *symbols, const char *name)
     const ElfW(Sym) *symbol = cairn_symbols_find(symbols, name);
 
     return symbol != NULL ? (void *)(symbols->object.dlpi_addr + symbol->st_value) : NULL;
+}
+
+void *cairn_symbols_search(const ElfW(Dyn) * after, const char *name, const char *version)
+{
+    for (const struct link_map *map = _r_debug.r_map; map != NULL; map = map->l_next) {
+        cairn_symbols symbols = {.object.dlpi_addr = map->l_addr};
+
+        if (after != NULL || map->l_ld == NULL) {
+            after = map->l_ld == after ? NULL : after;
+            continue;
+        }
+        read_dynamic(map->l_ld, &symbols);
+        const ElfW(Sym) *const symbol = find(&symbols, name, version);
+
+        if (symbol != NULL && ELF64_ST_TYPE(symbol->st_info) == STT_GNU_IFUNC) {
+            return ((void *(*)(unsigned long))(map->l_addr + symbol->st_value))(getauxval(AT_HWCAP));
+        }
+        if (symbol != NULL) {
+            return (void *)(map->l_addr + symbol->st_value);
+        }
+    }
+    return NULL;
 }

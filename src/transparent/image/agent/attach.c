@@ -1,5 +1,6 @@
 /* Finds the tree that this process belongs to. No variable names it, because a restored shell would
  * pass on an old value: the keeper is an ancestor, and has the control block open. */
+#include "foundation/os/rank/symbols.h"
 #include "transparent/image/agent/parts.h"
 #include "transparent/image/container/holder.h"
 #include "transparent/image/introduce.h"
@@ -19,28 +20,31 @@ _Thread_local cairn_agent_thread cairn_this_thread;
 extern cairn_hidden_function first_hidden[] __asm__("__start_cairn_hidden") __attribute__((visibility("hidden")));
 extern cairn_hidden_function end_of_hidden[] __asm__("__stop_cairn_hidden") __attribute__((visibility("hidden")));
 
+static bool has_looked_up_all;
+
+/* dlsym may call the program's allocator. So it only looks for what was missing at the start, which
+ * a library that was loaded later may have. */
 void *cairn_agent_look_up(cairn_hidden_function *function)
 {
-    function->address = function->version != NULL ? dlvsym(RTLD_NEXT, function->name, function->version)
-                                                  : dlsym(RTLD_NEXT, function->name);
+    if (!has_looked_up_all) {
+        function->address = cairn_symbols_search(_DYNAMIC, function->name, function->version);
+    } else if (function->version != NULL) {
+        function->address = dlvsym(RTLD_NEXT, function->name, function->version);
+    } else {
+        function->address = dlsym(RTLD_NEXT, function->name);
+    }
     return function->address;
 }
 
 __attribute__((constructor)) void cairn_agent_look_up_all(void)
 {
-    static bool is_done;
-    const int error_number = errno;
-
-    if (is_done) {
+    if (has_looked_up_all) {
         return;
     }
-    is_done = true;
     for (cairn_hidden_function *function = first_hidden; (uintptr_t)function < (uintptr_t)end_of_hidden; function++) {
-        if (cairn_agent_look_up(function) == NULL) {
-            (void)dlerror(); /* an older C library lacks it */
-        }
+        (void)cairn_agent_look_up(function);
     }
-    errno = error_number;
+    has_looked_up_all = true;
 }
 
 /* The constructors of the program's libraries run before the agent's, and may open files. The

@@ -1,5 +1,6 @@
 /* Finds out how the C library lays out what the agent has to read. No offset is compiled in. */
 #include "cairn/status.h"
+#include "foundation/os/rank/symbols.h"
 #include "transparent/image/agent/parts.h"
 
 #include <gnu/libc-version.h>
@@ -51,9 +52,8 @@ pthread_t cairn_library_copy_thread(pthread_t thread, int32_t id, void *space)
 /* glibc exports the size for debuggers. */
 static bool find_thread_bytes(void)
 {
-    const uint32_t *exported = dlsym(RTLD_NEXT, "_thread_db_sizeof_pthread");
+    const uint32_t *exported = cairn_symbols_search(_DYNAMIC, "_thread_db_sizeof_pthread", NULL);
 
-    (void)dlerror();
     thread_bytes = exported != NULL ? *exported : cairn_library_is_at_least("2.34") ? 0 : OLD_THREAD_BYTES;
     return thread_bytes > 0 && cairn_is_readable((const void *)pthread_self(), thread_bytes);
 }

@@ -69,8 +69,7 @@
 
 /* The function of this name that the agent's hides. All are looked up when the agent starts: dlsym
  * is not async-signal-safe, changes what dlerror returns, and waits while another thread is in
- * dlopen. Before glibc 2.36 it finds a function's oldest version, so name the version where that
- * one differs. */
+ * dlopen. Without a version, it is the function's default one. */
 #define CAIRN_NEXT(name) CAIRN_NEXT_VERSION(name, NULL)
 #if CAIRN_IS_BARE
 #define CAIRN_NEXT_VERSION(name, version)                                                                              \

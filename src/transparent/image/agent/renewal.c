@@ -2,7 +2,6 @@
  * GPUs. The programs that it starts get the present ones (cairn_tree_options.renewals). */
 #include "transparent/image/agent/parts.h"
 
-#include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
@@ -16,7 +15,7 @@ static char *renew(const char *pairs, char *variable)
 {
     for (const char *earlier = pairs; *earlier != '\0'; earlier = next_string(next_string(earlier))) {
         if (strcmp(earlier, variable) == 0) {
-            return strchr(next_string(earlier), '=') != NULL ? strdup(next_string(earlier)) : NULL;
+            return strchr(next_string(earlier), '=') != NULL ? (char *)(uintptr_t)next_string(earlier) : NULL;
         }
     }
     return variable;
@@ -27,13 +26,16 @@ static char *renew(const char *pairs, char *variable)
 __attribute__((constructor(102))) static void renew_environment(void)
 {
     const cairn_tree_control *const control = cairn_agent_attach();
+    cairn_agent_buffer pairs = {0}; /* a copy that a restore leaves alone */
     char **kept = environ;
 
-    if (control == NULL || control->renewals[0] == '\0' || environ == NULL) {
+    if (control == NULL || control->renewals[0] == '\0' || environ == NULL ||
+        !cairn_agent_reserve(&pairs, sizeof control->renewals)) {
         return;
     }
+    memcpy(pairs.data, control->renewals, sizeof control->renewals);
     for (char **at = environ; *at != NULL; at++) {
-        *kept = renew(control->renewals, *at);
+        *kept = renew(pairs.data, *at);
         kept += *kept != NULL;
     }
     *kept = NULL;

@@ -6,13 +6,13 @@
  * components and parameters gets its own readdir, getenv and fopen. That lasts for the whole
  * process, since MPI_T opens frameworks before MPI_Init, and MPI_File_open after it. */
 #include "foundation/base/array.h"
+#include "foundation/base/pattern.h"
 #include "foundation/base/text.h"
 #include "foundation/os/rank/mpi_family.h"
 #include "foundation/os/rank/relocations.h"
 
 #include <dirent.h>
 #include <errno.h>
-#include <fnmatch.h>
 #include <stdio.h>
 #include <stdlib.h>
 
@@ -37,13 +37,13 @@ static const char *const allowed[] = {
     /* The runtime of release 4.1 without a daemon, and the files that PMIx may load in release 5. */
     "@(rte_orte|ess_singleton|schizo_orte|schizo_ompi|state_app|errmgr_default_app|pmix_isolated)",
     "@(compress_gzip|crs_none)",
-    "@(bfrops_v+([0-9])|gds_hash|pcompress_zlib|plog_stdfd|preg_raw|psec_native|psquash_flex128|ptl_client)",
+    "@(bfrops_v[0-9]*|gds_hash|pcompress_zlib|plog_stdfd|preg_raw|psec_native|psquash_flex128|ptl_client)",
     /* Messages of a process to itself. */
     "@(pml_ob1|bml_r2|btl_self|osc_sm|part_persist|topo_basic)",
     "coll_@(basic|libnbc|self)",
     "op_@(aarch64|avx)",
     /* Files. The libraries of GPFS, IME and PVFS keep a device or a connection. */
-    "io_@(ompio|romio+([0-9]))",
+    "io_@(ompio|romio[0-9]*)",
     "fs_@(lustre|ufs)",
     "fbtl_posix",
     "fcoll_@(dynamic|dynamic_gen2|individual|two_phase|vulcan)",
@@ -87,17 +87,12 @@ typedef struct framework {
 static const framework *frameworks[FRAMEWORKS_MAX];
 static size_t framework_count;
 
-static bool matches(const char *pattern, const char *text)
-{
-    return fnmatch(pattern, text, FNM_EXTMATCH) == 0;
-}
-
 static bool is_allowed(const char *name)
 {
     bool is_found = false;
 
     for (size_t i = 0; i < CAIRN_COUNT_OF(allowed) && !is_found; i++) {
-        is_found = matches(allowed[i], name);
+        is_found = cairn_pattern_matches(allowed[i], name);
     }
     return is_found;
 }
@@ -129,11 +124,11 @@ static bool is_selection(const char *parameter)
 {
     bool is_found = false;
 
-    parameter += matches("@(opal|orte|ompi)_*", parameter) ? strlen("opal_") : 0;
+    parameter += cairn_pattern_matches("@(opal|orte|ompi)_*", parameter) ? strlen("opal_") : 0;
     for (size_t i = 0; i < framework_count && !is_found; i++) {
         is_found = strcmp(parameter, frameworks[i]->name) == 0;
     }
-    return is_found && !matches("@(io|fcoll)", parameter);
+    return is_found && !cairn_pattern_matches("@(io|fcoll)", parameter);
 }
 
 /* An empty selection means all that are found, and takes precedence over the configuration files. */
@@ -149,7 +144,7 @@ static const char *setting_of(const char *name)
 
 static FILE *open_unless_override(const char *path, const char *mode)
 {
-    if (matches("*-mca-params-override.conf", path)) {
+    if (cairn_pattern_matches("*-mca-params-override.conf", path)) {
         errno = ENOENT;
         return NULL;
     }
@@ -161,10 +156,10 @@ static void *replacement_of(const char *name, const ElfW(Sym) * symbol, const ui
     (void)symbol;
     (void)entry;
     (void)context;
-    return (void *)(matches("readdir?(64)", name) ? (uintptr_t)next_allowed_file
-                    : matches("fopen?(64)", name) ? (uintptr_t)open_unless_override
-                    : matches("getenv", name)     ? (uintptr_t)setting_of
-                                                  : 0);
+    return (void *)(cairn_pattern_matches("readdir@(|64)", name) ? (uintptr_t)next_allowed_file
+                    : cairn_pattern_matches("fopen@(|64)", name) ? (uintptr_t)open_unless_override
+                    : cairn_pattern_matches("getenv", name)      ? (uintptr_t)setting_of
+                                                                 : 0);
 }
 
 /* ---------------------------------------------------------------- the progress thread */
@@ -230,7 +225,8 @@ static int limit_library(struct dl_phdr_info *object, size_t size, void *context
         const char *const name = library.names + symbol->st_name;
 
         if (symbol->st_shndx != SHN_UNDEF && ELF64_ST_TYPE(symbol->st_info) == STT_OBJECT &&
-            strstr(name, "_base_framework") != NULL && matches("@(opal|orte|ompi)_*_base_framework", name)) {
+            strstr(name, "_base_framework") != NULL &&
+            cairn_pattern_matches("@(opal|orte|ompi)_*_base_framework", name)) {
             limit_framework((const framework *)(object->dlpi_addr + symbol->st_value));
         }
     }
@@ -240,7 +236,7 @@ static int limit_library(struct dl_phdr_info *object, size_t size, void *context
 /* The front is loaded before any code of libmpi has run. ompi_info is to list what the site has. */
 __attribute__((constructor)) static void limit_components(void)
 {
-    if (!matches("@(ompi|oshmem)_info*", program_invocation_short_name)) {
+    if (!cairn_pattern_matches("@(ompi|oshmem)_info*", program_invocation_short_name)) {
         (void)dl_iterate_phdr(limit_library, NULL);
     }
 }

@@ -1,6 +1,7 @@
 /* The dynamic linker takes a file for a loaded object if it has the same device and inode. That is
  * right only while the object's mapping holds that inode. So after a restore each object gets the
  * numbers of the file from which it is mapped now (docs/internals/inodes.md). */
+#include "foundation/os/rank/symbols.h"
 #include "transparent/image/agent/parts.h"
 
 #include <link.h>
@@ -111,7 +112,7 @@ bool cairn_linker_examine(void)
     const Elf64_Sym *symbol = NULL;
     Dl_info info;
 
-    linker_words = dlsym(RTLD_DEFAULT, "_rtld_global");
+    linker_words = cairn_symbols_search(NULL, "_rtld_global", NULL);
     if (dladdr1(linker_words, &info, (void **)&symbol, RTLD_DL_SYMENT) == 0 || symbol == NULL) {
         return false;
     }
