@@ -29,15 +29,15 @@
 
 /* The core's commands, followed by those of the optional parts. */
 static cairn_subcommand commands[COMMANDS_MAX] = {
-    {&cairn_run_usage, cairn_cli_run},       {&cairn_resume_usage, cairn_cli_resume},
-    {&cairn_sbatch_usage, cairn_cli_sbatch}, {&cairn_qsub_usage, cairn_cli_qsub},
-    {&cairn_status_usage, cairn_cli_status}, {&cairn_stop_usage, cairn_cli_stop},
-    {&cairn_ls_usage, cairn_cli_ls},         {&cairn_tail_usage, cairn_cli_tail},
-    {&cairn_rm_usage, cairn_cli_rm},         {&cairn_snapshot_usage, cairn_cli_snapshot},
-    {&cairn_list_usage, cairn_cli_list},     {&cairn_show_usage, cairn_cli_show},
-    {&cairn_verify_usage, cairn_cli_verify}, {&cairn_keep_usage, cairn_cli_keep},
-    {&cairn_prune_usage, cairn_cli_prune},   {&cairn_rehearse_usage, cairn_cli_rehearse},
-    {&cairn_check_usage, cairn_cli_check},   {&cairn_report_usage, cairn_cli_report},
+    {&cairn_resume_usage, cairn_cli_resume},     {&cairn_sbatch_usage, cairn_cli_sbatch},
+    {&cairn_qsub_usage, cairn_cli_qsub},         {&cairn_status_usage, cairn_cli_status},
+    {&cairn_stop_usage, cairn_cli_stop},         {&cairn_ls_usage, cairn_cli_ls},
+    {&cairn_tail_usage, cairn_cli_tail},         {&cairn_rm_usage, cairn_cli_rm},
+    {&cairn_snapshot_usage, cairn_cli_snapshot}, {&cairn_list_usage, cairn_cli_list},
+    {&cairn_show_usage, cairn_cli_show},         {&cairn_verify_usage, cairn_cli_verify},
+    {&cairn_keep_usage, cairn_cli_keep},         {&cairn_prune_usage, cairn_cli_prune},
+    {&cairn_rehearse_usage, cairn_cli_rehearse}, {&cairn_check_usage, cairn_cli_check},
+    {&cairn_report_usage, cairn_cli_report},     {&cairn_run_usage, cairn_cli_run},
 };
 static size_t core_count, command_count;
 static const char *names[2 + COMMANDS_MAX + 1] = {"help", "version"};
@@ -89,6 +89,37 @@ static const cairn_usage_entry examples[] = {
     {NULL, NULL},
 };
 
+/* -h fits one screen, and explains the commands that a beginner needs. */
+static void print_overview(void)
+{
+    (void)fputs("Usage: cairn [OPTIONS] [--] PROGRAM [ARGS]\n"
+                "       cairn COMMAND [OPTIONS] ...\n"
+                "\n"
+                "Put `cairn` before your command. It is saved, and continues after a failure.\n"
+                "Example: cairn mpirun -n 64 ./solver input.dat\n"
+                "\n"
+                "Preparing and submitting:\n"
+                "  check      try whether Cairn works on these hosts and in this directory\n"
+                "  rehearse   kill and resume your command, and compare the results\n"
+                "  sbatch     submit an unchanged job script to Slurm (qsub: PBS, Grid Engine)\n"
+                "Managing runs:\n"
+                "  status     show how a run is doing\n"
+                "  stop       stop a run after a last snapshot, as Ctrl-C does\n"
+                "  resume     continue a stopped run from its newest snapshot\n"
+                "  ls         list your runs\n"
+                "  rm         remove a run's snapshots and logs\n"
+                "\n"
+                "Snapshots:   snapshot, list, show, verify, keep, prune\n"
+                "Diagnosis:   tail, report, version\n"
+                "Named state: run\n",
+                stdout);
+    for (size_t i = core_count; i < command_count; i++) {
+        printf("%s%s%s", i == core_count ? "Optional:    " : "", commands[i].usage->name,
+               i + 1 < command_count ? ", " : "\n");
+    }
+    printf("\n--help has options such as --interval and --dir. See also `cairn help COMMAND`.\n");
+}
+
 static int help(const char *form)
 {
     cairn_usage_row rows[2 + COMMANDS_MAX + CAIRN_COUNT_OF(last_rows)] = {USAGE_HEADING("Commands")};
@@ -113,7 +144,8 @@ static int help(const char *form)
                  "last snapshot, and the same line or `cairn resume` resumes it.\n"
                  "Example: cairn mpirun -n 64 ./solver input.dat",
         .rows = rows,
-        .notes = "PROGRAM runs once, unless -n is given, and takes the OPTIONS of `cairn run`. Its snapshots are in "
+        .notes = "PROGRAM runs once, unless -n is given, and takes the OPTIONS that `cairn run --help` lists. Its "
+                 "snapshots are in "
                  "./cairn-NAME, and are removed after exit status 0. Put -- before a program that has the name of a "
                  "command, or one such as kill or ps. With one run in the directory, no command needs its DIR.\n"
                  "Results go to stdout, progress and errors to stderr.",
@@ -238,8 +270,12 @@ int main(int argc, char **argv)
         printf("cairn %s (commit %s)\n", cairn_version(), cairn_source_commit);
         return finish("version", CAIRN_EXIT_OK);
     }
-    if (strcmp(argv[1], "--help") == 0 || strcmp(argv[1], "-h") == 0 || (strcmp(argv[1], "help") == 0 && argc == 2)) {
-        return help(cairn_usage_form(argv[1], NULL));
+    if (strcmp(argv[1], "-h") == 0) {
+        print_overview();
+        return finish("help", CAIRN_EXIT_OK);
+    }
+    if (strcmp(argv[1], "--help") == 0 || (strcmp(argv[1], "help") == 0 && argc == 2)) {
+        return help(NULL);
     }
     if (strncmp(argv[1], "--help=", 7) == 0) {
         return help(argv[1] + 7);

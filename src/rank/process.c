@@ -6,14 +6,18 @@
 #include "rank/recovery/recover.h"
 
 #include "foundation/base/array.h"
+#include "foundation/os/durable.h"
 #include "foundation/os/rank/request_signals.h"
 #include "foundation/rundir/config.h"
 #include "foundation/rundir/debug.h"
+#include "foundation/rundir/originals.h"
+#include "foundation/rundir/paths.h"
 #include "rank/runtime/allowance.h"
 #include "rank/runtime/modules.h"
 #include "rank/runtime/standstill.h"
 #include "rank/runtime/tracing.h"
 
+#include <dlfcn.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
@@ -157,6 +161,21 @@ static cairn_status join(cairn_process *p, bool vectors, const int *argc, char *
     return status;
 }
 
+/* `cairn rehearse` may have taken this program's wrapper for an unmodified job script, whose
+ * processes have the agent (transparent/image/agent). */
+static void tell_rehearsal(void)
+{
+    const char *(*script_dir)(void) = NULL;
+    char path[CAIRN_PATH_BYTES];
+
+    *(void **)&script_dir = dlsym(RTLD_DEFAULT, "cairn_agent_script_dir");
+    const char *const dir = script_dir != NULL ? script_dir() : NULL;
+
+    if (dir != NULL && cairn_is_rehearsed(dir) && cairn_rundir_path(path, dir, RUNDIR_NAMES_STATE, NULL) == CAIRN_OK) {
+        (void)cairn_replace_file(path, "", 0, NULL);
+    }
+}
+
 cairn_status cairn_init(cairn_process **out, int *argc, char ***argv)
 {
     cairn_process *p = cairn_process_new(&cairn_hook_table);
@@ -179,6 +198,7 @@ cairn_status cairn_init(cairn_process **out, int *argc, char ***argv)
         return CAIRN_E_NOMEM;
     }
     cairn_choose_checks();
+    tell_rehearsal();
     if (cairn_config_is_set(CONFIG_RUN)) { /* a request that arrives while MPI starts must not end the rank */
         cairn_signals_claim(false);
     }

@@ -33,7 +33,8 @@ int cairn_cli_usage_error(const char *command, const char *format, ...)
     va_start(arguments, format);
     (void)vfprintf(stderr, format, arguments);
     va_end(arguments);
-    fprintf(stderr, " (see %s %s --help)\n", cairn_program_name(), command);
+    fprintf(stderr, " (see %s%s%s --help)\n", cairn_program_name(), is_command_implied ? "" : " ",
+            is_command_implied ? "" : command);
     return CAIRN_EXIT_USAGE;
 }
 
@@ -107,7 +108,7 @@ static const char *find_meant(const char *word)
         {"snapshot", " checkpoint save snap sync "},
         {"sbatch", " submit batch bsub "},
         {"check", " test doctor init install setup "},
-        {"run", " start launch "},
+        {"PROGRAM [ARGS]", " start launch "},
         {"help", " man "},
     };
 

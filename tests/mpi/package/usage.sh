@@ -86,6 +86,16 @@ for name in "" $("$cairn" --help | sed -n '/^Commands:/,/^Help:/s/^  \([a-z]\+\)
     [ "$(wc -L <"$out")" -le 80 ] || show=$out fail "cairn $name -h is too wide"
 done
 
+echo "- cairn -h names every command, and explains eight; no hint sends a beginner to cairn run"
+run "$cairn" -h
+for name in $("$cairn" --help | sed -n '/^Commands:/,/^Options:/s/^  \([a-z]\+\) .*/\1/p'); do
+    grep -qw "$name" "$out" || show=$out fail "cairn -h lacks $name"
+done
+explained=$(sed -n 's/^  \([a-z]\+\)  .*/\1/p' "$out" | xargs)
+[ "$explained" = 'check rehearse sbatch status stop resume ls rm' ] || fail "cairn -h explains $explained"
+says 2 "did you mean $cairn PROGRAM" start true
+says 2 "(see $cairn --help)" --intervl 3 true
+
 echo "- how many processes"
 for given in "-np 2" "-np2" "-np=2" "--np 2" "--np=2" "-n 2" "-n2" "--processes 2"; do
     # shellcheck disable=SC2086

@@ -64,7 +64,7 @@ binds '' -n 2 --mpirun-args '--map-by slot:PE=2' -- heat
 OMPI_MCA_hwloc_base_binding_policy=socket binds '' -n 2 --spares 1 -- true
 
 echo "- a program without MPI is not started on each core in silence"
-HWLOC_SYNTHETIC='core:2 pu:1' HWLOC_THISSYSTEM=1 run "$cairn" run --quiet --dir "$room/serial" -- true
+HWLOC_SYNTHETIC='core:2 pu:1' HWLOC_THISSYSTEM=1 run "$cairn" run --quiet --mpi=no --dir "$room/serial" -- true
 [[ ! $own =~ 0[,-] ]] || expect_text "$err" 'nothing shows that true uses MPI.* started 2 times' "no -n"
 run "$cairn" run --dir "$room/serial" -n 2 -- true
 expect_no_text "$err" 'nothing shows' "-n"

@@ -86,7 +86,7 @@ expect_code 0 "$what"
 expect_text "$out" '^forgotten lags by 0$' "$what"
 expect_text "$err" 'resuming the unfinished run .* time of day jumps by [0-9].*--pause-clock' "$what"
 
-run "$cairn" run --pause-clock --dir "$dir" -- true
+run "$cairn" run -n 1 --pause-clock --dir "$dir" -- true
 expect_code 2 "named state"
 expect_text "$err" 'pause-clock is for --transparent' "named state"
 

@@ -23,7 +23,7 @@ for option in --survive '--hang-timeout 5' '--kill 0@50%' '--mpi yes' '--resume-
     expect_no_text "$err" transparent "$option before mpirun"
 done
 refuses "mpirun's --tag-output does not work" --mpirun-args '--map-by node --tag-output' -- "$program"
-run "$cairn" run --ignore-cpu-features --dir "$dir" -- "$program"
+run "$cairn" run -n 1 --ignore-cpu-features --dir "$dir" -- "$program"
 expect_text "$err" 'ignore-cpu-features is for --transparent' "--ignore-cpu-features alone"
 refuses 'no-such-program: not found' -- no-such-program
 refuses 'cairn-companion: not found' -- cairn-companion

@@ -2,13 +2,11 @@
 #include "command/cli/cli.h"
 #include "command/cli/rehearse/unmodified/unmodified.h"
 #include "command/cli/run/detect.h"
-#include "command/supervisor/launcher/inspect.h"
-#include "command/supervisor/launcher/program.h"
+#include "command/cli/run/linked.h"
 #include "foundation/base/array.h"
 #include "foundation/os/child.h"
 #include "foundation/os/file.h"
 
-#include <sys/stat.h>
 #include <unistd.h>
 
 #define STEP_MAX    1e18
@@ -59,13 +57,13 @@ static const cairn_usage_entry examples[] = {
 const cairn_usage cairn_rehearse_usage = {
     .name = "rehearse",
     .summary = "kill and resume a job, and compare it with an undisturbed one",
-    .synopsis = "cairn rehearse [OPTIONS] COMMAND [ARGS]\ncairn rehearse [OPTIONS] -- JOB [ARGS]",
+    .synopsis = "cairn rehearse [OPTIONS] [--] COMMAND [ARGS]\ncairn rehearse [OPTIONS] -n N -- JOB [ARGS]",
     .about =
         "Run COMMAND three times, and kill and resume it in the second run. Then compare the exit status, standard "
         "output and files, except for timings. The files that it changes are put back after each run.\n"
         "A JOB with named state is restarted from two snapshots instead, and that state is compared bit by bit, which "
         "finds what the program has forgotten to name. It starts up to four times, and its files are NOT put back. "
-        "After -n or --, a script or a serial program is taken for such a job, unless you give --transparent.",
+        "With -n, a script or a serial program is taken for such a job, unless you give --transparent.",
     .rows = rows,
     .notes = "The options of `cairn run` are accepted too. Those for intervals, failures and resuming do not apply. "
              "The runs use a temporary directory beside DIR, or in the current one; DIR itself is not touched.",
@@ -130,67 +128,25 @@ static void choose_passed(rehearse_settings *settings)
     }
 }
 
-static cairn_inspection inspect_program(const char *name)
-{
-    char path[CAIRN_PATH_BYTES];
-    char here[CAIRN_PATH_BYTES];
-    const bool is_found = cairn_find_in_path(name, path) ||
-                          cairn_find_in_path(cairn_path_join(here, ".", name), path) || cairn_find_own_job(name, path);
-
-    return cairn_inspect(is_found ? path : name, &(cairn_elf){0});
-}
-
-/* Whether this word of the command, or the text of the file that it names, imports the Python module
- * or has the path of a program that links Cairn. */
-static bool shows_cairn(const char *word)
-{
-    static const char separators[] = " \t\n\"';&|()=";
-    char text[16384];
-    char *rest = NULL;
-    struct stat about;
-
-    if (stat(word, &about) != 0 || !S_ISREG(about.st_mode) || cairn_file_read_start(word, text, sizeof text) <= 0 ||
-        cairn_starts_with(text, "\177ELF")) {
-        (void)snprintf(text, sizeof text, "%s", word);
-    }
-    if (strstr(text, "import cairn") != NULL || strstr(text, "from cairn ") != NULL) {
-        return true;
-    }
-    for (const char *path = strtok_r(text, separators, &rest); path != NULL; path = strtok_r(NULL, separators, &rest)) {
-        if (strchr(path, '/') != NULL && stat(path, &about) == 0 && S_ISREG(about.st_mode) && access(path, X_OK) == 0 &&
-            inspect_program(path).uses_cairn) {
-            return true;
-        }
-    }
-    return false;
-}
-
 static bool has_options_for_steps(const rehearse_settings *settings)
 {
     return settings->at != NO_STEP || settings->until != NO_STEP || settings->restart_ranks > 0 ||
            settings->run.run.from != NULL || settings->run.run.from_finished;
 }
 
-/* A wrapper may hide a program with named state. So where the job shows nothing, the form of the
- * command line decides: -n and "--" are those of `cairn run`. */
-static bool is_unmodified(const rehearse_settings *settings, bool is_separated)
+/* A wrapper may hide a program with named state. So where the job shows nothing, the options decide. */
+static bool is_unmodified(const rehearse_settings *settings)
 {
     const char *const *const job = settings->run.run.job;
 
     if (settings->run.transparent || settings->run.script || run_detect_mode(job, false) == RUN_AS_SCRIPT) {
         return true;
     }
-    const cairn_inspection found = inspect_program(*run_program_of(job));
-
-    if (found.uses_cairn || found.uses_mpi) {
-        return !found.uses_cairn;
+    if (run_job_links(job) == RUN_LINKS_CAIRN) {
+        return false;
     }
-    for (const char *const *word = job; *word != NULL; word++) {
-        if (shows_cairn(*word)) {
-            return false;
-        }
-    }
-    return !is_separated && settings->run.run.ranks == 0 && !has_options_for_steps(settings);
+    return (settings->run.run.ranks == 0 && !has_options_for_steps(settings)) ||
+           run_program_links(*run_program_of(job)) == RUN_LINKS_MPI;
 }
 
 static int check_unmodified(rehearse_settings *settings)
@@ -198,7 +154,7 @@ static int check_unmodified(rehearse_settings *settings)
     const char *const *const job = settings->run.run.job;
     char why[120];
 
-    if (inspect_program(*run_program_of(job)).uses_cairn) {
+    if (run_program_links(*run_program_of(job)) == RUN_LINKS_CAIRN) {
         return REFUSE("%s is linked with Cairn, and saves its own state: cairn rehearse -n N -- JOB [ARGS]",
                       *run_program_of(job));
     }
@@ -272,7 +228,10 @@ static int read_options(rehearse_settings *settings, int argc, char **argv)
     if (optind == argc) {
         return REFUSE("the command is missing: cairn rehearse [OPTIONS] COMMAND [ARGS]");
     }
-    settings->is_unmodified = is_unmodified(settings, strcmp(argv[optind - 1], "--") == 0);
+    settings->is_unmodified = is_unmodified(settings);
+    settings->run.may_be_wrapper = strcmp(argv[optind - 1], "--") == 0 && !settings->run.transparent &&
+                                   !settings->run.script && settings->ignore_lines == NULL &&
+                                   run_detect_mode(settings->run.run.job, true) != RUN_AS_SCRIPT;
     return settings->is_unmodified ? check_unmodified(settings) : check_named(settings);
 }
 
@@ -294,6 +253,11 @@ int cairn_cli_rehearse(int argc, char **argv)
     }
     if (status == RUN_CONTINUE) {
         status = settings.is_unmodified ? rehearse_unmodified(&settings) : rehearse(&settings);
+    }
+    if (status == VERDICT_NAMES_STATE) {
+        fprintf(stderr, "cairn: rehearse: the job names its state, so that is compared instead, and from now on its "
+                        "files are not put back\n");
+        status = rehearse(&settings);
     }
     regfree(&settings.ignored_lines);
     cairn_strings_free(&settings.passed);

@@ -27,7 +27,8 @@ typedef enum verdict {
     VERDICT_UNREPEATABLE = 4,
     VERDICT_UNKNOWN = 5,
     VERDICT_UNFINISHED = 6, /* these two are for unmodified jobs */
-    VERDICT_UNRESTORED = 7
+    VERDICT_UNRESTORED = 7,
+    VERDICT_NAMES_STATE = 8 /* is never reported: the rehearsal for named state follows */
 } verdict;
 
 typedef struct rehearse_settings {

@@ -3,6 +3,9 @@
 #include "command/cli/run/detect.h"
 #include "command/cli/run/task.h"
 #include "command/supervisor/identity.h"
+#include "command/supervisor/record.h"
+#include "foundation/base/text.h"
+#include "foundation/os/dir.h"
 
 /* Returns the number of ranks of the job's unfinished transparent run in DIR, or 0. */
 static uint32_t ranks_of_unfinished(const char *dir, const char *const *job, bool *is_script)
@@ -52,4 +55,31 @@ bool run_continues_one_rank(const run_settings *settings)
     run_default_dir(usual, settings);
     return !options->start_over && (options->dir != NULL || run_find_task_dir(dir, usual)) &&
            ranks_of_unfinished(options->dir != NULL ? options->dir : dir, options->job, &is_script) == 1 && !is_script;
+}
+
+static bool has_named_snapshots(const char *dir, const char *const *job)
+{
+    cairn_run_record *record = NULL;
+    const bool has = cairn_run_record_read(dir, &record, NULL) == CAIRN_OK && record->transparent == 0 &&
+                     cairn_identity_same_arguments(&(cairn_identity){.job = job}, record) &&
+                     (record->local != NULL || cairn_restart_point_of(dir, record->run).may_exist);
+
+    cairn_run_record_free(record);
+    return has;
+}
+
+bool run_has_named_snapshots(const run_settings *settings)
+{
+    char usual[CAIRN_PATH_BYTES];
+
+    if (settings->run.dir != NULL) {
+        return has_named_snapshots(settings->run.dir, settings->run.job);
+    }
+    run_default_dir(usual, settings);
+    CAIRN_DIR_EACH(entry, ".") { /* the name may end with a task's number or a hash */
+        if (cairn_starts_with(entry.name, usual) && has_named_snapshots(entry.name, settings->run.job)) {
+            return true;
+        }
+    }
+    return false;
 }

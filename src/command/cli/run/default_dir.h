@@ -11,5 +11,7 @@
 void run_default_dir(char dir[CAIRN_PATH_BYTES], const run_settings *settings);
 /* Whether the start's DIR has an unfinished run of this job on one rank, and not as a job script. */
 bool run_continues_one_rank(const run_settings *settings);
+/* Whether a DIR that the start may choose has snapshots of named state from this very job. */
+bool run_has_named_snapshots(const run_settings *settings);
 
 #endif

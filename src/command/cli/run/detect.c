@@ -345,26 +345,31 @@ static void follow(const char *name, language kind, signs *found)
     }
 }
 
-run_mode run_detect_mode(const char *const *job, bool may_guess)
+static void read_job(const char *const *job, signs *own)
 {
     char path[CAIRN_PATH_BYTES];
-    unsigned looks = LOOKS_MAX;
-    signs named = {.looks = &looks};
-    signs own = {.looks = may_guess ? &looks : NULL, .named = &named};
 
     job = skip_prefixes(job);
     const language kind = language_of(job[0]);
 
     if (cairn_is_launcher_name(cairn_path_base(job[0]))) {
-        return RUN_AS_SCRIPT;
-    }
-    if (kind == LANGUAGE_MAKE) {
-        read_make(job + 1, &own);
+        own->calls_launcher = true;
+    } else if (kind == LANGUAGE_MAKE) {
+        read_make(job + 1, own);
     } else if (kind != LANGUAGE_NONE) {
-        read_interpreter(job + 1, kind, &own);
+        read_interpreter(job + 1, kind, own);
     } else if (find_program(job[0], path)) {
-        read_file(path, LANGUAGE_NONE, &own);
+        read_file(path, LANGUAGE_NONE, own);
     }
+}
+
+run_mode run_detect_mode(const char *const *job, bool may_guess)
+{
+    unsigned looks = LOOKS_MAX;
+    signs named = {.looks = &looks};
+    signs own = {.looks = may_guess ? &looks : NULL, .named = &named};
+
+    read_job(job, &own);
     if (own.calls_launcher || own.names_launcher) {
         return RUN_AS_SCRIPT;
     }
@@ -375,6 +380,16 @@ run_mode run_detect_mode(const char *const *job, bool may_guess)
         return RUN_AS_SCRIPT;
     }
     return own.links_mpi || named.links_mpi || named.knows_ranks ? RUN_AS_RANKS : RUN_AS_GUESSED_SCRIPT;
+}
+
+bool run_shows_ranks(const char *const *job)
+{
+    unsigned looks = LOOKS_MAX;
+    signs named = {.looks = &looks};
+    signs own = {.looks = &looks, .named = &named};
+
+    read_job(job, &own);
+    return own.knows_ranks || own.links_mpi || named.knows_ranks || named.links_mpi;
 }
 
 /* ---------------------------------------------------------------- names */

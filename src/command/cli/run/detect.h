@@ -12,6 +12,8 @@ typedef enum run_mode {
 
 /* Without `may_guess` only the job's own text counts, and in doubt it has ranks. */
 run_mode run_detect_mode(const char *const *job, bool may_guess);
+/* Whether the job's text reads a rank's variables, or runs a program or a module with MPI. */
+bool run_shows_ranks(const char *const *job);
 
 /* Whether the job is one call of a launcher, perhaps behind a command such as env or time. */
 bool run_is_launcher(const char *const *job);

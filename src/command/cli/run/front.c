@@ -1,10 +1,14 @@
 /* `cairn [OPTIONS] [--] COMMAND [ARGS]`: a transparent run of the command as the user would type it
- * without Cairn. This only completes the settings, and then continues as `cairn run`. */
+ * without Cairn. This only completes the settings, and run.c starts the run.
+ *
+ * `cairn run COMMAND` is the same, unless something asks for ranks. A wrapper can hide its program,
+ * so that is a guess: if the job calls MPI_Init, it rolls back and starts again with ranks. */
 #include "command/cli/cli.h"
 #include "command/cli/common.h"
 #include "command/cli/run/default_dir.h"
 #include "command/cli/run/detect.h"
 #include "command/cli/run/line.h"
+#include "command/cli/run/linked.h"
 #include "command/cli/run/remember.h"
 #include "command/cli/suggest.h"
 #include "command/supervisor/companion.h"
@@ -12,7 +16,9 @@
 #include "command/supervisor/translation/typed.h"
 #include "foundation/base/parse.h"
 #include "foundation/os/child.h"
+#include "foundation/os/rank/container_runtime.h"
 #include "foundation/os/shell.h"
+#include "foundation/rundir/config.h"
 #include "protocols/snapshot/interval.h"
 
 #include <ctype.h>
@@ -26,16 +32,6 @@ static bool is_assignment(const char *word)
     return length > 0 && word[length] == '=' && !isdigit((unsigned char)word[0]);
 }
 
-/* In the order in which the supervisor looks for it. */
-static bool find_program(const char *name, char path[CAIRN_PATH_BYTES])
-{
-    char here[CAIRN_PATH_BYTES];
-
-    return cairn_find_in_path(name, path) ||
-           (strchr(name, '/') == NULL &&
-            (cairn_find_in_path(cairn_path_join(here, ".", name), path) || cairn_find_own_job(name, path)));
-}
-
 /* The first word of a command that has no "--" before it. The supervisor diagnoses a path. */
 static int check_word(const char *word, const char *const *commands)
 {
@@ -45,7 +41,7 @@ static int check_word(const char *word, const char *const *commands)
     if (cairn_cli_refuse_reserved(word, commands)) {
         return CAIRN_EXIT_USAGE;
     }
-    if (strchr(word, '/') != NULL || find_program(word, path)) {
+    if (strchr(word, '/') != NULL || run_find_program(word, path)) {
         return RUN_CONTINUE;
     }
     if (stat(word, &file) == 0 && S_ISREG(file.st_mode)) {
@@ -116,7 +112,7 @@ static int pass_to_script(const run_settings *settings)
                 "with mpirun\n");
         return CAIRN_EXIT_USAGE;
     }
-    (void)cairn_exec(find_program(job[0], path) ? path : job[0], (char *const *)job, &error);
+    (void)cairn_exec(run_find_program(job[0], path) ? path : job[0], (char *const *)job, &error);
     fprintf(stderr, "cairn: %s\n", error.text);
     return CAIRN_EXIT_USAGE;
 }
@@ -129,7 +125,7 @@ static int refuse_linked(run_settings *settings)
     char path[CAIRN_PATH_BYTES];
     cairn_pack line = {0};
 
-    if (!find_program(*program, path) || !cairn_inspect(path, &(cairn_elf){0}).uses_cairn) {
+    if (!run_find_program(*program, path) || run_program_links(path) != RUN_LINKS_CAIRN) {
         return RUN_CONTINUE;
     }
     for (const char *const *word = job; run_is_launcher(job) && word + 1 < program; word++) {
@@ -162,7 +158,7 @@ static bool runs_without_companion(const char *name)
 {
     char path[CAIRN_PATH_BYTES];
 
-    if (!find_program(name, path)) {
+    if (!run_find_program(name, path)) {
         return false;
     }
     const cairn_inspection found = cairn_inspect_mpi(path);
@@ -240,6 +236,16 @@ static int choose_mode(run_settings *settings)
                : status;
 }
 
+static int start_in_front(run_settings *settings)
+{
+    int status = refuse_behind_launcher(settings);
+
+    settings->is_in_front = true;
+    status = status == RUN_CONTINUE ? refuse_linked(settings) : status;
+    status = status == RUN_CONTINUE ? choose_mode(settings) : status;
+    return status == RUN_CONTINUE ? run_start(settings) : status;
+}
+
 int cairn_cli_front(int argc, char **argv, const char *const *commands)
 {
     run_settings settings = run_default_settings(&cairn_run_usage);
@@ -249,17 +255,89 @@ int cairn_cli_front(int argc, char **argv, const char *const *commands)
     int status = run_read_options(&settings, argc, argv, NULL);
 
     if (status == RUN_CONTINUE) {
-        settings.is_in_front = true;
         const bool is_separated = strcmp(argv[optind - 1], "--") == 0;
         status = read_job(&job, argv + optind, is_separated ? NULL : commands);
     }
     settings.run.job = (const char *const *)job.items;
     status = status == RUN_CONTINUE && is_in_script() ? pass_to_script(&settings) : status;
-    status = status == RUN_CONTINUE ? refuse_behind_launcher(&settings) : status;
-    status = status == RUN_CONTINUE ? refuse_linked(&settings) : status;
-    status = status == RUN_CONTINUE ? choose_mode(&settings) : status;
-    status = status == RUN_CONTINUE ? run_start(&settings) : status;
+    status = status == RUN_CONTINUE ? start_in_front(&settings) : status;
     cairn_strings_free(&job);
+    cairn_strings_free(&settings.given);
+    return status;
+}
+
+/* ---------------------------------------------------------------- cairn run */
+
+/* These options choose a mode, place ranks, serve only named state, or come from the batch scripts. */
+static bool has_option_for_ranks(const run_settings *settings)
+{
+    const cairn_run_options *const options = &settings->run;
+    bool has = options->ranks > 0;
+
+    for (const char *const *name = CAIRN_ARGV("transparent", "script", "undo-files", "mpi", "hostfile", "launcher",
+                                              "mpirun-args", "srun-args", "copies", "survive", "resume-with",
+                                              "hang-timeout", "final-snapshot", "from", "from-finished", "take-over");
+         *name != NULL; name++) {
+        has = has || cairn_strings_find(&settings->given, *name) != NULL;
+    }
+    for (uint32_t i = 0; i < options->kill_count; i++) {
+        has = has || options->kills[i].is_percent ||
+              (options->kills[i].rank > 0 && run_detect_mode(options->job, true) != RUN_AS_SCRIPT);
+    }
+    return has;
+}
+
+static bool wants_ranks(const run_settings *settings)
+{
+    const char *const *const job = settings->run.job;
+    const bool is_named_rehearsal = cairn_config_is_set(CONFIG_PLAN);
+    char companion[CAIRN_PATH_BYTES];
+
+    if (has_option_for_ranks(settings) || is_named_rehearsal || is_in_script() ||
+        cairn_companion_find(companion, NULL) != CAIRN_OK || run_has_named_snapshots(settings)) {
+        return true;
+    }
+    if (run_is_launcher(job)) {
+        return false;
+    }
+    const run_links links = run_job_links(job);
+
+    /* Neither the program in a container nor its MPI_Init may be visible. */
+    if (links == RUN_LINKS_CAIRN || cairn_is_container_runtime(cairn_path_base(*run_program_of(job)))) {
+        return true;
+    }
+    return (links == RUN_LINKS_MPI || run_shows_ranks(job)) && run_detect_mode(job, true) != RUN_AS_SCRIPT;
+}
+
+/* Returns RUN_WRONG_GUESS or the exit status. */
+static int try_in_front(const run_settings *typed)
+{
+    run_settings settings = *typed;
+
+    settings.given = (cairn_strings){0};
+    for (size_t i = 0; i < typed->given.count; i++) {
+        cairn_strings_add(&settings.given, "%s", typed->given.items[i]);
+    }
+    settings.may_be_wrapper = !run_is_launcher(settings.run.job);
+    const int status = start_in_front(&settings);
+
+    cairn_strings_free(&settings.given);
+    return status;
+}
+
+int cairn_cli_run(int argc, char **argv)
+{
+    run_settings settings = run_default_settings(&cairn_run_usage);
+    int status = run_read_options(&settings, argc, argv, NULL);
+
+    settings.run.job = (const char *const *)argv + optind;
+    if (status == RUN_CONTINUE && optind < argc && !wants_ranks(&settings)) {
+        status = try_in_front(&settings);
+    }
+    if (status == RUN_CONTINUE || status == RUN_WRONG_GUESS) {
+        settings.run.has_changed_mode = status == RUN_WRONG_GUESS;
+        status = run_start(&settings);
+    }
     cairn_strings_free(&settings.given);
     return status;
 }

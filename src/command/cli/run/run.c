@@ -1,4 +1,4 @@
-/* `cairn run`: checks and completes the settings, and calls the supervisor. */
+/* Checks and completes the settings of a run, and calls the supervisor. */
 #include "command/cli/cli.h"
 #include "command/cli/common.h"
 #include "command/cli/run/detect.h"
@@ -6,6 +6,7 @@
 #include "command/cli/run/remember.h"
 #include "command/cli/run/script.h"
 #include "command/cli/runs/choice.h"
+#include "command/cli/runs/directory.h"
 #include "command/cli/sbatch/contents.h"
 #include "command/cli/suggest.h"
 #include "command/supervisor/launcher/carrier.h"
@@ -59,9 +60,6 @@ static int resolve_job(command_line *line)
     const run_settings *const settings = &line->settings;
     cairn_run_options *const options = &line->settings.run;
 
-    if (options->job[0] == NULL) {
-        return REFUSE("the job is missing: %s run [OPTIONS] -- JOB [ARGS]", cairn_program_name());
-    }
     if (settings->resume_with != NULL && (line->resume_arguments = cairn_shell_split(settings->resume_with)) == NULL) {
         return REFUSE("--resume-with %s: a quote is not closed", settings->resume_with);
     }
@@ -138,6 +136,9 @@ static int resolve_kind(command_line *line)
         line->mode = run_choose_mode(options);
     }
     line->implies_script = line->mode != RUN_AS_RANKS;
+    if (settings->script && settings->may_be_wrapper && run_may_guess(options)) {
+        line->mode = RUN_AS_GUESSED_SCRIPT;
+    }
     /* `cairn resume` has its --script from the earlier start. */
     options->is_guess = line->mode == RUN_AS_GUESSED_SCRIPT ||
                         (settings->script && settings->usage != &cairn_run_usage && run_has_guessed(options->dir));
@@ -529,8 +530,7 @@ static int start_in_dir(const run_settings *settings)
     if (cairn_rundir_debug_start("supervisor", &error) != CAIRN_OK) {
         return cairn_cli_usage_error(settings->usage->name, "%s", error.text);
     }
-    if (access(CAIRN_REHEARSAL_NAME, F_OK) == 0 &&
-        (settings->run.dir == NULL || !cairn_is_rehearsed(settings->run.dir))) {
+    if (access(CAIRN_REHEARSAL_NAME, F_OK) == 0 && !cairn_is_rehearsed(settings->run.dir)) {
         fprintf(stderr, "cairn: warning: a rehearsal has not yet put back the files that it has changed here. If it "
                         "has crashed, `cairn rehearse --restore` does that\n");
     }
@@ -547,12 +547,29 @@ static int start_in_dir(const run_settings *settings)
         }
         cairn_cli_begin_message(settings->usage->name);
         fprintf(stderr, "starting again %s\n", mode == RUN_AS_SCRIPT ? "with --script" : "in every rank");
+        if (settings->may_be_wrapper && mode == RUN_AS_RANKS) {
+            cairn_debug_end();
+            return RUN_WRONG_GUESS;
+        }
         next.run.has_changed_mode = true;
     }
 }
 
+static bool has_run(const char *dir, const void *run)
+{
+    cairn_run_record *record = NULL;
+    const bool has = cairn_run_record_read(dir, &record, NULL) == CAIRN_OK && strcmp(record->run, run) == 0;
+
+    cairn_run_record_free(record);
+    return has;
+}
+
 int run_start(const run_settings *settings)
 {
+    if (settings->run.job[0] == NULL) {
+        return cairn_cli_usage_error(settings->usage->name, "the job is missing: %s run [OPTIONS] -- JOB [ARGS]",
+                                     cairn_program_name());
+    }
     run_settings placed = *settings;
     runs_choice choice;
     int status = runs_choice_begin(&choice, &placed);
@@ -561,18 +578,8 @@ int run_start(const run_settings *settings)
         status = start_in_dir(&placed);
     }
     runs_choice_end(&choice, status);
-    return status;
-}
-
-int cairn_cli_run(int argc, char **argv)
-{
-    run_settings settings = run_default_settings(&cairn_run_usage);
-    int status = run_read_options(&settings, argc, argv, NULL);
-
-    if (status == CONTINUE) {
-        settings.run.job = (const char *const *)argv + optind;
-        status = run_start(&settings);
+    if (status == RUN_WRONG_GUESS && choice.has_made_dir) { /* a run with ranks may have another default DIR */
+        (void)runs_directory_remove(choice.dir, has_run, choice.run, &(cairn_error){0});
     }
-    cairn_strings_free(&settings.given);
     return status;
 }

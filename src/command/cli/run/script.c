@@ -18,25 +18,39 @@ bool run_has_guessed(const char *dir)
     return access(cairn_path_join(path, dir, CAIRN_GUESS_FILE), F_OK) == 0;
 }
 
-run_mode run_choose_mode(const cairn_run_options *options)
+/* Whether this start continues a transparent run in DIR, and then whether that is a script. */
+static bool continues(const cairn_run_options *options, bool *is_script)
 {
     cairn_run_record *record = NULL;
-    const bool continues =
+    const bool does =
         !options->start_over && cairn_run_record_read(options->dir, &record, NULL) == CAIRN_OK &&
         record->transparent > 0 && (!record->finished || options->back_to > 0) &&
         cairn_identity_same_arguments(&(cairn_identity){.job = options->job}, record) &&
         (record->script || record->local != NULL || cairn_restart_point_of(options->dir, record->run).may_exist);
+
+    *is_script = does && record->script;
+    cairn_run_record_free(record);
+    return does;
+}
+
+bool run_may_guess(const cairn_run_options *options)
+{
+    return !continues(options, &(bool){false}) || run_has_guessed(options->dir);
+}
+
+run_mode run_choose_mode(const cairn_run_options *options)
+{
     /* A script would run outside the container. */
     const bool may_guess = options->ranks == 0 && options->container == NULL;
-    run_mode mode = RUN_AS_RANKS;
+    bool is_script = false;
 
-    if (!continues) {
-        mode = run_detect_mode(options->job, may_guess);
-    } else if (record->script) {
-        mode = may_guess && run_has_guessed(options->dir) ? RUN_AS_GUESSED_SCRIPT : RUN_AS_SCRIPT;
+    if (!continues(options, &is_script)) {
+        return run_detect_mode(options->job, may_guess);
     }
-    cairn_run_record_free(record);
-    return mode;
+    if (!is_script) {
+        return RUN_AS_RANKS;
+    }
+    return may_guess && run_has_guessed(options->dir) ? RUN_AS_GUESSED_SCRIPT : RUN_AS_SCRIPT;
 }
 
 bool run_takes_launcher(const cairn_run_options *options, bool may_begin, uint32_t *ranks)

@@ -5,8 +5,9 @@
 #include "command/supervisor/options.h"
 #include "foundation/usage/usage.h"
 
-#define RUN_CONTINUE (-1)       /* instead of an exit status */
-#define NO_SPARES    UINT32_MAX /* differs from --spares 0 */
+#define RUN_CONTINUE    (-1)       /* instead of an exit status */
+#define RUN_WRONG_GUESS (-2)       /* likewise: the job is a wrapper, and its files are rolled back */
+#define NO_SPARES       UINT32_MAX /* differs from --spares 0 */
 
 /* The table does not store these: two may be repeated, and of the others the later one counts. */
 enum { OPTION_KILL = 256, OPTION_WITHOUT, OPTION_INCREMENTAL, OPTION_NO_INCREMENTAL };
@@ -19,7 +20,8 @@ typedef struct run_settings {
     const char *launcher, *mpirun_args, *srun_args;
     const char *workdir;
 
-    bool is_in_front; /* the run has the form `cairn COMMAND` (front.c), also if it is being resumed */
+    bool is_in_front;    /* the run has the form `cairn COMMAND` (front.c), also if it is being resumed */
+    bool may_be_wrapper; /* `cairn run` has chosen that form on a guess */
 
     const cairn_usage *usage; /* of the command */
     cairn_strings given;      /* all options in their order, as "NAME" or "NAME=VALUE"; the caller frees it */
@@ -35,7 +37,7 @@ int run_take_option(run_settings *settings, const cairn_usage_row *row, const ch
 /* The checks for a job script that do not depend on its allocation. */
 int run_check_for_script(const run_settings *settings);
 
-/* Checks the settings, and runs their job. Returns the exit status. */
+/* Checks the settings, and runs their job. Returns the exit status, or RUN_WRONG_GUESS. */
 int run_start(const run_settings *settings);
 
 #endif

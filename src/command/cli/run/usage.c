@@ -235,7 +235,7 @@ static const cairn_usage_entry examples[] = {
 
 const cairn_usage cairn_run_usage = {
     .name = "run",
-    .summary = "run an MPI job with checkpoints, and restart it after a failure",
+    .summary = "launch the ranks of a program that names its state",
     .synopsis = "cairn run [OPTIONS] -- JOB [ARGS]",
     .about = "Launch an MPI job, and restart it from its newest snapshot (a checkpoint of all ranks) when a rank is "
              "killed, crashes or hangs, or a host is lost. Ctrl-C stops it after a last snapshot, and the same command "
@@ -243,7 +243,8 @@ const cairn_usage cairn_run_usage = {
              "Example: cairn run --transparent -n 4 --spares 1 -- lmp -in melt.in",
     .rows = rows + RESUME_ROWS,
     .notes = "To checkpoint an unmodified program, it is simpler to leave out `run`: cairn mpirun -n 4 ./solver. That "
-             "form takes these options too, before the command.\n"
+             "form takes these options too, before the command. Without -n, `run` makes no difference to a JOB that "
+             "uses neither MPI nor libcairn.\n"
              "JOB is a program, found in PATH or in the working directory, or else one of Cairn's own jobs: heat, "
              "scan, bank, farm, coord, stations, philosophers, counter. If DIR holds an unfinished run with the same "
              "arguments and input, that is resumed.\n"

@@ -491,9 +491,6 @@ int runs_choice_begin(runs_choice *choice, run_settings *settings)
     }
     options->on_launch = on_launch;
     options->launch_context = choice;
-    if (options->job[0] == NULL) { /* the caller refuses that */
-        return RUN_CONTINUE;
-    }
     if (options->dir != NULL) {
         (void)cairn_path_format(choice->dir, NULL, "%s", options->dir);
         const int verdict = check_workdir(choice);

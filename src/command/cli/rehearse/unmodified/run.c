@@ -7,6 +7,7 @@
 #include "foundation/os/host/descendants.h"
 #include "foundation/os/time.h"
 #include "foundation/rundir/events.h"
+#include "foundation/rundir/paths.h"
 #include "foundation/rundir/stdin/copy.h"
 
 #include <errno.h>
@@ -57,11 +58,16 @@ static bool has_ended(pid_t child)
     return waitid(P_PID, (id_t)child, &end, WEXITED | WNOHANG | WNOWAIT) != 0 || end.si_pid != 0;
 }
 
+static bool names_state(const runner *j)
+{
+    return j->r->settings->run.may_be_wrapper && cairn_rundir_has(j->dir, RUNDIR_NAMES_STATE);
+}
+
 /* Returns whether the job is still to be waited for. */
 static bool pause_briefly(const runner *j)
 {
     cairn_sleep(POLL_SECONDS);
-    return rehearse_caught_signal() == 0 && !has_ended(j->pid);
+    return rehearse_caught_signal() == 0 && !has_ended(j->pid) && !names_state(j);
 }
 
 static bool runs_for(const runner *j, double seconds)
@@ -259,6 +265,7 @@ static cairn_status perform(runner *j, version which, const char *const *argv, c
     if (error->status != CAIRN_OK) {
         return error->status;
     }
+    j->run->names_state = names_state(j);
     j->r->resumes += kills;
     if ((j->run->exit_status == CAIRN_EXIT_OK || j->run->is_cut) && count_events(j, RUN_EVENT_LAUNCH, true) < kills) {
         return cairn_fail(error, CAIRN_E_STATE, "the killed job has begun again, and not at its snapshot");

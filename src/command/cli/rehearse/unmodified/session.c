@@ -237,6 +237,11 @@ static bool run_once(job_rehearsal *r, version which)
     if (!has_run) {
         return job_conclude(r, VERDICT_UNKNOWN, "%s", of_run.text);
     }
+    if (run->names_state) {
+        r->verdict = VERDICT_NAMES_STATE;
+        (void)lseek(STDIN_FILENO, r->input_offset, SEEK_SET);
+        return false;
+    }
     return job_judge_end(r, which) && (has_results || job_conclude(r, VERDICT_UNKNOWN, "%s", of_results.text));
 }
 
@@ -353,6 +358,9 @@ int rehearse_unmodified(const rehearse_settings *settings)
     (void)setsid();
     (void)prctl(PR_SET_CHILD_SUBREAPER, 1);
     work(&r);
+    if (r.verdict == VERDICT_NAMES_STATE) { /* the parent continues */
+        _exit(VERDICT_NAMES_STATE);
+    }
     const int status = settings->restore && r.verdict == VERDICT_EXACT ? CAIRN_EXIT_OK : job_report(&r);
 
     release(&r);

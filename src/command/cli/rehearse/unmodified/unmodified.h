@@ -38,7 +38,8 @@ typedef struct job_run {
     char dir[CAIRN_PATH_BYTES]; /* of its results */
     char output[CAIRN_PATH_BYTES], errors[CAIRN_PATH_BYTES];
     int exit_status;
-    bool is_cut; /* by the time limit */
+    bool is_cut;      /* by the time limit */
+    bool names_state; /* a program behind a wrapper has called cairn_init */
     double seconds;
     job_files files;
 } job_run;

@@ -1,0 +1,16 @@
+/* Looks for programs with MPI or libcairn in a command, also behind wrappers. */
+#ifndef CAIRN_CLI_RUN_LINKED_H
+#define CAIRN_CLI_RUN_LINKED_H
+
+#include "foundation/os/path.h"
+
+/* Each includes the one before. */
+typedef enum run_links { RUN_LINKS_NOTHING, RUN_LINKS_MPI, RUN_LINKS_CAIRN } run_links;
+
+/* Searches in the supervisor's order: PATH, the working directory, and the bundled jobs. */
+bool run_find_program(const char *name, char path[CAIRN_PATH_BYTES]);
+run_links run_program_links(const char *name);
+/* The most that the job's program links, or one that its arguments or their texts name. */
+run_links run_job_links(const char *const *job);
+
+#endif

@@ -1,0 +1,94 @@
+#!/usr/bin/env bash
+# Without -n, `cairn run` and `cairn rehearse --` start ranks only for MPI or named state.
+in_memory=yes
+. "$(dirname "$0")/../script/common.sh"
+export HWLOC_SYNTHETIC='core:2 pu:1' HWLOC_THISSYSTEM=1
+heat=$(reachable "$jobs/heat")
+
+start_anew() {
+    what=$1
+    echo "- $what"
+    fresh
+}
+
+typed() {
+    run "${as_user[@]}" "$cairn" "$@"
+}
+
+expect_named() {
+    expect_code 0 "$what"
+    expect_text "$out" '^checksum' "$what"
+    expect_no_text "$dir/run.json" '"transparent": ?[1-9]' "$what"
+    [ "$(echo "$work"/cairn-*)" = "$dir" ] || fail "$what: it has left $(ls "$work")"
+}
+
+stop_run() {
+    "${as_user[@]}" "$cairn" stop >/dev/null || fail "$what: cairn stop"
+    finish
+    expect_code 85 "$what"
+}
+
+start_anew "a serial command runs once, is saved, and resumes"
+write_job <<<"echo once >>file; echo \$\$ >>pids; $gated"
+dir=$work/cairn-job.sh
+begin "${as_user[@]}" "$cairn" run --grace "$patience" sh "$job"
+await_text "$out" begins
+stop_run
+first=$(cat "$work/pids")
+open_ranks
+typed run sh "$job"
+expect_code 0 "$what"
+expect_lines "$work/file" "$what" once
+expect_lines "$work/pids" "$what" "$first"
+
+start_anew "a launcher runs once"
+typed run mpirun -n 2 echo rank
+expect_code 0 "$what"
+expect_lines "$out" "$what" rank rank
+
+start_anew "a wrapper whose argument has named state"
+typed run -- setarch "$(uname -m)" "$heat" --size 16 --steps 5
+dir=$work/cairn-setarch expect_named
+expect_no_text "$err" 'starting again' "$what"
+
+write_job <<EOF
+echo "\${CAIRN_RUN:+rank}:\$(cat)" >>starts
+place=${heat%/*}
+exec "\$place/heat" --size 16 "\$@"
+EOF
+dir=$work/cairn-sh
+echo line >"$room/input"
+for feed in 'echo line |' "<$room/input"; do
+    start_anew "a wrapper that hides its program starts again with ranks, and with its input: $feed"
+    run "${as_user[@]}" sh -c "$feed '$cairn' run --interval 0 sh '$job' --steps 5"
+    expect_named
+    expect_text "$work/starts" '^rank:line$' "$what"
+    expect_no_text "$work/starts" '^:' "$what"
+done
+
+start_anew "its stopped run resumes without a guess"
+dir=$work/given
+endless=("${as_user[@]}" "$cairn" run --dir "$dir" --grace "$patience" sh "$job" --steps 1000000000 --work 1000)
+begin "${endless[@]}"
+await_text "$err" 'starting again in every rank'
+await "its ranks" rank_shows "$dir" 0 'step [1-9][0-9][0-9]'
+kill "$pid" && finish
+begin "${endless[@]}"
+await_text "$err" 'restarted from snapshot'
+kill "$pid" && finish
+expect_code 85 "$what"
+expect_no_text "$err" 'starting again' "$what"
+
+start_anew "its rehearsal is that of named state"
+typed rehearse -- sh "$job" --steps 2
+expect_code 0 "$what"
+expect_text "$err" 'restart from step 1' "$what"
+expect_no_text "$work/starts" '^:' "$what"
+
+start_anew "the rehearsal of a serial command puts its files back"
+echo precious >"$work/result" && give "$work"
+typed rehearse -- sh -c 'echo new >result; exit 3'
+expect_code 5 "$what"
+expect_lines "$work/result" "$what" precious
+expect_none_left "the end"
+report
