@@ -231,7 +231,7 @@ static bool asks_first(const char *dir)
     char quoted[CAIRN_PATH_BYTES];
     cairn_rundir_holder holder;
 
-    if (!cairn_stop_is_typed(STDERR_FILENO) || is_requested(dir) || !cairn_stop_would_lose(dir, loss) ||
+    if (!cairn_stop_is_typed(STDERR_FILENO, getpid()) || is_requested(dir) || !cairn_stop_would_lose(dir, loss) ||
         !cairn_rundir_is_held(dir, true, &holder)) {
         return false;
     }

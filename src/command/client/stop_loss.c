@@ -16,9 +16,9 @@
 
 #define CAUSE_BYTES 600
 
-bool cairn_stop_is_typed(int terminal)
+bool cairn_stop_is_typed(int terminal, pid_t command)
 {
-    return tcgetpgrp(terminal) == getpid();
+    return tcgetpgrp(terminal) == command;
 }
 
 /* Whether the newest launch goes on, and has not been told to stop. */

@@ -9,6 +9,7 @@
 #include "foundation/os/shell.h"
 #include "foundation/os/time.h"
 #include "foundation/rundir/claim/leases.h"
+#include "foundation/rundir/ending.h"
 #include "foundation/rundir/events.h"
 #include "foundation/rundir/paths.h"
 #include "foundation/rundir/requests/stop_request.h"
@@ -20,7 +21,7 @@
 #include <unistd.h>
 
 #define PROBE_SECONDS  0.3 /* for a process that only tests the lock */
-#define ORPHAN_SECONDS 5.0 /* for the launcher of a killed supervisor to end */
+#define ORPHAN_SECONDS 5.0 /* for the launcher of a killed supervisor, or a script's helpers */
 #define POLL_SECONDS   0.05
 #define STEP_SECONDS   5.0 /* between two renewals of a step's lease, since there may be many */
 #define BEAT_SECONDS   3.0 /* RUNDIR_ALIVE changes every second */
@@ -243,7 +244,9 @@ static cairn_status await_lock(cairn_dir_lock *lock, const char *path, const cai
             has_killed = true;
             busy_since = cairn_monotonic();
         }
-        if (now - busy_since > (is_orphaned ? ORPHAN_SECONDS : PROBE_SECONDS) && waited > options->take_over) {
+        const bool may_end_soon = is_orphaned || cairn_leftovers_read(options->dir).exist;
+
+        if (now - busy_since > (may_end_soon ? ORPHAN_SECONDS : PROBE_SECONDS) && waited > options->take_over) {
             return refuse(&other, options, error);
         }
         cairn_sleep(POLL_SECONDS);

@@ -1,9 +1,11 @@
 #include "command/supervisor/site.h"
 
 #include "command/site/local.h"
+#include "command/supervisor/waiter.h"
 #include "foundation/os/file.h"
 #include "foundation/os/host/features.h"
 #include "foundation/os/host/filesystem.h"
+#include "foundation/os/proc.h"
 #include "foundation/os/time.h"
 #include "foundation/rundir/config.h"
 #include "foundation/rundir/paths.h"
@@ -103,7 +105,8 @@ static void warn_of_missing_volume(const char *dir, cairn_console *console)
     struct stat root;
     struct stat own;
 
-    if ((getpid() != 1 && getppid() != 1) || cairn_fs_type_at("/") != CAIRN_FS_OVERLAY) {
+    if ((getpid() != 1 && cairn_proc_parent(cairn_waiter_command()) != 1) ||
+        cairn_fs_type_at("/") != CAIRN_FS_OVERLAY) {
         return;
     }
     if (stat("/", &root) == 0 && stat(dir, &own) == 0 && root.st_dev == own.st_dev) {

@@ -4,6 +4,7 @@
  *   supervisor.c   the setup and the launch loop
  *   conclusion.c   carries out what follows the end of a launch
  *   cores/         decide that, and the life of a step, without any I/O
+ *   waiter.c       lets the command return before the run has ended
  *   kind.h         what differs between the kinds of run
  *   launcher_run.c finds the ranks of `cairn mpirun`, with translation/
  *   check/         finds out whether a stopped run can be resumed, also for `cairn verify`

@@ -220,6 +220,15 @@ static cairn_status show_all(cairn_job_output *output, cairn_monitor_control *co
     return status;
 }
 
+cairn_status cairn_transparent_show_so_far(cairn_job_output *output, cairn_monitor_control *control, cairn_error *error)
+{
+    /* The first phase finds all output, and the second shows an incomplete line too. */
+    cairn_status status = cairn_output_enter(output, CAIRN_OUTPUT_PAUSED, error);
+
+    status = status == CAIRN_OK ? show_all(output, control, CAIRN_OUTPUT_RUNNING, true, error) : status;
+    return status == CAIRN_OK ? cairn_output_wait(output, error) : status;
+}
+
 cairn_verdict cairn_transparent_show_rest(cairn_job_output *output, cairn_monitor_control *control,
                                           cairn_verdict verdict)
 {

@@ -29,6 +29,9 @@ void cairn_transparent_remove_earlier(const cairn_run *run);
  * follows. Returns the verdict, or another one if the output could not be shown. */
 cairn_verdict cairn_transparent_show_rest(cairn_job_output *output, cairn_monitor_control *control,
                                           cairn_verdict verdict);
+/* Shows what a running script has printed. CAIRN_E_STOPPED: a signal has ended the wait. */
+cairn_status cairn_transparent_show_so_far(cairn_job_output *output, cairn_monitor_control *control,
+                                           cairn_error *error);
 
 /* The job is done, and its output is synced. Accepts NULL. */
 cairn_status cairn_transparent_prepare_finish(const cairn_run *run, cairn_job_output *output, cairn_error *error);

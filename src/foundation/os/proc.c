@@ -167,17 +167,26 @@ bool cairn_proc_has_env(int64_t pid, const char *name, const char *value)
     return has;
 }
 
-bool cairn_proc_catches(int64_t pid, int signal)
+static bool lists_signal(int64_t pid, const char *field, int signal)
 {
-    static const char field[] = "\nSigCgt:";
     char *status = cairn_proc_read(pid, "status", NULL);
     const char *line = status == NULL ? NULL : strstr(status, field);
-    uint64_t caught = 0;
-    const bool catches = cairn_take_text(&line, field) && cairn_take_spaces(&line) && cairn_take_hex(&line, &caught) &&
-                         (caught >> (signal - 1) & 1) != 0;
+    uint64_t set = 0;
+    const bool is_listed = cairn_take_text(&line, field) && cairn_take_spaces(&line) && cairn_take_hex(&line, &set) &&
+                           (set >> (signal - 1) & 1) != 0;
 
     free(status);
-    return catches;
+    return is_listed;
+}
+
+bool cairn_proc_catches(int64_t pid, int signal)
+{
+    return lists_signal(pid, "\nSigCgt:", signal);
+}
+
+bool cairn_proc_ignores(int64_t pid, int signal)
+{
+    return lists_signal(pid, "\nSigIgn:", signal);
 }
 
 bool cairn_proc_has_mapped(int64_t pid, const char *text)

@@ -49,8 +49,9 @@ pid_t cairn_proc_inner_session(int64_t pid);
 bool cairn_proc_getenv(int64_t pid, const char *name, char *value, size_t capacity);
 /* Whether that environment has the variable with this value; NULL: with any. */
 bool cairn_proc_has_env(int64_t pid, const char *name, const char *value);
-/* Whether the process has a handler for the signal. */
+/* Whether the process has a handler for the signal, and whether it ignores it. */
 bool cairn_proc_catches(int64_t pid, int signal);
+bool cairn_proc_ignores(int64_t pid, int signal);
 /* Whether the name of one of its memory mappings contains `text`. */
 bool cairn_proc_has_mapped(int64_t pid, const char *text);
 /* The path of the program that the process runs, even if that file has been replaced. 0: this process. */

@@ -13,10 +13,11 @@
 #include <string.h>
 #include <unistd.h>
 
-#define LINE_BYTES      768
-#define STATUS_MAX      255
-#define PREFIX          "cairn-ending 1 launch "
-#define OBSTACLE_PREFIX "cairn-obstacle 1 launch "
+#define LINE_BYTES       768
+#define STATUS_MAX       255
+#define PREFIX           "cairn-ending 1 launch "
+#define LEFTOVERS_PREFIX "cairn-leftovers 1 launch "
+#define OBSTACLE_PREFIX  "cairn-obstacle 1 launch "
 
 static cairn_status write_line(const char *dir, cairn_rundir_entry entry, const char *text, cairn_error *error)
 {
@@ -86,6 +87,30 @@ bool cairn_ending_read(const char *dir, uint32_t launch, cairn_ending *ending)
     ending->is_own = is_own;
     (void)snprintf(ending->text, sizeof ending->text, "%.*s", (int)sizeof ending->text - 1, at);
     return true;
+}
+
+bool cairn_leftovers_write(const char *dir, const cairn_leftovers *leftovers)
+{
+    char line[LINE_BYTES];
+
+    (void)snprintf(line, sizeof line, LEFTOVERS_PREFIX "%" PRIu32 " status %d streams %" PRIu32, leftovers->launch,
+                   leftovers->status, leftovers->streams);
+    return write_line(dir, RUNDIR_LEFTOVERS, line, NULL) == CAIRN_OK;
+}
+
+cairn_leftovers cairn_leftovers_read(const char *dir)
+{
+    char line[LINE_BYTES + 2];
+    const char *at = line;
+    cairn_leftovers found = {0};
+    uint32_t status = 0;
+
+    found.exist = read_line(dir, RUNDIR_LEFTOVERS, line) && cairn_take_text(&at, LEFTOVERS_PREFIX) &&
+                  cairn_take_u32(&at, &found.launch) && cairn_take_text(&at, " status ") &&
+                  cairn_take_u32(&at, &status) && status <= STATUS_MAX && cairn_take_text(&at, " streams ") &&
+                  cairn_take_u32(&at, &found.streams);
+    found.status = (int)status;
+    return found;
 }
 
 void cairn_obstacle_write(const char *dir, uint32_t launch, const char *text)

@@ -8,7 +8,10 @@
  * on a full disk, and on NFS, where other hosts see a new name late.
  *
  * RUNDIR_OBSTACLE is such a line too, and says why a transparent program cannot be saved now:
- *   cairn-obstacle 1 launch L TEXT */
+ *   cairn-obstacle 1 launch L TEXT
+ *
+ * RUNDIR_LEFTOVERS says that a script has ended, and has left processes that go on:
+ *   cairn-leftovers 1 launch L status S streams BITS */
 #ifndef CAIRN_RUNDIR_ENDING_H
 #define CAIRN_RUNDIR_ENDING_H
 
@@ -31,6 +34,17 @@ cairn_status cairn_ending_clear(const char *dir, cairn_error *error);
 cairn_status cairn_ending_write(const char *dir, uint32_t launch, const cairn_ending *ending, cairn_error *error);
 /* Returns false if this launch has none. */
 bool cairn_ending_read(const char *dir, uint32_t launch, cairn_ending *ending);
+
+typedef struct cairn_leftovers {
+    bool exist;
+    uint32_t launch;
+    int status;       /* the script's */
+    uint32_t streams; /* the descriptors that they may still have open (os/given_end.h) */
+} cairn_leftovers;
+
+bool cairn_leftovers_write(const char *dir, const cairn_leftovers *leftovers);
+/* The file lasts until the next start in DIR, and so may be that of a run which has ended. */
+cairn_leftovers cairn_leftovers_read(const char *dir);
 
 /* The text "" means that there is no obstacle. A failure costs only the warning of `cairn
  * status`. */

@@ -35,6 +35,7 @@
 #ifndef LAYOUT_VERSION /* a test builds another */
 #define LAYOUT_VERSION 1
 #endif
+#define STATE_GONE 3 /* is stored in place of PROGRAM_RUNS if a wait status follows the age */
 
 /* ---------------------------------------------------------------- the state "program" */
 
@@ -45,8 +46,11 @@ static cairn_status save_program(void *context, cairn_sink *sink)
 
     cairn_pack_u32(&pack, LAYOUT_VERSION);
     cairn_pack_text(&pack, c->process->run, strlen(c->process->run));
-    cairn_pack_u8(&pack, (uint8_t)c->saved.state);
+    cairn_pack_u8(&pack, c->saved.is_gone ? STATE_GONE : (uint8_t)c->saved.state);
     cairn_pack_u64(&pack, c->saved.age_ms);
+    if (c->saved.is_gone) {
+        cairn_pack_u32(&pack, (uint32_t)c->saved.wait_status);
+    }
     const bool ok = cairn_journal_save_inodes(c->journal, &pack);
     const cairn_status status = ok ? cairn_sink_write(sink, pack.data, pack.bytes) : CAIRN_E_NOMEM;
     free(pack.data);
@@ -71,10 +75,12 @@ static cairn_status load_program(void *context, const void *data, size_t bytes, 
     }
     const uint8_t *const run = cairn_unpack_text(&unpack, &run_bytes);
     const uint8_t state = cairn_unpack_u8(&unpack);
-    saved_program saved = {.state = (program_state)state, .age_ms = cairn_unpack_u64(&unpack)};
+    saved_program saved = {.is_gone = state == STATE_GONE, .age_ms = cairn_unpack_u64(&unpack)};
 
+    saved.state = saved.is_gone ? PROGRAM_RUNS : (program_state)state;
+    saved.wait_status = saved.is_gone ? (int)cairn_unpack_u32(&unpack) : 0;
     saved.position = c->saved.position; /* the state "journal" */
-    if (unpack.bad || state > PROGRAM_DONE_WITHOUT_MPI) {
+    if (unpack.bad || state > STATE_GONE) {
         return cairn_fail(&c->refusal, CAIRN_E_CORRUPT, "its state \"program\" is damaged");
     }
     if (run_bytes != strlen(c->process->run) || memcmp(run, c->process->run, run_bytes) != 0) {
@@ -181,6 +187,7 @@ static cairn_status begin(void *context, uint64_t attempt)
     CAIRN_ASSERT(c->program.state <= PROGRAM_DONE_WITHOUT_MPI); /* load_program accepts no other */
     cairn_outputs_cut(c->outputs, c->journal, attempt);
     now.state = c->program.state;
+    now.is_gone = c->program.tree != NULL && cairn_tree_is_program_gone(c->program.tree, &now.wait_status);
     now.age_ms = (uint64_t)(1e3 * (cairn_monotonic() - c->program.born_at));
     c->saved = now;
     return CAIRN_OK;

@@ -60,6 +60,8 @@ typedef struct program {
     cairn_tree_externals streams; /* of the tree */
     bool has_exited;              /* its first process has */
     double exited_at;             /* when that was first seen, in a script; 0: it was not */
+    bool keeps_end_unsaved;       /* the script has failed, and an earlier snapshot may still succeed */
+    cairn_leftovers leftovers;    /* as last published */
     int child_signal;             /* of the last crash of another of its processes; 0: none */
     double missed_at;             /* when its MPI process was found gone without a trace; 0: it was not */
     /* Its age is the time that it has run for in the history that was not rolled back. */
@@ -80,6 +82,8 @@ typedef struct program {
  * start. */
 typedef struct saved_program {
     program_state state;
+    bool is_gone;    /* the script has ended, and the image has what it has left running */
+    int wait_status; /* then its own */
     uint64_t age_ms;
     cairn_journal_position position;
 } saved_program;

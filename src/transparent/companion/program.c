@@ -106,6 +106,8 @@ static cairn_tree_options options_of(companion *c)
                                 .renewals = (const char *const *)c->renewals.items,
                                 .notes_reads = true,
                                 .starts_containers = true,
+                                .outlives_program = c->is_script && cairn_config_is_set(CONFIG_BACKGROUND),
+                                .gone_status = c->saved.is_gone ? &c->saved.wait_status : NULL,
                                 .before_exec = before_exec,
                                 .context = c,
                                 .translates_ids = cairn_config_number(CONFIG_PID_NAMESPACE, 1) == 0,
@@ -179,7 +181,9 @@ cairn_status program_launch(companion *c, cairn_error *error)
     c->committed_age_ms = c->saved.age_ms;
     own->state = c->saved.state;
     own->has_exited = own->state != PROGRAM_RUNS;
-    own->exited_at = 0;
+    own->exited_at = c->saved.is_gone ? cairn_monotonic() : 0;
+    own->keeps_end_unsaved = false;
+    own->leftovers = (cairn_leftovers){0};
     own->is_script_after_all = false;
     own->child_signal = 0;
     own->missed_at = 0;
@@ -500,7 +504,9 @@ static program_state judge_script(companion *c)
     int wait_status = 0;
 
     own->has_exited = cairn_tree_has_ended(own->tree, &wait_status);
-    while (own->exited_at <= 0 && cairn_tree_take_death(own->tree, &death)) {
+    const bool is_gone = cairn_tree_is_program_gone(own->tree, &wait_status);
+
+    while ((is_gone || own->exited_at <= 0) && cairn_tree_take_death(own->tree, &death)) {
         if (is_from_outside(c, &death)) {
             return killed(own, death.is_by_cut ? SIGKILL : death.signal);
         }
@@ -511,15 +517,21 @@ static program_state judge_script(companion *c)
     if (script_may_have_obeyed(c)) {
         return killed(own, cairn_signal_has_arrived(SIGTERM) ? SIGTERM : SIGUSR2);
     }
-    if (!own->has_exited) {
+    if (!own->has_exited && !is_gone) {
         return PROGRAM_RUNS;
     }
     const int signal = WIFSIGNALED(wait_status) ? WTERMSIG(wait_status) : 0;
     const int exit_status = signal != 0 ? SIGNAL_STATUS + signal : WEXITSTATUS(wait_status);
 
+    if (own->exited_at > 0 && cairn_tree_pid(own->tree) == 0 && !is_gone) { /* the keeper was killed */
+        return killed(own, SIGKILL);
+    }
     if (signal != 0 && own->exited_at <= 0 && !cairn_tree_has_sent(own->tree, signal) &&
         !crash_is_own_kill(c, signal)) {
         return killed(own, signal);
+    }
+    if (!own->has_exited) {
+        return script_follow_leftovers(c, exit_status);
     }
     cairn_streams_watch(c->streams, NULL); /* no death counts from here on */
     if (script_end_leftovers(c)) {

@@ -3,6 +3,7 @@
 #include "foundation/base/parse.h"
 #include "foundation/base/text.h"
 #include "foundation/os/file.h"
+#include "foundation/os/given_end.h"
 #include "foundation/os/host/descendants.h"
 #include "foundation/os/pid_handle.h"
 #include "foundation/os/proc.h"
@@ -25,6 +26,7 @@
  * hold. */
 #define UCX_VFS "UCX_VFS_ENABLE="
 
+#define HELPER_SECONDS   0.5  /* for helpers to follow the script, so that the run ends with its command */
 #define LEFTOVER_SECONDS 1.0  /* a filter that has just been forked does not read its pipe yet */
 #define FILTER_SECONDS   30.0 /* for the rest of its input */
 /* The failure of a tied step may have ended the script, and its supervisor must notice that first. */
@@ -153,6 +155,72 @@ bool script_may_have_obeyed(const companion *c)
 
 /* ---------------------------------------------------------------- the end */
 
+static bool awaits_tied_step(const companion *c)
+{
+    return cairn_monotonic() < c->program.exited_at + TIED_SECONDS && cairn_ties_find_unfinished(c->process->dir) != 0;
+}
+
+/* Returns the set of the caller's descriptors that the tree has open. A process that forks
+ * and exits meanwhile would hide its child, so the list must not have changed. */
+static uint32_t find_used_streams(const program *own)
+{
+    size_t count = 0;
+    size_t later_count = 0;
+    pid_t *const pids = cairn_descendants(cairn_tree_keeper(own->tree), &count);
+    uint32_t used = 0;
+
+    for (size_t k = 0; k < own->streams.count; k++) {
+        const cairn_tree_external *const stream = &own->streams.items[k];
+        const bool is_given = stream->id <= STDERR_FILENO || (stream->id & CAIRN_FURTHER_EXTERNAL) != 0;
+        const uint32_t bit = is_given ? cairn_given_bit((int)(stream->id & INT32_MAX)) : 0;
+
+        for (size_t i = 0; i < count && (used & bit) != bit; i++) {
+            used |= cairn_proc_shares_file(pids[i], stream->fd) ? bit : 0;
+        }
+    }
+    pid_t *const later = cairn_descendants(cairn_tree_keeper(own->tree), &later_count);
+    const bool is_sure = count > 0 && count == later_count && memcmp(pids, later, count * sizeof *pids) == 0;
+
+    free(pids);
+    free(later);
+    return is_sure && !cairn_tree_is_broken(own->tree) ? used : UINT32_MAX;
+}
+
+/* The supervisor closes the streams that are unused, so their output must be in DIR before. */
+static void publish_leftovers(companion *c, int exit_status)
+{
+    program *const own = &c->program;
+    const cairn_leftovers *const known = &own->leftovers;
+    cairn_leftovers found = {.exist = true,
+                             .launch = c->process->launch,
+                             .status = exit_status,
+                             .streams = known->exist ? known->streams : UINT32_MAX};
+
+    found.streams &= found.streams != 0 ? find_used_streams(own) : 0;
+    if ((!known->exist || found.streams != known->streams) && cairn_streams_drain(c->streams, NULL) == CAIRN_OK &&
+        cairn_leftovers_write(c->process->dir, &found)) {
+        own->leftovers = found;
+        cairn_given_end_unused(found.streams);
+        (void)cairn_news_ring(c->process->dir);
+    }
+}
+
+/* Snapshots of a failed script would replace those from which it can be tried again. */
+program_state script_follow_leftovers(companion *c, int exit_status)
+{
+    program *const own = &c->program;
+    const double now = cairn_monotonic();
+
+    if (own->exited_at <= 0) {
+        own->exited_at = now;
+        own->keeps_end_unsaved = exit_status != 0 && c->saved.age_ms > 0;
+    }
+    if (now > own->exited_at + HELPER_SECONDS && (own->leftovers.exist || !awaits_tied_step(c))) {
+        publish_leftovers(c, exit_status);
+    }
+    return own->keeps_end_unsaved ? PROGRAM_LINGERS : PROGRAM_RUNS;
+}
+
 /* Whether its standard input is a pipe within the script, as in `exec > >(tee log)`. */
 static bool is_filter(const companion *c, pid_t pid)
 {
@@ -223,5 +291,5 @@ bool script_end_leftovers(companion *c)
         cairn_pid_close(&handle);
     }
     free(pids);
-    return is_any_left || (now < own->exited_at + TIED_SECONDS && cairn_ties_find_unfinished(c->process->dir) != 0);
+    return is_any_left || awaits_tied_step(c);
 }

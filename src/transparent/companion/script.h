@@ -18,6 +18,9 @@ void script_sample(companion *c, const pid_t *pids, size_t count);
  * filter, which might then end with any status and leave its work undone. */
 bool script_may_have_obeyed(const companion *c);
 
+/* The script has exited, and what it has left may go on. Tells the supervisor so, and returns
+ * PROGRAM_RUNS if that is to be saved, or else PROGRAM_LINGERS. */
+program_state script_follow_leftovers(companion *c, int exit_status);
 /* The script has exited. Ends the processes that it has left, as a batch system does, but lets
  * those that read from a pipe pass their input on. Returns whether any is left to run. */
 bool script_end_leftovers(companion *c);

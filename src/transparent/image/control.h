@@ -206,6 +206,10 @@ typedef struct cairn_tree_control {
     _Atomic uint32_t clock_followers; /* the restored processes whose agents know `clock_gaps` */
     cairn_connects connects;
     _Atomic uint64_t injection_failure; /* a thread's id in the upper half, and an errno (bare/) */
+    /* cairn_tree_options.outlives_program. The keeper then reaps the program and sets `wait_status`
+     * and `is_program_gone`, but sets `has_ended` only when the tree is empty. */
+    int32_t outlives_program;
+    _Atomic int32_t is_program_gone;
 } cairn_tree_control;
 
 /* The part of it that every agent has mapped. */

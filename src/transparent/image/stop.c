@@ -276,8 +276,11 @@ static void make_pass(stop_round *round)
         return;
     }
     tree->processes[0] = (cairn_tree_process){.pid = tree->program, .parent = CAIRN_TREE_NONE, .memory = -1};
-    tree->process_count = 1;
+    tree->process_count = tree->control->is_program_gone ? 0 : 1;
     add_children(round, tree->parent, tree->parent, CAIRN_TREE_NONE);
+    if (tree->process_count == 0) {
+        note_late(round, tree->parent); /* the keeper is about to report the end */
+    }
     for (uint32_t i = 0; i < tree->process_count && round->status == CAIRN_OK; i++) {
         visit_process(round, i);
     }

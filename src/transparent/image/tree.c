@@ -103,6 +103,9 @@ cairn_status cairn_tree_create(cairn_tree **out, const cairn_tree_options *optio
                    options->script_dir != NULL ? options->script_dir : "");
     tree->control->clock_gaps = options->clock_gaps;
     tree->control->notes_reads = options->notes_reads;
+    tree->control->outlives_program = options->outlives_program;
+    tree->control->is_program_gone = options->gone_status != NULL;
+    tree->control->wait_status = options->gone_status != NULL ? *options->gone_status : 0;
     tree->control->pauses.offered = options->script_dir != NULL ? CAIRN_PAUSE_BEFORE_OBSTACLE : 0;
     tree->control->script.is_step = options->is_step;
     for (size_t i = 0; i < options->externals.count && tree->control->external_count < CAIRN_CONTROL_EXTERNALS; i++) {
@@ -388,7 +391,7 @@ static void read_notices(cairn_tree *tree)
     while (!tree->control->has_ended && !tree->is_keeper_lost && got > 0) {
         got = recv(tree->socket, bytes, sizeof bytes, MSG_DONTWAIT);
         tree->is_keeper_lost = got == 0 || (got < 0 && errno != EAGAIN && errno != EINTR);
-        if (tree->is_keeper_lost && tree->program > 0 && !tree->control->namespace.is_active) {
+        if (tree->is_keeper_lost && cairn_tree_pid(tree) > 0 && !tree->control->namespace.is_active) {
             (void)kill(-tree->program, SIGKILL);
         }
     }
@@ -404,6 +407,15 @@ bool cairn_tree_has_ended(cairn_tree *tree, int *wait_status)
         return false;
     }
     *wait_status = tree->control->has_ended ? tree->control->wait_status : SIGKILL;
+    return true;
+}
+
+bool cairn_tree_is_program_gone(const cairn_tree *tree, int *wait_status)
+{
+    if (!tree->control->is_program_gone || tree->is_keeper_lost) {
+        return false;
+    }
+    *wait_status = tree->control->wait_status;
     return true;
 }
 
@@ -443,9 +455,11 @@ bool cairn_tree_accept_death(cairn_tree *tree)
 
 void cairn_tree_signal(cairn_tree *tree, int signal)
 {
+    if (tree->control->is_program_gone) {
+        return;
+    }
     tree->control->sent[tree->control->program] |= cairn_sent_bit(signal);
-    /* The signal filter lets a queued signal pass. The keeper does not reap the program, so its id
-     * is never reused. */
+    /* The signal filter lets a queued signal pass. */
     (void)sigqueue(tree->program, signal, (union sigval){0});
 }
 
@@ -476,7 +490,7 @@ bool cairn_tree_is_script_after_all(const cairn_tree *tree)
 
 pid_t cairn_tree_pid(const cairn_tree *tree)
 {
-    return tree->program;
+    return tree->control->is_program_gone ? 0 : tree->program;
 }
 
 pid_t cairn_tree_keeper(const cairn_tree *tree)

@@ -73,9 +73,12 @@ typedef struct cairn_tree_options {
     /* Commands in containers become part of the tree (container/service.h). It needs `warn`, which
      * another thread may then call. */
     bool starts_containers;
+    /* The tree ends only with its last process, and can be saved until then. */
+    bool outlives_program;
 
     /* These are for a restore. */
-    bool translates_ids; /* it gets no PID namespace, even if the host allows one */
+    const int *gone_status; /* the program's wait status if it was gone at the capture, or NULL */
+    bool translates_ids;    /* it gets no PID namespace, even if the host allows one */
     /* From 0 to 1: where new ids begin in that namespace. Trees of one host should differ in it,
      * because programs name their temporary files by their ids. */
     double id_position;
@@ -148,8 +151,10 @@ void cairn_tree_signal_all(cairn_tree *tree, int signal);
 
 /* Becomes readable when the program has ended, and for cairn_tree_take_death. Call both then. */
 int cairn_tree_descriptor(const cairn_tree *tree);
-/* If the program has ended, sets its status as waitpid does. */
+/* If the tree has ended, sets the program's status as waitpid does. */
 bool cairn_tree_has_ended(cairn_tree *tree, int *wait_status);
+/* The same if the program has ended in a tree that may outlive it. */
+bool cairn_tree_is_program_gone(const cairn_tree *tree, int *wait_status);
 /* Signals the program, as one of its own processes would. */
 void cairn_tree_signal(cairn_tree *tree, int signal);
 /* Whether a process of the tree has sent this signal to the program, or to its group. */
@@ -168,7 +173,7 @@ struct cairn_reads *cairn_tree_reads(cairn_tree *tree);
 const struct cairn_connects *cairn_tree_connects(const cairn_tree *tree);
 /* See image/pause.h. */
 struct cairn_pauses *cairn_tree_pauses(cairn_tree *tree);
-/* The program's present process id. */
+/* The program's present process id, or 0 if it is gone. */
 pid_t cairn_tree_pid(const cairn_tree *tree);
 /* The program's ancestor, which ends only when the tree is empty, unless it is killed. */
 pid_t cairn_tree_keeper(const cairn_tree *tree);

@@ -22,6 +22,12 @@ static int fatal_signal(pid_t pid)
     return WIFSIGNALED(wait_status) ? WTERMSIG(wait_status) : 0;
 }
 
+static bool is_kill_of_program(const cairn_tree_control *control, pid_t group, int signal)
+{
+    return cairn_signal_is_kill(signal) &&
+           (cairn_tree_control_sent_to(control, control->program, group) & cairn_sent_bit(signal)) == 0;
+}
+
 /* The death of a descendant is recorded, so that the owner takes it. The program and the keepers
  * are no such deaths, since they end the tree. */
 static bool ends_tree(const cairn_tree *tree, pid_t pid)
@@ -38,14 +44,21 @@ static bool ends_tree(const cairn_tree *tree, pid_t pid)
     const pid_t inner = cairn_tree_inner(tree, pid);
     const pid_t group = cairn_proc_inner_group(pid);
 
-    if (pid == tree->program) {
-        return cairn_signal_is_kill(signal) &&
-               (cairn_tree_control_sent_to(control, control->program, group) & cairn_sent_bit(signal)) == 0;
+    if (pid == cairn_tree_pid(tree)) {
+        return is_kill_of_program(control, group, signal);
     }
     if (inner > 0 && cairn_tree_control_note_death(control, inner, group, signal)) {
         (void)kill(tree->parent, SIGCHLD);
     }
     return false;
+}
+
+/* A tree that was restored without its program has no id for it. */
+static bool has_reaped_killed_program(const cairn_tree_control *control)
+{
+    const int wait_status = control->is_program_gone && control->program > 0 ? control->wait_status : 0;
+
+    return WIFSIGNALED(wait_status) && is_kill_of_program(control, 0, WTERMSIG(wait_status));
 }
 
 /* The keeper is examined after its descendants, which leave the list when it dies. The record is
@@ -61,6 +74,7 @@ bool cairn_tree_is_broken(const cairn_tree *tree)
         is_broken = ends_tree(tree, i < count ? pids[i] : tree->keeper);
     }
     free(pids);
+    is_broken = is_broken || has_reaped_killed_program(tree->control);
     for (size_t i = 0; i < CAIRN_CONTROL_RING && !is_broken; i++) {
         const int signal = (int)(deaths->events[i] / CAIRN_ID_LIMIT);
 

@@ -56,7 +56,7 @@ launch TERM exit && kill \$! && wait \$!
 echo "TERM: \$?"
 launch INT true
 EOF
-begin_transparent --interval off -- "$job"
+as_service begin_transparent --interval off -- "$job"
 await "SIGUSR1" test -s "$work/USR1.0" -a -s "$work/USR1.1"
 in_step 1 kill_program 1 && await_step 1 2 && touch "$gates/leave"
 finish

@@ -50,11 +50,11 @@ cat result
 wait
 END
     reach 2
-    kill -STOP "$pid"
+    kill -STOP "$(supervisor_of 0)"
     must_kill "$(find_named driver.py)"
     until_true "$limit" step_has_ended 1 || fail "$what: the step does not end"
     expect_text "$(step_dir 1)/stdout" 'the total is 3$' "$what"
-    kill -CONT "$pid"
+    kill -CONT "$(supervisor_of 0)"
     ends_as_without_cairn
 fi
 

@@ -109,6 +109,13 @@ run_transparent() {
     finish
 }
 
+# as_service FUNCTION ARG...: its `cairn` is the main process of a service of systemd.
+as_service() {
+    # shellcheck disable=SC2016 # for the inner shell
+    local as_user=("${as_user[@]}" sh -c 'SYSTEMD_EXEC_PID=$$ exec "$@"' sh)
+    "$@"
+}
+
 # by_way lanes|fabric|companions COMMAND...: the messages of its run take that way, also on one
 # host.
 by_way() {

@@ -13,6 +13,8 @@
 #include "command/supervisor/launcher/script.h"
 #include "command/supervisor/restart/origin.h"
 #include "command/supervisor/supervisor.h"
+#include "command/supervisor/translation/typed.h"
+#include "command/supervisor/waiter.h"
 #include "foundation/base/array.h"
 #include "foundation/base/build.h"
 #include "foundation/base/parse.h"
@@ -564,6 +566,15 @@ static bool has_run(const char *dir, const void *run)
     return has;
 }
 
+/* The kind of a run may depend on its DIR, which is not chosen yet. */
+static bool may_be_script(const run_settings *settings)
+{
+    const cairn_run_options *const options = &settings->run;
+
+    return settings->script ||
+           (settings->transparent && options->ranks == 0 && cairn_typed_launcher(options->job) == NULL);
+}
+
 int run_start(const run_settings *settings)
 {
     if (settings->run.job[0] == NULL) {
@@ -572,6 +583,11 @@ int run_start(const run_settings *settings)
     }
     run_settings placed = *settings;
     runs_choice choice;
+    cairn_error error;
+
+    if (may_be_script(settings) && cairn_waiter_begin(settings->run.dir, &error) != CAIRN_OK) {
+        return cairn_cli_fail(settings->usage->name, &error);
+    }
     int status = runs_choice_begin(&choice, &placed);
 
     if (status == CONTINUE) {

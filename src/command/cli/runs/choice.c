@@ -19,6 +19,7 @@
 #include "foundation/rundir/claim/contents.h"
 #include "foundation/rundir/claim/owner.h"
 #include "foundation/rundir/config.h"
+#include "foundation/rundir/ending.h"
 #include "foundation/rundir/state.h"
 
 #include <unistd.h>
@@ -63,6 +64,15 @@ static bool wants_finished(const cairn_run_options *options)
     return options->unless_done >= 0 || options->from_finished || options->from != NULL;
 }
 
+/* Whether the command in DIR has succeeded, and only what it has left is still running. The same
+ * command then starts again, as it would without Cairn. */
+static bool has_returned(const char *dir)
+{
+    const cairn_leftovers left = cairn_leftovers_read(dir);
+
+    return left.exist && left.status == 0 && cairn_rundir_is_held(dir, true, NULL);
+}
+
 /* The state of another command's run takes longer to read, and is left out unless `is_thorough`. */
 static occupant examine(runs_choice *c, const char *dir, bool is_thorough)
 {
@@ -80,6 +90,9 @@ static occupant examine(runs_choice *c, const char *dir, bool is_thorough)
         o.has_same_arguments = runs_command_compare_arguments(&c->command, record).likeness == RUNS_SAME;
         o.difference = runs_command_compare(&c->command, dir, record);
         o.has_work = (is_thorough || o.difference.likeness != RUNS_OTHER) && has_work(dir, record);
+    }
+    if (o.has_run && !wants_finished(&c->settings->run) && has_returned(dir)) {
+        o.difference.likeness = RUNS_OTHER;
     }
     /* Only a stopped run with saved work is worth a question. */
     if (o.difference.likeness == RUNS_DOUBTFUL &&

@@ -193,7 +193,6 @@ static int reset_signals(void *unused)
     (void)signal(SIGPIPE, SIG_DFL);
     (void)signal(SIGINT, SIG_DFL);
     (void)signal(SIGTERM, SIG_DFL);
-    (void)signal(SIGHUP, SIG_DFL);
     return 0;
 }
 

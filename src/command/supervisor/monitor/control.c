@@ -2,6 +2,7 @@
 
 #include "command/client/stop_loss.h"
 #include "command/supervisor/steps/child.h"
+#include "command/supervisor/waiter.h"
 #include "foundation/base/duration.h"
 #include "foundation/os/debug_log.h"
 #include "foundation/os/file.h"
@@ -74,6 +75,7 @@ static void suspend(cairn_monitor_control *control)
 {
     control->shutdown.requested_at +=
         cairn_suspend(&control->suspension, control->options->dir, control->steps, control->console);
+    cairn_waiter_continue();
 }
 
 static cairn_monitor_control *control_of_handler;
@@ -203,13 +205,13 @@ static bool may_decline(const struct signalfd_siginfo *info)
 /* Returns false if no user has typed the command. Its messages may be going to a file. */
 static bool tell_user(cairn_console *console, const char *loss)
 {
-    if (cairn_stop_is_typed(STDERR_FILENO)) {
+    if (cairn_stop_is_typed(STDERR_FILENO, cairn_waiter_command())) {
         cairn_console_print(console, CAIRN_WARNING, "%s. " HOW_TO_INSIST, loss);
         return true;
     }
     int terminal = open("/dev/tty", O_WRONLY | O_NONBLOCK | O_CLOEXEC);
-    const bool is_told =
-        cairn_stop_is_typed(terminal) && dprintf(terminal, "\ncairn: warning: %s. " HOW_TO_INSIST "\n", loss) > 0;
+    const bool is_told = cairn_stop_is_typed(terminal, cairn_waiter_command()) &&
+                         dprintf(terminal, "\ncairn: warning: %s. " HOW_TO_INSIST "\n", loss) > 0;
 
     cairn_close(&terminal);
     return is_told;
@@ -247,7 +249,7 @@ static bool take_stop_signal(cairn_monitor_control *control, const struct signal
         (void)snprintf(shutdown->requester, sizeof shutdown->requester, "%s",
                        is_from_step ? "a step needs the rest of the allocation for its last snapshot; " : "");
     }
-    if (is_forcing(control, info->ssi_signo, now)) {
+    if (!cairn_waiter_is_echo(info) && is_forcing(control, info->ssi_signo, now)) {
         CAIRN_DEBUG(DEBUG_LAUNCH, "that signal forces the stop, %.2f s after its request",
                     now - shutdown->requested_at);
         shutdown->phase = CAIRN_SHUTDOWN_FORCED;
@@ -256,6 +258,23 @@ static bool take_stop_signal(cairn_monitor_control *control, const struct signal
     shutdown->by_signal = shutdown->by_signal || !is_from_step;
     shutdown->received |= UINT64_C(1) << info->ssi_signo;
     return is_new;
+}
+
+/* After the command has returned, Ctrl-C is meant for its caller, and may share a group with it. */
+static bool is_doubtful(const cairn_monitor_control *control, const struct signalfd_siginfo *info)
+{
+    return control->options->kind.is_script &&
+           (info->ssi_signo == SIGHUP ||
+            (info->ssi_signo == SIGINT && info->ssi_code == SI_KERNEL && cairn_waiter_is_dismissed()));
+}
+
+/* A terminal that closes sends several signals, so none of them forces a stop. */
+bool cairn_monitor_control_obey(cairn_monitor_control *control, double now)
+{
+    const struct signalfd_siginfo info = {.ssi_signo = (uint32_t)control->doubtful_signal,
+                                          .ssi_pid = (uint32_t)getpid()};
+
+    return control->shutdown.phase == CAIRN_SHUTDOWN_NONE && take_stop_signal(control, &info, now);
 }
 
 bool cairn_monitor_control_read_signals(cairn_monitor_control *control, double now)
@@ -276,6 +295,8 @@ bool cairn_monitor_control_read_signals(cairn_monitor_control *control, double n
             cairn_steps_signal(control->steps, info.ssi_int & UINT8_MAX);
         } else if (info.ssi_signo == SIGTSTP) {
             is_suspended = true;
+        } else if (is_doubtful(control, &info)) {
+            control->doubtful_signal = (int)info.ssi_signo;
         } else if (info.ssi_signo != SIGCHLD && !asks_first(control, &info, now)) {
             is_new = take_stop_signal(control, &info, now) || is_new;
         }

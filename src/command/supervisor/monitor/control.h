@@ -54,6 +54,8 @@ typedef struct cairn_monitor_control {
     bool has_warned_of_end;
     beat_schedule schedule; /* as the ranks have last published it */
     cairn_suspension suspension;
+    int doubtful_signal;   /* of the terminal, which the script's processes may ignore; 0: none */
+    uint32_t used_streams; /* by the processes that have outlived the script (background.h) */
 } cairn_monitor_control;
 
 /* Call first of all. A batch script may send SIGUSR2 before there is a run to stop. */
@@ -68,9 +70,11 @@ void cairn_monitor_control_close(const char *dir, cairn_lock *lease);
 /* Keeps a stop for the start in the other mode, if one follows (cli/run/script.h). */
 void cairn_monitor_control_hand_over(const cairn_monitor_control *control);
 
-/* These three return true if a shutdown has just been requested. The caller then announces it. The
+/* These four return true if a shutdown has just been requested. The caller then announces it. The
  * first one also suspends the job on SIGTSTP, and then returns only when that continues. */
 bool cairn_monitor_control_read_signals(cairn_monitor_control *control, double now);
+/* Obeys `doubtful_signal`. */
+bool cairn_monitor_control_obey(cairn_monitor_control *control, double now);
 /* Checks the steps, and with `reads_file` DIR/stop. */
 bool cairn_monitor_control_poll(cairn_monitor_control *control, bool reads_file, double now);
 /* Call it while the ranks compute. It may also print a warning, or request a snapshot. */

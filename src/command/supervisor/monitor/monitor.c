@@ -5,6 +5,7 @@
 #include "command/supervisor/launcher/hydra/messages.h"
 #include "command/supervisor/launcher/preload.h"
 #include "command/supervisor/modules.h"
+#include "command/supervisor/monitor/background.h"
 #include "command/supervisor/monitor/deadlock.h"
 #include "command/supervisor/monitor/failures.h"
 #include "command/supervisor/monitor/hydra_watch.h"
@@ -22,10 +23,12 @@
 #include "command/supervisor/steps/signals.h"
 #include "command/supervisor/steps/standin.h"
 #include "command/supervisor/terminal/relay.h"
+#include "command/supervisor/waiter.h"
 #include "foundation/base/array.h"
 #include "foundation/base/text.h"
 #include "foundation/os/debug_log.h"
 #include "foundation/os/file.h"
+#include "foundation/os/given_end.h"
 #include "foundation/os/long_wait.h"
 #include "foundation/os/memory/available.h"
 #include "foundation/os/time.h"
@@ -48,6 +51,7 @@
 #define SIGNAL_SECONDS 10.0  /* for the companions to end a step, before it is killed */
 #define RUNG_SECONDS   0.002 /* from a tick until the next one that a ring brings about, */
 #define RUNG_FACTOR    3     /* and at least this many times the tick's duration */
+#define NOHUP_SECONDS  1.0   /* for a script that has just started to ignore SIGHUP */
 #define CHUNK_BYTES    65536
 
 struct cairn_monitor {
@@ -76,7 +80,8 @@ struct cairn_monitor {
     cairn_look for_guard;
     int ending_signal; /* by which the script ends this step; 0: none */
     double signalled_at;
-    uint64_t memory_kills; /* on this host, before the launch */
+    double listening_since; /* 0: the ranks have not started yet */
+    uint64_t memory_kills;  /* on this host, before the launch */
     bool output_has_failed, input_has_failed, has_warned_of_watch, has_warned_of_locking;
     pid_t module_child; /* 0: none is running */
 };
@@ -191,6 +196,29 @@ static void announce_shutdown(cairn_monitor *m)
     }
     cairn_monitor_control_announce(m->control, plan);
     m->lookout.has_rung = true; /* the request need not wait for the next tick */
+}
+
+/* A hang-up stops the run, unless one of the script's processes would have survived it. */
+static void judge_doubtful_signal(cairn_monitor *m, double now)
+{
+    cairn_monitor_control *const control = m->control;
+
+    if (m->listening_since <= 0 && cairn_ranks_are_listening(&m->evidence.ranks)) {
+        m->listening_since = now;
+    }
+    if (control->doubtful_signal == 0) {
+        return;
+    }
+    if (cairn_background_survives(m->launch->pid, control->doubtful_signal)) {
+        cairn_given_end_hung_up();
+        cairn_console_print(m->console, CAIRN_NOTE, "the run goes on after signal %d, as its program would",
+                            control->doubtful_signal);
+        control->doubtful_signal = 0;
+    } else if (m->listening_since > 0 && now > m->listening_since + NOHUP_SECONDS &&
+               cairn_monitor_control_obey(control, now)) {
+        control->doubtful_signal = 0;
+        announce_shutdown(m);
+    }
 }
 
 /* An unmodified program has no snapshots, so it gets SIGUSR1 as it would without Cairn. */
@@ -456,6 +484,7 @@ static void tick(cairn_monitor *m, double now)
     if (cairn_monitor_control_poll(m->control, lookout->checks_unasked, now) || is_out_of_time(m, now)) {
         announce_shutdown(m);
     }
+    judge_doubtful_signal(m, now);
     forward_requests(m);
     if (lookout->has_far_news || lookout->is_round) {
         cairn_steps_ring(m->control->steps, lookout->has_far_news);
@@ -523,6 +552,11 @@ static void reap_children(cairn_monitor *m)
  * its last snapshot. */
 static void fail_output(cairn_monitor *m, const cairn_error *error, double now)
 {
+    if (cairn_console_has_hung_up(m->console) && m->control->options->kind.is_script &&
+        (cairn_waiter_is_dismissed() || cairn_background_survives(m->launch->pid, SIGHUP))) {
+        cairn_given_end_hung_up();
+        return;
+    }
     m->output_has_failed = true;
     if (cairn_console_has_hung_up(m->console)) {
         (void)kill(getpid(), SIGUSR2);
@@ -549,7 +583,8 @@ static void pass_input(cairn_monitor *m, const struct pollfd fds[static CAIRN_ST
     cairn_error error;
 
     if (!m->input_has_failed &&
-        cairn_input_stream_serve(stream, fds, m->control->shutdown.by_signal, &error) != CAIRN_OK) {
+        cairn_input_stream_serve(stream, fds, m->control->shutdown.by_signal || m->control->doubtful_signal != 0,
+                                 &error) != CAIRN_OK) {
         m->input_has_failed = true;
         m->verdict = cairn_verdict_failed(
             error.status == CAIRN_E_STATE ? CAIRN_EXIT_USAGE : cairn_exit_code(error.status), "%s", error.text);
@@ -583,6 +618,16 @@ static void pass_output(cairn_monitor *m, double now)
             (void)cairn_fail(&error, CAIRN_E_IO, "standard output: %s", strerror(errno));
             fail_output(m, &error, now);
         }
+    }
+}
+
+static void follow_script(cairn_monitor *m, double now)
+{
+    cairn_error error;
+
+    if (m->lookout.has_news && m->aborted_at <= 0 &&
+        cairn_background_follow(m->control, m->evidence.plan, &error) != CAIRN_OK) {
+        fail_output(m, &error, now);
     }
 }
 
@@ -732,6 +777,7 @@ cairn_verdict cairn_monitor_watch(cairn_monitor *monitor, cairn_launch *launch)
         const double now = cairn_monotonic();
         if (now >= next_tick && !monitor->has_ended) {
             tick(monitor, now);
+            follow_script(monitor, now);
             cairn_output_copy_save(&monitor->console->copy, now);
             next_tick = now + CAIRN_TICK_SECONDS;
             rested_at = now + fmax(RUNG_SECONDS, (1 + RUNG_FACTOR) * (cairn_monotonic() - now));

@@ -80,6 +80,7 @@ cairn_status cairn_step_start(const cairn_run_options *options, const char *step
                 {STDOUT_FILENO, notices},
                 {STDERR_FILENO, notices},
                 {CAIRN_STEP_NOTICES, notices}},
+        .close_others = true, /* the step may outlast the pipes that the caller has given */
         .new_group = true,
         .blocked = &blocked,
         .death_signal = SIGKILL,

@@ -162,7 +162,8 @@ static int start_program(const keeper *self)
     return failure;
 }
 
-/* The program stays a zombie, so that its process group's id is given to no other process. */
+/* The program stays a zombie, so that its process group's id is given to no other process. In a
+ * tree that outlives it, the others may be waiting for it to disappear. */
 static void reap(cairn_tree_control *control)
 {
     siginfo_t child = {0};
@@ -172,19 +173,28 @@ static void reap(cairn_tree_control *control)
             cairn_keeper_serve_traced(control);
             continue;
         }
-        if (child.si_pid == control->program) {
+        if (child.si_pid == control->program && !control->is_program_gone) {
             control->wait_status = child.si_code == CLD_EXITED
                                        ? W_EXITCODE(child.si_status, 0)
                                        : child.si_status | (child.si_code == CLD_DUMPED ? WCOREFLAG : 0);
-            control->has_ended = true;
+            if (control->outlives_program) {
+                control->is_program_gone = true;
+                (void)waitpid(child.si_pid, NULL, 0);
+            } else {
+                control->has_ended = true;
+            }
             notify_owner();
-            return;
+            continue;
         }
         if (child.si_code != CLD_EXITED) {
             (void)cairn_tree_control_note_death(control, child.si_pid, getpgid(child.si_pid), child.si_status);
         }
         control->sent[child.si_pid] = 0;
         (void)waitpid(child.si_pid, NULL, 0);
+    }
+    if (control->is_program_gone && !control->has_ended && waitid(P_ALL, 0, &child, WEXITED | WNOHANG | WNOWAIT) != 0) {
+        control->has_ended = true;
+        notify_owner();
     }
 }
 
@@ -381,7 +391,7 @@ int main(int argc, char **argv)
         (void)cairn_kill_directly(self.first, SIGKILL);
         (void)cairn_child_wait(self.first); /* it ends last of its namespace */
     } else {
-        kill_tree(control->program, self.signals);
+        kill_tree(control->is_program_gone ? 0 : control->program, self.signals);
     }
     cairn_ipc_remove(control);
     return CAIRN_EXIT_OK;

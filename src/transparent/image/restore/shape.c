@@ -29,6 +29,11 @@ static int owners_terminal(const cairn_image_restore *restore)
     return cairn_tree_find_external(restore->options->externals, CAIRN_TERMINAL_EXTERNAL);
 }
 
+static bool is_program(const cairn_image_restore *restore, size_t index)
+{
+    return index == 0 && restore->options->gone_status == NULL;
+}
+
 static int32_t stable_id(const cairn_image_restore *restore, size_t index)
 {
     return restore->image.threads[restore->processes[index].first_thread].stable;
@@ -271,8 +276,10 @@ static void create_process(cairn_image_restore *restore, size_t index, cairn_res
     }
     control->ids[process->first_thread].real = process->inner_id;
     control->sent[process->inner_id] = saved->sent & UINT16_MAX;
-    control->program = restore->processes[0].inner_id;
-    control->namespace.outer_program = restore->tree->program = restore->processes[0].pid;
+    if (is_program(restore, index)) {
+        control->program = restore->processes[0].inner_id;
+        control->namespace.outer_program = restore->tree->program = restore->processes[0].pid;
+    }
     if (names_group(restore, index) && !leads_session(restore, index)) {
         CAIRN_BATCH_CALL(batch, "cannot create a process group", SYS_setpgid, 0);
     }
@@ -379,7 +386,8 @@ void cairn_restore_shape(cairn_image_restore *restore)
     find_first_sessions(restore);
     start_first_loader(restore);
     for (size_t i = 0; i < image->process_count && batch->status == CAIRN_OK; i++) {
-        if (image->processes[i].parent == CAIRN_IMAGE_NONE && (i == 0 || restore->processes[i].first_session <= 0)) {
+        if (image->processes[i].parent == CAIRN_IMAGE_NONE &&
+            (is_program(restore, i) || restore->processes[i].first_session <= 0)) {
             create_process(restore, i, &restore->first_loader, CLONE_PARENT);
         }
     }

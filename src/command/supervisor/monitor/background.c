@@ -1,0 +1,86 @@
+#include "command/supervisor/monitor/background.h"
+
+#include "command/supervisor/stdin/stream.h"
+#include "command/supervisor/transparent.h"
+#include "command/supervisor/waiter.h"
+#include "foundation/os/given_end.h"
+#include "foundation/os/host/descendants.h"
+#include "foundation/os/proc.h"
+#include "foundation/os/shell.h"
+#include "foundation/rundir/ending.h"
+
+#include <unistd.h>
+
+/* ---------------------------------------------------------------- the end of the script */
+
+/* The snapshot keeps a failure from repeating the script, on whose results the caller now acts. */
+static void let_command_return(cairn_monitor_control *control, int exit_status)
+{
+    cairn_console *const console = control->console;
+    char command[CAIRN_SHELL_COMMAND_BYTES];
+
+    cairn_console_erase_bar(console);
+    if (!control->options->quiet) {
+        cairn_console_print(console, CAIRN_NOTE, "what the command has left running goes on; to stop it: %s",
+                            cairn_shell_command(command, "stop", control->options->dir));
+    }
+    console->is_terminal = false;
+    console->diversion.is_on = true;
+    control->snapshot_requested = true;
+    cairn_waiter_dismiss(exit_status);
+}
+
+cairn_status cairn_background_follow(cairn_monitor_control *control, const cairn_launch_plan *plan, cairn_error *error)
+{
+    if (!cairn_waiter_has_begun() || control->shutdown.phase != CAIRN_SHUTDOWN_NONE) {
+        return CAIRN_OK;
+    }
+    const cairn_leftovers left = cairn_leftovers_read(plan->options->dir);
+    cairn_input_stream *const input = plan->input->stream;
+
+    if (!left.exist || left.launch != plan->number ||
+        (cairn_waiter_is_dismissed() && left.streams == control->used_streams)) {
+        return CAIRN_OK;
+    }
+    cairn_status status = cairn_transparent_show_so_far(plan->output, control, error);
+
+    if (status == CAIRN_OK && input != NULL && input->source != NULL &&
+        ((left.streams & cairn_given_bit(STDIN_FILENO)) == 0 || isatty(STDIN_FILENO))) {
+        status = cairn_input_stream_end(input, error);
+    }
+    if (status != CAIRN_OK || control->shutdown.phase != CAIRN_SHUTDOWN_NONE) {
+        return status == CAIRN_E_STOPPED ? CAIRN_OK : status;
+    }
+    if (!cairn_waiter_is_dismissed()) {
+        let_command_return(control, left.status);
+    }
+    control->used_streams = left.streams;
+    cairn_given_end_unused(left.streams);
+    return CAIRN_OK;
+}
+
+/* ---------------------------------------------------------------- the terminal's signals */
+
+/* A keeper leads the session in which the script has begun, unless that is the supervisor's. */
+static bool has_own_session(pid_t pid)
+{
+    char program[CAIRN_PATH_BYTES];
+    const pid_t session = getsid(pid);
+
+    return session > 0 && session != getsid(0) &&
+           !(cairn_proc_program(session, program) && strcmp(cairn_path_base(program), "cairn-keeper") == 0);
+}
+
+/* While the script runs, a process in a session of its own is usually one of its helpers. */
+bool cairn_background_survives(pid_t launcher, int signal)
+{
+    size_t count = 0;
+    pid_t *const pids = cairn_descendants(launcher, &count);
+    bool survives = false;
+
+    for (size_t i = 0; i < count && !survives; i++) {
+        survives = cairn_proc_ignores(pids[i], signal) || (cairn_waiter_is_dismissed() && has_own_session(pids[i]));
+    }
+    free(pids);
+    return survives;
+}

@@ -1,0 +1,84 @@
+#include "foundation/os/given_end.h"
+
+#include "foundation/base/parse.h"
+#include "foundation/os/file.h"
+#include "foundation/os/given.h"
+#include "foundation/os/proc.h"
+
+#include <fcntl.h>
+#include <poll.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#define LAST_BIT 31
+
+static bool refers_to(int fd, const struct stat *file)
+{
+    struct stat about;
+
+    return fstat(fd, &about) == 0 && about.st_dev == file->st_dev && about.st_ino == file->st_ino;
+}
+
+static void let_go(const struct stat *file)
+{
+    char path[CAIRN_PATH_BYTES];
+    int null = open("/dev/null", O_RDWR | O_CLOEXEC);
+
+    CAIRN_DIR_EACH(entry, cairn_proc_path(path, getpid(), "fd")) {
+        const int fd = (int)cairn_leading_i64(entry.name, -1);
+
+        if (refers_to(fd, file)) {
+            (void)dup3(null, fd, fcntl(fd, F_GETFD) == FD_CLOEXEC ? O_CLOEXEC : 0);
+        }
+    }
+    cairn_close(&null);
+}
+
+uint32_t cairn_given_bit(int number)
+{
+    const cairn_given *const given = cairn_given_find(number);
+
+    if (given == NULL) {
+        return 0;
+    }
+    const size_t index = (size_t)(given - cairn_given_all()->items);
+
+    return 1U << (index < LAST_BIT ? index : LAST_BIT);
+}
+
+static bool is_used(const struct stat *file, uint32_t used)
+{
+    const cairn_given_list *const all = cairn_given_all();
+
+    for (size_t i = 0; i < all->count; i++) {
+        if ((used & cairn_given_bit(all->items[i].number)) != 0 && refers_to(all->items[i].fd, file)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+void cairn_given_end_unused(uint32_t used)
+{
+    const cairn_given_list *const all = cairn_given_all();
+    struct stat file;
+
+    for (size_t i = 0; i < all->count; i++) {
+        if (fstat(all->items[i].fd, &file) == 0 && (S_ISFIFO(file.st_mode) || S_ISSOCK(file.st_mode)) &&
+            !is_used(&file, used)) {
+            let_go(&file);
+        }
+    }
+}
+
+void cairn_given_end_hung_up(void)
+{
+    for (int fd = STDOUT_FILENO; fd <= STDERR_FILENO; fd++) {
+        struct pollfd terminal = {.fd = fd};
+        struct stat file;
+
+        if (fstat(fd, &file) == 0 && S_ISCHR(file.st_mode) && poll(&terminal, 1, 0) > 0) {
+            let_go(&file);
+        }
+    }
+}

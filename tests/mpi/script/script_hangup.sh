@@ -1,0 +1,93 @@
+#!/bin/bash
+# A hang-up stops the run, unless its program would survive it.
+# shellcheck disable=SC2016 # the scripts are for inner shells
+in_memory=yes
+readme_form=yes
+# shellcheck source=tests/mpi/script/common.sh
+. "$(dirname "$0")/common.sh"
+
+start_anew() {
+    what=$1
+    echo "- $what"
+    fresh
+    rm -f "$room/open"
+    notes=$dir/log/mpirun.log
+}
+
+expect_survival() {
+    await_text "$notes" 'the run goes on after signal 1'
+    open_ranks
+    await "the end of the run" is_dead "$pid"
+    expect_text "$dir/run.json" '"finished": true' "$what"
+}
+
+for wrapper in nohup 'nice env timeout 900 nohup' 'nohup mpirun -n 1'; do
+    start_anew "$wrapper, with a hang-up during the start"
+    read -ra words <<<"$wrapper"
+    begin_transparent -- "${words[@]}" sh -c "$gated" job
+    await "the supervisor" supervisor_of 0
+    kill -HUP "$pid"
+    expect_survival
+    finish
+    expect_code 0 "$what"
+    expect_lines "$out" "$what" 'job '{begins,ends}
+done
+
+start_anew "a program that does not ignore it is saved"
+begin_transparent --interval off -- sh -c "$gated" job
+await_text "$out" begins
+kill -HUP "$pid"
+finish
+expect_code 85 "$what"
+has_snapshot_above 0 || fail "$what: there is no snapshot"
+
+start_anew "the program inherits the effect of nohup"
+run "${as_user[@]}" nohup "$cairn" sh -c 'kill -HUP $$; echo alive'
+expect_lines "$out" "$what" alive
+
+start_anew "a signal to the group counts once, however late the command passes it on"
+set -m
+begin_transparent --interval off -- sh -c "$gated" job
+set +m
+await_step 0
+companion=$(companion_of 0)
+kill -STOP "$pid" "$companion"
+kill -TERM -- "-$pid"
+await_text "$notes" 'stopping after a last snapshot'
+nap 0.1 # two signals within 50 ms count as one anyway
+kill -CONT "$pid"
+await "the signal to be taken" grep -q '^ShdPnd:.0*$' "/proc/$pid/status"
+kill -CONT "$companion"
+finish
+expect_code 85 "$what"
+has_snapshot_above 0 || fail "$what: there is no snapshot"
+
+# The command leads the session of a terminal, so its end is a logout.
+on_terminal() {
+    begin "${as_user[@]}" SHELL=/bin/sh script -qec "exec $cairn --dir $dir $job" /dev/null
+}
+
+start_anew "a program goes on printing to a terminal that is closed"
+write_job <<<'trap "" HUP; sh -c "$gated" job; true'
+on_terminal
+await_text "$out" begins
+must_kill "$pid" && finish 2>/dev/null
+pid=$(supervisor_of 0)
+expect_survival
+
+for wrapper in nohup setsid; do
+    start_anew "a logout after the script has left a job under $wrapper"
+    write_job <<<"$wrapper"' sh -c "$gated" job >log 2>&1 & until grep -qs begins log; do sleep 0.1; done'
+    on_terminal && finish
+    pid=$(supervisor_of 0)
+    expect_survival
+    expect_text "$work/log" 'job ends' "$what"
+done
+
+start_anew "a logout stops any other job"
+write_job <<<'sh -c "$gated" job >log &'
+on_terminal && finish
+expect_none_left "$what"
+expect_text "$notes" 'stopping after a last snapshot' "$what"
+
+report
