@@ -35,14 +35,16 @@ bool cairn_tree_is_supported(void)
     return cairn_feature_exists(CAIRN_FEATURE_RESTORE);
 }
 
-static void publish_journal(cairn_tree_control *control, const char *directory)
+static void publish_journal(cairn_tree_control *control, const cairn_tree_options *options)
 {
+    const char *const directory = options->journal;
+    const char *const of_run = options->run_journal != NULL ? options->run_journal : directory;
     char path[CAIRN_PATH_BYTES];
     struct stat origin;
 
     /* The links of a job script's journals may be as old as the whole run. */
     if (directory != NULL &&
-        (lstat(cairn_path_join(path, directory, "parts/workdir"), &origin) == 0 ||
+        (lstat(cairn_path_join(path, of_run, "../../../steps/claims/workdir"), &origin) == 0 ||
          stat(cairn_path_join(path, directory, "origin"), &origin) == 0) &&
         cairn_path_absolute(path, directory, NULL) == CAIRN_OK) {
         (void)snprintf(control->kept_links.directory, sizeof control->kept_links.directory, "%s", path);
@@ -114,7 +116,7 @@ cairn_status cairn_tree_create(cairn_tree **out, const cairn_tree_options *optio
             tree->control->externals[tree->control->external_count++].fd = options->externals.items[i].fd;
         }
     }
-    publish_journal(tree->control, options->journal);
+    publish_journal(tree->control, options);
     publish_renewals(tree->control, options->renewals);
     for (size_t i = 0; i < options->renumbered.count && i < CAIRN_RENUMBERED_MAX; i++) {
         tree->control->renumbered[tree->control->renumbered_count++] = options->renumbered.items[i];

@@ -1,10 +1,12 @@
 /* Open or mapped files whose names were removed. An image has a private copy of each, which is
  * wrong if another hard link or another host still reaches the file. */
 #include "foundation/base/array.h"
+#include "foundation/base/parse.h"
 #include "foundation/base/text.h"
 #include "foundation/os/dir.h"
 #include "foundation/os/links.h"
 #include "foundation/os/path.h"
+#include "foundation/rundir/paths.h"
 #include "transparent/journal/state.h"
 
 #include <errno.h>
@@ -49,6 +51,19 @@ static uint32_t count_kept_in(const char *journal, uint64_t inode)
     return count;
 }
 
+static uint32_t count_kept_by_part(const char *dir, uint64_t inode)
+{
+    char path[CAIRN_PATH_BYTES];
+    uint32_t count = 0;
+
+    (void)cairn_rundir_path(path, dir, RUNDIR_TRANSPARENT, NULL);
+    CAIRN_DIR_EACH(run, path) {
+        (void)cairn_rundir_of_run(path, dir, run.name, RUNDIR_JOURNAL, NULL);
+        count += count_kept_in(path, inode);
+    }
+    return count;
+}
+
 /* The hard links by which the journals of all ranks keep a file, and those of all parts of a job
  * script. */
 static uint32_t count_kept(const cairn_journal *journal, const jn_state *state)
@@ -63,9 +78,12 @@ static uint32_t count_kept(const cairn_journal *journal, const jn_state *state)
         return count_kept_in(journal->directory, state->inode);
     }
     CAIRN_DIR_EACH(entry, journal->sharing->claims) {
-        if (cairn_starts_with(entry.name, "part-")) {
-            (void)cairn_path_format(path, NULL, "%s/%s/journal", journal->sharing->claims, entry.name);
-            count += count_kept_in(path, state->inode);
+        const char *name = entry.name;
+        uint32_t part = 0;
+
+        if (cairn_take_text(&name, "part-") && cairn_take_u32(&name, &part)) {
+            (void)cairn_rundir_numbered(path, journal->sharing->dir, RUNDIR_STEP, part, NULL);
+            count += count_kept_by_part(part == JN_SCRIPT ? journal->sharing->dir : path, state->inode);
         }
     }
     return count;

@@ -23,17 +23,12 @@ static bool find_pool(char pool[CAIRN_PATH_BYTES], const char *step)
            cairn_rundir_path(pool, dir, RUNDIR_STEP_COPIES, NULL) == CAIRN_OK;
 }
 
-/* The link is relative, since DIR may move. */
 void cairn_step_share_copies(const cairn_run *run)
 {
-    char path[CAIRN_PATH_BYTES];
-    char target[CAIRN_PATH_BYTES];
-    char name[CAIRN_RUNDIR_NAME_BYTES];
+    char pool[CAIRN_PATH_BYTES];
 
-    if (find_pool(path, run->options->dir) && (mkdir(path, 0700) == 0 || errno == EEXIST)) {
-        (void)cairn_rundir_of_run(path, run->options->dir, run->record->run, RUNDIR_MAPPED, NULL);
-        (void)cairn_rundir_child(path, path, RUNDIR_MAPPED_POOL, 0, NULL);
-        (void)!symlink(cairn_path_join(target, "../../../..", cairn_rundir_name(name, RUNDIR_STEP_COPIES, 0)), path);
+    if (find_pool(pool, run->options->dir)) {
+        (void)mkdir(pool, 0700);
     }
 }
 

@@ -4,6 +4,7 @@
 #include "foundation/base/array.h"
 #include "foundation/base/text.h"
 #include "foundation/os/dir.h"
+#include "foundation/os/durable.h"
 #include "foundation/os/path.h"
 #include "foundation/os/proc.h"
 #include "foundation/rundir/paths.h"
@@ -51,7 +52,9 @@ void cairn_offer_port(const char *dir, uint16_t port)
 
 void cairn_offers_note_own_call(const char *dir)
 {
-    add(dir, OWN_CALL, ".");
+    char path[CAIRN_PATH_BYTES];
+
+    (void)cairn_make_directories_unsynced(link_of(path, dir, OWN_CALL), &(unsigned){0}, NULL);
 }
 
 /* A listener has a peer of zeros, and the state 0A with TCP, or 07 with UDP. */

@@ -5,6 +5,7 @@
 #include <dirent.h>
 #include <stdbool.h>
 #include <stdint.h>
+#include <sys/stat.h>
 
 /* paths.c: the link /proc/self/exe of a restored process may name the loader. */
 void cairn_paths_save(void);
@@ -29,9 +30,9 @@ long cairn_broker_ask(struct cairn_broker_message *body, int fd);
 /* owners.c: corrects the ids that fstatat has just returned for these arguments. */
 void cairn_owners_correct(int directory, const char *path, int flags, uint32_t *user, uint32_t *group);
 
-/* links.c: the number of a regular file's links without those of the journal. `changed` is its
- * ctime. */
-uint64_t cairn_links_correct(uint64_t links, uint64_t device, uint64_t inode, int64_t changed);
+/* links.c: the number of a file's links without those of Cairn. fstatat has given `status`, of
+ * which the mode, the links, the device, the inode and the ctime are needed. */
+uint64_t cairn_links_correct(int directory, const char *path, const struct stat *status);
 /* inodes.c: the numbers that the program is to see for the kernel's. They are void if the process has
  * been restored since it asked the kernel. */
 uint64_t cairn_inodes_show_device(uint64_t device);

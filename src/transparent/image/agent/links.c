@@ -1,13 +1,19 @@
-/* The journal keeps a removed file by a hard link, which its other names would show. gzip and xz
- * leave a file with a further link alone. */
+/* Link counts as they are without Cairn. The journal keeps a removed file by a hard link, which its
+ * other names and its descriptors would show: gzip leaves a file with a further link alone, and a
+ * removed lock file would seem valid. DIR adds a link to the directory whose listing omits it. */
 #include "transparent/image/agent/parts.h"
+#include "transparent/image/agent/run_dir.h"
 
 #include <dirent.h>
 #include <fcntl.h>
+#include <limits.h>
 #include <string.h>
+#include <sys/stat.h>
 
 #define KEPT         "kept-"
 #define PART         "part-"
+#define DELETED      " (deleted)"
+#define STEP_DIGITS  6
 #define INODE_DIGITS 16
 
 static uint64_t keeps(long journal, const char *directory, uint64_t inode)
@@ -48,45 +54,83 @@ static uint64_t count_in(long base, const char *directory, uint64_t inode,
     return count;
 }
 
-static uint64_t count_kept_by_part(long parts, const char *name, uint64_t inode)
+static uint64_t count_kept_by_run(long transparent, const char *run, uint64_t inode)
 {
-    char path[64];
+    char path[NAME_MAX + sizeof "/journal"];
 
-    if (strncmp(name, PART, strlen(PART)) != 0 || strlen(name) + sizeof "/journal" > sizeof path) {
-        return 0;
-    }
-    (void)stpcpy(stpcpy(path, name), "/journal");
-    return count_in(parts, path, inode, keeps);
+    (void)stpcpy(stpcpy(path, run), "/journal");
+    return run[0] != '.' ? count_in(transparent, path, inode, keeps) : 0;
 }
 
-/* The journal of a job script or a step has the link "parts", below which all their journals are
- * (journal/claims/board.c). */
-static uint64_t count_kept_by_all(const char *directory, uint64_t inode)
+/* Each step that may have a journal has a directory among the claims (journal/claims/board.c). */
+static uint64_t count_kept_by_step(long claims, const char *name, uint64_t inode)
 {
-    const long own = CAIRN_SYSTEM_CALL(SYS_openat, AT_FDCWD, directory, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-    const long parts = CAIRN_SYSTEM_CALL(SYS_openat, own, "parts", O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    char path[NAME_MAX + 32] = "../000000";
 
-    (void)CAIRN_SYSTEM_CALL(SYS_close, own);
-    if (parts < 0) {
-        return count_in(AT_FDCWD, directory, inode, keeps);
+    if (strncmp(name, PART, strlen(PART)) != 0) {
+        return 0;
     }
-    const uint64_t count = count_in(parts, ".", inode, count_kept_by_part);
+    const char *const number = name + strlen(PART);
 
-    (void)CAIRN_SYSTEM_CALL(SYS_close, parts);
+    (void)stpcpy(stpcpy(path + strlen(path) - strnlen(number, STEP_DIGITS), number), "/transparent");
+    return count_in(claims, path, inode, count_kept_by_run);
+}
+
+/* This and the next function are not inlined, so that most calls of stat need little stack. */
+__attribute__((noinline)) static uint64_t count_kept(uint64_t inode)
+{
+    char path[PATH_MAX];
+
+    if (!cairn_run_dir_path(path)) {
+        return count_in(AT_FDCWD, cairn_self.control->kept_links.directory, inode, keeps);
+    }
+    const long dir = CAIRN_SYSTEM_CALL(SYS_openat, AT_FDCWD, path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    const uint64_t count = count_in(dir, "transparent", inode, count_kept_by_run) +
+                           count_in(dir, "steps/claims", inode, count_kept_by_step);
+
+    (void)CAIRN_SYSTEM_CALL(SYS_close, dir);
     return count;
 }
 
-/* A new link changes the ctime. So the many linked files of a conda environment cost nothing. */
-uint64_t cairn_links_correct(uint64_t links, uint64_t device, uint64_t inode, int64_t changed)
+__attribute__((noinline)) static bool has_lost_name(int fd)
 {
-    const cairn_tree_control *control = links > 1 ? cairn_agent_attach() : NULL;
+    char link[48];
+    char target[PATH_MAX];
 
-    if (control == NULL || control->kept_links.directory[0] == '\0' || device != control->kept_links.device ||
-        changed < control->kept_links.since) {
+    *cairn_agent_digits(stpcpy(link, "/proc/thread-self/fd/"), fd) = '\0';
+    const long length = CAIRN_SYSTEM_CALL(SYS_readlinkat, AT_FDCWD, link, target, sizeof target);
+
+    return length > (long)strlen(DELETED) && memcmp(target + length - strlen(DELETED), DELETED, strlen(DELETED)) == 0;
+}
+
+/* A file's only link can be the journal's only if the call has not reached it by a name. */
+static bool may_have_no_name(int directory, const char *path)
+{
+    if (path == NULL || path[0] == '\0') {
+        return has_lost_name(directory);
+    }
+    return strncmp(path, "/proc/", strlen("/proc/")) == 0 || strncmp(path, "/dev/fd/", strlen("/dev/fd/")) == 0 ||
+           strncmp(path, "/dev/std", strlen("/dev/std")) == 0;
+}
+
+/* A new link changes the ctime. So the many linked files of a conda environment cost nothing. */
+uint64_t cairn_links_correct(int directory, const char *path, const struct stat *status)
+{
+    const cairn_tree_control *const control = cairn_agent_attach();
+    const uint64_t links = status->st_nlink;
+
+    if (control == NULL || control->kept_links.directory[0] == '\0') {
+        return links;
+    }
+    if (S_ISDIR(status->st_mode)) { /* some file systems count no subdirectories */
+        return links - (links > 2 && cairn_run_dir_is_hidden_in(status));
+    }
+    if (!S_ISREG(status->st_mode) || links == 0 || status->st_dev != control->kept_links.device ||
+        status->st_ctim.tv_sec < control->kept_links.since || (links == 1 && !may_have_no_name(directory, path))) {
         return links;
     }
     cairn_agent_defer();
-    const uint64_t kept = count_kept_by_all(control->kept_links.directory, inode);
+    const uint64_t kept = count_kept(status->st_ino);
     cairn_agent_allow();
     return kept <= links ? links - kept : links;
 }

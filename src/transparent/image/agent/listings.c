@@ -1,53 +1,19 @@
-/* Listings of directories. A job script's default DIR lies in its working directory, where the
- * script would not have found it without Cairn: a loop over all subdirectories would enter it, and
- * `cp -a` would put an old copy back. So its listings omit that entry. Those of the script and its
- * steps also omit the directories of Cairn's launchers (command/supervisor/launcher/scratch.h). */
+/* Listings of directories. The default DIR lies in the working directory, where the program would
+ * not have found it without Cairn: a loop over all subdirectories would enter it, and `cp -a` would
+ * put an old copy back. So listings omit that entry. Those of a script and its steps also omit the
+ * directories of Cairn's launchers (command/supervisor/launcher/scratch.h). */
 #include "transparent/image/agent/ids/confined.h"
 #include "transparent/image/agent/parts.h"
+#include "transparent/image/agent/run_dir.h"
 
 #include <dirent.h>
 #include <fcntl.h>
-#include <limits.h>
+#include <glob.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
 
-#define JOBS_NAME  ".cairn" /* holds the DIRs of `cairn sbatch`, perhaps with "-USER" */
-#define RUN_PREFIX "cairn-"
 #define MPI_PREFIX "cairn-mpi-"
-
-/* The length of the start of DIR's path that an entry with this name may be, or 0. */
-static size_t length_up_to(const char *dir, const char *name)
-{
-    if (strncmp(name, JOBS_NAME, strlen(JOBS_NAME)) == 0) {
-        const size_t length = strlen(name);
-
-        for (const char *at = dir; (at = strstr(at, "/" JOBS_NAME)) != NULL; at++) {
-            if (strncmp(at + 1, name, length) == 0 && at[1 + length] == '/') {
-                return (size_t)(at - dir) + 1 + length;
-            }
-        }
-        return 0;
-    }
-    const char *const last = strrchr(dir, '/');
-
-    return strncmp(name, RUN_PREFIX, strlen(RUN_PREFIX)) == 0 && last != NULL && strcmp(last + 1, name) == 0
-               ? strlen(dir)
-               : 0;
-}
-
-/* It is not inlined, so that other entries need little stack. */
-__attribute__((noinline)) static bool is_entry_of(DIR *directory, const char *name, const char *dir, size_t length)
-{
-    char path[PATH_MAX];
-    struct stat own = {0};
-    struct stat found = {0};
-
-    memcpy(path, dir, length);
-    path[length] = '\0';
-    return CAIRN_SYSTEM_CALL(SYS_newfstatat, AT_FDCWD, path, &own, 0) == 0 &&
-           CAIRN_SYSTEM_CALL(SYS_newfstatat, dirfd(directory), name, &found, AT_SYMLINK_NOFOLLOW) == 0 &&
-           own.st_dev == found.st_dev && own.st_ino == found.st_ino;
-}
 
 /* A run's id follows the prefix, or "user-" and a number. */
 static bool is_of_launcher(const char *name)
@@ -63,22 +29,18 @@ static bool is_of_launcher(const char *name)
     return strlen(rest) == 16 && strspn(rest, "0123456789abcdef") == 16;
 }
 
-static bool is_omitted(DIR *directory, const struct dirent64 *entry)
+static bool is_of_cairn(int base, const char *path, const char *name)
 {
     const cairn_tree_control *const control = cairn_self.control;
 
-    if (control == NULL) {
-        return false;
-    }
-    if (cairn_confined_hides(dirfd(directory), entry->d_name)) {
-        return true;
-    }
-    if (is_of_launcher(entry->d_name) && (control->script.dir[0] != '\0' || control->script.is_step)) {
-        return true;
-    }
-    const size_t length = length_up_to(control->script.dir, entry->d_name);
+    return control != NULL && ((is_of_launcher(name) && (control->script.dir[0] != '\0' || control->script.is_step)) ||
+                               cairn_run_dir_is_hidden_as(base, path, name));
+}
 
-    return length > 0 && length < PATH_MAX && is_entry_of(directory, entry->d_name, control->script.dir, length);
+static bool is_omitted(DIR *directory, const struct dirent64 *entry)
+{
+    return cairn_self.control != NULL &&
+           (cairn_confined_hides(dirfd(directory), entry->d_name) || is_of_cairn(dirfd(directory), ".", entry->d_name));
 }
 
 /* The C library may have read the entry before a restore, so its number cannot be translated. */
@@ -125,4 +87,76 @@ CAIRN_WRAPPER struct dirent64 *readdir64(DIR *directory)
 CAIRN_WRAPPER struct dirent *readdir(DIR *directory)
 {
     return (struct dirent *)next_entry(directory);
+}
+
+/* ---------------------------------------------------------------- functions that bypass readdir */
+
+/* Returns the new count. */
+static int omit_from_list(int base, const char *path, struct dirent ***list, int count)
+{
+    int kept = 0;
+
+    for (int i = 0; i < count; i++) {
+        if (is_of_cairn(base, path, (*list)[i]->d_name)) {
+            free((*list)[i]);
+        } else {
+            (*list)[kept++] = (*list)[i];
+        }
+    }
+    return count < 0 ? count : kept;
+}
+
+#define WRAP_SCANDIR(name, name_at, entry)                                                                             \
+    CAIRN_WRAPPER int name(const char *path, struct entry ***list, int (*filter)(const struct entry *),                \
+                           int (*compare)(const struct entry **, const struct entry **))                               \
+    {                                                                                                                  \
+        char buffer[CAIRN_PROC_PATH_BYTES];                                                                            \
+                                                                                                                       \
+        path = cairn_paths_translate(path, buffer);                                                                    \
+        return omit_from_list(AT_FDCWD, path, (struct dirent ***)list, CAIRN_NEXT(name)(path, list, filter, compare)); \
+    }                                                                                                                  \
+    CAIRN_WRAPPER int name_at(int base, const char *path, struct entry ***list, int (*filter)(const struct entry *),   \
+                              int (*compare)(const struct entry **, const struct entry **))                            \
+    {                                                                                                                  \
+        return omit_from_list(base, path, (struct dirent ***)list,                                                     \
+                              CAIRN_NEXT(name_at)(base, path, list, filter, compare));                                 \
+    }
+WRAP_SCANDIR(scandir, scandirat, dirent)
+WRAP_SCANDIR(scandir64, scandirat64, dirent64)
+
+static void *open_for_glob(const char *path)
+{
+    return opendir(path);
+}
+
+static struct dirent *read_for_glob(void *directory)
+{
+    return (struct dirent *)next_entry(directory);
+}
+
+static void close_for_glob(void *directory)
+{
+    (void)closedir(directory);
+}
+
+/* The version of glob before glibc 2.27 treats symbolic links differently, so it is not wrapped. */
+CAIRN_WRAPPER int cairn_glob(const char *pattern, int flags, int (*on_error)(const char *, int), glob_t *found);
+CAIRN_WRAPPER __typeof__(cairn_glob) cairn_glob64 __attribute__((alias("cairn_glob")));
+CAIRN_ARCH_VERSIONED(cairn_glob, "glob@@GLIBC_2.27");
+CAIRN_ARCH_VERSIONED(cairn_glob64, "glob64@@GLIBC_2.27");
+
+int cairn_glob(const char *pattern, int flags, int (*on_error)(const char *, int), glob_t *found)
+{
+    if (found == NULL || (flags & GLOB_ALTDIRFUNC) != 0) {
+        return CAIRN_NEXT(glob)(pattern, flags, on_error, found);
+    }
+    found->gl_opendir = open_for_glob;
+    found->gl_readdir = read_for_glob;
+    found->gl_closedir = close_for_glob;
+    found->gl_stat = stat;
+    found->gl_lstat = lstat;
+    const int result = CAIRN_NEXT(glob)(pattern, flags | GLOB_ALTDIRFUNC, on_error, found);
+
+    found->gl_flags &= ~GLOB_ALTDIRFUNC;
+    return result;
 }

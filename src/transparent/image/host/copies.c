@@ -14,6 +14,7 @@
 #include "foundation/os/time.h"
 #include "foundation/rundir/config.h"
 #include "foundation/rundir/paths.h"
+#include "foundation/rundir/steps/step.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -175,9 +176,16 @@ static claim_state watch_claim(const char *directory, const char *claim, bool wa
     return name[0] == '\0' && errno == ENOENT ? CLAIM_RELEASED : CLAIM_ABANDONED;
 }
 
+/* The steps of a script share their copies. Outside a step the path is "", which no call finds. */
 static const char *pooled_path(char path[static CAIRN_PATH_BYTES], const char *directory, cairn_digest digest)
 {
-    (void)cairn_rundir_child(path, directory, RUNDIR_MAPPED_POOL, 0, NULL);
+    char dir[CAIRN_PATH_BYTES];
+
+    if (!cairn_step_locate(cairn_path_join(path, directory, "../../.."), dir, &(uint64_t){0})) {
+        path[0] = '\0';
+        return path;
+    }
+    (void)cairn_rundir_path(path, dir, RUNDIR_STEP_COPIES, NULL);
     return cairn_copy_path(path, path, digest);
 }
 

@@ -3,10 +3,8 @@
  * It is a hard link, which takes no inode. No name ever stands for another claim, so any part may
  * remove one that is over. A client of NFS lists a directory anew when it has created a name there.
  *
- * The directory part-N has the notes to a part, as symbolic links to their paths:
- *   NOTE.LABEL.KEY
- * Its link "journal" leads to the part's journal, whose link "parts" leads to RUNDIR_CLAIMS. So the
- * hard links that any part keeps can be counted. */
+ * The directory part-N has the notes to a part, as files that contain their paths:
+ *   NOTE.LABEL.KEY */
 #include "foundation/base/array.h"
 #include "foundation/base/checksum.h"
 #include "foundation/base/parse.h"
@@ -188,16 +186,32 @@ bool jn_parse_note(const char *name, jn_note *note, uint64_t *label, uint64_t *k
     return false;
 }
 
-/* The directory is gone if that part has just ended. */
+/* The directory is gone if that part has just ended. The text serves only a message, so a note
+ * counts even if the disk has no space for that. */
 static int put_note(void *context, const jn_claim *of, jn_note note, const char *about)
 {
-    const size_t length = strlen(about);
+    const size_t length = jn_min(strlen(about), 250);
     char path[CAIRN_PATH_BYTES];
+    int fd = open(note_path(path, context, of, note), O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
 
-    return symlink(about + length - jn_min(length, 250), note_path(path, context, of, note)) == 0 || errno == EEXIST ||
-                   errno == ENOENT || errno == ESTALE
-               ? 0
-               : errno;
+    if (fd < 0) {
+        return errno == EEXIST || errno == ENOENT || errno == ESTALE ? 0 : errno;
+    }
+    (void)!write(fd, about + strlen(about) - length, length);
+    cairn_close(&fd);
+    return 0;
+}
+
+void jn_stored_path(const char *directory, const char *name, const char *otherwise, char *text, size_t capacity)
+{
+    char path[CAIRN_PATH_BYTES];
+    const ssize_t length = readlink(cairn_path_join(path, directory, name), text, capacity - 1);
+
+    if (length > 0) {
+        text[length] = '\0';
+    } else if (cairn_file_read_start(path, text, capacity) <= 0) {
+        (void)snprintf(text, capacity, "%s", otherwise);
+    }
 }
 
 static uint64_t digest(const void *data, size_t bytes)

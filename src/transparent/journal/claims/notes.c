@@ -87,7 +87,7 @@ cairn_status jn_sharing_check(const jn_sharing *sharing, cairn_error *error)
     CAIRN_DIR_EACH(entry, sharing->own) {
         if (path[0] == '\0' && jn_parse_note(entry.name, &note, &label, &key) && label >= sharing->restored &&
             note == JN_NOTE_MIXED) {
-            (void)!readlinkat(entry.fd, entry.name, path, sizeof path - 1);
+            jn_stored_path(sharing->own, entry.name, "a file", path, sizeof path);
         }
     }
     return path[0] != '\0' ? refuse_mixed(path, error) : CAIRN_OK;
@@ -107,7 +107,7 @@ static cairn_status report_notes(const jn_sharing *sharing, uint64_t snapshot, b
             continue;
         }
         if (paths[note][0] == '\0') {
-            (void)!readlinkat(entry.fd, entry.name, paths[note], sizeof paths[note] - 1);
+            jn_stored_path(sharing->own, entry.name, "a file", paths[note], sizeof paths[note]);
         }
         if (note != JN_NOTE_MIXED || force) {
             (void)unlinkat(entry.fd, entry.name, 0);

@@ -56,38 +56,28 @@ static void breach(void *context, uint32_t part, jn_breach why, const char *path
     sharing->options->warn(sharing->options->context, text);
 }
 
-/* The script leaves a link to its working directory, whose time is the start of the run. The mark
- * before it is missing in a run of release 67d0f18d, whose changes have not claimed extensions. */
-static int find_workdirs(jn_sharing *sharing)
+/* The script leaves the path of its working directory in a file, whose time is the start of the
+ * run. The mark before it is missing in a run of release 67d0f18d, whose changes have not claimed
+ * extensions. */
+static cairn_status find_workdirs(jn_sharing *sharing, cairn_error *error)
 {
-    char link[CAIRN_PATH_BYTES];
+    char path[CAIRN_PATH_BYTES];
     char mark[CAIRN_PATH_BYTES];
+    cairn_status status = CAIRN_OK;
 
-    (void)cairn_path_join(link, sharing->claims, "workdir");
+    if (getcwd(sharing->workdirs[0], CAIRN_PATH_BYTES) == NULL) {
+        return cairn_fail_errno(error, errno, "the working directory", "find");
+    }
+    (void)cairn_path_join(path, sharing->claims, "workdir");
     (void)cairn_path_join(mark, sharing->claims, "extensions");
-    if (sharing->claimer.part == JN_SCRIPT && jn_time_of(link) == 0) {
+    if (sharing->claimer.part == JN_SCRIPT && jn_time_of(path) == 0) {
         (void)jn_touch(mark);
+        status = cairn_replace_file(path, sharing->workdirs[0], strlen(sharing->workdirs[0]), error);
     }
     sharing->claimer.reads_extensions = access(mark, F_OK) == 0;
-    if (getcwd(sharing->workdirs[0], CAIRN_PATH_BYTES) == NULL ||
-        (sharing->claimer.part == JN_SCRIPT && symlink(sharing->workdirs[0], link) != 0 && errno != EEXIST)) {
-        return errno;
-    }
-    if (readlink(link, sharing->workdirs[1], CAIRN_PATH_BYTES - 1) <= 0) {
-        memcpy(sharing->workdirs[1], sharing->workdirs[0], CAIRN_PATH_BYTES);
-    }
-    sharing->run_began = (int64_t)(jn_time_of(link) / JN_SECOND);
-    return 0;
-}
-
-/* DIR may have been moved. Without the link, a file that the journal keeps shows a name too
- * many. */
-static void replace_link(const char *directory, const char *name, const char *target)
-{
-    char link[CAIRN_PATH_BYTES];
-
-    (void)unlink(cairn_path_join(link, directory, name));
-    (void)!symlink(target, link);
+    jn_stored_path(sharing->claims, "workdir", sharing->workdirs[0], sharing->workdirs[1], CAIRN_PATH_BYTES);
+    sharing->run_began = (int64_t)(jn_time_of(path) / JN_SECOND);
+    return status;
 }
 
 cairn_status jn_sharing_open(cairn_journal *journal, cairn_error *error)
@@ -123,19 +113,14 @@ cairn_status jn_sharing_open(cairn_journal *journal, cairn_error *error)
     jn_use_present_path(journal, sharing->dir);
     (void)cairn_rundir_path(sharing->claims, sharing->dir, RUNDIR_CLAIMS, NULL);
     (void)cairn_path_join(sharing->anchor, jn_part_notes(sharing->own, sharing, options->step), "anchor");
-    const cairn_status status = cairn_make_directories(sharing->own, error);
+    cairn_status status = cairn_make_directories(sharing->own, error);
 
+    status = status == CAIRN_OK ? find_workdirs(sharing, error) : status;
     if (status != CAIRN_OK) {
         return status;
     }
-    const int failure = find_workdirs(sharing);
-
     jn_use_present_path(journal, sharing->workdirs[1]);
-    if (options->rank == 0) {
-        replace_link(sharing->own, "journal", journal->directory);
-        replace_link(journal->directory, "parts", sharing->claims);
-    }
-    return failure != 0 ? cairn_fail_errno(error, failure, sharing->claims, "write") : jn_ends_open(sharing, error);
+    return jn_ends_open(sharing, error);
 }
 
 void jn_sharing_close(cairn_journal *journal)
@@ -232,7 +217,7 @@ static void account(jn_sharing *sharing, const char *path, const jn_claim_result
         char mark[CAIRN_PATH_BYTES];
 
         sharing->has_warned_of_cost = true;
-        if (symlink(".", cairn_path_join(mark, sharing->claims, "warned")) == 0) {
+        if (mkdir(cairn_path_join(mark, sharing->claims, "warned"), 0700) == 0) {
             (void)snprintf(text, sizeof text,
                            "%s has waited %.0f of %.0f s for %.250s, since parts of the job that run at once take "
                            "turns at it, with a snapshot in between. Give each a file of its own, and join them "

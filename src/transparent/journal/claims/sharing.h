@@ -80,6 +80,9 @@ const char *jn_part_notes(char path[static CAIRN_PATH_BYTES], const jn_sharing *
 const char *jn_cut_mark(char path[static CAIRN_PATH_BYTES], const jn_sharing *sharing, uint32_t part, uint64_t label);
 /* Parses a name in that directory. A mark has the kind JN_NOTES. */
 bool jn_parse_note(const char *name, jn_note *note, uint64_t *label, uint64_t *key);
+/* Reads the path that a file has as its text, or a symbolic link of an earlier release. If there is
+ * none, it gives `otherwise`. */
+void jn_stored_path(const char *directory, const char *name, const char *otherwise, char *text, size_t capacity);
 int jn_touch(const char *path);
 /* A file's mtime in nanoseconds, or 0. Its ctime may be that of a mount, as under fsGroup. */
 uint64_t jn_time_of(const char *path);

@@ -247,10 +247,7 @@ static int try_status(int directory, const char *path, struct stat *status, int 
                                               : CAIRN_SYSTEM_CALL(SYS_newfstatat, directory, path, status, flags);
     if (result == 0) {
         cairn_owners_correct(directory, path, flags, &status->st_uid, &status->st_gid);
-    }
-    if (result == 0 && S_ISREG(status->st_mode)) {
-        status->st_nlink =
-            (nlink_t)cairn_links_correct(status->st_nlink, status->st_dev, status->st_ino, status->st_ctim.tv_sec);
+        status->st_nlink = (nlink_t)cairn_links_correct(directory, path, status);
     }
     if (result == 0 && S_ISREG(status->st_mode) && path == by_descriptor) {
         status->st_size = cairn_tail_correct_size(directory, status->st_ino, status->st_size);
@@ -290,11 +287,13 @@ static int try_extended_status(__typeof__(&statx) call, int directory, const cha
     const int result = call(directory, path, flags, mask, status);
     if (result == 0) {
         cairn_owners_correct(directory, path, flags, &status->stx_uid, &status->stx_gid);
-    }
-    if (result == 0 && S_ISREG(status->stx_mode)) {
-        status->stx_nlink =
-            (uint32_t)cairn_links_correct(status->stx_nlink, makedev(status->stx_dev_major, status->stx_dev_minor),
-                                          status->stx_ino, status->stx_ctime.tv_sec);
+        status->stx_nlink = (uint32_t)cairn_links_correct(
+            directory, path,
+            &(struct stat){.st_mode = status->stx_mode,
+                           .st_nlink = status->stx_nlink,
+                           .st_dev = makedev(status->stx_dev_major, status->stx_dev_minor),
+                           .st_ino = status->stx_ino,
+                           .st_ctim.tv_sec = status->stx_ctime.tv_sec});
     }
     if (result == 0) {
         const uint64_t device = cairn_inodes_show_device(makedev(status->stx_dev_major, status->stx_dev_minor));
@@ -392,5 +391,3 @@ WRAP(listxattr, a, true)
 WRAP(llistxattr, a, false)
 WRAP(linkat, b, (e & AT_SYMLINK_FOLLOW) != 0)
 WRAP(opendir, a, true)
-WRAP(scandir, a, true)
-WRAP(scandir64, a, true)
