@@ -106,6 +106,7 @@ typedef struct cairn_run_options {
     const struct cairn_launcher *launcher;
     const char *launcher_arguments; /* quoted as in a shell */
     const char *container;          /* the command that precedes the companion, quoted likewise; or NULL */
+    bool is_enclosed;               /* the script itself runs in it, and not only its steps */
     const char *hostfile;
     cairn_allocation allocation; /* empty outside a batch job, and with a hostfile */
     cairn_job_files job_files;

@@ -468,6 +468,9 @@ int main(int argc, char **argv)
         cairn_notify(CAIRN_ERROR, "out of memory");
         return CAIRN_EXIT_FAILURE;
     }
+    if (c->is_script) {
+        script_die_with_supervisor();
+    }
     cairn_thread_limit_memory(); /* the user's limit is meant for the program */
     cairn_workers_allow_dormancy();
     cairn_preloads_withhold();

@@ -16,6 +16,8 @@
 #include "transparent/image/control.h"
 #include "transparent/image/shield.h"
 
+#include <fcntl.h>
+#include <poll.h>
 #include <signal.h>
 #include <sys/stat.h>
 #include <unistd.h>
@@ -33,6 +35,22 @@
 #define TIED_SECONDS 20.0
 
 /* ---------------------------------------------------------------- the start */
+
+void script_die_with_supervisor(void)
+{
+    struct pollfd line = {.fd = STDIN_FILENO};
+    struct stat file;
+
+    if (fstat(line.fd, &file) != 0 || !S_ISFIFO(file.st_mode)) {
+        return;
+    }
+    (void)fcntl(line.fd, F_SETOWN, getpid());
+    (void)fcntl(line.fd, F_SETSIG, SIGKILL);
+    (void)fcntl(line.fd, F_SETFL, O_ASYNC);
+    if (poll(&line, 1, 0) > 0) {
+        (void)raise(SIGKILL);
+    }
+}
 
 /* `words` has a place for every string of `text`, and four more. It gets the arguments, NULL, the
  * environment and NULL. Returns the environment. */

@@ -25,4 +25,8 @@ program_state script_follow_leftovers(companion *c, int exit_status);
  * those that read from a pipe pass their input on. Returns whether any is left to run. */
 bool script_end_leftovers(companion *c);
 
+/* Behind a container's runtime, standard input is a pipe that the supervisor only holds open. This
+ * has the kernel kill the companion when the pipe is closed. */
+void script_die_with_supervisor(void);
+
 #endif

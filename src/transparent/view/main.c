@@ -61,18 +61,6 @@ static int refuse(const cairn_workdir *workdir, const char *name, const char *wh
     return is_trial || dir != NULL ? ending.status : CAIRN_EXIT_CANNOT_WRITE; /* a step's survey is repeated */
 }
 
-/* In a user namespace, the descriptors of the supervisor cannot be opened through /proc. */
-static void inherit_script_command(void)
-{
-    const char *const path = cairn_config_text(CONFIG_SCRIPT_COMMAND);
-    const int fd = path != NULL ? open(path, O_RDONLY) : -1;
-    char own[CAIRN_PATH_BYTES];
-
-    if (fd >= 0 && cairn_path_format(own, NULL, "/proc/self/fd/%d", fd) == CAIRN_OK) {
-        (void)setenv(cairn_config_name(CONFIG_SCRIPT_COMMAND), own, 1);
-    }
-}
-
 /* The value of a variable for the view, or "" if it names nothing in the working directory. */
 static void translate_variable(const cairn_workdir *workdir, const char *name, char inside[CAIRN_PATH_BYTES])
 {
@@ -143,7 +131,6 @@ int main(int argc, char **argv)
     if (!cairn_workdir_is_hidden(&workdir)) {
         values[0][0] = '\0';
     }
-    inherit_script_command();
     if (geteuid() != 0 && !view_enter_users(&workdir)) {
         return refuse(&workdir, name, "allows no user namespace", argc == 2);
     }

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# With --kill and --spares, a command without a launcher runs as it does without these options.
+# With --kill, --spares or --container, a command without a launcher runs as it does without them.
 in_memory=yes
 readme_form=yes
 . "$(dirname "$0")/../script/common.sh"
@@ -52,6 +52,61 @@ take_snapshot
 kill_script
 ends_undisturbed
 expect_text "$err" 'warning: --spares applies only to the ranks of a launcher' "$what"
+
+start_anew "a run of one rank, as these options used to begin, resumes in a DIR beside the usual one"
+for argument in first second; do
+    begin "${as_user[@]}" "$cairn" -n 1 --grace "$patience" sh -c "$gated" "$argument"
+    await_text "$out" begins
+    kill "$pid" && finish
+done
+open_ranks
+run "${as_user[@]}" "$cairn" --kill 0@1h sh -c "$gated" second
+expect_code 0 "$what"
+expect_text "$err" 'resuming the unfinished run in .*/cairn-sh-' "$what"
+
+# Like a real runtime, it changes the environment, and stays as the parent of its command.
+runtime="env CONTAINED=yes sh -c '\"\$@\"; exit' runtime"
+if "${as_user[@]}" unshare --map-current-user true 2>/dev/null; then
+    runtime+=" unshare --map-current-user"
+fi
+
+start_anew "--container: a kill, and the death of the supervisor"
+begin_transparent --container "$runtime" -- "$job"
+await_text "$out" 'job begins'
+take_snapshot
+kill_script
+companion=$(rank_pid "$dir" 0)
+kill -KILL "$pid" && finish
+until_true 30 is_dead "$companion" || give_up "$what: the command has outlived Cairn"
+life=$(next_life)
+begin "${as_user[@]}" "$cairn" resume "$dir"
+await_step 0 "$life"
+grep -qz '^CONTAINED=' "/proc/$(rank_pid "$dir" 0)/environ" || fail "$what: it has resumed outside"
+ends_undisturbed
+
+start_anew "--container: its variables, the exit status, and a launcher that appears"
+# shellcheck disable=SC2016
+run_transparent --container "$runtime" -- sh -c 'echo "$CONTAINED${CAIRN_RUN-}"; "mpi$0" -n 2 echo step; exit 7' run
+expect_code 7 "$what"
+expect_lines "$out" "$what" yes step step
+
+start_anew "--container: a crash is the command's"
+# shellcheck disable=SC2016
+run_transparent --container "$runtime" -- sh -c 'kill -SEGV $$'
+expect_code 139 "$what"
+expect_no_text "$err" "Cairn's own process" "$what"
+
+start_anew "--container after a failure outside"
+run_transparent -- printenv CONTAINED
+expect_code 1 "$what"
+run_transparent --container "$runtime" -- printenv CONTAINED
+expect_lines "$out" "$what" yes
+
+start_anew "--container with a runtime that closes descriptors"
+run_transparent --container "bash -c 'exec \"\$@\" 63>&-' runtime" -- echo ran
+expect_code 0 "$what"
+expect_lines "$out" "$what" ran
+expect_text "$err" 'runs as with -n 1' "$what"
 
 start_anew "--kill is carried out once if a launcher appears"
 # shellcheck disable=SC2016

@@ -4,6 +4,7 @@
 #include "command/cli/run/task.h"
 #include "command/supervisor/identity.h"
 #include "command/supervisor/record.h"
+#include "command/supervisor/transparent.h"
 #include "foundation/base/text.h"
 #include "foundation/os/dir.h"
 
@@ -45,16 +46,30 @@ void run_default_dir(char dir[CAIRN_PATH_BYTES], const run_settings *settings)
     }
 }
 
-bool run_continues_one_rank(const run_settings *settings)
+static bool is_enclosed(const char *dir)
 {
-    const cairn_run_options *const options = &settings->run;
-    char usual[CAIRN_PATH_BYTES];
-    char dir[CAIRN_PATH_BYTES];
+    cairn_invocation invocation = {0};
+    const bool is = cairn_invocation_read(dir, &invocation, NULL) == CAIRN_OK &&
+                    cairn_strings_find(&invocation.options, "enclosed") != NULL;
+
+    cairn_invocation_free(&invocation);
+    return is;
+}
+
+run_form run_continued_form(const cairn_run_options *options)
+{
     bool is_script = false;
 
-    run_default_dir(usual, settings);
-    return !options->start_over && (options->dir != NULL || run_find_task_dir(dir, usual)) &&
-           ranks_of_unfinished(options->dir != NULL ? options->dir : dir, options->job, &is_script) == 1 && !is_script;
+    if (options->start_over || ranks_of_unfinished(options->dir, options->job, &is_script) != 1) {
+        return RUN_FORM_NONE;
+    }
+    if (!is_script) {
+        return RUN_FORM_RANK;
+    }
+    if (!cairn_transparent_resumes(options)) { /* it begins again, in a container or not */
+        return RUN_FORM_NONE;
+    }
+    return is_enclosed(options->dir) ? RUN_FORM_ENCLOSED : RUN_FORM_SCRIPT;
 }
 
 static bool has_named_snapshots(const char *dir, const char *const *job)

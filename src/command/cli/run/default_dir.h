@@ -1,4 +1,4 @@
-/* The DIR of a run without --dir. */
+/* The DIR of a run without --dir, and what an earlier run there decides about a start. */
 #ifndef CAIRN_CLI_RUN_DEFAULT_DIR_H
 #define CAIRN_CLI_RUN_DEFAULT_DIR_H
 
@@ -9,8 +9,17 @@
  * script that the command runs. Each takes the other's name if only that has an unfinished
  * transparent run of this very job. A task of an array may then append its number (task.h). */
 void run_default_dir(char dir[CAIRN_PATH_BYTES], const run_settings *settings);
-/* Whether the start's DIR has an unfinished run of this job on one rank, and not as a job script. */
-bool run_continues_one_rank(const run_settings *settings);
+
+/* The ways to run a command once. */
+typedef enum run_form {
+    RUN_FORM_NONE,
+    RUN_FORM_SCRIPT,
+    RUN_FORM_ENCLOSED, /* a script within --container */
+    RUN_FORM_RANK      /* one rank of Cairn's launcher */
+} run_form;
+
+/* The form of this job's unfinished run in the start's DIR. */
+run_form run_continued_form(const cairn_run_options *options);
 /* Whether a DIR that the start may choose has snapshots of named state from this very job. */
 bool run_has_named_snapshots(const run_settings *settings);
 

@@ -12,6 +12,7 @@
 #include "command/cli/run/remember.h"
 #include "command/cli/suggest.h"
 #include "command/supervisor/companion.h"
+#include "command/supervisor/launcher/container.h"
 #include "command/supervisor/launcher/program.h"
 #include "command/supervisor/translation/typed.h"
 #include "foundation/base/parse.h"
@@ -166,17 +167,31 @@ static bool runs_without_companion(const char *name)
     return cairn_companion_static_cure(&found) != NULL;
 }
 
-/* Without -n the command runs once, as a job script. One rank takes its place where a script would
- * not do: a container encloses only ranks, and a program without a companion can only be one. */
-static bool needs_rank(const run_settings *settings)
+/* Without -n the command runs once, as a job script. An unfinished run keeps its form. */
+static run_form choose_form(const cairn_run_options *options)
 {
-    const cairn_run_options *const options = &settings->run;
+    const run_form continued = run_continued_form(options);
 
-    if (run_continues_one_rank(settings)) {
-        return true;
+    if (continued != RUN_FORM_NONE && continued != RUN_FORM_SCRIPT) {
+        return continued;
     }
-    return (options->container != NULL || runs_without_companion(options->job[0])) &&
-           run_detect_mode(options->job, true) != RUN_AS_SCRIPT;
+    if (runs_without_companion(options->job[0])) {
+        return RUN_FORM_RANK;
+    }
+    if (options->container == NULL || run_detect_mode(options->job, true) == RUN_AS_SCRIPT) {
+        return RUN_FORM_SCRIPT;
+    }
+    if (continued == RUN_FORM_SCRIPT) {
+        fprintf(stderr, "cairn: warning: the unfinished run continues outside the container, except for its steps. "
+                        "--start-over begins anew\n");
+        return RUN_FORM_SCRIPT;
+    }
+    if (cairn_container_environment(options->container) != NULL) {
+        return RUN_FORM_ENCLOSED;
+    }
+    fprintf(stderr, "cairn: warning: a trial could not pass a descriptor into the container, so the command runs as "
+                    "with -n 1, and gets a launcher's streams\n");
+    return RUN_FORM_RANK;
 }
 
 /* Names a given option that a script only passes on to its steps, or returns NULL. */
@@ -225,11 +240,15 @@ static int choose_mode(run_settings *settings)
     if (!settings->script && cairn_typed_launcher(options->job) != NULL) {
         return run_take_option(settings, run_find_option("transparent"), NULL);
     }
-    if (options->ranks == 0 && !settings->script && needs_rank(settings)) {
+    const run_form form = options->ranks == 0 && !settings->script ? choose_form(options) : RUN_FORM_NONE;
+
+    if (form == RUN_FORM_RANK) {
         status = run_take_option(settings, run_find_option("processes"), "1");
-    }
-    if (options->ranks == 0 && !settings->script) {
+    } else if (form != RUN_FORM_NONE) {
         status = check_without_ranks(options);
+    }
+    if (status == RUN_CONTINUE && form == RUN_FORM_ENCLOSED) {
+        status = run_take_option(settings, run_find_option("enclosed"), NULL);
     }
     return status == RUN_CONTINUE
                ? run_take_option(settings, run_find_option(options->ranks == 0 ? "script" : "transparent"), NULL)
@@ -241,8 +260,8 @@ static int start_in_front(run_settings *settings)
     int status = refuse_behind_launcher(settings);
 
     settings->is_in_front = true;
+    settings->complete = choose_mode;
     status = status == RUN_CONTINUE ? refuse_linked(settings) : status;
-    status = status == RUN_CONTINUE ? choose_mode(settings) : status;
     return status == RUN_CONTINUE ? run_start(settings) : status;
 }
 
@@ -309,22 +328,6 @@ static bool wants_ranks(const run_settings *settings)
     return (links == RUN_LINKS_MPI || run_shows_ranks(job)) && run_detect_mode(job, true) != RUN_AS_SCRIPT;
 }
 
-/* Returns RUN_WRONG_GUESS or the exit status. */
-static int try_in_front(const run_settings *typed)
-{
-    run_settings settings = *typed;
-
-    settings.given = (cairn_strings){0};
-    for (size_t i = 0; i < typed->given.count; i++) {
-        cairn_strings_add(&settings.given, "%s", typed->given.items[i]);
-    }
-    settings.may_be_wrapper = !run_is_launcher(settings.run.job);
-    const int status = start_in_front(&settings);
-
-    cairn_strings_free(&settings.given);
-    return status;
-}
-
 int cairn_cli_run(int argc, char **argv)
 {
     run_settings settings = run_default_settings(&cairn_run_usage);
@@ -332,7 +335,11 @@ int cairn_cli_run(int argc, char **argv)
 
     settings.run.job = (const char *const *)argv + optind;
     if (status == RUN_CONTINUE && optind < argc && !wants_ranks(&settings)) {
-        status = try_in_front(&settings);
+        run_settings guess = settings;
+
+        guess.may_be_wrapper = !run_is_launcher(guess.run.job);
+        status = start_in_front(&guess);
+        settings.given = guess.given; /* a refusal may have extended the list */
     }
     if (status == RUN_CONTINUE || status == RUN_WRONG_GUESS) {
         settings.run.has_changed_mode = status == RUN_WRONG_GUESS;

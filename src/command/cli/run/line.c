@@ -45,7 +45,8 @@ void run_line_in_front(cairn_pack *line, const char *cairn, const cairn_strings 
 
         if (has_name(option, "processes")) {
             cairn_pack_printf(line, " -n %s", strchr(option, '=') + 1);
-        } else if (!has_name(option, "transparent") && (has_ranks || !has_name(option, "script"))) {
+        } else if (!has_name(option, "transparent") && !has_name(option, "enclosed") &&
+                   (has_ranks || !has_name(option, "script"))) {
             add_option(line, option);
         }
     }

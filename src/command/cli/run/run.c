@@ -571,8 +571,8 @@ static bool may_be_script(const run_settings *settings)
 {
     const cairn_run_options *const options = &settings->run;
 
-    return settings->script ||
-           (settings->transparent && options->ranks == 0 && cairn_typed_launcher(options->job) == NULL);
+    return settings->script || ((settings->transparent || settings->is_in_front) && options->ranks == 0 &&
+                                cairn_typed_launcher(options->job) == NULL);
 }
 
 int run_start(const run_settings *settings)
@@ -588,12 +588,26 @@ int run_start(const run_settings *settings)
     if (may_be_script(settings) && cairn_waiter_begin(settings->run.dir, &error) != CAIRN_OK) {
         return cairn_cli_fail(settings->usage->name, &error);
     }
+
+    placed.given = (cairn_strings){0};
+    for (size_t i = 0; i < settings->given.count; i++) {
+        cairn_strings_add(&placed.given, "%s", settings->given.items[i]);
+    }
+    if (placed.given.has_failed) {
+        cairn_strings_free(&placed.given);
+        return cairn_cli_fail(settings->usage->name,
+                              &(cairn_error){.status = CAIRN_E_NOMEM, .text = "no memory for the options"});
+    }
     int status = runs_choice_begin(&choice, &placed);
 
+    if (status == CONTINUE && placed.complete != NULL) {
+        status = placed.complete(&placed);
+    }
     if (status == CONTINUE) {
         status = start_in_dir(&placed);
     }
     runs_choice_end(&choice, status);
+    cairn_strings_free(&placed.given);
     if (status == RUN_WRONG_GUESS && choice.has_made_dir) { /* a run with ranks may have another default DIR */
         (void)runs_directory_remove(choice.dir, has_run, choice.run, &(cairn_error){0});
     }

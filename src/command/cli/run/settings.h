@@ -22,6 +22,8 @@ typedef struct run_settings {
 
     bool is_in_front;    /* the run has the form `cairn COMMAND` (front.c), also if it is being resumed */
     bool may_be_wrapper; /* `cairn run` has chosen that form on a guess */
+    /* Adds options once DIR is chosen, and returns RUN_CONTINUE or an exit status; or is NULL. */
+    int (*complete)(struct run_settings *settings);
 
     const cairn_usage *usage; /* of the command */
     cairn_strings given;      /* all options in their order, as "NAME" or "NAME=VALUE"; the caller frees it */

@@ -162,6 +162,7 @@ static const cairn_usage_row rows[] = {
     STRING("container", container, "COMMAND", USAGE_TEXT,
            "with --transparent: start each rank in a container that has Cairn and DIR at the same paths: "
            "`--container 'apptainer exec IMAGE'`"),
+    FLAG("enclosed", is_enclosed, NULL), /* front.c adds it, so that DIR remembers it */
     USAGE_PARAGRAPH("In a batch job the hosts and the number of ranks are the allocation's, unless --hostfile is "
                     "given."),
 

@@ -3,6 +3,7 @@
 #include "command/supervisor/launcher/exports.h"
 #include "command/supervisor/launcher/layout.h"
 #include "command/supervisor/launcher/preload.h"
+#include "command/supervisor/launcher/script.h"
 #include "command/supervisor/terminal/relay.h"
 #include "foundation/base/array.h"
 #include "foundation/base/text.h"
@@ -180,10 +181,10 @@ static bool open_pipe(int *ours, int *theirs)
     return fcntl(*ours, F_SETFL, O_NONBLOCK) == 0;
 }
 
-/* The launcher inherits the lock, though its ranks do not. */
-static cairn_child_fd inherit_lock(int lock)
+/* The launcher inherits the descriptor, though its ranks do not. */
+static cairn_child_fd inherit(int fd)
 {
-    return lock >= 0 ? (cairn_child_fd){lock, lock} : (cairn_child_fd){0};
+    return fd >= 0 ? (cairn_child_fd){fd, fd} : (cairn_child_fd){0};
 }
 
 /* A launcher does this for its ranks. The supervisor itself ignores SIGPIPE. */
@@ -203,6 +204,13 @@ static bool pass_given(cairn_given_passing *given, cairn_command *command)
     }
     cairn_command_setenv(command, cairn_config_name(CONFIG_GIVEN), "%s", (const char *)given->text.data);
     return !command->environment.has_failed;
+}
+
+/* The signal for a parent's death would reach only the container's runtime. So the companion's
+ * standard input is a pipe whose end kills it (transparent/companion/script.h). */
+static bool open_lifeline(cairn_launch *launch, const cairn_launch_plan *plan, int *input)
+{
+    return !plan->options->kind.is_script || !plan->options->is_enclosed || open_pipe(input, &launch->lifeline);
 }
 
 static cairn_status start_launcher(cairn_launch *launch, const cairn_launch_plan *plan, cairn_command *command,
@@ -226,7 +234,7 @@ static cairn_status start_launcher(cairn_launch *launch, const cairn_launch_plan
         status = cairn_fail_errno(error, errno, "standard input", "open");
     } else if (plan->options->launcher->is_the_rank && !pass_given(&given, command)) {
         status = cairn_fail_errno(error, errno, "the command's descriptors", "pass them on");
-    } else if (open_pipe(&launch->out, &out) && open_pipe(&launch->err, &err)) {
+    } else if (open_pipe(&launch->out, &out) && open_pipe(&launch->err, &err) && open_lifeline(launch, plan, &input)) {
         const cairn_child launcher = {
             .argv = (const char *const *)command->arguments.items,
             /* With a path in argv[0], mpirun would put its directory first in the ranks' PATH. */
@@ -236,9 +244,10 @@ static cairn_status start_launcher(cairn_launch *launch, const cairn_launch_plan
                     {STDOUT_FILENO, separates_output ? log : out},
                     {STDERR_FILENO, err},
                     separates_output ? (cairn_child_fd){CAIRN_RANKS_OUTPUT_FD, out} : (cairn_child_fd){0},
-                    inherit_lock(plan->lock),
-                    inherit_lock(launch->scratch.session.lock),
-                    inherit_lock(launch->scratch.shared_memory.lock)},
+                    inherit(plan->options->kind.is_script ? cairn_script_command_file() : -1),
+                    inherit(plan->lock),
+                    inherit(launch->scratch.session.lock),
+                    inherit(launch->scratch.shared_memory.lock)},
             .more_fds = given.fds,
             .more_count = CAIRN_COUNT_OF(given.fds),
             .new_group = true,
@@ -274,7 +283,8 @@ cairn_status cairn_launch_start(cairn_launch *launch, const cairn_launch_plan *p
     cairn_command command = {0};
     cairn_status status;
 
-    *launch = (cairn_launch){.end_signal = end_signal_of(plan), .out = -1, .err = -1, .scratch = CAIRN_SCRATCH_NONE};
+    *launch = (cairn_launch){
+        .end_signal = end_signal_of(plan), .out = -1, .err = -1, .lifeline = -1, .scratch = CAIRN_SCRATCH_NONE};
     if (plan->output != NULL && (status = cairn_ending_clear(plan->options->dir, error)) != CAIRN_OK) {
         return status;
     }
@@ -327,6 +337,7 @@ void cairn_launch_close(cairn_launch *launch)
     cairn_terminal_end();
     cairn_close(&launch->out);
     cairn_close(&launch->err);
+    cairn_close(&launch->lifeline);
     cairn_scratch_remove(&launch->scratch);
     if (launch->exports[0] != '\0') {
         (void)unlink(launch->exports);

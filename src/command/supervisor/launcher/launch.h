@@ -12,6 +12,7 @@ typedef struct cairn_launch {
     /* Non-blocking pipes from the launcher; -1 once they are closed. Standard output is piped too,
      * because mpirun does not report that it cannot write it. */
     int out, err;
+    int lifeline; /* a script's companion in a container dies when this is closed; or -1 */
     cairn_scratch scratch;
     char exports[CAIRN_PATH_BYTES]; /* the file of exports.h, or "" */
 } cairn_launch;

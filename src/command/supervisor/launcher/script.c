@@ -1,6 +1,7 @@
 #include "command/supervisor/launcher/script.h"
 
 #include "command/supervisor/launcher/carrier.h"
+#include "command/supervisor/launcher/container.h"
 #include "command/supervisor/launcher/openmpi/archive.h"
 #include "command/supervisor/launcher/openmpi/versions.h"
 #include "foundation/base/array.h"
@@ -57,14 +58,14 @@ static void pack_word(cairn_pack *words, const char *word)
 }
 
 /* A script of `cairn sbatch` counts only the requeues that it has asked for. */
-static void pack_environment(cairn_pack *words, const char *dir)
+static void pack_environment(cairn_pack *words, char *const *environment, const char *dir)
 {
     const char *const restarts = cairn_scheduler_variable_name(SCHEDULER_RESTARTS);
     const bool counts_own =
         cairn_scheduler_current() == &cairn_slurm && cairn_rundir_has(dir, RUNDIR_SBATCH_SUBMISSION);
     cairn_requeued requeued;
 
-    for (char **variable = environ; *variable != NULL; variable++) {
+    for (char *const *variable = environment; *variable != NULL; variable++) {
         if (!is_withheld(*variable) && !(counts_own && has_name(*variable, restarts))) {
             pack_word(words, *variable);
         }
@@ -82,7 +83,12 @@ static cairn_status write_command(const cairn_run_options *options, const cairn_
     const bool is_launcher = cairn_is_launcher_name(cairn_path_base(program->path));
     cairn_pack words = {0};
     size_t count = 0;
+    char *const *const environment = options->is_enclosed ? cairn_container_environment(options->container) : environ;
 
+    if (environment == NULL) {
+        return cairn_fail(error, CAIRN_E_STATE,
+                          "--container: the container does not start, or closes the descriptors above 2");
+    }
     while (options->job[count] != NULL) {
         count++;
     }
@@ -94,7 +100,7 @@ static cairn_status write_command(const cairn_run_options *options, const cairn_
     for (size_t i = 0; i < count; i++) {
         pack_word(&words, i == 0 ? program->path : options->job[i]);
     }
-    pack_environment(&words, options->dir);
+    pack_environment(&words, environment, options->dir);
     cairn_close(&command_file);
     errno = ENOMEM;
     const bool is_written = cairn_pack_ok(&words) && (command_file = memfd_create("cairn-script", MFD_CLOEXEC)) >= 0 &&
@@ -103,6 +109,11 @@ static cairn_status write_command(const cairn_run_options *options, const cairn_
 
     free(words.data);
     return status;
+}
+
+int cairn_script_command_file(void)
+{
+    return command_file;
 }
 
 static cairn_status probe(const cairn_run_options *options, const cairn_program *program, cairn_launcher_traits *traits,
@@ -172,8 +183,7 @@ static void set_environment(const cairn_launch_plan *plan, cairn_command *comman
     set_storage(plan->options, command);
     name_log(STDOUT_FILENO, CONFIG_SCRIPT_OUTPUT, command);
     name_log(STDERR_FILENO, CONFIG_SCRIPT_ERRORS, command);
-    cairn_command_setenv(command, cairn_config_name(CONFIG_SCRIPT_COMMAND), "%s",
-                         cairn_proc_path(text, getpid(), "fd/%d", command_file));
+    cairn_command_setenv(command, cairn_config_name(CONFIG_SCRIPT_COMMAND), "/proc/self/fd/%d", command_file);
     cairn_command_setenv(command, cairn_config_name(CONFIG_NO_TERMINAL), "%d",
                          (isatty(STDOUT_FILENO) ? 0 : 1) | (isatty(STDERR_FILENO) ? 0 : 2));
 }
@@ -225,7 +235,8 @@ cairn_run_options cairn_script_options(const cairn_run_options *of_run)
     own.cannot_pause = !cairn_launcher_can_pause(of_run->launcher, of_run->hostfile == NULL && !cairn_in_batch_job());
     own.launcher = &no_launcher;
     own.launcher_arguments = NULL;
-    own.container = NULL;
+    own.is_enclosed = of_run->is_enclosed && of_run->container != NULL;
+    own.container = own.is_enclosed ? of_run->container : NULL;
     own.hostfile = NULL;
     own.local = NULL;
     own.copies = NULL;

@@ -9,5 +9,7 @@
 /* The options of the script's own rank, from those of the whole run. DIR remembers the latter for
  * the steps. The result shares their storage. */
 cairn_run_options cairn_script_options(const cairn_run_options *of_run);
+/* The companion inherits this descriptor, since it could not open it from another user namespace. */
+int cairn_script_command_file(void);
 
 #endif

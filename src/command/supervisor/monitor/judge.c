@@ -320,8 +320,12 @@ static cairn_verdict judge_failure(const cairn_evidence *e)
     if (status == CAIRN_EXIT_AGAIN && cairn_evidence_all_finishing(e) && !is_own_status(e, rank)) {
         return weigh_loss(e, cairn_verdict_restart("a rank was lost"), 0);
     }
-    if (status == SIGNAL_STATUS + SIGKILL && has_died_behind_wrapper(e, rank)) {
-        return weigh_loss(e, killed(rank, SIGKILL), SIGKILL);
+    const int signal = status - SIGNAL_STATUS;
+
+    /* A companion repeats any signal that has ended its program. */
+    if ((signal == SIGKILL || (signal > 0 && signal < NSIG && e->plan->options->container != NULL)) &&
+        has_died_behind_wrapper(e, rank)) {
+        return weigh_loss(e, killed(rank, signal), signal);
     }
     if (status > 0) {
         return exited(e, rank, status);
