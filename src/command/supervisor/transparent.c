@@ -298,6 +298,7 @@ void cairn_transparent_finish(const cairn_run *run, cairn_job_output *output)
     }
     remove_journal(run);
     remove_tree(run, path_of(path, run, RUNDIR_KEPT_INPUT));
+    remove_tree(run, path_of(path, run, RUNDIR_GIVEN));
     cairn_output_remove_duplicates(output);
 }
 

@@ -140,3 +140,15 @@ bool cairn_given_adopt(const char *text)
     }
     return true;
 }
+
+/* ---------------------------------------------------------------- the bell */
+
+void cairn_given_ring(int64_t message)
+{
+    (void)send(list.bell, &message, sizeof message, MSG_NOSIGNAL);
+}
+
+bool cairn_given_listen(int64_t *message)
+{
+    return recv(list.bell, message, sizeof *message, 0) == sizeof *message;
+}

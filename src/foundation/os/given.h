@@ -56,4 +56,12 @@ void cairn_given_end_passing(cairn_given_passing *passing);
 /* Makes the child's list from that text. Returns false if a descriptor has not arrived. */
 bool cairn_given_adopt(const char *text);
 
+/* A message on the bell is one of these, or asks for the typed line that follows so many bytes. */
+#define CAIRN_GIVEN_NEWS     (-1) /* a copy has grown, or more of it has been read */
+#define CAIRN_GIVEN_ALL_KEYS (-2) /* the program reads a pipe, so it gets all that is typed */
+
+/* Neither waits. A message is dropped if many others are unread. */
+void cairn_given_ring(int64_t message);
+bool cairn_given_listen(int64_t *message);
+
 #endif

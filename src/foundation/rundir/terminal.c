@@ -5,6 +5,7 @@
 #include "foundation/os/host/passing.h"
 
 #include <errno.h>
+#include <fcntl.h>
 #include <poll.h>
 #include <sys/ioctl.h>
 #include <termios.h>
@@ -82,6 +83,21 @@ int cairn_terminal_receive(int socket, int masters[static CAIRN_TERMINAL_MASTERS
 }
 
 /* ---------------------------------------------------------------- the state */
+
+/* Linux admits one reader at a time, and turns away even one that wants no byte. */
+bool cairn_terminal_has_reader(int master)
+{
+    int slave = ioctl(master, TIOCGPTPEER, O_RDONLY | O_NONBLOCK | O_NOCTTY | O_CLOEXEC);
+    const bool is_taken = slave >= 0 && read(slave, &(char){0}, 0) < 0 && errno == EAGAIN;
+
+    cairn_close(&slave);
+    return is_taken;
+}
+
+bool cairn_terminal_wants_secret(int master)
+{
+    return (cairn_terminal_state_of(master).local_modes & (ICANON | ECHO)) == ICANON;
+}
 
 cairn_terminal_state cairn_terminal_state_of(int terminal)
 {

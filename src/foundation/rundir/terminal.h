@@ -6,8 +6,9 @@
 
 #include "foundation/base/pack.h"
 
-/* The masters of /dev/tty, which comes first, and of standard output and standard error. */
-#define CAIRN_TERMINAL_MASTERS 3
+/* The masters of /dev/tty, which comes first, and of the standard streams. That of standard input
+ * has the mode EXTPROC. */
+#define CAIRN_TERMINAL_MASTERS 4
 
 /* These three return a socket that does not block, or -1. */
 int cairn_terminal_listen(const char *dir);
@@ -18,6 +19,11 @@ int cairn_terminal_connect(const char *dir);
 bool cairn_terminal_send(int socket, const int *masters, size_t count);
 /* Returns the number of masters, which is 0 if none has arrived yet, or -1 if none will. */
 int cairn_terminal_receive(int socket, int masters[static CAIRN_TERMINAL_MASTERS]);
+
+/* Whether a process is blocked in a read of the terminal. */
+bool cairn_terminal_has_reader(int master);
+/* Whether it is set to read lines without an echo. */
+bool cairn_terminal_wants_secret(int master);
 
 typedef struct cairn_terminal_state {
     uint32_t rows, columns;

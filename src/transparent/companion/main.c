@@ -17,6 +17,7 @@
 #include "rank/membership/transfer_meter.h"
 #include "rank/runtime/proxy.h"
 #include "transparent/companion/cores.h"
+#include "transparent/companion/given/given.h"
 #include "transparent/companion/part.h"
 #include "transparent/companion/script.h"
 #include "transparent/companion/task.h"
@@ -131,6 +132,11 @@ static bool is_input(void *context, const char *path)
     return cairn_inputs_is_deck(((companion *)context)->inputs, path);
 }
 
+static bool is_untouched(void *context, const char *link)
+{
+    return given_is_untouched(cairn_streams_given(((companion *)context)->streams), link);
+}
+
 static void recall_input(void *context, const char *path)
 {
     cairn_inputs_recall_deck(((companion *)context)->inputs, path);
@@ -155,6 +161,9 @@ static void before_change(void *context, const char *path, cairn_change_kind kin
     }
     if (kind != CAIRN_CHANGE_LINKS && kind != CAIRN_CHANGE_PRUNES) {
         cairn_inputs_note_write(c->inputs, path, kind != CAIRN_CHANGE_CREATES);
+    }
+    if (kind == CAIRN_CHANGE_WRITES || kind == CAIRN_CHANGE_APPENDS) {
+        given_note_write(cairn_streams_given(c->streams), path);
     }
     if (kind == CAIRN_CHANGE_APPENDS) {
         cairn_inputs_note_append(c->inputs, path);
@@ -258,6 +267,7 @@ static cairn_status open_parts(companion *c, cairn_error *error)
         .before_kill = cairn_raw_kills_note,
         .before_exec = c->is_script ? script_before_exec : NULL,
         .is_input = is_input,
+        .is_untouched = is_untouched,
         .part_dir = c->is_script || step != 0 ? c->process->dir : NULL,
         .step = step,
         .is_of_job = is_of_job,

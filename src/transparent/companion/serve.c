@@ -186,6 +186,9 @@ static void fail_on_output(companion *c, const cairn_error *cause)
     if (cause->status == CAIRN_E_CORRUPT) { /* a resume would find the same damage */
         (void)snprintf(ending.text, sizeof ending.text, "rank %u: %s: restore it, or start a new run with --start-over",
                        c->rank, cause->text);
+    } else if (cause->status == CAIRN_E_MISMATCH) {
+        ending.status = CAIRN_EXIT_USAGE;
+        (void)snprintf(ending.text, sizeof ending.text, "%s", cause->text);
     } else {
         (void)snprintf(ending.text, sizeof ending.text,
                        "the output of rank %u cannot be stored: %s. `cairn resume` resumes the run", c->rank,
@@ -230,6 +233,11 @@ static void end_on_failure(companion *c)
 {
     cairn_error cause;
 
+    /* The program may have failed over a descriptor that it has not got back. */
+    if (c->is_script && cairn_streams_drain(c->streams, &cause) == CAIRN_E_MISMATCH) {
+        fail_on_output(c, &cause);
+        return;
+    }
     if (cairn_windows_are_misplaced(c->windows, &cause)) {
         if (c->incarnation != c->process->launch) { /* a relaunch brings the replaced rank back */
             cairn_notify(CAIRN_ERROR, "cannot continue after the recovery in place: %s", cause.text);

@@ -9,6 +9,7 @@
 #include "foundation/rundir/config.h"
 #include "foundation/rundir/paths.h"
 #include "foundation/rundir/steps/streams.h"
+#include "transparent/companion/given/given.h"
 #include "transparent/companion/streams/parts.h"
 #include "transparent/image/descriptors/sockets/closed.h"
 #include "transparent/image/terminal.h"
@@ -23,6 +24,7 @@
 
 #define STATE_FORMAT    1
 #define TERMINAL_FORMAT 2 /* the same, followed by a cairn_terminal_state */
+#define GIVEN_FORMAT    3 /* the first, a byte that says whether the terminal follows, and given_save */
 #define OUTLETS_MAX     2
 /* More than a pipe or a terminal holds, so that a drain ends even if the program still prints. */
 #define DRAIN_BYTES ((uint64_t)4 << 20)
@@ -60,6 +62,7 @@ struct cairn_streams {
     saved_state states[OUTLETS_MAX];
     unsigned outlet_count;
     int failed, wake; /* eventfds */
+    given_set *given; /* of a script, which has no use for the inlet; or NULL */
     cairn_worker worker;
     bool has_thread;
 
@@ -263,19 +266,27 @@ static cairn_status save(void *context, cairn_sink *sink)
     /* The program was whole when it stopped, and has printed nothing since. */
     const cairn_tree *const tree = s->tree;
     const bool has_terminal = state->outlet == 0 && s->terminal.connection.ours >= 0;
+    const bool has_given = state->outlet == 0 && s->given != NULL;
+    const uint32_t plain_format = has_terminal ? TERMINAL_FORMAT : STATE_FORMAT;
 
     s->tree = NULL;
     s->is_broken = false;
     drain(s);
     s->tree = tree;
-    cairn_pack_u32(&pack, has_terminal ? TERMINAL_FORMAT : STATE_FORMAT);
+    cairn_pack_u32(&pack, has_given ? GIVEN_FORMAT : plain_format);
     cairn_pack_u64(&pack, o->written.bytes);
     cairn_pack_u64(&pack, o->written.lines);
     cairn_pack_u64(&pack, o->written.column);
     cairn_pack_u64(&pack, o->written.hash);
     cairn_pack_u64(&pack, state->outlet == 0 ? inlet_position(&s->inlet, &s->error) : 0);
+    if (has_given) {
+        cairn_pack_u8(&pack, has_terminal);
+    }
     if (has_terminal) {
         cairn_terminal_state_pack(&pack, cairn_terminal_state_of(s->terminal.connection.ours));
+    }
+    if (has_given) {
+        given_save(s->given, &pack, &s->error);
     }
     cairn_status status = unlock(s, NULL);
     if (status == CAIRN_OK) {
@@ -294,7 +305,7 @@ static cairn_status load(void *context, const void *data, size_t bytes, uint32_t
 
     (void)old_process;
     (void)old_count;
-    if (format > TERMINAL_FORMAT) {
+    if (format > GIVEN_FORMAT) {
         return CAIRN_E_VERSION;
     }
     state.output.bytes = cairn_unpack_u64(&unpack);
@@ -302,11 +313,14 @@ static cairn_status load(void *context, const void *data, size_t bytes, uint32_t
     state.output.column = cairn_unpack_u64(&unpack);
     state.output.hash = cairn_unpack_u64(&unpack);
     state.input = cairn_unpack_u64(&unpack);
-    state.has_terminal = format == TERMINAL_FORMAT;
+    state.has_terminal = format == GIVEN_FORMAT ? cairn_unpack_u8(&unpack) != 0 : format == TERMINAL_FORMAT;
     if (state.has_terminal) {
         state.terminal = cairn_terminal_state_unpack(&unpack);
     }
-    if (unpack.bad || cairn_unpack_left(&unpack) > 0 || state.output.bytes > INT64_MAX) {
+    given_set *const given = state.outlet == 0 ? state.streams->given : NULL;
+    const bool has_given = format == GIVEN_FORMAT ? given_load(given, &unpack) : given_load_pipe(given, state.input);
+
+    if (!has_given || unpack.bad || cairn_unpack_left(&unpack) > 0 || state.output.bytes > INT64_MAX) {
         return CAIRN_E_CORRUPT;
     }
     *loaded = state;
@@ -336,7 +350,8 @@ static cairn_status read_layout(cairn_streams *s, const char *dir, const char *r
     s->errors = layout.errors;
     s->outlet_count = layout.errors == CAIRN_ERRORS_APART ? 2 : 1;
     s->inlet.has_input =
-        layout.input == CAIRN_INPUT_ALL || (layout.input == CAIRN_INPUT_ONE && rank == layout.input_rank);
+        !cairn_config_flag(CONFIG_SCRIPT) &&
+        (layout.input == CAIRN_INPUT_ALL || (layout.input == CAIRN_INPUT_ONE && rank == layout.input_rank));
     s->inlet.may_drop = s->inlet.has_input && layout.input == CAIRN_INPUT_ONE && !is_step;
     inlet_find(&s->inlet, dir, run, is_step);
     return CAIRN_OK;
@@ -357,7 +372,8 @@ static cairn_status set_up(cairn_streams *s, cairn_error *error)
 
     int failure = 0;
     if ((s->failed = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK)) < 0 ||
-        (s->wake = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK)) < 0) {
+        (s->wake = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK)) < 0 ||
+        (cairn_config_flag(CONFIG_SCRIPT) && (s->given = given_open(dir, run, s->failed)) == NULL)) {
         failure = errno;
     } else {
         failure = cairn_worker_start(&s->worker, serve, s);
@@ -413,6 +429,7 @@ void cairn_streams_close(cairn_streams *streams)
     for (unsigned i = 0; i < OUTLETS_MAX; i++) {
         outlet_close(&streams->outlets[i]);
     }
+    given_close(streams->given);
     inlet_close(&streams->inlet);
     stream_disconnect(&streams->terminal.connection);
     cairn_close(&streams->failed);
@@ -438,12 +455,16 @@ cairn_status cairn_streams_begin(cairn_streams *streams, bool is_given_terminal,
     const saved_state first = s->states[0];
 
     (void)pthread_mutex_lock(&s->mutex);
-    inlet_begin(&s->inlet, first.input, &s->error);
+    if (s->given != NULL) {
+        given_begin(s->given, &s->error);
+    } else {
+        inlet_begin(&s->inlet, first.input, &s->error);
+    }
     for (unsigned i = 0; i < s->outlet_count; i++) {
         outlet_begin(&s->outlets[i], s->states[i].output, is_repeated, is_terminal(i, is_given_terminal), &s->error);
         s->states[i] = (saved_state){.streams = s, .outlet = i};
     }
-    terminal_begin(&s->terminal, first.has_terminal ? &first.terminal : NULL, s->outlets);
+    terminal_begin(&s->terminal, first.has_terminal ? &first.terminal : NULL, s->outlets, given_keyboard(s->given));
     /* Only one connection keeps the order in which two streams were written. */
     const int errors =
         s->errors == CAIRN_ERRORS_PASSED ? STDERR_FILENO : s->outlets[s->outlet_count - 1].connection.theirs;
@@ -453,8 +474,14 @@ cairn_status cairn_streams_begin(cairn_streams *streams, bool is_given_terminal,
     s->externals[2] = (cairn_tree_external){STDERR_FILENO, errors};
     s->externals[3] = (cairn_tree_external){CAIRN_TERMINAL_EXTERNAL, s->terminal.connection.theirs};
     *externals = (cairn_tree_externals){s->externals, s->terminal.connection.theirs >= 0 ? 4 : 3};
+    given_add_externals(s->given, externals, &s->error);
     ring(s->wake);
     return unlock(s, error);
+}
+
+struct given_set *cairn_streams_given(const cairn_streams *streams)
+{
+    return streams->given;
 }
 
 int cairn_streams_descriptor(const cairn_streams *streams)
@@ -465,6 +492,7 @@ int cairn_streams_descriptor(const cairn_streams *streams)
 cairn_status cairn_streams_drain(cairn_streams *streams, cairn_error *error)
 {
     (void)pthread_mutex_lock(&streams->mutex);
+    given_drain(streams->given, &streams->error);
     drain(streams);
     for (stream_outlet *o = streams->outlets; o < streams->outlets + streams->outlet_count; o++) {
         if (o->owes_notice) {
@@ -480,6 +508,7 @@ void cairn_streams_watch(cairn_streams *streams, const cairn_tree *tree)
     if (tree != NULL) {
         terminal_announce_size(&streams->terminal);
     }
+    given_watch(streams->given, tree);
     streams->tree = tree;
     streams->is_broken = false;
     ring(streams->wake);
@@ -489,6 +518,7 @@ void cairn_streams_watch(cairn_streams *streams, const cairn_tree *tree)
 void cairn_streams_end_output(cairn_streams *streams)
 {
     (void)pthread_mutex_lock(&streams->mutex);
+    given_end(streams->given);
     streams->tree = NULL;
     streams->is_broken = false;
     for (unsigned i = 0; i < streams->outlet_count; i++) {
@@ -576,5 +606,5 @@ cairn_status cairn_streams_sync(cairn_streams *streams, cairn_error *error)
 
 cairn_status cairn_streams_finish(cairn_streams *streams, cairn_error *error)
 {
-    return cairn_config_flag(CONFIG_SCRIPT) ? CAIRN_OK : cairn_streams_sync(streams, error);
+    return cairn_config_flag(CONFIG_SCRIPT) ? given_finish(streams->given, error) : cairn_streams_sync(streams, error);
 }

@@ -27,6 +27,9 @@ void cairn_streams_close(cairn_streams *streams);
 cairn_status cairn_streams_begin(cairn_streams *streams, bool is_given_terminal, cairn_tree_externals *externals,
                                  cairn_error *error);
 
+/* The other descriptors of a script (given/given.h), or NULL. */
+struct given_set *cairn_streams_given(const cairn_streams *streams);
+
 /* Becomes readable when a stream has failed; cairn_streams_drain then says why. It never
  * changes. */
 int cairn_streams_descriptor(const cairn_streams *streams);

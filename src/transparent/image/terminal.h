@@ -13,4 +13,8 @@
 /* The first of those for the further descriptors of the program. */
 #define CAIRN_KEEPER_FURTHER (CAIRN_KEEPER_TERMINAL + 1)
 
+/* While keys are waiting, the owner sets this with F_SETSIG on a terminal that is standard input. An
+ * agent clears it when its program polls that descriptor, which /proc shows only during a wait. */
+#define CAIRN_TERMINAL_OFFER SIGURG
+
 #endif

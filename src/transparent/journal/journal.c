@@ -321,6 +321,9 @@ static cairn_status inspect(cairn_journal *journal, pid_t process, cairn_error *
         const bool writes = (about.st_mode & S_IWUSR) != 0; /* the mode of the link is that of the descriptor */
 
         (void)cairn_path_join(link, directory, entry.name);
+        if (journal->options.is_untouched != NULL && journal->options.is_untouched(journal->options.context, link)) {
+            continue;
+        }
         inspect_directory_or_fifo(journal, link);
         if (!(writes || journal->sharing != NULL) || !find_recorded_file(journal, link, &place)) {
             status = jn_inspect_deleted(journal, link, writes, error);

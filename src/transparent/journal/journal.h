@@ -90,6 +90,9 @@ typedef struct cairn_journal_options {
     /* Whether the owner notices foreign changes of this file, which is open for writing but has only
      * been read, so that it needs no guard. It may be NULL, and must not call the journal. */
     bool (*is_input)(void *context, const char *path);
+    /* Whether a cut is to pass over the descriptor with this link in /proc. It may be NULL, and must
+     * not call the journal. */
+    bool (*is_untouched)(void *context, const char *link);
     /* Whether a process of this host belongs to any rank. NULL: all are taken to. */
     bool (*is_of_job)(void *context, pid_t process);
     void *context;

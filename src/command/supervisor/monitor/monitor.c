@@ -19,6 +19,7 @@
 #include "command/supervisor/output.h"
 #include "command/supervisor/output/file.h"
 #include "command/supervisor/restart/crashes.h"
+#include "command/supervisor/stdin/further.h"
 #include "command/supervisor/steps/end.h"
 #include "command/supervisor/steps/signals.h"
 #include "command/supervisor/steps/standin.h"
@@ -575,20 +576,41 @@ static void fail_output(cairn_monitor *m, const cairn_error *error, double now)
     abort_launch(m, now, m->verdict.text);
 }
 
+static cairn_verdict verdict_on_input(const cairn_error *error)
+{
+    cairn_verdict verdict = cairn_verdict_failed(
+        error->status == CAIRN_E_STATE ? CAIRN_EXIT_USAGE : cairn_exit_code(error->status), "%s", error->text);
+
+    verdict.is_of_output = true;
+    return verdict;
+}
+
+static void end_input(const cairn_job_input *input, cairn_verdict *verdict)
+{
+    cairn_error error;
+
+    if (verdict->outcome == CAIRN_OUTCOME_DONE) {
+        cairn_input_stream_finish(input->stream);
+    }
+    if (verdict->outcome == CAIRN_OUTCOME_STOPPED) {
+        cairn_further_put_back(input);
+    } else if ((verdict->outcome == CAIRN_OUTCOME_DONE || verdict->outcome == CAIRN_OUTCOME_ENDED) &&
+               cairn_further_flush(input, &error) != CAIRN_OK) {
+        *verdict = verdict_on_input(&error);
+    }
+}
+
 /* The input is not the run's, or its copy is damaged or cannot be written. Rank 0 must not find the
  * end of its input instead, so it is left waiting. */
-static void pass_input(cairn_monitor *m, const struct pollfd fds[static CAIRN_STREAM_FDS], double now)
+static void pass_input(cairn_monitor *m, const struct pollfd fds[static CAIRN_INPUT_FDS], double now)
 {
-    cairn_input_stream *const stream = m->evidence.plan->input->stream;
     cairn_error error;
 
     if (!m->input_has_failed &&
-        cairn_input_stream_serve(stream, fds, m->control->shutdown.by_signal || m->control->doubtful_signal != 0,
-                                 &error) != CAIRN_OK) {
+        cairn_further_serve(m->evidence.plan->input, fds,
+                            m->control->shutdown.by_signal || m->control->doubtful_signal != 0, &error) != CAIRN_OK) {
         m->input_has_failed = true;
-        m->verdict = cairn_verdict_failed(
-            error.status == CAIRN_E_STATE ? CAIRN_EXIT_USAGE : cairn_exit_code(error.status), "%s", error.text);
-        m->verdict.is_of_output = true;
+        m->verdict = verdict_on_input(&error);
         abort_launch(m, now, m->verdict.text);
     }
 }
@@ -649,14 +671,13 @@ static void discount_suspension(cairn_monitor *m)
 static void handle_events(cairn_monitor *m, double deadline)
 {
     cairn_job_output *const output = m->evidence.plan->output;
-    struct pollfd fds[6 + CAIRN_OUTPUT_STREAMS + CAIRN_STREAM_FDS] = {{.fd = m->control->signals, .events = POLLIN},
-                                                                      {.fd = m->launch->err, .events = POLLIN},
-                                                                      {.fd = m->launch->out, .events = POLLIN},
-                                                                      cairn_steps_poll(m->control->steps)};
+    struct pollfd fds[6 + CAIRN_OUTPUT_STREAMS + CAIRN_INPUT_FDS] = {{.fd = m->control->signals, .events = POLLIN},
+                                                                     {.fd = m->launch->err, .events = POLLIN},
+                                                                     {.fd = m->launch->out, .events = POLLIN},
+                                                                     cairn_steps_poll(m->control->steps)};
     struct pollfd *const input = &fds[4 + CAIRN_OUTPUT_STREAMS];
-    struct pollfd *const bell = &input[CAIRN_STREAM_FDS];
-    const double input_due =
-        cairn_input_stream_watch(m->input_has_failed ? NULL : m->evidence.plan->input->stream, input);
+    struct pollfd *const bell = &input[CAIRN_INPUT_FDS];
+    const double input_due = cairn_further_watch(m->input_has_failed ? NULL : m->evidence.plan->input, input);
     cairn_error error;
 
     *bell = (struct pollfd){.fd = m->lookout.bell, .events = POLLIN};
@@ -801,9 +822,7 @@ cairn_verdict cairn_monitor_watch(cairn_monitor *monitor, cairn_launch *launch)
         !may_have_caused_signal(monitor, &verdict)) {
         verdict = cairn_step_verdict_on_signal(monitor->requests.dir, monitor->ending_signal);
     }
-    if (verdict.outcome == CAIRN_OUTCOME_DONE) {
-        cairn_input_stream_finish(monitor->evidence.plan->input->stream);
-    }
+    end_input(monitor->evidence.plan->input, &verdict);
     report_memory_kill(monitor, &verdict);
     cairn_evidence_debug(&monitor->evidence, &verdict);
     warn_if_unwatched(monitor, verdict.outcome == CAIRN_OUTCOME_DONE);

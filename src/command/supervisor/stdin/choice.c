@@ -1,5 +1,7 @@
 #include "command/supervisor/stdin/choice.h"
 
+#include "command/supervisor/stdin/further.h"
+#include "command/supervisor/stdin/kinds.h"
 #include "command/supervisor/stdin/stream.h"
 #include "foundation/os/dir.h"
 #include "foundation/os/durable.h"
@@ -184,6 +186,19 @@ static bool may_continue(const cairn_run_record *record, const cairn_run_options
            (!record->finished || options->unless_done >= 0 || options->back_to > 0 || options->from != NULL);
 }
 
+/* A command without a launcher reads a device such as /dev/zero itself, unless its run has a copy. */
+static void adapt_source(cairn_input_source *source, const cairn_run_options *options, bool has_copy)
+{
+    static bool is_device;
+
+    source->is_exact = options->kind.is_script;
+    is_device = is_device || (source->kind == CAIRN_SOURCE_DEVICE && cairn_kinds_is_stateless(source->fd));
+    if (is_device) {
+        source->has_ended = source->is_exact && !has_copy;
+        source->kind = source->has_ended ? CAIRN_SOURCE_NONE : CAIRN_SOURCE_DEVICE;
+    }
+}
+
 cairn_status cairn_input_consider(cairn_job_input *input, const cairn_run_options *options, cairn_console *console,
                                   cairn_error *error)
 {
@@ -195,6 +210,7 @@ cairn_status cairn_input_consider(cairn_job_input *input, const cairn_run_option
     const bool continues = has_record && may_continue(record, options);
     cairn_status status = CAIRN_OK;
 
+    adapt_source(source, options, continues && has_copy);
     if (source->kind == CAIRN_SOURCE_FILE) {
         input->file = STDIN_FILENO;
         input->offset = (off_t)source->start;
@@ -232,7 +248,7 @@ static cairn_status new_stream(cairn_job_input *input, const cairn_run *run, con
     }
     stream->options = run->options;
     stream->console = run->console;
-    stream->source = cairn_input_source_get();
+    stream->source = stream->origin = cairn_input_source_get();
     stream->stored = stream->source->offset;
     stream->pipe = -1;
     cairn_input_copy_init(&stream->copy, dir);
@@ -413,7 +429,12 @@ cairn_status cairn_input_choose(cairn_job_input *input, cairn_run *run, cairn_er
         status = use_file(input, run, dir, error);
     }
     cairn_input_copy_close(&input->earlier);
-    return status == CAIRN_OK && input->stream != NULL ? cairn_input_stream_start(input->stream, error) : status;
+    if (status == CAIRN_OK && input->stream != NULL) {
+        status = cairn_input_stream_start(input->stream, error);
+    }
+    const bool continues = run->has_state || (options->is_resume && !options->other_input);
+
+    return status == CAIRN_OK ? cairn_further_begin(input, run, continues, error) : status;
 }
 
 void cairn_input_remove_earlier(const char *dir)

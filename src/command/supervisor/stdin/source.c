@@ -5,6 +5,7 @@
 #include "foundation/base/fail.h"
 #include "foundation/os/file.h"
 #include "foundation/rundir/stdin/arrival.h"
+#include "foundation/rundir/terminal.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -14,6 +15,7 @@
 #include <sys/ioctl.h>
 #include <sys/socket.h>
 #include <sys/stat.h>
+#include <termios.h>
 #include <unistd.h>
 
 #define NAME "standard input"
@@ -51,28 +53,32 @@ static void open_terminal(cairn_input_source *source)
     (void)sigprocmask(SIG_BLOCK, &blocked, NULL);
 }
 
+void cairn_input_source_open(cairn_input_source *source, int fd, cairn_input_source_kind kind)
+{
+    source->kind = kind;
+    source->fd = fd;
+    source->writes = -1;
+    source->is_peeking = source->kind == CAIRN_SOURCE_PIPE || source->kind == CAIRN_SOURCE_SOCKET;
+    source->has_ended = source->kind == CAIRN_SOURCE_NONE;
+    if (source->is_peeking) {
+        source->writes = epoll_create1(EPOLL_CLOEXEC);
+        (void)epoll_ctl(source->writes, EPOLL_CTL_ADD, source->fd,
+                        &(struct epoll_event){.events = EPOLLIN | EPOLLRDHUP | EPOLLET});
+    } else if (source->kind == CAIRN_SOURCE_TERMINAL) {
+        open_terminal(source);
+    } else if (source->kind == CAIRN_SOURCE_FILE) {
+        source->start = (uint64_t)lseek(fd, 0, SEEK_CUR);
+    }
+}
+
 cairn_input_source *cairn_input_source_get(void)
 {
     static cairn_input_source source;
     static bool is_known;
 
-    if (is_known) {
-        return &source;
-    }
-    is_known = true;
-    source.kind = kind_of_input();
-    source.fd = STDIN_FILENO;
-    source.writes = -1;
-    source.is_peeking = source.kind == CAIRN_SOURCE_PIPE || source.kind == CAIRN_SOURCE_SOCKET;
-    source.has_ended = source.kind == CAIRN_SOURCE_NONE;
-    if (source.is_peeking) {
-        source.writes = epoll_create1(EPOLL_CLOEXEC);
-        (void)epoll_ctl(source.writes, EPOLL_CTL_ADD, source.fd,
-                        &(struct epoll_event){.events = EPOLLIN | EPOLLRDHUP | EPOLLET});
-    } else if (source.kind == CAIRN_SOURCE_TERMINAL) {
-        open_terminal(&source);
-    } else if (source.kind == CAIRN_SOURCE_FILE) {
-        source.start = (uint64_t)lseek(STDIN_FILENO, 0, SEEK_CUR);
+    if (!is_known) {
+        is_known = true;
+        cairn_input_source_open(&source, STDIN_FILENO, kind_of_input());
     }
     return &source;
 }
@@ -155,6 +161,29 @@ static bool has_typed_input(const cairn_input_source *source)
     return tcgetpgrp(source->fd) < 0 || !cairn_terminal_claims_keys();
 }
 
+static bool is_read_on_request(const cairn_input_source *source)
+{
+    return source->kind == CAIRN_SOURCE_TERMINAL && source->is_exact;
+}
+
+/* Ctrl-D ends only one read of the program, and so is kept as a byte. Single keys are taken up to the
+ * end of a line, since the next one may be meant for the shell. */
+static void read_line(cairn_input_source *source)
+{
+    const bool is_edited = (cairn_terminal_state_of(source->fd).local_modes & ICANON) != 0;
+    ssize_t got = read(source->fd, source->data, is_edited ? sizeof source->data : 1);
+
+    if (got == 0 && is_edited && may_read(source)) {
+        source->data[got++] = CEOF;
+    }
+    source->bytes = got > 0 ? (size_t)got : 0;
+    while (!is_edited && source->bytes > 0 && source->bytes < sizeof source->data &&
+           source->data[source->bytes - 1] != '\n' && source->data[source->bytes - 1] != '\r' &&
+           cairn_input_gather(source->fd, source->data + source->bytes, 1).bytes > 0) {
+        source->bytes++;
+    }
+}
+
 cairn_status cairn_input_source_look(cairn_input_source *source, cairn_error *error)
 {
     if (source->has_ended) {
@@ -163,13 +192,17 @@ cairn_status cairn_input_source_look(cairn_input_source *source, cairn_error *er
     if (source->is_peeking) {
         return peek(source, error);
     }
-    if (source->bytes > 0 || !may_read(source)) {
+    if (source->bytes > 0 || !may_read(source) || (is_read_on_request(source) && !source->wants_line)) {
         return CAIRN_OK;
     }
     if (source->kind == CAIRN_SOURCE_TERMINAL && !has_typed_input(source)) {
         return CAIRN_OK;
     }
     source->is_full = true;
+    if (is_read_on_request(source)) {
+        read_line(source);
+        return CAIRN_OK;
+    }
     if (source->kind == CAIRN_SOURCE_FILE) {
         const ssize_t got =
             cairn_pread_all(source->fd, source->data, sizeof source->data, source->start + source->offset);
@@ -187,22 +220,35 @@ cairn_status cairn_input_source_look(cairn_input_source *source, cairn_error *er
                : cairn_fail_errno(error, arrival.failure, NAME, "read");
 }
 
-void cairn_input_source_move(cairn_input_source *source)
+void cairn_input_source_consume(cairn_input_source *source, size_t bytes)
 {
-    for (size_t left = source->is_peeking ? source->bytes : 0; left > 0 && !source->is_shared;) {
+    int waiting = 0;
+
+    if (source->is_peeking && ioctl(source->fd, FIONREAD, &waiting) == 0 && (size_t)waiting < source->bytes) {
+        source->is_shared = true;
+    }
+    for (size_t left = source->is_peeking ? bytes : 0; left > 0 && !source->is_shared;) {
         const size_t got = cairn_input_gather(source->fd, source->data, left).bytes;
 
-        source->is_shared = source->has_ended = got == 0;
+        source->is_shared = got == 0;
         left -= got;
     }
-    source->is_peeking = source->is_full = false;
-    source->offset += source->bytes;
-    source->bytes = 0;
+    source->has_ended = source->has_ended || source->is_shared;
+    source->offset += bytes;
+    source->bytes -= bytes;
+    memmove(source->data, source->data + bytes, source->bytes);
+}
+
+void cairn_input_source_move(cairn_input_source *source)
+{
+    cairn_input_source_consume(source, source->bytes);
+    source->is_peeking = source->is_peeking && source->is_exact;
+    source->is_full = false;
 }
 
 int cairn_input_source_descriptor(const cairn_input_source *source)
 {
-    if (source->has_ended || !may_read(source)) {
+    if (source->has_ended || !may_read(source) || is_read_on_request(source)) {
         return -1;
     }
     return source->is_peeking ? source->writes : source->fd;

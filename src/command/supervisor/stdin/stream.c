@@ -2,6 +2,7 @@
 
 #include "foundation/os/durable.h"
 #include "foundation/os/file.h"
+#include "foundation/os/given.h"
 #include "foundation/os/time.h"
 
 #include <fcntl.h>
@@ -27,6 +28,7 @@ cairn_status cairn_input_stream_end(cairn_input_stream *stream, cairn_error *err
     }
     const cairn_status status = cairn_input_copy_end(&stream->copy, error);
 
+    cairn_given_ring(CAIRN_GIVEN_NEWS);
     return status == CAIRN_OK ? cairn_sync_directory(stream->copy.dir, error) : status;
 }
 
@@ -41,6 +43,9 @@ static bool needs_more(const cairn_input_stream *stream)
     if (seen < stream->copy.bytes || stream->copy.is_complete || stream->source->kind == CAIRN_SOURCE_FILE) {
         return true;
     }
+    if (stream->source->is_exact && stream->source->kind == CAIRN_SOURCE_TERMINAL) {
+        return true;
+    }
     const int64_t reported = cairn_input_copy_taken(&stream->copy);
     const uint64_t taken = reported > 0 ? (uint64_t)reported : 0;
 
@@ -52,6 +57,13 @@ static bool needs_more(const cairn_input_stream *stream)
 
 static cairn_status refuse_other_input(cairn_input_stream *stream, cairn_error *error)
 {
+    stream->origin = NULL;
+    if (stream->copy.number > 0) {
+        return cairn_fail(error, CAIRN_E_STATE,
+                          "%s holds an unfinished run, but it has read other bytes from descriptor %d: give it the "
+                          "same input, use another --dir, or discard the run with --start-over",
+                          stream->options->dir, stream->copy.number);
+    }
     if (stream->options->other_input && stream->options->kind.saves_processes) {
         cairn_console_print(stream->console, CAIRN_WARNING,
                             "the run in %s continues with the %" PRIu64 " bytes of its original input, and not with "
@@ -65,12 +77,46 @@ static cairn_status refuse_other_input(cairn_input_stream *stream, cairn_error *
                       stream->options->dir);
 }
 
+static bool is_exact_pipe(const cairn_input_source *source)
+{
+    return source != NULL && source->is_exact && source->is_peeking;
+}
+
+/* A further pipe may have leaked from a caller that reads it, which matters only if the job does too. */
+cairn_status cairn_input_stream_consume(cairn_input_stream *stream, cairn_error *error)
+{
+    const int64_t taken = stream != NULL && is_exact_pipe(stream->origin) ? cairn_input_copy_taken(&stream->copy) : 0;
+
+    if (taken <= 0) {
+        return CAIRN_OK;
+    }
+    cairn_input_source *const source = stream->origin;
+    const uint64_t end = (uint64_t)taken < stream->stored ? (uint64_t)taken : stream->stored;
+
+    if (end > source->offset && !source->is_shared) {
+        cairn_input_source_consume(source, (size_t)(end - source->offset));
+    }
+    return source->is_shared && stream->copy.number > 0
+               ? cairn_fail(error, CAIRN_E_STATE,
+                            "another process reads descriptor %d too, so both may have got the same bytes: give the "
+                            "command a pipe of its own",
+                            stream->copy.number)
+               : CAIRN_OK;
+}
+
+/* Until the command ends, a pipe is consumed only for its writer's sake. A stopped command that is
+ * repeated on the same pipe thus finds a short input again. */
+static cairn_status make_space(cairn_input_stream *stream, cairn_error *error)
+{
+    return stream->source->is_full && !stream->source->has_ended ? cairn_input_stream_consume(stream, error) : CAIRN_OK;
+}
+
 static cairn_status store_arrived(cairn_input_stream *stream, cairn_error *error)
 {
     cairn_input_source *const source = stream->source;
 
-    stream->is_held_back =
-        source->is_full && source->bytes > 0 && stream->stored == cairn_input_source_seen(source) && !source->has_ended;
+    stream->is_held_back = !is_exact_pipe(source) && source->is_full && source->bytes > 0 &&
+                           stream->stored == cairn_input_source_seen(source) && !source->has_ended;
     if (stream->is_held_back && needs_more(stream)) {
         stream->is_held_back = false;
         cairn_input_source_move(source);
@@ -78,8 +124,9 @@ static cairn_status store_arrived(cairn_input_stream *stream, cairn_error *error
     cairn_status status = cairn_input_source_look(source, error);
     const uint64_t seen = cairn_input_source_seen(source);
 
+    source->wants_line = false;
     if (status != CAIRN_OK || seen <= stream->stored) {
-        return status;
+        return status == CAIRN_OK ? make_space(stream, error) : status;
     }
     status = cairn_input_copy_store(&stream->copy, source->data + (stream->stored - source->offset),
                                     (size_t)(seen - stream->stored), stream->stored,
@@ -87,6 +134,10 @@ static cairn_status store_arrived(cairn_input_stream *stream, cairn_error *error
     stream->stored = seen;
     stream->moved_at = cairn_monotonic();
     stream->due = stream->feed.look_at = 0;
+    if (status == CAIRN_OK) {
+        cairn_given_ring(CAIRN_GIVEN_NEWS);
+        return make_space(stream, error);
+    }
     return status == CAIRN_E_STATE ? refuse_other_input(stream, error) : status;
 }
 
@@ -94,7 +145,12 @@ static cairn_status store_arrived(cairn_input_stream *stream, cairn_error *error
 static cairn_status take_end(cairn_input_stream *stream, cairn_error *error)
 {
     stream->feed.look_at = 0;
-    if (stream->stored < stream->copy.bytes && (stream->stored > 0 || !stream->copy.is_complete)) {
+    if (stream->source->is_shared && stream->copy.number > 0) {
+        stream->source = NULL;
+        return CAIRN_OK;
+    }
+    if (stream->stored < stream->copy.bytes &&
+        (stream->stored > 0 || stream->copy.number > 0 || !stream->copy.is_complete)) {
         return refuse_other_input(stream, error);
     }
     if (stream->source->is_shared) {
@@ -183,6 +239,19 @@ cairn_status cairn_input_stream_serve(cairn_input_stream *stream, const struct p
         status = cairn_input_feed_move(&stream->feed, &stream->pipe, error);
     }
     return status;
+}
+
+void cairn_input_stream_hear(cairn_input_stream *stream, int64_t message)
+{
+    if (stream == NULL || stream->source == NULL) {
+        return;
+    }
+    stream->due = 0;
+    if (message == (int64_t)stream->copy.bytes) {
+        stream->source->wants_line = true;
+    } else if (message == CAIRN_GIVEN_ALL_KEYS && stream->source->kind == CAIRN_SOURCE_TERMINAL) {
+        stream->source->is_exact = false;
+    }
 }
 
 void cairn_input_stream_finish(const cairn_input_stream *stream)

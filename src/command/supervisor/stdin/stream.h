@@ -18,6 +18,7 @@ typedef struct cairn_input_stream {
     cairn_console *console;
     cairn_input_copy copy;
     cairn_input_source *source; /* NULL: nothing more is expected */
+    cairn_input_source *origin; /* the same, also after its end */
     uint64_t stored;            /* so many of the source's bytes are known to be in the copy */
     bool is_held_back;          /* the source is far enough ahead of the job */
     double due, moved_at;       /* by cairn_monotonic */
@@ -42,6 +43,10 @@ double cairn_input_stream_watch(const cairn_input_stream *stream, struct pollfd 
  * input is not the run's. */
 cairn_status cairn_input_stream_serve(cairn_input_stream *stream, const struct pollfd fds[static CAIRN_STREAM_FDS],
                                       bool is_interrupted, cairn_error *error);
+/* Takes a message of the companion (os/given.h). */
+void cairn_input_stream_hear(cairn_input_stream *stream, int64_t message);
+/* Takes out of an exact source what the job has read. */
+cairn_status cairn_input_stream_consume(cairn_input_stream *stream, cairn_error *error);
 /* The job is done. Warns if it has read bytes that this source has not confirmed. */
 void cairn_input_stream_finish(const cairn_input_stream *stream);
 void cairn_input_stream_free(cairn_input_stream *stream);

@@ -1,11 +1,10 @@
 #include "command/supervisor/terminal/question.h"
 
 #include "command/supervisor/terminal/modes.h"
-#include "foundation/os/file.h"
 #include "foundation/os/host/descendants.h"
 #include "foundation/os/proc.h"
+#include "foundation/rundir/terminal.h"
 
-#include <errno.h>
 #include <fcntl.h>
 #include <stdlib.h>
 #include <string.h>
@@ -14,16 +13,6 @@
 #include <unistd.h>
 
 #define NAME_BYTES 32
-
-/* Linux admits one reader at a time, and turns away even one that wants no byte. */
-bool cairn_question_has_reader(int master)
-{
-    int slave = ioctl(master, TIOCGPTPEER, O_RDONLY | O_NONBLOCK | O_NOCTTY | O_CLOEXEC);
-    const bool is_taken = slave >= 0 && read(slave, &(char){0}, 0) < 0 && errno == EAGAIN;
-
-    cairn_close(&slave);
-    return is_taken;
-}
 
 /* The mode of a link in /proc shows how its file was opened. Shells keep the terminal open for
  * reading and writing without any question, so such a descriptor counts only after a prompt. A
@@ -75,6 +64,6 @@ bool cairn_question_is_open(int master, bool has_prompted)
     cairn_modes_off off = {0};
 
     cairn_modes_collect(&off, master);
-    return (off.local & (ECHO | ICANON)) != 0 || cairn_question_has_reader(master) ||
+    return (off.local & (ECHO | ICANON)) != 0 || cairn_terminal_has_reader(master) ||
            has_other_reader(master, has_prompted);
 }

@@ -7,7 +7,5 @@
 /* Whether a process expects input on this pseudo-terminal. `has_prompted`: something has been
  * written to it since the last answer. */
 bool cairn_question_is_open(int master, bool has_prompted);
-/* Whether a process is blocked in a read of it. */
-bool cairn_question_has_reader(int master);
 
 #endif

@@ -29,6 +29,7 @@ typedef struct program {
     int masters[CAIRN_TERMINAL_MASTERS];
     bool has_prompted;
     size_t input; /* the master that gets the keys, and whose modes count */
+    size_t typed; /* the master of standard input, or 0; of its keys only a password comes this way */
     /* The user's terminal has echoed these keys already, so the second echo is left out. */
     char echo[LINE_BYTES];
     size_t echo_at, echo_end;
@@ -102,12 +103,13 @@ static bool has_own_modes(int master)
  * modes. The modes alone prove nothing, since curses sets them too, but reads standard input. */
 static void choose_input(program *p, bool has_keys)
 {
-    if (p->input > 0 && has_own_modes(p->masters[p->input])) {
+    if (p->input > 0 && p->input != p->typed && has_own_modes(p->masters[p->input])) {
         return;
     }
     p->input = 0;
     for (size_t i = 1; i < CAIRN_TERMINAL_MASTERS && p->masters[i] >= 0; i++) {
-        if ((has_keys || has_own_modes(p->masters[i])) && cairn_question_has_reader(p->masters[i])) {
+        if (i == p->typed ? cairn_terminal_wants_secret(p->masters[i])
+                          : (has_keys || has_own_modes(p->masters[i])) && cairn_terminal_has_reader(p->masters[i])) {
             p->input = i;
         }
     }
@@ -124,7 +126,11 @@ static void follow_modes(void)
         program *const p = &relay.programs[i];
 
         choose_input(p, false);
-        cairn_modes_collect(&off, p->masters[p->input]);
+        for (size_t k = 0; k < CAIRN_TERMINAL_MASTERS; k++) {
+            if (k == p->input || p->typed > 0) {
+                cairn_modes_collect(&off, p->masters[k]);
+            }
+        }
     }
     cairn_modes_follow(relay.keyboard, off);
 }
@@ -189,12 +195,12 @@ static void take_output(program *p, const char *text, size_t bytes)
 }
 
 /* Returns false once the program's side is closed. */
-static bool pass_output(program *p)
+static bool pass_output(program *p, int master)
 {
     char text[LINE_BYTES];
 
     for (int i = 0; i < READS_MAX; i++) {
-        const ssize_t got = read(p->masters[0], text, sizeof text);
+        const ssize_t got = read(master, text, sizeof text);
 
         if (got <= 0) {
             return got < 0 && errno == EAGAIN;
@@ -245,7 +251,8 @@ static void answer(program *p)
     show_prompt();
     p->has_prompted = false;
     (void)!write(master, keys, (size_t)got);
-    if ((modes.c_lflag & ICANON) != 0 && (got == 0 || keys[got - 1] != '\n')) { /* Ctrl-D has ended the read */
+    /* Ctrl-D has ended the read. */
+    if ((modes.c_lflag & ICANON) != 0 && (got == 0 || (keys[got - 1] != '\n' && (modes.c_lflag & EXTPROC) == 0))) {
         (void)!write(master, &modes.c_cc[VEOF], 1);
     }
     if ((modes.c_lflag & ECHO) != 0 && got > 0 && p->input == 0) {
@@ -277,7 +284,7 @@ static void accept_program(void)
         cairn_close(&socket);
         return;
     }
-    *p = (program){.socket = socket, .masters = {-1, -1, -1}};
+    *p = (program){.socket = socket, .masters = {-1, -1, -1, -1}};
     watch(socket, EPOLLIN);
 }
 
@@ -287,6 +294,10 @@ static bool receive_masters(program *p)
     const int count = cairn_terminal_receive(p->socket, p->masters);
 
     if (count > 0) {
+        if ((cairn_terminal_state_of(p->masters[count - 1]).local_modes & EXTPROC) != 0) {
+            p->typed = (size_t)count - 1;
+            watch(p->masters[p->typed], EPOLLIN);
+        }
         resize(p);
         watch(p->masters[0], EPOLLIN);
         (void)shutdown(p->socket, SHUT_RDWR);
@@ -311,8 +322,11 @@ static void serve_programs(void)
 {
     for (size_t i = relay.count; i-- > 0;) {
         program *const p = &relay.programs[i];
-        const bool is_alive = p->socket >= 0 ? receive_masters(p) : pass_output(p);
+        const bool is_alive = p->socket >= 0 ? receive_masters(p) : pass_output(p, p->masters[0]);
 
+        if (p->typed > 0) {
+            (void)pass_output(p, p->masters[p->typed]);
+        }
         if (!is_alive) {
             remove_program(p);
         }

@@ -74,6 +74,16 @@ void cairn_input_copy_init_file(cairn_input_copy *copy, const char *path)
     (void)cairn_path_format(copy->path, NULL, "%s", path);
 }
 
+void cairn_input_copy_init_further(cairn_input_copy *copy, const char *dir, const char *run, int number)
+{
+    char path[CAIRN_PATH_BYTES];
+
+    (void)cairn_rundir_of_run(path, dir, run, RUNDIR_GIVEN, NULL);
+    (void)cairn_rundir_child(path, path, RUNDIR_GIVEN_PIPE, (uint64_t)number, NULL);
+    cairn_input_copy_init(copy, path);
+    copy->number = number;
+}
+
 void cairn_input_copy_close(cairn_input_copy *copy)
 {
     cairn_close(&copy->data);
@@ -280,8 +290,8 @@ cairn_status cairn_input_copy_read(const cairn_input_copy *copy, uint64_t offset
     }
     if ((size_t)got != length || (copy->sums >= 0 && !has_sum(copy, start, block, length))) {
         return cairn_fail(error, CAIRN_E_CORRUPT,
-                          "%s, the copy of standard input, is missing or damaged in bytes %" PRIu64 " to %" PRIu64,
-                          copy->path, start, start + length - 1);
+                          "%s, the copy of %s, is missing or damaged in bytes %" PRIu64 " to %" PRIu64, copy->path,
+                          copy->number > 0 ? "a pipe" : "standard input", start, start + length - 1);
     }
     *bytes = length;
     return CAIRN_OK;
@@ -318,25 +328,26 @@ static cairn_status repair(cairn_input_copy *copy, const char *data, size_t byte
 
 /* Only the checksum of a dropped block is left, and a block may be dropped in the middle of its
  * comparison. So all compared bytes are gathered. A process has one standard input, which one
- * thread compares. */
-static struct {
+ * thread compares. Further pipes are compared one after the other. */
+static struct gathered {
     char block[BLOCK];
     uint64_t end; /* bytes before it may come a second time, and have passed */
-} gathered;
+} of_input, of_further;
 
 /* False: these bytes complete a block that has another checksum. */
 static bool gather(const cairn_input_copy *copy, const char *data, size_t bytes, uint64_t offset, bool is_dropped)
 {
     const size_t within = offset % BLOCK;
+    struct gathered *const gathered = copy->number > 0 ? &of_further : &of_input;
 
-    if (offset + bytes <= gathered.end) {
+    if (copy->number == 0 && offset + bytes <= gathered->end) {
         return true;
     }
-    memcpy(gathered.block + within, data, bytes);
-    if (is_dropped && within + bytes == BLOCK && !has_sum(copy, offset - within, gathered.block, BLOCK)) {
+    memcpy(gathered->block + within, data, bytes);
+    if (is_dropped && within + bytes == BLOCK && !has_sum(copy, offset - within, gathered->block, BLOCK)) {
         return false;
     }
-    gathered.end = offset + bytes;
+    gathered->end = offset + bytes;
     return true;
 }
 

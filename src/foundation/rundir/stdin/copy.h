@@ -32,6 +32,7 @@ typedef struct cairn_input_copy {
     char dir[CAIRN_PATH_BYTES];  /* "": the copy is a plain file that does not grow */
     char path[CAIRN_PATH_BYTES]; /* of the bytes */
     int data, sums;              /* -1: the file does not exist */
+    int number;                  /* of the descriptor, if it is a further one and not standard input */
     uint64_t bytes, last_sum;
     bool is_complete;
     bool is_typed;                       /* its last writer was a terminal */
@@ -41,9 +42,10 @@ typedef struct cairn_input_copy {
 /* The directory of the copy of a run that is no step. Returns `path`. */
 const char *cairn_input_copy_dir(char path[CAIRN_PATH_BYTES], const char *dir, const char *run);
 
-/* These two do no I/O, and give an empty copy. */
+/* These three do no I/O, and give an empty copy. */
 void cairn_input_copy_init(cairn_input_copy *copy, const char *dir);
 void cairn_input_copy_init_file(cairn_input_copy *copy, const char *path);
+void cairn_input_copy_init_further(cairn_input_copy *copy, const char *dir, const char *run, int number);
 /* Finds out what the copy holds now. Missing files are an empty copy. */
 cairn_status cairn_input_copy_refresh(cairn_input_copy *copy, cairn_error *error);
 void cairn_input_copy_close(cairn_input_copy *copy);

@@ -67,8 +67,10 @@ typedef struct stream_terminal {
     cairn_terminal_state saved;
 } stream_terminal;
 
-/* Makes a new connection after the outlets have theirs. `saved` is the snapshot's state, or NULL. */
-void terminal_begin(stream_terminal *t, const cairn_terminal_state *saved, const stream_outlet outlets[static 2]);
+/* Makes a new connection after the outlets have theirs. `saved` is the snapshot's state, or NULL.
+ * `keyboard` is the master of standard input, or -1. */
+void terminal_begin(stream_terminal *t, const cairn_terminal_state *saved, const stream_outlet outlets[static 2],
+                    int keyboard);
 /* Sends SIGWINCH to a program that has just been restored, if the size is not the snapshot's. */
 void terminal_announce_size(const stream_terminal *t);
 

@@ -19,7 +19,7 @@ static int connect_to_supervisor(void)
     return cairn_terminal_connect(is_step ? script_dir : dir);
 }
 
-static bool hand_over(const stream_terminal *t, int supervisor, const stream_outlet outlets[static 2])
+static bool hand_over(const stream_terminal *t, int supervisor, const stream_outlet outlets[static 2], int keyboard)
 {
     int masters[CAIRN_TERMINAL_MASTERS] = {t->connection.ours};
     size_t count = 1;
@@ -29,10 +29,14 @@ static bool hand_over(const stream_terminal *t, int supervisor, const stream_out
             masters[count++] = outlets[i].connection.ours;
         }
     }
+    if (keyboard >= 0) {
+        masters[count++] = keyboard;
+    }
     return cairn_terminal_send(supervisor, masters, count);
 }
 
-void terminal_begin(stream_terminal *t, const cairn_terminal_state *saved, const stream_outlet outlets[static 2])
+void terminal_begin(stream_terminal *t, const cairn_terminal_state *saved, const stream_outlet outlets[static 2],
+                    int keyboard)
 {
     int supervisor = outlets[0].file.rank < RANKS_MAX ? connect_to_supervisor() : -1;
 
@@ -43,7 +47,7 @@ void terminal_begin(stream_terminal *t, const cairn_terminal_state *saved, const
             t->saved = *saved;
             cairn_terminal_state_apply(saved, t->connection.theirs);
         }
-        if (!hand_over(t, supervisor, outlets)) {
+        if (!hand_over(t, supervisor, outlets, keyboard)) {
             stream_disconnect(&t->connection);
         }
     }

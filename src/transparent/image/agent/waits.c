@@ -3,8 +3,10 @@
  * those that have no wrapper. */
 #include "transparent/image/agent/parts.h"
 #include "transparent/image/agent/timing.h"
+#include "transparent/image/terminal.h"
 
 #include <aio.h>
+#include <fcntl.h>
 #include <poll.h>
 #include <sys/epoll.h>
 #include <sys/select.h>
@@ -106,11 +108,39 @@ CAIRN_WRAPPER int pause(void)
     return CAIRN_REPEAT(CAIRN_NEXT(pause)());
 }
 
+static void accept_keys(void)
+{
+    const int before = errno;
+
+    if (fcntl(STDIN_FILENO, F_GETSIG) == CAIRN_TERMINAL_OFFER && isatty(STDIN_FILENO)) {
+        (void)fcntl(STDIN_FILENO, F_SETSIG, 0);
+    }
+    errno = before;
+}
+
+/* Returns the result of the poll, whose success shows that the array can be read. */
+static int after_poll(const struct pollfd *fds, nfds_t count, int result)
+{
+    for (nfds_t i = 0; result >= 0 && i < count; i++) {
+        if (fds[i].fd == STDIN_FILENO && (fds[i].events & POLLIN) != 0 && fds[i].revents == 0) {
+            accept_keys();
+        }
+    }
+    return result;
+}
+
+static void before_select(int count, const fd_set *in)
+{
+    if (count > 0 && cairn_is_readable(in, sizeof(long)) && FD_ISSET(STDIN_FILENO, in)) {
+        accept_keys();
+    }
+}
+
 CAIRN_WRAPPER int poll(struct pollfd *fds, nfds_t count, int timeout)
 {
     ms_countdown countdown = {timeout, -1};
 
-    return CAIRN_REPEAT(CAIRN_NEXT(poll)(fds, count, ms_next(&countdown)));
+    return after_poll(fds, count, CAIRN_REPEAT(CAIRN_NEXT(poll)(fds, count, ms_next(&countdown))));
 }
 
 CAIRN_WRAPPER int ppoll(struct pollfd *fds, nfds_t count, const struct timespec *timeout, const sigset_t *set)
@@ -119,7 +149,9 @@ CAIRN_WRAPPER int ppoll(struct pollfd *fds, nfds_t count, const struct timespec 
     call_mask mask;
 
     mask_begin(&mask, set);
-    return mask_end(&mask, CAIRN_REPEAT(CAIRN_NEXT(ppoll)(fds, count, cairn_countdown_next(&countdown), mask.set)));
+    const int result = CAIRN_REPEAT(CAIRN_NEXT(ppoll)(fds, count, cairn_countdown_next(&countdown), mask.set));
+
+    return after_poll(fds, count, mask_end(&mask, result));
 }
 
 /* With _FORTIFY_SOURCE programs call these two, which would bypass the wrappers. */
@@ -149,6 +181,7 @@ CAIRN_WRAPPER int __ppoll_chk(struct pollfd *fds, nfds_t count, const struct tim
 /* The kernel leaves the sets alone, and writes the time that is left into the timeout. */
 CAIRN_WRAPPER int select(int count, fd_set *in, fd_set *out, fd_set *except, struct timeval *timeout)
 {
+    before_select(count, in);
     return CAIRN_REPEAT(CAIRN_NEXT(select)(count, in, out, except, timeout));
 }
 
@@ -158,6 +191,7 @@ CAIRN_WRAPPER int pselect(int count, fd_set *in, fd_set *out, fd_set *except, co
     cairn_countdown countdown = CAIRN_COUNTDOWN(timeout);
     call_mask mask;
 
+    before_select(count, in);
     mask_begin(&mask, set);
     return mask_end(
         &mask, CAIRN_REPEAT(CAIRN_NEXT(pselect)(count, in, out, except, cairn_countdown_next(&countdown), mask.set)));

@@ -199,7 +199,8 @@ static cairn_status add_shared(const process_capture *from, const cairn_maps_ent
     return add_object(from, entry, mapping);
 }
 
-/* Whether it is the control block or an external. */
+/* Whether it is the control block or an external. A further descriptor is mapped like any other file,
+ * and so is standard input if the mapping can write to it. */
 static bool find_provided(const cairn_image_capture *capture, const cairn_maps_entry *entry,
                           cairn_image_mapping *mapping)
 {
@@ -208,7 +209,10 @@ static bool find_provided(const cairn_image_capture *capture, const cairn_maps_e
         return true;
     }
     for (size_t i = 0; i < capture->external_count; i++) {
-        if (cairn_is_same_inode(entry->inode, capture->externals[i].inode)) {
+        const uint64_t id = capture->externals[i].id;
+        const bool is_own = id >= CAIRN_FURTHER_EXTERNAL || (id == 0 && cairn_maps_has_flag(entry, "sh"));
+
+        if (!is_own && cairn_is_same_inode(entry->inode, capture->externals[i].inode)) {
             mapping->kind = CAIRN_MAPPING_EXTERNAL;
             mapping->source = capture->externals[i].id;
             return true;

@@ -85,6 +85,16 @@ static const fd_entry *find_owners_terminal(const fd_scan *scan, const fd_entry 
     return is_same ? external : NULL;
 }
 
+/* The owner may replace a file that it has given by a copy, or do without it. That must not reach what
+ * the program has opened itself, except for /dev/stdin. */
+static bool is_own_file(const inode_group *group, const fd_entry *entry)
+{
+    const uint64_t id = group->external->id;
+
+    return S_ISDIR(entry->mode) ||
+           (S_ISREG(entry->mode) && (id >= CAIRN_FURTHER_EXTERNAL || (id == 0 && cairn_fd_writes(entry->flags))));
+}
+
 /* Appends the object of a description that is not an external's, unless its inode has one. */
 static cairn_status find_object(fd_scan *scan, inode_group *group, const fd_entry *entry, uint32_t *object,
                                 cairn_error *error)
@@ -101,7 +111,7 @@ static cairn_status find_object(fd_scan *scan, inode_group *group, const fd_entr
     if (is_anonymous(entry)) {
         return cairn_fd_describe_event(scan, entry, error);
     }
-    if (group->external != NULL && !stateless) {
+    if (group->external != NULL && !stateless && !is_own_file(group, entry)) {
         return add_external(scan, group->external, true, error);
     }
     if (S_ISFIFO(entry->mode)) {
@@ -151,7 +161,10 @@ static cairn_status add_slot(fd_scan *scan, const fd_entry *entry, cairn_error *
     scan->entries[entry - scan->entries].slot = model->slot_count - 1;
     *slot = (fd_slot){entry->process, (uint32_t)entry->number, model->description_count - 1,
                       (entry->flags & O_CLOEXEC) != 0};
-    return cairn_fd_describe_locks(scan, entry, error);
+    const fd_object *const object = &model->objects[model->descriptions[slot->description].object];
+    const bool has_owners_locks = object->kind == FD_EXTERNAL && (object->external.id & CAIRN_LOCKED_EXTERNAL) != 0;
+
+    return has_owners_locks ? CAIRN_OK : cairn_fd_describe_locks(scan, entry, error);
 }
 
 /* Several externals may have one description now and different ones at a restore, such as standard

@@ -1,0 +1,147 @@
+/* Pipes. What has passed through one cannot be had again, so it goes through a copy in DIR, and the
+ * program has a pipe of the companion's. The supervisor, which outlives a failure, connects the
+ * copy with the caller's pipe (supervisor/stdin/further.h). */
+#include "transparent/companion/given/parts.h"
+
+#include "foundation/os/file.h"
+#include "foundation/os/time.h"
+#include "foundation/rundir/stdin/arrival.h"
+
+#include <math.h>
+#include <unistd.h>
+
+#define HELD_SECONDS 0.1 /* between two looks at a tree that has had a death */
+
+static cairn_input_copy *open_copy(given_item *item, given_context *context)
+{
+    cairn_input_copy *const copy = &item->inlet.feed.copy;
+
+    cairn_input_copy_init_further(copy, context->dir, context->run, (int)item->state.number);
+    (void)cairn_input_copy_refresh(copy, &context->error);
+    return copy;
+}
+
+static bool is_given(const given_item *item, given_context *context)
+{
+    if (given_counterpart(item) < 0 && item->state.position > 0) {
+        given_refuse(item, context, "was in use, and is missing: repeat the command with its redirections");
+    }
+    return given_counterpart(item) >= 0;
+}
+
+/* ---------------------------------------------------------------- the program reads */
+
+static double serve_source(given_item *item, given_context *context, struct pollfd wait[static 2])
+{
+    stream_inlet *const in = &item->inlet;
+    const int64_t reported = in->feed.reported;
+
+    if (item->has_news) {
+        in->feed.look_at = 0;
+    }
+    inlet_move(in, &context->error);
+    if (in->feed.reported != reported) {
+        cairn_given_ring(CAIRN_GIVEN_NEWS);
+    }
+    wait[0] = (struct pollfd){.fd = isinf(inlet_due(in)) ? in->connection.ours : -1, .events = POLLOUT};
+    return fmin(inlet_due(in), inlet_give_way(in, &context->error));
+}
+
+static void drain_source(given_item *item, given_context *context)
+{
+    const cairn_input_copy *const copy = &item->inlet.feed.copy;
+
+    item->state.position = inlet_position(&item->inlet, &context->error);
+    if (item->state.position > 0 && copy->dir[0] != '\0') {
+        (void)cairn_input_copy_report_taken(copy, item->state.position, &context->error);
+    }
+}
+
+bool given_connect_source(given_item *item, given_context *context)
+{
+    static const given_way way = {.serve = serve_source, .drain = drain_source};
+
+    if (item->state.number == STDIN_FILENO) {
+        inlet_find(&item->inlet, context->dir, context->run, false);
+        cairn_given_ring(CAIRN_GIVEN_ALL_KEYS);
+    } else if (!open_copy(item, context)->is_complete && !is_given(item, context)) {
+        return false;
+    }
+    item->inlet.has_input = item->inlet.may_drop = true;
+    inlet_begin(&item->inlet, item->state.position, &context->error);
+    item->way = &way;
+    return true;
+}
+
+/* ---------------------------------------------------------------- the program writes */
+
+/* The tree is examined after the bytes have been read, as for standard output. Bytes that are
+ * written again after a rollback are compared with the copy. */
+static void store(given_item *item, given_context *context)
+{
+    cairn_pack *const held = &item->held;
+
+    if (held->bytes == 0) {
+        held->bytes = cairn_input_gather(item->inlet.connection.ours, (char *)held->data, STREAM_HELD_BYTES).bytes;
+    }
+    if (held->bytes == 0 || (context->tree != NULL && cairn_tree_is_broken(context->tree))) {
+        return;
+    }
+    cairn_error cause;
+    const cairn_status status = cairn_input_copy_store(&item->inlet.feed.copy, (const char *)held->data, held->bytes,
+                                                       item->state.position, false, &cause);
+
+    if (status == CAIRN_E_STATE) {
+        given_refuse(item, context,
+                     "gets other bytes after a rollback than its reader has got: start a new run with --start-over, "
+                     "and let the program write to a file");
+    } else if (status != CAIRN_OK) {
+        context->error = cause;
+    }
+    item->state.position += held->bytes;
+    held->bytes = 0;
+    cairn_given_ring(CAIRN_GIVEN_NEWS);
+}
+
+/* One store takes what was held, and one all that a pipe can hold. */
+static void drain_sink(given_item *item, given_context *context)
+{
+    for (int i = 0; i < 2 && context->error.status == CAIRN_OK; i++) {
+        store(item, context);
+    }
+}
+
+static double serve_sink(given_item *item, given_context *context, struct pollfd wait[static 2])
+{
+    const cairn_input_copy *const copy = &item->inlet.feed.copy;
+    struct pollfd reader = {.fd = given_counterpart(item)};
+    int *const pipe = &item->inlet.connection.ours;
+    const bool is_repeating = item->state.position < copy->bytes;
+
+    if (!is_repeating && poll(&reader, 1, 0) > 0) { /* the reader has gone, and the program is to notice it */
+        cairn_close(pipe);
+        return INFINITY;
+    }
+    wait[1].fd = is_repeating ? -1 : reader.fd;
+    if (is_repeating || (int64_t)copy->bytes < cairn_input_copy_taken(copy) + (int64_t)CAIRN_INPUT_AHEAD_BYTES) {
+        store(item, context);
+        wait[0] = (struct pollfd){.fd = item->held.bytes == 0 ? *pipe : -1, .events = POLLIN};
+    }
+    return item->held.bytes > 0 ? cairn_monotonic() + HELD_SECONDS : (double)INFINITY;
+}
+
+bool given_connect_sink(given_item *item, given_context *context)
+{
+    static const given_way way = {.serve = serve_sink, .drain = drain_sink};
+
+    if (!is_given(item, context) || cairn_pack_extend(&item->held, STREAM_HELD_BYTES) == NULL) {
+        return false;
+    }
+    item->held.bytes = 0;
+    if (open_copy(item, context)->bytes < item->state.position) {
+        given_refuse(item, context, "has lost its copy in the run directory: start a new run with --start-over");
+    }
+    stream_open_pipe(&item->inlet.connection, false, &context->error);
+    item->way = &way;
+    return true;
+}
