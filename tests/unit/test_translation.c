@@ -143,9 +143,10 @@ static void options_reach_the_survey(void)
     static const char *const cases[][2] = {
         {"mpirun -np 2 --map-by=core -mca a b --tag-output ./p -n 3", " -np 2 --map-by core -mca a b TOOL report"},
         {"mpiexec -n 1 a : -x A=1 -wdir /w -- b", " 0 a / : -x A=1 -wdir /w TOOL "},
-        {"srun -lun4 -N 2 --ntasks-per-n 2 --exclusive -K p", "=1 -u -n4 -N2 --ntasks-per-n=2 --exclusive TOOL "},
-        {"srun --mpi=pmix -t 5 -o out -I3 p", "^srun --no-kill --mpi=none --kill-on-bad-exit=1 -I3 TOOL "},
-        {"srun -n1 : -n2 p", " 0 p / : -n2 TOOL "},
+        {"srun -lun4 -N 2 --ntasks-per-n 2 --exclusive -K p", "=p -u -n4 -N2 --ntasks-per-n=2 --exclusive TOOL "},
+        {"srun --mpi=pmix -t 5 -o out -I3 p",
+         "^srun --no-kill --mpi=none --kill-on-bad-exit=0 --wait=3 --job-name=p -I3 TOOL "},
+        {"srun -n1 : -n2 p", " 0 p / : --job-name=p -n2 TOOL "},
         {"mpiexec.hydra -genv A 1 -env B=2 -l -NP=2 p", "^mpiexec.hydra -genv A 1 -env B=2 -NP 2 TOOL report"},
     };
 
@@ -349,7 +350,7 @@ static void lost_hosts_keep_the_count(void)
     CU_ASSERT_EQUAL(parse(FIRST " SLURM_DISTRIBUTION=cyclic", "srun -N3 -w n2 -c2 p"), CAIRN_OK);
     t.is_relaxed = true;
     t.counts = (uint32_t[]){3};
-    expect_survey(" --overcommit -c2 --ntasks=3 --nodes=2 --exclude=n2 TOOL ",
+    expect_survey(" --overcommit --job-name=p -c2 --ntasks=3 --nodes=2 --exclude=n2 TOOL ",
                   " SLURM_JOB_NODELIST=n1,n3 SLURM_TASKS_PER_NODE=2,2 SLURM_OOM_KILL_STEP=0$");
     end();
 }

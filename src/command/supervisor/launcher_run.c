@@ -62,9 +62,9 @@ int cairn_launcher_call_place(cairn_launcher_call *call, cairn_run *run, cairn_r
 }
 
 /* The user's environment may hold secrets, so it stays only as long as the run may need it. */
-void cairn_launcher_call_close(cairn_launcher_call *call, const cairn_run *run)
+void cairn_launcher_call_close(cairn_launcher_call *call, const cairn_run *run, int exit_status)
 {
-    cairn_translation_free(call->translation);
+    cairn_translation_free(call->translation, exit_status);
     cairn_step_request_free(&call->request);
     if (call->home[0] != '\0' &&
         (run->record->launches == 0 ||

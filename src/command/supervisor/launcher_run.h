@@ -23,6 +23,6 @@ cairn_status cairn_launcher_call_open(cairn_launcher_call *call, const cairn_run
 int cairn_launcher_call_place(cairn_launcher_call *call, cairn_run *run, cairn_run_options *options,
                               cairn_program *program);
 /* Releases what srun holds. The options are no longer valid afterwards. */
-void cairn_launcher_call_close(cairn_launcher_call *call, const cairn_run *run);
+void cairn_launcher_call_close(cairn_launcher_call *call, const cairn_run *run, int exit_status);
 
 #endif

@@ -582,7 +582,8 @@ int cairn_supervise(const cairn_run_options *options)
     exit_status = conclude_part(&s, exit_status);
     cairn_steps_close(s.control.steps);
     cairn_output_close(s.output);
-    cairn_launcher_call_close(&s.call, &s.run);
+    cairn_launcher_call_close(&s.call, &s.run,
+                              exit_status == CAIRN_EXIT_STOPPED && !s.end.has_result ? 0 : exit_status);
     cairn_output_copy_end(&s.console.copy);
     if (s.end.is_refused) {
         cairn_earlier_put_back(&s.run);

@@ -196,13 +196,15 @@ static void reap(int number)
     errno = saved;
 }
 
-void holder_serve(int listener)
+int holder_serve(int listener)
 {
+    uint8_t exit_status = 0;
+
     /* A rank's processor time is booked only if each of its ancestors is waited for. */
     (void)sigaction(SIGCHLD, &(struct sigaction){.sa_handler = reap, .sa_flags = SA_RESTART}, NULL);
-    for (char byte = 0;;) {
+    for (;;) {
         if (awaits_first(STDIN_FILENO, listener)) {
-            if (cairn_read_all(STDIN_FILENO, &byte, 1) <= 0) {
+            if (cairn_read_all(STDIN_FILENO, &exit_status, 1) <= 0) {
                 break;
             }
             continue;
@@ -219,6 +221,7 @@ void holder_serve(int listener)
     cairn_close(&listener);
     while (wait(NULL) > 0) { /* srun may end before the last snapshot of a job does */
     }
+    return exit_status;
 }
 
 /* ---------------------------------------------------------------- the proxy */

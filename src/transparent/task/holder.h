@@ -12,8 +12,9 @@
 
 /* Adds TASK_HOLDER. Returns the listening socket, or -1. */
 int holder_listen(cairn_step_task *task);
-/* Starts ranks until standard input ends, and returns when they have ended. */
-void holder_serve(int listener);
+/* Starts ranks until standard input ends, and returns when they have ended. The result is the last
+ * byte of that input, which is the status of the step, or 0. */
+int holder_serve(int listener);
 /* Becomes the proxy of a program. Returns only if the task's holder has not started that. */
 void holder_enter(const cairn_step_task *task, const char *program, char *const *command);
 

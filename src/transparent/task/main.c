@@ -169,10 +169,7 @@ static int report(char *const *words)
     }
     printf(CAIRN_TASK_NOTICE "%u\n", size);
     (void)fflush(stdout);
-    if (holds) {
-        holder_serve(listener);
-    }
-    return 0;
+    return holds ? holder_serve(listener) : 0;
 }
 
 /* ---------------------------------------------------------------- enter */

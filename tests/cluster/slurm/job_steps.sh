@@ -85,6 +85,33 @@ SCRIPT
     took "$what"
 }
 
+# Slurm derives a code of the job from the statuses that sacct shows for its steps.
+# step_is_accounted WHAT CALL: the call of srun fails.
+step_is_accounted() {
+    begin_case "Slurm has the name and the status of $1"
+    cat >"$work/job.sh" <<SCRIPT
+#!/bin/bash
+tell='echo \$SLURM_JOB_NAME; squeue --noheader --steps=\$SLURM_JOB_ID.\$SLURM_STEP_ID --format=%j'
+srun -J given sh -c "\$tell" | sort
+$2 /bin/sh -c "\$tell; exit 3" | sort
+SCRIPT
+    run_both --nodes=2 --ntasks-per-node=1
+    expect_count "$log" '^sh$' 2
+    on head scontrol --details show job "$id" >"$work/shown"
+    show=$work/shown expect_text "$work/shown" 'DerivedExitCode=3:0' "$what"
+    took "$what"
+}
+
+step_fails() {
+    step_is_accounted "a step" srun
+}
+
+joined_step_fails() {
+    step_is_accounted "a joined step" 'CAIRN_JOIN=1 srun -N1 -n2 --ntasks-per-node=2 --overcommit -w $SLURMD_NODENAME'
+}
+
+beside step_fails
+beside joined_step_fails
 beside step_devices
 beside step_carried_by_srun
 beside step_memory

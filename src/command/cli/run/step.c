@@ -13,6 +13,7 @@
 #include "command/supervisor/steps/signals.h"
 #include "command/supervisor/supervisor.h"
 #include "command/supervisor/translation/translation.h"
+#include "foundation/base/parse.h"
 #include "foundation/os/file.h"
 #include "foundation/os/long_wait.h"
 #include "foundation/os/shell.h"
@@ -129,6 +130,22 @@ static int run_translated(const cairn_run_options *options, const cairn_step_req
     return cairn_supervise(options);
 }
 
+/* `status` is that of this supervisor. A step that is to continue has not failed. */
+static int status_for_slurm(const char *step, int status)
+{
+    char path[CAIRN_PATH_BYTES];
+    char text[8];
+    int result = 0;
+
+    if (cairn_file_read_line(cairn_step_path(path, step, RUNDIR_STEP_JOINED_STATUS), text, sizeof text)) {
+        return (int)cairn_leading_u64(text, 0);
+    }
+    if (cairn_step_result_read(step, &result, NULL) == CAIRN_OK) {
+        return result;
+    }
+    return status == CAIRN_EXIT_STOPPED || status == CAIRN_EXIT_AGAIN ? 0 : status;
+}
+
 /* A step that has begun must not be skipped because this allocation does not suit it. So the reason
  * goes to the user, and the script sees nothing. */
 static int supervise(cairn_run_options *options, const cairn_step_request *request)
@@ -164,7 +181,7 @@ static int supervise(cairn_run_options *options, const cairn_step_request *reque
         cairn_step_has(options->dir, RUNDIR_STEP_JOINED)) {
         cairn_join_hold(options);
     }
-    cairn_translation_free(translation);
+    cairn_translation_free(translation, status_for_slurm(options->dir, status));
     return status;
 }
 

@@ -27,9 +27,16 @@ static bool has_lost_temporary(const cairn_translation *t)
     return temporary != NULL && access(temporary, W_OK) != 0;
 }
 
+/* srun would name its job step after the reporter. */
+static bool gives_name(const cairn_translation *t)
+{
+    return t->call.dialect->is_srun && cairn_call_find(&t->call, OPTION_NAME, CAIRN_ANY_PROGRAM) == NULL;
+}
+
 bool translation_restores(const cairn_translation *t, const char *variable)
 {
     bool is_found = (has_name(variable, "TMPDIR") && has_lost_temporary(t)) ||
+                    (gives_name(t) && has_name(variable, t->call.dialect->name_variable)) ||
                     cairn_scheduler_lists(cairn_scheduler_current()->ids, variable) ||
                     has_name(variable, cairn_scheduler_variable_name(SCHEDULER_OVERLAP));
 
@@ -368,6 +375,9 @@ cairn_status translation_command(const cairn_translation *t, uint32_t itself, ca
     for (uint32_t program = 0; program < programs; program++) {
         cairn_command_add(command, program == 0 ? dialect->always : CAIRN_ARGV(":"));
         cairn_command_add(command, program == 0 && t->is_relaxed ? dialect->relaxed : CAIRN_ARGV(NULL));
+        if (gives_name(t)) {
+            add_option(t, "--job-name", cairn_path_base(call->programs[program].items[0]), command);
+        }
         for (size_t i = 0; i < call->option_count && status == CAIRN_OK; i++) {
             if (call->options[i].program == program && !is_dropped(t, &call->options[i])) {
                 status = add_given(t, &call->options[i], command, error);

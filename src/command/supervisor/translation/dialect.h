@@ -8,6 +8,7 @@
 /* What becomes of an option. The survey (survey.h) gets all before OPTION_IMPLIED. */
 typedef enum cairn_option_role {
     OPTION_SURVEYED,  /* the survey shows or has all its effect */
+    OPTION_NAME,      /* of srun's job step */
     OPTION_CARRIED,   /* the mpirun that starts the companions gets it too */
     OPTION_PARAMETER, /* the same, as a variable with the prefix `note` */
     OPTION_VARIABLE,  /* sets one, as "NAME VALUE" or "NAME=VALUE" */
@@ -67,6 +68,7 @@ typedef struct cairn_dialect {
     const cairn_option_variable *variables;
     const char *const *placing;                /* prefixes of the variables that place ranks */
     const char *rank_variable, *size_variable; /* of a task */
+    const char *name_variable;                 /* that OPTION_NAME sets */
     const char *count_option, *path_option;
     const char *hosts_option;                   /* stands for its variable that names hosts, if it has one */
     const char *default_input;                  /* the tasks that get standard input */

@@ -18,10 +18,11 @@ static const cairn_option_row options[] = {
     {OPTION_PLACE, 1, " m distribution r relative cpu-bind cpu_bind ", NULL},
     {OPTION_PLACE, 0, " O overcommit ", NULL},
 
+    {OPTION_NAME, 1, " J job-name ", NULL},
     {OPTION_SURVEYED, 1,
      " c cpus-per-task hint threads-per-core sockets-per-node cores-per-socket B extra-node-info mem mem-per-cpu "
      "mem-per-gpu mincpus tmp gres gres-flags G gpus gpus-per-node gpus-per-socket gpus-per-task cpus-per-gpu "
-     "gpu-bind gpu-freq accel-bind tres-per-task tres-bind cpu-freq export D chdir J job-name comment prolog epilog "
+     "gpu-bind gpu-freq accel-bind tres-per-task tres-bind cpu-freq export D chdir comment prolog epilog "
      "task-prolog task-epilog T threads msg-timeout slurmd-debug network acctg-freq profile C constraint prefer "
      "A account b begin bb bbf cluster-constraint deadline delay-boot d dependency L licenses mail-type mail-user "
      "mcs-label p partition power priority q qos reservation S core-spec thread-spec switches time-min wckey "
@@ -91,12 +92,14 @@ const cairn_dialect cairn_dialect_srun = {
                                      "SLURM_DISTRIBUTION=", "SLURM_DIST_PLANESIZE=", "SLURM_CPU_BIND", NULL},
     .rank_variable = "SLURM_PROCID",
     .size_variable = "SLURM_NTASKS",
+    .name_variable = "SLURM_JOB_NAME",
     .count_option = "--ntasks",
     .hosts_option = "--nodelist",
     .default_input = "all",
     /* The companions find each other without Slurm. If one task cannot report, the others must not
-     * wait. The ranks in the job step must outlive the loss of another host. */
-    .always = (const char *const[]){"--no-kill", "--mpi=none", "--kill-on-bad-exit=1", NULL},
+     * wait for long, but at the end all need time to exit with the step's status. The ranks in the
+     * job step must outlive the loss of another host. */
+    .always = (const char *const[]){"--no-kill", "--mpi=none", "--kill-on-bad-exit=0", "--wait=3", NULL},
     /* The companion must outlive a kill of its program, to tell the cause. An older srun would
      * refuse the option, but ignores the variable. */
     .survey_variable = "SLURM_OOM_KILL_STEP=0",

@@ -388,6 +388,15 @@ cairn_status cairn_survey_begin(cairn_launcher_survey *survey, const cairn_calle
     return cairn_make_directories_unsynced(survey->directory, &(unsigned){0}, error);
 }
 
+/* srun copies its input to all tasks, unless it has ended. */
+void cairn_survey_set_status(const cairn_launcher_survey *survey, int exit_status)
+{
+    if (exit_status != 0 && survey->pid > 0 && survey->input >= 0) {
+        (void)signal(SIGPIPE, SIG_IGN);
+        (void)cairn_write_all(survey->input, &(uint8_t){(uint8_t)exit_status}, 1);
+    }
+}
+
 void cairn_survey_end(cairn_launcher_survey *survey)
 {
     if (survey->directory[0] == '\0') {

@@ -53,6 +53,8 @@ bool cairn_survey_has_ended(cairn_launcher_survey *survey);
 void cairn_survey_print(const cairn_launcher_survey *survey);
 /* Puts `name` in the place of `tool` in what the launcher has complained of. */
 void cairn_survey_rename(cairn_launcher_survey *survey, const char *tool, const char *name);
+/* Makes the tasks that hold resources end with this status. */
+void cairn_survey_set_status(const cairn_launcher_survey *survey, int exit_status);
 /* Releases the resources, and frees the tasks. */
 void cairn_survey_end(cairn_launcher_survey *survey);
 

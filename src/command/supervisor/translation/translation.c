@@ -552,13 +552,14 @@ const char *cairn_translation_complaint(cairn_translation *translation)
     return text != NULL ? text : "";
 }
 
-void cairn_translation_free(cairn_translation *translation)
+void cairn_translation_free(cairn_translation *translation, int exit_status)
 {
     cairn_translation *const t = translation;
 
     if (t == NULL) {
         return;
     }
+    cairn_survey_set_status(&t->survey, exit_status);
     cairn_survey_end(&t->survey);
     free_stored(t);
     cairn_close(&t->files);

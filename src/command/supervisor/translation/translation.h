@@ -35,6 +35,7 @@ int cairn_translate(const cairn_step_request *request, const char *home, cairn_j
 cairn_status cairn_translate_paths(const char *step, cairn_step_request *request, cairn_error *error);
 /* What the launcher has last written to standard error, or "". */
 const char *cairn_translation_complaint(cairn_translation *translation);
-void cairn_translation_free(cairn_translation *translation);
+/* Slurm books the status for srun's job step. Accepts NULL. */
+void cairn_translation_free(cairn_translation *translation, int exit_status);
 
 #endif

@@ -2,6 +2,7 @@
  * never shows here, since the script rolls back first. */
 #include "transparent/standin/joined/joined.h"
 
+#include "foundation/os/durable.h"
 #include "foundation/os/time.h"
 #include "transparent/image/agent/agent.h"
 
@@ -165,6 +166,19 @@ static void await_ranks(joined_step *step, struct pollfd *events, size_t event_c
     }
 }
 
+/* The step's supervisor holds srun's job step, and ends it with this status. */
+static void tell_slurm(const joined_step *step)
+{
+    char path[CAIRN_PATH_BYTES];
+    char text[8];
+    const int length = snprintf(text, sizeof text, "%d\n", step->status);
+    section s;
+
+    section_begin(&s, step->number);
+    (void)cairn_replace_file(section_path(&s, RUNDIR_STEP_JOINED_STATUS, path), text, (size_t)length, NULL);
+    section_end(&s);
+}
+
 int joined_run(joined_step *step)
 {
     (void)signal(SIGCHLD, on_child);
@@ -181,6 +195,9 @@ int joined_run(joined_step *step)
     (void)waitpid(step->group, NULL, 0);
     if (step->failure[0] != '\0') {
         (void)fprintf(stderr, "%s: error: %s\n", program_invocation_short_name, step->failure);
+    }
+    if (step->family == LAUNCHER_SLURM && step->status != 0) {
+        tell_slurm(step);
     }
     return step->status;
 }
