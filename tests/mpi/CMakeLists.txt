@@ -53,7 +53,7 @@ target_link_libraries(environment_sources PRIVATE cairn_flags MPI::MPI_C)
 # The same for the programs that are built with MPICH.
 if(cairn_mpich_include)
   add_library(count_sources OBJECT EXCLUDE_FROM_ALL mpis/large_counts.c mpis/huge_counts.c mpis/local_objects.c
-              mpis/standard_abi.c)
+              mpis/misuse.c mpis/standard_abi.c)
   target_include_directories(count_sources SYSTEM PRIVATE ${cairn_mpich_include})
   target_link_libraries(count_sources PRIVATE cairn_flags)
 endif()

@@ -51,7 +51,7 @@ int MPI_Init_thread(int *argc, char ***argv, int required, int *provided)
     time_of_life = DURING;
     (void)PMPI_Query_thread(&available);
     level = required == MPI_THREAD_MULTIPLE && available != MPI_THREAD_MULTIPLE ? MPI_THREAD_SERIALIZED : required;
-    threads_many = level == MPI_THREAD_MULTIPLE;
+    threads_begin(level == MPI_THREAD_MULTIPLE);
     communicator_meet(threads_many);
     *provided = level;
     return MPI_SUCCESS;
@@ -73,26 +73,36 @@ int MPI_Finalize(void)
     }
     request_finish_left();
     back_finalize();
+    threads_end();
     time_of_life = AFTER;
+    return MPI_SUCCESS;
+}
+
+/* Any thread may ask at any time, so only a wrong call enters the front. */
+static int answer(const char *call, int *out, int value, bool is_late)
+{
+    if (out == NULL || is_late) {
+        ENTER_AS(call);
+
+        return fault_null(MPI_ERR_ARG);
+    }
+    *out = value;
     return MPI_SUCCESS;
 }
 
 int MPI_Initialized(int *flag)
 {
-    *flag = time_of_life != BEFORE;
-    return MPI_SUCCESS;
+    return answer(__func__, flag, time_of_life != BEFORE, false);
 }
 
 int MPI_Finalized(int *flag)
 {
-    *flag = time_of_life == AFTER;
-    return MPI_SUCCESS;
+    return answer(__func__, flag, time_of_life == AFTER, false);
 }
 
 int MPI_Query_thread(int *provided)
 {
-    *provided = level;
-    return MPI_SUCCESS;
+    return answer(__func__, provided, level, time_of_life == AFTER);
 }
 
 int MPI_Abort(MPI_Comm comm, int code)

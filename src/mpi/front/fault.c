@@ -167,6 +167,18 @@ int fault_without_object(int code, const char *call)
     return communicator_error(communicator_of(fallback(), call), code, call);
 }
 
+int fault_null_on(MPI_Comm comm, int code)
+{
+    const communicator *const on = communicator_of(comm, threads_call);
+
+    return on == NULL ? MPI_ERR_COMM : communicator_error(on, ABI_CLASS_OF_NULL(code), threads_call);
+}
+
+int fault_null(int code)
+{
+    return fault_null_on(fallback(), code);
+}
+
 int MPI_Comm_set_errhandler(MPI_Comm handle, MPI_Errhandler handler)
 {
     ENTER;

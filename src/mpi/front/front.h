@@ -230,6 +230,15 @@ communicator *communicator_within(MPI_Comm handle, const char *call);
 int communicator_error(const communicator *comm, int code, const char *call);
 /* fault.c: the same for an error that belongs to no communicator, window or file. */
 int fault_without_object(int code, const char *call);
+/* fault.c: a null pointer that a call would follow is an error, which the call reports before it
+ * has any effect. `code` is Open MPI's class for it. */
+__attribute__((cold)) int fault_null(int code);
+__attribute__((cold)) int fault_null_on(MPI_Comm comm, int code);
+/* An array without elements may be null, and so may a status where that means MPI_STATUS_IGNORE. */
+#define LACKS_ARRAY(array, count) ((array) == NULL && (count) > 0)
+#define LACKS_STATUS(status)      ((status) == NULL && (status) != MPI_STATUS_IGNORE)
+/* With other datatypes than flat ones (types.h), a null buffer is MPI_BOTTOM. */
+#define LACKS_BUFFER(buffer, count, type) (LACKS_ARRAY(buffer, count) && types_flat(type) != 0)
 /* fault.c: is it MPI_DATATYPE_NULL, no datatype, or not committed? */
 bool fault_is_bad_type(MPI_Datatype type);
 /* The datatype with which to treat a buffer. Some MPIs accept any handle if the buffer is empty. */

@@ -26,11 +26,12 @@ static _Thread_local unsigned depth; /* the layer's functions call each other */
 static _Thread_local unsigned rests; /* in a row */
 static _Thread_local unsigned no_yields;
 static _Thread_local bool is_counted;
-static unsigned callers;    /* threads that have called */
-static bool has_background; /* the progress thread exists */
-static bool is_background;  /* and has the lock */
-static bool is_dozing;      /* it has left the lock for back_doze */
-static bool has_called;     /* since it has left */
+static unsigned callers; /* threads that have called */
+static bool needs_gate;  /* calls take the slow way in */
+static bool has_ended;
+static bool is_background; /* the progress thread has the lock */
+static bool is_dozing;     /* it has left the lock for back_doze */
+static bool has_called;    /* since it has left */
 /* A call that began without the lock has not returned, such as the one that creates the first
  * window. The progress thread stays out until it has. Setting it is relaxed, since that thread is
  * created afterwards. */
@@ -74,6 +75,9 @@ static void take_up(const threads_absent *absent)
 
 static __attribute__((noinline)) threads_entry enter_locked(const char *call, const void *caller)
 {
+    if (has_ended) {
+        back_abort(CAIRN_EXIT_FAILURE, "%s: called after MPI_Finalize", call);
+    }
     if (depth++ == 0) {
         take_gate(true);
         threads_call = call;
@@ -95,7 +99,7 @@ static __attribute__((noinline)) void leave_locked(void)
 
 inline threads_entry threads_enter(const char *call, const void *caller)
 {
-    if (__builtin_expect(!threads_many && !has_background, 1)) {
+    if (__builtin_expect(!needs_gate, 1)) {
         if (__atomic_load_n(&in_unlocked_call, __ATOMIC_RELAXED)) {
             return THREADS_NESTED;
         }
@@ -129,9 +133,19 @@ void threads_alone(bool begins)
     }
 }
 
+void threads_begin(bool are_many)
+{
+    needs_gate = threads_many = are_many;
+}
+
+void threads_end(void)
+{
+    needs_gate = has_ended = true;
+}
+
 void threads_background_begins(void)
 {
-    has_background = true;
+    needs_gate = true;
 }
 
 bool threads_background_enter(void)

@@ -35,6 +35,11 @@ threads_entry threads_enter(const char *call, const void *caller);
 void threads_leave(const threads_entry *entered);
 void threads_alone(bool begins); /* the same two, as a call of its own */
 
+/* In MPI_Init: sets threads_many. */
+void threads_begin(bool are_many);
+/* At the end of MPI_Finalize. From then on, entering the front ends the process. */
+void threads_end(void);
+
 /* The progress thread is about to start: the program's calls take the lock from now on. */
 void threads_background_begins(void);
 /* For that thread. It never waits for the lock; false: the program is in a call. */

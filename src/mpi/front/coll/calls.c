@@ -84,7 +84,7 @@ static schedule *broadcast(const char *call, int *code, const pieces *data, int 
 {
     schedule *s = begin_rooted(call, comm, data->count, data->type, data->type, root, code);
 
-    if (s != NULL) {
+    if (s != NULL && (root == MPI_PROC_NULL || pieces_check_buffer(s, data))) {
         collective_broadcast(s, data->buffer, data->count, data->type, root);
     }
     return collective_declare(s, &(collective_call){KIND_BCAST, call, data, data, .root = root}, code);
@@ -105,12 +105,19 @@ static schedule *gather_or_scatter(const char *call, int *code, collective_kind 
     if (s == NULL) {
         return NULL;
     }
+    const communicator *const c = schedule_on(s);
+
+    if ((root >= 0 && !pieces_check_buffer(s, own)) ||
+        (root == (c->local != NULL ? MPI_ROOT : c->rank) &&
+         !pieces_check_pointers(s, gathers ? out : in, c->peers, MPI_ERR_COUNT, MPI_ERR_ARG))) {
+        return schedule_checked(s, call, code);
+    }
     if (gathers) {
         collective_gather(s, own->buffer, own->count, own->type, out, root);
     } else {
         collective_scatter(s, in, own->buffer, own->count, own->type, root);
     }
-    if (ABI_REFUSES_ALIASES && root == schedule_on(s)->rank) {
+    if (ABI_REFUSES_ALIASES && root == c->rank) {
         pieces_check_apart(s, in, gathers ? 0 : root, out, gathers ? root : 0);
     }
     return collective_declare(s, &(collective_call){kind, call, in, out, .root = root}, code);
@@ -133,7 +140,8 @@ static schedule *allgather(const char *call, int *code, collective_kind kind, co
 {
     schedule *s = begin_mutual(call, comm, in, out, code);
 
-    if (s != NULL) {
+    if (s != NULL && pieces_check_buffer(s, in) &&
+        pieces_check_pointers(s, out, schedule_on(s)->peers, MPI_ERR_COUNT, MPI_ERR_BUFFER)) {
         collective_allgather(s, in->buffer, in->count, in->type, out);
         pieces_check_apart(s, in, 0, out, schedule_on(s)->rank);
     }
@@ -151,7 +159,8 @@ static schedule *alltoall(const char *call, int *code, collective_kind kind, con
     schedule *s =
         kind == KIND_ALLTOALLW ? collective_begin(call, comm, 0, 0, code) : begin_mutual(call, comm, in, out, code);
 
-    if (s != NULL) {
+    if (s != NULL && pieces_check_pointers(s, in, schedule_on(s)->peers, MPI_ERR_ARG, MPI_ERR_ARG) &&
+        pieces_check_pointers(s, out, schedule_on(s)->peers, MPI_ERR_ARG, MPI_ERR_ARG)) {
         collective_alltoall(s, in, out);
         pieces_check_apart(s, in, schedule_on(s)->rank, out, schedule_on(s)->rank);
     }

@@ -28,10 +28,14 @@
 
 #define COLLECTIVE_LIST(...) __VA_ARGS__
 
-#define COLLECTIVE_FORM(name, function, arguments, finish, ...)                                                        \
+#define COLLECTIVE_FORM(name, function, arguments, lacks_request, finish, ...)                                         \
     NEWER_FUNCTION(name, __VA_ARGS__)                                                                                  \
     {                                                                                                                  \
         ENTER;                                                                                                         \
+                                                                                                                       \
+        if (lacks_request) {                                                                                           \
+            return fault_null_on(comm, MPI_ERR_REQUEST);                                                               \
+        }                                                                                                              \
         int code;                                                                                                      \
         schedule *s = function(__func__, &code, COLLECTIVE_LIST arguments);                                            \
                                                                                                                        \
@@ -39,12 +43,13 @@
     }
 
 #define COLLECTIVE_BLOCKING(name, function, arguments, ...)                                                            \
-    COLLECTIVE_FORM(name, function, arguments, schedule_do(s, __func__), __VA_ARGS__)
+    COLLECTIVE_FORM(name, function, arguments, false, schedule_do(s, __func__), __VA_ARGS__)
 
 #define COLLECTIVE_REQUESTS(nonblocking, persistent, function, arguments, ...)                                         \
-    COLLECTIVE_FORM(nonblocking, function, arguments, schedule_begin(s, handle), __VA_ARGS__, MPI_Request *handle)     \
-    COLLECTIVE_FORM(persistent, function, arguments, schedule_keep(s, handle), __VA_ARGS__,                            \
-                    __attribute__((unused)) MPI_Info info, MPI_Request *handle)
+    COLLECTIVE_FORM(nonblocking, function, arguments, handle == NULL, schedule_begin(s, handle), __VA_ARGS__,          \
+                    MPI_Request * handle)                                                                              \
+    COLLECTIVE_FORM(persistent, function, arguments, handle == NULL, schedule_keep(s, handle), __VA_ARGS__,            \
+                    __attribute__((unused)) MPI_Info info, MPI_Request * handle)
 
 #define COLLECTIVE_ALIAS(extension, persistent)                                                                        \
     extern __typeof__(persistent)(extension) __attribute__((visibility("default"), alias(#persistent)))

@@ -30,6 +30,10 @@ bool collective_neighbours(schedule *s, const pieces *in, const pieces *out)
     if (!find_neighbours(s, &n)) {
         return false;
     }
+    if (!pieces_check_pointers(s, in, n.destinations, MPI_ERR_ARG, MPI_ERR_ARG) ||
+        !pieces_check_pointers(s, out, n.sources, MPI_ERR_ARG, MPI_ERR_ARG)) {
+        return true;
+    }
     for (int i = 0; i < n.destinations; i++) {
         if (n.to[i] != MPI_PROC_NULL && pieces_check_one(s, in, i)) {
             pieces_send(s, in, i, n.to[i]);
@@ -45,6 +49,10 @@ bool collective_neighbours_same(schedule *s, const pieces *in, const pieces *out
 
     if (!find_neighbours(s, &n)) {
         return false;
+    }
+    if (!pieces_check_pointers(s, in, n.destinations, MPI_ERR_ARG, MPI_ERR_ARG) ||
+        !pieces_check_pointers(s, out, n.sources, MPI_ERR_ARG, MPI_ERR_BUFFER)) {
+        return true;
     }
     for (int i = 0; i < n.destinations; i++) {
         if (n.to[i] != MPI_PROC_NULL && pieces_check_one(s, in, 0)) {

@@ -95,7 +95,8 @@ bool collective_allreduce_now(const char *call, const void *in, void *out, int64
     numbers n = {.on = c, .count = count, .type = type, .op = op, .sum = room[0], .other = room[1]};
 
     if (threads_many || finding_checks_mpi() || schedule_under_way() || c->local != NULL || count <= 0 ||
-        (ABI_REFUSES_ALIASES && in == out) || count > MOST_BYTES || !message_is_short(c->context + 1)) {
+        (ABI_REFUSES_ALIASES && in == out) || (ABI_REFUSES_NULL_BUFFERS && (in == NULL || out == NULL)) ||
+        count > MOST_BYTES || !message_is_short(c->context + 1)) {
         return false;
     }
     n.bytes = types_flat(type) * (size_t)count;

@@ -39,6 +39,23 @@ bool pieces_check(schedule *s, const pieces *all, int size)
     return true;
 }
 
+bool pieces_check_pointers(schedule *s, const pieces *all, int size, int if_no_counts, int if_no_places)
+{
+    if (all->varies && size > 0 && all->buffer != MPI_IN_PLACE &&
+        (all->counts == NULL || all->places == NULL || (all->types == NULL && all->type == 0))) {
+        schedule_fail(s, ABI_CLASS_OF_NULL(all->counts == NULL ? if_no_counts : if_no_places));
+        return false;
+    }
+    for (int i = 0; ABI_REFUSES_NULL_BUFFERS && all->buffer == NULL && i < size; i++) {
+        if (pieces_count(all, i) > 0 && !fault_is_bad_type(pieces_type(all, i)) &&
+            LACKS_BUFFER(pieces_at(all, i), 1, pieces_type(all, i))) {
+            schedule_fail(s, MPI_ERR_BUFFER);
+            return false;
+        }
+    }
+    return true;
+}
+
 void pieces_check_apart(schedule *s, const pieces *in, int in_index, const pieces *out, int out_index)
 {
     if (!ABI_REFUSES_ALIASES || in->buffer == MPI_IN_PLACE || out->buffer == MPI_IN_PLACE || schedule_is_inter(s) ||

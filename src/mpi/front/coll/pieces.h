@@ -41,6 +41,14 @@ size_t pieces_bytes(const pieces *all, int rank); /* when it is sent */
 bool pieces_check_one(schedule *s, const pieces *all, int rank);
 /* The same for the first `size`. If they have one datatype, the caller has checked that. */
 bool pieces_check(schedule *s, const pieces *all, int size);
+/* Whether the program has given the arrays and the buffer that the first `size` pieces need. If
+ * not, the schedule has failed. The codes are for missing counts and places, as in fault_null. */
+bool pieces_check_pointers(schedule *s, const pieces *all, int size, int if_no_counts, int if_no_places);
+/* The same for pieces of one size. */
+static inline bool pieces_check_buffer(schedule *s, const pieces *all)
+{
+    return !ABI_REFUSES_NULL_BUFFERS || all->buffer != NULL || pieces_check_pointers(s, all, 1, 0, 0);
+}
 /* The schedule fails if this rank's pieces of its data and of its result are the same memory. The
  * program should have passed MPI_IN_PLACE, but only some MPIs insist on that. */
 void pieces_check_apart(schedule *s, const pieces *in, int in_index, const pieces *out, int out_index);

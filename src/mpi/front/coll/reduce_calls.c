@@ -16,6 +16,14 @@ static bool is_right(const char *call, MPI_Datatype type, MPI_Op op, MPI_Comm co
     return false;
 }
 
+/* With MPI_IN_PLACE the operand is in the result's buffer. */
+static bool has_buffers(schedule *s, const void *in, int64_t in_count, const void *out, int64_t out_count,
+                        MPI_Datatype type)
+{
+    return pieces_check_buffer(s, SAME(in != MPI_IN_PLACE ? in : out, in_count, type)) &&
+           pieces_check_buffer(s, SAME(out, out_count, type));
+}
+
 static void check_apart(schedule *s, const void *in, const void *out, int64_t count, MPI_Datatype type)
 {
     if (in == out) {
@@ -59,8 +67,9 @@ static schedule *reduce(const char *call, int *code, OPERANDS(int64_t), int root
     schedule *s = (root == MPI_PROC_NULL || is_right(call, type, op, comm, code))
                       ? collective_begin(call, comm, count, root, code)
                       : NULL;
+    const bool is_root = s != NULL && root == (schedule_is_inter(s) ? MPI_ROOT : schedule_on(s)->rank);
 
-    if (s != NULL) {
+    if (s != NULL && has_buffers(s, in, root >= 0 ? count : 0, out, is_root ? count : 0, type)) {
         check_apart(s, in, out, root == schedule_on(s)->rank ? count : 0, type);
         collective_reduce(s, in, out, count, type, op, root);
     }
@@ -74,7 +83,7 @@ static schedule *allreduce(const char *call, int *code, OPERANDS(int64_t), MPI_C
 {
     schedule *s = is_right(call, type, op, comm, code) ? collective_begin(call, comm, count, 0, code) : NULL;
 
-    if (s != NULL) {
+    if (s != NULL && has_buffers(s, in, count, out, count, type)) {
         check_apart(s, in, out, count, type);
         collective_allreduce(s, in, out, count, type, op);
     }
@@ -103,7 +112,8 @@ static schedule *scan(const char *call, int *code, collective_kind kind, OPERAND
 {
     schedule *s = is_right(call, type, op, comm, code) ? collective_begin_within(call, comm, count, code) : NULL;
 
-    if (s != NULL) {
+    if (s != NULL &&
+        has_buffers(s, in, count, out, kind == KIND_EXSCAN && schedule_on(s)->rank == 0 ? 0 : count, type)) {
         check_apart(s, in, out, count, type);
         collective_scan(s, in, out, count, type, op, kind == KIND_EXSCAN);
     }
@@ -124,6 +134,13 @@ static schedule *reduce_scatter(const char *call, int *code, const void *in, con
     }
     const communicator *c = schedule_on(s);
 
+    if (out->varies && out->counts == NULL) {
+        schedule_fail(s, ABI_CLASS_OF_NULL(MPI_ERR_COUNT));
+        return schedule_checked(s, call, code);
+    }
+    if (!has_buffers(s, in, pieces_count(out, c->rank), out->buffer, pieces_count(out, c->rank), out->type)) {
+        return schedule_checked(s, call, code);
+    }
     collective_reduce_scatter(s, in, out, op);
     check_apart(s, in, out->buffer, pieces_count(out, c->rank), out->type);
     return declare_scattered(s, c, (collective_call){.kind = kind, .function = call, .op = op}, out, code);

@@ -685,6 +685,9 @@ int MPI_Op_free(MPI_Op *op)
 {
     ENTER;
 
+    if (op == NULL) {
+        return fault_null(MPI_ERR_OP);
+    }
     if (begun + kept == 0) {
         return PMPI_Op_free(op);
     }

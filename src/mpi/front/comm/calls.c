@@ -41,6 +41,9 @@ int MPI_Comm_get_parent(MPI_Comm *parent)
 {
     ENTER;
 
+    if (parent == NULL) {
+        return fault_null(MPI_ERR_ARG);
+    }
     *parent = MPI_COMM_NULL;
     return MPI_SUCCESS;
 }

@@ -378,6 +378,10 @@ int communicator_create_inter(const char *call, communicator *among, const commu
 int MPI_Comm_free(MPI_Comm *handle)
 {
     ENTER;
+
+    if (handle == NULL) {
+        return fault_null(MPI_ERR_ARG);
+    }
     communicator *c = find(*handle);
     int code;
 

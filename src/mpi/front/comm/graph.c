@@ -100,6 +100,9 @@ int MPI_Topo_test(MPI_Comm comm, int *kind)
     if (c == NULL) {
         return MPI_ERR_COMM;
     }
+    if (kind == NULL) {
+        return fault_null_on(comm, MPI_ERR_ARG);
+    }
     *kind = MPI_UNDEFINED;
     if (c->grid != NULL) {
         *kind = MPI_CART;
@@ -113,6 +116,9 @@ int MPI_Topo_test(MPI_Comm comm, int *kind)
 
 static bool is_graph(int nodes, const int *index, const int *edges)
 {
+    if (index == NULL || LACKS_ARRAY(edges, index[nodes - 1])) {
+        return false;
+    }
     for (int i = 0; i < nodes; i++) {
         if (index[i] < (i == 0 ? 0 : index[i - 1])) {
             return false;
@@ -163,7 +169,7 @@ int MPI_Graph_map(MPI_Comm comm, int nodes, const int *index, const int *edges, 
     if (c == NULL) {
         return MPI_ERR_COMM;
     }
-    if (nodes < 1 || nodes > c->size || !is_graph(nodes, index, edges)) {
+    if (rank == NULL || nodes < 1 || nodes > c->size || !is_graph(nodes, index, edges)) {
         return communicator_error(c, MPI_ERR_ARG, "MPI_Graph_map");
     }
     *rank = c->rank < nodes ? c->rank : MPI_UNDEFINED;
@@ -189,6 +195,9 @@ int MPI_Graphdims_get(MPI_Comm comm, int *nodes, int *edges)
     int code;
     const graph *g = check("MPI_Graphdims_get", comm, false, &code);
 
+    if (g != NULL && (nodes == NULL || edges == NULL)) {
+        return fault_null_on(comm, MPI_ERR_ARG);
+    }
     if (g != NULL) {
         *nodes = g->first_count;
         *edges = g->second_count;
@@ -202,6 +211,10 @@ int MPI_Graph_get(MPI_Comm comm, int most_nodes, int most_edges, int *index, int
     int code;
     const graph *g = check("MPI_Graph_get", comm, false, &code);
 
+    if (g != NULL && (LACKS_ARRAY(index, fewer(most_nodes, g->first_count)) ||
+                      LACKS_ARRAY(edges, fewer(most_edges, g->second_count)))) {
+        return fault_null_on(comm, MPI_ERR_ARG);
+    }
     if (g != NULL) {
         copy(index, g->first, fewer(most_nodes, g->first_count));
         copy(edges, g->second, fewer(most_edges, g->second_count));
@@ -231,6 +244,9 @@ int MPI_Graph_neighbors_count(MPI_Comm comm, int rank, int *count)
     const int *edges;
     const int found = edges_of_rank("MPI_Graph_neighbors_count", comm, rank, &edges, &code);
 
+    if (found >= 0 && count == NULL) {
+        return fault_null_on(comm, MPI_ERR_ARG);
+    }
     if (found >= 0) {
         *count = found;
     }
@@ -244,6 +260,9 @@ int MPI_Graph_neighbors(MPI_Comm comm, int rank, int most, int *ranks)
     const int *edges;
     const int found = edges_of_rank("MPI_Graph_neighbors", comm, rank, &edges, &code);
 
+    if (LACKS_ARRAY(ranks, fewer(most, found))) {
+        return fault_null_on(comm, MPI_ERR_ARG);
+    }
     if (found >= 0) {
         copy(ranks, edges, fewer(most, found));
     }
@@ -255,7 +274,7 @@ int MPI_Graph_neighbors(MPI_Comm comm, int rank, int most, int *ranks)
 static bool are_ranks(const communicator *c, int count, const int *ranks)
 {
     for (int i = 0; i < count; i++) {
-        if (ranks[i] < 0 || ranks[i] >= c->size) {
+        if (ranks == NULL || ranks[i] < 0 || ranks[i] >= c->size) {
             return false;
         }
     }
@@ -281,6 +300,7 @@ int MPI_Dist_graph_create_adjacent(MPI_Comm comm, int source_count, const int *s
     ENTER;
     const char *call = "MPI_Dist_graph_create_adjacent";
     communicator *c = communicator_within(comm, call);
+    const bool is_weighted = !abi_is_unweighted(source_weights) && !abi_is_unweighted(destination_weights);
     graph *g;
 
     (void)info;
@@ -288,11 +308,13 @@ int MPI_Dist_graph_create_adjacent(MPI_Comm comm, int source_count, const int *s
     if (c == NULL) {
         return MPI_ERR_COMM;
     }
-    if (!are_ranks(c, source_count, sources) || !are_ranks(c, destination_count, destinations)) {
+    if (!are_ranks(c, source_count, sources) || !are_ranks(c, destination_count, destinations) || out == NULL ||
+        (is_weighted &&
+         (LACKS_ARRAY(source_weights, source_count) || LACKS_ARRAY(destination_weights, destination_count)))) {
         return communicator_error(c, MPI_ERR_ARG, call);
     }
     g = room(true, source_count, destination_count);
-    g->weighted = !abi_is_unweighted(source_weights) && !abi_is_unweighted(destination_weights);
+    g->weighted = is_weighted;
     copy(g->first, sources, source_count);
     copy(g->second, destinations, destination_count);
     if (g->weighted) {
@@ -382,10 +404,14 @@ int MPI_Dist_graph_create(MPI_Comm comm, int count, const int *sources, const in
     if (c == NULL) {
         return MPI_ERR_COMM;
     }
+    if (LACKS_ARRAY(degrees, count)) {
+        return fault_null_on(comm, MPI_ERR_ARG);
+    }
     for (int i = 0; i < count; i++) {
         total = degrees[i] < 0 || total < 0 ? -1 : total + degrees[i];
     }
-    if (!are_ranks(c, count, sources) || !are_ranks(c, total, destinations)) {
+    if (!are_ranks(c, count, sources) || !are_ranks(c, total, destinations) || out == NULL ||
+        (weighted && LACKS_ARRAY(weights, total))) {
         return communicator_error(c, MPI_ERR_ARG, call);
     }
     mine = memory_alloc((size_t)total * sizeof *mine);
@@ -408,6 +434,9 @@ int MPI_Dist_graph_neighbors_count(MPI_Comm comm, int *sources, int *destination
     int code;
     const graph *g = check("MPI_Dist_graph_neighbors_count", comm, true, &code);
 
+    if (g != NULL && (sources == NULL || destinations == NULL || weighted == NULL)) {
+        return fault_null_on(comm, MPI_ERR_ARG);
+    }
     if (g != NULL) {
         *sources = g->first_count;
         *destinations = g->second_count;
@@ -426,13 +455,18 @@ int MPI_Dist_graph_neighbors(MPI_Comm comm, int most_sources, int *sources, int 
     if (g == NULL) {
         return code;
     }
-    copy(sources, g->first, fewer(most_sources, g->first_count));
-    copy(destinations, g->second, fewer(most_destinations, g->second_count));
-    if (g->weighted && !abi_is_unweighted(source_weights)) {
-        copy(source_weights, g->weights, fewer(most_sources, g->first_count));
+    const int in = fewer(most_sources, g->first_count);
+    const int out = fewer(most_destinations, g->second_count);
+    const int in_weights = g->weighted && !abi_is_unweighted(source_weights) ? in : 0;
+    const int out_weights = g->weighted && !abi_is_unweighted(destination_weights) ? out : 0;
+
+    if (LACKS_ARRAY(sources, in) || LACKS_ARRAY(destinations, out) || LACKS_ARRAY(source_weights, in_weights) ||
+        LACKS_ARRAY(destination_weights, out_weights)) {
+        return fault_null_on(comm, MPI_ERR_ARG);
     }
-    if (g->weighted && !abi_is_unweighted(destination_weights)) {
-        copy(destination_weights, g->weights + g->first_count, fewer(most_destinations, g->second_count));
-    }
+    copy(sources, g->first, in);
+    copy(destinations, g->second, out);
+    copy(source_weights, g->weights, in_weights);
+    copy(destination_weights, g->weights + g->first_count, out_weights);
     return MPI_SUCCESS;
 }

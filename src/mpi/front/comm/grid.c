@@ -122,7 +122,7 @@ int MPI_Cart_create(MPI_Comm comm, int count, const int *sizes, const int *perio
     if (c == NULL) {
         return MPI_ERR_COMM;
     }
-    if (out == NULL) {
+    if (out == NULL || LACKS_ARRAY(sizes, count) || LACKS_ARRAY(periodic, count)) {
         return communicator_error(c, MPI_ERR_ARG, __func__);
     }
     total = processes_of(c, count, sizes);
@@ -148,9 +148,11 @@ int MPI_Cart_map(MPI_Comm comm, int count, const int *sizes, const int *periodic
     const communicator *c = communicator_within(comm, "MPI_Cart_map");
     int64_t total;
 
-    (void)periodic;
     if (c == NULL) {
         return MPI_ERR_COMM;
+    }
+    if (rank == NULL || LACKS_ARRAY(sizes, count) || LACKS_ARRAY(periodic, count)) {
+        return fault_null_on(comm, MPI_ERR_ARG);
     }
     total = processes_of(c, count, sizes);
     if (total < 0) {
@@ -192,7 +194,7 @@ int MPI_Cart_sub(MPI_Comm comm, const int *stays, MPI_Comm *out)
     if (c == NULL) {
         return code;
     }
-    if (out == NULL) {
+    if (out == NULL || LACKS_ARRAY(stays, c->grid->count)) {
         return communicator_error(c, MPI_ERR_ARG, __func__);
     }
     check_arguments(c, c->grid->count, NULL, stays);
@@ -223,6 +225,9 @@ int MPI_Cartdim_get(MPI_Comm comm, int *count)
     int code;
     const communicator *c = check("MPI_Cartdim_get", comm, &code);
 
+    if (c != NULL && count == NULL) {
+        return fault_null_on(comm, MPI_ERR_ARG);
+    }
     if (c != NULL) {
         *count = c->grid->count;
     }
@@ -235,6 +240,9 @@ int MPI_Cart_get(MPI_Comm comm, int count, int *sizes, int *periodic, int *at)
     int code;
     const communicator *c = check("MPI_Cart_get", comm, &code);
 
+    if (c != NULL && count > 0 && c->grid->count > 0 && (sizes == NULL || periodic == NULL || at == NULL)) {
+        return fault_null_on(comm, MPI_ERR_ARG);
+    }
     if (c != NULL) {
         for (int i = 0; i < count && i < c->grid->count; i++) {
             sizes[i] = c->grid->dimensions[i].size;
@@ -251,6 +259,9 @@ int MPI_Cart_coords(MPI_Comm comm, int rank, int count, int *at)
     int code;
     const communicator *c = check("MPI_Cart_coords", comm, &code);
 
+    if (c != NULL && count > 0 && LACKS_ARRAY(at, c->grid->count)) {
+        return fault_null_on(comm, MPI_ERR_ARG);
+    }
     if (c != NULL && (rank < 0 || rank >= c->size)) {
         return communicator_error(c, MPI_ERR_RANK, "MPI_Cart_coords");
     }
@@ -266,6 +277,9 @@ int MPI_Cart_rank(MPI_Comm comm, const int *at, int *rank)
     int code;
     const communicator *c = check("MPI_Cart_rank", comm, &code);
 
+    if (c != NULL && (rank == NULL || LACKS_ARRAY(at, c->grid->count))) {
+        return fault_null_on(comm, MPI_ERR_ARG);
+    }
     if (c != NULL) {
         *rank = rank_at(c->grid, at);
         if (*rank == MPI_PROC_NULL) {
@@ -283,6 +297,9 @@ int MPI_Cart_shift(MPI_Comm comm, int dimension, int distance, int *from, int *t
 
     if (c == NULL) {
         return code;
+    }
+    if (from == NULL || to == NULL) {
+        return fault_null_on(comm, MPI_ERR_ARG);
     }
     if (dimension < 0 || dimension >= c->grid->count) {
         return communicator_error(c, MPI_ERR_DIMS, "MPI_Cart_shift");

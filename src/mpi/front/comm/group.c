@@ -39,12 +39,12 @@ static int wrong(const char *call, int code)
 }
 
 /* Checks the groups of a call, which may be the same one, and the pointer for its result. */
-static int check(const char *call, MPI_Group first, MPI_Group second, const void *result)
+static int check(const char *call, MPI_Group first, MPI_Group second, const void *result, int if_null)
 {
     if (!is_group(first) || !is_group(second)) {
         return wrong(call, MPI_ERR_GROUP);
     }
-    return result == NULL ? wrong(call, MPI_ERR_ARG) : MPI_SUCCESS;
+    return result == NULL ? fault_null(if_null) : MPI_SUCCESS;
 }
 
 int MPI_Comm_group(MPI_Comm handle, MPI_Group *out)
@@ -85,7 +85,7 @@ int MPI_Group_free(MPI_Group *handle)
     ENTER;
 
     if (handle == NULL || (*handle != MPI_GROUP_NULL && !is_group(*handle))) {
-        return wrong(__func__, MPI_ERR_GROUP);
+        return handle == NULL ? fault_null(MPI_ERR_GROUP) : wrong(__func__, MPI_ERR_GROUP);
     }
     if (*handle != MPI_GROUP_EMPTY && *handle != MPI_GROUP_NULL) {
         roster_drop(of(*handle));
@@ -97,7 +97,7 @@ int MPI_Group_free(MPI_Group *handle)
 int MPI_Group_size(MPI_Group handle, int *size)
 {
     ENTER;
-    const int code = check(__func__, handle, handle, size);
+    const int code = check(__func__, handle, handle, size, MPI_ERR_ARG);
 
     if (code != MPI_SUCCESS) {
         return code;
@@ -109,7 +109,7 @@ int MPI_Group_size(MPI_Group handle, int *size)
 int MPI_Group_rank(MPI_Group handle, int *rank)
 {
     ENTER;
-    const int code = check(__func__, handle, handle, rank);
+    const int code = check(__func__, handle, handle, rank, MPI_ERR_ARG);
 
     if (code != MPI_SUCCESS) {
         return code;
@@ -121,13 +121,13 @@ int MPI_Group_rank(MPI_Group handle, int *rank)
 int MPI_Group_translate_ranks(MPI_Group from, int count, const int *ranks, MPI_Group to, int *out)
 {
     ENTER;
-    const int code = check(__func__, from, to, count == 0 ? &count : out);
+    const int code = check(__func__, from, to, count == 0 ? &count : out, MPI_ERR_GROUP);
 
     if (code != MPI_SUCCESS) {
         return code;
     }
     if (count < 0 || (count > 0 && ranks == NULL)) {
-        return wrong(__func__, MPI_ERR_ARG);
+        return count < 0 ? wrong(__func__, MPI_ERR_ARG) : fault_null(MPI_ERR_GROUP);
     }
     for (int i = 0; i < count; i++) {
         if (ranks[i] != MPI_PROC_NULL && (ranks[i] < 0 || ranks[i] >= of(from)->size)) {
@@ -143,7 +143,7 @@ int MPI_Group_compare(MPI_Group a, MPI_Group b, int *result)
     ENTER;
     const group *x = of(a);
     group *y = of(b);
-    const int code = check(__func__, a, b, result);
+    const int code = check(__func__, a, b, result, MPI_ERR_ARG);
 
     if (code != MPI_SUCCESS) {
         return code;
@@ -164,7 +164,7 @@ int MPI_Group_compare(MPI_Group a, MPI_Group b, int *result)
 /* The group of these ranks, which must then differ, or of all others. */
 static int select_ranks(const char *call, MPI_Group from, int count, const int *ranks, bool includes, MPI_Group *out)
 {
-    const int code = check(call, from, from, out);
+    const int code = check(call, from, from, out, MPI_ERR_GROUP);
 
     if (code != MPI_SUCCESS) {
         return code;
@@ -211,7 +211,7 @@ int MPI_Group_excl(MPI_Group from, int count, const int *ranks, MPI_Group *out)
 /* The same for triplets of the first rank, the last one and a stride. */
 static int select_ranges(const char *call, MPI_Group from, int count, int ranges[][3], bool includes, MPI_Group *out)
 {
-    int code = check(call, from, from, out);
+    int code = check(call, from, from, out, MPI_ERR_GROUP);
     int total = 0;
 
     if (code != MPI_SUCCESS) {
@@ -260,7 +260,7 @@ int MPI_Group_range_excl(MPI_Group from, int count, int ranges[][3], MPI_Group *
 static int combine(const char *call, MPI_Group first, MPI_Group second, MPI_Group *out, bool shared, bool own,
                    bool rest)
 {
-    const int code = check(call, first, second, out);
+    const int code = check(call, first, second, out, MPI_ERR_GROUP);
 
     if (code != MPI_SUCCESS) {
         return code;

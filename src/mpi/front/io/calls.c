@@ -127,6 +127,9 @@ static int move(file *f, unsigned how, MPI_Offset at, const void *buffer, MPI_Co
 static int move_later(file *f, unsigned how, MPI_Offset at, const void *buffer, MPI_Count count, MPI_Datatype type,
                       MPI_Request *out)
 {
+    if (out == NULL) {
+        return f == NULL ? MPI_ERR_FILE : file_error(f, ABI_CLASS_OF_NULL(MPI_ERR_REQUEST));
+    }
     MPI_Status status = {0};
     const int code = move(f, how & ~(unsigned)COLLECTIVE, at, buffer, count, type, &status);
 
@@ -150,7 +153,7 @@ static int begin_split(file *f, unsigned how, MPI_Offset at, const void *buffer,
 static int end_split(const file *f, const void *buffer, MPI_Status *status)
 {
     (void)buffer;
-    if (f != NULL && status != MPI_STATUS_IGNORE) {
+    if (f != NULL && status != MPI_STATUS_IGNORE && status != NULL) {
         *status = f->ahead;
     }
     return f == NULL ? MPI_ERR_FILE : MPI_SUCCESS;

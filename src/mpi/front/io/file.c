@@ -214,7 +214,7 @@ static int delete (const file *f)
 int MPI_File_close(MPI_File *handle)
 {
     ENTER;
-    file *f = file_find(*handle);
+    file *f = handle != NULL ? file_find(*handle) : NULL;
     int code;
 
     if (f == NULL) {
@@ -249,6 +249,9 @@ int MPI_File_get_group(MPI_File handle, MPI_Group *out)
     ENTER;
     const file *f = file_of(handle, __func__);
 
+    if (f != NULL && out == NULL) {
+        return file_error(f, ABI_CLASS_OF_NULL(MPI_ERR_GROUP));
+    }
     return f == NULL ? MPI_ERR_FILE : MPI_Comm_group(f->all->own, out);
 }
 
@@ -259,6 +262,9 @@ int MPI_File_get_amode(MPI_File handle, int *mode)
 
     if (f == NULL) {
         return MPI_ERR_FILE;
+    }
+    if (mode == NULL) {
+        return file_error(f, MPI_ERR_ARG);
     }
     *mode = f->mode;
     return MPI_SUCCESS;
@@ -412,6 +418,9 @@ int MPI_File_get_atomicity(MPI_File handle, int *flag)
 
     if (f == NULL) {
         return MPI_ERR_FILE;
+    }
+    if (flag == NULL) {
+        return file_error(f, MPI_ERR_ARG);
     }
     *flag = f->atomic;
     return MPI_SUCCESS;

@@ -236,6 +236,9 @@ int MPI_File_get_position_shared(MPI_File handle, MPI_Offset *at)
     if (f == NULL) {
         return MPI_ERR_FILE;
     }
+    if (at == NULL) {
+        return file_error(f, MPI_ERR_ARG);
+    }
     return advance(f, false, 0, at) ? MPI_SUCCESS : file_error(f, MPI_ERR_IO);
 }
 

@@ -28,6 +28,10 @@ extern handle_table abi_requests, abi_groups, abi_messages;
 /* An error on a communicator whose handler the program has not set, or on no object, goes to the
  * handler that it has set on MPI_COMM_SELF, or else to that of MPI_COMM_WORLD. */
 #define ABI_ERRORS_FALL_BACK true
+/* In collective and one-sided calls; every MPI refuses them in a send or a receive. */
+#define ABI_REFUSES_NULL_BUFFERS true
+/* The error for another null pointer, given that of Open MPI. */
+#define ABI_CLASS_OF_NULL(code) ((void)(code), MPI_ERR_ARG)
 /* An origin may accumulate, say, MPI_LONG into MPI_INT64_T. */
 #define ABI_COMPARES_ACCUMULATED_TYPES false
 /* If MPI_Cart_sub keeps no dimension, only rank 0 gets a communicator. Every MPI that has the

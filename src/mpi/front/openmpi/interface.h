@@ -13,6 +13,8 @@
 
 #define ABI_HAS_NULL_CALLBACKS         false
 #define ABI_REFUSES_ALIASES            false
+#define ABI_REFUSES_NULL_BUFFERS       false
+#define ABI_CLASS_OF_NULL(code)        (code)
 #define ABI_CHECKS_UNUSED_TYPE         true
 #define ABI_ABSENT_ATTRIBUTE           MPI_ERR_KEYVAL /* the result of deleting one that is not set */
 #define ABI_ERRORS_FALL_BACK           false

@@ -113,7 +113,7 @@ static inline __attribute__((always_inline)) void end_one_of_several(ending *fin
 /* A program that tests for a strict send may poll forever, which no deadlock detector can tell. */
 static void release_tested(int count, const MPI_Request *handles)
 {
-    for (int i = 0; finding_checks_mpi() && i < count; i++) {
+    for (int i = 0; finding_checks_mpi() && handles != NULL && i < count; i++) {
         if (!is_idle(handles[i])) {
             message_release(request_of(handles[i]));
         }
@@ -124,6 +124,9 @@ int MPI_Wait(MPI_Request *handle, MPI_Status *status)
 {
     ENTER;
 
+    if (handle == NULL || LACKS_STATUS(status)) {
+        return fault_null(MPI_ERR_REQUEST);
+    }
     if (is_idle(*handle)) {
         set_idle(status);
         return MPI_SUCCESS;
@@ -134,6 +137,9 @@ int MPI_Wait(MPI_Request *handle, MPI_Status *status)
 
 static inline int test_one(ending *finish, const char *call, MPI_Request *handle, int *flag, MPI_Status *status)
 {
+    if (handle == NULL || flag == NULL || LACKS_STATUS(status)) {
+        return fault_null(handle == NULL ? MPI_ERR_REQUEST : MPI_ERR_ARG);
+    }
     *flag = 1;
     if (is_idle(*handle)) {
         set_idle(status);
@@ -187,12 +193,18 @@ int MPI_Waitall(int count, MPI_Request *handles, MPI_Status *statuses)
 {
     ENTER;
 
+    if (LACKS_ARRAY(handles, count) || (LACKS_STATUS(statuses) && count > 0)) {
+        return fault_null(MPI_ERR_REQUEST);
+    }
     await_all(count, handles);
     return end_all(end, count, handles, statuses, "MPI_Waitall");
 }
 
 static int test_all(ending *finish, const char *call, int count, MPI_Request *handles, int *flag, MPI_Status *statuses)
 {
+    if (LACKS_ARRAY(handles, count) || flag == NULL || (LACKS_STATUS(statuses) && count > 0)) {
+        return fault_null(handles == NULL ? MPI_ERR_REQUEST : MPI_ERR_ARG);
+    }
     release_tested(count, handles);
     for (int i = 0; i < count; i++) {
         if (!is_idle(handles[i]) && !request_complete(request_of(handles[i]), false)) {
@@ -302,6 +314,9 @@ static void await_one(int count, const MPI_Request *handles)
 static int test_any(ending *finish, const char *call, int count, MPI_Request *handles, int *index, int *flag,
                     MPI_Status *status)
 {
+    if (LACKS_ARRAY(handles, count) || index == NULL || flag == NULL || LACKS_STATUS(status)) {
+        return fault_null(handles == NULL ? MPI_ERR_REQUEST : MPI_ERR_ARG);
+    }
     int open = 0;
     int at = find_complete(count, handles, 0, &open);
 
@@ -339,7 +354,7 @@ GET_STATUS(MPI_Request_get_status_any, int count, MPI_Request *handles, int *ind
 int MPI_Waitany(int count, MPI_Request *handles, int *index, MPI_Status *status)
 {
     ENTER;
-    int flag = 0;
+    int flag = 1; /* an error leaves it so */
 
     for (;;) {
         const int code = test_any(end, "MPI_Waitany", count, handles, index, &flag, status);
@@ -357,6 +372,10 @@ static int test_some(ending *finish, const char *call, int count, MPI_Request *h
     int result = MPI_SUCCESS;
     int open = 0;
 
+    if (LACKS_ARRAY(handles, count) || done == NULL || LACKS_ARRAY(indices, count) ||
+        (LACKS_STATUS(statuses) && count > 0)) {
+        return fault_null(handles == NULL ? MPI_ERR_REQUEST : MPI_ERR_ARG);
+    }
     *done = 0;
     take_messages(count, handles);
     for (int at = 0; (at = find_complete(count, handles, at, &open)) < count; at++) {
@@ -392,7 +411,7 @@ int MPI_Waitsome(int count, MPI_Request *handles, int *done, int *indices, MPI_S
     for (;;) {
         const int code = test_some(end, "MPI_Waitsome", count, handles, done, indices, statuses);
 
-        if (*done != 0) {
+        if (code != MPI_SUCCESS || *done != 0) {
             return code;
         }
         await_one(count, handles);
@@ -411,6 +430,9 @@ int MPI_Cancel(MPI_Request *handle)
     ENTER;
     int code;
 
+    if (handle == NULL) {
+        return fault_null(MPI_ERR_REQUEST);
+    }
     if (*handle == MPI_REQUEST_NULL) {
         return no_request("MPI_Cancel");
     }
@@ -421,6 +443,10 @@ int MPI_Cancel(MPI_Request *handle)
 int MPI_Request_free(MPI_Request *handle)
 {
     ENTER;
+
+    if (handle == NULL) {
+        return fault_null(MPI_ERR_REQUEST);
+    }
     request *r = request_of(*handle);
 
     if (*handle == MPI_REQUEST_NULL || r == NULL) {

@@ -21,6 +21,10 @@ int MPI_Grequest_start(MPI_Grequest_query_function *query, MPI_Grequest_free_fun
                        MPI_Grequest_cancel_function *cancel, void *extra, MPI_Request *out)
 {
     ENTER;
+
+    if (out == NULL) {
+        return fault_null(MPI_ERR_REQUEST);
+    }
     request *req =
         request_new(REQUEST_GENERAL, communicator_of(MPI_COMM_WORLD, __func__), NULL, 0, MPI_BYTE, MPI_PROC_NULL, 0);
 

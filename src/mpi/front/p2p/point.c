@@ -22,8 +22,8 @@ static inline __attribute__((always_inline)) communicator *check(const char *cal
         *code = MPI_ERR_COUNT;
     } else if ((type == MPI_DATATYPE_NULL || types_known_flat(type) == 0) && fault_is_bad_type(type)) {
         *code = MPI_ERR_TYPE;
-    } else if (buffer == NULL && count > 0 && peer != MPI_PROC_NULL && types_flat(type) != 0) {
-        *code = MPI_ERR_BUFFER; /* with other datatypes it may be MPI_BOTTOM */
+    } else if (LACKS_BUFFER(buffer, count, type) && peer != MPI_PROC_NULL) {
+        *code = MPI_ERR_BUFFER;
     } else if (tag < 0 && !(receives && tag == MPI_ANY_TAG)) {
         *code = MPI_ERR_TAG;
     } else if ((peer < 0 || peer >= c->peers) && peer != MPI_PROC_NULL && !(receives && peer == MPI_ANY_SOURCE)) {
@@ -98,6 +98,9 @@ static inline __attribute__((always_inline)) int receive_now(const char *call, v
     if (c == NULL) {
         return code;
     }
+    if (LACKS_STATUS(status)) {
+        return fault_null_on(comm, MPI_ERR_ARG);
+    }
     if (finding_checks_mpi()) {
         return receive_rest(call, receive_begin(c, buffer, count, type, from, tag, NULL), status);
     }
@@ -131,6 +134,9 @@ static inline __attribute__((always_inline)) int exchange(const char *call, bool
 
     if (c == NULL || check(call, comm, in, in_count, in_type, from, in_tag, true, &code) == NULL) {
         return code;
+    }
+    if (LACKS_STATUS(status)) {
+        return fault_null_on(comm, MPI_ERR_ARG);
     }
     /* Packed, since an element may reach from static memory to the stack. */
     void *copy = replaces && to != MPI_PROC_NULL ? types_pack(out, (size_t)out_count, out_type, &bytes) : NULL;
@@ -168,8 +174,12 @@ static inline __attribute__((always_inline)) int exchange(const char *call, bool
 #define ONE_BUFFER true, BUFFER(buffer, count, type), to, out_tag, BUFFER(buffer, count, type), from, in_tag, comm
 BOTH_COUNTS(MPI_Sendrecv, SENDRECV_NOW, exchange(__func__, TWO_BUFFERS, status, NULL))
 BOTH_COUNTS(MPI_Sendrecv_replace, REPLACE_NOW, exchange(__func__, ONE_BUFFER, status, NULL))
-BOTH_COUNTS(MPI_Isendrecv, SENDRECV_LATER, exchange(__func__, TWO_BUFFERS, MPI_STATUS_IGNORE, handle))
-BOTH_COUNTS(MPI_Isendrecv_replace, REPLACE_LATER, exchange(__func__, ONE_BUFFER, MPI_STATUS_IGNORE, handle))
+BOTH_COUNTS(MPI_Isendrecv, SENDRECV_LATER,
+            handle == NULL ? fault_null_on(comm, MPI_ERR_REQUEST)
+                           : exchange(__func__, TWO_BUFFERS, MPI_STATUS_IGNORE, handle))
+BOTH_COUNTS(MPI_Isendrecv_replace, REPLACE_LATER,
+            handle == NULL ? fault_null_on(comm, MPI_ERR_REQUEST)
+                           : exchange(__func__, ONE_BUFFER, MPI_STATUS_IGNORE, handle))
 
 /* ---------------------------------------------------------------- nonblocking and persistent */
 
@@ -186,6 +196,9 @@ static inline __attribute__((always_inline)) int hand_out_inline(const char *cal
 
     if (c == NULL) {
         return code;
+    }
+    if (out == NULL) {
+        return fault_null_on(comm, MPI_ERR_REQUEST);
     }
     r = request_new(kind, c, buffer, count, type, peer, tag);
     r->synchronous = mode == SYNCHRONOUS;
@@ -224,6 +237,9 @@ int MPI_Start(MPI_Request *handle)
 {
     ENTER;
 
+    if (handle == NULL) {
+        return fault_null(MPI_ERR_REQUEST);
+    }
     if (*handle == MPI_REQUEST_NULL || request_of(*handle) == NULL || !request_of(*handle)->persistent) {
         return fault_without_object(MPI_ERR_REQUEST, "MPI_Start");
     }
@@ -239,6 +255,9 @@ int MPI_Startall(int count, MPI_Request *requests)
     ENTER;
     int code = MPI_SUCCESS;
 
+    if (LACKS_ARRAY(requests, count)) {
+        return fault_null(MPI_ERR_REQUEST);
+    }
     for (int i = 0; i < count && code == MPI_SUCCESS; i++) {
         code = MPI_Start(&requests[i]);
     }

@@ -1,6 +1,7 @@
 /* MPI's probes. A matched probe takes a message out of the core, for an MPI_Message. */
 #include "mpi/front/large.h"
 #include "mpi/front/p2p/audit.h"
+#include "mpi/front/types.h"
 #include "mpi/front/waits.h"
 
 #include <stdlib.h>
@@ -71,6 +72,9 @@ static int probe(const char *call, int from, int tag, MPI_Comm comm, bool wait, 
     if (c == NULL) {
         return code;
     }
+    if (flag == NULL || LACKS_STATUS(status)) {
+        return fault_null_on(comm, MPI_ERR_ARG);
+    }
     *flag = 1;
     if (from == MPI_PROC_NULL) {
         describe_nobody(status);
@@ -108,6 +112,9 @@ static int claim(const char *call, int from, int tag, MPI_Comm comm, bool wait, 
 
     if (c == NULL) {
         return code;
+    }
+    if (flag == NULL || out == NULL || LACKS_STATUS(status)) {
+        return fault_null_on(comm, MPI_ERR_REQUEST);
     }
     *flag = 1;
     if (from == MPI_PROC_NULL) {
@@ -148,13 +155,17 @@ int MPI_Mprobe(int from, int tag, MPI_Comm comm, MPI_Message *out, MPI_Status *s
 static int receive(const char *call, void *buffer, int64_t count, MPI_Datatype type, MPI_Message *from,
                    MPI_Status *status, MPI_Request *out)
 {
+    if (from == NULL || LACKS_STATUS(status)) {
+        return fault_null(MPI_ERR_REQUEST);
+    }
     const bool nobody = *from == MPI_MESSAGE_NO_PROC;
     claimed *one = nobody || *from == MPI_MESSAGE_NULL ? NULL : OBJECT_OF(MESSAGE, *from);
     communicator *c = one == NULL ? communicator_of(MPI_COMM_WORLD, call) : one->on;
-    int code = one == NULL && !nobody    ? MPI_ERR_REQUEST
-               : count < 0               ? MPI_ERR_COUNT
-               : fault_is_bad_type(type) ? MPI_ERR_TYPE
-                                         : MPI_SUCCESS;
+    int code = one == NULL && !nobody                         ? MPI_ERR_REQUEST
+               : count < 0                                    ? MPI_ERR_COUNT
+               : fault_is_bad_type(type)                      ? MPI_ERR_TYPE
+               : LACKS_BUFFER(buffer, count, type) && !nobody ? MPI_ERR_BUFFER
+                                                              : MPI_SUCCESS;
 
     if (code != MPI_SUCCESS) {
         return one == NULL ? fault_without_object(code, call) : communicator_error(c, code, call);
@@ -187,4 +198,5 @@ static int receive(const char *call, void *buffer, int64_t count, MPI_Datatype t
 #define IMRECV(COUNT, PLACE) void *buffer, COUNT count, MPI_Datatype type, MPI_Message *from, MPI_Request *out
 BOTH_COUNTS(MPI_Mrecv, MRECV, receive(__func__, buffer, count, TYPE_OF_BUFFER(count, type), from, status, NULL))
 BOTH_COUNTS(MPI_Imrecv, IMRECV,
-            receive(__func__, buffer, count, TYPE_OF_BUFFER(count, type), from, MPI_STATUS_IGNORE, out))
+            out == NULL ? fault_null(MPI_ERR_REQUEST)
+                        : receive(__func__, buffer, count, TYPE_OF_BUFFER(count, type), from, MPI_STATUS_IGNORE, out))

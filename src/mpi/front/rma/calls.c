@@ -119,8 +119,16 @@ static inline __attribute__((always_inline)) int check_target(const window *w, c
     return MPI_SUCCESS;
 }
 
+static bool lacks_buffer(const span *origin)
+{
+    return origin != NULL && LACKS_BUFFER(origin->buffer, origin->count, origin->type);
+}
+
 static int check_types(const call *c, size_t bytes)
 {
+    if (bytes > 0 && (lacks_buffer(c->data) || lacks_buffer(c->result))) {
+        return MPI_ERR_BUFFER;
+    }
     if (c->expected != NULL && (types_flat(c->to.type) == 0 || !abi_can_swap(c->to.type))) {
         return MPI_ERR_TYPE;
     }
@@ -187,7 +195,8 @@ static inline __attribute__((always_inline)) bool copy_directly(window *w, const
 {
     const int rank = c->to.rank;
 
-    if (check_target(w, c) != MPI_SUCCESS || !is_within(w, &c->to, 0, (int64_t)bytes) ||
+    if ((ABI_REFUSES_NULL_BUFFERS && (c->result != NULL ? c->result : c->data)->buffer == NULL) ||
+        check_target(w, c) != MPI_SUCCESS || !is_within(w, &c->to, 0, (int64_t)bytes) ||
         !direct_begin(w, rank, false)) {
         return false;
     }
@@ -420,24 +429,25 @@ static int get_accumulate(const char *name, const span *data, const span *result
 #define RPUT(COUNT, PLACE) PUT(COUNT, PLACE), MPI_Request *later
 #define PUT_CALL           (&(call){.name = __func__, .data = DATA, .to = TARGET, .op = MPI_REPLACE, .is_copy = true})
 BOTH_COUNTS(MPI_Put, PUT, is_done_at_once(PUT_CALL) ? MPI_SUCCESS : perform(PUT_CALL, NULL))
-BOTH_COUNTS(MPI_Rput, RPUT, perform(PUT_CALL, later))
+BOTH_COUNTS(MPI_Rput, RPUT, later == NULL ? window_null(handle) : perform(PUT_CALL, later))
 
 #define GET(COUNT, PLACE)  OF_RESULT(COUNT), OF_TARGET(COUNT), MPI_Win handle
 #define RGET(COUNT, PLACE) GET(COUNT, PLACE), MPI_Request *later
 #define GET_CALL           (&(call){.name = __func__, .result = RESULT, .to = TARGET, .op = MPI_NO_OP, .is_copy = true})
 BOTH_COUNTS(MPI_Get, GET, is_done_at_once(GET_CALL) ? MPI_SUCCESS : perform_and_wait(GET_CALL, false))
-BOTH_COUNTS(MPI_Rget, RGET, perform(GET_CALL, later))
+BOTH_COUNTS(MPI_Rget, RGET, later == NULL ? window_null(handle) : perform(GET_CALL, later))
 
 #define ACCUMULATE(COUNT, PLACE)  OF_DATA(COUNT), OF_TARGET(COUNT), MPI_Op op, MPI_Win handle
 #define RACCUMULATE(COUNT, PLACE) ACCUMULATE(COUNT, PLACE), MPI_Request *later
 #define ACCUMULATE_CALL           (&(call){.name = __func__, .data = DATA, .to = TARGET, .op = op})
 BOTH_COUNTS(MPI_Accumulate, ACCUMULATE, perform(ACCUMULATE_CALL, NULL))
-BOTH_COUNTS(MPI_Raccumulate, RACCUMULATE, perform(ACCUMULATE_CALL, later))
+BOTH_COUNTS(MPI_Raccumulate, RACCUMULATE, later == NULL ? window_null(handle) : perform(ACCUMULATE_CALL, later))
 
 #define GET_ACCUMULATE(COUNT, PLACE)  OF_DATA(COUNT), OF_RESULT(COUNT), OF_TARGET(COUNT), MPI_Op op, MPI_Win handle
 #define RGET_ACCUMULATE(COUNT, PLACE) GET_ACCUMULATE(COUNT, PLACE), MPI_Request *later
 BOTH_COUNTS(MPI_Get_accumulate, GET_ACCUMULATE, get_accumulate(__func__, DATA, RESULT, TARGET, op, NULL))
-BOTH_COUNTS(MPI_Rget_accumulate, RGET_ACCUMULATE, get_accumulate(__func__, DATA, RESULT, TARGET, op, later))
+BOTH_COUNTS(MPI_Rget_accumulate, RGET_ACCUMULATE,
+            later == NULL ? window_null(handle) : get_accumulate(__func__, DATA, RESULT, TARGET, op, later))
 
 int MPI_Fetch_and_op(const void *buffer, void *result_buffer, MPI_Datatype type, int rank, MPI_Aint displacement,
                      MPI_Op op, MPI_Win handle)
@@ -447,6 +457,9 @@ int MPI_Fetch_and_op(const void *buffer, void *result_buffer, MPI_Datatype type,
     const span result = {result_buffer, 1, type};
     const call c = fetching(__func__, &data, &result, (target){handle, rank, displacement, 1, type}, op);
 
+    if (rank != MPI_PROC_NULL && (result_buffer == NULL || (buffer == NULL && op != MPI_NO_OP))) {
+        return window_null(handle);
+    }
     return perform_and_wait(&c, true);
 }
 
@@ -458,6 +471,9 @@ int MPI_Compare_and_swap(const void *buffer, const void *expected, void *result_
     const span result = {result_buffer, 1, type};
     call c = fetching(__func__, &data, &result, (target){handle, rank, displacement, 1, type}, MPI_REPLACE);
 
+    if (rank != MPI_PROC_NULL && (buffer == NULL || expected == NULL || result_buffer == NULL)) {
+        return window_null(handle);
+    }
     c.expected = expected;
     return perform_and_wait(&c, true);
 }

@@ -40,6 +40,13 @@ int window_error(const window *w, int code, const char *call)
     return code;
 }
 
+int window_null(MPI_Win handle)
+{
+    const window *const w = window_of(handle, threads_call);
+
+    return w == NULL ? MPI_ERR_WIN : window_error(w, MPI_ERR_ARG, threads_call);
+}
+
 int MPI_Win_set_errhandler(MPI_Win handle, MPI_Errhandler handler)
 {
     ENTER;

@@ -112,6 +112,9 @@ static int query(const char *call, MPI_Win handle, int rank, MPI_Aint *size, voi
     if (w == NULL) {
         return MPI_ERR_WIN;
     }
+    if (size == NULL || unit == NULL || base == NULL) {
+        return window_null(handle);
+    }
     if (w->flavor == MPI_WIN_FLAVOR_DYNAMIC || (rank != MPI_PROC_NULL && (rank < 0 || rank >= w->all->size))) {
         return window_error(w, w->flavor == MPI_WIN_FLAVOR_DYNAMIC ? MPI_ERR_RMA_FLAVOR : MPI_ERR_RANK, call);
     }

@@ -395,5 +395,8 @@ int MPI_Win_test(MPI_Win handle, int *flag)
 {
     ENTER;
 
+    if (flag == NULL) {
+        return window_null(handle);
+    }
     return end_exposure(handle, false, flag, __func__);
 }

@@ -155,7 +155,7 @@ void windows_finalize(void)
 /* What all flavors have in common. MPI allocates the handle's window, since it cannot create one
  * over given memory for a single rank. NULL: *code is what the program gets. */
 static window *begin(const char *call, MPI_Comm comm, int flavor, MPI_Aint size, MPI_Aint unit, MPI_Info info,
-                     int *code)
+                     bool lacks_pointer, int *code)
 {
     communicator *c = communicator_within(comm, call);
     MPI_Comm all;
@@ -164,6 +164,10 @@ static window *begin(const char *call, MPI_Comm comm, int flavor, MPI_Aint size,
 
     *code = MPI_ERR_COMM;
     if (c == NULL) {
+        return NULL;
+    }
+    if (lacks_pointer) {
+        *code = fault_null_on(comm, MPI_ERR_WIN);
         return NULL;
     }
     if (size < 0 || unit < 1) {
@@ -236,7 +240,8 @@ static int create(const char *call, void *base, MPI_Aint size, MPI_Aint unit, MP
                   MPI_Win *out)
 {
     int code;
-    window *w = begin(call, comm, MPI_WIN_FLAVOR_CREATE, size, unit, info, &code);
+    window *w = begin(call, comm, MPI_WIN_FLAVOR_CREATE, size, unit, info,
+                      out == NULL || (ABI_REFUSES_NULL_BUFFERS && LACKS_ARRAY(base, size)), &code);
 
     if (w == NULL) {
         return code;
@@ -249,7 +254,7 @@ static int allocate(const char *call, MPI_Aint size, MPI_Aint unit, MPI_Info inf
                     MPI_Win *out)
 {
     int code;
-    window *w = begin(call, comm, MPI_WIN_FLAVOR_ALLOCATE, size, unit, info, &code);
+    window *w = begin(call, comm, MPI_WIN_FLAVOR_ALLOCATE, size, unit, info, out == NULL || base == NULL, &code);
 
     if (w == NULL) {
         return code;
@@ -268,7 +273,7 @@ int MPI_Win_create_dynamic(MPI_Info info, MPI_Comm comm, MPI_Win *out)
 {
     ENTER;
     int code;
-    window *w = begin("MPI_Win_create_dynamic", comm, MPI_WIN_FLAVOR_DYNAMIC, 0, 1, info, &code);
+    window *w = begin("MPI_Win_create_dynamic", comm, MPI_WIN_FLAVOR_DYNAMIC, 0, 1, info, out == NULL, &code);
 
     return w == NULL ? code : hand_out(w, out);
 }
@@ -279,7 +284,7 @@ static int allocate_shared(const char *call, MPI_Aint size, MPI_Aint unit, MPI_I
     char apart[8] = "false";
     int has = 0;
     int code;
-    window *w = begin(call, comm, MPI_WIN_FLAVOR_SHARED, size, unit, info, &code);
+    window *w = begin(call, comm, MPI_WIN_FLAVOR_SHARED, size, unit, info, out == NULL || base == NULL, &code);
 
     if (w == NULL) {
         return code;
@@ -306,6 +311,10 @@ BOTH_COUNTS(MPI_Win_allocate_shared, ALLOCATE, allocate_shared(__func__, size, u
 int MPI_Win_free(MPI_Win *handle)
 {
     ENTER;
+
+    if (handle == NULL) {
+        return fault_null(MPI_ERR_WIN);
+    }
     window *w = find(*handle); /* a void one may be freed */
     window **at = &windows;
     int code;
@@ -363,6 +372,10 @@ int MPI_Win_detach(MPI_Win handle, const void *base)
 int MPI_Win_get_group(MPI_Win handle, MPI_Group *out)
 {
     ENTER;
+
+    if (out == NULL) {
+        return window_null(handle);
+    }
     const window *w = window_of(handle, __func__);
 
     return w == NULL ? MPI_ERR_WIN : MPI_Comm_group(w->all->own, out);

@@ -136,6 +136,8 @@ void windows_finalize(void);
 void window_errors_are_fatal(MPI_Win handle);
 /* Calls the window's handler, and returns the code if that returns. */
 int window_error(const window *w, int code, const char *call);
+/* As fault_null, for a call on a window. */
+__attribute__((cold)) int window_null(MPI_Win handle);
 
 /* ---------------------------------------------------------------- order.c */
 
