@@ -143,5 +143,10 @@ expect_text "$err" 'descriptor 3 .* other bytes' "$what"
 prepare "the jobserver of make" '. ./gate a; read -r -n 1 token <&3; printf $token >&4; . ./gate b; echo $token'
 kill_line 'mkfifo queue; exec 3<>queue 4>queue; printf + >&4; MAKEFLAGS=--jobserver-auth=3,4 $C bash job' snapshot
 expect_output +
+
+prepare "the command returns before its background job" 'read -r a; echo $a >&3; sh gate a 3>&- >/dev/null 2>&1 &'
+run_line 'seq 3 | { $C bash job 3>&1 >/dev/null | cat; cat; }'
+expect_output "1 2 3"
+touch "$room/open-a"
 expect_none_left "the end"
 report

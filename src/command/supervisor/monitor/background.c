@@ -1,5 +1,6 @@
 #include "command/supervisor/monitor/background.h"
 
+#include "command/supervisor/stdin/further.h"
 #include "command/supervisor/stdin/stream.h"
 #include "command/supervisor/transparent.h"
 #include "command/supervisor/waiter.h"
@@ -44,6 +45,7 @@ cairn_status cairn_background_follow(cairn_monitor_control *control, const cairn
     }
     cairn_status status = cairn_transparent_show_so_far(plan->output, control, error);
 
+    status = status == CAIRN_OK ? cairn_further_leave(plan->input, left.streams, error) : status;
     if (status == CAIRN_OK && input != NULL && input->source != NULL &&
         ((left.streams & cairn_given_bit(STDIN_FILENO)) == 0 || isatty(STDIN_FILENO))) {
         status = cairn_input_stream_end(input, error);

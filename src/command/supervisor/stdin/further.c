@@ -4,6 +4,7 @@
 #include "foundation/os/durable.h"
 #include "foundation/os/file.h"
 #include "foundation/os/given.h"
+#include "foundation/os/given_end.h"
 #include "foundation/os/proc.h"
 #include "foundation/os/time.h"
 #include "foundation/rundir/paths.h"
@@ -25,6 +26,7 @@ typedef struct further_pipe {
     const cairn_given *given;
     cairn_input_stream stream; /* a sink uses only its feed and its pipe */
     cairn_input_source source;
+    bool is_unused; /* no process of the job has it any more */
 } further_pipe;
 
 static further_pipe *pipes;
@@ -214,6 +216,9 @@ static cairn_status feed_sink(further_pipe *p, cairn_error *error)
         last = feed->fed;
         status = cairn_input_feed_move(feed, &p->stream.pipe, error);
     }
+    if (p->is_unused && feed->fed == feed->copy.bytes) {
+        cairn_close(&p->stream.pipe);
+    }
     if (feed->fed != first) {
         cairn_given_ring(CAIRN_GIVEN_NEWS);
     }
@@ -241,6 +246,20 @@ cairn_status cairn_further_serve(const cairn_job_input *input, const struct poll
             status = cairn_input_stream_consume(&p->stream, error);
         } else {
             status = cairn_input_stream_serve(&p->stream, news, is_interrupted, error);
+        }
+    }
+    return status;
+}
+
+cairn_status cairn_further_leave(const cairn_job_input *input, uint32_t used, cairn_error *error)
+{
+    cairn_status status = cairn_input_stream_consume(input->stream, error);
+
+    for (further_pipe *p = pipes; p != NULL && status == CAIRN_OK; p = p->next) {
+        p->is_unused = (used & cairn_given_bit(p->given->number)) == 0;
+        status = is_sink(p) ? feed_sink(p, error) : cairn_input_stream_consume(&p->stream, error);
+        if (p->is_unused) {
+            p->stream.source = p->stream.origin = NULL;
         }
     }
     return status;

@@ -246,15 +246,18 @@ static const char *start_path(const given_set *set, char path[static CAIRN_PATH_
     return path;
 }
 
-/* Standard input alone needs no record, unless it has a position. */
+/* Standard input alone needs no record, if `cairn resume` gives the same: a copy, or /dev/null. */
 static void write_start(given_set *set)
 {
     char path[CAIRN_PATH_BYTES];
+    const cairn_given_state *const input = &set->items[0].state;
+    const bool has_copy = input->kind == CAIRN_GIVEN_SOURCE || input->kind == CAIRN_GIVEN_TERMINAL;
     cairn_pack state = {0};
 
-    if (set->count == 1 && set->items[0].state.kind != CAIRN_GIVEN_FILE) {
+    if (set->count == 1 && (has_copy || strcmp(input->path, "/dev/null") == 0)) {
         return;
     }
+    (void)cairn_make_directories(cairn_path_parent(path, start_path(set, path)), NULL);
     pack_items(set, &state);
     (void)cairn_given_start_write(start_path(set, path), &state, &set->context.error);
     free(state.data);
