@@ -592,10 +592,12 @@ static void end_input(const cairn_job_input *input, cairn_verdict *verdict)
     if (verdict->outcome == CAIRN_OUTCOME_DONE) {
         cairn_input_stream_finish(input->stream);
     }
-    if (verdict->outcome == CAIRN_OUTCOME_STOPPED) {
+    if (verdict->outcome == CAIRN_OUTCOME_RESTART) {
+        return;
+    }
+    if (verdict->outcome != CAIRN_OUTCOME_DONE && !verdict->is_own) {
         cairn_further_put_back(input);
-    } else if ((verdict->outcome == CAIRN_OUTCOME_DONE || verdict->outcome == CAIRN_OUTCOME_ENDED) &&
-               cairn_further_flush(input, &error) != CAIRN_OK) {
+    } else if (cairn_further_flush(input, &error) != CAIRN_OK) {
         *verdict = verdict_on_input(&error);
     }
 }

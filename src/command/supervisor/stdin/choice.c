@@ -349,9 +349,14 @@ static cairn_status use_earlier_copy(cairn_job_input *input, const cairn_run *ru
 
 static cairn_status use_new_copy(cairn_job_input *input, const cairn_run *run, const char *dir, cairn_error *error)
 {
-    const cairn_input_source *const source = cairn_input_source_get();
+    cairn_input_source *const source = cairn_input_source_get();
     const cairn_status status = new_stream(input, run, dir, error);
 
+    if (source->consumed.bytes > 0 && source->consumed.bytes >= source->offset) {
+        cairn_input_copy_close(&input->earlier);
+        input->earlier = source->consumed;
+        source->consumed.bytes = 0;
+    }
     return status == CAIRN_OK ? create_copy(input, source->offset, source->kind == CAIRN_SOURCE_TERMINAL, error)
                               : status;
 }

@@ -11,6 +11,8 @@
 #ifndef CAIRN_SUPERVISOR_STDIN_SOURCE_H
 #define CAIRN_SUPERVISOR_STDIN_SOURCE_H
 
+#include "foundation/rundir/stdin/copy.h"
+
 #include <cairn/status.h>
 #include <stdbool.h>
 #include <stddef.h>
@@ -30,15 +32,16 @@ typedef enum cairn_input_source_kind {
 typedef struct cairn_input_source {
     cairn_input_source_kind kind;
     int fd;
-    int writes;      /* an epoll set that has an event after each write */
-    uint64_t start;  /* of the input in a file */
-    bool is_peeking; /* the window has not been consumed */
-    bool is_exact;   /* only what the job reads is to be consumed */
-    bool wants_line; /* the job waits for one from an exact terminal */
-    bool is_full;    /* the window shows no more until it is moved */
-    bool has_ended;  /* nothing follows the window */
-    bool is_shared;  /* another process has taken bytes that the window showed */
-    uint64_t offset; /* of the window in the input */
+    int writes;                /* an epoll set that has an event after each write */
+    uint64_t start;            /* of the input in a file */
+    bool is_peeking;           /* the window has not been consumed */
+    bool is_exact;             /* only what the job reads is to be consumed */
+    bool wants_line;           /* the job waits for one from an exact terminal */
+    bool is_full;              /* the window shows no more until it is moved */
+    bool has_ended;            /* nothing follows the window */
+    bool is_shared;            /* another process has taken bytes that the window showed */
+    uint64_t offset;           /* of the window in the input */
+    cairn_input_copy consumed; /* stays open for a second start, which may be in another DIR */
     size_t bytes;
     char data[CAIRN_SOURCE_BYTES];
 } cairn_input_source;

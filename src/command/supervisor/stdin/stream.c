@@ -268,7 +268,11 @@ void cairn_input_stream_free(cairn_input_stream *stream)
 {
     if (stream != NULL) {
         cairn_close(&stream->pipe);
-        cairn_input_copy_close(&stream->copy);
+        if (stream->origin != NULL && stream->origin->offset > 0) {
+            stream->origin->consumed = stream->copy;
+        } else {
+            cairn_input_copy_close(&stream->copy);
+        }
         cairn_input_copy_close(&stream->feed.copy);
         free(stream);
     }
