@@ -87,8 +87,8 @@ done
 [ "$(grep -c ' slots=1$' "$work/run/log/hosts")" = 2 ] || show=$work/run/log/hosts fail "$what: other hosts"
 expect_no_text "$work/log" 'Forwarding|warning' "$what"
 
-begin_case "qrsh is refused"
-submit "cairn --script sh -c 'qrsh -inherit -V \$HOSTNAME true'" -pe mpi 2
+begin_case "qrsh is refused with --no-native"
+submit "cairn --no-native --script sh -c 'qrsh -inherit -V \$HOSTNAME true'" -pe mpi 2
 expect_status 2
 expect_text "$work/log" 'qrsh is a launcher that Cairn does not support' "$what"
 report

@@ -116,6 +116,7 @@ cairn_status cairn_companion_choose(cairn_program *program, const cairn_run_opti
     const cairn_inspection found = cairn_inspect_with_front(executable, cairn_path_parent(tools, program->companion));
     program->may_be_serial = !found.uses_mpi;
     program->uses_gpu = found.uses_gpu;
+    program->found = found;
     program->uses_open_mpi = found.family == CAIRN_MPI_OPEN_MPI;
     if (options->kind.is_script) { /* its commands keep their own MPI */
         program->kind = CAIRN_PROGRAM_TRANSPARENT;
@@ -128,6 +129,10 @@ cairn_status cairn_companion_choose(cairn_program *program, const cairn_run_opti
     }
     if (found.uses_mpi && check_front(executable, &found, error) != CAIRN_OK) {
         return CAIRN_E_INVALID;
+    }
+    if (options->kind.is_step && !options->no_native && (found.has_static_mpi || found.missing > 0)) {
+        program->kind = CAIRN_PROGRAM_TRANSPARENT; /* it runs natively if it must */
+        return CAIRN_OK;
     }
     const char *const cure = cairn_companion_static_cure(&found);
     if (cure != NULL && options->in_place) {

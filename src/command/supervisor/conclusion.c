@@ -3,6 +3,7 @@
 #include "command/supervisor/state.h"
 
 #include "command/supervisor/input_files/named.h"
+#include "command/supervisor/launcher/layout.h"
 #include "command/supervisor/launcher/preload.h"
 #include "command/supervisor/restart/back.h"
 #include "command/supervisor/restart/connections.h"
@@ -18,6 +19,8 @@
 #include "foundation/rundir/config.h"
 #include "foundation/rundir/ending.h"
 #include "foundation/rundir/paths.h"
+#include "foundation/rundir/steps/home.h"
+#include "foundation/rundir/steps/native.h"
 #include "foundation/rundir/steps/step.h"
 #include "foundation/rundir/steps/ties.h"
 
@@ -64,6 +67,10 @@ static void blame_cluster(supervisor *s, const cairn_evidence *evidence, cairn_v
     const cairn_report *const report = &evidence->report;
     const bool has_failed_to_start = verdict->outcome == CAIRN_OUTCOME_FAILED && evidence->ranks.joined == 0;
 
+    if (s->options.kind.is_native && verdict->is_own && !verdict->is_requested &&
+        cairn_allocation_find_lost(allocation, &s->hosts, &s->console)) {
+        *verdict = cairn_verdict_restart("the launcher has failed, and a host was lost");
+    }
     if (verdict->outcome != CAIRN_OUTCOME_RESTART && !has_failed_to_start) {
         return;
     }
@@ -355,6 +362,39 @@ static void blame_tied_step(const supervisor *s, cairn_verdict *verdict)
     }
 }
 
+/* Whether the ranks have rolled back to their start, because they need their own MPI. */
+static bool must_fall_back(const supervisor *s, const cairn_verdict *verdict)
+{
+    char home[CAIRN_PATH_BYTES];
+
+    return s->options.layout != NULL && !s->options.kind.is_native && verdict->outcome != CAIRN_OUTCOME_DONE &&
+           cairn_native_read(cairn_call_home(home, s->options.dir, s->run.record->run, s->options.kind.is_step),
+                             (char[CAIRN_NATIVE_REASON_BYTES]){0});
+}
+
+/* Prepares the next launch to run the launcher natively. Returns CONTINUE, or an exit status. */
+static int fall_back(supervisor *s)
+{
+    const cairn_layout *const layout = s->options.layout;
+    cairn_error error;
+
+    (void)cairn_transparent_show_rest(s->output, &s->control, CAIRN_VERDICT(STOPPED));
+    if (cairn_output_sync(s->output, &s->console, &error) == CAIRN_OK &&
+        layout->fall_back(layout->context, &s->options, &error) == CAIRN_OK) {
+        cairn_output_close(s->output);
+        s->output = NULL;
+        s->run.record->transparent = 1;
+        s->run.newest_snapshot = 0;
+        s->run.has_state = false;
+        if (s->options.launcher->probe(&s->options, &s->program, &s->traits, &error) == CAIRN_OK &&
+            cairn_transparent_prepare(&s->run, &s->output, &error) == CAIRN_OK) {
+            return CONTINUE;
+        }
+    }
+    cairn_console_print(&s->console, CAIRN_ERROR, "%s", error.text);
+    return cairn_exit_code(error.status);
+}
+
 int cairn_conclude_launch(supervisor *s, const cairn_monitor *monitor, cairn_verdict verdict)
 {
     const cairn_evidence *const evidence = cairn_monitor_evidence(monitor);
@@ -369,6 +409,14 @@ int cairn_conclude_launch(supervisor *s, const cairn_monitor *monitor, cairn_ver
     }
     if (s->only_rolls_back && has_rolled_back(s->options.dir)) {
         return CAIRN_EXIT_AGAIN;
+    }
+    if (must_fall_back(s, &verdict)) {
+        const int exit_status = fall_back(s);
+
+        if (exit_status != CONTINUE || s->control.shutdown.phase == CAIRN_SHUTDOWN_NONE) {
+            return exit_status;
+        }
+        verdict = CAIRN_VERDICT(STOPPED);
     }
     blame_tied_step(s, &verdict);
     if (verdict.outcome != CAIRN_OUTCOME_STOPPED && !verdict.is_requested && !verdict.is_of_output &&

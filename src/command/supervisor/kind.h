@@ -24,6 +24,8 @@ typedef struct cairn_run_kind {
     bool outlasts_failure;
     /* The command is one call of a launcher, whose ranks are the run's (launcher_run.h). */
     bool is_launcher;
+    /* Of that or of a step: the only rank is the launcher itself (rundir/steps/native.h). */
+    bool is_native;
 } cairn_run_kind;
 
 extern const cairn_run_kind cairn_named_run;       /* `cairn run`; all properties are false */

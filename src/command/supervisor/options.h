@@ -102,6 +102,8 @@ typedef struct cairn_run_options {
     double grace;        /* seconds for the last snapshot after a request to stop; < 0: by its cost */
     double base_grace;   /* the least that follows from the cost */
 
+    bool no_native; /* a launcher whose ranks cannot be saved is an error (rundir/steps/native.h) */
+
     /* Launching. */
     const struct cairn_launcher *launcher;
     const char *launcher_arguments; /* quoted as in a shell */

@@ -396,13 +396,13 @@ static cairn_status open_streams(cairn_job_output *o, const char *directory, con
     return status == CAIRN_OK ? cairn_format_claim_directory(directory, CAIRN_OUTPUT_FORMAT, error) : status;
 }
 
-/* With --undo-files, an earlier start may have had more ranks. */
+/* With --undo-files, and before a launcher ran natively, an earlier start may have had more ranks. */
 static uint32_t count_ranks(const char *directory, const cairn_run_options *options)
 {
     uint64_t *ranks = NULL;
     size_t count = 0;
 
-    if (options->kind.ranks_keep_journal) {
+    if (options->kind.ranks_keep_journal || options->kind.is_native) {
         (void)cairn_rundir_list(directory, RUNDIR_RANK_OUTPUT, &ranks, &count, NULL);
     }
     const uint32_t earlier = count > 0 && ranks[0] < RANKS_MAX ? (uint32_t)ranks[0] + 1 : 0;
@@ -422,6 +422,14 @@ cairn_status cairn_output_open(cairn_job_output **out, const char *directory, co
     *o = (cairn_job_output){
         .console = console, .ranks = count_ranks(directory, options), .slots = {{.file = -1}, {.file = -1}}};
 
+    if (options->kind.is_native) {
+        char errors[CAIRN_PATH_BYTES];
+
+        (void)cairn_rundir_child(errors, cairn_path_parent(errors, directory), RUNDIR_ERRORS, 0, NULL);
+        const uint32_t count = count_ranks(errors, options);
+
+        o->ranks = count > o->ranks ? count : o->ranks;
+    }
     if (cairn_config_is_set(CONFIG_OWN_LOG)) {
         cairn_neighbours_declare_own_log();
         cairn_config_set(CONFIG_OWN_LOG, NULL); /* it does not hold for the commands of the script */

@@ -83,7 +83,8 @@ bool chooser_bind_library(chooser_binding *binding)
 
 static void *if_starting(const char *name, const void *refuse)
 {
-    static const char *const starting[] = {"MPI_Init", "MPI_Init_thread", "MPI_Session_init"};
+    static const char *const starting[] = {"MPI_Init",          "MPI_Init_thread", "MPI_Session_init", "shmem_init",
+                                           "shmem_init_thread", "start_pes",       "oshmem_shmem_init"};
 
     for (size_t i = 0; i < CAIRN_COUNT_OF(starting); i++) {
         if (strcmp(name + is_profiling_name(name), starting[i]) == 0) {

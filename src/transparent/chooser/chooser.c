@@ -43,11 +43,20 @@ const char *sanitizer_options(void)
 static void refuse(void)
 {
     if (cairn_agent_owner() > 0) {
+        cairn_agent_need_own_mpi();
         cairn_agent_note_refusal(refusal);
     } else {
         (void)dprintf(STDERR_FILENO, "cairn: %s\n", refusal);
     }
     _exit(CAIRN_EXIT_USAGE);
+}
+
+/* OpenSHMEM reaches the other ranks without MPI's functions. Some compilers link it in any case. */
+static void refuse_openshmem(void)
+{
+    (void)snprintf(refusal, sizeof refusal, "%.40s uses OpenSHMEM, which Cairn does not support",
+                   program_invocation_short_name);
+    refuse();
 }
 
 __attribute__((format(printf, 2, 3))) static void block(const cairn_symbols *libmpi, const char *format, ...)
@@ -140,6 +149,10 @@ void object_loaded(void)
         choose(&object, family);
     } else if (is_bound) {
         chooser_bind_objects(&binding, &object);
+    }
+    if (family == CAIRN_MPI_NONE && cairn_symbols_find(&object, "shmem_barrier_all") != NULL &&
+        cairn_agent_owner() > 0) {
+        chooser_block(&object, refuse_openshmem);
     }
     errno = error_number;
 }

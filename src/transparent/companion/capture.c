@@ -23,6 +23,7 @@
 #include "rank/snapshot/captured.h"
 #include "transparent/companion/awaited.h"
 #include "transparent/companion/connections/connections.h"
+#include "transparent/companion/native.h"
 #include "transparent/companion/part.h"
 #include "transparent/image/host/files.h"
 
@@ -118,6 +119,9 @@ static cairn_status stop_program(companion *c, cairn_error *error)
 {
     if (c->is_ending) {
         return cairn_fail(error, CAIRN_E_PEER, "the run ends");
+    }
+    if (native_is_on()) { /* its MPI would be disturbed for nothing */
+        return part_check_ties(c, 0, error);
     }
     if (program_observe(c) != PROGRAM_RUNS) {
         return CAIRN_OK;
@@ -327,12 +331,12 @@ static cairn_status sync_files(void *context, cairn_error *error)
 }
 
 /* Drops the journal's entries that no remaining snapshot needs. A provisional step of a job script
- * keeps them all, since it may have to roll back to its start. */
+ * keeps them all, since it may have to roll back to its start. So may ranks that need their own MPI. */
 static void pruned(void *context, uint64_t oldest_snapshot)
 {
     const companion *const c = context;
 
-    if (!c->is_step || cairn_provisional_attempt(c->process->dir) == 0) {
+    if ((!c->is_step || cairn_provisional_attempt(c->process->dir) == 0) && !native_keeps_start(c)) {
         cairn_journal_prune(c->journal, oldest_snapshot);
     }
 }

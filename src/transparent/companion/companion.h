@@ -68,6 +68,7 @@ typedef struct program {
     double born_at;             /* cairn_monotonic() at which it was 0 */
     uint32_t frozen_samples;    /* in a row that found one of its processes stopped */
     pid_t without_agent;        /* in a script's last sample; 0: no process was */
+    bool needs_own_mpi;         /* for the reason in `failure` (native.h) */
     bool is_script_after_all;   /* it is refused for calling a launcher */
     bool is_unfiltered;         /* one was static, or had no agent in the sample before, either */
     _Atomic int static_samples; /* a static command that has started counts until so many more */

@@ -18,6 +18,7 @@
 #include "foundation/rundir/paths.h"
 #include "rank/membership/membership.h"
 #include "transparent/companion/connections/connections.h"
+#include "transparent/companion/native.h"
 #include "transparent/companion/task.h"
 
 #include <errno.h>
@@ -67,7 +68,8 @@ void ending_write(const companion *c)
 
 /* Waits until all ranks are ending. The reason may be that Cairn has taken a job script for a
  * rank's program, or the reverse. If no snapshot is lost by that, the ranks then roll the files
- * back, so that the supervisor can start the command again in the other mode. */
+ * back, so that the supervisor can start the command again in the other mode. They also do so
+ * if one needs its own MPI (native.h). */
 static cairn_status await_others(companion *c)
 {
     char path[CAIRN_PATH_BYTES];
@@ -75,11 +77,15 @@ static cairn_status await_others(companion *c)
     cairn_error error;
 
     cairn_snapshot_get_stats(c->process, &stats);
-    enum { HAS_WRONG_MODE, HAS_SNAPSHOT, FLAGS };
-    uint64_t any[FLAGS] = {
-        [HAS_WRONG_MODE] = c->program.is_script_after_all, [HAS_SNAPSHOT] = c->snapshot > 0 || stats.attempts > 0};
+    enum { HAS_WRONG_MODE, HAS_SNAPSHOT, NEEDS_OWN_MPI, FLAGS };
+    uint64_t any[FLAGS] = {[HAS_WRONG_MODE] = c->program.is_script_after_all,
+                           [HAS_SNAPSHOT] = c->snapshot > 0 || stats.attempts > 0,
+                           [NEEDS_OWN_MPI] = c->program.needs_own_mpi ? c->count - c->rank : 0};
     const cairn_status status = cairn_allreduce(c->process, any, any, FLAGS, CAIRN_U64, CAIRN_MAX);
 
+    if (status == CAIRN_OK && any[NEEDS_OWN_MPI] != 0 && (c->has_task || c->is_script)) {
+        return native_fall_back(c, c->count - (uint32_t)any[NEEDS_OWN_MPI]);
+    }
     if (status != CAIRN_OK || any[HAS_WRONG_MODE] == 0 || any[HAS_SNAPSHOT] != 0 ||
         cairn_journal_undo(c->journal, (cairn_journal_position){0}, &error) != CAIRN_OK) {
         return status;
@@ -112,7 +118,8 @@ cairn_status ending_confirm(companion *c)
     }
     /* Status 0 and the result of a step (one call of mpirun in a job script) are final, so all
      * output must be stored first. */
-    const bool writes_late = p->recover || c->exit_status == 0 || c->is_step || c->program.is_script_after_all;
+    const bool writes_late =
+        p->recover || c->exit_status == 0 || c->is_step || c->program.is_script_after_all || c->program.needs_own_mpi;
 
     if (!writes_late) {
         ending_write(c);
@@ -198,6 +205,11 @@ static bool end_on_repeated_crash(companion *c, int signal)
 {
     if (!crash_is_signal(signal) || crash_count(c) <= 1) {
         return false;
+    }
+    if (signal == SIGSEGV && task_field(TASK_HAS_GPU) != NULL) {
+        c->program.needs_own_mpi = true;
+        c->program.failure =
+            (cairn_ending){.text = "a rank keeps crashing, perhaps because it sends GPU-aware messages"};
     }
     cairn_ending ending = {.status = task_status_on_signal(signal), .is_own = true};
 

@@ -18,6 +18,7 @@
 #include "rank/runtime/proxy.h"
 #include "transparent/companion/cores.h"
 #include "transparent/companion/given/given.h"
+#include "transparent/companion/native.h"
 #include "transparent/companion/part.h"
 #include "transparent/companion/script.h"
 #include "transparent/companion/task.h"
@@ -245,7 +246,7 @@ static cairn_status open_parts(companion *c, cairn_error *error)
         return status;
     }
     const uint32_t step = (uint32_t)cairn_config_number(CONFIG_STEP, 0);
-    const cairn_journal_options options = {
+    cairn_journal_options options = {
         .directory = journal,
         .unclaimed = unclaimed,
         .run_dir = c->process->dir,
@@ -276,6 +277,9 @@ static cairn_status open_parts(companion *c, cairn_error *error)
         .is_stopping = is_stopping,
         .temporary_bytes = (uint64_t)(cairn_config_number(CONFIG_TEMPORARY_SIZE, TEMPORARY_MIB) * (1 << 20)),
         .context = c};
+    if (native_is_on()) {
+        options.is_exempt = native_is_session;
+    }
     cairn_mapped_files_trust(is_restored, c);
     cairn_descriptors_follow_inputs(&(cairn_writable_inputs){is_input, recall_input, c});
     if (cairn_config_flag(CONFIG_SCRIPT) || cairn_config_flag(CONFIG_STEP)) {

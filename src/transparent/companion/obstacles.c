@@ -9,6 +9,7 @@
 #include "foundation/os/notify.h"
 #include "foundation/rundir/requests/news.h"
 #include "foundation/rundir/steps/provisional.h"
+#include "transparent/companion/native.h"
 
 #include <inttypes.h>
 #include <string.h>
@@ -115,6 +116,9 @@ static void report_for_program(const companion *c, const cairn_refusal *found)
 
 static void report(const companion *c, const cairn_refusal *found)
 {
+    if (native_is_on()) { /* the supervisor has warned */
+        return;
+    }
     if (c->is_step) {
         report_for_step(c, found);
     } else if (!c->is_script) {

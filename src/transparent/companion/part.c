@@ -9,6 +9,7 @@
 #include "foundation/rundir/steps/ties.h"
 #include "rank/membership/membership.h"
 #include "rank/runtime/idle.h"
+#include "transparent/companion/native.h"
 #include "transparent/companion/task.h"
 
 #include <inttypes.h>
@@ -48,6 +49,9 @@ cairn_status part_check_ties(const companion *c, uint64_t attempt, cairn_error *
 {
     uint64_t step = 0;
 
+    if (native_is_on()) {
+        return cairn_fail(error, CAIRN_E_STATE, "it runs with its own launcher and MPI (%s)", task_field(TASK_NATIVE));
+    }
     if (c->is_step && cairn_tie_read(c->process->dir) != 0) {
         return cairn_fail(error, CAIRN_E_STATE,
                           "its step talks to the script or to another step through a FIFO or a socket; " JOIN_ADVICE);
@@ -122,7 +126,9 @@ void part_read_requests(companion *c)
 
 static void send_signal(const companion *c, int signal)
 {
-    if (c->program.tree != NULL) {
+    if (c->program.tree != NULL && native_is_on()) {
+        cairn_tree_signal(c->program.tree, signal);
+    } else if (c->program.tree != NULL) {
         cairn_tree_signal_all(c->program.tree, signal); /* as mpirun does */
     }
 }

@@ -28,7 +28,7 @@ void step_deliver_signals(companion *c, step_signals *signals);
 bool step_has_died_of_signal(companion *c, const step_signals *signals);
 
 /* Refuses an attempt of a tied step, or of a script with such a step (rundir/steps/ties.h). The program
- * is stopped. With attempt 0 this is only a look. */
+ * is stopped. It also refuses any attempt of a launcher that runs natively. With attempt 0 this is only a look. */
 cairn_status part_check_ties(const companion *c, uint64_t attempt, cairn_error *error);
 /* Collective, after the undo. The launch of a reopened step ends there. */
 cairn_status step_end_if_reopened(companion *c);

@@ -14,6 +14,7 @@
 #include "foundation/rundir/steps/step.h"
 #include "foundation/rundir/unfit.h"
 #include "transparent/companion/connections/connections.h"
+#include "transparent/companion/native.h"
 #include "transparent/companion/script.h"
 #include "transparent/companion/task.h"
 
@@ -139,6 +140,9 @@ static cairn_status start(companion *c, const cairn_tree_options *options, cairn
     if (c->is_script) {
         return script_start(c, options, error);
     }
+    if (native_is_on()) {
+        return native_start(c, options, error);
+    }
     if (task_add_exports(c, error) != CAIRN_OK) {
         return error->status;
     }
@@ -185,6 +189,7 @@ cairn_status program_launch(companion *c, cairn_error *error)
     own->keeps_end_unsaved = false;
     own->leftovers = (cairn_leftovers){0};
     own->is_script_after_all = false;
+    own->needs_own_mpi = false;
     own->child_signal = 0;
     own->missed_at = 0;
     own->frozen_samples = 0;
@@ -251,6 +256,7 @@ cairn_status program_end(companion *c, cairn_error *error)
         status = cairn_streams_drain(c->streams, error);
         cairn_streams_end_output(c->streams);
         cairn_relay_watch(c->relay, NULL);
+        native_end(c);
     }
     cairn_inputs_unwatch(c->inputs);
     cairn_tree_free(c->program.tree);
@@ -430,6 +436,7 @@ static bool may_have_obeyed(const companion *c)
 static program_state refused(program *own)
 {
     own->is_script_after_all = cairn_tree_is_script_after_all(own->tree);
+    own->needs_own_mpi = cairn_tree_needs_own_mpi(own->tree);
     own->failure = (cairn_ending){.status = cairn_tree_refusal_status(own->tree)};
     (void)snprintf(own->failure.text, sizeof own->failure.text, "%s", cairn_tree_refusal(own->tree));
     return PROGRAM_FAILED;
@@ -458,7 +465,8 @@ static program_state judge(companion *c)
     if (cairn_tree_refusal(own->tree) != NULL) { /* at once: a script may ignore the exit status */
         return refused(own);
     }
-    if (has_bypassed_front(c)) {
+    if (!native_is_on() && has_bypassed_front(c)) {
+        own->needs_own_mpi = true;
         own->failure = (cairn_ending){.status = CAIRN_EXIT_USAGE, .text = CAIRN_BYPASS_MESSAGE};
         return PROGRAM_FAILED;
     }

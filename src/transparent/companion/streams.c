@@ -10,6 +10,7 @@
 #include "foundation/rundir/paths.h"
 #include "foundation/rundir/steps/streams.h"
 #include "transparent/companion/given/given.h"
+#include "transparent/companion/native.h"
 #include "transparent/companion/streams/parts.h"
 #include "transparent/image/descriptors/sockets/closed.h"
 #include "transparent/image/terminal.h"
@@ -199,6 +200,7 @@ static double give_way(cairn_streams *s)
     double due = inlet_give_way(&s->inlet, &s->error);
 
     for (unsigned i = 0; i < s->outlet_count; i++) {
+        due = fmin(due, outlet_end_repeat(&s->outlets[i], cairn_monotonic(), &s->error));
         due = fmin(due, outlet_give_way(&s->outlets[i], &s->error));
     }
     return s->error.status == CAIRN_OK ? due : 0;
@@ -348,6 +350,7 @@ static cairn_status read_layout(cairn_streams *s, const char *dir, const char *r
     log_find(s->logs[0], STDOUT_FILENO);
     log_find(s->logs[1], STDERR_FILENO);
     s->errors = layout.errors;
+    s->outlets[0].is_merged = s->outlets[1].is_merged = native_is_on();
     s->outlet_count = layout.errors == CAIRN_ERRORS_APART ? 2 : 1;
     s->inlet.has_input =
         !cairn_config_flag(CONFIG_SCRIPT) &&
@@ -568,15 +571,16 @@ bool cairn_streams_before_open(cairn_streams *streams, const char *path)
 static cairn_status sync_outlet(cairn_streams *s, stream_outlet *o, cairn_error *error)
 {
     (void)pthread_mutex_lock(&s->mutex);
+    (void)outlet_end_repeat(o, INFINITY, &s->error);
     const int file = o->needs_sync ? o->file.fd : -1;
     const bool is_name_durable = o->is_name_durable;
     const cairn_output_position written = o->written;
     const uint64_t epoch = o->file.epoch;
     o->needs_sync = false;
-    (void)pthread_mutex_unlock(&s->mutex);
     if (file < 0) {
-        return CAIRN_OK;
+        return unlock(s, error);
     }
+    (void)pthread_mutex_unlock(&s->mutex);
     /* Without the mutex, so that the program can print meanwhile. A failure lasts, because the
      * kernel reports lost data only once. */
     const bool is_synced =

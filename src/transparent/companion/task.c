@@ -65,6 +65,11 @@ cairn_status task_adopt(companion *c, cairn_error *error)
     return CAIRN_OK;
 }
 
+const char *task_field(cairn_task_field field)
+{
+    return cairn_task_get(&task, field);
+}
+
 cairn_status task_add_exports(companion *c, cairn_error *error)
 {
     char path[CAIRN_PATH_BYTES];

@@ -2,11 +2,14 @@
 #ifndef CAIRN_COMPANION_TASK_H
 #define CAIRN_COMPANION_TASK_H
 
+#include "foundation/rundir/steps/task.h"
 #include "transparent/companion/companion.h"
 
 /* Binds the companion to the task's cores, and replaces c->argv and c->environment. It does nothing
  * in a run that has no tasks. */
 cairn_status task_adopt(companion *c, cairn_error *error);
+/* The first value of a field of the task, or NULL. */
+const char *task_field(cairn_task_field field);
 /* Outside a step, adds to c->environment what the launch exports (supervisor/launcher/exports.h). */
 cairn_status task_add_exports(companion *c, cairn_error *error);
 /* Whether the program has used up the step's time limit; then `ending` is set. */

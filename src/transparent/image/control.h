@@ -210,6 +210,8 @@ typedef struct cairn_tree_control {
      * and `is_program_gone`, but sets `has_ended` only when the tree is empty. */
     int32_t outlives_program;
     _Atomic int32_t is_program_gone;
+    _Atomic int32_t needs_own_mpi; /* that would avoid the refusal */
+    char native_gap[4096];         /* as in cairn_tree_options, or "" */
 } cairn_tree_control;
 
 /* The part of it that every agent has mapped. */

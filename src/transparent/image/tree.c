@@ -103,6 +103,8 @@ cairn_status cairn_tree_create(cairn_tree **out, const cairn_tree_options *optio
     (void)snprintf(tree->control->tools, sizeof tree->control->tools, "%s", options->tools);
     (void)snprintf(tree->control->script.dir, sizeof tree->control->script.dir, "%s",
                    options->script_dir != NULL ? options->script_dir : "");
+    (void)snprintf(tree->control->native_gap, sizeof tree->control->native_gap, "%s",
+                   options->native_gap != NULL ? options->native_gap : "");
     tree->control->clock_gaps = options->clock_gaps;
     tree->control->notes_reads = options->notes_reads;
     tree->control->outlives_program = options->outlives_program;
@@ -483,6 +485,11 @@ const char *cairn_tree_refusal(const cairn_tree *tree)
 int cairn_tree_refusal_status(const cairn_tree *tree)
 {
     return tree->control->refusal_status != 0 ? tree->control->refusal_status : CAIRN_EXIT_USAGE;
+}
+
+bool cairn_tree_needs_own_mpi(const cairn_tree *tree)
+{
+    return tree->control->needs_own_mpi;
 }
 
 bool cairn_tree_is_script_after_all(const cairn_tree *tree)

@@ -63,6 +63,8 @@ typedef struct cairn_tree_options {
      * they are refused, and `is_step` chooses the message. */
     const char *script_dir;
     bool is_step;
+    /* If the program is a launcher that runs natively: cairn_journal_gap_path. Otherwise NULL. */
+    const char *native_gap;
     /* Pairs of variables, "NAME=VALUE", that end with NULL; or NULL. A new program that has the
      * first of a pair gets the second instead, or loses the variable if that is only "NAME". */
     const char *const *renewals;
@@ -167,6 +169,8 @@ const char *cairn_tree_refusal(const cairn_tree *tree);
 int cairn_tree_refusal_status(const cairn_tree *tree);
 /* Whether the program is refused because it has called a launcher, as only a job script may. */
 bool cairn_tree_is_script_after_all(const cairn_tree *tree);
+/* Whether cairn_agent_need_own_mpi has preceded it. */
+bool cairn_tree_needs_own_mpi(const cairn_tree *tree);
 /* See image/reads.h. Any thread may use it until the tree is freed. */
 struct cairn_reads *cairn_tree_reads(cairn_tree *tree);
 /* See image/connects.h. */

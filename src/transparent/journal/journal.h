@@ -234,6 +234,10 @@ typedef struct cairn_adoption {
 
 cairn_status cairn_journal_adopt(const cairn_adoption *adoption, cairn_error *error);
 
+/* After an undo. Whoever is about to change files without a record creates this file, with the reason
+ * as its text. The next undo is then refused, unless it is forced. Returns `path`. */
+const char *cairn_journal_gap_path(const cairn_journal *journal, char path[static CAIRN_PATH_BYTES]);
+
 /* Reads the entries and removed files that an undo to this position needs, of all ranks. It changes
  * nothing, and the job may be running. CAIRN_E_CORRUPT, CAIRN_E_VERSION: they cannot be read.
  * CAIRN_E_MISMATCH: the journal does not reach back to the position. */

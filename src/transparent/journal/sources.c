@@ -105,6 +105,14 @@ cairn_status jn_read_pruned(const char *directory, uint64_t *oldest, cairn_error
                                                         : cairn_fail(error, CAIRN_E_CORRUPT, "%s: damaged", path);
 }
 
+const char *cairn_journal_gap_path(const cairn_journal *journal, char path[static CAIRN_PATH_BYTES])
+{
+    jn_name name = journal->writer->name;
+
+    name.kind = "broken";
+    return jn_path(path, journal->directory, name);
+}
+
 static cairn_status check_reach(const jn_sources *sources, const jn_listing *listing, size_t undos, cairn_error *error)
 {
     const cairn_journal_position position = sources->position;

@@ -149,6 +149,7 @@ void back_rouse(void)
 void back_report_missing(const char *function)
 {
     (void)function;
+    cairn_agent_need_own_mpi();
 }
 
 bool back_is_replaying(void)

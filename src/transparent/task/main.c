@@ -260,7 +260,8 @@ static int run(const cairn_step_task *task)
         return fail(CAIRN_PRELOAD, "cannot be set");
     }
     (void)find_program(name, cairn_task_get(task, TASK_SEARCH), path);
-    (void)cairn_exec(path, arguments.items, NULL);
+    (void)cairn_exec(cairn_task_get(task, TASK_NATIVE) != NULL ? cairn_task_get(task, TASK_FOUND) : path,
+                     arguments.items, NULL);
     return fail(name, "cannot be executed");
 }
 

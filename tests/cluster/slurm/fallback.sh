@@ -62,5 +62,40 @@ never_fits() {
     took "$what"
 }
 
+runs_natively() {
+    begin_case "steps run natively, and srun's tasks are not repeated in silence"
+    write_unsaved
+    mpicc -DSPAWNS "$top/tests/mpi/transparent/plain_native.c" -o "$work/spawn" && ln -s open "$work/spawn.open"
+    cat >"$work/job.sh" <<'EOF'
+#!/bin/bash
+#SBATCH -N2 -n2
+set -e
+srun -N1 -n1 sh -c 'echo outer; echo outer >>results; srun --overlap -N1 -n1 echo inner'
+echo spawn | mpirun --oversubscribe -n 2 ./spawn spawn | sort
+srun -n2 -o each.%t sh -c 'echo before; srun --overlap -N1 -n1 true; echo after'
+CAIRN_NATIVE=1 srun -N1 -n1 sh -c 'touch started; exec sleep 1000' &
+until [ -e started ]; do sleep 0.2; done
+kill $! && ! wait $!
+srun -N1 -n1 --wait=600 ./unsaved far
+srun -n2 echo saved
+EOF
+    submit_script job.sh
+    await_start 0 && await 120 "$what" says 'far begins' || return
+    near_time_limit
+    await 120 "$what" says 'srun has started processes.*--force' || return
+    expect_end FAILED
+    [ "$(xargs <"$work/results")" = "outer spawn far" ] || show=$work/results fail "$what: the results differ"
+    [ "$(cat "$work"/each.* | xargs)" = "before after before after" ] || fail "$what: the tasks' files differ"
+    ln -s open "$work.far"
+    id=$(user cairn sbatch --parsable --resume "$id" --force) || fail "$what: it cannot be resumed"
+    expect_end COMPLETED
+    [ "$(grep -v 'cairn: \|\*\*\* \|^srun: ' "$log" | xargs)" = \
+        "outer inner $(echo "spawn "{0,1}" "{begins,"has 42"}) far begins far ends saved saved" ] ||
+        show=$log fail "$what: the log differs"
+    show=$log expect_count "$log" 'warning: step . is not saved' 5
+    took "$what"
+}
+
 beside begins_again
 beside never_fits
+beside runs_natively

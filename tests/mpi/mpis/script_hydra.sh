@@ -23,7 +23,7 @@ same_as_plain "MPI_Init ends the buffering of standard output" sh -c 'mpiexec.mp
 survives_mixed mpich
 
 afresh "what cannot be honoured is refused, and a time limit ends a step"
-run_transparent -- bash -c 'for option in -disable-auto-cleanup -no-such-option "-prepend-pattern %t"; do
+run_transparent --no-native -- bash -c 'for option in -disable-auto-cleanup -no-such-option "-prepend-pattern %t"; do
         mpiexec.mpich $option -n 1 touch started; echo $?
     done
     MPIEXEC_TIMEOUT=1 mpiexec.mpich sleep 1000; echo $?'
@@ -37,7 +37,7 @@ afresh "a step's program has lost LD_PRELOAD, and its wrapper hides the status"
 gcc -x c -static - -o "$room/bin/bare" <<<'#include <stdlib.h>
     #include <unistd.h>
     int main(int n, char **a) { unsetenv("LD_PRELOAD"); return execv(a[1], a + 1); }'
-run_transparent -- bash -c 'mpiexec.mpich -n 2 sh -c "bare $0; true" 2>/dev/null; touch continued' \
+run_transparent --no-native -- bash -c 'mpiexec.mpich -n 2 sh -c "bare $0; true" 2>/dev/null; touch continued' \
     "$room/bin/steps_mpich"
 expect_code 2 "$what"
 expect_text "$err" "^cairn: .*has bypassed Cairn's MPI library" "$what"

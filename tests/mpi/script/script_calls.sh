@@ -65,7 +65,7 @@ expect_text "$err" 'job script.*--script' "$what"
 refused() {
     fresh
     write_job <<<"$3; touch continued"
-    run_transparent --script -- "$job"
+    run_transparent --no-native --script -- "$job"
     expect_code 2 "$1"
     expect_text "$err" "$2" "$1"
     [ ! -e "$work/continued" ] || fail "$1: the script has continued"

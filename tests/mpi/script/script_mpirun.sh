@@ -51,7 +51,7 @@ run_transparent --script -- "$job"
 expect_code 0 "the script"
 diff "$room/plain" "$out" >"$room/differences" || show=$room/differences fail "it differs from plain mpirun"
 
-# What cannot be honoured is refused, and nothing is started.
+# With --no-native, what cannot be honoured is refused, and nothing is started.
 write_job <<'JOB'
 for option in --xterm=0 --no-such-option '--hostfile missing'; do
     mpirun $option -n 1 touch started
@@ -66,7 +66,7 @@ echo rewritten
 wait
 JOB
 fresh
-begin_transparent --interval off -- "$job"
+begin_transparent --no-native --interval off -- "$job"
 await_text "$out" waiting
 touch "$work/rewrite"
 await_text "$out" rewritten

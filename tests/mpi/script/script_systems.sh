@@ -135,7 +135,7 @@ expect_lines "$calls" "$what" "qsub "{a.sh,b.sh,c.sh,piped} "bsub redirected" "q
 for launcher in pbsdsh 'qrsh -V' blaunch jsrun 'flux run'; do
     fresh
     write_job <<<"$launcher -n 1 true; touch continued"
-    run_transparent --script -- "$job"
+    run_transparent --no-native --script -- "$job"
     expect_code 2 "$launcher"
     expect_text "$err" "${launcher% *} is a launcher that Cairn does not support" "$launcher"
     [ ! -e "$work/continued" ] || fail "$launcher: the script has continued"

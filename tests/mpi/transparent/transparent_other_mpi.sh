@@ -82,7 +82,7 @@ for mpi in own mpich; do
     refuses "MPI_Init has failed, because the program has bypassed Cairn's MPI library" \
         --transparent --interval off -- sh -c "$room/bare $room/job 2>&1; true"
     fresh
-    run_transparent --script -- sh -c "mpirun -n 2 $room/bare $room/job; touch ran"
+    run_transparent --script --no-native -- sh -c "mpirun -n 2 $room/bare $room/job; touch ran"
     expect_code 2 "$mpi in a step"
     expect_text "$err" "^cairn: .*has bypassed Cairn's MPI library" "$mpi in a step"
     [ ! -e "$work/ran" ] || fail "$mpi in a step: the script has continued"

@@ -64,10 +64,10 @@ fresh
 SLURM_GPUS=2 run_transparent -n 1 -- true
 expect_count "$err" "$asks \(SLURM_GPUS=2\)" 1
 
-what="a step that calls a missing function ends the run, and the cure is named"
+what="with --no-native, a step that calls a missing function ends the run, and the cure is named"
 echo "- $what"
 fresh
-ROCR_VISIBLE_DEVICES=0 run_transparent --script -- sh -c "mpiexec -n 1 $room/on_gpu spawn; echo continued"
+ROCR_VISIBLE_DEVICES=0 run_transparent --script --no-native -- sh -c "mpiexec -n 1 $room/on_gpu spawn; echo continued"
 expect_code 3 "$what"
 expect_count "$err" "$asks \(ROCR_VISIBLE_DEVICES=0\), .* A command that has opened one begins again" 1
 expect_count "$err" 'warning: on_gpu is built for a GPU' 1

@@ -124,7 +124,7 @@ static int run_translated(const cairn_run_options *options, const cairn_step_req
     if (has_begun && open_streams(options->dir, request, &error) != CAIRN_OK) {
         return fail(options, &error);
     }
-    if (!has_begun && cairn_join_is_due(options, request)) {
+    if (!has_begun && !options->kind.is_native && cairn_join_is_due(options, request)) {
         return cairn_join(options, &error) == CAIRN_OK ? end_unstarted(options, 0) : fail(options, &error);
     }
     return cairn_supervise(options);
@@ -171,6 +171,8 @@ static int supervise(cairn_run_options *options, const cairn_step_request *reque
 
     if (status == CAIRN_TRANSLATED) {
         status = run_translated(options, request, has_begun);
+    } else if (status == CAIRN_REFUSES_RUN) {
+        status = CAIRN_EXIT_USAGE;
     } else if (status != CAIRN_EXIT_CANNOT_WRITE && status != CAIRN_EXIT_STOPPED && status != CAIRN_EXIT_GAVE_UP &&
                status != CAIRN_EXIT_NO_SNAPSHOT) {
         const bool is_killed = cairn_step_pass_signals(options->dir, 0) != 0; /* by the script */

@@ -82,6 +82,9 @@ static const cairn_usage_row rows[] = {
     FLAG("close-connections", close_connections,
          "with --transparent: let every snapshot save an idle connection to a server outside the job as closed by that "
          "server (default: only the last snapshot of a stop does)"),
+    FLAG("no-native", no_native,
+         "fail if a launcher's ranks need an option, an MPI or a function that Cairn does not support (default: they "
+         "run with their own launcher and MPI, and are not saved)"),
     FLAG("no-copy", no_copy,
          "copy nothing, even if memory is free: write the state from where it is, while the ranks wait"),
     USAGE_FLAG(

@@ -93,7 +93,7 @@ static void check_launchers(const cairn_strings *submission, cairn_strings *warn
             continue;
         }
         if (cairn_pack_string(&joined) != NULL && cairn_preview_finds_refusal((const char *)joined.data, &refusal)) {
-            WARN("line %zu: %s", first, refusal.text);
+            WARN("line %zu: %s. That step cannot be saved", first, refusal.text);
         }
         if (cairn_pack_ok(&joined) && containers_find_obstacle((const char *)joined.data, &images, &refusal)) {
             WARN("line %zu: %s", first, refusal.text);

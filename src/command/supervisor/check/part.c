@@ -212,7 +212,7 @@ static void check_call(cairn_check *check, const checked_part *part)
     cairn_error error;
 
     (void)cairn_rundir_of_run(home, part->dir, part->record->run, RUNDIR_CALL, NULL);
-    if (cairn_is_launcher_record(part->record) && part->record->launches > 0 &&
+    if (part->script == NULL && cairn_is_launcher_record(part->record) && part->record->launches > 0 &&
         read_call(check, home, &error) != CAIRN_OK) {
         check_refuse_file(check, 0, &error);
     }

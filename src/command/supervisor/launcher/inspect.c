@@ -218,6 +218,10 @@ static cairn_inspection inspect(const char *name, const char *const *environment
         if (loader != NULL && list_libraries(loader, path, environment, &libraries)) {
             inspect_linked(&program, &libraries, wanted, &found);
         }
+        found.embeds_mpi =
+            wanted.fronts != NULL && !found.is_static && !found.uses_mpi &&
+            cairn_elf_holds(&program, "MPI_COMM_WORLD") &&
+            (cairn_elf_holds(&program, "MPIR_CVAR_ASYNC_PROGRESS") || cairn_elf_holds(&program, "ompi_mpi_init: "));
         cairn_elf_close(&program);
     }
     cairn_strings_free(&libraries);

@@ -12,6 +12,7 @@
 typedef struct cairn_inspection {
     bool is_static;
     bool has_static_mpi;
+    bool embeds_mpi; /* it is linked dynamically, but has Open MPI or MPICH in its own file */
     bool uses_mpi;   /* of any family */
     bool uses_cairn; /* either of the two libraries */
     bool uses_cairnmpi;

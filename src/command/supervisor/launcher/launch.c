@@ -232,7 +232,7 @@ static cairn_status start_launcher(cairn_launch *launch, const cairn_launch_plan
     }
     if (passes_input && input < 0) {
         status = cairn_fail_errno(error, errno, "standard input", "open");
-    } else if (plan->options->launcher->is_the_rank && !pass_given(&given, command)) {
+    } else if (plan->options->kind.is_script && !pass_given(&given, command)) {
         status = cairn_fail_errno(error, errno, "the command's descriptors", "pass them on");
     } else if (open_pipe(&launch->out, &out) && open_pipe(&launch->err, &err) && open_lifeline(launch, plan, &input)) {
         const cairn_child launcher = {

@@ -94,6 +94,9 @@ void cairn_layout_await_survey(const cairn_layout *layout)
 
 cairn_status cairn_layout_prepare(const cairn_launch_plan *plan, cairn_console *console, cairn_error *error)
 {
+    if (plan->options->kind.is_native) {
+        return CAIRN_OK;
+    }
     const cairn_layout *const layout = plan->options->layout;
     const cairn_nodelist *const hosts = &layout->pool.nodes;
     const uint32_t count = cairn_plan_ranks(plan);

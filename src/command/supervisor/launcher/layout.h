@@ -21,6 +21,8 @@ typedef struct cairn_layout {
     void (*renew_job_step)(void *context);
     /* Waits for the survey's launcher to exit, and passes on what it has printed. May be NULL. */
     void (*await_survey)(void *context);
+    /* Changes the options after the ranks have rolled back in order to run natively. */
+    cairn_status (*fall_back)(void *context, cairn_run_options *options, cairn_error *error);
     void *context;
 } cairn_layout;
 

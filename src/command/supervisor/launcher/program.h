@@ -3,6 +3,7 @@
 #ifndef CAIRN_SUPERVISOR_LAUNCHER_PROGRAM_H
 #define CAIRN_SUPERVISOR_LAUNCHER_PROGRAM_H
 
+#include "command/supervisor/launcher/inspect.h"
 #include "command/supervisor/options.h"
 
 /* What the executable shows about its use of Cairn. */
@@ -30,6 +31,7 @@ typedef struct cairn_program {
     char *preload_list;             /* LD_PRELOAD of the ranks, or NULL for the user's; owned */
 
     char companion[CAIRN_PATH_BYTES]; /* set by supervisor/companion.h */
+    cairn_inspection found;           /* in its executable */
     bool uses_open_mpi;               /* its executable shows that */
     const char *static_cure;          /* --transparent cannot save it, since it is static; or NULL */
 } cairn_program;

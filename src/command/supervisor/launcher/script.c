@@ -122,7 +122,7 @@ static cairn_status probe(const cairn_run_options *options, const cairn_program 
     *traits = (cairn_launcher_traits){.is_local = true};
     const cairn_status status = cairn_archive_probe(program, traits, error);
 
-    return status == CAIRN_OK ? write_command(options, program, error) : status;
+    return status == CAIRN_OK && options->kind.is_script ? write_command(options, program, error) : status;
 }
 
 /* ---------------------------------------------------------------- the companion's environment */
@@ -181,6 +181,9 @@ static void set_environment(const cairn_launch_plan *plan, cairn_command *comman
         }
     }
     set_storage(plan->options, command);
+    if (!plan->options->kind.is_script) { /* a launcher that runs natively has a task instead */
+        return;
+    }
     name_log(STDOUT_FILENO, CONFIG_SCRIPT_OUTPUT, command);
     name_log(STDERR_FILENO, CONFIG_SCRIPT_ERRORS, command);
     cairn_command_setenv(command, cairn_config_name(CONFIG_SCRIPT_COMMAND), "/proc/self/fd/%d", command_file);

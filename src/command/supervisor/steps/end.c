@@ -1,9 +1,12 @@
 #include "command/supervisor/steps/end.h"
 
+#include "command/supervisor/restart/point.h"
 #include "command/supervisor/steps/standin.h"
+#include "foundation/base/array.h"
 #include "foundation/base/parse.h"
 #include "foundation/os/file.h"
 #include "foundation/os/shell.h"
+#include "foundation/rundir/claim/contents.h"
 #include "foundation/rundir/paths.h"
 #include "foundation/rundir/requests/news.h"
 #include "foundation/rundir/steps/home.h"
@@ -91,6 +94,9 @@ void cairn_step_report(const cairn_run *run, const char *failure)
     char name[NAME_BYTES];
     char line[1024];
 
+    if (run->options->kind.is_native) { /* the launcher has spoken for itself */
+        return;
+    }
     (void)snprintf(line, sizeof line, "%s: error: %.*s\n", launcher_name(name, run->options->dir),
                    (int)(advice != NULL ? (size_t)(advice - failure) : strlen(failure)), failure);
     cairn_console_write_err(run->console, line, strlen(line));
@@ -143,6 +149,23 @@ cairn_verdict cairn_step_judge_tasks(const cairn_run *run, cairn_verdict verdict
         verdict.is_own = true;
     }
     return verdict;
+}
+
+cairn_status cairn_step_discard_snapshots(const char *dir, const cairn_run_record *record, cairn_error *error)
+{
+    const cairn_rundir_entry saved[] = {RUNDIR_CONSENSUS, RUNDIR_SNAPSHOTS};
+    const bool has_snapshots = cairn_restart_point_of(dir, record->run).may_exist;
+    char path[CAIRN_PATH_BYTES];
+    cairn_status status = CAIRN_OK;
+
+    for (size_t i = 0; status == CAIRN_OK && has_snapshots && i < CAIRN_COUNT_OF(saved); i++) {
+        (void)cairn_rundir_path(path, dir, saved[i], NULL);
+        status = cairn_rundir_remove(path, saved[i], error);
+    }
+    if (record->local != NULL) {
+        (void)cairn_store_prune_local(record->local, record->run, UINT64_MAX, &(cairn_local_freed){0}, NULL);
+    }
+    return status;
 }
 
 int cairn_step_end(cairn_run *run, int result)

@@ -23,5 +23,7 @@ void cairn_step_report(const cairn_run *run, const char *failure);
 /* Writes the result. The files and the output of the step must be durable. Returns
  * the exit status of `cairn step`. */
 int cairn_step_end(cairn_run *run, int result);
+/* For a step or a launcher's run whose files have been rolled back to its start. */
+cairn_status cairn_step_discard_snapshots(const char *dir, const cairn_run_record *record, cairn_error *error);
 
 #endif

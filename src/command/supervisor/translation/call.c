@@ -244,6 +244,7 @@ static cairn_status take_values(cairn_call *call, cairn_call_option option, cons
                                 cairn_error *error)
 {
     if (option.row == NULL) {
+        call->is_unsupported = call->step != NULL; /* a preview may have the wrong dialect */
         return cairn_fail(error, CAIRN_E_INVALID,
                           "%s is no option of the launcher that Cairn knows (its own go directly after `cairn`)",
                           option.name);

@@ -23,7 +23,7 @@ typedef struct cairn_call {
     uint32_t program_count, program_capacity;
     const char *configuration; /* of --multi-prog, whose only program is that file; or NULL */
     bool informs;              /* the launcher would start nothing */
-    bool is_unsupported;       /* Cairn has refused an option that it knows */
+    bool is_unsupported;       /* Cairn has refused an option that the launcher may know */
 
     const cairn_step_request *request;
     const char *step; /* NULL in a preview */

@@ -14,15 +14,19 @@
  *   preview.c      finds refused options in the text of a script
  *   table.c        completes what the tasks have reported
  *   carrier.c      the options of the run that starts the companions
+ *   native.c       those of a run whose only rank is the launcher
  *   translation.c  which surveys are tried, and what their failure means */
 #ifndef CAIRN_SUPERVISOR_TRANSLATION_PARTS_H
 #define CAIRN_SUPERVISOR_TRANSLATION_PARTS_H
 
+#include "command/supervisor/launcher/inspect.h"
 #include "command/supervisor/launcher/layout.h"
 #include "command/supervisor/translation/call.h"
 #include "command/supervisor/translation/present.h"
 #include "command/supervisor/translation/survey.h"
 #include "command/supervisor/translation/translation.h"
+#include "foundation/rundir/run_record.h"
+#include "foundation/rundir/steps/native.h"
 
 struct cairn_translation {
     const cairn_step_request *request;
@@ -40,12 +44,15 @@ struct cairn_translation {
     bool supplies;           /* the tool is cairn-supplier */
     cairn_step_task *stored; /* the table of an earlier start of this step */
     uint32_t stored_count;
+    bool may_be_native;
+    char native[CAIRN_NATIVE_REASON_BYTES]; /* why the call runs natively, or "" */
     bool has_launched;
     bool is_stored_carried; /* the run's options point into `stored` */
 
     /* The run's options point to these. */
     cairn_layout layout;
     cairn_strings job, texts;
+    cairn_run_record *record; /* of an earlier start, if the call runs natively; or NULL */
     char hostfile[CAIRN_PATH_BYTES];
 };
 
@@ -87,6 +94,8 @@ cairn_status translation_add_streams(cairn_translation *t, cairn_error *error);
 /* The same refusals of srun's output, as far as its words show them. */
 cairn_status translation_preview_output(const cairn_call *call, cairn_error *error);
 void translation_set_streams(cairn_translation *t, const cairn_step_task *first, cairn_run_options *options);
+/* Whether the files of its options for output keep their contents. */
+bool translation_appends(const cairn_call *call);
 /* Whether the launcher of a task is Open MPI 4's. */
 bool translation_is_orte(const cairn_step_task *task);
 
@@ -98,5 +107,16 @@ cairn_status translation_complete(cairn_translation *t, cairn_error *error);
 /* Sets the run's options and this process's environment. */
 cairn_status translation_carry(cairn_translation *t, const cairn_step_task *tasks, uint32_t count,
                                cairn_run_options *options, cairn_error *error);
+
+/* --- native.c --- */
+bool translation_may_be_native(const cairn_translation *t, const cairn_run_options *options);
+/* Sets t->native if the request or an earlier start demands that. CAIRN_E_INVALID: the run forbids it. */
+cairn_status translation_find_native(cairn_translation *t, const cairn_run_options *options, cairn_error *error);
+/* Sets t->native if a task's program demands that, and otherwise lets the task fall back later. */
+void translation_judge_task(cairn_translation *t, cairn_step_task *task, const cairn_inspection *found);
+/* Writes the table, and sets the run's options apart from its job. */
+cairn_status translation_go_native(cairn_translation *t, cairn_run_options *options, cairn_error *error);
+/* For cairn_layout.fall_back. */
+cairn_status translation_fall_back(void *context, cairn_run_options *options, cairn_error *error);
 
 #endif

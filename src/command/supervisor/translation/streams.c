@@ -112,7 +112,7 @@ static bool has_letter(const char *name, char letter)
     return false;
 }
 
-static bool appends(const cairn_call *call)
+bool translation_appends(const cairn_call *call)
 {
     const char *const mode = cairn_call_value(call, OPTION_OPEN_MODE, CAIRN_ANY_PROGRAM);
 
@@ -136,7 +136,7 @@ static void add_own_files(cairn_translation *t, const char *name, cairn_task_fie
         cairn_pack_u8(&path, (uint8_t)field);
         expand(&t->survey.tasks[i], is_number ? "/dev/null" : name, false, false, &path);
         /* The task reports what is wrong with the file. */
-        if (!is_number && !appends(&t->call) && cairn_pack_string(&path) != NULL &&
+        if (!is_number && !translation_appends(&t->call) && cairn_pack_string(&path) != NULL &&
             cairn_originals_save_output(t->dir, (const char *)path.data + 1, &(cairn_error){0}) == CAIRN_OK) {
             (void)!truncate(cairn_workdir_outside(&t->workdir, (const char *)path.data + 1, outside), 0);
         }
@@ -190,7 +190,7 @@ static cairn_status add_output(cairn_translation *t, const cairn_call_option *op
     if (check_output(&t->call, option, is_for_each || is_by_host, error) != CAIRN_OK) {
         return error->status;
     }
-    if (is_number || is_by_host || (is_for_each && appends(&t->call))) {
+    if (is_number || is_by_host || (is_for_each && translation_appends(&t->call))) {
         add_own_files(t, name, is_errors ? TASK_OWN_ERRORS : TASK_OWN_OUTPUT);
         return CAIRN_OK;
     }
@@ -276,12 +276,14 @@ static void add_labels(const cairn_translation *t)
 
 static void keep_stored(cairn_translation *t)
 {
-    static const cairn_task_field fields[] = {TASK_INPUT,  TASK_OWN_OUTPUT,   TASK_OWN_ERRORS,   TASK_OUTPUT,
-                                              TASK_ERRORS, TASK_OUTPUT_LABEL, TASK_ERRORS_LABEL, TASK_MERGES};
+    static const cairn_task_field fields[] = {TASK_INPUT,         TASK_OWN_OUTPUT,   TASK_OWN_ERRORS,   TASK_OUTPUT,
+                                              TASK_ERRORS,        TASK_OUTPUT_LABEL, TASK_ERRORS_LABEL, TASK_MERGES,
+                                              TASK_MAY_BE_NATIVE, TASK_KEEPS_START,  TASK_HAS_GPU};
 
     for (uint32_t i = 0; i < t->survey.count; i++) {
         for (size_t k = 0; k < CAIRN_COUNT_OF(fields); k++) {
-            if (cairn_task_get(&t->stored[i], fields[k]) != NULL) {
+            if (cairn_task_get(&t->stored[i], fields[k]) != NULL &&
+                (fields[k] != TASK_MAY_BE_NATIVE || t->may_be_native)) {
                 cairn_task_add(&t->survey.tasks[i], fields[k], "%s", cairn_task_get(&t->stored[i], fields[k]));
             }
         }
@@ -323,7 +325,7 @@ void translation_set_streams(cairn_translation *t, const cairn_step_task *first,
         .label = {cairn_task_get(first, TASK_OUTPUT_LABEL), cairn_task_get(first, TASK_ERRORS_LABEL)},
         .file = {translation_pattern_outside(t, cairn_task_get(first, TASK_OUTPUT)),
                  translation_pattern_outside(t, cairn_task_get(first, TASK_ERRORS))},
-        .appends = appends(&t->call)};
+        .appends = translation_appends(&t->call)};
     if (!parse_input(input != NULL ? input : t->call.dialect->default_input, &options->streams)) {
         options->streams.input = CAIRN_INPUT_NONE;
     }

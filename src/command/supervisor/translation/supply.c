@@ -69,7 +69,7 @@ int translation_supply(cairn_translation *t, uint32_t step)
     if (cairn_scheduler_has_job() && t->present.lost.count == 0) {
         supply_job(t, tool);
     }
-    if (is_pending(t, tool)) {
+    if (t->counts != NULL && is_pending(t, tool)) { /* otherwise the call could not be parsed */
         supply_step(t, tool);
     }
     cairn_fs_refresh(AT_FDCWD, t->caller.home);

@@ -42,6 +42,39 @@ static int fail(const cairn_translation *t, const cairn_run_options *options, co
     return error->status == CAIRN_E_STATE ? CAIRN_EXIT_GAVE_UP : CAIRN_EXIT_CANNOT_WRITE;
 }
 
+static int run_natively(cairn_translation *t, cairn_run_options *options)
+{
+    const int supplied = options->kind.is_step ? translation_supply(t, options->step) : CAIRN_TRANSLATED;
+    cairn_error error;
+
+    if (supplied != CAIRN_TRANSLATED) {
+        return supplied;
+    }
+    /* Other arguments than those of a first attempt would begin a new run, without a rollback. */
+    const cairn_status status = cairn_run_record_read(options->dir, &t->record, NULL);
+
+    options->job = (const char *const *)(status == CAIRN_OK ? t->record->arguments : t->request->arguments.items);
+    return translation_go_native(t, options, &error) == CAIRN_OK ? CAIRN_TRANSLATED : fail(t, options, &error);
+}
+
+/* For a call that Cairn cannot honour, though the launcher may. Whoever has typed it can change it. */
+static int refuse_call(cairn_translation *t, cairn_run_options *options, cairn_error *error)
+{
+    if (error->status != CAIRN_E_INVALID || t->stored_count > 0) {
+        return fail(t, options, error);
+    }
+    if (t->may_be_native && options->kind.is_step && !options->kind.outlasts_failure) {
+        const char *const advice = strstr(error->text, "Cairn: ");
+
+        (void)snprintf(t->native, sizeof t->native, "%.*s",
+                       (int)(advice != NULL ? (size_t)(advice - error->text) + strlen("Cairn") : sizeof t->native - 1),
+                       error->text);
+        return run_natively(t, options);
+    }
+    (void)cairn_text_append(error->text, sizeof error->text, ". " CAIRN_NATIVE_ADVICE);
+    return fail(t, options, error);
+}
+
 /* The beginning of what the launcher has complained of, as one line. */
 static const char *reason_of(const cairn_launcher_survey *survey, char text[REASON_BYTES])
 {
@@ -269,7 +302,7 @@ static cairn_survey_outcome survey_until_done(cairn_translation *t, const cairn_
 
 /* The supervisor knows of one program only, so its checks are made here. Their warnings
  * are for the user. */
-static cairn_status check_programs(const cairn_translation *t, const cairn_run_options *options, cairn_error *error)
+static cairn_status check_programs(cairn_translation *t, const cairn_run_options *options, cairn_error *error)
 {
     cairn_console console = {.out = -1, .err = t->caller.notices, .is_terse = t->caller.step == 0};
     cairn_run_options own = *options;
@@ -278,19 +311,28 @@ static cairn_status check_programs(const cairn_translation *t, const cairn_run_o
     cairn_status status = cairn_companion_find(program.companion, error);
 
     own.kind = cairn_script_step; /* the job's request for a GPU has had its warning */
-    for (uint32_t i = 0; status == CAIRN_OK && i < t->survey.count; i++) {
-        const cairn_step_task *const task = &t->survey.tasks[i];
+    own.no_native = !t->may_be_native;
+    for (uint32_t i = 0; status == CAIRN_OK && t->native[0] == '\0' && i < t->survey.count; i++) {
+        cairn_step_task *const task = &t->survey.tasks[i];
         const bool is_resolved = t->call.configuration == NULL && cairn_task_get(task, TASK_FOUND) != NULL;
         const char *const path =
             cairn_workdir_outside(&t->workdir, cairn_task_get(task, is_resolved ? TASK_FOUND : TASK_ARGUMENT), outside);
+        const bool is_new = strcmp(path, program.path) != 0;
         cairn_strings words = {0};
 
-        if (strcmp(path, program.path) != 0) {
+        if (is_new) {
             cairn_task_list(task, TASK_ARGUMENT, &words);
             (void)cairn_path_format(program.path, NULL, "%s", path);
             program.name = cairn_task_get(task, TASK_ARGUMENT);
             own.job = (const char *const *)words.items;
             status = words.has_failed ? CAIRN_OK : cairn_companion_choose(&program, &own, &console, error);
+        }
+        if (t->may_be_native && status != CAIRN_OK && !program.found.uses_cairn) { /* its MPI has no front */
+            (void)snprintf(t->native, sizeof t->native, "%.*s", (int)strcspn(error->text, ":"), error->text);
+        } else if (t->may_be_native) {
+            translation_judge_task(t, task, &program.found);
+        }
+        if (is_new && t->native[0] == '\0') {
             cairn_gpu_warn(&program, &own, &console);
         }
         cairn_strings_free(&words);
@@ -358,6 +400,19 @@ static cairn_status open_parts(cairn_translation *t, const cairn_run_options *op
     if (chdir(cairn_workdir_outside(&t->workdir, t->request->workdir, path)) != 0 && t->stored_count == 0) {
         return cairn_fail(error, CAIRN_E_INVALID, "%s: %s", t->request->workdir, strerror(errno));
     }
+    if (cairn_present_open(&t->present, dir_of_allocations(t), options->hostfile, &t->request->environment, error) !=
+        CAIRN_OK) {
+        error->status = CAIRN_E_STATE;
+        return error->status;
+    }
+    return CAIRN_OK;
+}
+
+static cairn_status parse(cairn_translation *t, cairn_error *error)
+{
+    if (cairn_strings_find(&t->request->environment, CAIRN_NATIVE_LAUNCHER) != NULL) {
+        return cairn_fail(error, CAIRN_E_INVALID, "Cairn does not know its options");
+    }
     if (cairn_call_parse(&t->call, t->request, t->caller.home, &t->workdir, error) != CAIRN_OK) {
         return error->status;
     }
@@ -365,12 +420,28 @@ static cairn_status open_parts(cairn_translation *t, const cairn_run_options *op
     if (t->counts == NULL) {
         return cairn_fail(error, CAIRN_E_NOMEM, "no memory for the programs");
     }
-    if (cairn_present_open(&t->present, dir_of_allocations(t), options->hostfile, &t->request->environment, error) !=
-        CAIRN_OK) {
-        error->status = CAIRN_E_STATE;
-        return error->status;
-    }
     return CAIRN_OK;
+}
+
+/* Returns CONTINUE if the call is to be surveyed, or has been found to run natively. */
+static int examine_call(cairn_translation *t, cairn_run_options *options)
+{
+    cairn_error error;
+    cairn_error refusal;
+    const cairn_status parsed = parse(t, &error);
+
+    t->may_be_native = translation_may_be_native(t, options);
+    if (translation_find_native(t, options, &refusal) != CAIRN_OK) {
+        cairn_notify_to(t->caller.notices, CAIRN_ERROR, "%s", refusal.text);
+        return options->kind.is_step ? CAIRN_REFUSES_RUN : CAIRN_EXIT_USAGE;
+    }
+    if (t->native[0] != '\0') {
+        return run_natively(t, options);
+    }
+    if (parsed == CAIRN_OK) {
+        return CONTINUE;
+    }
+    return t->call.is_unsupported ? refuse_call(t, options, &error) : fail(t, options, &error);
 }
 
 /* Outside an allocation, srun would submit a job of its own. */
@@ -479,14 +550,19 @@ static int carry_surveyed(cairn_translation *t, cairn_run_options *options, cons
     cairn_error error;
     cairn_status status = translation_complete(t, &error);
 
-    status = status == CAIRN_OK && checks ? check_programs(t, options, &error) : status;
+    if (status != CAIRN_OK) {
+        return refuse_call(t, options, &error);
+    }
+    status = checks ? check_programs(t, options, &error) : CAIRN_OK;
+    if (t->native[0] != '\0') {
+        return run_natively(t, options);
+    }
     status = status == CAIRN_OK ? cairn_tasks_write(table, t->survey.tasks, t->survey.count, &error) : status;
     status = status == CAIRN_OK ? translation_carry(t, t->survey.tasks, t->survey.count, options, &error) : status;
     if (t->call.dialect->starts_job_step) {
         t->layout.renew_job_step = renew_job_step;
     }
     t->layout.await_survey = await_survey;
-    t->layout.context = t;
     return status == CAIRN_OK ? CAIRN_TRANSLATED : fail(t, options, &error);
 }
 
@@ -504,6 +580,8 @@ int cairn_translate(const cairn_step_request *request, const char *home, cairn_j
     t->files = -1;
     t->request = request;
     t->layout.job = job;
+    t->layout.fall_back = translation_fall_back;
+    t->layout.context = t;
     t->caller = (cairn_caller){.dir = options->dir,
                                .home = home,
                                .step = options->step,
@@ -512,13 +590,18 @@ int cairn_translate(const cairn_step_request *request, const char *home, cairn_j
     if (find_run(t, options, &error) != CAIRN_OK || open_parts(t, options, table, &error) != CAIRN_OK) {
         return fail(t, options, &error);
     }
+    const int examined = examine_call(t, options);
+
+    if (examined != CONTINUE || options->kind.is_native) {
+        return examined;
+    }
     if (t->call.informs) {
         return survey(t, false, TRANSLATION_NO_PROGRAM) == SURVEY_STOPPED ? cairn_survey_stop_status(&t->caller)
                                                                           : pass_on_result(t);
     }
     t->layout.entry_tool = t->call.dialect->starts_job_step ? t->tool : NULL;
     if (check_allocation(t, &error) != CAIRN_OK) {
-        return t->stored_count > 0 ? carry_stored(t, options, "this is no Slurm job") : fail(t, options, &error);
+        return t->stored_count > 0 ? carry_stored(t, options, "this is no Slurm job") : refuse_call(t, options, &error);
     }
     if (options->kind.is_step) { /* any other run has its temporary files in its snapshots */
         const int supplied = translation_supply(t, options->step);
@@ -563,6 +646,7 @@ void cairn_translation_free(cairn_translation *translation, int exit_status)
     cairn_survey_end(&t->survey);
     free_stored(t);
     cairn_close(&t->files);
+    cairn_run_record_free(t->record);
     free(t->counts);
     free(t->layout.host_of);
     cairn_allocation_free(&t->layout.pool);

@@ -11,6 +11,7 @@
 /* Marks the exit status of a launcher, which may equal one of Cairn's. */
 #define CAIRN_OF_LAUNCHER 0x100
 #define CAIRN_TRANSLATED  (-1) /* instead of an exit status */
+#define CAIRN_REFUSES_RUN (-2) /* likewise: the launcher is refused, and the script must not continue */
 
 typedef struct cairn_translation cairn_translation;
 

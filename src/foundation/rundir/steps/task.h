@@ -45,6 +45,13 @@ typedef enum cairn_task_field {
     TASK_ENDS_ALONE = 'k',    /* present if its own failure leaves the other tasks running */
     TASK_MEMORY_STATUS = 'M', /* the step's if it is killed for lack of memory; absent: as for SIGKILL */
 
+    /* For native.h. */
+    TASK_MAY_BE_NATIVE = 'F', /* present if the call may begin again natively */
+    TASK_KEEPS_START = 'K',   /* present in the first task if that may be necessary after snapshots */
+    TASK_HAS_GPU = 'G',       /* present if it may pass a GPU's memory to MPI */
+    TASK_NATIVE = 'N',        /* why this only task is the launcher itself, whose path is TASK_FOUND */
+    TASK_LEAVES_HOST = 'L',   /* present if that may start processes elsewhere without a command */
+
     /* Only in RUNDIR_STEP_JOINED. */
     TASK_READS_INPUT = 'I', /* present if it gets the launcher's standard input */
 

@@ -65,6 +65,9 @@ void outlet_begin(stream_outlet *o, cairn_output_position from, bool is_repeated
     o->written = from;
     o->spool = (cairn_spool){.peers = o->spool.peers};
     o->backlog_since = o->read_at = 0;
+    if (is_repeated && o->is_merged && o->repeat == NULL) {
+        o->repeat = repeat_begin(&o->file, error);
+    }
     if ((is_repeated || o->file.fd >= 0) && error->status == CAIRN_OK && open_file(o, error)) {
         (void)cairn_output_roll_back(&o->file, &o->written, error);
         o->owes_notice = o->written.bytes > 0;
@@ -138,6 +141,9 @@ double outlet_read(stream_outlet *o, cairn_error *error)
 
 void outlet_store(stream_outlet *o, cairn_error *error)
 {
+    if (o->repeat != NULL) {
+        repeat_take(o->repeat, &o->held);
+    }
     const cairn_pack held = o->held;
 
     o->held.bytes = 0;
@@ -147,6 +153,22 @@ void outlet_store(stream_outlet *o, cairn_error *error)
         o->owes_notice = true;
         o->needs_sync = true;
     }
+}
+
+double outlet_end_repeat(stream_outlet *o, double now, cairn_error *error)
+{
+    const cairn_pack unchecked = o->held;
+
+    if (o->repeat == NULL || now < repeat_due(o->repeat)) {
+        return o->repeat != NULL ? repeat_due(o->repeat) : (double)INFINITY;
+    }
+    o->held = (cairn_pack){0};
+    repeat_end(o->repeat, &o->held, error);
+    o->repeat = NULL;
+    outlet_store(o, error);
+    free(o->held.data);
+    o->held = unchecked;
+    return INFINITY;
 }
 
 /* The supervisor does not record its way through repeated lines, and needs only their hash. */
@@ -277,6 +299,7 @@ void outlet_notify(stream_outlet *o, cairn_error *error)
 
 void outlet_close(stream_outlet *o)
 {
+    repeat_free(o->repeat);
     stream_disconnect(&o->connection);
     free(o->held.data);
     cairn_close(&o->file.fd);

@@ -9,6 +9,7 @@
 #include "foundation/rundir/spool.h"
 #include "foundation/rundir/stdin/feed.h"
 #include "foundation/rundir/terminal.h"
+#include "transparent/companion/streams/repeat.h"
 
 #include <stdatomic.h>
 
@@ -32,9 +33,11 @@ typedef struct stream_outlet {
     stream_connection connection;
     cairn_output_file file; /* not open until there is output, so that a silent rank costs nothing */
     cairn_output_position written;
-    cairn_pack held; /* read from the program, and not yet known to precede any death in its tree */
-    size_t capacity; /* what the program can write at least while nothing is read */
-    bool has_ended;  /* nothing more is read from this connection */
+    cairn_pack held;       /* read from the program, and not yet known to precede any death in its tree */
+    size_t capacity;       /* what the program can write at least while nothing is read */
+    bool has_ended;        /* nothing more is read from this connection */
+    bool is_merged;        /* the program is a launcher, which prints for all its ranks */
+    stream_repeat *repeat; /* while such output is held back; otherwise NULL */
     cairn_spool spool;
     double backlog_since; /* the file must shrink, but the supervisor has not caught up; or 0 */
     double read_at;       /* the program waits until then */
@@ -52,6 +55,8 @@ void outlet_begin(stream_outlet *o, cairn_output_position from, bool is_repeated
 double outlet_read(stream_outlet *o, cairn_error *error);
 /* Appends what is held to the file. */
 void outlet_store(stream_outlet *o, cairn_error *error);
+/* Stores what a repeat has held back, if that is over at this time. Returns when to call it again. */
+double outlet_end_repeat(stream_outlet *o, double now, cairn_error *error);
 /* Drops what the supervisor has passed on, if the disk is nearly full. Returns when to call it
  * again, and sets `read_at`. */
 double outlet_give_way(stream_outlet *o, cairn_error *error);

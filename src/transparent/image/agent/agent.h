@@ -43,6 +43,8 @@ void cairn_agent_note_failure(void);
 void cairn_agent_note_refusal(const char *text);
 /* The same with an exit status. It then waits to be killed: a script may ignore a failure. */
 _Noreturn void cairn_agent_end_run(int exit_status, const char *text);
+/* Precedes a refusal that the program's own launcher and MPI would avoid (rundir/steps/native.h). */
+void cairn_agent_need_own_mpi(void);
 /* The directory of Cairn's libraries, or NULL outside a tree. A restore may change the text. */
 const char *cairn_agent_tools(void);
 /* DIR if the tree is a job script, or NULL. A restore may change the text. */

@@ -6,9 +6,12 @@
  * repeats them (supervisor/steps/command.h).
  *
  * A container's runtime is replaced by cairn-container (transparent/container). So is a launcher or
- * such a command within a container, which the supervisor could not run. */
+ * such a command within a container, which the supervisor could not run.
+ *
+ * Below a launcher that runs natively, nothing is replaced. */
 #include "foundation/base/array.h"
 #include "foundation/rundir/steps/guess.h"
+#include "foundation/rundir/steps/native.h"
 #include "foundation/scheduler/scheduler.h"
 #include "transparent/image/agent/parts.h"
 #include "transparent/image/container/holder.h"
@@ -21,7 +24,7 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
-typedef enum launcher_kind { NO_LAUNCHER, LAUNCHER, UNSUPPORTED, COMMAND, RUNTIME } launcher_kind;
+typedef enum launcher_kind { NO_LAUNCHER, LAUNCHER, UNSUPPORTED, PROXY, COMMAND, RUNTIME } launcher_kind;
 
 /* The first row that matches counts. A site may have renamed a launcher, such as to srun.real, so a
  * name may have an extension if the library confirms it. */
@@ -31,8 +34,8 @@ static const struct launcher {
     launcher_kind kind;
 } launchers[] = {
     {"mpiexec.hydra", NULL, LAUNCHER},
-    {"hydra_pmi_proxy", NULL, UNSUPPORTED}, /* of a Hydra that has another name */
-    {"hydra_bstrap_proxy", NULL, UNSUPPORTED},
+    {"hydra_pmi_proxy", NULL, PROXY}, /* of a Hydra that has another name */
+    {"hydra_bstrap_proxy", NULL, PROXY},
     {"mpiexec.gforker", NULL, UNSUPPORTED},
     {"mpirun_rsh", NULL, UNSUPPORTED},
     {"aprun", NULL, UNSUPPORTED},
@@ -147,7 +150,7 @@ static bool is_replaced(launcher_kind kind, const char *path, int argc, char **a
     if (kind == RUNTIME) {
         return argc > 1;
     }
-    if (kind == LAUNCHER || kind == UNSUPPORTED) {
+    if (kind == LAUNCHER || kind == UNSUPPORTED || kind == PROXY) {
         return argc > 1 && !starts_nothing(kind, argc, argv);
     }
     return kind != NO_LAUNCHER && argc > 0 && cairn_agent_script_dir() != NULL && !starts_nothing(kind, argc, argv) &&
@@ -164,8 +167,9 @@ static _Noreturn void refuse(int exit_status, const char *name, const char *reas
 }
 
 /* Returns only after a failure. */
-static void start_standin(const char *launcher, char **argv)
+static void start_standin(const char *launcher, bool is_supported, char **argv)
 {
+    static char unsupported[] = CAIRN_NATIVE_LAUNCHER "=1";
     const char *const tools = cairn_self.control->tools;
     char path[sizeof cairn_self.control->tools + sizeof CAIRN_STANDIN_NAME];
     size_t count = 0;
@@ -173,7 +177,7 @@ static void start_standin(const char *launcher, char **argv)
     while (environ != NULL && environ[count] != NULL) {
         count++;
     }
-    char **const variables = (char **)calloc(count + 3, sizeof *variables);
+    char **const variables = (char **)calloc(count + 4, sizeof *variables);
     /* The ranks of a joined step inherit the first library. */
     bool is_complete =
         variables != NULL &&
@@ -186,6 +190,7 @@ static void start_standin(const char *launcher, char **argv)
                       asprintf(&variables[i], CAIRN_STANDIN_HIDDEN "%s", environ[i]) > 0;
     }
     if (is_complete) {
+        variables[count + 2] = is_supported ? NULL : unsupported;
         (void)snprintf(path, sizeof path, "%s/" CAIRN_STANDIN_NAME, tools);
         (void)cairn_exec(SYS_execve, (const long[6]){(long)path, (long)argv, (long)variables});
     }
@@ -251,6 +256,80 @@ void cairn_agent_note_lone_mpi(void)
     }
 }
 
+void cairn_agent_need_own_mpi(void)
+{
+    if (cairn_agent_attach() != NULL) {
+        cairn_self.control->needs_own_mpi = true;
+    }
+}
+
+static bool has_word(const char *text, const char *word)
+{
+    for (const char *at = text; (at = strstr(at, word)) != NULL; at++) {
+        if ((at == text || strchr(" /\"'-", at[-1]) != NULL) && strchr(" \"'", at[strlen(word)]) != NULL) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* Whether the command has a daemon or another host start processes. A remote shell of any name has
+ * the launcher's daemon among its arguments. */
+static bool leaves_tree(launcher_kind kind, const char *name, int argc, char **argv)
+{
+    static const char *const daemons[] = {"orted", "prted", "hydra_pmi_proxy", "hydra_bstrap_proxy", "hnp", "dvm"};
+
+    if (kind == PROXY || strcmp(name, "mpiexec.gforker") == 0 || strcmp(name, "cairn-task") == 0) {
+        return false;
+    }
+    if (kind == UNSUPPORTED || strcmp(name, "ssh") == 0 ||
+        (kind == LAUNCHER && strncmp(name, "srun", strlen("srun")) == 0)) {
+        return !starts_nothing(kind, argc, argv);
+    }
+    for (int i = 1; i < argc; i++) {
+        for (size_t k = 0; k < CAIRN_COUNT_OF(daemons); k++) {
+            if (has_word(argv[i], daemons[k])) {
+                return true;
+            }
+        }
+    }
+    return false;
+}
+
+/* The journal sees nothing of such processes, and must know that before they exist. */
+static void note_gap(const char *name)
+{
+    char path[sizeof cairn_self.control->native_gap];
+    char text[200];
+    const int bytes = snprintf(text, sizeof text, "%.100s has started processes that Cairn cannot watch\n", name);
+
+    memcpy(path, cairn_self.control->native_gap, sizeof path);
+    const long file = CAIRN_SYSTEM_CALL(SYS_openat, AT_FDCWD, path, O_WRONLY | O_CREAT | O_CLOEXEC, 0600);
+
+    *basename(path) = '\0';
+    const long directory = CAIRN_SYSTEM_CALL(SYS_openat, AT_FDCWD, path, O_RDONLY | O_CLOEXEC);
+
+    if (CAIRN_SYSTEM_CALL(SYS_write, file, text, bytes) < 0 || CAIRN_SYSTEM_CALL(SYS_fsync, file) < 0) {
+        refuse(CAIRN_EXIT_CANNOT_WRITE, name, "cannot start, because the journal in DIR cannot be written");
+    }
+    (void)CAIRN_SYSTEM_CALL(SYS_fsync, directory); /* not every file system can */
+    (void)CAIRN_SYSTEM_CALL(SYS_close, directory);
+    (void)CAIRN_SYSTEM_CALL(SYS_close, file);
+}
+
+/* The launcher would export the agent, which is the last entry, to hosts or containers that lack it. */
+static void withdraw_agent(void)
+{
+    char *const list = getenv("LD_PRELOAD");
+    char *const last = list != NULL ? strrchr(list, ':') : NULL;
+
+    if (last != NULL) {
+        *last = '\0';
+    } else {
+        (void)unsetenv("LD_PRELOAD");
+    }
+}
+
 /* This is the agent's first constructor, so no snapshot has a launcher before its replacement. */
 __attribute__((constructor(101))) static void replace_launcher(int argc, char **argv)
 {
@@ -263,6 +342,13 @@ __attribute__((constructor(101))) static void replace_launcher(int argc, char **
     if (kind == COMMAND && argc > 1 && control->script.is_step) {
         warn_of_requeue(cairn_scheduler_find_command(basename(path)), argv);
     }
+    if (control != NULL && control->native_gap[0] != '\0') {
+        if (leaves_tree(kind, basename(path), argc, argv)) {
+            note_gap(basename(path));
+            withdraw_agent();
+        }
+        return;
+    }
     if (!is_replaced(kind, path, argc, argv)) {
         return;
     }
@@ -271,16 +357,16 @@ __attribute__((constructor(101))) static void replace_launcher(int argc, char **
         return;
     }
     const char *const name = basename(argv[0]);
-    if (kind == UNSUPPORTED) {
+    if (control->script.is_step) {
+        cairn_agent_need_own_mpi();
+        refuse(CAIRN_EXIT_USAGE, name,
+               "was called by a rank of another launcher. To have it saved, call it directly, or in a job script");
+    }
+    if (kind == PROXY) {
         refuse(
-            CAIRN_EXIT_USAGE, strcmp(name, basename(path)) == 0 ? path : name, /* qrsh is a link to qsh */
+            CAIRN_EXIT_USAGE, path,
             "is a launcher that Cairn does not support: use Open MPI's mpirun, Hydra's mpiexec.hydra (MPICH, MVAPICH, "
             "Intel MPI) or Slurm's srun");
-    }
-    if (control->script.is_step) {
-        refuse(
-            CAIRN_EXIT_USAGE, name,
-            "was called by a rank of another launcher, which Cairn cannot save. Call it directly, or in a job script");
     }
     if (control->script.dir[0] == '\0') {
         cairn_self.control->is_script_after_all = true;
@@ -288,10 +374,10 @@ __attribute__((constructor(101))) static void replace_launcher(int argc, char **
                "was called by a rank of a transparent run: to run a job script, whose launchers become steps, give "
                "Cairn `--script --start-over`");
     }
-    if (kind == LAUNCHER) {
+    if (kind != COMMAND) {
         (void)call_on_guess(SYS_unlinkat);
     }
-    start_standin(path, argv);
+    start_standin(path, kind != UNSUPPORTED, argv);
     char reason[200];
     (void)snprintf(reason, sizeof reason, "cannot be replaced by " CAIRN_STANDIN_NAME ": %s", strerror(errno));
     refuse(CAIRN_EXIT_FAILURE, name, reason);

@@ -30,6 +30,7 @@ void lone_begin(int *argc, char ***argv, bool threads)
 
     /* That library changes the meaning of datatypes and callbacks inside libmpi. */
     if (cairn_loaded_symbol("MPIR_FILP64_NeedInit") != NULL) {
+        back_report_missing("libmpi_ilp64");
         back_refuse("Intel MPI's libmpi_ilp64 (8-byte INTEGER) is not supported");
     }
     check_abi_version();

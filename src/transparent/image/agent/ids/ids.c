@@ -142,10 +142,29 @@ static long own_id(long number)
     }
 }
 
+/* Hydra answers the death of a rank by killing all of them, before it waits for that one. The last
+ * field of a process's stat tells of which signal it is dying already. */
+static void note_earlier_death(cairn_tree_control *control, int32_t pid)
+{
+    char path[32];
+    char line[1024];
+    const char *const last =
+        cairn_agent_read(cairn_agent_proc_path(path, pid, "/stat"), line, sizeof line) > 0 ? strrchr(line, ' ') : NULL;
+    const int signal = last != NULL ? (int)cairn_agent_number(last + 1, 10) : 0;
+
+    if (cairn_signal_is_kill(signal) && cairn_tree_control_note_death(control, pid, pid, signal)) {
+        (void)cairn_kill_directly(control->keeper, SIGCHLD);
+    }
+}
+
 static long send_signal(int32_t target, int signal)
 {
     if (target == -1 && cairn_is_confined()) {
         return cairn_confined_kill_all(signal);
+    }
+    if (cairn_self.control != NULL && cairn_self.control->native_gap[0] != '\0' && target < -1 &&
+        target > -CAIRN_ID_LIMIT) {
+        note_earlier_death(cairn_self.control, -target);
     }
     note_signal(target, signal);
     return cairn_kill_directly(target, signal);

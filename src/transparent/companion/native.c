@@ -1,0 +1,148 @@
+#include "transparent/companion/native.h"
+
+#include "foundation/base/parse.h"
+#include "foundation/base/text.h"
+#include "foundation/os/dir.h"
+#include "foundation/os/durable.h"
+#include "foundation/os/host.h"
+#include "foundation/rundir/paths.h"
+#include "foundation/rundir/steps/floor.h"
+#include "foundation/rundir/steps/home.h"
+#include "foundation/rundir/steps/native.h"
+#include "transparent/companion/task.h"
+
+#include <fcntl.h>
+#include <signal.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#define KEPT_BYTES   ((uint64_t)64 << 20)
+#define FILE_BYTES   ((uint64_t)64 << 10) /* each file counts for so many more, which limits their number */
+#define END_SECONDS  5.0
+#define LOOK_SECONDS 0.02
+
+/* ---------------------------------------------------------------- falling back */
+
+// NOLINTNEXTLINE(misc-no-recursion): a journal has two levels
+static bool is_small(const char *directory, uint64_t *bytes)
+{
+    char path[CAIRN_PATH_BYTES];
+    struct stat file;
+
+    CAIRN_DIR_EACH(entry, directory) {
+        if (fstatat(entry.fd, entry.name, &file, AT_SYMLINK_NOFOLLOW) != 0) {
+            continue;
+        }
+        *bytes += FILE_BYTES + ((uint64_t)file.st_blocks * S_BLKSIZE);
+        if (*bytes > KEPT_BYTES ||
+            (S_ISDIR(file.st_mode) && !is_small(cairn_path_join(path, directory, entry.name), bytes))) {
+            return false;
+        }
+    }
+    return true;
+}
+
+bool native_keeps_start(const companion *c)
+{
+    static atomic_bool has_given_up;
+    char journal[CAIRN_PATH_BYTES];
+
+    (void)cairn_rundir_of_run(journal, c->process->dir, c->process->run, RUNDIR_JOURNAL, NULL);
+    has_given_up = has_given_up || task_field(TASK_KEEPS_START) == NULL || !is_small(journal, &(uint64_t){0});
+    return !has_given_up;
+}
+
+static void explain(companion *c, const char *hindrance)
+{
+    if (c->ending.text[0] != '\0') {
+        (void)cairn_text_append(c->ending.text, sizeof c->ending.text,
+                                "%s%.200s. " CAIRN_NATIVE_ADVICE ", and give --start-over",
+                                hindrance[0] != '\0' ? ". The ranks cannot begin again: " : "", hindrance);
+    }
+}
+
+cairn_status native_fall_back(companion *c, uint32_t asking_rank)
+{
+    char home[CAIRN_PATH_BYTES];
+    uint64_t floor = 0;
+    cairn_error error = {0};
+
+    if (task_field(TASK_MAY_BE_NATIVE) == NULL) {
+        explain(c, "");
+        return CAIRN_OK;
+    }
+    if (c->rank == 0 && cairn_floor_read(c->process->dir, &floor, NULL) != CAIRN_OK) {
+        floor = UINT64_MAX;
+    }
+    const cairn_status status = cairn_broadcast(c->process, 0, &floor, sizeof floor);
+
+    if (status != CAIRN_OK || floor > 0) {
+        explain(c, "the script or another step has used their files");
+        return status;
+    }
+    cairn_outputs_begin(c->outputs, 0);
+    if (c->rank == 0) {
+        cairn_outputs_inherit(c->outputs);
+    }
+    if (cairn_journal_undo(c->journal, (cairn_journal_position){0}, &error) != CAIRN_OK ||
+        (c->rank == asking_rank &&
+         cairn_native_mark(cairn_call_own_home(home, c->process->dir), c->program.failure.text, &error) != CAIRN_OK)) {
+        explain(c, error.text[0] != '\0' ? error.text : "their files cannot be rolled back to the start");
+    }
+    return cairn_barrier(c->process);
+}
+
+/* ---------------------------------------------------------------- the launcher as a program */
+
+bool native_is_on(void)
+{
+    return task_field(TASK_NATIVE) != NULL;
+}
+
+/* The environment stays the user's. So the tree has the agent, but neither a front nor its guards. */
+cairn_status native_start(companion *c, const cairn_tree_options *options, cairn_error *error)
+{
+    static const char reason[] = "the launcher may have started processes on the job's other hosts";
+    cairn_tree_options own = *options;
+    char gap[CAIRN_PATH_BYTES];
+
+    own.native_gap = cairn_journal_gap_path(c->journal, gap);
+    if (task_field(TASK_LEAVES_HOST) != NULL && cairn_replace_file(gap, reason, strlen(reason), error) != CAIRN_OK) {
+        return error->status;
+    }
+    return cairn_tree_start(&c->program.tree, &own, c->argv, c->environment, error);
+}
+
+/* There is no need if the tree has all ranks, and an undo will remove what their MPI has left. */
+void native_end(const companion *c)
+{
+    const double deadline = cairn_monotonic() + END_SECONDS;
+    char gap[CAIRN_PATH_BYTES];
+
+    if (!native_is_on() || cairn_tree_has_ended(c->program.tree, &(int){0}) ||
+        (!c->is_ending && access(cairn_journal_gap_path(c->journal, gap), F_OK) != 0)) {
+        return;
+    }
+    if (!cairn_tree_has_sent(c->program.tree, SIGTERM)) {
+        cairn_tree_signal(c->program.tree, SIGTERM);
+    }
+    while (!cairn_tree_has_ended(c->program.tree, &(int){0}) && cairn_monotonic() < deadline) {
+        cairn_sleep(LOOK_SECONDS);
+    }
+}
+
+/* All of a user's jobs on a host share Open MPI's session directory. */
+bool native_is_session(void *context, const char *path)
+{
+    const char *at = strstr(path, "/ompi.");
+    char host[CAIRN_HOST_NAME_BYTES];
+    char name[2 * CAIRN_HOST_NAME_BYTES];
+
+    (void)context;
+    if (at == NULL) {
+        return false;
+    }
+    (void)cairn_host_name(host);
+    (void)snprintf(name, sizeof name, "/ompi.%.*s.%u", (int)strcspn(host, "."), host, geteuid());
+    return cairn_take_text(&at, name) && (*at == '/' || *at == '\0');
+}

@@ -1,0 +1,22 @@
+/* A launcher's call that runs natively, or may have to (rundir/steps/native.h). */
+#ifndef CAIRN_COMPANION_NATIVE_H
+#define CAIRN_COMPANION_NATIVE_H
+
+#include "transparent/companion/companion.h"
+
+/* --- In the ranks that Cairn has started. --- */
+/* Whether the journal is to keep its entries from the start, although no snapshot needs them. */
+bool native_keeps_start(const companion *c);
+/* Collective, when all ranks are ending because one needs its own MPI. Rolls the files back and marks
+ * the call, or adds to the ending why that is impossible. */
+cairn_status native_fall_back(companion *c, uint32_t asking_rank);
+
+/* --- In the rank whose program is the launcher. --- */
+bool native_is_on(void);
+cairn_status native_start(companion *c, const cairn_tree_options *options, cairn_error *error);
+/* Lets a launcher that still runs end its ranks, which may be beyond the keeper's reach. */
+void native_end(const companion *c);
+/* For cairn_journal_options.is_exempt. */
+bool native_is_session(void *context, const char *path);
+
+#endif

@@ -1,0 +1,82 @@
+#!/usr/bin/env bash
+# timeout: 240
+# A launcher whose ranks Cairn cannot save starts them itself, with their own MPI.
+# shellcheck disable=SC2016 # for the jobs
+readme_form=yes
+# shellcheck source=tests/mpi/script/common.sh
+. "$(dirname "$0")/../script/common.sh"
+
+export room
+mpicc -DSPAWNS "$top/tests/mpi/transparent/plain_native.c" -o "$room/spawn" || give_up "the program cannot be compiled"
+cp /usr/bin/env "$room/aprun"
+
+begin_case() {
+    what=$1
+    echo "- $what"
+    fresh
+}
+
+begin_case "each cause has one warning, and the script sees the launcher's status"
+write_job <<'EOF'
+mpirun --output-filename logs -n 1 echo option >/dev/null
+cat logs/*/*/stdout
+echo launcher | "$room/aprun" sh -c 'cat; exit 7'
+echo "status $?"
+CAIRN_NATIVE=1 mpirun -n 1 sh -c 'echo ${PMIX_RANK:+variable}'
+CUDA_VISIBLE_DEVICES=0 MPICH_GPU_SUPPORT_ENABLED=1 mpirun -n 1 sh -c 'echo ${PMIX_RANK:+switch}'
+CUDA_VISIBLE_DEVICES=0 mpirun -n 1 sh -c '[ "$PMIX_RANK" ] || kill -SEGV $$; echo crash'
+mpirun -n 2 sh -c 'echo rank >>ranks; date +%N; "$room/aprun" echo nested' >nested
+EOF
+run_transparent -- "$job"
+expect_code 0 "$what"
+expect_lines "$out" "$what" option launcher "status 7" variable switch crash
+expect_lines "$work/ranks" "$what" rank rank
+expect_count "$work/nested" '^[0-9]+$' 2
+expect_count "$work/nested" '^nested$' 2
+expect_count "$err" . 6
+step=0
+for cause in --output-filename 'aprun is a launcher' CAIRN_NATIVE MPICH_GPU_SUPPORT_ENABLED 'keeps crashing' \
+    'called by a rank'; do
+    expect_text "$err" "^cairn: warning: step $((++step)) is not saved: .*$cause" "$what"
+done
+
+begin_case "a whole run goes back behind its snapshots, and can be stopped and resumed"
+seq 50000 >"$room/numbers" && chmod a+r "$room/numbers"
+input=$room/numbers begin_transparent --interval off --keep 1 -n 2 -- "$room/spawn" whole later
+await_text "$out" begins 2
+take_snapshot && take_snapshot && take_snapshot
+touch "$work/later"
+await_text "$out" 'has 42' 2
+stop_and_resume 2>/dev/null
+ln -s open "$work/whole.open"
+finish
+expect_code 0 "$what"
+expect_lines "$out" "$what" "whole "{0,1}" "{begins,"has 42"}
+cmp "$room/numbers" "$work/results" || fail "$what: the results differ"
+expect_count "$err" 'warning: the run is not saved: .*MPI_Comm_spawn' 1
+
+begin_case "refusals name the way out"
+run_transparent --no-native -n 2 -- "$room/spawn" whole
+expect_code 3 "$what"
+expect_text "$err" 'MPI_Comm_spawn.*CAIRN_NATIVE=1' "$what"
+fresh
+run_transparent -n 1 -- --output-filename logs true
+expect_code 2 "$what"
+expect_text "$err" 'output-filename is not supported.*CAIRN_NATIVE=1' "$what"
+CAIRN_NATIVE=1 run_transparent -n 1 -- --output-filename logs true
+expect_code 0 "$what"
+[ -d "$work/logs" ] || fail "$what: the option had no effect"
+
+begin_case "a step whose ranks may be beyond the journal begins again only with --force"
+write_job <<<'"$room/aprun" sh -c "$gated" far'
+begin_transparent -- "$job"
+await_text "$out" begins
+stop_and_resume 2>/dev/null
+finish
+expect_code 66 "$what"
+expect_text "$err" 'aprun has started processes.*--force' "$what"
+open_ranks
+"${as_user[@]}" "$cairn" resume --force "$dir" >>"$out" 2>"$err" </dev/null || fail "$what: it is refused"
+expect_lines "$out" "$what" "far begins" "far ends"
+expect_none_left "$what"
+report
