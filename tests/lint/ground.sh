@@ -81,6 +81,7 @@ proc src/foundation/rundir/input_files/notes.c takes no file of /proc for an inp
 children src/transparent/image/agent/ids/children.c wraps the C library's fork and posix_spawn
 children src/transparent/image/agent/exec.c wraps the C library's exec functions
 children src/transparent/image/agent/shell.c replaces the C library's system and popen
+directories src/transparent/image/agent/listings.c wraps the C library's glob
 locks src/transparent/undo_files/locks.c takes the program's own locks again
 clocks src/transparent/image/agent/clocks.c wraps the C library's clocks
 clocks src/transparent/image/agent/deadlines.c wraps the C library's clocks
