@@ -71,7 +71,7 @@ cp /bin/true tiny
 for file in run.json 'transparent/*/output/format'; do
     unpack
     # shellcheck disable=SC2086 # a pattern
-    sed -i 's/"format": 2/"format": 3/; s/^cairn output 1/cairn output 2/' transparent/$file
+    sed -i 's/"format": 2/"format": 3/; s/^cairn output 1/cairn output 3/' transparent/$file
     resume
     expect_code 66 "a newer $file"
     expect_text "$err" 'written by a newer Cairn' "a newer $file"

@@ -842,6 +842,26 @@ static void a_stored_start_is_read(void)
     CU_ASSERT_EQUAL(cairn_output_read_start(CAIRN_SAMPLES "/pieces", 0).bytes, 0);
 }
 
+static void a_stored_direct_record_is_read(void)
+{
+    static const char sample[] = CAIRN_SAMPLES "/direct";
+    const cairn_child copy = {.argv = CAIRN_ARGV("cp", sample, directory)};
+    cairn_direct record;
+
+    begin();
+    CU_ASSERT_EQUAL_FATAL(cairn_child_run(&copy, true, 0, NULL, NULL), 0);
+    CU_ASSERT_EQUAL(cairn_direct_open(&record, directory, false, NULL), CAIRN_OK);
+    CU_ASSERT(record.last[CAIRN_DIRECT_FILE].at == 2 && record.has[CAIRN_DIRECT_TAKEN_OVER]);
+    CU_ASSERT_EQUAL(cairn_direct_add(&record, CAIRN_DIRECT_MESSAGE, (cairn_direct_span){10, 5}, NULL), CAIRN_OK);
+    CU_ASSERT(cairn_direct_locate(&record, 9).bytes == 1 && cairn_direct_locate(&record, 10).at == 15);
+    CU_ASSERT(cairn_direct_place_of(&record, 12) == 10 && cairn_direct_place_of(&record, 16) == 11);
+    cairn_direct_close(&record);
+    damage(RUNDIR_DIRECT);
+    CU_ASSERT_EQUAL(cairn_direct_open(&record, directory, false, NULL), CAIRN_E_CORRUPT);
+    cairn_direct_close(&record);
+    end();
+}
+
 static unsigned below(unsigned limit)
 {
     static uint64_t state = 1;
@@ -973,4 +993,5 @@ UNIT_MAIN("output", {"a difference in a pipe", a_pipe_is_told_of_a_difference_on
           {"prompts and labels", a_step_shows_prompts_while_its_input_is_open},
           {"a progress bar", a_bar_is_shown_and_holds_up_nobody}, {"files of a step", a_step_may_have_files_of_its_own},
           {"stored formats", stored_formats_are_read}, {"stored pieces", stored_pieces_are_read},
-          {"a stored start", a_stored_start_is_read}, {"random histories", random_histories})
+          {"a stored start", a_stored_start_is_read},
+          {"a stored record of direct output", a_stored_direct_record_is_read}, {"random histories", random_histories})

@@ -136,6 +136,28 @@ bool cairn_console_write_out(cairn_console *console, const char *data, size_t by
     return write_to(console, console->out, data, bytes);
 }
 
+/* In a file that the program writes itself, a message must not be taken for its output. */
+static void put_err(cairn_console *console, const char *data, size_t bytes)
+{
+    if (console->direct == NULL || !cairn_direct_is_on(console->direct)) {
+        (void)write_to(console, console->err, data, bytes);
+        return;
+    }
+    (void)cairn_direct_lock(console->direct);
+    const uint64_t size = cairn_output_fd_size(console->err);
+    const uint64_t before = cairn_output_fd_offset(console->err);
+    int file = -1;
+
+    (void)write_to(console, console->err, data, bytes);
+    const uint64_t offset = cairn_output_fd_find(console->err, data, bytes, before, &file);
+
+    if (before >= size && cairn_output_fd_offset(console->err) >= before + bytes) {
+        (void)cairn_direct_add(console->direct, CAIRN_DIRECT_MESSAGE, (cairn_direct_span){offset, bytes}, NULL);
+    }
+    cairn_close(&file);
+    cairn_direct_unlock(console->direct);
+}
+
 static void write_err(cairn_console *console, const char *data, size_t bytes)
 {
     char stamp[CAIRN_TIMESTAMP_BYTES];
@@ -154,12 +176,15 @@ static void write_err(cairn_console *console, const char *data, size_t bytes)
 
     /* The program's own lines stay as they are. */
     if (console->timestamps && !console->err_mid_line && is_message) {
-        (void)dprintf(console->err, "%s ", cairn_timestamp(stamp, time(NULL)));
-        console->err_bytes += strlen(stamp) + 1;
+        const size_t length = strlen(cairn_timestamp(stamp, time(NULL)));
+
+        stamp[length] = ' ';
+        put_err(console, stamp, length + 1);
+        console->err_bytes += length + 1;
     }
     console->err_bytes += bytes;
     cairn_output_copy_add(&console->copy, data, bytes);
-    (void)write_to(console, console->err, data, bytes);
+    put_err(console, data, bytes);
     if (is_locked) {
         cairn_append_unlock(console->err);
     }

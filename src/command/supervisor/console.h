@@ -5,6 +5,7 @@
 
 #include "command/supervisor/output_copy.h"
 #include "foundation/os/notify.h"
+#include "foundation/rundir/direct.h"
 #include "foundation/rundir/event_log.h"
 
 #include <cairn/status.h>
@@ -37,6 +38,7 @@ typedef struct cairn_console {
     cairn_event_log record;          /* of the run's events */
     char last_message[700];          /* its beginning; it says why a supervisor ends unexpectedly */
     cairn_diversion diversion;
+    cairn_direct *direct;   /* the record of the stream that goes to `err`, or NULL */
     bool has_pause_handler; /* for SIGTSTP, which is blocked except during a write */
 } cairn_console;
 

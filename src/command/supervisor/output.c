@@ -5,6 +5,7 @@
 #include "command/supervisor/output/pattern.h"
 #include "command/supervisor/output/rewind.h"
 #include "command/supervisor/output/slot.h"
+#include "command/supervisor/output/takeover.h"
 #include "foundation/base/parse.h"
 #include "foundation/base/text.h"
 #include "foundation/os/durable.h"
@@ -17,6 +18,7 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #define RANKS_MAX 1000000
@@ -27,6 +29,7 @@ struct cairn_job_output {
     cairn_console *console;
     uint32_t ranks;
     cairn_output_slot slots[CAIRN_OUTPUT_STREAMS];
+    cairn_output_phase phase;
     bool has_ended;
 
     bool passes_others;
@@ -79,16 +82,85 @@ void cairn_output_take_notices(cairn_job_output *output, const char *data, size_
     }
 }
 
+/* ---------------------------------------------------------------- a reader that leaves */
+
+static const char *path_in(char path[static CAIRN_PATH_BYTES], const char *directory, cairn_rundir_entry entry)
+{
+    (void)cairn_rundir_child(path, directory, entry, 0, NULL);
+    return path;
+}
+
+static bool has_lost_reader(const cairn_output_slot *slot)
+{
+    return slot->has_pipe && !slot->is_unread && slot->stream != NULL &&
+           (cairn_stream_destination(slot->stream)->has_lost_reader ||
+            poll(&(struct pollfd){.fd = slot->setup.fd}, 1, 0) > 0);
+}
+
+static bool mark_unread(const cairn_output_slot *slot)
+{
+    char path[CAIRN_PATH_BYTES];
+    const int fd = open(path_in(path, slot->directory, RUNDIR_UNREAD), O_WRONLY | O_CREAT | O_CLOEXEC, 0600);
+
+    return fd >= 0 && close(fd) == 0;
+}
+
+bool cairn_output_has_lost_reader(const cairn_job_output *output)
+{
+    return output != NULL && (has_lost_reader(&output->slots[0]) || has_lost_reader(&output->slots[1]));
+}
+
+bool cairn_output_break_pipe(cairn_job_output *output)
+{
+    for (unsigned i = 0; output != NULL && i < CAIRN_OUTPUT_STREAMS; i++) {
+        if (has_lost_reader(&output->slots[i]) && mark_unread(&output->slots[i])) {
+            output->slots[i].is_unread = true;
+            return true;
+        }
+    }
+    return false;
+}
+
+/* The companion removes the mark when it closes the program's pipe. */
+bool cairn_output_owes_sigpipe(const cairn_job_output *output)
+{
+    char path[CAIRN_PATH_BYTES];
+    struct stat copy;
+
+    for (const cairn_output_slot *slot = output->slots; slot < output->slots + CAIRN_OUTPUT_STREAMS; slot++) {
+        if (slot->is_unread && access(path_in(path, slot->directory, RUNDIR_UNREAD), F_OK) == 0 &&
+            stat(path_in(path, slot->directory, RUNDIR_RANK_OUTPUT), &copy) == 0 &&
+            (uint64_t)copy.st_size > cairn_output_read_shown(slot->directory, 0).shown.bytes) {
+            return true;
+        }
+    }
+    return false;
+}
+
 /* ---------------------------------------------------------------- both streams */
+
+cairn_status cairn_output_take_over(cairn_job_output *output, cairn_error *error)
+{
+    cairn_status status = CAIRN_OK;
+
+    for (cairn_output_slot *slot = output->slots; slot < output->slots + CAIRN_OUTPUT_STREAMS; slot++) {
+        status = status == CAIRN_OK && slot->stream != NULL ? cairn_stream_take_over(slot->stream, error) : status;
+    }
+    return status;
+}
 
 cairn_status cairn_output_enter(cairn_job_output *output, cairn_output_phase phase, cairn_error *error)
 {
     cairn_status status = CAIRN_OK;
 
     output->line_bytes = 0;
+    output->phase = phase;
     output->has_ended = output->has_ended || phase == CAIRN_OUTPUT_ENDED;
     for (cairn_output_slot *slot = output->slots; slot < output->slots + CAIRN_OUTPUT_STREAMS; slot++) {
         status = status == CAIRN_OK && slot->stream != NULL ? cairn_stream_enter(slot->stream, phase, error) : status;
+        if (slot->is_unread && phase == CAIRN_OUTPUT_RUNNING) { /* for the next launch */
+            (void)mark_unread(slot);
+        }
     }
     return status;
 }
@@ -98,12 +170,14 @@ bool cairn_output_watch(const cairn_job_output *output, double now, struct pollf
     bool is_pending = false;
 
     for (unsigned i = 0; i < CAIRN_OUTPUT_STREAMS; i++) {
-        cairn_stream *const stream = output != NULL ? output->slots[i].stream : NULL;
+        cairn_stream *const stream = output != NULL && !output->slots[i].is_unread ? output->slots[i].stream : NULL;
 
         events[i] = (struct pollfd){.fd = -1};
         if (stream != NULL && cairn_stream_is_pending(stream, now)) {
             events[i] = cairn_destination_event(cairn_stream_destination(stream));
             is_pending = true;
+        } else if (stream != NULL && output->slots[i].has_pipe && output->phase == CAIRN_OUTPUT_RUNNING) {
+            events[i].fd = output->slots[i].setup.fd;
         }
     }
     return is_pending;
@@ -114,7 +188,12 @@ cairn_status cairn_output_show(cairn_job_output *output, double now, cairn_error
     cairn_status status = CAIRN_OK;
 
     for (cairn_output_slot *slot = output->slots; slot < output->slots + CAIRN_OUTPUT_STREAMS; slot++) {
-        status = status == CAIRN_OK && slot->stream != NULL ? cairn_stream_show(slot->stream, now, error) : status;
+        if (status == CAIRN_OK && slot->stream != NULL && !slot->is_unread) {
+            status = cairn_stream_show(slot->stream, now, error);
+        }
+        if (status == CAIRN_OK && output->phase == CAIRN_OUTPUT_RUNNING && has_lost_reader(slot)) {
+            status = cairn_fail(error, CAIRN_E_IO, "%s: %s", slot->setup.name, strerror(EPIPE));
+        }
     }
     return status;
 }
@@ -131,7 +210,8 @@ cairn_status cairn_output_wait(cairn_job_output *output, cairn_error *error)
     for (unsigned i = 0; i < CAIRN_OUTPUT_STREAMS; i++) {
         cairn_destination *const d = destination_of(output, i);
 
-        status = status == CAIRN_OK && d != NULL ? cairn_destination_wait(d, error) : status;
+        status =
+            status == CAIRN_OK && d != NULL && !output->slots[i].is_unread ? cairn_destination_wait(d, error) : status;
     }
     return status;
 }
@@ -199,6 +279,9 @@ cairn_status cairn_output_check_end(cairn_job_output *output, bool has_failed, c
     cairn_status status = CAIRN_OK;
 
     for (cairn_output_slot *slot = output->slots; slot < output->slots + CAIRN_OUTPUT_STREAMS; slot++) {
+        if (slot->stream != NULL) {
+            cairn_takeover_end(cairn_stream_destination(slot->stream));
+        }
         if (slot->stream != NULL && cairn_output_slot_report(slot, may_correct, error) != CAIRN_OK) {
             status = CAIRN_E_MISMATCH;
         }
@@ -234,6 +317,11 @@ void cairn_output_remove_duplicates(cairn_job_output *output)
 
 void cairn_output_allow_repeats(cairn_job_output *output, bool is_other_attempt)
 {
+    char path[CAIRN_PATH_BYTES];
+
+    if (is_other_attempt && output->slots[0].setup.is_of_script) { /* the next start may have other streams */
+        (void)cairn_replace_file(path_in(path, output->slots[0].directory, RUNDIR_ABANDONED), "", 0, NULL);
+    }
     for (unsigned i = 0; i < CAIRN_OUTPUT_STREAMS; i++) {
         cairn_destination *const d = destination_of(output, i);
 
@@ -335,6 +423,26 @@ static void read_request(cairn_output_slot *slot, const char *step, unsigned i)
     cairn_step_request_free(&request);
 }
 
+static cairn_status prepare_script(cairn_output_slot *slot, bool is_new, bool is_resume, cairn_error *error)
+{
+    cairn_console *const console = slot->setup.console;
+    const int fd = slot->setup.fd;
+    const cairn_status status = cairn_takeover_choose(&slot->direct, slot->directory, fd, is_new, is_resume, error);
+    char path[CAIRN_PATH_BYTES];
+    struct stat about = {0};
+
+    slot->setup.direct = &slot->direct;
+    console->direct = cairn_output_fds_are_one(fd, console->err) ? &slot->direct : console->direct;
+    (void)fstat(fd, &about);
+    slot->has_pipe = (S_ISFIFO(about.st_mode) || S_ISSOCK(about.st_mode)) && !slot->direct.has[CAIRN_DIRECT_FILE];
+    (void)unlink(path_in(path, slot->directory, RUNDIR_UNREAD));
+    if (slot->direct.has[CAIRN_DIRECT_DEVICE] && S_ISREG(about.st_mode) && !slot->is_errors) {
+        cairn_console_print(console, CAIRN_WARNING, "%s lacks what the run has printed to a device such as /dev/null",
+                            slot->setup.name);
+    }
+    return status;
+}
+
 static cairn_status open_stream(cairn_job_output *o, unsigned i, const char *directory,
                                 const cairn_run_options *options, bool is_new, cairn_error *error)
 {
@@ -367,6 +475,9 @@ static cairn_status open_stream(cairn_job_output *o, unsigned i, const char *dir
             return status;
         }
     }
+    if (options->kind.is_script && prepare_script(slot, is_new, options->is_resume, error) != CAIRN_OK) {
+        return error->status;
+    }
     return cairn_output_slot_open(slot, options->is_resume, error);
 }
 
@@ -374,10 +485,17 @@ static cairn_status open_streams(cairn_job_output *o, const char *directory, con
                                  cairn_error *error)
 {
     char errors[CAIRN_PATH_BYTES];
+    char mark[CAIRN_PATH_BYTES];
     cairn_stream_layout layout = {0};
     bool is_new = false;
     cairn_status status = cairn_format_check_directory(directory, CAIRN_OUTPUT_FORMAT, error);
 
+    (void)cairn_rundir_child(errors, cairn_path_parent(errors, directory), RUNDIR_ERRORS, 0, NULL);
+    if (status == CAIRN_OK && access(path_in(mark, directory, RUNDIR_ABANDONED), F_OK) == 0) {
+        cairn_takeover_forget(errors);
+        cairn_takeover_forget(directory);
+        (void)unlink(mark);
+    }
     if (status == CAIRN_OK && options->kind.is_part) {
         status = cairn_stream_layout_read(directory, &layout, error);
         is_new = status == CAIRN_E_NOT_FOUND;
@@ -388,12 +506,16 @@ static cairn_status open_streams(cairn_job_output *o, const char *directory, con
     }
     status = status == CAIRN_OK ? open_stream(o, 0, directory, options, is_new, error) : status;
     if (status == CAIRN_OK && layout.errors == CAIRN_ERRORS_APART) {
-        (void)cairn_rundir_child(errors, cairn_path_parent(errors, directory), RUNDIR_ERRORS, 0, NULL);
         status = cairn_make_directories(errors, error);
         status = status == CAIRN_OK ? open_stream(o, 1, errors, options, is_new, error) : status;
     }
     status = status == CAIRN_OK && is_new ? cairn_stream_layout_write(directory, &layout, error) : status;
-    return status == CAIRN_OK ? cairn_format_claim_directory(directory, CAIRN_OUTPUT_FORMAT, error) : status;
+
+    const bool is_piped = o->slots[0].direct.fd < 0 && o->slots[1].direct.fd < 0;
+
+    return status == CAIRN_OK
+               ? cairn_format_claim_directory(directory, is_piped ? CAIRN_PIPED_FORMAT : CAIRN_OUTPUT_FORMAT, error)
+               : status;
 }
 
 /* With --undo-files, and before a launcher ran natively, an earlier start may have had more ranks. */
@@ -419,8 +541,9 @@ cairn_status cairn_output_open(cairn_job_output **out, const char *directory, co
     if (o == NULL) {
         return cairn_fail(error, CAIRN_E_NOMEM, "no memory for the output of %u ranks", options->ranks);
     }
-    *o = (cairn_job_output){
-        .console = console, .ranks = count_ranks(directory, options), .slots = {{.file = -1}, {.file = -1}}};
+    *o = (cairn_job_output){.console = console,
+                            .ranks = count_ranks(directory, options),
+                            .slots = {{.file = -1, .direct.fd = -1}, {.file = -1, .direct.fd = -1}}};
 
     if (options->kind.is_native) {
         char errors[CAIRN_PATH_BYTES];
@@ -448,6 +571,8 @@ void cairn_output_close(cairn_job_output *output)
     for (unsigned i = 0; output != NULL && i < CAIRN_OUTPUT_STREAMS; i++) {
         cairn_stream_close(output->slots[i].stream);
         cairn_close(&output->slots[i].file);
+        cairn_direct_close(&output->slots[i].direct);
+        output->console->direct = NULL;
     }
     free(output);
 }

@@ -7,6 +7,7 @@
  *
  *   output/slot.c         chooses where a stream goes, and says if that is not exact
  *   output/stream.c       reads the ranks' files, and leaves out what they repeat
+ *   output/takeover.c     lets a command without a launcher write its file itself at first
  *   output/rewind.c       completes and corrects a regular file
  *   output/exact.c        joins the ranks' files of a step
  *   output/destination.c  writes, and records what was shown
@@ -38,6 +39,17 @@ bool cairn_output_has_shown(const cairn_job_output *output);
  * standard output in the first launch, and in one that writes a file from its beginning again. */
 void cairn_output_take_notices(cairn_job_output *output, const char *data, size_t bytes);
 void cairn_output_pass_others(cairn_job_output *output, bool is_first_launch);
+
+/* Call it when a launch has ended, in which the program may have written its files itself. */
+cairn_status cairn_output_take_over(cairn_job_output *output, cairn_error *error);
+
+/* Whether the reader of a script's pipe has left, and the program has not been told. Accepts NULL. */
+bool cairn_output_has_lost_reader(const cairn_job_output *output);
+/* After a failure to show a script's output: if a reader has left, tells the program as a pipe
+ * would, shows no more of that stream, and returns true. Accepts NULL. */
+bool cairn_output_break_pipe(cairn_job_output *output);
+/* Whether output was lost to such a reader, and the program has ended before it could be told. */
+bool cairn_output_owes_sigpipe(const cairn_job_output *output);
 
 /* Enters a phase. Unless it is CAIRN_OUTPUT_RUNNING, looks for output whose notice was lost. */
 cairn_status cairn_output_enter(cairn_job_output *output, cairn_output_phase phase, cairn_error *error);

@@ -16,6 +16,7 @@
 
 #include <errno.h>
 #include <poll.h>
+#include <signal.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -213,6 +214,9 @@ static cairn_status show_all(cairn_job_output *output, cairn_monitor_control *co
             return CAIRN_E_STOPPED;
         }
         status = cairn_output_show(output, 0, error);
+        if (status != CAIRN_OK && control->shutdown.phase == CAIRN_SHUTDOWN_NONE && cairn_output_break_pipe(output)) {
+            status = CAIRN_OK;
+        }
         if (!waits) {
             break;
         }
@@ -234,12 +238,19 @@ cairn_verdict cairn_transparent_show_rest(cairn_job_output *output, cairn_monito
 {
     const bool has_ended = verdict.outcome == CAIRN_OUTCOME_DONE || verdict.is_own;
     cairn_error error;
-    /* Complete lines come first, so that none is appended to another rank's incomplete one. */
-    cairn_status status =
-        show_all(output, control, CAIRN_OUTPUT_PAUSED, verdict.outcome != CAIRN_OUTCOME_RESTART, &error);
+    cairn_status status = cairn_output_take_over(output, &error);
 
+    /* Complete lines come first, so that none is appended to another rank's incomplete one. */
+    if (status == CAIRN_OK) {
+        status = show_all(output, control, CAIRN_OUTPUT_PAUSED, verdict.outcome != CAIRN_OUTCOME_RESTART, &error);
+    }
     if (status == CAIRN_OK && has_ended) {
         status = show_all(output, control, CAIRN_OUTPUT_ENDED, true, &error);
+    }
+    if (status == CAIRN_OK && verdict.outcome == CAIRN_OUTCOME_DONE && cairn_output_owes_sigpipe(output)) {
+        verdict = cairn_verdict_failed(128 + SIGPIPE, "the reader of the command's output has left");
+        verdict.outcome = CAIRN_OUTCOME_ENDED;
+        verdict.is_own = true;
     }
     /* A script gets this status like a failure of its program, since a resume cannot fix it. */
     if (status == CAIRN_OK && has_ended &&

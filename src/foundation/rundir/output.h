@@ -19,10 +19,11 @@
 #include <stdbool.h>
 #include <stddef.h>
 
-#define CAIRN_OUTPUT_FORMAT    ((cairn_directory_format){"output", 1})
-#define CAIRN_OUTPUT_NOTICE    "cairn-output " /* followed by the rank and a newline; */
-#define CAIRN_OUTPUT_OF_ERRORS " errors"       /* before the newline, if it is about RUNDIR_ERRORS */
-#define CAIRN_OUTPUT_IS_NEAR   " near"         /* after that, if the writer has set `is_near` */
+#define CAIRN_OUTPUT_FORMAT    ((cairn_directory_format){"output", 2})
+#define CAIRN_PIPED_FORMAT     ((cairn_directory_format){"output", 1}) /* no stream has RUNDIR_DIRECT */
+#define CAIRN_OUTPUT_NOTICE    "cairn-output "                         /* followed by the rank and a newline; */
+#define CAIRN_OUTPUT_OF_ERRORS " errors" /* before the newline, if it is about RUNDIR_ERRORS */
+#define CAIRN_OUTPUT_IS_NEAR   " near"   /* after that, if the writer has set `is_near` */
 
 /* The path of the RUNDIR_SERVED_RUN for the run `served`, in the directory of the run `owner`. It says
  * that this journal and output continue those of `served`, and holds that run's working directory.
@@ -117,6 +118,7 @@ enum {
     CAIRN_READER_DIFFERS_IN_PIPE = 8, /* another destination has got such lines */
     CAIRN_READER_IS_DATA = 16,        /* they were binary data */
     CAIRN_READER_IS_VOID = 32,        /* nothing more is shown until the rank has rolled back */
+    CAIRN_READER_IS_MIXED = 64,       /* lines of other processes are among those shown, so none is replaced */
     CAIRN_READER_DIFFERS = CAIRN_READER_DIFFERS_IN_FILE | CAIRN_READER_DIFFERS_IN_PIPE
 };
 

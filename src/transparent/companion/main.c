@@ -178,6 +178,16 @@ static bool is_log(void *context, const char *path)
     return cairn_streams_is_log(((companion *)context)->streams, path);
 }
 
+static bool is_stream(void *context, uint64_t device, uint64_t inode)
+{
+    return cairn_streams_has_file(((companion *)context)->streams, device, inode);
+}
+
+static void before_stream_change(void *context, const cairn_stream_change *change)
+{
+    cairn_streams_before_change(((companion *)context)->streams, change);
+}
+
 static void before_open(void *context, const char *path)
 {
     if (!cairn_streams_before_open(((companion *)context)->streams, path)) {
@@ -260,6 +270,8 @@ static cairn_status open_parts(companion *c, cairn_error *error)
         .is_exempt = c->is_script ? is_log : NULL,
         .before_open = c->is_script ? before_open : NULL,
         .watched = {cairn_streams_log(c->streams, 0), cairn_streams_log(c->streams, 1)},
+        .is_stream = is_stream,
+        .before_stream_change = before_stream_change,
         .before_read = before_read,
         .check_change = check_change,
         .before_change = before_change,

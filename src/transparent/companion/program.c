@@ -17,6 +17,7 @@
 #include "transparent/companion/native.h"
 #include "transparent/companion/script.h"
 #include "transparent/companion/task.h"
+#include "transparent/image/control.h"
 
 #include <math.h>
 #include <signal.h>
@@ -249,9 +250,14 @@ cairn_status program_end(companion *c, cairn_error *error)
     cairn_status status = CAIRN_OK;
 
     if (c->program.tree != NULL) {
-        if (c->program.state != PROGRAM_RUNS && c->program.state != PROGRAM_LINGERS &&
-            c->program.state != PROGRAM_KILLED) {
+        /* A crash may turn out to be the program's own failure. */
+        const bool has_crashed = c->is_script && c->program.state == PROGRAM_KILLED && c->program.has_exited &&
+                                 !cairn_signal_is_kill(c->program.signal);
+
+        if (has_crashed || (c->program.state != PROGRAM_RUNS && c->program.state != PROGRAM_LINGERS &&
+                            c->program.state != PROGRAM_KILLED)) {
             cairn_streams_watch(c->streams, NULL);
+            (void)cairn_streams_complete(c->streams, NULL); /* the drain repeats an error */
         }
         status = cairn_streams_drain(c->streams, error);
         cairn_streams_end_output(c->streams);
@@ -534,7 +540,7 @@ static program_state judge_script(companion *c)
     if (own->exited_at > 0 && cairn_tree_pid(own->tree) == 0 && !is_gone) { /* the keeper was killed */
         return killed(own, SIGKILL);
     }
-    if (signal != 0 && own->exited_at <= 0 && !cairn_tree_has_sent(own->tree, signal) &&
+    if (signal != 0 && signal != SIGPIPE && own->exited_at <= 0 && !cairn_tree_has_sent(own->tree, signal) &&
         !crash_is_own_kill(c, signal)) {
         return killed(own, signal);
     }

@@ -4,6 +4,7 @@
 #include "foundation/base/parse.h"
 #include "foundation/os/durable.h"
 #include "foundation/os/file.h"
+#include "foundation/os/given.h"
 #include "foundation/os/time.h"
 #include "foundation/os/worker.h"
 #include "foundation/rundir/config.h"
@@ -20,6 +21,7 @@
 #include <math.h>
 #include <poll.h>
 #include <string.h>
+#include <sys/epoll.h>
 #include <sys/eventfd.h>
 #include <unistd.h>
 
@@ -43,6 +45,9 @@
  * its last lines before the launcher kills it. */
 #define LULL_SECONDS      0.003
 #define STORE_GAP_SECONDS 0.1
+/* A write to a file waits for the copy to catch up, but must not hold up a snapshot for long. */
+#define LAG_SECONDS 1.0
+#define NAP_SECONDS 0.001
 
 /* Each outlet has a state in snapshots, and the first also has those of the input and /dev/tty. */
 typedef struct saved_state {
@@ -50,6 +55,7 @@ typedef struct saved_state {
     unsigned outlet;
     cairn_output_position output; /* as loaded */
     uint64_t input;               /* bytes that the program has read */
+    bool is_loaded;
     bool has_terminal;
     cairn_terminal_state terminal;
 } saved_state;
@@ -64,6 +70,7 @@ struct cairn_streams {
     unsigned outlet_count;
     int failed, wake; /* eventfds */
     given_set *given; /* of a script, which has no use for the inlet; or NULL */
+    int readers;      /* an epoll for the ends of the user's pipes, which unlike poll keeps none open */
     cairn_worker worker;
     bool has_thread;
 
@@ -148,10 +155,32 @@ static double read_outlets(cairn_streams *s, double now)
     return filled;
 }
 
+/* A file may be any distance ahead, so its copy must give way on a full disk meanwhile. */
+static void drain_file(cairn_streams *s, stream_outlet *o)
+{
+    const uint64_t end = o->mirror.is_on && !o->has_ended ? mirror_end(o) : 0;
+
+    while (mirror_base(o) + o->written.bytes + STREAM_HELD_BYTES < end && !s->is_broken &&
+           s->error.status == CAIRN_OK) {
+        (void)outlet_give_way(o, &s->error);
+        if (cairn_monotonic() < o->read_at) {
+            cairn_sleep(NAP_SECONDS);
+        } else if (outlet_read(o, &s->error) > 0 || o->held.bytes >= STREAM_HELD_BYTES) {
+            store(s);
+            outlet_notify(o, &s->error);
+        } else {
+            return;
+        }
+    }
+}
+
 static void drain(cairn_streams *s)
 {
     bool has_more = true;
 
+    for (unsigned i = 0; i < s->outlet_count; i++) {
+        drain_file(s, &s->outlets[i]);
+    }
     for (uint64_t moved = 0; has_more && !s->is_broken && moved < DRAIN_BYTES; moved += STREAM_HELD_BYTES) {
         (void)read_outlets(s, INFINITY);
         has_more = holds_output(s, STREAM_HELD_BYTES);
@@ -186,7 +215,7 @@ static double gather_seconds(double filled, double seconds)
 
 static int readable_end(const cairn_streams *s, const stream_outlet *o)
 {
-    return s->is_broken || o->has_ended || o->read_at > 0 ? -1 : o->connection.ours;
+    return s->is_broken || o->has_ended || o->read_at > 0 || o->mirror.is_on ? -1 : o->connection.ours;
 }
 
 static double notice_due(const cairn_streams *s, const stream_outlet *o)
@@ -202,6 +231,7 @@ static double give_way(cairn_streams *s)
     for (unsigned i = 0; i < s->outlet_count; i++) {
         due = fmin(due, outlet_end_repeat(&s->outlets[i], cairn_monotonic(), &s->error));
         due = fmin(due, outlet_give_way(&s->outlets[i], &s->error));
+        due = fmin(due, fmin(mirror_due(&s->outlets[i]), outlet_follow_reader(&s->outlets[i])));
     }
     return s->error.status == CAIRN_OK ? due : 0;
 }
@@ -212,6 +242,7 @@ static void *serve(void *context)
     double last_read = 0;
     double next_read = 0;
     eventfd_t count;
+    struct epoll_event lost;
 
     (void)pthread_mutex_lock(&s->mutex);
     while (!s->is_closing && s->error.status == CAIRN_OK) {
@@ -222,7 +253,8 @@ static void *serve(void *context)
         struct pollfd fds[] = {{.fd = s->wake, .events = POLLIN},
                                {.fd = isinf(input_due) ? s->inlet.connection.ours : -1, .events = POLLOUT},
                                {.fd = readable_end(s, &s->outlets[0]), .events = POLLIN},
-                               {.fd = readable_end(s, &s->outlets[1]), .events = POLLIN}};
+                               {.fd = readable_end(s, &s->outlets[1]), .events = POLLIN},
+                               {.fd = s->readers, .events = POLLIN}};
 
         (void)pthread_mutex_unlock(&s->mutex);
         const double pause = next_read - cairn_monotonic();
@@ -239,6 +271,9 @@ static void *serve(void *context)
         (void)pthread_mutex_lock(&s->mutex);
         const double now = cairn_monotonic();
 
+        if (fds[4].revents != 0 && epoll_wait(s->readers, &lost, 1, 0) > 0) {
+            s->outlets[lost.data.u32].has_lost_reader = true;
+        }
         next_read = now + gather_seconds(read_outlets(s, now), now - last_read);
         last_read = now;
         store_if_due(s, now);
@@ -257,6 +292,17 @@ static void *serve(void *context)
 
 /* ---------------------------------------------------------------- the state */
 
+/* The program was whole when it stopped, and has printed nothing since. */
+static void drain_stopped(cairn_streams *s)
+{
+    const cairn_tree *const tree = s->tree;
+
+    s->tree = NULL;
+    s->is_broken = false;
+    drain(s);
+    s->tree = tree;
+}
+
 static cairn_status save(void *context, cairn_sink *sink)
 {
     const saved_state *const state = context;
@@ -265,16 +311,11 @@ static cairn_status save(void *context, cairn_sink *sink)
     cairn_pack pack = {0};
 
     (void)pthread_mutex_lock(&s->mutex);
-    /* The program was whole when it stopped, and has printed nothing since. */
-    const cairn_tree *const tree = s->tree;
     const bool has_terminal = state->outlet == 0 && s->terminal.connection.ours >= 0;
     const bool has_given = state->outlet == 0 && s->given != NULL;
     const uint32_t plain_format = has_terminal ? TERMINAL_FORMAT : STATE_FORMAT;
 
-    s->tree = NULL;
-    s->is_broken = false;
-    drain(s);
-    s->tree = tree;
+    drain_stopped(s);
     cairn_pack_u32(&pack, has_given ? GIVEN_FORMAT : plain_format);
     cairn_pack_u64(&pack, o->written.bytes);
     cairn_pack_u64(&pack, o->written.lines);
@@ -289,6 +330,9 @@ static cairn_status save(void *context, cairn_sink *sink)
     }
     if (has_given) {
         given_save(s->given, &pack, &s->error);
+    }
+    if (o->mirror.is_on) {
+        patches_save(o, &pack, &s->error);
     }
     cairn_status status = unlock(s, NULL);
     if (status == CAIRN_OK) {
@@ -321,10 +365,21 @@ static cairn_status load(void *context, const void *data, size_t bytes, uint32_t
     }
     given_set *const given = state.outlet == 0 ? state.streams->given : NULL;
     const bool has_given = format == GIVEN_FORMAT ? given_load(given, &unpack) : given_load_pipe(given, state.input);
+    stream_mirror *const mirror = &state.streams->outlets[state.outlet].mirror;
 
+    if (mirror->is_on) {
+        const size_t rest = cairn_unpack_left(&unpack);
+
+        mirror->loaded.bytes = 0;
+        cairn_pack_bytes(&mirror->loaded, cairn_unpack_bytes(&unpack, rest), rest);
+        if (rest == 0 || !cairn_pack_ok(&mirror->loaded)) {
+            return rest == 0 ? CAIRN_E_CORRUPT : CAIRN_E_NOMEM;
+        }
+    }
     if (!has_given || unpack.bad || cairn_unpack_left(&unpack) > 0 || state.output.bytes > INT64_MAX) {
         return CAIRN_E_CORRUPT;
     }
+    state.is_loaded = true;
     *loaded = state;
     return CAIRN_OK;
 }
@@ -360,6 +415,26 @@ static cairn_status read_layout(cairn_streams *s, const char *dir, const char *r
     return CAIRN_OK;
 }
 
+static cairn_status prepare_script(cairn_streams *s, cairn_error *error)
+{
+    s->readers = epoll_create1(EPOLL_CLOEXEC);
+    for (unsigned i = 0; i < s->outlet_count; i++) {
+        stream_outlet *const o = &s->outlets[i];
+        const cairn_status status = cairn_direct_open(&o->mirror.record, o->file.directory, false, error);
+
+        if (status != CAIRN_OK) {
+            return status;
+        }
+        o->mirror.is_on = o->mirror.record.has[CAIRN_DIRECT_FILE];
+        o->mirror.gets_messages = cairn_direct_is_on(&o->mirror.record) && i + 1 == s->outlet_count;
+        if (!o->mirror.is_on && !isatty(outlet_given(o))) {
+            (void)epoll_ctl(s->readers, EPOLL_CTL_ADD, outlet_given(o),
+                            &(struct epoll_event){.events = EPOLLONESHOT, .data.u32 = i});
+        }
+    }
+    return CAIRN_OK;
+}
+
 static cairn_status set_up(cairn_streams *s, cairn_error *error)
 {
     const char *const dir = cairn_config_text(CONFIG_DIR);
@@ -369,6 +444,8 @@ static cairn_status set_up(cairn_streams *s, cairn_error *error)
         return cairn_fail(error, CAIRN_E_STATE, "the companion must be started by `cairn run --transparent`");
     }
     cairn_status status = read_layout(s, dir, run, error);
+
+    status = status == CAIRN_OK && cairn_config_flag(CONFIG_SCRIPT) ? prepare_script(s, error) : status;
     if (status != CAIRN_OK) {
         return status;
     }
@@ -400,10 +477,11 @@ cairn_status cairn_streams_open(cairn_streams **out, cairn_process *process, cai
     }
     s->process = process;
     s->notice_interval = cairn_output_notice_interval(cairn_count(process));
-    s->failed = s->wake = s->inlet.feed.copy.data = s->inlet.feed.copy.sums = -1;
+    s->failed = s->wake = s->readers = s->inlet.feed.copy.data = s->inlet.feed.copy.sums = -1;
     s->inlet.connection = s->terminal.connection = (stream_connection){-1, -1};
     for (unsigned i = 0; i < OUTLETS_MAX; i++) {
-        s->outlets[i] = (stream_outlet){.connection = {-1, -1}, .file.fd = -1, .spool.peers = cairn_count(process) - 1};
+        s->outlets[i] = (stream_outlet){
+            .connection = {-1, -1}, .file.fd = -1, .mirror.record.fd = -1, .spool.peers = cairn_count(process) - 1};
         s->states[i] = (saved_state){.streams = s, .outlet = i};
     }
     (void)pthread_mutex_init(&s->mutex, NULL);
@@ -437,6 +515,7 @@ void cairn_streams_close(cairn_streams *streams)
     stream_disconnect(&streams->terminal.connection);
     cairn_close(&streams->failed);
     cairn_close(&streams->wake);
+    cairn_close(&streams->readers);
     (void)pthread_mutex_destroy(&streams->mutex);
     free(streams);
 }
@@ -448,6 +527,16 @@ static bool is_terminal(unsigned outlet, bool is_given_terminal)
         return (cairn_leading_u64(cairn_config_text(CONFIG_NO_TERMINAL), 0) >> outlet & 1) == 0;
     }
     return outlet == 0 && is_given_terminal;
+}
+
+/* What the program gets as descriptor 1 or 2. An image may need one that is closed only now. */
+static int program_end_of(const stream_outlet *o, int number, bool is_restored)
+{
+    const int given = cairn_given_fd(number);
+    const bool is_device =
+        o->mirror.record.has[CAIRN_DIRECT_DEVICE] && (given < 0 ? !is_restored : cairn_direct_is_device(given));
+
+    return is_device || cairn_direct_is_on(&o->mirror.record) ? given : o->connection.theirs;
 }
 
 cairn_status cairn_streams_begin(cairn_streams *streams, bool is_given_terminal, cairn_tree_externals *externals,
@@ -469,11 +558,13 @@ cairn_status cairn_streams_begin(cairn_streams *streams, bool is_given_terminal,
     }
     terminal_begin(&s->terminal, first.has_terminal ? &first.terminal : NULL, s->outlets, given_keyboard(s->given));
     /* Only one connection keeps the order in which two streams were written. */
-    const int errors =
-        s->errors == CAIRN_ERRORS_PASSED ? STDERR_FILENO : s->outlets[s->outlet_count - 1].connection.theirs;
+    const int errors = s->errors == CAIRN_ERRORS_PASSED
+                           ? STDERR_FILENO
+                           : program_end_of(&s->outlets[s->outlet_count - 1], STDERR_FILENO, first.is_loaded);
 
     s->externals[0] = (cairn_tree_external){STDIN_FILENO, s->inlet.connection.theirs};
-    s->externals[1] = (cairn_tree_external){STDOUT_FILENO, s->outlets[0].connection.theirs};
+    s->externals[1] =
+        (cairn_tree_external){STDOUT_FILENO, program_end_of(&s->outlets[0], STDOUT_FILENO, first.is_loaded)};
     s->externals[2] = (cairn_tree_external){STDERR_FILENO, errors};
     s->externals[3] = (cairn_tree_external){CAIRN_TERMINAL_EXTERNAL, s->terminal.connection.theirs};
     *externals = (cairn_tree_externals){s->externals, s->terminal.connection.theirs >= 0 ? 4 : 3};
@@ -505,11 +596,25 @@ cairn_status cairn_streams_drain(cairn_streams *streams, cairn_error *error)
     return unlock(streams, error);
 }
 
+cairn_status cairn_streams_complete(cairn_streams *streams, cairn_error *error)
+{
+    (void)pthread_mutex_lock(&streams->mutex);
+    drain_stopped(streams);
+    for (stream_outlet *o = streams->outlets; o < streams->outlets + streams->outlet_count; o++) {
+        patches_finish(o, &streams->error);
+        o->has_ended = o->has_ended || o->mirror.is_on;
+    }
+    return unlock(streams, error);
+}
+
 void cairn_streams_watch(cairn_streams *streams, const cairn_tree *tree)
 {
     (void)pthread_mutex_lock(&streams->mutex);
     if (tree != NULL) {
         terminal_announce_size(&streams->terminal);
+        for (unsigned i = 0; i < streams->outlet_count; i++) {
+            streams->outlets[i].mirror.gate = cairn_tree_output_gate(tree, i);
+        }
     }
     given_watch(streams->given, tree);
     streams->tree = tree;
@@ -527,6 +632,7 @@ void cairn_streams_end_output(cairn_streams *streams)
     for (unsigned i = 0; i < streams->outlet_count; i++) {
         streams->outlets[i].held.bytes = 0;
         streams->outlets[i].has_ended = true;
+        streams->outlets[i].mirror.gate = NULL;
     }
     ring(streams->wake);
     (void)unlock(streams, NULL);
@@ -535,6 +641,36 @@ void cairn_streams_end_output(cairn_streams *streams)
 bool cairn_streams_show_bypass(const cairn_streams *streams)
 {
     return streams->outlets[0].shows_bypass || streams->outlets[1].shows_bypass;
+}
+
+static bool has_file(const stream_outlet *o, uint64_t device, uint64_t inode)
+{
+    return inode != 0 && o->mirror.inode == inode && o->mirror.device == device;
+}
+
+bool cairn_streams_has_file(const cairn_streams *streams, uint64_t device, uint64_t inode)
+{
+    return has_file(&streams->outlets[0], device, inode) || has_file(&streams->outlets[1], device, inode);
+}
+
+void cairn_streams_before_change(cairn_streams *streams, const cairn_stream_change *change)
+{
+    cairn_streams *const s = streams;
+    stream_outlet *const o = &s->outlets[has_file(&s->outlets[0], change->device, change->inode) ? 0 : 1];
+    const double now = cairn_monotonic();
+
+    (void)pthread_mutex_lock(&s->mutex);
+    if (now - o->mirror.active_at > STORE_GAP_SECONDS || mirror_lags(o, change->size)) {
+        ring(s->wake);
+    }
+    mirror_note_change(o, change, &s->error);
+    while (mirror_lags(o, change->size) && !s->is_broken && s->error.status == CAIRN_OK &&
+           cairn_monotonic() < now + LAG_SECONDS) {
+        (void)pthread_mutex_unlock(&s->mutex);
+        cairn_sleep(NAP_SECONDS);
+        (void)pthread_mutex_lock(&s->mutex);
+    }
+    (void)unlock(s, NULL);
 }
 
 const char *cairn_streams_log(const cairn_streams *streams, unsigned outlet)
@@ -556,7 +692,8 @@ bool cairn_streams_before_open(cairn_streams *streams, const char *path)
     for (unsigned i = 0; i < s->outlet_count; i++) {
         stream_outlet *const o = &s->outlets[i];
 
-        if (s->logs[i][0] == '\0' || strcmp(cairn_path_base(path), cairn_path_base(s->logs[i])) != 0) {
+        if (s->logs[i][0] == '\0' || cairn_direct_is_on(&o->mirror.record) ||
+            strcmp(cairn_path_base(path), cairn_path_base(s->logs[i])) != 0) {
             continue;
         }
         (void)pthread_mutex_lock(&s->mutex);

@@ -10,6 +10,7 @@
 #define CAIRN_COMPANION_STREAMS_H
 
 #include "transparent/image/tree.h"
+#include "transparent/journal/journal.h"
 
 #include <cairn/process.h>
 
@@ -39,6 +40,8 @@ cairn_status cairn_streams_drain(cairn_streams *streams, cairn_error *error);
 /* Output is held back once a process of this tree has been killed, since the others may then print
  * what no undisturbed run would. NULL lets all output pass, also what was held. */
 void cairn_streams_watch(cairn_streams *streams, const cairn_tree *tree);
+/* The program has ended by itself. Drains, and stores what it has changed in its earlier output. */
+cairn_status cairn_streams_complete(cairn_streams *streams, cairn_error *error);
 /* Drops what is held, and all that follows until cairn_streams_begin. Call it before the watched
  * tree is freed. */
 void cairn_streams_end_output(cairn_streams *streams);
@@ -46,6 +49,10 @@ void cairn_streams_end_output(cairn_streams *streams);
 /* Whether the output so far shows that the program has started its own MPI (mpi_family.h). The
  * supervisor looks for that in a standard error that is passed on. Thread-safe. */
 bool cairn_streams_show_bypass(const cairn_streams *streams);
+
+/* For cairn_journal_options. The second one delays a program whose output is far ahead of its copy. */
+bool cairn_streams_has_file(const cairn_streams *streams, uint64_t device, uint64_t inode);
+void cairn_streams_before_change(cairn_streams *streams, const cairn_stream_change *change);
 
 /* Whether a resolved path is that of the file to which a script's output goes. Thread-safe. */
 bool cairn_streams_is_log(const cairn_streams *streams, const char *path);

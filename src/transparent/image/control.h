@@ -10,6 +10,7 @@
 #include "transparent/image/addresses.h"
 #include "transparent/image/connects.h"
 #include "transparent/image/ipc/table.h"
+#include "transparent/image/output_gate.h"
 #include "transparent/image/pause.h"
 #include "transparent/image/reads.h"
 #include "transparent/image/renumbered.h"
@@ -212,6 +213,7 @@ typedef struct cairn_tree_control {
     _Atomic int32_t is_program_gone;
     _Atomic int32_t needs_own_mpi; /* that would avoid the refusal */
     char native_gap[4096];         /* as in cairn_tree_options, or "" */
+    cairn_output_gate output_gates[CAIRN_OUTPUT_GATES];
 } cairn_tree_control;
 
 /* The part of it that every agent has mapped. */

@@ -119,6 +119,15 @@ cairn_status cairn_tree_create(cairn_tree **out, const cairn_tree_options *optio
         }
     }
     publish_journal(tree->control, options);
+    for (unsigned i = 0; i < CAIRN_OUTPUT_GATES; i++) {
+        struct stat file;
+
+        if (fstat(cairn_tree_find_external(options->externals, STDOUT_FILENO + i), &file) == 0 &&
+            S_ISREG(file.st_mode)) {
+            tree->control->output_gates[i].device = file.st_dev;
+            tree->control->output_gates[i].inode = file.st_ino;
+        }
+    }
     publish_renewals(tree->control, options->renewals);
     for (size_t i = 0; i < options->renumbered.count && i < CAIRN_RENUMBERED_MAX; i++) {
         tree->control->renumbered[tree->control->renumbered_count++] = options->renumbered.items[i];
@@ -470,6 +479,11 @@ void cairn_tree_signal(cairn_tree *tree, int signal)
 bool cairn_tree_has_sent(const cairn_tree *tree, int signal)
 {
     return (tree->control->sent[tree->control->program] & cairn_sent_bit(signal)) != 0;
+}
+
+cairn_output_gate *cairn_tree_output_gate(const cairn_tree *tree, unsigned index)
+{
+    return &tree->control->output_gates[index];
 }
 
 bool cairn_tree_has_library_failed(const cairn_tree *tree)

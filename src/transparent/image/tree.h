@@ -163,6 +163,8 @@ void cairn_tree_signal(cairn_tree *tree, int signal);
 bool cairn_tree_has_sent(const cairn_tree *tree, int signal);
 /* Whether a library of Cairn's in the program has called cairn_agent_note_failure. */
 bool cairn_tree_has_library_failed(const cairn_tree *tree);
+/* It is valid as long as the tree (output_gate.h). */
+struct cairn_output_gate *cairn_tree_output_gate(const cairn_tree *tree, unsigned index);
 /* The text that one has given to cairn_agent_note_refusal, or NULL. */
 const char *cairn_tree_refusal(const cairn_tree *tree);
 /* The exit status that goes with that text. */

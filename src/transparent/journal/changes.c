@@ -133,6 +133,34 @@ static bool claims(jn_request *request, const char *path, jn_claim_mode mode)
     return is_active(request);
 }
 
+static bool is_owners_stream(const cairn_journal *journal, const jn_state *state)
+{
+    const cairn_journal_options *options = &journal->options;
+
+    return options->is_stream != NULL && options->is_stream(options->context, state->device, state->inode);
+}
+
+/* To its owner, a file that is made longer gets an append. */
+static void announce_to_stream(const jn_request *request, const jn_state *state, const jn_entry *change)
+{
+    const cairn_journal_options *options = &request->journal->options;
+    cairn_stream_change told = {.device = state->device,
+                                .inode = state->inode,
+                                .size = state->size,
+                                .offset = (change->flags & JN_APPEND) != 0 ? state->size : change->offset,
+                                .bytes = jn_min(change->length, jn_copied_bytes(request)),
+                                .is_mapping = (change->flags & JN_MAPPED) != 0};
+    const bool sets_size = (change->flags & JN_RESIZE) != 0 || (change->flags == JN_WRITE && change->length == 0);
+
+    if (sets_size && told.offset >= told.size) {
+        told.bytes = told.offset - told.size;
+        told.offset = told.size;
+    }
+    if (told.bytes > 0 && told.offset <= JN_END) {
+        options->before_stream_change(options->context, &told);
+    }
+}
+
 static bool is_stream(const cairn_journal *journal, const jn_state *state)
 {
     for (size_t i = 0; i < 2; i++) {
@@ -165,7 +193,7 @@ bool jn_rolls_back(const cairn_journal *journal, const jn_place *place)
 {
     const char *path = place->path;
 
-    if (S_ISSOCK(place->state.mode) || is_stream(journal, &place->state)) {
+    if (S_ISSOCK(place->state.mode) || is_stream(journal, &place->state) || is_owners_stream(journal, &place->state)) {
         return false;
     }
     if (path == NULL) {
@@ -379,11 +407,13 @@ void jn_change_descriptor(jn_request *request, int fd, jn_entry change, const jn
         jn_finish_calls(journal, false);
         failure = jn_look_through(link, false, &target.state);
     }
+    const bool is_of_stream = failure == 0 && is_owners_stream(journal, &target.state);
+
     if (failure == ESTALE) { /* another host has removed the file */
         return;
     }
     if (!jn_succeeds(request, failure == EACCES ? EPERM : failure) || !S_ISREG(target.state.mode) ||
-        target.state.links == 0 ||
+        (target.state.links == 0 && !is_of_stream) ||
         !jn_succeeds(request, jn_read_position(&journal->caller, request->call->thread, fd, &position, &flags)) ||
         ((flags & O_ACCMODE) == O_RDONLY && (change.flags & JN_UNTIMED) == 0)) {
         return;
@@ -391,7 +421,7 @@ void jn_change_descriptor(jn_request *request, int fd, jn_entry change, const jn
     if ((flags & O_APPEND) != 0 && data == NULL && (change.flags & JN_POSITION) != 0) {
         return; /* the kernel copies into no such file; cat tries that first */
     }
-    if (jn_knows_id(&journal->recorder, &target.state) || find_written_file(request, link, &place)) {
+    if (is_of_stream || jn_knows_id(&journal->recorder, &target.state) || find_written_file(request, link, &place)) {
         target.path = place.path;
         change.offset = (change.flags & JN_POSITION) != 0 ? position : change.offset;
         if (data != NULL) {
@@ -399,6 +429,10 @@ void jn_change_descriptor(jn_request *request, int fd, jn_entry change, const jn
             read_data(request, data, &change);
         } else {
             jn_describe_copy(request, &change);
+        }
+        if (is_of_stream) {
+            announce_to_stream(request, &target.state, &change);
+            return;
         }
         const bool is_new = data == NULL || (change.length > 0 && !is_repeated(request, &target, &change, data));
 
@@ -534,6 +568,9 @@ void jn_change_place(jn_request *request, const jn_place *place, jn_entry change
 {
     jn_target target = {place->path, place->link[0] != '\0' ? place->link : place->path, place->state};
 
+    if (is_owners_stream(request->journal, &place->state)) {
+        announce_to_stream(request, &place->state, &change);
+    }
     if (S_ISREG(place->state.mode) && jn_rolls_back(request->journal, place) &&
         ((change.flags & JN_UNTIMED) != 0 || is_writable(place->path))) {
         note_change(request, &target, change, -1);

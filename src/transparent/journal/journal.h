@@ -39,6 +39,13 @@ typedef enum cairn_change_kind {
     CAIRN_CHANGE_MOVES_TREE /* a directory is moved from or to this path */
 } cairn_change_kind;
 
+/* What a call is about to do to the regular file of a standard stream. */
+typedef struct cairn_stream_change {
+    uint64_t device, inode, size;
+    uint64_t offset, bytes; /* INT64_MAX bytes: all that follows */
+    bool is_mapping;
+} cairn_stream_change;
+
 /* The strings are copied. */
 typedef struct cairn_journal_options {
     const char *directory; /* of this run's journal; all hosts can reach it */
@@ -62,6 +69,10 @@ typedef struct cairn_journal_options {
     void (*progress)(uint64_t attempt, uint64_t done, uint64_t total);
     /* Names further paths that do not roll back. It may be NULL, and any thread may call it. */
     bool (*is_exempt)(void *context, const char *path);
+    /* Whether this is the regular file of a standard stream, which the owner saves itself. It is told
+     * of each change that no gate lets pass (image/output_gate.h). Both may be NULL. */
+    bool (*is_stream)(void *context, uint64_t device, uint64_t inode);
+    void (*before_stream_change)(void *context, const cairn_stream_change *change);
     /* Precedes an open by a script or a step, and may delay it. The path may be relative. It may be
      * NULL, and must not call the journal. */
     void (*before_open)(void *context, const char *path);

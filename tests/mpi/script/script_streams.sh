@@ -53,7 +53,10 @@ gate 2
 mpirun -n 2 $program gate=3 gate=4
 echo six >&2
 EOF
-begin_transparent --script --interval off -- "$job"
+out=$room/out err=$room/err show=$room/err
+"${as_user[@]}" "$cairn" run --script --dir "$dir" --interval off -- "$job" >>"$out" 2>>"$err" </dev/null &
+pid=$!
+started+=("$pid")
 await_text "$out" 'no terminal'
 take_snapshot
 touch "$work/1"
@@ -79,7 +82,6 @@ echo out
 mpirun -n 1 $program text=half gate=1 text=rest 2>errors
 { set +x; } 2>/dev/null
 printf ' and 1 of 2'
-touch waits
 gate 2
 printf ', 2 of 2\\n'
 mpirun -n 1 sh -c 'echo a; echo b >&2; echo c; echo d >/dev/stderr'
@@ -91,11 +93,12 @@ gate 3
 EOF
 begin_logged
 await_text "$work/errors" 'at 1'
+await_text "$log" '^half'
 stop_run
 echo 'slurmstepd: first' >>"$log"
 touch "$work/1"
 begin_logged
-await "the script's open line" test -e "$work/waits"
+await_text "$log" '1 of 2'
 stop_run
 echo 'slurmstepd: second' >>"$log"
 touch "$work/2"
@@ -107,8 +110,8 @@ touch "$work/3"
 begin_logged
 finish
 expect_code 0 "one log"
-lines=('+ echo out' out "+ mpirun -n 1 $program text=half gate=1 text=rest" 'slurmstepd: first' 'slurmstepd: second'
-    'halfrest and 1 of 2, 2 of 2' a b c d)
+lines=('+ echo out' out "+ mpirun -n 1 $program text=half gate=1 text=rest" 'halfslurmstepd: first'
+    'rest and 1 of 2slurmstepd: second' ', 2 of 2' a b c d)
 expect_lines "$work/copy" "the script's copy" "${lines[@]}"
 expect_lines "$log" "one log" "${lines[@]}" 'by its name' more
 

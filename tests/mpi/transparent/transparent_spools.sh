@@ -147,6 +147,46 @@ different_output() {
     tail -n +2 "$small/out" | cmp - "$data" || fail "$what: lines are lost"
 }
 
+# start_serial SCRIPT [FILE]: a command without a launcher writes the file itself.
+start_serial() {
+    compose "${long_grace[@]}" --interval off -- sh -c "$gate$1"
+    err=$room/err show=$room/err
+    "${as_user[@]}" "${cairn_line[@]}" >"${2-$small/out}" 2>"$err" </dev/null &
+    pid=$!
+    started+=("$pid")
+}
+
+own_file() {
+    start_serial 'head -c 99M ../data' && expect_data
+    start_serial 'cat ../data' && expect_data
+    start_serial "$halves <../data" && kill_after_snapshot
+    start_again && expect_data
+}
+
+# Neither the copy nor the proxy fits into DIR.
+own_file_elsewhere() {
+    mount -o remount,size=32m "$small"
+    ln -sf "$work/out" "$small/out"
+    start_serial '{ head -c 1M; gate half; head -c 99M; } <../data'
+    reach half && take_snapshot && kill_program 0
+    touch "$work/half" && expect_data
+}
+
+# The script ignores the failure, as most programs do.
+own_file_is_full() {
+    local dir=$room/state/run command
+    for command in 'head -c 99M' cat; do
+        rm -f "$work"/*half && : >"$small/out" && mount -o remount,size=8m "$small"
+        start_serial "{ head -c 1M; gate half; $command; :; } <../data 2>/dev/null"
+        reach half && take_snapshot
+        touch "$work/half" && finish
+        expect_code 74 "$what"
+        expect_text "$err" 'standard output: No space' "$what"
+        mount -o remount,size=64m "$small"
+        start_again && expect_data
+    done
+}
+
 piped_input() {
     feed="cat"
     start 'head -c 30M; gate half; cat'
@@ -227,7 +267,7 @@ END
 
 [ $# -gt 0 ] || set -- other_file forced emptied_log emptied_meanwhile emptied_without_snapshot different_output \
     own_failure owed_file slow_reader piped_input dropped_input stopped_reader input_file changed_input_file \
-    copied_input_file step
+    copied_input_file step own_file own_file_elsewhere own_file_is_full
 for what; do
     echo "- ${what//_/ }"
     fresh && rm -rf "${small:?}"/* && : >"$small/out" && give "$small"

@@ -3,6 +3,7 @@
 
 #include "command/supervisor/restart/files.h"
 #include "foundation/base/array.h"
+#include "foundation/rundir/direct.h"
 #include "foundation/rundir/output.h"
 #include "foundation/rundir/steps/streams.h"
 #include "protocols/snapshot/store/store.h"
@@ -164,6 +165,15 @@ static void check_output(cairn_check *check, const checked_part *part)
             !cairn_files_are_forced(part->dir, part->record->run) && !check_require(check, part->point.step, output)) {
             return;
         }
+    }
+    for (unsigned i = 0; status == CAIRN_OK && i < 2; i++) {
+        cairn_direct direct;
+
+        (void)cairn_rundir_of_run(output, part->dir, part->record->run, i == 0 ? RUNDIR_OUTPUT : RUNDIR_ERRORS, NULL);
+        if (cairn_direct_open(&direct, output, false, &error) == CAIRN_E_CORRUPT) {
+            check_refuse_file(check, part->point.step, &error);
+        }
+        cairn_direct_close(&direct);
     }
     /* A resume finds this when it opens the output. */
     for (unsigned i = 0; status == CAIRN_OK && check_reads_all(check) && i < 2; i++) {

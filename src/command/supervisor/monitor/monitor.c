@@ -566,7 +566,12 @@ static void fail_output(cairn_monitor *m, const cairn_error *error, double now)
         announce_shutdown(m);
     }
     reap_children(m);
-    if (m->control->shutdown.phase != CAIRN_SHUTDOWN_NONE && !cairn_output_fd_is_file(m->console->out)) {
+    if (m->control->shutdown.phase == CAIRN_SHUTDOWN_NONE && cairn_output_break_pipe(m->evidence.plan->output)) {
+        m->output_has_failed = false;
+        return;
+    }
+    if (m->control->shutdown.phase != CAIRN_SHUTDOWN_NONE &&
+        (!cairn_output_fd_is_file(m->console->out) || cairn_output_has_lost_reader(m->evidence.plan->output))) {
         cairn_console_print(m->console, m->evidence.plan->output != NULL ? CAIRN_NOTE : CAIRN_WARNING,
                             "%s; what the job prints until it has stopped is not shown", error->text);
         return;

@@ -82,6 +82,11 @@ static void pack_readers(cairn_destination *d)
     }
 }
 
+bool cairn_destination_is_direct(const cairn_destination *d)
+{
+    return d->direct != NULL && cairn_direct_is_on(d->direct);
+}
+
 uint64_t cairn_destination_flags(const cairn_destination *d)
 {
     uint64_t flags = 0;
@@ -229,6 +234,7 @@ static void tell_console(const cairn_destination *d)
 static bool write_text(cairn_destination *d)
 {
     if (!cairn_write_all(d->fd, d->text.data, d->text.bytes)) {
+        d->has_lost_reader = errno == EPIPE || errno == ECONNRESET;
         (void)cairn_fail(&d->failure, CAIRN_E_IO, "%s: %s", d->name, strerror(errno));
     }
     d->base_size += d->text.bytes;
@@ -316,8 +322,23 @@ static void begin_sync(cairn_destination *d)
     }
 }
 
+/* The rank may drop its copy of what is recorded, so the file is synced first. */
+static void record_batch(cairn_destination *d)
+{
+    if (sync_text(d)) {
+        place_pieces(d, d->pieces.count, d->direct_offset);
+        (void)write_shown(d, d->state.data, d->state.bytes, 0);
+    }
+    d->added_count = 0;
+    d->direct_offset = UINT64_MAX;
+}
+
 static void write_batch(cairn_destination *d)
 {
+    if (d->direct_offset != UINT64_MAX) {
+        record_batch(d);
+        return;
+    }
     remove_notices(d, d->has_appended ? d->log.place + d->log.text_bytes : d->first_size);
 
     const uint64_t first_piece = d->pieces.count;
@@ -410,6 +431,11 @@ struct pollfd cairn_destination_event(const cairn_destination *d)
                       : (struct pollfd){.fd = d->fd, .events = POLLOUT};
 }
 
+static cairn_direct_span locate(const cairn_destination *d, uint64_t bytes)
+{
+    return cairn_direct_locate(d->direct, d->direct->last[CAIRN_DIRECT_FILE].at + bytes);
+}
+
 cairn_status cairn_destination_capacity(cairn_destination *d, size_t *bytes, cairn_error *error)
 {
     struct pollfd event = cairn_destination_event(d);
@@ -423,6 +449,11 @@ cairn_status cairn_destination_capacity(cairn_destination *d, size_t *bytes, cai
     if (status == CAIRN_OK && d->text.bytes < BATCH_BYTES) {
         *bytes = d->is_file ? BATCH_BYTES : PIPE_BUF;
     }
+    if (*bytes > 0 && cairn_destination_is_direct(d)) { /* a batch ends at a message */
+        const uint64_t left = locate(d, d->readers[0].shown.bytes - d->text.bytes).bytes - d->text.bytes;
+
+        *bytes = left < *bytes ? (size_t)left : *bytes;
+    }
     return status;
 }
 
@@ -432,6 +463,9 @@ cairn_status cairn_destination_add(cairn_destination *d, uint32_t rank, cairn_ou
     cairn_output_piece *const piece = add_piece(d, rank, from, start);
 
     d->text.failed = d->text.failed || piece == NULL;
+    if (start == 0 && cairn_destination_is_direct(d)) {
+        d->direct_offset = locate(d, from.bytes).at;
+    }
     if (!d->is_file && piece != NULL && cairn_pack_ok(&d->text)) {
         const cairn_output_stored_reader stored = cairn_output_store_reader(&d->readers[rank]);
         const bool is_stored = piece->text.bytes > d->text.bytes && d->pieces.count > 0;
@@ -604,6 +638,7 @@ cairn_status cairn_destination_open(cairn_destination *d, cairn_error *error)
     bool *const is_known = calloc(d->count, sizeof *is_known);
 
     d->shown_file = d->log.fd = -1;
+    d->direct_offset = UINT64_MAX;
     d->is_terminal = isatty(d->fd);
     d->is_file = cairn_output_fd_is_file(d->fd);
     d->is_shared = d->is_file && !d->only_grows && cairn_neighbours_may_append(d->fd);

@@ -33,18 +33,20 @@ typedef struct cairn_destination {
     const char *directory; /* of the ranks' files */
     const char *name;      /* for messages */
     int fd;
-    uint32_t count;  /* of ranks */
-    bool only_grows; /* it is a step's file, which the script may have read */
-    bool is_forced;  /* the user accepts that lines which the ranks have dropped are missing */
+    uint32_t count;       /* of ranks */
+    bool only_grows;      /* it is a step's file, which the script may have read */
+    bool is_forced;       /* the user accepts that lines which the ranks have dropped are missing */
+    cairn_direct *direct; /* the record of a script's stream, or NULL */
 
     cairn_output_reader *readers;  /* the caller advances one, and adds to `text` what that shows */
     cairn_output_position *agreed; /* up to here, what was shown is what the rank's file has now */
     cairn_pack text;
     bool may_gather; /* the caller sets it: nobody waits for each line */
     bool is_terminal, is_file;
-    bool is_shared;   /* cairn_neighbours_may_append */
-    bool may_collide; /* cairn_neighbours_may_collide */
-    bool has_errors;  /* the console's standard error is the same file */
+    bool has_lost_reader; /* a write has failed for that reason */
+    bool is_shared;       /* cairn_neighbours_may_append */
+    bool may_collide;     /* cairn_neighbours_may_collide */
+    bool has_errors;      /* the console's standard error is the same file */
 
     /* For rewind.h. */
     cairn_output_plan plan;
@@ -67,8 +69,9 @@ typedef struct cairn_destination {
     cairn_piece_list pieces;
     cairn_output_piece *added; /* those of `text`, with offsets in it; for a pipe, the last one */
     size_t added_count, added_capacity;
-    bool has_grown;   /* the piece of a pipe, since it was stored */
-    cairn_pack state; /* the contents of RUNDIR_SHOWN after the batch */
+    bool has_grown;         /* the piece of a pipe, since it was stored */
+    cairn_pack state;       /* the contents of RUNDIR_SHOWN after the batch */
+    uint64_t direct_offset; /* where the program has written `text`; UINT64_MAX: it has not */
     double gather_seconds;
     bool is_name_durable;
     bool owes_sync; /* the last batch is recorded and written, and on its way to the disk */
@@ -90,6 +93,8 @@ cairn_status cairn_destination_open(cairn_destination *d, cairn_error *error);
 cairn_status cairn_destination_complete_batch(cairn_destination *d, cairn_error *error);
 void cairn_destination_close(cairn_destination *d);
 
+/* Whether the program writes the file itself, so that text is only recorded (takeover.h). */
+bool cairn_destination_is_direct(const cairn_destination *d);
 /* The flags of all readers together. */
 uint64_t cairn_destination_flags(const cairn_destination *d);
 /* Whether the file of a rank that has shown output has given way on a full disk. */

@@ -63,6 +63,36 @@ bool cairn_neighbours_may_append(int fd)
     return cairn_output_fd_appends(fd) && !(has_own_log && is_log) && !is_named_after_job(fd);
 }
 
+static bool is_self_or_ancestor(pid_t pid)
+{
+    pid_t own = getpid();
+
+    while (own > 0 && own != pid) {
+        own = cairn_proc_parent(own);
+    }
+    return own == pid;
+}
+
+/* Names are compared, since a look at another process's file may wait for a dead server. */
+bool cairn_neighbours_print_to(int fd)
+{
+    char name[CAIRN_PATH_BYTES] = "";
+    char path[CAIRN_PATH_BYTES];
+    char found[CAIRN_PATH_BYTES];
+    const ssize_t length = readlink(cairn_proc_path(path, getpid(), "fd/%d", fd), name, sizeof name);
+
+    CAIRN_PROC_EACH(pid) {
+        for (int stream = STDOUT_FILENO; stream <= STDERR_FILENO && length > 0; stream++) {
+            if (readlink(cairn_proc_path(path, pid, "fd/%d", stream), found, sizeof found) == length &&
+                memcmp(found, name, (size_t)length) == 0 && !is_self_or_ancestor(pid) &&
+                cairn_proc_parent(pid) != getpid()) {
+                return true;
+            }
+        }
+    }
+    return false;
+}
+
 bool cairn_neighbours_may_collide(int fd)
 {
     const uint32_t type = cairn_fs_type(fd);
@@ -110,7 +140,7 @@ bool cairn_neighbours_are_notices(const char *text, size_t bytes)
         const char *const newline = memchr(text, '\n', bytes);
 
         length = newline != NULL ? (size_t)(newline + 1 - text) : bytes;
-        if (!is_notice(text, length)) {
+        if (length > 1 && !is_notice(text, length)) { /* a message may have ended a line first */
             return false;
         }
     }

@@ -10,6 +10,9 @@
 void cairn_neighbours_declare_own_log(void);
 /* Whether a regular file is open for appending, and is not known to be this job's own log. */
 bool cairn_neighbours_may_append(int fd);
+/* Whether a process of this host, other than this one, its children and its ancestors, has the file
+ * as its standard output or standard error. */
+bool cairn_neighbours_print_to(int fd);
 /* Whether appends from two hosts may overwrite each other there. */
 bool cairn_neighbours_may_collide(int fd);
 

@@ -18,6 +18,9 @@ typedef struct cairn_output_slot {
     char left_path[CAIRN_PATH_BYTES]; /* the file that is brought up to date at the end, or "" */
     uint64_t left_size;               /* as it was at the start */
     bool is_duplicate;                /* by cairn_duplicate_prove */
+    cairn_direct direct;              /* of a script */
+    bool has_pipe;                    /* a script prints to a pipe or a socket, whose reader may leave */
+    bool is_unread;                   /* it has, and RUNDIR_UNREAD tells the companion so */
     bool has_warned;
     cairn_error left_failure; /* why the file of an earlier start could not be continued */
 } cairn_output_slot;

@@ -3,6 +3,7 @@
 #include "command/supervisor/output/amend.h"
 #include "command/supervisor/output/pattern.h"
 #include "command/supervisor/output/rewind.h"
+#include "command/supervisor/output/takeover.h"
 #include "foundation/base/fail.h"
 #include "foundation/os/file.h"
 #include "foundation/rundir/paths.h"
@@ -105,6 +106,15 @@ static uint32_t next_rank(cairn_stream *s)
     return rank;
 }
 
+cairn_status cairn_stream_take_over(cairn_stream *stream, cairn_error *error)
+{
+    if (!cairn_takeover_is_due(&stream->destination)) {
+        return CAIRN_OK;
+    }
+    stream->chunk_at = stream->chunk_end;
+    return cairn_takeover(&stream->destination, false, error);
+}
+
 cairn_status cairn_stream_enter(cairn_stream *stream, cairn_output_phase phase, cairn_error *error)
 {
     uint64_t *ranks = NULL;
@@ -162,7 +172,7 @@ static bool end_repeat(cairn_stream *s, uint32_t rank)
     cairn_destination *const d = &s->destination;
     cairn_output_reader *const reader = &d->readers[rank];
 
-    if (!cairn_output_is_same(&reader->read, &reader->shown)) {
+    if (!cairn_output_is_same(&reader->read, &reader->shown) && !cairn_destination_is_direct(d)) {
         if (cairn_rewind_correct(d, rank) == CAIRN_REWIND_DONE) {
             s->open_rank = NO_RANK;
             cairn_stream_notice(s, rank);
@@ -213,6 +223,16 @@ static void follow(cairn_stream *s, uint32_t rank, const cairn_output_rollback *
     }
     s->ranks[rank].skipped = s->ranks[rank].skipped_binary = 0;
     cairn_output_follow(reader, rollback);
+    if ((reader->flags & CAIRN_READER_IS_VOID) != 0 && s->destination.is_file) { /* the program may have moved it */
+        (void)lseek(s->destination.fd, 0, reader->shown.bytes > 0 ? SEEK_END : SEEK_CUR);
+    }
+    if ((reader->flags & CAIRN_READER_IS_MIXED) != 0) {
+        cairn_console_print(s->setup.console, CAIRN_WARNING,
+                            "another process has also written to the file of %s, which may now get lines twice; use >> "
+                            "for a file that is shared",
+                            s->setup.name);
+        reader->flags = CAIRN_READER_RESTARTS;
+    }
     reader->flags &= ~(uint64_t)CAIRN_READER_IS_VOID;
     if ((reader->flags & repeats) != 0) {
         take_back(s, rank, rollback->to);
@@ -292,8 +312,8 @@ static cairn_status read_chunk(cairn_stream *s, uint32_t rank, size_t wanted, si
     return status;
 }
 
-/* An incomplete line does not wait if no other rank or job can print into it, if somebody is
- * watching, or if a script may have to answer it. */
+/* An incomplete line does not wait if no other rank, job or message can cut into it, if somebody
+ * is watching, or if a script may have to answer it. */
 static bool shows_incomplete(cairn_stream *s)
 {
     char path[CAIRN_PATH_BYTES];
@@ -302,9 +322,10 @@ static bool shows_incomplete(cairn_stream *s)
         (void)cairn_rundir_child(path, s->setup.step, RUNDIR_STEP_INPUT_END, 0, NULL);
         s->may_prompt = access(path, F_OK) != 0;
     }
-    const bool is_alone = s->setup.ranks == 1 && !s->destination.is_shared;
+    const cairn_destination *const d = &s->destination;
+    const bool is_alone = s->setup.ranks == 1 && !d->is_shared && !(d->is_file && d->has_errors);
 
-    return is_alone || s->destination.is_terminal || s->setup.is_watched || s->may_prompt;
+    return is_alone || d->is_terminal || s->setup.is_watched || s->may_prompt;
 }
 
 /* Any other incomplete line waits for a moment. In a file, one that a full buffer has cut waits for
@@ -532,12 +553,16 @@ cairn_status cairn_stream_open(cairn_stream **out, const cairn_stream_setup *set
                                          .fd = setup->fd,
                                          .count = setup->ranks,
                                          .is_forced = setup->is_forced,
+                                         .direct = setup->direct,
                                          .only_grows = setup->only_grows};
 
     cairn_status status = cairn_destination_open(&s->destination, error);
     if (status == CAIRN_OK && (s->ranks == NULL || s->queue == NULL)) {
         status = CAIRN_E_NOMEM;
         (void)cairn_fail(error, status, "no memory for the output of %u ranks", setup->ranks);
+    }
+    if (status == CAIRN_OK && cairn_takeover_is_due(&s->destination)) {
+        status = cairn_takeover(&s->destination, true, error);
     }
     status = status == CAIRN_OK ? cairn_rewind_begin(&s->destination, setup->is_optional, error) : status;
     if (status != CAIRN_OK) {

@@ -7,6 +7,7 @@
 #include <fcntl.h>
 #include <stdlib.h>
 #include <sys/ioctl.h>
+#include <sys/socket.h>
 #include <termios.h>
 #include <unistd.h>
 
@@ -46,6 +47,20 @@ bool stream_open_terminal(stream_connection *c)
         stream_disconnect(c); /* mpirun also takes a pipe when the terminals run out */
     }
     return c->ours >= 0;
+}
+
+bool stream_open_socket(stream_connection *c, int like)
+{
+    int type = 0;
+    int ends[2];
+
+    if (getsockopt(like, SOL_SOCKET, SO_TYPE, &type, &(socklen_t){sizeof type}) != 0 || type != SOCK_STREAM ||
+        socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, ends) != 0) {
+        return false;
+    }
+    *c = (stream_connection){ends[0], ends[1]};
+    (void)fcntl(c->ours, F_SETFL, O_NONBLOCK);
+    return true;
 }
 
 void stream_open_pipe(stream_connection *c, bool program_reads, cairn_error *error)

@@ -2,6 +2,7 @@
 
 #include "foundation/os/durable.h"
 #include "foundation/os/file.h"
+#include "foundation/os/given.h"
 #include "foundation/os/notify.h"
 #include "foundation/os/time.h"
 #include "foundation/rundir/config.h"
@@ -27,9 +28,20 @@
 #define TERMINAL_BYTES 8192
 #define WIDE_PIPES_MAX 8 /* in a job; by default Linux allows a user 64 of that size */
 
+const char *outlet_name(const stream_outlet *o)
+{
+    return o->file.is_errors ? "standard error" : "standard output";
+}
+
+int outlet_given(const stream_outlet *o)
+{
+    return cairn_given_fd(o->file.is_errors ? STDERR_FILENO : STDOUT_FILENO);
+}
+
 static bool open_file(stream_outlet *o, cairn_error *error)
 {
-    if (o->file.fd < 0 && (o->file.fd = open(o->file.path, O_WRONLY | O_CREAT | O_CLOEXEC, 0600)) < 0) {
+    if (o->file.fd < 0 &&
+        (o->file.fd = open(o->file.path, (o->mirror.is_on ? O_RDWR : O_WRONLY) | O_CREAT | O_CLOEXEC, 0600)) < 0) {
         stream_fail(error, o->file.path, "open");
     }
     return o->file.fd >= 0;
@@ -68,10 +80,21 @@ void outlet_begin(stream_outlet *o, cairn_output_position from, bool is_repeated
     if (is_repeated && o->is_merged && o->repeat == NULL) {
         o->repeat = repeat_begin(&o->file, error);
     }
+    if (o->mirror.is_on && error->status == CAIRN_OK && open_file(o, error)) {
+        patches_prepare_rollback(o, error);
+    }
     if ((is_repeated || o->file.fd >= 0) && error->status == CAIRN_OK && open_file(o, error)) {
         (void)cairn_output_roll_back(&o->file, &o->written, error);
         o->owes_notice = o->written.bytes > 0;
         o->spool.start = cairn_output_read_start(o->file.directory, o->file.rank).bytes;
+    }
+    if (o->mirror.is_on && error->status == CAIRN_OK) {
+        mirror_connect(o, error);
+        return;
+    }
+    if (stream_open_socket(&o->connection, outlet_given(o))) {
+        o->capacity = TERMINAL_BYTES;
+        return;
     }
     if (may_be_terminal && stream_open_terminal(&o->connection)) {
         o->capacity = TERMINAL_BYTES;
@@ -109,9 +132,12 @@ static bool read_chunk(stream_outlet *o, cairn_error *error)
 {
     const size_t before = o->held.bytes;
     char *const chunk = (char *)cairn_pack_extend(&o->held, STREAM_CHUNK_BYTES);
-    const ssize_t got = chunk != NULL ? read(o->connection.ours, chunk, STREAM_CHUNK_BYTES) : -1;
+    ssize_t got = -1;
 
     o->held.bytes = before;
+    for (bool is_due = chunk != NULL; is_due; is_due = got < 0 && errno == EINTR) {
+        got = o->mirror.is_on ? mirror_read(o, chunk, error) : read(o->connection.ours, chunk, STREAM_CHUNK_BYTES);
+    }
     if (chunk == NULL || (got < 0 && errno != EAGAIN)) {
         stream_fail(error, "the program's output", "read");
     }
@@ -217,17 +243,20 @@ static bool drop(stream_outlet *o, cairn_output_position end, cairn_error *error
     may_drop = may_drop && cairn_output_note_start(&o->file, end);
     if (may_drop) {
         cairn_spool_drop(&o->spool, o->file.path, end.bytes);
+        mirror_drop(o);
     }
     return may_drop;
 }
 
-/* A link leads to the user's own file, which nobody passes on. */
+/* A link leads to the user's own file, which nobody passes on. Patches of a proxy reach that file
+ * only by way of the whole copy. */
 static bool must_stay(const stream_outlet *o)
 {
+    const bool is_patched = o->mirror.changed_to > 0 && !cairn_direct_is_on(&o->mirror.record);
     char path[CAIRN_PATH_BYTES];
 
     (void)cairn_rundir_child(path, o->file.directory, RUNDIR_OWED, 0, NULL);
-    return access(path, F_OK) == 0 || readlink(o->file.path, &(char){0}, 1) > 0;
+    return is_patched || access(path, F_OK) == 0 || readlink(o->file.path, &(char){0}, 1) > 0;
 }
 
 static double let_flow(stream_outlet *o)
@@ -275,6 +304,23 @@ double outlet_give_way(stream_outlet *o, cairn_error *error)
     return now + fmin(fmax(PAUSE_SHARE * (now - o->backlog_since), PAUSE_SECONDS_MIN), PAUSE_SECONDS_MAX);
 }
 
+/* Ctrl-C ends the reader too, and the program must then live until its snapshot. Only the supervisor
+ * knows which case it is. */
+double outlet_follow_reader(stream_outlet *o)
+{
+    char path[CAIRN_PATH_BYTES];
+
+    if (!o->has_lost_reader || o->has_ended || o->connection.ours < 0) {
+        return INFINITY;
+    }
+    (void)cairn_rundir_child(path, o->file.directory, RUNDIR_UNREAD, 0, NULL);
+    if (unlink(path) != 0) {
+        return cairn_monotonic() + PAUSE_SECONDS_MIN;
+    }
+    cairn_close(&o->connection.ours);
+    return INFINITY;
+}
+
 void outlet_note_synced(stream_outlet *o, cairn_output_position synced, cairn_error *error)
 {
     if (owns_file(o, error)) {
@@ -301,6 +347,8 @@ void outlet_close(stream_outlet *o)
 {
     repeat_free(o->repeat);
     stream_disconnect(&o->connection);
+    cairn_direct_close(&o->mirror.record);
+    free(o->mirror.loaded.data);
     free(o->held.data);
     cairn_close(&o->file.fd);
 }

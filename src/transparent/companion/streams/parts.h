@@ -5,11 +5,14 @@
 
 #include "foundation/base/pack.h"
 #include "foundation/os/rank/mpi_family.h"
+#include "foundation/rundir/direct.h"
 #include "foundation/rundir/output.h"
 #include "foundation/rundir/spool.h"
 #include "foundation/rundir/stdin/feed.h"
 #include "foundation/rundir/terminal.h"
 #include "transparent/companion/streams/repeat.h"
+#include "transparent/image/output_gate.h"
+#include "transparent/journal/journal.h"
 
 #include <stdatomic.h>
 
@@ -26,7 +29,26 @@ typedef struct stream_connection {
 void stream_fail(cairn_error *error, const char *path, const char *what);
 bool stream_open_terminal(stream_connection *c);
 void stream_open_pipe(stream_connection *c, bool program_reads, cairn_error *error);
+/* False: `like` is no stream socket, or there is no other. */
+bool stream_open_socket(stream_connection *c, int like);
 void stream_disconnect(stream_connection *c);
+
+/* The regular file of a script's outlet. Its connection has two descriptions of that file. */
+typedef struct stream_mirror {
+    cairn_direct record;
+    bool is_on;
+    bool gets_messages;                /* of the supervisor */
+    _Atomic uint64_t device, inode;    /* are read without the mutex */
+    cairn_output_gate *gate;           /* NULL while there is no tree */
+    uint64_t announced;                /* the file's first end, plus the bytes of the appends that were stopped */
+    uint64_t excused;                  /* of those and the gate's, so many never came although the disk had space */
+    uint64_t changed_from, changed_to; /* places that may differ from the rank's file */
+    uint64_t left_out;                 /* the proxy lacks so many bytes of that */
+    char last_byte;                    /* that was read */
+    double active_at;
+    bool is_final;     /* the program has ended, and the rank's file has its patches */
+    cairn_pack loaded; /* from a snapshot */
+} stream_mirror;
 
 /* --- outlet.c: from the program to a rank's file --- */
 typedef struct stream_outlet {
@@ -45,7 +67,16 @@ typedef struct stream_outlet {
     bool owes_notice, needs_sync, is_name_durable;
     char seam[2 * CAIRN_BYPASS_SIGN_BYTES]; /* the end of the last chunk, and the start of the next */
     atomic_bool shows_bypass;               /* is read without the mutex */
+    stream_mirror mirror;
+    bool has_lost_reader; /* the user's pipe has, and the program's is still open */
 } stream_outlet;
+
+const char *outlet_name(const stream_outlet *o);
+/* What the user has given to a script as this stream. It is negative if there is no such thing. */
+int outlet_given(const stream_outlet *o);
+/* Closes the program's pipe once the supervisor says that the user's has no reader. Returns when to
+ * call it again. */
+double outlet_follow_reader(stream_outlet *o);
 
 /* Rolls the file back, and makes a new connection. */
 void outlet_begin(stream_outlet *o, cairn_output_position from, bool is_repeated, bool may_be_terminal,
@@ -64,6 +95,35 @@ void outlet_note_synced(stream_outlet *o, cairn_output_position synced, cairn_er
 void outlet_flush(stream_outlet *o, cairn_error *error);
 void outlet_notify(stream_outlet *o, cairn_error *error);
 void outlet_close(stream_outlet *o);
+
+/* --- mirror.c: reads a regular file like a pipe. Places are as in rundir/direct.h. --- */
+/* The places of the program's first byte, and of the file's end. */
+uint64_t mirror_base(const stream_outlet *o);
+uint64_t mirror_end(const stream_outlet *o);
+int mirror_reopen(int fd, int flags);
+/* Makes the connection, after the rank's file has rolled back. */
+void mirror_connect(stream_outlet *o, cairn_error *error);
+/* Like read(2) of STREAM_CHUNK_BYTES. */
+ssize_t mirror_read(stream_outlet *o, char *chunk, cairn_error *error);
+/* When to read again. */
+double mirror_due(stream_outlet *o);
+void mirror_note_change(stream_outlet *o, const cairn_stream_change *change, cairn_error *error);
+/* Whether much of a file of this size is yet to be read. */
+bool mirror_lags(const stream_outlet *o, uint64_t size);
+/* Drops from a proxy what the rank's file has dropped. */
+void mirror_drop(const stream_outlet *o);
+
+/* --- patches.c: the other changes of that file --- */
+/* The program is stopped, and the outlet is drained. */
+void patches_save(const stream_outlet *o, cairn_pack *state, cairn_error *error);
+/* Precedes the rollback of the rank's file. One to the start keeps the file's old contents. */
+void patches_prepare_rollback(stream_outlet *o, cairn_error *error);
+/* Fills a new proxy. */
+void patches_restore(stream_outlet *o, cairn_error *error);
+/* Fails if the program changes a part of its proxy that a full disk has cost. */
+void patches_check(const stream_outlet *o, cairn_error *error);
+/* The program has ended by itself, and the outlet is drained. */
+void patches_finish(stream_outlet *o, cairn_error *error);
 
 /* --- terminal.c: the program's /dev/tty --- */
 typedef struct stream_terminal {

@@ -19,7 +19,14 @@
 #define COUNTED_MAX (CAIRN_GRANT_RUN_BYTES / 4)
 
 /* What a descriptor is, if not a file with the grant of this index. */
-enum { UNCOUNTED_FILE = CAIRN_GRANTS, UNKNOWN, NO_FILE, NEVER_WAITS, APPENDS = 128 /* is added */ };
+enum {
+    UNCOUNTED_FILE = CAIRN_GRANTS,
+    UNKNOWN,
+    NO_FILE,
+    NEVER_WAITS,
+    OUTPUT /* plus the index of its gate */,
+    APPENDS = 128 /* is added */
+};
 
 static bool is_enabled;
 
@@ -52,6 +59,14 @@ static unsigned examine(int fd, bool *is_lasting)
     if (CAIRN_SYSTEM_CALL(SYS_statx, fd, "", AT_EMPTY_PATH | AT_STATX_DONT_SYNC, STATX_TYPE | STATX_INO | STATX_NLINK,
                           &about) != 0) {
         return UNKNOWN;
+    }
+    for (unsigned i = 0; i < CAIRN_OUTPUT_GATES && S_ISREG(about.stx_mode); i++) {
+        const cairn_output_gate *gate = &cairn_self.control->output_gates[i];
+
+        if (gate->inode == about.stx_ino && gate->device == makedev(about.stx_dev_major, about.stx_dev_minor)) {
+            *is_lasting = true;
+            return OUTPUT + i;
+        }
     }
     if (!S_ISREG(about.stx_mode) || about.stx_nlink == 0) {
         *is_lasting = !S_ISREG(about.stx_mode); /* any process may give a file a name */
@@ -100,6 +115,31 @@ static long pass(const cairn_write *call, uint64_t interruptions)
     return result;
 }
 
+static bool is_at_end(const cairn_write *call)
+{
+    struct statx about = {0};
+
+    return call->number != SYS_pwrite64 &&
+           CAIRN_SYSTEM_CALL(SYS_statx, call->fd, "", AT_EMPTY_PATH | AT_STATX_DONT_SYNC, STATX_SIZE, &about) == 0 &&
+           CAIRN_SYSTEM_CALL(SYS_lseek, call->fd, 0, SEEK_CUR) == (long)about.stx_size;
+}
+
+/* A write that is stopped is made here too, since the owner must learn of a full disk. */
+static long write_output(cairn_output_gate *gate, const cairn_write *call, uint64_t interruptions)
+{
+    const bool passes = gate->passed + call->bytes <= gate->allowed && is_at_end(call);
+
+    if (passes) {
+        gate->passed += call->bytes;
+    }
+    const long result = cairn_gate_write(call, passes ? CAIRN_MARK_PASS : CAIRN_MARK_ASK, interruptions);
+
+    if (result == -ENOSPC || result == -EDQUOT) {
+        gate->failure = (int32_t)-result;
+    }
+    return result == CAIRN_GRANT_OPENED ? CAIRN_NOT_MADE : result;
+}
+
 static bool is_countable(const cairn_write *call)
 {
     return call->bytes > 0 && call->bytes <= COUNTED_MAX;
@@ -119,6 +159,9 @@ static long write_unseen(const cairn_write *call, bool has_asked, unsigned *kind
         return pass(call, moment.interruptions);
     }
     pthread_testcancel();
+    if (*kind >= OUTPUT) {
+        return write_output(&cairn_self.control->output_gates[*kind - OUTPUT], call, moment.interruptions);
+    }
     if (*kind == NEVER_WAITS) {
         return cairn_gate_write(call, CAIRN_MARK_PASS, moment.interruptions);
     }

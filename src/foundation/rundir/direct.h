@@ -1,0 +1,63 @@
+/* RUNDIR_DIRECT: what the supervisor and the companion know about a stream that a command without a
+ * launcher writes itself (docs/internals/direct-output.md). Both are on one host, and append events.
+ *
+ * The supervisor's messages may go to the same file. An *offset* counts all bytes of the file, and a
+ * *place* leaves those messages out. */
+#ifndef CAIRN_RUNDIR_DIRECT_H
+#define CAIRN_RUNDIR_DIRECT_H
+
+#include "foundation/os/path.h"
+
+#include <stdint.h>
+#include <sys/types.h>
+
+/* These numbers are stored. */
+typedef enum cairn_direct_kind {
+    CAIRN_DIRECT_DEVICE,     /* the stream is a device or is closed, and has no copy */
+    CAIRN_DIRECT_FILE,       /* it is a regular file, with `bytes` of old contents at offset `at` */
+    CAIRN_DIRECT_STARTED,    /* they are copied; the program gets inode `at` in mode `bytes` */
+    CAIRN_DIRECT_MESSAGE,    /* the supervisor has written `bytes` at the offset `at` */
+    CAIRN_DIRECT_PATCHED,    /* the program does more than append */
+    CAIRN_DIRECT_MIXED,      /* the file has grown by more than the program has written */
+    CAIRN_DIRECT_ENDED,      /* the program ends at place `at`, and its file at place `bytes` */
+    CAIRN_DIRECT_TAKEN_OVER, /* the supervisor now writes the file, and the program a proxy */
+    CAIRN_DIRECT_KINDS
+} cairn_direct_kind;
+
+typedef struct cairn_direct_span {
+    uint64_t at, bytes;
+} cairn_direct_span;
+
+typedef struct cairn_direct {
+    char path[CAIRN_PATH_BYTES];
+    int fd; /* -1: there is no record, so the program has a pipe or a terminal */
+    uint64_t read_bytes;
+    bool has[CAIRN_DIRECT_KINDS];
+    cairn_direct_span last[CAIRN_DIRECT_KINDS];
+    cairn_direct_span *messages;
+    size_t message_count, message_capacity;
+} cairn_direct;
+
+/* Reads the record of a stream's directory, which need not exist. Close it after a failure too. */
+cairn_status cairn_direct_open(cairn_direct *record, const char *directory, bool creates, cairn_error *error);
+void cairn_direct_close(cairn_direct *record);
+/* Reads the events that have been added. */
+cairn_status cairn_direct_refresh(cairn_direct *record, cairn_error *error);
+/* Adds an event durably. */
+cairn_status cairn_direct_add(cairn_direct *record, cairn_direct_kind kind, cairn_direct_span span, cairn_error *error);
+/* The supervisor holds this lock from writing a message to adding its event. False: DIR has no locks. */
+bool cairn_direct_lock(const cairn_direct *record);
+void cairn_direct_unlock(const cairn_direct *record);
+
+/* Whether the program has the user's file itself, or is about to get it. */
+bool cairn_direct_is_on(const cairn_direct *record);
+/* Whether writing to this descriptor needs no rollback: it is a device other than a terminal. */
+bool cairn_direct_is_device(int fd);
+
+/* The offset of a place, and the number of bytes from there to the next message. */
+cairn_direct_span cairn_direct_locate(const cairn_direct *record, uint64_t place);
+uint64_t cairn_direct_place_of(const cairn_direct *record, uint64_t offset);
+/* Like cairn_pread_all at a place, but it stops at the next message. */
+ssize_t cairn_direct_read(const cairn_direct *record, int fd, void *data, size_t bytes, uint64_t place);
+
+#endif

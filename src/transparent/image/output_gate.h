@@ -1,0 +1,19 @@
+/* Lets appends to the regular file of a standard stream pass the journal's filter. The owner of the
+ * tree saves that file itself, and must see only the other changes. This is part of the control
+ * block. */
+#ifndef CAIRN_IMAGE_OUTPUT_GATE_H
+#define CAIRN_IMAGE_OUTPUT_GATE_H
+
+#include <stdatomic.h>
+#include <stdint.h>
+
+#define CAIRN_OUTPUT_GATES 2 /* standard output and standard error; one file has the first */
+
+typedef struct cairn_output_gate {
+    uint64_t device, inode;   /* zeros: the stream is no regular file */
+    _Atomic uint64_t passed;  /* bytes; an agent adds them before it writes */
+    _Atomic uint64_t allowed; /* a write that would take `passed` beyond this is stopped */
+    _Atomic int32_t failure;  /* the errno of a write that has found no space */
+} cairn_output_gate;
+
+#endif

@@ -1,0 +1,72 @@
+#!/bin/bash
+# The regular file of a command without a launcher, through kills, stops and resumes.
+# shellcheck disable=SC2016 # the lines are for inner shells
+in_memory=yes
+# shellcheck source=tests/mpi/script/direct.bash
+. "$(dirname "$0")/direct.bash"
+
+compare "a header, a kill, a stop and the same line" '{ echo a; $c writer patches; echo b; } >f'
+at_record 1 && ask snapshot
+at_record 2 && kill_program 0
+at_record 3 && ask stop && finish
+begin_line "$line" && ends_alike
+
+compare "old contents come back without a snapshot, and with one" 'seq 50000 >f; { $c writer maps; echo b; } 1<>f'
+at_record 2 && kill_program 0
+at_record 3 && ask snapshot
+at_record 4 && kill_program 0
+ends_alike
+
+for way in 'appends >>f' 'patches >>f' 'patches >g'; do
+    compare "all processes are killed: $way" "exec \$c writer ${way% *} >f"
+    at_record 1 && ask snapshot
+    at_record 3 && kill_job
+    begin_line "\$c writer $way" && expect_file "${way: -1}"
+done
+
+compare "a stop leaves the file as it is, and a resume into a pipe completes it" '$c writer patches >f'
+at_record 2 && cp "$work/f" "$room/stopped" && ask stop && finish
+cmp "$work/f" "$room/stopped" || fail "$what: it has changed"
+begin_line "$cairn resume $dir | cat >/dev/null" && expect_file
+
+compare "the program fails after its last patch" '$c writer patches >f'
+at_record 2 && ask snapshot
+touch "$gates/fail" && open_gates && finish
+expect_code 1 "$what"
+rm "$gates/fail"
+begin_line "$line" && expect_file
+
+compare "text that follows a killed job's is kept" 'exec $c writer appends >f'
+at_record 1 && ask snapshot && kill_job
+echo mine >>"$work/f"
+begin_line '$c writer appends >>f' && expect_file
+expect_text "$err" 'warning: .*is kept in .*doubtful' "$what"
+grep -qx mine "$dir"/transparent/*/output/doubtful-* || fail "$what: it is lost"
+
+# A snapshot that fails makes Cairn warn.
+compare "a warning in the same file stays, and is not taken for output" '$c sh -c "gate 1; gate 2; gate 3" >f 2>&1'
+await_text "$work/f" 'phase 1' && ask snapshot
+chmod a-w "$dir/snapshots" && "${as_user[@]}" "$cairn" snapshot "$dir" &>/dev/null
+await_text "$work/f" '^cairn: ' && chmod u+w "$dir/snapshots"
+touch "$gates/1" && await_text "$work/f" 'phase 2' && kill_program 0 gate
+open_gates && finish
+expect_text "$work/f" '^cairn: ' "$what"
+grep -v '^cairn: ' "$work/f" | cmp - "$room/expected" || show=$work/f fail "$what"
+
+afresh "a line of the calling shell stays"
+begin_line 'mkfifo go; exec >f; $c writer appends & read -r <go; echo mine; wait $!'
+at_record 1 && ask snapshot
+echo >"$work/go" && await "the copy" grep -qx mine "$dir"/transparent/*/output/rank-*
+at_record 2 && kill_program 0
+open_gates && finish
+[ "$(grep -cx mine "$work/f") $(grep -c '^record 4' "$work/f")" = "1 500" ] || fail "$what: lines are lost"
+expect_text "$err" 'warning: another process' "$what"
+
+afresh "a file that another process prints to gets each line once"
+begin_line 'exec >f; gate 4 & $c sh -c "gate 1; gate 2; gate 3"; wait'
+touch "$gates/1" && await_text "$work/f" 'phase 2' && kill_program 0 gate
+open_gates && finish
+[ "$(sort "$work/f" | xargs)" = "phase 1: phase 2: phase 3: phase 4:" ] || show=$work/f fail "$what"
+
+expect_none_left "the end"
+report

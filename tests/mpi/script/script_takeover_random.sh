@@ -1,0 +1,47 @@
+#!/bin/bash
+# wide
+# covers: src/command/supervisor/output src/transparent/companion/streams
+# A program that prints all the time, and may patch a header, is disturbed at random moments. SEED=n
+# repeats the choices, and ROUNDS=n makes more.
+# shellcheck disable=SC2016 # the lines are for inner shells
+in_memory=yes
+# shellcheck source=tests/mpi/script/direct.bash
+. "$(dirname "$0")/direct.bash"
+RANDOM=${SEED:=$$}
+echo "SEED=$SEED"
+interval=0.3
+
+write counter <<END
+#!/usr/bin/python3 -S
+import os, sys, time
+os.write(1, b"     0\n")
+for number in range(1, 4001):
+    os.write(1, b"line %d\n" % number)
+    if number % int(sys.argv[1]) == 0:
+        os.pwrite(1, b"%6d" % number, 0)
+    while not os.path.exists("$gates/1"):
+        time.sleep(0.001)
+        if number < 4000:
+            break
+END
+
+periods=(7 1500 4000 9999)
+redirections=('>f' '>>f' '1<>f')
+for ((round = 0; round < ${ROUNDS:-3}; round++)); do
+    command="exec env --default-signal=INT \$c counter ${periods[RANDOM % 4]}"
+    compare "$command" "$command >f"
+    for from in 1 1300 2600; do
+        await_text "$work/f" "^line $((from + RANDOM % 600))\$"
+        case $((RANDOM % 3)) in
+        0) echo kill && kill_program 0 && continue ;;
+        1) echo crash && kill_job ;;
+        2) echo Ctrl-C && kill -INT "$pid" && finish && expect_code 85 "$what" ;;
+        esac
+        life=$(next_life)
+        begin_line "$command ${redirections[RANDOM % 3]}"
+        await "the resume" has_computed "$life"
+    done
+    ends_alike
+done
+expect_none_left "the end"
+report
