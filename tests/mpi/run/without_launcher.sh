@@ -90,6 +90,14 @@ run_transparent --container "$runtime" -- sh -c 'echo "$CONTAINED${CAIRN_RUN-}";
 expect_code 7 "$what"
 expect_lines "$out" "$what" yes step step
 
+for option in --kill=0@1h --spares=1 "--container=$runtime"; do
+    start_anew "${option%%=*}: the descriptors are the shell's"
+    run "${as_user[@]}" sh -c 'echo further >in; echo piped | "$@" 6<&0 5<in <in >out' - "$cairn" "$option" \
+        sh -c 'test -f /dev/stdin && test -f /dev/stdout && cat <&5 && cat <&6'
+    expect_code 0 "$what"
+    expect_lines "$work/out" "$what" further piped
+done
+
 start_anew "--container: a crash is the command's"
 # shellcheck disable=SC2016
 run_transparent --container "$runtime" -- sh -c 'kill -SEGV $$'
