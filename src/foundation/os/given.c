@@ -28,6 +28,7 @@ bool cairn_given_note(void)
 {
     bool is_noted = true;
 
+    list.signals = cairn_signal_state_now();
     for (int fd = 0; fd < STANDARD_STREAMS && is_noted; fd++) {
         is_noted = add((cairn_given){.number = fd, .fd = fcntl(fd, F_GETFD) >= 0 ? fd : CAIRN_CHILD_CLOSED});
     }

@@ -6,6 +6,7 @@
 
 #include "foundation/base/pack.h"
 #include "foundation/os/child.h"
+#include "foundation/os/signal_state.h"
 
 /* What a rollback can do about a descriptor. These numbers are stored. */
 typedef enum cairn_given_kind {
@@ -32,8 +33,9 @@ typedef struct cairn_given {
 typedef struct cairn_given_list {
     cairn_given *items; /* by their numbers; the standard streams are always there */
     size_t count, capacity;
-    bool is_resume; /* the command is `cairn resume`, so further descriptors are not meant for the job */
-    int bell;       /* a datagram socket between the supervisor and the companion, or -1 */
+    bool is_resume;             /* the command is `cairn resume`, so further descriptors are not meant for the job */
+    int bell;                   /* a datagram socket between the supervisor and the companion, or -1 */
+    cairn_signal_state signals; /* of the caller; they travel with the command, and not in the text */
 } cairn_given_list;
 
 /* Makes the list. Call it before the process opens anything. Returns false without memory. */

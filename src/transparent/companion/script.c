@@ -92,8 +92,10 @@ cairn_status script_start(companion *c, const cairn_tree_options *options, cairn
     }
     const char **const words = (const char **)calloc(count + 4, sizeof *words);
     const char **const environment = words != NULL ? split(text, bytes, c->tools, words, &preload) : NULL;
+    cairn_tree_options own = *options;
 
-    status = environment != NULL ? cairn_tree_start(&c->program.tree, options, words, environment, error)
+    own.signals = cairn_signal_state_of_command(text);
+    status = environment != NULL ? cairn_tree_start(&c->program.tree, &own, words, environment, error)
                                  : cairn_fail(error, CAIRN_E_NOMEM, "no memory for the script's command");
     free((void *)words);
     free(preload.data);

@@ -140,7 +140,7 @@ cairn_status cairn_tree_create(cairn_tree **out, const cairn_tree_options *optio
 
 /* The keeper gets the command in a file: its own environment would preload the program's libraries,
  * and its arguments can be read by all users. Returns -1 with errno set. */
-static int write_command(const char *const *argv, const char *const *environment)
+static int write_command(const char *const *argv, const char *const *environment, cairn_signal_state signals)
 {
     cairn_pack pack = {0};
     size_t count = 0;
@@ -148,8 +148,7 @@ static int write_command(const char *const *argv, const char *const *environment
     while (argv[count] != NULL) {
         count++;
     }
-    cairn_pack_printf(&pack, "%zu", count);
-    cairn_pack_u8(&pack, 0);
+    cairn_pack_command_head(&pack, count, signals);
     for (; *argv != NULL; argv++) {
         cairn_pack_bytes(&pack, *argv, strlen(*argv) + 1);
     }
@@ -203,7 +202,7 @@ cairn_status cairn_tree_launch(cairn_tree *tree, const cairn_tree_options *optio
     cairn_pack places = {.failed = further == NULL};
     const size_t further_count =
         further == NULL || is_restore ? 0 : place_further(options->externals, further, &places);
-    int command = cairn_pack_string(&places) != NULL ? write_command(argv, environment) : -1;
+    int command = cairn_pack_string(&places) != NULL ? write_command(argv, environment, options->signals) : -1;
     int ends[2] = {-1, -1};
     cairn_status status = CAIRN_OK;
     char byte = 0;

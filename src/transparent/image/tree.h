@@ -10,6 +10,7 @@
 
 #include "foundation/base/byte_source.h"
 #include "foundation/base/clock_gaps.h"
+#include "foundation/os/signal_state.h"
 #include "transparent/image/renumbered.h"
 
 #include <cairn/status.h>
@@ -52,6 +53,7 @@ typedef struct cairn_tree_options {
      * links by which that keeps removed files. May be NULL. */
     const char *journal;
     cairn_tree_externals externals;
+    cairn_signal_state signals; /* of a new program, which also ignores those that the owner does */
     /* Runs in the tree's first process before it executes anything, and must be async-signal-safe.
      * Returns 0 or an errno. May be NULL. */
     int (*before_exec)(void *context);

@@ -8,6 +8,7 @@
 #include "foundation/base/fail.h"
 #include "foundation/base/text.h"
 #include "foundation/os/file.h"
+#include "foundation/os/given.h"
 #include "foundation/os/proc.h"
 #include "foundation/rundir/config.h"
 #include "foundation/rundir/paths.h"
@@ -92,8 +93,7 @@ static cairn_status write_command(const cairn_run_options *options, const cairn_
     while (options->job[count] != NULL) {
         count++;
     }
-    cairn_pack_printf(&words, "%zu", count + is_launcher);
-    cairn_pack_u8(&words, 0);
+    cairn_pack_command_head(&words, count + is_launcher, cairn_given_all()->signals);
     if (is_launcher) {
         pack_word(&words, "/usr/bin/env");
     }

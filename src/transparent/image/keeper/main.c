@@ -9,6 +9,7 @@
 #include "foundation/os/file.h"
 #include "foundation/os/host/suspend.h"
 #include "foundation/os/proc.h"
+#include "foundation/os/signal_state.h"
 #include "foundation/os/time.h"
 #include "transparent/image/bare/bare.h"
 #include "transparent/image/control.h"
@@ -86,9 +87,15 @@ static char **split_command(char *text, size_t bytes, char ***environment)
     return words;
 }
 
-static int before_exec(void *unused)
+static int before_exec(void *context)
 {
-    (void)unused;
+    const cairn_signal_state *const signals = context;
+
+    for (int number = 1; number < NSIG; number++) {
+        if ((signals->ignored & CAIRN_SIGNAL_BIT(number)) != 0) {
+            (void)signal(number, SIG_IGN);
+        }
+    }
     cairn_introduce(false); /* for a program that has no agent */
     (void)setpgid(0, 0);
     (void)tcsetpgrp(CAIRN_KEEPER_TERMINAL, getpgrp());
@@ -97,15 +104,16 @@ static int before_exec(void *unused)
 
 /* A batch system's signal must not kill the new process before it can filter that. The loader of a
  * restore keeps all signals blocked. */
-static sigset_t first_mask(const cairn_tree_control *control, char *const *argv)
+static sigset_t first_mask(const cairn_tree_control *control, char *const *argv, uint64_t inherited)
 {
     sigset_t mask;
 
     (void)sigemptyset(&mask);
+    mask.__val[0] = inherited;
     if (control->program != 0) {
         (void)sigfillset(&mask);
     } else if (argv != NULL && cairn_shield_applies(control, argv[0], true)) {
-        mask.__val[0] = CAIRN_SHIELD;
+        mask.__val[0] |= CAIRN_SHIELD;
     }
     return mask;
 }
@@ -144,7 +152,8 @@ static int start_program(const keeper *self)
     }
     char **argv = split_command(text, bytes, &environ);
     note_settings(control, argv);
-    const sigset_t mask = first_mask(control, argv);
+    cairn_signal_state signals = cairn_signal_state_of_command(text);
+    const sigset_t mask = first_mask(control, argv, signals.blocked);
     const cairn_child child = {.argv = (const char *const *)argv,
                                .blocked = &mask,
                                .more_fds = self->places,
@@ -152,7 +161,8 @@ static int start_program(const keeper *self)
                                .close_others = true,
                                .new_group = true,
                                .death_signal = SIGKILL,
-                               .before_exec = before_exec};
+                               .before_exec = before_exec,
+                               .context = &signals};
     const int failure = argv == NULL ? ENOMEM : cairn_child_start(&child, &pid, NULL) == CAIRN_OK ? 0 : errno;
     environ = own_environment;
     free((void *)argv);
