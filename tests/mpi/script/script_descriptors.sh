@@ -83,6 +83,7 @@ as_plain "what is not read stays in a pipe" 'seq 5 | { $C sh -c "read x; exit 3"
     cat long | { $C head -c 1500000 | cksum; cksum; }'
 as_plain "devices, and a closed input" \
     '$C readlink /dev/fd/0 /dev/fd/7 </dev/zero 7<.; $C sh -c "[ -e /dev/fd/0 ] || echo closed" <&-'
+as_plain "more output than may wait in DIR" '$C sh -c "head -c 30M /dev/zero >&3" 3>&1 >/dev/null | cksum'
 as_plain "the reader of a pipe ends" '$C sh -c "yes >&3; echo \$?" 3> >(head -1 >/dev/null)'
 
 kinds='part() { read -r a; read -r b <&3; read -r c <$p; echo $a $b $c >&4; echo $a $b $c >&5; echo $a >&6; }

@@ -111,6 +111,11 @@ static void drain_sink(given_item *item, given_context *context)
     }
 }
 
+static bool is_far_ahead(const given_item *item)
+{
+    return (int64_t)item->inlet.feed.copy.bytes >= item->passed + (int64_t)CAIRN_INPUT_AHEAD_BYTES;
+}
+
 static double serve_sink(given_item *item, given_context *context, struct pollfd wait[static 2])
 {
     const cairn_input_copy *const copy = &item->inlet.feed.copy;
@@ -123,7 +128,10 @@ static double serve_sink(given_item *item, given_context *context, struct pollfd
         return INFINITY;
     }
     wait[1].fd = is_repeating ? -1 : reader.fd;
-    if (is_repeating || (int64_t)copy->bytes < cairn_input_copy_taken(copy) + (int64_t)CAIRN_INPUT_AHEAD_BYTES) {
+    if (item->has_news && is_far_ahead(item)) {
+        item->passed = cairn_input_copy_taken(copy);
+    }
+    if (is_repeating || !is_far_ahead(item)) {
         store(item, context);
         wait[0] = (struct pollfd){.fd = item->held.bytes == 0 ? *pipe : -1, .events = POLLIN};
     }
@@ -141,6 +149,7 @@ bool given_connect_sink(given_item *item, given_context *context)
     if (open_copy(item, context)->bytes < item->state.position) {
         given_refuse(item, context, "has lost its copy in the run directory: start a new run with --start-over");
     }
+    item->has_news = true;
     stream_open_pipe(&item->inlet.connection, false, &context->error);
     item->way = &way;
     return true;
