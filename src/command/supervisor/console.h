@@ -40,6 +40,8 @@ typedef struct cairn_console {
     cairn_diversion diversion;
     cairn_direct *direct;   /* the record of the stream that goes to `err`, or NULL */
     bool has_pause_handler; /* for SIGTSTP, which is blocked except during a write */
+    /* Is called if a terminal has hung up. Returns whether the run goes on without it. May be NULL. */
+    bool (*leave_terminal)(void);
 } cairn_console;
 
 cairn_status cairn_console_open_log(cairn_console *console, const char *dir, cairn_error *error);

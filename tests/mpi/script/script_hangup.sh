@@ -75,6 +75,15 @@ must_kill "$pid" && finish 2>/dev/null
 pid=$(supervisor_of 0)
 expect_survival
 
+start_anew "a shell with job control sends no signal to what a script has left"
+write_job <<<'sh -c "$gated" job &'
+begin "${as_user[@]}" SHELL=/bin/sh script -qec "set -m; $cairn --dir $dir $job; echo returned; sleep 1000" /dev/null
+await_text "$out" returned
+must_kill "$pid" && finish 2>/dev/null
+open_ranks
+expect_none_left "$what"
+expect_text "$dir/run.json" '"finished": true' "$what"
+
 for wrapper in nohup setsid; do
     start_anew "a logout after the script has left a job under $wrapper"
     write_job <<<"$wrapper"' sh -c "$gated" job >log 2>&1 & until grep -qs begins log; do sleep 0.1; done'

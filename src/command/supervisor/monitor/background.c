@@ -86,3 +86,13 @@ bool cairn_background_survives(pid_t launcher, int signal)
     free(pids);
     return survives;
 }
+
+/* A write may fail before SIGHUP arrives, and a shell sends none to a command that has returned. */
+bool cairn_background_leave_terminal(void)
+{
+    if (!cairn_waiter_is_dismissed() && !cairn_background_survives(getpid(), SIGHUP)) {
+        return false;
+    }
+    cairn_given_end_hung_up();
+    return true;
+}

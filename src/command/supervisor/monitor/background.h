@@ -12,5 +12,7 @@ cairn_status cairn_background_follow(cairn_monitor_control *control, const cairn
 
 /* Whether a process of the script below this launcher would survive that signal of its terminal. */
 bool cairn_background_survives(pid_t launcher, int signal);
+/* For cairn_console.leave_terminal. */
+bool cairn_background_leave_terminal(void);
 
 #endif

@@ -24,7 +24,6 @@
 #include "command/supervisor/steps/signals.h"
 #include "command/supervisor/steps/standin.h"
 #include "command/supervisor/terminal/relay.h"
-#include "command/supervisor/waiter.h"
 #include "foundation/base/array.h"
 #include "foundation/base/text.h"
 #include "foundation/os/debug_log.h"
@@ -109,6 +108,7 @@ cairn_monitor *cairn_monitor_new(const cairn_launch_plan *plan, uint64_t newest_
     m->lookout = cairn_lookout_open(options);
     m->console = control->console;
     m->console->record.is_of_step = options->kind.is_step;
+    m->console->leave_terminal = options->kind.is_script ? cairn_background_leave_terminal : NULL;
     m->progress = progress;
     m->progress->is_unmodified = plan->program->kind == CAIRN_PROGRAM_UNMODIFIED;
     m->history = (cairn_launch_events_watch){.log = &m->console->record, .snapshot = newest_snapshot};
@@ -553,11 +553,6 @@ static void reap_children(cairn_monitor *m)
  * its last snapshot. */
 static void fail_output(cairn_monitor *m, const cairn_error *error, double now)
 {
-    if (cairn_console_has_hung_up(m->console) && m->control->options->kind.is_script &&
-        (cairn_waiter_is_dismissed() || cairn_background_survives(m->launch->pid, SIGHUP))) {
-        cairn_given_end_hung_up();
-        return;
-    }
     m->output_has_failed = true;
     if (cairn_console_has_hung_up(m->console)) {
         (void)kill(getpid(), SIGUSR2);

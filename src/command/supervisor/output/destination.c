@@ -231,9 +231,20 @@ static void tell_console(const cairn_destination *d)
     }
 }
 
+/* Follows a failed write, and keeps errno. */
+static bool has_left_terminal(const cairn_destination *d)
+{
+    const int failure = errno;
+    const bool has_left =
+        failure == EIO && d->is_terminal && d->console->leave_terminal != NULL && d->console->leave_terminal();
+
+    errno = failure;
+    return has_left;
+}
+
 static bool write_text(cairn_destination *d)
 {
-    if (!cairn_write_all(d->fd, d->text.data, d->text.bytes)) {
+    if (!cairn_write_all(d->fd, d->text.data, d->text.bytes) && !has_left_terminal(d)) {
         d->has_lost_reader = errno == EPIPE || errno == ECONNRESET;
         (void)cairn_fail(&d->failure, CAIRN_E_IO, "%s: %s", d->name, strerror(errno));
     }
