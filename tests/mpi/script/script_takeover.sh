@@ -22,6 +22,15 @@ for way in 'appends >>f' 'patches >>f' 'patches >g'; do
     at_record 1 && ask snapshot
     at_record 3 && kill_job
     begin_line "\$c writer $way" && expect_file "${way: -1}"
+    expect_no_text "$err" warning "$what"
+done
+
+for again in '$c writer appends >f' '$c writer appends >>f' "$cairn resume $dir >>f"; do
+    compare "the messages of a resume are not taken for output: ${again##*/}" 'exec $c writer appends >f 2>&1'
+    at_record 1 && ask snapshot && kill_job
+    begin_line "$again 2>&1" && open_gates && finish
+    expect_no_text "$work/f" warning "$what"
+    grep -v '^cairn: ' "$work/f" | cmp - "$room/expected" || fail "$what"
 done
 
 compare "a stop leaves the file as it is, and a resume into a pipe completes it" '$c writer patches >f'

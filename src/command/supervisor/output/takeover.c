@@ -13,6 +13,7 @@
 #include <unistd.h>
 
 #define PIECE_BYTES        ((size_t)1 << 20)
+#define MESSAGES_BYTES     4096
 #define DOUBTFUL_BYTES_MAX ((size_t)64 << 20) /* the last ones are kept */
 
 /* ---------------------------------------------------------------- the choice */
@@ -119,10 +120,38 @@ static int find_file(cairn_destination *d, bool is_late)
         cairn_close(&file);
         file = open(record.path, O_RDONLY | O_NONBLOCK | O_NOCTTY | O_CLOEXEC);
     }
-    if (!cairn_output_fd_is_file(file) || (d->pieces.count > 0 && !has_last_piece(d, file))) {
+    /* After another `>`, all of the file precedes the position, and is this start's text. */
+    const bool is_rewritten = is_late && cairn_output_fds_are_one(file, d->fd) && !cairn_output_fd_appends(d->fd) &&
+                              cairn_output_fd_offset(d->fd) == cairn_output_fd_size(file);
+    const bool needs_piece = is_rewritten || (d->pieces.count > 0 && !d->direct->has[CAIRN_DIRECT_PATCHED]);
+
+    if (!cairn_output_fd_is_file(file) || (needs_piece && !has_last_piece(d, file))) {
         cairn_close(&file);
     }
     return file;
+}
+
+/* The size of the file without the messages that this start has appended to it. */
+static uint64_t size_before_start(const cairn_destination *d, int file)
+{
+    uint64_t size = cairn_output_fd_size(file);
+    char tail[MESSAGES_BYTES];
+
+    if (!cairn_output_fds_are_one(file, d->console->err) || cairn_output_fd_offset(d->console->err) != size) {
+        return size;
+    }
+    size -= size >= d->console->err_bytes ? d->console->err_bytes : 0;
+    const size_t bytes = size < sizeof tail ? (size_t)size : sizeof tail;
+    const char *const end = tail + (cairn_pread_all(file, tail, bytes, size - bytes) == (ssize_t)bytes ? bytes : 0);
+
+    /* The console has not counted those that preceded it. */
+    for (const char *at = tail;
+         (at = memmem(at, (size_t)(end - at), CAIRN_NOTIFY_PREFIX, strlen(CAIRN_NOTIFY_PREFIX))) != NULL; at++) {
+        if (cairn_neighbours_are_notices(at, (size_t)(end - at))) {
+            return size - (uint64_t)(end - at);
+        }
+    }
+    return size;
 }
 
 /* Anybody may have appended since the supervisor died, and a correction would remove that text. */
@@ -184,19 +213,18 @@ static cairn_status describe_file(cairn_destination *d, bool is_late, cairn_erro
     const cairn_direct *const record = d->direct;
     cairn_output_reader *const reader = &d->readers[0];
     const uint64_t known = reader->shown.bytes;
+    int file = find_file(d, is_late);
 
     if (record->has[CAIRN_DIRECT_PATCHED]) {
         d->agreed[0] = reader->read = reader->shown = (cairn_output_position){0};
         cairn_piece_list_cut(&d->pieces, 0);
     }
-    int file = find_file(d, is_late);
-
     if (file < 0) {
         return CAIRN_OK;
     }
+    const uint64_t size = is_late ? size_before_start(d, file) : cairn_output_fd_size(file);
     const bool has_ended = record->has[CAIRN_DIRECT_ENDED];
-    const uint64_t end =
-        has_ended ? record->last[CAIRN_DIRECT_ENDED].bytes : cairn_direct_place_of(record, cairn_output_fd_size(file));
+    const uint64_t end = has_ended ? record->last[CAIRN_DIRECT_ENDED].bytes : cairn_direct_place_of(record, size);
     cairn_status status = is_late && !has_ended ? keep_doubtful(d, file, end, error) : CAIRN_OK;
 
     status = status == CAIRN_OK ? add_pieces(d, file, end, known, error) : status;
