@@ -246,6 +246,7 @@ int main(int argc, char **argv)
         return CAIRN_EXIT_FAILURE;
     }
     reserve_standard_streams();
+    (void)signal(SIGCHLD, SIG_DFL); /* if the caller ignores it, no child's end can be observed */
     obey_sigterm_as_init();
     cairn_thread_limit_memory();
     list_commands();

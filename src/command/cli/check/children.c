@@ -39,7 +39,6 @@ void check_catch_signals(void)
     struct sigaction before;
 
     (void)prctl(PR_SET_CHILD_SUBREAPER, 1); /* so that the orphans of a launch can be found */
-    (void)signal(SIGCHLD, SIG_DFL);
     for (size_t i = 0; i < CAIRN_COUNT_OF(stop_signals); i++) {
         if (sigaction(stop_signals[i], NULL, &before) == 0 &&
             (stop_signals[i] != SIGHUP || before.sa_handler != SIG_IGN)) {

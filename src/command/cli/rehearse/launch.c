@@ -29,7 +29,6 @@ void rehearse_catch_signals(void)
     const struct sigaction passing = {.sa_handler = pass_on};
     struct sigaction before;
 
-    (void)signal(SIGCHLD, SIG_DFL);
     (void)signal(SIGPIPE, SIG_IGN);
     for (size_t i = 0; i < CAIRN_COUNT_OF(numbers); i++) {
         if (sigaction(numbers[i], NULL, &before) == 0 && (numbers[i] != SIGHUP || before.sa_handler != SIG_IGN)) {

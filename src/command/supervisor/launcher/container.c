@@ -33,11 +33,13 @@ static bool copy_environment(const char *container, int file)
 
 char *const *cairn_container_environment(const char *container)
 {
+    static char *const none[] = {NULL};
     static cairn_strings variables;
+    static bool is_known;
     char path[CAIRN_PATH_BYTES];
     char *text = NULL;
     size_t bytes = 0;
-    int file = variables.count == 0 ? memfd_create("cairn-environment", MFD_CLOEXEC) : -1;
+    int file = !is_known ? memfd_create("cairn-environment", MFD_CLOEXEC) : -1;
 
     if (file >= 0 && copy_environment(container, file) &&
         cairn_file_read(cairn_proc_path(path, getpid(), "fd/%d", file), SIZE_MAX / 2, &text, &bytes, NULL) ==
@@ -45,8 +47,12 @@ char *const *cairn_container_environment(const char *container)
         for (const char *at = text; at < text + bytes; at += strlen(at) + 1) {
             cairn_strings_add(&variables, "%s", at);
         }
+        is_known = true;
     }
     free(text);
     cairn_close(&file);
-    return variables.has_failed ? NULL : variables.items;
+    if (!is_known || variables.has_failed) {
+        return NULL;
+    }
+    return variables.count > 0 ? variables.items : none;
 }

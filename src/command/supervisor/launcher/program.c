@@ -25,7 +25,10 @@ bool cairn_find_in_path(const char *name, char path[CAIRN_PATH_BYTES])
     if (strchr(name, '/') != NULL) {
         return cairn_path_format(path, NULL, "%s", name) == CAIRN_OK && is_executable(path);
     }
-    for (const char *at = getenv("PATH"); at != NULL && *at != '\0';) {
+    const char *const given = getenv("PATH");
+
+    /* The default is that of execvp. */
+    for (const char *at = given != NULL ? given : "/bin:/usr/bin"; *at != '\0';) {
         const int length = (int)strcspn(at, ":");
 
         /* An empty entry is the working directory. */

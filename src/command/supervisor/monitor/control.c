@@ -39,8 +39,6 @@ void cairn_monitor_control_prepare(void)
     (void)sigaddset(&held, SIGUSR2);
     (void)sigaddset(&held, SIGRTMIN);
     (void)sigprocmask(SIG_BLOCK, &held, NULL);
-    /* If the parent has left it ignored, no child's end can be observed. */
-    (void)signal(SIGCHLD, SIG_DFL);
 }
 
 /* A request to yield was made for this very supervisor. A request of `cairn stop` applies to a job
