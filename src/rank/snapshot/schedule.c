@@ -14,8 +14,7 @@
 
 #define FAILED_PAUSE_SECONDS 1.0  /* doubled with every further failure, up to 64 s */
 #define RETRY_PAUSE_SECONDS  0.05 /* after a temporary refusal; doubled with each further one */
-#define WRAPPER_SECONDS      10.0
-#define RETRIES_MAX          8 /* then it counts as a lasting one, after 13 s */
+#define RETRIES_MAX          8    /* then it counts as a lasting one, after 13 s */
 
 double cairn_snapshot_period(const cairn_process *p)
 {
@@ -192,9 +191,6 @@ void cairn_schedule_begin(cairn_process *p)
     own->attempt_began = cairn_monotonic();
     cairn_pace_begin(p);
     own->next_snapshot = next_in_dir(p, true, own->attempt_began);
-    if (cairn_config_flag(CONFIG_MAY_BE_WRAPPER)) {
-        own->next_snapshot = fmax(own->next_snapshot, own->attempt_began + WRAPPER_SECONDS);
-    }
     if (p->self == COORDINATOR && !own->can_snapshot) {
         CAIRN_DEBUG(DEBUG_SNAPSHOT, "this launch takes no snapshots: it has no consensus log");
     } else if (p->self == COORDINATOR && cairn_snapshot_period(p) >= 0.0) {

@@ -16,6 +16,7 @@
 #include "foundation/os/host.h"
 #include "foundation/os/notify.h"
 #include "foundation/rundir/paths.h"
+#include "protocols/snapshot/store/store.h"
 #include "rank/membership/membership.h"
 #include "transparent/companion/connections/connections.h"
 #include "transparent/companion/native.h"
@@ -67,7 +68,7 @@ void ending_write(const companion *c)
 }
 
 /* Waits until all ranks are ending. The reason may be that Cairn has taken a job script for a
- * rank's program, or the reverse. If no snapshot is lost by that, the ranks then roll the files
+ * rank's program, or the reverse. If no snapshot has to be kept, the ranks then roll the files
  * back, so that the supervisor can start the command again in the other mode. They also do so
  * if one needs its own MPI (native.h). */
 static cairn_status await_others(companion *c)
@@ -78,8 +79,10 @@ static cairn_status await_others(companion *c)
 
     cairn_snapshot_get_stats(c->process, &stats);
     enum { HAS_WRONG_MODE, HAS_SNAPSHOT, NEEDS_OWN_MPI, FLAGS };
+    const bool may_discard =
+        c->is_script && native_keeps_start(c) && !cairn_store_has_kept(c->process->dir, c->process->run);
     uint64_t any[FLAGS] = {[HAS_WRONG_MODE] = c->program.is_script_after_all,
-                           [HAS_SNAPSHOT] = c->snapshot > 0 || stats.attempts > 0,
+                           [HAS_SNAPSHOT] = (c->snapshot > 0 || stats.attempts > 0) && !may_discard,
                            [NEEDS_OWN_MPI] = c->program.needs_own_mpi ? c->count - c->rank : 0};
     const cairn_status status = cairn_allreduce(c->process, any, any, FLAGS, CAIRN_U64, CAIRN_MAX);
 

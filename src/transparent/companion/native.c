@@ -5,6 +5,7 @@
 #include "foundation/os/dir.h"
 #include "foundation/os/durable.h"
 #include "foundation/os/host.h"
+#include "foundation/rundir/config.h"
 #include "foundation/rundir/paths.h"
 #include "foundation/rundir/steps/floor.h"
 #include "foundation/rundir/steps/home.h"
@@ -46,9 +47,12 @@ bool native_keeps_start(const companion *c)
 {
     static atomic_bool has_given_up;
     char journal[CAIRN_PATH_BYTES];
+    const bool may_begin_again =
+        task_field(TASK_KEEPS_START) != NULL ||
+        (cairn_config_flag(CONFIG_MAY_BE_WRAPPER) && cairn_rundir_has(c->process->dir, RUNDIR_GUESS));
 
     (void)cairn_rundir_of_run(journal, c->process->dir, c->process->run, RUNDIR_JOURNAL, NULL);
-    has_given_up = has_given_up || task_field(TASK_KEEPS_START) == NULL || !is_small(journal, &(uint64_t){0});
+    has_given_up = has_given_up || !may_begin_again || !is_small(journal, &(uint64_t){0});
     return !has_given_up;
 }
 

@@ -5,7 +5,8 @@
 #include "transparent/companion/companion.h"
 
 /* --- In the ranks that Cairn has started. --- */
-/* Whether the journal is to keep its entries from the start, although no snapshot needs them. */
+/* Whether the journal is to keep its entries from the start, although no snapshot needs them. That
+ * also serves a command of `cairn run` which may turn out to be a wrapper. */
 bool native_keeps_start(const companion *c);
 /* Collective, when all ranks are ending because one needs its own MPI. Rolls the files back and marks
  * the call, or adds to the ending why that is impossible. */

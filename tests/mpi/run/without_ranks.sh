@@ -85,6 +85,25 @@ expect_code 0 "$what"
 expect_text "$err" 'restart from step 1' "$what"
 expect_no_text "$work/starts" '^:' "$what"
 
+start_anew "a wrapper that reaches its program after several snapshots"
+write_job <<EOF
+echo "\${CAIRN_RUN:+rank}:" >>starts
+$gated
+place=${heat%/*}
+exec "\$place/heat" --size 16 --steps 5
+EOF
+rm "$room/open"
+dir=$work/cairn-given
+begin "${as_user[@]}" "$cairn" run --dir "$dir" sh "$job"
+await_text "$out" begins
+for _ in 1 2 3 4; do
+    "${as_user[@]}" "$cairn" snapshot "$dir" >/dev/null || fail "$what: cairn snapshot"
+done
+open_ranks
+finish
+expect_named
+expect_no_text "$work/starts" '^:' "$what"
+
 start_anew "the rehearsal of a serial command puts its files back"
 echo precious >"$work/result" && give "$work"
 typed rehearse -- sh -c 'echo new >result; exit 3'

@@ -2,6 +2,7 @@
 
 #include "command/cli/run/detect.h"
 #include "command/supervisor/record.h"
+#include "command/supervisor/steps/end.h"
 #include "command/supervisor/translation/typed.h"
 #include "foundation/os/file.h"
 #include "foundation/rundir/paths.h"
@@ -87,6 +88,8 @@ bool run_may_change_mode(const cairn_run_options *options)
         return false;
     }
     (void)cairn_rundir_of_run(path, options->dir, record->run, RUNDIR_KEPT_INPUT, NULL);
+    /* The files are rolled back. If a snapshot stays, the next start refuses. */
+    (void)cairn_step_discard_snapshots(options->dir, record, NULL);
     cairn_run_record_free(record);
     int kept = fstat(STDIN_FILENO, &input) == 0 && S_ISREG(input.st_mode) ? -1 : open(path, O_RDONLY | O_CLOEXEC);
     const bool has_input = kept < 0 || dup2(kept, STDIN_FILENO) == STDIN_FILENO;
