@@ -19,6 +19,9 @@ typedef enum cairn_config {
 
 /* An executable that contains this string is linked with a static libcairn, of whatever version. */
 #define CAIRN_CONFIG_MARKER "CAIRN_LAUNCH"
+/* For the chooser, which links no part of this module. */
+#define CAIRN_CONFIG_NATIVE      "CAIRN_NATIVE"
+#define CAIRN_CONFIG_JOINED_PORT "CAIRN_JOINED_PORT"
 
 #define CAIRN_KEEP_DEFAULT         2
 #define CAIRN_WAIT_TIMEOUT_DEFAULT 600.0

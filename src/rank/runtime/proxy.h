@@ -8,6 +8,7 @@
 /* It is used under the runtime's gate. */
 typedef struct cairn_proxy_state {
     bool is_on;               /* set before cairn_init */
+    bool is_never_saved;      /* any earlier snapshots of the run have been removed on purpose */
     bool is_stalled;          /* the program seems to have been waiting in MPI for a while */
     uint64_t messages, bytes; /* that it has sent in this launch */
     uint64_t lamport;         /* of its last event in the trace */

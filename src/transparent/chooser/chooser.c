@@ -9,6 +9,7 @@
 #include "transparent/chooser/parts.h"
 
 #include "foundation/os/rank/linker_heap.h"
+#include "foundation/rundir/config.h"
 #include "transparent/image/agent/agent.h"
 
 #include <cairn/status.h>
@@ -17,6 +18,7 @@
 #include <limits.h>
 #include <stdarg.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
@@ -107,6 +109,14 @@ static void load_front(const cairn_symbols *libmpi, const char *path)
     }
 }
 
+/* The script has asked for that. A launcher with this variable starts its ranks without this library. */
+static bool keeps_own_mpi(void)
+{
+    const char *const order = cairn_agent_script_dir() != NULL ? getenv(CAIRN_CONFIG_NATIVE) : NULL;
+
+    return order != NULL && strcmp(order, "1") == 0 && getenv(CAIRN_CONFIG_JOINED_PORT) == NULL;
+}
+
 static void choose(const cairn_symbols *libmpi, cairn_mpi_family family)
 {
     const char *const front = cairn_mpi_family_front(family);
@@ -118,7 +128,7 @@ static void choose(const cairn_symbols *libmpi, cairn_mpi_family family)
         }
         return;
     }
-    if (front != NULL && access(find_front(front, path), F_OK) == 0) {
+    if (front != NULL && !keeps_own_mpi() && access(find_front(front, path), F_OK) == 0) {
         binding.family = family;
         binding.libmpi = *libmpi;
         cairn_linker_heap_begin();
@@ -151,7 +161,7 @@ void object_loaded(void)
         chooser_bind_objects(&binding, &object);
     }
     if (family == CAIRN_MPI_NONE && cairn_symbols_find(&object, "shmem_barrier_all") != NULL &&
-        cairn_agent_owner() > 0) {
+        cairn_agent_owner() > 0 && !keeps_own_mpi()) {
         chooser_block(&object, refuse_openshmem);
     }
     errno = error_number;

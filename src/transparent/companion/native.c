@@ -10,6 +10,7 @@
 #include "foundation/rundir/steps/floor.h"
 #include "foundation/rundir/steps/home.h"
 #include "foundation/rundir/steps/native.h"
+#include "protocols/snapshot/store/store.h"
 #include "transparent/companion/task.h"
 
 #include <fcntl.h>
@@ -75,13 +76,14 @@ cairn_status native_fall_back(companion *c, uint32_t asking_rank)
         explain(c, "");
         return CAIRN_OK;
     }
-    if (c->rank == 0 && cairn_floor_read(c->process->dir, &floor, NULL) != CAIRN_OK) {
+    if (c->rank == 0 && (cairn_floor_read(c->process->dir, &floor, NULL) != CAIRN_OK ||
+                         cairn_store_has_kept(c->process->dir, c->process->run))) {
         floor = UINT64_MAX;
     }
     const cairn_status status = cairn_broadcast(c->process, 0, &floor, sizeof floor);
 
     if (status != CAIRN_OK || floor > 0) {
-        explain(c, "the script or another step has used their files");
+        explain(c, "the script or another step has used their files, or a snapshot is kept");
         return status;
     }
     cairn_outputs_begin(c->outputs, 0);

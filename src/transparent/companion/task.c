@@ -10,6 +10,7 @@
 #include "foundation/rundir/steps/home.h"
 #include "foundation/rundir/steps/outside.h"
 #include "foundation/rundir/steps/task.h"
+#include "rank/runtime/proxy.h"
 #include "transparent/companion/cores.h"
 
 #include <signal.h>
@@ -55,6 +56,9 @@ cairn_status task_adopt(companion *c, cairn_error *error)
     if (c->is_replacement && cairn_task_get(&task, TASK_HOLDER) != NULL) {
         cairn_outside_warn(c->process->dir, &task, false);
     }
+    cairn_enter(c->process);
+    cairn_proxy.is_never_saved = cairn_task_get(&task, TASK_NATIVE) != NULL;
+    cairn_exit_call(c->process);
     bind_to_cores();
     build_command();
     if (command.has_failed || environment.has_failed || environment.count == 0) {

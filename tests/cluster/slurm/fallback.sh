@@ -72,7 +72,7 @@ runs_natively() {
 set -e
 srun -N1 -n1 sh -c 'echo outer; echo outer >>results; srun --overlap -N1 -n1 echo inner'
 echo spawn | mpirun --oversubscribe -n 2 ./spawn spawn | sort
-srun -n2 -o each.%t sh -c 'echo before; srun --overlap -N1 -n1 true; echo after'
+srun -n2 -o each.%t sh -c 'echo before; srun --overlap -N1 -n1 -w "$SLURMD_NODENAME" true; echo after'
 CAIRN_NATIVE=1 srun -N1 -n1 sh -c 'touch started; exec sleep 1000' &
 until [ -e started ]; do sleep 0.2; done
 kill $! && ! wait $!
@@ -85,7 +85,8 @@ EOF
     await 120 "$what" says 'srun has started processes.*--force' || return
     expect_end FAILED
     [ "$(xargs <"$work/results")" = "outer spawn far" ] || show=$work/results fail "$what: the results differ"
-    [ "$(cat "$work"/each.* | xargs)" = "before after before after" ] || fail "$what: the tasks' files differ"
+    [ "$(cat "$work"/each.* | xargs)" = "before after before after" ] ||
+        show=$work/each.0 fail "$what: the tasks' files differ"
     ln -s open "$work.far"
     id=$(user cairn sbatch --parsable --resume "$id" --force) || fail "$what: it cannot be resumed"
     expect_end COMPLETED
@@ -96,6 +97,25 @@ EOF
     took "$what"
 }
 
+# Slurm signals the ranks too, whose failure must not become the step's result.
+is_requeued_natively() {
+    begin_case "a native step of $1 is requeued"
+    write_unsaved
+    printf '%s\n' '#!/bin/bash' '#SBATCH -N1' "CAIRN_NATIVE=1 $1 \"\$SLURMD_NODENAME\" -n 1 ./unsaved step" \
+        'echo "status $?"' >"$work/job.sh"
+    submit_script job.sh
+    await_start 0 && await 60 "$what" test -s "$work/results" || return
+    on head scontrol requeue "$id"
+    await 90 "$what" noted "start 1 on" || return
+    ln -s open "$work.step"
+    expect_end "$2"
+    [ "$(grep '^st' "$log" | xargs)" = "$3" ] || show=$log fail "$what: the log differs"
+    [ "$(<"$work/results")" = step ] || fail "$what: the results differ"
+    took "$what"
+}
+
 beside begins_again
 beside never_fits
 beside runs_natively
+beside is_requeued_natively "mpirun --host" COMPLETED "step begins step ends status 0"
+beside is_requeued_natively "srun -w" FAILED "step begins"

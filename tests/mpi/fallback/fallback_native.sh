@@ -54,6 +54,7 @@ expect_code 0 "$what"
 expect_lines "$out" "$what" "whole "{0,1}" "{begins,"has 42"}
 cmp "$room/numbers" "$work/results" || fail "$what: the results differ"
 expect_count "$err" 'warning: the run is not saved: .*MPI_Comm_spawn' 1
+expect_count "$err" warning 2 # the other is that of the stop
 
 begin_case "refusals name the way out"
 run_transparent --no-native -n 2 -- "$room/spawn" whole
@@ -66,6 +67,12 @@ expect_text "$err" 'output-filename is not supported.*CAIRN_NATIVE=1' "$what"
 CAIRN_NATIVE=1 run_transparent -n 1 -- --output-filename logs true
 expect_code 0 "$what"
 [ -d "$work/logs" ] || fail "$what: the option had no effect"
+
+begin_case "a command without a launcher keeps its own MPI on request"
+write_job <<<'ln -s open lone.open; CAIRN_NATIVE=1 "$room/spawn" lone'
+run_transparent -- "$job"
+expect_code 0 "$what"
+expect_lines "$out" "$what" "lone 0 begins" "lone 0 has 42"
 
 begin_case "a step whose ranks may be beyond the journal begins again only with --force"
 write_job <<<'"$room/aprun" sh -c "$gated" far'

@@ -1,12 +1,9 @@
 #include "command/supervisor/steps/end.h"
 
-#include "command/supervisor/restart/point.h"
 #include "command/supervisor/steps/standin.h"
-#include "foundation/base/array.h"
 #include "foundation/base/parse.h"
 #include "foundation/os/file.h"
 #include "foundation/os/shell.h"
-#include "foundation/rundir/claim/contents.h"
 #include "foundation/rundir/paths.h"
 #include "foundation/rundir/requests/news.h"
 #include "foundation/rundir/steps/home.h"
@@ -153,15 +150,16 @@ cairn_verdict cairn_step_judge_tasks(const cairn_run *run, cairn_verdict verdict
 
 cairn_status cairn_step_discard_snapshots(const char *dir, const cairn_run_record *record, cairn_error *error)
 {
-    const cairn_rundir_entry saved[] = {RUNDIR_CONSENSUS, RUNDIR_SNAPSHOTS};
-    const bool has_snapshots = cairn_restart_point_of(dir, record->run).may_exist;
-    char path[CAIRN_PATH_BYTES];
-    cairn_status status = CAIRN_OK;
+    cairn_entry *entries = NULL;
+    size_t count = 0;
+    cairn_status status = cairn_store_list(dir, record->run, CAIRN_DEPTH_SEALS, &entries, &count, error);
 
-    for (size_t i = 0; status == CAIRN_OK && has_snapshots && i < CAIRN_COUNT_OF(saved); i++) {
-        (void)cairn_rundir_path(path, dir, saved[i], NULL);
-        status = cairn_rundir_remove(path, saved[i], error);
+    for (size_t i = 0; status == CAIRN_OK && i < count; i++) {
+        if (entries[i].commit != NULL && strcmp(entries[i].commit->run, record->run) == 0) {
+            status = cairn_store_remove(dir, entries[i].number, &(bool){false}, error);
+        }
     }
+    cairn_store_list_free(entries, count);
     if (record->local != NULL) {
         (void)cairn_store_prune_local(record->local, record->run, UINT64_MAX, &(cairn_local_freed){0}, NULL);
     }

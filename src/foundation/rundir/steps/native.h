@@ -8,7 +8,7 @@
 
 #define CAIRN_NATIVE_REASON_BYTES 500
 /* It follows a refusal, as a sentence of its own. */
-#define CAIRN_NATIVE_ADVICE "To run the launcher with its own MPI and without snapshots, set CAIRN_NATIVE=1"
+#define CAIRN_NATIVE_ADVICE "To run the program with its own MPI and without snapshots, set CAIRN_NATIVE=1"
 /* A request has this variable if its launcher has no dialect. The agent has found that. */
 #define CAIRN_NATIVE_LAUNCHER "cairn-unsupported"
 

@@ -23,6 +23,7 @@
 #include "protocols/snapshot/store/aside.h"
 #include "rank/coord/keys.h"
 #include "rank/membership/transfer_meter.h"
+#include "rank/runtime/proxy.h"
 #include "rank/snapshot/captured/parts.h"
 
 #include <inttypes.h>
@@ -182,7 +183,7 @@ static void list_candidates(cairn_process *p, candidates *c)
     compare_with_log(p, newest, c);
     CAIRN_DEBUG(DEBUG_RESTORE, "snapshots in DIR: %zu, of which %" PRIu32 " may be used; the last commit is %" PRIu64,
                 count, c->count, c->latest);
-    if (c->status == (uint64_t)CAIRN_OK && c->missing != 0) {
+    if (c->status == (uint64_t)CAIRN_OK && c->missing != 0 && !cairn_proxy.is_never_saved) {
         cairn_notify(CAIRN_WARNING, "snapshot %llu was committed, but is no longer in %s/snapshots",
                      (unsigned long long)c->missing, p->dir);
     }
