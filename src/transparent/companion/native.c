@@ -5,6 +5,7 @@
 #include "foundation/os/dir.h"
 #include "foundation/os/durable.h"
 #include "foundation/os/host.h"
+#include "foundation/os/host/space.h"
 #include "foundation/rundir/config.h"
 #include "foundation/rundir/paths.h"
 #include "foundation/rundir/steps/floor.h"
@@ -20,6 +21,7 @@
 
 #define KEPT_BYTES   ((uint64_t)64 << 20)
 #define FILE_BYTES   ((uint64_t)64 << 10) /* each file counts for so many more, which limits their number */
+#define FREE_BYTES   ((uint64_t)1 << 30)  /* on a fuller disk, snapshots need the space */
 #define END_SECONDS  5.0
 #define LOOK_SECONDS 0.02
 
@@ -44,6 +46,14 @@ static bool is_small(const char *directory, uint64_t *bytes)
     return true;
 }
 
+static bool has_space(const char *journal)
+{
+    cairn_disk_space disk;
+
+    (void)cairn_space_read(journal, &disk);
+    return disk.bytes.free >= FREE_BYTES;
+}
+
 bool native_keeps_start(const companion *c)
 {
     static atomic_bool has_given_up;
@@ -53,7 +63,7 @@ bool native_keeps_start(const companion *c)
         (cairn_config_flag(CONFIG_MAY_BE_WRAPPER) && cairn_rundir_has(c->process->dir, RUNDIR_GUESS));
 
     (void)cairn_rundir_of_run(journal, c->process->dir, c->process->run, RUNDIR_JOURNAL, NULL);
-    has_given_up = has_given_up || !may_begin_again || !is_small(journal, &(uint64_t){0});
+    has_given_up = has_given_up || !may_begin_again || !has_space(journal) || !is_small(journal, &(uint64_t){0});
     return !has_given_up;
 }
 

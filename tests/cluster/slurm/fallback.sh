@@ -72,7 +72,7 @@ runs_natively() {
 set -e
 srun -N1 -n1 sh -c 'echo outer; echo outer >>results; srun --overlap -N1 -n1 echo inner'
 echo spawn | mpirun --oversubscribe -n 2 ./spawn spawn | sort
-srun -n2 -o each.%t sh -c 'echo before; srun --overlap -N1 -n1 -w "$SLURMD_NODENAME" true; echo after'
+srun -n2 -o each.%t sh -c 'echo before; srun --overlap --mem=0 -N1 -n1 true; echo after'
 CAIRN_NATIVE=1 srun -N1 -n1 sh -c 'touch started; exec sleep 1000' &
 until [ -e started ]; do sleep 0.2; done
 kill $! && ! wait $!

@@ -73,6 +73,7 @@ write_job <<<'ln -s open lone.open; CAIRN_NATIVE=1 "$room/spawn" lone'
 run_transparent -- "$job"
 expect_code 0 "$what"
 expect_lines "$out" "$what" "lone 0 begins" "lone 0 has 42"
+expect_none_left "$what" # the run lasts as long as Open MPI's daemon
 
 begin_case "a step whose ranks may be beyond the journal begins again only with --force"
 write_job <<<'"$room/aprun" sh -c "$gated" far'
