@@ -42,7 +42,7 @@ static inline uint8_t *cairn_pack_extend(cairn_pack *pack, size_t bytes)
         pack->room = room;
     }
     pack->bytes += bytes;
-    return pack->data + pack->bytes - bytes;
+    return pack->data != NULL ? pack->data + pack->bytes - bytes : NULL;
 }
 
 static inline bool cairn_pack_ok(const cairn_pack *pack)
