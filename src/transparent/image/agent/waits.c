@@ -8,12 +8,27 @@
 #include <aio.h>
 #include <fcntl.h>
 #include <poll.h>
+#include <stdlib.h>
+#include <string.h>
 #include <sys/epoll.h>
 #include <sys/select.h>
 #include <threads.h>
 #include <unistd.h>
 
 #define NS_PER_MS 1000000
+
+/* Valgrind would report each probe of a page as an error of the program. */
+static bool is_under_valgrind(void)
+{
+    static enum { UNKNOWN, NO, YES } answer;
+
+    if (answer == UNKNOWN) {
+        const char *const preload = secure_getenv("LD_PRELOAD"); /* bash replaces getenv */
+
+        answer = preload != NULL && strstr(preload, "/vgpreload_core") != NULL ? YES : NO;
+    }
+    return answer == YES;
+}
 
 /* rt_sigprocmask reads its set before it finds the operation invalid. */
 bool cairn_is_readable(const void *data, size_t bytes)
@@ -23,7 +38,7 @@ bool cairn_is_readable(const void *data, size_t bytes)
     const uintptr_t last = ((uintptr_t)data + bytes - 1) / CAIRN_PAGE_BYTES;
     bool is_readable = first != 0 && last >= first;
 
-    for (uintptr_t page = first; is_readable && page <= last; page++) {
+    for (uintptr_t page = first; is_readable && page <= last && !is_under_valgrind(); page++) {
         is_readable =
             page == own_page || CAIRN_SYSTEM_CALL(SYS_rt_sigprocmask, -1, page * CAIRN_PAGE_BYTES, NULL, 8) != -EFAULT;
     }

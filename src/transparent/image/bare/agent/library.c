@@ -3,6 +3,7 @@
 #include "transparent/image/bare/agent/parts.h"
 
 #include <stdarg.h>
+#include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
@@ -150,4 +151,11 @@ char *(strstr)(const char *text, const char *part)
         }
     }
     return (char *)(uintptr_t)text;
+}
+
+/* This agent has no environment. */
+char *secure_getenv(const char *name)
+{
+    (void)name;
+    return NULL;
 }
