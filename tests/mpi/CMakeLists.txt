@@ -43,6 +43,10 @@ foreach(name blocking calls flood lacks mismatch ring sums)
   set_target_properties(plain_${name} PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${PROJECT_BINARY_DIR}/tests)
 endforeach()
 
+add_executable(witness run/calls/witness.c)
+target_link_libraries(witness PRIVATE cairn_flags)
+set_target_properties(witness PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${PROJECT_BINARY_DIR}/tests)
+
 # stacks.sh compiles these itself, with its own flags. The target gives the linters a compile command.
 add_library(hang_sources OBJECT EXCLUDE_FROM_ALL trace/hang/main.c trace/hang/exchange.c)
 target_link_libraries(hang_sources PRIVATE cairn_flags MPI::MPI_C)

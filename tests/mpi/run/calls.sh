@@ -1,0 +1,23 @@
+#!/usr/bin/env bash
+# Until something fails, `cairn COMMAND` is COMMAND. Each seed draws a way to call a command
+# (calls/ways.py), and every difference from the plain call must be a row of the guide's table.
+# usage: calls.sh [FIRST_SEED [COUNT]]
+in_memory=yes plain_environment=yes
+. "$(dirname "$0")/../transparent/common.sh"
+
+[ -x /usr/bin/time ] || skip "there is no GNU time"
+mkdir -m 777 "$room/calls" "$XDG_STATE_HOME" "$room/bin"
+cp "$top"/tests/mpi/run/calls/*.py "$top/docs/guide/will-it-work.md" "$tools/witness" "$room/bin"
+cd "$room/calls" || exit 1
+"${ordinary[@]}" /usr/bin/python3 -B "$room/bin/compare.py" "$cairn" "$room/bin/witness" \
+    "$room/bin/will-it-work.md" "$patience" "${1:-1}" "${2:-200}" || fail "a call differs"
+
+what="Valgrind finds no error in a correct program"
+if command -v valgrind >/dev/null; then
+    run "${as_user[@]}" "$cairn" valgrind -q --error-exitcode=9 cp /etc/passwd copy
+    expect_code 0 "$what"
+    expect_no_text "$err" '^(==|--)[0-9]' "$what"
+else
+    left_out "there is no Valgrind"
+fi
+report

@@ -1,0 +1,81 @@
+"""usage: compare.py CAIRN WITNESS PAGE SECONDS FIRST_SEED COUNT
+
+Compares the facts of each call with and without Cairn. A difference must belong to a row of the
+page's table, and each row must be seen, unless there are only a few seeds.
+"""
+import multiprocessing
+import os
+import re
+import shutil
+import sys
+from pathlib import Path
+
+from ways import Caller, Way
+
+cairn, witness, page = sys.argv[1:4]
+seconds, first, count = map(int, sys.argv[4:])
+
+
+def row_of(way, name, plain, got):
+    """Returns the first cell of the row that allows this fact to differ."""
+    if name in ("pid", "parent", "group", "session"):
+        return "process ids"
+    if name in ("variable LD_PRELOAD", "variable UCX_VFS_ENABLE"):
+        return "variables"
+    if name == "no new privileges":
+        return "privileges"
+    if name.startswith("file cairn-"):
+        return "files"
+    if name == "died of a signal" and way.actions[-1][0] == "raise":
+        return "death by a signal"
+    if name == "screen" or (way.has_warning and name.endswith(("contents", "nohup.out"))):
+        return "messages" if without_messages(got[name]) == without_messages(plain[name]) else None
+    if re.match("fd 0 (kind|flags)", name) and way.kind(0) == "socket":
+        return "a socket as input"
+    return None
+
+
+def without_messages(text):
+    """Cairn also ends an incomplete line before it speaks."""
+    return re.sub(rb"cairn: .*\n|\r\x1b\[K", b"", text).rstrip(b"\r\n")
+
+
+def call(way, prefix):
+    environment = {name: os.environ[name] for name in ("TMPDIR", "XDG_STATE_HOME")}
+    environment["PATH"] = os.environ["PATH"] = os.path.dirname(witness) + ":" + os.environ["PATH"]
+    shutil.rmtree("work", ignore_errors=True)
+    os.mkdir("work")
+    os.chdir("work")
+    return Caller(way).call(way.command(prefix, witness), environment, seconds)
+
+
+def facts_of(way, prefix):
+    with multiprocessing.get_context("fork").Pool(1) as pool:
+        return pool.apply(call, (way, prefix))
+
+
+def main():
+    seen, failures = set(), 0
+    for seed in range(first, first + count):
+        way = Way(seed)
+        plain, got = facts_of(way, None), facts_of(way, cairn)
+        assert not plain["hangs"], f"seed {seed} hangs without Cairn"
+        rows = {name: row_of(way, name, plain, got)
+                for name in {**plain, **got} if plain.get(name) != got.get(name)}
+        seen.update(rows.values())
+        wrong = [name for name, row in rows.items() if row is None]
+        if wrong:
+            failures += 1
+            print(f"FAILED: seed {seed}: {vars(way)}", flush=True)
+        for name in wrong[:12]:
+            print(f"    {name}: {plain.get(name)!r}, but under Cairn {got.get(name)!r}")
+    section = Path(page).read_text().partition("## What differs")[2].split("\n## ")[0]
+    listed = set(re.findall(r"^\| ([^|]*) \|", section, re.MULTILINE)[1:])
+    for row in seen - listed - {None} | (listed - seen if count >= 100 else set()):
+        failures += 1
+        print(f"FAILED: the row '{row}' is {'not seen' if row in listed else 'not in the guide'}")
+    print(f"{count} calls, {failures} failures")
+    return failures > 0
+
+
+sys.exit(main())
