@@ -28,6 +28,8 @@ def row_of(way, name, plain, got):
         return "files"
     if name == "died of a signal" and way.actions[-1][0] == "raise":
         return "death by a signal"
+    if name in ("screen", "typed text") and way.reads_terminal_of_output():
+        return "typing into the output"
     if name == "screen" or (way.has_warning and name.endswith(("contents", "nohup.out"))):
         return "messages" if without_messages(got[name]) == without_messages(plain[name]) else None
     if re.match("fd 0 (kind|flags)", name) and way.kind(0) == "socket":

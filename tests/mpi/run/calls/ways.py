@@ -69,6 +69,10 @@ class Way:
     def kind(self, fd):
         return self.kinds[1] if self.kinds.get(fd) == "as 1" else self.kinds.get(fd)
 
+    def reads_terminal_of_output(self):
+        read = [fd for verb, fd in self.actions if verb in ("read", "reopen") and fd > 2]
+        return "terminal" in map(self.kind, read) and "terminal" in map(self.kind, (1, 2))
+
     def command(self, cairn, witness):
         def words(wrappers):
             return [word for name, *rest in wrappers for word in [shutil.which(name), *rest]]
