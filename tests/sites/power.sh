@@ -102,15 +102,33 @@ many_files() {
         show=$room/difference fail "$what: the files differ"
 }
 
+# A command without a launcher writes its file itself, and patches it if there is an argument.
+# shellcheck disable=SC2016 # for the inner shells
+own_file() {
+    local script='gate() { echo "gate $1" >&2; while [ -e "$0/$1" ]; do sleep 0.1; done; }
+        seq 50000; gate 1; seq 70000; '"${1:+printf x 1<>/dev/stdout;}"' gate 2; seq 9'
+    job=("$cairn" --dir "$dir" --interval off sh -c "$script" "$gates")
+    sh -c "$script" "$gates" >"$room/wanted" 2>/dev/null
+    appending=(bash -c '"$@" >printed' shell)
+    run_to_gate_2
+    power_cut
+    rm "$gates/2"
+    on_host bash -c '"$@" >>printed' shell "${job[@]}"
+    expect_code 0 "$what"
+    power_cut 0
+    cmp "$room/wanted" "$mnt/printed" || fail "$what: the file differs"
+}
+
 run_if_case "$@"
 if [ "${1-}" = all ]; then
     for fs in ext4 xfs; do
         side_by_side "$fs named after_snapshot_and_end" "$fs transparent "{after_abort,many_files} \
+            "$fs serial own_file"{," patched"} \
             "$fs "{undo,transparent}" "{after_snapshot,"after_snapshot other",after_stop,in_rollback}
     done
 else
     side_by_side "ext4 undo after_snapshot" "ext4 undo in_rollback" "xfs undo after_stop" \
         "xfs transparent after_snapshot other" "ext4 transparent after_abort" "xfs named after_snapshot_and_end" \
-        "ext4 transparent many_files"
+        "ext4 transparent many_files" "ext4 serial own_file"
 fi
 report
