@@ -13,7 +13,7 @@ static void names_are_distinct(void)
         const bool is_of_command = a == CONFIG_TOKEN || a == CONFIG_LOCK_TOKEN || a == CONFIG_RUN_OPTIONS ||
                                    a == CONFIG_GRACE || a == CONFIG_GUARD || a == CONFIG_REQUEUES ||
                                    a == CONFIG_IGNORE_VARIABLES || a == CONFIG_UNREDIRECTED || a == CONFIG_JOIN ||
-                                   a == CONFIG_JOINED_PORT;
+                                   a == CONFIG_JOINED_PORT || a == CONFIG_NATIVE;
 
         CU_ASSERT_EQUAL(cairn_config_is_forwarded(a), !is_of_command);
     }
