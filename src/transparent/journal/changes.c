@@ -133,7 +133,7 @@ static bool claims(jn_request *request, const char *path, jn_claim_mode mode)
     return is_active(request);
 }
 
-static bool is_owners_stream(const cairn_journal *journal, const jn_state *state)
+bool jn_is_owners_stream(const cairn_journal *journal, const jn_state *state)
 {
     const cairn_journal_options *options = &journal->options;
 
@@ -193,7 +193,8 @@ bool jn_rolls_back(const cairn_journal *journal, const jn_place *place)
 {
     const char *path = place->path;
 
-    if (S_ISSOCK(place->state.mode) || is_stream(journal, &place->state) || is_owners_stream(journal, &place->state)) {
+    if (S_ISSOCK(place->state.mode) || is_stream(journal, &place->state) ||
+        jn_is_owners_stream(journal, &place->state)) {
         return false;
     }
     if (path == NULL) {
@@ -407,7 +408,7 @@ void jn_change_descriptor(jn_request *request, int fd, jn_entry change, const jn
         jn_finish_calls(journal, false);
         failure = jn_look_through(link, false, &target.state);
     }
-    const bool is_of_stream = failure == 0 && is_owners_stream(journal, &target.state);
+    const bool is_of_stream = failure == 0 && jn_is_owners_stream(journal, &target.state);
 
     if (failure == ESTALE) { /* another host has removed the file */
         return;
@@ -568,7 +569,7 @@ void jn_change_place(jn_request *request, const jn_place *place, jn_entry change
 {
     jn_target target = {place->path, place->link[0] != '\0' ? place->link : place->path, place->state};
 
-    if (is_owners_stream(request->journal, &place->state)) {
+    if (jn_is_owners_stream(request->journal, &place->state)) {
         announce_to_stream(request, &place->state, &change);
     }
     if (S_ISREG(place->state.mode) && jn_rolls_back(request->journal, place) &&

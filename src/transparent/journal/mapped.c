@@ -63,9 +63,12 @@ static cairn_status add_mapped(cairn_journal *journal, pid_t process, const mapp
 {
     const jn_files *files = &journal->disk.files;
     jn_place place = {.path = path};
+    const bool is_found = files->look(files->context, path, false, &place.state) == 0;
 
-    if (files->look(files->context, path, false, &place.state) != 0 || !jn_rolls_back(journal, &place) ||
-        journal->options.watches_itself) {
+    if (is_found && jn_is_owners_stream(journal, &place.state)) {
+        return CAIRN_OK;
+    }
+    if (!is_found || !jn_rolls_back(journal, &place) || journal->options.watches_itself) {
         return cairn_fail(error, CAIRN_E_STATE,
                           "the program has mapped %s shared and may write to it, which the journal cannot see; %s",
                           path, journal->options.watches_itself ? "use --transparent" : "keep that file elsewhere");

@@ -301,6 +301,8 @@ void jn_before_connect(jn_request *request, int fd, uint64_t pointer, uint32_t b
 
 /* changes.c */
 bool jn_rolls_back(const cairn_journal *journal, const jn_place *place);
+/* Asks cairn_journal_options.is_stream. */
+bool jn_is_owners_stream(const cairn_journal *journal, const jn_state *state);
 /* Finds the file of a descriptor of the program. */
 int jn_find_open_file(cairn_journal *journal, const char *link, jn_place *place);
 /* With JN_POSITION the offset is the descriptor's. `data` may be NULL, and else gives the

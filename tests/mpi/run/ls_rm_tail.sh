@@ -24,7 +24,7 @@ expect_case 1 "$out" 1
 typed 'cairn tail -n 8 cairn-seq'
 expect_count "$out" '' 8
 expect_text "$out" '^20$' "$what"
-running 2 'cairn sh -c "echo first; ./sim 2" >/dev/null'
+running 2 'cairn sh -c "echo first; ./sim 2" >printed'
 typed 'cairn rm -f cairn-sh'
 expect_code 1 "$what: rm while it runs"
 typed 'cairn tail | while read -r line; do echo "$line"; [ "$line" != first ] || rm hold-2; done'

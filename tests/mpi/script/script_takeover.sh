@@ -17,6 +17,10 @@ at_record 3 && ask snapshot
 at_record 4 && kill_program 0
 ends_alike
 
+compare "the text before the program's own is mapped too" 'seq 50000 >f; { seq 9; $c writer maps; } 1<>f'
+at_record 1 && ask snapshot && kill_program 0
+ends_alike
+
 for way in 'appends >>f' 'patches >>f' 'patches >g'; do
     compare "all processes are killed: $way" "exec \$c writer ${way% *} >f"
     at_record 1 && ask snapshot

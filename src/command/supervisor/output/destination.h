@@ -43,6 +43,7 @@ typedef struct cairn_destination {
     cairn_pack text;
     bool may_gather; /* the caller sets it: nobody waits for each line */
     bool is_terminal, is_file;
+    bool was_taken_over;  /* from the program, which has left its position anywhere */
     bool has_lost_reader; /* a write has failed for that reason */
     bool is_shared;       /* cairn_neighbours_may_append */
     bool may_collide;     /* cairn_neighbours_may_collide */

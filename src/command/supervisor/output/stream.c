@@ -223,9 +223,7 @@ static void follow(cairn_stream *s, uint32_t rank, const cairn_output_rollback *
     }
     s->ranks[rank].skipped = s->ranks[rank].skipped_binary = 0;
     cairn_output_follow(reader, rollback);
-    if ((reader->flags & CAIRN_READER_IS_VOID) != 0 && s->destination.is_file) { /* the program may have moved it */
-        (void)lseek(s->destination.fd, 0, reader->shown.bytes > 0 ? SEEK_END : SEEK_CUR);
-    }
+    cairn_takeover_continue(&s->destination);
     if ((reader->flags & CAIRN_READER_IS_MIXED) != 0) {
         cairn_console_print(s->setup.console, CAIRN_WARNING,
                             "another process has also written to the file of %s, which may now get lines twice; use >> "

@@ -10,6 +10,7 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #define PIECE_BYTES        ((size_t)1 << 20)
@@ -256,6 +257,7 @@ cairn_status cairn_takeover(cairn_destination *d, bool is_late, cairn_error *err
         return status;
     }
     /* The file is newer than the copy, and stays as it is until the program runs again. */
+    d->was_taken_over = !is_late;
     reader->epoch = newest.epoch;
     reader->flags |= CAIRN_READER_IS_VOID | (d->direct->has[CAIRN_DIRECT_MIXED] ? CAIRN_READER_IS_MIXED : 0);
     if (d->has_errors && !is_late) {
@@ -268,6 +270,18 @@ cairn_status cairn_takeover(cairn_destination *d, bool is_late, cairn_error *err
     }
     return status == CAIRN_OK ? cairn_direct_add(d->direct, CAIRN_DIRECT_TAKEN_OVER, (cairn_direct_span){0}, error)
                               : status;
+}
+
+void cairn_takeover_continue(cairn_destination *d)
+{
+    if (!d->was_taken_over) {
+        return;
+    }
+    d->was_taken_over = false;
+    if (cairn_output_fd_size(d->fd) < base_of(d) && ftruncate(d->fd, (off_t)base_of(d)) == 0) {
+        cairn_destination_note_size(d);
+    }
+    (void)lseek(d->fd, 0, SEEK_END);
 }
 
 /* ---------------------------------------------------------------- the end of the run */
@@ -312,7 +326,13 @@ void cairn_takeover_end(cairn_destination *d)
     free(offsets);
     if (d->is_file && cairn_direct_refresh(d->direct, NULL) == CAIRN_OK && d->direct->has[CAIRN_DIRECT_ENDED]) {
         const cairn_direct_span end = d->direct->last[CAIRN_DIRECT_ENDED];
+        struct stat file;
 
+        /* The program may have shortened even the text before its own. */
+        if (end.bytes < base_of(d) && fstat(d->fd, &file) == 0 && (uint64_t)file.st_size == base_of(d) &&
+            file.st_ino == d->direct->last[CAIRN_DIRECT_STARTED].at && ftruncate(d->fd, (off_t)end.bytes) == 0) {
+            (void)lseek(d->fd, 0, SEEK_END);
+        }
         (void)lseek(d->fd, (off_t)(end.at - end.bytes), SEEK_CUR);
     }
 }

@@ -67,6 +67,7 @@ static void connect_file(stream_outlet *o, int given, cairn_error *error)
         stream_fail(error, outlet_name(o), "open");
         return;
     }
+    patches_keep_preceding(o, error);
     o->mirror.announced = mirror_base(o) + o->mirror.record.last[CAIRN_DIRECT_FILE].bytes;
     while (outlet_read(o, error) > 0) {
         outlet_store(o, error);

@@ -114,6 +114,8 @@ bool mirror_lags(const stream_outlet *o, uint64_t size);
 void mirror_drop(const stream_outlet *o);
 
 /* --- patches.c: the other changes of that file --- */
+/* Keeps the text that precedes the program's own in the user's file, for later proxies. */
+void patches_keep_preceding(const stream_outlet *o, cairn_error *error);
 /* The program is stopped, and the outlet is drained. */
 void patches_save(const stream_outlet *o, cairn_pack *state, cairn_error *error);
 /* Precedes the rollback of the rank's file. One to the start keeps the file's old contents. */

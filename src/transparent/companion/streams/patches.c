@@ -19,7 +19,8 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#define BLOCK_BYTES 16384
+#define BLOCK_BYTES         16384
+#define PRECEDING_BYTES_MAX ((uint64_t)4 << 20) /* more is most likely a long log, which nobody reads back */
 
 static uint64_t least(uint64_t a, uint64_t b)
 {
@@ -120,6 +121,87 @@ static void patch_copy(stream_outlet *o, cairn_unpack list, cairn_error *error)
     }
 }
 
+/* ---------------------------------------------------------------- the text before the base */
+
+void patches_keep_preceding(const stream_outlet *o, cairn_error *error)
+{
+    char path[CAIRN_PATH_BYTES];
+    const uint64_t bytes = mirror_base(o);
+    cairn_pack text = {0};
+
+    (void)cairn_rundir_child(path, o->file.directory, RUNDIR_PRECEDING, 0, NULL);
+    if (bytes > 0 && bytes <= PRECEDING_BYTES_MAX && cairn_pack_extend(&text, bytes) != NULL &&
+        cairn_pread_all(o->connection.ours, text.data, bytes, 0) == (ssize_t)bytes) {
+        cairn_pack_u64(&text, cairn_digest_of(text.data, bytes).low);
+        (void)cairn_replace_file(path, text.data, text.bytes, error);
+    }
+    free(text.data);
+}
+
+/* Reads a file that ends with its checksum. Returns the rest, to be freed, or NULL. */
+static char *read_checked(const char *path, size_t *bytes, cairn_error *error)
+{
+    char *data = NULL;
+    size_t size = 0;
+
+    if (access(path, F_OK) != 0 || cairn_file_read(path, SIZE_MAX, &data, &size, error) != CAIRN_OK) {
+        return NULL;
+    }
+    *bytes = size - least(size, sizeof(uint64_t));
+    cairn_unpack checksum = {.data = (uint8_t *)data, .bytes = size, .at = *bytes};
+
+    if (cairn_unpack_u64(&checksum) != cairn_digest_of(data, *bytes).low) {
+        (void)cairn_fail(error, CAIRN_E_CORRUPT, "%s is damaged", path);
+        free(data);
+        return NULL;
+    }
+    return data;
+}
+
+static char *read_preceding(const stream_outlet *o, cairn_error *error)
+{
+    char path[CAIRN_PATH_BYTES];
+    size_t bytes = 0;
+
+    (void)cairn_rundir_child(path, o->file.directory, RUNDIR_PRECEDING, 0, NULL);
+    char *const text = read_checked(path, &bytes, error);
+
+    if (bytes != mirror_base(o)) {
+        free(text);
+        return NULL;
+    }
+    return text;
+}
+
+/* That text is not the run's, so the supervisor never writes it. A repeated command line may have
+ * made it anew, so only the bytes that the program has changed are replaced. */
+static void patch_preceding(const stream_outlet *o, cairn_error *error)
+{
+    struct stat given;
+    const bool is_same = fstat(outlet_given(o), &given) == 0 && S_ISREG(given.st_mode) &&
+                         given.st_ino == o->mirror.record.last[CAIRN_DIRECT_STARTED].at;
+    int fd = is_same ? mirror_reopen(outlet_given(o), O_RDWR) : -1;
+    const size_t bytes = least(mirror_base(o), mirror_end(o));
+    char *const old = read_preceding(o, error);
+    char *const both = old != NULL ? calloc(2, bytes + 1) : NULL;
+
+    if (both != NULL && cairn_pread_all(o->connection.ours, both, bytes, 0) == (ssize_t)bytes &&
+        cairn_pread_all(fd, both + bytes, bytes, 0) == (ssize_t)bytes) {
+        for (size_t i = 0; i < bytes; i++) {
+            if (both[i] != old[i]) {
+                both[bytes + i] = both[i];
+            }
+        }
+        (void)cairn_write_at(fd, both + bytes, bytes, 0, outlet_name(o), error);
+    } else {
+        cairn_notify(CAIRN_WARNING, "%s may lack what the program has written over the text before its own output",
+                     outlet_name(o));
+    }
+    cairn_close(&fd);
+    free(both);
+    free(old);
+}
+
 /* ---------------------------------------------------------------- snapshots */
 
 void patches_save(const stream_outlet *o, cairn_pack *state, cairn_error *error)
@@ -134,21 +216,15 @@ void patches_save(const stream_outlet *o, cairn_pack *state, cairn_error *error)
 static void take_back_end(stream_outlet *o, cairn_error *error)
 {
     char path[CAIRN_PATH_BYTES];
-    char *data = NULL;
     size_t bytes = 0;
 
     (void)cairn_rundir_child(path, o->file.directory, RUNDIR_UNPATCHED, 0, NULL);
-    if (access(path, F_OK) != 0 || cairn_file_read(path, SIZE_MAX, &data, &bytes, error) != CAIRN_OK) {
+    char *const data = read_checked(path, &bytes, error);
+
+    if (data == NULL) {
         return;
     }
-    const cairn_unpack list = {.data = (uint8_t *)data, .bytes = bytes - least(bytes, sizeof(uint64_t))};
-    cairn_unpack checksum = {.data = list.data, .bytes = bytes, .at = list.bytes};
-
-    if (cairn_unpack_u64(&checksum) == cairn_digest_of(data, list.bytes).low) {
-        patch_copy(o, list, error);
-    } else {
-        (void)cairn_fail(error, CAIRN_E_CORRUPT, "%s is damaged", path);
-    }
+    patch_copy(o, (cairn_unpack){.data = (uint8_t *)data, .bytes = bytes}, error);
     if (error->status == CAIRN_OK && (unlink(path) != 0 || cairn_sync_directory(o->file.directory, NULL) != CAIRN_OK)) {
         stream_fail(error, path, "remove");
     }
@@ -177,8 +253,13 @@ static void fill_proxy(stream_outlet *o, cairn_error *error)
 {
     stream_mirror *const m = &o->mirror;
     const bool is_needed = m->changed_to > 0 || m->record.last[CAIRN_DIRECT_FILE].bytes > 0;
+    char *const preceding = read_preceding(o, error);
     char chunk[STREAM_CHUNK_BYTES];
 
+    if (preceding != NULL) {
+        (void)cairn_write_at(o->connection.ours, preceding, mirror_base(o), 0, o->file.directory, error);
+    }
+    free(preceding);
     m->left_out = is_needed || cairn_spool_fits(o->file.path, o->written.bytes - o->spool.start) ? o->spool.start
                                                                                                  : o->written.bytes;
     for (uint64_t at = m->left_out; at < o->written.bytes && error->status == CAIRN_OK; at += sizeof chunk) {
@@ -214,30 +295,6 @@ void patches_restore(stream_outlet *o, cairn_error *error)
 
 /* ---------------------------------------------------------------- the program's end */
 
-/* The bytes before the base are not the run's, so the supervisor never writes them. */
-static void patch_before_base(const stream_outlet *o, cairn_unpack list, cairn_error *error)
-{
-    struct stat given;
-    const bool is_same = fstat(outlet_given(o), &given) == 0 && S_ISREG(given.st_mode) &&
-                         given.st_ino == o->mirror.record.last[CAIRN_DIRECT_STARTED].at;
-    int fd = is_same ? mirror_reopen(outlet_given(o), O_WRONLY) : -1;
-
-    if (fd < 0) {
-        cairn_notify(CAIRN_WARNING, "%s lacks what the program has written over the text before its own output",
-                     outlet_name(o));
-        return;
-    }
-    (void)cairn_unpack_u64(&list);
-    for (uint64_t place = cairn_unpack_u64(&list); !list.bad && place < mirror_base(o);
-         place = cairn_unpack_u64(&list)) {
-        size_t bytes = 0;
-        const uint8_t *const data = cairn_unpack_text(&list, &bytes);
-
-        (void)cairn_write_at(fd, data, bytes, place, outlet_name(o), error);
-    }
-    cairn_close(&fd);
-}
-
 static void apply_for_good(stream_outlet *o, const cairn_pack *patches, cairn_pack *opposite, cairn_error *error)
 {
     const cairn_unpack list = {.data = patches->data, .bytes = patches->bytes};
@@ -250,7 +307,7 @@ static void apply_for_good(stream_outlet *o, const cairn_pack *patches, cairn_pa
         return;
     }
     if (!cairn_direct_is_on(&o->mirror.record) && o->mirror.changed_from < mirror_base(o)) {
-        patch_before_base(o, list, error);
+        patch_preceding(o, error);
     }
     if (error->status != CAIRN_OK || cairn_replace_file(path, opposite->data, opposite->bytes, error) != CAIRN_OK) {
         return;
