@@ -132,7 +132,7 @@ list_roles() {
 # try_kill ROLE NUMBER: one of the processes that have this role, or of all if none has.
 try_kill() {
     local processes=() candidates=() process role id name
-    program_role=shell list_roles "$pid" supervisor
+    program_role=shell list_roles "$(supervisor_of 0)" supervisor
     for process in "${processes[@]}"; do
         [[ $process != "$1 "* ]] || candidates+=("$process")
     done
