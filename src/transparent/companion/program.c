@@ -251,8 +251,8 @@ cairn_status program_end(companion *c, cairn_error *error)
 
     if (c->program.tree != NULL) {
         /* A crash may turn out to be the program's own failure. */
-        const bool has_crashed = c->is_script && c->program.state == PROGRAM_KILLED && c->program.has_exited &&
-                                 !cairn_signal_is_kill(c->program.signal);
+        const bool has_crashed =
+            c->is_script && c->program.state == PROGRAM_KILLED && !cairn_signal_is_kill(c->program.signal);
 
         if (has_crashed || (c->program.state != PROGRAM_RUNS && c->program.state != PROGRAM_LINGERS &&
                             c->program.state != PROGRAM_KILLED)) {
