@@ -363,13 +363,37 @@ static void blame_tied_step(const supervisor *s, cairn_verdict *verdict)
 }
 
 /* Whether the ranks have rolled back to their start, because they need their own MPI. */
-static bool must_fall_back(const supervisor *s, const cairn_verdict *verdict)
+static bool must_fall_back(const supervisor *s, const cairn_verdict *verdict,
+                           char reason[static CAIRN_NATIVE_REASON_BYTES])
 {
     char home[CAIRN_PATH_BYTES];
 
-    return s->options.layout != NULL && !s->options.kind.is_native && verdict->outcome != CAIRN_OUTCOME_DONE &&
+    return (s->options.layout != NULL || s->options.kind.is_script) && !s->options.kind.is_native &&
+           verdict->outcome != CAIRN_OUTCOME_DONE &&
            cairn_native_read(cairn_call_home(home, s->options.dir, s->run.record->run, s->options.kind.is_step),
-                             (char[CAIRN_NATIVE_REASON_BYTES]){0});
+                             reason) &&
+           (reason[0] != '\0' || !s->options.kind.is_script);
+}
+
+/* Lets the script's commands keep their own MPI from now on. Returns CONTINUE, or an exit status. */
+static int fall_back_in_script(supervisor *s, const char *reason)
+{
+    char home[CAIRN_PATH_BYTES];
+    cairn_error error;
+
+    (void)cairn_transparent_show_rest(s->output, &s->control, CAIRN_VERDICT(STOPPED));
+    if (cairn_step_discard_snapshots(s->options.dir, s->run.record, &error) != CAIRN_OK ||
+        cairn_native_mark(cairn_call_home(home, s->options.dir, s->run.record->run, false), "", &error) != CAIRN_OK) {
+        cairn_console_print(&s->console, CAIRN_ERROR, "%s", error.text);
+        return cairn_exit_code(error.status);
+    }
+    s->run.newest_snapshot = 0;
+    s->run.has_state = false;
+    cairn_console_print(&s->console, CAIRN_WARNING,
+                        "%s. The run has been rolled back, and begins again. Programs without a launcher now keep "
+                        "their own MPI, which Cairn may be unable to save",
+                        reason);
+    return CONTINUE;
 }
 
 /* Prepares the next launch to run the launcher natively. Returns CONTINUE, or an exit status. */
@@ -398,6 +422,7 @@ static int fall_back(supervisor *s)
 int cairn_conclude_launch(supervisor *s, const cairn_monitor *monitor, cairn_verdict verdict)
 {
     const cairn_evidence *const evidence = cairn_monitor_evidence(monitor);
+    char reason[CAIRN_NATIVE_REASON_BYTES];
 
     if (s->output != NULL && verdict.outcome != CAIRN_OUTCOME_DONE &&
         !cairn_rundir_has(s->options.dir, RUNDIR_RECORD)) {
@@ -410,8 +435,8 @@ int cairn_conclude_launch(supervisor *s, const cairn_monitor *monitor, cairn_ver
     if (s->only_rolls_back && has_rolled_back(s->options.dir)) {
         return CAIRN_EXIT_AGAIN;
     }
-    if (must_fall_back(s, &verdict)) {
-        const int exit_status = fall_back(s);
+    if (must_fall_back(s, &verdict, reason)) {
+        const int exit_status = s->options.kind.is_script ? fall_back_in_script(s, reason) : fall_back(s);
 
         if (exit_status != CONTINUE || s->control.shutdown.phase == CAIRN_SHUTDOWN_NONE) {
             return exit_status;

@@ -10,6 +10,7 @@
 
 #include "foundation/os/rank/linker_heap.h"
 #include "foundation/rundir/config.h"
+#include "foundation/rundir/steps/native.h"
 #include "transparent/image/agent/agent.h"
 
 #include <cairn/status.h>
@@ -114,7 +115,8 @@ static bool keeps_own_mpi(void)
 {
     const char *const order = cairn_agent_script_dir() != NULL ? getenv(CAIRN_CONFIG_NATIVE) : NULL;
 
-    return order != NULL && strcmp(order, "1") == 0 && getenv(CAIRN_CONFIG_JOINED_PORT) == NULL;
+    return order != NULL && (strcmp(order, "1") == 0 || strcmp(order, CAIRN_NATIVE_COMMANDS) == 0) &&
+           getenv(CAIRN_CONFIG_JOINED_PORT) == NULL;
 }
 
 static void choose(const cairn_symbols *libmpi, cairn_mpi_family family)

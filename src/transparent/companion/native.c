@@ -5,7 +5,9 @@
 #include "foundation/os/dir.h"
 #include "foundation/os/durable.h"
 #include "foundation/os/host.h"
+#include "foundation/os/host/descendants.h"
 #include "foundation/os/host/space.h"
+#include "foundation/os/proc.h"
 #include "foundation/rundir/config.h"
 #include "foundation/rundir/paths.h"
 #include "foundation/rundir/steps/floor.h"
@@ -54,12 +56,40 @@ static bool has_space(const char *journal)
     return disk.bytes.free >= FREE_BYTES;
 }
 
+bool native_is_for_commands(const companion *c)
+{
+    char home[CAIRN_PATH_BYTES];
+    char reason[CAIRN_NATIVE_REASON_BYTES];
+
+    return cairn_native_read(cairn_call_own_home(home, c->process->dir), reason) && reason[0] == '\0';
+}
+
+/* A script with a floor has started a step, or has done something else that must not be repeated. */
+static bool may_script_fall_back(const companion *c)
+{
+    return c->is_script && cairn_config_flag(CONFIG_NATIVE) && !cairn_rundir_has(c->process->dir, RUNDIR_FLOOR) &&
+           !cairn_rundir_has(c->process->dir, RUNDIR_PROVISIONAL_FLOOR) && !native_is_for_commands(c);
+}
+
+static bool has_mpi_process(void)
+{
+    size_t count = 0;
+    pid_t *const pids = cairn_descendants(getpid(), &count);
+    bool found = false;
+
+    for (size_t i = 0; i < count && !found; i++) {
+        found = cairn_proc_has_mapped(pids[i], "/libmpi");
+    }
+    free(pids);
+    return found;
+}
+
 bool native_keeps_start(const companion *c)
 {
     static atomic_bool has_given_up;
     char journal[CAIRN_PATH_BYTES];
     const bool may_begin_again =
-        task_field(TASK_KEEPS_START) != NULL ||
+        task_field(TASK_KEEPS_START) != NULL || (!has_given_up && may_script_fall_back(c) && has_mpi_process()) ||
         (cairn_config_flag(CONFIG_MAY_BE_WRAPPER) && cairn_rundir_has(c->process->dir, RUNDIR_GUESS));
 
     (void)cairn_rundir_of_run(journal, c->process->dir, c->process->run, RUNDIR_JOURNAL, NULL);
@@ -82,7 +112,7 @@ cairn_status native_fall_back(companion *c, uint32_t asking_rank)
     uint64_t floor = 0;
     cairn_error error = {0};
 
-    if (task_field(TASK_MAY_BE_NATIVE) == NULL) {
+    if (task_field(TASK_MAY_BE_NATIVE) == NULL && (!may_script_fall_back(c) || c->program.leftovers.exist)) {
         explain(c, "");
         return CAIRN_OK;
     }

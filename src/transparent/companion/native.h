@@ -11,6 +11,8 @@ bool native_keeps_start(const companion *c);
 /* Collective, when all ranks are ending because one needs its own MPI. Rolls the files back and marks
  * the call, or adds to the ending why that is impossible. */
 cairn_status native_fall_back(companion *c, uint32_t asking_rank);
+/* Whether the script has fallen back, so that its commands keep their own MPI. */
+bool native_is_for_commands(const companion *c);
 
 /* --- In the rank whose program is the launcher. --- */
 bool native_is_on(void);

@@ -75,6 +75,38 @@ expect_code 0 "$what"
 expect_lines "$out" "$what" "lone 0 begins" "lone 0 has 42"
 expect_none_left "$what" # the run lasts as long as Open MPI's daemon
 
+begin_case "a script begins again for such a command, and its later step is saved"
+write_job <<<'"$room/spawn" lone later; mpirun -n 1 echo step; exit 5'
+input=$room/numbers begin_transparent --interval off --keep 1 -- "$job"
+await_text "$out" begins
+take_snapshot && take_snapshot && take_snapshot
+touch "$work/later"
+await_text "$out" 'has 42'
+stop_and_resume 2>/dev/null
+ln -s open "$work/lone.open"
+finish
+expect_code 5 "$what"
+expect_lines "$out" "$what" "lone 0 begins" "lone 0 has 42" step
+cmp "$room/numbers" "$work/results" || fail "$what: the results differ"
+expect_count "$err" 'warning: .*MPI_Comm_spawn.*begins again' 1
+expect_no_text "$err" 'step 1 is not saved' "$what"
+expect_none_left "$what"
+
+begin_case "a script does not begin again with --no-native, or after a step"
+write_job <<<'ln -s open lone.open; "$@"; "$room/spawn" lone'
+run_transparent --script --no-native -- "$job"
+expect_code 3 "$what"
+fresh
+run_transparent --script -- "$job" mpirun -n 1 true
+expect_code 3 "$what"
+expect_text "$err" 'MPI_Comm_spawn.*CAIRN_NATIVE=1' "$what"
+
+begin_case "a descriptor among the arguments has a warning"
+write_job <<<'"$room/aprun" cat /dev/fd/63 || echo input | "$room/aprun" cat /dev/fd/0'
+run_transparent -- "$job"
+expect_lines "$out" "$what" input
+expect_count "$err" 'warning: .* names a descriptor.*standard input' 1
+
 begin_case "a step whose ranks may be beyond the journal begins again only with --force"
 write_job <<<'"$room/aprun" sh -c "$gated" far'
 begin_transparent -- "$job"

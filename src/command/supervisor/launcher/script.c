@@ -184,6 +184,9 @@ static void set_environment(const cairn_launch_plan *plan, cairn_command *comman
     if (!plan->options->kind.is_script) { /* a launcher that runs natively has a task instead */
         return;
     }
+    /* For the companion, this variable only allows the script to fall back. */
+    cairn_command_setenv(command, cairn_config_name(CONFIG_NATIVE), "%s",
+                         plan->options->no_native || plan->options->container != NULL ? "" : "1");
     name_log(STDOUT_FILENO, CONFIG_SCRIPT_OUTPUT, command);
     name_log(STDERR_FILENO, CONFIG_SCRIPT_ERRORS, command);
     cairn_command_setenv(command, cairn_config_name(CONFIG_SCRIPT_COMMAND), "/proc/self/fd/%d", command_file);

@@ -6,6 +6,7 @@
 #include "command/supervisor/launcher/script.h"
 #include "command/supervisor/steps/end.h"
 #include "foundation/base/array.h"
+#include "foundation/base/parse.h"
 #include "foundation/base/text.h"
 #include "foundation/os/child.h"
 #include "foundation/os/dir.h"
@@ -52,6 +53,7 @@ bool translation_may_be_native(const cairn_translation *t, const cairn_run_optio
 cairn_status translation_find_native(cairn_translation *t, const cairn_run_options *options, cairn_error *error)
 {
     const char *const variable = cairn_config_name(CONFIG_NATIVE);
+    const char *const order = cairn_value_in(&t->request->environment, variable);
 
     if (t->stored_count > 0) {
         const char *const stored = cairn_task_get(t->stored, TASK_NATIVE);
@@ -61,7 +63,7 @@ cairn_status translation_find_native(cairn_translation *t, const cairn_run_optio
         }
         return CAIRN_OK;
     }
-    if (is_on(cairn_value_in(&t->request->environment, variable))) {
+    if (is_on(order) && strcmp(order, CAIRN_NATIVE_COMMANDS) != 0) {
         const char *const hindrance = find_hindrance(t, options);
 
         (void)snprintf(t->native, sizeof t->native, "%s is set", variable);
@@ -296,6 +298,24 @@ static cairn_status discard_attempt(const cairn_translation *t, const cairn_step
     return status == CAIRN_OK ? cairn_run_record_write(dir, record, error) : status;
 }
 
+/* Hydra would pass a further descriptor on to its local ranks, but the launcher is not the caller's child. */
+static void warn_of_descriptors(const cairn_translation *t)
+{
+    for (size_t i = 1; i < t->request->arguments.count; i++) {
+        const char *const word = t->request->arguments.items[i];
+        const char *at = strchr(word, '/');
+
+        if (at != NULL && (cairn_take_text(&at, "/dev/fd/") || cairn_take_text(&at, "/proc/self/fd/")) &&
+            cairn_leading_u64(at, 0) > STDERR_FILENO) {
+            cairn_notify_to(t->caller.notices, CAIRN_WARNING,
+                            "'%.100s' names a descriptor, but a launcher gets only the standard streams under Cairn. "
+                            "Use a file or standard input instead",
+                            word);
+            return;
+        }
+    }
+}
+
 /* The new table is written after this, so an interrupted call is repeated. */
 static cairn_status become_native(const cairn_translation *t, const cairn_step_task *first, cairn_error *error)
 {
@@ -316,6 +336,7 @@ static cairn_status become_native(const cairn_translation *t, const cairn_step_t
     cairn_notify_to(t->caller.notices, CAIRN_WARNING, "%s is not saved: %s. It %s with its own launcher and MPI",
                     step[0] != '\0' ? step : "the run", t->native,
                     first->count > 0 ? "has been rolled back, and begins again" : "runs");
+    warn_of_descriptors(t);
     return CAIRN_OK;
 }
 

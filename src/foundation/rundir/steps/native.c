@@ -1,5 +1,6 @@
 #include "foundation/rundir/steps/native.h"
 
+#include "foundation/os/dir.h"
 #include "foundation/os/durable.h"
 #include "foundation/os/file.h"
 #include "foundation/os/host/filesystem.h"
@@ -14,6 +15,10 @@ cairn_status cairn_native_mark(const char *home, const char *reason, cairn_error
     const char *const end = strstr(reason, ". ");
     char path[CAIRN_PATH_BYTES];
 
+    (void)cairn_rundir_path(path, home, RUNDIR_TASKS, NULL);
+    if (cairn_make_directories(path, error) != CAIRN_OK) {
+        return error->status;
+    }
     (void)cairn_rundir_path(path, home, RUNDIR_TASK_NATIVE, NULL);
     return cairn_replace_file(path, reason, end != NULL ? (size_t)(end - reason) : strlen(reason), error);
 }

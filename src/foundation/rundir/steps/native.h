@@ -11,8 +11,11 @@
 #define CAIRN_NATIVE_ADVICE "To run the program with its own MPI and without snapshots, set CAIRN_NATIVE=1"
 /* A request has this variable if its launcher has no dialect. The agent has found that. */
 #define CAIRN_NATIVE_LAUNCHER "cairn-unsupported"
+/* With this value of CONFIG_NATIVE, only the commands without a launcher keep their own MPI. */
+#define CAIRN_NATIVE_COMMANDS "commands"
 
-/* Records durably that the call runs natively from now on. Its files must be as at its start. */
+/* Records durably that the call runs natively from now on. Its files must be as at its start.
+ * A script's mark is for its commands, and takes effect when the supervisor has emptied the reason. */
 cairn_status cairn_native_mark(const char *home, const char *reason, cairn_error *error);
 bool cairn_native_read(const char *home, char reason[static CAIRN_NATIVE_REASON_BYTES]);
 
