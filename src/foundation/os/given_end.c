@@ -7,6 +7,8 @@
 
 #include <fcntl.h>
 #include <poll.h>
+#include <stdlib.h>
+#include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -19,6 +21,11 @@ static bool refers_to(int fd, const struct stat *file)
     return fstat(fd, &about) == 0 && about.st_dev == file->st_dev && about.st_ino == file->st_ino;
 }
 
+static void replace(int fd, int other)
+{
+    (void)dup3(other, fd, fcntl(fd, F_GETFD) == FD_CLOEXEC ? O_CLOEXEC : 0);
+}
+
 static void let_go(const struct stat *file)
 {
     char path[CAIRN_PATH_BYTES];
@@ -28,10 +35,33 @@ static void let_go(const struct stat *file)
         const int fd = (int)cairn_leading_i64(entry.name, -1);
 
         if (refers_to(fd, file)) {
-            (void)dup3(null, fd, fcntl(fd, F_GETFD) == FD_CLOEXEC ? O_CLOEXEC : 0);
+            replace(fd, null);
         }
     }
     cairn_close(&null);
+}
+
+/* A lock lasts as long as its open file, which the caller may still need, and so cannot be unlocked.
+ * Each descriptor that holds one gets another open file at the same position instead. */
+static void let_locks_go(const struct stat *file)
+{
+    char path[CAIRN_PATH_BYTES];
+
+    CAIRN_DIR_EACH(entry, cairn_proc_path(path, getpid(), "fd")) {
+        const int fd = (int)cairn_leading_i64(entry.name, -1);
+        char name[CAIRN_PATH_BYTES];
+        char *const info =
+            refers_to(fd, file) ? cairn_proc_read(getpid(), cairn_path_join(name, "fdinfo", entry.name), NULL) : NULL;
+
+        if (info != NULL && strstr(info, "\nlock:") != NULL) {
+            int other = openat(entry.fd, entry.name, (fcntl(fd, F_GETFL) & (O_ACCMODE | O_APPEND)) | O_CLOEXEC);
+
+            (void)lseek(other, lseek(fd, 0, SEEK_CUR), SEEK_SET);
+            replace(fd, other);
+            cairn_close(&other);
+        }
+        free(info);
+    }
 }
 
 uint32_t cairn_given_bit(int number)
@@ -64,9 +94,13 @@ void cairn_given_end_unused(uint32_t used)
     struct stat file;
 
     for (size_t i = 0; i < all->count; i++) {
-        if (fstat(all->items[i].fd, &file) == 0 && (S_ISFIFO(file.st_mode) || S_ISSOCK(file.st_mode)) &&
-            !is_used(&file, used)) {
+        if (fstat(all->items[i].fd, &file) != 0 || is_used(&file, used)) {
+            continue;
+        }
+        if (S_ISFIFO(file.st_mode) || S_ISSOCK(file.st_mode)) {
             let_go(&file);
+        } else {
+            let_locks_go(&file);
         }
     }
 }

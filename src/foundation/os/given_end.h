@@ -7,7 +7,7 @@
 
 /* A set of descriptors has one bit for each. The last bit stands for all that find no other. */
 uint32_t cairn_given_bit(int number);
-/* Gives up the pipes and sockets that are not in this set, since the caller may await their end. */
+/* Gives up the pipes, sockets and locks that are not in this set, since the caller may await them. */
 void cairn_given_end_unused(uint32_t used);
 /* Gives up a terminal that has hung up, if it is standard output or standard error. */
 void cairn_given_end_hung_up(void);

@@ -93,8 +93,8 @@ bool cairn_leftovers_write(const char *dir, const cairn_leftovers *leftovers)
 {
     char line[LINE_BYTES];
 
-    (void)snprintf(line, sizeof line, LEFTOVERS_PREFIX "%" PRIu32 " status %d streams %" PRIu32, leftovers->launch,
-                   leftovers->status, leftovers->streams);
+    (void)snprintf(line, sizeof line, LEFTOVERS_PREFIX "%" PRIu32 " status %d streams %" PRIu32 "%s", leftovers->launch,
+                   leftovers->status, leftovers->streams, leftovers->can_retry ? " retry" : "");
     return write_line(dir, RUNDIR_LEFTOVERS, line, NULL) == CAIRN_OK;
 }
 
@@ -110,6 +110,7 @@ cairn_leftovers cairn_leftovers_read(const char *dir)
                   cairn_take_u32(&at, &status) && status <= STATUS_MAX && cairn_take_text(&at, " streams ") &&
                   cairn_take_u32(&at, &found.streams);
     found.status = (int)status;
+    found.can_retry = found.exist && cairn_take_text(&at, " retry");
     return found;
 }
 

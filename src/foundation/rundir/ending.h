@@ -11,7 +11,7 @@
  *   cairn-obstacle 1 launch L TEXT
  *
  * RUNDIR_LEFTOVERS says that a script has ended, and has left processes that go on:
- *   cairn-leftovers 1 launch L status S streams BITS */
+ *   cairn-leftovers 1 launch L status S streams BITS[ retry] */
 #ifndef CAIRN_RUNDIR_ENDING_H
 #define CAIRN_RUNDIR_ENDING_H
 
@@ -40,6 +40,7 @@ typedef struct cairn_leftovers {
     uint32_t launch;
     int status;       /* the script's */
     uint32_t streams; /* the descriptors that they may still have open (os/given_end.h) */
+    bool can_retry;   /* the script has failed, and a snapshot from before that is kept */
 } cairn_leftovers;
 
 bool cairn_leftovers_write(const char *dir, const cairn_leftovers *leftovers);

@@ -143,6 +143,13 @@ static cairn_status share_digests(const companion *c)
     return status;
 }
 
+/* Once a command has returned, its caller acts on its results. Only a resume may take them back. */
+static bool would_repeat_script(const companion *c)
+{
+    return c->is_script && c->saved.state == PROGRAM_RUNS && !c->saved.is_gone &&
+           cairn_leftovers_read(c->process->dir).exist;
+}
+
 /* Step 1 changes no file, so a run that it refuses can still be resumed on another host. */
 static cairn_status check_image(companion *c, failure *own, uint64_t *worst)
 {
@@ -151,6 +158,13 @@ static cairn_status check_image(companion *c, failure *own, uint64_t *worst)
 
     if (status != CAIRN_OK) {
         return status;
+    }
+    if (would_repeat_script(c)) {
+        own->ending = (cairn_ending){.status = CAIRN_EXIT_GAVE_UP,
+                                     .text = "what the command had left running is lost, and was not saved. "
+                                             "`cairn resume` would repeat the end of the script"};
+        set_number(c, own, true);
+        return agree(c, own, worst);
     }
     /* MPI's shared windows may fail with another page size, but it is the image that tells why. */
     const bool has_windows = error.status == CAIRN_OK || program_is_foreign(c);

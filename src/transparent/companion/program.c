@@ -6,6 +6,7 @@
 #include "foundation/os/host.h"
 #include "foundation/os/host/descendants.h"
 #include "foundation/os/memory/available.h"
+#include "foundation/os/notify.h"
 #include "foundation/os/proc.h"
 #include "foundation/os/rank/mpi_family.h"
 #include "foundation/os/rank/request_signals.h"
@@ -376,7 +377,17 @@ static bool is_from_outside(companion *c, const cairn_tree_death *death)
         c->program.is_kill_own = false;
         return death->is_by_cut;
     }
-    return !crash_is_own_kill(c, death->signal) || !cairn_tree_accept_death(c->program.tree);
+    const bool has_returned = c->program.leftovers.exist; /* so its jobs are the caller's to kill */
+
+    if (!(has_returned || crash_is_own_kill(c, death->signal)) || !cairn_tree_accept_death(c->program.tree)) {
+        return true;
+    }
+    if (has_returned) {
+        cairn_notify(CAIRN_NOTE, "process %d, which the command had left running, was killed (signal %d, %s)",
+                     (int)death->pid, death->signal, strsignal(death->signal));
+    }
+    cairn_streams_watch(c->streams, c->program.tree); /* the death may have held the output back */
+    return false;
 }
 
 static bool is_outside_mpi(const cairn_relay_report *report)

@@ -221,6 +221,7 @@ static void publish_leftovers(companion *c, int exit_status)
     cairn_leftovers found = {.exist = true,
                              .launch = c->process->launch,
                              .status = exit_status,
+                             .can_retry = own->keeps_end_unsaved,
                              .streams = known->exist ? known->streams : UINT32_MAX};
 
     found.streams &= found.streams != 0 ? find_used_streams(own) : 0;

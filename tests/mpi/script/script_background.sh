@@ -42,7 +42,7 @@ let_it_end() {
 }
 
 for CAIRN_PID_NAMESPACE in 1 0; do
-    start_anew "kills, a stop and a resume, with CAIRN_PID_NAMESPACE=$CAIRN_PID_NAMESPACE"
+    start_anew "a kill, a stop and a resume, with CAIRN_PID_NAMESPACE=$CAIRN_PID_NAMESPACE"
     export CAIRN_PID_NAMESPACE
     write_job <<'END'
 setsid sh -c "$gated" a >>a 2>&1 &
@@ -56,8 +56,7 @@ END
     once=$(cat "$out")
     expect_state running
     await "the snapshot after the script" has_snapshot_above 0
-    kill_program 0 sh && await_step 0 2
-    must_kill "$(keeper_of 0)" && await_step 0 3
+    must_kill "$(keeper_of 0)" && await_step 0 2
     stop_it
     resume_it 3
     let_it_end
@@ -65,6 +64,39 @@ END
     expect_lines <(cat "$work"/{a,b,watcher,once}) "$what" {a,b}' '{begins,ends} gone "$once"
 done
 unset CAIRN_PID_NAMESPACE
+
+start_anew "the caller kills some jobs, and the others go on"
+write_job <<'END'
+sleep 1000 &
+echo $! >orphan
+(sleep 1000 & echo $! >child; wait $!; echo "child $?") 2>/dev/null &
+mpirun -n 2 sh -c "$gated" step >log 2>&1 &
+echo $! >launcher
+sh -c "$gated" sibling &
+echo first >result
+END
+run_transparent -- "$job"
+expect_background 0
+await_step 1
+echo edited >"$work/result"
+kill "$(cat "$work/orphan")" "$(cat "$work/launcher")"
+kill -KILL "$(cat "$work/child")"
+await_text "$out" "child 137"
+await "the end of the step" step_has_ended 1
+let_it_end
+expect_state finished
+expect_lines <(cat "$out" "$work/result") "$what" 'sibling '{begins,ends} 'child 137' edited
+
+start_anew "a lock that no job has is released"
+write_job <<<'sh -c "$gated" helper 9>&- &'
+run "${as_user[@]}" bash -c 'exec 9>lock && flock 9 && "$@"' - "$cairn" --dir "$dir" "$job"
+expect_background 0
+await "the lock" flock -n "$work/lock" true
+stop_it
+run "${as_user[@]}" "$cairn" --dir "$dir" "$job"
+expect_code 2 "the same line in the DIR of its stopped jobs"
+resume_it 0
+let_it_end
 
 start_anew "a step goes on, and the pipes end with the script"
 write_job <<'END'
@@ -105,6 +137,19 @@ open_ranks
 expect_none_left "$what"
 expect_lines <(cat "$work"/*.log) "$what" 'helper '{begins,begins,ends,ends}
 
+for status in 0 3; do
+    start_anew "the same line starts again after status $status, also if its jobs are stopped or over"
+    rm -rf "$work"/*.cairn*
+    write_job <<<'sh -c "$gated" helper >/dev/null & echo ran >>count; exit $1'
+    run "${as_user[@]}" bash -c '"$@"; "$1" stop; "$@"; "$@"' - "$cairn" "$job" $status
+    expect_code $status "$what"
+    open_ranks
+    expect_none_left "$what"
+    run "${as_user[@]}" "$cairn" "$job" $status
+    expect_code $status "$what"
+    expect_lines "$work/count" "$what" ran ran ran ran
+done
+
 start_anew "the failure of a script does not replace its snapshot"
 write_job <<END
 sh -c "\$gated" monitor >log &
@@ -119,6 +164,11 @@ finish
 expect_background 1
 stop_it
 printf xx >"$room/status-wanted"
+resume_it 2
+what="a script that has returned is repeated only on request"
+must_kill "$(keeper_of 0)"
+await "the end of the run" is_dead "$pid"
+expect_text "$err" "would repeat the end of the script" "$what"
 resume_it 2
 let_it_end
 

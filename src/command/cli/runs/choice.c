@@ -38,6 +38,25 @@ typedef struct occupant {
     char overwritten[CAIRN_PATH_BYTES]; /* a file that keeps the command's own run from resuming, or "" */
 } occupant;
 
+static const runs_difference after_return = {.likeness = RUNS_OTHER, .text = "that its script has ended"};
+
+/* Whether the run in DIR consists only of what its script has left running. The same command then
+ * starts again, as it would without Cairn. */
+static bool has_returned(const char *dir)
+{
+    const cairn_leftovers left = cairn_leftovers_read(dir);
+
+    return left.exist && !left.can_retry;
+}
+
+/* Whether that has ended too. Such a run is unfinished only because its script has failed. */
+static bool is_over(const char *dir)
+{
+    cairn_ending ending;
+
+    return has_returned(dir) && cairn_ending_read(dir, cairn_leftovers_read(dir).launch, &ending) && ending.is_own;
+}
+
 /* Besides snapshots in DIR there may be some on the hosts, or the program's own restart files. */
 static bool has_work(const char *dir, const cairn_run_record *record)
 {
@@ -48,29 +67,21 @@ static bool has_work(const char *dir, const cairn_run_record *record)
                                cairn_strings_find(&last.options, "resume-with") != NULL));
 
     cairn_invocation_free(&last);
-    return has;
+    return has && !is_over(dir);
 }
 
 static bool has_journal(const char *dir, const cairn_run_record *record)
 {
     char path[CAIRN_PATH_BYTES];
 
-    return cairn_rundir_of_run(path, dir, record->run, RUNDIR_JOURNAL, NULL) == CAIRN_OK && access(path, F_OK) == 0;
+    return cairn_rundir_of_run(path, dir, record->run, RUNDIR_JOURNAL, NULL) == CAIRN_OK && access(path, F_OK) == 0 &&
+           !is_over(dir);
 }
 
 /* These options are about a run that may have finished. */
 static bool wants_finished(const cairn_run_options *options)
 {
     return options->unless_done >= 0 || options->from_finished || options->from != NULL;
-}
-
-/* Whether the command in DIR has succeeded, and only what it has left is still running. The same
- * command then starts again, as it would without Cairn. */
-static bool has_returned(const char *dir)
-{
-    const cairn_leftovers left = cairn_leftovers_read(dir);
-
-    return left.exist && left.status == 0 && cairn_rundir_is_held(dir, true, NULL);
 }
 
 /* The state of another command's run takes longer to read, and is left out unless `is_thorough`. */
@@ -91,8 +102,9 @@ static occupant examine(runs_choice *c, const char *dir, bool is_thorough)
         o.difference = runs_command_compare(&c->command, dir, record);
         o.has_work = (is_thorough || o.difference.likeness != RUNS_OTHER) && has_work(dir, record);
     }
-    if (o.has_run && !wants_finished(&c->settings->run) && has_returned(dir)) {
-        o.difference.likeness = RUNS_OTHER;
+    if (o.has_run && o.difference.likeness != RUNS_OTHER && !wants_finished(&c->settings->run) &&
+        (o.is_running || !c->settings->run.start_over) && has_returned(dir)) {
+        o.difference = after_return;
     }
     /* Only a stopped run with saved work is worth a question. */
     if (o.difference.likeness == RUNS_DOUBTFUL &&
@@ -351,7 +363,9 @@ static int check_given(runs_choice *c)
     memcpy(o.dir, c->dir, sizeof o.dir);
     if (!record->finished && record->transparent > 0 &&
         runs_command_compare_arguments(&c->command, record).likeness == RUNS_SAME) {
-        o.difference = runs_command_compare_variables(&c->command, c->dir, record);
+        o.difference = has_returned(c->dir) && !cairn_rundir_is_held(c->dir, true, NULL)
+                           ? after_return
+                           : runs_command_compare_variables(&c->command, c->dir, record);
         o.has_work = o.difference.likeness != RUNS_SAME && has_work(c->dir, record);
     }
     cairn_run_record_free(record);

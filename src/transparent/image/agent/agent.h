@@ -51,7 +51,7 @@ const char *cairn_agent_tools(void);
 const char *cairn_agent_script_dir(void);
 /* A process calls MPI_Init without a launcher. Ends the run if the script is one on a guess. */
 void cairn_agent_note_lone_mpi(void);
-/* Whether a process has sent this signal that is neither in the tree nor its owner. */
+/* Whether the sender is neither in the tree, nor its owner, nor free to signal left-over jobs. */
 bool cairn_agent_is_from_outside(const siginfo_t *info);
 /* This process. */
 pid_t cairn_agent_pid(void);

@@ -34,6 +34,9 @@ bool cairn_agent_is_from_outside(const siginfo_t *info)
 {
     const cairn_tree_control *control = cairn_self.control;
 
+    if (control->is_program_gone && !control->has_signal_filter) { /* the caller has taken the script's place */
+        return false;
+    }
     if (info->si_code != SI_USER || info->si_pid == control->owner ||
         cairn_ring_has(&control->senders, info->si_pid, info->si_signo)) {
         return false;
