@@ -92,19 +92,37 @@ static bool waits_for(pid_t pid, int fd)
     return is_found;
 }
 
+static bool leads_to(pid_t pid, int fd, const char *name)
+{
+    char path[CAIRN_PATH_BYTES];
+    char target[32] = "";
+
+    (void)!readlink(cairn_proc_path(path, pid, "fd/%d", fd), target, sizeof target - 1);
+    return strcmp(target, name) == 0;
+}
+
+/* A process that begins to exit hides its calls too, so the descriptor is examined again. */
 static bool waits_for_name(pid_t pid, const char *name)
 {
     char path[CAIRN_PATH_BYTES];
 
     CAIRN_DIR_EACH(entry, cairn_proc_path(path, pid, "fd")) {
-        char target[32] = "";
+        const int fd = (int)cairn_leading_u64(entry.name, 0);
 
-        (void)!readlinkat(entry.fd, entry.name, target, sizeof target - 1);
-        if (strcmp(target, name) == 0 && waits_for(pid, (int)cairn_leading_u64(entry.name, 0))) {
+        if (leads_to(pid, fd, name) && waits_for(pid, fd) && leads_to(pid, fd, name)) {
             return true;
         }
     }
     return false;
+}
+
+static bool can_list_children(void)
+{
+    cairn_pids own = {0};
+    const bool can = cairn_add_children(&own, getpid(), getpid());
+
+    free(own.items);
+    return can;
 }
 
 bool given_is_polled(const cairn_tree *tree, int terminal)
@@ -112,7 +130,7 @@ bool given_is_polled(const cairn_tree *tree, int terminal)
     char name[CAIRN_PATH_BYTES];
     size_t count = 0;
     pid_t *const pids = cairn_descendants(cairn_tree_keeper(tree), &count);
-    bool is_found = count == 0 || !cairn_proc_fd_path(terminal, name);
+    bool is_found = (count == 0 && !can_list_children()) || !cairn_proc_fd_path(terminal, name);
 
     for (size_t i = 0; i < count && !is_found; i++) {
         is_found = waits_for_name(pids[i], name);
