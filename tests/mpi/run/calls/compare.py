@@ -31,10 +31,23 @@ def row_of(way, name, plain, got):
     if name in ("screen", "typed text") and way.reads_terminal_of_output():
         return "typing into the output"
     if name == "screen" or (way.has_warning and name.endswith(("contents", "nohup.out"))):
-        return "messages" if without_messages(got[name]) == without_messages(plain[name]) else None
+        if without_messages(got[name]) == without_messages(plain[name]):
+            return "messages"
+    if (fd := re.match(r"fd (\d+) ", name)) and is_appended_output(way, int(fd[1]), plain):
+        moves = any(verb in ("patch", "shorten", "rewind") and is_appended_output(way, other, plain)
+                    for verb, other in way.actions)
+        if re.search("kind|flags|tell|measure", name) or moves:
+            return "a file opened with `>>`"
+    if name == "nohup.out" and any(verb in ("patch", "shorten") for verb, _ in way.actions):
+        return "a file opened with `>>`" if ["nohup"] in way.outer else None
     if re.match("fd 0 (kind|flags)", name) and way.kind(0) == "socket":
         return "a socket as input"
     return None
+
+
+def is_appended_output(way, fd, plain):
+    is_output = fd in (1, 2) or way.kinds.get(fd) == "as 1"
+    return is_output and int(plain.get(f"fd {fd} flags", "0"), 8) & os.O_APPEND
 
 
 def without_messages(text):
