@@ -233,6 +233,21 @@ static void publish_leftovers(companion *c, int exit_status)
     }
 }
 
+/* The caller will read the command's output as soon as that returns. */
+static bool may_return(companion *c)
+{
+    static bool has_warned;
+    const bool is_output_final = !cairn_streams_owe_patches(c->streams);
+
+    if (!is_output_final && !has_warned) {
+        obstacles_warn(c, CAIRN_WARNING,
+                       "the resumed script has overwritten a part of its output, which reaches the file only when its "
+                       "background jobs have ended. The command waits for them");
+        has_warned = true;
+    }
+    return is_output_final && !awaits_tied_step(c);
+}
+
 /* Snapshots of a failed script would replace those from which it can be tried again. */
 program_state script_follow_leftovers(companion *c, int exit_status)
 {
@@ -243,7 +258,7 @@ program_state script_follow_leftovers(companion *c, int exit_status)
         own->exited_at = now;
         own->keeps_end_unsaved = exit_status != 0 && c->saved.age_ms > 0;
     }
-    if (now > own->exited_at + HELPER_SECONDS && (own->leftovers.exist || !awaits_tied_step(c))) {
+    if (now > own->exited_at + HELPER_SECONDS && (own->leftovers.exist || may_return(c))) {
         publish_leftovers(c, exit_status);
     }
     return own->keeps_end_unsaved ? PROGRAM_LINGERS : PROGRAM_RUNS;

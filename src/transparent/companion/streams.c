@@ -607,6 +607,18 @@ cairn_status cairn_streams_complete(cairn_streams *streams, cairn_error *error)
     return unlock(streams, error);
 }
 
+bool cairn_streams_owe_patches(cairn_streams *streams)
+{
+    bool owes = false;
+
+    (void)pthread_mutex_lock(&streams->mutex);
+    for (const stream_outlet *o = streams->outlets; o < streams->outlets + streams->outlet_count; o++) {
+        owes = owes || (o->mirror.is_on && !cairn_direct_is_on(&o->mirror.record) && o->mirror.changed_to > 0);
+    }
+    (void)unlock(streams, NULL);
+    return owes;
+}
+
 void cairn_streams_watch(cairn_streams *streams, const cairn_tree *tree)
 {
     (void)pthread_mutex_lock(&streams->mutex);

@@ -42,6 +42,8 @@ cairn_status cairn_streams_drain(cairn_streams *streams, cairn_error *error);
 void cairn_streams_watch(cairn_streams *streams, const cairn_tree *tree);
 /* The program has ended by itself. Drains, and stores what it has changed in its earlier output. */
 cairn_status cairn_streams_complete(cairn_streams *streams, cairn_error *error);
+/* Whether the user's file lacks such changes until then. */
+bool cairn_streams_owe_patches(cairn_streams *streams);
 /* Drops what is held, and all that follows until cairn_streams_begin. Call it before the watched
  * tree is freed. */
 void cairn_streams_end_output(cairn_streams *streams);

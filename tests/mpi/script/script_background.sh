@@ -172,4 +172,22 @@ expect_text "$err" "would repeat the end of the script" "$what"
 resume_it 2
 let_it_end
 
+start_anew "a resumed command does not return before its output is final"
+write_job <<END
+echo "---- header"
+until [ -e "$room/patch" ]; do sleep 0.1; done
+/usr/bin/python3 -c 'import os; os.pwrite(1, b"true", 0)'
+sh -c "\$gated" monitor >log &
+END
+begin_transparent --interval off -- "$job"
+await_text "$out" header
+take_snapshot
+must_kill "$(keeper_of 0)" && await_step 0 2
+: >"$room/patch"
+await_text "$err" "The command waits for them"
+open_ranks
+finish
+expect_code 0 "$what"
+expect_lines "$out" "$what" "true header"
+
 report
