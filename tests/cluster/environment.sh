@@ -46,9 +46,10 @@ under_cairn() {
     begin "${as_user[@]}" "${variable[@]}" "$cairn" "${@:3}" "$room/go"
     await_text "$out" '^ready' 2
     expect_secret_kept "$what" "$dir"
-    # Only the first process of Cairn, which the user has started, may have the profiler.
+    # Only the command that the user has started, and its fork, may have the profiler.
     [ "$(below "$pid" | xargs -I{} grep -sl "$room/of_[a-z]*\.so" /proc/{}/maps | cut -d/ -f3 |
-        xargs -r ps -o comm= -p | grep -c -e ^cairn -e ^exe)" -le 1 ] || fail "$what: Cairn has the profiler"
+        xargs -r ps -o comm=,args= -p | sort -u | grep -c -e ^cairn -e ^exe)" -le 1 ] ||
+        fail "$what: Cairn has the profiler"
     "${as_user[@]}" "$cairn" stop "$dir" >/dev/null || give_up "$what: no stop"
     finish
     expect_code 85 "$what, stopped"
