@@ -49,10 +49,36 @@ expect_code 1 "$what"
 rm "$gates/fail"
 begin_line "$line" && expect_file
 
-compare "text that follows a killed job's is kept" 'exec $c writer appends >f'
+# The job's last bytes have not reached the copy. A power cut may leave zeros in their place.
+for last in 'own 0' 'own 340' 'own 325' 'zeros 325'; do
+    for other in '' 'record of mine'; do
+        [[ $other && $last = *325 ]] && continue
+        compare "a killed job's file ends with $last bytes and '$other'" 'exec $c writer appends >f'
+        at_record 1 && ask snapshot && kill_job
+        size=$(stat -c %s "$work/f")
+        if [[ $last = own* ]]; then
+            head -c $((size + ${last#* })) "$room/expected" >"$work/f"
+        else
+            truncate -s "+${last#* }" "$work/f"
+        fi
+        if [ -n "$other" ]; then
+            sed -i "$(wc -l <"$work/f")a $other" "$room/expected"
+            echo "$other" >>"$work/f"
+        fi
+        begin_line '$c writer appends >>f'
+        if [ -n "$other" ]; then
+            expect_file
+            expect_text "$err" 'warning: .*keeps text' "$what"
+        else
+            ends_alike
+        fi
+    done
+done
+
+compare "text that follows a killed job's patched file is set aside" 'exec $c writer patches >f'
 at_record 1 && ask snapshot && kill_job
-echo mine >>"$work/f"
-begin_line '$c writer appends >>f' && expect_file
+printf '%100s\nmine\n' '' >>"$work/f"
+begin_line '$c writer patches >>f' && expect_file
 expect_text "$err" 'warning: .*is kept in .*doubtful' "$what"
 grep -qx mine "$dir"/transparent/*/output/doubtful-* || fail "$what: it is lost"
 

@@ -371,6 +371,9 @@ static bool is_bar(const char *text, size_t bytes, bool begins_line)
  * all that the file has. */
 static void take_chunk(cairn_stream *s, uint32_t rank, size_t bytes, bool is_all)
 {
+    if (!cairn_takeover_prove(&s->destination, s->phase == CAIRN_OUTPUT_ENDED) && is_all) {
+        return;
+    }
     rank_output *const r = &s->ranks[rank];
     cairn_output_reader *const reader = &s->destination.readers[rank];
     const uint64_t size = reader->read.bytes + bytes;

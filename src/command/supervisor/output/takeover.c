@@ -10,10 +10,12 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <inttypes.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
 #define PIECE_BYTES        ((size_t)1 << 20)
+#define COMPARED_BYTES     16384
 #define MESSAGES_BYTES     4096
 #define DOUBTFUL_BYTES_MAX ((size_t)64 << 20) /* the last ones are kept */
 
@@ -155,7 +157,7 @@ static uint64_t size_before_start(const cairn_destination *d, int file)
     return size;
 }
 
-/* Anybody may have appended since the supervisor died, and a correction would remove that text. */
+/* No comparison tells a patch from text that somebody has appended, and a correction removes both. */
 static cairn_status keep_doubtful(const cairn_destination *d, int file, uint64_t end, cairn_error *error)
 {
     int copy = open_copy(d);
@@ -209,7 +211,48 @@ static cairn_status add_pieces(cairn_destination *d, int file, uint64_t end, uin
     return status == CAIRN_OK ? cairn_destination_sync_file(file, d->name, error) : status;
 }
 
-static cairn_status describe_file(cairn_destination *d, bool is_late, cairn_error *error)
+typedef struct proof {
+    uint64_t end;     /* the place up to which the file has what the copy has */
+    uint64_t line;    /* the same without an incomplete line, which may begin like another's */
+    bool differs;     /* the copy has another byte at `end` */
+    bool has_notices; /* only those of Cairn or the scheduler follow `end` */
+} proof;
+
+/* Compares what follows the shown text, up to the place `end`. A block that was lost with its host
+ * reads as zeros, and is written again. */
+static proof compare_with_copy(const cairn_destination *d, int file, uint64_t end)
+{
+    const uint64_t first = base_of(d) + d->readers[0].shown.bytes;
+    proof p = {.end = first, .line = first};
+    char found[COMPARED_BYTES];
+    char copied[COMPARED_BYTES];
+    int copy = open_copy(d);
+
+    for (bool is_same = true; is_same && p.end < end;) {
+        const size_t wanted = end - p.end < sizeof found ? end - p.end : sizeof found;
+        const ssize_t got = cairn_direct_read(d->direct, file, found, wanted, p.end);
+        const ssize_t had = got > 0 ? cairn_pread_all(copy, copied, (size_t)got, p.end - base_of(d)) : 0;
+        size_t same = 0;
+
+        while ((ssize_t)same < had && (found[same] == copied[same] || found[same] == '\0')) {
+            p.line = copied[same] == '\n' ? p.end + same + 1 : p.line;
+            same++;
+        }
+        if (same > 0 && memcmp(found, copied, same) != 0) { /* after a failure, the repeat differs */
+            (void)cairn_write_at(file, copied, same, cairn_direct_locate(d->direct, p.end).at, d->name, NULL);
+        }
+        p.end += same;
+        p.differs = got <= 0 || (ssize_t)same < had;
+        p.has_notices = got > (ssize_t)same + 1 && cairn_neighbours_are_notices(found + same, (size_t)got - same);
+        is_same = got > 0 && (ssize_t)same == got;
+    }
+    p.line = p.end == end || p.has_notices || p.end - p.line >= COMPARED_BYTES ? p.end : p.line;
+    cairn_close(&copy);
+    return p;
+}
+
+/* Sets *unproved to the place of the file's end if others may have appended to it. */
+static cairn_status describe_file(cairn_destination *d, bool is_late, uint64_t *unproved, cairn_error *error)
 {
     const cairn_direct *const record = d->direct;
     cairn_output_reader *const reader = &d->readers[0];
@@ -225,9 +268,17 @@ static cairn_status describe_file(cairn_destination *d, bool is_late, cairn_erro
     }
     const uint64_t size = is_late ? size_before_start(d, file) : cairn_output_fd_size(file);
     const bool has_ended = record->has[CAIRN_DIRECT_ENDED];
-    const uint64_t end = has_ended ? record->last[CAIRN_DIRECT_ENDED].bytes : cairn_direct_place_of(record, size);
-    cairn_status status = is_late && !has_ended ? keep_doubtful(d, file, end, error) : CAIRN_OK;
+    uint64_t end = has_ended ? record->last[CAIRN_DIRECT_ENDED].bytes : cairn_direct_place_of(record, size);
+    cairn_status status = CAIRN_OK;
 
+    if (is_late && !has_ended && record->has[CAIRN_DIRECT_PATCHED]) {
+        status = keep_doubtful(d, file, end, error);
+    } else if (is_late && !has_ended) {
+        const proof p = compare_with_copy(d, file, end);
+
+        *unproved = p.end < end ? end : 0;
+        end = p.differs ? p.line : p.end;
+    }
     status = status == CAIRN_OK ? add_pieces(d, file, end, known, error) : status;
     if (has_ended && !is_late && base_of(d) + reader->shown.bytes == end) {
         reader->read = reader->shown;
@@ -248,11 +299,12 @@ cairn_status cairn_takeover(cairn_destination *d, bool is_late, cairn_error *err
 {
     cairn_output_reader *const reader = &d->readers[0];
     cairn_output_rollback newest = {0};
+    cairn_direct_span unproved = {0};
     cairn_status status = cairn_direct_refresh(d->direct, error);
 
     status = status == CAIRN_OK ? cairn_destination_wait(d, error) : status;
     status = status == CAIRN_OK ? cairn_output_read_rollback(d->directory, 0, &newest, error) : status;
-    status = status == CAIRN_OK ? describe_file(d, is_late, error) : status;
+    status = status == CAIRN_OK ? describe_file(d, is_late, &unproved.at, error) : status;
     if (status != CAIRN_OK) {
         return status;
     }
@@ -268,8 +320,53 @@ cairn_status cairn_takeover(cairn_destination *d, bool is_late, cairn_error *err
     if (status == CAIRN_OK && d->record_failure.status != CAIRN_OK) {
         return cairn_fail(error, d->record_failure.status, "%s", d->record_failure.text);
     }
-    return status == CAIRN_OK ? cairn_direct_add(d->direct, CAIRN_DIRECT_TAKEN_OVER, (cairn_direct_span){0}, error)
-                              : status;
+    return status == CAIRN_OK ? cairn_direct_add(d->direct, CAIRN_DIRECT_TAKEN_OVER, unproved, error) : status;
+}
+
+/* Whether this is the program's file, and nothing has been shown behind its unproved text. */
+static bool is_at_unproved(cairn_destination *d, uint64_t place)
+{
+    cairn_output_piece piece;
+    struct stat file;
+
+    if (d->pieces.count == 0) {
+        return fstat(d->fd, &file) == 0 && file.st_ino == d->direct->last[CAIRN_DIRECT_STARTED].at;
+    }
+    return cairn_piece_list_get(&d->pieces, d->pieces.count - 1, &piece) &&
+           cairn_direct_place_of(d->direct, piece.text.offset + piece.text.bytes) == place;
+}
+
+bool cairn_takeover_prove(cairn_destination *d, bool has_ended)
+{
+    if (d->direct == NULL || !d->is_file || d->text.bytes > 0) {
+        return true;
+    }
+    const uint64_t known = d->readers[0].shown.bytes;
+    const uint64_t place = base_of(d) + known;
+    const uint64_t end = d->direct->last[CAIRN_DIRECT_TAKEN_OVER].at;
+
+    if (place >= end || end > cairn_direct_place_of(d->direct, d->first_size) || !is_at_unproved(d, place)) {
+        return true;
+    }
+    int file = cairn_output_fd_reopen(d->fd);
+    const proof p = compare_with_copy(d, file, end);
+    const uint64_t proved = has_ended && !p.differs ? p.end : p.line;
+
+    if (proved > place && add_pieces(d, file, proved, known, &d->failure) == CAIRN_OK) {
+        (void)lseek(d->fd, 0, SEEK_END);
+        (void)cairn_destination_settle(d, NULL);
+    }
+    cairn_close(&file);
+    if (p.end < end && !p.differs && !has_ended) {
+        return proved == p.end;
+    }
+    if (p.end < end && !p.has_notices) {
+        cairn_console_print(d->console, CAIRN_WARNING,
+                            "the file of %s keeps text from byte %" PRIu64 " on that the resumed job has not printed",
+                            d->name, cairn_direct_locate(d->direct, proved).at);
+    }
+    (void)cairn_direct_add(d->direct, CAIRN_DIRECT_TAKEN_OVER, (cairn_direct_span){0}, &d->record_failure);
+    return true;
 }
 
 void cairn_takeover_continue(cairn_destination *d)

@@ -17,6 +17,10 @@ bool cairn_takeover_is_due(const cairn_destination *d);
 /* Records all that the program has written as shown. `is_late`: an earlier supervisor has died
  * before it could do so, and `d` may be another destination. */
 cairn_status cairn_takeover(cairn_destination *d, bool is_late, cairn_error *error);
+/* Records the text that a late takeover has left unproved as shown, as far as the program has printed
+ * it again. False: only the rest of its last line can tell. The thread must be idle, and a failure
+ * lasts in `d`. */
+bool cairn_takeover_prove(cairn_destination *d, bool has_ended);
 /* The program has rolled back. Moves the position to where its output continues. */
 void cairn_takeover_continue(cairn_destination *d);
 /* At the end of the run: gives the file the position that the program has left in its proxy, and
