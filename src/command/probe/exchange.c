@@ -76,7 +76,7 @@ static json_t *receive(const probe *p, size_t *from)
     char *const text = allocated(malloc((size_t)bytes));
 
     (void)MPI_Recv(text, bytes, MPI_CHAR, status.MPI_SOURCE, 0, p->hosts, MPI_STATUS_IGNORE);
-    json_t *const message = allocated(json_loadb(text, (size_t)bytes, 0, NULL));
+    json_t *const message = allocated(json_loadb(text, (size_t)bytes, JSON_ALLOW_NUL, NULL));
 
     free(text);
     *from = (size_t)status.MPI_SOURCE;
@@ -146,7 +146,7 @@ static json_t *broadcast(const probe *p, json_t *values)
     text = text != NULL ? text : allocated(malloc((size_t)bytes));
     (void)MPI_Ibcast(text, bytes, MPI_CHAR, 0, p->hosts, &request);
     await(&request);
-    values = values != NULL ? values : allocated(json_loadb(text, (size_t)bytes, 0, NULL));
+    values = values != NULL ? values : allocated(json_loadb(text, (size_t)bytes, JSON_ALLOW_NUL, NULL));
     free(text);
     return values;
 }
