@@ -57,6 +57,15 @@ static bool same(const outcome *a, const outcome *b)
            strcmp(f->lost_host, g->lost_host) == 0 && strcmp(f->last_message, g->last_message) == 0;
 }
 
+/* The filter hides this message in the middle of a line too, unless it has already passed on the
+ * line's start, which may be a prompt. So here the chunks do matter. */
+static bool has_late_message(const char *text, size_t bytes)
+{
+    static const char message[] = " mca_btl_tcp_frag_";
+
+    return memmem(text, bytes, message, strlen(message)) != NULL;
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
     static outcome whole, pieces;
@@ -73,7 +82,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     run(&whole, text, bytes, srun, 0);
     for (unsigned piece = 1; piece < 40; piece += 1 + data[0] / 16) {
         run(&pieces, text, bytes, srun, piece);
-        if (!same(&whole, &pieces)) {
+        if (!same(&whole, &pieces) && !has_late_message(text, bytes)) {
             abort();
         }
     }

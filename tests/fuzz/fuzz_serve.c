@@ -54,7 +54,8 @@ static void require(bool condition, const char *fault, const serve_request *r)
     }
 }
 
-/* The results are made up, so a 200 may stand for a 201. */
+/* The results are made up, so a 200 may stand for a 201. `If-None-Match: *` gives a 304 even
+ * where there is no tag. */
 static void check_response(const serve_request *r)
 {
     const serve_response *response = &r->response;
@@ -65,7 +66,7 @@ static void check_response(const serve_request *r)
     require(response->status != 500, "an internal error", r);
     require(r->route == NULL || strstr(r->route->statuses, status) != NULL ||
                 strstr(r->route->body != NULL ? "413 415" : "413", status) != NULL ||
-                strstr("200 400 401 403 404 405 409 412 422 503", status) != NULL,
+                strstr("200 304 400 401 403 404 405 409 412 422 503", status) != NULL,
             "an undocumented status", r);
     if (response->status >= 400) {
         json_t *problem = json_loadb(response->data, response->bytes, 0, NULL);
