@@ -37,7 +37,7 @@ resume_it() {
 
 let_it_end() {
     open_ranks
-    await "the end of the run" is_dead "$pid"
+    until_true "$limit" is_dead "$pid" || give_up "$what: the run does not end"
     expect_none_left "$what"
 }
 
@@ -167,7 +167,7 @@ printf xx >"$room/status-wanted"
 resume_it 2
 what="a script that has returned is repeated only on request"
 must_kill "$(keeper_of 0)"
-await "the end of the run" is_dead "$pid"
+until_true "$limit" is_dead "$pid" || give_up "$what: the run does not end"
 expect_text "$err" "would repeat the end of the script" "$what"
 resume_it 2
 let_it_end

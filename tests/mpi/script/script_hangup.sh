@@ -17,7 +17,7 @@ start_anew() {
 expect_survival() {
     await_text "$notes" 'the run goes on after signal 1'
     open_ranks
-    await "the end of the run" is_dead "$pid"
+    until_true "$limit" is_dead "$pid" || give_up "$what: the run does not end"
     expect_text "$dir/run.json" '"finished": true' "$what"
 }
 
