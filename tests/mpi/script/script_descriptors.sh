@@ -135,7 +135,8 @@ kill_line 'mkfifo queue; exec 3<>queue; seq 2 >&3; $C bash job' snapshot
 expect_code 2 "$what"
 expect_text "$err" 'descriptor 3 .* cannot be rolled back' "$what"
 
-prepare "a pipe gets other bytes after a rollback" '. ./gate a; date +%N >&3; until [ -s ../home/got ]; do sleep 0.05; done
+prepare "a pipe gets other bytes after a rollback" \
+    '. ./gate a; date +%N >&3; until [ -s ../home/got ]; do sleep 0.05; done
 . ./gate b'
 kill_line '$C bash job 3> >(cat >~/got)'
 expect_code 2 "$what"

@@ -87,7 +87,8 @@ expect_code 0 "$what"
 expect_launches 2
 
 afresh "in a service, what a script leaves in the background ends, and its filters finish"
-as_service run_transparent --script -- bash -c 'exec > >(tac | tee log); sleep 1000 & setsid tail -f /dev/null & seq 3; exit 4'
+as_service run_transparent --script -- \
+    bash -c 'exec > >(tac | tee log); sleep 1000 & setsid tail -f /dev/null & seq 3; exit 4'
 expect_code 4 "$what"
 [ "$(cat "$out" "$work/log" | xargs)" = "3 2 1 3 2 1" ] || show=$out fail "$what: the output is incomplete"
 expect_text "$err" 'warning: .*tail was still running' "$what"

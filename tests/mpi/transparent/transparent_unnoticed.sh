@@ -59,7 +59,8 @@ chmod +x "$room/job.sh"
 
 prepare() {
     fresh
-    "${as_user[@]}" sh -c 'mkdir case cairn-case; echo | tee removed replaced moved first >twin; ln first second; ln twin other'
+    "${as_user[@]}" sh -c 'mkdir case cairn-case; echo | tee removed replaced moved first >twin
+        ln first second; ln twin other'
 }
 
 expect_no_links() {
