@@ -1,7 +1,8 @@
 /* Requests to `cairn serve`, from admission to the response: targets, headers and bodies as a
- * client would write them. What a handler sends to the store must be valid in its protocol, and the
- * handler must cope with each kind of result. Every request ends with a status that its route
- * documents.
+ * client would write them. What a handler sends to the store must be well formed, and the handler
+ * must cope with each kind of result. Only the store checks its limits, such as the length of a
+ * prefix, and its refusal must reach the client as the client's mistake. Every request ends with a
+ * status that its route documents.
  *
  * The job's store and the workers are replaced. There is no socket, no directory and no program. */
 #include "extras/serve/http/admit.h"
@@ -76,17 +77,20 @@ static void check_response(const serve_request *r)
     }
 }
 
-static void check_request(const cairn_question *request, const serve_request *r)
+/* Decodes a request as the store does. Returns false if the store would refuse it. */
+static bool is_accepted(const cairn_question *request, const serve_request *r, cairn_error *error)
 {
     cairn_pack pack = {0};
     cairn_question decoded;
     cairn_storage storage = {0};
-    cairn_error error = {CAIRN_OK, ""};
 
     cairn_request_encode(&pack, request);
-    require(cairn_request_decode(pack.data, pack.bytes, &decoded, &storage, &error) == CAIRN_OK, error.text, r);
+    const cairn_status status = cairn_request_decode(pack.data, pack.bytes, &decoded, &storage, error);
+
+    require(status == CAIRN_OK || status == CAIRN_E_INVALID, error->text, r);
     cairn_storage_free(&storage);
     free(pack.data);
+    return status == CAIRN_OK;
 }
 
 /* Responds to the request's calls. `seed` selects the results. */
@@ -109,10 +113,13 @@ static void play_store(const serve_request *r, size_t seed)
 
     for (size_t i = 0; pending != NULL; i++) {
         serve_call *call = pending;
+        cairn_error error = {CAIRN_OK, ""};
 
         pending = NULL;
-        check_request(&call->request, r);
-        if (i < CALLS_MAX) {
+        if (!is_accepted(&call->request, r, &error)) {
+            call->on_response(call, &(cairn_response){.status = CAIRN_E_INVALID, .text = error.text});
+            require(r->response.status == 400, "the store's refusal is no bad request", r);
+        } else if (i < CALLS_MAX) {
             call->on_response(call, &results[(seed + i * (seed / 4 % 4)) % 4]);
         } else {
             call->on_failure(call, SERVE_CALL_TIMEOUT);

@@ -102,6 +102,11 @@ async function strict() {
     assert.equal(await raw(`GET /v1/keys HTTP/1.1\r\nHost: localhost\r\nX: ${'x'.repeat(20000)}\r\n\r\n`), '431');
     assert.equal((await ask('GET', '/health', { headers: { Host: 'evil.example' } })).status, 400);
     assert.equal((await ask('GET', '/health', { headers: { Host: 'a.example' }, server: OTHER })).status, 200);
+    for (const path of ['/keys', '/events']) {
+        const refusal = await ask('GET', `${path}?prefix=${'a'.repeat(1025)}`);
+        assert.equal(refusal.status, 400);
+        assert.match(refusal.text, /at most 1024/);
+    }
     const value = await ask('GET', '/keys/a');
     assert.equal(value.headers['content-type'], 'application/octet-stream');
     assert.match(String(value.headers['content-security-policy']), /sandbox/);
