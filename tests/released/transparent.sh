@@ -6,6 +6,7 @@
 # version 2, with sockets, a terminal, a System V queue, a mapped file and a temporary one. A third
 # has version 3, with a forked child, a System V segment and a memfd. A fourth has version 4, with
 # a container of bubblewrap. These are of x86-64, so another processor refuses their images by name.
+# So does a fifth, of a program without a launcher that has ended before its child.
 # The last is of aarch64, with pages of 16 KiB and keys for pointer authentication.
 in_memory=yes
 # shellcheck source=tests/mpi/common.sh
@@ -45,6 +46,12 @@ for version in 2 3 4; do
     expect_code 66 "resuming version $version"
     expect_text "$err" "cannot be resumed \(rank 0 on .*$refusal" "resuming version $version"
 done
+
+echo "- the states of a script that has ended before its child"
+unpack -background
+run "$cairn" run --script --dir transparent -- ./tiny
+expect_code 66 "resuming what a script has left"
+expect_text "$err" "cannot be resumed \(rank 0 on .*$refusal" "resuming what a script has left"
 
 echo "- an image of aarch64"
 unpack -arm
