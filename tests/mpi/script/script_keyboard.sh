@@ -12,9 +12,11 @@ shell='bash --norc --noediting +o history -i'
 
 what="what is typed ahead reaches the shell"
 echo "- $what"
-start 'cairn --dir $D sh -c "[ -t 0 ] && read x && sleep 0.3 && echo got \$x."'
+start 'cairn --dir $D sh -c "[ -t 0 ] && read x && until [ -e typed ]; do sleep 0.05; done && echo got \$x."'
 enter first
 start '(exit 7)'
+await_text "$screen" 'exit 7' # the terminal has the text once it has echoed it
+: >"$work/typed"
 expect_status 7
 expect_text "$screen" 'got first\.' "$what"
 
