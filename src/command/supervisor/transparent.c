@@ -229,7 +229,9 @@ cairn_status cairn_transparent_show_so_far(cairn_job_output *output, cairn_monit
     /* The first phase finds all output, and the second shows an incomplete line too. */
     cairn_status status = cairn_output_enter(output, CAIRN_OUTPUT_PAUSED, error);
 
-    status = status == CAIRN_OK ? show_all(output, control, CAIRN_OUTPUT_RUNNING, true, error) : status;
+    if (status == CAIRN_OK) {
+        status = show_all(output, control, CAIRN_OUTPUT_RUNNING, true, error);
+    }
     return status == CAIRN_OK ? cairn_output_wait(output, error) : status;
 }
 

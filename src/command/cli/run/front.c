@@ -261,7 +261,9 @@ static int start_in_front(run_settings *settings)
 
     settings->is_in_front = true;
     settings->complete = choose_mode;
-    status = status == RUN_CONTINUE ? refuse_linked(settings) : status;
+    if (status == RUN_CONTINUE) {
+        status = refuse_linked(settings);
+    }
     return status == RUN_CONTINUE ? run_start(settings) : status;
 }
 
@@ -278,8 +280,9 @@ int cairn_cli_front(int argc, char **argv, const char *const *commands)
         status = read_job(&job, argv + optind, is_separated ? NULL : commands);
     }
     settings.run.job = (const char *const *)job.items;
-    status = status == RUN_CONTINUE && is_in_script() ? pass_to_script(&settings) : status;
-    status = status == RUN_CONTINUE ? start_in_front(&settings) : status;
+    if (status == RUN_CONTINUE) {
+        status = is_in_script() ? pass_to_script(&settings) : start_in_front(&settings);
+    }
     cairn_strings_free(&job);
     cairn_strings_free(&settings.given);
     return status;

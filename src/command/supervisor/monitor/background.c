@@ -12,6 +12,8 @@
 
 #include <unistd.h>
 
+#define NOHUP_SECONDS 1.0 /* for a script that has just started to ignore SIGHUP */
+
 /* ---------------------------------------------------------------- the end of the script */
 
 /* The snapshot keeps a failure from repeating the script, on whose results the caller now acts. */
@@ -45,9 +47,12 @@ cairn_status cairn_background_follow(cairn_monitor_control *control, const cairn
     }
     cairn_status status = cairn_transparent_show_so_far(plan->output, control, error);
 
-    status = status == CAIRN_OK ? cairn_further_leave(plan->input, left.streams, error) : status;
-    if (status == CAIRN_OK && input != NULL && input->source != NULL &&
-        ((left.streams & cairn_given_bit(STDIN_FILENO)) == 0 || isatty(STDIN_FILENO))) {
+    if (status == CAIRN_OK) {
+        status = cairn_further_leave(plan->input, left.streams, error);
+    }
+    const bool keeps_input = (left.streams & cairn_given_bit(STDIN_FILENO)) != 0 && !isatty(STDIN_FILENO);
+
+    if (status == CAIRN_OK && input != NULL && input->source != NULL && !keeps_input) {
         status = cairn_input_stream_end(input, error);
     }
     if (status != CAIRN_OK || control->shutdown.phase != CAIRN_SHUTDOWN_NONE) {
@@ -74,7 +79,7 @@ static bool has_own_session(pid_t pid)
 }
 
 /* While the script runs, a process in a session of its own is usually one of its helpers. */
-bool cairn_background_survives(pid_t launcher, int signal)
+static bool survives_signal(pid_t launcher, int signal)
 {
     size_t count = 0;
     pid_t *const pids = cairn_descendants(launcher, &count);
@@ -87,10 +92,35 @@ bool cairn_background_survives(pid_t launcher, int signal)
     return survives;
 }
 
+bool cairn_background_obey_hangup(cairn_hangup_watch *watch, cairn_monitor_control *control,
+                                  const cairn_evidence *evidence, double now)
+{
+    if (watch->listening_since <= 0 && cairn_ranks_are_listening(&evidence->ranks)) {
+        watch->listening_since = now;
+    }
+    if (control->doubtful_signal == 0) {
+        return false;
+    }
+    if (survives_signal(evidence->launcher, control->doubtful_signal)) {
+        cairn_given_end_hung_up();
+        cairn_console_print(control->console, CAIRN_NOTE, "the run goes on after signal %d, as its program would",
+                            control->doubtful_signal);
+        control->doubtful_signal = 0;
+        return false;
+    }
+    const bool may_yet_ignore = watch->listening_since <= 0 || now <= watch->listening_since + NOHUP_SECONDS;
+
+    if (may_yet_ignore || !cairn_monitor_control_obey(control, now)) {
+        return false;
+    }
+    control->doubtful_signal = 0;
+    return true;
+}
+
 /* A write may fail before SIGHUP arrives, and a shell sends none to a command that has returned. */
 bool cairn_background_leave_terminal(void)
 {
-    if (!cairn_waiter_is_dismissed() && !cairn_background_survives(getpid(), SIGHUP)) {
+    if (!cairn_waiter_is_dismissed() && !survives_signal(getpid(), SIGHUP)) {
         return false;
     }
     cairn_given_end_hung_up();

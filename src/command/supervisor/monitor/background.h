@@ -5,13 +5,20 @@
 
 #include "command/supervisor/launcher/launcher.h"
 #include "command/supervisor/monitor/control.h"
+#include "command/supervisor/monitor/evidence.h"
 
 /* Call it when there is news in DIR. If the script has ended, it shows the output so far, lets the
  * command return, and closes the pipes that no process uses any more. An error is the output's. */
 cairn_status cairn_background_follow(cairn_monitor_control *control, const cairn_launch_plan *plan, cairn_error *error);
 
-/* Whether a process of the script below this launcher would survive that signal of its terminal. */
-bool cairn_background_survives(pid_t launcher, int signal);
+typedef struct cairn_hangup_watch {
+    double listening_since; /* 0: the script has not started yet */
+} cairn_hangup_watch;
+
+/* Call it in each tick. A hang-up stops the run, unless one of the script's processes would have
+ * survived it. Returns true if a shutdown has just been requested. */
+bool cairn_background_obey_hangup(cairn_hangup_watch *watch, cairn_monitor_control *control,
+                                  const cairn_evidence *evidence, double now);
 /* For cairn_console.leave_terminal. */
 bool cairn_background_leave_terminal(void);
 

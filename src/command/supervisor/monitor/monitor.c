@@ -9,10 +9,12 @@
 #include "command/supervisor/monitor/deadlock.h"
 #include "command/supervisor/monitor/failures.h"
 #include "command/supervisor/monitor/hydra_watch.h"
+#include "command/supervisor/monitor/input.h"
 #include "command/supervisor/monitor/judge.h"
 #include "command/supervisor/monitor/launch_events.h"
 #include "command/supervisor/monitor/lookout.h"
 #include "command/supervisor/monitor/processes.h"
+#include "command/supervisor/monitor/shutdown.h"
 #include "command/supervisor/monitor/stall.h"
 #include "command/supervisor/monitor/startup.h"
 #include "command/supervisor/monitor/waits.h"
@@ -28,7 +30,6 @@
 #include "foundation/base/text.h"
 #include "foundation/os/debug_log.h"
 #include "foundation/os/file.h"
-#include "foundation/os/given_end.h"
 #include "foundation/os/long_wait.h"
 #include "foundation/os/memory/available.h"
 #include "foundation/os/time.h"
@@ -51,7 +52,6 @@
 #define SIGNAL_SECONDS 10.0  /* for the companions to end a step, before it is killed */
 #define RUNG_SECONDS   0.002 /* from a tick until the next one that a ring brings about, */
 #define RUNG_FACTOR    3     /* and at least this many times the tick's duration */
-#define NOHUP_SECONDS  1.0   /* for a script that has just started to ignore SIGHUP */
 #define CHUNK_BYTES    65536
 
 struct cairn_monitor {
@@ -68,6 +68,7 @@ struct cairn_monitor {
     cairn_failure_watch failures;
     cairn_hydra_watch hydra;
     cairn_crash_watch crashes;
+    cairn_hangup_watch hangup;
     cairn_stall_watch stall;
     cairn_long_wait for_launcher;
     cairn_launch_events_watch history;
@@ -80,8 +81,7 @@ struct cairn_monitor {
     cairn_look for_guard;
     int ending_signal; /* by which the script ends this step; 0: none */
     double signalled_at;
-    double listening_since; /* 0: the ranks have not started yet */
-    uint64_t memory_kills;  /* on this host, before the launch */
+    uint64_t memory_kills; /* on this host, before the launch */
     bool output_has_failed, input_has_failed, has_warned_of_watch, has_warned_of_locking;
     pid_t module_child; /* 0: none is running */
 };
@@ -181,45 +181,8 @@ static void kill_launch(const cairn_monitor *m)
 
 static void announce_shutdown(cairn_monitor *m)
 {
-    cairn_ranks *const ranks = &m->evidence.ranks;
-    const char *plan = "stopping after a last snapshot";
-
-    /* Ranks may have joined since the last tick. */
-    cairn_ranks_update(ranks, m->requests.dir, CAIRN_RANKS_SUMMARY, cairn_monotonic());
-    if (m->evidence.plan->program->kind == CAIRN_PROGRAM_UNMODIFIED) {
-        plan = "stopping without a snapshot, since the program protects no state";
-    } else if (ranks->joined == 0 && cairn_program_is_native(m->evidence.plan->program)) {
-        plan = "stopping"; /* they may yet join, and be saved */
-    } else if (ranks->joined == 0) {
-        plan = "stopping without a snapshot, since no rank has joined the job";
-    } else if (cairn_ranks_lack_consensus(ranks)) {
-        plan = "stopping without a last snapshot, since the ranks' disks are full or have failed";
-    }
-    cairn_monitor_control_announce(m->control, plan);
+    cairn_shutdown_announce(m->control, &m->evidence);
     m->lookout.has_rung = true; /* the request need not wait for the next tick */
-}
-
-/* A hang-up stops the run, unless one of the script's processes would have survived it. */
-static void judge_doubtful_signal(cairn_monitor *m, double now)
-{
-    cairn_monitor_control *const control = m->control;
-
-    if (m->listening_since <= 0 && cairn_ranks_are_listening(&m->evidence.ranks)) {
-        m->listening_since = now;
-    }
-    if (control->doubtful_signal == 0) {
-        return;
-    }
-    if (cairn_background_survives(m->launch->pid, control->doubtful_signal)) {
-        cairn_given_end_hung_up();
-        cairn_console_print(m->console, CAIRN_NOTE, "the run goes on after signal %d, as its program would",
-                            control->doubtful_signal);
-        control->doubtful_signal = 0;
-    } else if (m->listening_since > 0 && now > m->listening_since + NOHUP_SECONDS &&
-               cairn_monitor_control_obey(control, now)) {
-        control->doubtful_signal = 0;
-        announce_shutdown(m);
-    }
 }
 
 /* An unmodified program has no snapshots, so it gets SIGUSR1 as it would without Cairn. */
@@ -234,32 +197,6 @@ static void forward_sigusr1(const cairn_monitor *m)
                             "SIGUSR1: %s has no snapshots; to signal its ranks, send the signal to %s (pid %d)",
                             plan->program->name, plan->options->launcher->name, (int)m->launch->pid);
     }
-}
-
-/* Stops ranks that have nothing to save like any program: with SIGTERM and time to clean up. mpirun
- * would give them none, and would kill the others as soon as one has ended. So it is suspended
- * until no rank is left on this host, and then ends those on other hosts. It continues earlier if
- * all that are left wait for it, as they do in MPI_Finalize. */
-static void terminate_ranks(cairn_monitor *m)
-{
-    const cairn_launch_plan *const plan = m->evidence.plan;
-    cairn_shutdown *const shutdown = &m->control->shutdown;
-
-    CAIRN_DEBUG(DEBUG_LAUNCH, "the ranks have nothing to save, and are terminated; %u have joined",
-                m->evidence.ranks.joined);
-    shutdown->nothing_to_save = true;
-    if (plan->options->launcher->terminates_gently || plan->options->launcher->is_the_rank) {
-        shutdown->phase = CAIRN_SHUTDOWN_FORCED;
-        return;
-    }
-    shutdown->phase = CAIRN_SHUTDOWN_SENT;
-    if (plan->options->launcher->wraps_ranks) {
-        (void)kill(m->launch->pid, SIGTERM);
-        return;
-    }
-    (void)kill(m->launch->pid, SIGSTOP);
-    (void)cairn_processes_signal_ranks(cairn_run_key_of(plan), SIGTERM);
-    (void)cairn_processes_signal_ranks(cairn_run_key_of(plan), SIGCONT);
 }
 
 static bool has_requests(const cairn_monitor *m)
@@ -279,7 +216,7 @@ static void forward_requests(cairn_monitor *m)
         forward_sigusr1(m);
     }
     if (control->shutdown.phase == CAIRN_SHUTDOWN_REQUESTED && (ranks->joined == 0 || program->is_preloaded)) {
-        terminate_ranks(m);
+        cairn_shutdown_terminate(&control->shutdown, &m->evidence);
         return;
     }
     if (!has_requests(m) || !cairn_ranks_are_listening(ranks)) {
@@ -293,31 +230,6 @@ static void forward_requests(cairn_monitor *m)
         control->shutdown.phase = CAIRN_SHUTDOWN_SENT;
         CAIRN_DEBUG(DEBUG_LAUNCH, "asking the ranks to stop after a last snapshot");
         (void)cairn_requests_send(&m->requests, CAIRN_REQUEST_STOP);
-    }
-}
-
-/* Forces a shutdown once there is nothing more to wait for. */
-static void advance_shutdown(cairn_monitor *m, double now)
-{
-    const cairn_launch_plan *const plan = m->evidence.plan;
-    cairn_shutdown *const shutdown = &m->control->shutdown;
-
-    if (shutdown->phase == CAIRN_SHUTDOWN_SENT && shutdown->nothing_to_save) {
-        if (plan->options->launcher->wraps_ranks ? m->evidence.report.ended_count >= cairn_plan_ranks(plan)
-                                                 : cairn_processes_signal_ranks(cairn_run_key_of(plan), 0) == 0) {
-            shutdown->phase = CAIRN_SHUTDOWN_FORCED;
-        } else if (cairn_processes_ranks_await_launcher(cairn_run_key_of(plan))) {
-            CAIRN_DEBUG(DEBUG_LAUNCH, "the launcher continues, since all ranks of this host wait for it");
-            (void)kill(m->launch->pid, SIGCONT);
-        } else if (m->evidence.ranks.joined == 0) {
-            cairn_processes_end_late_ranks(cairn_run_key_of(plan));
-        }
-    }
-    if (shutdown->phase != CAIRN_SHUTDOWN_NONE && now - shutdown->requested_at > shutdown->grace) {
-        if (shutdown->phase != CAIRN_SHUTDOWN_FORCED) {
-            CAIRN_DEBUG(DEBUG_LAUNCH, "the stop is forced: its grace period of %g s is over", shutdown->grace);
-        }
-        shutdown->phase = CAIRN_SHUTDOWN_FORCED;
     }
 }
 
@@ -485,7 +397,9 @@ static void tick(cairn_monitor *m, double now)
     if (cairn_monitor_control_poll(m->control, lookout->checks_unasked, now) || is_out_of_time(m, now)) {
         announce_shutdown(m);
     }
-    judge_doubtful_signal(m, now);
+    if (cairn_background_obey_hangup(&m->hangup, m->control, &m->evidence, now)) {
+        announce_shutdown(m);
+    }
     forward_requests(m);
     if (lookout->has_far_news || lookout->is_round) {
         cairn_steps_ring(m->control->steps, lookout->has_far_news);
@@ -507,7 +421,7 @@ static void tick(cairn_monitor *m, double now)
         CAIRN_DEBUG(DEBUG_LAUNCH, "killing the launch: the launcher is still there after %.1f s", now - m->aborted_at);
         kill_launch(m);
     }
-    advance_shutdown(m, now);
+    cairn_shutdown_advance(&m->control->shutdown, &m->evidence, now);
     report_slow_launcher(m);
     cairn_filter_poll(&m->filter, now);
     if (m->evidence.plan->program->kind == CAIRN_PROGRAM_UNKNOWN) { /* a script need not run a job of Cairn's */
@@ -576,32 +490,6 @@ static void fail_output(cairn_monitor *m, const cairn_error *error, double now)
     abort_launch(m, now, m->verdict.text);
 }
 
-static cairn_verdict verdict_on_input(const cairn_error *error)
-{
-    cairn_verdict verdict = cairn_verdict_failed(
-        error->status == CAIRN_E_STATE ? CAIRN_EXIT_USAGE : cairn_exit_code(error->status), "%s", error->text);
-
-    verdict.is_of_output = true;
-    return verdict;
-}
-
-static void end_input(const cairn_job_input *input, cairn_verdict *verdict)
-{
-    cairn_error error;
-
-    if (verdict->outcome == CAIRN_OUTCOME_DONE) {
-        cairn_input_stream_finish(input->stream);
-    }
-    if (verdict->outcome == CAIRN_OUTCOME_RESTART) {
-        return;
-    }
-    if (verdict->outcome != CAIRN_OUTCOME_DONE && !verdict->is_own) {
-        cairn_further_put_back(input);
-    } else if (cairn_further_flush(input, &error) != CAIRN_OK) {
-        *verdict = verdict_on_input(&error);
-    }
-}
-
 /* The input is not the run's, or its copy is damaged or cannot be written. Rank 0 must not find the
  * end of its input instead, so it is left waiting. */
 static void pass_input(cairn_monitor *m, const struct pollfd fds[static CAIRN_INPUT_FDS], double now)
@@ -612,7 +500,7 @@ static void pass_input(cairn_monitor *m, const struct pollfd fds[static CAIRN_IN
         cairn_further_serve(m->evidence.plan->input, fds,
                             m->control->shutdown.by_signal || m->control->doubtful_signal != 0, &error) != CAIRN_OK) {
         m->input_has_failed = true;
-        m->verdict = verdict_on_input(&error);
+        m->verdict = cairn_verdict_on_input(&error);
         abort_launch(m, now, m->verdict.text);
     }
 }
@@ -824,7 +712,7 @@ cairn_verdict cairn_monitor_watch(cairn_monitor *monitor, cairn_launch *launch)
         !may_have_caused_signal(monitor, &verdict)) {
         verdict = cairn_step_verdict_on_signal(monitor->requests.dir, monitor->ending_signal);
     }
-    end_input(monitor->evidence.plan->input, &verdict);
+    cairn_verdict_end_input(monitor->evidence.plan->input, &verdict);
     report_memory_kill(monitor, &verdict);
     cairn_evidence_debug(&monitor->evidence, &verdict);
     warn_if_unwatched(monitor, verdict.outcome == CAIRN_OUTCOME_DONE);

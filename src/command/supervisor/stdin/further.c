@@ -83,7 +83,9 @@ static cairn_status begin_source(further_pipe *p, cairn_error *error)
     watch(p->given->fd, EPOLLIN);
     cairn_status status = cairn_make_directories(copy->dir, error);
 
-    status = status == CAIRN_OK ? cairn_input_copy_refresh(copy, error) : status;
+    if (status == CAIRN_OK) {
+        status = cairn_input_copy_refresh(copy, error);
+    }
     return status == CAIRN_OK ? compare(p, error) : status;
 }
 
@@ -94,7 +96,9 @@ static cairn_status begin_sink(further_pipe *p, cairn_error *error)
     cairn_status status = cairn_make_directories(feed->copy.dir, error);
 
     cairn_input_feed_begin(feed, 0);
-    status = status == CAIRN_OK ? cairn_input_copy_refresh(&feed->copy, error) : status;
+    if (status == CAIRN_OK) {
+        status = cairn_input_copy_refresh(&feed->copy, error);
+    }
     if (feed->copy.bytes > 0) {
         cairn_console_print(p->stream.console, CAIRN_WARNING,
                             "descriptor %d gets its output from the beginning, with the %" PRIu64

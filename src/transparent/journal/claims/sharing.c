@@ -115,7 +115,9 @@ cairn_status jn_sharing_open(cairn_journal *journal, cairn_error *error)
     (void)cairn_path_join(sharing->anchor, jn_part_notes(sharing->own, sharing, options->step), "anchor");
     cairn_status status = cairn_make_directories(sharing->own, error);
 
-    status = status == CAIRN_OK ? find_workdirs(sharing, error) : status;
+    if (status == CAIRN_OK) {
+        status = find_workdirs(sharing, error);
+    }
     if (status != CAIRN_OK) {
         return status;
     }
