@@ -13,8 +13,17 @@ alike "a file is patched between two other commands" '{ echo a; $c writer patche
 alike "a file is mapped, and keeps its position" 'seq 50000 >f; { $c writer maps; echo b; } 1<>f'
 alike "it is the very file" '$c sh -c "echo a; wc -c <f; readlink /proc/self/fd/1; cat f || :" >f 2>/dev/null'
 alike "it is emptied through another name" '$c sh -c "seq 9; echo x >/dev/stdout; echo y" >f'
-alike "a program that always crashes" 'ulimit -c 0; $c /usr/bin/python3 -Sc "import ctypes, os, time
-os.write(1, bytes(9)); time.sleep(0.1); os.pwrite(1, bytes([65]), 0); ctypes.string_at(0)" >f 2>/dev/null; [ $? = 139 ]'
+# Under Cairn it patches its first bytes only when the copy has them.
+write crasher <<END
+#!/usr/bin/python3 -S
+import ctypes, glob, os, sys, time
+os.write(1, bytes(9))
+while sys.argv[1] and not any(map(os.path.getsize, glob.glob("$dir/transparent/*/output/rank-*"))):
+    time.sleep(0.02)
+os.pwrite(1, b"A", 0)
+ctypes.string_at(0)
+END
+alike "a program that always crashes" 'ulimit -c 0; $c crasher "$c" >f 2>/dev/null; [ $? = 139 ]'
 alike "devices" '$c sh -c "echo a; echo \$? \$(readlink /proc/\$\$/fd/2) >f" >/dev/full 2>/dev/null'
 alike "a closed descriptor" '$c sh -c "echo a; echo \$? >f" >&- 2>/dev/null'
 alike "a failed attempt does not bind the next" \
