@@ -846,14 +846,15 @@ static void a_stored_direct_record_is_read(void)
 {
     static const char sample[] = CAIRN_SAMPLES "/direct";
     const cairn_child copy = {.argv = CAIRN_ARGV("cp", sample, directory)};
+    const cairn_direct_event message = {CAIRN_DIRECT_MESSAGE, .message = {10, 5}};
     cairn_direct record;
 
     begin();
     CU_ASSERT_EQUAL_FATAL(cairn_child_run(&copy, true, 0, NULL, NULL), 0);
     CU_ASSERT_EQUAL(cairn_direct_open(&record, directory, false, NULL), CAIRN_OK);
-    CU_ASSERT(record.last[CAIRN_DIRECT_FILE].at == 2 && record.has[CAIRN_DIRECT_TAKEN_OVER]);
-    CU_ASSERT_EQUAL(cairn_direct_add(&record, CAIRN_DIRECT_MESSAGE, (cairn_direct_span){10, 5}, NULL), CAIRN_OK);
-    CU_ASSERT(cairn_direct_locate(&record, 9).bytes == 1 && cairn_direct_locate(&record, 10).at == 15);
+    CU_ASSERT(record.file.base == 2 && record.has[CAIRN_DIRECT_TAKEN_OVER]);
+    CU_ASSERT_EQUAL(cairn_direct_add(&record, message, NULL), CAIRN_OK);
+    CU_ASSERT(cairn_direct_locate(&record, 9).bytes == 1 && cairn_direct_locate(&record, 10).offset == 15);
     CU_ASSERT(cairn_direct_place_of(&record, 12) == 10 && cairn_direct_place_of(&record, 16) == 11);
     cairn_direct_close(&record);
     damage(RUNDIR_DIRECT);

@@ -152,7 +152,8 @@ static void put_err(cairn_console *console, const char *data, size_t bytes)
     const uint64_t offset = cairn_output_fd_find(console->err, data, bytes, before, &file);
 
     if (before >= size && cairn_output_fd_offset(console->err) >= before + bytes) {
-        (void)cairn_direct_add(console->direct, CAIRN_DIRECT_MESSAGE, (cairn_direct_span){offset, bytes}, NULL);
+        (void)cairn_direct_add(console->direct, (cairn_direct_event){CAIRN_DIRECT_MESSAGE, .message = {offset, bytes}},
+                               NULL);
     }
     cairn_close(&file);
     cairn_direct_unlock(console->direct);

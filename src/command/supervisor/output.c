@@ -141,12 +141,12 @@ bool cairn_output_owes_sigpipe(const cairn_job_output *output)
 
 cairn_status cairn_output_take_over(cairn_job_output *output, cairn_error *error)
 {
-    cairn_status status = CAIRN_OK;
-
     for (cairn_output_slot *slot = output->slots; slot < output->slots + CAIRN_OUTPUT_STREAMS; slot++) {
-        status = status == CAIRN_OK && slot->stream != NULL ? cairn_stream_take_over(slot->stream, error) : status;
+        if (slot->stream != NULL && cairn_stream_take_over(slot->stream, error) != CAIRN_OK) {
+            return error->status;
+        }
     }
-    return status;
+    return CAIRN_OK;
 }
 
 cairn_status cairn_output_enter(cairn_job_output *output, cairn_output_phase phase, cairn_error *error)
@@ -205,15 +205,15 @@ static cairn_destination *destination_of(const cairn_job_output *output, unsigne
 
 cairn_status cairn_output_wait(cairn_job_output *output, cairn_error *error)
 {
-    cairn_status status = CAIRN_OK;
-
     for (unsigned i = 0; i < CAIRN_OUTPUT_STREAMS; i++) {
-        cairn_destination *const d = destination_of(output, i);
+        cairn_destination *const d = output->slots[i].is_unread ? NULL : destination_of(output, i);
+        const cairn_status status = d != NULL ? cairn_destination_wait(d, error) : CAIRN_OK;
 
-        status =
-            status == CAIRN_OK && d != NULL && !output->slots[i].is_unread ? cairn_destination_wait(d, error) : status;
+        if (status != CAIRN_OK) {
+            return status;
+        }
     }
-    return status;
+    return CAIRN_OK;
 }
 
 cairn_status cairn_output_sync(cairn_job_output *output, const cairn_console *console, cairn_error *error)

@@ -20,13 +20,38 @@
 /* Its size divides that of a sector, so a crash leaves it whole, missing or all zeros. */
 typedef struct stored_event {
     uint32_t format, kind;
-    cairn_direct_span span;
+    cairn_direct_span details; /* any member of the event's union */
     uint64_t checksum;
 } stored_event;
 
 static uint64_t checksum_of(const stored_event *event)
 {
     return cairn_digest_of(event, offsetof(stored_event, checksum)).low;
+}
+
+static cairn_status apply(cairn_direct *record, cairn_direct_event event, cairn_error *error)
+{
+    record->has[event.kind] = true;
+    if (event.kind == CAIRN_DIRECT_FILE) {
+        record->file = event.file;
+    } else if (event.kind == CAIRN_DIRECT_STARTED) {
+        record->start = event.start;
+    } else if (event.kind == CAIRN_DIRECT_ENDED) {
+        record->end = event.end;
+    } else if (event.kind == CAIRN_DIRECT_TAKEN_OVER) { /* a proxy has no messages, and an end of its own */
+        record->unproved_end = event.unproved_end;
+        record->message_count = 0;
+        record->has[CAIRN_DIRECT_ENDED] = false;
+    } else if (event.kind == CAIRN_DIRECT_MESSAGE) {
+        cairn_direct_span *const added =
+            CAIRN_APPEND(record->messages, record->message_count, record->message_capacity);
+
+        if (added == NULL) {
+            return cairn_fail_errno(error, ENOMEM, record->path, "read");
+        }
+        *added = event.message;
+    }
+    return CAIRN_OK;
 }
 
 static cairn_status take_event(cairn_direct *record, const stored_event *event, cairn_error *error)
@@ -42,22 +67,7 @@ static cairn_status take_event(cairn_direct *record, const stored_event *event, 
     if (!is_intact || event->kind >= CAIRN_DIRECT_KINDS) {
         return cairn_fail(error, CAIRN_E_CORRUPT, "%s is damaged", record->path);
     }
-    record->has[event->kind] = true;
-    record->last[event->kind] = event->span;
-    if (event->kind == CAIRN_DIRECT_TAKEN_OVER) { /* a proxy has no messages, and an end of its own */
-        record->message_count = 0;
-        record->has[CAIRN_DIRECT_ENDED] = false;
-    }
-    if (event->kind == CAIRN_DIRECT_MESSAGE) {
-        cairn_direct_span *const added =
-            CAIRN_APPEND(record->messages, record->message_count, record->message_capacity);
-
-        if (added == NULL) {
-            return cairn_fail_errno(error, ENOMEM, record->path, "read");
-        }
-        *added = event->span;
-    }
-    return CAIRN_OK;
+    return apply(record, (cairn_direct_event){(cairn_direct_kind)event->kind, .message = event->details}, error);
 }
 
 cairn_status cairn_direct_refresh(cairn_direct *record, cairn_error *error)
@@ -97,12 +107,12 @@ void cairn_direct_close(cairn_direct *record)
     *record = (cairn_direct){.fd = -1};
 }
 
-cairn_status cairn_direct_add(cairn_direct *record, cairn_direct_kind kind, cairn_direct_span span, cairn_error *error)
+cairn_status cairn_direct_add(cairn_direct *record, cairn_direct_event event, cairn_error *error)
 {
-    stored_event event = {.format = FORMAT, .kind = kind, .span = span};
+    stored_event stored = {.format = FORMAT, .kind = event.kind, .details = event.message};
 
-    event.checksum = checksum_of(&event);
-    const int failure = cairn_write_all(record->fd, &event, sizeof event) ? cairn_sync_descriptor(record->fd) : errno;
+    stored.checksum = checksum_of(&stored);
+    const int failure = cairn_write_all(record->fd, &stored, sizeof stored) ? cairn_sync_descriptor(record->fd) : errno;
 
     return failure == 0 ? cairn_direct_refresh(record, error) : cairn_fail_errno(error, failure, record->path, "write");
 }
@@ -136,8 +146,8 @@ cairn_direct_span cairn_direct_locate(const cairn_direct *record, uint64_t place
     uint64_t offset = place;
 
     for (size_t i = 0; i < record->message_count; i++) {
-        if (record->messages[i].at > offset) {
-            return (cairn_direct_span){offset, record->messages[i].at - offset};
+        if (record->messages[i].offset > offset) {
+            return (cairn_direct_span){offset, record->messages[i].offset - offset};
         }
         offset += record->messages[i].bytes;
     }
@@ -148,10 +158,10 @@ uint64_t cairn_direct_place_of(const cairn_direct *record, uint64_t offset)
 {
     uint64_t place = offset;
 
-    for (size_t i = 0; i < record->message_count && record->messages[i].at < offset; i++) {
+    for (size_t i = 0; i < record->message_count && record->messages[i].offset < offset; i++) {
         const cairn_direct_span message = record->messages[i];
 
-        place -= offset - message.at < message.bytes ? offset - message.at : message.bytes;
+        place -= offset - message.offset < message.bytes ? offset - message.offset : message.bytes;
     }
     return place;
 }
@@ -160,5 +170,5 @@ ssize_t cairn_direct_read(const cairn_direct *record, int fd, void *data, size_t
 {
     const cairn_direct_span span = cairn_direct_locate(record, place);
 
-    return cairn_pread_all(fd, data, bytes < span.bytes ? bytes : (size_t)span.bytes, span.at);
+    return cairn_pread_all(fd, data, bytes < span.bytes ? bytes : (size_t)span.bytes, span.offset);
 }

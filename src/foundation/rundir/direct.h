@@ -14,26 +14,59 @@
 /* These numbers are stored. */
 typedef enum cairn_direct_kind {
     CAIRN_DIRECT_DEVICE,     /* the stream is a device or is closed, and has no copy */
-    CAIRN_DIRECT_FILE,       /* it is a regular file, with `bytes` of old contents at offset `at` */
-    CAIRN_DIRECT_STARTED,    /* they are copied; the program gets inode `at` in mode `bytes` */
-    CAIRN_DIRECT_MESSAGE,    /* the supervisor has written `bytes` at the offset `at` */
+    CAIRN_DIRECT_FILE,       /* it is a regular file */
+    CAIRN_DIRECT_STARTED,    /* its old contents are copied, and the program gets it */
+    CAIRN_DIRECT_MESSAGE,    /* the supervisor has written to it */
     CAIRN_DIRECT_PATCHED,    /* the program does more than append */
     CAIRN_DIRECT_MIXED,      /* the file has grown by more than the program has written */
-    CAIRN_DIRECT_ENDED,      /* the program ends at place `at`, and its file at place `bytes` */
+    CAIRN_DIRECT_ENDED,      /* the program has ended by itself */
     CAIRN_DIRECT_TAKEN_OVER, /* the supervisor now writes the file, and the program a proxy */
     CAIRN_DIRECT_KINDS
 } cairn_direct_kind;
 
+typedef struct cairn_direct_file {
+    uint64_t base;      /* the program's first position */
+    uint64_t old_bytes; /* that the file had beyond it */
+} cairn_direct_file;
+
+typedef struct cairn_direct_start {
+    uint64_t inode, access_mode;
+} cairn_direct_start;
+
 typedef struct cairn_direct_span {
-    uint64_t at, bytes;
+    uint64_t offset, bytes;
 } cairn_direct_span;
+
+typedef struct cairn_direct_end {
+    uint64_t position, size; /* as places */
+} cairn_direct_end;
+
+typedef struct cairn_direct_event {
+    cairn_direct_kind kind;
+    union {
+        cairn_direct_file file;
+        cairn_direct_start start;
+        cairn_direct_span message;
+        cairn_direct_end end;
+        uint64_t unproved_end; /* of a takeover: the place where others' text may end, or 0 */
+    };
+} cairn_direct_event;
+
+/* RUNDIR_PROGRESS: the places of the file's end before and after the program's newest write. They
+ * are stored before that write is made, and are never synced. */
+typedef struct cairn_direct_progress {
+    uint64_t from, to;
+} cairn_direct_progress;
 
 typedef struct cairn_direct {
     char path[CAIRN_PATH_BYTES];
     int fd; /* -1: there is no record, so the program has a pipe or a terminal */
     uint64_t read_bytes;
     bool has[CAIRN_DIRECT_KINDS];
-    cairn_direct_span last[CAIRN_DIRECT_KINDS];
+    cairn_direct_file file; /* these four are those of the newest events */
+    cairn_direct_start start;
+    cairn_direct_end end;
+    uint64_t unproved_end;
     cairn_direct_span *messages;
     size_t message_count, message_capacity;
 } cairn_direct;
@@ -44,7 +77,7 @@ void cairn_direct_close(cairn_direct *record);
 /* Reads the events that have been added. */
 cairn_status cairn_direct_refresh(cairn_direct *record, cairn_error *error);
 /* Adds an event durably. */
-cairn_status cairn_direct_add(cairn_direct *record, cairn_direct_kind kind, cairn_direct_span span, cairn_error *error);
+cairn_status cairn_direct_add(cairn_direct *record, cairn_direct_event event, cairn_error *error);
 /* The supervisor holds this lock from writing a message to adding its event. False: DIR has no locks. */
 bool cairn_direct_lock(const cairn_direct *record);
 void cairn_direct_unlock(const cairn_direct *record);

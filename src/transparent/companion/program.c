@@ -221,6 +221,8 @@ cairn_status program_launch(companion *c, cairn_error *error)
     options.system_v = system_v;
     (void)cairn_rundir_of_run(journal, c->process->dir, c->process->run, RUNDIR_JOURNAL, NULL);
     options.journal = journal;
+    options.output_progress[0] = cairn_streams_progress(c->streams, 0);
+    options.output_progress[1] = cairn_streams_progress(c->streams, 1);
     status = c->snapshot == 0 ? start(c, &options, error) : restore(c, &options, error);
     free_externals(options.externals);
     if (status == CAIRN_OK) {

@@ -160,7 +160,7 @@ static void drain_file(cairn_streams *s, stream_outlet *o)
 {
     const uint64_t end = o->mirror.is_on && !o->has_ended ? mirror_end(o) : 0;
 
-    while (mirror_base(o) + o->written.bytes + STREAM_HELD_BYTES < end && !s->is_broken &&
+    while (mirror_copy_end(o) + STREAM_HELD_BYTES < end && !s->is_broken &&
            s->error.status == CAIRN_OK) {
         (void)outlet_give_way(o, &s->error);
         if (cairn_monotonic() < o->read_at) {
@@ -445,7 +445,9 @@ static cairn_status set_up(cairn_streams *s, cairn_error *error)
     }
     cairn_status status = read_layout(s, dir, run, error);
 
-    status = status == CAIRN_OK && cairn_config_flag(CONFIG_SCRIPT) ? prepare_script(s, error) : status;
+    if (status == CAIRN_OK && cairn_config_flag(CONFIG_SCRIPT)) {
+        status = prepare_script(s, error);
+    }
     if (status != CAIRN_OK) {
         return status;
     }
@@ -481,7 +483,7 @@ cairn_status cairn_streams_open(cairn_streams **out, cairn_process *process, cai
     s->inlet.connection = s->terminal.connection = (stream_connection){-1, -1};
     for (unsigned i = 0; i < OUTLETS_MAX; i++) {
         s->outlets[i] = (stream_outlet){
-            .connection = {-1, -1}, .file.fd = -1, .mirror.record.fd = -1, .spool.peers = cairn_count(process) - 1};
+            .connection = {-1, -1}, .file.fd = -1, .mirror = {.record.fd = -1, .progress = -1}, .spool.peers = cairn_count(process) - 1};
         s->states[i] = (saved_state){.streams = s, .outlet = i};
     }
     (void)pthread_mutex_init(&s->mutex, NULL);
@@ -578,6 +580,11 @@ struct given_set *cairn_streams_given(const cairn_streams *streams)
     return streams->given;
 }
 
+const char *cairn_streams_progress(const cairn_streams *streams, unsigned outlet)
+{
+    return streams->outlets[outlet].mirror.shared_progress;
+}
+
 int cairn_streams_descriptor(const cairn_streams *streams)
 {
     return streams->failed;
@@ -613,7 +620,7 @@ bool cairn_streams_owe_patches(cairn_streams *streams)
 
     (void)pthread_mutex_lock(&streams->mutex);
     for (const stream_outlet *o = streams->outlets; o < streams->outlets + streams->outlet_count; o++) {
-        owes = owes || (o->mirror.is_on && !cairn_direct_is_on(&o->mirror.record) && o->mirror.changed_to > 0);
+        owes = owes || (mirror_has_proxy(o) && mirror_is_patched(o));
     }
     (void)unlock(streams, NULL);
     return owes;
@@ -642,6 +649,7 @@ void cairn_streams_end_output(cairn_streams *streams)
     streams->tree = NULL;
     streams->is_broken = false;
     for (unsigned i = 0; i < streams->outlet_count; i++) {
+        mirror_look_for_others(&streams->outlets[i], &streams->error);
         streams->outlets[i].held.bytes = 0;
         streams->outlets[i].has_ended = true;
         streams->outlets[i].mirror.gate = NULL;

@@ -31,6 +31,9 @@ cairn_status cairn_streams_begin(cairn_streams *streams, bool is_given_terminal,
 /* The other descriptors of a script (given/given.h), or NULL. */
 struct given_set *cairn_streams_given(const cairn_streams *streams);
 
+/* For cairn_tree_options.output_progress. cairn_streams_begin fills it in. */
+const char *cairn_streams_progress(const cairn_streams *streams, unsigned outlet);
+
 /* Becomes readable when a stream has failed; cairn_streams_drain then says why. It never
  * changes. */
 int cairn_streams_descriptor(const cairn_streams *streams);

@@ -64,6 +64,22 @@ static void publish_renewals(cairn_tree_control *control, const char *const *pai
     }
 }
 
+static void publish_gates(cairn_tree_control *control, const cairn_tree_options *options)
+{
+    for (unsigned i = 0; i < CAIRN_OUTPUT_GATES; i++) {
+        cairn_output_gate *const gate = &control->output_gates[i];
+        const char *const path = options->output_progress[i];
+        struct stat file;
+
+        if (fstat(cairn_tree_find_external(options->externals, STDOUT_FILENO + i), &file) == 0 &&
+            S_ISREG(file.st_mode)) {
+            gate->device = file.st_dev;
+            gate->inode = file.st_ino;
+            (void)snprintf(gate->progress_path, sizeof gate->progress_path, "%s", path != NULL ? path : "");
+        }
+    }
+}
+
 cairn_status cairn_tree_create(cairn_tree **out, const cairn_tree_options *options, cairn_error *error)
 {
     struct rlimit limit;
@@ -119,15 +135,7 @@ cairn_status cairn_tree_create(cairn_tree **out, const cairn_tree_options *optio
         }
     }
     publish_journal(tree->control, options);
-    for (unsigned i = 0; i < CAIRN_OUTPUT_GATES; i++) {
-        struct stat file;
-
-        if (fstat(cairn_tree_find_external(options->externals, STDOUT_FILENO + i), &file) == 0 &&
-            S_ISREG(file.st_mode)) {
-            tree->control->output_gates[i].device = file.st_dev;
-            tree->control->output_gates[i].inode = file.st_ino;
-        }
-    }
+    publish_gates(tree->control, options);
     publish_renewals(tree->control, options->renewals);
     for (size_t i = 0; i < options->renumbered.count && i < CAIRN_RENUMBERED_MAX; i++) {
         tree->control->renumbered[tree->control->renumbered_count++] = options->renumbered.items[i];

@@ -67,6 +67,8 @@ typedef struct cairn_tree_options {
     bool is_step;
     /* If the program is a launcher that runs natively: cairn_journal_gap_path. Otherwise NULL. */
     const char *native_gap;
+    /* For standard output and standard error: cairn_output_gate.progress_path, or NULL. */
+    const char *output_progress[2];
     /* Pairs of variables, "NAME=VALUE", that end with NULL; or NULL. A new program that has the
      * first of a pair gets the second instead, or loses the variable if that is only "NAME". */
     const char *const *renewals;

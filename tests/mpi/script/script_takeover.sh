@@ -26,7 +26,7 @@ for way in 'appends >>f' 'patches >>f' 'patches >g'; do
     at_record 1 && ask snapshot
     at_record 3 && kill_job
     begin_line "\$c writer $way" && expect_file "${way: -1}"
-    expect_no_text "$err" warning "$what"
+    [[ $way = patches* ]] || expect_no_text "$err" warning "$what"
 done
 
 for again in '$c writer appends >f' '$c writer appends >>f' "$cairn resume $dir >>f"; do
@@ -75,12 +75,53 @@ for last in 'own 0' 'own 340' 'own 325' 'zeros 325'; do
     done
 done
 
-compare "text that follows a killed job's patched file is set aside" 'exec $c writer patches >f'
-at_record 1 && ask snapshot && kill_job
-printf '%100s\nmine\n' '' >>"$work/f"
-begin_line '$c writer patches >>f' && expect_file
-expect_text "$err" 'warning: .*is kept in .*doubtful' "$what"
-grep -qx mine "$dir"/transparent/*/output/doubtful-* || fail "$what: it is lost"
+expect_kept() {
+    cmp "$room/found" "$(sed -n 's/.*warning: .* is kept in //p' "$err")" || fail "$what: text is lost"
+}
+
+# It shortens its file, so that text which is added lies where the copy has the program's.
+write shortener <<'END'
+#!/bin/sh
+seq 1000 && gate 1 && gate 2 >/dev/stdout
+END
+for way in 'is killed' 'has no place for it' 'only loses its program'; do
+    compare "a patched file is kept before it is corrected: Cairn $way" 'exec $c shortener >f'
+    await_text "$work/f" 'phase 1' && ask snapshot
+    touch "$gates/1" && await_text "$work/f" 'phase 2'
+    [[ $way = only* ]] || kill_job
+    echo mine >>"$work/f" && cp "$work/f" "$room/found"
+    if [[ $way = has* ]]; then
+        "${as_user[@]}" mkdir -m 500 "$dir/unclaimed"
+        begin_line '$c shortener >>f' && open_gates && finish
+        expect_code 73 "$what"
+        expect_text "$err" 'cannot be kept in .*unclaimed' "$what"
+        cmp "$room/found" "$work/f" || fail "$what: the file has changed"
+        chmod u+w "$dir/unclaimed"
+    fi
+    if [[ $way = only* ]]; then kill_program 0 gate; else begin_line '$c shortener >>f'; fi
+    expect_file && expect_kept
+done
+
+# It never pauses for long, so the copy lacks its last lines whenever it is killed.
+write stamper <<END
+#!/usr/bin/python3 -S
+import itertools, os, time
+for number in itertools.count(1):
+    os.write(1, b"%d at %d\n" % (number, time.time_ns()))
+    if number >= 600 and os.path.exists("$gates/1"):
+        break
+    time.sleep(0.0005)
+END
+for errors in '' '2>&1'; do
+    afresh "a killed job's last lines with time stamps are replaced $errors"
+    begin_line "exec \$c stamper >f $errors"
+    await_text "$work/f" '^100 at' && ask snapshot
+    await_text "$work/f" "^$(($(wc -l <"$work/f") + 200)) at" && kill_job
+    open_gates && begin_line "\$c stamper >>f $errors" && finish
+    expect_code 0 "$what"
+    grep -v '^cairn: ' "$work/f" | awk '$1 != NR { wrong++ } END { exit wrong || NR < 600 }' || fail "$what: lines are wrong"
+    ! grep warning "$err" "$work/f" || fail "$what: Cairn warns"
+done
 
 # A snapshot that fails makes Cairn warn.
 compare "a warning in the same file stays, and is not taken for output" '$c sh -c "gate 1; gate 2; gate 3" >f 2>&1'

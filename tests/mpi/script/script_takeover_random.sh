@@ -41,7 +41,8 @@ for ((round = 0; round < ${ROUNDS:-3}; round++)); do
         begin_line "$command ${redirections[RANDOM % 3]}"
         await "the resume" has_computed "$life"
     done
-    ends_alike
+    expect_file f
+    ! grep warning "$err" | grep -v 'is kept in .*/unclaimed/' || fail "$what: Cairn warns"
 done
 expect_none_left "the end"
 report

@@ -444,7 +444,7 @@ struct pollfd cairn_destination_event(const cairn_destination *d)
 
 static cairn_direct_span locate(const cairn_destination *d, uint64_t bytes)
 {
-    return cairn_direct_locate(d->direct, d->direct->last[CAIRN_DIRECT_FILE].at + bytes);
+    return cairn_direct_locate(d->direct, d->direct->file.base + bytes);
 }
 
 cairn_status cairn_destination_capacity(cairn_destination *d, size_t *bytes, cairn_error *error)
@@ -475,7 +475,7 @@ cairn_status cairn_destination_add(cairn_destination *d, uint32_t rank, cairn_ou
 
     d->text.failed = d->text.failed || piece == NULL;
     if (start == 0 && cairn_destination_is_direct(d)) {
-        d->direct_offset = locate(d, from.bytes).at;
+        d->direct_offset = locate(d, from.bytes).offset;
     }
     if (!d->is_file && piece != NULL && cairn_pack_ok(&d->text)) {
         const cairn_output_stored_reader stored = cairn_output_store_reader(&d->readers[rank]);

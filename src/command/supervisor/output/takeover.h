@@ -15,7 +15,7 @@ cairn_status cairn_takeover_choose(cairn_direct *record, const char *directory, 
 /* Whether the program has had the file, and the takeover is yet to come. */
 bool cairn_takeover_is_due(const cairn_destination *d);
 /* Records all that the program has written as shown. `is_late`: an earlier supervisor has died
- * before it could do so, and `d` may be another destination. */
+ * before it could do so, and `d` may be another destination. `error` must not be NULL. */
 cairn_status cairn_takeover(cairn_destination *d, bool is_late, cairn_error *error);
 /* Records the text that a late takeover has left unproved as shown, as far as the program has printed
  * it again. False: only the rest of its last line can tell. The thread must be idle, and a failure
@@ -23,8 +23,7 @@ cairn_status cairn_takeover(cairn_destination *d, bool is_late, cairn_error *err
 bool cairn_takeover_prove(cairn_destination *d, bool has_ended);
 /* The program has rolled back. Moves the position to where its output continues. */
 void cairn_takeover_continue(cairn_destination *d);
-/* At the end of the run: gives the file the position that the program has left in its proxy, and
- * warns if text that a late takeover has taken for the program's has not come again. */
+/* At the end of the run: gives the file the position that the program has left in its proxy. */
 void cairn_takeover_end(cairn_destination *d);
 
 #endif

@@ -1,12 +1,19 @@
-/* An outlet whose program writes to a regular file: the user's own in the first launch, and a proxy
+/* Follows a program that writes to a regular file: the user's own in the first launch, and a proxy
  * in DIR afterwards (docs/internals/direct-output.md).
  *
- * The file's growth is read like a pipe, so the rank's file is a copy of each byte as it first
- * appeared. The journal reports all other changes, and patches.c saves those. */
+ * A snapshot needs that output in the rank's file, which is called the *copy* here. So the file's
+ * growth is read like a pipe, and the copy has each byte as it first appeared. Appends pass the gate
+ * (image/output_gate.h), and the journal reports every other change before it is made. From the two
+ * the mirror keeps:
+ *
+ *   - one range that covers all changes other than appends, which patches.c saves;
+ *   - the *own end*, where the program's calls have left the end of the file. A longer file has
+ *     another writer, and a shorter one may have met a full disk. */
 #include "transparent/companion/streams/parts.h"
 
 #include "foundation/os/durable.h"
 #include "foundation/os/file.h"
+#include "foundation/os/host/filesystem.h"
 #include "foundation/os/host/space.h"
 #include "foundation/os/notify.h"
 #include "foundation/os/proc.h"
@@ -25,17 +32,17 @@
 #define BACKLOG_BYTES ((uint64_t)4 << 20)
 #define FULL_BYTES    ((uint64_t)64 << 10) /* a disk may refuse a write although so many are free */
 
-uint64_t mirror_base(const stream_outlet *o)
-{
-    return o->mirror.record.last[CAIRN_DIRECT_FILE].at;
-}
-
 /* On NFS, fstat would wait for the program's writes to reach the server. */
-uint64_t mirror_end(const stream_outlet *o)
+static uint64_t file_size(const stream_outlet *o)
 {
     const off_t size = lseek(o->connection.ours, 0, SEEK_END);
 
-    return cairn_direct_place_of(&o->mirror.record, size > 0 ? (uint64_t)size : 0);
+    return size > 0 ? (uint64_t)size : 0;
+}
+
+uint64_t mirror_end(const stream_outlet *o)
+{
+    return cairn_direct_place_of(&o->mirror.record, file_size(o));
 }
 
 static uint64_t next_place(const stream_outlet *o)
@@ -43,10 +50,25 @@ static uint64_t next_place(const stream_outlet *o)
     return mirror_base(o) + o->written.bytes + o->held.bytes;
 }
 
+static uint64_t own_end(const stream_mirror *m)
+{
+    return m->announced + (m->gate != NULL ? m->gate->passed : 0);
+}
+
+/* Only the takeover of the user's file needs these events. */
 static void note_once(stream_mirror *m, cairn_direct_kind kind, cairn_error *error)
 {
     if (cairn_direct_is_on(&m->record) && !m->record.has[kind] && error->status == CAIRN_OK) {
-        (void)cairn_direct_add(&m->record, kind, (cairn_direct_span){0}, error);
+        (void)cairn_direct_add(&m->record, (cairn_direct_event){.kind = kind}, error);
+    }
+}
+
+/* A record that is missing or out of date only proves nothing, so a failure is ignored. */
+static void note_progress(const stream_mirror *m, uint64_t from)
+{
+    if (m->progress >= 0) {
+        (void)cairn_write_at(m->progress, &(cairn_direct_progress){from, own_end(m)}, sizeof(cairn_direct_progress), 0,
+                             "", NULL);
     }
 }
 
@@ -60,15 +82,8 @@ int mirror_reopen(int fd, int flags)
 }
 
 /* The program may overwrite what the file has beyond its position, so that is saved first. */
-static void connect_file(stream_outlet *o, int given, cairn_error *error)
+static void copy_old_contents(stream_outlet *o, cairn_error *error)
 {
-    o->connection = (stream_connection){mirror_reopen(given, O_RDONLY), fcntl(given, F_DUPFD_CLOEXEC, 0)};
-    if (o->connection.ours < 0 || o->connection.theirs < 0) {
-        stream_fail(error, outlet_name(o), "open");
-        return;
-    }
-    patches_keep_preceding(o, error);
-    o->mirror.announced = mirror_base(o) + o->mirror.record.last[CAIRN_DIRECT_FILE].bytes;
     while (outlet_read(o, error) > 0) {
         outlet_store(o, error);
     }
@@ -78,23 +93,41 @@ static void connect_file(stream_outlet *o, int given, cairn_error *error)
     }
 }
 
-/* The proxy has no name, so it goes with the launch. An image may have mapped the file, and can
- * then be restored only from a descriptor that can read. */
-static void connect_proxy(stream_outlet *o, cairn_error *error)
+/* Agents map the file only where a store into it cannot raise SIGBUS. */
+static void create_progress(stream_mirror *m, const char *directory)
 {
-    const int mode = o->mirror.loaded.bytes > 0 ? O_RDWR : (int)o->mirror.record.last[CAIRN_DIRECT_STARTED].bytes;
-    char path[CAIRN_PATH_BYTES];
+    (void)cairn_rundir_child(m->shared_progress, directory, RUNDIR_PROGRESS, 0, NULL);
+    m->progress = open(m->shared_progress, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
+    note_progress(m, own_end(m));
+    if (!cairn_fs_overwrites_in_place(cairn_fs_type(m->progress))) {
+        m->shared_progress[0] = '\0';
+    }
+}
 
-    (void)cairn_rundir_child(path, o->file.directory, RUNDIR_PROXY, 0, NULL);
-    o->connection.ours = open(path, O_RDWR | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
-    o->connection.theirs = open(path, mode | O_CLOEXEC);
-    if (o->connection.ours < 0 || o->connection.theirs < 0 || unlink(path) != 0) {
-        stream_fail(error, path, "create");
+static void connect_file(stream_outlet *o, cairn_error *error)
+{
+    stream_mirror *const m = &o->mirror;
+    const int given = outlet_given(o);
+    struct stat about;
+
+    if (m->record.has[CAIRN_DIRECT_STARTED] || m->loaded.bytes > 0) { /* the takeover is missing */
+        (void)cairn_fail(error, CAIRN_E_CORRUPT, "%s is incomplete", m->record.path);
         return;
     }
-    patches_restore(o, error);
-    patches_check(o, error);
-    o->mirror.announced = mirror_end(o);
+    o->connection = (stream_connection){mirror_reopen(given, O_RDONLY), fcntl(given, F_DUPFD_CLOEXEC, 0)};
+    if (o->connection.ours < 0 || o->connection.theirs < 0 || fstat(given, &about) != 0) {
+        stream_fail(error, outlet_name(o), "open");
+        return;
+    }
+    const cairn_direct_start start = {about.st_ino, (unsigned)fcntl(given, F_GETFL) & O_ACCMODE};
+
+    m->announced = mirror_base(o) + m->record.file.old_bytes;
+    create_progress(m, o->file.directory);
+    proxy_keep_preceding(o, error);
+    copy_old_contents(o, error);
+    if (error->status == CAIRN_OK) {
+        (void)cairn_direct_add(&m->record, (cairn_direct_event){CAIRN_DIRECT_STARTED, .start = start}, error);
+    }
 }
 
 void mirror_connect(stream_outlet *o, cairn_error *error)
@@ -103,29 +136,53 @@ void mirror_connect(stream_outlet *o, cairn_error *error)
     struct stat about = {0};
 
     o->capacity = STREAM_HELD_BYTES;
-    if (!cairn_direct_is_on(&m->record)) {
-        connect_proxy(o, error);
-    } else if (m->record.has[CAIRN_DIRECT_STARTED] || m->loaded.bytes > 0) {
-        (void)cairn_fail(error, CAIRN_E_CORRUPT, "%s is incomplete", m->record.path);
+    if (cairn_direct_is_on(&m->record)) {
+        connect_file(o, error);
     } else {
-        connect_file(o, outlet_given(o), error);
+        proxy_connect(o, error);
+        m->announced = mirror_end(o);
     }
     (void)fstat(o->connection.ours, &about);
     m->device = about.st_dev;
     m->inode = about.st_ino;
-    if (cairn_direct_is_on(&m->record) && error->status == CAIRN_OK) {
-        const uint64_t mode = (unsigned)fcntl(o->connection.theirs, F_GETFL) & O_ACCMODE;
-
-        (void)cairn_direct_add(&m->record, CAIRN_DIRECT_STARTED, (cairn_direct_span){about.st_ino, mode}, error);
-    }
 }
 
-/* ---------------------------------------------------------------- following the file */
+/* ---------------------------------------------------------------- reading the growth */
 
-/* The place beyond which no write of the program has gone. */
-static uint64_t own_end(const stream_mirror *m)
+/* Returns whether the supervisor has written new messages to the file. Each one that has been seen
+ * there has its event once the lock is free. */
+static bool learn_of_messages(stream_mirror *m, cairn_error *error)
 {
-    return m->announced + (m->gate != NULL ? m->gate->passed : 0);
+    const size_t known = m->record.message_count;
+
+    if (m->gets_messages) {
+        (void)cairn_direct_lock(&m->record);
+        (void)cairn_direct_refresh(&m->record, error);
+        cairn_direct_unlock(&m->record);
+    }
+    return m->record.message_count != known;
+}
+
+/* The size is read first, since a write is counted before it is made. */
+void mirror_look_for_others(stream_outlet *o, cairn_error *error)
+{
+    stream_mirror *const m = &o->mirror;
+
+    if (!m->is_on || o->has_ended) {
+        return;
+    }
+    const uint64_t size = file_size(o);
+
+    if (cairn_direct_place_of(&m->record, size) <= own_end(m) || size == m->size_before_cut) {
+        return;
+    }
+    if (m->gate != NULL) {
+        m->gate->next_offset = 0;
+    }
+    (void)learn_of_messages(m, error);
+    if (cairn_direct_place_of(&m->record, size) > own_end(m)) {
+        note_once(m, CAIRN_DIRECT_MIXED, error);
+    }
 }
 
 static bool is_disk_full(const stream_outlet *o)
@@ -138,17 +195,19 @@ static bool is_disk_full(const stream_outlet *o)
 }
 
 /* Most programs ignore a failed write, and no snapshot may keep the gap. Only an agent sees the
- * result of a write, so for other calls the file's size must tell. */
+ * result of a write, so for other calls the file's size must tell. All of the file has been read. */
 static void check_space(stream_outlet *o, cairn_error *error)
 {
     stream_mirror *const m = &o->mirror;
-    const uint64_t missing = own_end(m) - next_place(o);
+    const int64_t missing = (int64_t)(own_end(m) - next_place(o));
     int failure = m->gate != NULL ? m->gate->failure : 0;
 
-    if (failure == 0 && (int64_t)missing > (int64_t)m->excused && is_disk_full(o)) {
+    if (failure == 0 && missing > m->excused && is_disk_full(o)) {
         failure = ENOSPC;
     }
-    m->excused = cairn_monotonic() - m->active_at > IDLE_SECONDS ? missing : m->excused;
+    if (cairn_monotonic() - m->active_at > IDLE_SECONDS) {
+        m->excused = missing;
+    }
     if (failure != 0 && cairn_direct_is_on(&m->record)) {
         (void)cairn_fail(error, CAIRN_E_IO, "%s: %s", outlet_name(o), strerror(failure));
     } else if (failure != 0) {
@@ -160,10 +219,11 @@ static void check_space(stream_outlet *o, cairn_error *error)
 static void check_hole(stream_outlet *o, const char *chunk, size_t bytes)
 {
     stream_mirror *const m = &o->mirror;
-    char before = 1;
+    const bool may_be_hole = chunk[0] == '\0' && m->last_byte != '\0' && !mirror_is_patched(o);
+    char before = m->last_byte;
 
-    if (chunk[0] == '\0' && m->last_byte != '\0' && m->changed_to == 0 &&
-        cairn_direct_read(&m->record, o->connection.ours, &before, 1, next_place(o) - 1) == 1 && before == '\0') {
+    if (may_be_hole && cairn_direct_read(&m->record, o->connection.ours, &before, 1, next_place(o) - 1) == 1 &&
+        before == '\0') {
         cairn_notify(CAIRN_WARNING, "the file of %s was emptied, and its newest lines are missing from %s too",
                      outlet_name(o), o->file.path);
     }
@@ -173,28 +233,20 @@ static void check_hole(stream_outlet *o, const char *chunk, size_t bytes)
 ssize_t mirror_read(stream_outlet *o, char *chunk, cairn_error *error)
 {
     stream_mirror *const m = &o->mirror;
-    const size_t messages = m->record.message_count;
-    const ssize_t got = cairn_direct_read(&m->record, o->connection.ours, chunk, STREAM_CHUNK_BYTES, next_place(o));
+    ssize_t got;
 
-    if (got == 0) {
-        check_space(o, error);
-    }
-    if (got <= 0) {
+    do {
+        got = cairn_direct_read(&m->record, o->connection.ours, chunk, STREAM_CHUNK_BYTES, next_place(o));
+    } while (got > 0 && learn_of_messages(m, error));
+    if (got < 0) {
         return got;
     }
-    if (m->gets_messages) { /* one that was read has its event once the lock is free */
-        (void)cairn_direct_lock(&m->record);
-        (void)cairn_direct_refresh(&m->record, error);
-        cairn_direct_unlock(&m->record);
-    }
-    if (m->record.message_count != messages) {
-        errno = EINTR;
-        return -1;
+    mirror_look_for_others(o, error);
+    if (got == 0) {
+        check_space(o, error);
+        return 0;
     }
     check_hole(o, chunk, (size_t)got);
-    if (next_place(o) + (uint64_t)got > own_end(m) && m->changed_to == 0) {
-        note_once(m, CAIRN_DIRECT_MIXED, error);
-    }
     m->active_at = cairn_monotonic();
     return got;
 }
@@ -208,9 +260,9 @@ double mirror_due(stream_outlet *o)
         return INFINITY;
     }
     if (now - m->active_at < IDLE_SECONDS) {
-        return o->read_at <= 0 && o->held.bytes < STREAM_HELD_BYTES && mirror_end(o) > next_place(o) + STREAM_HELD_BYTES
-                   ? now
-                   : now + POLL_SECONDS;
+        const bool can_read = o->read_at <= 0 && o->held.bytes < STREAM_HELD_BYTES;
+
+        return can_read && mirror_end(o) > next_place(o) + STREAM_HELD_BYTES ? now : now + POLL_SECONDS;
     }
     if (m->gate != NULL) {
         m->gate->allowed = 0;
@@ -218,40 +270,61 @@ double mirror_due(stream_outlet *o)
     return now + IDLE_SECONDS;
 }
 
-void mirror_note_change(stream_outlet *o, const cairn_stream_change *change, cairn_error *error)
-{
-    stream_mirror *const m = &o->mirror;
-    const uint64_t from = cairn_direct_place_of(&m->record, change->offset);
-    const uint64_t end = cairn_direct_place_of(&m->record, change->size);
-
-    /* Another process may have appended since the journal has looked. A write beyond the end leaves
-     * a hole, which one that has passed already may fill at any time. */
-    if (change->is_mapping || from < end || (from > end && from > mirror_end(o) && from > next_place(o))) {
-        const uint64_t to = change->bytes < INT64_MAX ? change->offset + change->bytes : INT64_MAX;
-        const uint64_t first = from < end ? from : end;
-
-        m->changed_from = m->changed_to == 0 || first < m->changed_from ? first : m->changed_from;
-        m->changed_to = to > m->changed_to ? to : m->changed_to;
-        note_once(m, CAIRN_DIRECT_PATCHED, error);
-        patches_check(o, error);
-    } else if (change->bytes < INT64_MAX) {
-        m->announced += change->bytes;
-    }
-    if (m->gate != NULL) {
-        m->gate->allowed = m->gate->passed + ALLOWED_BYTES;
-    }
-    m->active_at = cairn_monotonic();
-}
-
 bool mirror_lags(const stream_outlet *o, uint64_t size)
 {
     return !o->has_ended && cairn_direct_place_of(&o->mirror.record, size) > next_place(o) + BACKLOG_BYTES;
 }
 
-void mirror_drop(const stream_outlet *o)
+/* ---------------------------------------------------------------- the calls that are stopped */
+
+/* Another process may have appended since the journal has looked at the size. But a write beyond the
+ * present end leaves a hole, which one that has passed already may fill at any time. */
+static bool is_append(const stream_outlet *o, const cairn_stream_change *change)
 {
-    if (o->mirror.is_on && !cairn_direct_is_on(&o->mirror.record) && o->mirror.changed_to == 0) {
-        (void)fallocate(o->connection.ours, FALLOC_FL_PUNCH_HOLE | FALLOC_FL_KEEP_SIZE, 0,
-                        (off_t)(mirror_base(o) + o->spool.start));
+    const uint64_t from = cairn_direct_place_of(&o->mirror.record, change->offset);
+    const uint64_t end = cairn_direct_place_of(&o->mirror.record, change->size);
+
+    if (change->is_mapping || from < end) {
+        return false;
     }
+    return from == end || from <= mirror_end(o) || from <= next_place(o);
+}
+
+static void note_patch(stream_outlet *o, const cairn_stream_change *change, cairn_error *error)
+{
+    stream_mirror *const m = &o->mirror;
+    const bool reaches_end = change->bytes >= INT64_MAX;
+    const uint64_t to = reaches_end ? INT64_MAX : change->offset + change->bytes;
+    const uint64_t from = cairn_direct_place_of(&m->record, stream_least(change->offset, change->size));
+
+    m->changed_from = mirror_is_patched(o) ? stream_least(from, m->changed_from) : from;
+    m->changed_to = to > m->changed_to ? to : m->changed_to;
+    if (reaches_end && !change->is_mapping) {
+        m->announced -= cairn_direct_place_of(&m->record, change->size) - from;
+        m->size_before_cut = change->size;
+    } else if (to > change->size && !change->is_mapping) {
+        m->announced += to - change->size;
+    }
+    note_once(m, CAIRN_DIRECT_PATCHED, error);
+    proxy_check(o, error);
+}
+
+void mirror_note_change(stream_outlet *o, const cairn_stream_change *change, cairn_error *error)
+{
+    stream_mirror *const m = &o->mirror;
+    const uint64_t end_before = own_end(m);
+
+    if (!is_append(o, change)) {
+        mirror_look_for_others(o, error); /* the patch may hide their text */
+        note_patch(o, change, error);
+    } else if (change->bytes < INT64_MAX) {
+        m->announced += change->bytes;
+    }
+    note_progress(m, end_before);
+    if (m->gate != NULL) {
+        m->gate->announced = m->announced;
+        m->gate->next_offset = 0;
+        m->gate->allowed = m->gate->passed + ALLOWED_BYTES;
+    }
+    m->active_at = cairn_monotonic();
 }

@@ -1,5 +1,6 @@
 #include "transparent/companion/streams/parts.h"
 
+#include "foundation/base/checksum.h"
 #include "foundation/os/durable.h"
 #include "foundation/os/file.h"
 #include "foundation/os/given.h"
@@ -243,7 +244,7 @@ static bool drop(stream_outlet *o, cairn_output_position end, cairn_error *error
     may_drop = may_drop && cairn_output_note_start(&o->file, end);
     if (may_drop) {
         cairn_spool_drop(&o->spool, o->file.path, end.bytes);
-        mirror_drop(o);
+        proxy_drop(o);
     }
     return may_drop;
 }
@@ -252,7 +253,7 @@ static bool drop(stream_outlet *o, cairn_output_position end, cairn_error *error
  * only by way of the whole copy. */
 static bool must_stay(const stream_outlet *o)
 {
-    const bool is_patched = o->mirror.changed_to > 0 && !cairn_direct_is_on(&o->mirror.record);
+    const bool is_patched = mirror_has_proxy(o) && mirror_is_patched(o);
     char path[CAIRN_PATH_BYTES];
 
     (void)cairn_rundir_child(path, o->file.directory, RUNDIR_OWED, 0, NULL);
@@ -343,11 +344,49 @@ void outlet_notify(stream_outlet *o, cairn_error *error)
     o->owes_notice = !cairn_output_notify(&o->file, STDOUT_FILENO);
 }
 
+void outlet_write_checked(const stream_outlet *o, cairn_rundir_entry entry, cairn_pack *data, cairn_error *error)
+{
+    char path[CAIRN_PATH_BYTES];
+
+    if (error->status != CAIRN_OK) {
+        return;
+    }
+    (void)cairn_rundir_child(path, o->file.directory, entry, 0, NULL);
+    cairn_pack_u64(data, cairn_digest_of(data->data, data->bytes).low);
+    if (!cairn_pack_ok(data)) {
+        (void)cairn_fail_errno(error, ENOMEM, path, "write");
+        return;
+    }
+    (void)cairn_replace_file(path, data->data, data->bytes, error);
+}
+
+char *outlet_read_checked(const stream_outlet *o, cairn_rundir_entry entry, size_t *bytes, cairn_error *error)
+{
+    char path[CAIRN_PATH_BYTES];
+    char *data = NULL;
+    size_t size = 0;
+
+    (void)cairn_rundir_child(path, o->file.directory, entry, 0, NULL);
+    if (access(path, F_OK) != 0 || cairn_file_read(path, SIZE_MAX, &data, &size, error) != CAIRN_OK) {
+        return NULL;
+    }
+    *bytes = size - stream_least(size, sizeof(uint64_t));
+    cairn_unpack checksum = {.data = (uint8_t *)data, .bytes = size, .at = *bytes};
+
+    if (cairn_unpack_u64(&checksum) != cairn_digest_of(data, *bytes).low) {
+        (void)cairn_fail(error, CAIRN_E_CORRUPT, "%s is damaged", path);
+        free(data);
+        return NULL;
+    }
+    return data;
+}
+
 void outlet_close(stream_outlet *o)
 {
     repeat_free(o->repeat);
     stream_disconnect(&o->connection);
     cairn_direct_close(&o->mirror.record);
+    cairn_close(&o->mirror.progress);
     free(o->mirror.loaded.data);
     free(o->held.data);
     cairn_close(&o->file.fd);

@@ -7,6 +7,7 @@
 #include "foundation/os/rank/mpi_family.h"
 #include "foundation/rundir/direct.h"
 #include "foundation/rundir/output.h"
+#include "foundation/rundir/paths.h"
 #include "foundation/rundir/spool.h"
 #include "foundation/rundir/stdin/feed.h"
 #include "foundation/rundir/terminal.h"
@@ -24,6 +25,11 @@ typedef struct stream_connection {
     int ours, theirs;
 } stream_connection;
 
+static inline uint64_t stream_least(uint64_t a, uint64_t b)
+{
+    return a < b ? a : b;
+}
+
 /* --- connection.c --- */
 /* Keeps an error of the system call that has just failed. */
 void stream_fail(cairn_error *error, const char *path, const char *what);
@@ -40,12 +46,15 @@ typedef struct stream_mirror {
     bool gets_messages;                /* of the supervisor */
     _Atomic uint64_t device, inode;    /* are read without the mutex */
     cairn_output_gate *gate;           /* NULL while there is no tree */
-    uint64_t announced;                /* the file's first end, plus the bytes of the appends that were stopped */
-    uint64_t excused;                  /* of those and the gate's, so many never came although the disk had space */
+    uint64_t announced;                /* the file's first end, plus what the stopped calls have added */
+    int64_t excused;                   /* so many bytes before the own end never came, although there was space */
+    uint64_t size_before_cut;          /* the file has it until its newest truncation is carried out */
     uint64_t changed_from, changed_to; /* places that may differ from the rank's file */
     uint64_t left_out;                 /* the proxy lacks so many bytes of that */
     char last_byte;                    /* that was read */
     double active_at;
+    int progress;                           /* RUNDIR_PROGRESS, or -1 */
+    char shared_progress[CAIRN_PATH_BYTES]; /* its path if agents may map it, or "" */
     bool is_final;     /* the program has ended, and the rank's file has its patches */
     cairn_pack loaded; /* from a snapshot */
 } stream_mirror;
@@ -94,11 +103,35 @@ double outlet_give_way(stream_outlet *o, cairn_error *error);
 void outlet_note_synced(stream_outlet *o, cairn_output_position synced, cairn_error *error);
 void outlet_flush(stream_outlet *o, cairn_error *error);
 void outlet_notify(stream_outlet *o, cairn_error *error);
+/* A file of the outlet's directory that ends with a checksum, which is added to `data`. */
+void outlet_write_checked(const stream_outlet *o, cairn_rundir_entry entry, cairn_pack *data, cairn_error *error);
+/* Returns its contents, to be freed, or NULL. */
+char *outlet_read_checked(const stream_outlet *o, cairn_rundir_entry entry, size_t *bytes, cairn_error *error);
 void outlet_close(stream_outlet *o);
 
 /* --- mirror.c: reads a regular file like a pipe. Places are as in rundir/direct.h. --- */
-/* The places of the program's first byte, and of the file's end. */
-uint64_t mirror_base(const stream_outlet *o);
+/* The place of the program's first byte. */
+static inline uint64_t mirror_base(const stream_outlet *o)
+{
+    return o->mirror.record.file.base;
+}
+
+static inline uint64_t mirror_copy_end(const stream_outlet *o)
+{
+    return mirror_base(o) + o->written.bytes;
+}
+
+static inline bool mirror_is_patched(const stream_outlet *o)
+{
+    return o->mirror.changed_to > 0;
+}
+
+static inline bool mirror_has_proxy(const stream_outlet *o)
+{
+    return o->mirror.is_on && !cairn_direct_is_on(&o->mirror.record);
+}
+
+/* The place of the file's end. */
 uint64_t mirror_end(const stream_outlet *o);
 int mirror_reopen(int fd, int flags);
 /* Makes the connection, after the rank's file has rolled back. */
@@ -110,20 +143,29 @@ double mirror_due(stream_outlet *o);
 void mirror_note_change(stream_outlet *o, const cairn_stream_change *change, cairn_error *error);
 /* Whether much of a file of this size is yet to be read. */
 bool mirror_lags(const stream_outlet *o, uint64_t size);
-/* Drops from a proxy what the rank's file has dropped. */
-void mirror_drop(const stream_outlet *o);
+/* Records it if the file has grown by more than the program has written. */
+void mirror_look_for_others(stream_outlet *o, cairn_error *error);
 
-/* --- patches.c: the other changes of that file --- */
+/* --- proxy.c: the file that stands in for the user's after a rollback --- */
 /* Keeps the text that precedes the program's own in the user's file, for later proxies. */
-void patches_keep_preceding(const stream_outlet *o, cairn_error *error);
+void proxy_keep_preceding(const stream_outlet *o, cairn_error *error);
+/* Gives the user's file what the program has changed in that text, which the supervisor never writes. */
+void proxy_pass_preceding(const stream_outlet *o, cairn_error *error);
+void proxy_connect(stream_outlet *o, cairn_error *error);
+/* Fails if the program changes a part of its proxy that a full disk has cost. */
+void proxy_check(const stream_outlet *o, cairn_error *error);
+/* Drops from a proxy what the rank's file has dropped. */
+void proxy_drop(const stream_outlet *o);
+
+/* --- patches.c: the changes other than appends --- */
 /* The program is stopped, and the outlet is drained. */
 void patches_save(const stream_outlet *o, cairn_pack *state, cairn_error *error);
 /* Precedes the rollback of the rank's file. One to the start keeps the file's old contents. */
 void patches_prepare_rollback(stream_outlet *o, cairn_error *error);
-/* Fills a new proxy. */
+/* Takes the changed range from the snapshot, and returns the program's position. */
+uint64_t patches_load(stream_outlet *o);
+/* Applies the snapshot's patches to a new proxy, and frees them. */
 void patches_restore(stream_outlet *o, cairn_error *error);
-/* Fails if the program changes a part of its proxy that a full disk has cost. */
-void patches_check(const stream_outlet *o, cairn_error *error);
 /* The program has ended by itself, and the outlet is drained. */
 void patches_finish(stream_outlet *o, cairn_error *error);
 

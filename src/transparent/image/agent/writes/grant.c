@@ -1,5 +1,7 @@
 /* The process's mapping of the journal's table. A write is announced in its grant before the kernel
- * makes it, and counted afterwards, so the table is right whenever the process is killed. */
+ * makes it, and counted afterwards, so the table is right whenever the process is killed.
+ *
+ * A page for the progress of each output gate follows the table, and is mapped and dropped with it. */
 #include "transparent/image/agent/writes/writes.h"
 
 #include "transparent/image/container/holder.h"
@@ -37,6 +39,11 @@ static own_part own_parts[CAIRN_GRANTS];
 
 /* ---------------------------------------------------------------- the table */
 
+static uint64_t progress_offset(unsigned gate)
+{
+    return sizeof(cairn_grants) + (gate * CAIRN_MOST_PAGE_BYTES);
+}
+
 uint64_t cairn_grants_epoch(void)
 {
     const cairn_grants *now = table;
@@ -58,7 +65,7 @@ void cairn_grants_drop(void)
 {
     if (is_mapped) {
         epoch_base += (table->epoch | 1U) + 1;
-        (void)CAIRN_SYSTEM_CALL(SYS_mmap, table, sizeof *table, PROT_READ | PROT_WRITE,
+        (void)CAIRN_SYSTEM_CALL(SYS_mmap, table, progress_offset(CAIRN_OUTPUT_GATES), PROT_READ | PROT_WRITE,
                                 MAP_PRIVATE | MAP_ANONYMOUS | MAP_FIXED, -1);
     }
     is_mapped = is_refused = false;
@@ -77,14 +84,26 @@ static void *reusable_address(void)
 }
 
 /* The name may be a link to a directory of all users. */
-static bool is_table(long fd)
+static bool has_own_file(long fd, size_t bytes)
 {
     struct stat about = {0};
 
-    return CAIRN_SYSTEM_CALL(SYS_fstat, fd, &about) == 0 && about.st_size == sizeof *table &&
+    return CAIRN_SYSTEM_CALL(SYS_fstat, fd, &about) == 0 && (size_t)about.st_size == bytes &&
            about.st_uid == (uid_t)CAIRN_SYSTEM_CALL(SYS_geteuid);
 }
 
+static bool map_file(const char *path, size_t bytes, long address)
+{
+    const long fd = CAIRN_SYSTEM_CALL(SYS_openat, cairn_marked(CAIRN_MARK_AGENT, AT_FDCWD), path, O_RDWR | O_CLOEXEC);
+    const bool is_done = has_own_file(fd, bytes) &&
+                         CAIRN_SYSTEM_CALL(SYS_mmap, address, bytes, PROT_READ | PROT_WRITE, MAP_SHARED | MAP_FIXED,
+                                           cairn_marked(CAIRN_MARK_AGENT, (int)fd)) == address;
+
+    (void)CAIRN_SYSTEM_CALL(SYS_close, fd);
+    return is_done;
+}
+
+/* A page of progress that has no file stays private, and is then written in vain. */
 static bool map_table(uint64_t name)
 {
     static char path[sizeof cairn_self.control->kept_links.directory + 64];
@@ -96,22 +115,36 @@ static bool map_table(uint64_t name)
         end = cairn_agent_digits(stpcpy(end, "-"), (int32_t)number);
     }
     *end = '\0';
-    const long fd = CAIRN_SYSTEM_CALL(SYS_openat, cairn_marked(CAIRN_MARK_AGENT, AT_FDCWD), path, O_RDWR | O_CLOEXEC);
+    const long reused = (long)reusable_address();
+    const long address = reused != 0 ? reused
+                                     : CAIRN_SYSTEM_CALL(SYS_mmap, 0, progress_offset(CAIRN_OUTPUT_GATES),
+                                                         PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS, -1);
 
-    if (!is_table(fd)) {
-        (void)CAIRN_SYSTEM_CALL(SYS_close, fd);
+    if (address < 0) {
         return false;
     }
-    const void *wanted = reusable_address();
-    const long address =
-        CAIRN_SYSTEM_CALL(SYS_mmap, wanted, sizeof *table, PROT_READ | PROT_WRITE,
-                          MAP_SHARED | (wanted != NULL ? MAP_FIXED : 0), cairn_marked(CAIRN_MARK_AGENT, (int)fd));
-
-    (void)CAIRN_SYSTEM_CALL(SYS_close, fd);
-    if (address > 0) {
-        table = (cairn_grants *)address;
+    table = (cairn_grants *)address;
+    if (!map_file(path, sizeof *table, address)) {
+        return false;
     }
-    return address > 0;
+    for (unsigned i = 0; i < CAIRN_OUTPUT_GATES; i++) {
+        const char *const progress = cairn_self.control->output_gates[i].progress_path;
+
+        if (progress[0] != '\0') {
+            (void)map_file(progress, sizeof(cairn_direct_progress), address + (long)progress_offset(i));
+        }
+    }
+    return true;
+}
+
+volatile cairn_direct_progress *cairn_grants_progress(unsigned gate)
+{
+    static cairn_direct_progress unread;
+
+    if (is_mapped) {
+        return (cairn_direct_progress *)((uintptr_t)table + progress_offset(gate));
+    }
+    return is_refused || cairn_self.control->output_gates[gate].progress_path[0] == '\0' ? &unread : NULL;
 }
 
 /* With the table mapped, the request makes the journal look whether the calls have returned that

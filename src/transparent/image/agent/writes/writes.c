@@ -96,7 +96,7 @@ static unsigned classify(int fd, cairn_write_moment *moment)
     const unsigned kind = examine(fd, &is_lasting);
 
     if (!is_stable) {
-        cairn_grants_miss(kind % APPENDS <= UNCOUNTED_FILE);
+        cairn_grants_miss(kind % APPENDS <= UNCOUNTED_FILE || kind % APPENDS >= OUTPUT);
     } else if (is_lasting && CAIRN_SYSTEM_CALL(SYS_getpid) == cairn_self.pid &&
                cairn_interruptions == moment->interruptions) {
         *word = key << 8U | kind;
@@ -115,25 +115,48 @@ static long pass(const cairn_write *call, uint64_t interruptions)
     return result;
 }
 
-static bool is_at_end(const cairn_write *call)
+static bool has_size(int fd, uint64_t size)
 {
     struct statx about = {0};
 
-    return call->number != SYS_pwrite64 &&
-           CAIRN_SYSTEM_CALL(SYS_statx, call->fd, "", AT_EMPTY_PATH | AT_STATX_DONT_SYNC, STATX_SIZE, &about) == 0 &&
-           CAIRN_SYSTEM_CALL(SYS_lseek, call->fd, 0, SEEK_CUR) == (long)about.stx_size;
+    return CAIRN_SYSTEM_CALL(SYS_statx, fd, "", AT_EMPTY_PATH | AT_STATX_DONT_SYNC, STATX_SIZE, &about) == 0 &&
+           about.stx_size == size;
+}
+
+/* Counts the write and returns true if it is an append that may pass. Any process that shares the
+ * open file may have moved its position, so the kernel is asked each time. */
+static bool admit_output(unsigned index, const cairn_write *call)
+{
+    cairn_output_gate *const gate = &cairn_self.control->output_gates[index];
+    volatile cairn_direct_progress *const progress = cairn_grants_progress(index);
+
+    if (progress == NULL || call->number == SYS_pwrite64 || gate->passed + call->bytes > gate->allowed) {
+        return false;
+    }
+    const uint64_t position = (uint64_t)CAIRN_SYSTEM_CALL(SYS_lseek, call->fd, 0, SEEK_CUR);
+    const bool continues_last = position != 0 && position == gate->next_offset;
+
+    if (!continues_last && !has_size(call->fd, position)) {
+        return false;
+    }
+    const uint64_t from = gate->announced + atomic_fetch_add(&gate->passed, call->bytes);
+
+    atomic_store_explicit(&gate->next_offset, position + call->bytes, memory_order_relaxed);
+    progress->from = from;
+    progress->to = from + call->bytes;
+    return true;
 }
 
 /* A write that is stopped is made here too, since the owner must learn of a full disk. */
-static long write_output(cairn_output_gate *gate, const cairn_write *call, uint64_t interruptions)
+static long write_output(unsigned index, const cairn_write *call, uint64_t interruptions)
 {
-    const bool passes = gate->passed + call->bytes <= gate->allowed && is_at_end(call);
-
-    if (passes) {
-        gate->passed += call->bytes;
-    }
+    cairn_output_gate *const gate = &cairn_self.control->output_gates[index];
+    const bool passes = admit_output(index, call);
     const long result = cairn_gate_write(call, passes ? CAIRN_MARK_PASS : CAIRN_MARK_ASK, interruptions);
 
+    if (passes && result == CAIRN_NOT_MADE) { /* it will be made again, and be counted then */
+        gate->passed -= call->bytes;
+    }
     if (result == -ENOSPC || result == -EDQUOT) {
         gate->failure = (int32_t)-result;
     }
@@ -160,7 +183,7 @@ static long write_unseen(const cairn_write *call, bool has_asked, unsigned *kind
     }
     pthread_testcancel();
     if (*kind >= OUTPUT) {
-        return write_output(&cairn_self.control->output_gates[*kind - OUTPUT], call, moment.interruptions);
+        return write_output(*kind - OUTPUT, call, moment.interruptions);
     }
     if (*kind == NEVER_WAITS) {
         return cairn_gate_write(call, CAIRN_MARK_PASS, moment.interruptions);

@@ -8,6 +8,7 @@
 #ifndef CAIRN_IMAGE_AGENT_WRITES_H
 #define CAIRN_IMAGE_AGENT_WRITES_H
 
+#include "foundation/rundir/direct.h"
 #include "transparent/image/agent/continue.h"
 #include "transparent/image/agent/parts.h"
 #include "transparent/image/grants.h"
@@ -60,6 +61,8 @@ bool cairn_grants_are_mapped(void);
 void cairn_grants_advance(void);
 /* A write has found the epoch even. After many, the process asks the journal for the table. */
 void cairn_grants_miss(bool is_file);
+/* Where a write that passes this output gate is to be noted. NULL: that is not mapped yet. */
+volatile cairn_direct_progress *cairn_grants_progress(unsigned gate);
 /* Whether an open of this path for reading may pass, until the next cut. The path is readable. */
 bool cairn_grants_admit_read(const char *path);
 /* Returns the index of a file's grant, or CAIRN_GRANTS. */
