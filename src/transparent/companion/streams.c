@@ -668,9 +668,18 @@ static bool has_file(const stream_outlet *o, uint64_t device, uint64_t inode)
     return inode != 0 && o->mirror.inode == inode && o->mirror.device == device;
 }
 
+/* The journal has just read the file's size, and reads the position next. A write that is under way
+ * changes them in that order, and would make another process's append look like a patch. Asking for
+ * the position here waits for that write. */
 bool cairn_streams_has_file(const cairn_streams *streams, uint64_t device, uint64_t inode)
 {
-    return has_file(&streams->outlets[0], device, inode) || has_file(&streams->outlets[1], device, inode);
+    for (const stream_outlet *o = streams->outlets; o < streams->outlets + OUTLETS_MAX; o++) {
+        if (has_file(o, device, inode)) {
+            (void)lseek(o->connection.theirs, 0, SEEK_CUR);
+            return true;
+        }
+    }
+    return false;
 }
 
 void cairn_streams_before_change(cairn_streams *streams, const cairn_stream_change *change)

@@ -123,6 +123,18 @@ for errors in '' '2>&1'; do
     ! grep warning "$err" "$work/f" || fail "$what: Cairn warns"
 done
 
+write printers <<'END'
+#!/bin/bash
+for name in a b c; do for ((i = 0; i < 20000; i++)); do echo "$name"; done & done
+wait && gate 1
+END
+afresh "processes that append at the same time do not count as patching"
+begin_line 'exec $c printers >f'
+await_text "$work/f" 'phase 1' && ask snapshot && kill_job
+open_gates && begin_line '$c printers >>f' && finish
+[ "$code $(wc -l <"$work/f")" = "0 60001" ] || fail "$what: the file is wrong"
+expect_no_text "$err" warning "$what"
+
 # A snapshot that fails makes Cairn warn.
 compare "a warning in the same file stays, and is not taken for output" '$c sh -c "gate 1; gate 2; gate 3" >f 2>&1'
 await_text "$work/f" 'phase 1' && ask snapshot

@@ -144,7 +144,11 @@ volatile cairn_direct_progress *cairn_grants_progress(unsigned gate)
     if (is_mapped) {
         return (cairn_direct_progress *)((uintptr_t)table + progress_offset(gate));
     }
-    return is_refused || cairn_self.control->output_gates[gate].progress_path[0] == '\0' ? &unread : NULL;
+    if (is_refused || cairn_self.control->output_gates[gate].progress_path[0] == '\0') {
+        return &unread;
+    }
+    misses = MISSES_PER_REQUEST; /* a second write is worth the request */
+    return NULL;
 }
 
 /* With the table mapped, the request makes the journal look whether the calls have returned that

@@ -96,7 +96,7 @@ static unsigned classify(int fd, cairn_write_moment *moment)
     const unsigned kind = examine(fd, &is_lasting);
 
     if (!is_stable) {
-        cairn_grants_miss(kind % APPENDS <= UNCOUNTED_FILE || kind % APPENDS >= OUTPUT);
+        cairn_grants_miss(kind % APPENDS <= UNCOUNTED_FILE);
     } else if (is_lasting && CAIRN_SYSTEM_CALL(SYS_getpid) == cairn_self.pid &&
                cairn_interruptions == moment->interruptions) {
         *word = key << 8U | kind;
@@ -141,6 +141,7 @@ static bool admit_output(unsigned index, const cairn_write *call)
     }
     const uint64_t from = gate->announced + atomic_fetch_add(&gate->passed, call->bytes);
 
+    /* This store is relaxed, since a thread that misses it only asks for the size. */
     atomic_store_explicit(&gate->next_offset, position + call->bytes, memory_order_relaxed);
     progress->from = from;
     progress->to = from + call->bytes;
