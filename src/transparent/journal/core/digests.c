@@ -93,11 +93,12 @@ static bool compare_doubtful(review *r, size_t i)
     const bool is_repeated = below != NULL && below != write && has(below, JN_DONE) && has(below, JN_DIGEST) &&
                              below->offset == write->offset && below->length == write->length &&
                              tail.from == range.from;
+    const bool is_comparable = write->length > 0 && write->length <= r->plan->sample;
     char *data = r->plan->buffer;
     bool is_read = false;
     bool differs = false;
 
-    if (!(is_first || is_repeated) || write->length > r->plan->sample || is_set(r->difference)) {
+    if (!(is_first || is_repeated) || !is_comparable || is_set(r->difference)) {
         return true;
     }
     if (!read_range(r, range, data, &is_read)) {
