@@ -14,7 +14,8 @@ cd "$room/calls" || exit 1
 
 what="Valgrind finds no error in a correct program"
 if command -v valgrind >/dev/null; then
-    run "${as_user[@]}" "$cairn" valgrind -q --error-exitcode=9 cp /etc/passwd copy
+    run "${as_user[@]}" "$cairn" --interval 0.1 --dir valgrind valgrind -q --error-exitcode=9 sh -c \
+        'cp /etc/passwd copy && until grep -qs "cannot be saved" valgrind/log/mpirun.log; do sleep 0.1; done'
     expect_code 0 "$what"
     expect_no_text "$err" '^(==|--)[0-9]' "$what"
 else

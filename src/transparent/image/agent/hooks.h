@@ -11,6 +11,8 @@ void *cairn_agent_clock_state(void);
 /* Whether a system call could read these bytes. A wrapper asks before it reads what the C library
  * only passes on, so that a bad pointer still gives EFAULT. Async-signal-safe, and keeps errno. */
 bool cairn_is_readable(const void *data, size_t bytes);
+/* Valgrind would report the agent's probes of pages and of the processor as errors of the program. */
+bool cairn_is_under_valgrind(void);
 
 /* For syscall(2): makes the call if it has a process id or a thread id, or executes a program.
  * *result is then what syscall returns, and errno is set. */

@@ -77,7 +77,7 @@ static long set_speculation(const setting *which, long value)
 
 static long get_of_processor(const setting *which)
 {
-    return cairn_arch_get_setting(which->get_option);
+    return cairn_is_under_valgrind() ? -ENOSYS : cairn_arch_get_setting(which->get_option);
 }
 
 static long set_of_processor(const setting *which, long value)

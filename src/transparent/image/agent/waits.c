@@ -17,8 +17,7 @@
 
 #define NS_PER_MS 1000000
 
-/* Valgrind would report each probe of a page as an error of the program. */
-static bool is_under_valgrind(void)
+bool cairn_is_under_valgrind(void)
 {
     static enum { UNKNOWN, NO, YES } answer;
 
@@ -38,7 +37,7 @@ bool cairn_is_readable(const void *data, size_t bytes)
     const uintptr_t last = ((uintptr_t)data + bytes - 1) / CAIRN_PAGE_BYTES;
     bool is_readable = first != 0 && last >= first;
 
-    for (uintptr_t page = first; is_readable && page <= last && !is_under_valgrind(); page++) {
+    for (uintptr_t page = first; is_readable && page <= last && !cairn_is_under_valgrind(); page++) {
         is_readable =
             page == own_page || CAIRN_SYSTEM_CALL(SYS_rt_sigprocmask, -1, page * CAIRN_PAGE_BYTES, NULL, 8) != -EFAULT;
     }
