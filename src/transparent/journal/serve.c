@@ -66,7 +66,8 @@ static void explain_failure(const jn_request *request, cairn_error *reason)
 
     if (request->failure != EXDEV) {
         (void)cairn_fail(reason, CAIRN_E_IO, "the change of %s cannot be recorded: %s", subject,
-                         strerror(request->failure));
+                         request->failure == ENOLINK ? "there is no permission to search a directory above it"
+                                                     : strerror(request->failure));
         return;
     }
     (void)cairn_proc_program(request->call->thread, program);

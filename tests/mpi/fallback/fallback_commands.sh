@@ -88,6 +88,14 @@ await_again second
 open_gate second
 end_case first second
 
+what="a change below a directory that cannot be searched"
+echo "- $what"
+fresh
+run_transparent --script -- sh -ec 'mkdir -p shut/in; cd shut/in; chmod 0 ..; mkdir new; chmod 700 "$0/shut"' "$work"
+expect_code 0 "$what"
+expect_text "$err" 'change of new cannot be recorded: there is no permission to search' "$what"
+expect_no_text "$err" container "$what"
+
 # The container has its root in memory, the working directory at another path, and a file on top of
 # another one. Bubblewrap has the name of a runtime whose containers Cairn does not save.
 cat >"$room/box" <<'EOF'

@@ -57,8 +57,8 @@ typedef struct jn_place {
 } jn_place;
 
 /* Resolves a path as the kernel will for the caller. EPERM: the caller cannot be examined. EXDEV:
- * it leads into a lasting file system that this process lacks. Other errors of a path fail its call
- * too. */
+ * it leads into a lasting file system that this process lacks. ENOLINK: it begins below a directory
+ * that may not be searched. Other errors of a path fail its call too. */
 int jn_resolve(jn_disk *disk, pid_t thread, int directory, const char *text, bool follows, jn_place *place);
 /* The same for the node of a descriptor. ENAMETOOLONG leaves place->state valid. */
 int jn_resolve_link(const jn_files *files, const char *link, jn_place *place);

@@ -6,11 +6,14 @@
 #include "foundation/os/proc.h"
 #include "transparent/journal/core/sets.h"
 
+#include <errno.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/statvfs.h>
 #include <sys/sysmacros.h>
 #include <unistd.h>
+
+#define DEVICE_BYTES 32
 
 /* A caller knows its files by paths from its root directory, which chroot may have moved. */
 static bool translate(const jn_files *files, pid_t thread, const char *shown, jn_place *place)
@@ -47,6 +50,12 @@ static bool is_in_memory(pid_t thread, const char *device)
     return is_found;
 }
 
+static const char *name_device(char name[static DEVICE_BYTES], dev_t device)
+{
+    (void)snprintf(name, DEVICE_BYTES, "%u:%u", major(device), minor(device));
+    return name;
+}
+
 static bool is_own_device(const char *device)
 {
     cairn_mount_table own = {0};
@@ -62,7 +71,7 @@ static bool is_transient(pid_t thread, const char *link)
     const uint32_t type = cairn_fs_type_at(link);
     struct statvfs about;
     struct stat node;
-    char device[32];
+    char device[DEVICE_BYTES];
 
     if (cairn_fs_kind_of(type) == CAIRN_FS_VIRTUAL) {
         return true;
@@ -73,7 +82,7 @@ static bool is_transient(pid_t thread, const char *link)
     if (stat(link, &node) != 0) {
         return false;
     }
-    (void)snprintf(device, sizeof device, "%u:%u", major(node.st_dev), minor(node.st_dev));
+    (void)name_device(device, node.st_dev);
     return (type == CAIRN_FS_TMPFS || is_in_memory(thread, device)) && !is_own_device(device);
 }
 
@@ -85,4 +94,14 @@ void jn_find_across_mounts(const jn_files *files, pid_t thread, const char *link
         is_transient(thread, link)) {
         place->state.links = 0;
     }
+}
+
+int jn_why_unreachable(const char *link, const jn_place *place)
+{
+    char shown[CAIRN_PATH_BYTES] = "";
+    char device[DEVICE_BYTES];
+    struct stat node;
+    const bool is_denied = readlink(link, shown, sizeof shown - 1) > 0 && stat(shown, &node) != 0 && errno == EACCES;
+
+    return is_denied && is_own_device(name_device(device, place->state.device)) ? ENOLINK : EXDEV;
 }

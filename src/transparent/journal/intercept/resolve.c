@@ -301,7 +301,7 @@ static int arrive(jn_disk *disk, walk *w, const char *text, const char *name, jn
         return 0;
     }
     if (place->path == NULL || !S_ISDIR(place->state.mode)) {
-        return S_ISDIR(place->state.mode) && place->state.links > 0 ? EXDEV : ENOENT;
+        return S_ISDIR(place->state.mode) && place->state.links > 0 ? jn_why_unreachable(link, place) : ENOENT;
     }
     char *path = jn_join(place->path, name);
 
