@@ -7,6 +7,7 @@
 #include "command/supervisor/launcher/preload.h"
 #include "command/supervisor/restart/back.h"
 #include "command/supervisor/restart/connections.h"
+#include "command/supervisor/restart/own_mpi.h"
 #include "command/supervisor/steps/end.h"
 #include "command/supervisor/steps/lost.h"
 #include "command/supervisor/steps/standin.h"
@@ -362,7 +363,7 @@ static void blame_tied_step(const supervisor *s, cairn_verdict *verdict)
     }
 }
 
-/* Whether the ranks have rolled back to their start, because they need their own MPI. */
+/* Whether the ranks need their own MPI. Those of a launcher have rolled back to their start. */
 static bool must_fall_back(const supervisor *s, const cairn_verdict *verdict,
                            char reason[static CAIRN_NATIVE_REASON_BYTES])
 {
@@ -375,25 +376,11 @@ static bool must_fall_back(const supervisor *s, const cairn_verdict *verdict,
            (reason[0] != '\0' || !s->options.kind.is_script);
 }
 
-/* Lets the script's commands keep their own MPI from now on. Returns CONTINUE, or an exit status. */
-static int fall_back_in_script(supervisor *s, const char *reason)
+/* Returns whether the script is launched again, with commands that keep their own MPI. */
+static bool fall_back_in_script(supervisor *s, const char *reason)
 {
-    char home[CAIRN_PATH_BYTES];
-    cairn_error error;
-
     (void)cairn_transparent_show_rest(s->output, &s->control, CAIRN_VERDICT(STOPPED));
-    if (cairn_step_discard_snapshots(s->options.dir, s->run.record, &error) != CAIRN_OK ||
-        cairn_native_mark(cairn_call_home(home, s->options.dir, s->run.record->run, false), "", &error) != CAIRN_OK) {
-        cairn_console_print(&s->console, CAIRN_ERROR, "%s", error.text);
-        return cairn_exit_code(error.status);
-    }
-    s->run.newest_snapshot = 0;
-    s->run.has_state = false;
-    cairn_console_print(&s->console, CAIRN_WARNING,
-                        "%s. The run has been rolled back, and begins again. Programs without a launcher now keep "
-                        "their own MPI, which Cairn may be unable to save",
-                        reason);
-    return CONTINUE;
+    return cairn_own_mpi_go_back(&s->run, reason);
 }
 
 /* Prepares the next launch to run the launcher natively. Returns CONTINUE, or an exit status. */
@@ -435,8 +422,8 @@ int cairn_conclude_launch(supervisor *s, const cairn_monitor *monitor, cairn_ver
     if (s->only_rolls_back && has_rolled_back(s->options.dir)) {
         return CAIRN_EXIT_AGAIN;
     }
-    if (must_fall_back(s, &verdict, reason)) {
-        const int exit_status = s->options.kind.is_script ? fall_back_in_script(s, reason) : fall_back(s);
+    if (must_fall_back(s, &verdict, reason) && (!s->options.kind.is_script || fall_back_in_script(s, reason))) {
+        const int exit_status = s->options.kind.is_script ? CONTINUE : fall_back(s);
 
         if (exit_status != CONTINUE || s->control.shutdown.phase == CAIRN_SHUTDOWN_NONE) {
             return exit_status;

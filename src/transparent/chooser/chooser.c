@@ -110,13 +110,21 @@ static void load_front(const cairn_symbols *libmpi, const char *path)
     }
 }
 
-/* The script has asked for that. A launcher with this variable starts its ranks without this library. */
+static bool has_no_launcher(void)
+{
+    return cairn_agent_script_dir() != NULL && getenv(CAIRN_CONFIG_JOINED_PORT) == NULL;
+}
+
+/* A launcher with this variable starts its ranks without this library. */
 static bool keeps_own_mpi(void)
 {
-    const char *const order = cairn_agent_script_dir() != NULL ? getenv(CAIRN_CONFIG_NATIVE) : NULL;
+    if (!has_no_launcher()) {
+        return false;
+    }
+    const char *const order = getenv(CAIRN_CONFIG_NATIVE);
 
-    return order != NULL && (strcmp(order, "1") == 0 || strcmp(order, CAIRN_NATIVE_COMMANDS) == 0) &&
-           getenv(CAIRN_CONFIG_JOINED_PORT) == NULL;
+    return cairn_agent_keeps_own_mpi() ||
+           (order != NULL && (strcmp(order, "1") == 0 || strcmp(order, CAIRN_NATIVE_COMMANDS) == 0));
 }
 
 static void choose(const cairn_symbols *libmpi, cairn_mpi_family family)
@@ -131,6 +139,9 @@ static void choose(const cairn_symbols *libmpi, cairn_mpi_family family)
         return;
     }
     if (front != NULL && !keeps_own_mpi() && access(find_front(front, path), F_OK) == 0) {
+        if (has_no_launcher()) {
+            cairn_agent_note_lone_front();
+        }
         binding.family = family;
         binding.libmpi = *libmpi;
         cairn_linker_heap_begin();

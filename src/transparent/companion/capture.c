@@ -189,6 +189,7 @@ static cairn_status begin(void *context, uint64_t attempt)
         return refuse(c, &error);
     }
     CAIRN_ASSERT(c->program.state <= PROGRAM_DONE_WITHOUT_MPI); /* load_program accepts no other */
+    native_note_cut(c, attempt);
     cairn_outputs_cut(c->outputs, c->journal, attempt);
     now.state = c->program.state;
     now.is_gone = c->program.tree != NULL && cairn_tree_is_program_gone(c->program.tree, &now.wait_status);

@@ -86,7 +86,11 @@ static cairn_status await_others(companion *c)
                            [NEEDS_OWN_MPI] = c->program.needs_own_mpi ? c->count - c->rank : 0};
     const cairn_status status = cairn_allreduce(c->process, any, any, FLAGS, CAIRN_U64, CAIRN_MAX);
 
-    if (status == CAIRN_OK && any[NEEDS_OWN_MPI] != 0 && (c->has_task || c->is_script)) {
+    if (status == CAIRN_OK && any[NEEDS_OWN_MPI] != 0 && c->is_script) {
+        native_ask_for_commands(c);
+        return CAIRN_OK;
+    }
+    if (status == CAIRN_OK && any[NEEDS_OWN_MPI] != 0 && c->has_task) {
         return native_fall_back(c, c->count - (uint32_t)any[NEEDS_OWN_MPI]);
     }
     if (status != CAIRN_OK || any[HAS_WRONG_MODE] == 0 || any[HAS_SNAPSHOT] != 0 ||

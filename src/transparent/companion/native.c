@@ -61,14 +61,12 @@ bool native_is_for_commands(const companion *c)
     char home[CAIRN_PATH_BYTES];
     char reason[CAIRN_NATIVE_REASON_BYTES];
 
-    return cairn_native_read(cairn_call_own_home(home, c->process->dir), reason) && reason[0] == '\0';
+    return c->is_script && cairn_native_read(cairn_call_own_home(home, c->process->dir), reason) && reason[0] == '\0';
 }
 
-/* A script with a floor has started a step, or has done something else that must not be repeated. */
 static bool may_script_fall_back(const companion *c)
 {
-    return c->is_script && cairn_config_flag(CONFIG_NATIVE) && !cairn_rundir_has(c->process->dir, RUNDIR_FLOOR) &&
-           !cairn_rundir_has(c->process->dir, RUNDIR_PROVISIONAL_FLOOR) && !native_is_for_commands(c);
+    return c->is_script && cairn_config_flag(CONFIG_NATIVE) && !native_is_for_commands(c);
 }
 
 static bool has_mpi_process(void)
@@ -84,17 +82,54 @@ static bool has_mpi_process(void)
     return found;
 }
 
+static bool is_journal_cheap(const companion *c)
+{
+    char journal[CAIRN_PATH_BYTES];
+
+    (void)cairn_rundir_of_run(journal, c->process->dir, c->process->run, RUNDIR_JOURNAL, NULL);
+    return has_space(journal) && is_small(journal, &(uint64_t){0});
+}
+
+/* Whether a command of the script may have to go back to before the first snapshot. */
+static bool may_script_need_start(const companion *c)
+{
+    uint64_t snapshot = 0;
+
+    return c->is_script && cairn_store_before_mpi(c->process->dir, c->process->run, &snapshot) && snapshot == 0;
+}
+
 bool native_keeps_start(const companion *c)
 {
     static atomic_bool has_given_up;
-    char journal[CAIRN_PATH_BYTES];
     const bool may_begin_again =
-        task_field(TASK_KEEPS_START) != NULL || (!has_given_up && may_script_fall_back(c) && has_mpi_process()) ||
+        task_field(TASK_KEEPS_START) != NULL ||
         (cairn_config_flag(CONFIG_MAY_BE_WRAPPER) && cairn_rundir_has(c->process->dir, RUNDIR_GUESS));
 
-    (void)cairn_rundir_of_run(journal, c->process->dir, c->process->run, RUNDIR_JOURNAL, NULL);
-    has_given_up = has_given_up || !may_begin_again || !has_space(journal) || !is_small(journal, &(uint64_t){0});
-    return !has_given_up;
+    has_given_up = has_given_up || !may_begin_again || !is_journal_cheap(c);
+    return !has_given_up || may_script_need_start(c);
+}
+
+/* Without the file, the older snapshot and its journal are pruned as usual. */
+void native_note_cut(const companion *c, uint64_t attempt)
+{
+    char path[CAIRN_PATH_BYTES];
+    uint64_t first = 0;
+    uint64_t floor = 0;
+
+    if (!c->is_script || c->program.tree == NULL) {
+        return;
+    }
+    (void)cairn_rundir_of_run(path, c->process->dir, c->process->run, RUNDIR_FIRST_WITH_MPI, NULL);
+    if (cairn_tree_take_lone_front(c->program.tree) && may_script_fall_back(c) && has_mpi_process()) {
+        (void)cairn_floor_file_raise(path, attempt, NULL);
+    }
+    if (cairn_floor_file_read(path, &first, NULL) != CAIRN_OK || first == 0) {
+        return;
+    }
+    (void)cairn_floor_read(c->process->dir, &floor, NULL);
+    if (floor >= first || !has_mpi_process() || !is_journal_cheap(c)) {
+        (void)unlink(path);
+    }
 }
 
 static void explain(companion *c, const char *hindrance)
@@ -112,7 +147,7 @@ cairn_status native_fall_back(companion *c, uint32_t asking_rank)
     uint64_t floor = 0;
     cairn_error error = {0};
 
-    if (task_field(TASK_MAY_BE_NATIVE) == NULL && (!may_script_fall_back(c) || c->program.leftovers.exist)) {
+    if (task_field(TASK_MAY_BE_NATIVE) == NULL) {
         explain(c, "");
         return CAIRN_OK;
     }
@@ -136,6 +171,24 @@ cairn_status native_fall_back(companion *c, uint32_t asking_rank)
         explain(c, error.text[0] != '\0' ? error.text : "their files cannot be rolled back to the start");
     }
     return cairn_barrier(c->process);
+}
+
+void native_ask_for_commands(companion *c)
+{
+    const cairn_process *const p = c->process;
+    char path[CAIRN_PATH_BYTES];
+    uint64_t latest = 0;
+
+    explain(c, ""); /* the supervisor shows that if it cannot go back */
+    if (!may_script_fall_back(c) || c->program.leftovers.exist) {
+        return;
+    }
+    if (c->program.is_in_no_snapshot) {
+        (void)cairn_store_latest(p->dir, &latest, NULL);
+        (void)cairn_rundir_of_run(path, p->dir, p->run, RUNDIR_FIRST_WITH_MPI, NULL);
+        (void)cairn_floor_file_raise(path, latest + 1, NULL);
+    }
+    (void)cairn_native_mark(cairn_call_own_home(path, p->dir), c->program.failure.text, NULL);
 }
 
 /* ---------------------------------------------------------------- the launcher as a program */

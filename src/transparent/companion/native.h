@@ -11,6 +11,12 @@ bool native_keeps_start(const companion *c);
 /* Collective, when all ranks are ending because one needs its own MPI. Rolls the files back and marks
  * the call, or adds to the ending why that is impossible. */
 cairn_status native_fall_back(companion *c, uint32_t asking_rank);
+
+/* --- In the rank of a script. --- */
+/* After each cut. Keeps the way back to before the latest command that has loaded Cairn's MPI. */
+void native_note_cut(const companion *c, uint64_t attempt);
+/* The script is ending because a command needs its own MPI. Asks the supervisor to go that way back. */
+void native_ask_for_commands(companion *c);
 /* Whether the script has fallen back, so that its commands keep their own MPI. */
 bool native_is_for_commands(const companion *c);
 

@@ -114,6 +114,7 @@ static void report_for_program(const companion *c, const cairn_refusal *found)
                  who, found->cause.text, then);
 }
 
+/* Only the first command of a script is named, and one that keeps its own MPI has had a warning. */
 static void report(const companion *c, const cairn_refusal *found)
 {
     if (native_is_on()) { /* the supervisor has warned */
@@ -123,7 +124,7 @@ static void report(const companion *c, const cairn_refusal *found)
         report_for_step(c, found);
     } else if (!c->is_script) {
         report_for_program(c, found);
-    } else if (!c->obstacles.was_ever_reported) {
+    } else if (!c->obstacles.was_ever_reported && !native_is_for_commands(c)) {
         report_for_script(found);
     }
 }

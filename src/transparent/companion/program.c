@@ -106,6 +106,7 @@ static cairn_tree_options options_of(companion *c)
                                 .has_signal_filter = c->has_signal_filter,
                                 .script_dir = c->is_script ? c->script_dir : NULL,
                                 .is_step = c->has_task,
+                                .commands_keep_mpi = native_is_for_commands(c),
                                 .renewals = (const char *const *)c->renewals.items,
                                 .notes_reads = true,
                                 .starts_containers = true,
@@ -454,6 +455,7 @@ static bool may_have_obeyed(const companion *c)
 
 static program_state refused(program *own)
 {
+    own->is_in_no_snapshot = cairn_tree_take_lone_front(own->tree);
     own->is_script_after_all = cairn_tree_is_script_after_all(own->tree);
     own->needs_own_mpi = cairn_tree_needs_own_mpi(own->tree);
     own->failure = (cairn_ending){.status = cairn_tree_refusal_status(own->tree)};

@@ -10,10 +10,8 @@
 #include "foundation/os/rank/request_signals.h"
 #include "foundation/rundir/config.h"
 #include "foundation/rundir/requests/script_signal.h"
-#include "foundation/rundir/steps/native.h"
 #include "foundation/rundir/steps/ties.h"
 #include "foundation/scheduler/scheduler.h"
-#include "transparent/companion/native.h"
 #include "transparent/image/bare/bare.h"
 #include "transparent/image/control.h"
 #include "transparent/image/shield.h"
@@ -54,20 +52,16 @@ void script_die_with_supervisor(void)
     }
 }
 
-/* `words` has a place for every string of `text`, and five more. It gets the arguments, NULL, the
+/* `words` has a place for every string of `text`, and four more. It gets the arguments, NULL, the
  * environment and NULL. Returns the environment. */
-static const char **split(const char *text, size_t bytes, const companion *c, const char **words, cairn_pack *preload)
+static const char **split(const char *text, size_t bytes, const char *tools, const char **words, cairn_pack *preload)
 {
     const size_t arguments = cairn_leading_u64(text, 0);
     size_t count = 0;
     bool has_vfs = false;
-    const bool is_native = native_is_for_commands(c);
 
     cairn_pack_printf(preload, PRELOAD);
     for (const char *at = text + strlen(text) + 1; at < text + bytes; at += strlen(at) + 1) {
-        if (is_native && count >= arguments && cairn_starts_with(at, CAIRN_CONFIG_NATIVE "=")) {
-            continue;
-        }
         has_vfs = has_vfs || (count >= arguments && cairn_starts_with(at, UCX_VFS));
         if (count < arguments || !cairn_starts_with(at, PRELOAD)) {
             words[count + (count >= arguments)] = at;
@@ -76,10 +70,9 @@ static const char **split(const char *text, size_t bytes, const companion *c, co
             cairn_pack_printf(preload, "%s:", at + strlen(PRELOAD));
         }
     }
-    cairn_pack_printf(preload, "%s/" LIBRARY, c->tools);
+    cairn_pack_printf(preload, "%s/" LIBRARY, tools);
     words[count + 1] = cairn_pack_string(preload);
-    words[count + 2] = CAIRN_CONFIG_NATIVE "=" CAIRN_NATIVE_COMMANDS;
-    words[count + 2 + is_native] = has_vfs ? NULL : UCX_VFS "n";
+    words[count + 2] = has_vfs ? NULL : UCX_VFS "n";
     return count >= arguments && arguments > 0 && cairn_pack_ok(preload) ? words + arguments + 1 : NULL;
 }
 
@@ -97,8 +90,8 @@ cairn_status script_start(companion *c, const cairn_tree_options *options, cairn
     for (size_t i = 0; i < bytes; i++) {
         count += text[i] == '\0';
     }
-    const char **const words = (const char **)calloc(count + 5, sizeof *words);
-    const char **const environment = words != NULL ? split(text, bytes, c, words, &preload) : NULL;
+    const char **const words = (const char **)calloc(count + 4, sizeof *words);
+    const char **const environment = words != NULL ? split(text, bytes, c->tools, words, &preload) : NULL;
     cairn_tree_options own = *options;
 
     own.signals = cairn_signal_state_of_command(text);

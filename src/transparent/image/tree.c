@@ -121,6 +121,7 @@ cairn_status cairn_tree_create(cairn_tree **out, const cairn_tree_options *optio
                    options->script_dir != NULL ? options->script_dir : "");
     (void)snprintf(tree->control->native_gap, sizeof tree->control->native_gap, "%s",
                    options->native_gap != NULL ? options->native_gap : "");
+    tree->control->commands_keep_mpi = options->commands_keep_mpi;
     tree->control->clock_gaps = options->clock_gaps;
     tree->control->notes_reads = options->notes_reads;
     tree->control->outlives_program = options->outlives_program;
@@ -511,6 +512,11 @@ int cairn_tree_refusal_status(const cairn_tree *tree)
 bool cairn_tree_needs_own_mpi(const cairn_tree *tree)
 {
     return tree->control->needs_own_mpi;
+}
+
+bool cairn_tree_take_lone_front(cairn_tree *tree)
+{
+    return atomic_exchange(&tree->control->has_lone_front, false) != 0;
 }
 
 bool cairn_tree_is_script_after_all(const cairn_tree *tree)

@@ -67,6 +67,8 @@ typedef struct cairn_tree_options {
     bool is_step;
     /* If the program is a launcher that runs natively: cairn_journal_gap_path. Otherwise NULL. */
     const char *native_gap;
+    /* New programs of the script that have no launcher keep their own MPI. */
+    bool commands_keep_mpi;
     /* For standard output and standard error: cairn_output_gate.progress_path, or NULL. */
     const char *output_progress[2];
     /* Pairs of variables, "NAME=VALUE", that end with NULL; or NULL. A new program that has the
@@ -177,6 +179,8 @@ int cairn_tree_refusal_status(const cairn_tree *tree);
 bool cairn_tree_is_script_after_all(const cairn_tree *tree);
 /* Whether cairn_agent_need_own_mpi has preceded it. */
 bool cairn_tree_needs_own_mpi(const cairn_tree *tree);
+/* Whether a program without a launcher has loaded Cairn's MPI since the last call. */
+bool cairn_tree_take_lone_front(cairn_tree *tree);
 /* See image/reads.h. Any thread may use it until the tree is freed. */
 struct cairn_reads *cairn_tree_reads(cairn_tree *tree);
 /* See image/connects.h. */

@@ -92,13 +92,51 @@ expect_count "$err" 'warning: .*MPI_Comm_spawn.*begins again' 1
 expect_no_text "$err" 'step 1 is not saved' "$what"
 expect_none_left "$what"
 
-begin_case "a script does not begin again with --no-native, or after a step"
-write_job <<<'ln -s open lone.open; "$@"; "$room/spawn" lone'
+begin_case "between two saved steps, the script goes back only to before such a command"
+write_job <<'EOF'
+mpirun -n 1 sh -c "$gated; echo \$0 >>steps" first </dev/null
+echo between >>steps
+"$room/spawn" lone later
+rm "$room/open"
+mpirun -n 1 sh -c "$gated; echo \$0 >>steps" second </dev/null
+EOF
+give "$room"
+input=$room/numbers begin_transparent --interval off --keep 1 -- "$job"
+await_text "$out" 'first begins'
+kill_step 1
+open_ranks
+await_text "$out" 'lone 0 begins'
+take_snapshot && take_snapshot && take_snapshot
+kill_script
+touch "$work/later"
+await_text "$out" 'has 42'
+kill_script
+ln -s open "$work/lone.open"
+await_text "$out" 'second begins'
+kill_step 2
+stop_and_resume
+await_step 2 3
+open_ranks
+finish
+expect_code 0 "$what"
+expect_lines "$out" "$what" {first,second}" "{begins,ends} "lone 0 begins" "lone 0 has 42"
+expect_lines "$work/steps" "$what" first between second
+cmp "$room/numbers" "$work/results" || fail "$what: the results differ"
+expect_count "$err" 'warning: .*MPI_Comm_spawn.*returns to snapshot 1,' 1
+expect_count "$err" warning 1
+[ "$(count_steps)" = 2 ] || fail "$what: a step was repeated"
+rm "$room/open"
+expect_none_left "$what"
+
+begin_case "a script does not go back with --no-native, or behind a later step"
+write_job <<<'ln -s open lone.open; "$room/spawn" lone'
 run_transparent --script --no-native -- "$job"
 expect_code 3 "$what"
 fresh
-run_transparent --script -- "$job" mpirun -n 1 true
+write_job <<<'"$room/spawn" lone later & until [ -e results ]; do sleep 0.1; done; mpirun -n 1 touch later; wait'
+run_transparent --script -- "$job"
 expect_code 3 "$what"
+expect_text "$err" 'cannot go back.*(step|rely)' "$what"
 expect_text "$err" 'MPI_Comm_spawn.*CAIRN_NATIVE=1' "$what"
 
 begin_case "a descriptor among the arguments has a warning"

@@ -121,9 +121,9 @@ cairn_status cairn_files_reach_as(const char *dir, const char *owner, uint64_t s
     char path[CAIRN_PATH_BYTES];
     cairn_part *part = NULL;
     cairn_journal_position position = {0};
-    cairn_status status = open_first_part(dir, snapshot, &part, error);
+    cairn_status status = snapshot > 0 ? open_first_part(dir, snapshot, &part, error) : CAIRN_OK;
 
-    status = status == CAIRN_OK ? cairn_files_position(part, &position, error) : status;
+    status = status == CAIRN_OK && snapshot > 0 ? cairn_files_position(part, &position, error) : status;
     cairn_part_close(part);
     status = status == CAIRN_OK ? cairn_rundir_of_run(path, dir, owner, RUNDIR_JOURNAL, error) : status;
     return status == CAIRN_OK ? cairn_journal_verify(path, position, error) : status;

@@ -17,7 +17,8 @@ cairn_status cairn_files_check_floor(const char *dir, const cairn_run_record *re
 /* Checks that and the journal for a snapshot of the record's run, which may be set aside.
  * It changes nothing. CAIRN_OK also if the snapshot needs no journal. */
 cairn_status cairn_files_reach(const char *dir, const cairn_run_record *record, uint64_t snapshot, cairn_error *error);
-/* The same with the journal of the run `owner`, which may have taken it over from the snapshot's. */
+/* Checks only the journal of the run `owner`, which may have taken it over from the snapshot's. With
+ * 0 it must reach back to the start. */
 cairn_status cairn_files_reach_as(const char *dir, const char *owner, uint64_t snapshot, cairn_error *error);
 /* Whether the user has asked for the next undo to be made in spite of its checks. */
 bool cairn_files_are_forced(const char *dir, const char *owner);

@@ -15,7 +15,7 @@
 #define CAIRN_NATIVE_COMMANDS "commands"
 
 /* Records durably that the call runs natively from now on. Its files must be as at its start.
- * A script's mark is for its commands, and takes effect when the supervisor has emptied the reason. */
+ * A script's mark is for its commands. It is only a request until the supervisor empties the reason. */
 cairn_status cairn_native_mark(const char *home, const char *reason, cairn_error *error);
 bool cairn_native_read(const char *home, char reason[static CAIRN_NATIVE_REASON_BYTES]);
 

@@ -7,6 +7,7 @@
 #include "foundation/os/path.h"
 #include "foundation/rundir/closed.h"
 #include "foundation/rundir/paths.h"
+#include "foundation/rundir/steps/floor.h"
 
 #include <errno.h>
 #include <stdio.h>
@@ -86,7 +87,8 @@ static bool may_go(const char *dir, const cairn_entry *entry, uint32_t usable, u
     return usable > 0;
 }
 
-uint64_t cairn_store_before_closed(const char *dir, const char *run)
+/* The newest usable snapshot below `limit` that has no closed connections, or 0. */
+static uint64_t find_way_back(const char *dir, const char *run, uint64_t limit)
 {
     uint64_t *numbers = NULL;
     size_t count = 0;
@@ -96,7 +98,7 @@ uint64_t cairn_store_before_closed(const char *dir, const char *run)
         return 0;
     }
     for (size_t i = 0; i < count && found == 0; i++) {
-        if (!cairn_closed_is_marked(dir, run, numbers[i]) &&
+        if (numbers[i] < limit && !cairn_closed_is_marked(dir, run, numbers[i]) &&
             cairn_store_check(dir, numbers[i], run, CAIRN_DEPTH_SEALS, &(cairn_error){0}) == CAIRN_OK) {
             found = numbers[i];
         }
@@ -105,11 +107,29 @@ uint64_t cairn_store_before_closed(const char *dir, const char *run)
     return found;
 }
 
+uint64_t cairn_store_before_closed(const char *dir, const char *run)
+{
+    return find_way_back(dir, run, UINT64_MAX);
+}
+
+bool cairn_store_before_mpi(const char *dir, const char *run, uint64_t *snapshot)
+{
+    char path[CAIRN_PATH_BYTES];
+    uint64_t first = 0;
+
+    (void)cairn_rundir_of_run(path, dir, run, RUNDIR_FIRST_WITH_MPI, NULL);
+    if (cairn_floor_file_read(path, &first, NULL) != CAIRN_OK || first == 0) {
+        return false;
+    }
+    *snapshot = find_way_back(dir, run, first);
+    return true;
+}
+
 /* The snapshots that the run protects. */
 typedef struct protection {
     uint64_t previous;
     cairn_run_back back; /* those that are yet to be set aside */
-    uint64_t before_closed;
+    uint64_t before_closed, before_mpi;
 } protection;
 
 static protection protection_of(const char *dir)
@@ -120,8 +140,12 @@ static protection protection_of(const char *dir)
     if (cairn_run_record_read(dir, &record, NULL) == CAIRN_OK) {
         const bool has_closed = record->transparent > 0 && cairn_closed_newest(dir, record->run) > 0;
 
-        found =
-            (protection){record->previous, record->back, has_closed ? cairn_store_before_closed(dir, record->run) : 0};
+        found = (protection){.previous = record->previous,
+                             .back = record->back,
+                             .before_closed = has_closed ? cairn_store_before_closed(dir, record->run) : 0};
+        if (record->transparent > 0) {
+            (void)cairn_store_before_mpi(dir, record->run, &found.before_mpi);
+        }
     }
     cairn_run_record_free(record);
     return found;
@@ -174,7 +198,7 @@ cairn_status cairn_store_prune_checked(const char *dir, const char *run, uint32_
                 continue;
             }
         }
-        if (numbers[i] == spared.before_closed) {
+        if (numbers[i] == spared.before_closed || numbers[i] == spared.before_mpi) {
             continue;
         }
         if (check != NULL) {

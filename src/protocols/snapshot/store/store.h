@@ -256,6 +256,10 @@ uint64_t cairn_store_oldest(const char *dir, const char *run);
 /* In a run that has closed connections (rundir/closed.h): its newest usable snapshot without any,
  * which is never pruned. If there is none, this and cairn_store_oldest return 0. */
 uint64_t cairn_store_before_closed(const char *dir, const char *run);
+/* A script's command without a launcher may turn out to need its own MPI. RUNDIR_FIRST_WITH_MPI has,
+ * as a floor does, the first snapshot in which it has loaded Cairn's. This finds the newest usable one
+ * before that, which is pruned only on a full disk, or else 0. Returns false without that file. */
+bool cairn_store_before_mpi(const char *dir, const char *run, uint64_t *snapshot);
 
 /* Free space for a snapshot that did not fit. Only numbers below `failed` are considered. Uncommitted leftovers go if
  * there are any, since the caller has rebuilt every record that it can; else the oldest snapshot goes. Snapshot `needed`

@@ -45,6 +45,10 @@ void cairn_agent_note_refusal(const char *text);
 _Noreturn void cairn_agent_end_run(int exit_status, const char *text);
 /* Precedes a refusal that the program's own launcher and MPI would avoid (rundir/steps/native.h). */
 void cairn_agent_need_own_mpi(void);
+/* Whether the script's programs without a launcher keep their own MPI, since one has needed it. */
+bool cairn_agent_keeps_own_mpi(void);
+/* This program of a script has no launcher, and is loading Cairn's MPI. */
+void cairn_agent_note_lone_front(void);
 /* The directory of Cairn's libraries, or NULL outside a tree. A restore may change the text. */
 const char *cairn_agent_tools(void);
 /* DIR if the tree is a job script, or NULL. A restore may change the text. */

@@ -263,6 +263,18 @@ void cairn_agent_need_own_mpi(void)
     }
 }
 
+bool cairn_agent_keeps_own_mpi(void)
+{
+    return cairn_agent_attach() != NULL && cairn_self.control->commands_keep_mpi != 0;
+}
+
+void cairn_agent_note_lone_front(void)
+{
+    if (cairn_agent_attach() != NULL) {
+        cairn_self.control->has_lone_front = true;
+    }
+}
+
 static bool has_word(const char *text, const char *word)
 {
     for (const char *at = text; (at = strstr(at, word)) != NULL; at++) {
