@@ -10,6 +10,7 @@
 #include "foundation/base/text.h"
 #include "foundation/os/durable.h"
 #include "foundation/os/file.h"
+#include "foundation/os/time.h"
 #include "foundation/rundir/config.h"
 #include "foundation/rundir/originals.h"
 #include "foundation/rundir/paths.h"
@@ -18,6 +19,7 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <float.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -135,6 +137,24 @@ bool cairn_output_owes_sigpipe(const cairn_job_output *output)
         }
     }
     return false;
+}
+
+bool cairn_output_catch_up(cairn_job_output *output, int fd)
+{
+    const cairn_output_slot *const slot = &output->slots[fd == STDERR_FILENO];
+    char path[CAIRN_PATH_BYTES];
+
+    if (slot->stream == NULL || !slot->has_pipe || slot->is_unread ||
+        access(path_in(path, slot->directory, RUNDIR_RANK_OUTPUT), F_OK) != 0) {
+        return true;
+    }
+    cairn_stream_notice(slot->stream, 0);
+    if (cairn_stream_show(slot->stream, cairn_monotonic(), NULL) != CAIRN_OK ||
+        cairn_destination_wait(cairn_stream_destination(slot->stream), NULL) != CAIRN_OK) {
+        cairn_stream_notice(slot->stream, 0);
+        return false;
+    }
+    return !cairn_stream_is_pending(slot->stream, DBL_MAX);
 }
 
 /* ---------------------------------------------------------------- both streams */

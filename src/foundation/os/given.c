@@ -77,8 +77,9 @@ bool cairn_given_begin_passing(cairn_given_passing *passing)
         return false;
     }
     list.bell = bell[0];
+    list.unused = 0;
     passing->fds[STANDARD_STREAMS] = (cairn_child_fd){bell[1], bell[1]};
-    cairn_pack_printf(&passing->text, "%d,%d,", bell[1], list.is_resume);
+    cairn_pack_printf(&passing->text, "%d,%d,%d,", bell[1], list.is_resume, (int)list.ended);
     for (size_t i = 0; i < list.count; i++) {
         const cairn_given *const given = &list.items[i];
         int fd = given->fd;
@@ -127,11 +128,12 @@ bool cairn_given_adopt(const char *text)
 {
     int fields[5];
 
-    if (!take_numbers(&text, fields, 2) || !keep_from_children(fields[0])) {
+    if (!take_numbers(&text, fields, 3) || !keep_from_children(fields[0])) {
         return false;
     }
     list.bell = fields[0];
     list.is_resume = fields[1] != 0;
+    list.ended = (uint32_t)fields[2];
     while (take_numbers(&text, fields, CAIRN_COUNT_OF(fields))) {
         const cairn_given given = {fields[0], fields[1], (cairn_given_kind)fields[2], fields[3], fields[4] != 0};
 
@@ -144,12 +146,20 @@ bool cairn_given_adopt(const char *text)
 
 /* ---------------------------------------------------------------- the bell */
 
-void cairn_given_ring(int64_t message)
+bool cairn_given_ring(cairn_given_subject subject, uint64_t value)
 {
-    (void)send(list.bell, &message, sizeof message, MSG_NOSIGNAL);
+    const uint64_t words[] = {subject, value};
+
+    return send(list.bell, words, sizeof words, MSG_NOSIGNAL) == sizeof words;
 }
 
-bool cairn_given_listen(int64_t *message)
+bool cairn_given_listen(cairn_given_message *message)
 {
-    return recv(list.bell, message, sizeof *message, 0) == sizeof *message;
+    uint64_t words[2];
+
+    if (recv(list.bell, words, sizeof words, 0) != sizeof words) {
+        return false;
+    }
+    *message = (cairn_given_message){(cairn_given_subject)words[0], words[1]};
+    return true;
 }

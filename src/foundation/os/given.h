@@ -35,6 +35,8 @@ typedef struct cairn_given_list {
     size_t count, capacity;
     bool is_resume;             /* the command is `cairn resume`, so further descriptors are not meant for the job */
     int bell;                   /* a datagram socket between the supervisor and the companion, or -1 */
+    uint32_t unused;            /* the set (given_end.h) that is closed in this launch, and not yet let go of */
+    uint32_t ended;             /* the set that the supervisor has let go of, in any launch */
     cairn_signal_state signals; /* of the caller; they travel with the command, and not in the text */
 } cairn_given_list;
 
@@ -58,12 +60,20 @@ void cairn_given_end_passing(cairn_given_passing *passing);
 /* Makes the child's list from that text. Returns false if a descriptor has not arrived. */
 bool cairn_given_adopt(const char *text);
 
-/* A message on the bell is one of these, or asks for the typed line that follows so many bytes. */
-#define CAIRN_GIVEN_NEWS     (-1) /* a copy has grown, or more of it has been read */
-#define CAIRN_GIVEN_ALL_KEYS (-2) /* the program reads a pipe, so it gets all that is typed */
+typedef enum cairn_given_subject {
+    CAIRN_GIVEN_NEWS,     /* a copy has grown, or more of it has been read */
+    CAIRN_GIVEN_LINE,     /* the program waits for the typed line that follows `value` bytes */
+    CAIRN_GIVEN_ALL_KEYS, /* the program reads a pipe, so it gets all that is typed */
+    CAIRN_GIVEN_UNUSED    /* the program has closed the set `value`, whose data is all in DIR */
+} cairn_given_subject;
 
-/* Neither waits. A message is dropped if many others are unread. */
-void cairn_given_ring(int64_t message);
-bool cairn_given_listen(int64_t *message);
+typedef struct cairn_given_message {
+    cairn_given_subject subject;
+    uint64_t value;
+} cairn_given_message;
+
+/* Neither waits. A message is dropped if many others are unread, and the result is then false. */
+bool cairn_given_ring(cairn_given_subject subject, uint64_t value);
+bool cairn_given_listen(cairn_given_message *message);
 
 #endif

@@ -6,10 +6,12 @@
 #include "foundation/os/proc.h"
 
 #include <fcntl.h>
+#include <linux/kcmp.h>
 #include <poll.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
+#include <sys/syscall.h>
 #include <unistd.h>
 
 #define LAST_BIT 31
@@ -26,10 +28,10 @@ static void replace(int fd, int other)
     (void)dup3(other, fd, fcntl(fd, F_GETFD) == FD_CLOEXEC ? O_CLOEXEC : 0);
 }
 
-static void let_go(const struct stat *file)
+static void let_go(const struct stat *file, int access)
 {
     char path[CAIRN_PATH_BYTES];
-    int null = open("/dev/null", O_RDWR | O_CLOEXEC);
+    int null = open("/dev/null", access | O_CLOEXEC);
 
     CAIRN_DIR_EACH(entry, cairn_proc_path(path, getpid(), "fd")) {
         const int fd = (int)cairn_leading_i64(entry.name, -1);
@@ -76,6 +78,32 @@ uint32_t cairn_given_bit(int number)
     return 1U << (index < LAST_BIT ? index : LAST_BIT);
 }
 
+bool cairn_given_has_ended(int number)
+{
+    return (cairn_given_all()->ended & cairn_given_bit(number)) != 0;
+}
+
+/* A lock belongs to one open file. Where kcmp is forbidden, any descriptor of the file counts. */
+bool cairn_given_is_held_by(pid_t pid, int fd)
+{
+    char path[CAIRN_PATH_BYTES];
+    struct stat own;
+    struct stat its;
+
+    if (fstat(fd, &own) != 0) {
+        return false;
+    }
+    const bool can_lock = !S_ISFIFO(own.st_mode) && !S_ISSOCK(own.st_mode);
+
+    CAIRN_DIR_EACH(entry, cairn_proc_path(path, pid, "fd")) {
+        if (fstatat(entry.fd, entry.name, &its, 0) == 0 && its.st_dev == own.st_dev && its.st_ino == own.st_ino &&
+            (!can_lock || syscall(SYS_kcmp, getpid(), pid, KCMP_FILE, fd, cairn_leading_i64(entry.name, -1)) <= 0)) {
+            return true;
+        }
+    }
+    return false;
+}
+
 static bool is_used(const struct stat *file, uint32_t used)
 {
     const cairn_given_list *const all = cairn_given_all();
@@ -98,7 +126,7 @@ void cairn_given_end_unused(uint32_t used)
             continue;
         }
         if (S_ISFIFO(file.st_mode) || S_ISSOCK(file.st_mode)) {
-            let_go(&file);
+            let_go(&file, O_RDONLY);
         } else {
             let_locks_go(&file);
         }
@@ -112,7 +140,7 @@ void cairn_given_end_hung_up(void)
         struct stat file;
 
         if (fstat(fd, &file) == 0 && S_ISCHR(file.st_mode) && poll(&terminal, 1, 0) > 0) {
-            let_go(&file);
+            let_go(&file, O_RDWR);
         }
     }
 }

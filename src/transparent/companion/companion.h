@@ -36,6 +36,7 @@
 #include "transparent/companion/outputs.h"
 #include "transparent/companion/relay/relay.h"
 #include "transparent/companion/streams.h"
+#include "transparent/companion/unused.h"
 #include "transparent/companion/windows.h"
 #include "transparent/image/tree.h"
 #include "transparent/journal/journal.h"
@@ -62,6 +63,7 @@ typedef struct program {
     double exited_at;             /* when that was first seen, in a script; 0: it was not */
     bool keeps_end_unsaved;       /* the script has failed, and an earlier snapshot may still succeed */
     cairn_leftovers leftovers;    /* as last published */
+    unused_watch unused;          /* of a script's descriptors */
     int child_signal;             /* of the last crash of another of its processes; 0: none */
     double missed_at;             /* when its MPI process was found gone without a trace; 0: it was not */
     /* Its age is the time that it has run for in the history that was not rolled back. */

@@ -191,6 +191,7 @@ cairn_status program_launch(companion *c, cairn_error *error)
     own->exited_at = c->saved.is_gone ? cairn_monotonic() : 0;
     own->keeps_end_unsaved = false;
     own->leftovers = (cairn_leftovers){0};
+    own->unused = (unused_watch){0};
     own->is_script_after_all = false;
     own->needs_own_mpi = false;
     own->child_signal = 0;

@@ -3,7 +3,6 @@
 #include "foundation/base/parse.h"
 #include "foundation/base/text.h"
 #include "foundation/os/file.h"
-#include "foundation/os/given_end.h"
 #include "foundation/os/host/descendants.h"
 #include "foundation/os/pid_handle.h"
 #include "foundation/os/proc.h"
@@ -105,8 +104,21 @@ cairn_status script_start(companion *c, const cairn_tree_options *options, cairn
 
 /* ---------------------------------------------------------------- signals */
 
+/* Between the script's end and the command's return, the caller is to notice nothing. */
+static void follow_descriptors(companion *c)
+{
+    program *const own = &c->program;
+    const bool is_running = own->state == PROGRAM_RUNS && own->exited_at <= 0;
+
+    if (own->tree != NULL && !own->has_exited && (is_running || own->leftovers.exist)) {
+        unused_look(&own->unused, c->streams, own->tree, own->streams, false);
+        unused_let_go(&own->unused, c->streams);
+    }
+}
+
 void script_serve(companion *c, cairn_look *look)
 {
+    follow_descriptors(c);
     if (c->program.state == PROGRAM_RUNS && c->program.tree != NULL && !c->is_stopped_for_it &&
         cairn_news_is_due(look, 0)) {
         const int signal = cairn_script_signal_take(c->process->dir);
@@ -180,48 +192,21 @@ static bool awaits_tied_step(const companion *c)
     return cairn_monotonic() < c->program.exited_at + TIED_SECONDS && cairn_ties_find_unfinished(c->process->dir) != 0;
 }
 
-/* Returns the set of the caller's descriptors that the tree has open. A process that forks
- * and exits meanwhile would hide its child, so the list must not have changed. */
-static uint32_t find_used_streams(const program *own)
-{
-    size_t count = 0;
-    size_t later_count = 0;
-    pid_t *const pids = cairn_descendants(cairn_tree_keeper(own->tree), &count);
-    uint32_t used = 0;
-
-    for (size_t k = 0; k < own->streams.count; k++) {
-        const cairn_tree_external *const stream = &own->streams.items[k];
-        const bool is_given = stream->id <= STDERR_FILENO || (stream->id & CAIRN_FURTHER_EXTERNAL) != 0;
-        const uint32_t bit = is_given ? cairn_given_bit((int)(stream->id & INT32_MAX)) : 0;
-
-        for (size_t i = 0; i < count && (used & bit) != bit; i++) {
-            used |= cairn_proc_shares_file(pids[i], stream->fd) ? bit : 0;
-        }
-    }
-    pid_t *const later = cairn_descendants(cairn_tree_keeper(own->tree), &later_count);
-    const bool is_sure = count > 0 && count == later_count && memcmp(pids, later, count * sizeof *pids) == 0;
-
-    free(pids);
-    free(later);
-    return is_sure && !cairn_tree_is_broken(own->tree) ? used : UINT32_MAX;
-}
-
-/* The supervisor closes the streams that are unused, so their output must be in DIR before. */
+/* The supervisor shows the output before the command returns, so that must be in DIR. */
 static void publish_leftovers(companion *c, int exit_status)
 {
     program *const own = &c->program;
-    const cairn_leftovers *const known = &own->leftovers;
-    cairn_leftovers found = {.exist = true,
-                             .launch = c->process->launch,
-                             .status = exit_status,
-                             .can_retry = own->keeps_end_unsaved,
-                             .streams = known->exist ? known->streams : UINT32_MAX};
 
-    found.streams &= found.streams != 0 ? find_used_streams(own) : 0;
-    if ((!known->exist || found.streams != known->streams) && cairn_streams_drain(c->streams, NULL) == CAIRN_OK &&
-        cairn_leftovers_write(c->process->dir, &found)) {
+    unused_look(&own->unused, c->streams, own->tree, own->streams, true);
+    const cairn_leftovers found = {.exist = true,
+                                   .launch = c->process->launch,
+                                   .status = exit_status,
+                                   .can_retry = own->keeps_end_unsaved,
+                                   .streams = ~own->unused.closed};
+
+    if (cairn_streams_drain(c->streams, NULL) == CAIRN_OK && cairn_leftovers_write(c->process->dir, &found)) {
         own->leftovers = found;
-        cairn_given_end_unused(found.streams);
+        unused_let_go(&own->unused, c->streams);
         (void)cairn_news_ring(c->process->dir);
     }
 }
@@ -251,7 +236,7 @@ program_state script_follow_leftovers(companion *c, int exit_status)
         own->exited_at = now;
         own->keeps_end_unsaved = exit_status != 0 && c->saved.age_ms > 0;
     }
-    if (now > own->exited_at + HELPER_SECONDS && (own->leftovers.exist || may_return(c))) {
+    if (now > own->exited_at + HELPER_SECONDS && !own->leftovers.exist && may_return(c)) {
         publish_leftovers(c, exit_status);
     }
     return own->keeps_end_unsaved ? PROGRAM_LINGERS : PROGRAM_RUNS;

@@ -8,7 +8,7 @@
 /* Starts the script with the command and the environment that the supervisor has. */
 cairn_status script_start(companion *c, const cairn_tree_options *options, cairn_error *error);
 
-/* Call it a few times a second: passes requested signals on. */
+/* Call it a few times a second: passes requested signals on, and lets go of closed descriptors. */
 void script_serve(companion *c, cairn_look *look);
 /* For cairn_journal_options, with the companion as the context. */
 void script_before_exec(void *context, pid_t thread, const char *path);

@@ -585,6 +585,20 @@ const char *cairn_streams_progress(const cairn_streams *streams, unsigned outlet
     return streams->outlets[outlet].mirror.shared_progress;
 }
 
+bool cairn_streams_confirm_closed(cairn_streams *streams, int fd)
+{
+    (void)pthread_mutex_lock(&streams->mutex);
+    bool is_closed = given_confirm_closed(streams->given, fd);
+
+    for (const stream_outlet *o = streams->outlets; o < streams->outlets + streams->outlet_count; o++) {
+        if (o->connection.theirs == fd && !o->mirror.is_on) {
+            is_closed = stream_is_abandoned(&o->connection);
+        }
+    }
+    (void)unlock(streams, NULL);
+    return is_closed;
+}
+
 int cairn_streams_descriptor(const cairn_streams *streams)
 {
     return streams->failed;

@@ -150,5 +150,66 @@ prepare "the command returns before its background job" 'read -r a; echo $a >&3;
 run_line 'seq 3 | { $C bash job 3>&1 >/dev/null | cat; cat; }'
 expect_output "1 2 3"
 touch "$room/open-a"
+expect_none_left "a background job"
+
+# The job goes on only when the caller has noticed each close.
+chmod a+w "$room"
+closes='flock 9; read -r a; read -r b <&3; printf $a$b; echo $a >&4; . ./gate a
+exec <&- >&- 3<&- 4>&- 9>&-
+until [ -e ../open-in ] && [ -e ../open-out ] && [ -e ../open-3 ] && [ -e ../open-4 ]; do sleep 0.05; done
+flock lock true; . ./gate b'
+line='mkfifo 3 4; { yes 3 >3; touch ../open-3; } & { cat 4 >four; touch ../open-4; } &
+{ yes; touch ../open-in; } | $C bash job 3<3 4>4 9>lock | { cat; touch ../open-out; }
+[ "${PIPESTATUS[1]}" = 0 ] && cat four'
+for saved in snapshot ''; do
+    prepare "closed pipes and locks are let go, and a kill follows ${saved:+a snapshot}" "$closes"
+    kill_line "$line" $saved
+    expect_output y3y
+done
+
+# Each job does more after the rollback than it had done before it closed the descriptor.
+reader='mkfifo 3; { cat 3; touch ../open-end; } &'
+noticed='until [ -e ../open-end ]; do sleep 0.05; done; . ./gate b'
+prepare "more output follows a closed standard output" \
+    ". ./gate a; echo one; [ ! -e ../open-b ] || echo two; exec >&-; $noticed"
+kill_line '$C bash job | { cat; touch ../open-end; }; exit "${PIPESTATUS[0]}"' snapshot
+expect_code 74 "$what"
+expect_text "$err" 'standard output: the program had closed it' "$what"
+
+prepare "more output follows a closed pipe" \
+    ". ./gate a; echo one >&3; [ ! -e ../open-b ] || echo two >&3; exec 3>&-; $noticed"
+kill_line "$reader"' $C bash job 3>3' snapshot
+expect_code 2 "$what"
+expect_text "$err" 'descriptor 3 .* other bytes' "$what"
+
+prepare "more is read from a closed input" ". ./gate a; read -r a; [ ! -e ../open-b ] || wc -l; exec <&-; $noticed"
+kill_line '{ yes; touch ../open-end; } | $C bash job' snapshot
+expect_code 2 "$what"
+expect_text "$err" 'descriptor 0 .* reads further' "$what"
+
+prepare "a rollback needs the caller's lock, which is gone" '. ./gate a; exec 9>&-; flock lock true; . ./gate b'
+kill_line 'exec 9>lock; flock 9; exec $C bash job' snapshot
+expect_code 66 "$what"
+expect_text "$err" 'descriptor 9 .* lost its lock' "$what"
+
+prepare "the caller still has that lock" ". ./gate a; flock 9; echo locked; exec 9>&- >&-; $noticed"
+kill_line 'exec 9>lock; flock 9; $C bash job | { cat; touch ../open-end; }; exit "${PIPESTATUS[0]}"' snapshot
+expect_output locked
+
+# The end of descriptor 3 shows that Cairn has looked for standard output too.
+prepare "a pipe is in flight, where no process has it" 'import os, socket, time
+ours, theirs = socket.socketpair()
+socket.send_fds(ours, [b"x"], [1])
+os.close(1), os.close(3)
+while not os.path.exists("../open-end"): time.sleep(0.05)
+os.write(socket.recv_fds(theirs, 1, 1)[1][0], b"late")'
+run_line "$reader"' $C /usr/bin/python3 job 3>3 | cat'
+expect_output late
+
+prepare "a slow reader gets all that a background job has written" \
+    '{ . ./gate a; cat long >&3; exec 3>&- 4>&-; . ./gate b; } >/dev/null 2>&1 &'
+run_line 'mkfifo 3 4; { . ./gate c; wc -l >count; touch ../open-b; } <3 & { cat 4; touch ../open-c; } &
+$C bash job 3>3 4>4; touch ../open-a; . ./gate b; cat count'
+expect_output 400000
 expect_none_left "the end"
 report

@@ -1,15 +1,18 @@
 #include "command/supervisor/monitor/background.h"
 
+#include "command/supervisor/output/file.h"
 #include "command/supervisor/stdin/further.h"
 #include "command/supervisor/stdin/stream.h"
 #include "command/supervisor/transparent.h"
 #include "command/supervisor/waiter.h"
+#include "foundation/os/given.h"
 #include "foundation/os/given_end.h"
 #include "foundation/os/host/descendants.h"
 #include "foundation/os/proc.h"
 #include "foundation/os/shell.h"
 #include "foundation/rundir/ending.h"
 
+#include <sys/stat.h>
 #include <unistd.h>
 
 #define NOHUP_SECONDS 1.0 /* for a script that has just started to ignore SIGHUP */
@@ -33,37 +36,100 @@ static void let_command_return(cairn_monitor_control *control, int exit_status)
     cairn_waiter_dismiss(exit_status);
 }
 
-cairn_status cairn_background_follow(cairn_monitor_control *control, const cairn_launch_plan *plan, cairn_error *error)
+static cairn_status follow_end(cairn_monitor_control *control, const cairn_launch_plan *plan, cairn_error *error)
 {
-    if (!cairn_waiter_has_begun() || control->shutdown.phase != CAIRN_SHUTDOWN_NONE) {
-        return CAIRN_OK;
-    }
     const cairn_leftovers left = cairn_leftovers_read(plan->options->dir);
     cairn_input_stream *const input = plan->input->stream;
 
-    if (!left.exist || left.launch != plan->number ||
-        (cairn_waiter_is_dismissed() && left.streams == control->used_streams)) {
+    if (!left.exist || left.launch != plan->number) {
         return CAIRN_OK;
     }
     cairn_status status = cairn_transparent_show_so_far(plan->output, control, error);
 
     if (status == CAIRN_OK) {
-        status = cairn_further_leave(plan->input, left.streams, error);
+        status = cairn_further_consume(plan->input, error);
     }
     const bool keeps_input = (left.streams & cairn_given_bit(STDIN_FILENO)) != 0 && !isatty(STDIN_FILENO);
 
-    if (status == CAIRN_OK && input != NULL && input->source != NULL && !keeps_input) {
+    if (status == CAIRN_OK && input != NULL && !keeps_input) {
         status = cairn_input_stream_end(input, error);
     }
     if (status != CAIRN_OK || control->shutdown.phase != CAIRN_SHUTDOWN_NONE) {
         return status == CAIRN_E_STOPPED ? CAIRN_OK : status;
     }
-    if (!cairn_waiter_is_dismissed()) {
-        let_command_return(control, left.status);
-    }
-    control->used_streams = left.streams;
-    cairn_given_end_unused(left.streams);
+    let_command_return(control, left.status);
+    cairn_given_all()->unused |= ~left.streams;
+    control->kept_streams = 0;
     return CAIRN_OK;
+}
+
+/* ---------------------------------------------------------------- closed descriptors */
+
+static bool is_file_of_caller(int fd)
+{
+    struct stat file;
+    bool is_held = false;
+
+    if (fstat(fd, &file) != 0 || S_ISFIFO(file.st_mode) || S_ISSOCK(file.st_mode)) {
+        return false;
+    }
+    for (pid_t pid = getppid(); pid > 0 && !is_held; pid = cairn_proc_parent(pid)) {
+        is_held = cairn_given_is_held_by(pid, fd);
+    }
+    return is_held;
+}
+
+/* Cairn needs standard error for its own messages. And a lock that the caller still has would last
+ * anyway, while a program that rolls back can use it only through the same open file. */
+static uint32_t find_kept(uint32_t closed)
+{
+    const cairn_given_list *const list = cairn_given_all();
+    uint32_t kept = cairn_output_fds_are_one(STDOUT_FILENO, STDERR_FILENO) ? 0 : cairn_given_bit(STDERR_FILENO);
+
+    for (const cairn_given *given = list->items; given < list->items + list->count; given++) {
+        if ((closed & cairn_given_bit(given->number)) != 0 && is_file_of_caller(given->fd)) {
+            kept |= cairn_given_bit(given->number);
+        }
+    }
+    return kept;
+}
+
+/* A pipe whose reader has yet to take some output is tried again in the next tick. */
+static cairn_status let_go(cairn_monitor_control *control, const cairn_launch_plan *plan, cairn_error *error)
+{
+    cairn_given_list *const list = cairn_given_all();
+    uint32_t closed = list->unused & ~control->kept_streams;
+
+    if (closed != 0 && !cairn_waiter_is_dismissed()) {
+        control->kept_streams |= find_kept(closed);
+        closed &= ~control->kept_streams;
+    }
+    for (int fd = STDOUT_FILENO; fd <= STDERR_FILENO; fd++) {
+        if ((closed & cairn_given_bit(fd)) != 0 && !cairn_output_catch_up(plan->output, fd)) {
+            closed &= ~cairn_given_bit(fd);
+        }
+    }
+    const cairn_status status = closed != 0 ? cairn_further_let_go(plan->input, &closed, error) : CAIRN_OK;
+
+    if (status == CAIRN_OK && closed != 0) {
+        list->unused &= ~closed;
+        list->ended |= closed;
+        cairn_given_end_unused(~list->ended);
+    }
+    return status;
+}
+
+cairn_status cairn_background_follow(cairn_monitor_control *control, const cairn_launch_plan *plan, bool has_news,
+                                     cairn_error *error)
+{
+    if (control->shutdown.phase != CAIRN_SHUTDOWN_NONE) {
+        return CAIRN_OK;
+    }
+    if (has_news && cairn_waiter_has_begun() && !cairn_waiter_is_dismissed() &&
+        follow_end(control, plan, error) != CAIRN_OK) {
+        return error->status;
+    }
+    return let_go(control, plan, error);
 }
 
 /* ---------------------------------------------------------------- the terminal's signals */

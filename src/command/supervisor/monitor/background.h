@@ -7,9 +7,11 @@
 #include "command/supervisor/monitor/control.h"
 #include "command/supervisor/monitor/evidence.h"
 
-/* Call it when there is news in DIR. If the script has ended, it shows the output so far, lets the
- * command return, and closes the pipes that no process uses any more. An error is the output's. */
-cairn_status cairn_background_follow(cairn_monitor_control *control, const cairn_launch_plan *plan, cairn_error *error);
+/* Call it in each tick. If there is news in DIR and the script has ended, it shows the output so far, and
+ * lets the command return. It also lets go of the pipes and locks that no process of the job has any
+ * more. An error is the output's. */
+cairn_status cairn_background_follow(cairn_monitor_control *control, const cairn_launch_plan *plan, bool has_news,
+                                     cairn_error *error);
 
 typedef struct cairn_hangup_watch {
     double listening_since; /* 0: the script has not started yet */

@@ -55,7 +55,7 @@ typedef struct cairn_monitor_control {
     beat_schedule schedule; /* as the ranks have last published it */
     cairn_suspension suspension;
     int doubtful_signal;   /* of the terminal, which the script's processes may ignore; 0: none */
-    uint32_t used_streams; /* by the processes that have outlived the script (background.h) */
+    uint32_t kept_streams; /* are closed by the program, but stay until the command returns (background.h) */
 } cairn_monitor_control;
 
 /* Call first of all. A batch script may send SIGUSR2 before there is a run to stop. */

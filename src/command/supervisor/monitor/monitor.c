@@ -537,8 +537,8 @@ static void follow_script(cairn_monitor *m, double now)
 {
     cairn_error error;
 
-    if (m->lookout.has_news && m->aborted_at <= 0 &&
-        cairn_background_follow(m->control, m->evidence.plan, &error) != CAIRN_OK) {
+    if (m->aborted_at <= 0 &&
+        cairn_background_follow(m->control, m->evidence.plan, m->lookout.has_news, &error) != CAIRN_OK) {
         fail_output(m, &error, now);
     }
 }

@@ -5,6 +5,7 @@
 #include "foundation/base/array.h"
 #include "foundation/os/durable.h"
 #include "foundation/os/file.h"
+#include "foundation/os/given_end.h"
 #include "foundation/os/proc.h"
 #include "foundation/os/thread.h"
 #include "foundation/os/time.h"
@@ -245,8 +246,11 @@ static bool has_left_terminal(const cairn_destination *d)
 static bool write_text(cairn_destination *d)
 {
     if (!cairn_write_all(d->fd, d->text.data, d->text.bytes) && !has_left_terminal(d)) {
+        const bool is_late = errno == EBADF && cairn_given_has_ended(d->fd);
+
         d->has_lost_reader = errno == EPIPE || errno == ECONNRESET;
-        (void)cairn_fail(&d->failure, CAIRN_E_IO, "%s: %s", d->name, strerror(errno));
+        (void)cairn_fail(&d->failure, CAIRN_E_IO, "%s: %s", d->name,
+                         is_late ? "the program had closed it, and prints more after a rollback" : strerror(errno));
     }
     d->base_size += d->text.bytes;
     return d->failure.status == CAIRN_OK;

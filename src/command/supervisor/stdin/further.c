@@ -1,6 +1,7 @@
 #include "command/supervisor/stdin/further.h"
 
 #include "command/supervisor/stdin/kinds.h"
+#include "command/supervisor/waiter.h"
 #include "foundation/os/durable.h"
 #include "foundation/os/file.h"
 #include "foundation/os/given.h"
@@ -26,7 +27,6 @@ typedef struct further_pipe {
     const cairn_given *given;
     cairn_input_stream stream; /* a sink uses only its feed and its pipe */
     cairn_input_source source;
-    bool is_unused; /* no process of the job has it any more */
 } further_pipe;
 
 static further_pipe *pipes;
@@ -95,6 +95,7 @@ static cairn_status begin_sink(further_pipe *p, cairn_error *error)
     cairn_input_feed *const feed = &p->stream.feed;
     cairn_status status = cairn_make_directories(feed->copy.dir, error);
 
+    cairn_input_copy_forget_reader(&feed->copy);
     cairn_input_feed_begin(feed, 0);
     if (status == CAIRN_OK) {
         status = cairn_input_copy_refresh(&feed->copy, error);
@@ -220,11 +221,8 @@ static cairn_status feed_sink(further_pipe *p, cairn_error *error)
         last = feed->fed;
         status = cairn_input_feed_move(feed, &p->stream.pipe, error);
     }
-    if (p->is_unused && feed->fed == feed->copy.bytes) {
-        cairn_close(&p->stream.pipe);
-    }
     if (feed->fed != first) {
-        cairn_given_ring(CAIRN_GIVEN_NEWS);
+        (void)cairn_given_ring(CAIRN_GIVEN_NEWS, 0);
     }
     return status;
 }
@@ -238,7 +236,10 @@ cairn_status cairn_further_serve(const cairn_job_input *input, const struct poll
 
     while (has_news && epoll_wait(events, &(struct epoll_event){0}, 1, 0) > 0) {
     }
-    for (int64_t message = 0; has_news && cairn_given_listen(&message);) {
+    for (cairn_given_message message; has_news && cairn_given_listen(&message);) {
+        if (message.subject == CAIRN_GIVEN_UNUSED) {
+            cairn_given_all()->unused |= (uint32_t)message.value;
+        }
         cairn_input_stream_hear(input->stream, message);
     }
     cairn_status status = cairn_input_stream_serve(input->stream, fds, is_interrupted, error);
@@ -255,15 +256,72 @@ cairn_status cairn_further_serve(const cairn_job_input *input, const struct poll
     return status;
 }
 
-cairn_status cairn_further_leave(const cairn_job_input *input, uint32_t used, cairn_error *error)
+/* ---------------------------------------------------------------- the end of a pipe */
+
+cairn_status cairn_further_consume(const cairn_job_input *input, cairn_error *error)
 {
     cairn_status status = cairn_input_stream_consume(input->stream, error);
 
     for (further_pipe *p = pipes; p != NULL && status == CAIRN_OK; p = p->next) {
-        p->is_unused = (used & cairn_given_bit(p->given->number)) == 0;
         status = is_sink(p) ? feed_sink(p, error) : cairn_input_stream_consume(&p->stream, error);
-        if (p->is_unused) {
-            p->stream.source = p->stream.origin = NULL;
+    }
+    return status;
+}
+
+/* A resumed run first compares the input. Without a writer nobody waits for the pipe to be closed, and
+ * a stopped command that is repeated is to find a short input there again. */
+static bool needs_source(const cairn_input_stream *stream)
+{
+    if (stream == NULL || stream->origin == NULL) {
+        return false;
+    }
+    return (stream->source != NULL && stream->stored < stream->copy.bytes) ||
+           (stream->origin->has_ended && !cairn_waiter_is_dismissed());
+}
+
+/* The copy is not marked as complete, since the input has not ended. */
+static cairn_status leave_source(cairn_input_stream *stream, cairn_error *error)
+{
+    const cairn_status status = cairn_input_stream_consume(stream, error);
+
+    if (stream != NULL && stream->origin != NULL) {
+        stream->origin->has_ended = true;
+        stream->origin->is_exact = false;
+        stream->source = NULL;
+    }
+    return status;
+}
+
+/* The copy is marked as complete, so that the program cannot add to it after a rollback. */
+static cairn_status leave_sink(further_pipe *p, cairn_error *error)
+{
+    cairn_close(&p->stream.pipe);
+    return cairn_input_copy_end(&p->stream.feed.copy, error);
+}
+
+static bool is_behind(const further_pipe *p)
+{
+    return p->stream.pipe >= 0 && p->stream.feed.fed < p->stream.feed.copy.bytes;
+}
+
+cairn_status cairn_further_let_go(const cairn_job_input *input, uint32_t *closed, cairn_error *error)
+{
+    const uint32_t of_input = cairn_given_bit(STDIN_FILENO);
+    cairn_status status = CAIRN_OK;
+
+    *closed &= needs_source(input->stream) ? ~of_input : UINT32_MAX;
+    for (further_pipe *p = pipes; p != NULL && status == CAIRN_OK; p = p->next) {
+        status = is_sink(p) && (*closed & cairn_given_bit(p->given->number)) != 0 ? feed_sink(p, error) : CAIRN_OK;
+        if (is_behind(p) || needs_source(&p->stream)) {
+            *closed &= ~cairn_given_bit(p->given->number);
+        }
+    }
+    if (status == CAIRN_OK && (*closed & of_input) != 0) {
+        status = leave_source(input->stream, error);
+    }
+    for (further_pipe *p = pipes; p != NULL && status == CAIRN_OK; p = p->next) {
+        if ((*closed & cairn_given_bit(p->given->number)) != 0) {
+            status = is_sink(p) ? leave_sink(p, error) : leave_source(&p->stream, error);
         }
     }
     return status;
@@ -295,7 +353,7 @@ cairn_status cairn_further_flush(const cairn_job_input *input, cairn_error *erro
 
         for (further_pipe *p = pipes; p != NULL && status == CAIRN_OK; p = p->next) {
             status = is_sink(p) ? feed_sink(p, error) : cairn_input_stream_consume(&p->stream, error);
-            behind = p->stream.pipe >= 0 && p->stream.feed.fed < p->stream.feed.copy.bytes ? p : behind;
+            behind = is_behind(p) ? p : behind;
         }
         if (status != CAIRN_OK || behind == NULL) {
             return status;

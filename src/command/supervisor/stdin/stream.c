@@ -2,7 +2,6 @@
 
 #include "foundation/os/durable.h"
 #include "foundation/os/file.h"
-#include "foundation/os/given.h"
 #include "foundation/os/time.h"
 
 #include <fcntl.h>
@@ -28,7 +27,7 @@ cairn_status cairn_input_stream_end(cairn_input_stream *stream, cairn_error *err
     }
     const cairn_status status = cairn_input_copy_end(&stream->copy, error);
 
-    cairn_given_ring(CAIRN_GIVEN_NEWS);
+    (void)cairn_given_ring(CAIRN_GIVEN_NEWS, 0);
     return status == CAIRN_OK ? cairn_sync_directory(stream->copy.dir, error) : status;
 }
 
@@ -135,7 +134,7 @@ static cairn_status store_arrived(cairn_input_stream *stream, cairn_error *error
     stream->moved_at = cairn_monotonic();
     stream->due = stream->feed.look_at = 0;
     if (status == CAIRN_OK) {
-        cairn_given_ring(CAIRN_GIVEN_NEWS);
+        (void)cairn_given_ring(CAIRN_GIVEN_NEWS, 0);
         return make_space(stream, error);
     }
     return status == CAIRN_E_STATE ? refuse_other_input(stream, error) : status;
@@ -241,15 +240,15 @@ cairn_status cairn_input_stream_serve(cairn_input_stream *stream, const struct p
     return status;
 }
 
-void cairn_input_stream_hear(cairn_input_stream *stream, int64_t message)
+void cairn_input_stream_hear(cairn_input_stream *stream, cairn_given_message message)
 {
     if (stream == NULL || stream->source == NULL) {
         return;
     }
     stream->due = 0;
-    if (message == (int64_t)stream->copy.bytes) {
+    if (message.subject == CAIRN_GIVEN_LINE && message.value == stream->copy.bytes) {
         stream->source->wants_line = true;
-    } else if (message == CAIRN_GIVEN_ALL_KEYS && stream->source->kind == CAIRN_SOURCE_TERMINAL) {
+    } else if (message.subject == CAIRN_GIVEN_ALL_KEYS && stream->source->kind == CAIRN_SOURCE_TERMINAL) {
         stream->source->is_exact = false;
     }
 }

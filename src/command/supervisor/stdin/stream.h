@@ -7,6 +7,7 @@
 #include "command/supervisor/console.h"
 #include "command/supervisor/options.h"
 #include "command/supervisor/stdin/source.h"
+#include "foundation/os/given.h"
 #include "foundation/rundir/stdin/feed.h"
 
 #include <poll.h>
@@ -44,7 +45,7 @@ double cairn_input_stream_watch(const cairn_input_stream *stream, struct pollfd 
 cairn_status cairn_input_stream_serve(cairn_input_stream *stream, const struct pollfd fds[static CAIRN_STREAM_FDS],
                                       bool is_interrupted, cairn_error *error);
 /* Takes a message of the companion (os/given.h). */
-void cairn_input_stream_hear(cairn_input_stream *stream, int64_t message);
+void cairn_input_stream_hear(cairn_input_stream *stream, cairn_given_message message);
 /* Takes out of an exact source what the job has read. */
 cairn_status cairn_input_stream_consume(cairn_input_stream *stream, cairn_error *error);
 /* The job is done. Warns if it has read bytes that this source has not confirmed. */

@@ -493,3 +493,11 @@ int64_t cairn_input_copy_taken(const cairn_input_copy *copy)
     cairn_close(&fd);
     return exists ? file.st_size : -1;
 }
+
+void cairn_input_copy_forget_reader(const cairn_input_copy *copy)
+{
+    char path[CAIRN_PATH_BYTES];
+
+    (void)unlink(path_of(path, copy, RUNDIR_STEP_INPUT_WANTED));
+    (void)unlink(path_of(path, copy, RUNDIR_STEP_INPUT_END));
+}

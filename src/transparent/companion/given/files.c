@@ -7,6 +7,7 @@
 #include "transparent/companion/given/parts.h"
 
 #include "foundation/os/file.h"
+#include "foundation/os/given_end.h"
 #include "foundation/os/proc.h"
 #include "foundation/rundir/input_files/compare.h"
 #include "foundation/rundir/paths.h"
@@ -225,6 +226,10 @@ static bool find_again(given_item *item, given_context *context)
 {
     const int given = given_counterpart(item);
     const bool reads = is_input(&item->state);
+
+    if (item->state.is_locked && cairn_given_has_ended((int)item->state.number) && !holds_lock(given)) {
+        given_refuse(item, context, "has lost its lock, since the program had closed it: repeat the command");
+    }
     int named = open(item->state.path, (reads ? O_RDONLY | O_NONBLOCK | O_NOCTTY : O_PATH) | O_CLOEXEC);
     const bool is_found = reads ? find_input(item, context, given, named) : find_output(item, context, given, named);
 

@@ -89,7 +89,7 @@ static double serve_items(given_set *set, size_t *count)
     bool has_news = false;
     double due = INFINITY;
 
-    while (cairn_given_listen(&(int64_t){0})) {
+    while (cairn_given_listen(&(cairn_given_message){0})) {
         has_news = true;
     }
     for (size_t i = 0; i < set->count && set->is_running && is_ok(set); i++) {
@@ -429,6 +429,26 @@ void given_drain(given_set *set, cairn_error *error)
         drain(set);
         unlock(set, error);
     }
+}
+
+bool given_confirm_closed(given_set *set, int fd)
+{
+    bool is_closed = true;
+
+    if (!lock(set)) {
+        return true;
+    }
+    for (given_item *item = set->items; item < set->items + set->count; item++) {
+        if (item->inlet.connection.theirs != fd) {
+            continue;
+        }
+        if (item->state.kind == CAIRN_GIVEN_SOURCE || item->state.kind == CAIRN_GIVEN_SINK) {
+            is_closed = stream_is_abandoned(&item->inlet.connection);
+        }
+        item->state.is_locked = false; /* later snapshots do not rely on the lock */
+    }
+    unlock(set, NULL);
+    return is_closed;
 }
 
 void given_end(given_set *set)

@@ -34,6 +34,8 @@ void given_add_externals(given_set *set, cairn_tree_externals *externals, cairn_
 void given_watch(given_set *set, const cairn_tree *tree);
 /* Stores what the program has written, and lets the caller's descriptors catch up with its reads. */
 void given_drain(given_set *set, cairn_error *error);
+/* As cairn_streams_confirm_closed. It is true for a descriptor that is not in the set. */
+bool given_confirm_closed(given_set *set, int fd);
 /* Nothing moves from now until given_begin. */
 void given_end(given_set *set);
 /* The program is done. Fails if it has not repeated all that it had written before a rollback. */

@@ -99,7 +99,7 @@ static void answer(given_item *item, given_context *context)
     } else if (feed->fed < feed->copy.bytes) {
         type_line(item, context);
     } else {
-        cairn_given_ring((int64_t)feed->copy.bytes);
+        (void)cairn_given_ring(CAIRN_GIVEN_LINE, feed->copy.bytes);
     }
 }
 

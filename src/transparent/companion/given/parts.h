@@ -40,6 +40,7 @@ struct given_item {
     uint64_t followed; /* the program's position when that last caught up */
     cairn_pack held;   /* what was written to a pipe, and may follow a death in the tree */
     int64_t passed;    /* so much of the copy has its reader taken, at the last look */
+    bool has_trap;     /* a byte follows the copy of a pipe that the supervisor has let go of */
     double offered_at; /* since when keys have been waiting, or 0 */
     uint64_t typed;    /* so many of the last keys have come from the copy */
 };

@@ -4,13 +4,16 @@
 #include "transparent/companion/given/parts.h"
 
 #include "foundation/os/file.h"
+#include "foundation/os/given_end.h"
 #include "foundation/os/time.h"
 #include "foundation/rundir/stdin/arrival.h"
 
 #include <math.h>
+#include <sys/ioctl.h>
 #include <unistd.h>
 
 #define HELD_SECONDS 0.1 /* between two looks at a tree that has had a death */
+#define TRAP_SECONDS 0.2 /* between two looks at a pipe whose input has run out */
 
 static cairn_input_copy *open_copy(given_item *item, given_context *context)
 {
@@ -31,17 +34,47 @@ static bool is_given(const given_item *item, given_context *context)
 
 /* ---------------------------------------------------------------- the program reads */
 
+/* The program had closed this pipe before a rollback, so nothing will follow the copy. That is not the
+ * end of the input, and a program that reads further must not take it for that. */
+static bool has_run_out(const given_item *item)
+{
+    const cairn_input_feed *const feed = &item->inlet.feed;
+
+    return cairn_given_has_ended((int)item->state.number) && !feed->copy.is_complete && feed->fed >= feed->copy.bytes;
+}
+
+/* The trap is set only in an empty pipe, so that no read takes it along with the last bytes. */
+static void watch_trap(given_item *item, given_context *context)
+{
+    int unread = 0;
+
+    if (ioctl(item->inlet.connection.theirs, FIONREAD, &unread) != 0 || unread > 0) {
+        return;
+    }
+    if (item->has_trap) {
+        given_refuse(item, context,
+                     "had been closed by the program, which reads further after a rollback: repeat the command with "
+                     "the same input");
+        return;
+    }
+    item->has_trap = write(item->inlet.connection.ours, "", 1) == 1;
+}
+
 static double serve_source(given_item *item, given_context *context, struct pollfd wait[static 2])
 {
     stream_inlet *const in = &item->inlet;
     const int64_t reported = in->feed.reported;
 
+    if (has_run_out(item)) {
+        watch_trap(item, context);
+        return cairn_monotonic() + cairn_aligned_pause(TRAP_SECONDS);
+    }
     if (item->has_news) {
         in->feed.look_at = 0;
     }
     inlet_move(in, &context->error);
     if (in->feed.reported != reported) {
-        cairn_given_ring(CAIRN_GIVEN_NEWS);
+        (void)cairn_given_ring(CAIRN_GIVEN_NEWS, 0);
     }
     wait[0] = (struct pollfd){.fd = isinf(inlet_due(in)) ? in->connection.ours : -1, .events = POLLOUT};
     return fmin(inlet_due(in), inlet_give_way(in, &context->error));
@@ -51,7 +84,10 @@ static void drain_source(given_item *item, given_context *context)
 {
     const cairn_input_copy *const copy = &item->inlet.feed.copy;
 
-    item->state.position = inlet_position(&item->inlet, &context->error);
+    if (item->has_trap) {
+        watch_trap(item, context);
+    }
+    item->state.position = item->has_trap ? item->inlet.feed.fed : inlet_position(&item->inlet, &context->error);
     if (item->state.position > 0 && copy->dir[0] != '\0') {
         (void)cairn_input_copy_report_taken(copy, item->state.position, &context->error);
     }
@@ -63,7 +99,7 @@ bool given_connect_source(given_item *item, given_context *context)
 
     if (item->state.number == STDIN_FILENO) {
         inlet_find(&item->inlet, context->dir, context->run, false);
-        cairn_given_ring(CAIRN_GIVEN_ALL_KEYS);
+        (void)cairn_given_ring(CAIRN_GIVEN_ALL_KEYS, 0);
     } else if (!open_copy(item, context)->is_complete && !is_given(item, context)) {
         return false;
     }
@@ -100,7 +136,7 @@ static void store(given_item *item, given_context *context)
     }
     item->state.position += held->bytes;
     held->bytes = 0;
-    cairn_given_ring(CAIRN_GIVEN_NEWS);
+    (void)cairn_given_ring(CAIRN_GIVEN_NEWS, 0);
 }
 
 /* One store takes what was held, and one all that a pipe can hold. */

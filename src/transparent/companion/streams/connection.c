@@ -2,9 +2,11 @@
 
 #include "foundation/base/fail.h"
 #include "foundation/os/file.h"
+#include "foundation/os/proc.h"
 
 #include <errno.h>
 #include <fcntl.h>
+#include <poll.h>
 #include <stdlib.h>
 #include <sys/ioctl.h>
 #include <sys/socket.h>
@@ -22,6 +24,31 @@ void stream_disconnect(stream_connection *c)
 {
     cairn_close(&c->ours);
     cairn_close(&c->theirs);
+}
+
+static bool reopen_in_place(int fd, int flags)
+{
+    char path[CAIRN_PATH_BYTES];
+    int other = open(cairn_proc_path(path, getpid(), "fd/%d", fd), flags | O_CLOEXEC);
+    const bool is_done = other >= 0 && dup3(other, fd, O_CLOEXEC) >= 0;
+
+    cairn_close(&other);
+    return is_done;
+}
+
+/* With O_PATH, `theirs` still names the connection, but does not keep it open. A socket cannot be
+ * opened again, and stays like that. */
+bool stream_is_abandoned(const stream_connection *c)
+{
+    const int flags = fcntl(c->theirs, F_GETFL);
+
+    if (c->ours < 0) {
+        return true;
+    }
+    const bool has_hung_up = reopen_in_place(c->theirs, O_PATH) && poll(&(struct pollfd){.fd = c->ours}, 1, 0) > 0;
+
+    (void)reopen_in_place(c->theirs, flags);
+    return has_hung_up;
 }
 
 /* The size is for a rank that cannot learn the user's. With none, tqdm would draw nothing. */

@@ -142,6 +142,9 @@ static bool read_chunk(stream_outlet *o, cairn_error *error)
     if (chunk == NULL || (got < 0 && errno != EAGAIN)) {
         stream_fail(error, "the program's output", "read");
     }
+    if (got == 0 && !o->mirror.is_on) { /* only a socket can end */
+        cairn_close(&o->connection.ours);
+    }
     if (got <= 0) {
         return false;
     }
