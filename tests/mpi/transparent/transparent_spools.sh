@@ -265,9 +265,43 @@ END
     start_again && expect_data
 }
 
+# The snapshot lies within a block that is dropped afterwards.
+start_substitution() {
+    echo "$gate { head -c 20000001; gate half; cat; gate end; } <../data >&3" >"$work/job"
+    cairn_line=(bash -c '"$0" "${@:2}" --interval off sh -e job 3> >(cat >"$1"); s=$?; wait $!; exit $s'
+        "$cairn" "$small/out" --dir "$dir" "${long_grace[@]}")
+    start_again "$room/log" && reach half
+    "${as_user[@]}" "$cairn" snapshot "$dir" >/dev/null || fail "$what: no snapshot"
+    touch "$work/half"
+    reach end
+}
+
+substitution() {
+    start_substitution
+    await "all output" cmp -s "$small/out" "$data"
+    kill_program 0
+    touch "$work/end"
+    expect_data
+    expect_count "$err" 'keeps no copy of what is written to descriptor 3' 1
+}
+
+new_reader() {
+    start_substitution && kill_job
+    touch "$work/end"
+    start_again "$room/log" && finish
+    expect_code 66 "$what"
+    expect_text "$err" 'for descriptor 3 were dropped.*--force' "$what"
+    cairn_line+=(--force)
+    start_again "$room/log" && finish
+    expect_code 0 "$what, --force"
+    local lacking
+    lacking=$(sed -n 's/.*descriptor 3 gets its output without the first \([0-9]*\) bytes.*/\1/p' "$err")
+    cmp "$small/out" "$data" 0 "$lacking" || fail "$what: the rest of the output is wrong"
+}
+
 [ $# -gt 0 ] || set -- other_file forced emptied_log emptied_meanwhile emptied_without_snapshot different_output \
     own_failure owed_file slow_reader piped_input dropped_input stopped_reader input_file changed_input_file \
-    copied_input_file step own_file own_file_elsewhere own_file_is_full
+    copied_input_file step own_file own_file_elsewhere own_file_is_full substitution new_reader
 for what; do
     echo "- ${what//_/ }"
     fresh && rm -rf "${small:?}"/* && : >"$small/out" && give "$small"

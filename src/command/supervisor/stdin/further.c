@@ -1,5 +1,6 @@
 #include "command/supervisor/stdin/further.h"
 
+#include "command/supervisor/restart/point.h"
 #include "command/supervisor/stdin/kinds.h"
 #include "command/supervisor/waiter.h"
 #include "foundation/os/durable.h"
@@ -89,18 +90,34 @@ static cairn_status begin_source(further_pipe *p, cairn_error *error)
     return status == CAIRN_OK ? compare(p, error) : status;
 }
 
-/* The reader is a new one, which has probably begun its own output anew. */
-static cairn_status begin_sink(further_pipe *p, cairn_error *error)
+/* The reader is a new one, which has probably begun its own output anew. A run without a snapshot
+ * writes all of it again, and so does not need a copy that a full disk has shortened. */
+static cairn_status begin_sink(further_pipe *p, const cairn_run *run, cairn_error *error)
 {
     cairn_input_feed *const feed = &p->stream.feed;
+
+    if (cairn_dropped_get(feed->copy.path) > 0 && !cairn_restart_point_of(run->options->dir, run->record->run).may_exist) {
+        (void)cairn_remove_tree(feed->copy.dir, NULL);
+    }
+    const int64_t dropped = cairn_dropped_get(feed->copy.path);
+
+    if (dropped > 0 && !run->options->force) {
+        return cairn_fail(error, CAIRN_E_CORRUPT,
+                          "the first %" PRId64 " bytes for descriptor %d were dropped when the disk was nearly full, "
+                          "so its reader cannot get them: continue without them with --force, or use --start-over",
+                          dropped, p->given->number);
+    }
     cairn_status status = cairn_make_directories(feed->copy.dir, error);
 
     cairn_input_copy_forget_reader(&feed->copy);
-    cairn_input_feed_begin(feed, 0);
+    cairn_input_feed_begin(feed, dropped > 0 ? (uint64_t)dropped : 0);
     if (status == CAIRN_OK) {
         status = cairn_input_copy_refresh(&feed->copy, error);
     }
-    if (feed->copy.bytes > 0) {
+    if (dropped > 0) {
+        cairn_console_print(p->stream.console, CAIRN_WARNING,
+                            "descriptor %d gets its output without the first %" PRId64 " bytes", p->given->number, dropped);
+    } else if (feed->copy.bytes > 0) {
         cairn_console_print(p->stream.console, CAIRN_WARNING,
                             "descriptor %d gets its output from the beginning, with the %" PRIu64
                             " bytes that were written before the resume",
@@ -136,7 +153,7 @@ static cairn_status add_pipe(cairn_given *given, const cairn_run *run, cairn_err
     p->stream.pipe = sink;
     cairn_input_copy_init_further(&p->stream.copy, run->options->dir, run->record->run, given->number);
     p->stream.feed.copy = p->stream.copy;
-    return is_sink(p) ? begin_sink(p, error) : begin_source(p, error);
+    return is_sink(p) ? begin_sink(p, run, error) : begin_source(p, error);
 }
 
 /* The run's copy of a file begins where the input does, but the program may go further back. */

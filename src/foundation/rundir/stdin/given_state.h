@@ -17,7 +17,7 @@ typedef struct cairn_given_state {
     uint64_t position;           /* in the file, or in the copy of what has passed */
     cairn_terminal_state terminal;
 
-    /* The rest is for a regular file. */
+    /* The rest is for a regular file. A pipe to write has `size` and `kept` too. */
     uint64_t start; /* the position at the start of the run */
     uint64_t size, modified_ns;
     bool is_written; /* by the program */

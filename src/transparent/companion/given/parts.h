@@ -38,7 +38,7 @@ struct given_item {
     atomic_bool is_written;
     int follower;      /* the caller's description of the file, if the program has another; or -1 */
     uint64_t followed; /* the program's position when that last caught up */
-    cairn_pack held;   /* what was written to a pipe, and may follow a death in the tree */
+    cairn_pack held;   /* the current block of a sink, and new bytes that may follow a death in the tree */
     int64_t passed;    /* so much of the copy has its reader taken, at the last look */
     bool has_trap;     /* a byte follows the copy of a pipe that the supervisor has let go of */
     double offered_at; /* since when keys have been waiting, or 0 */

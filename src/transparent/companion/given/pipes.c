@@ -5,6 +5,7 @@
 
 #include "foundation/os/file.h"
 #include "foundation/os/given_end.h"
+#include "foundation/os/notify.h"
 #include "foundation/os/time.h"
 #include "foundation/rundir/stdin/arrival.h"
 
@@ -111,21 +112,34 @@ bool given_connect_source(given_item *item, given_context *context)
 
 /* ---------------------------------------------------------------- the program writes */
 
+/* The bytes of the current block that are in the copy already. They stay at the start of `held`, since
+ * a block that the copy has dropped can only be compared as a whole, by its checksum. */
+static size_t head_bytes(const given_item *item)
+{
+    return item->state.position % CAIRN_INPUT_BLOCK_BYTES;
+}
+
+static bool holds_new_bytes(const given_item *item)
+{
+    return item->held.bytes > head_bytes(item);
+}
+
 /* The tree is examined after the bytes have been read, as for standard output. Bytes that are
  * written again after a rollback are compared with the copy. */
 static void store(given_item *item, given_context *context)
 {
     cairn_pack *const held = &item->held;
+    const size_t head = head_bytes(item);
 
-    if (held->bytes == 0) {
-        held->bytes = cairn_input_gather(item->inlet.connection.ours, (char *)held->data, STREAM_HELD_BYTES).bytes;
+    if (!holds_new_bytes(item)) {
+        held->bytes += cairn_input_gather(item->inlet.connection.ours, (char *)held->data + head, STREAM_HELD_BYTES).bytes;
     }
-    if (held->bytes == 0 || (context->tree != NULL && cairn_tree_is_broken(context->tree))) {
+    if (!holds_new_bytes(item) || (context->tree != NULL && cairn_tree_is_broken(context->tree))) {
         return;
     }
     cairn_error cause;
     const cairn_status status = cairn_input_copy_store(&item->inlet.feed.copy, (const char *)held->data, held->bytes,
-                                                       item->state.position, false, &cause);
+                                                       item->state.position - head, false, &cause);
 
     if (status == CAIRN_E_STATE) {
         given_refuse(item, context,
@@ -134,8 +148,9 @@ static void store(given_item *item, given_context *context)
     } else if (status != CAIRN_OK) {
         context->error = cause;
     }
-    item->state.position += held->bytes;
-    held->bytes = 0;
+    item->state.position += held->bytes - head;
+    memmove(held->data, held->data + held->bytes - head_bytes(item), head_bytes(item));
+    held->bytes = head_bytes(item);
     (void)cairn_given_ring(CAIRN_GIVEN_NEWS, 0);
 }
 
@@ -145,6 +160,33 @@ static void drain_sink(given_item *item, given_context *context)
     for (int i = 0; i < 2 && context->error.status == CAIRN_OK; i++) {
         store(item, context);
     }
+}
+
+static void save_sink(given_item *item, given_context *context)
+{
+    (void)context;
+    item->state.size = item->state.position;
+    item->state.kept.bytes = 0;
+    cairn_pack_bytes(&item->state.kept, item->held.data, head_bytes(item));
+}
+
+/* Drops what the reader has taken, if the disk is nearly full. Returns when to call it again. */
+static double give_way(given_item *item)
+{
+    const cairn_input_copy *const copy = &item->inlet.feed.copy;
+    cairn_spool *const spool = &item->inlet.spool;
+    const uint64_t end = item->passed > 0 ? (uint64_t)item->passed / CAIRN_INPUT_BLOCK_BYTES * CAIRN_INPUT_BLOCK_BYTES : 0;
+
+    if (cairn_spool_must_shrink(spool, copy->path, end) && cairn_dropped_set(copy->path, end)) {
+        if (spool->start == 0) {
+            cairn_notify(CAIRN_WARNING,
+                         "the disk of the snapshots is nearly full, so Cairn keeps no copy of what is written to "
+                         "descriptor %u. After a stop, a new reader cannot get that output",
+                         item->state.number);
+        }
+        cairn_spool_drop(spool, copy->path, end);
+    }
+    return cairn_spool_due(spool, end);
 }
 
 static bool is_far_ahead(const given_item *item)
@@ -169,22 +211,39 @@ static double serve_sink(given_item *item, given_context *context, struct pollfd
     }
     if (is_repeating || !is_far_ahead(item)) {
         store(item, context);
-        wait[0] = (struct pollfd){.fd = item->held.bytes == 0 ? *pipe : -1, .events = POLLIN};
+        wait[0] = (struct pollfd){.fd = holds_new_bytes(item) ? -1 : *pipe, .events = POLLIN};
     }
-    return item->held.bytes > 0 ? cairn_monotonic() + HELD_SECONDS : (double)INFINITY;
+    return fmin(give_way(item), holds_new_bytes(item) ? cairn_monotonic() + HELD_SECONDS : (double)INFINITY);
+}
+
+/* Older snapshots do not have these bytes. */
+static void load_head(given_item *item, given_context *context)
+{
+    const cairn_pack *const kept = &item->state.kept;
+
+    item->held.bytes = head_bytes(item);
+    if (kept->bytes > 0 && kept->bytes == item->held.bytes) {
+        memcpy(item->held.data, kept->data, kept->bytes);
+    } else if (item->held.bytes > 0 && context->error.status == CAIRN_OK) {
+        (void)cairn_input_copy_read(&item->inlet.feed.copy, item->state.position, (char *)item->held.data, &(size_t){0},
+                                    &context->error);
+    }
 }
 
 bool given_connect_sink(given_item *item, given_context *context)
 {
-    static const given_way way = {.serve = serve_sink, .drain = drain_sink};
+    static const given_way way = {.serve = serve_sink, .drain = drain_sink, .save = save_sink};
 
-    if (!is_given(item, context) || cairn_pack_extend(&item->held, STREAM_HELD_BYTES) == NULL) {
+    if (!is_given(item, context) || cairn_pack_extend(&item->held, CAIRN_INPUT_BLOCK_BYTES + STREAM_HELD_BYTES) == NULL) {
         return false;
     }
-    item->held.bytes = 0;
     if (open_copy(item, context)->bytes < item->state.position) {
         given_refuse(item, context, "has lost its copy in the run directory: start a new run with --start-over");
     }
+    const int64_t dropped = cairn_dropped_get(item->inlet.feed.copy.path);
+
+    item->inlet.spool.start = dropped > 0 ? (uint64_t)dropped : 0;
+    load_head(item, context);
     item->has_news = true;
     stream_open_pipe(&item->inlet.connection, false, &context->error);
     item->way = &way;
