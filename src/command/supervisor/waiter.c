@@ -1,5 +1,6 @@
 #include "command/supervisor/waiter.h"
 
+#include "foundation/base/array.h"
 #include "foundation/base/fail.h"
 #include "foundation/base/parse.h"
 #include "foundation/os/child.h"
@@ -11,6 +12,7 @@
 #include <errno.h>
 #include <stdlib.h>
 #include <sys/prctl.h>
+#include <sys/syscall.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
@@ -69,6 +71,34 @@ static void follow(pid_t supervisor)
     }
 }
 
+bool cairn_waiter_is_for_program(int signal)
+{
+    static const int of_cairn[] = {SIGINT,  SIGTERM, SIGHUP,  SIGUSR1, SIGUSR2, SIGTSTP,
+                                   SIGCONT, SIGCHLD, SIGTTIN, SIGTTOU, SIGKILL, SIGSTOP};
+
+    for (size_t i = 0; i < CAIRN_COUNT_OF(of_cairn); i++) {
+        if (signal == of_cairn[i]) {
+            return false;
+        }
+    }
+    return true;
+}
+
+/* A signal for a thread is never merged with the same one for its process, which the supervisor has if
+ * the group was signalled. The program learns of a new size from its own terminal. */
+static void pass_to_program(pid_t supervisor, const siginfo_t *info)
+{
+    siginfo_t echo = {.si_signo = info->si_signo, .si_code = SI_QUEUE};
+
+    if (info->si_code == SI_KERNEL && info->si_signo == SIGWINCH) {
+        return;
+    }
+    echo.si_pid = getpid();
+    echo.si_uid = getuid();
+    echo.si_value = info->si_value;
+    (void)syscall(SYS_rt_tgsigqueueinfo, supervisor, supervisor, echo.si_signo, &echo);
+}
+
 /* The first signal of a kind is queued, which marks it as an echo. The keys of a terminal signal the
  * whole group, but its hang-up only the leader of the session. */
 static void pass_on(pid_t supervisor, const siginfo_t *info)
@@ -78,10 +108,10 @@ static void pass_on(pid_t supervisor, const siginfo_t *info)
     const double now = cairn_monotonic();
 
     first_at[number] = first_at[number] > 0 ? first_at[number] : now;
-    if (info->si_code == SI_KERNEL && (number == SIGINT || number == SIGQUIT || number == SIGTSTP)) {
+    if (info->si_code == SI_KERNEL && (number == SIGINT || number == SIGTSTP)) {
         return;
     }
-    if (number >= SIGRTMIN || now < first_at[number] + REPEAT_SECONDS) {
+    if (now < first_at[number] + REPEAT_SECONDS) {
         (void)sigqueue(supervisor, number, info->si_value);
     } else {
         (void)kill(supervisor, number);
@@ -99,7 +129,7 @@ static _Noreturn void wait_for(pid_t supervisor, const sigset_t *signals)
         if (number == SIGCHLD) {
             follow(supervisor);
         } else if (number > 0 && info.si_pid != supervisor) {
-            pass_on(supervisor, &info);
+            (cairn_waiter_is_for_program(number) ? pass_to_program : pass_on)(supervisor, &info);
         } else if (number == DISMISSAL) {
             _exit(info.si_value.sival_int);
         }
@@ -168,7 +198,6 @@ void cairn_waiter_continue(void)
 void cairn_waiter_dismiss(int exit_status)
 {
     (void)prctl(PR_SET_PDEATHSIG, 0);
-    (void)signal(SIGQUIT, SIG_IGN); /* as a shell's background jobs do */
     is_dismissed = true;
     (void)sigqueue(waiter, DISMISSAL, (union sigval){.sival_int = exit_status});
 }

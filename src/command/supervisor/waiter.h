@@ -22,6 +22,9 @@ bool cairn_waiter_has_begun(void);
 /* The process that the user has started. */
 pid_t cairn_waiter_command(void);
 
+/* Whether the signal has no meaning for Cairn, so that a command without a launcher is to get it. */
+bool cairn_waiter_is_for_program(int signal);
+
 /* Whether the waiter has passed on this signal, and has got it for the first time. If it was sent
  * to the group, the supervisor has had it already. */
 bool cairn_waiter_is_echo(const struct signalfd_siginfo *info);

@@ -474,14 +474,37 @@ bool cairn_tree_accept_death(cairn_tree *tree)
     return true;
 }
 
+static void signal_others(const cairn_tree *tree, int signal, union sigval value)
+{
+    size_t count = 0;
+
+    cairn_ring_add(&tree->control->sent_to_groups, tree->control->program, signal);
+    pid_t *const pids = cairn_descendants(tree->keeper, &count);
+
+    for (size_t i = 0; i < count; i++) {
+        if (pids[i] != tree->program && getpgid(pids[i]) == tree->program) {
+            (void)sigqueue(pids[i], signal, value);
+        }
+    }
+    free(pids);
+}
+
+/* The signal filter lets a queued signal pass. */
+void cairn_tree_pass_signal(const cairn_tree *tree, int signal, int value, bool to_others)
+{
+    const union sigval queued = {.sival_int = value};
+
+    if (to_others) {
+        signal_others(tree, signal, queued);
+    } else if (!tree->control->is_program_gone) {
+        tree->control->sent[tree->control->program] |= cairn_sent_bit(signal);
+        (void)sigqueue(tree->program, signal, queued);
+    }
+}
+
 void cairn_tree_signal(cairn_tree *tree, int signal)
 {
-    if (tree->control->is_program_gone) {
-        return;
-    }
-    tree->control->sent[tree->control->program] |= cairn_sent_bit(signal);
-    /* The signal filter lets a queued signal pass. */
-    (void)sigqueue(tree->program, signal, (union sigval){0});
+    cairn_tree_pass_signal(tree, signal, 0, false);
 }
 
 bool cairn_tree_has_sent(const cairn_tree *tree, int signal)

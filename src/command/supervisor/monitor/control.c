@@ -6,6 +6,7 @@
 #include "foundation/base/duration.h"
 #include "foundation/os/debug_log.h"
 #include "foundation/os/file.h"
+#include "foundation/os/given.h"
 #include "foundation/os/time.h"
 #include "foundation/rundir/config.h"
 #include "foundation/rundir/paths.h"
@@ -107,8 +108,13 @@ cairn_status cairn_monitor_control_open(cairn_monitor_control *control, cairn_er
     (void)sigaddset(&handled, SIGTERM);
     (void)sigaddset(&handled, SIGUSR1);
     (void)sigaddset(&handled, SIGUSR2);
-    if (control->options->kind.is_script || control->options->kind.is_step) {
-        (void)sigaddset(&handled, control->options->kind.is_script ? SIGRTMIN : CAIRN_STEP_FORCE);
+    if (control->options->kind.is_step) {
+        (void)sigaddset(&handled, CAIRN_STEP_FORCE);
+    }
+    for (int signal = 1; control->options->kind.is_script && signal < NSIG; signal++) {
+        if (cairn_waiter_is_for_program(signal)) {
+            (void)sigaddset(&handled, signal);
+        }
     }
     add_unless_ignored(&handled, SIGHUP); /* as under nohup */
     add_unless_ignored(&handled, SIGTSTP);
@@ -275,6 +281,31 @@ bool cairn_monitor_control_obey(cairn_monitor_control *control, double now)
     return control->shutdown.phase == CAIRN_SHUTDOWN_NONE && take_stop_signal(control, &info, now);
 }
 
+static bool is_for_steps(const struct signalfd_siginfo *info)
+{
+    return (int)info->ssi_signo == SIGRTMIN && info->ssi_code == SI_QUEUE && cairn_config_is_set(CONFIG_SUBMISSION);
+}
+
+/* The waiter stands for the program. So a signal that reaches the supervisor directly was sent to the
+ * process group, and the program's own copy comes by way of the waiter. */
+static void pass_to_program(const struct signalfd_siginfo *info)
+{
+    const uint32_t signal = info->ssi_signo;
+    const uint64_t value = info->ssi_code == SI_QUEUE ? (uint32_t)info->ssi_int : 0;
+    const bool is_of_kernel = info->ssi_code == SI_KERNEL;
+    const bool is_of_own_write = (pid_t)info->ssi_pid == getpid();
+
+    if (is_of_own_write || (is_of_kernel && (signal == SIGWINCH || signal == SIGXCPU))) {
+        return;
+    }
+    if (cairn_waiter_is_echo(info) || !cairn_waiter_has_begun()) {
+        (void)cairn_given_ring(CAIRN_GIVEN_SIGNAL, value << 32 | signal);
+    }
+    if (cairn_waiter_has_begun() ? !cairn_waiter_is_echo(info) : is_of_kernel && signal == SIGQUIT) {
+        (void)cairn_given_ring(CAIRN_GIVEN_GROUP_SIGNAL, value << 32 | signal);
+    }
+}
+
 bool cairn_monitor_control_read_signals(cairn_monitor_control *control, double now)
 {
     struct signalfd_siginfo info;
@@ -289,8 +320,10 @@ bool cairn_monitor_control_read_signals(cairn_monitor_control *control, double n
         if (info.ssi_signo == SIGUSR1) {
             control->snapshot_requested = true;
             cairn_steps_snapshot(control->steps);
-        } else if ((int)info.ssi_signo == SIGRTMIN) {
+        } else if (is_for_steps(&info)) {
             cairn_steps_signal(control->steps, info.ssi_int & UINT8_MAX);
+        } else if (control->options->kind.is_script && cairn_waiter_is_for_program((int)info.ssi_signo)) {
+            pass_to_program(&info);
         } else if (info.ssi_signo == SIGTSTP) {
             is_suspended = true;
         } else if (is_doubtful(control, &info)) {

@@ -1,8 +1,8 @@
 /* Requests that reach the supervisor from outside, during launches and between them: signals, and
  * the file DIR/stop (rundir/requests/stop_request.h). The end of the allocation acts like one.
  *
- * The supervisor of a script passes the value of a queued SIGRTMIN to its steps' ranks, as a
- * signal. */
+ * The supervisor of a script passes all other signals on to the script. Only in a job of `cairn
+ * sbatch` is a queued SIGRTMIN for the steps' ranks, which get its value as a signal. */
 #ifndef CAIRN_SUPERVISOR_MONITOR_CONTROL_H
 #define CAIRN_SUPERVISOR_MONITOR_CONTROL_H
 

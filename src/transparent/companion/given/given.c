@@ -29,6 +29,8 @@ struct given_set {
     given_context context;
     given_item *items; /* standard input is the first */
     size_t count;
+    cairn_given_message *signals; /* that wait for the program to start */
+    size_t signal_count, signal_capacity;
     bool is_loaded, is_running, is_closing;
 };
 
@@ -83,15 +85,36 @@ static bool make_items(given_set *set, size_t count)
 
 /* ---------------------------------------------------------------- the worker */
 
+/* Passes the supervisor's signals on. Returns whether there was any message. */
+static bool listen_to_bell(given_set *set)
+{
+    bool has_news = false;
+
+    for (cairn_given_message message; cairn_given_listen(&message); has_news = true) {
+        const bool is_signal = message.subject == CAIRN_GIVEN_SIGNAL || message.subject == CAIRN_GIVEN_GROUP_SIGNAL;
+        cairn_given_message *const added =
+            is_signal ? CAIRN_APPEND(set->signals, set->signal_count, set->signal_capacity) : NULL;
+
+        if (added != NULL) {
+            *added = message;
+        }
+    }
+    if (set->context.tree == NULL) {
+        return has_news;
+    }
+    for (const cairn_given_message *signal = set->signals; set->signal_count > 0; signal++, set->signal_count--) {
+        cairn_tree_pass_signal(set->context.tree, (int)(uint32_t)signal->value, (int)(signal->value >> 32),
+                               signal->subject == CAIRN_GIVEN_GROUP_SIGNAL);
+    }
+    return has_news;
+}
+
 /* Appends to the first *count waits, and returns until when. */
 static double serve_items(given_set *set, size_t *count)
 {
-    bool has_news = false;
+    const bool has_news = listen_to_bell(set);
     double due = INFINITY;
 
-    while (cairn_given_listen(&(cairn_given_message){0})) {
-        has_news = true;
-    }
     for (size_t i = 0; i < set->count && set->is_running && is_ok(set); i++) {
         given_item *const item = &set->items[i];
         struct pollfd waits[2] = {{.fd = -1}, {.fd = -1}};
@@ -163,6 +186,7 @@ void given_close(given_set *set)
     free_items(set);
     cairn_close(&set->wake);
     free(set->waits);
+    free(set->signals);
     free(set->externals);
     free(set);
 }
