@@ -417,6 +417,15 @@ static program_state out_of_memory(companion *c, const cairn_relay_report *repor
     return done(report);
 }
 
+/* A rank that has used up its own limit would only do so again. */
+static program_state killed_rank(companion *c, int signal)
+{
+    if (signal == SIGKILL && cairn_tree_has_met_time_limit(c->program.tree)) {
+        return failed(c, task_status_on_signal(signal), "has used up its processor time (ulimit -t)", NULL);
+    }
+    return killed(&c->program, signal);
+}
+
 /* A script may continue after one of its commands has died, and end with any status. A command that
  * was killed counts always. One that has crashed counts if the job needs it, or if the script
  * passes the crash on; otherwise the script has dealt with it. */
@@ -503,7 +512,7 @@ static program_state judge(companion *c)
     }
     if (has_lost_process(c, &report, exit_status, &signal) ||
         (report.phase == CAIRN_RELAY_DIED && has_missed_process(own, exit_status, &signal))) {
-        return own->is_kill_own || crash_is_own_kill(c, signal) ? out_of_memory(c, &report) : killed(own, signal);
+        return own->is_kill_own || crash_is_own_kill(c, signal) ? out_of_memory(c, &report) : killed_rank(c, signal);
     }
     if ((!own->has_exited || lingers) && task_is_overdue(c, &own->failure)) {
         return PROGRAM_FAILED;
@@ -515,7 +524,7 @@ static program_state judge(companion *c)
         return out_of_memory(c, &report);
     }
     if (exit_status < 0 || may_have_obeyed(c)) {
-        return killed(own, exit_status < 0 ? WTERMSIG(wait_status) : SIGTERM);
+        return killed_rank(c, exit_status < 0 ? WTERMSIG(wait_status) : SIGTERM);
     }
     if (!(is_outside_mpi(&report) && task_ends_alone(c, exit_status)) && exit_status > 0) {
         return failed(c, exit_status, "ended with exit status", &exit_status);
@@ -556,7 +565,9 @@ static program_state judge_script(companion *c)
     if (own->exited_at > 0 && cairn_tree_pid(own->tree) == 0 && !is_gone) { /* the keeper was killed */
         return killed(own, SIGKILL);
     }
-    if (signal != 0 && signal != SIGPIPE && own->exited_at <= 0 && !cairn_tree_has_sent(own->tree, signal) &&
+    const bool is_of_pipe_or_limit = signal == SIGPIPE || signal == SIGXCPU || signal == SIGXFSZ;
+
+    if (signal != 0 && !is_of_pipe_or_limit && own->exited_at <= 0 && !cairn_tree_has_sent(own->tree, signal) &&
         !crash_is_own_kill(c, signal)) {
         return killed(own, signal);
     }

@@ -517,6 +517,11 @@ cairn_output_gate *cairn_tree_output_gate(const cairn_tree *tree, unsigned index
     return &tree->control->output_gates[index];
 }
 
+bool cairn_tree_has_met_time_limit(const cairn_tree *tree)
+{
+    return tree->control->has_met_time_limit;
+}
+
 bool cairn_tree_has_library_failed(const cairn_tree *tree)
 {
     return tree->control->has_library_failed;

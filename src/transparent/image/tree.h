@@ -170,6 +170,8 @@ void cairn_tree_signal(cairn_tree *tree, int signal);
 void cairn_tree_pass_signal(const cairn_tree *tree, int signal, int value, bool to_others);
 /* Whether a process of the tree has sent this signal to the program, or to its group. */
 bool cairn_tree_has_sent(const cairn_tree *tree, int signal);
+/* Whether the kernel has killed a process for its `ulimit -t`. That signal counts as sent. */
+bool cairn_tree_has_met_time_limit(const cairn_tree *tree);
 /* Whether a library of Cairn's in the program has called cairn_agent_note_failure. */
 bool cairn_tree_has_library_failed(const cairn_tree *tree);
 /* It is valid as long as the tree (output_gate.h). */

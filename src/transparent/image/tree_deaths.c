@@ -4,6 +4,7 @@
 #include "foundation/os/host/descendants.h"
 #include "foundation/os/proc.h"
 #include "transparent/image/tree_parts.h"
+#include "transparent/image/time_limit.h"
 
 #include <sys/wait.h>
 
@@ -44,6 +45,7 @@ static bool ends_tree(const cairn_tree *tree, pid_t pid)
     const pid_t inner = cairn_tree_inner(tree, pid);
     const pid_t group = cairn_proc_inner_group(pid);
 
+    cairn_note_time_limit(control, pid, inner, signal);
     if (pid == cairn_tree_pid(tree)) {
         return is_kill_of_program(control, group, signal);
     }

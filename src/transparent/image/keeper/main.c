@@ -21,6 +21,7 @@
 #include "transparent/image/sent.h"
 #include "transparent/image/shield.h"
 #include "transparent/image/terminal.h"
+#include "transparent/image/time_limit.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -182,6 +183,9 @@ static void reap(cairn_tree_control *control)
         if (child.si_code == CLD_TRAPPED) {
             cairn_keeper_serve_traced(control);
             continue;
+        }
+        if (child.si_code == CLD_KILLED) {
+            cairn_note_time_limit(control, child.si_pid, child.si_pid, child.si_status);
         }
         if (child.si_pid == control->program && !control->is_program_gone) {
             control->wait_status = child.si_code == CLD_EXITED

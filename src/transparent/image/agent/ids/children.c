@@ -5,6 +5,7 @@
 #include "transparent/image/agent/pause.h"
 #include "transparent/image/agent/reads/reads.h"
 #include "transparent/image/sent.h"
+#include "transparent/image/time_limit.h"
 
 #include <pthread.h>
 #include <pty.h>
@@ -196,6 +197,9 @@ static long await_child(idtype_t type, pid_t real, int options, bool *has_child)
         cairn_agent_defer();
         cairn_tree_control *const control = restores == cairn_self.restores ? cairn_agent_attach() : NULL;
 
+        if (control != NULL) {
+            cairn_note_time_limit(control, info.si_pid, info.si_pid, info.si_status);
+        }
         note_death(control, &info, (int32_t)CAIRN_SYSTEM_CALL(SYS_getpgid, info.si_pid));
         cairn_agent_allow();
     }

@@ -4,6 +4,7 @@
 #include "transparent/image/agent/ids/confined.h"
 #include "transparent/image/agent/parts.h"
 #include "transparent/image/sent.h"
+#include "transparent/image/time_limit.h"
 
 #include <sched.h>
 #include <stdarg.h>
@@ -152,6 +153,7 @@ static void note_earlier_death(cairn_tree_control *control, int32_t pid)
         cairn_agent_read(cairn_agent_proc_path(path, pid, "/stat"), line, sizeof line) > 0 ? strrchr(line, ' ') : NULL;
     const int signal = last != NULL ? (int)cairn_agent_number(last + 1, 10) : 0;
 
+    cairn_note_time_limit(control, pid, pid, signal);
     if (cairn_signal_is_kill(signal) && cairn_tree_control_note_death(control, pid, pid, signal)) {
         (void)cairn_kill_directly(control->keeper, SIGCHLD);
     }
