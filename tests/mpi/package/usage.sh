@@ -113,9 +113,9 @@ touch plain
 says 2 './plain: is not executable' run -- ./plain
 says 2 'in this directory, write ./plain' run -- plain
 chmod +x plain
-says 2 './plain: is empty' run -- ./plain
+says 2 './plain: is empty' run -n 1 -- ./plain
 echo 'echo a script of a shell' >plain
-says 2 './plain: is a text file without a first line' run -- ./plain
+says 2 './plain: is a text file without a first line' run -n 1 -- ./plain
 printf '#!/bin/sh\r\necho\r\n' >plain
 says 2 './plain: has Windows line endings' run -- ./plain
 printf '#! /nowhere/sh -e\necho\n' >plain

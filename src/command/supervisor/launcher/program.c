@@ -191,19 +191,19 @@ static bool is_text(const char *data, size_t bytes)
     return true;
 }
 
-/* Returns why the kernel would refuse an executable text file, or NULL. A shell would run such a
- * file itself, but mpirun reports only that it failed to start. */
-static const char *diagnose_script(const char *path)
+/* Returns why the kernel would refuse an executable text file, or NULL. A file without #! is run by
+ * /bin/sh if there is no launcher, as execvp does it. mpirun reports only that it failed to start. */
+static const char *diagnose_script(const char *path, bool has_launcher)
 {
     char head[256];
     const ssize_t bytes = cairn_file_read_start(path, head, sizeof head);
 
     if (bytes < 2) {
-        return bytes == 0 ? "is empty" : NULL;
+        return bytes == 0 && has_launcher ? "is empty" : NULL;
     }
     if (!cairn_starts_with(head, "#!")) {
         /* The kernel may know a binary format that is not ELF. */
-        return is_text(head, (size_t)bytes) ? "is a text file without a first line such as #!/bin/sh" : NULL;
+        return has_launcher && is_text(head, (size_t)bytes) ? "is a text file without a first line such as #!/bin/sh" : NULL;
     }
     char *const interpreter = head + 2 + strspn(head + 2, " \t");
     const size_t length = strcspn(interpreter, " \t\n");
@@ -215,7 +215,7 @@ static const char *diagnose_script(const char *path)
 }
 
 /* Returns why a file cannot be started, or NULL. */
-static const char *diagnose(const char *path)
+static const char *diagnose(const char *path, bool has_launcher)
 {
     struct stat file;
 
@@ -228,7 +228,7 @@ static const char *diagnose(const char *path)
     if (S_ISDIR(file.st_mode)) {
         return "is a directory";
     }
-    return access(path, X_OK) != 0 ? "is not executable (chmod +x fixes that)" : diagnose_script(path);
+    return access(path, X_OK) != 0 ? "is not executable (chmod +x fixes that)" : diagnose_script(path, has_launcher);
 }
 
 static bool is_bundled(const char *path)
@@ -265,7 +265,7 @@ static bool find(cairn_program *program, const cairn_run_options *options, cairn
         print_not_found(name, console);
         return false;
     }
-    const char *const fault = diagnose(name);
+    const char *const fault = diagnose(name, !options->kind.is_script);
     if (fault != NULL) {
         cairn_console_print(console, CAIRN_ERROR, "%s: %s", name[0] == '\0' ? "''" : name, fault);
     }
