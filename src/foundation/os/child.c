@@ -4,6 +4,7 @@
 #include "foundation/base/pack.h"
 #include "foundation/base/parse.h"
 #include "foundation/os/file.h"
+#include "foundation/os/limits.h"
 #include "foundation/os/long_wait.h"
 #include "foundation/os/time.h"
 
@@ -139,6 +140,7 @@ exec_child(const cairn_child *child, char **environment, pid_t parent, int repor
     (void)sigemptyset(&none);
     reset_handlers(child->default_signals);
     set_death_signal(child->death_signal, parent);
+    cairn_limits_lower_in_child();
     errno = child->before_exec != NULL ? child->before_exec(child->context) : 0;
     if (errno == 0 && (child->new_session ? setsid() >= 0 : !child->new_group || setpgid(0, 0) == 0) &&
         (!child->close_others || close_all_on_exec()) && place_fds(child, &report) &&

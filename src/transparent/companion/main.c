@@ -26,6 +26,7 @@
 #include "transparent/image/descriptors/sharing.h"
 #include "transparent/image/host/files.h"
 #include "transparent/image/raw_kills.h"
+#include "foundation/os/limits.h"
 
 #include <errno.h>
 #include <stdlib.h>
@@ -498,6 +499,7 @@ int main(int argc, char **argv)
         script_die_with_supervisor();
     }
     cairn_thread_limit_memory(); /* the user's limit is meant for the program */
+    cairn_limits_lift();
     cairn_workers_allow_dormancy();
     cairn_preloads_withhold();
     cairn_proxy.is_on = true;
@@ -514,7 +516,11 @@ int main(int argc, char **argv)
         (void)cairn_set_deadline(c->process, FOREVER_SECONDS);
     }
     cores_take_over(c);
-    if (task_adopt(c, &error) != CAIRN_OK || open_parts(c, &error) != CAIRN_OK) {
+    cairn_limits_lower(); /* a task may have limits of its own */
+    const cairn_status adopted = task_adopt(c, &error);
+
+    cairn_limits_lift();
+    if (adopted != CAIRN_OK || open_parts(c, &error) != CAIRN_OK) {
         fail(c, &error);
     }
     return leave(c, run(c));

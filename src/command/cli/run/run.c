@@ -26,6 +26,7 @@
 #include "foundation/rundir/originals.h"
 #include "foundation/rundir/steps/requeued.h"
 #include "protocols/snapshot/interval.h"
+#include "foundation/os/limits.h"
 
 #include <errno.h>
 #include <unistd.h>
@@ -589,6 +590,7 @@ int run_start(const run_settings *settings)
         return cairn_cli_fail(settings->usage->name, &error);
     }
 
+    cairn_limits_lift();
     placed.given = (cairn_strings){0};
     for (size_t i = 0; i < settings->given.count; i++) {
         cairn_strings_add(&placed.given, "%s", settings->given.items[i]);

@@ -19,6 +19,7 @@
 #include "foundation/os/shell.h"
 #include "foundation/rundir/debug.h"
 #include "foundation/rundir/paths.h"
+#include "foundation/os/limits.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -121,6 +122,7 @@ static int run_translated(const cairn_run_options *options, const cairn_step_req
 {
     cairn_error error;
 
+    cairn_limits_lift();
     if (has_begun && open_streams(options->dir, request, &error) != CAIRN_OK) {
         return fail(options, &error);
     }

@@ -6,6 +6,7 @@
 #include "foundation/os/child.h"
 #include "foundation/os/elf.h"
 #include "foundation/scheduler/scheduler.h"
+#include "foundation/os/limits.h"
 
 #include <errno.h>
 #include <sys/resource.h>
@@ -119,9 +120,11 @@ cairn_status cairn_typed_request(const char *const *job, cairn_step_request *req
     for (const char *const *word = launcher; *word != NULL; word++) {
         cairn_strings_add(&request->arguments, "%s", *word);
     }
+    cairn_limits_lower();
     for (unsigned resource = 0; resource < RLIM_NLIMITS && getrlimit(resource, &limit) == 0; resource++) {
         cairn_strings_add(&request->limits, "%u=%llu", resource, (unsigned long long)limit.rlim_cur);
     }
+    cairn_limits_lift();
     if (request->launcher == NULL || request->environment.has_failed || request->arguments.has_failed ||
         request->limits.has_failed) {
         return cairn_fail(error, CAIRN_E_NOMEM, "no memory for the command");
