@@ -140,10 +140,10 @@ expect_text "$err" 'cannot go back.*(step|rely)' "$what"
 expect_text "$err" 'MPI_Comm_spawn.*CAIRN_NATIVE=1' "$what"
 
 begin_case "a descriptor among the arguments has a warning"
-write_job <<<'"$room/aprun" cat /dev/fd/63 || echo input | "$room/aprun" cat /dev/fd/0'
+write_job <<<'mpirun -n 1 cat /dev/fd/63 || "$room/aprun" cat /dev/fd/63 || echo input | "$room/aprun" cat /dev/fd/0'
 run_transparent -- "$job"
 expect_lines "$out" "$what" input
-expect_count "$err" 'warning: .* names a descriptor.*standard input' 1
+expect_count "$err" 'warning: .* names a descriptor.*standard input' 2
 
 begin_case "a step whose ranks may be beyond the journal begins again only with --force"
 write_job <<<'"$room/aprun" sh -c "$gated" far'

@@ -298,24 +298,6 @@ static cairn_status discard_attempt(const cairn_translation *t, const cairn_step
     return status == CAIRN_OK ? cairn_run_record_write(dir, record, error) : status;
 }
 
-/* Hydra would pass a further descriptor on to its local ranks, but the launcher is not the caller's child. */
-static void warn_of_descriptors(const cairn_translation *t)
-{
-    for (size_t i = 1; i < t->request->arguments.count; i++) {
-        const char *const word = t->request->arguments.items[i];
-        const char *at = strchr(word, '/');
-
-        if (at != NULL && (cairn_take_text(&at, "/dev/fd/") || cairn_take_text(&at, "/proc/self/fd/")) &&
-            cairn_leading_u64(at, 0) > STDERR_FILENO) {
-            cairn_notify_to(t->caller.notices, CAIRN_WARNING,
-                            "'%.100s' names a descriptor, but a launcher gets only the standard streams under Cairn. "
-                            "Use a file or standard input instead",
-                            word);
-            return;
-        }
-    }
-}
-
 /* The new table is written after this, so an interrupted call is repeated. */
 static cairn_status become_native(const cairn_translation *t, const cairn_step_task *first, cairn_error *error)
 {
@@ -336,7 +318,6 @@ static cairn_status become_native(const cairn_translation *t, const cairn_step_t
     cairn_notify_to(t->caller.notices, CAIRN_WARNING, "%s is not saved: %s. It %s with its own launcher and MPI",
                     step[0] != '\0' ? step : "the run", t->native,
                     first->count > 0 ? "has been rolled back, and begins again" : "runs");
-    warn_of_descriptors(t);
     return CAIRN_OK;
 }
 

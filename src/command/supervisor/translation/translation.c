@@ -566,6 +566,25 @@ static int carry_surveyed(cairn_translation *t, cairn_run_options *options, cons
     return status == CAIRN_OK ? CAIRN_TRANSLATED : fail(t, options, &error);
 }
 
+/* Hydra would pass a further descriptor on to its local ranks. But the launcher is not the caller's
+ * child, and a step that begins again by itself could not get back what it has read from a pipe. */
+static void warn_of_descriptors(const cairn_translation *t)
+{
+    for (size_t i = 1; i < t->request->arguments.count; i++) {
+        const char *const word = t->request->arguments.items[i];
+        const char *at = strchr(word, '/');
+
+        if (at != NULL && (cairn_take_text(&at, "/dev/fd/") || cairn_take_text(&at, "/proc/self/fd/")) &&
+            cairn_leading_u64(at, 0) > STDERR_FILENO) {
+            cairn_notify_to(t->caller.notices, CAIRN_WARNING,
+                            "'%.100s' names a descriptor, but a launcher gets only the standard streams under Cairn. "
+                            "Use a file or standard input instead",
+                            word);
+            return;
+        }
+    }
+}
+
 int cairn_translate(const cairn_step_request *request, const char *home, cairn_job_kind job, cairn_run_options *options,
                     cairn_translation **translation)
 {
@@ -589,6 +608,9 @@ int cairn_translate(const cairn_step_request *request, const char *home, cairn_j
     (void)cairn_rundir_path(table, t->caller.home, RUNDIR_TASK_TABLE, NULL);
     if (find_run(t, options, &error) != CAIRN_OK || open_parts(t, options, table, &error) != CAIRN_OK) {
         return fail(t, options, &error);
+    }
+    if (t->stored_count == 0) {
+        warn_of_descriptors(t);
     }
     const int examined = examine_call(t, options);
 
