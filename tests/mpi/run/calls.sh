@@ -12,6 +12,25 @@ cd "$room/calls" || exit 1
 "${ordinary[@]}" /usr/bin/python3 -B "$room/bin/compare.py" "$cairn" "$room/bin/witness" \
     "$room/bin/will-it-work.md" "$patience" "${1:-1}" "${2:-200}" || fail "a call differs"
 
+what="a signal to the group ends the program's children too"
+begin "${as_user[@]}" setsid "$cairn" --dir "$dir" sh -c 'trap : ALRM; sh -c "echo up; exec sleep 1000"; echo $?'
+await_text "$out" up
+kill -ALRM -- "-$pid"
+finish
+expect_code 0 "$what"
+expect_text "$out" '^142$' "$what"
+
+spin='while :; do :; done'
+what="a script sees that its command has used up its processor time"
+run "${as_user[@]}" "$cairn" sh -c "(ulimit -t 1; $spin); echo \$?"
+expect_code 0 "$what"
+expect_text "$out" '^137$' "$what"
+
+what="a rank that has done so is not restarted"
+run "${as_user[@]}" "$cairn" mpirun -n 1 prlimit --cpu=1 sh -c "$spin"
+expect_code 137 "$what"
+expect_text "$err" 'ulimit -t' "$what"
+
 what="Valgrind finds no error in a correct program"
 if command -v valgrind >/dev/null; then
     run "${as_user[@]}" "$cairn" --interval 0.1 --dir valgrind valgrind -q --error-exitcode=9 sh -c \

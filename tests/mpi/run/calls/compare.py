@@ -26,7 +26,15 @@ def row_of(way, name, plain, got):
         return "privileges"
     if name.startswith("file cairn-"):
         return "files"
-    if name == "died of a signal" and way.actions[-1][0] == "raise":
+    if way.event.status is not None:
+        return way.event.row if ends_as_its_row_says(way, got) else None
+    if way.event.row == "signals" and " caught " in name and got[name] == "0":
+        return "signals"
+    if name == "status of the same line" and got[name] == 2:
+        return "the same line twice"
+    if name == "standard error ends early":
+        return "messages"
+    if name == "died of a signal" and plain[name]:
         return "death by a signal"
     if name in ("screen", "typed text") and way.reads_terminal_of_output():
         return "typing into the output"
@@ -45,6 +53,11 @@ def row_of(way, name, plain, got):
     return None
 
 
+def ends_as_its_row_says(way, got):
+    names_limit = "ulimit" not in way.event.row or b"ulimit -f" in got["fd 2 contents"]
+    return got["status"] == way.event.status and names_limit
+
+
 def is_appended_output(way, fd, plain):
     is_output = fd in (1, 2) or way.kinds.get(fd) == "as 1"
     return is_output and int(plain.get(f"fd {fd} flags", "0"), 8) & os.O_APPEND
@@ -61,7 +74,7 @@ def call(way, prefix):
     shutil.rmtree("work", ignore_errors=True)
     os.mkdir("work")
     os.chdir("work")
-    return Caller(way).call(way.command(prefix, witness), environment, seconds)
+    return Caller(way).call(way.command(prefix, witness), environment, seconds, prefix is not None)
 
 
 def facts_of(way, prefix):

@@ -9,7 +9,10 @@ import shutil
 import signal
 import socket
 import termios
+import time
 from pathlib import Path
+
+from events import EVENTS, Event
 
 LINES = b"".join(b"line %02d\n" % number for number in range(40))
 KINDS = ["file", "file", "updated file", "pipe", "FIFO", "terminal", "socket", "null", "closed"]
@@ -59,12 +62,26 @@ class Way:
         if self.actions[-1][0] == "raise":  # What these say of a signal is not Cairn's matter.
             self.outer, self.inner = ([words for words in wrappers if words[0] not in ("setsid", "sh")]
                                       for wrappers in (self.outer, self.inner))
-        self.has_warning = "--spares" in self.options or ("raise", signal.SIGSEGV) in self.actions
+        self.program, self.plain_prefix, self.handed_over = "witness", [], []
+        self.has_warning = "--spares" in self.options
+        self.event = Event()
+        if seed % 3 == 0:
+            self.add_event(EVENTS[seed // 3 % len(EVENTS)])
+        self.has_warning |= ("raise", signal.SIGSEGV) in self.actions
         if ("raise", signal.SIGSEGV) in self.actions:  # It is repeated, and these cannot roll back.
             self.kinds.update({fd: "pipe" for fd, kind in self.kinds.items()
                                if fd > 2 and kind in ("socket", "terminal")})
         if self.has_warning and "file" in self.kind(2):  # The warning would move all positions.
             self.kinds[2] = "pipe"
+
+    def add_event(self, event):
+        """A wrapper that stays would keep the descriptors, and get the signals."""
+        self.outer, self.inner = ([words for words in wrappers if words[0] not in ("setsid", "sh", "time")]
+                                  for wrappers in (self.outer, self.inner))
+        self.event = event
+        self.actions.pop()
+        event.adapt(self)
+        self.actions.append(("exit", 0))
 
     def kind(self, fd):
         return self.kinds[1] if self.kinds.get(fd) == "as 1" else self.kinds.get(fd)
@@ -77,8 +94,8 @@ class Way:
         def words(wrappers):
             return [word for name, *rest in wrappers for word in [shutil.which(name), *rest]]
 
-        prefix = [cairn, *self.options] if cairn else []
-        name = "witness" if ["env", "-i"] not in self.outer + self.inner else witness
+        prefix = [cairn, *self.options] if cairn else self.plain_prefix
+        name = self.program if ["env", "-i"] not in self.outer + self.inner else witness
         actions = [str(word) for action in self.actions for word in action]
         return words(self.outer) + prefix + words(self.inner) + [name] + actions
 
@@ -97,12 +114,17 @@ class Caller:
         self.way = way
         self.given = {}
         self.questions = {}  # the facts that can be had only afterwards
-        self.terminal = None
+        self.other_ends = {}  # of the descriptors that the caller does not keep
+        self.terminal = self.pid = self.command = self.environment = None
+        self.has_cairn = False
         os.setsid()
         for fd, kind in way.kinds.items():
             opened = self.open(fd, kind)
             if opened is not None:
                 self.given[fd] = fcntl.fcntl(opened, fcntl.F_DUPFD_CLOEXEC, 100)
+            if fd in way.handed_over:
+                os.close(opened)
+        way.event.prepare(self)
 
     def open(self, fd, kind):
         access = os.O_RDONLY if is_input(fd) else os.O_WRONLY
@@ -114,6 +136,10 @@ class Caller:
             return os.open("/dev/" + kind, access)
         if kind == "terminal":
             return self.terminal or self.open_terminal()
+        if kind == "locked file":
+            opened, self.other_ends[fd] = (os.open("lock", access | os.O_CREAT, 0o644) for _ in range(2))
+            fcntl.flock(opened, fcntl.LOCK_EX)
+            return opened
         if kind.endswith("file"):
             flags = {"file": access, "updated file": os.O_RDWR, "appended file": access | os.O_APPEND}
             return self.open_file(fd, flags[kind])
@@ -141,6 +167,10 @@ class Caller:
             reader, writer = (end.detach() for end in socket.socketpair())
         else:
             reader, writer = os.pipe()
+        if fd in self.way.handed_over:
+            self.other_ends[fd] = writer if is_input(fd) else reader
+            if is_input(fd):
+                return reader
         self.questions[f"fd {fd} contents"] = lambda: read_rest(reader)
         if not is_input(fd):
             return writer
@@ -173,10 +203,10 @@ class Caller:
         for number in SIGNALS:
             signal.signal(number, signal.SIG_IGN if number in way.ignored else signal.SIG_DFL)
         signal.pthread_sigmask(signal.SIG_SETMASK, way.blocked)
-        for name, value in way.limits + [("CORE", 0)]:
+        for name, value, *hard in way.limits + [("CORE", 0)]:
             limit = getattr(resource, "RLIMIT_" + name)
             with contextlib.suppress(ValueError):  # The hard limit is lower.
-                resource.setrlimit(limit, (value, resource.getrlimit(limit)[1]))
+                resource.setrlimit(limit, (value, *(hard or resource.getrlimit(limit)[1:])))
         os.umask(way.umask)
         for fd in map(int, os.listdir("/proc/self/fd")):
             with contextlib.suppress(OSError):  # One was that of the listing.
@@ -185,19 +215,42 @@ class Caller:
             os.dup2(given, fd)
         os.execvpe(command[0], command, environment)
 
-    def call(self, command, environment, seconds):
+    def start(self):
         pid = os.fork()
         if pid == 0:
             try:
-                self.become(command, environment)
+                self.become(self.command, self.environment)
             finally:
                 os._exit(98)
+        return pid
+
+    def wait_until(self, condition):
+        while not condition() and not os.waitid(os.P_PID, self.pid, os.WEXITED | os.WNOHANG | os.WNOWAIT):
+            time.sleep(0.01)
+
+    def is_let_go(self, fd):
+        if self.way.kinds[fd] != "locked file":
+            watch = select.poll()
+            watch.register(self.other_ends[fd], 0)
+            return bool(watch.poll(0))
+        with contextlib.suppress(BlockingIOError):
+            fcntl.flock(self.other_ends[fd], fcntl.LOCK_EX | fcntl.LOCK_NB)
+            return True
+        return False
+
+    def call(self, command, environment, seconds, has_cairn):
+        self.command, self.environment, self.has_cairn = command, environment, has_cairn
+        self.pid = pid = self.start()
+        for fd in self.way.handed_over:
+            os.close(self.given[fd])
         signal.signal(signal.SIGALRM, lambda *_: os.kill(pid, signal.SIGKILL))
         signal.alarm(seconds)
+        seen = self.way.event.accompany(self)
         status = os.waitstatus_to_exitcode(os.waitpid(pid, 0)[1])
         facts = {"hangs": signal.alarm(0) == 0, "status": status if status >= 0 else 128 - status,
-                 "died of a signal": status < 0}
+                 "died of a signal": status < 0, **seen}
         self.take_foreground()
+        os.chmod(".", 0o755)
         facts.update((name, answer()) for name, answer in self.questions.items())
         for path in Path().iterdir():
             facts[f"file {path}"] = oct(path.stat().st_mode)
@@ -207,5 +260,5 @@ class Caller:
             facts.update(line.split("=", 1) for line in Path("facts").read_text().splitlines())
             known = {str(os.getpid()): "the caller", str(pid): "its child"}
             for name in ("pid", "parent", "group", "session"):
-                facts[name] = known.get(facts[name], "another")
+                facts[name] = known.get(facts.get(name), "another")
         return facts

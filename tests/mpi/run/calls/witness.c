@@ -100,6 +100,54 @@ static long map_first_byte(int fd)
     return bytes == MAP_FAILED ? -1 : bytes[0];
 }
 
+static volatile sig_atomic_t caught[NSIG];
+
+static void count_signal(int number, siginfo_t *info, void *context)
+{
+    (void)context;
+    caught[number] += 1 + (info->si_code == SI_QUEUE ? info->si_int : 0);
+}
+
+static long catch_signal(int number)
+{
+    sigset_t only;
+
+    (void)sigemptyset(&only);
+    (void)sigaddset(&only, number);
+    return sigaction(number, &(struct sigaction){.sa_sigaction = count_signal, .sa_flags = SA_SIGINFO}, NULL) |
+           sigprocmask(SIG_UNBLOCK, &only, NULL);
+}
+
+/* Waits until the caller has seen the file `ready` and has answered, by a file or by this signal. */
+static long meet_caller(int signal)
+{
+    (void)close(open("ready", O_WRONLY | O_CREAT | O_CLOEXEC, 0666));
+    while (signal != 0 ? caught[signal] == 0 : access("answer", F_OK) != 0) {
+        (void)usleep(10000);
+    }
+    return 0;
+}
+
+static long flood_output(int mebibytes)
+{
+    static char block[1 << 20];
+    long written = 0;
+
+    memset(block, '\n', sizeof block);
+    for (int i = 0; i < mebibytes; i++) {
+        written += write(STDOUT_FILENO, block, sizeof block);
+    }
+    return written;
+}
+
+/* Only a limit ends this. */
+static long spin(void)
+{
+    while (getpid() > 0) {
+    }
+    return 0;
+}
+
 static long act(const char *verb, int number)
 {
     struct stat file;
@@ -121,11 +169,19 @@ static long act(const char *verb, int number)
     ON("shorten", ftruncate(number, 5))
     ON("close", close(number))
     ON("raise", raise(number))
+    ON("catch", catch_signal(number))
+    ON("caught", caught[number])
+    ON("meet", meet_caller(number))
+    ON("flood", flood_output(number))
+    ON("spin", spin())
     _exit(number);
 }
 
 int main(int argc, char **argv)
 {
+    if (access("ready", F_OK) == 0) { /* it is the second of two calls */
+        return 0;
+    }
     const int facts = open("facts", O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0666);
 
     if (dup2(facts, FACTS_FD) < 0 || close(facts) != 0) {
