@@ -51,8 +51,9 @@ bool cairn_output_break_pipe(cairn_job_output *output);
 /* Whether output was lost to such a reader, and the program has ended before it could be told. */
 bool cairn_output_owes_sigpipe(const cairn_job_output *output);
 
-/* The script has closed standard output or standard error, which `fd` names. Passes on what the reader
- * takes now, and returns whether that was all. The next cairn_output_show reports an error. */
+/* The script has closed standard output or standard error, which `fd` names. Passes on what the
+ * reader takes now, and returns whether that was all. The next cairn_output_show reports an
+ * error. */
 bool cairn_output_catch_up(cairn_job_output *output, int fd);
 
 /* Enters a phase. Unless it is CAIRN_OUTPUT_RUNNING, looks for output whose notice was lost. */

@@ -84,8 +84,8 @@ bool cairn_waiter_is_for_program(int signal)
     return true;
 }
 
-/* A signal for a thread is never merged with the same one for its process, which the supervisor has if
- * the group was signalled. The program learns of a new size from its own terminal. */
+/* A signal for a thread is never merged with the same one for its process, which the supervisor has
+ * if the group was signalled. The program learns of a new size from its own terminal. */
 static void pass_to_program(pid_t supervisor, const siginfo_t *info)
 {
     siginfo_t echo = {.si_signo = info->si_signo, .si_code = SI_QUEUE};

@@ -22,7 +22,8 @@ bool cairn_waiter_has_begun(void);
 /* The process that the user has started. */
 pid_t cairn_waiter_command(void);
 
-/* Whether the signal has no meaning for Cairn, so that a command without a launcher is to get it. */
+/* Whether the signal has no meaning for Cairn, so that a command without a launcher is to get
+ * it. */
 bool cairn_waiter_is_for_program(int signal);
 
 /* Whether the waiter has passed on this signal, and has got it for the first time. If it was sent

@@ -28,6 +28,5 @@ cairn_status cairn_fail_errno(cairn_error *error, int error_number, const char *
     char text[128];
 
     return cairn_fail(error, cairn_errno_status(error_number), "%s: %s: %s%s", path, what,
-                      strerror_r(error_number, text, sizeof text),
-                      error_number == EFBIG ? " (see `ulimit -f`)" : "");
+                      strerror_r(error_number, text, sizeof text), error_number == EFBIG ? " (see `ulimit -f`)" : "");
 }

@@ -61,11 +61,11 @@ void cairn_given_end_passing(cairn_given_passing *passing);
 bool cairn_given_adopt(const char *text);
 
 typedef enum cairn_given_subject {
-    CAIRN_GIVEN_NEWS,     /* a copy has grown, or more of it has been read */
-    CAIRN_GIVEN_LINE,     /* the program waits for the typed line that follows `value` bytes */
-    CAIRN_GIVEN_ALL_KEYS, /* the program reads a pipe, so it gets all that is typed */
-    CAIRN_GIVEN_UNUSED,   /* the program has closed the set `value`, whose data is all in DIR */
-    CAIRN_GIVEN_SIGNAL,   /* for the program; `value` has its number, and in the upper half its value */
+    CAIRN_GIVEN_NEWS,        /* a copy has grown, or more of it has been read */
+    CAIRN_GIVEN_LINE,        /* the program waits for the typed line that follows `value` bytes */
+    CAIRN_GIVEN_ALL_KEYS,    /* the program reads a pipe, so it gets all that is typed */
+    CAIRN_GIVEN_UNUSED,      /* the program has closed the set `value`, whose data is all in DIR */
+    CAIRN_GIVEN_SIGNAL,      /* for the program; `value` has its number, and in the upper half its value */
     CAIRN_GIVEN_GROUP_SIGNAL /* the same for the other processes of the program's group */
 } cairn_given_subject;
 

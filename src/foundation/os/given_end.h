@@ -11,8 +11,9 @@
 uint32_t cairn_given_bit(int number);
 /* Whether the supervisor has let go of this descriptor, perhaps before a rollback. */
 bool cairn_given_has_ended(int number);
-/* Whether the process has the pipe, the socket or the open file that this one has as `fd`. The result
- * is false for a process that hides its descriptors, and may be so for one that is moving this one. */
+/* Whether the process has the pipe, the socket or the open file that this one has as `fd`. The
+ * result is false for a process that hides its descriptors, and may be so for one that is moving
+ * this one. */
 bool cairn_given_is_held_by(pid_t pid, int fd);
 /* Gives up the pipes, sockets and locks that are not in this set, since the caller may await them.
  * A later write to such a pipe or socket fails with EBADF, so that no output is lost in silence. */

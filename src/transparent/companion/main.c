@@ -4,6 +4,7 @@
 #include "foundation/base/array.h"
 #include "foundation/base/fail.h"
 #include "foundation/os/given.h"
+#include "foundation/os/limits.h"
 #include "foundation/os/notify.h"
 #include "foundation/os/proc.h"
 #include "foundation/os/thread.h"
@@ -26,7 +27,6 @@
 #include "transparent/image/descriptors/sharing.h"
 #include "transparent/image/host/files.h"
 #include "transparent/image/raw_kills.h"
-#include "foundation/os/limits.h"
 
 #include <errno.h>
 #include <stdlib.h>

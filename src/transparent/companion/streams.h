@@ -28,7 +28,8 @@ void cairn_streams_close(cairn_streams *streams);
 cairn_status cairn_streams_begin(cairn_streams *streams, bool is_given_terminal, cairn_tree_externals *externals,
                                  cairn_error *error);
 
-/* No process of a script seems to have this external any more. Returns false if one does after all. */
+/* No process of a script seems to have this external any more. Returns false if one does after
+ * all. */
 bool cairn_streams_confirm_closed(cairn_streams *streams, int fd);
 /* The other descriptors of a script (given/given.h), or NULL. */
 struct given_set *cairn_streams_given(const cairn_streams *streams);

@@ -2,8 +2,8 @@
  * remembered for each descriptor. It cannot have closed anything unless it has run, and /proc is
  * read only then. Only if it has lost the descriptor are the other processes searched.
  *
- * A search can miss a descriptor, as one that is being sent through a socket. For a pipe, the kernel
- * must therefore confirm the result. A lock simply stays with whoever still has its file. */
+ * A search can miss a descriptor, as one that is being sent through a socket. For a pipe, the
+ * kernel must therefore confirm the result. A lock simply stays with whoever still has its file. */
 #include "transparent/companion/unused.h"
 
 #include "foundation/os/given.h"
@@ -105,7 +105,8 @@ void unused_look(unused_watch *watch, cairn_streams *streams, const cairn_tree *
             missing &= ~bit_of(external);
         }
     }
-    /* A process that was killed has closed its descriptors too, but a rollback will bring it back. */
+    /* A process that was killed has closed its descriptors too, but a rollback will bring it
+     * back. */
     if (missing != 0 && cairn_streams_drain(streams, NULL) == CAIRN_OK && !cairn_tree_is_broken(tree)) {
         watch->closed |= missing;
     }

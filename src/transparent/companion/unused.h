@@ -1,5 +1,5 @@
-/* Finds the descriptors of the caller that no process of a script has any more, so that Cairn can let
- * go of them too (docs/internals/descriptors.md). Sets are as in os/given_end.h. */
+/* Finds the descriptors of the caller that no process of a script has any more, so that Cairn can
+ * let go of them too (docs/internals/descriptors.md). Sets are as in os/given_end.h. */
 #ifndef CAIRN_COMPANION_UNUSED_H
 #define CAIRN_COMPANION_UNUSED_H
 
@@ -21,8 +21,8 @@ typedef struct unused_watch {
     uint32_t reported; /* to the supervisor */
 } unused_watch;
 
-/* Call it a few times a second. Unless `at_once`, a descriptor must be missing at two looks, so that
- * a program which closes it on its way out changes nothing. */
+/* Call it a few times a second. Unless `at_once`, a descriptor must be missing at two looks, so
+ * that a program which closes it on its way out changes nothing. */
 void unused_look(unused_watch *watch, cairn_streams *streams, const cairn_tree *tree, cairn_tree_externals externals,
                  bool at_once);
 /* Lets go of what is closed, and tells the supervisor to do the same. */

@@ -214,8 +214,8 @@ typedef struct cairn_tree_control {
     _Atomic int32_t needs_own_mpi; /* that would avoid the refusal */
     char native_gap[4096];         /* as in cairn_tree_options, or "" */
     cairn_output_gate output_gates[CAIRN_OUTPUT_GATES];
-    int32_t commands_keep_mpi;       /* as in cairn_tree_options */
-    _Atomic int32_t has_lone_front; /* cairn_tree_take_lone_front */
+    int32_t commands_keep_mpi;          /* as in cairn_tree_options */
+    _Atomic int32_t has_lone_front;     /* cairn_tree_take_lone_front */
     _Atomic int32_t has_met_time_limit; /* a process has (time_limit.h) */
 } cairn_tree_control;
 

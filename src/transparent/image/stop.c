@@ -16,8 +16,8 @@
 #include "transparent/image/bare/owner.h"
 #include "transparent/image/blocked_call.h"
 #include "transparent/image/thread_status.h"
-#include "transparent/image/tree_parts.h"
 #include "transparent/image/time_limit.h"
+#include "transparent/image/tree_parts.h"
 
 #include <elf.h>
 #include <sys/wait.h>

@@ -1,5 +1,6 @@
-/* The kernel ends a process that has used up its `ulimit -t` with SIGKILL, which looks like a kill from
- * outside. Until the process is reaped, its processor time and its limit tell the two apart. */
+/* The kernel ends a process that has used up its `ulimit -t` with SIGKILL, which looks like a kill
+ * from outside. Until the process is reaped, its processor time and its limit tell the two
+ * apart. */
 #ifndef CAIRN_IMAGE_TIME_LIMIT_H
 #define CAIRN_IMAGE_TIME_LIMIT_H
 
@@ -9,7 +10,8 @@
 #include <sys/resource.h>
 
 /* If that is why the process dies, records the kill as one that the tree has sent. Call it before
- * cairn_tree_control_note_death. `pid` is the id that the caller sees, and `inner` that in the tree. */
+ * cairn_tree_control_note_death. `pid` is the id that the caller sees, and `inner` that in the
+ * tree. */
 static inline void cairn_note_time_limit(cairn_tree_control *control, int32_t pid, int32_t inner, int signal)
 {
     /* The kernel compares the limit with this clock, CPUCLOCK_PROF, which has no name in libc. */

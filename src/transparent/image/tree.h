@@ -165,8 +165,8 @@ bool cairn_tree_has_ended(cairn_tree *tree, int *wait_status);
 bool cairn_tree_is_program_gone(const cairn_tree *tree, int *wait_status);
 /* Signals the program, as one of its own processes would. */
 void cairn_tree_signal(cairn_tree *tree, int signal);
-/* The same with a value, from any thread. With `to_others`, the other processes of the program's group
- * get the signal instead, and deaths by it are not reported. */
+/* The same with a value, from any thread. With `to_others`, the other processes of the program's
+ * group get the signal instead, and deaths by it are not reported. */
 void cairn_tree_pass_signal(const cairn_tree *tree, int signal, int value, bool to_others);
 /* Whether a process of the tree has sent this signal to the program, or to its group. */
 bool cairn_tree_has_sent(const cairn_tree *tree, int signal);

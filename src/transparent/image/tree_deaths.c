@@ -3,8 +3,8 @@
  * shows the signal earlier than that. */
 #include "foundation/os/host/descendants.h"
 #include "foundation/os/proc.h"
-#include "transparent/image/tree_parts.h"
 #include "transparent/image/time_limit.h"
+#include "transparent/image/tree_parts.h"
 
 #include <sys/wait.h>
 

@@ -20,13 +20,13 @@
 #include "foundation/base/parse.h"
 #include "foundation/base/text.h"
 #include "foundation/os/cpu/cores.h"
+#include "foundation/os/limits.h"
 #include "foundation/os/shell.h"
 #include "foundation/rundir/config.h"
 #include "foundation/rundir/debug.h"
 #include "foundation/rundir/originals.h"
 #include "foundation/rundir/steps/requeued.h"
 #include "protocols/snapshot/interval.h"
-#include "foundation/os/limits.h"
 
 #include <errno.h>
 #include <unistd.h>

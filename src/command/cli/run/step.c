@@ -15,11 +15,11 @@
 #include "command/supervisor/translation/translation.h"
 #include "foundation/base/parse.h"
 #include "foundation/os/file.h"
+#include "foundation/os/limits.h"
 #include "foundation/os/long_wait.h"
 #include "foundation/os/shell.h"
 #include "foundation/rundir/debug.h"
 #include "foundation/rundir/paths.h"
-#include "foundation/os/limits.h"
 
 #include <errno.h>
 #include <fcntl.h>

@@ -192,7 +192,8 @@ static bool is_text(const char *data, size_t bytes)
 }
 
 /* Returns why the kernel would refuse an executable text file, or NULL. A file without #! is run by
- * /bin/sh if there is no launcher, as execvp does it. mpirun reports only that it failed to start. */
+ * /bin/sh if there is no launcher, as execvp does it. mpirun reports only that it failed to
+ * start. */
 static const char *diagnose_script(const char *path, bool has_launcher)
 {
     char head[256];
@@ -203,7 +204,8 @@ static const char *diagnose_script(const char *path, bool has_launcher)
     }
     if (!cairn_starts_with(head, "#!")) {
         /* The kernel may know a binary format that is not ELF. */
-        return has_launcher && is_text(head, (size_t)bytes) ? "is a text file without a first line such as #!/bin/sh" : NULL;
+        return has_launcher && is_text(head, (size_t)bytes) ? "is a text file without a first line such as #!/bin/sh"
+                                                            : NULL;
     }
     char *const interpreter = head + 2 + strspn(head + 2, " \t");
     const size_t length = strcspn(interpreter, " \t\n");

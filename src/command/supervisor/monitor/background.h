@@ -7,9 +7,9 @@
 #include "command/supervisor/monitor/control.h"
 #include "command/supervisor/monitor/evidence.h"
 
-/* Call it in each tick. If there is news in DIR and the script has ended, it shows the output so far, and
- * lets the command return. It also lets go of the pipes and locks that no process of the job has any
- * more. An error is the output's. */
+/* Call it in each tick. If there is news in DIR and the script has ended, it shows the output so
+ * far, and lets the command return. It also lets go of the pipes and locks that no process of the
+ * job has any more. An error is the output's. */
 cairn_status cairn_background_follow(cairn_monitor_control *control, const cairn_launch_plan *plan, bool has_news,
                                      cairn_error *error);
 

@@ -286,8 +286,8 @@ static bool is_for_steps(const struct signalfd_siginfo *info)
     return (int)info->ssi_signo == SIGRTMIN && info->ssi_code == SI_QUEUE && cairn_config_is_set(CONFIG_SUBMISSION);
 }
 
-/* The waiter stands for the program. So a signal that reaches the supervisor directly was sent to the
- * process group, and the program's own copy comes by way of the waiter. */
+/* The waiter stands for the program. So a signal that reaches the supervisor directly was sent to
+ * the process group, and the program's own copy comes by way of the waiter. */
 static void pass_to_program(const struct signalfd_siginfo *info)
 {
     const uint32_t signal = info->ssi_signo;

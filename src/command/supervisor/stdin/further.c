@@ -96,7 +96,8 @@ static cairn_status begin_sink(further_pipe *p, const cairn_run *run, cairn_erro
 {
     cairn_input_feed *const feed = &p->stream.feed;
 
-    if (cairn_dropped_get(feed->copy.path) > 0 && !cairn_restart_point_of(run->options->dir, run->record->run).may_exist) {
+    if (cairn_dropped_get(feed->copy.path) > 0 &&
+        !cairn_restart_point_of(run->options->dir, run->record->run).may_exist) {
         (void)cairn_remove_tree(feed->copy.dir, NULL);
     }
     const int64_t dropped = cairn_dropped_get(feed->copy.path);
@@ -116,7 +117,8 @@ static cairn_status begin_sink(further_pipe *p, const cairn_run *run, cairn_erro
     }
     if (dropped > 0) {
         cairn_console_print(p->stream.console, CAIRN_WARNING,
-                            "descriptor %d gets its output without the first %" PRId64 " bytes", p->given->number, dropped);
+                            "descriptor %d gets its output without the first %" PRId64 " bytes", p->given->number,
+                            dropped);
     } else if (feed->copy.bytes > 0) {
         cairn_console_print(p->stream.console, CAIRN_WARNING,
                             "descriptor %d gets its output from the beginning, with the %" PRIu64
@@ -285,8 +287,8 @@ cairn_status cairn_further_consume(const cairn_job_input *input, cairn_error *er
     return status;
 }
 
-/* A resumed run first compares the input. Without a writer nobody waits for the pipe to be closed, and
- * a stopped command that is repeated is to find a short input there again. */
+/* A resumed run first compares the input. Without a writer nobody waits for the pipe to be closed,
+ * and a stopped command that is repeated is to find a short input there again. */
 static bool needs_source(const cairn_input_stream *stream)
 {
     if (stream == NULL || stream->origin == NULL) {

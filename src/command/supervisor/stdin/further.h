@@ -22,8 +22,8 @@ cairn_status cairn_further_serve(const cairn_job_input *input, const struct poll
 cairn_status cairn_further_flush(const cairn_job_input *input, cairn_error *error);
 /* The command returns while its run goes on. Takes out of the pipes what it has read. */
 cairn_status cairn_further_consume(const cairn_job_input *input, cairn_error *error);
-/* Stops serving the pipes in the set *closed (os/given_end.h), which no process of the job has. One that
- * is still needed is removed from that set. */
+/* Stops serving the pipes in the set *closed (os/given_end.h), which no process of the job has. One
+ * that is still needed is removed from that set. */
 cairn_status cairn_further_let_go(const cairn_job_input *input, uint32_t *closed, cairn_error *error);
 /* The command has not ended. Rewinds standard input, so that a repeated command resumes the run. */
 void cairn_further_put_back(const cairn_job_input *input);

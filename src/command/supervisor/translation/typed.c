@@ -5,8 +5,8 @@
 #include "foundation/base/text.h"
 #include "foundation/os/child.h"
 #include "foundation/os/elf.h"
-#include "foundation/scheduler/scheduler.h"
 #include "foundation/os/limits.h"
+#include "foundation/scheduler/scheduler.h"
 
 #include <errno.h>
 #include <sys/resource.h>

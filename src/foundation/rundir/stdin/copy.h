@@ -78,7 +78,8 @@ cairn_status cairn_input_copy_end(cairn_input_copy *copy, cairn_error *error);
 cairn_status cairn_input_copy_report_taken(const cairn_input_copy *copy, uint64_t taken, cairn_error *error);
 /* That number, or -1 if no reader has begun. */
 int64_t cairn_input_copy_taken(const cairn_input_copy *copy);
-/* For the copy of a pipe that has got a new reader: removes that number, and the mark of the end. */
+/* For the copy of a pipe that has got a new reader: removes that number, and the mark of the
+ * end. */
 void cairn_input_copy_forget_reader(const cairn_input_copy *copy);
 
 #endif

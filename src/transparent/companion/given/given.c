@@ -30,7 +30,7 @@ struct given_set {
     given_item *items; /* standard input is the first */
     size_t count;
     cairn_given_message *signals; /* that wait for the program to start */
-    size_t signal_count, signal_capacity;
+    size_t signal_count;
     bool is_loaded, is_running, is_closing;
 };
 
@@ -91,21 +91,23 @@ static bool listen_to_bell(given_set *set)
     bool has_news = false;
 
     for (cairn_given_message message; cairn_given_listen(&message); has_news = true) {
-        const bool is_signal = message.subject == CAIRN_GIVEN_SIGNAL || message.subject == CAIRN_GIVEN_GROUP_SIGNAL;
-        cairn_given_message *const added =
-            is_signal ? CAIRN_APPEND(set->signals, set->signal_count, set->signal_capacity) : NULL;
-
-        if (added != NULL) {
-            *added = message;
+        if (message.subject == CAIRN_GIVEN_NEWS) {
+            continue;
+        }
+        if (CAIRN_RESIZE(set->signals, set->signal_count + 1)) {
+            set->signals[set->signal_count++] = message;
         }
     }
     if (set->context.tree == NULL) {
         return has_news;
     }
-    for (const cairn_given_message *signal = set->signals; set->signal_count > 0; signal++, set->signal_count--) {
-        cairn_tree_pass_signal(set->context.tree, (int)(uint32_t)signal->value, (int)(signal->value >> 32),
-                               signal->subject == CAIRN_GIVEN_GROUP_SIGNAL);
+    for (size_t i = 0; i < set->signal_count; i++) {
+        const cairn_given_message signal = set->signals[i];
+
+        cairn_tree_pass_signal(set->context.tree, (int)(uint32_t)signal.value, (int)(signal.value >> 32),
+                               signal.subject == CAIRN_GIVEN_GROUP_SIGNAL);
     }
+    set->signal_count = 0;
     return has_news;
 }
 

@@ -35,8 +35,8 @@ static bool is_given(const given_item *item, given_context *context)
 
 /* ---------------------------------------------------------------- the program reads */
 
-/* The program had closed this pipe before a rollback, so nothing will follow the copy. That is not the
- * end of the input, and a program that reads further must not take it for that. */
+/* The program had closed this pipe before a rollback, so nothing will follow the copy. That is not
+ * the end of the input, and a program that reads further must not take it for that. */
 static bool has_run_out(const given_item *item)
 {
     const cairn_input_feed *const feed = &item->inlet.feed;
@@ -112,8 +112,8 @@ bool given_connect_source(given_item *item, given_context *context)
 
 /* ---------------------------------------------------------------- the program writes */
 
-/* The bytes of the current block that are in the copy already. They stay at the start of `held`, since
- * a block that the copy has dropped can only be compared as a whole, by its checksum. */
+/* The bytes of the current block that are in the copy already. They stay at the start of `held`,
+ * since a block that the copy has dropped can only be compared as a whole, by its checksum. */
 static size_t head_bytes(const given_item *item)
 {
     return item->state.position % CAIRN_INPUT_BLOCK_BYTES;
@@ -132,7 +132,8 @@ static void store(given_item *item, given_context *context)
     const size_t head = head_bytes(item);
 
     if (!holds_new_bytes(item)) {
-        held->bytes += cairn_input_gather(item->inlet.connection.ours, (char *)held->data + head, STREAM_HELD_BYTES).bytes;
+        held->bytes +=
+            cairn_input_gather(item->inlet.connection.ours, (char *)held->data + head, STREAM_HELD_BYTES).bytes;
     }
     if (!holds_new_bytes(item) || (context->tree != NULL && cairn_tree_is_broken(context->tree))) {
         return;
@@ -175,7 +176,8 @@ static double give_way(given_item *item)
 {
     const cairn_input_copy *const copy = &item->inlet.feed.copy;
     cairn_spool *const spool = &item->inlet.spool;
-    const uint64_t end = item->passed > 0 ? (uint64_t)item->passed / CAIRN_INPUT_BLOCK_BYTES * CAIRN_INPUT_BLOCK_BYTES : 0;
+    const uint64_t end =
+        item->passed > 0 ? (uint64_t)item->passed / CAIRN_INPUT_BLOCK_BYTES * CAIRN_INPUT_BLOCK_BYTES : 0;
 
     if (cairn_spool_must_shrink(spool, copy->path, end) && cairn_dropped_set(copy->path, end)) {
         if (spool->start == 0) {
@@ -234,7 +236,8 @@ bool given_connect_sink(given_item *item, given_context *context)
 {
     static const given_way way = {.serve = serve_sink, .drain = drain_sink, .save = save_sink};
 
-    if (!is_given(item, context) || cairn_pack_extend(&item->held, CAIRN_INPUT_BLOCK_BYTES + STREAM_HELD_BYTES) == NULL) {
+    if (!is_given(item, context) ||
+        cairn_pack_extend(&item->held, CAIRN_INPUT_BLOCK_BYTES + STREAM_HELD_BYTES) == NULL) {
         return false;
     }
     if (open_copy(item, context)->bytes < item->state.position) {

@@ -37,8 +37,8 @@ bool stream_open_terminal(stream_connection *c);
 void stream_open_pipe(stream_connection *c, bool program_reads, cairn_error *error);
 /* False: `like` is no stream socket, or there is no other. */
 bool stream_open_socket(stream_connection *c, int like);
-/* Whether the kernel confirms that no other process has the program's end of a pipe or a socket. If one
- * has, `theirs` is no longer the same open file as that. */
+/* Whether the kernel confirms that no other process has the program's end of a pipe or a socket. If
+ * one has, `theirs` is no longer the same open file as that. */
 bool stream_is_abandoned(const stream_connection *c);
 void stream_disconnect(stream_connection *c);
 

@@ -118,7 +118,8 @@ static long catch_signal(int number)
            sigprocmask(SIG_UNBLOCK, &only, NULL);
 }
 
-/* Waits until the caller has seen the file `ready` and has answered, by a file or by this signal. */
+/* Waits until the caller has seen the file `ready` and has answered, by a file or by this
+ * signal. */
 static long meet_caller(int signal)
 {
     (void)close(open("ready", O_WRONLY | O_CREAT | O_CLOEXEC, 0666));
