@@ -9,11 +9,11 @@
 #include "foundation/os/given.h"
 #include "foundation/os/given_end.h"
 #include "foundation/os/host/descendants.h"
+#include "foundation/os/time.h"
 #include "transparent/companion/given/given.h"
 
 #include <stdlib.h>
 #include <sys/stat.h>
-#include <time.h>
 #include <unistd.h>
 
 static uint32_t bit_of(const cairn_tree_external *external)
@@ -23,24 +23,20 @@ static uint32_t bit_of(const cairn_tree_external *external)
     return is_given ? cairn_given_bit((int)(external->id & INT32_MAX)) : 0;
 }
 
-/* Returns -1 if the process is gone. */
-static int64_t processor_ns(pid_t pid)
+/* Returns 0 if the process is gone. */
+static uint64_t processor_ns(pid_t pid)
 {
     clockid_t clock;
-    struct timespec time;
 
-    if (clock_getcpuclockid(pid, &clock) != 0 || clock_gettime(clock, &time) != 0) {
-        return -1;
-    }
-    return (time.tv_sec * INT64_C(1000000000)) + time.tv_nsec;
+    return clock_getcpuclockid(pid, &clock) == 0 ? cairn_clock_ns(clock) : 0;
 }
 
 /* Remembers the process if it has one of the externals with this bit. */
 static bool try_holder(unused_holder *holder, pid_t pid, cairn_tree_externals externals, uint32_t bit)
 {
-    const int64_t ran_ns = processor_ns(pid);
+    const uint64_t ran_ns = processor_ns(pid);
 
-    if (pid == holder->pid && ran_ns == holder->ran_ns && ran_ns >= 0) {
+    if (pid == holder->pid && ran_ns == holder->ran_ns && ran_ns > 0) {
         return true;
     }
     for (size_t i = 0; i < externals.count; i++) {

@@ -10,7 +10,7 @@
 /* A process that had a descriptor at the last look. */
 typedef struct unused_holder {
     pid_t pid;       /* 0: none is known */
-    int64_t ran_ns;  /* its processor time before that look */
+    uint64_t ran_ns; /* its processor time before that look */
     bool is_missing; /* that look has found none */
 } unused_holder;
 
