@@ -856,6 +856,11 @@ static void a_stored_direct_record_is_read(void)
     CU_ASSERT_EQUAL(cairn_direct_add(&record, message, NULL), CAIRN_OK);
     CU_ASSERT(cairn_direct_locate(&record, 9).bytes == 1 && cairn_direct_locate(&record, 10).offset == 15);
     CU_ASSERT(cairn_direct_place_of(&record, 12) == 10 && cairn_direct_place_of(&record, 16) == 11);
+    CU_ASSERT_EQUAL(cairn_direct_add(&record, (cairn_direct_event){.kind = CAIRN_DIRECT_OFFERED}, NULL), CAIRN_OK);
+    CU_ASSERT(cairn_direct_is_on(&record) && !cairn_direct_is_first(&record) && record.message_count == 1);
+    CU_ASSERT_EQUAL(cairn_direct_add(&record, (cairn_direct_event){CAIRN_DIRECT_SHORTENED, .cut = {10, 10}}, NULL),
+                    CAIRN_OK);
+    CU_ASSERT_EQUAL(record.message_count, 0);
     cairn_direct_close(&record);
     damage(RUNDIR_DIRECT);
     CU_ASSERT_EQUAL(cairn_direct_open(&record, directory, false, NULL), CAIRN_E_CORRUPT);

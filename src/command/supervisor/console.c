@@ -136,27 +136,15 @@ bool cairn_console_write_out(cairn_console *console, const char *data, size_t by
     return write_to(console, console->out, data, bytes);
 }
 
-/* In a file that the program writes itself, a message must not be taken for its output. */
 static void put_err(cairn_console *console, const char *data, size_t bytes)
 {
-    if (console->direct == NULL || !cairn_direct_is_on(console->direct)) {
-        (void)write_to(console, console->err, data, bytes);
+    if (cairn_messages_take(console->messages, data, bytes)) {
         return;
     }
-    (void)cairn_direct_lock(console->direct);
-    const uint64_t size = cairn_output_fd_size(console->err);
-    const uint64_t before = cairn_output_fd_offset(console->err);
-    int file = -1;
-
-    (void)write_to(console, console->err, data, bytes);
-    const uint64_t offset = cairn_output_fd_find(console->err, data, bytes, before, &file);
-
-    if (before >= size && cairn_output_fd_offset(console->err) >= before + bytes) {
-        (void)cairn_direct_add(console->direct, (cairn_direct_event){CAIRN_DIRECT_MESSAGE, .message = {offset, bytes}},
-                               NULL);
+    if (console->messages != NULL) { /* the program may have left its position anywhere */
+        (void)lseek(console->err, 0, SEEK_END);
     }
-    cairn_close(&file);
-    cairn_direct_unlock(console->direct);
+    (void)write_to(console, console->err, data, bytes);
 }
 
 static void write_err(cairn_console *console, const char *data, size_t bytes)

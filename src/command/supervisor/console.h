@@ -3,9 +3,9 @@
 #ifndef CAIRN_SUPERVISOR_CONSOLE_H
 #define CAIRN_SUPERVISOR_CONSOLE_H
 
+#include "command/supervisor/output/messages.h"
 #include "command/supervisor/output_copy.h"
 #include "foundation/os/notify.h"
-#include "foundation/rundir/direct.h"
 #include "foundation/rundir/event_log.h"
 
 #include <cairn/status.h>
@@ -38,8 +38,8 @@ typedef struct cairn_console {
     cairn_event_log record;          /* of the run's events */
     char last_message[700];          /* its beginning; it says why a supervisor ends unexpectedly */
     cairn_diversion diversion;
-    cairn_direct *direct;   /* the record of the stream that goes to `err`, or NULL */
-    bool has_pause_handler; /* for SIGTSTP, which is blocked except during a write */
+    cairn_messages *messages; /* if `err` is a file that the program has got; or NULL */
+    bool has_pause_handler;   /* for SIGTSTP, which is blocked except during a write */
     /* Is called if a terminal has hung up. Returns whether the run goes on without it. May be NULL. */
     bool (*leave_terminal)(void);
 } cairn_console;

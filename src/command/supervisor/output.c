@@ -2,6 +2,7 @@
 
 #include "command/supervisor/output/duplicate.h"
 #include "command/supervisor/output/neighbours.h"
+#include "command/supervisor/output/offer.h"
 #include "command/supervisor/output/pattern.h"
 #include "command/supervisor/output/rewind.h"
 #include "command/supervisor/output/slot.h"
@@ -159,10 +160,38 @@ bool cairn_output_catch_up(cairn_job_output *output, int fd)
 
 /* ---------------------------------------------------------------- both streams */
 
+void cairn_output_tend(cairn_job_output *output)
+{
+    for (unsigned i = 0; output != NULL && i < CAIRN_OUTPUT_STREAMS; i++) {
+        cairn_output_slot *const slot = &output->slots[i];
+
+        if (slot->stream != NULL && slot->direct.has[CAIRN_DIRECT_FILE]) {
+            cairn_messages_try(&slot->messages);
+            cairn_offer_follow_name(cairn_stream_destination(slot->stream));
+        }
+    }
+}
+
 cairn_status cairn_output_take_over(cairn_job_output *output, cairn_error *error)
 {
+    cairn_output_tend(output);
     for (cairn_output_slot *slot = output->slots; slot < output->slots + CAIRN_OUTPUT_STREAMS; slot++) {
         if (slot->stream != NULL && cairn_stream_take_over(slot->stream, error) != CAIRN_OK) {
+            return error->status;
+        }
+    }
+    return CAIRN_OK;
+}
+
+cairn_status cairn_output_offer(cairn_job_output *output, cairn_error *error)
+{
+    if (cairn_output_take_over(output, error) != CAIRN_OK) {
+        return error->status;
+    }
+    for (cairn_output_slot *slot = output->slots; slot < output->slots + CAIRN_OUTPUT_STREAMS; slot++) {
+        const int number = slot->is_errors ? STDERR_FILENO : STDOUT_FILENO;
+
+        if (slot->stream != NULL && cairn_stream_offer(slot->stream, number, error) != CAIRN_OK) {
             return error->status;
         }
     }
@@ -299,9 +328,6 @@ cairn_status cairn_output_check_end(cairn_job_output *output, bool has_failed, c
     cairn_status status = CAIRN_OK;
 
     for (cairn_output_slot *slot = output->slots; slot < output->slots + CAIRN_OUTPUT_STREAMS; slot++) {
-        if (slot->stream != NULL) {
-            cairn_takeover_end(cairn_stream_destination(slot->stream));
-        }
         if (slot->stream != NULL && cairn_output_slot_report(slot, may_correct, error) != CAIRN_OK) {
             status = CAIRN_E_MISMATCH;
         }
@@ -443,6 +469,17 @@ static void read_request(cairn_output_slot *slot, const char *step, unsigned i)
     cairn_step_request_free(&request);
 }
 
+/* Call it once the record describes the stream's present file. */
+static void guard_messages(cairn_output_slot *slot)
+{
+    cairn_console *const console = slot->setup.console;
+
+    if (slot->direct.has[CAIRN_DIRECT_FILE] && cairn_output_fd_is_file(console->err) &&
+        cairn_output_fds_are_one(slot->setup.fd, console->err)) {
+        console->messages = &slot->messages;
+    }
+}
+
 static cairn_status prepare_script(cairn_output_slot *slot, bool is_new, bool is_resume, cairn_error *error)
 {
     cairn_console *const console = slot->setup.console;
@@ -452,7 +489,11 @@ static cairn_status prepare_script(cairn_output_slot *slot, bool is_new, bool is
     struct stat about = {0};
 
     slot->setup.direct = &slot->direct;
-    console->direct = cairn_output_fds_are_one(fd, console->err) ? &slot->direct : console->direct;
+    slot->setup.messages = &slot->messages;
+    slot->messages = (cairn_messages){.record = &slot->direct, .fd = fd, .is_errors = slot->is_errors};
+    if (cairn_direct_is_first(&slot->direct) && !slot->direct.has[CAIRN_DIRECT_STARTED]) {
+        guard_messages(slot);
+    }
     (void)fstat(fd, &about);
     slot->has_pipe = (S_ISFIFO(about.st_mode) || S_ISSOCK(about.st_mode)) && !slot->direct.has[CAIRN_DIRECT_FILE];
     (void)unlink(path_in(path, slot->directory, RUNDIR_UNREAD));
@@ -498,7 +539,10 @@ static cairn_status open_stream(cairn_job_output *o, unsigned i, const char *dir
     if (options->kind.is_script && prepare_script(slot, is_new, options->is_resume, error) != CAIRN_OK) {
         return error->status;
     }
-    return cairn_output_slot_open(slot, options->is_resume, error);
+    const cairn_status status = cairn_output_slot_open(slot, options->is_resume, error);
+
+    guard_messages(slot);
+    return status;
 }
 
 static cairn_status open_streams(cairn_job_output *o, const char *directory, const cairn_run_options *options,
@@ -589,10 +633,13 @@ cairn_status cairn_output_open(cairn_job_output **out, const char *directory, co
 void cairn_output_close(cairn_job_output *output)
 {
     for (unsigned i = 0; output != NULL && i < CAIRN_OUTPUT_STREAMS; i++) {
+        if (output->slots[i].direct.has[CAIRN_DIRECT_FILE]) {
+            (void)cairn_messages_release(&output->slots[i].messages);
+        }
         cairn_stream_close(output->slots[i].stream);
         cairn_close(&output->slots[i].file);
         cairn_direct_close(&output->slots[i].direct);
-        output->console->direct = NULL;
+        output->console->messages = NULL;
     }
     free(output);
 }

@@ -7,7 +7,9 @@
  *
  *   output/slot.c         chooses where a stream goes, and says if that is not exact
  *   output/stream.c       reads the ranks' files, and leaves out what they repeat
- *   output/takeover.c     lets a command without a launcher write its file itself at first
+ *   output/takeover.c     records what a command without a launcher has written to its file itself
+ *   output/offer.c        gives it that file again in a later launch
+ *   output/messages.c     keeps Cairn's messages from harming that file
  *   output/rewind.c       completes and corrects a regular file
  *   output/exact.c        joins the ranks' files of a step
  *   output/destination.c  writes, and records what was shown
@@ -40,6 +42,10 @@ bool cairn_output_has_shown(const cairn_job_output *output);
 void cairn_output_take_notices(cairn_job_output *output, const char *data, size_t bytes);
 void cairn_output_pass_others(cairn_job_output *output, bool is_first_launch);
 
+/* Call it before each launch, in which the program may then write its files itself. */
+cairn_status cairn_output_offer(cairn_job_output *output, cairn_error *error);
+/* Call it often during the launch, for such files. Accepts NULL. */
+void cairn_output_tend(cairn_job_output *output);
 /* Call it when a launch has ended, in which the program may have written its files itself. */
 cairn_status cairn_output_take_over(cairn_job_output *output, cairn_error *error);
 

@@ -495,6 +495,9 @@ static int launch_once(supervisor *s)
     if (cairn_steps_revoke(s->control.steps, s->run.record, &error) != CAIRN_OK) {
         return fail(s, &error, cairn_exit_code(error.status));
     }
+    if (s->output != NULL && cairn_output_offer(s->output, &error) != CAIRN_OK) {
+        return fail(s, &error, cairn_exit_code(error.status));
+    }
     plan_launch(s, &plan);
     if (s->options.kind.ranks_keep_journal) { /* a relaunch repeats what the ranks print before they join */
         cairn_output_pass_others(s->output, plan.number == 0);

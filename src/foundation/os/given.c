@@ -84,11 +84,11 @@ bool cairn_given_begin_passing(cairn_given_passing *passing)
         const cairn_given *const given = &list.items[i];
         int fd = given->fd;
 
-        if (fd >= 0 && fd < STANDARD_STREAMS) {
+        if (fd >= 0 && given->number < STANDARD_STREAMS) {
             if ((fd = fcntl(fd, F_DUPFD_CLOEXEC, STANDARD_STREAMS)) < 0) {
                 return false;
             }
-            passing->fds[given->fd] = (cairn_child_fd){fd, fd};
+            passing->fds[given->number] = (cairn_child_fd){fd, fd};
         }
         cairn_pack_printf(&passing->text, "%d,%d,%d,%d,%d,", given->number, fd, (int)given->kind, given->original,
                           given->is_named);

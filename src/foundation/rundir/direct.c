@@ -5,6 +5,8 @@
 #include "foundation/base/format.h"
 #include "foundation/os/durable.h"
 #include "foundation/os/file.h"
+#include "foundation/os/proc.h"
+#include "foundation/os/time.h"
 #include "foundation/rundir/paths.h"
 
 #include <errno.h>
@@ -15,7 +17,8 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#define FORMAT 1
+#define FORMAT      1
+#define CHUNK_BYTES 65536
 
 /* Its size divides that of a sector, so a crash leaves it whole, missing or all zeros. */
 typedef struct stored_event {
@@ -29,6 +32,27 @@ static uint64_t checksum_of(const stored_event *event)
     return cairn_digest_of(event, offsetof(stored_event, checksum)).low;
 }
 
+static void apply_offer(cairn_direct *record, cairn_direct_offer offer)
+{
+    bool *const has = record->has;
+
+    record->offer = offer;
+    has[CAIRN_DIRECT_TAKEN_OVER] = has[CAIRN_DIRECT_SHORTENED] = has[CAIRN_DIRECT_STARTED] = false;
+    has[CAIRN_DIRECT_MIXED] = has[CAIRN_DIRECT_ENDED] = false;
+    if (offer.is_empty) {
+        record->message_count = 0;
+    }
+}
+
+static void apply_shortening(cairn_direct *record, cairn_direct_cut cut)
+{
+    record->cut = cut;
+    while (record->message_count > 0 &&
+           cairn_direct_place_of(record, record->messages[record->message_count - 1].offset) >= cut.messages) {
+        record->message_count--;
+    }
+}
+
 static cairn_status apply(cairn_direct *record, cairn_direct_event event, cairn_error *error)
 {
     record->has[event.kind] = true;
@@ -38,10 +62,12 @@ static cairn_status apply(cairn_direct *record, cairn_direct_event event, cairn_
         record->start = event.start;
     } else if (event.kind == CAIRN_DIRECT_ENDED) {
         record->end = event.end;
-    } else if (event.kind == CAIRN_DIRECT_TAKEN_OVER) { /* a proxy has no messages, and an end of its own */
-        record->unproved_end = event.unproved_end;
-        record->message_count = 0;
-        record->has[CAIRN_DIRECT_ENDED] = false;
+    } else if (event.kind == CAIRN_DIRECT_OFFERED) {
+        apply_offer(record, event.offer);
+    } else if (event.kind == CAIRN_DIRECT_SHORTENED) {
+        apply_shortening(record, event.cut);
+    } else if (event.kind == CAIRN_DIRECT_RENAMED) {
+        record->name_hash = event.name_hash;
     } else if (event.kind == CAIRN_DIRECT_MESSAGE) {
         cairn_direct_span *const added =
             CAIRN_APPEND(record->messages, record->message_count, record->message_capacity);
@@ -132,6 +158,11 @@ bool cairn_direct_is_on(const cairn_direct *record)
     return record->has[CAIRN_DIRECT_FILE] && !record->has[CAIRN_DIRECT_TAKEN_OVER];
 }
 
+bool cairn_direct_is_first(const cairn_direct *record)
+{
+    return cairn_direct_is_on(record) && !record->has[CAIRN_DIRECT_OFFERED];
+}
+
 bool cairn_direct_is_device(int fd)
 {
     struct stat about;
@@ -171,4 +202,45 @@ ssize_t cairn_direct_read(const cairn_direct *record, int fd, void *data, size_t
     const cairn_direct_span span = cairn_direct_locate(record, place);
 
     return cairn_pread_all(fd, data, bytes < span.bytes ? bytes : (size_t)span.bytes, span.offset);
+}
+
+/* ---------------------------------------------------------------- text that may be another's */
+
+static cairn_status copy_rest(int fd, uint64_t offset, const char *path, cairn_error *error)
+{
+    char chunk[CHUNK_BYTES];
+    int copy = open(path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
+    ssize_t got = copy >= 0 ? 1 : -1;
+
+    for (; got > 0; offset += (uint64_t)got) {
+        got = cairn_pread_all(fd, chunk, sizeof chunk, offset);
+        if (got > 0 && !cairn_write_all(copy, chunk, (size_t)got)) {
+            got = -1;
+        }
+    }
+    const int failure = got < 0 ? errno : cairn_sync_descriptor(copy);
+
+    cairn_close(&copy);
+    return failure == 0 ? CAIRN_OK : cairn_fail_errno(error, failure, path, "write");
+}
+
+cairn_status cairn_direct_keep(int fd, uint64_t offset, const char *dir, char kept[static CAIRN_PATH_BYTES],
+                               cairn_error *error)
+{
+    char path[CAIRN_PATH_BYTES];
+    char parent[CAIRN_PATH_BYTES];
+    cairn_error cause;
+
+    (void)cairn_proc_fd_path(fd, path);
+    (void)cairn_rundir_path(parent, dir, RUNDIR_UNCLAIMED, NULL);
+    (void)cairn_path_format(kept, NULL, "%s/%" PRIu64 "-%.200s", parent, cairn_wall_ns(), cairn_path_base(path));
+    if (cairn_make_directories(parent, &cause) != CAIRN_OK || copy_rest(fd, offset, kept, &cause) != CAIRN_OK ||
+        cairn_sync_directory(parent, &cause) != CAIRN_OK) {
+        (void)unlink(kept);
+        return cairn_fail(error, CAIRN_E_FULL,
+                          "%.200s. %.100s may have text that is not the job's, which cannot be kept in %.150s, so the "
+                          "file stays as it is",
+                          cause.text, cairn_path_base(path), parent);
+    }
+    return CAIRN_OK;
 }

@@ -167,6 +167,9 @@ static void before_change(void *context, const char *path, cairn_change_kind kin
     if (kind == CAIRN_CHANGE_WRITES || kind == CAIRN_CHANGE_APPENDS) {
         given_note_write(cairn_streams_given(c->streams), path);
     }
+    if (kind == CAIRN_CHANGE_REMOVES || kind == CAIRN_CHANGE_MOVES_TREE) {
+        cairn_streams_before_move(c->streams, path);
+    }
     if (kind == CAIRN_CHANGE_APPENDS) {
         cairn_inputs_note_append(c->inputs, path);
     }

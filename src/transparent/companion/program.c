@@ -210,6 +210,9 @@ cairn_status program_launch(companion *c, cairn_error *error)
         return cairn_fail(error, CAIRN_E_INVALID, "%s is not a list of periods", cairn_config_name(CONFIG_CLOCK_GAPS));
     }
     cairn_status status = cairn_streams_begin(c->streams, task_has_terminal(), &own->streams, error);
+    if (status == CAIRN_OK && (c->snapshot == 0 || own->state != PROGRAM_RUNS)) {
+        status = cairn_streams_start_files(c->streams, error);
+    }
     if (status == CAIRN_OK) {
         status = cairn_journal_watch(c->journal, error);
     }
@@ -227,6 +230,9 @@ cairn_status program_launch(companion *c, cairn_error *error)
     options.output_progress[1] = cairn_streams_progress(c->streams, 1);
     status = c->snapshot == 0 ? start(c, &options, error) : restore(c, &options, error);
     free_externals(options.externals);
+    if (status == CAIRN_OK) { /* only now, so that an image that is refused costs no output */
+        status = cairn_streams_start_files(c->streams, error);
+    }
     if (status == CAIRN_OK) {
         cairn_streams_watch(c->streams, own->tree);
         cairn_relay_watch(c->relay, own->tree);

@@ -160,8 +160,7 @@ static void drain_file(cairn_streams *s, stream_outlet *o)
 {
     const uint64_t end = o->mirror.is_on && !o->has_ended ? mirror_end(o) : 0;
 
-    while (mirror_copy_end(o) + STREAM_HELD_BYTES < end && !s->is_broken &&
-           s->error.status == CAIRN_OK) {
+    while (mirror_copy_end(o) + STREAM_HELD_BYTES < end && !s->is_broken && s->error.status == CAIRN_OK) {
         (void)outlet_give_way(o, &s->error);
         if (cairn_monotonic() < o->read_at) {
             cairn_sleep(NAP_SECONDS);
@@ -426,7 +425,7 @@ static cairn_status prepare_script(cairn_streams *s, cairn_error *error)
             return status;
         }
         o->mirror.is_on = o->mirror.record.has[CAIRN_DIRECT_FILE];
-        o->mirror.gets_messages = cairn_direct_is_on(&o->mirror.record) && i + 1 == s->outlet_count;
+        o->mirror.gets_messages = cairn_direct_is_on(&o->mirror.record);
         if (!o->mirror.is_on && !isatty(outlet_given(o))) {
             (void)epoll_ctl(s->readers, EPOLL_CTL_ADD, outlet_given(o),
                             &(struct epoll_event){.events = EPOLLONESHOT, .data.u32 = i});
@@ -482,8 +481,10 @@ cairn_status cairn_streams_open(cairn_streams **out, cairn_process *process, cai
     s->failed = s->wake = s->readers = s->inlet.feed.copy.data = s->inlet.feed.copy.sums = -1;
     s->inlet.connection = s->terminal.connection = (stream_connection){-1, -1};
     for (unsigned i = 0; i < OUTLETS_MAX; i++) {
-        s->outlets[i] = (stream_outlet){
-            .connection = {-1, -1}, .file.fd = -1, .mirror = {.record.fd = -1, .progress = -1}, .spool.peers = cairn_count(process) - 1};
+        s->outlets[i] = (stream_outlet){.connection = {-1, -1},
+                                        .file.fd = -1,
+                                        .mirror = {.record.fd = -1, .progress = -1},
+                                        .spool.peers = cairn_count(process) - 1};
         s->states[i] = (saved_state){.streams = s, .outlet = i};
     }
     (void)pthread_mutex_init(&s->mutex, NULL);
@@ -538,7 +539,7 @@ static int program_end_of(const stream_outlet *o, int number, bool is_restored)
     const bool is_device =
         o->mirror.record.has[CAIRN_DIRECT_DEVICE] && (given < 0 ? !is_restored : cairn_direct_is_device(given));
 
-    return is_device || cairn_direct_is_on(&o->mirror.record) ? given : o->connection.theirs;
+    return is_device || cairn_direct_is_first(&o->mirror.record) ? given : o->connection.theirs;
 }
 
 cairn_status cairn_streams_begin(cairn_streams *streams, bool is_given_terminal, cairn_tree_externals *externals,
@@ -557,6 +558,9 @@ cairn_status cairn_streams_begin(cairn_streams *streams, bool is_given_terminal,
     for (unsigned i = 0; i < s->outlet_count; i++) {
         outlet_begin(&s->outlets[i], s->states[i].output, is_repeated, is_terminal(i, is_given_terminal), &s->error);
         s->states[i] = (saved_state){.streams = s, .outlet = i};
+        if (s->outlets[i].mirror.awaits_start) {
+            log_follow(s->logs[i], s->outlets[i].connection.ours);
+        }
     }
     terminal_begin(&s->terminal, first.has_terminal ? &first.terminal : NULL, s->outlets, given_keyboard(s->given));
     /* Only one connection keeps the order in which two streams were written. */
@@ -573,6 +577,16 @@ cairn_status cairn_streams_begin(cairn_streams *streams, bool is_given_terminal,
     given_add_externals(s->given, externals, &s->error);
     ring(s->wake);
     return unlock(s, error);
+}
+
+cairn_status cairn_streams_start_files(cairn_streams *streams, cairn_error *error)
+{
+    (void)pthread_mutex_lock(&streams->mutex);
+    for (unsigned i = 0; i < streams->outlet_count; i++) {
+        mirror_start(&streams->outlets[i], &streams->error);
+    }
+    ring(streams->wake);
+    return unlock(streams, error);
 }
 
 struct given_set *cairn_streams_given(const cairn_streams *streams)
@@ -647,6 +661,7 @@ void cairn_streams_watch(cairn_streams *streams, const cairn_tree *tree)
         terminal_announce_size(&streams->terminal);
         for (unsigned i = 0; i < streams->outlet_count; i++) {
             streams->outlets[i].mirror.gate = cairn_tree_output_gate(tree, i);
+            streams->outlets[i].mirror.gate->checks_size = mirror_is_appended(&streams->outlets[i]);
         }
     }
     given_watch(streams->given, tree);
@@ -706,7 +721,7 @@ void cairn_streams_before_change(cairn_streams *streams, const cairn_stream_chan
     if (now - o->mirror.active_at > STORE_GAP_SECONDS || mirror_lags(o, change->size)) {
         ring(s->wake);
     }
-    mirror_note_change(o, change, &s->error);
+    mirror_note_change(o, *change, &s->error);
     while (mirror_lags(o, change->size) && !s->is_broken && s->error.status == CAIRN_OK &&
            cairn_monotonic() < now + LAG_SECONDS) {
         (void)pthread_mutex_unlock(&s->mutex);
@@ -714,6 +729,17 @@ void cairn_streams_before_change(cairn_streams *streams, const cairn_stream_chan
         (void)pthread_mutex_lock(&s->mutex);
     }
     (void)unlock(s, NULL);
+}
+
+void cairn_streams_before_move(cairn_streams *streams, const char *path)
+{
+    for (unsigned i = 0; i < streams->outlet_count; i++) {
+        if (streams->logs[i][0] != '\0' && cairn_path_is_within(streams->logs[i], path)) {
+            (void)pthread_mutex_lock(&streams->mutex);
+            mirror_note_rename(&streams->outlets[i], streams->logs[i], &streams->error);
+            (void)unlock(streams, NULL);
+        }
+    }
 }
 
 const char *cairn_streams_log(const cairn_streams *streams, unsigned outlet)

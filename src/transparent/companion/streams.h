@@ -31,6 +31,11 @@ cairn_status cairn_streams_begin(cairn_streams *streams, bool is_given_terminal,
 /* No process of a script seems to have this external any more. Returns false if one does after
  * all. */
 bool cairn_streams_confirm_closed(cairn_streams *streams, int fd);
+
+/* Follows cairn_streams_begin, before the program runs. It rolls back the user's files that the
+ * program writes itself, so call it as late as possible. A second call does nothing. */
+cairn_status cairn_streams_start_files(cairn_streams *streams, cairn_error *error);
+
 /* The other descriptors of a script (given/given.h), or NULL. */
 struct given_set *cairn_streams_given(const cairn_streams *streams);
 
@@ -61,6 +66,8 @@ bool cairn_streams_show_bypass(const cairn_streams *streams);
 /* For cairn_journal_options. The second one delays a program whose output is far ahead of its copy. */
 bool cairn_streams_has_file(const cairn_streams *streams, uint64_t device, uint64_t inode);
 void cairn_streams_before_change(cairn_streams *streams, const cairn_stream_change *change);
+/* The program is about to move what has this real path. */
+void cairn_streams_before_move(cairn_streams *streams, const char *path);
 
 /* Whether a resolved path is that of the file to which a script's output goes. Thread-safe. */
 bool cairn_streams_is_log(const cairn_streams *streams, const char *path);

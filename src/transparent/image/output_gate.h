@@ -5,6 +5,7 @@
 #define CAIRN_IMAGE_OUTPUT_GATE_H
 
 #include <stdatomic.h>
+#include <stdbool.h>
 #include <stdint.h>
 
 #define CAIRN_OUTPUT_GATES 2 /* standard output and standard error; one file has the first */
@@ -17,7 +18,8 @@ typedef struct cairn_output_gate {
     /* Where the newest write that has passed ends, so that the next one need not ask for the file's
      * size. The owner resets it to 0 when anything else changes the file. */
     _Atomic uint64_t next_offset;
-    _Atomic int32_t failure; /* the errno of a write that has found no space */
+    _Atomic bool checks_size; /* others may append, so each write asks for the size all the same */
+    _Atomic int32_t failure;  /* the errno of a write that has found no space */
     /* Unlike the control block, this file outlasts a kill of all processes. Agents map it, and note
      * each write in it (cairn_direct_progress). "": there is none. */
     char progress_path[4096];

@@ -21,7 +21,7 @@ for phase in range(1, 5):
             os.pwrite(1, bytes([own.read()[start] + 1]), start)
         os.ftruncate(1, os.lseek(1, -100, os.SEEK_CUR))
     with open("reached-%d" % phase, "w") as mark:
-        mark.write(str(phase))
+        mark.write(os.readlink("/proc/self/fd/1"))
     while not os.path.exists("$gates/%d" % phase):
         time.sleep(0.02)
 sys.exit(os.path.exists("$gates/fail"))
@@ -48,8 +48,14 @@ expect_file() {
     cmp "$room/expected" "$work/${1:-f}" || fail "$what: the file differs"
 }
 
+# has_got FILE: `writer` had that very file when it wrote its last record.
+has_got() {
+    [ "$(cat "$work/reached-4")" = "$work/$1" ] || fail "$what: the program had $(cat "$work/reached-4")"
+}
+
 ends_alike() {
     expect_file f
+    [ ! -e "$work/reached-4" ] || has_got f
     expect_no_text "$err" warning "$what"
 }
 

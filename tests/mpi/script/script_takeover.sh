@@ -25,7 +25,7 @@ for way in 'appends >>f' 'patches >>f' 'patches >g'; do
     compare "all processes are killed: $way" "exec \$c writer ${way% *} >f"
     at_record 1 && ask snapshot
     at_record 3 && kill_job
-    begin_line "\$c writer $way" && expect_file "${way: -1}"
+    begin_line "\$c writer $way" && expect_file "${way: -1}" && has_got "${way: -1}"
     [[ $way = patches* ]] || expect_no_text "$err" warning "$what"
 done
 
@@ -35,7 +35,107 @@ for again in '$c writer appends >f' '$c writer appends >>f' "$cairn resume $dir 
     begin_line "$again 2>&1" && open_gates && finish
     expect_no_text "$work/f" warning "$what"
     grep -v '^cairn: ' "$work/f" | cmp - "$room/expected" || fail "$what"
+    has_got f
 done
+
+# A stop leaves an incomplete line, and each resume adds a message.
+compare "messages move to the end of the file, and cut no line" \
+    '$c sh -c "printf a; gate 1 >1; printf b; gate 2 >2; echo c; test /dev/stdout -ef f" >f 2>&1'
+for phase in 1 2; do
+    await_text "$work/$phase" phase && ask stop && finish && touch "$gates/$phase"
+    begin_line "${line/>f/>>f}"
+done
+finish && expect_code 0 "$what"
+[ "$(sed 's/^cairn: resuming.*/resumed/' "$work/f" | xargs)" = "abc resumed resumed" ] || show=$work/f fail "$what"
+
+# on_terminal COMMAND: begins it with a terminal as its output.
+on_terminal() {
+    begin "${as_user[@]}" /usr/bin/python3 -c \
+        'import os, pty, sys; sys.exit(os.waitstatus_to_exitcode(pty.spawn(sys.argv[1:])))' "$@"
+}
+
+write own_reader <<'END'
+#!/bin/sh
+echo a >a.txt && echo first && echo error >&2 && gate 1 && cat a.txt f 2>/dev/null
+/usr/bin/python3 -Sc 'import os; os.pwrite(1, b"F", 0); os.fchmod(1, 0o700)' && cp f copy
+test /dev/stderr -ef e
+END
+for again in '$c own_reader >f 2>e' '$c own_reader >>f 2>>e' terminal; do
+    compare "a resumed program has its very files: $again" '$c own_reader >f 2>e'
+    await_text "$work/f" 'phase 1' && ask stop && finish
+    if [ "$again" = terminal ]; then on_terminal "$cairn" resume "$dir"; else begin_line "$again"; fi
+    expect_file
+    cmp "$work/f" "$work/copy" && test -x "$work/f" || fail "$what: a change has not reached the file"
+    [ "$(grep -v '^cairn: ' "$work/e")" = error ] || show=$work/e fail "$what"
+done
+
+write renamer <<'END'
+#!/bin/sh
+echo a && gate 1 && mv out f && gate 2 && gate 3 && test /dev/stdout -ef f
+END
+for again in terminal '$c renamer >out 2>&1' kill; do
+    compare "a file that the job renames is continued: $again" 'exec $c renamer >out'
+    await_text "$work/out" 'phase 1' && ask snapshot && touch "$gates/1" && await_text "$work/f" 'phase 2'
+    for _ in 1 2; do
+        life=$(next_life)
+        kill_program 0 gate && await "the relaunch" has_computed "$life" && await_text "$work/f" 'phase 2'
+    done
+    if [ "$again" = kill ]; then
+        await "the new name" grep -q '"f"' "$dir"/transparent/*/output/file.json && kill_job
+    else
+        ask stop && finish
+    fi
+    if [[ $again = *out* ]]; then begin_line "$again"; else on_terminal "$cairn" resume "$dir"; fi
+    ends_alike
+done
+
+write mapper <<'END'
+#!/usr/bin/python3 -S
+import mmap, os
+os.write(1, b"....\n")
+view = mmap.mmap(os.open("f", os.O_RDWR), 0)
+os.system("gate 1")
+view[:4] = b"done"
+END
+compare "a file is mapped by its name" '$c mapper >f'
+await_text "$work/f" 'phase 1' && ask stop && finish
+begin_line "$line" && ends_alike
+
+compare "the position goes back to the shell after another kind of redirection" '{ $c writer maps; echo b; } 1<>f'
+at_record 2 && ask stop && finish
+begin_line "${line/1<>/>}" && ends_alike
+
+compare "an earlier snapshot takes the file back" '$c writer patches >f'
+at_record 1 && ask snapshot
+at_record 3 && ask stop && finish
+begin_line "$cairn resume $dir --from 1 >>f" && ends_alike
+
+for redirection in '>>f' '>f'; do
+    compare "a refused resume loses nothing: $redirection" 'exec $c sh -c "gate 1; echo a >g; gate 2" >f'
+    await_text "$work/f" 'phase 1' && ask snapshot && touch "$gates/1"
+    await "the copy" grep -qs 'phase 2' "$dir"/transparent/*/output/rank-* && kill_job
+    echo mine >>"$work/g"
+    begin_line "${line%>f} $redirection" && finish
+    expect_code 66 "$what"
+    cmp "$room/expected" "$work/f" || fail "$what: the file has changed"
+    begin_line "$cairn resume $dir --force >>f" && expect_file
+done
+
+compare "an edit of an early line stays" '$c writer appends >f'
+at_record 1 && await "a piece" test -s "$dir"/transparent/*/output/pieces
+at_record 3 && ask stop && finish
+printf X 1<>"$work/f" && printf X 1<>"$room/expected"
+begin_line '$c writer appends >>f' && expect_file
+
+compare "a line that is appended during a resume with >> stays" '$c sh -c "gate 1; gate 2; gate 3" >f'
+await_text "$work/f" 'phase 1' && ask stop && finish && touch "$gates/1"
+begin_line "${line/>f/>>f}" && await_text "$work/f" 'phase 2'
+echo mine >>"$work/f" && sed -i '2a mine' "$room/expected" && ends_alike
+
+compare "a file with a line after the job's is continued" '$c writer appends >f'
+at_record 1 && ask stop && finish
+sed -i "$(wc -l <"$work/f")a mine" "$room/expected" && echo mine >>"$work/f"
+begin_line '$c writer appends >>f' && expect_file
 
 compare "a stop leaves the file as it is, and a resume into a pipe completes it" '$c writer patches >f'
 at_record 2 && cp "$work/f" "$room/stopped" && ask stop && finish
@@ -49,35 +149,24 @@ expect_code 1 "$what"
 rm "$gates/fail"
 begin_line "$line" && expect_file
 
-# The job's last bytes have not reached the copy. A power cut may leave zeros in their place.
-for last in 'own 0' 'own 340' 'own 325' 'zeros 325'; do
-    for other in '' 'record of mine'; do
-        [[ $other && $last = *325 ]] && continue
-        compare "a killed job's file ends with $last bytes and '$other'" 'exec $c writer appends >f'
-        at_record 1 && ask snapshot && kill_job
-        size=$(stat -c %s "$work/f")
-        if [[ $last = own* ]]; then
-            head -c $((size + ${last#* })) "$room/expected" >"$work/f"
-        else
-            truncate -s "+${last#* }" "$work/f"
-        fi
-        if [ -n "$other" ]; then
-            sed -i "$(wc -l <"$work/f")a $other" "$room/expected"
-            echo "$other" >>"$work/f"
-        fi
-        begin_line '$c writer appends >>f'
-        if [ -n "$other" ]; then
-            expect_file
-            expect_text "$err" 'warning: .*keeps text' "$what"
-        else
-            ends_alike
-        fi
-    done
-done
+compare "a line that is appended after a kill stays" 'exec $c writer appends >f'
+at_record 1 && ask snapshot && kill_job
+sed -i "$(wc -l <"$work/f")a mine" "$room/expected" && echo mine >>"$work/f"
+begin_line '$c writer appends >>f' && expect_file
+expect_text "$err" 'warning: .*keeps text' "$what"
 
 expect_kept() {
     cmp "$room/found" "$(sed -n 's/.*warning: .* is kept in //p' "$err")" || fail "$what: text is lost"
 }
+
+# After a power cut nothing tells whose the bytes are that the copy lacks. They may read as zeros.
+for last in own zeros; do
+    compare "a crashed job's file ends with $last bytes" 'exec $c writer appends >f'
+    at_record 1 && ask snapshot && kill_job
+    : >"$(echo "$dir"/transparent/*/output/progress)"
+    if [ $last = own ]; then printf 'record 2\nmine\nrec'; else head -c 325 /dev/zero; fi | tee "$room/found" >>"$work/f"
+    begin_line '$c writer appends >>f' && expect_file && has_got f && expect_kept
+done
 
 # It shortens its file, so that text which is added lies where the copy has the program's.
 write shortener <<'END'

@@ -163,7 +163,16 @@ own_file() {
     start_again && expect_data
 }
 
-# Neither the copy nor the proxy fits into DIR.
+# The output fits only once, also after a stop.
+own_file_resumed() {
+    local script='{ head -c 1k; gate half; head -c 99M; } <../data'
+    mount -o remount,size=52m "$small"
+    start_serial "$script"
+    reach half && kill -TERM "$pid" && finish
+    touch "$work/half" && start_serial "$script" && expect_data
+}
+
+# The copy does not fit into DIR.
 own_file_elsewhere() {
     mount -o remount,size=32m "$small"
     ln -sf "$work/out" "$small/out"
@@ -301,7 +310,7 @@ new_reader() {
 
 [ $# -gt 0 ] || set -- other_file forced emptied_log emptied_meanwhile emptied_without_snapshot different_output \
     own_failure owed_file slow_reader piped_input dropped_input stopped_reader input_file changed_input_file \
-    copied_input_file step own_file own_file_elsewhere own_file_is_full substitution new_reader
+    copied_input_file step own_file own_file_resumed own_file_elsewhere own_file_is_full substitution new_reader
 for what; do
     echo "- ${what//_/ }"
     fresh && rm -rf "${small:?}"/* && : >"$small/out" && give "$small"

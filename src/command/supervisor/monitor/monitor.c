@@ -575,6 +575,7 @@ static void handle_events(cairn_monitor *m, double deadline)
     (void)cairn_output_watch(m->output_has_failed ? NULL : output, cairn_monotonic(), &fds[4]);
     (void)poll(fds, sizeof fds / sizeof fds[0], cairn_ms_until(fmin(deadline, input_due)));
     cairn_terminal_serve();
+    cairn_output_tend(output);
     const double now = cairn_monotonic();
     if (fds[1].revents != 0 || fds[2].revents != 0) {
         pass_output(m, now);

@@ -220,12 +220,23 @@ static void place_pieces(cairn_destination *d, uint64_t index, uint64_t offset)
 
 /* ---------------------------------------------------------------- writing */
 
-static void tell_console(const cairn_destination *d)
+void cairn_destination_tail(cairn_destination *d, cairn_output_position from, const char *text, size_t bytes)
+{
+    const size_t known = cairn_output_skip(&from, &d->tailed, text, bytes);
+
+    if (known < bytes) {
+        cairn_output_copy_add(&d->console->copy, text + known, bytes - known);
+    }
+}
+
+static void tell_console(cairn_destination *d)
 {
     cairn_console *const console = d->console;
     const bool is_mid_line = d->text.data[d->text.bytes - 1] != '\n';
 
-    if (d->fd == console->out || d->fd == console->err) {
+    if (cairn_destination_is_direct(d)) {
+        cairn_destination_tail(d, d->added[0].from, (const char *)d->text.data, d->text.bytes);
+    } else if (d->fd == console->out || d->fd == console->err) {
         cairn_console_erase_bar(console);
         cairn_output_copy_add(&console->copy, (const char *)d->text.data, d->text.bytes);
         *(d->fd == console->out ? &console->out_mid_line : &console->err_mid_line) = is_mid_line;
@@ -652,7 +663,7 @@ cairn_status cairn_destination_open(cairn_destination *d, cairn_error *error)
 {
     bool *const is_known = calloc(d->count, sizeof *is_known);
 
-    d->shown_file = d->log.fd = -1;
+    d->shown_file = d->log.fd = d->reopened = -1;
     d->direct_offset = UINT64_MAX;
     d->is_terminal = isatty(d->fd);
     d->is_file = cairn_output_fd_is_file(d->fd);
@@ -707,6 +718,7 @@ cairn_status cairn_destination_complete_batch(cairn_destination *d, cairn_error 
 void cairn_destination_close(cairn_destination *d)
 {
     (void)cairn_destination_wait(d, NULL);
+    cairn_close(&d->reopened);
     cairn_close(&d->timer);
     cairn_close(&d->shown_file);
     cairn_close(&d->log.fd);

@@ -9,6 +9,7 @@
 
 #include "command/supervisor/console.h"
 #include "command/supervisor/output/batch.h"
+#include "command/supervisor/output/messages.h"
 #include "command/supervisor/output/pieces.h"
 #include "foundation/rundir/output.h"
 
@@ -33,21 +34,27 @@ typedef struct cairn_destination {
     const char *directory; /* of the ranks' files */
     const char *name;      /* for messages */
     int fd;
-    uint32_t count;       /* of ranks */
-    bool only_grows;      /* it is a step's file, which the script may have read */
-    bool is_forced;       /* the user accepts that lines which the ranks have dropped are missing */
-    cairn_direct *direct; /* the record of a script's stream, or NULL */
+    uint32_t count;           /* of ranks */
+    bool only_grows;          /* it is a step's file, which the script may have read */
+    bool is_forced;           /* the user accepts that lines which the ranks have dropped are missing */
+    cairn_direct *direct;     /* the record of a script's stream, or NULL */
+    cairn_messages *messages; /* in its file; or NULL likewise */
 
     cairn_output_reader *readers;  /* the caller advances one, and adds to `text` what that shows */
     cairn_output_position *agreed; /* up to here, what was shown is what the rank's file has now */
     cairn_pack text;
     bool may_gather; /* the caller sets it: nobody waits for each line */
     bool is_terminal, is_file;
-    bool was_taken_over;  /* from the program, which has left its position anywhere */
     bool has_lost_reader; /* a write has failed for that reason */
     bool is_shared;       /* cairn_neighbours_may_append */
     bool may_collide;     /* cairn_neighbours_may_collide */
     bool has_errors;      /* the console's standard error is the same file */
+
+    /* For takeover.h and offer.h. */
+    bool was_taken_over;          /* in this supervisor's own launch */
+    int reopened;                 /* what the program gets in place of `fd`, or -1 */
+    cairn_output_position tailed; /* `cairn tail` has the lines up to here, which a rollback has removed */
+    char path[CAIRN_PATH_BYTES];  /* of the file, when it was last looked at */
 
     /* For rewind.h. */
     cairn_output_plan plan;
@@ -96,6 +103,8 @@ void cairn_destination_close(cairn_destination *d);
 
 /* Whether the program writes the file itself, so that text is only recorded (takeover.h). */
 bool cairn_destination_is_direct(const cairn_destination *d);
+/* Gives `cairn tail` what is new in a text that begins at this position of the only rank. */
+void cairn_destination_tail(cairn_destination *d, cairn_output_position from, const char *text, size_t bytes);
 /* The flags of all readers together. */
 uint64_t cairn_destination_flags(const cairn_destination *d);
 /* Whether the file of a rank that has shown output has given way on a full disk. */

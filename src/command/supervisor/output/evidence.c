@@ -1,18 +1,20 @@
 /* A killed job's file is usually longer than its copy in DIR, and the difference may be the
  * program's last lines, or text that somebody has appended. Two things prove that text is the
  * program's: the copy has the same bytes, or the file still ends where the program's last write has
- * left it, which RUNDIR_PROGRESS tells. */
+ * left it, which RUNDIR_PROGRESS tells. The text is another's if that record is up to date, and shows
+ * that the copy lacks nothing. */
 #include "command/supervisor/output/evidence.h"
 
 #include "command/supervisor/output/neighbours.h"
 #include "foundation/os/durable.h"
 #include "foundation/os/file.h"
+#include "foundation/os/host.h"
 #include "foundation/rundir/paths.h"
 
 #include <fcntl.h>
 #include <sys/stat.h>
 
-#define COMPARED_BYTES 16384 /* so many equal bytes are a proof even within a line */
+#define COMPARED_BYTES 16384
 #define MESSAGES_BYTES 4096
 
 static int open_entry(const cairn_destination *d, cairn_rundir_entry entry)
@@ -24,13 +26,6 @@ static int open_entry(const cairn_destination *d, cairn_rundir_entry entry)
 }
 
 /* ---------------------------------------------------------------- the file */
-
-bool cairn_evidence_is_programs_file(const cairn_destination *d, int fd)
-{
-    struct stat about;
-
-    return fstat(fd, &about) == 0 && S_ISREG(about.st_mode) && about.st_ino == d->direct->start.inode;
-}
 
 bool cairn_evidence_has_last_piece(cairn_destination *d, int file)
 {
@@ -102,63 +97,52 @@ uint64_t cairn_evidence_find_end(const cairn_destination *d, int file)
     return cairn_direct_place_of(d->direct, size - measure_messages(file, size));
 }
 
-/* The record may be out of date, so it proves nothing about a file of any other size. */
-bool cairn_evidence_is_last_write_at(const cairn_destination *d, int file, uint64_t place)
-{
-    cairn_direct_progress progress;
-    int fd = open_entry(d, RUNDIR_PROGRESS);
-    const bool is_read = cairn_read_at(fd, &progress, sizeof progress, 0, "", NULL) == CAIRN_OK;
-
-    cairn_close(&fd);
-    return is_read && cairn_evidence_is_programs_file(d, file) && (place == progress.from || place == progress.to);
-}
-
 /* ---------------------------------------------------------------- its text */
 
-/* Advances the match by one block. Returns false if it cannot go further. */
-static bool match_block(const cairn_destination *d, int file, int copy, uint64_t end, cairn_match *match)
+/* Advances *place while the file agrees with the copy. Returns false if it comes to a difference. A
+ * block that was lost with its host reads as zeros, and is nobody else's text. */
+static bool follow_copy(const cairn_destination *d, int file, uint64_t end, uint64_t *place)
 {
     char found[COMPARED_BYTES];
     char copied[COMPARED_BYTES];
-    const uint64_t place = match->end;
-    const size_t wanted = end - place < sizeof found ? end - place : sizeof found;
-    const ssize_t got = cairn_direct_read(d->direct, file, found, wanted, place);
-
-    if (got <= 0) {
-        match->differs = true;
-        return false;
-    }
-    const ssize_t had = cairn_pread_all(copy, copied, (size_t)got, place - d->direct->file.base);
+    int copy = open_entry(d, RUNDIR_RANK_OUTPUT);
+    ssize_t had = 0;
     ssize_t same = 0;
 
-    for (; same < had && (found[same] == copied[same] || found[same] == '\0'); same++) {
-        if (copied[same] == '\n') {
-            match->proved = place + (uint64_t)same + 1;
+    do {
+        const size_t wanted = end - *place < sizeof found ? end - *place : sizeof found;
+        const ssize_t got = cairn_direct_read(d->direct, file, found, wanted, *place);
+
+        had = got > 0 ? cairn_pread_all(copy, copied, (size_t)got, *place - d->direct->file.base) : 0;
+        same = 0;
+        while (same < had && (found[same] == copied[same] || found[same] == '\0')) {
+            same++;
         }
-    }
-    if (same > 0 && memcmp(found, copied, (size_t)same) != 0) { /* after a failure, the repeat differs */
-        (void)cairn_write_at(file, copied, (size_t)same, cairn_direct_locate(d->direct, place).offset, d->name, NULL);
-    }
-    match->end += (uint64_t)same;
-    match->differs = same < had;
-    return same == got;
+        *place += (uint64_t)same;
+    } while (same > 0 && same == had);
+    cairn_close(&copy);
+    return same >= had;
 }
 
-cairn_match cairn_evidence_compare(const cairn_destination *d, int file, uint64_t end, bool is_copy_complete)
+/* The record of the progress may be out of date, so it proves nothing about a file of any other size.
+ * It is up to date if its host has not crashed. */
+cairn_finding cairn_evidence_examine(const cairn_destination *d, int file, uint64_t end)
 {
     const uint64_t first = d->direct->file.base + d->readers[0].shown.bytes;
-    cairn_match match = {.end = first, .proved = first};
-    int copy = open_entry(d, RUNDIR_RANK_OUTPUT);
+    cairn_finding found = {.proved = first};
+    cairn_direct_progress progress;
+    struct stat about;
 
-    for (bool goes_on = true; goes_on && match.end < end;) {
-        goes_on = match_block(d, file, copy, end, &match);
+    if (end <= first || !follow_copy(d, file, end, &found.proved)) {
+        return (cairn_finding){.proved = first};
     }
-    cairn_close(&copy);
+    int fd = open_entry(d, RUNDIR_PROGRESS);
 
-    const bool has_whole_copy = is_copy_complete && !match.differs;
-
-    if (match.end == end || has_whole_copy || match.end - match.proved >= COMPARED_BYTES) {
-        match.proved = match.end;
+    if (cairn_read_at(fd, &progress, sizeof progress, 0, "", NULL) == CAIRN_OK && fstat(file, &about) == 0 &&
+        about.st_ino == d->direct->start.inode) {
+        found.proved = end == progress.from || end == progress.to ? end : found.proved;
+        found.is_anothers = progress.host == cairn_place_host() && progress.to == found.proved;
     }
-    return match;
+    cairn_close(&fd);
+    return found;
 }

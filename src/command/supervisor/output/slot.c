@@ -1,6 +1,7 @@
 #include "command/supervisor/output/slot.h"
 
 #include "command/supervisor/output/exact.h"
+#include "command/supervisor/output/offer.h"
 #include "foundation/base/fail.h"
 #include "foundation/base/text.h"
 #include "foundation/os/file.h"
@@ -236,10 +237,10 @@ static void tell(const cairn_output_slot *slot, const char *path, bool is_contin
 }
 
 /* Returns whether the stream is open. */
-static bool continue_left(cairn_output_slot *slot, const cairn_output_file_record *record)
+static bool continue_left(cairn_output_slot *slot, const cairn_output_file_record *record, bool is_renamed)
 {
     const int own = slot->setup.fd;
-    const bool is_redirected = !isatty(own) && !cairn_config_is_set(CONFIG_UNREDIRECTED);
+    const bool is_redirected = !isatty(own) && !cairn_config_is_set(CONFIG_UNREDIRECTED) && !is_renamed;
     int fd =
         (is_redirected && cairn_output_fd_is_file(own)) || record->is_of_other_place ? -1 : open_left(record->path);
     const bool is_left = fd >= 0 && is_redirected;
@@ -285,9 +286,10 @@ cairn_status cairn_output_slot_open(cairn_output_slot *slot, bool continues, cai
     (void)cairn_rundir_child(path, slot->directory, RUNDIR_OUTPUT_FILE, 0, NULL);
     cairn_output_file_recall(path, &record);
 
+    const bool is_renamed = cairn_offer_has_old_name(&slot->direct, slot->setup.fd, slot->setup.console);
     const bool has_left =
-        continues && record.path[0] != '\0' && !cairn_output_file_is_recorded(&record, slot->setup.fd);
-    const bool is_open = has_left && continue_left(slot, &record);
+        (continues || is_renamed) && record.path[0] != '\0' && !cairn_output_file_is_recorded(&record, slot->setup.fd);
+    const bool is_open = has_left && continue_left(slot, &record, is_renamed);
 
     if (slot->left_failure.status == CAIRN_E_CORRUPT) {
         return cairn_fail(error, CAIRN_E_CORRUPT, "%s", slot->left_failure.text);

@@ -19,6 +19,7 @@ typedef struct cairn_output_slot {
     uint64_t left_size;               /* as it was at the start */
     bool is_duplicate;                /* by cairn_duplicate_prove */
     cairn_direct direct;              /* of a script */
+    cairn_messages messages;          /* in the file that it writes itself */
     bool has_pipe;                    /* a script prints to a pipe or a socket, whose reader may leave */
     bool is_unread;                   /* it has, and RUNDIR_UNREAD tells the companion so */
     bool has_warned;
@@ -26,7 +27,8 @@ typedef struct cairn_output_slot {
 } cairn_output_slot;
 
 /* Opens the stream. With `continues`, the file that it last went to takes the place of a terminal,
- * and is left for cairn_output_slot_catch_up if the stream goes to a pipe. */
+ * and is left for cairn_output_slot_catch_up if the stream goes to a pipe. A file that the program
+ * has renamed also takes the place of an empty one with its old name. */
 cairn_status cairn_output_slot_open(cairn_output_slot *slot, bool continues, cairn_error *error);
 /* Gives that file what the pipe has got. Nothing can be shown afterwards. It fails only if the
  * file is left wrong and DIR has no whole copy. */

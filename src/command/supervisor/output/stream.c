@@ -1,6 +1,7 @@
 #include "command/supervisor/output/stream.h"
 
 #include "command/supervisor/output/amend.h"
+#include "command/supervisor/output/offer.h"
 #include "command/supervisor/output/pattern.h"
 #include "command/supervisor/output/rewind.h"
 #include "command/supervisor/output/takeover.h"
@@ -115,6 +116,16 @@ cairn_status cairn_stream_take_over(cairn_stream *stream, cairn_error *error)
     return cairn_takeover(&stream->destination, false, error);
 }
 
+cairn_status cairn_stream_offer(cairn_stream *stream, int number, cairn_error *error)
+{
+    const cairn_status status = cairn_offer(&stream->destination, number, error);
+
+    if (cairn_destination_is_direct(&stream->destination)) {
+        stream->chunk_at = stream->chunk_end;
+    }
+    return status;
+}
+
 cairn_status cairn_stream_enter(cairn_stream *stream, cairn_output_phase phase, cairn_error *error)
 {
     uint64_t *ranks = NULL;
@@ -223,7 +234,6 @@ static void follow(cairn_stream *s, uint32_t rank, const cairn_output_rollback *
     }
     s->ranks[rank].skipped = s->ranks[rank].skipped_binary = 0;
     cairn_output_follow(reader, rollback);
-    cairn_takeover_continue(&s->destination);
     if ((reader->flags & CAIRN_READER_IS_MIXED) != 0) {
         cairn_console_print(s->setup.console, CAIRN_WARNING,
                             "another process has also written to the file of %s, which may now get lines twice; use >> "
@@ -278,6 +288,9 @@ static cairn_status read_chunk(cairn_stream *s, uint32_t rank, size_t wanted, si
     rank_files once = {-1, -1};
     rank_files *const files = rank == s->near_rank ? &s->near_files : &once;
 
+    if (!cairn_takeover_follow(&s->destination)) {
+        return cairn_destination_wait(&s->destination, error);
+    }
     (void)cairn_rundir_child(path, s->directory, RUNDIR_RANK_OUTPUT, rank, NULL);
     files->output = files->output >= 0 ? files->output : open(path, O_RDONLY | O_CLOEXEC);
     const ssize_t got = files->output < 0 ? -1 : cairn_pread_all(files->output, s->chunk, wanted, reader->read.bytes);
@@ -371,9 +384,6 @@ static bool is_bar(const char *text, size_t bytes, bool begins_line)
  * all that the file has. */
 static void take_chunk(cairn_stream *s, uint32_t rank, size_t bytes, bool is_all)
 {
-    if (!cairn_takeover_prove(&s->destination, s->phase == CAIRN_OUTPUT_ENDED) && is_all) {
-        return;
-    }
     rank_output *const r = &s->ranks[rank];
     cairn_output_reader *const reader = &s->destination.readers[rank];
     const uint64_t size = reader->read.bytes + bytes;
@@ -555,6 +565,7 @@ cairn_status cairn_stream_open(cairn_stream **out, const cairn_stream_setup *set
                                          .count = setup->ranks,
                                          .is_forced = setup->is_forced,
                                          .direct = setup->direct,
+                                         .messages = setup->messages,
                                          .only_grows = setup->only_grows};
 
     cairn_status status = cairn_destination_open(&s->destination, error);

@@ -21,15 +21,16 @@ typedef struct cairn_stream_setup {
     const char *name;      /* for messages */
     int fd;
     uint32_t ranks;
-    const char *label;    /* the pattern of what precedes each line, or NULL */
-    bool only_grows;      /* as in cairn_destination */
-    bool is_forced;       /* likewise */
-    bool is_optional;     /* as for cairn_rewind_begin */
-    bool may_be_data;     /* it is standard output, and standard error goes elsewhere */
-    bool is_of_script;    /* which may wait for its own log */
-    bool is_watched;      /* the stand-in of this step prints to a terminal */
-    const char *step;     /* the step's directory; NULL: the run is no step */
-    cairn_direct *direct; /* as in cairn_destination */
+    const char *label;        /* the pattern of what precedes each line, or NULL */
+    bool only_grows;          /* as in cairn_destination */
+    bool is_forced;           /* likewise */
+    bool is_optional;         /* as for cairn_rewind_begin */
+    bool may_be_data;         /* it is standard output, and standard error goes elsewhere */
+    bool is_of_script;        /* which may wait for its own log */
+    bool is_watched;          /* the stand-in of this step prints to a terminal */
+    const char *step;         /* the step's directory; NULL: the run is no step */
+    cairn_direct *direct;     /* as in cairn_destination */
+    cairn_messages *messages; /* likewise */
 } cairn_stream_setup;
 
 cairn_status cairn_stream_open(cairn_stream **out, const cairn_stream_setup *setup, cairn_error *error);
@@ -44,6 +45,7 @@ void cairn_stream_notice(cairn_stream *stream, uint32_t rank);
 void cairn_stream_set_near(cairn_stream *stream, uint32_t rank, bool is_near);
 /* output.h describes these. */
 cairn_status cairn_stream_take_over(cairn_stream *stream, cairn_error *error);
+cairn_status cairn_stream_offer(cairn_stream *stream, int number, cairn_error *error);
 cairn_status cairn_stream_enter(cairn_stream *stream, cairn_output_phase phase, cairn_error *error);
 bool cairn_stream_is_pending(const cairn_stream *stream, double now);
 cairn_status cairn_stream_show(cairn_stream *stream, double now, cairn_error *error);

@@ -3,6 +3,7 @@
 #include "transparent/companion/streams/parts.h"
 
 #include "foundation/os/path.h"
+#include "foundation/os/proc.h"
 #include "foundation/os/time.h"
 #include "foundation/rundir/config.h"
 
@@ -17,6 +18,13 @@ void log_find(char path[static CAIRN_PATH_BYTES], int fd)
     const char *const log = cairn_config_text(fd == STDOUT_FILENO ? CONFIG_SCRIPT_OUTPUT : CONFIG_SCRIPT_ERRORS);
 
     (void)cairn_path_format(path, NULL, "%s", log != NULL ? log : "");
+}
+
+void log_follow(char path[static CAIRN_PATH_BYTES], int fd)
+{
+    if (access(path, F_OK) != 0) {
+        (void)cairn_proc_fd_path(fd, path);
+    }
 }
 
 bool log_await(const cairn_output_file *file, uint64_t lines)

@@ -1,5 +1,5 @@
-/* Follows a program that writes to a regular file: the user's own in the first launch, and a proxy
- * in DIR afterwards (docs/internals/direct-output.md).
+/* Follows a program that writes to a regular file: the user's own, or else a proxy in DIR
+ * (docs/internals/direct-output.md).
  *
  * A snapshot needs that output in the rank's file, which is called the *copy* here. So the file's
  * growth is read like a pipe, and the copy has each byte as it first appeared. Appends pass the gate
@@ -11,8 +11,10 @@
  *     another writer, and a shorter one may have met a full disk. */
 #include "transparent/companion/streams/parts.h"
 
+#include "foundation/base/checksum.h"
 #include "foundation/os/durable.h"
 #include "foundation/os/file.h"
+#include "foundation/os/host.h"
 #include "foundation/os/host/filesystem.h"
 #include "foundation/os/host/space.h"
 #include "foundation/os/notify.h"
@@ -23,6 +25,7 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <math.h>
+#include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -55,10 +58,9 @@ static uint64_t own_end(const stream_mirror *m)
     return m->announced + (m->gate != NULL ? m->gate->passed : 0);
 }
 
-/* Only the takeover of the user's file needs these events. */
 static void note_once(stream_mirror *m, cairn_direct_kind kind, cairn_error *error)
 {
-    if (cairn_direct_is_on(&m->record) && !m->record.has[kind] && error->status == CAIRN_OK) {
+    if (!m->record.has[kind] && error->status == CAIRN_OK) {
         (void)cairn_direct_add(&m->record, (cairn_direct_event){.kind = kind}, error);
     }
 }
@@ -66,9 +68,10 @@ static void note_once(stream_mirror *m, cairn_direct_kind kind, cairn_error *err
 /* A record that is missing or out of date only proves nothing, so a failure is ignored. */
 static void note_progress(const stream_mirror *m, uint64_t from)
 {
+    const cairn_direct_progress progress = {from, own_end(m), m->progress_host};
+
     if (m->progress >= 0) {
-        (void)cairn_write_at(m->progress, &(cairn_direct_progress){from, own_end(m)}, sizeof(cairn_direct_progress), 0,
-                             "", NULL);
+        (void)cairn_write_at(m->progress, &progress, sizeof progress, 0, "", NULL);
     }
 }
 
@@ -108,26 +111,18 @@ static void connect_file(stream_outlet *o, cairn_error *error)
 {
     stream_mirror *const m = &o->mirror;
     const int given = outlet_given(o);
-    struct stat about;
 
-    if (m->record.has[CAIRN_DIRECT_STARTED] || m->loaded.bytes > 0) { /* the takeover is missing */
-        (void)cairn_fail(error, CAIRN_E_CORRUPT, "%s is incomplete", m->record.path);
+    if (m->record.has[CAIRN_DIRECT_STARTED] || (cairn_direct_is_first(&m->record) && m->loaded.bytes > 0)) {
+        (void)cairn_fail(error, CAIRN_E_CORRUPT, "%s is incomplete", m->record.path); /* it lacks a takeover */
         return;
     }
     o->connection = (stream_connection){mirror_reopen(given, O_RDONLY), fcntl(given, F_DUPFD_CLOEXEC, 0)};
-    if (o->connection.ours < 0 || o->connection.theirs < 0 || fstat(given, &about) != 0) {
+    if (o->connection.ours < 0 || o->connection.theirs < 0) {
         stream_fail(error, outlet_name(o), "open");
         return;
     }
-    const cairn_direct_start start = {about.st_ino, (unsigned)fcntl(given, F_GETFL) & O_ACCMODE};
-
-    m->announced = mirror_base(o) + m->record.file.old_bytes;
+    o->has_ended = m->awaits_start = true;
     create_progress(m, o->file.directory);
-    proxy_keep_preceding(o, error);
-    copy_old_contents(o, error);
-    if (error->status == CAIRN_OK) {
-        (void)cairn_direct_add(&m->record, (cairn_direct_event){CAIRN_DIRECT_STARTED, .start = start}, error);
-    }
 }
 
 void mirror_connect(stream_outlet *o, cairn_error *error)
@@ -145,6 +140,33 @@ void mirror_connect(stream_outlet *o, cairn_error *error)
     (void)fstat(o->connection.ours, &about);
     m->device = about.st_dev;
     m->inode = about.st_ino;
+}
+
+void mirror_start(stream_outlet *o, cairn_error *error)
+{
+    stream_mirror *const m = &o->mirror;
+    cairn_direct_start start = {m->inode, m->record.start.access_mode};
+
+    if (!m->awaits_start || error->status != CAIRN_OK) {
+        return;
+    }
+    o->has_ended = m->awaits_start = false;
+    if (cairn_direct_is_first(&m->record)) {
+        start.access_mode = (unsigned)fcntl(o->connection.theirs, F_GETFL) & O_ACCMODE;
+        m->announced = mirror_base(o) + m->record.file.old_bytes;
+        restore_keep_preceding(o, error);
+        copy_old_contents(o, error);
+    } else {
+        restore_users_file(o, error);
+        m->announced = mirror_end(o);
+        o->owes_notice = true;
+    }
+    if (error->status != CAIRN_OK) {
+        return;
+    }
+    m->progress_host = m->shared_progress[0] != '\0' ? cairn_place_host() : 0;
+    note_progress(m, own_end(m));
+    (void)cairn_direct_add(&m->record, (cairn_direct_event){CAIRN_DIRECT_STARTED, .start = start}, error);
 }
 
 /* ---------------------------------------------------------------- reading the growth */
@@ -306,19 +328,42 @@ static void note_patch(stream_outlet *o, const cairn_stream_change *change, cair
         m->announced += to - change->size;
     }
     note_once(m, CAIRN_DIRECT_PATCHED, error);
+    if (from < mirror_base(o)) {
+        note_once(m, CAIRN_DIRECT_PATCHED_FRONT, error);
+    }
     proxy_check(o, error);
 }
 
-void mirror_note_change(stream_outlet *o, const cairn_stream_change *change, cairn_error *error)
+/* In a resume with `>>`, the program's descriptor does not append, as it did not before. So if another
+ * process has appended, the program's position is moved past that text. */
+static void step_over_others(stream_outlet *o, cairn_stream_change *change, cairn_error *error)
 {
     stream_mirror *const m = &o->mirror;
+    const bool continues_own_text = !change->is_mapping && change->bytes < INT64_MAX &&
+                                    cairn_direct_place_of(&m->record, change->offset) == own_end(m);
+
+    if (!mirror_is_appended(o) || change->offset >= change->size || !continues_own_text ||
+        lseek(o->connection.theirs, 0, SEEK_CUR) != (off_t)change->offset) {
+        return;
+    }
+    mirror_look_for_others(o, error);
+    change->offset = change->size = (uint64_t)lseek(o->connection.theirs, 0, SEEK_END);
+    m->announced += cairn_direct_place_of(&m->record, change->size) - own_end(m);
+}
+
+void mirror_note_change(stream_outlet *o, cairn_stream_change change, cairn_error *error)
+{
+    stream_mirror *const m = &o->mirror;
+
+    step_over_others(o, &change, error);
+
     const uint64_t end_before = own_end(m);
 
-    if (!is_append(o, change)) {
+    if (!is_append(o, &change)) {
         mirror_look_for_others(o, error); /* the patch may hide their text */
-        note_patch(o, change, error);
-    } else if (change->bytes < INT64_MAX) {
-        m->announced += change->bytes;
+        note_patch(o, &change, error);
+    } else if (change.bytes < INT64_MAX) {
+        m->announced += change.bytes;
     }
     note_progress(m, end_before);
     if (m->gate != NULL) {
@@ -327,4 +372,15 @@ void mirror_note_change(stream_outlet *o, const cairn_stream_change *change, cai
         m->gate->allowed = m->gate->passed + ALLOWED_BYTES;
     }
     m->active_at = cairn_monotonic();
+}
+
+/* Only the first name counts, since a repeated command line has that. */
+void mirror_note_rename(stream_outlet *o, const char *path, cairn_error *error)
+{
+    cairn_direct *const record = &o->mirror.record;
+    const cairn_direct_event renamed = {CAIRN_DIRECT_RENAMED, .name_hash = cairn_digest_of(path, strlen(path)).low};
+
+    if (o->mirror.is_on && !record->has[CAIRN_DIRECT_RENAMED] && error->status == CAIRN_OK) {
+        (void)cairn_direct_add(record, renamed, error);
+    }
 }

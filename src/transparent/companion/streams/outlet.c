@@ -205,7 +205,8 @@ double outlet_end_repeat(stream_outlet *o, double now, cairn_error *error)
 static cairn_output_position passed_on(const stream_outlet *o)
 {
     const cairn_output_reader reader = cairn_output_read_shown(o->file.directory, o->file.rank);
-    const bool skips_repeats = (reader.flags & (CAIRN_READER_REPEATS | CAIRN_READER_RESTARTS)) == 0;
+    const uint64_t goes_back = CAIRN_READER_REPEATS | CAIRN_READER_RESTARTS | CAIRN_READER_IS_VOID;
+    const bool skips_repeats = (reader.flags & goes_back) == 0;
 
     if (skips_repeats && !cairn_output_is_before(&reader.shown, &o->written)) {
         return o->written;

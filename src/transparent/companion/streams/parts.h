@@ -46,6 +46,7 @@ void stream_disconnect(stream_connection *c);
 typedef struct stream_mirror {
     cairn_direct record;
     bool is_on;
+    bool awaits_start;                 /* by mirror_start */
     bool gets_messages;                /* of the supervisor */
     _Atomic uint64_t device, inode;    /* are read without the mutex */
     cairn_output_gate *gate;           /* NULL while there is no tree */
@@ -57,9 +58,10 @@ typedef struct stream_mirror {
     char last_byte;                    /* that was read */
     double active_at;
     int progress;                           /* RUNDIR_PROGRESS, or -1 */
+    uint64_t progress_host;                 /* as in cairn_direct_progress */
     char shared_progress[CAIRN_PATH_BYTES]; /* its path if agents may map it, or "" */
-    bool is_final;     /* the program has ended, and the rank's file has its patches */
-    cairn_pack loaded; /* from a snapshot */
+    bool is_final;                          /* the program has ended, and the rank's file has its patches */
+    cairn_pack loaded;                      /* from a snapshot */
 } stream_mirror;
 
 /* --- outlet.c: from the program to a rank's file --- */
@@ -134,26 +136,40 @@ static inline bool mirror_has_proxy(const stream_outlet *o)
     return o->mirror.is_on && !cairn_direct_is_on(&o->mirror.record);
 }
 
+static inline bool mirror_is_appended(const stream_outlet *o)
+{
+    return cairn_direct_is_on(&o->mirror.record) && o->mirror.record.offer.is_appended;
+}
+
 /* The place of the file's end. */
 uint64_t mirror_end(const stream_outlet *o);
 int mirror_reopen(int fd, int flags);
 /* Makes the connection, after the rank's file has rolled back. */
 void mirror_connect(stream_outlet *o, cairn_error *error);
+/* Rolls the user's file back, unless that is done or the program has a proxy. Nothing is read before. */
+void mirror_start(stream_outlet *o, cairn_error *error);
 /* Like read(2) of STREAM_CHUNK_BYTES. */
 ssize_t mirror_read(stream_outlet *o, char *chunk, cairn_error *error);
 /* When to read again. */
 double mirror_due(stream_outlet *o);
-void mirror_note_change(stream_outlet *o, const cairn_stream_change *change, cairn_error *error);
+void mirror_note_change(stream_outlet *o, cairn_stream_change change, cairn_error *error);
+/* The program is about to rename the file, which has this path. */
+void mirror_note_rename(stream_outlet *o, const char *path, cairn_error *error);
 /* Whether much of a file of this size is yet to be read. */
 bool mirror_lags(const stream_outlet *o, uint64_t size);
 /* Records it if the file has grown by more than the program has written. */
 void mirror_look_for_others(stream_outlet *o, cairn_error *error);
 
-/* --- proxy.c: the file that stands in for the user's after a rollback --- */
-/* Keeps the text that precedes the program's own in the user's file, for later proxies. */
-void proxy_keep_preceding(const stream_outlet *o, cairn_error *error);
-/* Gives the user's file what the program has changed in that text, which the supervisor never writes. */
-void proxy_pass_preceding(const stream_outlet *o, cairn_error *error);
+/* --- restore.c: makes a file as it was at the snapshot --- */
+/* Keeps the text that precedes the program's own in the user's file. */
+void restore_keep_preceding(const stream_outlet *o, cairn_error *error);
+/* Writes that text to a file. False: it was too long to be kept. */
+bool restore_preceding(const stream_outlet *o, int fd, cairn_error *error);
+/* Writes the rank's file from this byte on to its places in a file. */
+void restore_copy(const stream_outlet *o, int fd, uint64_t from, cairn_error *error);
+void restore_users_file(stream_outlet *o, cairn_error *error);
+
+/* --- proxy.c: the file that stands in where the program cannot have the user's --- */
 void proxy_connect(stream_outlet *o, cairn_error *error);
 /* Fails if the program changes a part of its proxy that a full disk has cost. */
 void proxy_check(const stream_outlet *o, cairn_error *error);
@@ -165,10 +181,10 @@ void proxy_drop(const stream_outlet *o);
 void patches_save(const stream_outlet *o, cairn_pack *state, cairn_error *error);
 /* Precedes the rollback of the rank's file. One to the start keeps the file's old contents. */
 void patches_prepare_rollback(stream_outlet *o, cairn_error *error);
-/* Takes the changed range from the snapshot, and returns the program's position. */
+/* Takes the changed range from the snapshot, and returns the place of the file's end. */
 uint64_t patches_load(stream_outlet *o);
-/* Applies the snapshot's patches to a new proxy, and frees them. */
-void patches_restore(stream_outlet *o, cairn_error *error);
+/* Applies the snapshot's patches to the program's file, frees them, and sets the program's position. */
+void patches_restore(stream_outlet *o, int fd, cairn_error *error);
 /* The program has ended by itself, and the outlet is drained. */
 void patches_finish(stream_outlet *o, cairn_error *error);
 
@@ -189,6 +205,8 @@ void terminal_announce_size(const stream_terminal *t);
 /* --- log.c: these need no mutex --- */
 /* The regular file that a script's supervisor has as this descriptor, or "". */
 void log_find(char path[static CAIRN_PATH_BYTES], int fd);
+/* Corrects that path if the rollback has renamed the file, which is open as `fd`. */
+void log_follow(char path[static CAIRN_PATH_BYTES], int fd);
 /* Waits until the supervisor has written so many lines of the file. False: it takes too long. */
 bool log_await(const cairn_output_file *file, uint64_t lines);
 

@@ -4,13 +4,14 @@
  * has the *patches* that turn the copy into the program's file, and finds them by comparing the two
  * in the range that the mirror has noted. They are applied to the copy only at the program's end,
  * after the opposite patches have been stored for a later rollback. To the supervisor that looks like
- * a rollback after which the output has differed, so it corrects the user's file.
+ * a rollback after which the output has differed, so it passes the patches of a proxy on.
  *
  * A list of patches is the place of the file's end, followed by places with their bytes. */
 #include "transparent/companion/streams/parts.h"
 
 #include "foundation/os/durable.h"
 #include "foundation/os/file.h"
+#include "foundation/os/notify.h"
 
 #include <errno.h>
 #include <unistd.h>
@@ -80,12 +81,15 @@ static uint64_t compare(const stream_outlet *o, cairn_pack *patches, cairn_pack 
     return end;
 }
 
-/* Applies what lies at the place `base` or later to a file that begins there. */
-static void apply(cairn_unpack list, int fd, uint64_t base, const char *path, cairn_error *error)
+/* Applies what lies at the place `base` or later to a file that begins there, and has the messages of
+ * `record`. No patch spans a message. */
+static void apply(cairn_unpack list, int fd, const cairn_direct *record, uint64_t base, const char *path,
+                  cairn_error *error)
 {
     const uint64_t end = cairn_unpack_u64(&list);
+    const off_t size = end > base ? (off_t)cairn_direct_locate(record, end - base).offset : 0;
 
-    if (error->status == CAIRN_OK && ftruncate(fd, end > base ? (off_t)(end - base) : 0) != 0) {
+    if (error->status == CAIRN_OK && lseek(fd, 0, SEEK_END) != size && ftruncate(fd, size) != 0) {
         stream_fail(error, path, "resize");
     }
     while (cairn_unpack_left(&list) > 0 && error->status == CAIRN_OK) {
@@ -94,7 +98,7 @@ static void apply(cairn_unpack list, int fd, uint64_t base, const char *path, ca
         const uint8_t *const data = cairn_unpack_text(&list, &bytes);
 
         if (place >= base) {
-            (void)cairn_write_at(fd, data, bytes, place - base, path, error);
+            (void)cairn_write_at(fd, data, bytes, cairn_direct_locate(record, place - base).offset, path, error);
         }
     }
 }
@@ -103,9 +107,10 @@ static void apply(cairn_unpack list, int fd, uint64_t base, const char *path, ca
 static void patch_copy(stream_outlet *o, const void *list, size_t bytes, cairn_error *error)
 {
     const cairn_output_position start = cairn_output_read_start(o->file.directory, o->file.rank);
+    static const cairn_direct no_messages;
 
     cairn_output_note_synced(&o->file, start);
-    apply((cairn_unpack){.data = list, .bytes = bytes}, o->file.fd, mirror_base(o), o->file.path, error);
+    apply((cairn_unpack){.data = list, .bytes = bytes}, o->file.fd, &no_messages, mirror_base(o), o->file.path, error);
     if (fdatasync(o->file.fd) != 0) {
         stream_fail(error, o->file.path, "sync");
     }
@@ -167,7 +172,7 @@ void patches_prepare_rollback(stream_outlet *o, cairn_error *error)
     const uint64_t old_bytes = m->record.file.old_bytes;
 
     m->is_final = read_head(m).is_final;
-    if (!mirror_has_proxy(o) || m->is_final) {
+    if (cairn_direct_is_first(&m->record) || m->is_final) {
         return;
     }
     unpatch_copy(o, error);
@@ -184,19 +189,23 @@ void patches_prepare_rollback(stream_outlet *o, cairn_error *error)
 uint64_t patches_load(stream_outlet *o)
 {
     stream_mirror *const m = &o->mirror;
-    const saved_head head = read_head(m);
+    saved_head head = read_head(m);
 
     m->changed_from = head.changed_from;
     m->changed_to = head.changed_to;
-    return m->loaded.bytes > 0 ? head.position : mirror_base(o);
+    return m->loaded.bytes > 0 ? cairn_unpack_u64(&head.list) : mirror_copy_end(o);
 }
 
-void patches_restore(stream_outlet *o, cairn_error *error)
+void patches_restore(stream_outlet *o, int fd, cairn_error *error)
 {
     stream_mirror *const m = &o->mirror;
+    const uint64_t position = m->loaded.bytes > 0 ? read_head(m).position : mirror_base(o);
 
     if (m->loaded.bytes > 0) {
-        apply(read_head(m).list, o->connection.ours, 0, o->file.directory, error);
+        apply(read_head(m).list, fd, &m->record, 0, outlet_name(o), error);
+    }
+    if (lseek(o->connection.theirs, (off_t)cairn_direct_locate(&m->record, position).offset, SEEK_SET) < 0) {
+        stream_fail(error, outlet_name(o), "seek");
     }
     free(m->loaded.data);
     m->loaded = (cairn_pack){0};
@@ -211,7 +220,8 @@ static void apply_for_good(stream_outlet *o, const cairn_pack *patches, cairn_pa
         return;
     }
     if (mirror_has_proxy(o) && o->mirror.changed_from < mirror_base(o)) {
-        proxy_pass_preceding(o, error);
+        cairn_notify(CAIRN_WARNING, "%s lacks what the program has written over the text before its own output",
+                     outlet_name(o));
     }
     outlet_write_checked(o, RUNDIR_UNPATCHED, opposite, error);
     if (error->status != CAIRN_OK) {
@@ -242,8 +252,7 @@ void patches_finish(stream_outlet *o, cairn_error *error)
     free(patches.data);
     free(opposite.data);
     m->is_final = true;
-    if (error->status == CAIRN_OK) {
-        (void)cairn_direct_add(&m->record, (cairn_direct_event){CAIRN_DIRECT_ENDED, .end = {position_of(o), size}},
-                               error);
+    if (cairn_direct_is_on(&m->record) && error->status == CAIRN_OK) {
+        (void)cairn_direct_add(&m->record, (cairn_direct_event){CAIRN_DIRECT_ENDED, .end = size}, error);
     }
 }

@@ -1,10 +1,13 @@
 /* Opens what mappings refer to, and gives a loader one mapping without its pages. */
 #include "foundation/base/fail.h"
+#include "foundation/os/file.h"
+#include "foundation/os/proc.h"
 #include "transparent/image/descriptors/packaged.h"
 #include "transparent/image/ipc/ipc.h"
 #include "transparent/image/restore/parts.h"
 
 #include <errno.h>
+#include <fcntl.h>
 #include <sys/mman.h>
 #include <unistd.h>
 
@@ -68,6 +71,17 @@ cairn_status cairn_restore_open_sources(cairn_image_restore *restore, cairn_erro
     return status;
 }
 
+/* A program may have opened its `>` file again to map it. Returns -1 if `external` will do. */
+static int open_to_map(int external)
+{
+    char path[CAIRN_PATH_BYTES];
+
+    if ((fcntl(external, F_GETFL) & O_ACCMODE) != O_WRONLY) {
+        return -1;
+    }
+    return open(cairn_proc_path(path, getpid(), "fd/%d", external), O_RDWR | O_CLOEXEC);
+}
+
 void cairn_restore_map(cairn_image_restore *restore, const cairn_image_mapping *mapping)
 {
     cairn_batch *batch = &restore->batch;
@@ -94,10 +108,17 @@ void cairn_restore_map(cairn_image_restore *restore, const cairn_image_mapping *
     }
     const uint64_t flags =
         MAP_FIXED | MAP_NORESERVE | (cairn_mapping_is_private_file(mapping->kind) ? MAP_PRIVATE : MAP_SHARED);
-    const uint64_t fd = cairn_batch_descriptor(batch, cairn_restore_source(restore, mapping));
+    const int source = cairn_restore_source(restore, mapping);
+    int readable = mapping->kind == CAIRN_MAPPING_EXTERNAL ? open_to_map(source) : -1;
+    const uint64_t fd = cairn_batch_descriptor(batch, readable >= 0 ? readable : source);
+
     cairn_batch_add(
         batch, "cannot map one of its files",
         (cairn_order){CAIRN_ORDER_MAP, 0, {mapping->start, bytes, mapping->protection, flags, fd, mapping->offset}});
+    if (readable >= 0) {
+        (void)cairn_batch_execute(batch); /* a failure lasts */
+        cairn_close(&readable);
+    }
 }
 
 void cairn_restore_advise(cairn_image_restore *restore, const cairn_image_mapping *mapping)

@@ -134,7 +134,7 @@ static bool admit_output(unsigned index, const cairn_write *call)
         return false;
     }
     const uint64_t position = (uint64_t)CAIRN_SYSTEM_CALL(SYS_lseek, call->fd, 0, SEEK_CUR);
-    const bool continues_last = position != 0 && position == gate->next_offset;
+    const bool continues_last = position != 0 && position == gate->next_offset && !gate->checks_size;
 
     if (!continues_last && !has_size(call->fd, position)) {
         return false;
