@@ -48,6 +48,13 @@ done
 finish && expect_code 0 "$what"
 [ "$(sed 's/^cairn: resuming.*/resumed/' "$work/f" | xargs)" = "abc resumed resumed" ] || show=$work/f fail "$what"
 
+for errors in '2>e' '2>>e'; do
+    compare "a message stays in a file that has nothing else: $errors" '$c writer appends >f 2>e'
+    at_record 1 && ask stop && finish
+    begin_line "\$c writer appends >f $errors" && ends_alike
+    expect_count "$work/e" '^cairn: resuming' 1
+done
+
 # on_terminal COMMAND: begins it with a terminal as its output.
 on_terminal() {
     begin "${as_user[@]}" /usr/bin/python3 -c \

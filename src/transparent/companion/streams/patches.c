@@ -87,7 +87,7 @@ static void apply(cairn_unpack list, int fd, const cairn_direct *record, uint64_
                   cairn_error *error)
 {
     const uint64_t end = cairn_unpack_u64(&list);
-    const off_t size = end > base ? (off_t)cairn_direct_locate(record, end - base).offset : 0;
+    const off_t size = (off_t)cairn_direct_locate(record, end > base ? end - base : 0).offset;
 
     if (error->status == CAIRN_OK && lseek(fd, 0, SEEK_END) != size && ftruncate(fd, size) != 0) {
         stream_fail(error, path, "resize");
