@@ -57,13 +57,19 @@ static bool same(const outcome *a, const outcome *b)
            strcmp(f->lost_host, g->lost_host) == 0 && strcmp(f->last_message, g->last_message) == 0;
 }
 
-/* The filter hides this message in the middle of a line too, unless it has already passed on the
+/* The filter hides two messages in the middle of a line too, unless it has already passed on the
  * line's start, which may be a prompt. So here the chunks do matter. */
 static bool has_late_message(const char *text, size_t bytes)
 {
-    static const char message[] = " mca_btl_tcp_frag_";
+    static const char of_transport[] = " mca_btl_tcp_frag_";
+    static const char of_loader[] = "ERROR: ld.so: object '";
 
-    return memmem(text, bytes, message, strlen(message)) != NULL;
+    for (size_t at = 1; at + strlen(of_loader) <= bytes; at++) {
+        if (text[at - 1] != '\n' && memcmp(text + at, of_loader, strlen(of_loader)) == 0) {
+            return true;
+        }
+    }
+    return memmem(text, bytes, of_transport, strlen(of_transport)) != NULL;
 }
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
