@@ -11,6 +11,7 @@
 #include "command/supervisor/steps/end.h"
 #include "command/supervisor/steps/lost.h"
 #include "command/supervisor/steps/standin.h"
+#include "command/supervisor/substitute.h"
 #include "command/supervisor/summary.h"
 #include "command/supervisor/transparent.h"
 #include "foundation/base/invariant.h"
@@ -406,18 +407,34 @@ static int fall_back(supervisor *s)
     return cairn_exit_code(error.status);
 }
 
+int cairn_supervisor_fail_for_loss(supervisor *s)
+{
+    if (!s->options.kind.is_step || cairn_substitute_order()[0] == '\0') { /* or the script's supervisor says it */
+        cairn_console_print(&s->console, CAIRN_ERROR,
+                            "%s was removed or renamed during the run, which cannot be resumed. If the program cleans "
+                            "its working directory, choose a --dir outside of it",
+                            s->options.dir);
+    }
+    return CAIRN_EXIT_CANNOT_WRITE;
+}
+
 int cairn_conclude_launch(supervisor *s, const cairn_monitor *monitor, cairn_verdict verdict)
 {
     const cairn_evidence *const evidence = cairn_monitor_evidence(monitor);
     char reason[CAIRN_NATIVE_REASON_BYTES];
 
-    if (s->output != NULL && verdict.outcome != CAIRN_OUTCOME_DONE &&
+    const bool is_lost = cairn_substitute_review(&s->console, true);
+
+    if (is_lost && verdict.outcome != CAIRN_OUTCOME_DONE && !verdict.is_own) {
+        if (verdict.text[0] != '\0') {
+            cairn_console_print(&s->console, CAIRN_NOTE, "%s", verdict.text);
+        }
+        (void)cairn_transparent_show_rest(s->output, &s->control, CAIRN_VERDICT(STOPPED));
+        return cairn_supervisor_fail_for_loss(s);
+    }
+    if (!is_lost && s->output != NULL && verdict.outcome != CAIRN_OUTCOME_DONE &&
         !cairn_rundir_has(s->options.dir, RUNDIR_RECORD)) {
-        cairn_console_print(&s->console, CAIRN_ERROR,
-                            "%s was removed during the run, which cannot be resumed. If the program cleans its working "
-                            "directory, choose a --dir outside of it",
-                            s->options.dir);
-        return CAIRN_EXIT_CANNOT_WRITE;
+        return cairn_supervisor_fail_for_loss(s);
     }
     if (s->only_rolls_back && has_rolled_back(s->options.dir)) {
         return CAIRN_EXIT_AGAIN;

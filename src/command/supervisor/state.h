@@ -49,6 +49,8 @@ typedef struct supervisor {
 int cairn_conclude_launch(supervisor *s, const cairn_monitor *monitor, cairn_verdict verdict);
 /* The script has ended this step with a signal before its launch. Returns the exit status. */
 int cairn_conclude_unlaunched(supervisor *s, int signal);
+/* Something has failed in a run that has lost its DIR. Says so, and returns the exit status. */
+int cairn_supervisor_fail_for_loss(supervisor *s);
 /* Returns the exit status, which tells of lost output unless it tells of a failure already. */
 int cairn_supervisor_sync_output(supervisor *s, int exit_status);
 

@@ -23,6 +23,7 @@
 #include "command/supervisor/steps/files.h"
 #include "command/supervisor/steps/signals.h"
 #include "command/supervisor/steps/standin.h"
+#include "command/supervisor/substitute.h"
 #include "command/supervisor/summary.h"
 #include "command/supervisor/transparent.h"
 #include "foundation/base/array.h"
@@ -495,6 +496,10 @@ static int launch_once(supervisor *s)
     if (cairn_steps_revoke(s->control.steps, s->run.record, &error) != CAIRN_OK) {
         return fail(s, &error, cairn_exit_code(error.status));
     }
+    cairn_substitute_prepare(&s->run, s->lock.lease, s->traits.is_local);
+    if (cairn_substitute_review(&s->console, true)) { /* a launch would roll the files back */
+        return cairn_supervisor_fail_for_loss(s);
+    }
     if (s->output != NULL && cairn_output_offer(s->output, &error) != CAIRN_OK) {
         return fail(s, &error, cairn_exit_code(error.status));
     }
@@ -607,6 +612,7 @@ int cairn_supervise(const cairn_run_options *options)
         cairn_step_discard_state(options->dir);
     }
     cairn_long_wait_report_to(is_step ? CAIRN_STEP_NOTICES : STDERR_FILENO, "");
+    cairn_substitute_end(&s.run);
     cairn_dir_lock_release(&s.lock);
     cairn_console_close_log(&s.console);
     cairn_run_record_free(s.run.record);

@@ -1,5 +1,6 @@
 #include "foundation/os/durable.h"
 
+#include "foundation/os/detour.h"
 #include "foundation/os/file.h"
 #include "foundation/os/path.h"
 
@@ -25,7 +26,12 @@ cairn_status cairn_sync_directory(const char *path, cairn_error *error)
     int fd = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
 
     if (fd < 0) {
-        return cairn_fail_errno(error, errno, path, "open the directory to sync it");
+        const int cause = errno;
+
+        /* Nothing of a run that has lost its directory needs to be durable. */
+        return cause == ENOENT && cairn_detour_check(NULL)
+                   ? CAIRN_OK
+                   : cairn_fail_errno(error, cause, path, "open the directory to sync it");
     }
     const int failure = cairn_sync_descriptor(fd);
 
@@ -80,6 +86,8 @@ static cairn_status make_directories(const char *path, mode_t mode, unsigned *ma
         return cairn_fail(error, CAIRN_E_INVALID, "%.100s: path empty or too long", path);
     }
     memcpy(part, path, length + 1);
+    cairn_detour_before_making(part);
+    length = strlen(part);
     while (length > 1 && part[length - 1] == '/') {
         part[--length] = '\0';
     }

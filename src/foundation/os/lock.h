@@ -82,4 +82,7 @@ cairn_status cairn_lock_detach_file(cairn_lock *lock, const char *path, cairn_er
  * can be guarded. */
 cairn_status cairn_lock_guard(cairn_lock *lock, void (*on_loss)(void *context), void *context, cairn_error *error);
 
+/* The directory of the lock may have been renamed. `path` leads to the lock wherever that is now. */
+void cairn_lock_follow(cairn_lock *lock, const char *path);
+
 #endif

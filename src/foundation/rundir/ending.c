@@ -1,6 +1,7 @@
 #include "foundation/rundir/ending.h"
 
 #include "foundation/base/parse.h"
+#include "foundation/os/detour.h"
 #include "foundation/os/durable.h"
 #include "foundation/os/file.h"
 #include "foundation/os/host/filesystem.h"
@@ -24,6 +25,8 @@ static cairn_status write_line(const char *dir, cairn_rundir_entry entry, const 
     char path[CAIRN_PATH_BYTES];
     char line[LINE_BYTES + 1];
 
+    (void)cairn_rundir_path(path, dir, RUNDIR_STATUS, NULL);
+    (void)cairn_detour_check(path);
     (void)cairn_rundir_path(path, dir, entry, NULL);
     (void)snprintf(line, sizeof line, "%-*.*s\n", LINE_BYTES - 1, LINE_BYTES - 1, text);
     const int fd = cairn_fs_create(path, O_WRONLY, 0644);

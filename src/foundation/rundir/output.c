@@ -2,6 +2,7 @@
 
 #include "foundation/base/checksum.h"
 #include "foundation/base/parse.h"
+#include "foundation/os/detour.h"
 #include "foundation/os/durable.h"
 #include "foundation/os/file.h"
 #include "foundation/os/host.h"
@@ -238,7 +239,7 @@ typedef struct stored_rollback {
 static int open_rollback(char path[CAIRN_PATH_BYTES], const char *directory, uint32_t rank, int access)
 {
     (void)cairn_rundir_child(path, directory, RUNDIR_ROLLBACK, rank, NULL);
-    return open(path, access | O_CREAT | O_CLOEXEC, 0600);
+    return cairn_detour_open(path, access | O_CREAT | O_CLOEXEC, 0600);
 }
 
 cairn_status cairn_output_reread_rollback(const char *directory, uint32_t rank, int *fd,

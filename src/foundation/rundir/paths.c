@@ -3,6 +3,7 @@
 #include "foundation/base/array.h"
 #include "foundation/base/fail.h"
 #include "foundation/base/parse.h"
+#include "foundation/os/detour.h"
 #include "foundation/os/dir.h"
 
 #include <errno.h>
@@ -42,8 +43,11 @@ static cairn_status build(char path[CAIRN_PATH_BYTES], const char *parent, const
                           cairn_error *error)
 {
     char rest[2 * CAIRN_RUNDIR_NAME_BYTES];
+    const cairn_status status =
+        cairn_path_format(path, error, "%s/%s", parent, expand(rest, sizeof rest, pattern, number));
 
-    return cairn_path_format(path, error, "%s/%s", parent, expand(rest, sizeof rest, pattern, number));
+    cairn_detour_follow(path);
+    return status;
 }
 
 cairn_status cairn_rundir_path(char path[CAIRN_PATH_BYTES], const char *dir, cairn_rundir_entry entry,
@@ -61,8 +65,11 @@ cairn_status cairn_rundir_numbered(char path[CAIRN_PATH_BYTES], const char *dir,
 cairn_status cairn_rundir_of_run(char path[CAIRN_PATH_BYTES], const char *dir, const char *run_id,
                                  cairn_rundir_entry entry, cairn_error *error)
 {
-    return cairn_path_format(path, error, "%s/%s/%s/%s", dir, entries[RUNDIR_TRANSPARENT].pattern, run_id,
-                             last_component(entry));
+    const cairn_status status = cairn_path_format(path, error, "%s/%s/%s/%s", dir, entries[RUNDIR_TRANSPARENT].pattern,
+                                                  run_id, last_component(entry));
+
+    cairn_detour_follow(path);
+    return status;
 }
 
 cairn_status cairn_rundir_child(char path[CAIRN_PATH_BYTES], const char *parent, cairn_rundir_entry entry,
@@ -121,7 +128,11 @@ bool cairn_rundir_identify(const char *name, const cairn_rundir_entry *parent, c
 cairn_status cairn_rundir_list(const char *parent, cairn_rundir_entry entry, uint64_t **numbers, size_t *count,
                                cairn_error *error)
 {
-    cairn_dir dir = cairn_dir_open(parent);
+    char present[CAIRN_PATH_BYTES];
+
+    (void)cairn_path_format(present, NULL, "%s", parent);
+    cairn_detour_follow(present);
+    cairn_dir dir = cairn_dir_open(present);
     size_t capacity = 0;
     uint64_t number;
 

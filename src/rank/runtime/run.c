@@ -1,6 +1,7 @@
 /* DIR and the run: its id, its record DIR/run.json, and who may be at work there. */
 #include "rank/runtime/runtime_parts.h"
 
+#include "foundation/os/detour.h"
 #include "foundation/os/durable.h"
 #include "foundation/os/file.h"
 #include "foundation/os/host.h"
@@ -239,7 +240,7 @@ static bool has_successor(const cairn_process *p)
                      (strcmp(record->run, p->run) != 0 || record->launches > p->launch + 1);
 
     cairn_run_record_free(record);
-    return has;
+    return has && !cairn_detour_check(NULL); /* that run may have begun where this one's DIR was */
 }
 
 void cairn_end_if_superseded(const cairn_process *p)

@@ -19,6 +19,7 @@
 
 #include "foundation/base/invariant.h"
 #include "foundation/base/pack.h"
+#include "foundation/os/detour.h"
 #include "foundation/rundir/steps/provisional.h"
 #include "rank/snapshot/captured.h"
 #include "transparent/companion/awaited.h"
@@ -119,6 +120,9 @@ static cairn_status stop_program(companion *c, cairn_error *error)
 {
     if (c->is_ending) {
         return cairn_fail(error, CAIRN_E_PEER, "the run ends");
+    }
+    if (cairn_detour_check(NULL)) {
+        return cairn_fail(error, CAIRN_E_STATE, "the run has lost its directory");
     }
     if (native_is_on()) { /* its MPI would be disturbed for nothing */
         return part_check_ties(c, 0, error);

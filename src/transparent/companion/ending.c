@@ -12,6 +12,7 @@
 
 #include "foundation/base/invariant.h"
 #include "foundation/os/debug_log.h"
+#include "foundation/os/detour.h"
 #include "foundation/os/durable.h"
 #include "foundation/os/host.h"
 #include "foundation/os/notify.h"
@@ -78,14 +79,18 @@ static cairn_status await_others(companion *c)
     cairn_error error;
 
     cairn_snapshot_get_stats(c->process, &stats);
-    enum { HAS_WRONG_MODE, HAS_SNAPSHOT, NEEDS_OWN_MPI, FLAGS };
+    enum { HAS_WRONG_MODE, HAS_SNAPSHOT, NEEDS_OWN_MPI, HAS_LOST_DIR, FLAGS };
     const bool may_discard =
         c->is_script && native_keeps_start(c) && !cairn_store_has_kept(c->process->dir, c->process->run);
     uint64_t any[FLAGS] = {[HAS_WRONG_MODE] = c->program.is_script_after_all,
                            [HAS_SNAPSHOT] = (c->snapshot > 0 || stats.attempts > 0) && !may_discard,
-                           [NEEDS_OWN_MPI] = c->program.needs_own_mpi ? c->count - c->rank : 0};
+                           [NEEDS_OWN_MPI] = c->program.needs_own_mpi ? c->count - c->rank : 0,
+                           [HAS_LOST_DIR] = cairn_detour_check(NULL)};
     const cairn_status status = cairn_allreduce(c->process, any, any, FLAGS, CAIRN_U64, CAIRN_MAX);
 
+    if (status == CAIRN_OK && any[HAS_LOST_DIR] != 0) {
+        return CAIRN_OK;
+    }
     if (status == CAIRN_OK && any[NEEDS_OWN_MPI] != 0 && c->is_script) {
         native_ask_for_commands(c);
         return CAIRN_OK;

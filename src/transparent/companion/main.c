@@ -10,6 +10,7 @@
 #include "foundation/os/thread.h"
 #include "foundation/os/worker.h"
 #include "foundation/rundir/config.h"
+#include "foundation/rundir/lost.h"
 #include "foundation/rundir/paths.h"
 #include "foundation/rundir/preloads.h"
 #include "foundation/rundir/steps/renewal.h"
@@ -374,10 +375,16 @@ static void sync_if_finished(companion *c)
     const bool is_final = !c->is_ending || c->exit_status == 0 || (c->is_step && may_be_own);
     cairn_error error;
 
+    if (cairn_detour_check(NULL)) { /* the supervisor now has the output that only this process had open */
+        return;
+    }
     if (is_final || c->ending.is_own) {
         cairn_journal_end_leftovers(c->journal);
     }
-    if ((is_final && sync_last(c, &error) != CAIRN_OK) || cairn_journal_save_last(c->journal, &error) != CAIRN_OK) {
+    const bool has_failed =
+        (is_final && sync_last(c, &error) != CAIRN_OK) || cairn_journal_save_last(c->journal, &error) != CAIRN_OK;
+
+    if (has_failed && !cairn_detour_check(cairn_journal_of_run(c->journal))) {
         c->is_ending = false;
         fail(c, &error);
     }
@@ -411,7 +418,8 @@ static cairn_status run(companion *c)
         if (status != CAIRN_E_ROLLBACK) {
             break;
         }
-        if (c->is_step && cairn_tie_read(c->process->dir) != 0) { /* it goes back only with its script */
+        /* A tied step goes back only with its script, and a run that has lost DIR not at all. */
+        if ((c->is_step && cairn_tie_read(c->process->dir) != 0) || cairn_detour_check(NULL)) {
             ending_abort(c);
         }
         status = take_snapshot(c, cairn_recover(c->process, &restored), &restored);
@@ -506,6 +514,8 @@ int main(int argc, char **argv)
     cairn_workers_allow_dormancy();
     cairn_preloads_withhold();
     cairn_proxy.is_on = true;
+    cairn_lost_prepare(cairn_config_text(CONFIG_DETOUR), cairn_config_text(CONFIG_DIR),
+                       c->is_step ? CAIRN_LOST_IN_STEP : CAIRN_LOST_IN_RUN);
     const cairn_status status = init_runtime(c, &argc, &argv);
     if (status != CAIRN_OK) {
         return cairn_exit_code(status);
@@ -517,6 +527,9 @@ int main(int argc, char **argv)
     cairn_exit_call(c->process);
     if (!cairn_config_is_set(CONFIG_WAIT_TIMEOUT)) {
         (void)cairn_set_deadline(c->process, FOREVER_SECONDS);
+    }
+    if (cairn_detour_check(NULL)) { /* a spare would repeat the program over files that have no record */
+        ending_abort(c);
     }
     cores_take_over(c);
     cairn_limits_lower(); /* a task may have limits of its own */

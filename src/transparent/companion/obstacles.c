@@ -6,6 +6,7 @@
 
 #include "foundation/base/array.h"
 #include "foundation/base/checksum.h"
+#include "foundation/os/detour.h"
 #include "foundation/os/notify.h"
 #include "foundation/rundir/requests/news.h"
 #include "foundation/rundir/steps/provisional.h"
@@ -117,7 +118,7 @@ static void report_for_program(const companion *c, const cairn_refusal *found)
 /* Only the first command of a script is named, and one that keeps its own MPI has had a warning. */
 static void report(const companion *c, const cairn_refusal *found)
 {
-    if (native_is_on()) { /* the supervisor has warned */
+    if (native_is_on() || cairn_detour_check(NULL)) { /* the supervisor has warned */
         return;
     }
     if (c->is_step) {

@@ -105,6 +105,7 @@ static cairn_tree_options options_of(companion *c)
                                 .run_journal = cairn_journal_of_run(c->journal),
                                 .has_signal_filter = c->has_signal_filter,
                                 .script_dir = c->is_script ? c->script_dir : NULL,
+                                .detour = cairn_config_text(CONFIG_DETOUR),
                                 .is_step = c->has_task,
                                 .commands_keep_mpi = native_is_for_commands(c),
                                 .renewals = (const char *const *)c->renewals.items,

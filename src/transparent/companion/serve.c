@@ -6,6 +6,7 @@
 #include "transparent/companion/companion.h"
 
 #include "foundation/base/array.h"
+#include "foundation/os/detour.h"
 #include "foundation/os/notify.h"
 #include "foundation/rundir/requests/news.h"
 #include "mpi/route.h"
@@ -306,6 +307,7 @@ static cairn_status tick(loop *l)
     if (l->ticks++ % TICKS_PER_SAMPLE == 0) {
         program_sample(c);
     }
+    (void)cairn_detour_poll();
     (void)program_observe(c);
     note_commit(c);
     obstacles_review(c);

@@ -2,6 +2,7 @@
 
 #include "foundation/base/parse.h"
 #include "foundation/base/text.h"
+#include "foundation/os/detour.h"
 #include "foundation/os/durable.h"
 #include "foundation/os/host.h"
 #include "foundation/os/proc.h"
@@ -159,11 +160,16 @@ bool task_ends_alone(const companion *c, int exit_status)
     if (cairn_task_get(&task, TASK_ENDS_ALONE) == NULL) {
         return false;
     }
+    (void)cairn_detour_check(NULL);
     (void)cairn_rundir_numbered(path, cairn_call_own_home(home, c->process->dir), RUNDIR_TASK_STATUS, c->rank, NULL);
     if (exit_status == 0 && access(path, F_OK) != 0) {
         return true;
     }
     const int length = snprintf(text, sizeof text, "%d\n", exit_status);
 
-    return cairn_replace_file(path, text, (size_t)length, NULL) == CAIRN_OK;
+    if (cairn_replace_file(path, text, (size_t)length, NULL) != CAIRN_OK) {
+        return false;
+    }
+    cairn_detour_hold(path); /* or a loss of DIR would turn the failure into a success */
+    return true;
 }

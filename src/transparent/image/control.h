@@ -217,6 +217,7 @@ typedef struct cairn_tree_control {
     int32_t commands_keep_mpi;          /* as in cairn_tree_options */
     _Atomic int32_t has_lone_front;     /* cairn_tree_take_lone_front */
     _Atomic int32_t has_met_time_limit; /* a process has (time_limit.h) */
+    char detour[4096];                  /* as in cairn_tree_options, or "" */
 } cairn_tree_control;
 
 /* The part of it that every agent has mapped. */

@@ -121,6 +121,8 @@ cairn_status cairn_tree_create(cairn_tree **out, const cairn_tree_options *optio
                    options->script_dir != NULL ? options->script_dir : "");
     (void)snprintf(tree->control->native_gap, sizeof tree->control->native_gap, "%s",
                    options->native_gap != NULL ? options->native_gap : "");
+    (void)snprintf(tree->control->detour, sizeof tree->control->detour, "%s",
+                   options->detour != NULL ? options->detour : "");
     tree->control->commands_keep_mpi = options->commands_keep_mpi;
     tree->control->clock_gaps = options->clock_gaps;
     tree->control->notes_reads = options->notes_reads;

@@ -67,6 +67,7 @@ typedef struct cairn_tree_options {
     bool is_step;
     /* If the program is a launcher that runs natively: cairn_journal_gap_path. Otherwise NULL. */
     const char *native_gap;
+    const char *detour; /* for the stand-ins: the value of CONFIG_DETOUR, or NULL */
     /* New programs of the script that have no launcher keep their own MPI. */
     bool commands_keep_mpi;
     /* For standard output and standard error: cairn_output_gate.progress_path, or NULL. */

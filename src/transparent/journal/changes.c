@@ -1,5 +1,6 @@
 /* Decides whether a call concerns a file that rolls back, and describes it to the recorder. */
 #include "foundation/base/text.h"
+#include "foundation/os/detour.h"
 #include "foundation/os/host/mount_table.h"
 #include "foundation/os/path.h"
 #include "foundation/os/proc.h"
@@ -193,7 +194,7 @@ bool jn_rolls_back(const cairn_journal *journal, const jn_place *place)
 {
     const char *path = place->path;
 
-    if (S_ISSOCK(place->state.mode) || is_stream(journal, &place->state) ||
+    if (cairn_detour_is_taken() || S_ISSOCK(place->state.mode) || is_stream(journal, &place->state) ||
         jn_is_owners_stream(journal, &place->state)) {
         return false;
     }

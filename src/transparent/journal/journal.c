@@ -166,7 +166,7 @@ int cairn_journal_attach(void *journal)
 cairn_status cairn_journal_check(const cairn_journal *journal, cairn_error *error)
 {
     jn_check_view(journal);
-    return journal->is_watching && atomic_load(&journal->is_halted)
+    return journal->is_watching && atomic_load(&journal->is_halted) && !jn_has_lost_dir(journal)
                ? cairn_fail(error, journal->halt.status, "%s", journal->halt.text)
                : CAIRN_OK;
 }

@@ -1,5 +1,6 @@
 /* The journal of a run whose working directory was moved or copied (docs/internals/moving.md). */
 #include "foundation/base/fail.h"
+#include "foundation/os/detour.h"
 #include "foundation/os/notify.h"
 #include "transparent/journal/state.h"
 
@@ -39,6 +40,12 @@ void jn_check_view(const cairn_journal *journal)
                      journal->options.rank);
         (void)raise(SIGKILL);
     }
+}
+
+bool jn_has_lost_dir(const cairn_journal *journal)
+{
+    return cairn_detour_check(journal->directory) ||
+           (journal->sharing != NULL && cairn_detour_check(journal->sharing->claims));
 }
 
 const char *cairn_journal_present_path(const cairn_journal *journal, const char *path,

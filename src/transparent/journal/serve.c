@@ -85,6 +85,9 @@ static verdict commit(cairn_journal *journal, const jn_request *request)
     int written = request->is_noted || request->failure != 0 ? jn_commit(&journal->recorder) : 0;
     cairn_error reason;
 
+    if ((written != 0 || request->failure != 0) && jn_has_lost_dir(journal)) {
+        return ALLOW; /* the run has lost DIR, and will never roll back */
+    }
     if (written == ECANCELED) { /* this rank was taken for dead, and its files have been rolled back */
         return KILL;
     }

@@ -203,6 +203,8 @@ void jn_free_named(jn_named_list *list);
 cairn_status jn_workdir_open(cairn_journal *journal, cairn_error *error);
 /* Kills this process if the working directory has lost its old path. */
 void jn_check_view(const cairn_journal *journal);
+/* After a failure: whether the run has lost DIR, so that nothing needs a record (rundir/lost.h). */
+bool jn_has_lost_dir(const cairn_journal *journal);
 /* cairn_journal_present_path in place. */
 void jn_use_present_path(const cairn_journal *journal, char path[static CAIRN_PATH_BYTES]);
 bool jn_is_in_workdir(const cairn_journal *journal, const char *path);

@@ -204,6 +204,9 @@ static void check_locks(cairn_journal *journal, const jn_cells *cells, int failu
     jn_turns *turns = &journal->turns;
     char reason[200];
 
+    if (failure == ENOENT && jn_has_lost_dir(journal)) {
+        return;
+    }
     if (failure != 0 && turns->locks != JN_LOCKS_FAIL) {
         turns->locks = JN_LOCKS_FAIL;
         (void)snprintf(reason, sizeof reason, "files in the run's directory cannot be locked (%s)", strerror(failure));

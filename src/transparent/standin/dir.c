@@ -4,6 +4,7 @@
 #include "foundation/os/file.h"
 #include "foundation/os/notify.h"
 #include "foundation/os/time.h"
+#include "foundation/rundir/lost.h"
 #include "foundation/rundir/requests/news.h"
 #include "foundation/rundir/requests/snapshot_request.h"
 #include "foundation/rundir/steps/floor.h"
@@ -23,10 +24,23 @@
 #define PAUSE_MAX_SECONDS 0.25
 #define PAUSE_SHARE       0.05 /* of the time that has been waited */
 
+/* A restore brings another launch, and perhaps another DIR. */
+static void prepare_detour(const char *dir)
+{
+    static uint32_t prepared_at = UINT32_MAX;
+
+    if (prepared_at != cairn_agent_restores()) {
+        prepared_at = cairn_agent_restores();
+        cairn_lost_prepare(cairn_agent_detour(), dir, CAIRN_LOST_IN_STANDIN);
+    }
+}
+
 void section_begin(section *s, uint64_t number)
 {
     cairn_agent_defer();
     s->dir = cairn_agent_script_dir();
+    prepare_detour(s->dir);
+    s->has_lost_dir = cairn_detour_poll();
     s->error.status = CAIRN_OK;
     (void)cairn_rundir_numbered(s->step, s->dir, RUNDIR_STEP, number, &s->error);
 }
@@ -49,6 +63,29 @@ int64_t section_size(section *s, cairn_rundir_entry entry)
         (void)cairn_fail_errno(&s->error, errno, path, "examine");
     }
     return -1;
+}
+
+bool section_notices_loss(section *s)
+{
+    char path[CAIRN_PATH_BYTES];
+
+    if (s->has_lost_dir || !cairn_detour_check(section_path(s, RUNDIR_STEP_REQUEST, path))) {
+        return false;
+    }
+    s->has_lost_dir = true;
+    s->error.status = CAIRN_OK;
+    cairn_detour_follow(s->step);
+    return true;
+}
+
+bool is_dir_lost(void)
+{
+    section s;
+
+    section_begin(&s, 0);
+    const bool is_lost = cairn_detour_check(NULL);
+    section_end(&s);
+    return is_lost;
 }
 
 void section_end(section *s)
@@ -88,7 +125,7 @@ static cairn_snapshot_reply request_snapshot(uint64_t number)
     while (!is_over) {
         cairn_sleep(pause_after(began));
         section_begin(&s, number);
-        is_over = restores != cairn_agent_restores() ||
+        is_over = restores != cairn_agent_restores() || s.has_lost_dir ||
                   (cairn_snapshot_reply_read(path, &reply) && reply.result != CAIRN_REPLY_PENDING);
         if (is_over && cairn_path_is_within(path, s.dir)) {
             (void)unlink(path);
@@ -198,11 +235,15 @@ bool make_permanent(uint64_t number, cairn_rundir_entry effect, uint64_t index, 
 
     while (reply.result != CAIRN_REPLY_COMMITTED && reply.result != CAIRN_REPLY_REFUSED &&
            reply.result != CAIRN_REPLY_FAILED) {
-        if (has_effect(number, effect, index)) { /* it was restored, and had got further before */
+        /* It may have been restored, and have got further before. Without DIR nothing rolls back. */
+        if (has_effect(number, effect, index) || is_dir_lost()) {
             return true;
         }
         cairn_sleep(pause_after(began));
         reply = request_snapshot(number);
+    }
+    if (reply.result != CAIRN_REPLY_COMMITTED && is_dir_lost()) {
+        return true;
     }
     section_begin(&s, number);
     if (reply.result == CAIRN_REPLY_FAILED || reply.snapshot == 0) { /* a full disk can be cured */

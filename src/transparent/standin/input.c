@@ -101,6 +101,7 @@ bool input_pass(input *in, uint64_t number, bool has_result)
         return false;
     }
     section_begin(&s, number);
+    (void)section_notices_loss(&s); /* these bytes cannot be read again */
     if (arrival.failure != 0) {
         (void)cairn_fail_errno(&s.error, arrival.failure, "standard input", "read");
     }

@@ -40,8 +40,8 @@ typedef struct standin {
     int status;
     double unsaved_at, next_save; /* the script could not be saved then; 0: it was */
     double moved_at, reviewed_at;
-    uint32_t restores; /* at the last review */
-    bool is_told;      /* the step's supervisor has found this process, and so tells it of changes */
+    uint32_t first_restores, restores; /* at its start, and at the last review */
+    bool is_told;                      /* the step's supervisor has found this process, and so tells it of changes */
 } standin;
 
 static void prepare_effect(standin *self, cairn_rundir_entry effect, uint64_t index, bool is_revocable)
@@ -64,6 +64,7 @@ static void retry_saving(standin *self)
 static struct {
     _Atomic uint32_t received, delivered;
     _Atomic int numbers[SIGNALS_KEPT];
+    sigset_t ignored; /* at the start */
 } signals;
 
 static _Atomic bool has_output_news, has_step_news;
@@ -112,6 +113,29 @@ static void catch_signals(void)
     (void)signal(SIGXFSZ, SIG_IGN);
 }
 
+static void remember_ignored_signals(void)
+{
+    struct sigaction action;
+
+    (void)sigemptyset(&signals.ignored);
+    for (int number = 1; number < SIGRTMIN; number++) {
+        if (sigaction(number, NULL, &action) == 0 && action.sa_handler == SIG_IGN) {
+            (void)sigaddset(&signals.ignored, number);
+        }
+    }
+}
+
+/* For a program that this process executes. A signal that has arrived meanwhile was meant for that. */
+static void release_signals(void)
+{
+    for (int number = 1; number < SIGRTMIN; number++) {
+        (void)signal(number, sigismember(&signals.ignored, number) == 1 ? SIG_IGN : SIG_DFL);
+    }
+    if (signals.received != signals.delivered) {
+        (void)raise(signals.numbers[signals.delivered % SIGNALS_KEPT]);
+    }
+}
+
 static int take_signal(void)
 {
     return signals.received != signals.delivered ? signals.numbers[signals.delivered++ % SIGNALS_KEPT] : 0;
@@ -130,7 +154,7 @@ static bool can_take_back_signals(const standin *self)
 
 static void recall_signals(const section *s)
 {
-    while (signals.delivered > 0 &&
+    while (signals.delivered > 0 && !s->has_lost_dir &&
            cairn_step_signal_read(s->step, signals.delivered, &(int){0}, NULL) == CAIRN_E_NOT_FOUND) {
         signals.delivered--;
     }
@@ -148,6 +172,7 @@ static void deliver_signals(standin *self)
         prepare_effect(self, RUNDIR_STEP_SIGNAL, received, false);
     }
     section_begin(&s, self->number);
+    (void)section_notices_loss(&s);
     for (; signals.delivered != received && s.error.status == CAIRN_OK; signals.delivered++) {
         (void)cairn_step_signal_write(s.step, signals.delivered + 1, signals.numbers[signals.delivered % SIGNALS_KEPT],
                                       &s.error);
@@ -191,13 +216,35 @@ static bool is_revoked(const standin *self)
     return is;
 }
 
+/* Without DIR there are no steps, so this process becomes the launcher, which the agent does not enter.
+ * A restored stand-in cannot know any more whether its step has run already. */
+static void run_natively_if_lost(const standin *self, const cairn_step_request *request)
+{
+    section s;
+
+    if (!is_dir_lost()) {
+        return;
+    }
+    if (cairn_agent_restores() == self->first_restores) {
+        release_signals();
+        cairn_agent_exec_unsaved(request->launcher, (char *const *)request->arguments.items,
+                                 (char *const *)request->environment.items);
+    }
+    section_begin(&s, 0);
+    (void)cairn_fail(&s.error, CAIRN_E_ACCESS, "%.300s cannot be started without DIR", request->launcher);
+    section_end(&s);
+}
+
 static void prepare_step(standin *self, const cairn_step_request *request)
 {
     self->mark = -1;
+    self->first_restores = cairn_agent_restores();
+    run_natively_if_lost(self, request);
     do {
         cairn_close(&self->mark);
         create_step(self);
         prepare_effect(self, RUNDIR_STEP_REQUEST, 0, !cairn_step_request_is_command(request));
+        run_natively_if_lost(self, request);
     } while (is_revoked(self));
 }
 
@@ -265,6 +312,16 @@ static void check_result(section *s)
     }
 }
 
+/* What a loss of DIR has disturbed is looked at again. */
+static void end_look(standin *self, section *s)
+{
+    if (s->error.status != CAIRN_OK && section_notices_loss(s)) {
+        has_step_news = true;
+    }
+    update_mark(self, s);
+    section_end(s);
+}
+
 /* The result is read first, so that the sizes which follow it are final. */
 static void review(standin *self)
 {
@@ -285,8 +342,7 @@ static void review(standin *self)
     for (size_t i = 0; i < CAIRN_COUNT_OF(self->outputs); i++) {
         output_fetch(&self->outputs[i], &s, self->has_result);
     }
-    update_mark(self, &s);
-    section_end(&s);
+    end_look(self, &s);
 }
 
 /* Only a rank knows how much input the step has taken, and it cannot signal this process. */
@@ -333,8 +389,7 @@ static void follow_step(standin *self)
         if (can_fetch(&self->outputs[1])) {
             output_fetch(&self->outputs[1], &s, false);
         }
-        update_mark(self, &s);
-        section_end(&s);
+        end_look(self, &s);
     }
 }
 
@@ -455,6 +510,7 @@ int main(int argc, char **argv)
         (void)fputs("cairn: " CAIRN_STANDIN_NAME " is started by `cairn run --transparent --script`\n", stderr);
         return CAIRN_EXIT_USAGE;
     }
+    remember_ignored_signals();
     catch_signals();
     (void)prctl(PR_SET_NAME, program_invocation_short_name); /* for pgrep and pkill */
     fill_closed_streams();

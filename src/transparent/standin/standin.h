@@ -26,6 +26,7 @@
 typedef struct section {
     const char *dir;
     char step[CAIRN_PATH_BYTES];
+    bool has_lost_dir; /* so the files are those of its substitute (rundir/lost.h) */
     cairn_error error;
 } section;
 
@@ -37,6 +38,9 @@ int64_t section_size(section *s, cairn_rundir_entry entry);
 /* If s->error is set, this ends the run, which can be resumed: the script must not take a failure
  * of Cairn's for one of its program. */
 void section_end(section *s);
+/* For a step that has its request. Returns whether DIR has just been lost, and then clears s->error. */
+bool section_notices_loss(section *s);
+bool is_dir_lost(void);
 
 /* Returns when the script can no longer be rolled back to before this call. `effect` and `index`
  * name the step's file that is written next. Returns false if the script could not be saved. A step

@@ -68,11 +68,11 @@ what="resumed after the refusal"
 begin_transparent "${command[@]}"
 expect_completion
 
-afresh "a script that removes DIR"
+afresh "a script that removes DIR, and is then killed"
 # shellcheck disable=SC2016 # for the inner shell
-run_transparent -n 1 --interval off -- sh -c 'echo before; rm -rf "$1"; echo after; echo after >file' sh "$dir"
+run_transparent -n 1 --interval off -- sh -c 'echo before; rm -rf "$1"; echo after >file; kill -SEGV $$' sh "$dir"
 expect_code 73 "$what"
-expect_count "$err" 'was removed during the run.* --dir outside' 1
+expect_count "$err" 'was removed or renamed during the run.* --dir outside' 1
 expect_count "$err" '; restart |to resume from' 0
 
 afresh "a static program without a namespace"

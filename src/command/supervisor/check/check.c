@@ -4,6 +4,7 @@
 #include "command/supervisor/restart/files.h"
 #include "foundation/os/durable.h"
 #include "foundation/os/file.h"
+#include "foundation/rundir/lost.h"
 #include "foundation/rundir/state.h"
 #include "foundation/rundir/steps/floor.h"
 #include "protocols/snapshot/store/store.h"
@@ -36,6 +37,14 @@ static cairn_status check_parts(cairn_check *check, checked_part *part, cairn_er
 
     part->script = record != NULL && record->script && !record->finished ? part : NULL;
     check->is_forced = part->script != NULL && cairn_files_are_forced(check->dir, record->run);
+    if (record != NULL && !record->finished && cairn_lost_is_marked(check->dir, record->run) &&
+        !cairn_files_are_forced(check->dir, record->run)) {
+        cairn_check_refuse(check, CAIRN_E_CORRUPT,
+                           "%s was renamed while its run went on, so the files may have changes that it has not "
+                           "recorded. --force resumes with the files as they are, and --start-over begins anew",
+                           check->dir);
+        return CAIRN_OK;
+    }
     cairn_status status = check_part(check, part, error);
 
     status = status == CAIRN_OK && part->script != NULL ? check_steps(check, part, error) : status;

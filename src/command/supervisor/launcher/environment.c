@@ -3,6 +3,7 @@
 
 #include "command/scheduler/job.h"
 #include "command/supervisor/launcher/openmpi/archive.h"
+#include "command/supervisor/substitute.h"
 #include "command/supervisor/waiter.h"
 #include "foundation/base/clock_gaps.h"
 #include "foundation/base/duration.h"
@@ -140,6 +141,7 @@ static void describe_launch(const cairn_launch_plan *plan, cairn_command *comman
     override(command, CONFIG_IGNORE_CPU_FEATURES, plan->options->ignore_cpu_features ? "1" : "");
     override(command, CONFIG_SCRIPT, plan->options->kind.is_script ? "1" : "");
     override(command, CONFIG_BACKGROUND, cairn_waiter_has_begun() ? "1" : "");
+    override(command, CONFIG_DETOUR, cairn_substitute_order());
     override(command, CONFIG_STEP, step);
     override(command, CONFIG_TASKS, plan->options->layout != NULL ? "1" : "");
     override(command, CONFIG_CLOSE_CONNECTIONS, plan->options->close_connections ? "1" : "");

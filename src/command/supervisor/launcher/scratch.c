@@ -3,8 +3,10 @@
 #include "foundation/base/parse.h"
 #include "foundation/os/dir.h"
 #include "foundation/os/file.h"
+#include "foundation/os/host.h"
 #include "foundation/os/path.h"
 
+#include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -84,6 +86,14 @@ const char *cairn_scratch_of_user(char path[CAIRN_PATH_BYTES])
 {
     (void)cairn_path_format(path, NULL, "%s/" PREFIX "user-%u", session_base(true), (unsigned)geteuid());
     return path;
+}
+
+bool cairn_scratch_new_name(char path[CAIRN_PATH_BYTES])
+{
+    uint64_t id = 0;
+
+    return cairn_random(&id, sizeof id, NULL) == CAIRN_OK &&
+           cairn_path_format(path, NULL, "%s/" PREFIX "%0*" PRIx64, session_base(true), ID_DIGITS, id) == CAIRN_OK;
 }
 
 void cairn_scratch_remove(cairn_scratch *scratch)

@@ -28,4 +28,7 @@ void cairn_scratch_remove(cairn_scratch *scratch);
  * each host, and empties it. */
 const char *cairn_scratch_of_user(char path[CAIRN_PATH_BYTES]);
 
+/* Chooses the path of another such directory. A later launch removes it unless it is locked. */
+bool cairn_scratch_new_name(char path[CAIRN_PATH_BYTES]);
+
 #endif

@@ -1,6 +1,7 @@
 #include "command/supervisor/monitor/lookout.h"
 
 #include "command/supervisor/steps/standin.h"
+#include "foundation/os/detour.h"
 #include "foundation/os/host/bell.h"
 #include "foundation/os/host/filesystem.h"
 #include "foundation/rundir/paths.h"
@@ -58,8 +59,9 @@ void cairn_lookout_tick(cairn_lookout *lookout, bool is_root_here, double now)
     cairn_lookout_listen(lookout);
     lookout->is_round = !is_step && now - lookout->round_at >= ROUND_SECONDS;
     lookout->round_at = lookout->is_round ? now : lookout->round_at;
+    /* A bell is found by its directory, so nobody rings once DIR is lost. */
     lookout->has_news = lookout->has_rung || lookout->has_far_news || lookout->is_round || lookout->bell < 0 ||
-                        (is_step && cairn_standin_is_released(lookout->options->step));
+                        cairn_detour_is_taken() || (is_step && cairn_standin_is_released(lookout->options->step));
     lookout->checks_unasked = is_unasked || lookout->has_news;
     cairn_news_set(cairn_news_count() + (lookout->has_news || lookout->input != lookout->told_input),
                    is_root_here ? (double)INFINITY : 0);

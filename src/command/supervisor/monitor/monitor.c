@@ -25,6 +25,7 @@
 #include "command/supervisor/steps/end.h"
 #include "command/supervisor/steps/signals.h"
 #include "command/supervisor/steps/standin.h"
+#include "command/supervisor/substitute.h"
 #include "command/supervisor/terminal/relay.h"
 #include "foundation/base/array.h"
 #include "foundation/base/text.h"
@@ -391,6 +392,7 @@ static void tick(cairn_monitor *m, double now)
         m->lookout.input = input->copy.bytes + input->copy.is_complete;
     }
     cairn_lookout_tick(&m->lookout, cairn_ranks_is_root_here(&m->evidence.ranks, now), now);
+    (void)cairn_substitute_review(m->console, lookout->has_far_news);
     cairn_ranks_follow(&m->evidence.ranks, m->requests.dir, interest_in_ranks(m), lookout->has_news || has_requests(m),
                        now);
     cairn_launch_events_update(&m->history, &m->evidence, false);
@@ -700,6 +702,7 @@ cairn_verdict cairn_monitor_watch(cairn_monitor *monitor, cairn_launch *launch)
     }
     cairn_long_wait_end(&monitor->for_launcher);
     monitor->evidence.ended = (double)cairn_wall_ms() / 1000;
+    (void)cairn_substitute_review(monitor->console, true); /* the ranks' last words may be in the substitute */
     drain(monitor);
     if (monitor->evidence.plan->options->launcher->is_the_rank) {
         cairn_report_only_rank(&monitor->evidence.report, monitor->evidence.wait_status);

@@ -1,6 +1,7 @@
 #include "command/supervisor/monitor/requests.h"
 
 #include "foundation/base/array.h"
+#include "foundation/os/detour.h"
 #include "foundation/os/dir.h"
 #include "foundation/rundir/paths.h"
 #include "foundation/rundir/requests/snapshot_request.h"
@@ -114,6 +115,9 @@ static const char *obstacle(const cairn_evidence *evidence)
     }
     if (evidence->plan->options->survive && evidence->ranks.summary.lost > 0) {
         return "the job has lost a rank, and takes no more snapshots";
+    }
+    if (cairn_detour_is_taken()) {
+        return "the run has lost its directory, and takes no more snapshots";
     }
     return NULL;
 }

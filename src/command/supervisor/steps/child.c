@@ -1,10 +1,12 @@
 #include "command/supervisor/steps/child.h"
 
+#include "command/supervisor/substitute.h"
 #include "foundation/base/fail.h"
 #include "foundation/os/child.h"
 #include "foundation/os/file.h"
 #include "foundation/os/proc.h"
 #include "foundation/os/shell.h"
+#include "foundation/rundir/config.h"
 #include "foundation/rundir/steps/step.h"
 
 #include <fcntl.h>
@@ -59,6 +61,7 @@ cairn_status cairn_step_start(const cairn_run_options *options, const char *step
                               pid_t *pid, cairn_error *error)
 {
     char self[CAIRN_PATH_BYTES];
+    char detour[CAIRN_PATH_BYTES];
     cairn_strings words = {0};
     sigset_t blocked;
 
@@ -73,7 +76,9 @@ cairn_status cairn_step_start(const cairn_run_options *options, const char *step
     if (options->kill_count > 0 && has_ranks(step)) {
         add_kills(&words, options, elapsed);
     }
+    (void)cairn_path_format(detour, NULL, "%s=%s", cairn_config_name(CONFIG_DETOUR), cairn_substitute_order());
     const cairn_child child = {
+        .env = (const char *const[]){detour, NULL},
         .argv = (const char *const *)words.items,
         .program = cairn_proc_path(self, getpid(), "exe"), /* even if Cairn was installed anew */
         .fds = {{STDIN_FILENO, CAIRN_CHILD_NULL},

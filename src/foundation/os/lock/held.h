@@ -15,6 +15,7 @@ struct cairn_lock {
     char directory[CAIRN_PATH_BYTES]; /* of the lease */
     double timeout, period;
     int file;
+    uint64_t home[2]; /* the device and the inode of the directory that has PATH */
     bool has_flock;
     bool bars_old_releases; /* PATH.lease is a directory */
     atomic_bool is_lost;

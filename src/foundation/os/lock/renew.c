@@ -14,6 +14,7 @@
 #include <math.h>
 #include <signal.h>
 #include <string.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #define HOLD_SECONDS 0.005
@@ -35,8 +36,31 @@ bool cairn_lock_is_overdue(const cairn_lock *lock)
     return now() - lock->renewed > lock->timeout / 2;
 }
 
-/* A taker leaves PATH in place. Without PATH, the user has removed the files that the lock guards,
- * unless there was time for a takeover: then the taker may have moved their contents elsewhere. */
+/* Returns false if the directory of PATH cannot be examined. */
+static bool identify_home(const cairn_lock *lock, uint64_t home[static 2])
+{
+    char parent[CAIRN_PATH_BYTES];
+    struct stat about;
+
+    if (stat(cairn_path_parent(parent, lock->path), &about) != 0) {
+        return false;
+    }
+    home[0] = about.st_dev;
+    home[1] = about.st_ino;
+    return true;
+}
+
+/* The open file keeps the inode of a removed directory from being used again. */
+static bool has_other_home(const cairn_lock *lock)
+{
+    uint64_t home[2];
+
+    return lock->home[1] != 0 && identify_home(lock, home) && memcmp(home, lock->home, sizeof home) != 0;
+}
+
+/* A taker leaves PATH and its directory in place. Without them, the user has removed the files that
+ * the lock guards, unless there was time for a takeover: then the taker may have moved their contents
+ * elsewhere. */
 static bool is_removed(const cairn_lock *lock)
 {
     char parent[CAIRN_PATH_BYTES];
@@ -45,7 +69,15 @@ static bool is_removed(const cairn_lock *lock)
         return false;
     }
     cairn_fs_refresh(AT_FDCWD, cairn_path_parent(parent, lock->path));
-    return access(lock->path, F_OK) != 0 && (errno == ENOENT || errno == ESTALE);
+    return (access(lock->path, F_OK) != 0 && (errno == ENOENT || errno == ESTALE)) || has_other_home(lock);
+}
+
+/* `rm -r` may reach PATH some seconds after the lease. A taker would have a lease, or would have
+ * described itself in PATH. */
+static bool may_be_in_removal(const cairn_lock *lock)
+{
+    return lock->on_loss != NULL && !cairn_lock_is_overdue(lock) && access(lock->directory, F_OK) != 0 &&
+           errno == ENOENT;
 }
 
 /* A server that has crashed may have forgotten the last renewals. */
@@ -75,7 +107,7 @@ int cairn_lock_renew_as(cairn_lock *lock, cairn_lease_name next)
         lock->is_removed = false;
     } else if (failure == ENOENT) {
         lock->is_removed = is_removed(lock);
-        lock->is_lost = lock->is_lost || !lock->is_removed;
+        lock->is_lost = lock->is_lost || !(lock->is_removed || may_be_in_removal(lock));
     }
     return failure;
 }
@@ -176,11 +208,22 @@ cairn_status cairn_lock_guard(cairn_lock *lock, void (*on_loss)(void *context), 
     if (!is_lost) {
         lock->on_loss = on_loss;
         lock->context = context;
+        (void)identify_home(lock, lock->home);
         set_guard(lock->renewed + (lock->timeout / 2));
     }
     (void)pthread_mutex_unlock(&lock->mutex);
     (void)pthread_sigmask(SIG_UNBLOCK, &signals, NULL);
     return is_lost ? cairn_lock_fail_lost(lock, error) : CAIRN_OK;
+}
+
+void cairn_lock_follow(cairn_lock *lock, const char *path)
+{
+    sigset_t mask;
+
+    cairn_lock_enter(lock, &mask);
+    (void)cairn_path_format(lock->path, NULL, "%s", path);
+    (void)cairn_path_format(lock->directory, NULL, "%s" LEASE_DIRECTORY, path);
+    cairn_lock_leave(lock, &mask);
 }
 
 /* ---------------------------------------------------------------- the thread */

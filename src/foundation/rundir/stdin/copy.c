@@ -3,6 +3,7 @@
 #include "foundation/base/checksum.h"
 #include "foundation/base/format.h"
 #include "foundation/base/parse.h"
+#include "foundation/os/detour.h"
 #include "foundation/os/durable.h"
 #include "foundation/os/file.h"
 #include "foundation/os/host/filesystem.h"
@@ -163,9 +164,12 @@ bool cairn_input_copy_link(const char *path, const char *original, int fd)
 /* Only a new open makes a client of NFS see a file change. */
 static cairn_status reopen(int *fd, const char *path, cairn_error *error)
 {
-    cairn_close(fd);
-    *fd = open(path, O_RDONLY | O_CLOEXEC);
-    return *fd >= 0 || errno == ENOENT ? CAIRN_OK : cairn_fail_errno(error, errno, path, "open");
+    const int opened = cairn_detour_open(path, O_RDONLY | O_CLOEXEC, 0);
+    const int failure = errno;
+
+    cairn_close(fd); /* only now, since the substitute of a lost DIR has just the files that are open */
+    *fd = opened;
+    return *fd >= 0 || failure == ENOENT ? CAIRN_OK : cairn_fail_errno(error, failure, path, "open");
 }
 
 static bool parse_header(cairn_input_copy *copy, const char *line)
@@ -301,7 +305,7 @@ cairn_status cairn_input_copy_read(const cairn_input_copy *copy, uint64_t offset
 
 static cairn_status write_synced(const char *path, const void *data, size_t bytes, uint64_t offset, cairn_error *error)
 {
-    int fd = open(path, O_WRONLY | O_CREAT | O_CLOEXEC, 0600);
+    int fd = cairn_detour_open(path, O_WRONLY | O_CREAT | O_CLOEXEC, 0600);
     cairn_status status =
         fd >= 0 ? cairn_write_at(fd, data, bytes, offset, path, error) : cairn_fail_errno(error, errno, path, "open");
     const int failure = status == CAIRN_OK ? cairn_sync_descriptor(fd) : 0;
@@ -386,7 +390,7 @@ cairn_status cairn_input_copy_create(cairn_input_copy *copy, bool is_typed, cair
 {
     char path[CAIRN_PATH_BYTES];
     char header[HEADER_BYTES + 1];
-    int fd = open(copy->path, O_WRONLY | O_CREAT | O_CLOEXEC, 0600);
+    int fd = cairn_detour_open(copy->path, O_WRONLY | O_CREAT | O_CLOEXEC, 0600);
 
     if (fd < 0) {
         return cairn_fail_errno(error, errno, copy->path, "create");
@@ -408,7 +412,7 @@ static cairn_status commit(const cairn_input_copy *copy, const char *data, size_
     char block[BLOCK];
     char line[HEADER_BYTES + 1];
     size_t filled = 0;
-    int fd = open(path_of(path, copy, RUNDIR_STEP_INPUT_SUMS), O_WRONLY | O_CLOEXEC);
+    int fd = cairn_detour_open(path_of(path, copy, RUNDIR_STEP_INPUT_SUMS), O_WRONLY | O_CLOEXEC, 0);
     cairn_status status = fd >= 0 ? CAIRN_OK : cairn_fail_errno(error, errno, path, "open");
 
     if (status == CAIRN_OK && copy->bytes % BLOCK > 0) {
@@ -458,11 +462,13 @@ cairn_status cairn_input_copy_store(cairn_input_copy *copy, const char *data, si
 cairn_status cairn_input_copy_end(cairn_input_copy *copy, cairn_error *error)
 {
     char path[CAIRN_PATH_BYTES];
-    int fd = open(path_of(path, copy, RUNDIR_STEP_INPUT_END), O_WRONLY | O_CREAT | O_CLOEXEC, CAIRN_FILE_MODE);
+    int fd =
+        cairn_detour_open(path_of(path, copy, RUNDIR_STEP_INPUT_END), O_WRONLY | O_CREAT | O_CLOEXEC, CAIRN_FILE_MODE);
 
     if (fd < 0) {
         return cairn_fail_errno(error, errno, path, "create");
     }
+    cairn_detour_hold(path);
     cairn_close(&fd);
     copy->is_complete = true;
     return CAIRN_OK;
@@ -473,11 +479,13 @@ cairn_status cairn_input_copy_end(cairn_input_copy *copy, cairn_error *error)
 cairn_status cairn_input_copy_report_taken(const cairn_input_copy *copy, uint64_t taken, cairn_error *error)
 {
     char path[CAIRN_PATH_BYTES];
-    int fd = open(path_of(path, copy, RUNDIR_STEP_INPUT_WANTED), O_WRONLY | O_CREAT | O_CLOEXEC, CAIRN_FILE_MODE);
+    int fd = cairn_detour_open(path_of(path, copy, RUNDIR_STEP_INPUT_WANTED), O_WRONLY | O_CREAT | O_CLOEXEC,
+                               CAIRN_FILE_MODE);
 
     if (fd < 0) {
         return cairn_fail_errno(error, errno, path, "create");
     }
+    cairn_detour_hold(path); /* without this file the writer would stop for good */
     const cairn_status status = taken > 0 ? cairn_write_at(fd, "", 1, taken - 1, path, error) : CAIRN_OK;
     cairn_close(&fd);
     return status;

@@ -1,5 +1,6 @@
 /* What each way of writing this rank's part begins and ends with. */
 #include "foundation/os/debug_log.h"
+#include "foundation/os/detour.h"
 #include "foundation/os/notify.h"
 #include "rank/membership/transfer_meter.h"
 #include "rank/snapshot/captured/parts.h"
@@ -228,8 +229,10 @@ void cairn_writing_end(cairn_process *p, part_writing *w, cairn_status status, c
     } else if (status != CAIRN_OK || (w->part.level != CAIRN_LEVEL_MEMORY && !report_part(p, w))) {
         CAIRN_DEBUG(DEBUG_SNAPSHOT, "this rank cannot write its part of snapshot %" PRIu64 ": %s", w->part.number,
                     status != CAIRN_OK ? error->text : "out of memory");
-        cairn_notify(cairn_cut_failure_level(status), "rank %" PRIu32 ": snapshot %" PRIu64 " not written: %s", p->self,
-                     w->part.number, status != CAIRN_OK ? error->text : "out of memory");
+        if (!cairn_detour_check(NULL)) { /* the supervisor warns of a lost DIR */
+            cairn_notify(cairn_cut_failure_level(status), "rank %" PRIu32 ": snapshot %" PRIu64 " not written: %s",
+                         p->self, w->part.number, status != CAIRN_OK ? error->text : "out of memory");
+        }
         p->checkpoint->storage->space.was_full |= status == CAIRN_E_FULL;
         cairn_result_put(p, status == CAIRN_E_FULL ? RESULT_NO_SPACE : RESULT_PART, w->part.number, false);
     }

@@ -53,6 +53,8 @@ void cairn_agent_note_lone_front(void);
 const char *cairn_agent_tools(void);
 /* DIR if the tree is a job script, or NULL. A restore may change the text. */
 const char *cairn_agent_script_dir(void);
+/* The value of CONFIG_DETOUR for this launch (rundir/lost.h), or "". */
+const char *cairn_agent_detour(void);
 /* A process calls MPI_Init without a launcher. Ends the run if the script is one on a guess. */
 void cairn_agent_note_lone_mpi(void);
 /* Whether the sender is neither in the tree, nor its owner, nor free to signal left-over jobs. */

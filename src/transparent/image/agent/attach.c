@@ -282,6 +282,13 @@ const char *cairn_agent_script_dir(void)
     return control != NULL && control->script.dir[0] != '\0' ? control->script.dir : NULL;
 }
 
+const char *cairn_agent_detour(void)
+{
+    const cairn_tree_control *control = cairn_agent_attach();
+
+    return control != NULL ? control->detour : "";
+}
+
 pid_t cairn_agent_pid(void)
 {
     return (pid_t)CAIRN_SYSTEM_CALL(SYS_getpid);
