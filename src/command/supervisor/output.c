@@ -9,6 +9,7 @@
 #include "command/supervisor/output/takeover.h"
 #include "foundation/base/parse.h"
 #include "foundation/base/text.h"
+#include "foundation/os/detour.h"
 #include "foundation/os/durable.h"
 #include "foundation/os/file.h"
 #include "foundation/os/time.h"
@@ -103,7 +104,8 @@ static bool has_lost_reader(const cairn_output_slot *slot)
 static bool mark_unread(const cairn_output_slot *slot)
 {
     char path[CAIRN_PATH_BYTES];
-    const int fd = open(path_in(path, slot->directory, RUNDIR_UNREAD), O_WRONLY | O_CREAT | O_CLOEXEC, 0600);
+    const int fd =
+        cairn_detour_open(path_in(path, slot->directory, RUNDIR_UNREAD), O_WRONLY | O_CREAT | O_CLOEXEC, 0600);
 
     return fd >= 0 && close(fd) == 0;
 }

@@ -2,6 +2,7 @@
 
 #include "foundation/base/pack.h"
 #include "foundation/base/parse.h"
+#include "foundation/os/detour.h"
 #include "foundation/os/durable.h"
 #include "foundation/os/file.h"
 #include "foundation/os/given.h"
@@ -790,7 +791,8 @@ static cairn_status sync_outlet(cairn_streams *s, stream_outlet *o, cairn_error 
     /* Without the mutex, so that the program can print meanwhile. A failure lasts, because the
      * kernel reports lost data only once. */
     const bool is_synced =
-        fdatasync(file) == 0 && (is_name_durable || cairn_sync_directory(o->file.directory, NULL) == CAIRN_OK);
+        fdatasync(file) == 0 && (is_name_durable || cairn_sync_directory(o->file.directory, NULL) == CAIRN_OK ||
+                                 cairn_detour_check(o->file.directory));
     const int failure = errno;
 
     (void)pthread_mutex_lock(&s->mutex);

@@ -4,6 +4,7 @@
 #include "command/supervisor/output/neighbours.h"
 #include "foundation/base/checksum.h"
 #include "foundation/base/format.h"
+#include "foundation/os/detour.h"
 #include "foundation/os/durable.h"
 #include "foundation/os/file.h"
 #include "foundation/os/host.h"
@@ -113,7 +114,8 @@ cairn_status cairn_batch_record(cairn_batch_log *log, int fd, uint64_t offset, c
                   {&h, sizeof h, h.sequence % 2 * BLOCK_BYTES}};
 
     if (log->fd < 0) {
-        log->fd = open(log->path, O_WRONLY | O_CREAT | O_CLOEXEC | (log->sequence == 0 ? O_TRUNC : 0), 0600);
+        log->fd =
+            cairn_detour_open(log->path, O_WRONLY | O_CREAT | O_CLOEXEC | (log->sequence == 0 ? O_TRUNC : 0), 0600);
     }
     cairn_status status = log->fd < 0 ? cairn_fail_errno(error, errno, log->path, "open") : CAIRN_OK;
 

@@ -3,6 +3,7 @@
 #include "command/supervisor/output/neighbours.h"
 #include "command/supervisor/output/notices.h"
 #include "foundation/base/array.h"
+#include "foundation/os/detour.h"
 #include "foundation/os/durable.h"
 #include "foundation/os/file.h"
 #include "foundation/os/given_end.h"
@@ -128,7 +129,8 @@ bool cairn_destination_is_unused(const cairn_destination *d)
 
 static bool write_shown(cairn_destination *d, const void *data, size_t bytes, uint64_t offset)
 {
-    if (d->shown_file < 0 && (d->shown_file = open(d->shown_path, O_WRONLY | O_CREAT | O_CLOEXEC, 0600)) < 0) {
+    if (d->shown_file < 0 &&
+        (d->shown_file = cairn_detour_open(d->shown_path, O_WRONLY | O_CREAT | O_CLOEXEC, 0600)) < 0) {
         (void)cairn_fail_errno(&d->record_failure, errno, d->shown_path, "open");
         return false;
     }

@@ -6,6 +6,7 @@
 #include "command/supervisor/output/rewind.h"
 #include "command/supervisor/output/takeover.h"
 #include "foundation/base/fail.h"
+#include "foundation/os/detour.h"
 #include "foundation/os/file.h"
 #include "foundation/rundir/paths.h"
 
@@ -292,7 +293,7 @@ static cairn_status read_chunk(cairn_stream *s, uint32_t rank, size_t wanted, si
         return cairn_destination_wait(&s->destination, error);
     }
     (void)cairn_rundir_child(path, s->directory, RUNDIR_RANK_OUTPUT, rank, NULL);
-    files->output = files->output >= 0 ? files->output : open(path, O_RDONLY | O_CLOEXEC);
+    files->output = files->output >= 0 ? files->output : cairn_detour_open(path, O_RDONLY | O_CLOEXEC, 0);
     const ssize_t got = files->output < 0 ? -1 : cairn_pread_all(files->output, s->chunk, wanted, reader->read.bytes);
     close_files(&once);
     if (got < 0 && errno != ENOENT) {

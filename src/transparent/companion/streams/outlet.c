@@ -1,6 +1,7 @@
 #include "transparent/companion/streams/parts.h"
 
 #include "foundation/base/checksum.h"
+#include "foundation/os/detour.h"
 #include "foundation/os/durable.h"
 #include "foundation/os/file.h"
 #include "foundation/os/given.h"
@@ -41,8 +42,8 @@ int outlet_given(const stream_outlet *o)
 
 static bool open_file(stream_outlet *o, cairn_error *error)
 {
-    if (o->file.fd < 0 &&
-        (o->file.fd = open(o->file.path, (o->mirror.is_on ? O_RDWR : O_WRONLY) | O_CREAT | O_CLOEXEC, 0600)) < 0) {
+    if (o->file.fd < 0 && (o->file.fd = cairn_detour_open(
+                               o->file.path, (o->mirror.is_on ? O_RDWR : O_WRONLY) | O_CREAT | O_CLOEXEC, 0600)) < 0) {
         stream_fail(error, o->file.path, "open");
     }
     return o->file.fd >= 0;
