@@ -259,7 +259,7 @@ static size_t consume_hidden(cairn_filter *filter, const char *line, size_t leng
         return length + 1;
     }
     if (strstr(line, CAIRN_LOOKUP_ERROR) != NULL) {
-        cairn_report_parse_line(filter->report, line); /* also after an incomplete line of the job */
+        cairn_report_parse_linker(filter->report, line); /* also after an incomplete line of the job */
     }
     cairn_report_parse_bypass(filter->report, line, length);
     if (continues_line) {
@@ -275,7 +275,7 @@ static size_t consume_hidden(cairn_filter *filter, const char *line, size_t leng
         return length + 1;
     }
     if (strstr(line, ": error while loading shared libraries: ") != NULL) { /* the user sees it as well */
-        cairn_report_parse_line(filter->report, line);
+        cairn_report_parse_linker(filter->report, line);
     }
     return 0;
 }

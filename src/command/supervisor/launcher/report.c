@@ -436,11 +436,16 @@ static void parse_backtrace(cairn_report *report, const char *line)
     }
 }
 
+void cairn_report_parse_linker(cairn_report *report, const char *line)
+{
+    parse_loader(report, line);
+    parse_other_mpi(report, line);
+}
+
 void cairn_report_parse_line(cairn_report *report, const char *line)
 {
     parse_backtrace(report, line);
-    parse_loader(report, line);
-    parse_other_mpi(report, line);
+    cairn_report_parse_linker(report, line);
     parse_mpi_error(report, line);
     parse_signal(report, line);
     parse_orte_state(report, line);

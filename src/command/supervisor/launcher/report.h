@@ -79,6 +79,8 @@ int cairn_report_crash(const cairn_report *report);
 
 /* Parses a line, without its newline. */
 void cairn_report_parse_line(cairn_report *report, const char *line);
+/* Notes only the dynamic linker's errors, which may share a line with the job's own text. */
+void cairn_report_parse_linker(cairn_report *report, const char *line);
 /* Looks in any output of the job for a program that has started its own MPI under --transparent. */
 void cairn_report_parse_bypass(cairn_report *report, const char *text, size_t bytes);
 /* Parses a message between two rules of dashes. Returns false if it should be shown to the user,
