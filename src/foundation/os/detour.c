@@ -1,7 +1,6 @@
 #include "foundation/os/detour.h"
 
 #include "foundation/base/array.h"
-#include "foundation/base/checksum.h"
 #include "foundation/os/dir.h"
 #include "foundation/os/file.h"
 #include "foundation/os/path.h"
@@ -12,6 +11,7 @@
 #include <pthread.h>
 #include <stdatomic.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/file.h>
 #include <sys/stat.h>
@@ -22,7 +22,7 @@
 #define ATTEMPTS     10
 
 typedef struct held_file {
-    uint64_t path; /* its digest */
+    char *path;
     int fd;
 } held_file;
 
@@ -171,18 +171,21 @@ void cairn_detour_before_making(char path[static CAIRN_PATH_BYTES])
 }
 
 /* Call it under the mutex. Returns NULL without memory. */
-static held_file *find_held(uint64_t path)
+static held_file *find_held(const char *path)
 {
     for (size_t i = 0; i < detour.held_count; i++) {
-        if (detour.held[i].path == path) {
+        if (strcmp(detour.held[i].path, path) == 0) {
             return &detour.held[i];
         }
     }
-    held_file *const added = CAIRN_APPEND(detour.held, detour.held_count, detour.held_capacity);
+    char *const copy = strdup(path);
+    held_file *const added = copy == NULL ? NULL : CAIRN_APPEND(detour.held, detour.held_count, detour.held_capacity);
 
-    if (added != NULL) {
-        *added = (held_file){.path = path, .fd = -1};
+    if (added == NULL) {
+        free(copy);
+        return NULL;
     }
+    *added = (held_file){.path = copy, .fd = -1};
     return added;
 }
 
@@ -192,7 +195,7 @@ void cairn_detour_hold(const char *path)
         return;
     }
     (void)pthread_mutex_lock(&holding);
-    held_file *const held = find_held(cairn_digest_of(path, strlen(path)).low);
+    held_file *const held = find_held(path);
     struct stat file;
 
     if (held != NULL && (held->fd < 0 || fstat(held->fd, &file) != 0 || file.st_nlink == 0)) {
