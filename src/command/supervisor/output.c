@@ -142,6 +142,24 @@ bool cairn_output_owes_sigpipe(const cairn_job_output *output)
     return false;
 }
 
+static void note_reader(const char *directory, bool is_lost)
+{
+    char path[CAIRN_PATH_BYTES];
+
+    cairn_output_file_note_reader(path_in(path, directory, RUNDIR_OUTPUT_FILE), is_lost);
+}
+
+void cairn_output_note_lost_reader(const cairn_job_output *output)
+{
+    for (unsigned i = 0; output != NULL && i < CAIRN_OUTPUT_STREAMS; i++) {
+        const cairn_output_slot *const slot = &output->slots[i];
+
+        if (slot->is_unread || (slot->stream != NULL && cairn_stream_destination(slot->stream)->has_lost_reader)) {
+            note_reader(output->slots[0].directory, true);
+        }
+    }
+}
+
 bool cairn_output_catch_up(cairn_job_output *output, int fd)
 {
     const cairn_output_slot *const slot = &output->slots[fd == STDERR_FILENO];
@@ -488,7 +506,6 @@ static cairn_status prepare_script(cairn_output_slot *slot, bool is_new, bool is
     const int fd = slot->setup.fd;
     const cairn_status status = cairn_takeover_choose(&slot->direct, slot->directory, fd, is_new, is_resume, error);
     char path[CAIRN_PATH_BYTES];
-    struct stat about = {0};
 
     slot->setup.direct = &slot->direct;
     slot->setup.messages = &slot->messages;
@@ -496,10 +513,12 @@ static cairn_status prepare_script(cairn_output_slot *slot, bool is_new, bool is
     if (cairn_direct_is_first(&slot->direct) && !slot->direct.has[CAIRN_DIRECT_STARTED]) {
         guard_messages(slot);
     }
-    (void)fstat(fd, &about);
-    slot->has_pipe = (S_ISFIFO(about.st_mode) || S_ISSOCK(about.st_mode)) && !slot->direct.has[CAIRN_DIRECT_FILE];
+    slot->has_pipe = cairn_output_fd_is_pipe(fd) && !slot->direct.has[CAIRN_DIRECT_FILE];
     (void)unlink(path_in(path, slot->directory, RUNDIR_UNREAD));
-    if (slot->direct.has[CAIRN_DIRECT_DEVICE] && S_ISREG(about.st_mode) && !slot->is_errors) {
+
+    const bool expects_all = cairn_output_fd_is_file(fd) || (slot->has_pipe && !is_resume);
+
+    if (slot->direct.has[CAIRN_DIRECT_DEVICE] && expects_all && !slot->is_errors) {
         cairn_console_print(console, CAIRN_WARNING, "%s lacks what the run has printed to a device such as /dev/null",
                             slot->setup.name);
     }
@@ -524,6 +543,7 @@ static cairn_status open_stream(cairn_job_output *o, unsigned i, const char *dir
                                        .label = options->streams.label[i],
                                        .is_of_script = options->kind.is_script,
                                        .is_forced = options->force && !options->kind.is_step,
+                                       .is_resume = options->is_resume,
                                        .only_grows = options->kind.is_step && pattern == NULL,
                                        .may_be_data = i == 0 && !have_one_destination(&options->streams, o->console),
                                        .step = options->kind.is_step ? options->dir : NULL};
@@ -628,6 +648,7 @@ cairn_status cairn_output_open(cairn_job_output **out, const char *directory, co
         cairn_output_close(o);
         return status;
     }
+    note_reader(directory, false);
     *out = o;
     return CAIRN_OK;
 }

@@ -11,6 +11,8 @@
  *   output/offer.c        gives it that file again in a later launch
  *   output/messages.c     keeps Cairn's messages from harming that file
  *   output/rewind.c       completes and corrects a regular file
+ *   output/pipe.c         decides whether a pipe gets the earlier lines again
+ *   output/consumers.c    finds where a pipe leads
  *   output/exact.c        joins the ranks' files of a step
  *   output/destination.c  writes, and records what was shown
  *   output/batch.c        lets a file get everything exactly once
@@ -56,6 +58,9 @@ bool cairn_output_has_lost_reader(const cairn_job_output *output);
 bool cairn_output_break_pipe(cairn_job_output *output);
 /* Whether output was lost to such a reader, and the program has ended before it could be told. */
 bool cairn_output_owes_sigpipe(const cairn_job_output *output);
+/* Call it when a run has failed. If a reader has left, records that, so that the same command line
+ * begins a new run (output/file.h). Accepts NULL. */
+void cairn_output_note_lost_reader(const cairn_job_output *output);
 
 /* The script has closed standard output or standard error, which `fd` names. Passes on what the
  * reader takes now, and returns whether that was all. The next cairn_output_show reports an

@@ -259,8 +259,9 @@ static void announce_resume(const cairn_run *run, cairn_restart_point point)
     char output[CAIRN_PATH_BYTES] = "";
     struct stat out;
 
-    /* Its reader may begin a file anew, as tee does. */
-    if (options->kind.has_journal && fstat(run->console->out, &out) == 0 && S_ISFIFO(out.st_mode)) {
+    /* Its reader may begin a file anew, as tee does. A repeated line says what its pipe gets. */
+    if (options->is_resume && options->kind.has_journal && fstat(run->console->out, &out) == 0 &&
+        S_ISFIFO(out.st_mode)) {
         (void)cairn_rundir_of_run(output, options->dir, run->record->run, RUNDIR_OUTPUT, NULL);
     }
     const bool has_all = output[0] != '\0' && cairn_dropped_get(output) < 0;

@@ -582,6 +582,10 @@ int cairn_supervise(const cairn_run_options *options)
     if (s.has_launched && exit_status != CAIRN_EXIT_OK) {
         cairn_run_reclaim_record(&s.run);
     }
+    /* Ctrl-C ends the reader too, but asks for a stop. */
+    if (s.has_launched && exit_status != CAIRN_EXIT_OK && s.control.shutdown.phase == CAIRN_SHUTDOWN_NONE) {
+        cairn_output_note_lost_reader(s.output);
+    }
     if (s.has_launched) {
         cairn_inputs_note_end(&s.run);
     }

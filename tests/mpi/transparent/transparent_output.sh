@@ -215,7 +215,7 @@ kill -TERM "$pid" && kill -CONT "$pid"
 finish
 expect_code 85 "a stop without a reader"
 expect_text "$err" 'stopped at snapshot 1' "a stop without a reader"
-start "$talk > >(cat >/dev/null)"
+start "resume $dir > >(cat >/dev/null)"
 await_text "$err" 'restarted from'
 stop_run
 expect_text "$err" 'The pipe gets only new lines.*/output$' "a resume into a pipe"

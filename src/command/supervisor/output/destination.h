@@ -56,6 +56,8 @@ typedef struct cairn_destination {
     cairn_output_position tailed; /* `cairn tail` has the lines up to here, which a rollback has removed */
     char path[CAIRN_PATH_BYTES];  /* of the file, when it was last looked at */
 
+    bool may_lack_earlier; /* a pipe gets only new lines, and may need the others too (pipe.h) */
+
     /* For rewind.h. */
     cairn_output_plan plan;
     bool has_damaged_source; /* a rank's file is damaged, so nothing is replaced by its contents */

@@ -22,6 +22,13 @@ bool cairn_output_fd_is_file(int fd)
     return fstat(fd, &about) == 0 && S_ISREG(about.st_mode);
 }
 
+bool cairn_output_fd_is_pipe(int fd)
+{
+    struct stat about;
+
+    return fstat(fd, &about) == 0 && (S_ISFIFO(about.st_mode) || S_ISSOCK(about.st_mode));
+}
+
 bool cairn_output_fd_appends(int fd)
 {
     return (fcntl(fd, F_GETFL) & O_APPEND) != 0;
@@ -115,12 +122,14 @@ uint64_t cairn_output_fd_find(int fd, const void *text, size_t bytes, uint64_t b
 typedef struct stored_file {
     char *path, *workdir;
     uint64_t offset, bytes, hash;
+    uint64_t pipe, lost_reader;
 } stored_file;
 
 #define MEMBER(type, field) CAIRN_MEMBER(stored_file, type, field)
 
-static const cairn_member members[] = {MEMBER(TEXT, path), MEMBER(TEXT, workdir), MEMBER(NUMBER, offset),
-                                       MEMBER(NUMBER, bytes), MEMBER(NUMBER, hash)};
+static const cairn_member members[] = {MEMBER(TEXT, path),         MEMBER(TEXT, workdir), MEMBER(NUMBER, offset),
+                                       MEMBER(NUMBER, bytes),      MEMBER(NUMBER, hash),  MEMBER(NUMBER, pipe),
+                                       MEMBER(NUMBER, lost_reader)};
 static const cairn_command_layout layout = {.format = 1, .members = members, .count = CAIRN_COUNT_OF(members)};
 
 static void find_workdir(char workdir[static CAIRN_PATH_BYTES])
@@ -153,7 +162,7 @@ void cairn_output_file_recall(const char *record_path, cairn_output_file_record 
     if (status == CAIRN_E_ACCESS) {
         cairn_notify(CAIRN_WARNING, "%s, so it is not known which file has the earlier output", error.text);
     }
-    *record = (cairn_output_file_record){0};
+    *record = (cairn_output_file_record){.pipe = stored.pipe, .has_lost_reader = stored.lost_reader != 0};
     if (status == CAIRN_OK && stored.path != NULL) {
         find_workdir(workdir);
         (void)cairn_path_format(record->path, NULL, "%s", stored.path);
@@ -175,8 +184,39 @@ void cairn_output_file_remember(const char *record_path, int fd, cairn_output_ex
 {
     char path[CAIRN_PATH_BYTES];
     char workdir[CAIRN_PATH_BYTES];
-    const stored_file stored = {cairn_output_file_name(fd, path), workdir, first.offset, first.bytes, first.hash};
+    const stored_file stored = {.path = cairn_output_file_name(fd, path),
+                                .workdir = workdir,
+                                .offset = first.offset,
+                                .bytes = first.bytes,
+                                .hash = first.hash};
 
     find_workdir(workdir);
     (void)cairn_command_file_write(record_path, &layout, &stored, NULL);
+}
+
+/* `member` points into `stored`, which is all zeros. A record that cannot be read stays as it is. */
+static void change_member(const char *record_path, stored_file *stored, uint64_t *member, uint64_t value)
+{
+    cairn_error ignored;
+    const cairn_status status = cairn_command_file_read(record_path, &layout, stored, &ignored);
+
+    if ((status == CAIRN_OK || status == CAIRN_E_NOT_FOUND) && *member != value) {
+        *member = value;
+        (void)cairn_command_file_write(record_path, &layout, stored, NULL);
+    }
+    cairn_command_file_free(&layout, stored);
+}
+
+void cairn_output_file_note_pipe(const char *record_path, uint64_t pipe)
+{
+    stored_file stored = {0};
+
+    change_member(record_path, &stored, &stored.pipe, pipe);
+}
+
+void cairn_output_file_note_reader(const char *record_path, bool is_lost)
+{
+    stored_file stored = {0};
+
+    change_member(record_path, &stored, &stored.lost_reader, is_lost);
 }

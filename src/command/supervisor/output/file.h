@@ -8,6 +8,8 @@
 #include <stdint.h>
 
 bool cairn_output_fd_is_file(int fd);
+/* A socket counts as a pipe. */
+bool cairn_output_fd_is_pipe(int fd);
 bool cairn_output_fd_appends(int fd);
 bool cairn_output_fds_are_one(int fd, int other);
 uint64_t cairn_output_fd_size(int fd);
@@ -37,6 +39,8 @@ typedef struct cairn_output_file_record {
     char path[CAIRN_PATH_BYTES];
     bool is_of_other_place;    /* the path is absolute, and the run has been moved or copied since */
     cairn_output_extent first; /* of a run that keeps no exact output: the first that it printed */
+    uint64_t pipe;             /* that the stream has gone to since, by cairn_consumers_identify; or 0 */
+    bool has_lost_reader;      /* the last start has failed after the reader of its output had left */
 } cairn_output_file_record;
 
 /* Returns the path of an open file as a record has it, which lies in `path`. */
@@ -46,5 +50,8 @@ void cairn_output_file_recall(const char *record_path, cairn_output_file_record 
 bool cairn_output_file_is_recorded(const cairn_output_file_record *record, int fd);
 /* No run depends on the record, so a failure is ignored. */
 void cairn_output_file_remember(const char *record_path, int fd, cairn_output_extent first);
+/* These change one member, and keep the file that is recorded. */
+void cairn_output_file_note_pipe(const char *record_path, uint64_t pipe);
+void cairn_output_file_note_reader(const char *record_path, bool is_lost);
 
 #endif

@@ -63,7 +63,7 @@ bool cairn_neighbours_may_append(int fd)
     return cairn_output_fd_appends(fd) && !(has_own_log && is_log) && !is_named_after_job(fd);
 }
 
-static bool is_self_or_ancestor(pid_t pid)
+bool cairn_neighbours_is_self_or_ancestor(pid_t pid)
 {
     pid_t own = getpid();
 
@@ -84,7 +84,7 @@ bool cairn_neighbours_print_to(int fd)
     CAIRN_PROC_EACH(pid) {
         for (int stream = STDOUT_FILENO; stream <= STDERR_FILENO && length > 0; stream++) {
             if (readlink(cairn_proc_path(path, pid, "fd/%d", stream), found, sizeof found) == length &&
-                memcmp(found, name, (size_t)length) == 0 && !is_self_or_ancestor(pid) &&
+                memcmp(found, name, (size_t)length) == 0 && !cairn_neighbours_is_self_or_ancestor(pid) &&
                 cairn_proc_parent(pid) != getpid()) {
                 return true;
             }

@@ -6,10 +6,13 @@
 #include "command/supervisor/output/pieces.h"
 #include "foundation/os/host/appenders.h"
 
+#include <sys/types.h>
+
 /* Declares that Slurm has opened standard output and standard error for this job alone. */
 void cairn_neighbours_declare_own_log(void);
 /* Whether a regular file is open for appending, and is not known to be this job's own log. */
 bool cairn_neighbours_may_append(int fd);
+bool cairn_neighbours_is_self_or_ancestor(pid_t pid);
 /* Whether a process of this host, other than this one, its children and its ancestors, has the file
  * as its standard output or standard error. */
 bool cairn_neighbours_print_to(int fd);

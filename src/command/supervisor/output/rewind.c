@@ -79,12 +79,9 @@ static bool needs_dropped(const cairn_destination *d)
     return false;
 }
 
-/* Each rank continues after its last piece among the first `kept`. Reading its file from the start
- * then shows whether those pieces still hold. */
-static cairn_status keep_pieces(cairn_destination *d, uint64_t kept, cairn_error *error)
+/* Takes all readers to the beginning. What has differed in a file still does if `kept` pieces stay. */
+static void reset_readers(cairn_destination *d, uint64_t kept)
 {
-    cairn_output_piece piece;
-
     for (uint32_t rank = 0; rank < d->count; rank++) {
         const uint64_t cleared =
             CAIRN_READER_DIFFERS_IN_PIPE | CAIRN_READER_IS_DATA | (kept == 0 ? CAIRN_READER_DIFFERS : 0);
@@ -93,6 +90,15 @@ static cairn_status keep_pieces(cairn_destination *d, uint64_t kept, cairn_error
             (cairn_output_reader){.epoch = d->readers[rank].epoch, .flags = d->readers[rank].flags & ~cleared};
         d->agreed[rank] = (cairn_output_position){0};
     }
+}
+
+/* Each rank continues after its last piece among the first `kept`. Reading its file from the start
+ * then shows whether those pieces still hold. */
+static cairn_status keep_pieces(cairn_destination *d, uint64_t kept, cairn_error *error)
+{
+    cairn_output_piece piece;
+
+    reset_readers(d, kept);
     for (uint64_t i = 0; i < kept; i++) {
         if (cairn_piece_list_get(&d->pieces, i, &piece)) {
             d->readers[piece.rank].shown = piece.to;
@@ -104,6 +110,31 @@ static cairn_status keep_pieces(cairn_destination *d, uint64_t kept, cairn_error
     d->text.bytes = 0;
     d->begins_anew = kept == 0;
     return drop_pieces(d, kept, error);
+}
+
+/* The pieces of an earlier file stay, because a later start may append to that file again. An empty
+ * piece follows them at once, or they would pass for a batch that was never written. */
+cairn_status cairn_rewind_pipe(cairn_destination *d, cairn_error *error)
+{
+    cairn_output_piece piece;
+    uint64_t kept = d->pieces.count;
+
+    while (kept > 0 &&
+           (!cairn_piece_list_get(&d->pieces, kept - 1, &piece) || piece.text.offset == CAIRN_PIECE_IN_PIPE)) {
+        kept--;
+    }
+    reset_readers(d, kept);
+    if (needs_dropped(d)) {
+        return cairn_destination_refuse(d, error);
+    }
+    d->text.bytes = 0;
+    d->begins_anew = true;
+    plan_from(d, 0);
+    cairn_piece_list_cut(&d->pieces, kept);
+    if (kept > 0) {
+        cairn_piece_list_put(&d->pieces, kept, &(cairn_output_piece){.text.offset = CAIRN_PIECE_IN_PIPE}, 1);
+    }
+    return cairn_destination_settle(d, error);
 }
 
 typedef struct finding {
@@ -192,7 +223,7 @@ cairn_status cairn_rewind_begin(cairn_destination *d, bool is_optional, cairn_er
     char own[CAIRN_PATH_BYTES];
     cairn_output_file_record record;
 
-    if (!d->is_file || d->only_grows) {
+    if (d->only_grows) {
         return cairn_destination_complete_batch(d, error);
     }
     (void)cairn_rundir_child(path, d->directory, RUNDIR_OUTPUT_FILE, 0, NULL);
@@ -206,7 +237,7 @@ cairn_status cairn_rewind_begin(cairn_destination *d, bool is_optional, cairn_er
                                     ? continue_file(d, found, is_optional, error)
                                     : change_file(d, record.path, name, error);
 
-    if (status == CAIRN_OK && (!is_recorded || record.is_of_other_place)) {
+    if (status == CAIRN_OK && (!is_recorded || record.is_of_other_place || record.pipe != 0)) {
         cairn_output_file_remember(path, d->fd, (cairn_output_extent){0});
     }
     return status;

@@ -6,9 +6,12 @@
 
 #include "command/supervisor/output/destination.h"
 
-/* Call it after cairn_destination_open. Finds out how much of the earlier output the file has.
+/* Call it after cairn_destination_open. Finds out how much of the earlier output a file has.
  * With `is_optional`, a file that somebody has changed is CAIRN_E_MISMATCH, and is left alone. */
 cairn_status cairn_rewind_begin(cairn_destination *d, bool is_optional, cairn_error *error);
+
+/* Shows all output again, for a pipe that has none of it. CAIRN_E_CORRUPT: its copy was dropped. */
+cairn_status cairn_rewind_pipe(cairn_destination *d, cairn_error *error);
 
 typedef enum cairn_rewind_result {
     CAIRN_REWIND_REFUSED, /* it is no regular file, or the proof has failed */

@@ -45,6 +45,18 @@ static const char *name_ranks(const cairn_output_slot *slot, char path[static CA
     return path;
 }
 
+static void warn_of_earlier_lines(const cairn_output_slot *slot)
+{
+    char path[CAIRN_PATH_BYTES];
+
+    if (cairn_stream_destination(slot->stream)->may_lack_earlier) {
+        cairn_console_print(slot->setup.console, CAIRN_WARNING,
+                            "the pipe of %s gets only the new lines, and Cairn cannot tell whether its reader has kept "
+                            "the earlier ones; all lines are in %s",
+                            slot->setup.name, name_ranks(slot, path));
+    }
+}
+
 static const char *step_path(const cairn_output_slot *slot, bool is_for_standin, char path[static CAIRN_PATH_BYTES])
 {
     static const cairn_rundir_entry entries[2][2] = {{RUNDIR_STEP_EXACT_OUTPUT, RUNDIR_STEP_EXACT_ERRORS},
@@ -132,6 +144,7 @@ cairn_status cairn_output_slot_report(cairn_output_slot *slot, bool may_correct,
         return differs ? end_step(slot, may_correct, error) : CAIRN_OK;
     }
     slot->has_warned = differs;
+    warn_of_earlier_lines(slot);
     if (is_changed) {
         cairn_console_print(slot->setup.console, CAIRN_WARNING,
                             "something else has emptied or changed the file of %s" IS_IN, slot->setup.name,
@@ -190,6 +203,7 @@ static void examine_earlier(const cairn_output_slot *slot)
     cairn_error damage;
 
     adopt_spoiled(slot, d);
+    warn_of_earlier_lines(slot);
     d->has_damaged_source = cairn_output_check_ranks(slot->directory, &damage) != CAIRN_OK;
     if (d->has_damaged_source) {
         cairn_console_print(slot->setup.console, CAIRN_WARNING, "%s, so %s", damage.text,

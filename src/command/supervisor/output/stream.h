@@ -25,6 +25,7 @@ typedef struct cairn_stream_setup {
     bool only_grows;          /* as in cairn_destination */
     bool is_forced;           /* likewise */
     bool is_optional;         /* as for cairn_rewind_begin */
+    bool is_resume;           /* the command is `cairn resume` */
     bool may_be_data;         /* it is standard output, and standard error goes elsewhere */
     bool is_of_script;        /* which may wait for its own log */
     bool is_watched;          /* the stand-in of this step prints to a terminal */

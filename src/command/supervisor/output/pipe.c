@@ -1,0 +1,84 @@
+#include "command/supervisor/output/pipe.h"
+
+#include "command/supervisor/output/consumers.h"
+#include "command/supervisor/output/rewind.h"
+#include "foundation/os/debug_log.h"
+#include "foundation/os/file.h"
+#include "foundation/rundir/paths.h"
+
+#include <fcntl.h>
+
+#define SAMPLE_BYTES 4096 /* of the last lines that were shown, by which a file is recognised */
+
+typedef enum earlier_lines { ARE_THERE, ARE_MISSING, ARE_IN_DOUBT } earlier_lines;
+
+/* Leaves `sample` empty if the rank's file has lost those lines. */
+static void read_last_lines(cairn_destination *d, cairn_pack *sample)
+{
+    char path[CAIRN_PATH_BYTES];
+    char text[SAMPLE_BYTES];
+    cairn_output_piece piece;
+
+    if (d->pieces.count == 0 || !cairn_piece_list_get(&d->pieces, d->pieces.count - 1, &piece)) {
+        return;
+    }
+    const size_t bytes = piece.to.bytes < sizeof text ? (size_t)piece.to.bytes : sizeof text;
+
+    (void)cairn_rundir_child(path, d->directory, RUNDIR_RANK_OUTPUT, piece.rank, NULL);
+    int file = open(path, O_RDONLY | O_CLOEXEC);
+
+    if (cairn_pread_all(file, text, bytes, piece.to.bytes - bytes) == (ssize_t)bytes) {
+        cairn_pack_bytes(sample, text, bytes);
+    }
+    cairn_close(&file);
+}
+
+static earlier_lines look_for_earlier_lines(cairn_destination *d)
+{
+    cairn_pack sample = {0};
+
+    read_last_lines(d, &sample);
+    const cairn_consumers found = cairn_consumers_find(d->fd, &sample);
+
+    free(sample.data);
+    CAIRN_DEBUG(DEBUG_LAUNCH, "the readers of %s: seen %d, journal %d; files with its lines %d, other text %d, new %d",
+                d->name, found.is_seen, found.is_journal, found.has_lines, found.has_other_text,
+                found.has_renewed_file);
+    if (found.is_journal) {
+        return ARE_THERE;
+    }
+    if (found.has_renewed_file) {
+        return found.has_lines ? ARE_IN_DOUBT : ARE_MISSING;
+    }
+    if (!found.is_seen || found.has_other_text) {
+        return ARE_IN_DOUBT;
+    }
+    return found.has_lines ? ARE_THERE : ARE_MISSING;
+}
+
+cairn_status cairn_pipe_begin(cairn_destination *d, bool is_resume, cairn_error *error)
+{
+    char path[CAIRN_PATH_BYTES];
+    cairn_output_file_record record;
+
+    if (!cairn_output_fd_is_pipe(d->fd)) {
+        return cairn_destination_complete_batch(d, error);
+    }
+    (void)cairn_rundir_child(path, d->directory, RUNDIR_OUTPUT_FILE, 0, NULL);
+    cairn_output_file_recall(path, &record);
+
+    const uint64_t pipe = cairn_consumers_identify(d->fd);
+    /* After a failure with nothing to resume, the next attempt shows all its lines anyway. */
+    const bool has_earlier =
+        !cairn_destination_is_unused(d) && (cairn_destination_flags(d) & CAIRN_READER_RESTARTS) == 0;
+    const earlier_lines lines =
+        is_resume || !has_earlier || pipe == record.pipe ? ARE_THERE : look_for_earlier_lines(d);
+    const cairn_status status =
+        lines == ARE_MISSING ? cairn_rewind_pipe(d, error) : cairn_destination_complete_batch(d, error);
+
+    d->may_lack_earlier = lines == ARE_IN_DOUBT;
+    if (status == CAIRN_OK) {
+        cairn_output_file_note_pipe(path, d->may_lack_earlier ? 0 : pipe);
+    }
+    return status;
+}
