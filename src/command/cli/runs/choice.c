@@ -8,6 +8,7 @@
 #include "command/cli/runs/contested.h"
 #include "command/cli/runs/directory.h"
 #include "command/supervisor/identity.h"
+#include "command/supervisor/output/file.h"
 #include "command/supervisor/restart/move.h"
 #include "command/supervisor/restart/origin.h"
 #include "command/supervisor/restart/point.h"
@@ -39,6 +40,7 @@ typedef struct occupant {
 } occupant;
 
 static const runs_difference after_return = {.likeness = RUNS_OTHER, .text = "that its script has ended"};
+static const runs_difference after_reader = {.likeness = RUNS_OTHER, .text = "that the reader of its output has left"};
 
 /* Whether the run in DIR consists only of what its script has left running. The same command then
  * starts again, as it would without Cairn. */
@@ -55,6 +57,23 @@ static bool is_over(const char *dir)
     cairn_ending ending;
 
     return has_returned(dir) && cairn_ending_read(dir, cairn_leftovers_read(dir).launch, &ending) && ending.is_own;
+}
+
+/* Whether a reader that has left, as `head` does, has ended the run for `cairn COMMAND`. Its
+ * snapshots stay, for `cairn resume` and for a requeued job. */
+static bool has_lost_reader(const run_settings *settings, const char *dir, const cairn_run_record *record)
+{
+    char directory[CAIRN_PATH_BYTES];
+    char path[CAIRN_PATH_BYTES];
+    cairn_output_file_record output;
+
+    if (!settings->is_in_front || settings->run.start_over || cairn_identity_means_to_resume(&settings->run)) {
+        return false;
+    }
+    (void)cairn_rundir_of_run(directory, dir, record->run, RUNDIR_OUTPUT, NULL);
+    (void)cairn_rundir_child(path, directory, RUNDIR_OUTPUT_FILE, 0, NULL);
+    cairn_output_file_recall(path, &output);
+    return output.has_lost_reader;
 }
 
 /* Besides snapshots in DIR there may be some on the hosts, or the program's own restart files. */
@@ -105,6 +124,11 @@ static occupant examine(runs_choice *c, const char *dir, bool is_thorough)
     if (o.has_run && o.difference.likeness != RUNS_OTHER && !wants_finished(&c->settings->run) &&
         (o.is_running || !c->settings->run.start_over) && has_returned(dir)) {
         o.difference = after_return;
+    }
+    if (o.has_run && o.difference.likeness != RUNS_OTHER && has_lost_reader(c->settings, dir, record) &&
+        !cairn_rundir_is_held(dir, true, NULL)) {
+        o.difference = after_reader;
+        o.has_journal = false;
     }
     /* Only a stopped run with saved work is worth a question. */
     if (o.difference.likeness == RUNS_DOUBTFUL &&
@@ -366,6 +390,9 @@ static int check_given(runs_choice *c)
         o.difference = has_returned(c->dir) && !cairn_rundir_is_held(c->dir, true, NULL)
                            ? after_return
                            : runs_command_compare_variables(&c->command, c->dir, record);
+        if (has_lost_reader(c->settings, c->dir, record)) {
+            o.difference = after_reader;
+        }
         o.has_work = o.difference.likeness != RUNS_SAME && has_work(c->dir, record);
     }
     cairn_run_record_free(record);

@@ -1,0 +1,200 @@
+#!/usr/bin/env bash
+# timeout: 400
+# A repeated line gives its pipe all output, unless the earlier lines are still where the pipe leads.
+# shellcheck disable=SC2016 # the user's shell expands the lines
+in_memory=yes
+# shellcheck source=tests/mpi/run/runs.bash
+. "$(dirname "$0")/runs.bash"
+doubt='warning: .*cannot tell whether its reader has kept the earlier ones; all lines are in .*/rank-000000$'
+
+# new_run WHAT: ./count prints "line N" once the file N exists, and ends when `end` does. These files
+# lie where no rollback changes them. The lines use $job for the command.
+new_run() {
+    what="$job: $1"
+    echo "- $what"
+    fresh
+    printed=0
+    cat >"$work/count" <<END
+#!/bin/sh
+n=1
+until [ ! -e $room/state/\$n ] && [ -e $room/state/end ]; do
+    if [ -e $room/state/\$n ]; then echo "line \$n"; n=\$((n + 1)); else sleep 0.05; fi
+done
+END
+    printf '#!/bin/sh\nmpirun -n 1 ./count\n' >"$work/steps"
+    chmod 755 "$work"/{count,steps}
+}
+
+begin_line() {
+    begin "${as_user[@]}" "job=$job" setsid --wait bash -o pipefail -c "$1"
+}
+
+has_printed() {
+    grep -qsx "line $printed" "$work"/cairn-*/transparent/*/output/rank-000000
+}
+
+print_next() {
+    touch "$room/state/$((printed += 1))"
+    await "line $printed" has_printed
+}
+
+stop_run() {
+    "${as_user[@]}" cairn stop >"$room/said" 2>&1 || show=$room/said give_up "$what: cairn stop"
+}
+
+# leg LINE: the run prints one more line, and is stopped.
+leg() {
+    begin_line "$1"
+    print_next
+    stop_run
+    finish
+}
+
+# last_leg LINE: it prints one more line, and ends.
+last_leg() {
+    touch "$room/state/$((printed += 1))" "$room/state/end"
+    begin_line "$1"
+    finish
+    expect_code 0 "$what: $1"
+}
+
+# expect_lines FILE [FIRST]: it has each line from that one on once, apart from Cairn's messages.
+expect_lines() {
+    diff <(seq -f 'line %g' "${2:-1}" "$printed") <(gzip -dcf "$work/$1" | grep -v '^cairn: ') >"$room/difference" ||
+        show=$room/difference fail "$what: $1 differs after line $printed"
+}
+
+# expect_quiet FILE [FIRST]: the same, without a warning.
+expect_quiet() {
+    expect_lines "$@"
+    expect_no_text "$err" 'cannot tell|tee -a' "$what: $1"
+}
+
+# As subprocess.run does after its timeout, it kills the command, and then tries again.
+cat >"$room/retry.py" <<'END'
+import subprocess, sys
+with subprocess.Popen(sys.argv[2:], stdout=subprocess.PIPE, stderr=subprocess.PIPE) as first:
+    first.stdout.readline()
+    first.kill()
+open(sys.argv[1], "w").close()
+second = subprocess.run(sys.argv[2:], capture_output=True)
+sys.stdout.buffer.write(second.stdout)
+sys.stderr.buffer.write(second.stderr)
+sys.exit(second.returncode)
+END
+
+for job in ./count ./steps 'mpirun -n 1 ./count'; do
+    new_run "a new reader gets all lines, and one that appends gets the new ones"
+    leg 'cairn $job | tee log'
+    leg 'cairn $job 2>&1 | tee log'
+    expect_quiet log
+    leg 'cairn $job | tee -a log'
+    expect_quiet log
+    leg 'cairn $job | gzip >out.gz'
+    expect_quiet out.gz
+    leg 'all=$(cairn $job); echo "$all" >all'
+    expect_quiet all
+    last_leg 'cairn $job | wc -l'
+    [ "$(<"$out")" = "$printed" ] || fail "$what: wc counts $(<"$out") of $printed lines"
+
+    new_run "a caller that has killed the command gets all lines from the next one"
+    touch "$room/state/$((printed += 1))"
+    begin_line "python3 $room/retry.py $room/state/end cairn \$job >all"
+    finish
+    expect_code 0 "$what"
+    expect_quiet all
+
+    new_run "head ends the run, so even a log that has the first line gets it again"
+    begin_line 'cairn $job | head -n 1 >log'
+    print_next
+    while still_lives "$pid"; do touch "$room/state/$((printed += 1))" && nap 0.1; done
+    finish
+    last_leg 'cairn $job | tee -a log'
+    sed -i 1d "$work/log"
+    expect_quiet log
+    expect_dirs 1
+done
+
+job=./count
+new_run "a log that the line has inherited is not taken for the reader's file"
+leg 'cairn $job >>log'
+leg 'exec >>log; cairn $job | wc -l'
+[ "$(tail -n 1 "$work/log")" = 2 ] || show=$work/log fail "$what: wc has not got both lines"
+
+new_run "a file stays exact if a pipe has had all lines in between"
+leg 'cairn $job >>log'
+leg 'cairn $job | cat >all'
+expect_quiet all
+leg 'cairn $job >>log'
+expect_quiet log
+leg 'cairn $job | cat | tee -a log | cat'
+expect_quiet log
+leg 'cairn $job 2>&1 | tee -a new'
+expect_quiet new
+leg 'cairn resume | cat >rest'
+expect_lines rest "$printed"
+
+new_run "a loop into one pipe gives it each line once"
+begin_line 'until cairn $job; do :; done | gzip >out.gz'
+print_next
+stop_run
+print_next
+touch "$room/state/end"
+finish
+expect_quiet out.gz
+
+# sockets.py PATH COMMAND...: the command prints to a server at that path, or to a pair of sockets.
+cat >"$room/sockets.py" <<'END'
+import socket, subprocess, sys
+if sys.argv[1] == "pair":
+    ours, theirs = socket.socketpair()
+else:
+    server, theirs = socket.socket(socket.AF_UNIX), socket.socket(socket.AF_UNIX)
+    server.bind(sys.argv[1])
+    server.listen()
+    theirs.connect(sys.argv[1])
+    ours = server.accept()[0]
+command = subprocess.Popen(sys.argv[2:], stdout=theirs)
+theirs.close()
+sys.stdout.write(ours.makefile().read())
+sys.exit(command.wait())
+END
+
+new_run "where it cannot be told, only the new lines come, with a warning at the start and at the end"
+leg 'cairn $job | gzip >out.gz'
+leg "python3 $room/sockets.py pair cairn \$job >all"
+expect_quiet all
+leg "python3 $room/sockets.py server cairn \$job >rest"
+expect_lines rest "$printed"
+expect_count "$err" "$doubt" 1
+if "${as_user[@]}" unshare --map-root-user --mount mount -t tmpfs tmpfs /run 2>/dev/null; then
+    leg "unshare --map-root-user --mount sh -c 'mount -t tmpfs tmpfs /run && mkdir -p /run/systemd/journal &&
+        exec unshare --map-user=\$0 --map-group=\$1 python3 $room/sockets.py /run/systemd/journal/stdout cairn \$job' \
+        \$(id -u) \$(id -g) >rest"
+    expect_quiet rest "$printed"
+else
+    left_out "no user namespace: the socket of systemd's journal"
+fi
+last_leg 'cairn $job | gzip >>out.gz'
+[ "$(gzip -dc "$work/out.gz")" = "line 1"$'\n'"line $printed" ] || fail "$what: out.gz has got earlier lines"
+expect_count "$err" "$doubt" 2
+cp "$(sed -n 's/.*all lines are in //p' "$err" | tail -n 1)" "$work/named"
+expect_lines named
+
+new_run "after head, the snapshots stay for cairn resume"
+leg 'cairn $job | cat'
+begin_line 'cairn $job | head -n 1'
+while still_lives "$pid"; do touch "$room/state/$((printed += 1))" && nap 0.1; done
+finish
+typed "cairn --dir cairn-count $job"
+expect_code 2 "$what, with --dir"
+expect_text "$err" 'the reader of its output has left.*cairn resume' "$what, with --dir"
+last_leg 'cairn $job | cat >all'
+expect_lines all
+expect_text "$err" 'the reader of its output has left and is kept; this is a new run' "$what"
+typed 'cairn resume cairn-count >all'
+expect_code 0 "$what"
+expect_lines all
+
+expect_none_left "the end"
+report
