@@ -1,6 +1,7 @@
 #include "command/client/run_status.h"
 
 #include "command/client/snapshot_time.h"
+#include "command/start/facts.h"
 #include "foundation/base/duration.h"
 #include "foundation/base/fail.h"
 #include "foundation/base/parse.h"
@@ -402,7 +403,8 @@ static void conclude(cairn_run_status *s, bool is_held)
         add_note(s, "there is no run.json: no job was launched here, or the file has been removed");
     }
     s->phase = is_held ? s->phase : RUN_PHASE_NONE;
-    s->is_resumable = s->record != NULL && (s->state == RUN_STOPPED || s->state == RUN_FAILED);
+    s->is_resumable = s->record != NULL && (s->state == RUN_STOPPED || s->state == RUN_FAILED) &&
+                      cairn_run_why_futile(cairn_run_facts_of(s->dir, s->record)) == NULL;
 }
 
 cairn_status cairn_run_status_read(const char *dir, unsigned flags, cairn_run_status *status, cairn_error *error)

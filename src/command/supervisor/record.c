@@ -1,5 +1,6 @@
 #include "command/supervisor/record.h"
 
+#include "command/start/facts.h"
 #include "command/supervisor/input_files/review.h"
 #include "command/supervisor/monitor/processes.h"
 #include "command/supervisor/output/duplicate.h"
@@ -9,6 +10,7 @@
 #include "command/supervisor/restart/earlier.h"
 #include "command/supervisor/restart/origin.h"
 #include "foundation/base/array.h"
+#include "foundation/base/invariant.h"
 #include "foundation/base/text.h"
 #include "foundation/os/durable.h"
 #include "foundation/os/time.h"
@@ -140,23 +142,6 @@ static cairn_status replace_record(cairn_run *run, const cairn_identity *identit
     return cairn_identity_enter(identity, run->record, false, run->options, run->console, error);
 }
 
-/* Whether a transparent run was stopped or killed, so that its program has not cleaned up. */
-static bool was_interrupted(const cairn_run *run)
-{
-    cairn_run_events events = {0};
-
-    if (run->record == NULL || run->record->finished || run->record->transparent == 0) {
-        return false;
-    }
-    (void)cairn_run_events_read(run->options->dir, run->record->run, &events, NULL);
-    const cairn_run_event *const end = cairn_run_events_last(&events, RUN_EVENT_END);
-    const bool has_failed =
-        end != NULL && end->state == RUN_FAILED && end > cairn_run_events_last(&events, RUN_EVENT_START);
-
-    cairn_run_events_free(&events);
-    return !has_failed;
-}
-
 /* These may have come since an earlier run. */
 static void keep_others(const cairn_run *run)
 {
@@ -179,11 +164,14 @@ static void keep_others(const cairn_run *run)
     }
 }
 
-static cairn_status begin(cairn_run *run, const cairn_identity *identity, cairn_error *error)
+static cairn_status begin(cairn_run *run, const cairn_identity *identity, cairn_run_facts earlier, cairn_error *error)
 {
     const cairn_run_options *const options = run->options;
-    const bool follows_finished = run->record != NULL && run->record->finished && !options->start_over;
-    const bool interrupts = options->start_over && was_interrupted(run) && !cairn_requeued_is_pending(options->dir);
+    const bool follows_finished = earlier.is_finished && !options->start_over;
+    /* A program that was stopped or killed has not cleaned up. */
+    const bool was_interrupted =
+        run->record != NULL && run->record->transparent > 0 && !earlier.is_finished && !earlier.has_failed;
+    const bool interrupts = options->start_over && was_interrupted && !cairn_requeued_is_pending(options->dir);
     uint64_t own = 0;
 
     if (!options->kind.is_step && !options->has_changed_mode &&
@@ -234,11 +222,10 @@ static cairn_status begin(cairn_run *run, const cairn_identity *identity, cairn_
 
 /* ---------------------------------------------------------------- an existing run */
 
-/* Besides snapshots in DIR there may be some on the hosts, or the program's own restart files. */
-static cairn_status enter_identity(cairn_run *run, const cairn_identity *identity, bool has_snapshot,
+static cairn_status enter_identity(cairn_run *run, const cairn_identity *identity, bool has_snapshots,
                                    cairn_error *error)
 {
-    run->has_state = has_snapshot || run->record->local != NULL || cairn_run_uses_resume_arguments(run);
+    run->has_state = has_snapshots || cairn_run_uses_resume_arguments(run);
     const cairn_status status =
         run->has_state && !identity->is_relaunch
             ? cairn_inputs_review(identity, run->record, run->options, false, run->console, error)
@@ -279,180 +266,204 @@ static void announce_resume(const cairn_run *run, cairn_restart_point point)
     diversion->is_on = was_on;
 }
 
-/* The journal is removed when a program fails without a snapshot (transparent.c). */
-static bool has_nothing_to_undo(const cairn_run *run)
+static cairn_status resume(cairn_run *run, const cairn_identity *identity, cairn_run_facts facts, cairn_error *error)
 {
-    char journal[CAIRN_PATH_BYTES];
+    const cairn_restart_point point = cairn_restart_point_of(run->options->dir, run->record->run);
 
-    (void)cairn_rundir_of_run(journal, run->options->dir, run->record->run, RUNDIR_JOURNAL, NULL);
-    return run->record->launches == 0 || access(journal, F_OK) != 0;
-}
-
-static cairn_status resume(cairn_run *run, const cairn_identity *identity, cairn_error *error)
-{
-    const char *const dir = run->options->dir;
-    const cairn_restart_point point = cairn_restart_point_of(dir, run->record->run);
-
-    /* The user may have corrected a host file, so that the launcher now starts other ranks. */
-    if (run->options->kind.is_launcher && !point.may_exist && run->record->local == NULL && has_nothing_to_undo(run)) {
-        return begin(run, identity, error);
-    }
-    if (!cairn_identity_same_arguments(identity, run->record)) {
-        if (point.may_exist) {
-            cairn_identity_print_other(run->record, dir, "holds an unfinished run", run->console);
-            return cairn_fail(error, CAIRN_E_STATE,
-                              "use another --dir, discard that run with --start-over, or resume it with: %s",
-                              run->options->resume_command);
-        }
-        cairn_console_print(run->console, CAIRN_NOTE,
-                            "%s holds an unfinished run with different arguments and no snapshot; a new run starts",
-                            dir);
-        return begin(run, identity, error);
-    }
-    if (cairn_identity_check_mode(run->record, run->options, error) != CAIRN_OK) {
-        if (point.may_exist || run->record->local != NULL) {
-            return CAIRN_E_STATE;
-        }
-        cairn_console_print(run->console, CAIRN_NOTE,
-                            "%s holds an unfinished run with different options and no snapshot; a new run starts", dir);
-        return begin(run, identity, error);
-    }
-    /* From the beginning, a branch would compute something else. */
-    if (run->record->from != NULL && !point.may_exist && run->record->local == NULL) {
-        return run->options->from != NULL ? begin(run, identity, error)
-                                          : cairn_fail(error, CAIRN_E_CORRUPT,
-                                                       "the run in %.200s began with a snapshot of %.200s, and has "
-                                                       "none left: begin it again with --from, or from "
-                                                       "the beginning with --start-over",
-                                                       dir, run->record->from);
-    }
     run->newest_snapshot = point.snapshot;
-    run->has_started = run->record->launches > 0;
-    const cairn_status status = enter_identity(run, identity, point.may_exist, error);
-    if (status == CAIRN_OK) {
-        cairn_clock_find_stop(run, point);
-        announce_resume(run, point);
+    run->has_started = facts.has_launched;
+    if (enter_identity(run, identity, cairn_run_has_snapshots(facts), error) != CAIRN_OK) {
+        return error->status;
     }
-    return status;
-}
-
-/* A batch job repeats its command with --from PATH, which must then resume the run that it began. */
-static cairn_status resume_branch(cairn_run *run, const cairn_identity *identity, cairn_error *error)
-{
-    const cairn_run_record *const record = run->record;
-
-    if (cairn_branch_is_origin(run) && cairn_identity_same_arguments(identity, record)) {
-        return resume(run, identity, error);
-    }
-    const cairn_restart_point point = cairn_restart_point_of(run->options->dir, record->run);
-    const bool has_only_origin = record->from != NULL && point.snapshot == record->from_snapshot;
-
-    if (record->local == NULL && (!point.may_exist || has_only_origin)) {
-        return begin(run, identity, error);
-    }
-    return cairn_fail(error, CAIRN_E_STATE,
-                      "--from: %s holds an unfinished run %s: use another --dir, or discard that run with --start-over",
-                      run->options->dir,
-                      cairn_branch_is_origin(run) ? "with different arguments"
-                                                  : "that did not begin with this snapshot");
+    cairn_clock_find_stop(run, point);
+    announce_resume(run, point);
+    return CAIRN_OK;
 }
 
 static cairn_status go_back(cairn_run *run, const cairn_identity *identity, cairn_error *error)
 {
+    run->has_started = run->record->launches > 0;
+    return enter_identity(run, identity, true, error) == CAIRN_OK ? cairn_back_on_request(run, error) : error->status;
+}
+
+/* ---------------------------------------------------------------- the decision */
+
+/* Returns when the record was last written, or 0. */
+static time_t time_of_record(const char *dir)
+{
+    char path[CAIRN_PATH_BYTES];
+    struct stat file;
+
+    return cairn_rundir_path(path, dir, RUNDIR_RECORD, NULL) == CAIRN_OK && stat(path, &file) == 0 ? file.st_mtime : 0;
+}
+
+static cairn_start_wish wish_of(const cairn_run *run, const cairn_identity *identity)
+{
+    const cairn_run_options *const options = run->options;
+    cairn_start_wish wish = {
+        .is_launcher = options->kind.is_launcher,
+        .start_over = options->start_over,
+        .goes_back = options->back_to > 0,
+        .has_origin = options->from != NULL,
+        .extends = options->from_finished ||
+                   (options->from != NULL && cairn_is_same_directory(cairn_source_of(options->from).dir, options->dir)),
+    };
+
+    if (run->record == NULL) {
+        return wish;
+    }
+    wish.goes_back = cairn_back_is_requested(run);
+    wish.has_same_arguments = cairn_identity_same_arguments(identity, run->record);
+    wish.has_same_mode = cairn_identity_check_mode(run->record, options, NULL) == CAIRN_OK;
+    wish.has_same_origin = wish.has_origin && cairn_branch_is_origin(run);
+    const bool is_same_run = wish.has_same_arguments && wish.has_same_origin == wish.has_origin &&
+                             cairn_identity_input_difference(identity, run->record) == NULL;
+
+    wish.is_done = options->keeps_finished || (options->unless_done >= 0 && is_same_run &&
+                                               (double)time_of_record(options->dir) >= options->unless_done);
+    return wish;
+}
+
+static cairn_status refuse_arguments(const cairn_run *run, cairn_start_wish wish, cairn_error *error)
+{
     const cairn_run_options *const options = run->options;
     char path[CAIRN_PATH_BYTES];
 
-    if (!cairn_identity_same_arguments(identity, run->record)) {
+    if (wish.goes_back) {
         return cairn_fail(error, CAIRN_E_STATE,
                           "--from %llu goes back in a run with different arguments; to begin a new run with these: "
                           "--from %.300s",
                           (unsigned long long)options->back_to,
                           cairn_store_snapshot_path(path, options->dir, options->back_to));
     }
-    cairn_status status = cairn_identity_check_mode(run->record, options, error);
-    run->has_started = run->record->launches > 0;
-    status = status == CAIRN_OK ? enter_identity(run, identity, true, error) : status;
-    return status == CAIRN_OK ? cairn_back_on_request(run, error) : status;
+    cairn_identity_print_other(run->record, options->dir, "holds an unfinished run", run->console);
+    return cairn_fail(error, CAIRN_E_STATE,
+                      "use another --dir, discard that run with --start-over, or resume it with: %s",
+                      options->resume_command);
 }
 
-/* Whether this very run has been finished since the time of --unless-done. Prints it if so. */
-static bool is_done_already(const cairn_run *run, const cairn_identity *identity, const char *previous_holder)
+/* `cause` says why there is no record. */
+static cairn_status refuse_record(const char *dir, const cairn_error *cause, cairn_error *error)
+{
+    char path[CAIRN_PATH_BYTES];
+
+    if (cause->status == CAIRN_E_CORRUPT) {
+        return cairn_fail(error, CAIRN_E_CORRUPT,
+                          "%.400s: restore an intact copy, or start a new run with --start-over", cause->text);
+    }
+    (void)cairn_rundir_path(path, dir, RUNDIR_RECORD, NULL);
+    return cairn_fail(error, CAIRN_E_CORRUPT,
+                      "%s is missing, but there are committed snapshots: restore it, or start a new run with "
+                      "--start-over",
+                      path);
+}
+
+static cairn_status refuse(const cairn_run *run, cairn_start_wish wish, cairn_start_reason reason, cairn_error *error)
 {
     const cairn_run_options *const options = run->options;
-    char path[CAIRN_PATH_BYTES];
-    char when[CAIRN_TIMESTAMP_BYTES];
-    struct stat file;
-    const bool is_same_run = cairn_identity_same_arguments(identity, run->record) &&
-                             cairn_identity_input_difference(identity, run->record) == NULL &&
-                             (options->from == NULL || cairn_branch_is_origin(run));
 
-    if (!run->record->finished || options->start_over ||
-        (!options->keeps_finished && (options->unless_done < 0 || !is_same_run)) ||
-        cairn_rundir_path(path, options->dir, RUNDIR_RECORD, NULL) != CAIRN_OK || stat(path, &file) != 0 ||
-        (!options->keeps_finished && (double)file.st_mtime < options->unless_done)) {
-        return false;
+    switch (reason) {
+    case CAIRN_START_NO_RUN:
+        return cairn_fail(error, CAIRN_E_STATE, "--from %llu: %s holds no run to go back in",
+                          (unsigned long long)options->back_to, options->dir);
+    case CAIRN_START_OTHER_ARGUMENTS:
+        return refuse_arguments(run, wish, error);
+    case CAIRN_START_OTHER_MODE:
+        return cairn_identity_check_mode(run->record, options, error);
+    case CAIRN_START_OTHER_ORIGIN:
+        return cairn_fail(
+            error, CAIRN_E_STATE,
+            "--from: %s holds an unfinished run %s: use another --dir, or discard that run with --start-over",
+            options->dir, wish.has_same_origin ? "with different arguments" : "that did not begin with this snapshot");
+    case CAIRN_START_LOST_ORIGIN:
+        return cairn_fail(error, CAIRN_E_CORRUPT,
+                          "the run in %.200s began with a snapshot of %.200s, and has none left: begin it again with "
+                          "--from, or from the beginning with --start-over",
+                          options->dir, run->record->from);
+    case CAIRN_START_KEPT_SNAPSHOT:
+        return cairn_fail(error, CAIRN_E_STATE,
+                          "the run in %s has a kept snapshot, to which it could not go back after a new run there: use "
+                          "another --dir, release the snapshot with `cairn keep --release`, or add --start-over",
+                          options->dir);
+    default:
+        cairn_broken("no refusal has the reason %d", (int)reason);
     }
-    cairn_console_print(run->console, CAIRN_NOTE,
-                        "the run in %s was finished at %s by %s, whose output has the answer: not started again",
-                        options->dir, cairn_timestamp(when, file.st_mtime),
-                        previous_holder[0] != '\0' ? previous_holder : "another `cairn run`");
-    return true;
+}
+
+/* Reads the record, if there is one, and ends what a killed supervisor may have left unfinished. */
+static cairn_status gather(cairn_run *run, cairn_run_facts *facts, cairn_error *cause, cairn_error *error)
+{
+    const char *const dir = run->options->dir;
+
+    switch (cairn_run_record_read(dir, &run->record, cause)) {
+    case CAIRN_OK:
+        break;
+    case CAIRN_E_NOT_FOUND:
+        facts->record = cairn_store_has_committed(dir) ? CAIRN_RECORD_LOST : CAIRN_RECORD_NONE;
+        return CAIRN_OK;
+    case CAIRN_E_CORRUPT:
+        facts->record = CAIRN_RECORD_DAMAGED;
+        return CAIRN_OK;
+    default:
+        return cairn_fail(error, cause->status, "%s", cause->text);
+    }
+    cairn_processes_kill((cairn_run_key){run->record->run, dir});
+    if (cairn_store_settle(dir, &run->record->back, error) != CAIRN_OK) {
+        return error->status;
+    }
+    *facts = cairn_run_facts_of(dir, run->record);
+    return CAIRN_OK;
 }
 
 cairn_status cairn_run_resume_or_begin(cairn_run *run, const cairn_identity *identity, const char *previous_holder,
                                        cairn_error *error)
 {
-    const cairn_run_options *const options = run->options;
-    char path[CAIRN_PATH_BYTES];
+    const char *const dir = run->options->dir;
+    char when[CAIRN_TIMESTAMP_BYTES];
+    cairn_run_facts facts = {0};
     cairn_error cause;
-    const cairn_status status = cairn_run_record_read(options->dir, &run->record, &cause);
 
-    if (status == CAIRN_E_NOT_FOUND && !options->start_over && cairn_store_has_committed(options->dir)) {
-        (void)cairn_rundir_path(path, options->dir, RUNDIR_RECORD, NULL);
-        return cairn_fail(error, CAIRN_E_CORRUPT,
-                          "%s is missing, but there are committed snapshots: restore it, or start a new run with "
-                          "--start-over",
-                          path);
+    if (gather(run, &facts, &cause, error) != CAIRN_OK) {
+        return error->status;
     }
-    if (status == CAIRN_E_NOT_FOUND && options->back_to > 0) {
-        return cairn_fail(error, CAIRN_E_STATE, "--from %llu: %s holds no run to go back in",
-                          (unsigned long long)options->back_to, options->dir);
-    }
-    if (status == CAIRN_E_NOT_FOUND || (status == CAIRN_E_CORRUPT && options->start_over)) {
-        return begin(run, identity, error);
-    }
-    if (status != CAIRN_OK) {
-        return cairn_fail(error, status, "%.400s%s", cause.text,
-                          status == CAIRN_E_CORRUPT ? ": restore an intact copy, or start a new run with --start-over"
-                                                    : "");
-    }
-    /* A supervisor that was killed may have left some. */
-    cairn_processes_kill((cairn_run_key){run->record->run, run->options->dir});
-    /* This comes first, since the note may go to the emptied file. */
-    const cairn_status loss = cairn_duplicate_check_loss(options->dir, run->record->run, &cause);
+    /* This precedes any note, which may go to the emptied file. */
+    const cairn_status loss = run->record != NULL ? cairn_duplicate_check_loss(dir, run->record->run, error) : CAIRN_OK;
+    const cairn_start_wish wish = wish_of(run, identity);
+    const cairn_start start = cairn_start_decide(facts, wish);
 
-    if (is_done_already(run, identity, previous_holder)) {
-        return loss == CAIRN_OK ? CAIRN_OK : cairn_fail(error, loss, "%s", cause.text);
-    }
-    const cairn_status settled = cairn_store_settle(options->dir, &run->record->back, error);
-    if (settled != CAIRN_OK) {
-        return settled;
-    }
-    if (cairn_back_is_requested(run)) {
+    switch (start.action) {
+    case CAIRN_START_RESUME:
+        return resume(run, identity, facts, error);
+    case CAIRN_START_GO_BACK:
         return go_back(run, identity, error);
+    case CAIRN_START_NOTHING:
+        cairn_console_print(run->console, CAIRN_NOTE,
+                            "the run in %s was finished at %s by %s, whose output has the answer: not started again",
+                            dir, cairn_timestamp(when, time_of_record(dir)),
+                            previous_holder[0] != '\0' ? previous_holder : "another `cairn run`");
+        return loss;
+    case CAIRN_START_REFUSE:
+        return start.reason == CAIRN_START_BAD_RECORD ? refuse_record(dir, &cause, error)
+                                                      : refuse(run, wish, start.reason, error);
+    case CAIRN_START_BEGIN:
+        break;
     }
-    if (run->record->finished || options->start_over) {
-        return begin(run, identity, error);
+    if (start.reason != CAIRN_START_AS_EXPECTED) {
+        cairn_console_print(run->console, CAIRN_NOTE,
+                            "%s holds an unfinished run with different %s and no snapshot; a new run starts", dir,
+                            start.reason == CAIRN_START_OTHER_MODE ? "options" : "arguments");
     }
-    return options->from != NULL ? resume_branch(run, identity, error) : resume(run, identity, error);
+    return begin(run, identity, facts, error);
 }
+
+/* ---------------------------------------------------------------- the launches */
 
 cairn_status cairn_run_recheck(cairn_run *run, const cairn_identity *identity, cairn_error *error)
 {
     /* The snapshots are listed only if it matters, because that would delay every relaunch. */
-    const bool has_snapshot =
-        run->newest_snapshot > 0 || (cairn_identity_input_difference(identity, run->record) != NULL &&
-                                     cairn_restart_point_of(run->options->dir, run->record->run).may_exist);
+    const bool has_snapshot = run->newest_snapshot > 0 || run->record->local != NULL ||
+                              (cairn_identity_input_difference(identity, run->record) != NULL &&
+                               cairn_run_has_snapshots(cairn_run_facts_of(run->options->dir, run->record)));
     cairn_identity again = *identity;
 
     again.is_relaunch = true;

@@ -3,8 +3,8 @@
 #ifndef CAIRN_SUPERVISOR_RECORD_H
 #define CAIRN_SUPERVISOR_RECORD_H
 
+#include "command/start/point.h"
 #include "command/supervisor/identity.h"
-#include "command/supervisor/restart/point.h"
 #include "foundation/rundir/paths.h"
 
 /* The run as it was before --from N. */

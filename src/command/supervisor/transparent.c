@@ -1,5 +1,6 @@
 #include "command/supervisor/transparent.h"
 
+#include "command/start/facts.h"
 #include "command/supervisor/output/file.h"
 #include "command/supervisor/restart/files.h"
 #include "foundation/base/array.h"
@@ -42,7 +43,7 @@ bool cairn_transparent_resumes(const cairn_run_options *options)
     const bool resumes = !options->start_over && cairn_run_record_read(options->dir, &record, NULL) == CAIRN_OK &&
                          !record->finished && record->transparent > 0 &&
                          cairn_identity_same_arguments(&identity, record) &&
-                         cairn_restart_point_of(options->dir, record->run).may_exist;
+                         cairn_run_facts_of(options->dir, record).may_have_snapshot;
 
     cairn_run_record_free(record);
     return resumes;
@@ -154,7 +155,7 @@ cairn_status cairn_undo_files_check_absent(const cairn_run *run, cairn_error *er
     if (access(path_of(path, run, RUNDIR_OUTPUT), F_OK) != 0) {
         return CAIRN_OK;
     }
-    if (run->record->local != NULL || cairn_restart_point_of(run->options->dir, run->record->run).may_exist) {
+    if (cairn_run_has_snapshots(cairn_run_facts_of(run->options->dir, run->record))) {
         return cairn_fail(error, CAIRN_E_STATE,
                           "%s holds a run that was started with --undo-files: resume it in the same way, use another "
                           "--dir, or discard it with --start-over",
@@ -318,11 +319,12 @@ void cairn_transparent_finish(const cairn_run *run, cairn_job_output *output)
 void cairn_transparent_fail(const cairn_run *run, cairn_job_output *output)
 {
     const cairn_restart_point point = cairn_restart_point_of(run->options->dir, run->record->run);
+    const cairn_run_facts facts = cairn_run_facts_of(run->options->dir, run->record);
+    const bool has_nothing_to_resume = !cairn_run_has_snapshots(facts);
     char path[CAIRN_PATH_BYTES];
-    const bool has_nothing_to_resume = !point.may_exist && run->record->local == NULL;
 
     cairn_output_allow_repeats(output, has_nothing_to_resume);
-    if (point.snapshot > 0 && !run->options->quiet) {
+    if (point.snapshot > 0 && cairn_run_why_futile(facts) == NULL && !run->options->quiet) {
         cairn_console_print(run->console, CAIRN_NOTE,
                             "to resume from snapshot %llu: %s (--start-over begins a new run)",
                             (unsigned long long)point.snapshot, run->options->resume_command);

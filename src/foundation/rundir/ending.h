@@ -28,6 +28,8 @@ typedef struct cairn_ending {
 
 /* The text of an ending has these words if the program has crashed, and has not exited. */
 #define CAIRN_ENDING_CRASHED "at the same place as before the rollback"
+/* And these if the whole job has reached its launcher's timeout. */
+#define CAIRN_ENDING_OVERDUE ", which a resume does not extend"
 
 cairn_status cairn_ending_clear(const char *dir, cairn_error *error);
 /* Keeps an ending that this launch has already. Of simultaneous ones, any one stays. */

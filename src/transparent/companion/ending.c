@@ -71,7 +71,8 @@ void ending_write(const companion *c)
 /* Waits until all ranks are ending. The reason may be that Cairn has taken a job script for a
  * rank's program, or the reverse. If no snapshot has to be kept, the ranks then roll the files
  * back, so that the supervisor can start the command again in the other mode. They also do so
- * if one needs its own MPI (native.h). */
+ * if one needs its own MPI (native.h), or has been kept from a stopped run's file: the user has
+ * probably meant to resume that run, and this one may have appended to others of its files. */
 static cairn_status await_others(companion *c)
 {
     char path[CAIRN_PATH_BYTES];
@@ -79,10 +80,11 @@ static cairn_status await_others(companion *c)
     cairn_error error;
 
     cairn_snapshot_get_stats(c->process, &stats);
-    enum { HAS_WRONG_MODE, HAS_SNAPSHOT, NEEDS_OWN_MPI, HAS_LOST_DIR, FLAGS };
+    enum { IS_MISTAKE, HAS_SNAPSHOT, NEEDS_OWN_MPI, HAS_LOST_DIR, FLAGS };
     const bool may_discard =
         c->is_script && native_keeps_start(c) && !cairn_store_has_kept(c->process->dir, c->process->run);
-    uint64_t any[FLAGS] = {[HAS_WRONG_MODE] = c->program.is_script_after_all,
+    const bool has_conflict = !c->is_step && cairn_inputs_have_conflict(c->inputs);
+    uint64_t any[FLAGS] = {[IS_MISTAKE] = c->program.is_script_after_all || has_conflict,
                            [HAS_SNAPSHOT] = (c->snapshot > 0 || stats.attempts > 0) && !may_discard,
                            [NEEDS_OWN_MPI] = c->program.needs_own_mpi ? c->count - c->rank : 0,
                            [HAS_LOST_DIR] = cairn_detour_check(NULL)};
@@ -98,7 +100,7 @@ static cairn_status await_others(companion *c)
     if (status == CAIRN_OK && any[NEEDS_OWN_MPI] != 0 && c->has_task) {
         return native_fall_back(c, c->count - (uint32_t)any[NEEDS_OWN_MPI]);
     }
-    if (status != CAIRN_OK || any[HAS_WRONG_MODE] == 0 || any[HAS_SNAPSHOT] != 0 ||
+    if (status != CAIRN_OK || any[IS_MISTAKE] == 0 || any[HAS_SNAPSHOT] != 0 ||
         cairn_journal_undo(c->journal, (cairn_journal_position){0}, &error) != CAIRN_OK) {
         return status;
     }
@@ -130,8 +132,8 @@ cairn_status ending_confirm(companion *c)
     }
     /* Status 0 and the result of a step (one call of mpirun in a job script) are final, so all
      * output must be stored first. */
-    const bool writes_late =
-        p->recover || c->exit_status == 0 || c->is_step || c->program.is_script_after_all || c->program.needs_own_mpi;
+    const bool writes_late = p->recover || c->exit_status == 0 || c->is_step || c->program.is_script_after_all ||
+                             c->program.needs_own_mpi || cairn_inputs_have_conflict(c->inputs);
 
     if (!writes_late) {
         ending_write(c);

@@ -4,6 +4,7 @@
 #include "foundation/base/fail.h"
 #include "foundation/base/text.h"
 #include "foundation/os/host/filesystem.h"
+#include "foundation/os/notify.h"
 #include "foundation/os/thread.h"
 #include "foundation/os/time.h"
 #include "foundation/rundir/disks.h"
@@ -38,6 +39,8 @@ struct cairn_inputs {
     cairn_input_list earlier; /* read during a restore, if it needs them */
     bool has_earlier;
     cairn_input_list foreign; /* RUNDIR_FOREIGN_NOTES, sorted by name */
+    bool guards_foreign;      /* the program may not overwrite those files */
+    atomic_bool has_conflict; /* it has tried to */
 
     pthread_t thread;
     atomic_bool is_ending;
@@ -113,36 +116,51 @@ static void read_foreign(cairn_inputs *inputs)
     (void)cairn_input_list_add_file(list, path, NULL);
     if (list->count > 0) {
         qsort(list->items, list->count, sizeof *list->items, cairn_input_note_order);
+        inputs->guards_foreign = list->items[0].kind == CAIRN_NOTED_CONTESTED;
     }
 }
 
-cairn_status cairn_inputs_check_write(const cairn_inputs *inputs, const char *path, cairn_error *error)
+/* Returns the row of a stopped run that has written this file, or NULL. */
+static const cairn_input_note *find_foreign(const cairn_inputs *inputs, const char *path)
 {
     const cairn_input_list *const list = &inputs->foreign;
     char buffer[CAIRN_PATH_BYTES];
     cairn_run_record *record = NULL;
 
     if (list->count == 0) {
-        return CAIRN_OK;
+        return NULL;
     }
     const cairn_manifest_rows rows = cairn_manifest_find(list, cairn_input_name_of(&inputs->notes, path, buffer));
     const cairn_input_note *const note = rows.begin;
 
     if (note == rows.end) {
-        return CAIRN_OK;
+        return NULL;
     }
     /* The other run may have finished or been removed since this one began. */
     (void)cairn_path_join(buffer, inputs->notes.workdir, note->target);
     const bool is_needed = cairn_run_record_read(buffer, &record, NULL) == CAIRN_OK && !record->finished;
 
     cairn_run_record_free(record);
-    if (!is_needed) {
+    return is_needed ? note : NULL;
+}
+
+cairn_status cairn_inputs_check_write(cairn_inputs *inputs, const char *path, cairn_error *error)
+{
+    const cairn_input_note *const note = inputs->guards_foreign ? find_foreign(inputs, path) : NULL;
+
+    if (note == NULL) {
         return CAIRN_OK;
     }
+    inputs->has_conflict = true;
     return cairn_fail(error, CAIRN_E_ACCESS,
                       "%s belongs to the stopped run in %s. Resume that run, remove it with `cairn rm`, or add "
                       "--force to overwrite its files",
                       note->name, note->target);
+}
+
+bool cairn_inputs_have_conflict(const cairn_inputs *inputs)
+{
+    return inputs->has_conflict;
 }
 
 /* A file that exists may have a note as an input, so this one must be stored before the change. If
@@ -170,11 +188,20 @@ void cairn_inputs_note_append(cairn_inputs *inputs, const char *path)
     const char *const name = cairn_input_name_of(&inputs->notes, path, buffer);
 
     (void)pthread_mutex_lock(&inputs->lock);
-    if (!contains(&inputs->appended, name, strlen(name)) && !cairn_input_is_in_dir(&inputs->notes, path)) {
+    const bool is_first =
+        !contains(&inputs->appended, name, strlen(name)) && !cairn_input_is_in_dir(&inputs->notes, path);
+
+    if (is_first) {
         insert(&inputs->appended, name);
         cairn_input_notes_add(&inputs->notes, &(cairn_input_note){.kind = CAIRN_NOTED_APPENDED, .name = name});
     }
     (void)pthread_mutex_unlock(&inputs->lock);
+    const cairn_input_note *const foreign = is_first ? find_foreign(inputs, path) : NULL;
+
+    if (foreign != NULL) {
+        cairn_notify(CAIRN_WARNING, "this run appends to %s, which the stopped run in %s has written too", name,
+                     foreign->target);
+    }
 }
 
 /* The caller holds `lock`. */

@@ -28,7 +28,9 @@ void cairn_inputs_note_append(cairn_inputs *inputs, const char *path);
 void cairn_inputs_note_mode(cairn_inputs *inputs, const char *path);
 void cairn_inputs_note_inode(cairn_inputs *inputs, uint64_t inode);
 /* Fails if a stopped run beside this one has written the file, and still needs it. */
-cairn_status cairn_inputs_check_write(const cairn_inputs *inputs, const char *path, cairn_error *error);
+cairn_status cairn_inputs_check_write(cairn_inputs *inputs, const char *path, cairn_error *error);
+/* Whether that has failed. */
+bool cairn_inputs_have_conflict(const cairn_inputs *inputs);
 /* The program is about to open this absolute path for reading. The journal of a script or a step
  * sees that also in a program without an agent. */
 void cairn_inputs_note_read(cairn_inputs *inputs, const char *path);

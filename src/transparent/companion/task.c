@@ -136,7 +136,7 @@ bool task_is_overdue(const companion *c, cairn_ending *ending)
     }
     *ending = (cairn_ending){.status = (int)status, .is_own = true};
     (void)snprintf(ending->text, sizeof ending->text, "the %s has reached its time limit of %u s%s",
-                   c->is_step ? "step" : "job", seconds, c->is_step ? "" : ", which a resume does not extend");
+                   c->is_step ? "step" : "job", seconds, c->is_step ? "" : CAIRN_ENDING_OVERDUE);
     return true;
 }
 

@@ -105,6 +105,73 @@ typed "$stages" SLURM_JOB_ID=4711 SLURM_RESTART_COUNT=1
 [ "$(xargs <"$work/data")" = "a b c" ] || fail "$what: the requeued job has left $(xargs <"$work/data")"
 has_committed "$work/cairn-stage" || fail "$what: the stopped run is discarded"
 
+section "another spelling of the program and of a file"
+: >"$work/in"
+for line in 'cairn sh sim 1 --in=in' 'cairn mpirun -n 1 sh sim 1 --in=in' 'cairn --dir cairn-sim sh sim 1 --in=in'; do
+    stopped 1 "$line"
+    typed "${line% sh *} \$(command -v sh) ../${work##*/}/sim 1 --in=$work/in"
+    expect_case 1 "$out" 1
+    rm "$work/starts-1"
+done
+stopped 1 'cairn sh sim 1'
+stopped 2 'cairn sh sim 2 in' # its DIR has a hash of these words
+typed 'cairn sh ./sim 2 ./in'
+expect_case 2 "$out" 1
+typed 'mkdir other; ln -s ../sim other/sim; cairn sh other/sim 1'
+expect_case 1 "$out" 2
+
+section "an environment that is activated in between"
+activate='export CONDA_PREFIX=/opt/plot CC=gcc'
+stopped 1 'cairn ./sim 1'
+typed "$activate; cairn ./sim 1"
+expect_code 2 "$what"
+expect_text "$err" 'activated environment ..CONDA_PREFIX.*another --dir.*cairn resume cairn-sim' "$what"
+for answer in q n; do
+    typed "$activate; echo $answer | script -qec 'cairn ./sim 1' /dev/null"
+    expect_text "$out" 'Resume it, start a new run beside it, or quit' "$what"
+    expect_code "$([ $answer = q ] && echo 2 || echo 0)" "$what, and $answer"
+done
+expect_count "$work/starts-1" . 2
+expect_text "$out" 'appends to starts-1, which the stopped run in cairn-sim has written' "$what, and n"
+typed "$activate; echo r | script -qec 'cairn ./sim 1' /dev/null"
+expect_text "$out" 'result 1' "$what, and r"
+expect_text "$out" 'starts-1 has grown; what another run has written to it stays' "$what, and r"
+expect_count "$work/starts-1" . 2
+
+section "a run that is ended for a conflict takes its appends back"
+echo 'echo "row $1" >>table; echo "$1" >last; ./sim "$1"' >"$work/job"
+stopped 1 'cairn sh job 1'
+typed 'cairn sh job 2'
+expect_code 73 "$what"
+expect_count "$work/table" . 1
+typed 'cairn --dir own sh job 2'
+expect_code 0 "$what: --dir"
+expect_text "$err" 'appends to table, which the stopped run in cairn-job' "$what: --dir"
+
+section "a kept snapshot outlasts the next run"
+stopped 1 'cairn ./sim 1'
+typed 'cairn keep && cairn ./sim 1 && cairn ./sim 2'
+expect_text "$err" 'cairn-sim has a kept snapshot; this is a new run in cairn-sim-' "$what"
+typed 'cairn --dir cairn-sim ./sim 2'
+expect_code 2 "$what: --dir"
+expect_text "$err" 'has a kept snapshot.*--start-over' "$what: --dir"
+typed 'cairn resume --from 1 cairn-sim'
+expect_code 0 "$what: going back"
+expect_count "$work/starts-1" . 1
+
+section "a resume is advised only if it can help"
+typed 'cairn mpirun --no-such-option -n 1 ./sim 1'
+expect_dirs 0
+typed 'cairn false; cairn status cairn-false'
+expect_no_text "$out" 'cairn resume' "$what: a failure without a snapshot"
+stopped 1 'cairn mpirun --timeout 5 -n 1 ./sim 1'
+typed 'cairn status cairn-sim'
+expect_text "$out" 'cairn resume' "$what: a stop"
+typed 'ln -s held hold-1; cairn resume cairn-sim; cairn status cairn-sim; cairn verify cairn-sim'
+expect_text "$out" 'a resume cannot help: .* time limit' "$what"
+expect_no_text "$out" 'to resume' "$what: the launcher's timeout"
+expect_no_text "$err" 'to resume' "$what: the launcher's timeout"
+
 section "a requeued script whose first stage had finished"
 printf '%s\n' 'export SCRATCH=$TMPDIR/x' 'cairn ./sim <in1 >res1' 'cairn ./sim <in2 >res2' exit >"$room/job4711"
 echo 1 >"$work/in1" && echo 2 >"$work/in2" && mkdir -m 777 "$room/tmp2"

@@ -2,6 +2,7 @@
 
 #include "command/cli/run/detect.h"
 #include "command/cli/run/task.h"
+#include "command/start/facts.h"
 #include "command/supervisor/identity.h"
 #include "command/supervisor/record.h"
 #include "command/supervisor/transparent.h"
@@ -77,7 +78,7 @@ static bool has_named_snapshots(const char *dir, const char *const *job)
     cairn_run_record *record = NULL;
     const bool has = cairn_run_record_read(dir, &record, NULL) == CAIRN_OK && record->transparent == 0 &&
                      cairn_identity_same_arguments(&(cairn_identity){.job = job}, record) &&
-                     (record->local != NULL || cairn_restart_point_of(dir, record->run).may_exist);
+                     cairn_run_has_snapshots(cairn_run_facts_of(dir, record));
 
     cairn_run_record_free(record);
     return has;

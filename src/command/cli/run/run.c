@@ -610,7 +610,8 @@ int run_start(const run_settings *settings)
     }
     runs_choice_end(&choice, status);
     cairn_strings_free(&placed.given);
-    if (status == RUN_WRONG_GUESS && choice.has_made_dir) { /* a run with ranks may have another default DIR */
+    if (status == RUN_WRONG_GUESS && choice.has_made_dir &&
+        settings->run.dir == NULL) { /* a run with ranks may have another default DIR */
         (void)runs_directory_remove(choice.dir, has_run, choice.run, &(cairn_error){0});
     }
     return status;

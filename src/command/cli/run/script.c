@@ -1,6 +1,7 @@
 #include "command/cli/run/script.h"
 
 #include "command/cli/run/detect.h"
+#include "command/start/facts.h"
 #include "command/supervisor/record.h"
 #include "command/supervisor/steps/end.h"
 #include "command/supervisor/translation/typed.h"
@@ -23,11 +24,10 @@ bool run_has_guessed(const char *dir)
 static bool continues(const cairn_run_options *options, bool *is_script)
 {
     cairn_run_record *record = NULL;
-    const bool does =
-        !options->start_over && cairn_run_record_read(options->dir, &record, NULL) == CAIRN_OK &&
-        record->transparent > 0 && (!record->finished || options->back_to > 0) &&
-        cairn_identity_same_arguments(&(cairn_identity){.job = options->job}, record) &&
-        (record->script || record->local != NULL || cairn_restart_point_of(options->dir, record->run).may_exist);
+    const bool does = !options->start_over && cairn_run_record_read(options->dir, &record, NULL) == CAIRN_OK &&
+                      record->transparent > 0 && (!record->finished || options->back_to > 0) &&
+                      cairn_identity_same_arguments(&(cairn_identity){.job = options->job}, record) &&
+                      (record->script || cairn_run_has_snapshots(cairn_run_facts_of(options->dir, record)));
 
     *is_script = does && record->script;
     cairn_run_record_free(record);
@@ -67,8 +67,7 @@ bool run_takes_launcher(const cairn_run_options *options, bool may_begin, uint32
                          (!record->finished || options->back_to > 0);
     const bool is_script = is_open && record->script && run_is_launcher((const char *const *)record->arguments);
     const bool is_launcher = is_open && cairn_is_launcher_record(record);
-    const bool is_saved =
-        is_launcher && (record->local != NULL || cairn_restart_point_of(options->dir, record->run).may_exist);
+    const bool is_saved = is_launcher && cairn_run_has_snapshots(cairn_run_facts_of(options->dir, record));
 
     if (is_launcher) {
         *ranks = record->transparent;

@@ -7,11 +7,12 @@
 #include "command/cli/run/task.h"
 #include "command/cli/runs/contested.h"
 #include "command/cli/runs/directory.h"
+#include "command/cli/runs/question.h"
+#include "command/start/facts.h"
 #include "command/supervisor/identity.h"
 #include "command/supervisor/output/file.h"
 #include "command/supervisor/restart/move.h"
 #include "command/supervisor/restart/origin.h"
-#include "command/supervisor/restart/point.h"
 #include "foundation/base/text.h"
 #include "foundation/os/dir.h"
 #include "foundation/os/host/filesystem.h"
@@ -20,82 +21,23 @@
 #include "foundation/rundir/claim/contents.h"
 #include "foundation/rundir/claim/owner.h"
 #include "foundation/rundir/config.h"
-#include "foundation/rundir/ending.h"
 #include "foundation/rundir/state.h"
 
 #include <unistd.h>
 
 #define HASH_DIGITS 4
 #define HASH_MASK   0xffffU
-#define TRY_NEXT    (-2) /* instead of an exit status */
+#define TRY_NEXT    (-2) /* these two stand instead of an exit status */
+#define TRY_AGAIN   (-3)
 
 /* What a DIR holds. All zeros: nothing that a command must respect. */
 typedef struct occupant {
     char dir[CAIRN_PATH_BYTES];
-    bool has_run, is_finished, has_same_arguments;
-    bool is_running, has_work;
-    bool has_journal; /* its next start undoes its changes to files, even without a snapshot */
+    cairn_run_facts run;
+    bool has_run, has_same_arguments;
     runs_difference difference;
     char overwritten[CAIRN_PATH_BYTES]; /* a file that keeps the command's own run from resuming, or "" */
 } occupant;
-
-static const runs_difference after_return = {.likeness = RUNS_OTHER, .text = "that its script has ended"};
-static const runs_difference after_reader = {.likeness = RUNS_OTHER, .text = "that the reader of its output has left"};
-
-/* Whether the run in DIR consists only of what its script has left running. The same command then
- * starts again, as it would without Cairn. */
-static bool has_returned(const char *dir)
-{
-    const cairn_leftovers left = cairn_leftovers_read(dir);
-
-    return left.exist && !left.can_retry;
-}
-
-/* Whether that has ended too. Such a run is unfinished only because its script has failed. */
-static bool is_over(const char *dir)
-{
-    cairn_ending ending;
-
-    return has_returned(dir) && cairn_ending_read(dir, cairn_leftovers_read(dir).launch, &ending) && ending.is_own;
-}
-
-/* Whether a reader that has left, as `head` does, has ended the run for `cairn COMMAND`. Its
- * snapshots stay, for `cairn resume` and for a requeued job. */
-static bool has_lost_reader(const run_settings *settings, const char *dir, const cairn_run_record *record)
-{
-    char directory[CAIRN_PATH_BYTES];
-    char path[CAIRN_PATH_BYTES];
-    cairn_output_file_record output;
-
-    if (!settings->is_in_front || settings->run.start_over || cairn_identity_means_to_resume(&settings->run)) {
-        return false;
-    }
-    (void)cairn_rundir_of_run(directory, dir, record->run, RUNDIR_OUTPUT, NULL);
-    (void)cairn_rundir_child(path, directory, RUNDIR_OUTPUT_FILE, 0, NULL);
-    cairn_output_file_recall(path, &output);
-    return output.has_lost_reader;
-}
-
-/* Besides snapshots in DIR there may be some on the hosts, or the program's own restart files. */
-static bool has_work(const char *dir, const cairn_run_record *record)
-{
-    cairn_invocation last = {0};
-    const bool has =
-        !record->finished && (record->local != NULL || cairn_restart_point_of(dir, record->run).may_exist ||
-                              (cairn_invocation_read(dir, &last, NULL) == CAIRN_OK &&
-                               cairn_strings_find(&last.options, "resume-with") != NULL));
-
-    cairn_invocation_free(&last);
-    return has && !is_over(dir);
-}
-
-static bool has_journal(const char *dir, const cairn_run_record *record)
-{
-    char path[CAIRN_PATH_BYTES];
-
-    return cairn_rundir_of_run(path, dir, record->run, RUNDIR_JOURNAL, NULL) == CAIRN_OK && access(path, F_OK) == 0 &&
-           !is_over(dir);
-}
 
 /* These options are about a run that may have finished. */
 static bool wants_finished(const cairn_run_options *options)
@@ -103,41 +45,81 @@ static bool wants_finished(const cairn_run_options *options)
     return options->unless_done >= 0 || options->from_finished || options->from != NULL;
 }
 
-/* The state of another command's run takes longer to read, and is left out unless `is_thorough`. */
-static occupant examine(runs_choice *c, const char *dir, bool is_thorough)
+static bool goes_back(const cairn_run_options *options)
 {
-    occupant o = {.is_running = is_thorough && cairn_rundir_is_held(dir, true, NULL)};
+    return options->from != NULL && options->from[strspn(options->from, "0123456789")] == '\0';
+}
+
+static cairn_dir_wish wish_for(const runs_choice *c, const char *dir)
+{
+    const cairn_run_options *const options = &c->settings->run;
+    const bool means_usual =
+        options->from_finished || goes_back(options) || (options->start_over && !c->settings->is_in_front);
+
+    return (cairn_dir_wish){.is_given = c->usual[0] == '\0',
+                            .is_in_front = c->settings->is_in_front,
+                            .start_over = options->start_over,
+                            .means_to_resume = cairn_identity_means_to_resume(options),
+                            .wants_finished = wants_finished(options),
+                            .means_this = means_usual && strcmp(dir, c->usual) == 0};
+}
+
+static bool has_lost_reader(const char *dir, const cairn_run_record *record)
+{
+    char directory[CAIRN_PATH_BYTES];
+    char path[CAIRN_PATH_BYTES];
+    cairn_output_file_record output;
+
+    (void)cairn_rundir_of_run(directory, dir, record->run, RUNDIR_OUTPUT, NULL);
+    (void)cairn_rundir_child(path, directory, RUNDIR_OUTPUT_FILE, 0, NULL);
+    cairn_output_file_recall(path, &output);
+    return output.has_lost_reader;
+}
+
+/* Returns the record of the run in DIR, or NULL. */
+static cairn_run_record *gather(occupant *o, const char *dir)
+{
+    const bool is_running = cairn_rundir_is_held(dir, true, NULL);
     cairn_run_record *record = NULL;
 
-    (void)cairn_path_format(o.dir, NULL, "%s", dir);
-    if (cairn_run_record_read(dir, &record, NULL) != CAIRN_OK) { /* the supervisor reports damage */
-        return o;
+    (void)cairn_path_format(o->dir, NULL, "%s", dir);
+    if (cairn_run_record_read(dir, &record, NULL) == CAIRN_OK) {
+        o->run = cairn_run_facts_of(dir, record);
+        o->run.has_lost_reader = has_lost_reader(dir, record);
     }
-    if (!record->finished || o.is_running || wants_finished(&c->settings->run)) {
-        o.has_run = true;
-        o.is_finished = record->finished;
-        o.has_journal = is_thorough && !record->finished && record->launches > 0 && has_journal(dir, record);
+    o->run.is_running = is_running;
+    return record;
+}
+
+/* Corrects the difference of the commands by the state of the run, and by the user's answer. */
+static void weigh(const runs_choice *c, occupant *o)
+{
+    runs_difference *const difference = &o->difference;
+    const cairn_likeness likeness = cairn_start_likeness(o->run, wish_for(c, o->dir), difference->likeness);
+    const bool has_ended = o->run.has_returned || o->run.has_lost_reader;
+
+    if (likeness == RUNS_OTHER && difference->likeness != RUNS_OTHER && has_ended) {
+        (void)snprintf(difference->text, sizeof difference->text, "that %s",
+                       o->run.has_lost_reader ? "the reader of its output has left" : "its script has ended");
+    }
+    difference->likeness = likeness == RUNS_DOUBTFUL ? c->answer : likeness;
+}
+
+static occupant examine(runs_choice *c, const char *dir)
+{
+    const cairn_run_options *const options = &c->settings->run;
+    occupant o = {0};
+    cairn_run_record *const record = gather(&o, dir);
+
+    o.has_run = cairn_start_respects(o.run, wish_for(c, dir));
+    if (o.has_run) {
         o.has_same_arguments = runs_command_compare_arguments(&c->command, record).likeness == RUNS_SAME;
         o.difference = runs_command_compare(&c->command, dir, record);
-        o.has_work = (is_thorough || o.difference.likeness != RUNS_OTHER) && has_work(dir, record);
-    }
-    if (o.has_run && o.difference.likeness != RUNS_OTHER && !wants_finished(&c->settings->run) &&
-        (o.is_running || !c->settings->run.start_over) && has_returned(dir)) {
-        o.difference = after_return;
-    }
-    if (o.has_run && o.difference.likeness != RUNS_OTHER && has_lost_reader(c->settings, dir, record) &&
-        !cairn_rundir_is_held(dir, true, NULL)) {
-        o.difference = after_reader;
-        o.has_journal = false;
-    }
-    /* Only a stopped run with saved work is worth a question. */
-    if (o.difference.likeness == RUNS_DOUBTFUL &&
-        (!o.has_work || c->settings->run.start_over || cairn_rundir_is_held(dir, true, NULL))) {
-        o.difference.likeness = RUNS_OTHER;
+        weigh(c, &o);
     }
     /* A requeued job has nobody to ask, and computes the stage again as it would without Cairn. */
-    const bool may_resume = o.has_work && o.difference.likeness <= RUNS_ALIKE && !c->settings->run.start_over;
-    const bool is_unattended = cairn_scheduler_was_requeued() && !c->settings->run.force;
+    const bool may_resume = cairn_run_has_work(o.run) && o.difference.likeness <= RUNS_ALIKE && !options->start_over;
+    const bool is_unattended = cairn_scheduler_was_requeued() && !options->force;
 
     if (may_resume && is_unattended && runs_find_overwritten(dir, record->run, o.overwritten)) {
         o.difference.likeness = RUNS_OTHER;
@@ -164,38 +146,52 @@ typedef struct search {
 /* Lower is better. */
 static unsigned distance_of(const occupant *o)
 {
-    return (4 * (unsigned)o->difference.likeness) + (o->is_finished ? 2 : 0) + (o->has_same_arguments ? 0 : 1);
+    return (4 * (unsigned)o->difference.likeness) + (o->run.is_finished ? 2 : 0) + (o->has_same_arguments ? 0 : 1);
 }
 
 /* Returns whether no other DIR can be better. */
 static bool consider(runs_choice *c, search *s, const char *dir)
 {
-    const occupant o = examine(c, dir, false);
+    const occupant o = examine(c, dir);
 
     if (!o.has_run || strcmp(dir, s->best.dir) == 0 || cairn_rundir_check_owner(dir, NULL) != CAIRN_OK) {
         return false;
     }
     if (!s->best.has_run || distance_of(&o) < distance_of(&s->best)) {
         *s = (search){.best = o};
-    } else if (distance_of(&o) == distance_of(&s->best) && o.has_work) {
+    } else if (distance_of(&o) == distance_of(&s->best) && cairn_run_has_work(o.run)) {
         (void)cairn_path_format(s->rival, NULL, "%s", dir);
     }
     return distance_of(&o) == 0;
 }
 
-/* Runs with other arguments are not opened, however many there are. */
+static bool is_named_beside(const char *usual, const char *dir)
+{
+    const size_t length = strlen(usual);
+
+    return cairn_starts_with(dir, usual) && dir[length] == '-' && strlen(dir + length + 1) == HASH_DIGITS + HASH_DIGITS;
+}
+
+static bool has_same_arguments(const runs_choice *c, const char *dir)
+{
+    cairn_run_record *record = NULL;
+    const bool has = cairn_run_record_read(dir, &record, NULL) == CAIRN_OK &&
+                     runs_command_compare_arguments(&c->command, record).likeness == RUNS_SAME;
+
+    cairn_run_record_free(record);
+    return has;
+}
+
+/* Another spelling of the arguments has another hash, so the likely name is only tried first. */
 static void find_closest(runs_choice *c, search *s)
 {
-    char prefix[CAIRN_PATH_BYTES];
     char likely[CAIRN_PATH_BYTES] = "";
 
     if (consider(c, s, c->usual)) {
         return;
     }
-    (void)cairn_path_format(prefix, NULL, "%s-%04x", c->usual,
-                            (unsigned)runs_command_hash_arguments(&c->command) & HASH_MASK);
     CAIRN_DIR_EACH(entry, ".") {
-        if (!cairn_starts_with(entry.name, prefix) || strlen(entry.name) != strlen(prefix) + HASH_DIGITS) {
+        if (!is_named_beside(c->usual, entry.name) || !has_same_arguments(c, entry.name)) {
             continue;
         }
         if ((likely[0] == '\0' && consider(c, s, name_beside(c, 0, likely))) || consider(c, s, entry.name)) {
@@ -225,23 +221,12 @@ static int refuse(const occupant *o)
 
 static void warn_of_kept_variables(const runs_choice *c, const occupant *o)
 {
-    if (o->has_work && !o->is_running && o->difference.text[0] != '\0' && !c->settings->run.start_over) {
+    const bool resumes = cairn_run_has_work(o->run) && !o->run.is_running && !c->settings->run.start_over;
+
+    if (resumes && o->difference.text[0] != '\0' && c->answer == RUNS_DOUBTFUL) {
         cairn_notify(CAIRN_WARNING, "the run in %s continues, although it differs from this command in %s", o->dir,
                      o->difference.text);
     }
-}
-
-static bool goes_back(const cairn_run_options *options)
-{
-    return options->from != NULL && options->from[strspn(options->from, "0123456789")] == '\0';
-}
-
-/* Whether the options speak of the run in the usual DIR, if the command has none of its own. */
-static bool means_usual(const run_settings *settings)
-{
-    const cairn_run_options *const options = &settings->run;
-
-    return options->from_finished || goes_back(options) || (options->start_over && !settings->is_in_front);
 }
 
 /* The supervisor knows a run by its arguments. It would roll back the files of the other command,
@@ -253,49 +238,69 @@ static void replace_run(runs_choice *c, const occupant *o)
     }
 }
 
+/* Carries out the choice for the DIR of `o`. */
+static int follow(runs_choice *c, const occupant *o)
+{
+    const cairn_dir_wish wish = wish_for(c, o->dir);
+
+    switch (cairn_start_choose(o->run, wish, o->difference.likeness)) {
+    case CAIRN_DIR_TAKE:
+        warn_of_kept_variables(c, o);
+        /* A resume may take long to begin. */
+        if ((o->run.is_running || cairn_run_has_work(o->run)) && !wish.start_over) {
+            unlock(c);
+        }
+        return RUN_CONTINUE;
+    case CAIRN_DIR_REPLACE:
+        replace_run(c, o);
+        return RUN_CONTINUE;
+    case CAIRN_DIR_ASK:
+        unlock(c);
+        c->answer = runs_ask(o->dir, o->difference.text, !wish.is_given);
+        return c->answer == RUNS_DOUBTFUL ? refuse(o) : TRY_AGAIN;
+    case CAIRN_DIR_LEAVE:
+        if (!o->run.is_running) {
+            runs_contest_files(o->dir);
+        }
+        unlock(c);
+        return TRY_NEXT;
+    case CAIRN_DIR_REFUSE:
+        break;
+    }
+    return refuse(o);
+}
+
 static int try_dir(runs_choice *c, const char *dir)
 {
-    const bool is_usual = strcmp(dir, c->usual) == 0;
+    int status = TRY_AGAIN;
 
     (void)cairn_path_format(c->dir, NULL, "%s", dir);
     c->has_made_dir = access(dir, F_OK) != 0;
     /* The supervisor says what is wrong with a DIR that cannot be used. */
     if (cairn_rundir_check_owner(dir, NULL) != CAIRN_OK || cairn_rundir_check_unused(dir, NULL) != CAIRN_OK) {
-        return is_usual ? RUN_CONTINUE : TRY_NEXT;
+        return strcmp(dir, c->usual) == 0 ? RUN_CONTINUE : TRY_NEXT;
     }
-    c->lock = runs_directory_reserve(dir, true);
-    const occupant o = examine(c, dir, true);
+    while (status == TRY_AGAIN) {
+        c->lock = runs_directory_reserve(dir, true);
+        const occupant o = examine(c, dir);
 
-    if (o.difference.likeness <= RUNS_ALIKE) {
-        warn_of_kept_variables(c, &o);
-        if ((o.is_running || o.has_work) && !c->settings->run.start_over) { /* a resume may take long to begin */
-            unlock(c);
-        }
-        return RUN_CONTINUE;
+        status = follow(c, &o);
     }
-    if (o.difference.likeness == RUNS_DOUBTFUL) {
-        return refuse(&o);
-    }
-    if (!o.is_running && !o.has_work && !(o.has_journal && c->settings->is_in_front)) {
-        replace_run(c, &o);
-        return RUN_CONTINUE;
-    }
-    if (!o.is_running && is_usual && means_usual(c->settings)) {
-        return c->settings->run.start_over ? RUN_CONTINUE : refuse(&o);
-    }
-    if (!o.is_running) {
-        runs_contest_files(dir);
-    }
-    unlock(c);
-    return TRY_NEXT;
+    return status;
 }
 
 /* The user may have meant to resume that run, so --quiet does not hide this. */
-static void name_stopped(runs_choice *c, const char *dir)
+static void name_other(runs_choice *c, const char *dir)
 {
-    const occupant o = examine(c, dir, true);
+    const occupant o = examine(c, dir);
 
-    if (!o.has_work || o.is_running || o.difference.likeness != RUNS_OTHER) {
+    if (o.run.is_running || o.difference.likeness != RUNS_OTHER) {
+        return;
+    }
+    if (!cairn_run_has_work(o.run)) {
+        if (o.run.has_kept) {
+            cairn_notify(CAIRN_NOTE, "the run in %s has a kept snapshot; this is a new run in %s", dir, c->dir);
+        }
         return;
     }
     runs_contest_files(dir);
@@ -341,7 +346,7 @@ static int choose_default(runs_choice *c)
         return CAIRN_EXIT_CANNOT_WRITE;
     }
     if (status == RUN_CONTINUE && s.best.has_run && strcmp(s.best.dir, c->dir) != 0) {
-        name_stopped(c, s.best.dir);
+        name_other(c, s.best.dir);
     }
     return status;
 }
@@ -352,7 +357,8 @@ static int check_resume(const runs_choice *c)
     cairn_run_record *record = NULL;
     runs_difference difference = {0};
 
-    if (cairn_run_record_read(c->dir, &record, NULL) == CAIRN_OK && !record->finished && !has_work(c->dir, record)) {
+    if (cairn_run_record_read(c->dir, &record, NULL) == CAIRN_OK && !record->finished &&
+        !cairn_run_has_work(cairn_run_facts_of(c->dir, record))) {
         difference = runs_command_compare_variables(&c->command, c->dir, record);
     }
     cairn_run_record_free(record);
@@ -372,7 +378,6 @@ static int check_given(runs_choice *c)
 {
     const cairn_run_options *const options = &c->settings->run;
     const bool is_in_front = c->settings->is_in_front;
-    cairn_run_record *record = NULL;
     occupant o = {.has_same_arguments = true};
 
     if (options->is_resume && is_in_front && !options->start_over && !options->force) {
@@ -380,20 +385,15 @@ static int check_given(runs_choice *c)
     }
     if (options->is_resume || options->start_over || options->force ||
         (!is_in_front && (options->obey_stop || cairn_identity_means_to_resume(options))) ||
-        cairn_rundir_check_owner(c->dir, NULL) != CAIRN_OK ||
-        cairn_run_record_read(c->dir, &record, NULL) != CAIRN_OK) {
+        cairn_rundir_check_owner(c->dir, NULL) != CAIRN_OK) {
         return RUN_CONTINUE;
     }
-    memcpy(o.dir, c->dir, sizeof o.dir);
-    if (!record->finished && record->transparent > 0 &&
+    cairn_run_record *const record = gather(&o, c->dir);
+
+    if (record != NULL && !record->finished && record->transparent > 0 &&
         runs_command_compare_arguments(&c->command, record).likeness == RUNS_SAME) {
-        o.difference = has_returned(c->dir) && !cairn_rundir_is_held(c->dir, true, NULL)
-                           ? after_return
-                           : runs_command_compare_variables(&c->command, c->dir, record);
-        if (has_lost_reader(c->settings, c->dir, record)) {
-            o.difference = after_reader;
-        }
-        o.has_work = o.difference.likeness != RUNS_SAME && has_work(c->dir, record);
+        o.difference = runs_command_compare_variables(&c->command, c->dir, record);
+        weigh(c, &o);
     }
     cairn_run_record_free(record);
     if (!is_in_front) {
@@ -402,15 +402,9 @@ static int check_given(runs_choice *c)
         }
         return RUN_CONTINUE;
     }
-    if (o.difference.likeness <= RUNS_ALIKE) {
-        warn_of_kept_variables(c, &o);
-        return RUN_CONTINUE;
-    }
-    if (o.has_work || cairn_rundir_is_held(c->dir, true, NULL)) {
-        return refuse(&o);
-    }
-    replace_run(c, &o);
-    return RUN_CONTINUE;
+    const int status = follow(c, &o);
+
+    return status == TRY_AGAIN ? RUN_CONTINUE : status; /* the only answer is to resume */
 }
 
 /* Whether the run in DIR would continue in a `place` other than this working directory. */
@@ -443,8 +437,9 @@ static int check_workdir(const runs_choice *c)
     }
     const bool is_repeated =
         !record->finished && runs_command_compare_arguments(&c->command, record).likeness == RUNS_SAME;
-    const bool continues = record->transparent > 0 && has_work(c->dir, record);
-    const bool rolls_back = has_journal(c->dir, record);
+    const cairn_run_facts run = cairn_run_facts_of(c->dir, record);
+    const bool continues = record->transparent > 0 && cairn_run_has_work(run);
+    const bool rolls_back = run.has_journal && !run.is_over;
 
     cairn_run_record_free(record);
     if (!is_repeated || !(continues || rolls_back)) {
@@ -464,27 +459,30 @@ static int check_workdir(const runs_choice *c)
 
 /* ---------------------------------------------------------------- during and after the run */
 
-static bool is_stopped_beside(const runs_choice *c, const char *dir)
+static bool is_stopped(const char *dir)
 {
-    const size_t length = strlen(c->usual);
-    cairn_run_record *record = NULL;
+    occupant o = {0};
 
-    if (!cairn_starts_with(dir, c->usual) || strcmp(dir, c->dir) == 0 ||
-        (dir[length] != '\0' && (dir[length] != '-' || strlen(dir + length + 1) != HASH_DIGITS + HASH_DIGITS))) {
-        return false;
-    }
-    const bool is_stopped = cairn_run_record_read(dir, &record, NULL) == CAIRN_OK && has_work(dir, record) &&
-                            !cairn_rundir_is_held(dir, true, NULL);
-
-    cairn_run_record_free(record);
-    return is_stopped;
+    cairn_run_record_free(gather(&o, dir));
+    return cairn_run_has_work(o.run) && !o.run.is_running;
 }
 
-/* A mistyped line must not destroy the files of the run that it was meant to resume. */
+/* A mistyped line must not destroy the files of the run that it was meant to resume. With --dir the
+ * user has said that this is another run, which then only names the files that it appends to. */
 static cairn_status protect_stopped_runs(const runs_choice *c, cairn_error *error)
 {
+    const bool is_given = c->usual[0] == '\0';
+    char usual[CAIRN_PATH_BYTES];
+
+    memcpy(usual, c->usual, sizeof usual);
+    if (is_given) {
+        run_default_dir(usual, c->settings);
+    }
     CAIRN_DIR_EACH(entry, ".") {
-        if (is_stopped_beside(c, entry.name) && runs_protect_files(c->dir, c->run, entry.name, error) != CAIRN_OK) {
+        const bool is_of_program = strcmp(entry.name, usual) == 0 || is_named_beside(usual, entry.name);
+
+        if (is_of_program && !cairn_is_same_directory(entry.name, c->dir) && is_stopped(entry.name) &&
+            runs_protect_files(c->dir, c->run, entry.name, is_given, error) != CAIRN_OK) {
             return error->status;
         }
     }
@@ -522,9 +520,45 @@ static cairn_status on_launch(void *context, const char *run, bool resumes, cair
         return status;
     }
     if (c->may_overwrite) {
-        return runs_protect_files(c->dir, run, NULL, error);
+        return runs_protect_files(c->dir, run, NULL, true, error);
     }
-    return c->usual[0] != '\0' && !resumes ? protect_stopped_runs(c, error) : CAIRN_OK;
+    const bool may_be_mistyped = c->usual[0] != '\0' || c->settings->is_in_front;
+
+    return may_be_mistyped && !resumes ? protect_stopped_runs(c, error) : CAIRN_OK;
+}
+
+/* All other code knows a run by the very words of its record. */
+static int take_spelling(runs_choice *c)
+{
+    cairn_run_options *const options = &c->settings->run;
+    cairn_run_record *record = NULL;
+
+    if (options->is_resume || options->start_over || cairn_run_record_read(c->dir, &record, NULL) != CAIRN_OK) {
+        return RUN_CONTINUE;
+    }
+    if (!record->finished && runs_command_is_respelled(&c->command, record)) {
+        const cairn_run_facts run = cairn_run_facts_of(c->dir, record);
+
+        if (cairn_run_has_work(run) || run.has_journal) {
+            runs_command_spell_as(&c->command, record, &c->job);
+            options->job = (const char *const *)c->job.items;
+        }
+    }
+    cairn_run_record_free(record);
+    if (c->job.has_failed) {
+        cairn_notify(CAIRN_ERROR, "no memory for the command");
+        return CAIRN_EXIT_FAILURE;
+    }
+    return RUN_CONTINUE;
+}
+
+static int choose_given(runs_choice *c)
+{
+    (void)cairn_path_format(c->dir, NULL, "%s", c->settings->run.dir);
+    c->has_made_dir = access(c->dir, F_OK) != 0;
+    const int status = check_workdir(c);
+
+    return status == RUN_CONTINUE ? check_given(c) : status;
 }
 
 int runs_choice_begin(runs_choice *choice, run_settings *settings)
@@ -534,6 +568,7 @@ int runs_choice_begin(runs_choice *choice, run_settings *settings)
                            !run_is_launcher(options->job);
 
     *choice = (runs_choice){.settings = settings,
+                            .answer = RUNS_DOUBTFUL,
                             .may_overwrite = options->force || options->start_over || cairn_scheduler_was_requeued(),
                             .command = {.job = options->job,
                                         .ranks = has_ranks ? options->ranks : 0,
@@ -545,16 +580,11 @@ int runs_choice_begin(runs_choice *choice, run_settings *settings)
     }
     options->on_launch = on_launch;
     options->launch_context = choice;
-    if (options->dir != NULL) {
-        (void)cairn_path_format(choice->dir, NULL, "%s", options->dir);
-        const int verdict = check_workdir(choice);
+    const bool is_given = options->dir != NULL;
+    const int status = is_given ? choose_given(choice) : choose_default(choice);
 
-        return verdict == RUN_CONTINUE ? check_given(choice) : verdict;
-    }
-    const int status = choose_default(choice);
-
-    options->dir = choice->dir;
-    return status;
+    options->dir = is_given ? options->dir : choice->dir;
+    return status == RUN_CONTINUE ? take_spelling(choice) : status;
 }
 
 static bool is_beside_usual(const runs_choice *c)
@@ -572,13 +602,32 @@ static bool is_spent(const runs_choice *c, int exit_status)
            options->spares == NO_SPARES && !cairn_rundir_has(c->dir, RUNDIR_TRACE) && !cairn_config_is_set(CONFIG_LOG);
 }
 
+/* Whether the launcher has ended by itself without a rank, as it does after a mistyped option. */
+static bool has_started_nothing(const runs_choice *c, int exit_status)
+{
+    cairn_run_record *record = NULL;
+
+    if (c->run[0] == '\0' || exit_status == CAIRN_EXIT_STOPPED || cairn_config_is_set(CONFIG_LOG) ||
+        (c->usual[0] == '\0' && !c->has_made_dir)) {
+        return false;
+    }
+    const bool has = cairn_run_record_read(c->dir, &record, NULL) == CAIRN_OK && record->launches == 0;
+
+    cairn_run_record_free(record);
+    return has;
+}
+
 void runs_choice_end(runs_choice *choice, int exit_status)
 {
+    const bool is_unused = choice->run[0] == '\0' && choice->usual[0] != '\0' && choice->has_made_dir;
+
     unlock(choice);
-    if (choice->run[0] == '\0' ? choice->has_made_dir : is_spent(choice, exit_status)) {
+    if (is_unused || has_started_nothing(choice, exit_status) ||
+        (choice->run[0] != '\0' && is_spent(choice, exit_status))) {
         runs_directory_remove_unneeded(choice->dir, choice->run);
     } else if (choice->run[0] != '\0' && is_beside_usual(choice)) { /* later commands may not look at this DIR */
         runs_contest_files(choice->dir);
     }
     cairn_strings_free(&choice->command.variables.list);
+    cairn_strings_free(&choice->job);
 }

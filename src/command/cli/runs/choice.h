@@ -15,6 +15,8 @@ typedef struct runs_choice {
     char dir[CAIRN_PATH_BYTES];
     cairn_lock *lock; /* keeps other commands from choosing DIR until it shows whose it is */
     bool has_made_dir;
+    cairn_likeness answer;     /* of the user, about a run that may be the command's; RUNS_DOUBTFUL: none */
+    cairn_strings job;         /* the command in the spelling of the run that it continues, if that differs */
     char run[CAIRN_RUN_BYTES]; /* that has been launched, or "" */
     bool may_overwrite;        /* the files of stopped runs; a requeued job has nobody to ask */
 } runs_choice;

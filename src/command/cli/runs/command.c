@@ -1,5 +1,7 @@
 #include "command/cli/runs/command.h"
 
+#include "command/supervisor/launcher/program.h"
+#include "command/supervisor/restart/origin.h"
 #include "command/supervisor/stdin/source.h"
 #include "foundation/base/text.h"
 #include "foundation/os/file.h"
@@ -19,7 +21,7 @@
 #define PIPE_SECONDS       1.0
 #define FIRST_BYTE_SECONDS 60.0 /* if the run that it is compared with has had input */
 
-static CAIRN_PRINTF(2, 3) runs_difference differs(runs_likeness likeness, const char *format, ...)
+static CAIRN_PRINTF(2, 3) runs_difference differs(cairn_likeness likeness, const char *format, ...)
 {
     runs_difference difference = {.likeness = likeness};
     va_list arguments;
@@ -46,6 +48,41 @@ static const char *portable_word(const char *word)
     return word;
 }
 
+/* Finds the directory of the file that a word names. The first word is looked for in PATH first,
+ * and any other last, since it may be the program of a launcher or a wrapper. */
+static bool find_directory(const char *word, bool is_first, char directory[static CAIRN_PATH_BYTES])
+{
+    char found[CAIRN_PATH_BYTES];
+    const bool exists = access(word, F_OK) == 0;
+
+    if (strchr(word, '/') == NULL && (is_first || !exists) && cairn_find_in_path(word, found)) {
+        (void)cairn_path_parent(directory, found);
+        return true;
+    }
+    (void)cairn_path_parent(directory, word);
+    return exists;
+}
+
+/* Whether the words name the same entry of one directory, perhaps after the same "NAME=". A link to
+ * a file is not that file: a program may act on its name, as Python does in a virtual environment. */
+static bool names_same_file(const char *a, const char *b, bool is_first)
+{
+    char directories[2][CAIRN_PATH_BYTES];
+    const size_t name = strcspn(a, "=/");
+
+    if (a[name] == '=' && strncmp(a, b, name + 1) == 0) {
+        a += name + 1;
+        b += name + 1;
+    }
+    return strcmp(cairn_path_base(a), cairn_path_base(b)) == 0 && find_directory(a, is_first, directories[0]) &&
+           find_directory(b, is_first, directories[1]) && cairn_is_same_directory(directories[0], directories[1]);
+}
+
+static bool is_same_word(const char *typed, const char *recorded)
+{
+    return strcmp(portable_word(typed), portable_word(recorded)) == 0;
+}
+
 uint64_t runs_command_hash_arguments(const runs_command *command)
 {
     uint64_t hash = 0;
@@ -64,7 +101,7 @@ runs_difference runs_command_compare_arguments(const runs_command *command, cons
     uint32_t i = 0;
 
     while (i < record->argument_count && job[i] != NULL &&
-           strcmp(portable_word(job[i]), portable_word(record->arguments[i])) == 0) {
+           (is_same_word(job[i], record->arguments[i]) || names_same_file(job[i], record->arguments[i], i == 0))) {
         i++;
     }
     const char *const word = i < record->argument_count ? record->arguments[i] : job[i];
@@ -80,6 +117,28 @@ runs_difference runs_command_compare_arguments(const runs_command *command, cons
         return differs(RUNS_OTHER, "its number of ranks (it has %u)", record->transparent);
     }
     return (runs_difference){0};
+}
+
+bool runs_command_is_respelled(const runs_command *command, const cairn_run_record *record)
+{
+    if (runs_command_compare_arguments(command, record).likeness != RUNS_SAME) {
+        return false;
+    }
+    for (uint32_t i = 0; i < record->argument_count; i++) {
+        if (!is_same_word(command->job[i], record->arguments[i])) {
+            return true;
+        }
+    }
+    return false;
+}
+
+void runs_command_spell_as(const runs_command *command, const cairn_run_record *record, cairn_strings *job)
+{
+    for (uint32_t i = 0; i < record->argument_count; i++) {
+        const char *const typed = command->job[i];
+
+        cairn_strings_add(job, "%s", is_same_word(typed, record->arguments[i]) ? typed : record->arguments[i]);
+    }
 }
 
 /* ---------------------------------------------------------------- standard input */
@@ -132,7 +191,7 @@ static const cairn_input_source *look(runs_command *command, uint64_t wanted)
 
 /* A run has its own copy, so a user need not repeat the input. A script always does. An empty
  * file or pipe is an input like any other. */
-static runs_likeness without_input(const cairn_input_source *source)
+static cairn_likeness without_input(const cairn_input_source *source)
 {
     struct stat input;
 
@@ -150,7 +209,7 @@ static bool has_digest(const char *digest, const void *data, size_t bytes)
     return strcmp(text, digest) == 0;
 }
 
-static runs_likeness compare_with_digest(runs_command *command, const char *digest)
+static cairn_likeness compare_with_digest(runs_command *command, const char *digest)
 {
     if (strcmp(digest_of_file(command), digest) == 0) {
         return RUNS_SAME;
@@ -170,7 +229,7 @@ static runs_likeness compare_with_digest(runs_command *command, const char *dige
     return has_digest(digest, source->data, source->bytes) ? RUNS_SAME : RUNS_OTHER;
 }
 
-static runs_likeness compare_with_copy(runs_command *command, const cairn_input_copy *copy, const char *dir)
+static cairn_likeness compare_with_copy(runs_command *command, const cairn_input_copy *copy, const char *dir)
 {
     const cairn_input_source *const source = look(command, copy->is_typed ? 0 : copy->bytes);
     char block[CAIRN_INPUT_BLOCK_BYTES];
@@ -196,7 +255,7 @@ static runs_likeness compare_with_copy(runs_command *command, const cairn_input_
 }
 
 /* The supervisor compares what is not seen here, and refuses a difference. */
-static runs_likeness compare_input(runs_command *command, const char *dir, const cairn_run_record *record)
+static cairn_likeness compare_input(runs_command *command, const char *dir, const cairn_run_record *record)
 {
     char path[CAIRN_PATH_BYTES];
     cairn_input_copy copy;
@@ -208,9 +267,9 @@ static runs_likeness compare_input(runs_command *command, const char *dir, const
         return compare_with_digest(command, record->input);
     }
     cairn_input_copy_init(&copy, cairn_input_copy_dir(path, dir, record->run));
-    const runs_likeness likeness = cairn_input_copy_refresh(&copy, NULL) == CAIRN_OK && copy.sums >= 0
-                                       ? compare_with_copy(command, &copy, dir)
-                                       : RUNS_ALIKE;
+    const cairn_likeness likeness = cairn_input_copy_refresh(&copy, NULL) == CAIRN_OK && copy.sums >= 0
+                                        ? compare_with_copy(command, &copy, dir)
+                                        : RUNS_ALIKE;
 
     cairn_input_copy_close(&copy);
     return likeness;
@@ -247,7 +306,7 @@ runs_difference runs_command_compare(runs_command *command, const char *dir, con
     if (difference.likeness == RUNS_OTHER) {
         return difference;
     }
-    const runs_likeness input = compare_input(command, dir, record);
+    const cairn_likeness input = compare_input(command, dir, record);
 
     if (input > RUNS_ALIKE && !command->takes_any_input) {
         return differs(input, "its standard input");

@@ -82,7 +82,7 @@ bool runs_find_overwritten(const char *dir, const char *run, char name[CAIRN_PAT
     }
     name[0] = '\0';
     for (size_t i = 0; i < changes.count && name[0] == '\0'; i++) {
-        if (changes.items[i].use == CAIRN_USE_CONTESTED) {
+        if (changes.items[i].use == CAIRN_USE_CONTESTED && changes.items[i].consequence == CAIRN_RESUME_ASKS) {
             (void)cairn_path_format(name, NULL, "%s", changes.items[i].name);
         }
     }
@@ -91,7 +91,7 @@ bool runs_find_overwritten(const char *dir, const char *run, char name[CAIRN_PAT
 }
 
 /* The target of each row is the DIR that needs the file. */
-static void add_files_of(cairn_input_notes *notes, const char *other)
+static void add_files_of(cairn_input_notes *notes, const char *other, bool may_overwrite)
 {
     char path[CAIRN_PATH_BYTES];
     cairn_input_list list = {0};
@@ -100,12 +100,14 @@ static void add_files_of(cairn_input_notes *notes, const char *other)
     (void)cairn_input_list_add_file(&list, path, NULL);
     for (size_t i = 0; i < list.count; i++) {
         list.items[i].target = other;
+        list.items[i].kind = may_overwrite ? CAIRN_NOTED_APPENDED : CAIRN_NOTED_CONTESTED;
         cairn_input_notes_add(notes, &list.items[i]);
     }
     cairn_input_list_free(&list);
 }
 
-cairn_status runs_protect_files(const char *dir, const char *run, const char *other, cairn_error *error)
+cairn_status runs_protect_files(const char *dir, const char *run, const char *other, bool may_overwrite,
+                                cairn_error *error)
 {
     cairn_input_notes notes;
     cairn_status status = cairn_input_notes_open(&notes, dir, run, false, error);
@@ -115,7 +117,7 @@ cairn_status runs_protect_files(const char *dir, const char *run, const char *ot
         if (other == NULL) {
             (void)unlink(notes.path);
         } else {
-            add_files_of(&notes, other);
+            add_files_of(&notes, other, may_overwrite);
             status = cairn_input_notes_flush(&notes, error);
         }
     }

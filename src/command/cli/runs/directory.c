@@ -228,8 +228,8 @@ static bool is_unneeded(const char *dir, const void *context)
     if (cairn_store_has_committed(dir) || cairn_run_status_read(dir, 0, &status, NULL) != CAIRN_OK) {
         return false;
     }
-    const bool is = status.record != NULL && status.record->finished && strcmp(status.record->run, run) == 0 &&
-                    was_undisturbed(&status);
+    const bool is = status.record != NULL && strcmp(status.record->run, run) == 0 &&
+                    (status.record->launches == 0 || (status.record->finished && was_undisturbed(&status)));
 
     cairn_run_status_free(&status);
     return is;

@@ -18,8 +18,8 @@ void runs_directory_warn_if_temporary(const char *dir);
  * run can begin any more. CAIRN_E_BUSY: a run is using DIR. CAIRN_E_STATE: it has said no. */
 cairn_status runs_directory_remove(const char *dir, bool (*may_remove)(const char *dir, const void *context),
                                    const void *context, cairn_error *error);
-/* Removes DIR if the run with this id has finished there, undisturbed and without leaving a
- * snapshot. With the id "", it removes a DIR in which no run has begun. */
+/* Removes DIR if it has no snapshot, and the run with this id has finished there undisturbed or was
+ * never launched. With the id "", it removes a DIR in which no run has begun. */
 void runs_directory_remove_unneeded(const char *dir, const char *run);
 
 #endif

@@ -60,6 +60,10 @@ static const char volatile_names[] =
     "PATH TZ LINES COLUMNS LANGUAGE *_TOKEN *_SESSION *_SESSION_ID *_SOCK *_SOCKET *_PID "
     "*_VISIBLE_DEVICES GPU_DEVICE_ORDINAL ZE_AFFINITY_MASK";
 
+/* These tell which environment is activated. An activation may set any other variable with them. */
+static const char activation_names[] =
+    "CONDA_PREFIX CONDA_DEFAULT_ENV VIRTUAL_ENV PIXI_ENVIRONMENT_NAME LOADEDMODULES SPACK_ENV SPACK_LOADED_HASHES";
+
 static bool matches(const char *name, const char *patterns)
 {
     char pattern[NAME_BYTES];
@@ -245,11 +249,12 @@ static bool was_set(const char *item)
 typedef struct comparison {
     const runs_variables *stored, *present;
     runs_difference difference;
-    size_t count; /* of the variables that have its likeness */
+    size_t count;                /* of the variables that have its likeness */
+    char activation[NAME_BYTES]; /* one of activation_names that differs, or "" */
 } comparison;
 
 /* What it means that a variable differs. One of `before` and `now` may be NULL. */
-static runs_likeness judge(const comparison *c, const char *name, const char *before, const char *now)
+static cairn_likeness judge(const comparison *c, const char *name, const char *before, const char *now)
 {
     const bool is_same_session = c->stored->session == c->present->session;
     const bool is_same_job = c->present->job != 0 && c->stored->job == c->present->job;
@@ -284,8 +289,11 @@ static void compare_one(comparison *c, const char *before, const char *now)
         matches(name_of(name, now != NULL ? now : before), cairn_config_text(CONFIG_IGNORE_VARIABLES))) {
         return;
     }
-    const runs_likeness likeness = judge(c, name, before, now);
+    const cairn_likeness likeness = judge(c, name, before, now);
 
+    if (c->activation[0] == '\0' && matches(name, activation_names)) {
+        memcpy(c->activation, name, sizeof name);
+    }
     if (likeness > difference->likeness) {
         *difference = (runs_difference){.likeness = likeness};
         c->count = 0;
@@ -320,6 +328,10 @@ runs_difference runs_variables_compare(const runs_variables *stored, const runs_
     }
     if (c.count > NAMED_MAX) {
         (void)cairn_text_append(c.difference.text, sizeof c.difference.text, " and %zu more", c.count - NAMED_MAX);
+    }
+    if (c.activation[0] != '\0' && c.difference.likeness == RUNS_OTHER) {
+        c.difference.likeness = RUNS_DOUBTFUL;
+        (void)snprintf(c.difference.text, sizeof c.difference.text, "its activated environment ($%s)", c.activation);
     }
     return c.difference;
 }

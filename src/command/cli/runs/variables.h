@@ -7,18 +7,11 @@
 #ifndef CAIRN_CLI_RUNS_VARIABLES_H
 #define CAIRN_CLI_RUNS_VARIABLES_H
 
+#include "command/start/decision.h"
 #include "foundation/base/string_list.h"
 
-/* How a command compares with that of a run, from the best match to the worst. */
-typedef enum runs_likeness {
-    RUNS_SAME,
-    RUNS_ALIKE,    /* it differs in a way that is expected of a resume */
-    RUNS_DOUBTFUL, /* only the user can tell */
-    RUNS_OTHER
-} runs_likeness;
-
 typedef struct runs_difference {
-    runs_likeness likeness;
+    cairn_likeness likeness;
     bool has_other_value; /* both commands have some variable, which the user may have changed */
     char text[200];       /* completes "differs in"; "": there is nothing to tell the user */
 } runs_difference;

@@ -1,5 +1,6 @@
 #include "command/supervisor/check/parts.h"
 
+#include "command/start/facts.h"
 #include "command/supervisor/restart/back.h"
 #include "command/supervisor/restart/files.h"
 #include "foundation/os/durable.h"
@@ -68,6 +69,11 @@ cairn_status cairn_check_run(cairn_check *check, cairn_error *error)
     if (status != CAIRN_OK && status != CAIRN_E_NOT_FOUND) {
         cairn_check_refuse(check, status, "%s", fault.text);
     } else if (record != NULL && check->condition == CAIRN_RUN_STOPPED) {
+        const char *const futility = cairn_run_why_futile(cairn_run_facts_of(check->dir, record));
+
+        if (futility != NULL) {
+            cairn_check_warn(check, "a resume cannot help: %s", futility);
+        }
         part.workdir = check_surroundings(check, record, &workdir) ? &workdir : NULL;
     }
     part.record = record;

@@ -56,6 +56,9 @@ static bool has_awaited_job(const char *dir)
 
 static const char *outcome_of(const cairn_input_change *change)
 {
+    if (change->use == CAIRN_USE_CONTESTED && change->consequence < CAIRN_RESUME_ASKS) {
+        return "; what another run has written to it stays";
+    }
     return change->use >= CAIRN_USE_OUTPUT ? "; the run does not write again what it held"
                                            : "; the run keeps what it has computed from the earlier contents";
 }

@@ -1,5 +1,6 @@
 #include "command/supervisor/restart/move.h"
 
+#include "command/start/facts.h"
 #include "command/supervisor/companion.h"
 #include "command/supervisor/restart/origin.h"
 #include "foundation/base/array.h"
@@ -151,7 +152,7 @@ static void note_move(cairn_workdir *workdir, const cairn_run *run, const char *
                         workdir->place, place);
     /* A program that starts from the beginning learns the new path. */
     if (run->options->kind.saves_processes && run->newest_snapshot == 0 &&
-        !cairn_restart_point_of(run->options->dir, run->record->run).may_exist) {
+        !cairn_run_facts_of(run->options->dir, run->record).may_have_snapshot) {
         add_name(&workdir->names, place);
     }
 }

@@ -1,5 +1,6 @@
 #include "command/supervisor/stdin/choice.h"
 
+#include "command/start/facts.h"
 #include "command/supervisor/stdin/further.h"
 #include "command/supervisor/stdin/kinds.h"
 #include "command/supervisor/stdin/stream.h"
@@ -65,11 +66,11 @@ static void await_source(const cairn_input_source *source, double deadline)
                cairn_ms_until(fmin(deadline, cairn_monotonic() + SILENCE_SECONDS)));
 }
 
-/* Besides snapshots in DIR there may be some on the hosts, or the program's own restart files. */
+/* As cairn_run's `has_state`, which is not known before the lock is taken. */
 static bool has_state(const cairn_run_record *record, const cairn_run_options *options)
 {
-    return record->launches > 0 && (record->local != NULL || options->resume_arguments != NULL ||
-                                    cairn_restart_point_of(options->dir, record->run).may_exist);
+    return record->launches > 0 &&
+           (options->resume_arguments != NULL || cairn_run_has_snapshots(cairn_run_facts_of(options->dir, record)));
 }
 
 /* ---------------------------------------------------------------- before the lock */

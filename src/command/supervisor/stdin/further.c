@@ -1,6 +1,6 @@
 #include "command/supervisor/stdin/further.h"
 
-#include "command/supervisor/restart/point.h"
+#include "command/start/facts.h"
 #include "command/supervisor/stdin/kinds.h"
 #include "command/supervisor/waiter.h"
 #include "foundation/os/durable.h"
@@ -97,7 +97,7 @@ static cairn_status begin_sink(further_pipe *p, const cairn_run *run, cairn_erro
     cairn_input_feed *const feed = &p->stream.feed;
 
     if (cairn_dropped_get(feed->copy.path) > 0 &&
-        !cairn_restart_point_of(run->options->dir, run->record->run).may_exist) {
+        !cairn_run_has_snapshots(cairn_run_facts_of(run->options->dir, run->record))) {
         (void)cairn_remove_tree(feed->copy.dir, NULL);
     }
     const int64_t dropped = cairn_dropped_get(feed->copy.path);

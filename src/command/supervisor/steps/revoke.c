@@ -2,9 +2,9 @@
  * (rundir/steps/provisional.h), and those that are tied to it (rundir/steps/ties.h). */
 #include "command/supervisor/steps/parts.h"
 
+#include "command/start/point.h"
 #include "command/supervisor/monitor/processes.h"
 #include "command/supervisor/record.h"
-#include "command/supervisor/restart/point.h"
 #include "command/supervisor/steps/child.h"
 #include "command/supervisor/steps/files.h"
 #include "foundation/base/fail.h"

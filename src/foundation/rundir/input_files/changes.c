@@ -42,7 +42,7 @@ static const struct {
     [CAIRN_USE_SYMLINK]   = {"the output link",    {GO,    GO,    GO,    GO,     GO,     ASK,  GO}},
     [CAIRN_USE_DIRECTORY] = {"the output directory", {GO,  GO,    GO,    GO,     GO,     WARN, GO}},
     [CAIRN_USE_LINKED]    = {"the output file",    {GO,    GO,    GO,    GO,     WARN,   ASK,  GO}},
-    [CAIRN_USE_CONTESTED] = {"the output file",    {GO,    GO,    GO,    GO,     ASK,    GO,   GO}},
+    [CAIRN_USE_CONTESTED] = {"the output file",    {GO,    HINT,  HINT,  GO,     ASK,    GO,   GO}},
     [CAIRN_USE_LISTED]    = {"the output file",    {GO,    GO,    GO,    GO,     GO,     WARN, GO}},
     /* clang-format on */
 };

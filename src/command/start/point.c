@@ -1,4 +1,4 @@
-#include "command/supervisor/restart/point.h"
+#include "command/start/point.h"
 
 #include "foundation/os/time.h"
 #include "protocols/snapshot/store/store.h"

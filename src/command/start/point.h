@@ -1,6 +1,6 @@
 /* What a run would resume from. */
-#ifndef CAIRN_SUPERVISOR_RESTART_POINT_H
-#define CAIRN_SUPERVISOR_RESTART_POINT_H
+#ifndef CAIRN_START_POINT_H
+#define CAIRN_START_POINT_H
 
 #include <stdbool.h>
 #include <stdint.h>
