@@ -28,6 +28,8 @@
 #include "transparent/image/descriptors/sharing.h"
 #include "transparent/image/host/files.h"
 #include "transparent/image/raw_kills.h"
+#include "transparent/journal/claims/moves.h"
+#include "transparent/journal/lost_names.h"
 
 #include <errno.h>
 #include <stdlib.h>
@@ -116,6 +118,32 @@ static cairn_sharing sharing_of(void *context, const char *path)
     }
     return change != CAIRN_PART_UNCHANGED || cairn_journal_has_scratch_of_part(c->journal, path) ? CAIRN_SHARING_ALL
                                                                                                  : CAIRN_SHARING_NONE;
+}
+
+static void list_moves(void *context, cairn_strings *directories)
+{
+    cairn_journal_list_moves(((const companion *)context)->journal, directories);
+}
+
+static bool find_lost_name(void *context, const char *path, uint64_t inode, char name[static CAIRN_PATH_BYTES])
+{
+    const companion *const c = context;
+    const bool is_found = cairn_journal_find_lost_name(c->journal, path, inode, name);
+
+    if (is_found) { /* it counts as open, so nobody misses it before the restore */
+        cairn_outputs_mark(c->outputs, name, CAIRN_CHANGE_WRITES, 0);
+    }
+    return is_found;
+}
+
+static int begin_filling(void *context, const char *path, uint64_t size)
+{
+    return cairn_journal_begin_filling(((const companion *)context)->journal, path, size);
+}
+
+static void end_filling(void *context, int fd)
+{
+    cairn_journal_end_filling(((const companion *)context)->journal, fd);
 }
 
 static bool is_restored(void *context, const char *path)
@@ -299,8 +327,9 @@ static cairn_status open_parts(companion *c, cairn_error *error)
     }
     cairn_mapped_files_trust(is_restored, c);
     cairn_descriptors_follow_inputs(&(cairn_writable_inputs){is_input, recall_input, c});
+    cairn_descriptors_follow_names(&(cairn_lost_names){find_lost_name, begin_filling, end_filling, c});
     if (cairn_config_flag(CONFIG_SCRIPT) || cairn_config_flag(CONFIG_STEP)) {
-        cairn_sharing_begin(sharing_of, c, c->is_script);
+        cairn_sharing_begin(&(cairn_other_parts){sharing_of, list_moves, c}, c->is_script);
     }
     return cairn_journal_open(&c->journal, &options, error);
 }

@@ -12,14 +12,17 @@
 #include "foundation/rundir/steps/provisional.h"
 #include "transparent/journal/core/sets.h"
 #include "transparent/journal/held.h"
+#include "transparent/journal/lost_names.h"
 
 #include <pthread.h>
 
 /* A snapshot reads whole files up to the first size until it has read the second, and samples the
- * others. It visits so many entries of directories that were moved. */
+ * others. It visits so many entries of directories that were moved, and has the journal
+ * searched for so many files that are missing. */
 #define WHOLE_FILE_BYTES ((uint64_t)16 << 20)
 #define ALL_FILES_BYTES  ((uint64_t)64 << 20)
 #define MOVED_ENTRIES    10000
+#define MISSING_FILES    16
 
 #define ALL_BYTES  UINT64_MAX
 #define FIRST_BYTE 1          /* is all that is known to stay, if the end of the job's appends is unknown */
@@ -245,7 +248,7 @@ typedef struct closing {
     cairn_outputs *outputs;
     cairn_journal *journal;
     cairn_note_origin cut;
-    uint64_t digested, visited;
+    uint64_t digested, visited, missing;
     char parent[CAIRN_PATH_BYTES]; /* the last directory that was found to be a real path */
 } closing;
 
@@ -367,6 +370,19 @@ static void close_moved(closing *c, const char *top, uint64_t moved_ns)
     cairn_strings_free(&directories);
 }
 
+/* Whether something else has removed what the job has written, as make does at Ctrl-C. */
+static bool is_taken_away(closing *c, const mark *one, const char *path)
+{
+    const bool is_written = one->last == CAIRN_CHANGE_WRITES || one->last == CAIRN_CHANGE_APPENDS;
+    struct stat about;
+
+    if (!is_written || lstat(path, &about) == 0 || !has_real_parent(c, path)) {
+        return false;
+    }
+    return !cairn_journal_is_temporary(c->journal, path) && c->missing++ < MISSING_FILES &&
+           cairn_journal_has_lost_file(c->journal, path);
+}
+
 /* What is found under a name that the rank has removed is another rank's or another job's. */
 static void close_mark(closing *c, const mark *one)
 {
@@ -378,6 +394,10 @@ static void close_mark(closing *c, const mark *one)
         row.origin.time_ns = one->used_ns;
     } else {
         row.facts = describe(c, path, one->end);
+    }
+    if (!cairn_manifest_has_facts(&row) && is_taken_away(c, one, path)) {
+        row.origin.time_ns = one->used_ns;
+        row.facts = (cairn_file_facts){.size = 1, .digest = {1, 1}}; /* no file matches, so a resume names it */
     }
     if (one->last == CAIRN_CHANGE_MOVES_TREE) {
         close_moved(c, path, one->used_ns);

@@ -6,6 +6,7 @@
 #include "foundation/os/proc.h"
 #include "foundation/rundir/originals.h"
 #include "transparent/image/container/holder.h"
+#include "transparent/journal/claims/moves.h"
 #include "transparent/journal/copies.h"
 #include "transparent/journal/intercept/memory.h"
 #include "transparent/journal/state.h"
@@ -692,6 +693,15 @@ static void follow_rename(cairn_journal *journal, const jn_place *from, const jn
     jn_follow_name(journal, &from->state, from->path, to->path);
 }
 
+/* Another part may have the node open, or a file below it. */
+static bool announce_move(jn_request *request, const jn_place *from, const jn_place *to)
+{
+    if (from->path != NULL) {
+        request->failure = jn_note_move(request->journal, from->path, to->path, S_ISDIR(from->state.mode));
+    }
+    return request->failure == 0;
+}
+
 void jn_rename_place(jn_request *request, const jn_place *from, const jn_place *to, uint64_t flags)
 {
     if (from->state.mode == 0 || from->link[0] != '\0' || to->link[0] != '\0' ||
@@ -703,8 +713,9 @@ void jn_rename_place(jn_request *request, const jn_place *from, const jn_place *
         jn_remove_place(request, to);
     } else if (jn_succeeds(request, remember_if_long(request->journal, to)) &&
                claims(request, from->path, JN_CLAIM_WRITE) && claims(request, to->path, JN_CLAIM_WRITE) &&
-               may_note(request, from->path) && may_rename(request, from, to) &&
-               ((flags & RENAME_EXCHANGE) == 0 || may_rename(request, to, from))) {
+               may_note(request, from->path) && may_rename(request, from, to) && announce_move(request, from, to) &&
+               ((flags & RENAME_EXCHANGE) == 0 ||
+                (may_rename(request, to, from) && announce_move(request, to, from)))) {
         announce_rename(request, from, to, (flags & RENAME_EXCHANGE) != 0);
         request->failure = jn_track_rename(request->journal, from, to, (flags & RENAME_EXCHANGE) != 0);
         if (request->failure != 0) {
@@ -726,7 +737,7 @@ void jn_link_place(jn_request *request, const jn_place *from, const jn_place *to
     if (from->state.mode != 0 && to->state.mode == 0 && is_named(request, to) &&
         claims(request, from->path, JN_CLAIM_READ) && claims(request, to->path, JN_CLAIM_WRITE) &&
         may_note(request, to->path) && may_change(request, from->path, CAIRN_PATH_WRITE) &&
-        may_change(request, to->path, CAIRN_PATH_WRITE)) {
+        may_change(request, to->path, CAIRN_PATH_WRITE) && announce_move(request, from, to)) {
         jn_state state = from->state;
 
         if (from->path != NULL || jn_succeeds(request, jn_look_through(from->link, true, &state))) {

@@ -118,6 +118,35 @@ EOF
     expect_silence
 fi
 
+if afresh "open files: the other part moves them into other directories" <<'EOF'; then
+write() {
+    exec 4>running/deep/result 5>running/single
+    echo one >&4 && echo one >&5
+    mkdir logs && mv log logs/script
+    gate written
+    echo two >&4 && echo two >&5
+    gate again
+}
+mkdir -p running/deep done box
+exec 3>log && echo one >&3
+step write 3>&- &
+gate move
+mv running case1 && mv case1 done && mv done/case1/single box && mv box done
+mkdir -p running/deep && echo next >running/deep/result
+gate moved
+wait
+echo two >&3
+EOF
+    start
+    reach written && kill_step 0 && open_gates move && reach moved
+    kill_step 1 && open_gates written && reach again && kill_step 1
+    open_gates again moved && expect_end
+    expect_file done/case1/deep/result one two
+    expect_file done/box/single one two
+    expect_file logs/script one two
+    expect_file running/deep/result next
+fi
+
 if afresh "foreign changes are still refused" <<'EOF'; then
 change() { echo step >>shared; gate changed; }
 exec 3<>shared 4>own

@@ -224,4 +224,44 @@ touch "$work/go"
 run_transparent "${command[@]}"
 expect_code 0 "a rewritten file that is as it was left"
 
+echo "- an open file comes back if something else removes it before a stop, as make does"
+fresh
+command=(-n 2 --interval off -- bash -c 'await() { until [ -e "$1" ]; do sleep 0.05; done; }
+    if [ "$OMPI_COMM_WORLD_RANK" = 1 ]; then await made; rm of-other-rank; echo ready; await go; exit; fi
+    exec 3>target 4>own 5>of-other-rank; rm own; echo one >&3; : >made
+    await more; echo two >&3; echo more; await go; echo three >&3')
+begin_transparent "${command[@]}"
+await_text "$out" ready
+rm "$work/target" && stop
+[ ! -e "$work/target" ] || fail "make would take the target for complete"
+echo mine >"$work/target"
+run_transparent "${command[@]}"
+expect_code 66 "a name that is taken"
+expect_text "$err" 'target, which the program is writing, .* Move that file away' "a name that is taken"
+expect_lines "$work/target" "a name that is taken" mine
+rm "$work/target" && touch "$work/more"
+begin_transparent "${command[@]}"
+await_text "$out" more
+expect_text "$err" 'warning: .*target, which the program is writing, was removed' "a removed target"
+kill_job
+begin_transparent "${command[@]}"
+await "the next rollback" grep -q 'which the program is writing' "$err"
+take_snapshot
+rm "$work/target" && stop
+touch "$work/go"
+run_transparent "${command[@]}"
+expect_code 0 "a removed target"
+expect_lines "$work/target" "a removed target" one two three
+[ ! -e "$work/own" ] && [ ! -e "$work/of-other-rank" ] || fail "a file that the job has removed is back"
+
+echo "- a closed file cannot come back, so it is named"
+fresh
+command=(-n 1 --interval off -- sh -c 'echo one >>target; mkdir old; echo one | tee own old/moved; rm own; mv old new
+    mkdir old; echo ready; until [ -e go ]; do sleep 0.05; done')
+begin_transparent "${command[@]}"
+await_text "$out" ready
+rm "$work/target" && stop
+touch "$work/go"
+refuses 1 'output file target is gone'
+
 report

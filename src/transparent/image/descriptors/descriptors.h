@@ -3,6 +3,7 @@
 #ifndef CAIRN_IMAGE_DESCRIPTORS_DESCRIPTORS_H
 #define CAIRN_IMAGE_DESCRIPTORS_DESCRIPTORS_H
 
+#include "foundation/base/limits.h"
 #include "foundation/base/pack.h"
 #include "transparent/image/addresses.h"
 #include "transparent/image/reader.h"
@@ -69,6 +70,16 @@ typedef struct cairn_writable_inputs {
 } cairn_writable_inputs;
 
 void cairn_descriptors_follow_inputs(const cairn_writable_inputs *inputs);
+/* The owner may know that a deleted file, which is open for writing, is to get its name back in a
+ * restore. journal/lost_names.h explains the functions. This holds for all trees of the process. */
+typedef struct cairn_lost_names {
+    bool (*find)(void *context, const char *path, uint64_t inode, char name[static CAIRN_PATH_BYTES]);
+    int (*begin_filling)(void *context, const char *path, uint64_t size);
+    void (*end_filling)(void *context, int fd);
+    void *context;
+} cairn_lost_names;
+
+void cairn_descriptors_follow_names(const cairn_lost_names *names);
 /* `--force`: whether this process opens a large input file although it has changed. */
 void cairn_descriptors_force(bool is_forced);
 /* Opens all of them in this process. CAIRN_E_MISMATCH: a file, which the error names, is missing or
@@ -84,6 +95,7 @@ enum {
     CAIRN_DESCRIPTORS_EARLY_CLOSE,
     CAIRN_DESCRIPTORS_OTHER_PORT,
     CAIRN_DESCRIPTORS_CLOSED,
+    CAIRN_DESCRIPTORS_LOST_NAME,
     CAIRN_DESCRIPTORS_WARNINGS
 };
 const char *cairn_descriptors_warning(const cairn_descriptors *descriptors, size_t kind);

@@ -20,7 +20,8 @@ cairn_status cairn_fd_describe_unnamed(fd_scan *scan, const fd_entry *entry, cai
 cairn_status cairn_fd_check_unshared(const fd_scan *scan, cairn_error *error);
 /* The sum of its extents, or UINT64_MAX if they are not valid. */
 uint64_t cairn_fd_unnamed_bytes(const fd_object *object, bool is_padded);
-cairn_status cairn_fd_make_unnamed(fd_object *object, cairn_image_reader *contents, cairn_error *error);
+cairn_status cairn_fd_make_unnamed(cairn_descriptors *model, fd_object *object, cairn_image_reader *contents,
+                                   cairn_error *error);
 
 cairn_status cairn_fd_describe_pipe(fd_scan *scan, const fd_entry *entries, size_t count, cairn_error *error);
 /* object->fd is open to read and write, and must be closed once the descriptions are open. */

@@ -76,6 +76,7 @@ typedef struct fd_object {
         struct {
             uint64_t mode, size, seals, device, inode;
             uint64_t modified_seconds, modified_ns; /* 0 in version 1 */
+            uint64_t regains_name;                  /* see cairn_lost_names */
         } unnamed;
         struct {
             uint64_t capacity;

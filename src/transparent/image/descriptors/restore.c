@@ -127,7 +127,7 @@ cairn_status cairn_descriptors_open(cairn_descriptors *descriptors, cairn_tree_e
 
     for (uint32_t i = 0; i < descriptors->object_count && status == CAIRN_OK; i++) {
         if (descriptors->objects[i].kind == FD_UNNAMED) {
-            status = cairn_fd_make_unnamed(&descriptors->objects[i], unnamed, error);
+            status = cairn_fd_make_unnamed(descriptors, &descriptors->objects[i], unnamed, error);
         }
     }
     for (uint32_t i = 0; i < descriptors->description_count && status == CAIRN_OK; i++) {

@@ -19,28 +19,26 @@
 #define DELETED " (deleted)"
 
 static struct {
-    cairn_sharing (*sharing_of)(void *context, const char *path); /* NULL: the tree is no part */
-    void *context;
+    cairn_other_parts others; /* zeros: the tree is no part */
     bool is_script;
     int *held;
     size_t held_count, held_capacity;
 } run;
 
-void cairn_sharing_begin(cairn_sharing (*sharing_of)(void *context, const char *path), void *context, bool is_script)
+void cairn_sharing_begin(const cairn_other_parts *others, bool is_script)
 {
     run.is_script = is_script;
-    run.sharing_of = sharing_of;
-    run.context = context;
+    run.others = *others;
 }
 
 bool cairn_sharing_is_on(void)
 {
-    return run.sharing_of != NULL;
+    return run.others.sharing_of != NULL;
 }
 
 static cairn_sharing sharing_of(const char *path)
 {
-    return run.sharing_of != NULL ? run.sharing_of(run.context, path) : CAIRN_SHARING_NONE;
+    return cairn_sharing_is_on() ? run.others.sharing_of(run.others.context, path) : CAIRN_SHARING_NONE;
 }
 
 bool cairn_sharing_replace_directory(const char *path, char substitute[static CAIRN_PATH_BYTES])
@@ -154,18 +152,44 @@ static int open_held(const fd_object *object, int flags)
     return -1;
 }
 
-/* As after `mv log log.1`. Without a time of birth, a new file with the inode would pass for it. */
-static int open_renamed(const fd_object *object, int flags)
+/* Looks for the file in a directory. If `descends`, it appends the subdirectories to `pending`. */
+static bool find_in(const fd_object *object, const char *directory, bool descends, cairn_strings *pending,
+                    char path[static CAIRN_PATH_BYTES])
 {
-    char parent[CAIRN_PATH_BYTES];
-    char path[CAIRN_PATH_BYTES];
+    struct stat about;
 
-    CAIRN_DIR_EACH(entry, cairn_path_parent(parent, object->path)) {
-        if (object->named.born_ns != 0 && is_original(object, entry.fd, entry.name)) {
-            return cairn_fd_open_own(cairn_path_join(path, parent, entry.name), flags, object->named.mode);
+    CAIRN_DIR_EACH(entry, directory) {
+        if (fstatat(entry.fd, entry.name, &about, AT_SYMLINK_NOFOLLOW) != 0) {
+            continue;
+        }
+        (void)cairn_path_join(path, directory, entry.name);
+        if (S_ISREG(about.st_mode) && about.st_ino == object->named.inode && is_original(object, AT_FDCWD, path)) {
+            return true;
+        }
+        if (descends && S_ISDIR(about.st_mode)) {
+            cairn_strings_add(pending, "%s", path);
         }
     }
-    return -1;
+    return false;
+}
+
+/* As after `mv log log.1`, `mv log old/` or `mv running done`. */
+static bool find_moved(const fd_object *object, char path[static CAIRN_PATH_BYTES])
+{
+    char parent[CAIRN_PATH_BYTES];
+    cairn_strings places = {0};
+    bool is_found = find_in(object, cairn_path_parent(parent, object->path), false, NULL, path);
+
+    if (!is_found) {
+        run.others.list_moves(run.others.context, &places);
+    }
+    for (size_t i = 0; !is_found && i < places.count; i++) {
+        const char *const place = places.items[i];
+
+        is_found = find_in(object, place, place[strlen(place) - 1] != '/', &places, path);
+    }
+    cairn_strings_free(&places);
+    return is_found;
 }
 
 bool cairn_fd_has_former_end(const fd_object *object)
@@ -215,8 +239,12 @@ int cairn_fd_open_shared(const fd_object *object, int flags)
     if (is_original(object, AT_FDCWD, object->path)) {
         return sharing == CAIRN_SHARING_ALL ? cairn_fd_open_own(object->path, flags, object->named.mode) : -1;
     }
-    if ((fd = open_renamed(object, flags)) >= 0) {
-        return fd;
+    char moved[CAIRN_PATH_BYTES];
+    const bool may_be_moved = find_moved(object, moved);
+
+    /* Without a time of birth, it may as well be a new file with the same inode. */
+    if (may_be_moved && object->named.born_ns != 0) {
+        return cairn_fd_open_own(moved, flags, object->named.mode);
     }
     /* A file that has come back from a copy has another inode. */
     if (stat(object->path, &about) == 0 && S_ISREG(about.st_mode) && (!is_input || cairn_fd_has_former_end(object))) {
@@ -224,6 +252,9 @@ int cairn_fd_open_shared(const fd_object *object, int flags)
     }
     if ((fd = open_held(object, flags)) >= 0) {
         return fd;
+    }
+    if (may_be_moved && !is_input) { /* its output must not vanish */
+        return -1;
     }
     const bool is_whole = is_input && object->content.bytes == object->named.size;
 

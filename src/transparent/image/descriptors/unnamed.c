@@ -20,6 +20,13 @@
 #define DELETED " (deleted)"
 #define MEMFD   "/memfd:"
 
+static cairn_lost_names lost_names;
+
+void cairn_descriptors_follow_names(const cairn_lost_names *names)
+{
+    lost_names = *names;
+}
+
 static size_t length_without_suffix(const char *link)
 {
     const size_t length = strlen(link);
@@ -73,6 +80,14 @@ static bool is_written(const fd_scan *scan, const fd_entry *file)
     return false;
 }
 
+static bool find_lost_name(const fd_scan *scan, const fd_entry *entry, char name[static CAIRN_PATH_BYTES])
+{
+    const bool had_name = (entry->flags & O_TMPFILE) != O_TMPFILE && !cairn_starts_with(entry->link, MEMFD);
+
+    return lost_names.find != NULL && had_name && is_written(scan, entry) &&
+           lost_names.find(lost_names.context, entry->link, entry->inode, name);
+}
+
 cairn_status cairn_fd_describe_unnamed(fd_scan *scan, const fd_entry *entry, cairn_error *error)
 {
     const bool is_cache = cairn_is_name_cache(entry->link);
@@ -93,7 +108,9 @@ cairn_status cairn_fd_describe_unnamed(fd_scan *scan, const fd_entry *entry, cai
         named.link = other;
         return cairn_fd_describe_named(scan, &named, is_written(scan, entry), error);
     }
-    fd_object *object = cairn_fd_add_object(scan->model, FD_UNNAMED, path, length_without_suffix(path));
+    const bool regains_name = !is_cache && find_lost_name(scan, entry, other);
+    fd_object *object = regains_name ? cairn_fd_add_object(scan->model, FD_UNNAMED, other, strlen(other))
+                                     : cairn_fd_add_object(scan->model, FD_UNNAMED, path, length_without_suffix(path));
     if (object == NULL) {
         return cairn_fd_no_memory(error);
     }
@@ -101,6 +118,7 @@ cairn_status cairn_fd_describe_unnamed(fd_scan *scan, const fd_entry *entry, cai
     if (is_cache) {
         return CAIRN_OK; /* its library finds it deleted, and opens the present one */
     }
+    object->unnamed.regains_name = regains_name;
     object->unnamed.size = entry->size;
     object->unnamed.device = entry->device;
     object->unnamed.inode = entry->inode;
@@ -284,9 +302,9 @@ static cairn_status fill(const fd_object *object, cairn_image_reader *contents, 
     return status;
 }
 
-cairn_status cairn_fd_make_unnamed(fd_object *object, cairn_image_reader *contents, cairn_error *error)
+/* `object->fd` is the new file, or -1 with errno set. */
+static cairn_status complete(const fd_object *object, cairn_image_reader *contents, cairn_error *error)
 {
-    object->fd = create(object);
     cairn_status status = object->fd < 0 || ftruncate(object->fd, (off_t)object->unnamed.size) != 0
                               ? cairn_fail_errno(error, errno, object->path, "create")
                               : fill(object, contents, error);
@@ -303,6 +321,31 @@ cairn_status cairn_fd_make_unnamed(fd_object *object, cairn_image_reader *conten
         status = cairn_fail_errno(error, errno, object->path, "set its mode and seals");
     }
     return status == CAIRN_OK ? status : cairn_wrap(error, status, "cannot restore a deleted file of the program");
+}
+
+cairn_status cairn_fd_make_unnamed(cairn_descriptors *model, fd_object *object, cairn_image_reader *contents,
+                                   cairn_error *error)
+{
+    static const char removed[] = "which the program is writing, was removed by something else before the stop";
+
+    if (object->unnamed.regains_name == 0 || lost_names.begin_filling == NULL) {
+        object->fd = create(object);
+        return complete(object, contents, error);
+    }
+    object->fd = lost_names.begin_filling(lost_names.context, object->path, object->unnamed.size);
+    if (object->fd < 0 && errno == EEXIST) {
+        return cairn_fail(error, CAIRN_E_MISMATCH,
+                          "%s, %s, and another file has its name now. Move that file away, so that it can come back",
+                          object->path, removed);
+    }
+    const cairn_status status = complete(object, contents, error);
+
+    if (object->fd >= 0) {
+        lost_names.end_filling(lost_names.context, object->fd);
+    }
+    (void)cairn_fail(&model->warnings[CAIRN_DESCRIPTORS_LOST_NAME], CAIRN_E_MISMATCH,
+                     "%s, %s; it has come back from the snapshot", object->path, removed);
+    return status;
 }
 
 /* A memfd can be executed while its first description is open, but not while one that was opened

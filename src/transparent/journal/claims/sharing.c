@@ -8,6 +8,7 @@
 #include "foundation/os/time.h"
 #include "foundation/rundir/paths.h"
 #include "foundation/rundir/steps/step.h"
+#include "transparent/journal/claims/moves.h"
 #include "transparent/journal/state.h"
 
 #include <errno.h>
@@ -367,6 +368,8 @@ void jn_sharing_prune(jn_sharing *sharing, uint64_t oldest_snapshot)
     const double began = cairn_monotonic();
     sweep s = {.sharing = sharing, .oldest = oldest_snapshot};
     char path[CAIRN_PATH_BYTES];
+    bool is_only_part = sharing != NULL && sharing->claimer.part == JN_SCRIPT;
+    uint64_t earlier_cut = 0; /* a time before the oldest snapshot */
     uint64_t label;
     uint64_t key;
     jn_note note;
@@ -378,16 +381,26 @@ void jn_sharing_prune(jn_sharing *sharing, uint64_t oldest_snapshot)
         const char *name = entry.name;
         uint32_t part;
 
-        if (sharing->claimer.part == JN_SCRIPT && cairn_take_text(&name, "part-") && cairn_take_u32(&name, &part) &&
-            jn_part_has_ended(sharing, part) && jn_table_set(&s.ended, part, 0, 1)) {
+        if (sharing->claimer.part != JN_SCRIPT || !cairn_take_text(&name, "part-") || !cairn_take_u32(&name, &part)) {
+            continue;
+        }
+        if (jn_part_has_ended(sharing, part) && jn_table_set(&s.ended, part, 0, 1)) {
             (void)cairn_remove_tree(jn_part_notes(path, sharing, part), NULL);
+        } else if (part != JN_SCRIPT) {
+            is_only_part = false;
         }
     }
     (void)jn_each_claim(sharing, sweep_claim, &s);
     CAIRN_DIR_EACH(entry, sharing->own) {
         if (jn_parse_note(entry.name, &note, &label, &key) && label < oldest_snapshot) {
+            if (note == JN_NOTES) {
+                earlier_cut = jn_max(earlier_cut, jn_time_of(cairn_path_join(path, sharing->own, entry.name)));
+            }
             (void)unlinkat(entry.fd, entry.name, 0);
         }
+    }
+    if (is_only_part) {
+        jn_forget_moves(sharing->claims, earlier_cut);
     }
     free(s.ended.cells);
     sharing->next_sweep = began + (SWEEP_FACTOR * (cairn_monotonic() - began));

@@ -1,0 +1,195 @@
+/* The job's own removals all have entries. So a deleted file was removed by something else if the
+ * newest entry about its name says that it has that name. A cut and an undo write such an entry for
+ * each file that is open for writing, and so does the first change after them. */
+#include "transparent/journal/lost_names.h"
+
+#include "foundation/os/file.h"
+#include "foundation/os/path.h"
+#include "transparent/journal/state.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <limits.h>
+#include <stdio.h>
+#include <unistd.h>
+
+typedef struct history {
+    uint64_t inode, directory;
+    uint64_t named_at, removed_at; /* the stamps of the newest such entries, or 0 */
+    char name[NAME_MAX + 1];
+} history;
+
+static cairn_status follow_inode(void *context, const jn_entry *entry, const char *payload, uint64_t place,
+                                 cairn_error *error)
+{
+    history *const file = context;
+    const bool is_about_it = jn_type(entry->node) == S_IFREG && entry->node.inode == file->inode;
+    const bool removes = entry->kind == JN_KEPT || (entry->kind == JN_NAME && (entry->flags & JN_REMOVES) != 0);
+    const bool arrives = entry->kind == JN_NAME && entry->digest == file->inode;
+    const bool has_name = arrives || (entry->kind == JN_SEEN && is_about_it);
+
+    (void)place;
+    (void)error;
+    if (is_about_it && removes) {
+        file->removed_at = jn_max(file->removed_at, entry->stamp);
+    } else if (has_name && entry->parent.inode == file->directory && entry->stamp >= file->named_at) {
+        file->named_at = entry->stamp;
+        (void)snprintf(file->name, sizeof file->name, "%.*s", (int)entry->payload_bytes, payload);
+    }
+    return CAIRN_OK;
+}
+
+static cairn_status follow_name(void *context, const jn_entry *entry, const char *payload, uint64_t place,
+                                cairn_error *error)
+{
+    history *const file = context;
+    const bool is_about_it = entry->parent.inode == file->directory && entry->payload_bytes == strlen(file->name) &&
+                             memcmp(payload, file->name, entry->payload_bytes) == 0;
+    const bool arrives = entry->kind == JN_NAME && entry->digest != 0;
+
+    (void)place;
+    (void)error;
+    if (is_about_it && (arrives || (entry->kind == JN_SEEN && jn_type(entry->node) == S_IFREG))) {
+        file->named_at = jn_max(file->named_at, entry->stamp);
+    } else if (is_about_it && entry->kind == JN_NAME && entry->node.inode != 0) {
+        file->removed_at = jn_max(file->removed_at, entry->stamp);
+    }
+    return CAIRN_OK;
+}
+
+/* Reads this launch's segments of the rank itself, or of all others. Those may still be growing. */
+static void read_segments(const cairn_journal *journal, const jn_listing *listing, bool is_own, jn_each follow,
+                          history *file)
+{
+    for (const jn_name *name = listing->names; name < listing->names + listing->count; name++) {
+        const bool is_wanted = jn_is(*name, "segment") && name->generation == listing->generation &&
+                               (name->rank == journal->options.rank) == is_own;
+        jn_header header;
+
+        if (is_wanted && jn_read_header(journal->directory, *name, &header, &(int64_t){0}, NULL) == CAIRN_OK) {
+            (void)jn_read_entries(journal->directory, *name, &header, true /* may_be_torn */, follow, file, NULL);
+        }
+    }
+}
+
+/* Whether the job has left the file in the directory of `path`, and its name is free all the same.
+ * Only a stop asks: while the job runs on, a removed file stays removed, as it does without Cairn. */
+static bool is_taken_away(cairn_journal *journal, const char *path, jn_each follow, history *file,
+                          char name[static CAIRN_PATH_BYTES])
+{
+    const cairn_journal_options *options = &journal->options;
+    char directory[CAIRN_PATH_BYTES];
+    jn_listing listing = {0};
+    struct stat about;
+
+    if (options->is_stopping == NULL || !options->is_stopping(options->context) ||
+        stat(cairn_path_parent(directory, path), &about) != 0) {
+        return false;
+    }
+    file->directory = about.st_ino;
+    (void)jn_list(journal->directory, &listing, NULL);
+    read_segments(journal, &listing, true, follow, file);
+    if (file->removed_at <= file->named_at) { /* most deleted files are the rank's own scratch files */
+        read_segments(journal, &listing, false, follow, file);
+    }
+    free(listing.names);
+    if (file->named_at <= file->removed_at) {
+        return false;
+    }
+    const bool is_free = lstat(cairn_path_join(name, directory, file->name), &about) != 0 && errno == ENOENT;
+
+    return is_free && cairn_journal_changed_by_part(journal, name) != CAIRN_PART_CHANGED;
+}
+
+bool cairn_journal_find_lost_name(cairn_journal *journal, const char *path, uint64_t inode,
+                                  char name[static CAIRN_PATH_BYTES])
+{
+    return is_taken_away(journal, path, follow_inode, &(history){.inode = inode}, name);
+}
+
+bool cairn_journal_has_lost_file(cairn_journal *journal, const char *path)
+{
+    char name[CAIRN_PATH_BYTES];
+    history file = {0};
+
+    (void)snprintf(file.name, sizeof file.name, "%s", jn_base(path));
+    return is_taken_away(journal, path, follow_name, &file, name);
+}
+
+/* These two return 0 or an errno. */
+static int create(cairn_journal *journal, const char *path, int *fd)
+{
+    jn_creation creation = {.type = S_IFREG};
+    jn_spot spot;
+    int failure = jn_look_at_spot(&journal->disk.files, path, &spot);
+
+    if (failure != 0 || spot.state.mode != 0) {
+        return failure != 0 ? failure : EEXIST;
+    }
+    failure = jn_note_create(&journal->recorder, &spot, &creation);
+    if (failure != 0) {
+        return failure;
+    }
+    failure = jn_commit(&journal->recorder);
+    if (failure != 0) {
+        return failure;
+    }
+    *fd = open(path, O_RDWR | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
+    if (*fd < 0) {
+        return errno;
+    }
+    if (jn_track(journal, path, JN_USAGE_CHANGES)) {
+        jn_own(journal, path);
+    }
+    return jn_created(&journal->recorder, path, &creation);
+}
+
+static int announce_contents(cairn_journal *journal, const char *path, uint64_t size)
+{
+    jn_target target = {.path = path, .access = path};
+    uint32_t file = 0;
+    int failure = jn_look(path, &target.state);
+
+    if (failure != 0) {
+        return failure;
+    }
+    failure =
+        jn_note_change(&journal->recorder, &target, (jn_entry){.flags = JN_WRITE | JN_UNTIMED, .length = size}, &file);
+    return failure != 0 ? failure : jn_commit(&journal->recorder);
+}
+
+int cairn_journal_begin_filling(cairn_journal *journal, const char *path, uint64_t size)
+{
+    int fd = -1;
+
+    (void)pthread_mutex_lock(&journal->lock);
+    int failure = create(journal, path, &fd);
+
+    if (failure == 0) {
+        failure = announce_contents(journal, path, size);
+    }
+    journal->has_new_calls = true;
+    (void)pthread_mutex_unlock(&journal->lock);
+    if (failure != 0) {
+        cairn_close(&fd);
+        errno = failure;
+    }
+    return fd;
+}
+
+void cairn_journal_end_filling(cairn_journal *journal, int fd)
+{
+    char link[JN_LINK_BYTES];
+    jn_state state = {0};
+
+    (void)pthread_mutex_lock(&journal->lock);
+    (void)jn_look_through(jn_link_of(link, getpid(), fd), false, &state);
+    const jn_known *known = jn_knows(&journal->recorder, &state);
+
+    if (known != NULL) {
+        jn_finish(&journal->recorder, (uint32_t)(known - journal->recorder.known), JN_UNKNOWN);
+        jn_settle(&journal->recorder, true /* remote */);
+    }
+    jn_disk_forget(&journal->disk);
+    (void)pthread_mutex_unlock(&journal->lock);
+}
