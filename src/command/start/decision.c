@@ -57,6 +57,12 @@ static bool is_ended_by_reader(cairn_run_facts run, cairn_dir_wish wish)
     return run.has_lost_reader && !run.is_running && wish.is_in_front && !wish.start_over && !wish.means_to_resume;
 }
 
+/* A case of a sweep that was killed early is undone when its turn comes again. */
+static bool awaits_undo(cairn_run_facts run, cairn_dir_wish wish)
+{
+    return has_changes_to_undo(run) && wish.is_in_front && !wish.is_given && !is_ended_by_reader(run, wish);
+}
+
 cairn_likeness cairn_start_likeness(cairn_run_facts run, cairn_dir_wish wish, cairn_likeness compared)
 {
     if (!cairn_start_respects(run, wish)) {
@@ -70,7 +76,9 @@ cairn_likeness cairn_start_likeness(cairn_run_facts run, cairn_dir_wish wish, ca
     if ((has_ended && !wish.wants_finished && !is_discarded) || is_ended_by_reader(run, wish)) {
         return RUNS_OTHER;
     }
-    const bool is_worth_asking = cairn_run_has_work(run) && !run.is_running && !wish.start_over;
+    /* Beside a run that was killed before its first snapshot, a new one would append to its files. */
+    const bool was_killed_early = awaits_undo(run, wish) && !run.has_failed && !wish.means_to_resume;
+    const bool is_worth_asking = (cairn_run_has_work(run) || was_killed_early) && !run.is_running && !wish.start_over;
 
     return compared == RUNS_DOUBTFUL && !is_worth_asking ? RUNS_OTHER : compared;
 }
@@ -83,10 +91,7 @@ cairn_dir_choice cairn_start_choose(cairn_run_facts run, cairn_dir_wish wish, ca
     if (likeness == RUNS_DOUBTFUL) {
         return CAIRN_DIR_ASK;
     }
-    /* A case of a sweep that was killed early is undone when its turn comes again. */
-    const bool awaits_undo =
-        has_changes_to_undo(run) && wish.is_in_front && !wish.is_given && !is_ended_by_reader(run, wish);
-    const bool is_worth_keeping = cairn_run_has_work(run) || run.has_kept || awaits_undo;
+    const bool is_worth_keeping = cairn_run_has_work(run) || run.has_kept || awaits_undo(run, wish);
 
     if (!run.is_running && !is_worth_keeping) {
         return CAIRN_DIR_REPLACE;

@@ -72,7 +72,7 @@ typedef struct cairn_dir_wish {
 typedef enum cairn_dir_choice {
     CAIRN_DIR_TAKE,    /* it is free, or has the command's own run */
     CAIRN_DIR_REPLACE, /* it has another command's run, of which nothing is worth keeping */
-    CAIRN_DIR_ASK,     /* it has a stopped run with saved work, which may be the command's own */
+    CAIRN_DIR_ASK,     /* it has an interrupted run, which may be the command's own */
     CAIRN_DIR_LEAVE,   /* the command needs another DIR */
     CAIRN_DIR_REFUSE
 } cairn_dir_choice;
