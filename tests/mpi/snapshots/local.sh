@@ -91,6 +91,16 @@ expect_text "$err" 'restarted from snapshot [0-9]+ \(step [0-9]+, taken 20[-0-9T
     "what is said"
 [ -z "$(ls "$dir/snapshots")" ] || fail "$what: something is in DIR"
 
+echo "- other arguments do not replace a run that has only local snapshots"
+place shared=off,local=0.2
+until_true 30 newer || fail "$what: no local snapshot"
+must_kill "$pid"
+finish
+until_true 10 is_over || fail "$what: ranks live on"
+run "$cairn" run -n 3 --dir "$dir" --local "$local" --interval shared=off,local=0.2 -- "$jobs/heat" --steps 2
+expect_code 2 "other arguments"
+expect_text "$err" 'holds an unfinished run with different arguments' "other arguments"
+
 echo "- a part is lost: from the newest in DIR"
 place shared=off,local=0.2
 in_dir_and_newer

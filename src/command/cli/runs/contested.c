@@ -33,7 +33,10 @@ static void add_contested(cairn_input_notes *notes)
         if (state == CAIRN_OUTPUT_NONE || cairn_place_is_cache(notes->workdir, path) || access(path, F_OK) != 0) {
             continue;
         }
-        const bool is_known = state == CAIRN_OUTPUT_CLOSED && !cairn_manifest_has(&list, row.name, CAIRN_NOTED_LINKED);
+        /* A file may have grown since a rank closed it, under another name or by another rank's rows. */
+        const bool is_known = state == CAIRN_OUTPUT_CLOSED &&
+                              !cairn_manifest_has(&list, row.name, CAIRN_NOTED_LINKED) &&
+                              !cairn_manifest_has(&list, row.name, CAIRN_NOTED_APPENDED);
 
         if (state == CAIRN_OUTPUT_CLOSED && row.facts.size == 0) { /* another run can overwrite nothing */
             continue;

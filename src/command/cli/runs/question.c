@@ -19,6 +19,9 @@ static int read_answer(int terminal)
             answer = tolower(typed);
         }
     }
+    if (typed != '\n') { /* the terminal has echoed none */
+        fprintf(stderr, "\n");
+    }
     return answer;
 }
 
