@@ -167,6 +167,11 @@ expect_quiet all
 leg "python3 $room/sockets.py server cairn \$job >rest"
 expect_lines rest "$printed"
 expect_count "$err" "$doubt" 1
+# Like sshd, this reader hides its descriptors: 4 is PR_SET_DUMPABLE.
+hidden='import ctypes, sys; ctypes.CDLL(None).prctl(4, 0, 0, 0, 0); sys.stdout.write(sys.stdin.read())'
+leg "cairn \$job | python3 -c '$hidden' >rest"
+expect_lines rest "$printed"
+expect_count "$err" "$doubt" 1
 if "${as_user[@]}" unshare --map-root-user --mount mount -t tmpfs tmpfs /run 2>/dev/null; then
     leg "unshare --map-root-user --mount sh -c 'mount -t tmpfs tmpfs /run && mkdir -p /run/systemd/journal &&
         exec unshare --map-user=\$0 --map-group=\$1 python3 $room/sockets.py /run/systemd/journal/stdout cairn \$job' \

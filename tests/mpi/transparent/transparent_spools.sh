@@ -70,6 +70,8 @@ other_file() {
     echo other >"$small/out"
     start_again && expect_refusal "other text"
     start_again "$small/new" && expect_refusal "a new name"
+    begin "${as_user[@]}" bash -o pipefail -c '"$@" | wc -c' - "${cairn_line[@]}"
+    expect_refusal "a new pipe"
     mv "$small/kept" "$small/out"
     start_again && expect_data
 }

@@ -22,7 +22,9 @@ static void read_last_lines(cairn_destination *d, cairn_pack *sample)
     if (d->pieces.count == 0 || !cairn_piece_list_get(&d->pieces, d->pieces.count - 1, &piece)) {
         return;
     }
-    const size_t bytes = piece.to.bytes < sizeof text ? (size_t)piece.to.bytes : sizeof text;
+    /* Much output of other ranks may lie between this piece and the rank's earlier ones. */
+    const uint64_t available = piece.to.bytes - (d->count > 1 ? piece.from.bytes : 0);
+    const size_t bytes = available < sizeof text ? (size_t)available : sizeof text;
 
     (void)cairn_rundir_child(path, d->directory, RUNDIR_RANK_OUTPUT, piece.rank, NULL);
     int file = open(path, O_RDONLY | O_CLOEXEC);
