@@ -301,21 +301,16 @@ static cairn_start_wish wish_of(const cairn_run *run, const cairn_identity *iden
 {
     const cairn_run_options *const options = run->options;
     cairn_start_wish wish = {
+        .has_same_arguments = cairn_identity_same_arguments(identity, run->record),
+        .has_same_mode = cairn_identity_check_mode(run->record, options, NULL) == CAIRN_OK,
         .is_launcher = options->kind.is_launcher,
         .start_over = options->start_over,
-        .goes_back = options->back_to > 0,
+        .goes_back = cairn_back_is_requested(run),
         .has_origin = options->from != NULL,
+        .has_same_origin = options->from != NULL && cairn_branch_is_origin(run),
         .extends = options->from_finished ||
                    (options->from != NULL && cairn_is_same_directory(cairn_source_of(options->from).dir, options->dir)),
     };
-
-    if (run->record == NULL) {
-        return wish;
-    }
-    wish.goes_back = cairn_back_is_requested(run);
-    wish.has_same_arguments = cairn_identity_same_arguments(identity, run->record);
-    wish.has_same_mode = cairn_identity_check_mode(run->record, options, NULL) == CAIRN_OK;
-    wish.has_same_origin = wish.has_origin && cairn_branch_is_origin(run);
     const bool is_same_run = wish.has_same_arguments && wish.has_same_origin == wish.has_origin &&
                              cairn_identity_input_difference(identity, run->record) == NULL;
 
@@ -342,30 +337,11 @@ static cairn_status refuse_arguments(const cairn_run *run, cairn_start_wish wish
                       options->resume_command);
 }
 
-/* `cause` says why there is no record. */
-static cairn_status refuse_record(const char *dir, const cairn_error *cause, cairn_error *error)
-{
-    char path[CAIRN_PATH_BYTES];
-
-    if (cause->status == CAIRN_E_CORRUPT) {
-        return cairn_fail(error, CAIRN_E_CORRUPT,
-                          "%.400s: restore an intact copy, or start a new run with --start-over", cause->text);
-    }
-    (void)cairn_rundir_path(path, dir, RUNDIR_RECORD, NULL);
-    return cairn_fail(error, CAIRN_E_CORRUPT,
-                      "%s is missing, but there are committed snapshots: restore it, or start a new run with "
-                      "--start-over",
-                      path);
-}
-
 static cairn_status refuse(const cairn_run *run, cairn_start_wish wish, cairn_start_reason reason, cairn_error *error)
 {
     const cairn_run_options *const options = run->options;
 
     switch (reason) {
-    case CAIRN_START_NO_RUN:
-        return cairn_fail(error, CAIRN_E_STATE, "--from %llu: %s holds no run to go back in",
-                          (unsigned long long)options->back_to, options->dir);
     case CAIRN_START_OTHER_ARGUMENTS:
         return refuse_arguments(run, wish, error);
     case CAIRN_START_OTHER_MODE:
@@ -390,29 +366,38 @@ static cairn_status refuse(const cairn_run *run, cairn_start_wish wish, cairn_st
     }
 }
 
-/* Reads the record, if there is one, and ends what a killed supervisor may have left unfinished. */
-static cairn_status gather(cairn_run *run, cairn_run_facts *facts, cairn_error *cause, cairn_error *error)
+/* `cause` says why DIR has no record that can be read. */
+static cairn_status start_without_record(cairn_run *run, const cairn_identity *identity, const cairn_error *cause,
+                                         cairn_error *error)
 {
-    const char *const dir = run->options->dir;
+    const cairn_run_options *const options = run->options;
+    char path[CAIRN_PATH_BYTES];
+    cairn_run_facts facts = {.record = CAIRN_RECORD_DAMAGED};
 
-    switch (cairn_run_record_read(dir, &run->record, cause)) {
-    case CAIRN_OK:
-        break;
-    case CAIRN_E_NOT_FOUND:
-        facts->record = cairn_store_has_committed(dir) ? CAIRN_RECORD_LOST : CAIRN_RECORD_NONE;
-        return CAIRN_OK;
-    case CAIRN_E_CORRUPT:
-        facts->record = CAIRN_RECORD_DAMAGED;
-        return CAIRN_OK;
-    default:
+    if (cause->status == CAIRN_E_NOT_FOUND) {
+        facts.record = cairn_store_has_committed(options->dir) ? CAIRN_RECORD_LOST : CAIRN_RECORD_NONE;
+    } else if (cause->status != CAIRN_E_CORRUPT) {
         return cairn_fail(error, cause->status, "%s", cause->text);
     }
-    cairn_processes_kill((cairn_run_key){run->record->run, dir});
-    if (cairn_store_settle(dir, &run->record->back, error) != CAIRN_OK) {
-        return error->status;
+    const cairn_start_wish wish = {.start_over = options->start_over, .goes_back = options->back_to > 0};
+    const cairn_start start = cairn_start_decide(facts, wish);
+
+    if (start.action == CAIRN_START_BEGIN) {
+        return begin(run, identity, facts, error);
     }
-    *facts = cairn_run_facts_of(dir, run->record);
-    return CAIRN_OK;
+    if (start.reason == CAIRN_START_NO_RUN) {
+        return cairn_fail(error, CAIRN_E_STATE, "--from %llu: %s holds no run to go back in",
+                          (unsigned long long)options->back_to, options->dir);
+    }
+    if (facts.record == CAIRN_RECORD_DAMAGED) {
+        return cairn_fail(error, CAIRN_E_CORRUPT,
+                          "%.400s: restore an intact copy, or start a new run with --start-over", cause->text);
+    }
+    (void)cairn_rundir_path(path, options->dir, RUNDIR_RECORD, NULL);
+    return cairn_fail(error, CAIRN_E_CORRUPT,
+                      "%s is missing, but there are committed snapshots: restore it, or start a new run with "
+                      "--start-over",
+                      path);
 }
 
 cairn_status cairn_run_resume_or_begin(cairn_run *run, const cairn_identity *identity, const char *previous_holder,
@@ -420,14 +405,21 @@ cairn_status cairn_run_resume_or_begin(cairn_run *run, const cairn_identity *ide
 {
     const char *const dir = run->options->dir;
     char when[CAIRN_TIMESTAMP_BYTES];
-    cairn_run_facts facts = {0};
     cairn_error cause;
 
-    if (gather(run, &facts, &cause, error) != CAIRN_OK) {
-        return error->status;
+    if (cairn_run_record_read(dir, &run->record, &cause) != CAIRN_OK) {
+        return start_without_record(run, identity, &cause, error);
     }
+    /* A supervisor that was killed may have left some. */
+    cairn_processes_kill((cairn_run_key){run->record->run, dir});
     /* This precedes any note, which may go to the emptied file. */
-    const cairn_status loss = run->record != NULL ? cairn_duplicate_check_loss(dir, run->record->run, error) : CAIRN_OK;
+    const cairn_status loss = cairn_duplicate_check_loss(dir, run->record->run, &cause);
+    const cairn_status settled = cairn_store_settle(dir, &run->record->back, error);
+
+    if (settled != CAIRN_OK) {
+        return settled;
+    }
+    const cairn_run_facts facts = cairn_run_facts_of(dir, run->record);
     const cairn_start_wish wish = wish_of(run, identity);
     const cairn_start start = cairn_start_decide(facts, wish);
 
@@ -441,10 +433,9 @@ cairn_status cairn_run_resume_or_begin(cairn_run *run, const cairn_identity *ide
                             "the run in %s was finished at %s by %s, whose output has the answer: not started again",
                             dir, cairn_timestamp(when, time_of_record(dir)),
                             previous_holder[0] != '\0' ? previous_holder : "another `cairn run`");
-        return loss;
+        return loss == CAIRN_OK ? CAIRN_OK : cairn_fail(error, loss, "%s", cause.text);
     case CAIRN_START_REFUSE:
-        return start.reason == CAIRN_START_BAD_RECORD ? refuse_record(dir, &cause, error)
-                                                      : refuse(run, wish, start.reason, error);
+        return refuse(run, wish, start.reason, error);
     case CAIRN_START_BEGIN:
         break;
     }
