@@ -159,6 +159,7 @@ static void run_rank(void)
     USER(rank == 1 ? "truncate -s -5 own/scratch; touch $JOURNAL/force" : "");
     meet();
     bed_resume(START);
+    USER(rank == 1 ? "rm own/scratch.cairn-aside-*" : "");
     CU_ASSERT_TRUE(bed_shows(picture));
     meet();
     SHELL(rank == 1 ? "echo appended >>own/scratch; echo >own/new" : "");

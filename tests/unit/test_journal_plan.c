@@ -451,17 +451,17 @@ static void expect_evidence(const char *change, const char *evidence)
     bed_kill();
     USER(change);
     CU_ASSERT_TRUE(bed_refuses(START, CAIRN_E_MISMATCH, evidence));
-    CU_ASSERT_TRUE(bed_contains(bed.error.text, "; journal entry segment-1-"));
+    CU_ASSERT_TRUE(strstr(bed.error.text, "segment-") == NULL && strstr(bed.error.text, "inode") == NULL);
     bed_end();
 }
 
 static void test_evidence(void)
 {
-    expect_evidence("echo 7 >>file", "(expected 7 bytes, found 9 bytes;");
-    expect_evidence("printf xyz 1<>file", ", found checksum ");
-    expect_evidence("touch -d 2100-01-02T03:04:05.5Z file", "Z, found 2100-01-02T03:04:05.500000000Z;");
-    expect_evidence("rm file", ", found nothing;");
-    expect_evidence("echo mine >gone", "(expected nothing, found inode ");
+    expect_evidence("echo 7 >>file", "(expected 7 bytes, found 9 bytes). No file");
+    expect_evidence("printf xyz 1<>file", "has other contents than the job left, so something else has changed it. No");
+    expect_evidence("touch -d 2100-01-02T03:04:05.5Z file", "Z, found 2100-01-02T03:04:05.500000000Z)");
+    expect_evidence("rm file", "file was removed, moved or replaced by something other than the job. No");
+    expect_evidence("echo mine >gone", "gone was created or replaced by something other than the job. No");
 }
 
 /* The job was killed in an append, and the file has those bytes only further on. */

@@ -54,7 +54,7 @@ static void changes_after_a_kill(void)
         {EDIT("state", "2"), "work/state has other contents"},
         {"echo mine >>made/new", "work/made/new has another size"},
         {": >log", "work/log was shortened"},
-        {"sed -i s/1/2/ log", "work/log was removed, moved or replaced"},
+        {"sed -i s/1/2/ log", "work/log was replaced by a file with other contents"},
         {"rm made/new; echo own >made/new", "work/made/new "},
         {"echo mine >old", "work/old "},
         {"rm d/g", "work/d/f was removed"},
@@ -195,17 +195,85 @@ static void force(void)
     bed_kill_job(snapshot_and_change);
     USER("echo mine >>state; echo mine >made/mine; echo mine >old; touch $JOURNAL/force");
     CU_ASSERT_TRUE(bed_undo(FIRST) == CAIRN_OK && bed_contains(bed.warning, "--force rolls it back"));
-    USER("grep -qx mine $JOURNAL/2*$PWD/state/from-*");
+    USER("grep -qx mine $JOURNAL/2*$PWD/state/from-*; grep -qx mine state.cairn-aside-*; grep -q overwritten "
+         "state.cairn-aside-*");
     USER("cmp state ../state; grep -q 'old 300' old; grep -q mine old.cairn-aside-*; grep -q mine made/mine; "
          "test ! -e made/new; test ! -e $JOURNAL/force");
+    bed_end();
+}
+
+static void open_state(void)
+{
+    MUST(open("state", O_WRONLY | O_CLOEXEC) >= 0);
+}
+
+static void stop_with_open_file(void)
+{
+    bed_resume(START);
+    CALL(open_state);
+    (void)bed_snapshot();
+    bed_kill();
+}
+
+/* The job has written nothing since its snapshot. Only an edit at the end can be taken back. */
+static void force_after_a_stop(void)
+{
+    static const char *const cases[][2] = {{"echo mine >>state", "cmp state ../state"},
+                                           {"sed -i '$a mine' state", "cmp state ../state"},
+                                           {"sed -i '1i mine' state", "cmp state ../edited"},
+                                           {"echo mine >state", "cmp state ../edited"}};
+
+    for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
+        bed_begin(0, SETUP "; cp state ..");
+        stop_with_open_file();
+        USER(cases[i][0]);
+        USER("cp state ../edited");
+        CU_ASSERT_TRUE(bed_refuses(FIRST, CAIRN_E_MISMATCH, "work/state "));
+        USER("touch $JOURNAL/force");
+        CU_ASSERT_TRUE(bed_undo(FIRST) == CAIRN_OK && bed_contains(bed.warning, "work/state "));
+        USER(cases[i][1]);
+        USER("cmp ../edited state.cairn-aside-*");
+        bed_end();
+    }
+}
+
+/* The journal has a digest of both ends of a large file, so its time must vouch for the rest. */
+static void same_bytes_in_another_inode(void)
+{
+    static const struct {
+        const char *setup, *change;
+        bool is_accepted;
+    } cases[] = {{"seq 9 >state", "sed -i s/x/y/ state", true},
+                 {"seq 9 >state", "sed -i s/5/6/ state", false},
+                 {"seq 900000 >state", "cp -p state copy; mv copy state", true},
+                 {"seq 900000 >state", "sed -i s/^450000$/450001/ state", false}};
+
+    for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
+        bed_begin(0, cases[i].setup);
+        stop_with_open_file();
+        USER(cases[i].change);
+        if (cases[i].is_accepted) {
+            CU_ASSERT_TRUE(bed_undo(FIRST) == CAIRN_OK && bed.warning[0] == '\0');
+            CU_ASSERT_EQUAL(bed_undo(FIRST), CAIRN_OK);
+        } else {
+            CU_ASSERT_TRUE(bed_refuses(FIRST, CAIRN_E_MISMATCH, "work/state was replaced"));
+        }
+        bed_end();
+    }
+    bed_begin(0, SETUP);
+    char *picture = bed_picture();
+
+    bed_kill_job(append_and_remove);
+    USER("sed -i s/x/y/ log");
+    CU_ASSERT_TRUE(bed_undo(FIRST) == CAIRN_OK && bed_shows(picture));
+    free(picture);
     bed_end();
 }
 
 /* As after a restore from a backup: the names and contents are the same, and the inodes are not. */
 static void force_with_copies(void)
 {
-    static const char *const copies[] = {"cp -a log copy; mv copy log",
-                                         "cp -a ../work ../copy; mv ../work ../before; mv ../copy ../work",
+    static const char *const copies[] = {"cp -a ../work ../copy; mv ../work ../before; mv ../copy ../work",
                                          "for f in log $JOURNAL/kept*/*; do cp -a $f copy; mv copy $f; done"};
 
     for (size_t i = 0; i < sizeof copies / sizeof copies[0]; i++) {
@@ -217,7 +285,7 @@ static void force_with_copies(void)
         MUST(chdir("../work") == 0);
         CU_ASSERT_TRUE(bed_refuses(FIRST, CAIRN_E_MISMATCH, "no harm to an exact copy"));
         USER("touch $JOURNAL/force");
-        CU_ASSERT_TRUE(bed_undo(FIRST) == CAIRN_OK && bed_shows(picture) && bed_contains(bed.warning, "by a copy"));
+        CU_ASSERT_TRUE(bed_undo(FIRST) == CAIRN_OK && bed_shows(picture));
         free(picture);
         bed_end();
     }
@@ -555,7 +623,7 @@ static void damage(void)
             CU_ASSERT_EQUAL(data[at], 0);
             unreported++;
         } else if (at % 97 == 0) {
-            CU_ASSERT_TRUE(bed_refuses(START, CAIRN_E_CORRUPT, "segment-1-0-0: damaged at byte"));
+            CU_ASSERT_TRUE(bed_refuses(START, CAIRN_E_CORRUPT, "segment-1-0-0: damaged"));
         }
         MUST(pwrite(fd, data + at, 1, (off_t)at) == 1);
     }
@@ -660,6 +728,31 @@ static void a_foreign_socket(void)
     bed_end();
 }
 
+static void bind_stale(void)
+{
+    (void)bind_to((struct sockaddr_un){AF_UNIX, "stale"});
+}
+
+static void removed_sockets(void)
+{
+    static const char *const names[] = {"removed", "renamed", "replaced", "stale", "d/inside"};
+
+    bed_begin(0, "mkdir d");
+    for (size_t i = 0; i < sizeof names / sizeof names[0]; i++) {
+        MUST(mknod(names[i], S_IFSOCK | 0600, 0) == 0);
+    }
+    for (int round = 0; round < 2; round++) {
+        bed_resume(START);
+        SHELL("rm -r removed stale d; mv renamed new; echo text >file; mv file replaced");
+        CALL(bind_stale);
+        bed_kill();
+        CU_ASSERT_EQUAL(bed_undo(START), CAIRN_OK);
+        USER("test \"$(find . -type s -perm 600 ! -name stale | wc -l)\" = 4; test -S stale; test ! -e new; test ! -e "
+             "file");
+    }
+    bed_end();
+}
+
 static void begin_temporary(void)
 {
     bed_begin(0, "mkdir tmp");
@@ -695,5 +788,7 @@ UNIT_MAIN("journal_undo", {"changes after a kill", changes_after_a_kill}, {"kill
           {"calls wait after a cut", calls_wait_after_a_cut}, {"what cannot be undone", what_cannot_be_undone},
           {"fallbacks", fallbacks}, {"moved and copied", moved_and_copied}, {"damage", damage},
           {"missing files", missing_files}, {"damaged links", damaged_links}, {"force with copies", force_with_copies},
+          {"force after a stop", force_after_a_stop}, {"removed sockets", removed_sockets},
+          {"the same bytes in another inode", same_bytes_in_another_inode},
           {"kills during a forced undo", kills_during_a_forced_undo}, {"a foreign socket", a_foreign_socket},
           {"an edited temporary file", an_edited_temporary_file}, {"renamed between cuts", renamed_between_cuts})

@@ -195,8 +195,7 @@ bool jn_rolls_back(const cairn_journal *journal, const jn_place *place)
 {
     const char *path = place->path;
 
-    if (cairn_detour_is_taken() || S_ISSOCK(place->state.mode) || is_stream(journal, &place->state) ||
-        jn_is_owners_stream(journal, &place->state)) {
+    if (cairn_detour_is_taken() || is_stream(journal, &place->state) || jn_is_owners_stream(journal, &place->state)) {
         return false;
     }
     if (path == NULL) {
@@ -709,13 +708,10 @@ void jn_rename_place(jn_request *request, const jn_place *from, const jn_place *
         !(is_named(request, from) || is_named(request, to))) {
         return;
     }
-    if (S_ISSOCK(from->state.mode)) {
-        jn_remove_place(request, to);
-    } else if (jn_succeeds(request, remember_if_long(request->journal, to)) &&
-               claims(request, from->path, JN_CLAIM_WRITE) && claims(request, to->path, JN_CLAIM_WRITE) &&
-               may_note(request, from->path) && may_rename(request, from, to) && announce_move(request, from, to) &&
-               ((flags & RENAME_EXCHANGE) == 0 ||
-                (may_rename(request, to, from) && announce_move(request, to, from)))) {
+    if (jn_succeeds(request, remember_if_long(request->journal, to)) && claims(request, from->path, JN_CLAIM_WRITE) &&
+        claims(request, to->path, JN_CLAIM_WRITE) && may_note(request, from->path) && may_rename(request, from, to) &&
+        announce_move(request, from, to) &&
+        ((flags & RENAME_EXCHANGE) == 0 || (may_rename(request, to, from) && announce_move(request, to, from)))) {
         announce_rename(request, from, to, (flags & RENAME_EXCHANGE) != 0);
         request->failure = jn_track_rename(request->journal, from, to, (flags & RENAME_EXCHANGE) != 0);
         if (request->failure != 0) {

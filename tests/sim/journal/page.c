@@ -48,7 +48,7 @@ static const struct form {
     {JN_CHANGE, UNDO, JN_UNTIMED, 0, "contents are being restored"},
     {JN_CHANGE, UNDO, JN_SETTLED, JN_BORN, "they are restored, or were accepted"},
     {JN_ALIAS, UNDO, 0, JN_FREES, "a node was created anew"},
-    {JN_ALIAS, UNDO, JN_ADOPTED, JN_COPIED, "`force` has taken another inode; DIGEST: a copy"},
+    {JN_ALIAS, UNDO, JN_ADOPTED, JN_COPIED, "another inode was taken for it; DIGEST: a copy"},
     {JN_AHEAD, BOTH, 0, JN_CREATES | JN_REMOVES | JN_RESIZE, "what a rollback has left for other jobs"},
 };
 

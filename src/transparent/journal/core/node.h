@@ -44,7 +44,7 @@ typedef enum jn_node_access {
 typedef enum jn_node_match {
     JN_MATCH_ID,
     JN_MATCH_COPY,   /* it has the node's place in a copy of the run (moved.c) */
-    JN_MATCH_ADOPTED /* `force` has accepted another inode under its name */
+    JN_MATCH_ADOPTED /* another inode is under its name, and its contents decide */
 } jn_node_match;
 
 /* What is it to a run that was moved? */

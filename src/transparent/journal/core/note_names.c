@@ -316,6 +316,9 @@ int jn_note_remove(jn_recorder *recorder, const jn_spot *spot)
 /* The undo must find a node of a snapshot in its new slot. */
 static int note_move(jn_recorder *recorder, const slot *found, const char *to, uint64_t incoming)
 {
+    if (S_ISSOCK(found->state.mode)) { /* the undo removes it there, and makes another here */
+        return note_loss(recorder, found, incoming);
+    }
     const jn_known *known = jn_know(recorder, NULL, &found->state, found->node, 0);
 
     recorder->must_sync |= known == NULL || !known->is_born;

@@ -88,16 +88,43 @@ static void give_up(jn_plan *plan, uint32_t index, const char *why)
            jn_known_path(plan, gone != 0 ? gone : index));
 }
 
-/* With `force`: takes what has the name of a missing node for that node. A restore from a backup
- * changes all inodes. check_node leaves a file alone unless its contents are the job's too. */
+/* Whether a file with the same contents can stand for this one, which the job has written under its
+ * only name. One that the job has written anew, or that has a saved copy, has rules of its own. */
+static bool counts_by_contents(const jn_plan *plan, uint32_t index)
+{
+    const jn_node *node = &plan->nodes[index];
+
+    if (node->origin != JN_ORIGIN_FIXED || node->access != JN_ACCESS_NAMED || node->search != 0) {
+        return false;
+    }
+    for (uint32_t at = node->first_item; at != 0; at = plan->items[at].next) {
+        const jn_entry *entry = &plan->items[at].entry;
+        const bool may_be_rewritten = entry->kind == JN_BYTES || (entry->kind == JN_FILE && entry->size == 0);
+        const bool has_links = entry->kind == JN_KEPT || (entry->kind == JN_FILE && entry->mode > 1);
+
+        if (has_links || (may_be_rewritten && !node->is_guarded)) {
+            return false;
+        }
+    }
+    return !jn_is_empty_lock(plan, node) && !jn_has_copy(plan, index);
+}
+
+/* Takes what has the name of a missing node for that node, as after `git stash pop` or a restore from
+ * a backup. check_node leaves a file alone unless its contents are the job's too. */
 static bool adopt(jn_plan *plan, uint32_t index, const jn_state *state)
 {
     jn_node *node = &plan->nodes[index];
     const jn_id id = jn_id_of(node->id, state);
     const uint32_t other = jn_table_get(&plan->by_id, id.volume, id.inode);
 
-    if (!plan->force || index == 0 || index == other || node->state.mode != 0 || jn_is_freed(node) ||
-        id.volume != node->id.volume || S_ISLNK(state->mode) || plan->nodes[other].state.mode != 0) {
+    if (index == 0 || index == other || node->state.mode != 0 || jn_is_freed(node) || id.volume != node->id.volume ||
+        S_ISLNK(state->mode) || plan->nodes[other].state.mode != 0) {
+        return true;
+    }
+    if (jn_is_by_path(plan, node)) { /* whatever has its name is that node already */
+        return true;
+    }
+    if (!plan->force && !(state->links == 1 && counts_by_contents(plan, index))) {
         return true;
     }
     node->match = JN_MATCH_ADOPTED;
@@ -225,6 +252,22 @@ static bool assign_id(jn_plan *plan, uint32_t at, jn_id id, const jn_state *stat
     return jn_separate_stranger(plan, at, id, state);
 }
 
+/* A socket's file has no contents, and a restore binds it anew. So any one serves for the snapshot's,
+ * and any other is no node. */
+static void locate_socket(jn_plan *plan, uint32_t at, const jn_state *state)
+{
+    jn_slot *slot = &plan->slots[at];
+    jn_node *target = &plan->nodes[slot->target];
+
+    slot->has_socket = jn_type(target->id) != S_IFSOCK;
+    if (!slot->has_socket) {
+        slot->occupant = slot->target;
+        target->state = *state;
+        target->slot = at;
+        target->has_mode = false; /* it may be another program's */
+    }
+}
+
 static bool locate_in(jn_plan *plan, uint32_t at)
 {
     jn_slot *slot = &plan->slots[at];
@@ -256,7 +299,9 @@ static bool locate_in(jn_plan *plan, uint32_t at)
     }
     slot->found = id.inode;
     slot->is_empty = state.mode == 0;
-    slot->has_socket = S_ISSOCK(state.mode);
+    if (S_ISSOCK(state.mode)) {
+        locate_socket(plan, at, &state);
+    }
     if (state.mode == 0 || S_ISSOCK(state.mode)) {
         return true;
     }
@@ -521,11 +566,19 @@ static bool leave_to_copy(jn_plan *plan, uint32_t index)
     if ((node->search & (JN_OMITTED | JN_DONE)) == JN_OMITTED) { /* an output may still have the changes */
         return false;
     }
-    if (is_gone && (jn_has_copy(plan, index) || jn_is_replaced_by_equal(plan, index))) {
+    const bool is_dispensable = jn_type(node->id) == S_IFSOCK;
+
+    if (is_dispensable || (is_gone && (jn_has_copy(plan, index) || jn_is_replaced_by_equal(plan, index)))) {
         node->fate = JN_FATE_REPLACED;
         node->has_size = node->has_mode = node->has_changed_slot = node->is_guarded = false;
     }
     return node->fate == JN_FATE_REPLACED;
+}
+
+/* Others may add to the job's file, but another file must be just as the job has left its own. */
+static bool is_other_file(const jn_plan *plan, const jn_node *node, const char *why)
+{
+    return why != NULL && node->match == JN_MATCH_ADOPTED && !plan->force;
 }
 
 static bool check_contents(jn_plan *plan, uint32_t index, const char **why)
@@ -533,7 +586,39 @@ static bool check_contents(jn_plan *plan, uint32_t index, const char **why)
     if (!jn_verify(plan, index, why)) {
         return false;
     }
-    return jn_review_appends(plan, index, why);
+    return is_other_file(plan, &plan->nodes[index], *why) || jn_review_appends(plan, index, why);
+}
+
+/* With `force`: takes back what something else has added to an open file that the job has not
+ * written since. The program would overwrite only a part of that. Returns whether it does. */
+static bool cut_to_guard(jn_plan *plan, uint32_t index, const char *why)
+{
+    jn_node *node = &plan->nodes[index];
+    const bool is_begun = node->last_item != 0 && plan->sources[plan->items[node->last_item].source].is_undo;
+    const jn_entry *guard = NULL;
+    uint64_t digest = 0;
+
+    if (!plan->force || (why == NULL && !is_begun) || !jn_survives(node) || node->has_size || jn_is_appended(node)) {
+        return false;
+    }
+    for (uint32_t at = node->first_item; at != 0; at = plan->items[at].next) {
+        const jn_item *item = &plan->items[at];
+        const bool is_guard = (item->entry.flags & (JN_GUARD | JN_DIGEST | JN_LINKED)) == (JN_GUARD | JN_DIGEST);
+
+        if (item->entry.kind == JN_FILE && is_guard && plan->sources[item->source].attempt == plan->attempt) {
+            guard = &item->entry;
+        }
+    }
+    char *path = guard != NULL && guard->size < node->state.size ? jn_node_path(plan, index) : NULL;
+
+    if (path != NULL && jn_digest_sample(plan->files, path, guard->size, plan->sample, plan->buffer, &digest) &&
+        digest == guard->digest) {
+        node->has_size = true;
+        node->size = guard->size;
+        node->mtime = guard->mtime;
+    }
+    free(path);
+    return node->has_size;
 }
 
 /* `why` is what its contents have shown, or NULL. */
@@ -550,7 +635,8 @@ static jn_proof proof_of(const jn_node *node, const char *why)
 static void give_verdict(jn_plan *plan, uint32_t index, const char *loss, const char *why)
 {
     jn_node *node = &plan->nodes[index];
-    const bool is_adopted = node->match == JN_MATCH_ADOPTED && jn_type(node->id) == S_IFREG;
+    const bool is_cut = loss == NULL && cut_to_guard(plan, index, why);
+    const bool is_adopted = node->match == JN_MATCH_ADOPTED && jn_type(node->id) == S_IFREG && !is_cut;
     const bool is_in_copy = node->state.mode != 0 && jn_is_in_copy(plan, node);
     const bool is_removed = node->state.mode != 0 && node->slot != 0 && node->fate == JN_FATE_GOES;
     const bool is_unexplained = is_removed && jn_owner_of(proof_of(node, why)) == JN_OWNER_OTHER;
@@ -571,8 +657,6 @@ static void give_verdict(jn_plan *plan, uint32_t index, const char *loss, const 
         loss = "was replaced by a file with other contents or another time";
     } else if (why != NULL && jn_survives(node) && node->is_kept && node->slot == 0) {
         loss = LINK_CHANGED;
-    } else if (why == NULL && is_adopted) {
-        why = "was replaced by a copy";
     }
     if (loss != NULL) {
         give_up(plan, index, loss);
@@ -608,7 +692,7 @@ static bool check_node(jn_plan *plan, uint32_t index)
     if (loss == NULL && has_contents && !check_contents(plan, index, &why)) {
         return false;
     }
-    if (loss == NULL && !jn_review_common(plan, index, &why)) {
+    if (loss == NULL && !is_other_file(plan, node, why) && !jn_review_common(plan, index, &why)) {
         return false;
     }
     if (has_contents || (is_regular && jn_survives(node))) {

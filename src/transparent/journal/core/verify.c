@@ -368,6 +368,18 @@ static bool judge_difference(review *r, jn_node *node, const char **why)
     return true;
 }
 
+/* Another inode is a sign of a change. So where not all bytes were compared, the file must have a
+ * time that the job has seen, and not just one that its last call may have given it. */
+static bool is_unproved_copy(const review *r)
+{
+    bool is_unproved = r->node->match == JN_MATCH_ADOPTED && !r->plan->force && r->undo == NULL;
+
+    for (size_t i = 0; is_unproved && i < r->count; i++) {
+        is_unproved = !is_settled(entry_at(r, i)) || entry_at(r, i)->mtime != r->node->state.mtime;
+    }
+    return is_unproved;
+}
+
 static bool review_file(review *r, jn_node *node, const char **why)
 {
     jn_evidence edit = {0};
@@ -389,6 +401,9 @@ static bool review_file(review *r, jn_node *node, const char **why)
 
     if (differs && !is_empty_new && !judge_difference(r, node, why)) {
         return false;
+    }
+    if (*why == NULL && !is_all_compared && is_unproved_copy(r)) {
+        *why = MODIFIED;
     }
     if (is_set(edit)) { /* no failure changes bytes that the job has not written */
         *why = EDITED;

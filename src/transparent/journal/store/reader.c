@@ -4,6 +4,7 @@
 #include "foundation/base/fail.h"
 #include "foundation/base/format.h"
 #include "foundation/base/parse.h"
+#include "foundation/os/debug_log.h"
 #include "foundation/os/dir.h"
 #include "foundation/os/file.h"
 #include "foundation/os/path.h"
@@ -115,7 +116,8 @@ cairn_status jn_list_index(const char *directory, jn_listing *listing, cairn_err
 
 static cairn_status damaged(const char *path, uint64_t place, cairn_error *error)
 {
-    return cairn_fail(error, CAIRN_E_CORRUPT, "%s: damaged at byte %" PRIu64, path, place);
+    CAIRN_DEBUG(DEBUG_JOURNAL, "%s: damaged at byte %" PRIu64, path, place);
+    return cairn_fail(error, CAIRN_E_CORRUPT, "%s: damaged", path);
 }
 
 cairn_status jn_read_header(const char *directory, jn_name name, jn_header *header, int64_t *mtime, cairn_error *error)

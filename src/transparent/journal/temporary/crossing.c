@@ -77,7 +77,7 @@ static int record_tree(cairn_journal *journal, const jn_place *place, const char
     const bool is_directory = S_ISDIR(place->state.mode);
     const bool has_one_name = is_directory || place->state.links == 1;
 
-    if (!jn_rolls_back(journal, place)) {
+    if (S_ISSOCK(place->state.mode) || !jn_rolls_back(journal, place)) {
         return 0;
     }
     int failure = jn_note_exposed(&journal->recorder, place->path);

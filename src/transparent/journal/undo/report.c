@@ -46,6 +46,23 @@ static void append_value(char text[static JN_EVIDENCE_BYTES], jn_aspect aspect, 
     }
 }
 
+static void append_difference(char text[static JN_EVIDENCE_BYTES], const jn_evidence *evidence)
+{
+    (void)cairn_text_append(text, JN_EVIDENCE_BYTES, "expected ");
+    append_value(text, evidence->aspect, evidence->expected);
+    (void)cairn_text_append(text, JN_EVIDENCE_BYTES, ", found ");
+    append_value(text, evidence->aspect, evidence->found);
+}
+
+/* Inodes, checksums and entries tell a user nothing, so only the debug log has them. */
+static bool is_for_user(const jn_evidence *evidence)
+{
+    const jn_aspect aspect = evidence->aspect;
+
+    return evidence->expected != evidence->found &&
+           (aspect == JN_ASPECT_SIZE || aspect == JN_ASPECT_TIME || aspect == JN_ASPECT_LINKS);
+}
+
 const char *jn_evidence_text(const jn_undo *u, const jn_evidence *evidence, char text[static JN_EVIDENCE_BYTES])
 {
     char entry[JN_EVIDENCE_BYTES];
@@ -56,10 +73,7 @@ const char *jn_evidence_text(const jn_undo *u, const jn_evidence *evidence, char
     } else if (evidence->aspect == JN_ASPECT_HISTORY) {
         (void)cairn_text_append(text, JN_EVIDENCE_BYTES, "expected no change between the job's calls, found one; ");
     } else if (evidence->expected != evidence->found) {
-        (void)cairn_text_append(text, JN_EVIDENCE_BYTES, "expected ");
-        append_value(text, evidence->aspect, evidence->expected);
-        (void)cairn_text_append(text, JN_EVIDENCE_BYTES, ", found ");
-        append_value(text, evidence->aspect, evidence->found);
+        append_difference(text, evidence);
         (void)cairn_text_append(text, JN_EVIDENCE_BYTES, "; ");
     }
     (void)cairn_text_append(text, JN_EVIDENCE_BYTES, "journal entry %s",
@@ -102,7 +116,7 @@ cairn_status jn_explain(const jn_undo *u)
 {
     jn_fault fault = u->plan.fault.error == 0 && u->plan.lost.count > 0 ? u->plan.lost : u->plan.fault;
     char text[2 * sizeof u->error->text];
-    char part[JN_EVIDENCE_BYTES];
+    char part[JN_EVIDENCE_BYTES] = "";
 
     fault.count = u->plan.fault.count;
     describe(u, &fault, text, sizeof text);
@@ -116,9 +130,9 @@ cairn_status jn_explain(const jn_undo *u)
         (void)cairn_fail_errno(u->error, fault.error, text, fault.why);
         return u->error->status = fault.error == EBADMSG ? CAIRN_E_CORRUPT : u->error->status;
     }
-    if (fault.node != 0 && fault.source == 0 && !fault.is_gone) {
-        (void)cairn_text_append(text, sizeof text, " (%s)",
-                                jn_evidence_text(u, &u->plan.nodes[fault.node].evidence, part));
+    if (fault.node != 0 && fault.source == 0 && !fault.is_gone && is_for_user(&u->plan.nodes[fault.node].evidence)) {
+        append_difference(part, &u->plan.nodes[fault.node].evidence);
+        (void)cairn_text_append(text, sizeof text, " (%s)", part);
     }
     (void)cairn_text_append(text, sizeof text, ". No file was touched. %s", advice_for(u, &fault, part, sizeof part));
 
@@ -298,13 +312,14 @@ void jn_warn_of_plan(const jn_undo *u)
     if (u->plan.fault.count > 0) {
         describe(u, &u->plan.fault, text, sizeof text);
         jn_warn(u, text,
-                "what the job has written is rolled back all the same; a foreign file in the way becomes "
-                "NAME.cairn-aside-*");
+                "what the job has written is rolled back all the same; an edited file, or a foreign one in the way, is "
+                "kept as NAME.cairn-aside-*");
     }
     if (u->plan.lost.count > 0) {
         describe(u, &u->plan.lost, text, sizeof text);
         jn_warn(u, text,
-                "not even --force can roll that back, so the program's results may be wrong if it needs that file");
+                "not even --force can roll that back, so the program's results may be wrong if it needs that file. "
+                "An edited file is kept as NAME.cairn-aside-*");
     }
     if (u->is_dry) {
         jn_warn_of_unclaimed(u, "DIR/unclaimed when the run resumes");

@@ -2,7 +2,9 @@
  *
  * Each undo makes a new directory for that, which nothing prunes. Only the run's owner can enter
  * it, since a file may have been private through a directory above it. A whole file has its whole
- * path below that directory. Of any other, PATH/from-OFFSET has the bytes from that offset on. */
+ * path below that directory. Of any other, PATH/from-OFFSET has the bytes from that offset on.
+ *
+ * A file that `force` accepts although it was edited is also copied whole, beside the original. */
 #include "foundation/base/fail.h"
 #include "foundation/os/dir.h"
 #include "foundation/os/durable.h"
@@ -15,6 +17,7 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <inttypes.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <sys/xattr.h>
 #include <unistd.h>
@@ -230,7 +233,7 @@ static cairn_status make_top(const jn_undo *u, char parent[static CAIRN_PATH_BYT
     return status != CAIRN_OK || mkdtemp(top) != NULL ? status : cairn_fail_errno(u->error, errno, top, "create");
 }
 
-cairn_status jn_save_unclaimed(jn_undo *u)
+static cairn_status save_in_dir(jn_undo *u)
 {
     char parent[CAIRN_PATH_BYTES];
     char top[CAIRN_PATH_BYTES];
@@ -258,4 +261,60 @@ cairn_status jn_save_unclaimed(jn_undo *u)
     return cairn_fail(u->error, status,
                       "%.250s. What may not be the job's cannot be kept in %.150s, so nothing was taken away",
                       cause.text, parent);
+}
+
+/* Returns 0 or an errno. */
+static int copy_beside(const jn_undo *u, uint32_t index, const char *from)
+{
+    jn_node whole = u->plan.nodes[index];
+    char to[CAIRN_PATH_BYTES];
+    char parent[CAIRN_PATH_BYTES];
+
+    if (cairn_path_format(to, NULL, "%s.cairn-aside-%" PRIu64 "-%" PRIu32, from, u->plan.generation, index) !=
+        CAIRN_OK) {
+        return ENAMETOOLONG;
+    }
+    if (lstat(to, &(struct stat){0}) == 0) {
+        return EEXIST;
+    }
+    whole.fate = JN_FATE_GOES; /* so that all of it is copied */
+    const int failure = copy_file(&u->plan, &whole, from, to);
+
+    if (failure != 0) {
+        (void)unlink(to);
+        return failure;
+    }
+    return jn_sync_path(cairn_path_parent(parent, to));
+}
+
+/* The undo or the program is about to change these files. Without a copy it goes on all the same,
+ * since a large file would otherwise prevent every resume. */
+static void copy_edited_files(jn_undo *u)
+{
+    char text[sizeof u->error->text];
+
+    for (uint32_t i = 1; i <= u->plan.node_count; i++) {
+        const jn_node *node = &u->plan.nodes[i];
+        const bool stays_in_place = jn_survives(node) && node->slot != 0 && !u->plan.slots[node->slot].is_changed;
+        const bool is_edited = jn_is_foreign(node) && S_ISREG(node->state.mode) && node->state.size > 0;
+        char *from = is_edited && stays_in_place ? jn_node_path(&u->plan, i) : NULL;
+        const int failure = from != NULL ? copy_beside(u, i, from) : 0;
+
+        if (failure != 0) {
+            (void)snprintf(text, sizeof text, "the edited version of %.300s cannot be kept beside it", from);
+            jn_warn(u, text, strerror(failure));
+        }
+        free(from);
+    }
+    jn_disk_forget(&u->journal->disk);
+}
+
+cairn_status jn_save_unclaimed(jn_undo *u)
+{
+    const cairn_status status = save_in_dir(u);
+
+    if (status == CAIRN_OK && u->force) {
+        copy_edited_files(u);
+    }
+    return status;
 }
