@@ -27,8 +27,6 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#define NOTABLE_JUMP_SECONDS 10
-
 const char *cairn_run_describe_start(char text[CAIRN_START_TEXT_BYTES], const cairn_run *run, cairn_restart_point point)
 {
     /* The ranks warn if they cannot use this one. A snapshot on the hosts may be newer. */
@@ -254,7 +252,7 @@ static void announce_resume(const cairn_run *run, cairn_restart_point point)
     const bool has_all = output[0] != '\0' && cairn_dropped_get(output) < 0;
     /* `cairn resume` has named the command, and there is nothing to add. */
     const bool is_known = run->console->is_terse && options->is_resume && point.may_exist && output[0] == '\0' &&
-                          cairn_clock_jump(run) < NOTABLE_JUMP_SECONDS;
+                          cairn_clock_jump(run) < CAIRN_NOTABLE_JUMP_SECONDS;
 
     diversion->is_on =
         is_known || options->quiet || options->kind.is_step || (was_on && cairn_identity_is_resubmitted(options));

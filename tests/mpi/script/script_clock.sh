@@ -81,6 +81,7 @@ stop_run
 what="without it the clock is true, and the resume names the jump"
 echo "- $what"
 touch "$room/third"
+wait_in_queue && wait_in_queue # A jump of less than 10 s is not named.
 run_transparent --script --interval off -- "$job"
 expect_code 0 "$what"
 expect_text "$out" '^forgotten lags by 0$' "$what"

@@ -79,8 +79,13 @@ const char *cairn_clock_describe(char text[static CAIRN_CLOCK_TEXT_BYTES], const
     if (run->options->pause_clock) {
         return ". Its time of day has stood still";
     }
+    const double seconds = cairn_clock_jump(run);
+
+    if (seconds < CAIRN_NOTABLE_JUMP_SECONDS) {
+        return "";
+    }
     (void)snprintf(text, CAIRN_CLOCK_TEXT_BYTES, ". Its time of day jumps by %s, which --pause-clock prevents",
-                   cairn_format_duration(jump, fmax(floor(cairn_clock_jump(run)), 1)));
+                   cairn_format_duration(jump, floor(seconds)));
     return text;
 }
 

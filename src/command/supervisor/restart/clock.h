@@ -9,8 +9,10 @@ void cairn_clock_find_stop(cairn_run *run, cairn_restart_point point);
 
 /* The seconds by which the programs will see their time of day jump. */
 double cairn_clock_jump(const cairn_run *run);
-/* A sentence about that for the end of a message, or "" if no process is restored. */
-#define CAIRN_CLOCK_TEXT_BYTES 128
+/* A sentence about that for the end of a message. It is "" if no process is restored, or if the
+ * jump is shorter than CAIRN_NOTABLE_JUMP_SECONDS. */
+#define CAIRN_NOTABLE_JUMP_SECONDS 10
+#define CAIRN_CLOCK_TEXT_BYTES     128
 const char *cairn_clock_describe(char text[static CAIRN_CLOCK_TEXT_BYTES], const cairn_run *run);
 
 /* Sets the gaps in the run's record, just before the first launch stores that. */
