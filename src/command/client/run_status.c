@@ -41,6 +41,7 @@ bool cairn_run_status_note_wait(cairn_run_status *status, const char *dir, uint6
         return false;
     }
     add_note(status, text);
+    status->transfer.left = 0; /* its speed so far says nothing about the end of the wait */
     if (step > 0) {
         (void)cairn_text_append(status->note, sizeof status->note, ", in step %llu", (unsigned long long)step);
     }

@@ -1,5 +1,5 @@
 /* When snapshots are due, and what follows when an attempt has ended. */
-#include "rank/snapshot/checkpoint_parts.h"
+#include "rank/snapshot/captured/parts.h"
 
 #include "foundation/base/text.h"
 #include "foundation/os/debug_log.h"
@@ -199,7 +199,8 @@ void cairn_schedule_begin(cairn_process *p)
     }
     cairn_levels_begin(p, own->attempt_began);
     cairn_flush_begin(p, own->attempt_began);
-    if (p->incarnation == p->launch) { /* a recovery has more to tell (recovery/announce.c) */
+    /* A recovery has more to tell (recovery/announce.c), and captured state is yet to be restored. */
+    if (p->incarnation == p->launch && !cairn_captured_is_loading(p)) {
         cairn_launch_history_began((beat_start){.snapshot = own->stats.last});
     }
 }

@@ -8,6 +8,7 @@
 #include "foundation/base/parse.h"
 #include "foundation/os/file.h"
 #include "foundation/os/host.h"
+#include "foundation/os/long_wait.h"
 #include "foundation/os/pid_handle.h"
 #include "foundation/os/proc.h"
 #include "foundation/rundir/paths.h"
@@ -71,6 +72,7 @@ cairn_status fence_await(const companion *c, cairn_error *error)
 {
     const double deadline = cairn_attended() + WAIT_SECONDS;
     cairn_pid_handle keeper;
+    cairn_long_wait wait = {.is_quiet = true}; /* a large program is slow to free its memory */
     bool has_ended = false;
 
     if (!open_keeper(c, &keeper)) {
@@ -78,8 +80,11 @@ cairn_status fence_await(const companion *c, cairn_error *error)
     }
     (void)cairn_pid_signal(&keeper, SIGCONT); /* it may be frozen, as its companion was */
     while (!(has_ended = cairn_pid_has_ended(&keeper)) && cairn_attended() < deadline) {
+        cairn_long_wait_in_resume(&wait, "the earlier program of rank %u to end, below process %d", c->rank,
+                                  (int)keeper.pid);
         cairn_sleep(PAUSE_SECONDS);
     }
+    cairn_long_wait_end(&wait);
     const int pid = keeper.pid;
     cairn_pid_close(&keeper);
     return has_ended

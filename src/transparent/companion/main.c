@@ -5,6 +5,7 @@
 #include "foundation/base/fail.h"
 #include "foundation/os/given.h"
 #include "foundation/os/limits.h"
+#include "foundation/os/long_wait.h"
 #include "foundation/os/notify.h"
 #include "foundation/os/proc.h"
 #include "foundation/os/thread.h"
@@ -514,6 +515,14 @@ static cairn_status init_runtime(companion *c, int *argc, char ***argv)
     return status;
 }
 
+static void report_long_waits(const companion *c)
+{
+    char path[CAIRN_PATH_BYTES];
+
+    (void)cairn_rundir_path(path, c->process->dir, RUNDIR_WAITING, NULL);
+    cairn_long_wait_report_to(STDERR_FILENO, path);
+}
+
 CAIRN_SHEDS_PRELOADS;
 
 int main(int argc, char **argv)
@@ -560,6 +569,7 @@ int main(int argc, char **argv)
     if (cairn_detour_check(NULL)) { /* a spare would repeat the program over files that have no record */
         ending_abort(c);
     }
+    report_long_waits(c);
     cores_take_over(c);
     cairn_limits_lower(); /* a task may have limits of its own */
     const cairn_status adopted = task_adopt(c, &error);

@@ -2,6 +2,7 @@
 
 #include "foundation/base/array.h"
 #include "foundation/os/durable.h"
+#include "foundation/os/long_wait.h"
 #include "foundation/rundir/requests/news.h"
 #include "foundation/rundir/steps/provisional.h"
 #include "foundation/rundir/steps/signals.h"
@@ -93,6 +94,7 @@ cairn_status step_end_if_reopened(companion *c)
 void script_await_reopened(companion *c)
 {
     const char *const dir = c->process->dir;
+    cairn_long_wait wait = {.is_quiet = true};
     char mark[CAIRN_PATH_BYTES];
     cairn_error error;
 
@@ -108,8 +110,10 @@ void script_await_reopened(companion *c)
         if (access(mark, F_OK) != 0) {
             ending_abort(c);
         }
+        cairn_long_wait_in_resume(&wait, "the script's steps to roll their files back");
         cairn_sleep(HELD_SECONDS);
     }
+    cairn_long_wait_end(&wait);
     (void)unlink(mark);
     (void)cairn_news_ring(dir);
 }

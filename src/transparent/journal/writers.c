@@ -1,5 +1,6 @@
 /* Ends the earlier writers before an undo. One whose segment has not ended may be alive, and a call
  * that it has allowed may be running. */
+#include "foundation/os/long_wait.h"
 #include "foundation/os/pid_handle.h"
 #include "foundation/os/proc.h"
 #include "foundation/os/time.h"
@@ -15,6 +16,7 @@ static cairn_status kill_writer(void *context, const jn_entry *entry, const char
 {
     const int64_t pid = (int64_t)entry->offset;
     const double deadline = cairn_monotonic() + KILL_TIMEOUT;
+    cairn_long_wait wait = {0};
     cairn_pid_handle handle;
     cairn_proc_stat about;
 
@@ -26,8 +28,10 @@ static cairn_status kill_writer(void *context, const jn_entry *entry, const char
                     cairn_pid_signal(&handle, SIGKILL);
 
     while (is_alive && (is_alive = !cairn_pid_has_ended(&handle)) && cairn_monotonic() < deadline) {
+        cairn_long_wait_in_resume(&wait, "process %d to end, which may still change the program's files", (int)pid);
         cairn_sleep(0.001);
     }
+    cairn_long_wait_end(&wait);
     cairn_pid_close(&handle);
     return is_alive ? cairn_fail(error, CAIRN_E_TIMEOUT,
                                  "process %d may still change the program's files, and does not end", (int)pid)

@@ -4,13 +4,17 @@
 
 #include "foundation/base/array.h"
 #include "foundation/base/fail.h"
+#include "foundation/os/long_wait.h"
 #include "foundation/os/proc.h"
 #include "foundation/os/rank/held_lock.h"
+#include "foundation/os/time.h"
 
 #include <errno.h>
 #include <fcntl.h>
 #include <sys/file.h>
 #include <unistd.h>
+
+#define PAUSE_SECONDS 0.02
 
 typedef struct noted_lock {
     int fd;
@@ -40,20 +44,33 @@ void locks_note(const cairn_process *p, int fd, const char *path)
     free(text);
 }
 
+/* Returns false with errno set. */
+static bool try_lock(const noted_lock *lock)
+{
+    if (lock->held.command == CAIRN_HELD_FLOCK) {
+        return flock(lock->fd, (lock->held.range.l_type == F_WRLCK ? LOCK_EX : LOCK_SH) | LOCK_NB) == 0;
+    }
+    return fcntl(lock->fd, lock->held.command == F_SETLK ? F_SETLK : F_OFD_SETLK, &lock->held.range) == 0;
+}
+
 /* Taking a lock that is still held changes nothing. One that another job has is awaited. */
 void locks_take_again(const cairn_process *p)
 {
     for (size_t i = 0; i < lock_count; i++) {
         const noted_lock *lock = &locks[i];
+        cairn_long_wait wait = {0};
         cairn_error error;
 
-        if (TEMP_FAILURE_RETRY(lock->held.command == CAIRN_HELD_FLOCK
-                                   ? flock(lock->fd, lock->held.range.l_type == F_WRLCK ? LOCK_EX : LOCK_SH)
-                                   : fcntl(lock->fd, lock->held.command == F_SETLK ? F_SETLKW : F_OFD_SETLKW,
-                                           &lock->held.range)) != 0) {
-            (void)cairn_fail_errno(&error, errno, lock->path, "lock it again after the rollback");
-            files_fail(p, &error);
+        while (!try_lock(lock)) {
+            if (errno != EAGAIN && errno != EACCES && errno != EINTR) {
+                (void)cairn_fail_errno(&error, errno, lock->path, "lock it again after the rollback");
+                files_fail(p, &error);
+            }
+            cairn_long_wait_in_resume(&wait, "a lock that the program had: %s is locked by another process",
+                                      lock->path);
+            cairn_sleep(PAUSE_SECONDS);
         }
+        cairn_long_wait_end(&wait);
     }
     lock_count = 0;
 }

@@ -5,6 +5,8 @@
 
 #include "foundation/os/notify.h"
 #include "protocols/snapshot/part/read/captured_source.h"
+#include "rank/membership/launch_history.h"
+#include "rank/membership/membership.h"
 
 static const void *view_memory(void *context, uint64_t offset, size_t bytes, void *buffer, cairn_error *error)
 {
@@ -33,6 +35,7 @@ void cairn_captured_unload(cairn_process *process)
 {
     cairn_enter(process);
     struct captured *own = process->checkpoint->captured;
+    const bool begins_launch = cairn_captured_is_loading(process) && process->incarnation == process->launch;
 
     if (own != NULL) {
         if (own->restarted[0] != '\0') {
@@ -41,6 +44,10 @@ void cairn_captured_unload(cairn_process *process)
         own->restarted[0] = '\0';
         cairn_captured_release(process);
         cairn_transfer_end_restoring();
+    }
+    if (begins_launch) {
+        cairn_launch_history_began((beat_start){.snapshot = process->checkpoint->stats.last});
+        cairn_beat_publish(process);
     }
     cairn_exit_call(process);
 }

@@ -2,7 +2,7 @@
 #include "foundation/base/array.h"
 #include "foundation/base/fail.h"
 #include "foundation/os/file.h"
-#include "foundation/os/notify.h"
+#include "foundation/os/long_wait.h"
 #include "foundation/os/rank/held_lock.h"
 #include "foundation/os/time.h"
 #include "transparent/image/descriptors/kinds.h"
@@ -11,9 +11,7 @@
 #include <sys/file.h>
 
 /* A restore waits for a lock that another job holds, as the program would have. */
-#define PAUSE_SECONDS   0.02
-#define NOTE_SECONDS    1.0
-#define WARNING_SECONDS 60.0
+#define PAUSE_SECONDS 0.02
 
 cairn_status cairn_fd_describe_locks(fd_scan *scan, const fd_entry *entry, cairn_error *error)
 {
@@ -85,22 +83,19 @@ static uint32_t try_locks(const cairn_descriptors *model)
 
 cairn_status cairn_fd_take_locks(const cairn_descriptors *model, cairn_error *error)
 {
-    const double began = cairn_monotonic();
-    unsigned messages = 0;
+    cairn_long_wait wait = {0};
 
     for (uint32_t lock = 0; (lock = try_locks(model)) < model->lock_count;) {
         const char *const path = model->objects[description_of(model, lock)->object].path;
+        const int failure = errno;
 
-        if (errno != EAGAIN && errno != EACCES) {
-            return cairn_fail_errno(error, errno, path, "lock it again for the program");
+        if (failure != EAGAIN && failure != EACCES) {
+            cairn_long_wait_end(&wait);
+            return cairn_fail_errno(error, failure, path, "lock it again for the program");
         }
-        if (messages < 2 && cairn_monotonic() - began > (messages == 0 ? NOTE_SECONDS : WARNING_SECONDS)) {
-            cairn_notify(messages++ == 0 ? CAIRN_NOTE : CAIRN_WARNING,
-                         "%s is locked by another process, and the program has locked it in the snapshot; waiting "
-                         "for the lock",
-                         path);
-        }
+        cairn_long_wait_in_resume(&wait, "a lock that the program had: %s is locked by another process", path);
         cairn_sleep(PAUSE_SECONDS);
     }
+    cairn_long_wait_end(&wait);
     return CAIRN_OK;
 }

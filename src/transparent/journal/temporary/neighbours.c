@@ -3,6 +3,7 @@
 #include "foundation/os/dir.h"
 #include "foundation/os/durable.h"
 #include "foundation/os/file.h"
+#include "foundation/os/long_wait.h"
 #include "foundation/os/path.h"
 #include "foundation/os/time.h"
 #include "transparent/journal/state.h"
@@ -175,10 +176,13 @@ int jn_take_turn(const char *path)
     char parent[CAIRN_PATH_BYTES];
     const double deadline = cairn_monotonic() + TURN_SECONDS;
     const int fd = open(cairn_path_parent(parent, path), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    cairn_long_wait wait = {.is_quiet = true};
 
     while (fd >= 0 && !cairn_flock(fd, LOCK_EX | LOCK_NB) && errno == EWOULDBLOCK && cairn_monotonic() < deadline) {
+        cairn_long_wait_in_resume(&wait, "another process to unlock the directory %s", parent);
         cairn_sleep(POLL_SECONDS);
     }
+    cairn_long_wait_end(&wait);
     return fd;
 }
 

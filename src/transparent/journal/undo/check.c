@@ -1,6 +1,7 @@
 /* Reads the sources of an undo, and has the core check them against the files. */
 #include "foundation/base/fail.h"
 #include "foundation/os/host/filesystem.h"
+#include "foundation/os/long_wait.h"
 #include "foundation/os/path.h"
 #include "foundation/os/time.h"
 #include "transparent/journal/undo/undo.h"
@@ -486,7 +487,7 @@ static cairn_status check(jn_undo *u)
         return status;
     }
     journal->disk.lends = !u->is_dry;
-    cairn_sleep(u->is_fenced ? journal->disk.cache_seconds : 0);
+    cairn_long_wait_sleep(u->is_fenced ? journal->disk.cache_seconds : 0, "the file system's cache to expire");
     const cairn_status found = jn_find_lingering(u);
 
     if (found != CAIRN_OK) {

@@ -4,6 +4,7 @@
 #include "foundation/base/fail.h"
 #include "foundation/os/dir.h"
 #include "foundation/os/host/filesystem.h"
+#include "foundation/os/long_wait.h"
 #include "foundation/os/time.h"
 
 #include <errno.h>
@@ -276,6 +277,7 @@ cairn_status jn_view_await(const jn_view *view, jn_disk *disk, cairn_error *erro
 {
     comparison c = begin_comparison(view, disk);
     const expected *furthest = NULL; /* that was stale; the limit of time begins anew with each */
+    cairn_long_wait wait = {.is_quiet = true};
     double waited = 0;
 
     for (const expected *record = record_at(view, 0); record != NULL; record = next_record(view, record)) {
@@ -286,16 +288,20 @@ cairn_status jn_view_await(const jn_view *view, jn_disk *disk, cairn_error *erro
             char host[CAIRN_HOST_NAME_BYTES];
 
             if (waited >= disk->stale_seconds) {
+                cairn_long_wait_end(&wait);
                 return cairn_fail(error, CAIRN_E_IO,
                                   "after %.0f s, host %.64s %s %.200s. Its client of the file system keeps an outdated "
                                   "cache: mount with shorter cache times, or resume later or without that host",
                                   waited, cairn_host_name(host), c.how, c.stale->path);
             }
+            cairn_long_wait_in_resume(&wait, "host %s to see that %s has rolled back", cairn_host_name(host),
+                                      c.stale->path);
             cairn_sleep(pause);
             waited += pause;
             jn_revalidate(c.stale->path); /* before another name of its file renews the cache */
         }
     }
+    cairn_long_wait_end(&wait);
     return CAIRN_OK;
 }
 
@@ -320,5 +326,5 @@ void jn_view_forget(const jn_view *view, jn_disk *disk)
             lifetime = lifetime > 0 ? lifetime : cairn_fs_cache_seconds(record->path);
         }
     }
-    cairn_sleep(lifetime);
+    cairn_long_wait_sleep(lifetime, "the file system's cache to expire");
 }

@@ -2,11 +2,13 @@
  * its own, before the program's listeners exist. All TCP sockets have SO_REUSEADDR meanwhile, so
  * that they can share ports. */
 #include "foundation/os/file.h"
+#include "foundation/os/long_wait.h"
 #include "foundation/os/time.h"
 #include "transparent/image/descriptors/sockets/parts.h"
 
 #include <errno.h>
 #include <poll.h>
+#include <stdio.h>
 
 #define HANDSHAKE_MS      5000
 #define TIME_WAIT_SECONDS 70.0
@@ -225,9 +227,20 @@ static cairn_status handle_taken(cairn_descriptors *model, fd_object *object, ca
                       socket->remote.bytes > 0 ? "one of these ports" : "that port");
 }
 
-cairn_status cairn_socket_make_inet(cairn_descriptors *model, uint32_t index, cairn_error *error)
+static void report_wait(cairn_long_wait *wait, const fd_socket *socket)
 {
-    fd_object *object = &model->objects[index];
+    char other[16] = "";
+
+    if (cairn_address_is_named(&socket->remote)) {
+        (void)snprintf(other, sizeof other, " or %u", (unsigned)cairn_address_port(&socket->remote));
+    }
+    cairn_long_wait_in_resume(wait, "port %u%s, where the kernel keeps a closed connection for about a minute",
+                              (unsigned)cairn_address_port(&socket->own), other);
+}
+
+static cairn_status make_when_free(cairn_descriptors *model, fd_object *object, cairn_long_wait *wait,
+                                   cairn_error *error)
+{
     const fd_socket *socket = object->socket;
     const double began = cairn_monotonic();
     /* Many connections may share a taken port, and only the first one waits for it. */
@@ -244,7 +257,19 @@ cairn_status cairn_socket_make_inet(cairn_descriptors *model, uint32_t index, ca
             /* The last remains may have gone just after the attempt. */
             return try_make(model, object, true) ? CAIRN_OK : handle_taken(model, object, error);
         }
+        if (will_be_free) {
+            report_wait(wait, socket);
+        }
         cairn_sleep(attempt < 3 ? 0 : 0.05);
     }
     return CAIRN_OK;
+}
+
+cairn_status cairn_socket_make_inet(cairn_descriptors *model, uint32_t index, cairn_error *error)
+{
+    cairn_long_wait wait = {0};
+    const cairn_status status = make_when_free(model, &model->objects[index], &wait, error);
+
+    cairn_long_wait_end(&wait);
+    return status;
 }

@@ -4,6 +4,7 @@
 #include "foundation/os/dir.h"
 #include "foundation/os/durable.h"
 #include "foundation/os/file.h"
+#include "foundation/os/long_wait.h"
 #include "foundation/os/time.h"
 #include "foundation/rundir/closed.h"
 #include "foundation/rundir/paths.h"
@@ -204,16 +205,19 @@ cairn_status jn_lock_place(cairn_lock **lock, const jn_scratch *scratch, uint64_
                            cairn_error *error)
 {
     char path[CAIRN_PATH_BYTES];
+    cairn_long_wait wait = {.is_quiet = true};
     cairn_status status = cairn_make_directories(jn_place_path(path, scratch, place), error);
 
     cairn_path_join(path, path, name);
     while (status == CAIRN_OK && *lock == NULL) {
         status = cairn_lock_take(lock, path, CAIRN_LOCK_LOG_TIMEOUT, error);
         if (status == CAIRN_E_BUSY || status == CAIRN_E_AGAIN) {
+            cairn_long_wait_in_resume(&wait, "another step that saves or restores this host's temporary files");
             cairn_sleep(LOCK_SECONDS);
             status = CAIRN_OK;
         }
     }
+    cairn_long_wait_end(&wait);
     return status;
 }
 
