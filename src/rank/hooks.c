@@ -65,7 +65,7 @@ static void take_control(cairn_process *p, const cairn_frame *frame)
         cairn_kill_ordered(p, number);
         break;
     case CONTROL_STOPPING:
-        cairn_stop_announced(p);
+        cairn_stop_announced(p, number != 0);
         break;
     case CONTROL_STOP_REQUEST:
         cairn_stop_note_request(p);

@@ -16,7 +16,7 @@ static void begin(void)
 static void round_trip(void)
 {
     const cairn_run_request requests[] = {
-        {.launch = 0}, {UINT32_MAX, UINT32_MAX, UINT32_MAX, true, true}, {.launch = 7, .snapshots = 3}};
+        {.launch = 0}, {UINT32_MAX, UINT32_MAX, UINT32_MAX, true, true, true}, {.launch = 7, .snapshots = 3}};
     cairn_run_request back;
 
     begin();
@@ -27,6 +27,7 @@ static void round_trip(void)
         CU_ASSERT_EQUAL(back.snapshots, requests[i].snapshots);
         CU_ASSERT_EQUAL(back.stacks, requests[i].stacks);
         CU_ASSERT_EQUAL(back.stop, requests[i].stop);
+        CU_ASSERT_EQUAL(back.stop_must_save, requests[i].stop_must_save);
         CU_ASSERT_EQUAL(back.states, requests[i].states);
         CU_ASSERT_EQUAL(cairn_run_request_read(folder, requests[i].launch + 1, &back), CAIRN_E_NOT_FOUND);
     }
@@ -44,7 +45,7 @@ static void other_lines_are_no_request(void)
         {"cairn-wish 1 launch 0 snapshots 1 stop 1 from a", 48, CAIRN_E_NOT_FOUND},
         {"cairn-wish 1 launch 0 snapshots 1 stop 1 from a 2", CAIRN_RUN_REQUEST_BYTES, CAIRN_E_NOT_FOUND},
         {"cairn-wish 1 launch 0 snapshots 1 stop 1 from a states 2", CAIRN_RUN_REQUEST_BYTES, CAIRN_E_NOT_FOUND},
-        {"cairn-wish 1 launch 0 snapshots 1 stop 2 from a", CAIRN_RUN_REQUEST_BYTES, CAIRN_E_NOT_FOUND},
+        {"cairn-wish 1 launch 0 snapshots 1 stop 3 from a", CAIRN_RUN_REQUEST_BYTES, CAIRN_E_NOT_FOUND},
         {"cairn-wish 2 launch 0 snapshots 1 stop 1 from a", CAIRN_RUN_REQUEST_BYTES, CAIRN_E_NOT_FOUND},
         {"cairn-wish 1 launch 0 snapshots", CAIRN_RUN_REQUEST_BYTES, CAIRN_E_NOT_FOUND},
         {"", 1, CAIRN_E_NOT_FOUND}};

@@ -184,7 +184,9 @@ static void enter(ledger *l, const cairn_run_event *event)
         enter_failure(l, event);
         break;
     case RUN_EVENT_STOP:
-        l->is_stopping = true;
+    case RUN_EVENT_WENT_ON:
+        l->is_stopping = event->kind == RUN_EVENT_STOP;
+        l->is_saved = l->is_saved && l->is_stopping;
         break;
     case RUN_EVENT_END:
         l->is_computing = l->is_computing && event->state != RUN_FINISHED; /* then nothing is undone */

@@ -151,6 +151,9 @@ static cairn_run_phase phase_after(cairn_run_phase phase, const cairn_run_event 
     if (event->kind == RUN_EVENT_START || event->kind == RUN_EVENT_END) {
         return event->kind == RUN_EVENT_START ? RUN_PHASE_STARTING : RUN_PHASE_STOPPING;
     }
+    if (event->kind == RUN_EVENT_WENT_ON) {
+        return RUN_PHASE_COMPUTING;
+    }
     if (phase == RUN_PHASE_STOPPING || event->kind == RUN_EVENT_STOP) {
         return RUN_PHASE_STOPPING;
     }

@@ -30,8 +30,8 @@ static bool is_launched(const cairn_run_events *events)
         const cairn_run_event *const event = &events->of[i];
 
         if (event->kind == RUN_EVENT_LAUNCH || event->kind == RUN_EVENT_START || event->kind == RUN_EVENT_STOP ||
-            event->kind == RUN_EVENT_END) {
-            is_on = event->kind == RUN_EVENT_LAUNCH;
+            event->kind == RUN_EVENT_WENT_ON || event->kind == RUN_EVENT_END) {
+            is_on = event->kind == RUN_EVENT_LAUNCH || event->kind == RUN_EVENT_WENT_ON;
         }
     }
     return is_on;
@@ -52,7 +52,7 @@ static bool find_cause(const char *dir, const cairn_run_events *events, char cau
     }
     (void)snprintf(cause, CAUSE_BYTES, "%s", warning);
     return strstr(warning, CAIRN_WARNING_FULL) != NULL || strcmp(warning, CAIRN_WARNING_NO_DISKS) == 0 ||
-           strcmp(warning, CAIRN_WARNING_LOST_RANK) == 0;
+           strcmp(warning, CAIRN_WARNING_LOST_RANK) == 0 || strcmp(warning, CAIRN_WARNING_MAY_NOT_FIT) == 0;
 }
 
 /* The snapshot from which a resume would continue. One in memory ends with the run. */
@@ -71,8 +71,8 @@ static uint64_t newest_snapshot(const cairn_run_events *events)
     return newest;
 }
 
-static void describe(const cairn_run_events *events, uint64_t step, const char *cause,
-                     char text[static CAIRN_STOP_LOSS_BYTES])
+void cairn_stop_describe_loss(const cairn_run_events *events, uint64_t step, const char *cause,
+                              char text[static CAIRN_STOP_LOSS_BYTES])
 {
     const uint64_t newest = newest_snapshot(events);
     cairn_run_account account = {0};
@@ -87,7 +87,7 @@ static void describe(const cairn_run_events *events, uint64_t step, const char *
         (void)snprintf(since, sizeof since, " since snapshot %" PRIu64, newest);
     }
     (void)cairn_run_account_of(events, (double)cairn_wall_ms() / 1000, newest, &account);
-    (void)snprintf(text, CAIRN_STOP_LOSS_BYTES, "a stop now would lose %s work%s%s (%s): %s",
+    (void)snprintf(text, CAIRN_STOP_LOSS_BYTES, "a stop now would lose %s work%s%s (%s): %.600s",
                    newest > 0 ? "the" : "all", whose, since, cairn_format_duration(duration, fmax(account.at_risk, 0)),
                    cause);
     cairn_run_account_free(&account);
@@ -106,7 +106,7 @@ static bool part_would_lose(const char *dir, uint64_t step, char text[static CAI
     const bool would_lose = is_launched(&events) && find_cause(dir, &events, cause);
 
     if (would_lose) {
-        describe(&events, step, cause, text);
+        cairn_stop_describe_loss(&events, step, cause, text);
     }
     cairn_run_events_free(&events);
     cairn_run_record_free(record);

@@ -192,7 +192,8 @@ static void describe_loss(char *text, size_t capacity, const cairn_run *run, uin
         const cairn_run_event *const event = &events->of[i];
         const bool is_same_launch = event->kind != RUN_EVENT_START && event->kind != RUN_EVENT_LAUNCH;
 
-        is_requested = (is_requested && is_same_launch) || event->kind == RUN_EVENT_STOP;
+        is_requested =
+            (is_requested && is_same_launch && event->kind != RUN_EVENT_WENT_ON) || event->kind == RUN_EVENT_STOP;
         has_computed = (has_computed && is_same_launch) || event->kind == RUN_EVENT_COMPUTING;
         is_saved =
             is_requested && (is_saved || (event->kind == RUN_EVENT_SNAPSHOT && event->level == RUN_LEVEL_SHARED));

@@ -16,8 +16,8 @@
 #define FILE_BYTES_MAX ((size_t)1 << 30)
 #define SECONDS_MAX    1e11 /* for times and durations: until the year 5138 */
 
-const char *const cairn_run_event_names[] = {"start", "launch", "computing", "snapshot", "progress", "failure",
-                                             "stop",  "end",    "went_back", "branched", "fell_back"};
+const char *const cairn_run_event_names[] = {"start", "launch", "computing", "snapshot", "progress",  "failure",
+                                             "stop",  "end",    "went_back", "branched", "fell_back", "went_on"};
 const char *const cairn_run_state_names[] = {"running", "stopped", "failed", "finished"};
 const char *const cairn_run_recovery_names[] = {"none", "relaunch", "in_place", "survived"};
 const char *const cairn_run_level_names[] = {"shared", "local", "memory"};

@@ -55,6 +55,8 @@ typedef enum cairn_run_event_kind {
     RUN_EVENT_BRANCHED,
     /* After crashes, the supervisor tries an older `snapshot`, or returns to the newer one. */
     RUN_EVENT_FELL_BACK,
+    /* A stop is withdrawn, since its snapshot has failed. The launch goes on. */
+    RUN_EVENT_WENT_ON,
     RUN_EVENT_KINDS
 } cairn_run_event_kind;
 

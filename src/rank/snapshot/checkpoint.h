@@ -63,8 +63,10 @@ void cairn_checkpoint_say_stats(const cairn_process *p);
 void cairn_signals_drive(cairn_process *p, double now);
 void cairn_rehearsal_drive(cairn_process *p, double now);
 void cairn_schedule_drive(cairn_process *p, double now);
-void cairn_stop_note_request(cairn_process *p);   /* by a signal, or CONTROL_STOP_REQUEST */
-void cairn_stop_announced(cairn_process *p);      /* CONTROL_STOPPING came */
+void cairn_stop_note_request(cairn_process *p); /* by a signal, or CONTROL_STOP_REQUEST */
+/* CONTROL_STOPPING came. With a sequence other than 0 it withdraws the stop. */
+void cairn_stop_announced(cairn_process *p, bool is_withdrawn);
+void cairn_stop_withdraw(cairn_process *p);       /* in the coordinator, between two attempts */
 void cairn_snapshots_undecided(cairn_process *p); /* CONTROL_UNDECIDED came */
 /* A job that never calls cairn_restore has no snapshots: said once, when the first one would have
  * been due. */

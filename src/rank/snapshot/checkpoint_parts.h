@@ -105,6 +105,8 @@ typedef struct stopping {
     uint32_t gone;   /* ranks that were lost when the order was last repeated */
     double end_time; /* of the allocation, in seconds since 1970; 0: unknown */
     bool is_by_job;  /* cairn_request_stop was called since the last safe point */
+    bool is_in_file; /* the coordinator has read a stop in the supervisor's request */
+    bool must_save;  /* that request forbids a stop without a last snapshot */
 } stopping;
 
 /* The snapshot protocol's messages of one attempt at this rank. */

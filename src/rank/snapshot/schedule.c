@@ -85,7 +85,7 @@ static void note_lasting_refusal(cairn_process *p, refusal refused)
     checkpoint *own = p->checkpoint;
     char lost[64] = "nothing was saved";
 
-    if (!own->stop_begun || own->recorded_at < own->stop_requested_at) {
+    if (!own->stop_begun || own->recorded_at < own->stop_requested_at || own->stopping.must_save) {
         return;
     }
     if (own->stats.last != 0) {

@@ -1,8 +1,11 @@
 /* The messages that stop a job. A request goes up the tree, which avoids lost ranks, and each rank
  * passes on only one. The coordinator announces the last snapshot, and then orders the stop.
- * The job may request a stop too, and ask whether one is due. */
+ * The job may request a stop too, and ask whether one is due. The supervisor may withdraw a stop
+ * whose snapshot fails. */
 #include "rank/snapshot/checkpoint_parts.h"
 
+#include "foundation/base/invariant.h"
+#include "foundation/os/debug_log.h"
 #include "foundation/os/time.h"
 #include "foundation/rundir/config.h"
 
@@ -64,10 +67,31 @@ void cairn_stop_note_request(cairn_process *p)
     cairn_stop_drive(p);
 }
 
-void cairn_stop_announced(cairn_process *p)
+static void forget_stop(checkpoint *own)
 {
+    own->stop_requested = false;
+    own->stop_requested_at = 0.0;
+    own->stop_heard_at = 0.0;
+    own->stop_begun = false;
+    own->stopping = (stopping){.end_time = own->stopping.end_time};
+}
+
+void cairn_stop_announced(cairn_process *p, bool is_withdrawn)
+{
+    if (is_withdrawn) {
+        forget_stop(p->checkpoint);
+        return;
+    }
     p->checkpoint->stop_requested = true;
     p->checkpoint->stop_heard_at = cairn_monotonic();
+}
+
+void cairn_stop_withdraw(cairn_process *p)
+{
+    CAIRN_ASSERT(p->self == cairn_coordinator(p) && !p->stopped);
+    CAIRN_DEBUG(DEBUG_SNAPSHOT, "the job goes on: the supervisor has withdrawn its stop");
+    forget_stop(p->checkpoint);
+    cairn_send_control(p, CAIRN_SPREAD_ALL, CONTROL_STOPPING, 1);
 }
 
 void cairn_stop_all(cairn_process *p)

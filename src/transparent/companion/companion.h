@@ -264,6 +264,8 @@ void hold_returned(companion *c);
 void hold_review(companion *c);
 /* Resumes the program if it is stopped for an attempt. */
 void hold_release(companion *c);
+/* Lets the program continue if it was held for a stop that has been withdrawn. */
+void hold_review_stop(companion *c);
 
 /* --- capture.c --- */
 cairn_status capture_protect(companion *c);

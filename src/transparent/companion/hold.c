@@ -40,6 +40,19 @@ void hold_release(companion *c)
     c->hold.are_slices_lent = false;
 }
 
+void hold_review_stop(companion *c)
+{
+    if (!c->hold.is_for_stop) {
+        return;
+    }
+    cairn_enter(c->process);
+    c->hold.is_for_stop = cairn_captured_is_last(c->process);
+    cairn_exit_call(c->process);
+    if (!c->hold.is_for_stop) {
+        hold_review(c);
+    }
+}
+
 void hold_after_cut(companion *c)
 {
     c->hold.has_all_recorded = false;

@@ -310,6 +310,7 @@ static cairn_status tick(loop *l)
     (void)cairn_detour_poll();
     (void)program_observe(c);
     note_commit(c);
+    hold_review_stop(c);
     obstacles_review(c);
     cairn_relay_observe(c->relay);
     stacks_serve(c);

@@ -105,10 +105,12 @@ void cairn_snapshot_display_announce(cairn_snapshot_display *display, const cair
     }
     const cairn_run_event *const first = &events->of[display->searched];
     const cairn_run_event *const stop = cairn_run_events_last(events, RUN_EVENT_STOP);
+    const cairn_run_event *const went_on = cairn_run_events_last(events, RUN_EVENT_WENT_ON);
+    const bool is_stopping = stop != NULL && is_of_this_supervisor(events, stop) && (went_on == NULL || went_on < stop);
 
     display->has_announced = true;
     /* A stop reports its snapshot itself. */
-    if (!is_of_this_supervisor(events, first) || (stop != NULL && is_of_this_supervisor(events, stop))) {
+    if (!is_of_this_supervisor(events, first) || is_stopping) {
         return;
     }
     if (first->level == RUN_LEVEL_SHARED) {

@@ -4,6 +4,7 @@
 #include "command/supervisor/steps/child.h"
 #include "command/supervisor/waiter.h"
 #include "foundation/base/duration.h"
+#include "foundation/base/invariant.h"
 #include "foundation/os/debug_log.h"
 #include "foundation/os/file.h"
 #include "foundation/os/given.h"
@@ -206,19 +207,45 @@ static bool may_decline(const struct signalfd_siginfo *info)
            !is_pipe(STDOUT_FILENO) && !is_pipe(STDERR_FILENO);
 }
 
-/* Returns false if no user has typed the command. Its messages may be going to a file. */
-static bool tell_user(cairn_console *console, const char *loss)
+/* Returns -1 unless a user has typed the command. Its messages may be going to a file. */
+static int open_users_terminal(void)
 {
-    if (cairn_stop_is_typed(STDERR_FILENO, cairn_waiter_command())) {
-        cairn_console_print(console, CAIRN_WARNING, "%s. " HOW_TO_INSIST, loss);
-        return true;
-    }
     int terminal = open("/dev/tty", O_WRONLY | O_NONBLOCK | O_CLOEXEC);
-    const bool is_told = cairn_stop_is_typed(terminal, cairn_waiter_command()) &&
-                         dprintf(terminal, "\ncairn: warning: %s. " HOW_TO_INSIST "\n", loss) > 0;
+
+    if (!cairn_stop_is_typed(terminal, cairn_waiter_command())) {
+        cairn_close(&terminal);
+    }
+    return terminal;
+}
+
+static bool has_user(void)
+{
+    int terminal = open_users_terminal();
+    const bool exists = terminal >= 0;
 
     cairn_close(&terminal);
+    return exists || cairn_stop_is_typed(STDERR_FILENO, cairn_waiter_command());
+}
+
+/* Returns false if there is no user to tell. */
+static bool ask_user(cairn_monitor_control *control, const char *loss, double now)
+{
+    if (cairn_stop_is_typed(STDERR_FILENO, cairn_waiter_command())) {
+        cairn_console_print(control->console, CAIRN_WARNING, "%s. " HOW_TO_INSIST, loss);
+        control->asked_at = now;
+        return true;
+    }
+    int terminal = open_users_terminal();
+    const bool is_told = terminal >= 0 && dprintf(terminal, "\ncairn: warning: %s. " HOW_TO_INSIST "\n", loss) > 0;
+
+    cairn_close(&terminal);
+    control->asked_at = is_told ? now : control->asked_at;
     return is_told;
+}
+
+static bool has_just_asked(const cairn_monitor_control *control, double now)
+{
+    return control->asked_at > 0 && now < control->asked_at + INSIST_SECONDS;
 }
 
 /* Returns whether the signal is a first Ctrl-C that would lose work, and then tells the user so. */
@@ -226,17 +253,35 @@ static bool asks_first(cairn_monitor_control *control, const struct signalfd_sig
 {
     char loss[CAIRN_STOP_LOSS_BYTES];
 
-    if (control->shutdown.phase != CAIRN_SHUTDOWN_NONE || !may_decline(info)) {
+    if (control->shutdown.phase != CAIRN_SHUTDOWN_NONE || !may_decline(info) || has_just_asked(control, now)) {
         return false;
     }
-    if ((control->asked_at > 0 && now < control->asked_at + INSIST_SECONDS) ||
-        !cairn_stop_would_lose(control->options->dir, loss)) {
+    return cairn_stop_would_lose(control->options->dir, loss) && ask_user(control, loss, now);
+}
+
+/* A step that runs stops by itself, so the script could not go on with it. */
+static cairn_on_failure on_failure_of(const cairn_monitor_control *control, const struct signalfd_siginfo *info,
+                                      double now)
+{
+    if (!may_decline(info) || cairn_steps_are_running(control->steps) || !has_user()) {
+        return CAIRN_ON_FAILURE_RETRY;
+    }
+    return has_just_asked(control, now) ? CAIRN_ON_FAILURE_KILL : CAIRN_ON_FAILURE_ASK;
+}
+
+bool cairn_monitor_control_withdraw(cairn_monitor_control *control, const char *cause, double now)
+{
+    char loss[CAIRN_STOP_LOSS_BYTES];
+
+    CAIRN_ASSERT(control->shutdown.on_failure == CAIRN_ON_FAILURE_ASK);
+    cairn_stop_describe_loss(&control->console->record.events, 0, cause, loss);
+    if (!ask_user(control, loss, now)) {
         return false;
     }
-    if (!tell_user(control->console, loss)) {
-        return false;
-    }
-    control->asked_at = now;
+    CAIRN_DEBUG(DEBUG_LAUNCH, "the stop is withdrawn: %s", cause);
+    cairn_event_log_add(&control->console->record, &(cairn_run_event){.kind = RUN_EVENT_WENT_ON});
+    control->shutdown = (cairn_shutdown){.phase = CAIRN_SHUTDOWN_NONE};
+    cairn_steps_go_on(control->steps);
     return true;
 }
 
@@ -249,9 +294,12 @@ static bool take_stop_signal(cairn_monitor_control *control, const struct signal
 
     if (is_new) {
         request_shutdown(control, now);
+        shutdown->on_failure = on_failure_of(control, info, now);
         shutdown->by_time_limit = is_from_step;
         (void)snprintf(shutdown->requester, sizeof shutdown->requester, "%s",
                        is_from_step ? "a step needs the rest of the allocation for its last snapshot; " : "");
+    } else if (info->ssi_signo != SIGINT) { /* its sender cannot be asked */
+        shutdown->on_failure = CAIRN_ON_FAILURE_RETRY;
     }
     if (!cairn_waiter_is_echo(info) && is_forcing(control, info->ssi_signo, now)) {
         CAIRN_DEBUG(DEBUG_LAUNCH, "that signal forces the stop, %.2f s after its request",

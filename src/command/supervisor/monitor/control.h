@@ -23,6 +23,13 @@ typedef enum cairn_shutdown_phase {
     CAIRN_SHUTDOWN_FORCED /* the launch is killed */
 } cairn_shutdown_phase;
 
+/* What follows if the last snapshot fails. */
+typedef enum cairn_on_failure {
+    CAIRN_ON_FAILURE_RETRY, /* until the grace period is over */
+    CAIRN_ON_FAILURE_ASK,   /* a user has typed Ctrl-C: the stop is withdrawn */
+    CAIRN_ON_FAILURE_KILL   /* the user has been told what would be lost, and has insisted */
+} cairn_on_failure;
+
 /* The progress of a request to stop the run. */
 typedef struct cairn_shutdown {
     cairn_shutdown_phase phase;
@@ -36,6 +43,8 @@ typedef struct cairn_shutdown {
     uint64_t received;    /* a bit for each signal that has asked for it */
     bool nothing_to_save; /* the ranks were ended by SIGTERM, without a snapshot */
     bool is_saved;        /* the ranks have reported a last snapshot, perhaps before the request */
+    cairn_on_failure on_failure;
+    uint64_t earlier_misses; /* snapshots that had failed in a row when the ranks were told */
 } cairn_shutdown;
 
 /* Why the run stops, for its record: "requested by `cairn stop`". */
@@ -81,6 +90,9 @@ bool cairn_monitor_control_poll(cairn_monitor_control *control, bool reads_file,
 bool cairn_monitor_control_check_time(cairn_monitor_control *control, const launch_history *history, double now);
 /* `plan` says how the job will stop, as in "stopping after a last snapshot". */
 void cairn_monitor_control_announce(const cairn_monitor_control *control, const char *plan);
+/* Tells the user what a stop would lose for this `cause`, and withdraws the stop, of which the ranks
+ * must then be told. Returns false, and does neither, if the user has left the terminal. */
+bool cairn_monitor_control_withdraw(cairn_monitor_control *control, const char *cause, double now);
 
 /* Reaps a child that has ended, and returns it, or 0 if there is none. */
 pid_t cairn_monitor_control_reap(cairn_monitor_control *control, int *wait_status);

@@ -36,7 +36,6 @@
 #include "foundation/os/time.h"
 #include "foundation/rundir/ending.h"
 #include "foundation/rundir/memory_kill.h"
-#include "foundation/rundir/paths.h"
 #include "foundation/rundir/steps/ties.h"
 
 #include <errno.h>
@@ -46,16 +45,15 @@
 #include <string.h>
 #include <unistd.h>
 
-#define KILL_SECONDS    2.0   /* from asking the launcher to end until SIGKILL */
-#define DRAIN_SECONDS   0.5   /* for the last output, after the launcher has ended */
-#define REPORT_SECONDS  10.0  /* the same while the end of a wrapper has not been reported */
-#define SCRIPT_SECONDS  10.0  /* until a script whose ranks do not join counts as computing */
-#define GUARD_SECONDS   3.0   /* between two reads of its refusal */
-#define SIGNAL_SECONDS  10.0  /* for the companions to end a step, before it is killed */
-#define RESTORE_SECONDS 5.0   /* a stop waits for a restore that ends sooner */
-#define RUNG_SECONDS    0.002 /* from a tick until the next one that a ring brings about, */
-#define RUNG_FACTOR     3     /* and at least this many times the tick's duration */
-#define CHUNK_BYTES     65536
+#define KILL_SECONDS   2.0   /* from asking the launcher to end until SIGKILL */
+#define DRAIN_SECONDS  0.5   /* for the last output, after the launcher has ended */
+#define REPORT_SECONDS 10.0  /* the same while the end of a wrapper has not been reported */
+#define SCRIPT_SECONDS 10.0  /* until a script whose ranks do not join counts as computing */
+#define GUARD_SECONDS  3.0   /* between two reads of its refusal */
+#define SIGNAL_SECONDS 10.0  /* for the companions to end a step, before it is killed */
+#define RUNG_SECONDS   0.002 /* from a tick until the next one that a ring brings about, */
+#define RUNG_FACTOR    3     /* and at least this many times the tick's duration */
+#define CHUNK_BYTES    65536
 
 struct cairn_monitor {
     cairn_monitor_control *control;
@@ -230,9 +228,7 @@ static void forward_requests(cairn_monitor *m)
         (void)cairn_requests_send(&m->requests, CAIRN_REQUEST_SNAPSHOT);
     }
     if (control->shutdown.phase == CAIRN_SHUTDOWN_REQUESTED) {
-        control->shutdown.phase = CAIRN_SHUTDOWN_SENT;
-        CAIRN_DEBUG(DEBUG_LAUNCH, "asking the ranks to stop after a last snapshot");
-        (void)cairn_requests_send(&m->requests, CAIRN_REQUEST_STOP);
+        cairn_shutdown_send(&control->shutdown, &m->evidence, &m->requests);
     }
 }
 
@@ -385,34 +381,6 @@ static void report_slow_launcher(cairn_monitor *m)
     }
 }
 
-/* Ranks that are still being restored have nothing to save. That the supervisor has not heard of
- * their start does not prove it, since they may just have begun. A wait that one of them reports
- * does, and so does a restore that is far from its end. */
-static bool is_restore_slow(const cairn_monitor *m)
-{
-    const cairn_ranks *const ranks = &m->evidence.ranks;
-    const cairn_run_transfer *const transfer = &m->progress->latest.transfer;
-    const bool is_reading = transfer->kind == RUN_TRANSFER_CHECKING || transfer->kind == RUN_TRANSFER_RESTORING;
-
-    if (!m->evidence.plan->options->kind.saves_processes || m->history.is_computing || ranks->joined < ranks->count) {
-        return false;
-    }
-    return (is_reading && transfer->left > RESTORE_SECONDS) || cairn_rundir_has(m->requests.dir, RUNDIR_WAITING);
-}
-
-/* Call it last in a tick, when all that it reads is up to date. */
-static void review_stop(cairn_monitor *m)
-{
-    cairn_shutdown *const shutdown = &m->control->shutdown;
-
-    if (shutdown->phase != CAIRN_SHUTDOWN_NONE && !shutdown->nothing_to_save && is_restore_slow(m)) {
-        cairn_console_print(m->console, CAIRN_NOTE,
-                            "the program has not been restored yet, so there is nothing to save");
-        shutdown->nothing_to_save = true;
-        shutdown->phase = CAIRN_SHUTDOWN_FORCED;
-    }
-}
-
 static void tick(cairn_monitor *m, double now)
 {
     const cairn_lookout *const lookout = &m->lookout;
@@ -453,7 +421,6 @@ static void tick(cairn_monitor *m, double now)
         CAIRN_DEBUG(DEBUG_LAUNCH, "killing the launch: the launcher is still there after %.1f s", now - m->aborted_at);
         kill_launch(m);
     }
-    cairn_shutdown_advance(&m->control->shutdown, &m->evidence, now);
     report_slow_launcher(m);
     cairn_filter_poll(&m->filter, now);
     if (m->evidence.plan->program->kind == CAIRN_PROGRAM_UNKNOWN) { /* a script need not run a job of Cairn's */
@@ -462,7 +429,8 @@ static void tick(cairn_monitor *m, double now)
     }
     cairn_progress_assess(m->progress, &m->evidence, false);
     cairn_progress_display_update(m->progress, &m->evidence.ranks, now);
-    review_stop(m);
+    cairn_shutdown_review(m->control, &m->evidence, &m->requests, m->progress, now);
+    cairn_shutdown_advance(&m->control->shutdown, &m->evidence, now);
 }
 
 /* ---------------------------------------------------------------- the loop */

@@ -26,7 +26,10 @@ bool cairn_requests_send(cairn_requests *requests, cairn_request_kind kind)
 
     sent->snapshots += kind == CAIRN_REQUEST_SNAPSHOT;
     sent->stacks += kind == CAIRN_REQUEST_STACKS;
-    sent->stop = sent->stop || kind == CAIRN_REQUEST_STOP;
+    if (kind == CAIRN_REQUEST_STOP || kind == CAIRN_REQUEST_SAVED_STOP || kind == CAIRN_REQUEST_GO_ON) {
+        sent->stop = kind != CAIRN_REQUEST_GO_ON;
+        sent->stop_must_save = kind == CAIRN_REQUEST_SAVED_STOP;
+    }
     sent->states = sent->states || kind == CAIRN_REQUEST_STATES;
     if (cairn_run_request_write(requests->dir, sent, &error) != CAIRN_OK ||
         (kind == CAIRN_REQUEST_NOTHING && clear_reply(requests, &error) != CAIRN_OK)) {

@@ -15,8 +15,10 @@ typedef enum cairn_request_kind {
     CAIRN_REQUEST_NOTHING, /* creates the files, before the ranks start */
     CAIRN_REQUEST_SNAPSHOT,
     CAIRN_REQUEST_STACKS,
-    CAIRN_REQUEST_STOP,  /* after a last snapshot */
-    CAIRN_REQUEST_STATES /* of the ranks that are in a deadlock */
+    CAIRN_REQUEST_STOP,       /* after a last snapshot */
+    CAIRN_REQUEST_SAVED_STOP, /* the same, but never without it; only for companions */
+    CAIRN_REQUEST_GO_ON,      /* withdraws either */
+    CAIRN_REQUEST_STATES      /* of the ranks that are in a deadlock */
 } cairn_request_kind;
 
 /* Set `dir`, `console` and the launch of `sent`, and leave the rest zero. */

@@ -3,8 +3,14 @@
 #include "command/supervisor/monitor/processes.h"
 #include "foundation/os/debug_log.h"
 #include "foundation/os/time.h"
+#include "foundation/rundir/paths.h"
 
 #include <signal.h>
+
+#define RESTORE_SECONDS 5.0 /* a stop waits for a restore that ends sooner */
+/* One failure proves nothing: it may be that of an earlier attempt, or have made the ranks remove an
+ * old snapshot. */
+#define MISSES_TO_BELIEVE 2
 
 void cairn_shutdown_announce(const cairn_monitor_control *control, cairn_evidence *evidence)
 {
@@ -23,6 +29,83 @@ void cairn_shutdown_announce(const cairn_monitor_control *control, cairn_evidenc
         plan = "stopping without a last snapshot, since the ranks' disks are full or have failed";
     }
     cairn_monitor_control_announce(control, plan);
+}
+
+void cairn_shutdown_send(cairn_shutdown *shutdown, const cairn_evidence *evidence, cairn_requests *requests)
+{
+    const bool must_save =
+        shutdown->on_failure == CAIRN_ON_FAILURE_ASK && evidence->plan->options->kind.saves_processes;
+
+    CAIRN_DEBUG(DEBUG_LAUNCH, "asking the ranks to stop after a last snapshot");
+    shutdown->phase = CAIRN_SHUTDOWN_SENT;
+    shutdown->earlier_misses = evidence->ranks.published.history.misses.count;
+    (void)cairn_requests_send(requests, must_save ? CAIRN_REQUEST_SAVED_STOP : CAIRN_REQUEST_STOP);
+}
+
+/* Ranks that are still being restored have nothing to save. That the supervisor has not heard of
+ * their start does not prove it, since they may just have begun. A wait that one of them reports
+ * does, and so does a restore that is far from its end. */
+static bool is_restore_slow(const cairn_evidence *evidence, const cairn_run_transfer *transfer)
+{
+    const cairn_run_options *const options = evidence->plan->options;
+    const cairn_ranks *const ranks = &evidence->ranks;
+    const bool is_reading = transfer->kind == RUN_TRANSFER_CHECKING || transfer->kind == RUN_TRANSFER_RESTORING;
+
+    if (!options->kind.saves_processes || ranks->joined < ranks->count || ranks->published.history.first.at > 0) {
+        return false;
+    }
+    return (is_reading && transfer->left > RESTORE_SECONDS) || cairn_rundir_has(options->dir, RUNDIR_WAITING);
+}
+
+static bool has_snapshot_failed(cairn_shutdown *shutdown, const cairn_evidence *evidence, double now)
+{
+    const uint64_t misses = evidence->ranks.published.history.misses.count;
+
+    if (misses < shutdown->earlier_misses) { /* an earlier attempt has succeeded */
+        shutdown->earlier_misses = 0;
+    }
+    const uint64_t failures = misses - shutdown->earlier_misses;
+
+    return failures >= MISSES_TO_BELIEVE || (failures > 0 && now - shutdown->requested_at > shutdown->grace);
+}
+
+static void act_on_failure(cairn_monitor_control *control, cairn_requests *requests, const char *cause, double now)
+{
+    cairn_shutdown *const shutdown = &control->shutdown;
+
+    if (shutdown->on_failure == CAIRN_ON_FAILURE_KILL) {
+        CAIRN_DEBUG(DEBUG_LAUNCH, "the stop is forced: its snapshot has failed, and the user has insisted");
+        shutdown->phase = CAIRN_SHUTDOWN_FORCED;
+    } else if (cairn_monitor_control_withdraw(control, cause, now)) {
+        (void)cairn_requests_send(requests, CAIRN_REQUEST_GO_ON);
+    } else {
+        shutdown->on_failure = CAIRN_ON_FAILURE_RETRY;
+    }
+}
+
+void cairn_shutdown_review(cairn_monitor_control *control, const cairn_evidence *evidence, cairn_requests *requests,
+                           const cairn_progress_display *progress, double now)
+{
+    cairn_shutdown *const shutdown = &control->shutdown;
+
+    if (shutdown->phase == CAIRN_SHUTDOWN_NONE || shutdown->nothing_to_save) {
+        return;
+    }
+    if (is_restore_slow(evidence, &progress->latest.transfer)) {
+        cairn_console_print(control->console, CAIRN_NOTE,
+                            "the program is not restored yet, so there is nothing to save");
+        shutdown->nothing_to_save = true;
+        shutdown->phase = CAIRN_SHUTDOWN_FORCED;
+    }
+    if (shutdown->phase != CAIRN_SHUTDOWN_SENT) {
+        return;
+    }
+    if (shutdown->on_failure != CAIRN_ON_FAILURE_RETRY && has_snapshot_failed(shutdown, evidence, now)) {
+        act_on_failure(control, requests, progress->warning, now);
+    }
+    if (requests->sent.stop_must_save && shutdown->on_failure == CAIRN_ON_FAILURE_RETRY) {
+        (void)cairn_requests_send(requests, CAIRN_REQUEST_STOP);
+    }
 }
 
 /* Stops ranks that have nothing to save like any program: with SIGTERM and time to clean up. mpirun

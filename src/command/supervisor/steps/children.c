@@ -126,6 +126,13 @@ void cairn_steps_signal(const cairn_steps *steps, int signal)
     }
 }
 
+void cairn_steps_go_on(cairn_steps *steps)
+{
+    if (steps != NULL) {
+        steps->set.is_stopping = false;
+    }
+}
+
 void cairn_steps_stop(cairn_steps *steps, bool is_forced)
 {
     if (steps != NULL && (!steps->set.is_stopping || is_forced)) {

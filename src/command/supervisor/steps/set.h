@@ -64,6 +64,8 @@ void cairn_steps_suspend(const cairn_steps *steps, bool is_suspended);
 void cairn_steps_signal(const cairn_steps *steps, int signal);
 /* No step starts any more, and those that run take a last snapshot, or with `is_forced` none. */
 void cairn_steps_stop(cairn_steps *steps, bool is_forced);
+/* Steps may start again. None may have been running when the stop was requested. */
+void cairn_steps_go_on(cairn_steps *steps);
 /* The script's run is finished: ends the steps that it has not waited for. */
 void cairn_steps_end(cairn_steps *steps);
 cairn_steps_outcome cairn_steps_get_outcome(const cairn_steps *steps);

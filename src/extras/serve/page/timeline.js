@@ -82,6 +82,7 @@ function describe(event) {
         recovery: `Recovered from ${point}`,
         stop: `Stopping${detail}`,
         end: state === 'finished' ? 'Finished' : `${state === 'failed' ? 'Failed' : 'Stopped'}${detail}`,
+        went_on: 'Went on, since the last snapshot has failed',
         went_back: `Went back to ${point}`,
         branched: `Began with ${point} of ${text}`,
     };

@@ -21,12 +21,13 @@ cairn_status cairn_run_request_write(const char *dir, const cairn_run_request *r
     char path[CAIRN_PATH_BYTES];
     char text[CAIRN_RUN_REQUEST_BYTES];
     char line[CAIRN_RUN_REQUEST_BYTES + 1];
+    const int stop = request->stop ? 1 + request->stop_must_save : 0;
     cairn_status status;
 
     (void)cairn_rundir_path(path, dir, RUNDIR_REQUEST, NULL);
-    (void)snprintf(
-        text, sizeof text, "cairn-wish 1 launch %" PRIu32 " snapshots %" PRIu32 " stop %d from %016" PRIx32 "%s",
-        request->launch, request->snapshots, request->stop ? 1 : 0, request->stacks, request->states ? STATES : "");
+    (void)snprintf(text, sizeof text,
+                   "cairn-wish 1 launch %" PRIu32 " snapshots %" PRIu32 " stop %d from %016" PRIx32 "%s",
+                   request->launch, request->snapshots, stop, request->stacks, request->states ? STATES : "");
     (void)snprintf(line, sizeof line, "%-*s\n", CAIRN_RUN_REQUEST_BYTES - 1, text);
     int fd = cairn_fs_create(path, O_WRONLY, 0644);
     if (fd < 0) {
@@ -58,9 +59,10 @@ cairn_status cairn_run_request_read(const char *dir, uint32_t launch, cairn_run_
         return CAIRN_E_NOT_FOUND;
     }
     found.stacks = from <= UINT32_MAX ? (uint32_t)from : 0;
-    found.stop = stop == 1;
+    found.stop = stop > 0;
+    found.stop_must_save = stop == 2;
     found.states = cairn_take_text(&at, STATES);
-    if (strcmp(at + strspn(at, " "), "\n") != 0 || stop > 1 || found.launch != launch) {
+    if (strcmp(at + strspn(at, " "), "\n") != 0 || stop > 2 || found.launch != launch) {
         return CAIRN_E_NOT_FOUND;
     }
     *request = found;

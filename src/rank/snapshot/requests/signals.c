@@ -48,7 +48,21 @@ static void request_stop(cairn_process *p, const char *why)
     cairn_stop_note_request(p);
 }
 
-/* A stop stays in the file, so a rank that becomes the coordinator later finds it too. */
+/* A stop stays in the file, so a rank that becomes the coordinator later finds it too. If it is
+ * withdrawn during an attempt, that may still succeed, and then the job stops. */
+static void obey_stop(cairn_process *p, const cairn_run_request *request)
+{
+    checkpoint *own = p->checkpoint;
+
+    if (request->stop) {
+        own->stopping.is_in_file = true;
+        own->stopping.must_save = request->stop_must_save;
+        request_stop(p, "the supervisor has requested it");
+    } else if (own->stopping.is_in_file && !own->stop_begun && !p->stopped) {
+        cairn_stop_withdraw(p);
+    }
+}
+
 static void obey_requests(cairn_process *p, double now)
 {
     atomic_bool *flag = atomic_load(&diverted);
@@ -59,8 +73,8 @@ static void obey_requests(cairn_process *p, double now)
     }
     if (request.stop && flag != NULL) {
         atomic_store(flag, true);
-    } else if (request.stop && p->self == cairn_coordinator(p)) {
-        request_stop(p, "the supervisor has requested it");
+    } else if (p->self == cairn_coordinator(p)) {
+        obey_stop(p, &request);
     }
 }
 
