@@ -84,6 +84,29 @@ def brittle():
     gate(2)
 
 
+def alone():
+    gate(1)
+    gate(2)
+    gate(3)
+
+
+def growing():
+    gate(1)
+    held = bytearray(b"x") * (64 << 20)
+    gate(2)
+    assert held
+
+
+def viewed():
+    """Answers one viewer, and closes its end first. The listener has no SO_REUSEADDR."""
+    listener = socket.socket()
+    listener.bind(("127.0.0.1", 0))
+    listener.listen()
+    log(f"port {listener.getsockname()[1]}")
+    listener.accept()[0].close()
+    gate(1)
+
+
 def reader():
     """Takes any end of a stream for the true one, and goes on to the next."""
     link = connect(b"stream\n")

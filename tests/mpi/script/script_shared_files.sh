@@ -86,10 +86,11 @@ expect_no_text <(cat "$out" "$err") appended "verify"
 exec {lock}<"$work/counter" && flock "$lock"
 start_task 1 --script -- "$job" {lock}<&- && finish
 expect_code 2 "a line that is added to the input of a job that is no task"
-start_task 1 --script --unless-done 0 --grace 0.1 -- "$job" {lock}<&- # it is not yet able to take a snapshot
+start_task 1 --script --unless-done 0 --grace 1h -- "$job" {lock}<&- # a stop does not wait for the lock
 await "the wait" grep -rqs 'counter is locked by another process' "$dir/log"
 expect_text "$err" 'warning: the input file read has grown' "a job that is no task"
 stop_task
+expect_no_text "$err" 'is lost' "a stop during the wait"
 touch "$gates/go"
 SLURM_ARRAY_TASK_ID=1 start_task 1 --script -- "$job" {lock}<&-
 await "the second wait" has_lines "$dir/log/output" 'counter is locked by another process' 2

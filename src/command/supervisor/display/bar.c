@@ -81,6 +81,27 @@ void cairn_bar_show(cairn_console *console, double fraction, const char *text)
     }
 }
 
+void cairn_bar_note(cairn_console *console, const char *text)
+{
+    char line[LINE_BYTES];
+
+    if (console->diversion.step > 0) {
+        (void)snprintf(line, sizeof line, "\tstep %u: %.200s\n", console->diversion.step, text);
+        (void)cairn_write_all(console->diversion.user, line, strlen(line));
+    } else if (console->is_terminal) {
+        cairn_console_print(console, CAIRN_NOTE, "%s", text);
+    }
+}
+
+static void take_note(cairn_console *console, const char *data, size_t bytes)
+{
+    char line[LINE_BYTES];
+
+    (void)snprintf(line, sizeof line, "%.*s", (int)bytes, data);
+    line[strcspn(line, "\n")] = '\0';
+    cairn_bar_note(console, line + strlen("\t"));
+}
+
 /* Of several steps, the first keeps the bar until it is done. */
 static void take_bar(cairn_console *console, const char *data, size_t bytes)
 {
@@ -111,9 +132,11 @@ void cairn_bar_take_notices(cairn_console *console, bool is_quiet, const char *d
         const char *const newline = memchr(data, '\n', bytes);
 
         length = newline != NULL ? (size_t)(newline + 1 - data) : bytes;
-        if (data[0] != '\r') {
+        if (data[0] != '\r' && data[0] != '\t') {
             cairn_console_log(console, data, length);
             cairn_console_tell_user(console, data, length);
+        } else if (!is_quiet && data[0] == '\t') {
+            take_note(console, data, length);
         } else if (!is_quiet) {
             take_bar(console, data, length);
         }

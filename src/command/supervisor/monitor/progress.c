@@ -1,6 +1,7 @@
 #include "command/supervisor/monitor/progress.h"
 
 #include "command/client/run_transfer.h"
+#include "command/client/stop_loss.h"
 #include "command/supervisor/display/bar.h"
 #include "foundation/base/text.h"
 #include "foundation/os/time.h"
@@ -177,10 +178,13 @@ void cairn_progress_assess(cairn_progress_display *display, const cairn_evidence
     const cairn_program *const program = evidence->plan->program;
     const double now = cairn_monotonic();
     const char *const idleness = has_ended ? NULL : find_idleness(evidence, now);
+    const bool may_not_fit = evidence->plan->options->kind.is_step && display->forecast.has_warned_of_space &&
+                             ranks->newest_snapshot == 0 && !has_ended;
     char *const text = display->warning;
 
     if (!has_ended) {
         cairn_snapshot_display_announce(&display->snapshots, evidence->plan->options, display->console);
+        cairn_forecast_review(&display->forecast, evidence, display->console);
     }
     read_obstacle(display, evidence->plan, has_ended, misses->count > 0 && !is_outdated);
     (void)snprintf(text, sizeof display->warning, "%s", idleness != NULL ? idleness : "");
@@ -204,6 +208,8 @@ void cairn_progress_assess(cairn_progress_display *display, const cairn_evidence
         if (misses->is_full) {
             note_shortage(display, ranks, has_ended, now);
         }
+    } else if (may_not_fit) {
+        (void)snprintf(text, sizeof display->warning, CAIRN_WARNING_MAY_NOT_FIT);
     }
 }
 

@@ -8,6 +8,7 @@
 #include "command/supervisor/console.h"
 #include "command/supervisor/display/snapshots.h"
 #include "command/supervisor/monitor/evidence.h"
+#include "command/supervisor/monitor/forecast.h"
 #include "foundation/rundir/requests/news.h"
 
 typedef struct cairn_backoff {
@@ -28,6 +29,7 @@ typedef struct cairn_progress_display {
     cairn_look for_obstacle;
     double shortage_at; /* when a full disk was last recorded as an event; 0: never */
     cairn_snapshot_display snapshots;
+    cairn_forecast forecast;
     cairn_backoff printed, published;
     char last_line[160];
     /* The time left is estimated from the speed since `base_time`; 0: there is no base yet. */
