@@ -192,13 +192,6 @@ static void open_other_process(void)
     put(open(path, O_RDONLY), 10);
 }
 
-static void open_removed_directory(void)
-{
-    MUST(mkdir("removed", 0700) == 0);
-    put(open("removed", O_RDONLY), 10);
-    MUST(rmdir("removed") == 0);
-}
-
 static void link_temporary_file(void)
 {
     put(open(".", O_TMPFILE | O_WRONLY, 0600), 10);
@@ -237,7 +230,6 @@ static void others(void)
     bed_refuses(open_inotify, "is an inotify instance that watches a file whose path is unknown,");
     closed_watches();
     bed_refuses(open_other_process, "of another program");
-    bed_defers(open_removed_directory, NULL, "a directory that is no longer at its path");
     bed_refuses(link_temporary_file, "linked to an unknown name");
     bed_defers(share_deleted_file, NULL, "/common (deleted) that it shares with process ");
     bed_refuses(take_lease, "lease");

@@ -264,4 +264,18 @@ rm "$work/target" && stop
 touch "$work/go"
 refuses 1 'output file target is gone'
 
+echo "- a directory that is removed while it is in use stays removed"
+fresh
+command=(-n 1 --interval off -- bash -c 'top=$PWD; mkdir open current; exec 3<open; cd current; rmdir ../open ../current
+    echo ready; until [ -e "$top/go" ]; do sleep 0.05; done; mkdir here /dev/fd/3/here 2>&1; : >../beside')
+begin_transparent "${command[@]}"
+await_text "$out" ready
+take_snapshot
+stop
+touch "$work/go"
+run_transparent "${command[@]}"
+expect_code 0 "removed directories"
+has_lines "$out" 'here.*No such file' 2 || fail "a removed directory has taken a new name"
+[ -e "$work/beside" ] || fail "a removed directory has another parent"
+
 report

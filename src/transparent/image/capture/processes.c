@@ -155,7 +155,7 @@ static cairn_status read_directory(const cairn_image_capture *capture, size_t in
     if (readlink(cairn_proc_path(link, member->live, "cwd"), process->directory, sizeof process->directory - 1) < 0) {
         return cairn_capture_fail_reading(capture, index, "working directory");
     }
-    if (cairn_sharing_is_on() && (stat(link, &open_one) == 0 ? open_one.st_nlink == 0 : errno == ESTALE)) {
+    if (stat(link, &open_one) == 0 ? open_one.st_nlink == 0 : errno == ESTALE && cairn_sharing_is_on()) {
         return CAIRN_OK; /* as after `srun rm -r "$PWD"` */
     }
     /* A directory that cannot be reached by its name could not be entered again. */

@@ -12,7 +12,6 @@
 #include "transparent/image/descriptors/files.h"
 #include "transparent/image/descriptors/kinds.h"
 #include "transparent/image/descriptors/packaged.h"
-#include "transparent/image/descriptors/sharing.h"
 #include "transparent/image/host/files.h"
 
 #include <errno.h>
@@ -147,7 +146,7 @@ cairn_status cairn_fd_describe_named(fd_scan *scan, const fd_entry *entry, bool 
         return describe_proc(scan, entry, pid, rest, error);
     }
     const bool of_kernel = cairn_path_is_within(entry->link, "/proc") || cairn_path_is_within(entry->link, "/sys");
-    const bool is_replaceable = S_ISDIR(entry->mode) && cairn_sharing_is_on() && cairn_fd_is_deleted(entry);
+    const bool is_replaceable = S_ISDIR(entry->mode) && cairn_fd_is_deleted(entry);
     if (!is_replaceable && (statx(AT_FDCWD, entry->link, AT_SYMLINK_NOFOLLOW, STATX_INO, &at_path) != 0 ||
                             (at_path.stx_ino != entry->inode && !of_kernel))) {
         /* A rank that still runs may just have renamed or removed it, perhaps on another host. */

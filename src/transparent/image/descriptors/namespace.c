@@ -4,7 +4,6 @@
 #include "foundation/os/file.h"
 #include "foundation/os/proc.h"
 #include "transparent/image/descriptors/kinds.h"
-#include "transparent/image/descriptors/sharing.h"
 
 #include <errno.h>
 #include <sys/stat.h>
@@ -32,7 +31,7 @@ static bool is_removed(int fd)
 {
     struct stat about;
 
-    return cairn_sharing_is_on() && fd >= 0 && fstat(fd, &about) == 0 && about.st_nlink == 0;
+    return fd >= 0 && fstat(fd, &about) == 0 && about.st_nlink == 0;
 }
 
 static cairn_status move(cairn_descriptors *model, uint32_t index, const char *path, cairn_error *error)

@@ -41,14 +41,25 @@ static cairn_sharing sharing_of(const char *path)
     return cairn_sharing_is_on() ? run.others.sharing_of(run.others.context, path) : CAIRN_SHARING_NONE;
 }
 
+static bool make_directory_in(const char *parent, char path[static CAIRN_PATH_BYTES])
+{
+    (void)cairn_path_join(path, parent, ".cairn-removed-XXXXXX");
+    return mkdtemp(path) != NULL;
+}
+
 bool cairn_sharing_replace_directory(const char *path, char substitute[static CAIRN_PATH_BYTES])
 {
     const size_t length = strlen(path);
     const bool was_removed = length > strlen(DELETED) && strcmp(path + length - strlen(DELETED), DELETED) == 0;
 
-    (void)cairn_path_join(substitute, "/tmp", "cairn-removed-XXXXXX");
-    return cairn_sharing_is_on() && access(path, F_OK) != 0 && errno == ENOENT &&
-           (was_removed || sharing_of(path) != CAIRN_SHARING_NONE) && mkdtemp(substitute) != NULL;
+    if (access(path, F_OK) == 0 || errno != ENOENT || !(was_removed || sharing_of(path) != CAIRN_SHARING_NONE)) {
+        return false;
+    }
+    /* ".." still leads out of a removed directory, but not on a network file system. */
+    char parent[CAIRN_PATH_BYTES];
+    const bool is_local = cairn_fs_kind_of(cairn_fs_type_at(cairn_path_parent(parent, path))) == CAIRN_FS_LOCAL;
+
+    return (is_local && make_directory_in(parent, substitute)) || make_directory_in("/tmp", substitute);
 }
 
 /* ---------------------------------------------------------------- at a capture */
