@@ -187,9 +187,12 @@ static void kill_orphans(const char *step)
 }
 
 /* In a container without an init, a zombie stays for ever. /proc may hide other users. */
-static bool has_ended(pid_t pid)
+bool cairn_dir_lock_is_orphaned(const cairn_rundir_holder *process)
 {
-    return kill(pid, 0) == 0 ? pid > 0 && cairn_proc_has_ended(pid) : errno == ESRCH;
+    if (!process->is_local) {
+        return false;
+    }
+    return kill(process->pid, 0) == 0 ? cairn_proc_has_ended(process->pid) : errno == ESRCH;
 }
 
 /* The console knows where the notes of a batch job and of a step go. */
@@ -219,7 +222,7 @@ static cairn_status await_lock(cairn_dir_lock *lock, const char *path, const cai
 
     while ((status = try_lock(lock, options, &other, error)) == CAIRN_E_BUSY || status == CAIRN_E_AGAIN) {
         other = read_holder(path);
-        const bool is_orphaned = other.process.is_local && has_ended(other.process.pid);
+        const bool is_orphaned = cairn_dir_lock_is_orphaned(&other.process);
         const double now = cairn_monotonic();
         const double waited = now - started;
 

@@ -11,6 +11,7 @@
 
 #include "command/supervisor/identity.h"
 #include "foundation/os/lock.h"
+#include "foundation/rundir/state.h"
 
 typedef struct cairn_dir_lock {
     char path[CAIRN_PATH_BYTES];
@@ -26,5 +27,7 @@ typedef struct cairn_dir_lock {
 cairn_status cairn_dir_lock_take(cairn_dir_lock *lock, const cairn_run_options *options, const cairn_identity *identity,
                                  cairn_console *console, cairn_error *error);
 void cairn_dir_lock_release(cairn_dir_lock *lock);
+/* Whether the supervisor that took the lock has ended. Its launcher may hold it a moment longer. */
+bool cairn_dir_lock_is_orphaned(const cairn_rundir_holder *process);
 
 #endif

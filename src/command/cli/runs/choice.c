@@ -10,6 +10,7 @@
 #include "command/cli/runs/question.h"
 #include "command/start/facts.h"
 #include "command/supervisor/identity.h"
+#include "command/supervisor/lock.h"
 #include "command/supervisor/output/file.h"
 #include "command/supervisor/restart/move.h"
 #include "command/supervisor/restart/origin.h"
@@ -79,7 +80,8 @@ static bool has_lost_reader(const char *dir, const cairn_run_record *record)
 /* Returns the record of the run in DIR, or NULL. */
 static cairn_run_record *gather(occupant *o, const char *dir)
 {
-    const bool is_running = cairn_rundir_is_held(dir, true, NULL);
+    cairn_rundir_holder holder;
+    const bool is_held = cairn_rundir_is_held(dir, true, &holder);
     cairn_run_record *record = NULL;
 
     (void)cairn_path_format(o->dir, NULL, "%s", dir);
@@ -87,7 +89,10 @@ static cairn_run_record *gather(occupant *o, const char *dir)
         o->run = cairn_run_facts_of(dir, record);
         o->run.has_lost_reader = has_lost_reader(dir, record);
     }
-    o->run.is_running = is_running;
+    /* The files of a run that has just been killed need the same care as a moment later. */
+    const bool was_killed = o->run.has_journal && !o->run.is_finished && cairn_dir_lock_is_orphaned(&holder);
+
+    o->run.is_running = is_held && !was_killed;
     return record;
 }
 
