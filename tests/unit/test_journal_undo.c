@@ -4,6 +4,7 @@
 #include "foundation/arch/arch.h"
 #include "foundation/os/path.h"
 #include "support/journal_bed.h"
+#include "transparent/journal/state.h"
 
 #include <sched.h>
 #include <sys/mman.h>
@@ -405,6 +406,45 @@ static void older_snapshots(void)
     bed_end();
 }
 
+/* Whether a writer of this generation, on a host that was cut off, would stop. */
+static bool is_fenced(uint64_t generation)
+{
+    jn_writer writer = *bed.journal->writer;
+
+    writer.name.generation = generation;
+    return jn_writer_check_fence(&writer) == ECANCELED;
+}
+
+/* Each undo makes the files anew, so the older of the two snapshots needs the logs of later undos. */
+static void older_generations(void)
+{
+    cairn_journal_position positions[2] = {0};
+    char *pictures[2] = {0};
+
+    bed_begin(BED_APART, SETUP);
+    bed_resume(START);
+    for (size_t i = 0; i < 6; i++) {
+        free(pictures[0]);
+        pictures[0] = pictures[1];
+        positions[0] = positions[1];
+        SHELL("echo line >>log; echo $$ 1<>d/f");
+        positions[1] = bed_snapshot();
+        pictures[1] = bed_picture();
+        SHELL("rm -r d log");
+        bed_resume(positions[1]);
+        cairn_journal_prune(bed.journal, positions[0].attempt);
+    }
+    USER("test $(ls $JOURNAL | grep -c ^undo) = 3 && test $(ls $JOURNAL | grep -c ^fence-) = 3");
+    for (uint64_t generation = 1; generation <= positions[1].generation + 1; generation++) {
+        CU_ASSERT_EQUAL(is_fenced(generation), generation <= positions[1].generation);
+    }
+    bed_resume(positions[0]);
+    CU_ASSERT_TRUE(bed_shows(pictures[0]));
+    free(pictures[0]);
+    free(pictures[1]);
+    bed_end();
+}
+
 static void write_to_a_pipe(void)
 {
     int ends[2];
@@ -785,9 +825,10 @@ UNIT_MAIN("journal_undo", {"changes after a kill", changes_after_a_kill}, {"kill
           {"changes while it runs", changes_while_it_runs}, {"changes after a stop", changes_after_a_stop},
           {"dropped writes", dropped_writes}, {"harmless changes", harmless_changes}, {"force", force},
           {"kills during the undo", kills_during_the_undo}, {"older snapshots", older_snapshots},
-          {"calls wait after a cut", calls_wait_after_a_cut}, {"what cannot be undone", what_cannot_be_undone},
-          {"fallbacks", fallbacks}, {"moved and copied", moved_and_copied}, {"damage", damage},
-          {"missing files", missing_files}, {"damaged links", damaged_links}, {"force with copies", force_with_copies},
+          {"older generations", older_generations}, {"calls wait after a cut", calls_wait_after_a_cut},
+          {"what cannot be undone", what_cannot_be_undone}, {"fallbacks", fallbacks},
+          {"moved and copied", moved_and_copied}, {"damage", damage}, {"missing files", missing_files},
+          {"damaged links", damaged_links}, {"force with copies", force_with_copies},
           {"force after a stop", force_after_a_stop}, {"removed sockets", removed_sockets},
           {"the same bytes in another inode", same_bytes_in_another_inode},
           {"kills during a forced undo", kills_during_a_forced_undo}, {"a foreign socket", a_foreign_socket},

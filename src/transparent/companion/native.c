@@ -21,11 +21,12 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#define KEPT_BYTES   ((uint64_t)64 << 20)
-#define FILE_BYTES   ((uint64_t)64 << 10) /* each file counts for so many more, which limits their number */
-#define FREE_BYTES   ((uint64_t)1 << 30)  /* on a fuller disk, snapshots need the space */
-#define END_SECONDS  5.0
-#define LOOK_SECONDS 0.02
+#define KEPT_BYTES    ((uint64_t)64 << 20)
+#define FILE_BYTES    ((uint64_t)64 << 10) /* each file counts for so many more, which limits their number */
+#define FREE_BYTES    ((uint64_t)1 << 30)  /* on a fuller disk, snapshots need the space */
+#define KEPT_LAUNCHES 4                    /* a run that has lasted longer is unlikely to fall back */
+#define END_SECONDS   5.0
+#define LOOK_SECONDS  0.02
 
 /* ---------------------------------------------------------------- falling back */
 
@@ -104,8 +105,9 @@ bool native_keeps_start(const companion *c)
     const bool may_begin_again =
         task_field(TASK_KEEPS_START) != NULL ||
         (cairn_config_flag(CONFIG_MAY_BE_WRAPPER) && cairn_rundir_has(c->process->dir, RUNDIR_GUESS));
+    const bool is_young = cairn_config_number(CONFIG_LAUNCH, 0) < KEPT_LAUNCHES;
 
-    has_given_up = has_given_up || !may_begin_again || !is_journal_cheap(c);
+    has_given_up = has_given_up || !may_begin_again || !is_young || !is_journal_cheap(c);
     return !has_given_up || may_script_need_start(c);
 }
 

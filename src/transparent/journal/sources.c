@@ -6,6 +6,7 @@
 #include "foundation/os/durable.h"
 #include "foundation/os/file.h"
 #include "foundation/os/path.h"
+#include "foundation/rundir/spool.h"
 #include "transparent/journal/state.h"
 
 #include <errno.h>
@@ -325,6 +326,49 @@ bool jn_set_pruning(const char *directory, uint64_t oldest)
     return cairn_replace_file(cairn_path_join(path, directory, "pruned"), line, (size_t)bytes, NULL) == CAIRN_OK;
 }
 
+/* Returns a generation in which, or after which, all snapshots from `oldest` on were taken. It is that
+ * of the newest undo to an earlier one, which has made any older generation's snapshots useless. */
+static uint64_t first_needed_generation(const char *directory, const jn_listing *listing, uint64_t oldest)
+{
+    uint64_t first = 0;
+
+    for (size_t i = 0; i < listing->count; i++) {
+        const jn_name name = listing->names[i];
+        jn_header header;
+
+        if (jn_is(name, "undo") && name.attempt < oldest && name.generation > first &&
+            jn_read_header(directory, name, &header, &(int64_t){0}, NULL) == CAIRN_OK &&
+            (header.flags & JN_FINISHED) != 0) {
+            first = name.generation;
+        }
+    }
+    return first;
+}
+
+/* Removes what each undo leaves behind. One mark takes the place of their fences, since a host that was
+ * cut off may still have a writer. */
+static void remove_generations(const char *directory, uint64_t first)
+{
+    char fences[CAIRN_PATH_BYTES];
+
+    if (first <= 1 || cairn_dropped_get(cairn_path_join(fences, directory, JN_FENCES)) >= (int64_t)first) {
+        return;
+    }
+    jn_remove_sources(directory, true, first, (jn_range){0, UINT64_MAX});
+    if (!cairn_dropped_set(fences, first)) {
+        return;
+    }
+    CAIRN_DIR_EACH(entry, directory) {
+        const char *at = entry.name;
+        uint64_t generation = 0;
+
+        if ((cairn_take_text(&at, "fence-") || cairn_take_text(&at, "hosts-")) && cairn_take_u64(&at, &generation) &&
+            generation < first) {
+            (void)unlinkat(entry.fd, entry.name, 0);
+        }
+    }
+}
+
 /* What fails here is tried again after the next snapshot. */
 void cairn_journal_prune(cairn_journal *journal, uint64_t oldest_snapshot)
 {
@@ -350,6 +394,7 @@ void cairn_journal_prune(cairn_journal *journal, uint64_t oldest_snapshot)
     if (listing.count > 0) {
         jn_remove_sources(journal->directory, false, UINT64_MAX, (jn_range){0, end});
     }
+    remove_generations(journal->directory, first_needed_generation(journal->directory, &listing, oldest_snapshot));
     jn_sharing_prune(journal->sharing, oldest_snapshot);
     (void)pthread_mutex_unlock(&journal->syncing);
     free(listing.names);

@@ -140,18 +140,6 @@ static void record_tentative(cairn_process *p, cut *c)
     }
 }
 
-static void arrive(cairn_process *p, uint64_t step)
-{
-    rollback_arrive(p, step);
-    if (!has_arrived) {
-        has_arrived = true;
-        descriptors_end_setup(p);
-    }
-    if (step == CAIRN_NO_STEP) {
-        leave_steps(p);
-    }
-}
-
 static cairn_status sync_files(cairn_error *error)
 {
     const cairn_status status = worker_sync(error);
@@ -222,6 +210,22 @@ static void prune(cairn_process *p)
                           .flushed = p->checkpoint->flush.number,
                           .tentative_cut = tentative_cut};
         cairn_writer_post(&p->writer, &t->base);
+    }
+}
+
+static void arrive(cairn_process *p, uint64_t step)
+{
+    rollback_arrive(p, step);
+    if (!has_arrived) {
+        has_arrived = true;
+        descriptors_end_setup(p);
+        /* The last snapshot of the previous launch may have made old entries useless. */
+        if (p->self == COORDINATOR && rollback_cut() != 0 && p->writer.started) {
+            prune(p);
+        }
+    }
+    if (step == CAIRN_NO_STEP) {
+        leave_steps(p);
     }
 }
 

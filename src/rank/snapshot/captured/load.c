@@ -42,6 +42,9 @@ void cairn_captured_unload(cairn_process *process)
             cairn_notify(CAIRN_NOTE, "%s", own->restarted);
         }
         own->restarted[0] = '\0';
+        if (cairn_captured_is_loading(process)) {
+            cairn_prune_after_restore(process);
+        }
         cairn_captured_release(process);
         cairn_transfer_end_restoring();
     }

@@ -54,6 +54,10 @@ bool cairn_captured_is_loading(const cairn_process *p);
 /* The owner reads it no longer. */
 void cairn_captured_release(cairn_process *p);
 
+/* --- storage/prune.c --- */
+/* The last snapshot of a launch is followed by no pruning of the journal, so the next launch does it. */
+void cairn_prune_after_restore(cairn_process *p);
+
 /* --- capture.c --- */
 /* Gives the cut, which may be NULL, its arena, and calls `begin`. */
 cairn_status cairn_captured_begin(cairn_process *p, cut *c, uint64_t attempt);

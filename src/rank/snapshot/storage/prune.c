@@ -1,4 +1,5 @@
-/* Removes old snapshots from DIR: after a commit, and when the disk is full. */
+/* Removes old snapshots from DIR: after a commit, and when the disk is full. The journal of files is
+ * then told how far back it must still reach, and also after a restore. */
 #include "rank/snapshot/storage/storage.h"
 
 #include "foundation/os/debug_log.h"
@@ -10,8 +11,8 @@
 #include <stdlib.h>
 
 typedef struct prune_task {
-    cairn_task base; /* first */
-    uint32_t keep;
+    cairn_task base;   /* first */
+    uint32_t keep;     /* 0: no snapshot is removed */
     uint64_t newest;   /* of this launch; higher numbers may be a later one's */
     uint64_t *removed; /* the snapshots that went, malloc'ed */
     size_t removed_count;
@@ -27,8 +28,10 @@ static void prune(cairn_process *p, cairn_task *base)
 {
     prune_task *t = (prune_task *)base;
 
-    base->status = cairn_store_prune_checked(p->dir, p->run, t->keep, CAIRN_DEPTH_SEALS, end_if_superseded, p,
-                                             &t->removed, &t->removed_count, &base->error);
+    if (t->keep > 0) {
+        base->status = cairn_store_prune_checked(p->dir, p->run, t->keep, CAIRN_DEPTH_SEALS, end_if_superseded, p,
+                                                 &t->removed, &t->removed_count, &base->error);
+    }
     if (p->checkpoint->captured != NULL) {
         t->oldest = cairn_store_oldest(p->dir, p->run);
     }
@@ -67,18 +70,30 @@ static void pruned(cairn_process *p, cairn_task *base)
     announce_oldest(p, t->oldest);
 }
 
-void cairn_commit_prune(cairn_process *p)
+static void post_prune(cairn_process *p, uint32_t keep)
 {
     prune_task *t = p->writer.started ? calloc(1, sizeof *t) : NULL;
 
     if (t != NULL) {
         t->base = (cairn_task){.work = prune, .done = pruned};
-        t->keep = p->checkpoint->keep;
+        t->keep = keep;
         p->checkpoint->prunes++;
         cairn_writer_post(&p->writer, &t->base);
         if (p->checkpoint->files != NULL) {
             p->checkpoint->files->prune(p);
         }
+    }
+}
+
+void cairn_commit_prune(cairn_process *p)
+{
+    post_prune(p, p->checkpoint->keep);
+}
+
+void cairn_prune_after_restore(cairn_process *p)
+{
+    if (p->self == COORDINATOR) {
+        post_prune(p, 0);
     }
 }
 

@@ -14,6 +14,7 @@
  *   disks/         which host has had which local disk (foundation/rundir/disks.h)
  *   made-R         what the rank can prove about temporary files (temporary/proof.h)
  *   fence-G        that undo has begun: writers of earlier generations must stop
+ *   fences.dropped its size is a generation, before which the fences are pruned and still hold
  *   pruned         the oldest attempt that the journal reaches back to
  *   origin         the directory's own path, which tells a copy from the original
  *   identity       tells a copy of the directory, also at the same path (undo/copied.c)
@@ -40,6 +41,7 @@
 
 #define JN_VERSION 3
 #define JN_MAGIC   "CAIRNJNL"
+#define JN_FENCES  "fences" /* with CAIRN_DROPPED_SUFFIX */
 
 /* A writer looks for its fence if it has not for this many seconds. An undo waits a little
  * longer. */

@@ -6,6 +6,7 @@
 #include "foundation/os/path.h"
 #include "foundation/os/proc.h"
 #include "foundation/os/time.h"
+#include "foundation/rundir/spool.h"
 #include "transparent/journal/store/disk.h"
 #include "transparent/journal/store/loans.h"
 #include "transparent/journal/store/segment.h"
@@ -210,10 +211,19 @@ int jn_writer_check_fence(const jn_writer *writer)
 {
     char path[CAIRN_PATH_BYTES];
     jn_state state;
-    const int failure = writer->files->look(
+    int failure = writer->files->look(
         writer->files->context, jn_fence_path(path, writer->directory, writer->name.generation + 1), true, &state);
 
-    return failure == 0 && state.mode != 0 && !writer->ignores_fence ? ECANCELED : failure;
+    if (failure != 0 || writer->ignores_fence) {
+        return failure;
+    }
+    if (state.mode != 0) {
+        return ECANCELED;
+    }
+    /* The mark is set before the fence is pruned, so it is read after the fence. */
+    failure = writer->files->look(
+        writer->files->context, cairn_path_join(path, writer->directory, JN_FENCES CAIRN_DROPPED_SUFFIX), true, &state);
+    return failure == 0 && state.mode != 0 && state.size > writer->name.generation ? ECANCELED : failure;
 }
 
 static int commit(void *context, bool sync)
