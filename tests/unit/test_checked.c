@@ -8,6 +8,7 @@
 #include "foundation/rundir/steps/step.h"
 #include "foundation/rundir/steps/streams.h"
 #include "foundation/rundir/steps/task.h"
+#include "foundation/rundir/sums.h"
 #include "foundation/rundir/workdir.h"
 #include "support/unit.h"
 
@@ -127,6 +128,22 @@ static outcome read_output(void)
     return result;
 }
 
+/* The same after a kill, which leaves no inventory. */
+static outcome read_summed_output(void)
+{
+    char path[CAIRN_PATH_BYTES];
+    char text[16] = "";
+
+    (void)cairn_file_read_start(cairn_path_join(path, dir, "stdout"), text, sizeof text);
+    return judge(cairn_sums_check(path, 4, NULL), strcmp(text + 4, "two\n") == 0);
+}
+
+/* Damage to the checksums themselves must not cost the run. */
+static outcome read_sums(void)
+{
+    return read_summed_output() == RIGHT ? RIGHT : WRONG;
+}
+
 static void damage(const char *name, outcome (*read_it)(void))
 {
     char path[CAIRN_PATH_BYTES];
@@ -168,6 +185,40 @@ static void survives_damage(void)
     damage("table", read_tasks);
     damage("workdir", read_workdir);
     damage("stdout", read_output);
+    damage("stdout", read_summed_output);
+    damage("stdout.sums", read_sums);
 }
 
-UNIT_MAIN("checked", {"no damage changes what is read", survives_damage})
+/* Each writer continues the records of the one before. */
+static void sums_of_a_growing_file(void)
+{
+    const off_t piece = 50000;
+    char path[CAIRN_PATH_BYTES];
+    cairn_sums sums = {0};
+
+    (void)cairn_path_join(dir, getenv("TMPDIR") != NULL ? getenv("TMPDIR") : "/tmp", "cairn-checked-XXXXXX");
+    CU_ASSERT_PTR_NOT_NULL_FATAL(mkdtemp(dir));
+    int fd = open(cairn_path_join(path, dir, "stdout"), O_WRONLY | O_CREAT | O_CLOEXEC, 0600);
+
+    for (off_t end = piece; end <= 6 * piece; end += piece) {
+        CU_ASSERT_EQUAL(pwrite(fd, "x", 1, end - 1), 1);
+        cairn_sums_extend(&sums, fd, (uint64_t)end);
+        CU_ASSERT_EQUAL(cairn_sums_check(path, 0, NULL), CAIRN_OK);
+        if (end == 3 * piece) {
+            cairn_sums_close(&sums);
+        }
+    }
+    cairn_sums_close(&sums);
+    for (off_t end = piece; end <= 6 * piece; end += piece) { /* the earlier damage has been read */
+        CU_ASSERT_EQUAL(pwrite(fd, "y", 1, end - 1), 1);
+        CU_ASSERT_EQUAL(cairn_sums_check(path, (uint64_t)end - 1, NULL), CAIRN_E_CORRUPT);
+        CU_ASSERT_EQUAL(cairn_sums_check(path, (uint64_t)end + CAIRN_SUMS_BLOCK_BYTES, NULL), CAIRN_OK);
+    }
+    CU_ASSERT(unlink(path) == 0 && cairn_sums_check(path, 0, NULL) == CAIRN_E_CORRUPT);
+    CU_ASSERT(cairn_sums_remove(path, NULL) == CAIRN_OK && cairn_sums_check(path, 0, NULL) == CAIRN_OK);
+    cairn_close(&fd);
+    (void)cairn_remove_tree(dir, NULL);
+}
+
+UNIT_MAIN("checked", {"no damage changes what is read", survives_damage},
+          {"the checksums of a growing file", sums_of_a_growing_file})

@@ -5,6 +5,7 @@
 #include "foundation/base/parse.h"
 #include "foundation/os/detour.h"
 #include "foundation/os/dir.h"
+#include "foundation/rundir/sums.h"
 
 #include <errno.h>
 #include <inttypes.h>
@@ -111,8 +112,9 @@ bool cairn_rundir_identify(const char *name, const cairn_rundir_entry *parent, c
     const char *const dot = strrchr(name, '.');
     const bool is_in_log = parent != NULL && *parent == RUNDIR_LOG; /* supervisor/output_copy.c */
     const bool is_temporary = dot != NULL && (strcmp(dot, ".tmp") == 0 || (is_in_log && strcmp(dot, ".new") == 0));
+    const bool has_suffix = is_temporary || (dot != NULL && strcmp(dot, CAIRN_SUMS_SUFFIX) == 0);
 
-    if (snprintf(stem, sizeof stem, "%.*s", (int)(is_temporary ? (size_t)(dot - name) : strlen(name)), name) >=
+    if (snprintf(stem, sizeof stem, "%.*s", (int)(has_suffix ? (size_t)(dot - name) : strlen(name)), name) >=
         (int)sizeof stem) {
         return false;
     }

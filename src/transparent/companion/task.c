@@ -11,6 +11,7 @@
 #include "foundation/rundir/steps/home.h"
 #include "foundation/rundir/steps/outside.h"
 #include "foundation/rundir/steps/task.h"
+#include "foundation/rundir/sums.h"
 #include "rank/runtime/proxy.h"
 #include "transparent/companion/cores.h"
 
@@ -167,7 +168,7 @@ bool task_ends_alone(const companion *c, int exit_status)
     }
     const int length = snprintf(text, sizeof text, "%d\n", exit_status);
 
-    if (cairn_replace_file(path, text, (size_t)length, NULL) != CAIRN_OK) {
+    if (cairn_sums_replace(path, text, (size_t)length, NULL) != CAIRN_OK) {
         return false;
     }
     cairn_detour_hold(path); /* or a loss of DIR would turn the failure into a success */

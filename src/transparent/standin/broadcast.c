@@ -6,6 +6,7 @@
 #include "foundation/base/fail.h"
 #include "foundation/os/durable.h"
 #include "foundation/os/file.h"
+#include "foundation/rundir/sums.h"
 #include "transparent/image/host/copies.h"
 
 #include <errno.h>
@@ -79,6 +80,7 @@ static cairn_status copy_source(const broadcast *b, const char *path, cairn_erro
 {
     struct stat about;
 
+    (void)cairn_sums_remove(path, NULL);
     (void)unlink(path); /* from before a rollback; it may be read-only */
     int fd = open(path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
     const bool is_copied = fd >= 0 && fstat(b->source, &about) == 0 && cairn_copy_contents(b->source, fd) &&
@@ -102,6 +104,7 @@ void broadcast_prepare(const broadcast *b, section *s, cairn_step_request *reque
     if (!b->is_on || copy_source(b, section_path(s, RUNDIR_STEP_BROADCAST, copy), &s->error) != CAIRN_OK) {
         return;
     }
+    cairn_sums_complete(copy);
     (void)cairn_path_format(path, NULL, "%s/srun", cairn_path_parent(path, request->launcher));
     free(request->launcher);
     request->launcher = strdup(path);
@@ -130,7 +133,8 @@ void broadcast_end(const broadcast *b, uint64_t number)
 
     if (b->is_on) {
         section_begin(&s, number);
-        (void)unlink(section_path(&s, RUNDIR_STEP_BROADCAST, path));
+        (void)cairn_sums_remove(section_path(&s, RUNDIR_STEP_BROADCAST, path), NULL);
+        (void)unlink(path);
         section_end(&s);
     }
 }

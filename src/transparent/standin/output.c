@@ -6,6 +6,7 @@
 #include "foundation/os/durable.h"
 #include "foundation/os/file.h"
 #include "foundation/os/time.h"
+#include "foundation/rundir/sums.h"
 #include "transparent/image/agent/agent.h"
 
 #include <errno.h>
@@ -167,17 +168,18 @@ bool output_write(output *o, uint64_t number)
 void output_give_way(output *o, uint64_t number)
 {
     char path[CAIRN_PATH_BYTES];
+    const uint64_t end = o->offset - (o->offset % CAIRN_SUMS_BLOCK_BYTES); /* the rest must match its checksum */
     section s;
 
-    if (cairn_monotonic() < cairn_spool_due(&o->spool, o->offset)) {
+    if (cairn_monotonic() < cairn_spool_due(&o->spool, end)) {
         return;
     }
     section_begin(&s, number);
-    const bool must_shrink = cairn_spool_must_shrink(&o->spool, section_path(&s, o->entry, path), o->offset);
+    const bool must_shrink = cairn_spool_must_shrink(&o->spool, section_path(&s, o->entry, path), end);
     section_end(&s);
     if (must_shrink && save_script(number)) {
         section_begin(&s, number);
-        cairn_spool_drop(&o->spool, section_path(&s, o->entry, path), o->offset);
+        cairn_spool_drop(&o->spool, section_path(&s, o->entry, path), end);
         section_end(&s);
     }
 }
@@ -257,7 +259,8 @@ static void leave_uncorrected(const output *o, uint64_t number, cairn_rundir_ent
                          "its output has differed after a rollback, and cannot be corrected since the disk was "
                          "nearly full; the exact output is in %s",
                          section_path(&s, corrected, from));
-    } else if (rename(section_path(&s, corrected, from), section_path(&s, exact, to)) != 0) {
+    } else if (cairn_sums_remove(section_path(&s, corrected, from), NULL) != CAIRN_OK ||
+               rename(from, section_path(&s, exact, to)) != 0) {
         (void)cairn_fail_errno(&s.error, errno, from, "rename");
     } else {
         (void)cairn_sync_directory(s.step, &s.error);

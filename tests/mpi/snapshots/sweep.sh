@@ -1,10 +1,10 @@
 #!/usr/bin/env bash
-# timeout: 400
-# Deletes, truncates and flips each kind of file that the DIR of a stopped run has. `cairn verify`
-# must say what the resume then does: it gives the right result, or it refuses, naming a file and a
-# cure. Nothing hangs.
+# timeout: 500
+# Deletes, truncates and flips each kind of file that the DIR of a stopped or a killed run has.
+# `cairn verify` must say what the resume then does: it gives the right result, or it refuses, naming
+# a file and a cure. Nothing hangs.
 #
-#   sweep.sh [all] [script] [transparent] [state]
+#   sweep.sh [all] [script] [transparent] [state] [killed_script] [killed_transparent] [killed_state]
 #
 # Without `all`, SEED chooses a few of the cases. It also chooses the files, sizes and bits. After
 # a refusal the file is restored, and the same run serves the next case. Damage that `cairn verify`
@@ -37,13 +37,14 @@ mpirun -n 1 sh -c 'echo one >$temporary/one; echo step 1' </dev/null
 { mpirun -n 1 sh -c 'seq 90000; : >two; exit 3' </dev/null 2>/dev/null; echo \$? >status; } |
     { $gate; cksum >piped; } &
 until [ -e two ]; do sleep 0.1; done
+{ until [ -e $room/saved ] || [ -e $room/open ]; do sleep 0.1; done; echo late >$temporary/late; : >late; } &
 seq 20000 | mpirun -n 2 sh -c '$ranks' >result 2>errors
-wait && cat $temporary/{script,one} >&4 && cksum
+wait && cat $temporary/{script,one,late} >&4 && cksum
 EOF
 
 reset() {
     fresh
-    rm -rf "$room/open" "$temporary"
+    rm -rf "$room/open" "$room/saved" "$temporary"
     mkdir "$temporary" && give "$temporary"
 }
 
@@ -60,7 +61,7 @@ run_plainly() {
     results >"$room/expected"
 }
 
-# Leaves a stopped run with two snapshots, whose temporary files are gone, as on another host.
+# Leaves a stopped or killed run with two snapshots, whose temporary files are gone, as on another host.
 stop_a_run() {
     reset
     case $subject in
@@ -75,9 +76,16 @@ stop_a_run() {
     [ "$subject" = state ] || await "the ranks" test -e "$work/waits.0" -a -e "$work/waits.1"
     [ "$subject" != script ] || await "the output of step 3" grep -qx 100 "$work/result"
     "${as_user[@]}" "$cairn" snapshot "$dir" >"$said" 2>&1 || show=$said give_up "$subject: no snapshot"
-    kill -TERM "$pid"
-    finish
-    [ "$code" = 85 ] || give_up "$subject: the stop has status $code"
+    : >"$room/saved"
+    [ "$subject" != script ] || await "a temporary file that only the last snapshot has" test -e "$work/late"
+    if [ -n "$is_killed" ]; then
+        "${as_user[@]}" "$cairn" snapshot "$dir" >"$said" 2>&1 || show=$said give_up "$subject: no second snapshot"
+        kill_job
+    else
+        kill -TERM "$pid"
+        finish
+        [ "$code" = 85 ] || give_up "$subject: the stop has status $code"
+    fi
     give "$out"
     find "$temporary" -mindepth 1 -delete
     open_ranks
@@ -266,14 +274,34 @@ fixed_script() {
     refused flip steps/000002/stdout 500000
     refused truncate steps/000002/stdout 500000
     refused delete "$(cd "$dir" && echo transparent/*/journal/scratch)"
-    mv "$dir/steps/inventory" "$room/inventory" # as after a kill
-    refused truncate steps/000003/stdout 0
-    refused delete steps/000002/result
-    mv "$room/inventory" "$dir/steps/inventory"
     one_case delete steps/000001
     one_case truncate steps/000003/stdout 0
     [ "${#accepted[@]}" = 2 ] || fail "the loss of what the script has no more use for costs the run"
     one_case flip "$(cd "$dir" && echo steps/000003/transparent/*/output/shown)" 33
+}
+
+# No supervisor has written an inventory.
+fixed_killed_script() {
+    local place
+    what="no damage"
+    verify
+    [ "$verified" = 0 ] || show=$said fail "$what: cairn verify"
+    place=$(cd "$dir" && echo transparent/*/journal/scratch/0*1)
+    refused truncate steps/000003/stdout 0
+    refused delete steps/000002/result
+    refused truncate steps/000002/stdout 500000
+    refused delete "$(cd "$dir" && printf '%s\n' "$place"/list-* | tail -n 1)"
+    refused delete "$place/base"
+    refused flip "${place%/*}/origin" 3
+    damage flip steps/000002/stdout 500000
+    for _ in 1 2; do # A refused resume must not list the damaged file as the right one.
+        verify
+        expect_refusal
+        expect_text "$err" 'steps/000002/stdout has changed' "$what"
+    done
+    restore
+    one_case flip steps/000002/stdout.sums 120
+    [ "${#accepted[@]}" = 1 ] || fail "damage to checksums alone costs the run"
 }
 
 verify_moved() {
@@ -311,13 +339,17 @@ fixed_state() {
 
 sweep() {
     local cases count one other
-    subject=$1 right=0 loud=0 RANDOM=$seed
-    echo "- $subject, SEED=$seed"
+    subject=${1#killed_} is_killed='' right=0 loud=0 RANDOM=$seed
+    [ "$subject" = "$1" ] || is_killed=yes
+    echo "- $1, SEED=$seed"
     run_plainly
     stop_a_run
     mapfile -t cases < <(list_cases)
     count=${#cases[@]}
-    [ -n "$every" ] || { count=4 && "fixed_$subject"; }
+    [ -n "$every" ] || count=4
+    if [ -z "$every" ] && declare -F "fixed_$1" >/dev/null; then
+        "fixed_$1"
+    fi
     while [ $((count -= 1)) -ge 0 ]; do
         other=$((RANDOM % ${#cases[@]}))
         one=${cases[other]}
@@ -328,7 +360,7 @@ sweep() {
     echo "  $right right, $loud refused"
 }
 
-[ $# -gt 0 ] || set -- script transparent state
+[ $# -gt 0 ] || set -- script transparent state killed_script killed_transparent
 for name in "$@"; do
     sweep "$name"
 done

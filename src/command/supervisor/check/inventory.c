@@ -6,7 +6,10 @@
  *     checksum HEX
  *
  * A checksum covers the bytes from FROM to SIZE. The script has read those before FROM, so the
- * output of a step is mostly not read at all. The inventory holds until the next launch. */
+ * output of a step is mostly not read at all. The inventory holds until the next launch.
+ *
+ * A supervisor that is killed leaves no inventory. The files are then compared with what their writers
+ * have noted on the way: their checksums (rundir/sums.h), and their names in the journal's index. */
 #include "command/supervisor/check/parts.h"
 
 #include "foundation/base/array.h"
@@ -19,12 +22,15 @@
 #include "foundation/os/file.h"
 #include "foundation/rundir/checked_text.h"
 #include "foundation/rundir/steps/allocations.h"
+#include "foundation/rundir/steps/step.h"
+#include "foundation/rundir/sums.h"
 
 #include <errno.h>
 #include <fcntl.h>
 #include <inttypes.h>
 #include <stdio.h>
 #include <sys/stat.h>
+#include <unistd.h>
 
 #define PREFIX      "cairn-inventory "
 #define FORMAT      1
@@ -210,6 +216,15 @@ static bool is_consumed(const checked_part *script, const char *path, const list
            step->offsets[is_errors] == file->size;
 }
 
+static void report(cairn_check *check, uint64_t step, const cairn_error *fault)
+{
+    if (check->is_forced) {
+        cairn_check_warn(check, "%s; the run continues, since it is forced, but its results may be wrong", fault->text);
+    } else {
+        check_refuse_file(check, step, fault);
+    }
+}
+
 static void compare(cairn_check *check, const checked_part *script, const char *path, const listed_file *file)
 {
     struct stat about = {0};
@@ -229,10 +244,8 @@ static void compare(cairn_check *check, const checked_part *script, const char *
         (void)cairn_fail(&error, CAIRN_E_CORRUPT, "%s has changed since the run was stopped", path);
     }
     cairn_close(&fd);
-    if (error.status != CAIRN_OK && check->is_forced) {
-        cairn_check_warn(check, "%s; the run continues, since it is forced, but its results may be wrong", error.text);
-    } else if (error.status != CAIRN_OK) {
-        check_refuse_file(check, file->step, &error);
+    if (error.status != CAIRN_OK) {
+        report(check, file->step, &error);
     }
 }
 
@@ -274,4 +287,85 @@ bool check_inventory(cairn_check *check, const checked_part *script)
     }
     free(text);
     return is_current;
+}
+
+/* ---------------------------------------------------------------- after a kill */
+
+/* How much the script's snapshot has read of a step's file. */
+static uint64_t consumed_bytes(const cairn_awaited_step *step, const char *name)
+{
+    if (cairn_rundir_match(name, RUNDIR_STEP_OUTPUT, NULL)) {
+        return step->offsets[0];
+    }
+    return cairn_rundir_match(name, RUNDIR_STEP_ERRORS, NULL) ? step->offsets[1] : 0;
+}
+
+/* Checks each file that has checksums beside it. `step` has zeros for the script's own files. */
+static void compare_sums(cairn_check *check, const cairn_awaited_step *step, const char *directory)
+{
+    char path[CAIRN_PATH_BYTES];
+    cairn_error fault;
+
+    CAIRN_DIR_EACH(entry, directory) {
+        const char *const suffix = strrchr(entry.name, '.');
+
+        if (suffix == NULL || strcmp(suffix, CAIRN_SUMS_SUFFIX) != 0) {
+            continue;
+        }
+        (void)cairn_path_format(path, NULL, "%s/%.*s", directory, (int)(suffix - entry.name), entry.name);
+        const cairn_status status = cairn_sums_check(path, consumed_bytes(step, cairn_path_base(path)), &fault);
+
+        if (status != CAIRN_OK && (status != CAIRN_E_ACCESS || !check_reads_all(check))) { /* another user's */
+            report(check, step->number, &fault);
+        }
+    }
+}
+
+/* Each name in `index` must be in `directory` too. A step that still runs removes the former first. */
+static void compare_names(cairn_check *check, const char *index, const char *directory)
+{
+    char path[CAIRN_PATH_BYTES];
+    cairn_error fault;
+
+    CAIRN_DIR_EACH(entry, index) {
+        if (entry.name[0] != '.' && access(cairn_path_join(path, directory, entry.name), F_OK) != 0 &&
+            errno == ENOENT && faccessat(entry.fd, entry.name, F_OK, 0) == 0) {
+            (void)cairn_fail(&fault, CAIRN_E_CORRUPT, "%s is missing", path);
+            report(check, 0, &fault);
+        }
+    }
+}
+
+static void compare_temporary_files(cairn_check *check, const checked_part *script)
+{
+    char root[CAIRN_PATH_BYTES];
+    char index_root[CAIRN_PATH_BYTES];
+    char directory[CAIRN_PATH_BYTES];
+    char index[CAIRN_PATH_BYTES];
+
+    (void)cairn_rundir_of_run(root, script->dir, script->record->run, RUNDIR_JOURNAL, NULL);
+    (void)cairn_rundir_of_run(index_root, script->dir, script->record->run, RUNDIR_JOURNAL_INDEX, NULL);
+    compare_sums(check, &(cairn_awaited_step){0}, cairn_path_join(root, root, "scratch"));
+    CAIRN_DIR_EACH(place, cairn_path_join(index_root, index_root, "scratch")) {
+        compare_names(check, cairn_path_join(index, index_root, place.name),
+                      cairn_path_join(directory, root, place.name));
+    }
+}
+
+void check_without_inventory(cairn_check *check, const checked_part *script)
+{
+    char step[CAIRN_PATH_BYTES];
+    char tasks[CAIRN_PATH_BYTES];
+
+    compare_temporary_files(check, script);
+    for (size_t i = 0; i < script->awaited.count; i++) {
+        const cairn_awaited_step *const awaited = &script->awaited.steps[i];
+
+        (void)cairn_rundir_numbered(step, script->dir, RUNDIR_STEP, awaited->number, NULL);
+        compare_sums(check, awaited, step);
+        if (!cairn_step_has(step, RUNDIR_STEP_RESULT)) { /* otherwise they may be half removed */
+            (void)cairn_rundir_path(tasks, step, RUNDIR_TASKS, NULL);
+            compare_sums(check, awaited, tasks);
+        }
+    }
 }

@@ -68,6 +68,8 @@ cairn_status check_part(cairn_check *check, checked_part *part, cairn_error *err
 /* --- inventory.c --- */
 /* Returns whether there is an inventory, with which it has compared the files. */
 bool check_inventory(cairn_check *check, const checked_part *script);
+/* Otherwise this compares them with what their writers have noted. */
+void check_without_inventory(cairn_check *check, const checked_part *script);
 
 /* --- steps.c --- */
 cairn_status check_steps(cairn_check *check, const checked_part *script, cairn_error *error);

@@ -33,7 +33,7 @@ static bool has(const checked_step *step, cairn_rundir_entry entry)
     return access(path_of(path, step, entry), F_OK) == 0;
 }
 
-/* Without an inventory, only what the script has read is known of the streams. */
+/* Without an inventory, the streams must at least have what the script has read. */
 static void check_streams(const checked_step *step)
 {
     char path[CAIRN_PATH_BYTES];
@@ -188,6 +188,9 @@ cairn_status check_steps(cairn_check *check, const checked_part *script, cairn_e
     uint64_t *numbers = NULL;
     size_t count = 0;
 
+    if (is_stopped && !has_inventory) {
+        check_without_inventory(check, script);
+    }
     if (is_stopped) {
         check_allocations(check, script);
     }

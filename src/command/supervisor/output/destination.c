@@ -333,10 +333,16 @@ static void remove_notices(const cairn_destination *d, uint64_t from)
 
 static void sync_batch(cairn_destination *d)
 {
-    if (d->owes_sync) {
-        d->owes_sync = false;
-        cairn_batch_mark(&d->log, sync_text(d) ? CAIRN_BATCH_SYNCED : CAIRN_BATCH_IN_DOUBT, d->is_shared);
+    if (!d->owes_sync) {
+        return;
     }
+    d->owes_sync = false;
+    const bool is_synced = sync_text(d);
+
+    if (is_synced && d->only_grows) {
+        cairn_sums_extend(&d->sums, d->fd, d->log.place + d->log.text_bytes);
+    }
+    cairn_batch_mark(&d->log, is_synced ? CAIRN_BATCH_SYNCED : CAIRN_BATCH_IN_DOUBT, d->is_shared);
 }
 
 /* The disk stores a full batch while the next one is being read. Where others may append, a batch
@@ -724,6 +730,7 @@ void cairn_destination_close(cairn_destination *d)
     cairn_close(&d->timer);
     cairn_close(&d->shown_file);
     cairn_close(&d->log.fd);
+    cairn_sums_close(&d->sums);
     cairn_piece_list_close(&d->pieces);
     free(d->readers);
     free(d->agreed);

@@ -12,6 +12,7 @@
 #include "command/supervisor/output/messages.h"
 #include "command/supervisor/output/pieces.h"
 #include "foundation/rundir/output.h"
+#include "foundation/rundir/sums.h"
 
 #include <poll.h>
 #include <pthread.h>
@@ -76,6 +77,7 @@ typedef struct cairn_destination {
 
     /* While `is_busy`, the thread owns `text` and these. */
     cairn_batch_log log;
+    cairn_sums sums; /* with `only_grows` */
     cairn_piece_list pieces;
     cairn_output_piece *added; /* those of `text`, with offsets in it; for a pipe, the last one */
     size_t added_count, added_capacity;

@@ -4,6 +4,7 @@
 #include "foundation/base/array.h"
 #include "foundation/os/durable.h"
 #include "foundation/os/file.h"
+#include "foundation/os/proc.h"
 #include "foundation/rundir/paths.h"
 #include "foundation/scheduler/scheduler.h"
 
@@ -247,8 +248,13 @@ cairn_status cairn_rewind_to(cairn_destination *d, uint64_t offset, cairn_error 
 {
     cairn_output_piece piece = {0};
     cairn_output_rollback newest;
+    char path[CAIRN_PATH_BYTES];
 
     if (cairn_destination_settle(d, error) != CAIRN_OK) {
+        return error->status;
+    }
+    cairn_sums_close(&d->sums);
+    if (cairn_proc_fd_path(d->fd, path) && cairn_sums_remove(path, error) != CAIRN_OK) {
         return error->status;
     }
     uint64_t kept = d->pieces.count;

@@ -103,7 +103,11 @@ static cairn_status end_step(cairn_output_slot *slot, bool may_correct, cairn_er
     cairn_error failure;
 
     (void)cairn_destination_wait(d, NULL);
-    if (cairn_exact_write(d, slot->setup.label, step_path(slot, is_for_standin, path), &failure) == CAIRN_OK) {
+    if (cairn_sums_remove(step_path(slot, is_for_standin, path), &failure) == CAIRN_OK &&
+        cairn_exact_write(d, slot->setup.label, path, &failure) == CAIRN_OK) {
+        if (is_for_standin) {
+            cairn_sums_complete(path);
+        }
         return is_data && !is_for_standin ? cairn_fail(error, CAIRN_E_MISMATCH, WRONG_DATA IS_IN, path) : CAIRN_OK;
     }
     return cairn_fail(error, CAIRN_E_MISMATCH, "%s" DIFFERS "; the exact output cannot be kept: %s", slot->setup.name,

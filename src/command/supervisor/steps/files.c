@@ -9,6 +9,7 @@
 #include "foundation/rundir/steps/provisional.h"
 #include "foundation/rundir/steps/step.h"
 #include "foundation/rundir/steps/ties.h"
+#include "foundation/rundir/sums.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -68,6 +69,9 @@ void cairn_step_discard_state(const char *step)
             continue;
         }
         (void)cairn_rundir_path(path, step, entries[i], NULL);
+        if (entries[i] == RUNDIR_SIGNALS) {
+            (void)cairn_sums_remove(path, NULL);
+        }
         (void)cairn_rundir_remove(path, entries[i], NULL);
     }
 }
@@ -81,6 +85,9 @@ void cairn_step_discard_streams(const char *step)
 
     for (size_t i = 0; i < CAIRN_COUNT_OF(entries); i++) {
         (void)cairn_rundir_child(path, step, entries[i], 0, NULL);
+        if (entries[i] == RUNDIR_STEP_OUTPUT || entries[i] == RUNDIR_STEP_ERRORS) {
+            (void)cairn_sums_remove(path, NULL);
+        }
         (void)unlink(path);
     }
 }

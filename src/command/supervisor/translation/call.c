@@ -8,6 +8,7 @@
 #include "foundation/os/durable.h"
 #include "foundation/os/file.h"
 #include "foundation/rundir/paths.h"
+#include "foundation/rundir/sums.h"
 
 #include <stdio.h>
 #include <unistd.h>
@@ -121,7 +122,7 @@ static cairn_status read_file(cairn_call *call, const char *option, const char *
 
     if (status == CAIRN_E_NOT_FOUND) {
         status = cairn_file_read(find_file(call, path, outside), FILE_BYTES_MAX, &text, &bytes, &cause) == CAIRN_OK
-                     ? cairn_replace_file(copy, text, bytes, error)
+                     ? cairn_sums_replace(copy, text, bytes, error)
                      : cairn_fail(error, CAIRN_E_INVALID, "%s %s", option, cause.text);
     }
     *contents = status == CAIRN_OK ? keep(call, text, bytes) : NULL;

@@ -6,6 +6,7 @@
 #include "foundation/os/file.h"
 #include "foundation/rundir/paths.h"
 #include "foundation/rundir/requests/news.h"
+#include "foundation/rundir/sums.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -25,6 +26,9 @@ static cairn_status append(const char *dir, const char *text, cairn_error *error
 
     failure = failure == 0 && text[0] != '\0' ? cairn_sync_descriptor(fd) : failure;
     cairn_close(&fd);
+    if (failure == 0 && text[0] != '\0') {
+        cairn_sums_complete(path);
+    }
     return failure == 0 ? CAIRN_OK : cairn_fail_errno(error, failure, path, "write");
 }
 
@@ -89,7 +93,7 @@ cairn_status cairn_part_signals_withdraw_ending(const char *dir, cairn_error *er
     const char *const ending = status == CAIRN_OK ? strstr(text, kinds[CAIRN_SIGNAL_ENDS]) : NULL;
 
     if (ending != NULL) {
-        status = cairn_replace_file(path, text, (size_t)(ending - text), error);
+        status = cairn_sums_replace(path, text, (size_t)(ending - text), error);
     }
     free(text);
     return status == CAIRN_E_NOT_FOUND ? CAIRN_OK : status;

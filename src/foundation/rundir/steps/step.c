@@ -9,6 +9,7 @@
 #include "foundation/rundir/checked_text.h"
 #include "foundation/rundir/paths.h"
 #include "foundation/rundir/requests/command_file.h"
+#include "foundation/rundir/sums.h"
 #include "foundation/scheduler/scheduler.h"
 
 #include <errno.h>
@@ -232,6 +233,8 @@ cairn_status cairn_step_result_write(const char *step, int status, cairn_error *
     char path[CAIRN_PATH_BYTES];
     char line[LINES_BYTES];
 
+    cairn_sums_complete(cairn_step_path(path, step, RUNDIR_STEP_OUTPUT));
+    cairn_sums_complete(cairn_step_path(path, step, RUNDIR_STEP_ERRORS));
     (void)snprintf(line, sizeof line, RESULT_PREFIX "%d status %d\n", RESULT_FORMAT, status & UINT8_MAX);
     (void)cairn_rundir_child(path, step, RUNDIR_STEP_RESULT, 0, NULL);
     return write_checked(path, line, error);

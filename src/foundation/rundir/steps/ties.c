@@ -9,6 +9,7 @@
 #include "foundation/rundir/steps/floor.h"
 #include "foundation/rundir/steps/signals.h"
 #include "foundation/rundir/steps/step.h"
+#include "foundation/rundir/sums.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -192,7 +193,10 @@ cairn_status cairn_tie_reopen(const char *step, cairn_error *error)
         return error->status;
     }
     for (size_t i = 0; i < CAIRN_COUNT_OF(of_end); i++) {
-        if (unlink(cairn_step_path(path, step, of_end[i])) != 0 && errno != ENOENT) {
+        if (cairn_sums_remove(cairn_step_path(path, step, of_end[i]), error) != CAIRN_OK) {
+            return error->status;
+        }
+        if (unlink(path) != 0 && errno != ENOENT) {
             return cairn_fail_errno(error, errno, path, "remove");
         }
     }

@@ -126,6 +126,67 @@ static bool is_list(const char *at, jn_list_name *name)
            *at == '\0';
 }
 
+/* The directory in the journal's index that has an empty file for each list, and for the base. */
+static const char *index_path(char path[static CAIRN_PATH_BYTES], const jn_scratch_log *log)
+{
+    char index[CAIRN_PATH_BYTES];
+
+    (void)cairn_path_format(path, NULL, "%s/scratch/%s", jn_index_path(index, log->journal->disk.run_journal),
+                            cairn_path_base(log->directory));
+    return path;
+}
+
+/* The name is not synced, and may fail: it matters only if the file, which is durable, gets lost too. */
+static void add_to_index(const jn_scratch_log *log, const char *name)
+{
+    char path[CAIRN_PATH_BYTES];
+
+    if (cairn_make_directories_unsynced(index_path(path, log), &(unsigned){0}, NULL) == CAIRN_OK) {
+        int fd = open(cairn_path_join(path, path, name), O_WRONLY | O_CREAT | O_CLOEXEC, 0600);
+
+        cairn_close(&fd);
+    }
+}
+
+static bool has_list(const jn_scratch_log *log, jn_list_name name)
+{
+    for (size_t i = 0; i < log->count; i++) {
+        if (memcmp(&log->lists[i], &name, sizeof name) == 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static cairn_status remove_others_from(const char *directory, const jn_scratch_log *log, bool syncs, cairn_error *error)
+{
+    char path[CAIRN_PATH_BYTES];
+    bool has_removed = false;
+    jn_list_name name;
+
+    CAIRN_DIR_EACH(entry, directory) {
+        if (!is_list(entry.name, &name) || has_list(log, name)) {
+            continue;
+        }
+        if (unlinkat(entry.fd, entry.name, 0) != 0 && errno != ENOENT) {
+            return cairn_fail_errno(error, errno, cairn_path_join(path, directory, entry.name), "remove");
+        }
+        has_removed = true;
+    }
+    return has_removed && syncs ? cairn_sync_directory(directory, error) : CAIRN_OK;
+}
+
+/* Removes the lists that `log` no longer has. The index goes first, or it would report them as lost. */
+static cairn_status remove_other_lists(const jn_scratch_log *log, bool is_durable, cairn_error *error)
+{
+    char index[CAIRN_PATH_BYTES];
+
+    cairn_fs_refresh(AT_FDCWD, index_path(index, log));
+    const cairn_status status = remove_others_from(index, log, true, error);
+
+    return status == CAIRN_OK ? remove_others_from(log->directory, log, is_durable, error) : status;
+}
+
 static cairn_status write_items(const jn_scratch_log *log, const char *path, uint64_t folded,
                                 const jn_scratch_items *set, cairn_error *error)
 {
@@ -136,6 +197,9 @@ static cairn_status write_items(const jn_scratch_log *log, const char *path, uin
                                     ? cairn_lock_replace_file(log->lock, path, pack.data, pack.bytes, error)
                                     : jn_scratch_no_memory(error);
     free(pack.data);
+    if (status == CAIRN_OK) {
+        add_to_index(log, cairn_path_base(path));
+    }
     return status;
 }
 
@@ -290,7 +354,6 @@ cairn_status jn_log_append(jn_scratch_log *log, uint64_t part, uint64_t attempt,
 cairn_status jn_log_drop(jn_scratch_log *log, cairn_error *error)
 {
     const jn_scratch *scratch = &log->journal->temporary.scratch;
-    char path[CAIRN_PATH_BYTES];
     const size_t before = log->count;
     uint64_t part = 0;
 
@@ -299,8 +362,6 @@ cairn_status jn_log_drop(jn_scratch_log *log, cairn_error *error)
         if (log->lists[i].part == scratch->part ? log->lists[i].attempt <= scratch->attempt
                                                 : !jn_is_revoked(scratch, log->lists[i].part)) {
             log->lists[log->count++] = log->lists[i];
-        } else if (unlink(list_path(path, log, log->lists[i])) != 0) {
-            return cairn_fail_errno(error, errno, path, "remove");
         }
     }
     CAIRN_DIR_EACH(entry, log->directory) {
@@ -308,7 +369,7 @@ cairn_status jn_log_drop(jn_scratch_log *log, cairn_error *error)
             (void)unlinkat(entry.fd, entry.name, 0);
         }
     }
-    return log->count < before ? cairn_sync_directory(log->directory, error) : CAIRN_OK;
+    return log->count < before ? remove_other_lists(log, true, error) : CAIRN_OK;
 }
 
 static cairn_status note_packs(jn_table *packs, jn_scratch_items *set, cairn_error *error)
@@ -353,14 +414,15 @@ cairn_status jn_log_collect(const jn_scratch_log *log, cairn_error *error)
     if (status == CAIRN_OK) {
         status = cairn_lock_verify(log->lock, error);
     }
+    if (status == CAIRN_OK) {
+        status = remove_other_lists(log, false, error);
+    }
     CAIRN_DIR_EACH(entry, log->directory) {
         const char *at = entry.name;
-        jn_list_name name;
         uint64_t id = 0;
 
-        if (status == CAIRN_OK && (is_list(at, &name) ? name.number <= log->folded
-                                                      : cairn_take_text(&at, "pack-") && cairn_take_hex(&at, &id) &&
-                                                            jn_table_get(&packs, id, 0) == 0)) {
+        if (status == CAIRN_OK && cairn_take_text(&at, "pack-") && cairn_take_hex(&at, &id) &&
+            jn_table_get(&packs, id, 0) == 0) {
             (void)unlinkat(entry.fd, entry.name, 0);
         }
     }

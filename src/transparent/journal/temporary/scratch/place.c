@@ -10,6 +10,7 @@
 #include "foundation/rundir/steps/allocations.h"
 #include "foundation/rundir/steps/session.h"
 #include "foundation/rundir/steps/step.h"
+#include "foundation/rundir/sums.h"
 #include "foundation/scheduler/scheduler.h"
 #include "transparent/journal/state.h"
 
@@ -184,7 +185,7 @@ static cairn_status write_origin(cairn_journal *journal, const char *path, cairn
     cairn_pack_bytes(&origin, temporary->work, strlen(temporary->work) + 1);
     cairn_pack_bytes(&origin, temporary->variable, strlen(temporary->variable) + 1);
     add_site_directories(journal, &origin);
-    status = cairn_pack_ok(&origin) ? cairn_replace_file(path, origin.data, origin.bytes, error)
+    status = cairn_pack_ok(&origin) ? cairn_sums_replace(path, origin.data, origin.bytes, error)
                                     : jn_scratch_no_memory(error);
     free(origin.data);
     return status;
