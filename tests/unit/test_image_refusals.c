@@ -52,8 +52,18 @@ static void check_temporary(const char *name, cairn_status status, const char *t
 
 static void temporary_obstacles(void)
 {
-    check_temporary("no_directory", CAIRN_E_STATE, "working directory");
     check_temporary("deaf", CAIRN_E_AGAIN, "has a thread that does not stop");
+}
+
+static void removed_directory(void)
+{
+    tree_bed bed;
+
+    bed_start(&bed, SUBJECT("no_directory"));
+    CU_ASSERT_FATAL(bed_await_gate(&bed));
+    BED_OK(&bed, bed_save(&bed));
+    bed_restore(&bed);
+    CU_ASSERT_EQUAL(bed_finish(&bed), 0);
 }
 
 static void failures(void)
@@ -380,9 +390,9 @@ static void signal_filter(void)
 }
 
 UNIT_MAIN("image refusals", {"refusals", refusals}, {"temporary obstacles", temporary_obstacles},
-          {"failures", failures}, {"unusable images", unusable_images}, {"other machines", other_machines},
-          {"a smaller address space", a_smaller_address_space}, {"a missing data file", a_missing_data_file},
-          {"deaths", deaths}, {"own kills", own_kills_are_no_deaths},
+          {"a removed directory", removed_directory}, {"failures", failures}, {"unusable images", unusable_images},
+          {"other machines", other_machines}, {"a smaller address space", a_smaller_address_space},
+          {"a missing data file", a_missing_data_file}, {"deaths", deaths}, {"own kills", own_kills_are_no_deaths},
           {"the tree ends with its owner", the_tree_ends_with_its_owner},
           {"the owner dies during the start", the_owner_dies_during_the_start}, {"a killed keeper", a_killed_keeper},
           {"signal_filter", signal_filter})

@@ -99,7 +99,8 @@ static void warns_when_nothing_is_saved(void)
     cairn_run_options options = {.interval = "30"};
     cairn_program program = {.kind = CAIRN_PROGRAM_UNMODIFIED};
     const cairn_launch_plan plan = {.options = &options, .program = &program};
-    cairn_evidence e = {.plan = &plan, .started = cairn_monotonic() + DAY};
+    const cairn_shutdown shutdown = {0};
+    cairn_evidence e = {.plan = &plan, .shutdown = &shutdown, .started = cairn_monotonic() + DAY};
     launch_history *const history = &e.ranks.published.history;
 
     CU_ASSERT(warns(&e, "no program that uses Cairn"));

@@ -41,13 +41,12 @@ static void case_thread_timer(void)
     gate();
 }
 
-/* The second gate shows that a refusal ends with its cause. */
 static void case_no_directory(void)
 {
     CHECK(mkdir("gone", 0700) == 0 && chdir("gone") == 0 && rmdir("../gone") == 0);
     gate();
-    CHECK(chdir("/") == 0);
-    gate();
+    CHECK(mkdir("inside", 0700) != 0 && errno == ENOENT);
+    CHECK(access("../image_subject", X_OK) == 0);
 }
 
 static void case_no_agent(void)
