@@ -116,6 +116,18 @@ for job in ./count ./steps 'mpirun -n 1 ./count'; do
 done
 
 job=./count
+new_run "another terminal is told where all lines are, and the same one is not"
+note='this terminal gets only the new lines .* all lines are in .*/rank-000000'
+begin_line 'script -qec "cairn $job; cairn $job" log'
+for _ in 1 2; do
+    print_next
+    stop_run
+done
+finish
+expect_no_text "$work/log" "$note" "$what"
+last_leg 'script -qec "cairn $job" log'
+expect_count "$work/log" "$note" 2
+
 new_run "a log that the line has inherited is not taken for the reader's file"
 leg 'cairn $job >>log'
 leg 'exec >>log; cairn $job | wc -l'

@@ -17,8 +17,8 @@ typedef struct cairn_consumers {
 /* The commands of a pipeline start together, so this waits until they have opened their files. */
 cairn_consumers cairn_consumers_find(int fd, const cairn_pack *lines);
 
-/* A number that tells this pipe or socket from all others, on any host and after any boot. It is
- * not 0. A named pipe becomes another one when its reader changes. */
+/* A number that tells this pipe, socket or terminal from all others, on any host and after any
+ * boot. It is not 0. One that has a name becomes another one when its oldest reader changes. */
 uint64_t cairn_consumers_identify(int fd);
 
 #endif

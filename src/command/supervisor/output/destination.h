@@ -58,6 +58,7 @@ typedef struct cairn_destination {
     char path[CAIRN_PATH_BYTES];  /* of the file, when it was last looked at */
 
     bool may_lack_earlier; /* a pipe gets only new lines, and may need the others too (pipe.h) */
+    bool repeats_earlier;  /* it gets all lines again */
 
     /* For rewind.h. */
     cairn_output_plan plan;

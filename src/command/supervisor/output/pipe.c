@@ -7,6 +7,7 @@
 #include "foundation/rundir/paths.h"
 
 #include <fcntl.h>
+#include <unistd.h>
 
 #define SAMPLE_BYTES 4096 /* of the last lines that were shown, by which a file is recognised */
 
@@ -39,6 +40,9 @@ static earlier_lines look_for_earlier_lines(cairn_destination *d)
 {
     cairn_pack sample = {0};
 
+    if (isatty(d->fd)) {
+        return ARE_IN_DOUBT; /* a person has read them, but `script` may have begun its log anew */
+    }
     read_last_lines(d, &sample);
     const cairn_consumers found = cairn_consumers_find(d->fd, &sample);
 
@@ -63,7 +67,7 @@ cairn_status cairn_pipe_begin(cairn_destination *d, bool is_resume, cairn_error 
     char path[CAIRN_PATH_BYTES];
     cairn_output_file_record record;
 
-    if (!cairn_output_fd_is_pipe(d->fd)) {
+    if (!cairn_output_fd_is_pipe(d->fd) && !isatty(d->fd)) {
         return cairn_destination_complete_batch(d, error);
     }
     (void)cairn_rundir_child(path, d->directory, RUNDIR_OUTPUT_FILE, 0, NULL);
@@ -79,6 +83,7 @@ cairn_status cairn_pipe_begin(cairn_destination *d, bool is_resume, cairn_error 
         lines == ARE_MISSING ? cairn_rewind_pipe(d, error) : cairn_destination_complete_batch(d, error);
 
     d->may_lack_earlier = lines == ARE_IN_DOUBT;
+    d->repeats_earlier = lines == ARE_MISSING;
     if (status == CAIRN_OK) {
         cairn_output_file_note_pipe(path, d->may_lack_earlier ? 0 : pipe);
     }

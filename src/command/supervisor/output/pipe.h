@@ -3,7 +3,8 @@
  * a command appends to a file that has them, as `tee -a` does.
  *
  * Where that cannot be told, as when the reader is outside a container, the pipe gets only the new
- * lines, and the user is warned. `cairn resume` always prints only the new lines. */
+ * lines, and the user is warned. Another terminal than before is such a case. `cairn resume` always
+ * prints only the new lines. */
 #ifndef CAIRN_SUPERVISOR_OUTPUT_PIPE_H
 #define CAIRN_SUPERVISOR_OUTPUT_PIPE_H
 

@@ -1,5 +1,6 @@
 #include "command/supervisor/output/slot.h"
 
+#include "command/supervisor/display/bar.h"
 #include "command/supervisor/output/exact.h"
 #include "command/supervisor/output/offer.h"
 #include "foundation/base/fail.h"
@@ -47,9 +48,16 @@ static const char *name_ranks(const cairn_output_slot *slot, char path[static CA
 
 static void warn_of_earlier_lines(const cairn_output_slot *slot)
 {
+    const cairn_destination *const d = cairn_stream_destination(slot->stream);
     char path[CAIRN_PATH_BYTES];
 
-    if (cairn_stream_destination(slot->stream)->may_lack_earlier) {
+    if (d->may_lack_earlier && isatty(d->fd)) {
+        if (!slot->is_quiet) {
+            cairn_console_print(slot->setup.console, CAIRN_NOTE,
+                                "this terminal gets only the new lines of %s; all lines are in %s", slot->setup.name,
+                                name_ranks(slot, path));
+        }
+    } else if (d->may_lack_earlier) {
         cairn_console_print(slot->setup.console, CAIRN_WARNING,
                             "the pipe of %s gets only the new lines, and Cairn cannot tell whether its reader has kept "
                             "the earlier ones; all lines are in %s",
@@ -208,6 +216,10 @@ static void examine_earlier(const cairn_output_slot *slot)
 
     adopt_spoiled(slot, d);
     warn_of_earlier_lines(slot);
+    if (d->repeats_earlier && !slot->is_quiet && !slot->is_errors) {
+        cairn_bar_note(slot->setup.console, "the pipe gets the earlier lines again. For a reader that has kept "
+                                            "them, `cairn resume` prints only the new ones");
+    }
     d->has_damaged_source = cairn_output_check_ranks(slot->directory, &damage) != CAIRN_OK;
     if (d->has_damaged_source) {
         cairn_console_print(slot->setup.console, CAIRN_WARNING, "%s, so %s", damage.text,
