@@ -113,11 +113,20 @@ static bool may_have_no_name(int directory, const char *path)
            strncmp(path, "/dev/std", strlen("/dev/std")) == 0;
 }
 
+/* The file's present count, or UINT64_MAX if the call no longer reaches that file. */
+static uint64_t count_again(int directory, const char *path, uint64_t inode)
+{
+    struct stat now = {0};
+    const long result = CAIRN_SYSTEM_CALL(SYS_newfstatat, directory, path != NULL ? path : "", &now, AT_EMPTY_PATH);
+
+    return result == 0 && now.st_ino == inode ? now.st_nlink : UINT64_MAX;
+}
+
 /* A new link changes the ctime. So the many linked files of a conda environment cost nothing. */
 uint64_t cairn_links_correct(int directory, const char *path, const struct stat *status)
 {
     const cairn_tree_control *const control = cairn_agent_attach();
-    const uint64_t links = status->st_nlink;
+    uint64_t links = status->st_nlink;
 
     if (control == NULL || control->kept_links.directory[0] == '\0') {
         return links;
@@ -130,7 +139,13 @@ uint64_t cairn_links_correct(int directory, const char *path, const struct stat 
         return links;
     }
     cairn_agent_defer();
-    const uint64_t kept = count_kept(status->st_ino);
+    uint64_t kept = count_kept(status->st_ino);
+
+    /* The journal may have given up its link between the program's call and the search. */
+    for (uint64_t now; (now = count_again(directory, path, status->st_ino)) < links;) {
+        links = now;
+        kept = count_kept(status->st_ino);
+    }
     cairn_agent_allow();
     return kept <= links ? links - kept : links;
 }
