@@ -53,6 +53,8 @@ static void open_named(void)
     put(open("/sys/devices/system/cpu/online", O_RDONLY), 21);
     make_file("odd\n (deleted)", "odd");
     put(open("odd\n (deleted)", O_RDONLY), 22);
+    put(open("/proc/net/dev", O_RDONLY), 23);
+    MUST(access("/proc/net/dev", R_OK) == 0);
 }
 
 static void check_named(void)
@@ -68,7 +70,7 @@ static void check_named(void)
     MUST(takes(17, "gone") && read(18, pid, 8) == 8 && gives(21, "0"));
     (void)snprintf(pid, sizeof pid, "%d (", (int)getpid());
     MUST(gives(19, pid) && gives(20, pid));
-    MUST(fstat(22, &about) == 0 && about.st_nlink == 1 && gives(22, "odd"));
+    MUST(fstat(22, &about) == 0 && about.st_nlink == 1 && gives(22, "odd") && gives(23, "Inter"));
 }
 
 static void named_files(void)

@@ -70,12 +70,16 @@ static cairn_status describe_proc(fd_scan *scan, const fd_entry *entry, uint64_t
 {
     uint64_t thread = pid;
     const bool in_task = cairn_take_text(&rest, "/task/") && cairn_take_u64(&rest, &thread);
+    /* The kernel calls a file of the network deleted as soon as its name is looked up again. */
+    const bool is_of_network = cairn_starts_with(rest, "/net/");
+    const bool exists = is_of_network || !cairn_fd_is_deleted(entry);
+    const size_t length = is_of_network ? strcspn(rest, " ") : strlen(rest);
 
-    for (size_t i = 0; i < scan->tree->count && thread == pid && !cairn_fd_is_deleted(entry); i++) {
+    for (size_t i = 0; i < scan->tree->count && thread == pid && exists; i++) {
         const pid_t own = scan->tree->processes[i].pid;
 
         if ((uint64_t)own == pid || (uint64_t)cairn_proc_inner_id(own) == pid) {
-            fd_object *object = cairn_fd_add_object(scan->model, FD_PROC, rest, strlen(rest));
+            fd_object *object = cairn_fd_add_object(scan->model, FD_PROC, rest, length);
 
             if (object == NULL) {
                 return cairn_fd_no_memory(error);
