@@ -376,7 +376,10 @@ void cairn_cli_status_report(const cairn_run_status *status, bool is_full, cairn
         cairn_pack_printf(out, LABEL "%s\n", "note", status->note);
     }
     if (status->is_resumable) {
-        cairn_pack_printf(out, LABEL "%s\n", "to resume", resume_command(resume, status));
+        const bool was_refused = status->exit_status == CAIRN_EXIT_NO_SNAPSHOT;
+
+        cairn_pack_printf(out, LABEL "%s%s\n", "to resume", was_refused ? "remove that cause first, and then: " : "",
+                          resume_command(resume, status));
     }
 }
 
