@@ -120,6 +120,24 @@ expect_case 2 "$out" 1
 typed 'mkdir other; ln -s ../sim other/sim; cairn sh other/sim 1'
 expect_case 1 "$out" 2
 
+section "another name for the launcher, or for its option"
+stopped 1 'cairn mpirun -n 1 sh sim 1'
+typed 'cairn mpiexec -np 1 sh sim 1'
+expect_case 1 "$out" 1
+
+section "another way to start a script"
+ln -s "$(command -v sh)" "$work/dash"
+for line in 'cairn ./sim 1' 'cairn ./dash sim 1'; do
+    stopped 1 'cairn sh sim 1'
+    typed "$line"
+    expect_code 2 "$what: $line"
+    expect_text "$err" "how it starts the program .it begins with 'sh'.*cairn resume cairn-sim" "$what: $line"
+    typed "echo r | script -qec '$line' /dev/null"
+    expect_code 0 "$what: $line"
+    [ "$(wc -l <"$work/starts-1")" = 1 ] || fail "$what: $line has started again"
+    rm "$work/starts-1"
+done
+
 section "an environment that is activated in between"
 activate='export CONDA_PREFIX=/opt/plot CC=gcc'
 stopped 1 'cairn ./sim 1'

@@ -541,11 +541,13 @@ static int take_spelling(runs_choice *c)
     if (options->is_resume || options->start_over || cairn_run_record_read(c->dir, &record, NULL) != CAIRN_OK) {
         return RUN_CONTINUE;
     }
-    if (!record->finished && runs_command_is_respelled(&c->command, record)) {
+    const cairn_likeness likeness = runs_command_compare_arguments(&c->command, record).likeness;
+    const bool is_own = (likeness == RUNS_DOUBTFUL ? c->answer : likeness) <= RUNS_ALIKE;
+
+    if (!record->finished && is_own && runs_command_spell_as(&c->command, record, &c->job)) {
         const cairn_run_facts run = cairn_run_facts_of(c->dir, record);
 
         if (cairn_run_has_work(run) || run.has_journal) {
-            runs_command_spell_as(&c->command, record, &c->job);
             options->job = (const char *const *)c->job.items;
         }
     }

@@ -1,5 +1,6 @@
 #include "command/cli/runs/command.h"
 
+#include "command/cli/run/detect.h"
 #include "command/supervisor/launcher/program.h"
 #include "command/supervisor/restart/origin.h"
 #include "command/supervisor/stdin/source.h"
@@ -95,50 +96,101 @@ uint64_t runs_command_hash_arguments(const runs_command *command)
     return hash;
 }
 
+/* Whether the two commands lead to one file, as python and python3 may. */
+static bool is_same_program(const char *a, const char *b)
+{
+    char path[CAIRN_PATH_BYTES];
+    struct stat one;
+    struct stat other;
+
+    return cairn_find_in_path(a, path) && stat(path, &one) == 0 && cairn_find_in_path(b, path) &&
+           stat(path, &other) == 0 && one.st_dev == other.st_dev && one.st_ino == other.st_ino;
+}
+
+static bool counts_ranks(const char *word)
+{
+    return strcmp(word, "-n") == 0 || strcmp(word, "-np") == 0;
+}
+
+/* To a launcher, mpiexec is mpirun and -np is -n. */
+static bool is_synonym(const char *const *job, size_t index, const char *other)
+{
+    const bool is_alike = index == 0 ? is_same_program(job[0], other) : counts_ranks(job[index]) && counts_ranks(other);
+
+    return is_alike && run_is_launcher(job) && job + index < run_program_of(job);
+}
+
+/* Returns the index of the first word from `at` on in which the commands differ, or of their ends. */
+static size_t find_difference(const char *const *a, const char *const *b, size_t at)
+{
+    while (a[at] != NULL && b[at] != NULL &&
+           (is_same_word(a[at], b[at]) || names_same_file(a[at], b[at], at == 0) || is_synonym(a, at, b[at]))) {
+        at++;
+    }
+    return at;
+}
+
+static bool agree_from(const char *const *a, const char *const *b, size_t at)
+{
+    at = find_difference(a, b, at);
+    return a[at] == NULL && b[at] == NULL;
+}
+
+/* Whether `direct` is `interpreted` without its first word, as ./sim.py is python3 sim.py. */
+static bool omits_interpreter(const char *const *direct, const char *const *interpreted)
+{
+    char start[3] = "";
+
+    return interpreted[1] != NULL && names_same_file(direct[0], interpreted[1], false) &&
+           agree_from(direct, interpreted + 1, 1) && cairn_file_read_start(direct[0], start, sizeof start) > 0 &&
+           strcmp(start, "#!") == 0;
+}
+
+/* A program may act on its name, and a script may name another interpreter, so only the user knows. */
+static bool may_start_same(const char *const *a, const char *const *b)
+{
+    if (a[0] == NULL || b[0] == NULL) {
+        return false;
+    }
+    return (is_same_program(a[0], b[0]) && agree_from(a, b, 1)) || omits_interpreter(a, b) || omits_interpreter(b, a);
+}
+
 runs_difference runs_command_compare_arguments(const runs_command *command, const cairn_run_record *record)
 {
     const char *const *const job = command->job;
-    uint32_t i = 0;
+    const char *const *const recorded = (const char *const *)record->arguments;
+    const size_t at = find_difference(job, recorded, 0);
+    const char *const word = recorded[at] != NULL ? recorded[at] : job[at];
 
-    while (i < record->argument_count && job[i] != NULL &&
-           (is_same_word(job[i], record->arguments[i]) || names_same_file(job[i], record->arguments[i], i == 0))) {
-        i++;
-    }
-    const char *const word = i < record->argument_count ? record->arguments[i] : job[i];
-
-    if (word != NULL) {
+    if (word != NULL && !may_start_same(job, recorded)) {
         const size_t length = strcspn(word, "=\n"); /* a value may be a secret */
         const int shown = length < 60 ? (int)length : 60;
 
-        return differs(RUNS_OTHER, "its arguments (it %s '%.*s%s')", i < record->argument_count ? "has" : "lacks",
-                       shown, word, word[shown] != '\0' ? "..." : "");
+        return differs(RUNS_OTHER, "its arguments (it %s '%.*s%s')", recorded[at] != NULL ? "has" : "lacks", shown,
+                       word, word[shown] != '\0' ? "..." : "");
     }
     if (command->ranks > 0 && record->transparent > 0 && command->ranks != record->transparent) {
         return differs(RUNS_OTHER, "its number of ranks (it has %u)", record->transparent);
     }
+    if (word != NULL) {
+        return differs(RUNS_DOUBTFUL, "how it starts the program (it begins with '%.60s')", recorded[0]);
+    }
     return (runs_difference){0};
 }
 
-bool runs_command_is_respelled(const runs_command *command, const cairn_run_record *record)
+bool runs_command_spell_as(const runs_command *command, const cairn_run_record *record, cairn_strings *job)
 {
-    if (runs_command_compare_arguments(command, record).likeness != RUNS_SAME) {
-        return false;
-    }
-    for (uint32_t i = 0; i < record->argument_count; i++) {
-        if (!is_same_word(command->job[i], record->arguments[i])) {
-            return true;
-        }
-    }
-    return false;
-}
+    const char *const *typed = command->job;
+    bool differs_in_word = false;
 
-void runs_command_spell_as(const runs_command *command, const cairn_run_record *record, cairn_strings *job)
-{
     for (uint32_t i = 0; i < record->argument_count; i++) {
-        const char *const typed = command->job[i];
+        const bool is_same = *typed != NULL && is_same_word(*typed, record->arguments[i]);
 
-        cairn_strings_add(job, "%s", is_same_word(typed, record->arguments[i]) ? typed : record->arguments[i]);
+        cairn_strings_add(job, "%s", is_same ? *typed : record->arguments[i]);
+        differs_in_word = differs_in_word || !is_same;
+        typed += *typed != NULL;
     }
+    return differs_in_word;
 }
 
 /* ---------------------------------------------------------------- standard input */
@@ -297,14 +349,18 @@ runs_difference runs_command_compare_variables(const runs_command *command, cons
 
 runs_difference runs_command_compare(runs_command *command, const char *dir, const cairn_run_record *record)
 {
-    runs_difference difference = runs_command_compare_arguments(command, record);
+    const runs_difference arguments = runs_command_compare_arguments(command, record);
+
+    if (arguments.likeness == RUNS_OTHER) {
+        return arguments;
+    }
+    runs_difference difference = runs_command_compare_variables(command, dir, record);
 
     if (difference.likeness == RUNS_OTHER) {
         return difference;
     }
-    difference = runs_command_compare_variables(command, dir, record);
-    if (difference.likeness == RUNS_OTHER) {
-        return difference;
+    if (arguments.likeness > difference.likeness) {
+        difference = arguments;
     }
     const cairn_likeness input = compare_input(command, dir, record);
 

@@ -28,9 +28,8 @@ runs_difference runs_command_compare_arguments(const runs_command *command, cons
 runs_difference runs_command_compare_variables(const runs_command *command, const char *dir,
                                                const cairn_run_record *record);
 
-/* Whether the arguments are the record's, but spell some file otherwise, as ./sim.py does sim.py. */
-bool runs_command_is_respelled(const runs_command *command, const cairn_run_record *record);
-/* For such a command, this adds its words to `job`, in the spelling of the record. */
-void runs_command_spell_as(const runs_command *command, const cairn_run_record *record, cairn_strings *job);
+/* For a command that is the record's, this adds its words to `job` in the spelling of the record.
+ * Returns whether that differs, as sim.py does from ./sim.py. */
+bool runs_command_spell_as(const runs_command *command, const cairn_run_record *record, cairn_strings *job);
 
 #endif
