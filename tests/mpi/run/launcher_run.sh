@@ -55,7 +55,8 @@ line=(mpirun --hostfile hosts --map-by slot:nooversubscribe --bind-to none -n 2 
 run "${as_user[@]}" env -u OMPI_MCA_rmaps_base_oversubscribe "$cairn" "${line[@]}"
 expect_code 1 "$what"
 expect_text "$err" '^ +echo$' "$what"
-expect_text "$work/cairn-echo/log/mpirun.log" 'not enough slots' "$what"
+expect_text "$err" 'not enough slots' "$what"
+[ ! -e "$work/cairn-echo" ] || fail "$what: it has left a run"
 echo 'localhost slots=2' >"$work/hosts"
 run "${as_user[@]}" env -u OMPI_MCA_rmaps_base_oversubscribe "$cairn" "${line[@]}"
 expect_lines "$out" "$what" ran ran

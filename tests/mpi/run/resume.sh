@@ -82,7 +82,7 @@ what="standard input"
 echo second >input
 run "$cairn" resume
 launches 'input second'
-expect_text "$err" 'warning: the standard input input has changed' "$what"
+expect_text "$err" 'warning: .* it was started with different standard input' "$what"
 rm input
 refuses 2 'standard input, cannot be read' "$cairn" resume
 # shellcheck disable=SC2016 # for the inner shell

@@ -99,7 +99,8 @@ what="several runs"
 run "$cairn" status
 expect_code 0 "$what"
 expect_text "$out" '^cairn-heat +finished +100% .* 2 +[0-9.]+%$' "$what"
-expect_text "$out" '^cairn-wrong: .*status 3.* To resume: .*cairn resume cairn-wrong$' "$what"
+expect_text "$out" '^cairn-wrong +failed' "$what"
+expect_no_text "$out" 'To resume' "$what: the failed run has saved nothing"
 run "$cairn" status --json cairn-heat /nonexistent
 expect_code 1 "$what"
 expect_text <(tr -d ' \n' <"$out") '^\[\{.*"state":"finished".*"state":"unknown"' "$what"

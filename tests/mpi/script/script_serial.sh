@@ -76,6 +76,8 @@ reach 1
 { "${as_user[@]}" "$cairn" snapshot "$dir" && "${as_user[@]}" "$cairn" keep "$dir" 1; } >/dev/null || fail "$what"
 open_gates && finish
 run "${as_user[@]}" "$cairn" --dir "$dir" gate 1
+expect_code 2 "$what"
+run "${as_user[@]}" "$cairn" --dir "$dir" --start-over gate 1
 expect_code 0 "$what"
 [ -e "$dir/snapshots/000001/snapshot.h5" ] || fail "$what: it is gone"
 

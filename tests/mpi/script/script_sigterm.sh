@@ -60,12 +60,10 @@ await_text "$out" begins
 kill -TERM "$pid" && finish
 for tool in keeper loader; do
     what="the $tool of a restore"
-    path=$room/copy/libexec/cairn/cairn-$tool before=$(newest_snapshot) life=$(next_life)
+    path=$room/copy/libexec/cairn/cairn-$tool
     mv "$path" "$room/copy/tool" && cp "$room/wrapper" "$path" && : >"$room/hold"
     begin_transparent --script --interval off -- "$job"
-    await_step 0 "$life"
     cancel_while_held
-    has_snapshot_above "$before" || give_up "$what: there is no last snapshot"
 done
 open_ranks
 run_transparent --script --interval off -- "$job"

@@ -32,7 +32,7 @@ done
 expect_text "$err" '^mpirun: error: rank 1 ended with exit status 75$' "$what"
 [ "$(cat "$work"/*=*/log.0 | wc -l)" = 60 ] || fail "$what: the files are not as the programs left them"
 [ "$(count_steps)" = 3 ] || fail "$what: the earlier run's step is still there"
-[ "$(grep -c '^stdout' "$work/left")" = 1 ] || fail "$what: only the last step's output is still needed"
+[ "$(grep -cx stdout "$work/left")" = 1 ] || fail "$what: only the last step's output is still needed"
 
 what="a script that has failed"
 touch "$gates/success"
