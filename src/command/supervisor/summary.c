@@ -5,6 +5,7 @@
 #include "command/supervisor/display/price.h"
 #include "command/supervisor/launcher/preload.h"
 #include "command/supervisor/monitor/launch_events.h"
+#include "command/supervisor/output/file.h"
 #include "foundation/base/duration.h"
 #include "foundation/base/parse.h"
 #include "foundation/base/text.h"
@@ -226,8 +227,10 @@ void cairn_summary_stopped(const cairn_run *run, const cairn_shutdown *shutdown,
     cairn_run_event end = end_event(run, RUN_STOPPED, CAIRN_EXIT_STOPPED, snapshot, cairn_shutdown_cause(shutdown));
     cairn_run_event unsaved = {.kind = RUN_EVENT_FAILURE, .launch = run->record->launches - 1, .snapshot = snapshot};
 
-    /* If there was nothing to save, that has been said when the stop was requested. */
-    if (!shutdown->nothing_to_save && shutdown->phase == CAIRN_SHUTDOWN_FORCED) {
+    /* If there was nothing to save, that has been said when the stop was requested. A user who has
+     * insisted on it has been told the cause of the loss. */
+    if (!shutdown->nothing_to_save && shutdown->phase == CAIRN_SHUTDOWN_FORCED &&
+        shutdown->on_failure != CAIRN_ON_FAILURE_KILL) {
         unsaved.text = "killed before it had finished stopping";
         cairn_console_event(run->console, &unsaved, "%s", unsaved.text);
     } else if (!shutdown->nothing_to_save && failure != NULL) {
@@ -244,8 +247,13 @@ void cairn_summary_stopped(const cairn_run *run, const cairn_shutdown *shutdown,
     end.warning = of_steps[0] != '\0' ? of_steps : end.warning;
     print_account(run, snapshot);
     if (snapshot > 0) {
-        cairn_console_event(run->console, &end, "stopped at snapshot %llu%s. To resume: %s",
-                            (unsigned long long)snapshot, requeue, options->resume_command);
+        const bool is_in_pipeline =
+            run->console->is_terse && !options->is_resume && cairn_output_fd_is_pipe(run->console->out);
+
+        cairn_console_event(run->console, &end, "stopped at snapshot %llu%s. To resume: %s%s",
+                            (unsigned long long)snapshot, requeue,
+                            is_in_pipeline ? "repeat the whole line with its pipe, or for the new lines alone: " : "",
+                            options->resume_command);
     } else {
         cairn_console_event(run->console, &end, "stopped without a snapshot%s. To %s: %s", requeue,
                             cairn_run_uses_resume_arguments(run) ? "resume with the arguments of --resume-with"
