@@ -582,8 +582,9 @@ int cairn_supervise(const cairn_run_options *options)
     if (s.has_launched && exit_status != CAIRN_EXIT_OK) {
         cairn_run_reclaim_record(&s.run);
     }
-    /* Ctrl-C ends the reader too, but asks for a stop. */
-    if (s.has_launched && exit_status != CAIRN_EXIT_OK && s.control.shutdown.phase == CAIRN_SHUTDOWN_NONE) {
+    /* Ctrl-C ends the reader too, but asks for a stop. A mistyped reader must not cost earlier work. */
+    if (s.has_launched && exit_status != CAIRN_EXIT_OK && s.control.shutdown.phase == CAIRN_SHUTDOWN_NONE &&
+        !s.run.has_state) {
         cairn_output_note_lost_reader(s.output);
     }
     if (s.has_launched) {

@@ -118,10 +118,11 @@ done
 job=./count
 new_run "another terminal is told where all lines are, and the same one is not"
 note='this terminal gets only the new lines .* all lines are in .*/rank-000000'
-begin_line 'script -qec "cairn $job; cairn $job" log'
+begin_line "script -qec 'cairn $job; until [ -e $room/state/again ]; do sleep 0.05; done; cairn $job' log"
 for _ in 1 2; do
     print_next
     stop_run
+    touch "$room/state/again" # A run that begins while `cairn stop` waits is stopped too.
 done
 finish
 expect_no_text "$work/log" "$note" "$what"
@@ -198,9 +199,26 @@ expect_count "$err" "$doubt" 2
 cp "$(sed -n 's/.*all lines are in //p' "$err" | tail -n 1)" "$work/named"
 expect_lines named
 
-new_run "after head, the snapshots stay for cairn resume"
+new_run "the lines of an earlier run are not taken for this one's"
+echo 'line 1' >"$work/log" && give "$work/log"
 leg 'cairn $job | cat'
-begin_line 'cairn $job | head -n 1'
+expect_text "$work/cairn-count/log/mpirun.log" 'To resume: repeat the whole line' "$what"
+last_leg 'cairn $job | cat >>log'
+expect_count "$err" "$doubt" 2
+
+new_run "a reader that leaves a resumed run does not end it"
+leg 'cairn $job | cat'
+begin_line 'cairn $job | false'
+while still_lives "$pid"; do touch "$room/state/$((printed += 1))" && nap 0.1; done
+finish
+last_leg 'cairn $job | cat >all'
+expect_quiet all
+expect_dirs 1
+
+new_run "after head, the snapshots stay for cairn resume"
+begin_line 'cairn $job | head -n 2'
+print_next
+"${as_user[@]}" cairn snapshot >"$room/said" 2>&1 || show=$room/said give_up "$what: cairn snapshot"
 while still_lives "$pid"; do touch "$room/state/$((printed += 1))" && nap 0.1; done
 finish
 typed "cairn --dir cairn-count $job"

@@ -31,6 +31,7 @@
 /* One pass over the processes. */
 typedef struct survey {
     const cairn_pack *lines;
+    double since;
     cairn_consumers found;
     bool is_busy; /* a reader is running, so it may still be starting */
     uint64_t pipes[PIPES_MAX];
@@ -108,14 +109,16 @@ static bool has_in_order(const char *text, size_t bytes, const cairn_pack *wante
     return wanted->bytes > 0;
 }
 
-static void examine_appended(survey *s, const char *path, uint64_t size)
+static void examine_appended(survey *s, const char *path, const struct stat *about)
 {
+    const uint64_t size = (uint64_t)about->st_size;
+    const bool is_recent = (double)about->st_mtim.tv_sec + ((double)about->st_mtim.tv_nsec / 1e9) >= s->since;
     const size_t bytes = size < SEARCHED_BYTES ? (size_t)size : SEARCHED_BYTES;
     char *const text = malloc(bytes);
     int file = open(path, O_RDONLY | O_CLOEXEC);
     const bool is_read = text != NULL && cairn_pread_all(file, text, bytes, size - bytes) == (ssize_t)bytes;
 
-    if (is_read && has_in_order(text, bytes, s->lines)) {
+    if (is_read && is_recent && has_in_order(text, bytes, s->lines)) {
         s->found.has_lines = true;
     } else if (is_read && cairn_neighbours_are_notices(text, bytes)) { /* those of this start, after `2>&1` */
         s->found.has_renewed_file = true;
@@ -157,7 +160,7 @@ static void examine_outputs(survey *s, pid_t pid)
         if (S_ISFIFO(about.st_mode)) {
             add_pipe(s, name);
         } else if (S_ISREG(about.st_mode) && about.st_size > 0 && appends(pid, fd)) {
-            examine_appended(s, path, (uint64_t)about.st_size);
+            examine_appended(s, path, &about);
         } else if (S_ISREG(about.st_mode)) {
             s->found.has_renewed_file = true;
         }
@@ -180,9 +183,9 @@ static void examine_reader(survey *s, pid_t pid)
     }
 }
 
-static survey take_survey(uint64_t pipe, const cairn_pack *lines)
+static survey take_survey(uint64_t pipe, const cairn_pack *lines, double since)
 {
-    survey s = {.lines = lines, .pipes = {pipe}, .pipe_count = 1};
+    survey s = {.lines = lines, .since = since, .pipes = {pipe}, .pipe_count = 1};
 
     for (size_t i = 0; i < s.pipe_count; i++) {
         CAIRN_PROC_EACH(pid) {
@@ -224,7 +227,7 @@ static uint64_t name_of_peer(uint64_t inode)
     return cairn_digest_of(name, strlen(name)).low;
 }
 
-cairn_consumers cairn_consumers_find(int fd, const cairn_pack *lines)
+cairn_consumers cairn_consumers_find(int fd, const cairn_pack *lines, double since)
 {
     struct sockaddr_un server = {0};
     socklen_t bytes = sizeof server - 1;
@@ -237,14 +240,14 @@ cairn_consumers cairn_consumers_find(int fd, const cairn_pack *lines)
     (void)fstat(fd, &about);
     const uint64_t pipe = S_ISSOCK(about.st_mode) ? name_of_peer(about.st_ino) : name_of(getpid(), fd);
     const double deadline = cairn_attended() + START_SECONDS;
-    survey s = take_survey(pipe, lines);
+    survey s = take_survey(pipe, lines, since);
     bool was_busy = true;
 
     /* One pass may miss a process that is forked meanwhile, so two in a row must find all at rest. */
     while ((was_busy || s.is_busy) && cairn_attended() < deadline) {
         was_busy = s.is_busy;
         cairn_sleep(PAUSE_SECONDS);
-        s = take_survey(pipe, lines);
+        s = take_survey(pipe, lines, since);
     }
     return s.found;
 }

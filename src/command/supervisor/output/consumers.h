@@ -14,8 +14,9 @@ typedef struct cairn_consumers {
     bool has_renewed_file; /* a command writes a file from its beginning */
 } cairn_consumers;
 
-/* The commands of a pipeline start together, so this waits until they have opened their files. */
-cairn_consumers cairn_consumers_find(int fd, const cairn_pack *lines);
+/* The commands of a pipeline start together, so this waits until they have opened their files. A
+ * file that was last written before `since`, a time of day, has the lines only from an earlier run. */
+cairn_consumers cairn_consumers_find(int fd, const cairn_pack *lines, double since);
 
 /* A number that tells this pipe, socket or terminal from all others, on any host and after any
  * boot. It is not 0. One that has a name becomes another one when its oldest reader changes. */

@@ -7,6 +7,7 @@
 #include "foundation/rundir/paths.h"
 
 #include <fcntl.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #define SAMPLE_BYTES 4096 /* of the last lines that were shown, by which a file is recognised */
@@ -36,6 +37,17 @@ static void read_last_lines(cairn_destination *d, cairn_pack *sample)
     cairn_close(&file);
 }
 
+/* Returns 0 if the file system does not tell. A copy of DIR seems younger, which only adds doubt. */
+static double time_of_start(const cairn_destination *d)
+{
+    struct statx about;
+
+    if (statx(AT_FDCWD, d->directory, 0, STATX_BTIME, &about) != 0 || (about.stx_mask & STATX_BTIME) == 0) {
+        return 0;
+    }
+    return (double)about.stx_btime.tv_sec + ((double)about.stx_btime.tv_nsec / 1e9);
+}
+
 static earlier_lines look_for_earlier_lines(cairn_destination *d)
 {
     cairn_pack sample = {0};
@@ -44,7 +56,7 @@ static earlier_lines look_for_earlier_lines(cairn_destination *d)
         return ARE_IN_DOUBT; /* a person has read them, but `script` may have begun its log anew */
     }
     read_last_lines(d, &sample);
-    const cairn_consumers found = cairn_consumers_find(d->fd, &sample);
+    const cairn_consumers found = cairn_consumers_find(d->fd, &sample, time_of_start(d));
 
     free(sample.data);
     CAIRN_DEBUG(DEBUG_LAUNCH, "the readers of %s: seen %d, journal %d; files with its lines %d, other text %d, new %d",
