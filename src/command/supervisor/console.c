@@ -344,6 +344,7 @@ void cairn_console_print(cairn_console *console, cairn_notify_level level, const
     print_line(console, &line, level, format, arguments);
     va_end(arguments);
     cairn_console_log(console, line.text, line.bytes);
+    console->has_advised_start_over |= strstr(line.text, "--start-over") != NULL;
     (void)snprintf(console->last_message, sizeof console->last_message, "%.*s", (int)(line.bytes - line.message - 1),
                    line.text + line.message);
     CAIRN_DEBUG(DEBUG_MESSAGE, "%.*s", (int)(line.bytes - line.message - 1), line.text + line.message);

@@ -36,6 +36,7 @@ typedef struct cairn_console {
     bool notes_first_output;         /* in RUNDIR_PASSED_FILE (output/passed.h) */
     cairn_output_copy copy;          /* of both streams, without the bar */
     cairn_event_log record;          /* of the run's events */
+    bool has_advised_start_over;     /* in a message of its own */
     char last_message[700];          /* its beginning; it says why a supervisor ends unexpectedly */
     cairn_diversion diversion;
     cairn_messages *messages; /* if `err` is a file that the program has got; or NULL */

@@ -1,5 +1,6 @@
 #include "command/supervisor/supervisor.h"
 
+#include "command/supervisor/build_tool.h"
 #include "command/supervisor/check/check.h"
 #include "command/supervisor/companion.h"
 #include "command/supervisor/gpu.h"
@@ -593,6 +594,7 @@ int cairn_supervise(const cairn_run_options *options)
     cairn_monitor_control_hand_over(&s.control);
     cairn_summary_exit(&s.run, exit_status);
     exit_status = conclude_part(&s, exit_status);
+    cairn_build_tool_note_end(&s.console, options->dir, exit_status, s.end.has_result);
     cairn_steps_close(s.control.steps);
     cairn_output_close(s.output);
     cairn_launcher_call_close(&s.call, &s.run,

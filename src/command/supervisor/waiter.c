@@ -50,6 +50,13 @@ static void obey(int number)
     (void)sigprocmask(SIG_BLOCK, &only, NULL);
 }
 
+_Noreturn void cairn_waiter_die_of(int signal)
+{
+    (void)prctl(PR_SET_DUMPABLE, 0); /* the core file is that of the process that has crashed */
+    obey(signal);
+    _exit(CAIRN_EXIT_FAILURE);
+}
+
 static void follow(pid_t supervisor)
 {
     sigset_t pending;
@@ -62,9 +69,7 @@ static void follow(pid_t supervisor)
         _exit(WEXITSTATUS(status));
     }
     if (WIFSIGNALED(status)) {
-        (void)prctl(PR_SET_DUMPABLE, 0); /* the core file is the supervisor's */
-        obey(WTERMSIG(status));
-        _exit(CAIRN_EXIT_FAILURE);
+        cairn_waiter_die_of(WTERMSIG(status));
     }
     if (WSTOPSIG(status) == SIGTSTP && sigpending(&pending) == 0 && sigismember(&pending, SIGCONT) == 0) {
         obey(SIGTSTP);

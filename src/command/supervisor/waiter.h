@@ -32,6 +32,8 @@ bool cairn_waiter_is_echo(const struct signalfd_siginfo *info);
 /* Call it after a pause, which SIGCONT may have ended for the supervisor alone. */
 void cairn_waiter_continue(void);
 
+/* Ends this process by the signal, and so its waiter too. */
+_Noreturn void cairn_waiter_die_of(int signal);
 /* Makes the waiter exit with this status. */
 void cairn_waiter_dismiss(int exit_status);
 bool cairn_waiter_is_dismissed(void);

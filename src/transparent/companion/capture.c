@@ -23,6 +23,7 @@
 #include "foundation/rundir/steps/provisional.h"
 #include "rank/snapshot/captured.h"
 #include "transparent/companion/awaited.h"
+#include "transparent/companion/build_tool.h"
 #include "transparent/companion/connections/connections.h"
 #include "transparent/companion/native.h"
 #include "transparent/companion/part.h"
@@ -194,6 +195,7 @@ static cairn_status begin(void *context, uint64_t attempt)
     }
     CAIRN_ASSERT(c->program.state <= PROGRAM_DONE_WITHOUT_MPI); /* load_program accepts no other */
     native_note_cut(c, attempt);
+    build_tool_after_cut(c);
     cairn_outputs_cut(c->outputs, c->journal, attempt);
     now.state = c->program.state;
     now.is_gone = c->program.tree != NULL && cairn_tree_is_program_gone(c->program.tree, &now.wait_status);

@@ -175,7 +175,8 @@ typedef struct companion {
 
     bool is_stopped_for_it; /* the tree is stopped for the attempt that is being recorded */
     hold hold;
-    cairn_error obstacle; /* why that has failed; CAIRN_OK: that is not worth a report */
+    cairn_error obstacle;    /* why that has failed; CAIRN_OK: that is not worth a report */
+    cairn_error lost_target; /* why no snapshot may be resumed (build_tool.h) */
     obstacle_log obstacles;
     pthread_mutex_t warning_mutex;
     companion_warning warnings[WARNINGS_KEPT]; /* for rank 0 to print, the oldest first */

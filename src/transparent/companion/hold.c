@@ -60,6 +60,7 @@ void hold_after_cut(companion *c)
     /* If the attempt is repeated, the obstacle of another rank may last until this one has run. */
     c->hold.is_for_stop =
         cairn_captured_is_last(c->process) && c->hold.has_image && (c->count == 1 || !c->hold.has_been_for_stop);
+    c->hold.is_for_stop |= c->lost_target.status != CAIRN_OK; /* it would create that again */
     c->hold.has_been_for_stop = cairn_captured_is_last(c->process);
     c->hold.has_image = false;
     c->hold.is_on =

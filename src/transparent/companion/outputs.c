@@ -14,6 +14,7 @@
 #include "transparent/journal/held.h"
 #include "transparent/journal/lost_names.h"
 
+#include <fcntl.h>
 #include <pthread.h>
 
 /* A snapshot reads whole files up to the first size until it has read the second, and samples the
@@ -32,8 +33,10 @@ typedef struct mark {
     char *name;
     bool is_open;
     cairn_change_kind last;
-    uint64_t used_ns; /* when that change was announced, or a cut found the file open */
-    uint64_t end;     /* other jobs may take back what they have appended behind this */
+    uint64_t used_ns;    /* when that change was announced, or a cut found the file open */
+    uint64_t created_ns; /* when the rank last announced a creation, or 0 */
+    uint64_t there_ns;   /* when it knew of a file here that it has not removed, or 0 */
+    uint64_t end;        /* other jobs may take back what they have appended behind this */
 } mark;
 
 struct cairn_outputs {
@@ -104,7 +107,7 @@ static void open_mark(cairn_outputs *outputs, const char *name, cairn_change_kin
             outputs->notes.lines.failed = true;
             return;
         }
-        *found = (mark){.name = copy};
+        *found = (mark){.name = copy, .there_ns = number_of(outputs, name) == WAS_CLOSED};
         set_number(outputs, name, (uint32_t)outputs->count);
     }
     if (!found->is_open) {
@@ -112,7 +115,17 @@ static void open_mark(cairn_outputs *outputs, const char *name, cairn_change_kin
     } else if (kind == CAIRN_CHANGE_PRUNES && found->last == CAIRN_CHANGE_MOVES_TREE) {
         kind = found->last; /* the call may fail, and the files below need their rows then */
     }
-    *found = (mark){.name = found->name, .is_open = true, .last = kind, .used_ns = tick(outputs), .end = end};
+    found->is_open = true;
+    found->last = kind;
+    found->used_ns = tick(outputs);
+    found->end = end;
+    if (kind == CAIRN_CHANGE_CREATES) {
+        found->created_ns = found->used_ns;
+    } else if (kind == CAIRN_CHANGE_REMOVES) {
+        found->there_ns = 0;
+    } else if (found->there_ns == 0) {
+        found->there_ns = found->used_ns;
+    }
 }
 
 /* The caller holds `closing` too. */
@@ -197,6 +210,45 @@ void cairn_outputs_mark(cairn_outputs *outputs, const char *path, cairn_change_k
         (void)(syncs ? cairn_input_notes_store(&outputs->notes, NULL) : cairn_input_notes_flush(&outputs->notes, NULL));
     }
     (void)pthread_mutex_unlock(&outputs->lock);
+}
+
+/* A creation is not announced if the file vanishes just after the journal has looked at it. So the file
+ * system's time counts, unless it has none, or another clock. */
+static uint64_t birth_of(const mark *one, const char *path, uint64_t since_ns)
+{
+    struct statx about;
+
+    if (statx(AT_FDCWD, path, AT_SYMLINK_NOFOLLOW, STATX_TYPE | STATX_BTIME, &about) != 0 || !S_ISREG(about.stx_mode)) {
+        return 0;
+    }
+    const uint64_t born_ns = ((uint64_t)about.stx_btime.tv_sec * 1000000000) + about.stx_btime.tv_nsec;
+    const bool is_recent = (about.stx_mask & STATX_BTIME) != 0 && born_ns >= since_ns;
+
+    return is_recent && cairn_fs_kind_of(cairn_fs_type_at(path)) == CAIRN_FS_LOCAL ? born_ns : one->created_ns;
+}
+
+void cairn_outputs_each_remade(cairn_outputs *outputs, uint64_t since_ns,
+                               void (*each)(void *context, const char *path, uint64_t born_ns), void *context)
+{
+    char buffer[CAIRN_PATH_BYTES];
+    size_t found = 0;
+
+    (void)pthread_mutex_lock(&outputs->closing);
+    (void)pthread_mutex_lock(&outputs->lock);
+    for (size_t i = 0; i < outputs->count && found < MISSING_FILES; i++) {
+        const mark one = outputs->marks[i];
+        const char *const path = cairn_input_path_of(&outputs->notes, one.name, buffer);
+        const uint64_t born_ns = one.there_ns != 0 ? birth_of(&one, path, since_ns) : 0;
+
+        if (born_ns >= since_ns && born_ns > one.there_ns) {
+            found++;
+            (void)pthread_mutex_unlock(&outputs->lock);
+            each(context, path, born_ns);
+            (void)pthread_mutex_lock(&outputs->lock);
+        }
+    }
+    (void)pthread_mutex_unlock(&outputs->lock);
+    (void)pthread_mutex_unlock(&outputs->closing);
 }
 
 static void keep_open(void *context, const char *path, bool appends)
@@ -380,7 +432,7 @@ static bool is_taken_away(closing *c, const mark *one, const char *path)
         return false;
     }
     return !cairn_journal_is_temporary(c->journal, path) && c->missing++ < MISSING_FILES &&
-           cairn_journal_has_lost_file(c->journal, path);
+           cairn_journal_has_lost_file(c->journal, path, 0);
 }
 
 /* What is found under a name that the rank has removed is another rank's or another job's. */

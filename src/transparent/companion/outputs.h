@@ -21,6 +21,11 @@ void cairn_outputs_inherit_step(const char *dir, uint32_t step, uint64_t attempt
 /* The journal's `before_change`. */
 void cairn_outputs_mark(cairn_outputs *outputs, const char *path, cairn_change_kind kind, uint64_t end);
 
+/* Calls `each` for the files that were created since that time, at a path where the rank had written
+ * an older one. Other ranks may have removed that. The caller has stopped the program. */
+void cairn_outputs_each_remade(cairn_outputs *outputs, uint64_t since_ns,
+                               void (*each)(void *context, const char *path, uint64_t born_ns), void *context);
+
 /* The journal has been cut, and still holds the program's calls. */
 void cairn_outputs_cut(cairn_outputs *outputs, cairn_journal *journal, uint64_t attempt);
 /* The program of a step has ended for good, which closes all its files. */

@@ -444,6 +444,7 @@ cairn_status cairn_journal_cut(cairn_journal *journal, uint64_t attempt, cairn_j
     const cairn_status status = cut(journal, attempt, error);
     if (status == CAIRN_OK) {
         journal->is_holding = true;
+        journal->keeps_open_files = false;
         *position = (cairn_journal_position){attempt, journal->writer->name.generation};
     }
     (void)pthread_mutex_unlock(&journal->lock);
@@ -487,6 +488,9 @@ void cairn_journal_release(cairn_journal *journal)
 
             if (journal->options.is_input == NULL || !journal->options.is_input(journal->options.context, path)) {
                 (void)jn_note_guard(&journal->recorder, path, journal->open_files.items[i].appends ? JN_APPEND : 0);
+                if (journal->keeps_open_files) {
+                    (void)jn_note_kept(&journal->recorder, path, JN_SPARE);
+                }
             }
         }
         if (jn_writer_start_over(journal->writer)) { /* the disk may have space by the next change */

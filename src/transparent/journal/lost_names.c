@@ -16,6 +16,7 @@
 typedef struct history {
     uint64_t inode, directory;
     uint64_t named_at, removed_at; /* the stamps of the newest such entries, or 0 */
+    uint64_t born_at;              /* of a successor, or 0; the entries about that do not count */
     char name[NAME_MAX + 1];
 } history;
 
@@ -24,7 +25,8 @@ static cairn_status follow_inode(void *context, const jn_entry *entry, const cha
 {
     history *const file = context;
     const bool is_about_it = jn_type(entry->node) == S_IFREG && entry->node.inode == file->inode;
-    const bool removes = entry->kind == JN_KEPT || (entry->kind == JN_NAME && (entry->flags & JN_REMOVES) != 0);
+    const bool removes = (entry->kind == JN_KEPT && !jn_is_spare_link(entry)) ||
+                         (entry->kind == JN_NAME && (entry->flags & JN_REMOVES) != 0);
     const bool arrives = entry->kind == JN_NAME && entry->digest == file->inode;
     const bool has_name = arrives || (entry->kind == JN_SEEN && is_about_it);
 
@@ -46,12 +48,13 @@ static cairn_status follow_name(void *context, const jn_entry *entry, const char
     const bool is_about_it = entry->parent.inode == file->directory && entry->payload_bytes == strlen(file->name) &&
                              memcmp(payload, file->name, entry->payload_bytes) == 0;
     const bool arrives = entry->kind == JN_NAME && entry->digest != 0;
+    const bool is_of_successor = file->born_at != 0 && entry->stamp >= file->born_at;
 
     (void)place;
     (void)error;
-    if (is_about_it && (arrives || (entry->kind == JN_SEEN && jn_type(entry->node) == S_IFREG))) {
+    if (is_about_it && !is_of_successor && (arrives || (entry->kind == JN_SEEN && jn_type(entry->node) == S_IFREG))) {
         file->named_at = jn_max(file->named_at, entry->stamp);
-    } else if (is_about_it && entry->kind == JN_NAME && entry->node.inode != 0) {
+    } else if (is_about_it && entry->kind == JN_NAME && (entry->node.inode != 0 || arrives)) {
         file->removed_at = jn_max(file->removed_at, entry->stamp);
     }
     return CAIRN_OK;
@@ -72,7 +75,7 @@ static void read_segments(const cairn_journal *journal, const jn_listing *listin
     }
 }
 
-/* Whether the job has left the file in the directory of `path`, and its name is free all the same.
+/* Whether the job has left the file in the directory of `path`, and it is gone all the same.
  * Only a stop asks: while the job runs on, a removed file stays removed, as it does without Cairn. */
 static bool is_taken_away(cairn_journal *journal, const char *path, jn_each follow, history *file,
                           char name[static CAIRN_PATH_BYTES])
@@ -98,7 +101,7 @@ static bool is_taken_away(cairn_journal *journal, const char *path, jn_each foll
     }
     const bool is_free = lstat(cairn_path_join(name, directory, file->name), &about) != 0 && errno == ENOENT;
 
-    return is_free && cairn_journal_changed_by_part(journal, name) != CAIRN_PART_CHANGED;
+    return (is_free || file->born_at != 0) && cairn_journal_changed_by_part(journal, name) != CAIRN_PART_CHANGED;
 }
 
 bool cairn_journal_find_lost_name(cairn_journal *journal, const char *path, uint64_t inode,
@@ -107,13 +110,20 @@ bool cairn_journal_find_lost_name(cairn_journal *journal, const char *path, uint
     return is_taken_away(journal, path, follow_inode, &(history){.inode = inode}, name);
 }
 
-bool cairn_journal_has_lost_file(cairn_journal *journal, const char *path)
+bool cairn_journal_has_lost_file(cairn_journal *journal, const char *path, uint64_t born_ns)
 {
     char name[CAIRN_PATH_BYTES];
-    history file = {0};
+    history file = {.born_at = born_ns};
 
     (void)snprintf(file.name, sizeof file.name, "%s", jn_base(path));
     return is_taken_away(journal, path, follow_name, &file, name);
+}
+
+void cairn_journal_keep_open_files(cairn_journal *journal)
+{
+    (void)pthread_mutex_lock(&journal->lock);
+    journal->keeps_open_files = true;
+    (void)pthread_mutex_unlock(&journal->lock);
 }
 
 /* These two return 0 or an errno. */

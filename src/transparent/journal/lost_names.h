@@ -12,8 +12,13 @@
  * `name` to the file's last path. */
 bool cairn_journal_find_lost_name(cairn_journal *journal, const char *path, uint64_t inode,
                                   char name[static CAIRN_PATH_BYTES]);
-/* The same for a file that the job has closed, and of which the snapshot thus has no copy. */
-bool cairn_journal_has_lost_file(cairn_journal *journal, const char *path);
+/* The same for a file that the job has closed, and of which the snapshot thus has no copy. If
+ * `born_ns` is not 0, the name is not free, and a new file was created under it at that time. */
+bool cairn_journal_has_lost_file(cairn_journal *journal, const char *path, uint64_t born_ns);
+
+/* Between a cut and its release. The journal then keeps a hard link to each file that is open for
+ * writing, if it can. The next undo gives such a file its name back if it has no other. */
+void cairn_journal_keep_open_files(cairn_journal *journal);
 
 /* After an undo, and before the program runs. Creates an empty file as if the program had, so the
  * next undo removes it. Returns a descriptor, or -1 with errno set. The caller may write up to

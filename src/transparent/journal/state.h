@@ -164,6 +164,7 @@ struct cairn_journal {
     jn_sharing *sharing;       /* of a script or a step, and else NULL */
 
     bool is_watching, is_closing, is_holding;
+    bool keeps_open_files; /* of the present cut */
     cairn_error overtaken; /* the result of cairn_journal_confirm */
     bool keeps_channel;    /* between two watches of its own process */
     cairn_worker worker;

@@ -9,6 +9,7 @@
 #include "command/cli/runs/directory.h"
 #include "command/cli/sbatch/contents.h"
 #include "command/cli/suggest.h"
+#include "command/supervisor/build_tool.h"
 #include "command/supervisor/launcher/carrier.h"
 #include "command/supervisor/launcher/script.h"
 #include "command/supervisor/restart/origin.h"
@@ -586,6 +587,7 @@ int run_start(const run_settings *settings)
     runs_choice choice;
     cairn_error error;
 
+    cairn_build_tool_find();
     if (may_be_script(settings) && cairn_waiter_begin(settings->run.dir, &error) != CAIRN_OK) {
         return cairn_cli_fail(settings->usage->name, &error);
     }
@@ -614,5 +616,6 @@ int run_start(const run_settings *settings)
         settings->run.dir == NULL) { /* a run with ranks may have another default DIR */
         (void)runs_directory_remove(choice.dir, has_run, choice.run, &(cairn_error){0});
     }
+    cairn_build_tool_exit(status);
     return status;
 }

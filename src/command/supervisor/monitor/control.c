@@ -1,6 +1,7 @@
 #include "command/supervisor/monitor/control.h"
 
 #include "command/client/stop_loss.h"
+#include "command/supervisor/build_tool.h"
 #include "command/supervisor/steps/child.h"
 #include "command/supervisor/waiter.h"
 #include "foundation/base/duration.h"
@@ -169,13 +170,15 @@ static cairn_time_limit_facts facts_at(const cairn_monitor_control *control, dou
                                     .is_step = options->kind.is_step};
 }
 
-static void request_shutdown(cairn_monitor_control *control, double now)
+/* `signal` is 0 if the request has come in another way. */
+static void request_shutdown(cairn_monitor_control *control, int signal, double now)
 {
     const cairn_time_limit_facts facts = facts_at(control, now);
 
     control->shutdown.phase = CAIRN_SHUTDOWN_REQUESTED;
     control->shutdown.requested_at = now;
     control->shutdown.grace = cairn_time_limit_grace(&control->time_limit, &facts);
+    cairn_build_tool_note_stop(control->options->dir, signal);
     cairn_steps_stop(control->steps, false);
 }
 
@@ -293,7 +296,7 @@ static bool take_stop_signal(cairn_monitor_control *control, const struct signal
     const bool is_from_step = cairn_steps_has_child(control->steps, (pid_t)info->ssi_pid);
 
     if (is_new) {
-        request_shutdown(control, now);
+        request_shutdown(control, (int)info->ssi_signo, now);
         shutdown->on_failure = on_failure_of(control, info, now);
         shutdown->by_time_limit = is_from_step;
         (void)snprintf(shutdown->requester, sizeof shutdown->requester, "%s",
@@ -396,7 +399,7 @@ bool cairn_monitor_control_poll(cairn_monitor_control *control, bool reads_file,
     }
     const cairn_steps_outcome steps = cairn_steps_get_outcome(control->steps);
     if (steps.stopper > 0) {
-        request_shutdown(control, now);
+        request_shutdown(control, 0, now);
         shutdown->by_step = true;
         (void)snprintf(shutdown->requester, sizeof shutdown->requester, "step %" PRIu64 " %s; ", steps.stopper,
                        steps.failed > 0 ? "cannot continue" : "has stopped");
@@ -406,7 +409,7 @@ bool cairn_monitor_control_poll(cairn_monitor_control *control, bool reads_file,
     if (kind == CAIRN_STOP_NONE) {
         return false;
     }
-    request_shutdown(control, now);
+    request_shutdown(control, 0, now);
     shutdown->by_command = kind == CAIRN_STOP_FOR_GOOD;
     (void)snprintf(shutdown->requester, sizeof shutdown->requester, "%s (%s); ",
                    shutdown->by_command ? "stop requested by `cairn stop`" : "another `cairn run` is taking over", by);
@@ -464,7 +467,7 @@ bool cairn_monitor_control_check_time(cairn_monitor_control *control, const laun
         control->snapshot_requested = true;
         break;
     case CAIRN_TIME_LIMIT_STOP:
-        request_shutdown(control, now);
+        request_shutdown(control, 0, now);
         shutdown->by_time_limit = true;
         if (control->options->kind.is_step) {
             (void)kill(getppid(), SIGUSR2);

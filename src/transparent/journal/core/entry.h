@@ -82,6 +82,8 @@ enum {
 #define JN_PROMISES (UINT32_C(1) << 31U)
 /* Of an append: nobody else has appended between those that it has replaced. */
 #define JN_UNBROKEN JN_HOLE
+/* Of JN_KEPT: see jn_is_spare_link. */
+#define JN_SPARE JN_OMITTED
 /* With JN_ADOPTED: the new node is in a copy of the whole journal's files, and needs no `force`. */
 #define JN_COPIED JN_DIGEST
 
@@ -221,6 +223,12 @@ static inline jn_entry jn_entry_of(jn_kind kind, uint32_t flags, jn_id node, con
 
 /* The id of what has this name in a directory. `flags` are those of the volume. */
 jn_id jn_id_in(const jn_files *files, uint32_t flags, jn_id parent, const char *name, const jn_state *state);
+
+/* Whether it is the link that a stop has made to an open file, which the job has not removed. */
+static inline bool jn_is_spare_link(const jn_entry *entry)
+{
+    return entry->kind == JN_KEPT && (entry->flags & JN_SPARE) != 0;
+}
 
 /* Whether a file can have this size after a JN_CHANGE or JN_FILE, if there was no other change. */
 bool jn_size_follows(const jn_entry *change, uint64_t size);

@@ -516,13 +516,16 @@ int jn_note_exposed(jn_recorder *recorder, const char *path)
     return failure != 0 ? failure : jn_note_unchanged(recorder, path, &found.state);
 }
 
-int jn_note_kept(jn_recorder *recorder, const char *path)
+int jn_note_kept(jn_recorder *recorder, const char *path, uint32_t flags)
 {
     slot found;
     const int failure = examine(recorder, path, &found);
 
-    if (failure == 0 && recorder->log->keep(recorder->log->context, path, found.state.inode) != NULL) {
-        jn_put(recorder, (jn_entry){.kind = JN_KEPT, .node = found.node}, NULL, 0);
+    if (failure != 0 || (flags != 0 && (!S_ISREG(found.state.mode) || is_by_path(&found)))) {
+        return failure;
+    }
+    if (recorder->log->keep(recorder->log->context, path, found.state.inode) != NULL) {
+        jn_put(recorder, (jn_entry){.kind = JN_KEPT, .flags = flags, .node = found.node}, NULL, 0);
     }
     return failure;
 }

@@ -59,7 +59,7 @@ typedef struct jn_slot {
     uint32_t parent, next;
     uint32_t target, occupant; /* nodes: at the snapshot, and now */
     uint32_t seen;             /* the node of its oldest JN_SEEN */
-    uint32_t first_name;       /* its oldest JN_NAME */
+    uint32_t first_name;       /* its oldest JN_NAME, or the spare link that fills it */
     uint32_t creation;         /* its newest JN_NAME, if that creates a node */
     uint32_t left, arrived;    /* its newest JN_NAME entries with JN_BY_PATH */
     uint32_t last_item;        /* its newest JN_SEEN or JN_NAME */
@@ -148,6 +148,7 @@ typedef struct jn_plan {
     jn_fault withdrawn;         /* common files that cannot stay as they are */
     jn_fault taken_back;        /* whole files that are taken back, and that may have readers */
     jn_fault ceded;             /* new files that stay, since something else is writing them anew */
+    jn_fault revived;           /* open files that something else has removed, and that come back */
     jn_ahead ahead;             /* complete after jn_plan_apply, which writes it to the log */
     jn_entry *adoptions;        /* JN_ALIAS entries, for the log */
     size_t adoption_count, adoption_capacity;

@@ -138,8 +138,9 @@ int jn_note_link(jn_recorder *recorder, const char *from, const jn_state *state,
 int jn_note_unchanged(jn_recorder *recorder, const char *path, const jn_state *before);
 /* The node or its directory may get lost without a call. Its entries are those of a failed removal. */
 int jn_note_exposed(jn_recorder *recorder, const char *path);
-/* Lets the undo find a regular file without its name, if the journal can link it. */
-int jn_note_kept(jn_recorder *recorder, const char *path);
+/* Lets the undo find a regular file without its name, if the journal can link it. With JN_SPARE,
+ * this follows jn_note_guard, and the undo takes back a removal by something else. */
+int jn_note_kept(jn_recorder *recorder, const char *path, uint32_t flags);
 /* Records one name of a file that it cannot link. The last one may have JN_DONE or JN_OMITTED. */
 int jn_note_hard_link(jn_recorder *recorder, const char *path, const jn_state *state, uint32_t flags);
 int jn_note_mode(jn_recorder *recorder, const char *path);

@@ -181,7 +181,7 @@ typedef struct bond {
 /* A removal or a creation describes its file before it names the slot. */
 static bool precedes_name(const jn_entry *entry)
 {
-    return entry->kind == JN_KEPT || (entry->kind == JN_FILE && has(entry, JN_LINKED)) ||
+    return (entry->kind == JN_KEPT && !jn_is_spare_link(entry)) || (entry->kind == JN_FILE && has(entry, JN_LINKED)) ||
            (entry->kind == JN_MODE && has(entry, JN_REMOVES)) ||
            (entry->kind == JN_CHANGE && has(entry, JN_CREATES | JN_BORN));
 }

@@ -409,7 +409,7 @@ bool jn_is_empty_lock(const jn_plan *plan, const jn_node *node)
         const jn_entry *entry = &plan->items[at].entry;
         const bool is_guard = entry->kind == JN_FILE && (~entry->flags & (JN_GUARD | JN_APPEND)) == 0;
 
-        if (entry->kind != JN_SEEN && !(is_guard && entry->size == 0)) {
+        if (entry->kind != JN_SEEN && !jn_is_spare_link(entry) && !(is_guard && entry->size == 0)) {
             return false;
         }
         is_open |= is_guard;
@@ -642,6 +642,7 @@ void jn_plan_free(jn_plan *plan)
     free(plan->withdrawn.path);
     free(plan->taken_back.path);
     free(plan->ceded.path);
+    free(plan->revived.path);
     jn_ahead_free(&plan->ahead);
     *plan = (jn_plan){0};
 }

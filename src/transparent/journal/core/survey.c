@@ -100,7 +100,8 @@ static bool counts_by_contents(const jn_plan *plan, uint32_t index)
     for (uint32_t at = node->first_item; at != 0; at = plan->items[at].next) {
         const jn_entry *entry = &plan->items[at].entry;
         const bool may_be_rewritten = entry->kind == JN_BYTES || (entry->kind == JN_FILE && entry->size == 0);
-        const bool has_links = entry->kind == JN_KEPT || (entry->kind == JN_FILE && entry->mode > 1);
+        const bool has_links =
+            (entry->kind == JN_KEPT && !jn_is_spare_link(entry)) || (entry->kind == JN_FILE && entry->mode > 1);
 
         if (has_links || (may_be_rewritten && !node->is_guarded)) {
             return false;
@@ -420,11 +421,47 @@ static bool locate_names(jn_plan *plan)
     return true;
 }
 
+/* Whether the name is free under which a cut has found the file, and the job has not changed that. */
+static bool has_free_name(const jn_plan *plan, uint32_t index)
+{
+    const jn_slot *slot = &plan->slots[plan->nodes[index].hint];
+
+    return slot->is_empty && !slot->is_changed && slot->seen == index;
+}
+
+/* A file with a spare link comes back as if the job had removed it. One that has a name of which the
+ * journal knows nothing was moved on purpose, and counts as missing unless the job has moved it. */
+static void revive(jn_plan *plan, uint32_t index, uint32_t spare)
+{
+    jn_node *node = &plan->nodes[index];
+    jn_slot *slot = &plan->slots[node->hint];
+
+    if (node->path == NULL || node->state.links > node->names) {
+        if (node->slot == 0 && !jn_is_target(node)) {
+            free(node->path);
+            node->path = NULL;
+            node->state = (jn_state){0};
+            node->names = 0;
+            node->is_kept = false;
+        }
+        return;
+    }
+    slot->is_changed = plan->nodes[slot->parent].has_changed_slot = true;
+    slot->target = index;
+    slot->first_name = spare;
+    node->origin = JN_ORIGIN_TARGET;
+    if (plan->revived.count++ == 0) {
+        plan->revived.why = "was removed by something else after the stop";
+        plan->revived.path = jn_slot_path(plan, node->hint);
+    }
+}
+
 static bool locate_links(jn_plan *plan)
 {
     for (uint32_t i = 1; i <= plan->node_count; i++) {
         const jn_node *node = &plan->nodes[i];
         uint32_t previous = UINT32_MAX;
+        uint32_t spare = 0;
 
         for (uint32_t at = node->first_item; at != 0; at = plan->items[at].next) {
             const jn_item *item = &plan->items[at];
@@ -432,10 +469,17 @@ static bool locate_links(jn_plan *plan)
             if (item->entry.kind != JN_KEPT || item->source == previous || jn_reach_of(plan, node) != JN_HERE) {
                 continue;
             }
+            if (jn_is_spare_link(&item->entry) && !has_free_name(plan, i)) {
+                continue;
+            }
             if (!locate_kept(plan, item)) {
                 return false;
             }
+            spare = jn_is_spare_link(&item->entry) ? at : spare;
             previous = item->source;
+        }
+        if (spare != 0) {
+            revive(plan, i, spare);
         }
     }
     return true;

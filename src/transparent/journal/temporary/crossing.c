@@ -222,7 +222,7 @@ int jn_track_other_names(cairn_journal *journal, const char *path, const jn_stat
     const bool is_first = state->links > 1 && jn_knows(&journal->recorder, state) == NULL;
 
     if (failure == 0 && is_first && has_two_sides(journal) && jn_is_temporary(journal, name)) {
-        failure = jn_note_kept(&journal->recorder, name);
+        failure = jn_note_kept(&journal->recorder, name, 0);
     }
     free(name);
     return failure;

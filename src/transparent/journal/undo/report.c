@@ -332,6 +332,10 @@ void jn_warn_of_plan(const jn_undo *u)
         describe(u, &u->plan.ceded, text, sizeof text);
         jn_warn(u, text, "that is harmless if both write the same bytes, and otherwise the two conflict");
     }
+    if (u->plan.revived.count > 0) {
+        describe(u, &u->plan.revived, text, sizeof text);
+        jn_warn(u, text, "the program is writing it, so it comes back");
+    }
     warn_of_mappings(u);
     warn_of_lost_names(u);
     warn_of_unknown_links(u);

@@ -1,0 +1,75 @@
+#include "command/supervisor/build_tool.h"
+
+#include "command/supervisor/waiter.h"
+#include "foundation/os/child.h"
+#include "foundation/os/durable.h"
+#include "foundation/os/proc.h"
+#include "foundation/rundir/paths.h"
+
+#include <signal.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#define MAKES        CAIRN_ARGV("make", "gmake")
+#define OTHER_TOOLS  CAIRN_ARGV("ninja", "ninja-build", "snakemake")
+#define NAMING_WORDS 3   /* as in `python -m snakemake` */
+#define OF_SIGNAL    128 /* is added to its number in an exit status */
+
+static bool has_tool, has_make, is_child_of_make, has_own_status;
+
+static bool runs_one_of(pid_t process, unsigned words, const char *const *names)
+{
+    size_t bytes = 0;
+    char *const line = cairn_proc_read(process, "cmdline", &bytes);
+    bool is_found = false;
+
+    for (size_t at = 0; line != NULL && at < bytes && words-- > 0; at += strlen(line + at) + 1) {
+        for (const char *const *name = names; *name != NULL; name++) {
+            is_found = is_found || strcmp(cairn_path_base(line + at), *name) == 0;
+        }
+    }
+    free(line);
+    return is_found;
+}
+
+void cairn_build_tool_find(void)
+{
+    if (cairn_waiter_has_begun()) { /* the job starts again in another mode */
+        return;
+    }
+    is_child_of_make = runs_one_of(getppid(), 1, MAKES);
+    for (pid_t ancestor = getppid(); ancestor > 0 && !has_make; ancestor = cairn_proc_parent(ancestor)) {
+        has_make = runs_one_of(ancestor, 1, MAKES);
+        has_tool = has_tool || has_make || runs_one_of(ancestor, NAMING_WORDS, OTHER_TOOLS);
+    }
+}
+
+void cairn_build_tool_note_stop(const char *dir, int signal)
+{
+    const char *const text = has_make && signal != 0 && signal != SIGUSR2 ? "make\n" : "";
+    char mark[CAIRN_PATH_BYTES];
+
+    if (has_tool && cairn_rundir_path(mark, dir, RUNDIR_BUILD_TOOL, NULL) == CAIRN_OK) {
+        (void)cairn_replace_file(mark, text, strlen(text), NULL);
+    }
+}
+
+void cairn_build_tool_note_end(cairn_console *console, const char *dir, int status, bool is_own)
+{
+    has_own_status = is_own;
+    if (has_tool && console->has_advised_start_over && !is_own && status != CAIRN_EXIT_OK &&
+        status != CAIRN_EXIT_STOPPED) {
+        cairn_console_print(console, CAIRN_ERROR, "instead of --start-over, you can use `cairn rm %s` and build again",
+                            dir);
+    }
+}
+
+void cairn_build_tool_exit(int status)
+{
+    const bool is_of_signal = status > OF_SIGNAL && status <= OF_SIGNAL + SIGTERM;
+
+    if (is_child_of_make && status > 0 && (is_of_signal || !has_own_status)) {
+        cairn_waiter_die_of(is_of_signal ? status - OF_SIGNAL : SIGTERM);
+    }
+}
