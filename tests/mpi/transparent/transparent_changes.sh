@@ -242,7 +242,7 @@ expect_lines "$work/target" "a name that is taken" mine
 rm "$work/target" && touch "$work/more"
 begin_transparent "${command[@]}"
 await_text "$out" more
-expect_text "$err" 'warning: .*target, which the program is writing, was removed' "a removed target"
+await "the warning" grep -q 'warning: .*target, which the program is writing, was removed' "$err"
 kill_job
 begin_transparent "${command[@]}"
 await "the next rollback" grep -q 'which the program is writing' "$err"
