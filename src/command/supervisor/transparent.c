@@ -7,6 +7,7 @@
 #include "foundation/base/fail.h"
 #include "foundation/os/dir.h"
 #include "foundation/os/durable.h"
+#include "foundation/os/host/lustre.h"
 #include "foundation/os/time.h"
 #include "foundation/rundir/output.h"
 #include "foundation/rundir/paths.h"
@@ -64,6 +65,7 @@ static cairn_status make_directories(const cairn_run *run, cairn_error *error)
     if (status == CAIRN_OK && chmod(parent, 0700) != 0) {
         cairn_console_print(run->console, CAIRN_WARNING, "%s cannot be made private: %s", parent, strerror(errno));
     }
+    cairn_lustre_stripe(parent);
     for (size_t i = 0; status == CAIRN_OK && i < count; i++) {
         status = cairn_make_directories(path_of(path, run, entries[i]), error);
     }

@@ -2,6 +2,7 @@
 
 #include "foundation/os/detour.h"
 #include "foundation/os/file.h"
+#include "foundation/os/host/lustre.h"
 #include "foundation/os/path.h"
 
 #include <errno.h>
@@ -146,6 +147,11 @@ cairn_status cairn_write_at(int fd, const void *data, size_t bytes, uint64_t off
 
         if (written <= 0) {
             return cairn_fail_errno(error, written < 0 ? errno : ENOSPC, path, "write");
+        }
+        const int failure = cairn_lustre_unpin(fd, offset, (uint64_t)written);
+
+        if (failure != 0) {
+            return cairn_fail_errno(error, failure, path, "sync");
         }
         at += written;
         bytes -= (size_t)written;

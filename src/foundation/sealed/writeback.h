@@ -6,7 +6,8 @@
  * it, and a killed process ends only when the disk has all that it was given.
  *
  * NFS keeps pages until the server has committed them, and on overlayfs sync_file_range does
- * nothing. Whatever the file system, pages that have stayed are synced, so 12 MiB is the bound. */
+ * nothing. Whatever the file system, pages that have stayed are synced, so 12 MiB is the bound.
+ * The pages that Lustre keeps cannot be seen, so os/host/lustre.h counts them. */
 #ifndef CAIRN_SEALED_WRITEBACK_H
 #define CAIRN_SEALED_WRITEBACK_H
 

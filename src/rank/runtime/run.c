@@ -6,6 +6,7 @@
 #include "foundation/os/file.h"
 #include "foundation/os/host.h"
 #include "foundation/os/host/filesystem.h"
+#include "foundation/os/host/lustre.h"
 #include "foundation/os/lock.h"
 #include "foundation/os/notify.h"
 #include "foundation/rundir/claim/contents.h"
@@ -162,6 +163,7 @@ static cairn_status find_run(cairn_process *p, uint64_t *latest)
                           p->dir);
     }
     if (status == CAIRN_OK) {
+        cairn_lustre_stripe(path);
         status = cairn_store_latest(p->dir, latest, &p->error);
     }
     if (status != CAIRN_OK) {

@@ -2,6 +2,7 @@
 
 #include "foundation/os/file.h"
 #include "foundation/os/host/filesystem.h"
+#include "foundation/os/host/lustre.h"
 
 #include <fcntl.h>
 #include <stdio.h>
@@ -12,7 +13,6 @@
 
 #define FS_CEPH     0x00c36400U
 #define FS_GPFS     0x47504653U
-#define FS_LUSTRE   0x0bd00bd0U
 #define TABLE_BYTES (64 << 20)
 
 /* The last field of a device's line in mountinfo, or NULL. It changes the table. */
@@ -69,5 +69,5 @@ cairn_lock_reach cairn_lock_reach_of(int fd)
     if (cairn_fs_kind_of(type) == CAIRN_FS_LOCAL || type == FS_GPFS || type == FS_CEPH) {
         return CAIRN_LOCKS_EVERYWHERE;
     }
-    return type == CAIRN_FS_NFS || type == FS_LUSTRE ? reach_by_options(fd) : CAIRN_LOCKS_UNKNOWN;
+    return type == CAIRN_FS_NFS || type == CAIRN_FS_LUSTRE ? reach_by_options(fd) : CAIRN_LOCKS_UNKNOWN;
 }

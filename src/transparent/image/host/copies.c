@@ -9,6 +9,7 @@
 #include "foundation/os/file.h"
 #include "foundation/os/host.h"
 #include "foundation/os/host/filesystem.h"
+#include "foundation/os/host/lustre.h"
 #include "foundation/os/host/reserve.h"
 #include "foundation/os/proc.h"
 #include "foundation/os/time.h"
@@ -61,7 +62,10 @@ static bool copy_pieces(int from, int to, const char *path)
             errno = ENOSPC;
             got = -1;
         }
-        got = got > 0 && !cairn_write_all(to, piece, (size_t)got) ? -1 : got;
+        if (got > 0) {
+            errno = cairn_write_all(to, piece, (size_t)got) ? cairn_lustre_unpin(to, done, (uint64_t)got) : errno;
+            got = errno != 0 ? -1 : got;
+        }
     }
     free(piece);
     return got == 0;

@@ -5,6 +5,7 @@
 #include "foundation/os/dir.h"
 #include "foundation/os/file.h"
 #include "foundation/os/host/filesystem.h"
+#include "foundation/os/host/lustre.h"
 #include "foundation/os/links.h"
 #include "foundation/os/path.h"
 #include "foundation/rundir/disks.h"
@@ -294,7 +295,7 @@ static int write_file(void *context, const char *path, uint64_t offset, const vo
     if (lseek(disk->fd, (off_t)offset, SEEK_SET) < 0) {
         return errno;
     }
-    return cairn_write_all(disk->fd, data, bytes) ? 0 : errno;
+    return cairn_write_all(disk->fd, data, bytes) ? cairn_lustre_unpin(disk->fd, offset, bytes) : errno;
 }
 
 /* For the file that is open. */

@@ -3,6 +3,7 @@
 #include "foundation/os/dir.h"
 #include "foundation/os/file.h"
 #include "foundation/os/host/filesystem.h"
+#include "foundation/os/host/lustre.h"
 #include "foundation/os/path.h"
 #include "foundation/os/proc.h"
 #include "foundation/os/time.h"
@@ -42,6 +43,9 @@ static void write_parts(jn_writer *writer, struct iovec *parts, int count, uint6
         size_t written = result > 0 ? (size_t)result : 0;
 
         writer->failure = result > 0 ? 0 : result < 0 ? errno : ENOSPC;
+        if (writer->failure == 0) {
+            writer->failure = cairn_lustre_unpin(writer->fd, place, written);
+        }
         place += written;
         for (; count > 0 && written >= parts->iov_len; count--) {
             written -= parts++->iov_len;
