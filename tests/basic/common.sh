@@ -120,17 +120,28 @@ survives_everything() {
     expect_no_text "$err" warning "an ordinary run"
 }
 
-# type_line LINE: runs it on a terminal. Its screen is appended to $out, and keys go to $keyboard.
+# type_line LINE: runs it on a terminal, whose shell then waits for type_again. The screen is in
+# $out, and keys go to $keyboard.
 type_line() {
-    if [ -z "${keyboard-}" ]; then
-        mkfifo "$room/keyboard"
-        exec {keyboard}<>"$room/keyboard"
-    fi
+    local session="trap : INT; $1; echo \"status \$?\"; read -r key; exec $1"
+    mkfifo "$room/keyboard"
+    exec {keyboard}<>"$room/keyboard"
     out=$room/out show=$room/out
     set -m # Otherwise a command in the background ignores SIGINT.
-    "${as_user[@]}" SHELL=/bin/sh script --quiet --flush --return --command "exec $1" /dev/null \
+    "${as_user[@]}" SHELL=/bin/sh script --quiet --flush --return --command "$session" /dev/null \
         <&"$keyboard" >>"$out" 2>&1 &
     pid=$!
     set +m
     started+=("$pid")
+}
+
+# Presses Ctrl-C, and awaits the end of the line.
+interrupt_line() {
+    printf '\003' >&"$keyboard"
+    await_text "$out" 'status [0-9]+'
+    expect_text "$out" 'status 85' "Ctrl-C"
+}
+
+type_again() {
+    echo >&"$keyboard"
 }

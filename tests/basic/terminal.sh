@@ -10,12 +10,10 @@ typed="cairn ${mpirun[*]} -n 2 ./solver results.txt 0"
 compile_solver -O2
 type_line "$typed"
 await_text "$out" '^step 5 '
-printf '\003' >&"$keyboard"
-finish
-expect_code 85 "$what"
+interrupt_line
 expect_text "$out" "stopped at snapshot [0-9]+[.] To resume: cairn resume .*cairn-solver" "$what"
 expect_saved
-type_line "$typed"
+type_again
 await_progress
 expect_count "$out" 'cairn: ' 3
 

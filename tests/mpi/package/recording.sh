@@ -25,10 +25,9 @@ mpicc -O2 "$top/jobs/examples/nbody.c" -o "$work/nbody" -lm || give_up "nbody do
 mapfile -t typed < <(sed -n 's/^\$ //p' "$transcript")
 type_line "${typed[0]}"
 await_text "$out" "$(grep -B 1 '^\^C' "$transcript" | head -n 1)"
-printf '\003' >&"$keyboard"
-finish
-expect_code 85 "Ctrl-C"
-type_line "${typed[1]}"
+interrupt_line
+[ "${typed[1]}" = "${typed[0]}" ] || fail "terminal.txt does not repeat its line"
+type_again
 finish
 expect_code 0 "the same line"
 diff <(essence "$transcript") <(essence "$out") || fail "the terminal differs from terminal.txt"
