@@ -80,16 +80,24 @@ warnings() {
     on_host 'one two' "export LD_LIBRARY_PATH=$room/broken"
     ring 1 'host one has the InfiniBand card mlx5_0, .* go through the companions: .*libfabric.so.1.*; cure: '
 
+    new_case "a script chooses the libfabric of a program for another MPI" hfi1_0
+    mkdir -p "$room/work"
+    printf '%s\n' '#!/bin/sh' "export LD_LIBRARY_PATH=$room/broken" \
+        "mpiexec.mpich -launcher ssh -launcher-exec $room/agent -hosts one,two true" >"$room/job.sh"
+    chmod +x "$room/job.sh"
+    run env -C "$room/work" "$cairn" --dir "$room/run" "$room/job.sh"
+    show=$err expect_job 1 "host one .* go through the companions: $room/broken/libfabric.so.1"
+
     new_case "FI_PROVIDER excludes the card" hfi1_0
     FI_PROVIDER='tcp;ofi_rxm' ring 1 '.*FI_PROVIDER=tcp;ofi_rxm excludes opx; cure: set CAIRN_FABRIC to opx'
 
     new_case "one host has no VNI" cxi0
     on_host two 'export SLINGSHOT_VNIS=7'
-    ring 1 'host one has the Slingshot card cxi0, .*fi_domain.*; cure: .*--launcher srun'
+    ring 1 'host one has the Slingshot card cxi0, .*fi_domain.*; cure: start the program with srun'
 
     new_case "the hosts have different VNIs" cxi0
     on_host one 'export SLINGSHOT_VNIS=6,9' && on_host two 'export SLINGSHOT_VNIS=7,9'
-    ring 1 '.*host two is in another virtual network.*; cure: .*--launcher srun'
+    ring 1 '.*host two is in another virtual network.*; cure: start the program with srun'
 
     new_case "the port of one host is down" hfi1_0
     cards one hfi1_0,down && on_host one :

@@ -272,7 +272,7 @@ static cairn_status open_parts(companion *c, cairn_error *error)
         status = fence_await(c, error);
     }
     if (status == CAIRN_OK) {
-        status = cairn_relay_open(&c->relay, c->process, error);
+        status = cairn_relay_open(&c->relay, c->process, task_of_rank(), error);
     }
     if (status == CAIRN_OK) {
         status = cairn_streams_open(&c->streams, c->process, error);

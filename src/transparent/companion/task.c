@@ -71,6 +71,11 @@ cairn_status task_adopt(companion *c, cairn_error *error)
     return CAIRN_OK;
 }
 
+const cairn_step_task *task_of_rank(void)
+{
+    return &task;
+}
+
 const char *task_field(cairn_task_field field)
 {
     return cairn_task_get(&task, field);

@@ -8,6 +8,8 @@
 /* Binds the companion to the task's cores, and replaces c->argv and c->environment. It does nothing
  * in a run that has no tasks. */
 cairn_status task_adopt(companion *c, cairn_error *error);
+/* It is empty in a run that has no tasks. */
+const cairn_step_task *task_of_rank(void);
 /* The first value of a field of the task, or NULL. */
 const char *task_field(cairn_task_field field);
 /* Outside a step, adds to c->environment what the launch exports (supervisor/launcher/exports.h). */

@@ -5,6 +5,7 @@
 
 #include "foundation/base/array.h"
 #include "foundation/base/parse.h"
+#include "foundation/base/text.h"
 #include "foundation/os/child.h"
 #include "foundation/os/file.h"
 #include "foundation/os/host/passing.h"
@@ -27,6 +28,7 @@
 
 #define NAME_BYTES 64
 #define BACKLOG    8
+#define OF_STEP    "SLINGSHOT_"
 
 /* An abstract address needs no file, and ends with its process. */
 static socklen_t address_of(const char *name, struct sockaddr_un *address)
@@ -105,6 +107,23 @@ static bool adopt_settings(const cairn_step_task *request)
     return workdir == NULL || chdir(workdir) == 0;
 }
 
+/* Slurm gives each job step a virtual network of its own on Slingshot. The rank gets that of this
+ * step. The carrier has another one, and none at all on the host of its mpirun. */
+static void list_variables(const cairn_step_task *request, cairn_strings *environment)
+{
+    cairn_strings_add(environment, "*");
+    for (size_t i = 0; i < request->count; i++) {
+        if (request->items[i][0] == TASK_VARIABLE && !cairn_starts_with(request->items[i] + 1, OF_STEP)) {
+            cairn_strings_add(environment, "%s", request->items[i] + 1);
+        }
+    }
+    for (char **at = environ; *at != NULL; at++) {
+        if (cairn_starts_with(*at, OF_STEP)) {
+            cairn_strings_add(environment, "%s", *at);
+        }
+    }
+}
+
 /* Returns the rank's pid, or 0. */
 static pid_t start_task(int file, cairn_child *child)
 {
@@ -116,8 +135,7 @@ static pid_t start_task(int file, cairn_child *child)
     const cairn_status status =
         cairn_task_read(cairn_proc_path(path, getpid(), "fd/%d", file), 0, &request, NULL, NULL);
 
-    cairn_strings_add(&environment, "*");
-    cairn_task_list(&request, TASK_VARIABLE, &environment);
+    list_variables(&request, &environment);
     cairn_task_list(&request, TASK_ARGUMENT, &arguments);
     child->argv = (const char *const *)arguments.items;
     child->env = (const char *const *)environment.items;

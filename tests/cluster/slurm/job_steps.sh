@@ -110,6 +110,25 @@ joined_step_fails() {
     step_is_accounted "a joined step" 'CAIRN_JOIN=1 srun -N1 -n2 --ntasks-per-node=2 --overcommit -w $SLURMD_NODENAME'
 }
 
+# The task's prolog stands in for Slurm's plugin, and each host has a mocked Slingshot card.
+step_has_network() {
+    [ -f "$tools/mock_provider.so" ] || { left_out "this build has no mocked network cards" && return; }
+    begin_case "ranks have the virtual network of their step"
+    mkdir -p "$work"/{providers,sys/class/cxi/cxi0/device/net/hsn0}
+    echo up >"$work/sys/class/cxi/cxi0/device/net/hsn0/operstate"
+    cp "$tools/mock_provider.so" "$work/providers/libcxi-fi.so"
+    printf '%s\n' '#!/bin/sh' 'echo "export SLINGSHOT_VNIS=10$SLURM_STEP_ID"' >"$work/prolog"
+    printf '%s\n' '#!/bin/sh' 'srun --task-prolog="$PWD/prolog" true' 'echo without' 'srun true' >"$work/job.sh"
+    chmod -R a+rX "$work" && chmod a+x "$work/prolog"
+    unset FI_PROVIDER
+    SYSFS_PATH=$work/sys FI_PROVIDER_PATH=$work/providers submit_script --nodes=2 --ntasks-per-node=1 job.sh
+    expect_end COMPLETED
+    show=$log expect_count "$log" 'step 2: warning: a fast network is not used.*ask your site for a default VNI' 1
+    show=$log expect_no_text "$log" 'step 1: warning' "$what"
+    took "$what"
+}
+
+beside step_has_network
 beside step_fails
 beside joined_step_fails
 beside step_devices

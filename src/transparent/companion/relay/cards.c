@@ -23,7 +23,8 @@
 
 #define TRIAL_SECONDS 30.0 /* as for the start of a guest */
 #define WARNING_BYTES 1024U
-#define VNI_CURE      "launch with `cairn run --launcher srun`, for which Slurm gives all hosts one VNI"
+#define VNI_CURE                                                                                                       \
+    "start the program with srun, whose step has one VNI on all hosts, or else ask your site for a default VNI"
 
 /* In the order of preference. */
 static const struct {

@@ -13,9 +13,9 @@
 #include <unistd.h>
 
 /* What libfabric and the libraries below it read. */
-static const char *const passed[] = {"LD_LIBRARY_PATH=", "FI_",  "OFI_",   "RDMAV_",     "RDMACM_", "IBV_",
-                                     "VERBS_",           "MLX",  "EFA_",   "CXI",        "PSM",     "SLINGSHOT_",
-                                     "SLURM_JOB",        "HFI_", "IPATH_", "SYSFS_PATH="};
+static const char *const passed[] = {"FI_", "OFI_", "RDMAV_",     "RDMACM_",   "IBV_", "VERBS_", "MLX",        "EFA_",
+                                     "CXI", "PSM",  "SLINGSHOT_", "SLURM_JOB", "HFI_", "IPATH_", "SYSFS_PATH="};
+static const char *const search_paths[] = {"LD_LIBRARY_PATH", "FI_PROVIDER_PATH"};
 
 typedef struct verdict {
     network_choice choice;
@@ -57,11 +57,32 @@ static void add_setting(cairn_pack *text, cairn_config variable, const char *val
     }
 }
 
-static void add_passed(cairn_pack *text)
+/* The libfabric that the program would load knows the network, so its directories come first. The
+ * companion does not get those that a job script sets for another MPI than Cairn's. */
+static void add_search_path(cairn_pack *text, const cairn_step_task *task, const char *name)
 {
+    const char *const lists[] = {cairn_task_getenv(task, name), getenv(name)};
+    bool is_first = true;
+
+    for (size_t i = 0; i < CAIRN_COUNT_OF(lists); i++) {
+        if (lists[i] != NULL && lists[i][0] != '\0' && (is_first || strcmp(lists[i], lists[0]) != 0)) {
+            cairn_pack_printf(text, "%s%s%s", is_first ? name : "", is_first ? "=" : ":", lists[i]);
+            is_first = false;
+        }
+    }
+    if (!is_first) {
+        cairn_pack_u8(text, 0);
+    }
+}
+
+static void add_passed(cairn_pack *text, const cairn_step_task *task)
+{
+    for (size_t i = 0; i < CAIRN_COUNT_OF(search_paths); i++) {
+        add_search_path(text, task, search_paths[i]);
+    }
     for (char **at = environ; *at != NULL; at++) {
         for (size_t i = 0; i < CAIRN_COUNT_OF(passed); i++) {
-            if (cairn_starts_with(*at, passed[i])) {
+            if (cairn_starts_with(*at, passed[i]) && !cairn_starts_with(*at, "FI_PROVIDER_PATH=")) {
                 cairn_pack_bytes(text, *at, strlen(*at) + 1);
             }
         }
@@ -99,7 +120,7 @@ cairn_status relay_fabric_settings(cairn_relay *relay, const cairn_cards *cards,
     network_address(&own, &agreed.choice, address);
     add_setting(&text, CONFIG_FABRIC_ADDRESS, address);
     add_cards(&text, cards, relay->card_turn);
-    add_passed(&text);
+    add_passed(&text, relay->task);
     if (relay->local_count < relay->count && cairn_pack_ok(&text)) {
         status = relay_choose_provider(relay, cards, &text, provider);
     }

@@ -46,6 +46,7 @@ typedef struct relay_account {
 
 struct cairn_relay {
     cairn_process *process;
+    const cairn_step_task *task; /* of this launch; it is empty if the run has none */
     uint32_t rank, count;
     port own;
     cairn_tree_external externals[RELAY_EXTERNALS];

@@ -109,7 +109,8 @@ static cairn_status make_port(cairn_relay *relay, cairn_error *error)
     return cairn_random(&header->key, sizeof header->key, error);
 }
 
-cairn_status cairn_relay_open(cairn_relay **out, cairn_process *process, cairn_error *error)
+cairn_status cairn_relay_open(cairn_relay **out, cairn_process *process, const cairn_step_task *task,
+                              cairn_error *error)
 {
     cairn_relay *relay = calloc(1, sizeof *relay);
     relay_account *accounts = calloc(cairn_count(process), sizeof *accounts);
@@ -120,6 +121,7 @@ cairn_status cairn_relay_open(cairn_relay **out, cairn_process *process, cairn_e
         return cairn_fail(error, CAIRN_E_NOMEM, "no memory for the program's messages");
     }
     *relay = (cairn_relay){.process = process,
+                           .task = task,
                            .rank = cairn_id(process),
                            .count = cairn_count(process),
                            .accounts = accounts,

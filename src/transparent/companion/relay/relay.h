@@ -4,6 +4,7 @@
 #define CAIRN_COMPANION_RELAY_RELAY_H
 
 #include "foundation/base/pack.h"
+#include "foundation/rundir/steps/task.h"
 #include "transparent/image/tree.h"
 
 #include <cairn/process.h>
@@ -15,8 +16,9 @@ typedef struct cairn_relay cairn_relay;
 #define CAIRN_RELAY_FIRST_TAG    16 /* lower tags are not the relay's */
 #define CAIRN_RELAY_NOTICE_BYTES 384
 
-/* Protects the state "messages". Not collective. */
-cairn_status cairn_relay_open(cairn_relay **out, cairn_process *process, cairn_error *error);
+/* Protects the state "messages". The task must outlast the relay. Not collective. */
+cairn_status cairn_relay_open(cairn_relay **out, cairn_process *process, const cairn_step_task *task,
+                              cairn_error *error);
 void cairn_relay_close(cairn_relay *relay);
 
 /* The environment for the program, made of the one that the companion had before cairn_init: it
