@@ -187,6 +187,7 @@ set_target_properties(cairn_sbatch PROPERTIES OUTPUT_NAME sbatch EXCLUDE_FROM_AL
                       RUNTIME_OUTPUT_DIRECTORY ${PROJECT_BINARY_DIR}/libexec/cairn-sbatch)
 target_link_libraries(cairn_sbatch PRIVATE cairn_serial)
 add_dependencies(cairn_command cairn_sbatch)
+configure_file(command/squeue.sh ${PROJECT_BINARY_DIR}/libexec/cairn-sbatch/squeue COPYONLY)
 file(RELATIVE_PATH bindir ${CMAKE_INSTALL_FULL_LIBEXECDIR}/cairn-sbatch ${CMAKE_INSTALL_FULL_BINDIR})
 file(RELATIVE_PATH libexecdir ${CMAKE_INSTALL_FULL_BINDIR} ${CMAKE_INSTALL_FULL_LIBEXECDIR})
 target_compile_definitions(cairn_sbatch PRIVATE CAIRN_BINDIR="${bindir}")

@@ -12,8 +12,9 @@ spec:
         onExitCodes: { containerName: model, operator: In, values: [85] }
       - action: Ignore # the pod was evicted or preempted, or its node is lost
         onPodConditions: [{ type: DisruptionTarget, status: "True" }]
+      # A container that is lost in a reboot of its node has the status 255.
       - action: FailJob # the program has failed, or Cairn refuses the resume
-        onExitCodes: { containerName: model, operator: NotIn, values: [137, 143] }
+        onExitCodes: { containerName: model, operator: NotIn, values: [137, 143, 255] }
   template:
     spec:
       restartPolicy: Never

@@ -97,6 +97,17 @@ EOF
     took "$what"
 }
 
+# These are the calls of Snakemake 8 for a rule without the resource `mpi`.
+launches_below_srun() {
+    begin_case "a task of srun calls mpirun"
+    printf '%s\n' '#!/bin/bash' "srun -n1 --cpu-bind=q sh -c 'echo rule; mpirun --oversubscribe -n 2 echo rank'" \
+        >"$work/job.sh"
+    submit_script --nodes=1 --ntasks=2 job.sh
+    expect_end COMPLETED
+    [ "$(grep -v 'cairn: ' "$log" | xargs)" = "rule rank rank" ] || show=$log fail "$what: the log differs"
+    took "$what"
+}
+
 # Slurm signals the ranks too, whose failure must not become the step's result.
 is_requeued_natively() {
     begin_case "a native step of $1 is requeued"
@@ -117,5 +128,6 @@ is_requeued_natively() {
 beside begins_again
 beside never_fits
 beside runs_natively
+beside launches_below_srun
 beside is_requeued_natively "mpirun --host" COMPLETED "step begins step ends status 0"
 beside is_requeued_natively "srun -w" FAILED "step begins"

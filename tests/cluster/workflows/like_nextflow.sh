@@ -1,8 +1,9 @@
 #!/usr/bin/env bash
 # An imitation of Nextflow's Slurm executor, for a process with `scratch true`. Like the original,
 # its job forbids a requeue, ends the task at a signal, copies the output through named pipes in
-# /dev/shm, and writes its status to a file. Unlike the original, which allows for some minutes,
-# this fails as soon as the job's first id is inactive and that file is missing.
+# /dev/shm, and writes its status to a file. A task that has begun must not be pending again. Unlike
+# the original, which allows for some minutes, this fails as soon as the job's first id is inactive
+# and that file is missing.
 set -eu
 mkdir -p work/ab/cdef && cd work/ab/cdef
 echo './count.sh' >.command.sh
@@ -35,8 +36,10 @@ reply=$(sbatch .command.run 2>&1)
 id=${BASH_REMATCH[1]}
 until [ -s .exitcode ]; do
     sleep 1
+    active='R|CG|S|ST'
+    [ -e .command.begin ] || active+='|PD|CF'
     queue=$(squeue --noheader -o '%i %t' -t all -u "$USER") || continue
-    grep -Eqx "$id (PD|R|CF|CG|S|ST)" <<<"$queue" || [ -s .exitcode ] || { echo "job $id is over: $queue" && exit 1; }
+    grep -Eqx "$id ($active)" <<<"$queue" || [ -s .exitcode ] || { echo "job $id is over: $queue" && exit 1; }
 done
 cp .command.out "$CASE/result"
 exit "$(cat .exitcode)"
