@@ -28,6 +28,11 @@ endforeach()
 
 cairn_site_program(vm_switch vm/switch.c)
 
+pkg_check_modules(CAIRN_FUSE QUIET IMPORTED_TARGET fuse3)
+if(CAIRN_FUSE_FOUND)
+  cairn_site_program(mock_beegfs fuse/beegfs.c PkgConfig::CAIRN_FUSE)
+endif()
+
 # mpi_io_common.sh builds these for each MPI. The target only gives the linter their commands.
 add_library(mpi_io_sources OBJECT EXCLUDE_FROM_ALL mpi_io/main.c mpi_io/hdf5.c mpi_io/pnetcdf.c)
 target_link_libraries(mpi_io_sources PRIVATE cairn_flags cairn_hdf5_headers MPI::MPI_C)

@@ -2,7 +2,7 @@
 # Rollbacks on a file system whose clients each have a cache: a killed rank, a spare, swapped hosts
 # and a crashed host. The results must be those of an undisturbed run.
 #
-#   clients.sh [glusterfs|moosefs|sshfs [MODE:FAULT,FAULT...]...]     SEED=n chooses the workload
+#   clients.sh [glusterfs|moosefs|sshfs|beegfs [MODE:FAULT,FAULT...]...]     SEED=n chooses the workload
 #
 # Kills and spares must be the last faults: such a launch would recover from a later one too.
 #
@@ -10,6 +10,7 @@
 # long: glusterfs
 # long: moosefs
 # long: sshfs
+# long: beegfs
 # covers: src/transparent/journal src/transparent/view src/foundation/os/host tests/sites/churn.c
 # shellcheck source=clients_common.sh
 . "$(dirname "$0")/clients_common.sh"

@@ -3,7 +3,7 @@
 # of their own. A third host runs the servers. A host is a set of namespaces with its own boot id.
 # They have only a private network, and end with the test.
 #
-#   start_hosts glusterfs|moosefs|sshfs
+#   start_hosts glusterfs|moosefs|sshfs|beegfs     the last is the mock fuse/beegfs.c
 #   on HOST COMMAND...    runs it there, in $cwd
 #   "${via[@]}"           after `reach HOST`: the same as a prefix, for `run` and `begin`
 #   crash HOST            its client loses what it had cached
@@ -71,6 +71,14 @@ mount_sshfs() {
     on "$1" sshfs "server:$room/store" "$mnt" -o "ssh_command=$room/sftp"
 }
 
+serve_beegfs() {
+    : >"$room/store.refused"
+}
+
+mount_beegfs() {
+    on "$1" "$tools/mock_beegfs" "$room/store" "$mnt"
+}
+
 connect() {
     local host=$1 number=${host_number[$1]} port=port$((++ports))
     if [ "$host" = server ]; then
@@ -131,6 +139,7 @@ start_hosts() {
     glusterfs) needs_commands ip glusterd glusterfs ;;
     moosefs) needs_commands ip mfsmaster mfschunkserver mfsmount ;;
     sshfs) needs_commands ip sshfs /usr/lib/openssh/sftp-server ;;
+    beegfs) needs_commands ip "$tools/mock_beegfs" ;;
     esac
     [ -c /dev/fuse ] || skip "this machine has no /dev/fuse"
     unshare --net --pid --fork true 2>/dev/null || skip "no namespaces can be made here"

@@ -3,6 +3,7 @@
 #include "protocols/paxos/log/log.h"
 #include "support/unit.h"
 
+#include <fcntl.h>
 #include <pthread.h>
 #include <sched.h>
 #include <stdlib.h>
@@ -272,5 +273,26 @@ static void disk_log_and_thread(void)
     remove_all(&disk);
 }
 
+/* BeeGFS lets neither of these files pass through the lock's stage (tests/sites/beegfs.sh). */
+static void disk_with_reader(void)
+{
+    cairn_disk disk;
+    char path[200];
+    char byte = 0;
+
+    open_disk(&disk);
+    CU_ASSERT(disk.create(disk.context, "a", 4096, NULL) == CAIRN_OK);
+    CU_ASSERT(disk.persist(disk.context, "a", 0, "x", 1, NULL) == CAIRN_OK);
+    (void)snprintf(path, sizeof path, "%s/a", inner);
+    const int reader = open(path, O_RDONLY | O_CLOEXEC);
+
+    CU_ASSERT(reader >= 0 && disk.rename(disk.context, "a", "b", NULL) == CAIRN_OK);
+    CU_ASSERT(disk.read(disk.context, "b", 0, &byte, 1, NULL) == CAIRN_OK && byte == 'x');
+    CU_ASSERT(disk.remove(disk.context, "b", NULL) == CAIRN_OK);
+    CU_ASSERT(disk.read(disk.context, "b", 0, &byte, 1, NULL) != CAIRN_OK);
+    (void)close(reader);
+    remove_all(&disk);
+}
+
 UNIT_MAIN("paxos_disk", {"contract", disk_contract}, {"persist", disk_persist}, {"names", disk_names},
-          {"log and thread", disk_log_and_thread})
+          {"a reader", disk_with_reader}, {"log and thread", disk_log_and_thread})

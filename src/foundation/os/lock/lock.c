@@ -94,7 +94,16 @@ static cairn_status bar_old_releases(cairn_lock *lock, const cairn_lock_survey *
     return CAIRN_OK;
 }
 
-/* Leaves the flock of a dead host with the old file. */
+static bool open_with_flock(cairn_lock *lock, const char *path)
+{
+    cairn_close(&lock->file);
+    lock->file = open(path, O_RDWR | O_CREAT | O_CLOEXEC, CAIRN_FILE_MODE);
+    lock->has_flock = lock->file >= 0 && cairn_flock(lock->file, LOCK_EX | LOCK_NB);
+    return lock->file >= 0;
+}
+
+/* Leaves the flock of a dead host with the old file. The new file arrives with its flock, except on
+ * BeeGFS, which moves no open file to another directory. There, all releases heed the lease. */
 static cairn_status replace_file(cairn_lock *lock, cairn_error *error)
 {
     char temporary[CAIRN_PATH_BYTES];
@@ -103,12 +112,13 @@ static cairn_status replace_file(cairn_lock *lock, cairn_error *error)
     if (status != CAIRN_OK) {
         return status;
     }
-    cairn_close(&lock->file);
-    lock->file = open(temporary, O_RDWR | O_CREAT | O_CLOEXEC, CAIRN_FILE_MODE);
-    lock->has_flock = lock->file >= 0 && cairn_flock(lock->file, LOCK_EX | LOCK_NB);
-    return lock->file >= 0 && rename(temporary, lock->path) == 0
-               ? CAIRN_OK
-               : cairn_fail_errno(error, errno, lock->path, "replace");
+    bool is_replaced = open_with_flock(lock, temporary) && rename(temporary, lock->path) == 0;
+
+    if (!is_replaced && (errno == EBUSY || errno == EXDEV)) {
+        cairn_close(&lock->file);
+        is_replaced = rename(temporary, lock->path) == 0 && open_with_flock(lock, lock->path);
+    }
+    return is_replaced ? CAIRN_OK : cairn_fail_errno(error, errno, lock->path, "replace");
 }
 
 /* Closing a duplicate shows the text to other hosts, and keeps the flock. */

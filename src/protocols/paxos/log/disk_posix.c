@@ -3,7 +3,8 @@
  *
  * A process that was taken for dead must change nothing, and report nothing as durable. So a taker
  * replaces the files with copies, every change of a name passes through the lock's stage, and the
- * lock is verified after each open and each sync.
+ * lock is verified after each open and each sync. BeeGFS moves no open file to another directory,
+ * so a file is closed before its name changes, and opened again when it is needed.
  *
  * What is persisted goes past the page cache (O_DIRECT), from an aligned buffer, where the file
  * system allows it. Writing a page back takes as long as a third of a put. One system call writes
@@ -108,15 +109,16 @@ static void close_kept(const kept *file)
     }
 }
 
-/* With the mutex held. */
 static void forget(posix_disk *disk, const char *name)
 {
+    (void)pthread_mutex_lock(&disk->mutex);
     kept *file = find(disk, name);
 
     if (file != NULL) {
         close_kept(file);
         *file = disk->files[--disk->count];
     }
+    (void)pthread_mutex_unlock(&disk->mutex);
 }
 
 static cairn_status conclude(const posix_disk *disk, cairn_status status, cairn_error *error)
@@ -256,20 +258,17 @@ static cairn_status posix_create(void *context, const char *name, uint64_t bytes
     if (status == CAIRN_OK && fsync(fd) != 0) {
         status = cairn_fail_errno(error, errno, path, "sync");
     }
+    if (close(fd) != 0 && status == CAIRN_OK) {
+        status = cairn_fail_errno(error, errno, path, "close");
+    }
     if (status == CAIRN_OK && rename(making, path) != 0) {
         status = cairn_fail_errno(error, errno, path, "rename into place");
     }
     if (status != CAIRN_OK) {
-        (void)close(fd);
         (void)unlink(making);
         return conclude(disk, status, error);
     }
-    (void)pthread_mutex_lock(&disk->mutex);
     forget(disk, name);
-    if (!keep(disk, name, fd)) {
-        (void)close(fd); /* opened again when it is needed */
-    }
-    (void)pthread_mutex_unlock(&disk->mutex);
     return cairn_sync_directory(disk->folder, error);
 }
 
@@ -384,6 +383,27 @@ static cairn_status posix_persist(void *context, const char *name, uint64_t offs
     return status == CAIRN_OK ? sync_file(context, fd, path, error) : conclude(context, status, error);
 }
 
+/* Moves a file into the lock's stage, and gives its path there. On BeeGFS, a reader or a lost host
+ * may have the file open. It then stays where it is, and the lock has only been verified. */
+static cairn_status stage_file(posix_disk *disk, const char *name, const char *path,
+                               char staged[static CAIRN_PATH_BYTES], const char *purpose, cairn_error *error)
+{
+    const cairn_status status = cairn_lock_stage(disk->lock, name, staged, error);
+
+    if (status != CAIRN_OK) {
+        return status;
+    }
+    forget(disk, name);
+    if (rename(path, staged) == 0) {
+        return CAIRN_OK;
+    }
+    const int failure = errno;
+    const bool is_open = failure == EBUSY || failure == EXDEV; /* the latter with sysRenameEbusyAsXdev */
+
+    (void)cairn_path_format(staged, NULL, "%s", path);
+    return conclude(disk, is_open ? CAIRN_OK : cairn_fail_errno(error, failure, path, purpose), error);
+}
+
 static cairn_status posix_rename(void *context, const char *from, const char *to, cairn_error *error)
 {
     posix_disk *disk = context;
@@ -391,29 +411,18 @@ static cairn_status posix_rename(void *context, const char *from, const char *to
     char new[CAIRN_PATH_BYTES];
     char staged[CAIRN_PATH_BYTES];
     cairn_status status = path_of(disk, old, from, error);
-    kept *file;
 
-    if (status == CAIRN_OK) {
-        status = path_of(disk, new, to, error);
-    }
-    status = status == CAIRN_OK ? cairn_lock_stage(disk->lock, from, staged, error) : status;
+    status = status == CAIRN_OK ? path_of(disk, new, to, error) : status;
+    status = status == CAIRN_OK ? stage_file(disk, from, old, staged, "rename", error) : status;
     if (status != CAIRN_OK) {
         return status;
     }
-    if (rename(old, staged) != 0 || rename(staged, new) != 0) {
+    if (rename(staged, new) != 0) {
         status = cairn_fail_errno(error, errno, old, "rename");
         (void)rename(staged, old);
         return conclude(disk, status, error);
     }
-    (void)pthread_mutex_lock(&disk->mutex);
-    if (strcmp(from, to) != 0) {
-        forget(disk, to);
-    }
-    file = find(disk, from);
-    if (file != NULL) {
-        (void)snprintf(file->name, NAME_BYTES, "%s", to);
-    }
-    (void)pthread_mutex_unlock(&disk->mutex);
+    forget(disk, to);
     return cairn_sync_directory(disk->folder, error);
 }
 
@@ -424,14 +433,11 @@ static cairn_status posix_remove(void *context, const char *name, cairn_error *e
     char staged[CAIRN_PATH_BYTES];
     cairn_status status = path_of(disk, path, name, error);
 
-    status = status == CAIRN_OK ? cairn_lock_stage(disk->lock, name, staged, error) : status;
+    status = status == CAIRN_OK ? stage_file(disk, name, path, staged, "remove", error) : status;
     if (status != CAIRN_OK) {
         return status;
     }
-    (void)pthread_mutex_lock(&disk->mutex);
-    forget(disk, name);
-    (void)pthread_mutex_unlock(&disk->mutex);
-    if (rename(path, staged) != 0 || unlink(staged) != 0) {
+    if (unlink(staged) != 0) {
         return conclude(disk, cairn_fail_errno(error, errno, path, "remove"), error);
     }
     return cairn_sync_directory(disk->folder, error);

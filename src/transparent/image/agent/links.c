@@ -32,8 +32,8 @@ static uint64_t keeps(long journal, const char *directory, uint64_t inode)
     return CAIRN_SYSTEM_CALL(SYS_faccessat, journal, path, F_OK) == 0;
 }
 
-static uint64_t count_in(long base, const char *directory, uint64_t inode,
-                         uint64_t (*count_of)(long, const char *, uint64_t))
+uint64_t cairn_agent_count_in(long base, const char *directory, uint64_t inode,
+                              uint64_t (*count_of)(long, const char *, uint64_t))
 {
     const long journal = CAIRN_SYSTEM_CALL(SYS_openat, base, directory, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
     _Alignas(struct dirent64) char entries[1024] = {0};
@@ -59,7 +59,7 @@ static uint64_t count_kept_by_run(long transparent, const char *run, uint64_t in
     char path[NAME_MAX + sizeof "/journal"];
 
     (void)stpcpy(stpcpy(path, run), "/journal");
-    return run[0] != '.' ? count_in(transparent, path, inode, keeps) : 0;
+    return run[0] != '.' ? cairn_agent_count_in(transparent, path, inode, keeps) : 0;
 }
 
 /* Each step that may have a journal has a directory among the claims (journal/claims/board.c). */
@@ -73,7 +73,7 @@ static uint64_t count_kept_by_step(long claims, const char *name, uint64_t inode
     const char *const number = name + strlen(PART);
 
     (void)stpcpy(stpcpy(path + strlen(path) - strnlen(number, STEP_DIGITS), number), "/transparent");
-    return count_in(claims, path, inode, count_kept_by_run);
+    return cairn_agent_count_in(claims, path, inode, count_kept_by_run);
 }
 
 /* This and the next function are not inlined, so that most calls of stat need little stack. */
@@ -82,11 +82,11 @@ __attribute__((noinline)) static uint64_t count_kept(uint64_t inode)
     char path[PATH_MAX];
 
     if (!cairn_run_dir_path(path)) {
-        return count_in(AT_FDCWD, cairn_self.control->kept_links.directory, inode, keeps);
+        return cairn_agent_count_in(AT_FDCWD, cairn_self.control->kept_links.directory, inode, keeps);
     }
     const long dir = CAIRN_SYSTEM_CALL(SYS_openat, AT_FDCWD, path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-    const uint64_t count = count_in(dir, "transparent", inode, count_kept_by_run) +
-                           count_in(dir, "steps/claims", inode, count_kept_by_step);
+    const uint64_t count = cairn_agent_count_in(dir, "transparent", inode, count_kept_by_run) +
+                           cairn_agent_count_in(dir, "steps/claims", inode, count_kept_by_step);
 
     (void)CAIRN_SYSTEM_CALL(SYS_close, dir);
     return count;

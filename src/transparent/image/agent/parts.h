@@ -6,7 +6,7 @@
  *     handlers.c   the program's handlers; filter   peers.c     the id of a socket's peer
  *     guest.c      the table of a guest             dlopen.c    $ORIGIN
  *     listings.c   entries of directories           library.c   examines the C library
- *     addresses.c  those of earlier hosts
+ *     addresses.c  those of earlier hosts           moves.c     renames of files that Cairn has open
  *
  * Time, and calls that a cut interrupts:
  *
@@ -283,6 +283,11 @@ void cairn_grants_drop(void);
 int cairn_socket_number(int fd, int level, int name);
 /* addresses.c: corrects the address of a bind or connect that the thread is about to make. */
 void cairn_addresses_restore_thread(void);
+
+/* links.c: sums `count_of` over the entries of a directory, which it gets with the directory's
+ * descriptor. Async-signal-safe. */
+uint64_t cairn_agent_count_in(long base, const char *directory, uint64_t inode,
+                              uint64_t (*count_of)(long, const char *, uint64_t));
 
 /* lend.c: serves the request in the control block. */
 void cairn_lend(const cairn_tree_control *control);

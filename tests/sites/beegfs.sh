@@ -1,0 +1,68 @@
+#!/usr/bin/env bash
+# The rules of BeeGFS, in the mock fuse/beegfs.c. A job moves files that are open elsewhere, and then
+# loses its host and is resumed on another.
+# timeout: 300
+# covers: src/transparent/image/agent/moves.c src/protocols/paxos/log src/foundation/os/lock
+# covers: tests/sites/fuse
+# shellcheck source=clients_common.sh
+. "$(dirname "$0")/clients_common.sh"
+
+cat >"$room/job" <<'JOB'
+gate() {
+    [ ! -e "$gates/$1" ] || echo "gate $1" >&2
+    while [ -e "$gates/$1" ]; do sleep 0.05; done
+}
+gates=$1
+mv near far done/ || exit 1
+! mv own done/ 2>/dev/null <own || exit 2
+gate 1
+mv own done/
+echo line >>lines
+gate 2
+JOB
+start_hosts beegfs
+cwd=$mnt
+store=$room/store
+job=("$cairn" run -n 1 --dir D --interval off --restarts 0 --transparent -- sh "$room/job" "$room")
+
+is_at_gate_or_dead() {
+    grep -q "^gate $1" "$err" || is_dead "$pid"
+}
+
+await_gate() {
+    until_true 60 is_at_gate_or_dead "$1"
+    grep -q "^gate $1" "$err" || give_up "no gate $1"
+}
+
+# hold HOST FILE: a process with a companion's name has the file open until a move of it is refused.
+hold() {
+    on "$1" "$room/cairn-companion" -c "exec 3<$2; : >$room/$2
+        until grep -qx $2 $store.refused; do sleep 0.05; done 3<&-" &
+    until_true 20 test -e "$room/$2" || give_up "$2 is not opened"
+}
+
+reach a
+run "${via[@]}" env TMPDIR="$mnt" "$build/bin/unit_paxos_disk"
+show=$out expect_code 0 "the files of a consensus log"
+
+ln -s /bin/bash "$room/cairn-companion"
+mkdir "$store/done"
+touch "$store"/{near,far,own} "$room"/{1,2}
+hold a near
+hold b far
+begin "${via[@]}" "${job[@]}"
+await_gate 1
+what="a move of a file that the job itself has open"
+expect_count "$store.refused" '^own$' 1
+
+on a timeout "$patience" "$cairn" snapshot D >/dev/null || give_up "no snapshot"
+rm "$room/1"
+await_gate 2
+crash a
+finish
+rm "$room/2"
+reach b
+run "${via[@]}" "${job[@]}"
+expect_code 0 "the resume on another host"
+[ "$(cd "$store" && echo done/* "$(<lines)")" = 'done/far done/near done/own line' ] || fail "the files differ"
+report
