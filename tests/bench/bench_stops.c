@@ -31,7 +31,7 @@ static bool resume_all(jn_channel *channel)
         if (call.number == SYS_openat && (call.arguments[2] & O_EXCL) != 0 && write(log, record, sizeof record) < 0) {
             return false;
         }
-        jn_channel_resume(channel, &call);
+        (void)jn_channel_resume(channel, &call);
     }
     return true;
 }

@@ -292,7 +292,7 @@ static jn_running *find_write(cairn_journal *journal, const jn_call *call)
     const bool asks = call->arguments[0] >> 32U == CAIRN_MARK_ASK &&
                       (call->number == SYS_write || call->number == SYS_writev || call->number == SYS_pwrite64);
 
-    return asks && last != NULL && last->thread == call->thread ? last : NULL;
+    return asks && last != NULL && last->thread == call->thread && !last->is_cancelled ? last : NULL;
 }
 
 static void publish(cairn_grant *grant, const jn_writer *writer, const jn_known *file, const jn_terms *terms)
@@ -346,7 +346,8 @@ bool jn_open_grant(cairn_journal *journal, const jn_call *call)
     }
     const unsigned index = choose(journal, file);
 
-    if (index == CAIRN_GRANTS || !is_free(grants, index) || journal->writer->failure != 0) {
+    if (index == CAIRN_GRANTS || !is_free(grants, index) || journal->writer->failure != 0 ||
+        !jn_channel_is_waiting(&journal->channel, call)) {
         return false;
     }
     if (table->files[index].inode != file->inode || table->files[index].device != file->device) {

@@ -86,6 +86,7 @@ static void retire_segment(cairn_journal *journal)
 
     jn_end_grants(journal);
     jn_writer_gather(journal->writer, true);
+    jn_give_up_restarts(journal);
     jn_finish_calls(journal, true);
     jn_settle(recorder, true);
     jn_writer_gather(journal->writer, false);
@@ -238,6 +239,7 @@ void cairn_journal_close(cairn_journal *journal)
     free(journal->temporary.hosts);
     free(journal->space.earlier);
     free(journal->held);
+    free(journal->restarts.items);
     free(journal->mapped);
     free(journal->deleted);
     free(journal->running);
@@ -440,6 +442,7 @@ cairn_status cairn_journal_cut(cairn_journal *journal, uint64_t attempt, cairn_j
 {
     cairn_journal_release(journal);
     (void)pthread_mutex_lock(&journal->lock);
+    jn_give_up_restarts(journal);
     jn_finish_turns(journal, true); /* other ranks may need them to reach their own cut */
     const cairn_status status = cut(journal, attempt, error);
     if (status == CAIRN_OK) {

@@ -76,6 +76,9 @@ static bool finish(cairn_journal *journal, size_t index, bool has_returned)
     jn_outcome outcome = JN_UNKNOWN;
     jn_counters now;
 
+    if (call.is_cancelled) {
+        return false;
+    }
     if (call.is_counted && jn_read_counters(&journal->caller, call.thread, &now)) {
         journal->waiting = has_returned ? call.thread : journal->waiting;
         journal->counters = has_returned ? now : journal->counters;
@@ -123,4 +126,48 @@ void jn_finish_calls(cairn_journal *journal, bool all)
     for (size_t i = 0; i < journal->running_count;) {
         i += !finish(journal, i, all);
     }
+}
+
+void jn_cancel_call(cairn_journal *journal, pid_t thread)
+{
+    for (size_t i = 0; i < journal->running_count; i++) {
+        journal->running[i].is_cancelled |= journal->running[i].thread == thread;
+    }
+    jn_cancel_turn(journal, thread);
+}
+
+/* The handler may have moved the position, and its writes have been counted. */
+bool jn_restart_call(cairn_journal *journal, pid_t thread)
+{
+    uint64_t position;
+    uint64_t flags;
+
+    for (size_t i = 0; i < journal->running_count; i++) {
+        jn_running *call = &journal->running[i];
+
+        if (call->thread != thread || !call->is_cancelled) {
+            continue;
+        }
+        if (call->fd >= 0 && (jn_read_position(&journal->caller, thread, call->fd, &position, &flags) != 0 ||
+                              position != call->position)) {
+            return false;
+        }
+        call->is_counted = call->is_counted && jn_read_counters(&journal->caller, thread, &call->before);
+        call->is_cancelled = false;
+    }
+    jn_end_cancellation(journal, thread, true);
+    return true;
+}
+
+void jn_drop_cancelled_call(cairn_journal *journal, pid_t thread)
+{
+    for (size_t i = journal->running_count; i-- > 0;) {
+        const jn_running call = journal->running[i];
+
+        if (call.thread == thread && call.is_cancelled) {
+            jn_finish(&journal->recorder, call.file, call.is_counted ? JN_FELL_SHORT : JN_UNKNOWN);
+            journal->running[i] = journal->running[--journal->running_count];
+        }
+    }
+    jn_end_cancellation(journal, thread, false);
 }

@@ -145,6 +145,7 @@ static void decode(cairn_journal *journal, const jn_call *call, jn_request *requ
 
     while (is_outdated && turns < DECODINGS_MAX && failures < DECODINGS_MAX) {
         *request = (jn_request){.journal = journal, .call = call};
+        jn_prepare_for_restart(journal, call);
         jn_decode(request);
         jn_disk_forget(&journal->disk);
         if (request->failure != 0) { /* a symbolic link may have taken the place of one */
@@ -167,8 +168,8 @@ static bool answer(cairn_journal *journal, const jn_call *call)
 
     jn_thread_has_returned(journal, call->thread);
     jn_end_arrival(journal, call->thread);
-    if (jn_answer_grants(journal, call) || jn_memory_answer(&journal->channel, call) ||
-        jn_forks_answer(&journal->channel, call) ||
+    if (jn_resume_restart(journal, call) || jn_answer_grants(journal, call) ||
+        jn_memory_answer(&journal->channel, call) || jn_forks_answer(&journal->channel, call) ||
         (journal->options.watches_itself && jn_actions_answer(&journal->channel, call))) {
         return true;
     }
@@ -191,8 +192,8 @@ static bool answer(cairn_journal *journal, const jn_call *call)
 
     if (found == ALLOW) {
         jn_use_turn(&request);
-        if (!jn_open_grant(journal, call)) {
-            jn_channel_resume(&journal->channel, call);
+        if (!jn_open_grant(journal, call) && !jn_channel_resume(&journal->channel, call)) {
+            jn_await_restart(journal, call);
         }
         return true;
     }
@@ -205,30 +206,33 @@ static bool answer(cairn_journal *journal, const jn_call *call)
     return true;
 }
 
-/* Before Linux 5.19 a signal ends the wait of a call, and its thread may then make another. */
-static void forget_held(cairn_journal *journal, pid_t thread)
+/* Before Linux 5.19 a signal ends the wait of a call, and its thread may then make another. Returns
+ * true if that is its restart, which keeps its place. */
+static bool replace_held(cairn_journal *journal, const jn_call *call)
 {
     size_t left = 0;
 
     for (size_t i = 0; i < journal->held_count; i++) {
-        if (journal->held[i].thread == thread) {
-            jn_end_turn(journal, thread);
+        if (jn_is_same_call(&journal->held[i], call)) { /* a thread has no other */
+            journal->held[i] = *call;
+            return true;
+        }
+        if (journal->held[i].thread == call->thread) {
+            jn_end_turn(journal, call->thread);
         } else {
             journal->held[left++] = journal->held[i];
         }
     }
     journal->held_count = left;
+    return false;
 }
 
 static void receive(cairn_journal *journal, int events)
 {
     jn_call call;
 
-    if (!jn_channel_receive(&journal->channel, events, &call)) {
-        return;
-    }
-    forget_held(journal, call.thread);
-    if (answer(journal, &call)) {
+    if (!jn_channel_receive(&journal->channel, events, &call) || replace_held(journal, &call) ||
+        answer(journal, &call)) {
         return;
     }
     jn_call *held = CAIRN_APPEND(journal->held, journal->held_count, journal->held_capacity);
@@ -309,10 +313,12 @@ static void greet(cairn_journal *journal)
     jn_channel_reply(&journal->channel, answer);
 }
 
-/* Waits without the lock, at most until `deadline` or until a turn is due. */
+/* Waits without the lock, at most until `deadline` or until a turn or a restart is due. */
 static int await_events(cairn_journal *journal, struct pollfd *events, size_t count, double deadline)
 {
-    const double due = jn_turns_due(journal);
+    const double turns = jn_turns_due(journal);
+    const double restarts = jn_restarts_due(journal);
+    const double due = turns < restarts ? turns : restarts;
     const double seconds = (due < deadline ? due : deadline) - cairn_monotonic();
 
     jn_writer_gather(journal->writer, false);
@@ -347,6 +353,7 @@ void *jn_serve(void *argument)
         if (ready < 0) { /* the worker becomes dormant */
             break;
         }
+        jn_review_restarts(journal, events[0].revents != 0);
         if (has_paused) {
             const bool is_writing = jn_close_idle_grants(journal);
 

@@ -9,6 +9,7 @@
  *   running.c   the changes of contents that have been resumed, until they have returned
  *   grants.c    lets the agents make writes that pass the filter
  *   sync.c      makes the changed files durable, under whatever name
+ *   restarts.c  keeps the answer to a cancelled call for its restart
  *   deleted.c   refuses a cut if a private copy cannot stand for a deleted file
  *   neighbours.c finds out what other jobs use
  *   hidden.c    knows the files that a rollback has left for them
@@ -55,6 +56,7 @@ typedef struct jn_running {
     uint64_t bytes;
     int fd;            /* whose position a counted call moves, or -1 */
     uint64_t position; /* before the call */
+    bool is_cancelled; /* it waits for its restart */
 } jn_running;
 
 /* A path of a node. */
@@ -106,6 +108,13 @@ typedef struct jn_grants {
     size_t arrival_count, arrival_capacity, arrivals_left; /* the last: by the last review */
     bool has_unlisted;
 } jn_grants;
+
+typedef struct jn_restarts {
+    struct jn_cancelled *items; /* a thread has at most one */
+    size_t count, capacity;
+    bool are_expected; /* a call has been cancelled before */
+    uint64_t files;    /* those that the call which is being decoded refers to */
+} jn_restarts;
 
 typedef struct jn_neighbours {
     char dir[CAIRN_PATH_BYTES];   /* DIR of the whole run, or "" */
@@ -179,6 +188,7 @@ struct cairn_journal {
     jn_running *running;
     size_t running_count, running_capacity;
     jn_grants grants;
+    jn_restarts restarts;
     cairn_journal_cost cost; /* since it was last reported */
     char *data;              /* JN_PAYLOAD_BYTES, for the digest of a write */
 };
@@ -227,6 +237,12 @@ bool jn_add_running(cairn_journal *journal, jn_running running);
 void jn_thread_has_returned(cairn_journal *journal, pid_t thread);
 /* Finishes the calls that are found to have returned, or all if the program is stopped or gone. */
 void jn_finish_calls(cairn_journal *journal, bool all);
+/* A signal has cancelled the thread's recorded call. It stays unfinished, whatever else the thread
+ * does, until one of the next two functions. */
+void jn_cancel_call(cairn_journal *journal, pid_t thread);
+/* The call is about to be resumed after all. Returns false if its record no longer fits. */
+bool jn_restart_call(cairn_journal *journal, pid_t thread);
+void jn_drop_cancelled_call(cairn_journal *journal, pid_t thread);
 
 /* grants.c: the caller holds `lock`. */
 /* Returns false if the call is no request for the table. */
@@ -253,6 +269,21 @@ void jn_list_unsynced(cairn_journal *journal);
 void jn_forget_unsynced(cairn_journal *journal);
 /* Describes a failed sync of a program's file. If data may be lost, it halts the journal. */
 cairn_status jn_fail_sync(cairn_journal *journal, int failure, const char *path, cairn_error *error);
+
+/* restarts.c: the caller holds `lock`. */
+bool jn_is_same_call(const jn_call *a, const jn_call *b);
+/* Precedes the decoding of a call. */
+void jn_prepare_for_restart(cairn_journal *journal, const jn_call *call);
+/* The call has been recorded, and no longer waits. */
+void jn_await_restart(cairn_journal *journal, const jn_call *call);
+/* Returns false if the call is no restart of such a one, and must be decoded. */
+bool jn_resume_restart(cairn_journal *journal, const jn_call *call);
+/* When the next review is due, by cairn_monotonic, or INFINITY. */
+double jn_restarts_due(const cairn_journal *journal);
+/* Gives up the calls whose restart has not come. */
+void jn_review_restarts(cairn_journal *journal, bool is_call_waiting);
+/* The program is stopped or gone. */
+void jn_give_up_restarts(cairn_journal *journal);
 
 /* neighbours.c */
 void jn_neighbours_open(cairn_journal *journal);

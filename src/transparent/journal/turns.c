@@ -32,9 +32,10 @@
 #define WARNED_NAME JN_CELLS_NAME "-warned"
 
 typedef enum turn_phase {
-    WAITING, /* for other turns */
-    GRANTED, /* the call is being recorded */
-    RESUMED  /* the kernel is making it */
+    WAITING,  /* for other turns */
+    GRANTED,  /* the call is being recorded */
+    RESUMED,  /* the kernel is making it */
+    CANCELLED /* it is recorded, and waits for its restart */
 } turn_phase;
 
 /* A name on which the call is to have an effect. */
@@ -69,7 +70,7 @@ typedef struct jn_turn {
 static jn_turn *find(const cairn_journal *journal, pid_t thread)
 {
     for (size_t i = 0; i < journal->turns.count; i++) {
-        if (journal->turns.items[i].thread == thread) {
+        if (journal->turns.items[i].thread == thread && journal->turns.items[i].phase != CANCELLED) {
             return &journal->turns.items[i];
         }
     }
@@ -356,6 +357,32 @@ void jn_end_turn(cairn_journal *journal, pid_t thread)
     }
 }
 
+void jn_cancel_turn(cairn_journal *journal, pid_t thread)
+{
+    jn_turn *turn = find(journal, thread);
+
+    if (turn != NULL) {
+        turn->phase = CANCELLED;
+        turn->due = (double)INFINITY;
+    }
+}
+
+void jn_end_cancellation(cairn_journal *journal, pid_t thread, bool is_restarted)
+{
+    for (size_t i = journal->turns.count; i-- > 0;) {
+        jn_turn *turn = &journal->turns.items[i];
+
+        if (turn->thread == thread && turn->phase == CANCELLED) {
+            turn->phase = RESUMED;
+            turn->since = cairn_monotonic();
+            plan_look(turn);
+            if (!is_restarted) {
+                end(journal, turn);
+            }
+        }
+    }
+}
+
 void jn_finish_turns(cairn_journal *journal, bool all)
 {
     for (size_t i = journal->turns.count; i-- > 0;) {
@@ -406,7 +433,7 @@ static bool queue_up(cairn_journal *journal, const jn_turn *turn)
 
     for (jn_turn *earlier = journal->turns.items; earlier < turn; earlier++) {
         if (jn_needs_conflict(&earlier->needs, &turn->needs)) {
-            earlier->due = earlier->is_wanted ? earlier->due : 0;
+            earlier->due = earlier->is_wanted || earlier->phase == CANCELLED ? earlier->due : 0;
             earlier->is_wanted = true;
             is_behind = true;
         }

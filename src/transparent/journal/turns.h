@@ -11,7 +11,7 @@
 struct jn_request;
 
 typedef struct jn_turns {
-    struct jn_turn *items; /* in the order of their arrival; a thread has at most one */
+    struct jn_turn *items; /* in the order of their arrival; a thread has one, beside a cancelled one */
     size_t count, capacity;
     enum { JN_LOCKS_UNTRIED, JN_LOCKS_WORK, JN_LOCKS_FAIL } locks;
     uint64_t remote_device; /* of the last file on a network file system */
@@ -45,6 +45,10 @@ void jn_expect_creation(const struct jn_request *request, const jn_creation *cre
 void jn_use_turn(const struct jn_request *request);
 /* The thread's call has returned, or will not be made now. */
 void jn_end_turn(cairn_journal *journal, pid_t thread);
+/* A signal has cancelled the call that was to be resumed. It keeps its turn until jn_end_cancellation,
+ * and the thread's other calls take their own. */
+void jn_cancel_turn(cairn_journal *journal, pid_t thread);
+void jn_end_cancellation(cairn_journal *journal, pid_t thread, bool is_restarted);
 /* Ends the turns whose result can be seen, or all resumed ones if the program is stopped or gone. */
 void jn_finish_turns(cairn_journal *journal, bool all);
 /* The same for those that are due for a look. */

@@ -90,6 +90,8 @@ void jn_channel_close(jn_channel *channel)
     free(channel->lent);
     channel->lent = NULL;
     channel->lent_capacity = 0;
+    free(channel->peeks.items);
+    channel->peeks = (jn_peeks){0};
 }
 
 static int greet(int socket, step which, int error, int fd)
@@ -267,14 +269,13 @@ bool jn_channel_is_waiting(const jn_channel *channel, const jn_call *call)
                                   : channel->tracer >= 0;
 }
 
-/* It fails only if the thread no longer waits. */
-void jn_channel_resume(const jn_channel *channel, const jn_call *call)
+bool jn_channel_resume(const jn_channel *channel, const jn_call *call)
 {
     if (channel->listener >= 0) {
-        (void)ioctl(channel->listener, NOTIF_SEND, &(response){.id = call->id, .flags = CONTINUE});
-    } else {
-        (void)send(channel->tracer, &(jn_call){.thread = call->thread, .flags = JN_RESUME}, sizeof *call, MSG_NOSIGNAL);
+        return ioctl(channel->listener, NOTIF_SEND, &(response){.id = call->id, .flags = CONTINUE}) == 0;
     }
+    return send(channel->tracer, &(jn_call){.thread = call->thread, .flags = JN_RESUME}, sizeof *call, MSG_NOSIGNAL) >
+           0;
 }
 
 static uint64_t read_field(const char *status, const char *label)

@@ -12,6 +12,13 @@ typedef struct jn_lent_memory {
     int fd;
 } jn_lent_memory;
 
+/* What has been read of a caller's memory. */
+typedef struct jn_peeks {
+    struct jn_peeked *items;
+    size_t count, capacity;
+    bool is_complete; /* otherwise no more reads are added */
+} jn_peeks;
+
 typedef struct jn_channel {
     const char *tools;
     int greeting[2]; /* a socket: the journal's end, and that of the process which attaches */
@@ -30,6 +37,7 @@ typedef struct jn_channel {
     int lending; /* a socket, once a process could not be read */
     jn_lent_memory *lent;
     size_t lent_count, lent_capacity;
+    jn_peeks peeks;
     bool was_denied;      /* a read, during the present call */
     cairn_error obstacle; /* why no further change of a file may be made on this host */
 } jn_channel;
@@ -50,7 +58,8 @@ int jn_channel_descriptor(const jn_channel *channel);
 bool jn_channel_receive(jn_channel *channel, int events, jn_call *call);
 /* False if the call was interrupted, or its thread is gone. */
 bool jn_channel_is_waiting(const jn_channel *channel, const jn_call *call);
-void jn_channel_resume(const jn_channel *channel, const jn_call *call);
+/* False if the call no longer waits. */
+bool jn_channel_resume(const jn_channel *channel, const jn_call *call);
 /* A call that waits keeps its thread from taking signals, and so from being saved. If one is
  * pending, this makes the thread take it and repeat the call, and returns true. */
 bool jn_channel_interrupt(const jn_channel *channel, const jn_call *call);

@@ -40,6 +40,6 @@ bool jn_forks_answer(jn_channel *channel, const jn_call *call)
             jn_channel_follow_fork(channel, call->thread);
         }
     }
-    jn_channel_resume(channel, call);
+    (void)jn_channel_resume(channel, call);
     return true;
 }

@@ -2,6 +2,7 @@
 
 #include "foundation/arch/core.h"
 #include "foundation/base/array.h"
+#include "foundation/base/checksum.h"
 #include "foundation/os/file.h"
 #include "foundation/os/host/peek.h"
 #include "transparent/image/introduce.h"
@@ -140,7 +141,7 @@ static int borrow_from_tracer(jn_channel *channel, pid_t thread)
     return fd;
 }
 
-int jn_peek(jn_channel *channel, pid_t thread, uint64_t address, void *data, size_t bytes)
+static int read_memory(jn_channel *channel, pid_t thread, uint64_t address, void *data, size_t bytes)
 {
     jn_memory_receive(channel);
     for (size_t i; (i = find_lent(channel, thread)) < channel->lent_count; forget(channel, i)) {
@@ -162,13 +163,13 @@ int jn_peek(jn_channel *channel, pid_t thread, uint64_t address, void *data, siz
     return failure;
 }
 
-int jn_peek_string(jn_channel *channel, pid_t thread, uint64_t address, char text[static CAIRN_PATH_BYTES])
+static int read_string(jn_channel *channel, pid_t thread, uint64_t address, char text[static CAIRN_PATH_BYTES])
 {
     for (size_t done = 0; done < CAIRN_PATH_BYTES;) {
         const size_t in_page = CAIRN_PAGE_BYTES - ((address + done) % CAIRN_PAGE_BYTES);
         const size_t wanted = done == 0 ? 256 : CAIRN_PATH_BYTES - done; /* most paths are short */
         const size_t bytes = in_page < wanted ? in_page : wanted;
-        const int failure = jn_peek(channel, thread, address + done, text + done, bytes);
+        const int failure = read_memory(channel, thread, address + done, text + done, bytes);
 
         if (failure != 0 || memchr(text + done, '\0', bytes) != NULL) {
             return failure;
@@ -176,4 +177,50 @@ int jn_peek_string(jn_channel *channel, pid_t thread, uint64_t address, char tex
         done += bytes;
     }
     return EFAULT; /* too long, for the kernel too */
+}
+
+/* ---------------------------------------------------------------- what has been read */
+
+typedef struct jn_peeked {
+    uint64_t address, bytes, digest;
+} jn_peeked;
+
+/* Returns `failure`, which is that of the read. */
+static int add_peek(jn_peeks *peeks, uint64_t address, const void *data, size_t bytes, int failure)
+{
+    jn_peeked *added =
+        peeks->is_complete && failure == 0 ? CAIRN_APPEND(peeks->items, peeks->count, peeks->capacity) : NULL;
+
+    peeks->is_complete = added != NULL;
+    if (added != NULL) {
+        *added = (jn_peeked){address, bytes, cairn_digest_of(data, bytes).low};
+    }
+    return failure;
+}
+
+int jn_peek(jn_channel *channel, pid_t thread, uint64_t address, void *data, size_t bytes)
+{
+    return add_peek(&channel->peeks, address, data, bytes, read_memory(channel, thread, address, data, bytes));
+}
+
+int jn_peek_string(jn_channel *channel, pid_t thread, uint64_t address, char text[static CAIRN_PATH_BYTES])
+{
+    const int failure = read_string(channel, thread, address, text);
+
+    return add_peek(&channel->peeks, address, text, failure == 0 ? strlen(text) + 1 : 0, failure);
+}
+
+bool jn_peeks_hold(jn_channel *channel, pid_t thread, const jn_peeks *peeks)
+{
+    bool holds = true;
+
+    for (size_t i = 0; holds && i < peeks->count; i++) {
+        const jn_peeked *peeked = &peeks->items[i];
+        void *data = malloc(peeked->bytes + 1);
+
+        holds = data != NULL && read_memory(channel, thread, peeked->address, data, peeked->bytes) == 0 &&
+                cairn_digest_of(data, peeked->bytes).low == peeked->digest;
+        free(data);
+    }
+    return holds;
 }

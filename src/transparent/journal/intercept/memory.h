@@ -7,9 +7,11 @@
 #include "foundation/base/limits.h"
 #include "transparent/journal/intercept/channel.h"
 
-/* These return 0 or an errno. With EPERM they set channel->was_denied. */
+/* These return 0 or an errno. With EPERM they set channel->was_denied. They add to channel->peeks. */
 int jn_peek(jn_channel *channel, pid_t thread, uint64_t address, void *data, size_t bytes);
 int jn_peek_string(jn_channel *channel, pid_t thread, uint64_t address, char text[static CAIRN_PATH_BYTES]);
+/* Whether the thread's memory still holds what was read. */
+bool jn_peeks_hold(jn_channel *channel, pid_t thread, const jn_peeks *peeks);
 
 /* Returns false if the call is no introduction. */
 bool jn_memory_answer(jn_channel *channel, const jn_call *call);
