@@ -306,7 +306,9 @@ static void note_change(jn_request *request, jn_target *target, jn_entry change,
     running.is_counted = is_counted && (journal->waiting == call->thread ||
                                         jn_read_counters(&journal->caller, call->thread, &running.before));
     if (request->failure == 0) {
-        request->failure = jn_note_change(&journal->recorder, target, change, &running.file);
+        request->failure = (change.flags & JN_MAPPED) != 0
+                               ? jn_note_mapping(journal, target, change, true, &running.file)
+                               : jn_note_change(&journal->recorder, target, change, &running.file);
     }
     if (request->failure == 0 &&
         (!jn_add_running(journal, running) ||

@@ -221,6 +221,7 @@ void cairn_journal_close(cairn_journal *journal)
     jn_free_named(&journal->read_files);
     jn_free_named(&journal->directories);
     jn_free_named(&journal->long_paths);
+    jn_mappers_close(&journal->mappers);
     jn_ahead_free(&journal->ahead);
     jn_neighbours_close(&journal->neighbours);
     jn_sharing_close(journal);

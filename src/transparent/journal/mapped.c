@@ -249,7 +249,7 @@ bool cairn_journal_has_mapped(cairn_journal *journal)
 }
 
 /* Another rank may have renamed the file since the cut. If it has removed it, it has saved it. */
-static int save_file(cairn_journal *journal, const jn_mapped *file)
+static int save_file(cairn_journal *journal, const jn_mapped *file, bool waits)
 {
     char link[JN_LINK_BYTES];
     jn_place place = {0};
@@ -261,7 +261,7 @@ static int save_file(cairn_journal *journal, const jn_mapped *file)
         uint32_t index;
 
         jn_writer_add_process(journal->writer, file->process);
-        failure = jn_note_change(&journal->recorder, &target, change, &index);
+        failure = jn_note_mapping(journal, &target, change, waits, &index);
         if (failure == 0) {
             jn_finish(&journal->recorder, index, JN_UNKNOWN);
         }
@@ -285,22 +285,44 @@ static void warn_of_cost(cairn_journal *journal, const char *path, uint64_t byte
     }
 }
 
-bool cairn_journal_save_mapped(cairn_journal *journal)
+/* The first round passes over the files that other ranks are saving, so that all work at once. Those
+ * that are done are closed. */
+static int save_files(cairn_journal *journal, bool waits)
 {
     int failure = 0;
 
-    (void)pthread_mutex_lock(&journal->lock);
     for (size_t i = 0; failure == 0 && i < journal->mapped_count; i++) {
+        jn_mapped *file = &journal->mapped[i];
         const uint64_t before = journal->writer->end;
         int tries = 0;
 
+        if (file->fd < 0) {
+            continue;
+        }
         do {
-            failure = save_file(journal, &journal->mapped[i]);
+            failure = save_file(journal, file, waits);
         } while ((failure == ENOENT || failure == ESTALE) && ++tries < 8);
-        warn_of_cost(journal, journal->mapped[i].path, journal->writer->end - before);
+        if (failure == EINPROGRESS) {
+            failure = 0;
+            continue;
+        }
+        warn_of_cost(journal, file->path, journal->writer->end - before);
+        cairn_close(&file->fd);
     }
     if (failure == 0 && journal->mapped_count > 0) {
         failure = jn_commit(&journal->recorder);
+    }
+    jn_end_saving(journal, failure == 0);
+    return failure;
+}
+
+bool cairn_journal_save_mapped(cairn_journal *journal)
+{
+    (void)pthread_mutex_lock(&journal->lock);
+    int failure = save_files(journal, false);
+
+    if (failure == 0) {
+        failure = save_files(journal, true);
     }
     if (failure != 0 && !atomic_load(&journal->is_halted)) {
         (void)cairn_fail_errno(&journal->halt, failure, journal->directory, "save the program's mapped files");

@@ -190,6 +190,7 @@ static bool answer(cairn_journal *journal, const jn_call *call)
     }
     const verdict found = meets_obstacle(journal, &request) ? HALT : commit(journal, &request);
 
+    jn_end_saving(journal, found == ALLOW);
     if (found == ALLOW) {
         jn_use_turn(&request);
         if (!jn_open_grant(journal, call) && !jn_channel_resume(&journal->channel, call)) {

@@ -7,6 +7,7 @@
  *   full.c      halts the journal when a full disk has cost the program a write
  *   turns.c     lets the calls on a name take turns, and records their results
  *   running.c   the changes of contents that have been resumed, until they have returned
+ *   mappers.c   shares the work on a mapped file among the ranks of a host
  *   grants.c    lets the agents make writes that pass the filter
  *   sync.c      makes the changed files durable, under whatever name
  *   restarts.c  keeps the answer to a cancelled call for its restart
@@ -38,6 +39,7 @@
 #include "transparent/journal/intercept/caller.h"
 #include "transparent/journal/intercept/channel.h"
 #include "transparent/journal/journal.h"
+#include "transparent/journal/mappers.h"
 #include "transparent/journal/space.h"
 #include "transparent/journal/store/grants.h"
 #include "transparent/journal/store/segment.h"
@@ -161,6 +163,7 @@ struct cairn_journal {
 
     jn_mapped *mapped; /* at the last cut, until they are saved */
     size_t mapped_count, mapped_capacity;
+    jn_mappers mappers;
     bool has_unsaved_mapping, has_warned_of_cost;
     jn_deleted *deleted; /* during a cut */
     size_t deleted_count, deleted_capacity;

@@ -180,6 +180,9 @@ static int save(jn_recorder *recorder, const char *access, jn_known *known, jn_r
     if (!jn_ranges_gap(&known->saved, range, &gap)) {
         return 0;
     }
+    if (recorder->is_saved_by_other) {
+        return jn_ranges_add(&known->saved, range) ? 0 : ENOMEM;
+    }
     const uint64_t last = known->last_save.to - known->last_save.from;
     const uint64_t ahead = gap.from == known->last_save.to ? jn_min(2 * last, limits->ahead_max) : 0;
     const bool is_dense = known->saves++ > known->floor / limits->ahead_min / SYNC_BLOCKS;

@@ -73,6 +73,7 @@ typedef struct jn_recorder {
     /* What jn_created has just found, so that the first write needs no look. The driver clears it
      * when the next call arrives, and before it reports that the last one has returned. */
     jn_state newborn;
+    bool is_saved_by_other; /* the driver knows that another rank has committed the old bytes of this change */
     char *buffer;
     bool must_sync;
     uint64_t name_place;   /* of the newest JN_NAME */

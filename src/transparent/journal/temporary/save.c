@@ -149,6 +149,11 @@ static cairn_status save_rank(cairn_journal *journal, uint64_t attempt, cairn_er
     jn_temporary *temporary = &journal->temporary;
 
     CAIRN_ASSERT(temporary->copies == NULL);
+    cairn_status status = jn_track_shared(journal, attempt, error);
+
+    if (status != CAIRN_OK) {
+        return status;
+    }
     for (size_t i = 0; i < journal->open_files.count; i++) {
         (void)jn_track(journal, journal->open_files.items[i].path, JN_USAGE_HOLDS);
     }
@@ -165,8 +170,7 @@ static cairn_status save_rank(cairn_journal *journal, uint64_t attempt, cairn_er
                                       .store = jn_path(copies->store, journal->directory, copies->name),
                                       .is_single = true,
                                       .fd = -1};
-    const cairn_status status = record(journal, copies, error);
-
+    status = record(journal, copies, error);
     if (status == CAIRN_OK && copies->list.bytes > 0) {
         temporary->copies = copies;
         return CAIRN_OK;

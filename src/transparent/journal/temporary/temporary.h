@@ -16,7 +16,8 @@
  *   scratch/      takes the place of the last two in a job script and its steps
  *
  * A rank copies a file at its own cut, while other ranks may still change it. But these copy it
- * too, and none continues before all have. So the last copy is the snapshot's. */
+ * too, and none continues before all have. So the last copy is the snapshot's. Of the ranks that
+ * map a file, only the last one copies it (mappers.h). */
 #ifndef CAIRN_JOURNAL_TEMPORARY_TEMPORARY_H
 #define CAIRN_JOURNAL_TEMPORARY_TEMPORARY_H
 
@@ -115,6 +116,8 @@ bool jn_track(cairn_journal *journal, const char *path, uint32_t usage);
 bool jn_track_moved(cairn_journal *journal, const char *present, const char *path, uint32_t usage);
 /* For a change of a file's contents with these flags. `known` is its record, or NULL. */
 void jn_track_change(cairn_journal *journal, const char *path, const jn_known *known, uint32_t flags);
+/* At a cut: tracks the mapped files whose copy other ranks have left to this one. */
+cairn_status jn_track_shared(cairn_journal *journal, uint64_t attempt, cairn_error *error);
 /* Drops the paths that have been set to NULL, or all. */
 void jn_track_compact(jn_temporary *temporary, bool drops_all);
 /* The job has just made the node at this tracked path. */

@@ -150,6 +150,20 @@ void jn_track_change(cairn_journal *journal, const char *path, const jn_known *k
     (void)jn_track(journal, path, JN_USAGE_CHANGES | usage);
 }
 
+cairn_status jn_track_shared(cairn_journal *journal, uint64_t attempt, cairn_error *error)
+{
+    const cairn_status status = jn_mappers_cut(journal, attempt, error);
+
+    for (size_t i = 0; status == CAIRN_OK && i < journal->mappers.count; i++) {
+        const jn_shared_file *file = &journal->mappers.files[i];
+
+        if (!file->is_copied_later && file->ranks > 1) {
+            (void)jn_track(journal, file->path, JN_USAGE_HOLDS);
+        }
+    }
+    return status;
+}
+
 void jn_track_compact(jn_temporary *temporary, bool drops_all)
 {
     size_t left = 0;

@@ -215,10 +215,31 @@ static cairn_status run_in_script(jn_undo *u)
     return jn_scratch_after(u);
 }
 
+/* `ids` has two words for each rank. */
+static void offer_table(const jn_undo *u, uint64_t *ids)
+{
+    jn_mappers *mappers = &u->journal->mappers;
+
+    if (u->ranks > 1 && u->journal->options.saves_temporary) {
+        jn_mappers_create(mappers);
+        memcpy(ids + (2 * (size_t)u->rank), &mappers->id, sizeof mappers->id);
+    }
+}
+
+static void adopt_table(const jn_undo *u, const uint64_t *ids)
+{
+    cairn_shared_id id;
+
+    _Static_assert(sizeof id == 2 * sizeof *ids, "an id has two words");
+    memcpy(&id, ids + (2 * (size_t)jn_leader_of(u, u->hosts[u->rank])), sizeof id);
+    jn_mappers_adopt(&u->journal->mappers, id);
+}
+
 cairn_status cairn_journal_undo(cairn_journal *journal, cairn_journal_position position, cairn_error *error)
 {
     const cairn_journal_options *options = &journal->options;
-    uint64_t *values = calloc((3 * (size_t)options->ranks) + 1, sizeof *values);
+    const size_t count = (5 * (size_t)options->ranks) + 1;
+    uint64_t *values = calloc(count, sizeof *values);
     char path[CAIRN_PATH_BYTES];
     cairn_error own;
     jn_undo u = {.journal = journal,
@@ -249,8 +270,12 @@ cairn_status cairn_journal_undo(cairn_journal *journal, cairn_journal_position p
                     u.is_copy ? ", in a copy of the run" : "");
     }
     journal->is_copy = u.is_copy;
-    cairn_status status = jn_agree(&u, values, (3 * (size_t)u.ranks) + 1);
+    offer_table(&u, u.mounts + u.ranks);
+    cairn_status status = jn_agree(&u, values, count);
 
+    if (status == CAIRN_OK) {
+        adopt_table(&u, u.mounts + u.ranks);
+    }
     (void)pthread_mutex_lock(&journal->syncing);
     jn_free_named(&journal->unsynced); /* the snapshot's part of them was synced before it was committed */
     if (status == CAIRN_OK) {

@@ -175,6 +175,14 @@ static bool is_open(const cairn_journal *journal, const char *path)
     return false;
 }
 
+/* By another rank that maps the file. That would not list the contents of a directory in its place. */
+static bool is_listed_later(const cairn_journal *journal, const jn_tracked *item)
+{
+    const jn_shared_file *shared = jn_find_shared(journal, item->path);
+
+    return shared != NULL && shared->is_copied_later && (item->usage & JN_USAGE_MOVES_IN) != JN_USAGE_MOVES_IN;
+}
+
 /* Opens the log, which must be closed after a failure too. */
 static cairn_status add_list(jn_scratch_log *log, cairn_journal *journal, uint64_t attempt, jn_scratch_items *paths,
                              cairn_error *error)
@@ -202,12 +210,15 @@ cairn_status jn_scratch_save(cairn_journal *journal, uint64_t attempt, cairn_err
     jn_scratch *scratch = &temporary->scratch;
     jn_scratch_items paths = {0};
     jn_scratch_log log = {0};
-    cairn_status status = CAIRN_OK;
+    cairn_status status = jn_track_shared(journal, attempt, error);
 
+    if (status != CAIRN_OK) {
+        return status;
+    }
     jn_scratch_track_written(journal);
     track_mapped(journal);
     for (const jn_tracked *item = temporary->items; item < temporary->items + temporary->count; item++) {
-        if (item->usage != JN_USAGE_APPENDS || is_open(journal, item->path)) {
+        if ((item->usage != JN_USAGE_APPENDS || is_open(journal, item->path)) && !is_listed_later(journal, item)) {
             temporary->is_incomplete |=
                 !jn_items_put(&paths, &(jn_scratch_item){.flags = jn_path_flags(item->usage)}, item->path, "");
         }

@@ -271,6 +271,22 @@ static int smallest_first(const void *left, const void *right)
     return a->stored != b->stored ? (a->stored < b->stored ? -1 : 1) : strcmp(a->path, b->path);
 }
 
+/* Returns what an item counts in the budget. The ranks that map a file each count an equal part. Those
+ * that leave the copy to another still list the file, as older than any copy. */
+static uint64_t take_share(const jn_recording *r, jn_scratch_item *item, bool *is_copied_later)
+{
+    const bool is_of_rank = !r->journal->temporary.scratch.is_on;
+    const jn_shared_file *shared = is_of_rank && S_ISREG(item->mode) ? jn_find_shared(r->journal, item->path) : NULL;
+    const uint64_t share = item->stored / (shared != NULL ? shared->ranks : 1);
+
+    *is_copied_later = shared != NULL && shared->is_copied_later;
+    if (*is_copied_later) {
+        item->flags |= JN_ITEM_OMITTED;
+        item->stored = item->stamp = 0;
+    }
+    return share;
+}
+
 /* Afterwards the list cannot be searched. */
 static void omit_largest(jn_recording *r)
 {
@@ -287,8 +303,10 @@ static void omit_largest(jn_recording *r)
     }
     qsort(r->list.items, r->list.count, sizeof *r->list.items, smallest_first);
     for (jn_scratch_item *item = r->list.items; item < r->list.items + r->list.count; item++) {
-        total += item->stored;
-        if ((item->flags & JN_ITEM_FOREIGN) != 0 ||
+        bool is_copied_later = false;
+
+        total += take_share(r, item, &is_copied_later);
+        if (is_copied_later || (item->flags & JN_ITEM_FOREIGN) != 0 ||
             ((item->flags & JN_ITEM_OMITTED) == 0 && (total <= budget || item->stored == 0 || item->pack != 0))) {
             continue;
         }
@@ -390,6 +408,9 @@ cairn_status jn_record_files(jn_recording *r, cairn_error *error)
 
     cairn_reserve_guard(NULL);
     offer_copies(r, &r->list);
+    for (size_t i = 0; status == CAIRN_OK && i < r->list.count; i++) {
+        jn_share_copy(r->journal, &r->list.items[i]);
+    }
     CAIRN_DEBUG(DEBUG_JOURNAL, "%zu temporary paths %s in %s", r->list.count,
                 status == CAIRN_OK ? "are saved" : "cannot be saved", r->writer.store);
     return jn_items_sort(&r->list) ? status : jn_scratch_no_memory(error);

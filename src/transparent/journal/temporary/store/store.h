@@ -49,7 +49,7 @@ typedef struct jn_scratch_item {
             uint64_t key; /* jn_identify */
             union {
                 uint64_t part;  /* of a job script */
-                uint64_t stamp; /* in the list of a rank: the host's monotonic time at the cut */
+                uint64_t stamp; /* in the list of a rank: the host's monotonic time at the cut, or 0 (mappers.h) */
             };
             uint64_t rank;
             uint64_t pack, offset, stored, digest; /* of the contents; `stored` bytes of the pack */
