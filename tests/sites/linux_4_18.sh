@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # covers: src/transparent src/foundation/os tests/sites/preload
-# All modes recover where a seccomp filter gives the answers of Linux 4.18, and the weaker ones say
-# so. Open MPI's daemons are shielded from SIGTERM with the env of coreutils 8.30 too.
+# All modes recover where a seccomp filter gives the answers of Linux 4.18. A host that forbids ptrace
+# too is named. Open MPI's daemons are shielded from SIGTERM with the env of coreutils 8.30 too.
 # shellcheck source=tests/sites/confined_common.sh
 . "$(dirname "$0")/confined_common.sh"
 outer=(env "LD_PRELOAD=$(reachable "$tools/preload_linux_4_18.so")")
@@ -12,7 +12,12 @@ survives "--transparent" transparent 'rank spawned orphan'
 afresh "only the ranks' host is old"
 run_transparent -n 2 --container "${outer[*]} CAIRN_HOST_LACKS=0" -- "$plain" "$gates" 0
 expect_code 0 "$what"
-expect_count "$err" "on $(uname -n) there is no seccomp listener.*use Linux 5.5" 1
+expect_no_text "$err" 'warning' "$what"
+
+afresh "and it forbids ptrace"
+run_transparent -n 2 --container "${outer[*]}:$(reachable "$tools/preload_yama.so") MOCK_YAMA=2 CAIRN_HOST_LACKS=0" -- \
+    "$plain" "$gates" 0
+expect_count "$err" "on $(uname -n) there is no seccomp listener and ptrace is forbidden.*use Linux 5.5" 1
 
 afresh "an env without --block-signal"
 mkdir "$room/old"

@@ -12,8 +12,8 @@ LD_PRELOAD=$(reachable "$tools/preload_linux_4_18.so") begin_transparent --scrip
 await_text "$out" 'step begins' && kill_program 0
 open_ranks && finish
 expect_code 0 "$what"
-expect_count "$err" 'warning' 1
-expect_text "$err" 'warning: .* no seccomp listener.*WSL' "$what"
+expect_no_text "$err" 'warning' "$what"
+expect_text "$dir/log/site.json" 'no seccomp listener' "$what"
 expect_text "$dir/log/site.json" 'no time namespace' "$what"
 
 what="the processes together have more files open than one of them may"

@@ -264,9 +264,9 @@ static bool lacks(uint32_t lacking, cairn_feature feature)
 
 uint32_t cairn_features_announced(uint32_t lacking)
 {
-    const uint32_t fallback = lacks(lacking, CAIRN_FEATURE_LISTENER) ? 1U << CAIRN_FEATURE_PTRACE : 0;
+    const uint32_t filters = 1U << CAIRN_FEATURE_LISTENER | 1U << CAIRN_FEATURE_PTRACE; /* one is enough */
 
-    return lacking & (1U << CAIRN_FEATURE_LISTENER | 1U << CAIRN_FEATURE_RESTORE | fallback);
+    return lacking & (1U << CAIRN_FEATURE_RESTORE | ((lacking & filters) == filters ? filters : 0));
 }
 
 cairn_feature_verdict cairn_feature_judge(uint32_t lacking, cairn_feature feature, cairn_feature_mode mode)

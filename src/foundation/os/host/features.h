@@ -45,7 +45,7 @@ typedef struct cairn_feature_verdict {
 uint32_t cairn_features_lacking(void);
 /* Tries one. For the listener and for restores it does not fork, so an MPI rank may ask. */
 bool cairn_feature_exists(cairn_feature feature);
-/* Of the lacking features, those that affect every program, so that a run warns when it starts.
+/* Of the lacking features, those that make snapshots impossible, so that a run warns when it starts.
  * The journal and the restore report the others, to the few programs that need them. */
 uint32_t cairn_features_announced(uint32_t lacking);
 /* Call it on the host that the set is of: the text names that host's settings. */
