@@ -16,7 +16,7 @@ gates=$1
 mv near far done/ || exit 1
 ! mv own done/ 2>/dev/null <own || exit 2
 gate 1
-mv own done/
+[ ! -e "$gates/2" ] || mv own done/ # only before the rollback
 echo line >>lines
 gate 2
 JOB
@@ -36,9 +36,9 @@ await_gate() {
 
 # hold HOST FILE: a process with a companion's name has the file open until a move of it is refused.
 hold() {
-    on "$1" "$room/cairn-companion" -c "exec 3<$2; : >$room/$2
+    on "$1" "$room/cairn-companion" -c "exec 3<$2; : >$room/open
         until grep -qx $2 $store.refused; do sleep 0.05; done 3<&-" &
-    until_true 20 test -e "$room/$2" || give_up "$2 is not opened"
+    until_true 20 rm "$room/open" || give_up "$2 is not opened"
 }
 
 reach a
@@ -61,8 +61,12 @@ await_gate 2
 crash a
 finish
 rm "$room/2"
+
+# BeeGFS keeps the files of a lost host open for half an hour. The rollback must move one of them.
+exec {lost}<"$store/done/own"
+flock --shared "$lost"
 reach b
 run "${via[@]}" "${job[@]}"
 expect_code 0 "the resume on another host"
-[ "$(cd "$store" && echo done/* "$(<lines)")" = 'done/far done/near done/own line' ] || fail "the files differ"
+[ "$(cd "$store" && echo done/* own* "$(<lines)")" = 'done/far done/near own line' ] || fail "the files differ"
 report

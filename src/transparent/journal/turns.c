@@ -219,7 +219,7 @@ static void check_locks(cairn_journal *journal, const jn_cells *cells, int failu
     turns->locks = JN_LOCKS_WORK;
     if (cairn_lock_reach_of(cells->fd) == CAIRN_LOCKS_ONE_HOST && !is_first_host(journal)) {
         warn_of_disorder(journal, "locks in the run's directory do not reach other hosts, because it is mounted "
-                                  "with nolock, local_lock or localflock");
+                                  "with nolock, local_lock or localflock, or without tuneUseGlobalFileLocks");
     }
 }
 

@@ -2,6 +2,7 @@
 
 #include "foundation/base/parse.h"
 #include "foundation/os/file.h"
+#include "foundation/os/host/beegfs.h"
 #include "foundation/os/host/filesystem.h"
 #include "foundation/os/line_log.h"
 #include "foundation/os/proc.h"
@@ -97,7 +98,7 @@ bool cairn_neighbours_may_collide(int fd)
 {
     const uint32_t type = cairn_fs_type(fd);
 
-    return type == CAIRN_FS_NFS || type == CAIRN_FS_FUSE;
+    return type == CAIRN_FS_NFS || type == CAIRN_FS_FUSE || type == CAIRN_FS_BEEGFS;
 }
 
 /* ---------------------------------------------------------------- locks */

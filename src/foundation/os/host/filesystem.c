@@ -3,6 +3,7 @@
 #include "foundation/base/array.h"
 #include "foundation/os/dir.h"
 #include "foundation/os/file.h"
+#include "foundation/os/host/beegfs.h"
 #include "foundation/os/path.h"
 #include "foundation/os/time.h"
 
@@ -95,10 +96,12 @@ void cairn_fs_revalidate(int base, const char *path)
 }
 
 /* The daemon of a FUSE file system has caches of its own. Those of GlusterFS and MooseFS last for
- * a second, as the kernel's do by default. */
+ * a second, as the kernel's do by default. BeeGFS trusts the name of a directory for as long. */
 double cairn_fs_cache_seconds(const char *path)
 {
-    return cairn_fs_type_at(path) == CAIRN_FS_FUSE ? 1.1 : 0;
+    const uint32_t type = cairn_fs_type_at(path);
+
+    return type == CAIRN_FS_FUSE || type == CAIRN_FS_BEEGFS ? 1.1 : 0;
 }
 
 bool cairn_fs_outwait_stale_name(const char *path, int *waits)

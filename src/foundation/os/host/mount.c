@@ -1,6 +1,7 @@
 #include "foundation/os/host/mount.h"
 
 #include "foundation/os/file.h"
+#include "foundation/os/host/beegfs.h"
 #include "foundation/os/host/filesystem.h"
 #include "foundation/os/host/lustre.h"
 
@@ -68,6 +69,9 @@ cairn_lock_reach cairn_lock_reach_of(int fd)
     }
     if (cairn_fs_kind_of(type) == CAIRN_FS_LOCAL || type == FS_GPFS || type == FS_CEPH) {
         return CAIRN_LOCKS_EVERYWHERE;
+    }
+    if (type == CAIRN_FS_BEEGFS && cairn_beegfs_has_local_locks(CAIRN_BEEGFS_PROC)) {
+        return CAIRN_LOCKS_ONE_HOST;
     }
     return type == CAIRN_FS_NFS || type == CAIRN_FS_LUSTRE ? reach_by_options(fd) : CAIRN_LOCKS_UNKNOWN;
 }

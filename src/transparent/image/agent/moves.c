@@ -3,6 +3,7 @@
  * a move fail. So a refused move is repeated, unless the file is open in a process of this host
  * that is not Cairn's. Nobody can tell who has it open on another host, so the attempts end after
  * half a minute. */
+#include "foundation/os/host/beegfs.h"
 #include "foundation/os/host/filesystem.h"
 #include "transparent/image/agent/parts.h"
 
@@ -13,10 +14,9 @@
 #include <sys/sysmacros.h>
 #include <sys/vfs.h>
 
-#define FS_BEEGFS 0x19830326U
-#define OWN_NAME  "cairn" /* begins the names of Cairn's processes */
-#define PAUSE_NS  100000000
-#define ATTEMPTS  300
+#define OWN_NAME "cairn" /* begins the names of Cairn's processes */
+#define PAUSE_NS 100000000
+#define ATTEMPTS 300
 
 /* A number made of the device and the inode of a regular file, and else 0. It asks no server, since
  * another process may have a file on one that is down. */
@@ -60,7 +60,7 @@ static uint64_t identify_on_beegfs(int directory, const char *path)
     struct statfs system = {0};
 
     (void)CAIRN_SYSTEM_CALL(SYS_fstatfs, fd, &system);
-    const uint64_t file = system.f_type == FS_BEEGFS || system.f_type == CAIRN_FS_FUSE ? identify(fd, "") : 0;
+    const uint64_t file = system.f_type == CAIRN_FS_BEEGFS || system.f_type == CAIRN_FS_FUSE ? identify(fd, "") : 0;
 
     (void)CAIRN_SYSTEM_CALL(SYS_close, fd);
     return file;

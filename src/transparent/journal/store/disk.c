@@ -449,11 +449,6 @@ static int rename_once(const char *from, const char *to)
                : failure;
 }
 
-static int rename_file(void *context, const char *from, const char *to)
-{
-    return across_view(context, rename_once, from, to);
-}
-
 static int replace_once(const char *from, const char *to)
 {
     SPOT(source, from);
@@ -502,6 +497,16 @@ static int remove_file(void *context, const char *path)
     }
     (void)list(context, path, NULL, NULL);
     return result_of(unlinkat(at.directory, at.rest, AT_REMOVEDIR));
+}
+
+/* BeeGFS moves no open file to another directory, and keeps those of a lost host open for half an
+ * hour. It does link them, and an undo that is interrupted here finds the second name. */
+static int rename_file(void *context, const char *from, const char *to)
+{
+    const int failure = across_view(context, rename_once, from, to);
+    const bool is_linked = (failure == EBUSY || failure == EXDEV) && link_file(context, from, to) == 0;
+
+    return is_linked ? remove_file(context, from) : failure;
 }
 
 static int sync_file(void *context, const char *path)
