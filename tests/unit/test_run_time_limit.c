@@ -52,6 +52,19 @@ static void fast_snapshots_wait_for_the_signal(void)
     CU_ASSERT(acts(CAIRN_TIME_LIMIT_WAIT, 4000) && grace() == 0);
 }
 
+static void an_interactive_job_gets_no_signal(void)
+{
+    begin(60, 2);
+    facts.is_interactive = true;
+    CU_ASSERT(acts(CAIRN_TIME_LIMIT_STOP, 48) && queries == 2);
+    begin(3600, 20);
+    facts.is_interactive = true;
+    CU_ASSERT(acts(CAIRN_TIME_LIMIT_STOP, 3500));
+    begin(60, 2);
+    facts.is_interactive = facts.is_step = true;
+    CU_ASSERT(acts(CAIRN_TIME_LIMIT_WAIT, 100) && queries == 0);
+}
+
 static void slow_snapshots_begin_early(void)
 {
     begin(3600, 200);
@@ -159,6 +172,7 @@ static void slurms_times(void)
 }
 
 UNIT_MAIN("run_time_limit", {"fast_snapshots_wait_for_the_signal", fast_snapshots_wait_for_the_signal},
+          {"an_interactive_job_gets_no_signal", an_interactive_job_gets_no_signal},
           {"slow_snapshots_begin_early", slow_snapshots_begin_early}, {"the_limit_may_change", the_limit_may_change},
           {"a_short_allocation_makes_progress", a_short_allocation_makes_progress},
           {"without_a_limit_it_only_warns", without_a_limit_it_only_warns},

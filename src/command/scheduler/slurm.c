@@ -158,6 +158,13 @@ bool slurm_setting(const char *name, char value[CAIRN_JOB_WORD_BYTES])
     return value[0] != '\0';
 }
 
+/* salloc runs its command on the login node, or in a job step of its own. */
+bool slurm_is_interactive(void)
+{
+    return cairn_scheduler_current() == &cairn_slurm && getenv("SLURM_JOB_NODELIST") != NULL &&
+           cairn_scheduler_has_job() && (getenv("SLURMD_NODENAME") == NULL || getenv("SLURM_STEP_ID") != NULL);
+}
+
 bool slurm_is_id(const char *text)
 {
     const char *at = text;
@@ -291,7 +298,7 @@ static bool read_job(const char *id, cairn_scheduler_job *job)
 {
     char *text = NULL;
     const bool has_succeeded =
-        slurm_call(CAIRN_ARGV("scontrol", "show", "job", cheapest_id(id)), &text) && text != NULL;
+        slurm_call(CAIRN_ARGV("scontrol", "show", "job", cheapest_id(id)), &text) && text != NULL && text[0] != '\0';
     const bool has_answered = has_succeeded || (text != NULL && strstr(text, "Invalid job id") != NULL);
 
     slurm_parse_job(has_succeeded ? text : "", job);

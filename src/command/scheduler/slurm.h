@@ -13,6 +13,9 @@ extern const cairn_scheduler_driver cairn_slurm_driver;
 bool slurm_call(const char *const *argv, char **output);
 /* Copies a value of slurm.conf. Returns false, with the value "", if Slurm does not answer. */
 bool slurm_setting(const char *name, char value[CAIRN_JOB_WORD_BYTES]);
+/* Whether this process is in a Slurm job, but is no part of its batch script, as under salloc. It
+ * then gets no signal at the allocation's end, and may outlive that. */
+bool slurm_is_interactive(void);
 /* Whether a text has the form "123" or "123_4". */
 bool slurm_is_id(const char *text);
 

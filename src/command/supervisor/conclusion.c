@@ -62,6 +62,19 @@ static void blame_silent_hosts(supervisor *s, const cairn_evidence *evidence, ca
     }
 }
 
+/* Returns whether the allocation is gone. The run is then stopping, and no host is to blame. */
+static bool blame_allocation(supervisor *s, cairn_verdict *verdict)
+{
+    const bool has_failed = verdict->outcome == CAIRN_OUTCOME_RESTART || verdict->outcome == CAIRN_OUTCOME_FAILED;
+
+    if (verdict->is_requested || verdict->is_of_output || !(verdict->is_own ? s->options.kind.is_native : has_failed) ||
+        !cairn_monitor_control_has_lost_allocation(&s->control)) {
+        return false;
+    }
+    *verdict = cairn_verdict_restart("the ranks were ended");
+    return true;
+}
+
 /* Turns a failure into a restart if the cluster is to blame, and notes the lost hosts. */
 static void blame_cluster(supervisor *s, const cairn_evidence *evidence, cairn_verdict *verdict)
 {
@@ -452,7 +465,9 @@ int cairn_conclude_launch(supervisor *s, const cairn_monitor *monitor, cairn_ver
         cairn_connections_have_failed(&s->run)) {
         verdict = cairn_verdict_restart("the program could not continue with a closed connection");
     }
-    blame_cluster(s, evidence, &verdict);
+    if (!blame_allocation(s, &verdict)) {
+        blame_cluster(s, evidence, &verdict);
+    }
     verdict.is_own = verdict.is_own || (s->options.layout != NULL && cairn_step_is_failure_final(&s->run, &verdict));
     if (s->options.kind.is_launcher || (!verdict.is_own && cairn_step_outlasts_failure(&s->run))) {
         verdict = cairn_step_judge_tasks(&s->run, verdict);

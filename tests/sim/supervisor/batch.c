@@ -18,6 +18,10 @@ static void signal_job(unsigned id, int signal)
         if (s->phase == DEAD || s->job != id || s->is_cut_off) {
             continue;
         }
+        if (s->is_interactive) { /* its user has to resume it */
+            w.excuses.error = true;
+            continue;
+        }
         if (signal == SIGKILL) {
             w.excuses.error = w.excuses.error || (s->course.exit_status == JOB_UNDECIDED && !w.jobs[id].is_requeued);
             kill_start(s);
@@ -87,6 +91,7 @@ void lose_node(start *s, bool is_cut_off)
 static void run_job(unsigned id)
 {
     batch_job *const job = &w.jobs[id];
+    const bool is_down = w.now == job->node_down;
 
     if (job->state == PENDING && w.now >= job->due && (job->follows == 0 || w.jobs[job->follows].state == OVER)) {
         job->state = RUNNING;
@@ -97,16 +102,16 @@ static void run_job(unsigned id)
         job->state = job->is_requeued ? PENDING : OVER;
         job->is_interrupted = job->is_interrupted && !job->is_requeued;
         job->is_requeued = false;
-        job->node_down = 0;
+        job->node_down = job->idle_ticks = 0;
         job->due = w.now + between(1, 6);
-    } else if (job->state == RUNNING && w.now == job->node_down && w.has_guard) {
-        begin_start(id, true);
-    } else if (job->state == RUNNING && w.now == job->node_down && !w.forbids_requeue) {
+    } else if (job->state == RUNNING && is_down && !w.has_guard && !w.forbids_requeue) {
         requeue(id);
-    } else if (job->state == RUNNING && (w.now == job->node_down || w.now >= job->limit || fault(200))) {
+    } else if (job->state == RUNNING && ((is_down && !w.has_guard) || w.now >= job->limit || fault(200))) {
         w.excuses.error = w.excuses.error || (job->node_down != 0 && !w.forbids_requeue); /* nobody requeues it */
         job->is_interrupted = true;
         end_job(id);
+    } else if (job->state == RUNNING && w.has_guard) {
+        run_guard(id);
     }
 }
 

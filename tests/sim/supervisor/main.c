@@ -1,5 +1,5 @@
 /* The supervisor's cores together: what follows a launch's end, the count of restarts, the life of
- * a step, and the course of a batch job's start.
+ * a step, the course of a batch job's start, and the rule against idling.
  *
  * A script with up to five steps is submitted to a batch system. Until faults cease, ranks,
  * supervisors and whole jobs are killed, hosts are lost or cut off, Slurm is slow or silent or acts
@@ -15,6 +15,8 @@
  *   excuse     a run ends early only on the user's order, at a stated limit or after an error, and
  *              then with a message and a status that is not 0
  *   order      the user's orders and limits are obeyed, and steps start in their order
+ *   idle       no job stays long in an allocation in which nothing works, and none is disturbed
+ *              in one that is whole
  *   invariant  those of the cores
  *   liveness   once faults cease, the run ends with the script's status, and leaves no job
  *
@@ -138,6 +140,8 @@ static void disturb(void)
     for (start *s = w.starts; s < w.starts + STARTS_MAX; s++) {
         if (s->phase != DEAD && !s->is_guard && fault(25)) {
             lose_node(s, between(0, 2) > 0);
+        } else if (s->phase == SUPERVISING && fault(25)) {
+            lose_other_node(s);
         }
     }
 }

@@ -2,8 +2,6 @@
  * step_life.h. */
 #include "world.h"
 
-#define TICK_SECONDS 10.0
-
 static uint64_t bit(unsigned step)
 {
     return UINT64_C(1) << step;

@@ -10,11 +10,6 @@
 #define PAUSES_MAX    3  /* they stand for the day after which a start that is cut off gives up */
 #define LEAD_TICKS    5  /* of the stop before the time limit */
 
-static bool is_silent(const start *s)
-{
-    return s->is_cut_off || w.now < w.silent_until;
-}
-
 /* Returns whether Slurm replies. A reply may be slow, but a missing one takes longer. */
 static bool call(start *s, unsigned timeout)
 {
@@ -166,6 +161,18 @@ static void check_continuation(const start *s)
     require(!s->has_seen_stop || w.jobs[s->job].is_interrupted, "order", "the run continues after `cairn stop`");
 }
 
+static bool cancel_own_job(start *s)
+{
+    const bool replies = call(s, CALL_TICKS);
+
+    if (replies && w.jobs[s->job].state == RUNNING) {
+        require(s->state.continues || s->has_announced, "excuse", "the guard cancels the job in silence");
+        w.jobs[s->job].is_cancelled = true;
+        end_job(s->job);
+    }
+    return replies;
+}
+
 static int act(start *s)
 {
     const batch_job *const before = &w.jobs[w.jobs[s->job].follows];
@@ -262,11 +269,7 @@ static int act(start *s)
         s->state = w.dir.state;
         return s->state.job == s->job;
     case JOB_CANCEL_JOB:
-        if (call(s, CALL_TICKS) && w.jobs[s->job].state == RUNNING) {
-            w.jobs[s->job].is_cancelled = true;
-            end_job(s->job);
-        }
-        return 0;
+        return cancel_own_job(s);
     default:
         return 0;
     }
@@ -337,6 +340,7 @@ void begin_start(unsigned job, bool is_guard)
     s->job = job;
     s->restarts = w.jobs[job].restarts;
     s->is_guard = is_guard;
+    s->is_interactive = !is_guard && fault(4);
     s->state = w.dir.state;
     s->is_first = s->state.token != w.jobs[job].token;
     s->course.exit_status = JOB_UNDECIDED;
@@ -356,6 +360,9 @@ static void exit_start(start *s)
 
     s->phase = DEAD;
     if (s->is_guard) {
+        require(s->course.must_repeat || job->state != RUNNING || job->restarts != s->restarts, "idle",
+                "the guard leaves the job running without its script");
+        w.seen->repeated_guards += s->course.must_repeat;
         return;
     }
     require(s->course.exit_status != 0 || w.dir.is_finished, "excuse", "an unfinished run's job exits with 0");

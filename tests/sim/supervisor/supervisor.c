@@ -31,6 +31,10 @@ bool is_alive(const part *p)
 void begin_part(part *p, start *s, unsigned step)
 {
     *p = (part){.phase = QUEUED, .start = s, .step = step, .began = w.now, .until = w.now + between(0, 2)};
+    if (step > 0 && !s->has_shrunk && fault(10)) { /* a job step that is not Cairn's has the processors */
+        p->until += between(3, 40);
+        w.seen->long_queues++;
+    }
 }
 
 /* The peers of a part that is interrupted see the end of their input. */
@@ -247,11 +251,15 @@ static void conclude(part *p)
 static void end_launch(part *p, cairn_outcome outcome, int exit_status)
 {
     const bool was_launched = p->phase == WATCHING;
-    const cairn_end_facts facts = facts_of(p);
 
     if (!is_alive(p)) {
         return;
     }
+    if (outcome == CAIRN_OUTCOME_RESTART) {
+        check_allocation(p);
+    }
+    const cairn_end_facts facts = facts_of(p);
+
     p->verdict.outcome = outcome;
     p->verdict.exit_status = exit_status;
     p->verdict.is_own = outcome == CAIRN_OUTCOME_ENDED;
@@ -343,6 +351,7 @@ static void watch_script(part *p)
         end_script(p);
     } else {
         serve_steps(run);
+        watch_queued_steps(run);
     }
 }
 
@@ -350,7 +359,10 @@ static void watch(part *p)
 {
     const bool loses_host = p->step > 0 && (fault(30) || (p->start->is_cut_off && between(0, 3) == 0));
 
-    if (loses_host || fault(p->has_lost_host && !p->has_run ? 1 : 10)) {
+    if (loses_host) {
+        lose_other_node(p->start);
+    }
+    if (loses_host || (p->step > 0 && is_revoked(p->start)) || fault(p->has_lost_host && !p->has_run ? 1 : 10)) {
         p->has_lost_host = p->has_lost_host || loses_host;
         end_launch(p, CAIRN_OUTCOME_RESTART, 0);
     } else if (fault(200)) {
@@ -417,7 +429,11 @@ static bool take_dir(part *p)
 
 static void set_up(part *p)
 {
-    if (p->step > 0 ? w.now < p->until : !take_dir(p)) {
+    if (p->step > 0 && !gets_processors(p) && p->is_stopping) {
+        exit_part(p, CAIRN_EXIT_STOPPED);
+        return;
+    }
+    if (p->step > 0 ? !gets_processors(p) : !take_dir(p)) {
         return;
     }
     saved_of(p)->has_begun = true;

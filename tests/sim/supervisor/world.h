@@ -7,6 +7,7 @@
 #include "../chance.h"
 #include "../seeds.h"
 #include "command/cli/sbatch/job/course.h"
+#include "command/supervisor/cores/idle.h"
 #include "command/supervisor/cores/launch_end.h"
 #include "command/supervisor/cores/restart_count.h"
 #include "command/supervisor/cores/step_life.h"
@@ -14,6 +15,7 @@
 
 #include <signal.h>
 
+#define TICK_SECONDS 10.0
 #define COMMANDS_MAX 5
 #define STEPS_MAX    48
 #define SAVES_MAX    8 /* snapshots of the script that are kept */
@@ -33,7 +35,8 @@
     X(takeovers) X(guards) X(refusals) X(cancellations) X(stops) X(limits) X(idle_ends) \
     X(total_ends) X(outages) X(unfit_starts) X(exclusions) X(unfit_ends) \
     X(kills_between_effects) X(resumes) X(revoked_steps) X(reopened_steps) X(withdrawn_results) \
-    X(confirmed_ties) X(void_ends)
+    X(confirmed_ties) X(void_ends) X(repeated_guards) X(long_queues) X(asked_anew) \
+    X(idle_stops) X(revoked_allocations)
 // clang-format on
 
 typedef struct totals {
@@ -106,6 +109,7 @@ typedef struct part {
     unsigned step; /* 0: the script */
     unsigned began, until;
     int signal, exit_status; /* of a zombie */
+    bool overlaps;           /* it has asked anew for its processors */
     bool is_stopping, has_run, has_lost_host, has_begun_action;
     unsigned work, work_at_failure;
     unsigned failures, setbacks; /* in a row without a new snapshot, and without certain progress */
@@ -128,6 +132,8 @@ typedef struct supervisor {
     unsigned known; /* steps */
     enum { NO_REQUEST, REQUESTED, COMMITTED, REFUSED } request;
     uint64_t reply;
+    cairn_idle idle;
+    unsigned idle_ticks;
 } supervisor;
 
 /* The process that Slurm starts, or its guard. */
@@ -137,6 +143,10 @@ typedef struct start {
     bool is_guard, is_first, is_cut_off, has_sigterm, is_told_to_stop;
     bool has_announced, has_seen_stop, has_acted, is_out_of_time, is_unanswered;
     bool is_unfit, lacks_nodes, has_excluded;
+    bool is_interactive; /* as under salloc: no signal reaches it, and its ranks end with the job */
+    bool has_shrunk;     /* its allocation has lost a host */
+    /* After that Slurm may start only the steps that overlap others, or none at all. */
+    enum { SOUND, LEAKING, WEDGED } bookings;
     unsigned limit, pauses;
     unsigned until; /* it waits for Slurm, with `answer` */
     int answer, run_status;
@@ -150,6 +160,7 @@ typedef struct batch_job {
     unsigned token, follows, restarts;
     bool is_requeued, is_interrupted, is_cancelled;
     unsigned due, limit, node_down; /* ticks: its next change, its time limit, and when its node is missed */
+    unsigned idle_ticks;
 } batch_job;
 
 /* What justifies an early end of the present submission. */
@@ -200,6 +211,18 @@ void end_job(unsigned id);
 void requeue(unsigned id);
 void cancel(unsigned job);
 bool is_queue_empty(void);
+
+/* --- idle.c --- */
+bool is_silent(const start *s);
+bool is_revoked(const start *s);
+void lose_other_node(start *s);
+/* Whether Slurm starts the step's srun now. */
+bool gets_processors(const part *p);
+/* At each tick of the script's supervisor, and of a job that has a guard. */
+void watch_queued_steps(supervisor *run);
+void run_guard(unsigned job);
+/* After a failed launch. */
+void check_allocation(part *p);
 
 /* --- start.c --- */
 void begin_start(unsigned job, bool is_guard);

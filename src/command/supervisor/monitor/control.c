@@ -1,7 +1,9 @@
 #include "command/supervisor/monitor/control.h"
 
 #include "command/client/stop_loss.h"
+#include "command/scheduler/slurm.h"
 #include "command/supervisor/build_tool.h"
+#include "command/supervisor/launcher/allocation_state.h"
 #include "command/supervisor/steps/child.h"
 #include "command/supervisor/waiter.h"
 #include "foundation/base/duration.h"
@@ -32,6 +34,9 @@
 #define GROWTH_SECONDS  1.0  /* less than this leaves a measured duration valid */
 #define REPEAT_SECONDS  0.05 /* one press of Ctrl-C may arrive as two signals */
 #define INSIST_SECONDS  60.0
+#define ASK_SECONDS     10.0 /* between two questions of an interactive job, */
+#define ASK_FACTOR      20   /* and at least this many times the duration of one */
+#define QUEUED_SECONDS  2.0  /* between two looks for steps that wait */
 #define HOW_TO_INSIST   "The run goes on; to stop it anyway, press Ctrl-C again within a minute"
 
 void cairn_monitor_control_prepare(void)
@@ -155,6 +160,15 @@ void cairn_monitor_control_close(const char *dir, cairn_lock *lease)
     }
 }
 
+/* Nothing tells an interactive job of its allocation's end. What runs on the login node does not
+ * need the allocation, and a step leaves the watching to its script's supervisor. */
+static bool watches_allocation(const cairn_monitor_control *control)
+{
+    return !control->options->kind.is_step && slurm_is_interactive() &&
+           (cairn_scheduler_getenv(SCHEDULER_THIS_HOST) != NULL || !control->suspension.is_local ||
+            cairn_steps_need_allocation(control->steps));
+}
+
 static cairn_time_limit_facts facts_at(const cairn_monitor_control *control, double now)
 {
     const cairn_run_options *const options = control->options;
@@ -167,7 +181,8 @@ static cairn_time_limit_facts facts_at(const cairn_monitor_control *control, dou
                                     .is_default = options->grace < 0,
                                     .snapshot_seconds = cairn_snapshot_estimate(events, control->schedule.cost),
                                     .is_estimated = measured <= 0 || has_grown,
-                                    .is_step = options->kind.is_step};
+                                    .is_step = options->kind.is_step,
+                                    .is_interactive = watches_allocation(control)};
 }
 
 /* `signal` is 0 if the request has come in another way. */
@@ -481,10 +496,93 @@ bool cairn_monitor_control_check_time(cairn_monitor_control *control, const laun
     return false;
 }
 
+/* A script's log omits notes, so this is a warning. */
+static bool give_up(cairn_monitor_control *control, const char *why)
+{
+    cairn_shutdown *const shutdown = &control->shutdown;
+    const bool is_new = shutdown->phase == CAIRN_SHUTDOWN_NONE;
+
+    shutdown->idleness = why;
+    if (is_new) {
+        cairn_console_print(control->console, CAIRN_WARNING, "%s, so the run stops", why);
+        request_shutdown(control, 0, cairn_monotonic());
+    }
+    return is_new;
+}
+
+static cairn_allocation_state ask_state(const cairn_run_options *options)
+{
+    cairn_scheduler_job job;
+    const cairn_allocation_state state =
+        cairn_allocation_ask_state(cairn_scheduler_this_start().id, options->allocation.nodes.count, NULL, &job);
+
+    /* Slurm keeps a host in the allocation for a while after it has failed. */
+    return state == CAIRN_ALLOCATION_WHOLE && cairn_rundir_has(options->dir, RUNDIR_LOST_HOSTS)
+               ? CAIRN_ALLOCATION_SHRUNK
+               : state;
+}
+
+static bool check_steps(cairn_monitor_control *control, double now)
+{
+    cairn_idle *const idle = &control->idle;
+    const bool is_first = idle->asked == 0;
+
+    if (control->steps == NULL || control->options->allocation.nodes.count < 2 ||
+        !cairn_look_is_due(&control->for_queued, QUEUED_SECONDS) ||
+        !cairn_idle_note(idle, cairn_steps_find_queued(control->steps), now)) {
+        return false;
+    }
+    const cairn_allocation_state state = ask_state(control->options);
+    const cairn_idle_action action = cairn_idle_decide(idle, state, now);
+
+    CAIRN_DEBUG(DEBUG_STEPS, "step %" PRIu64 " and all others wait for resources, and the allocation %s", idle->queued,
+                state == CAIRN_ALLOCATION_WHOLE ? "is whole" : "may have lost hosts");
+    if (action == CAIRN_IDLE_ASK_ANEW) {
+        cairn_console_print(control->console, is_first ? CAIRN_WARNING : CAIRN_NOTE,
+                            "%s, so they start one at a time, now step %" PRIu64, idle->why, idle->queued);
+        cairn_steps_ask_anew(control->steps, idle->queued);
+    }
+    return action == CAIRN_IDLE_GIVE_UP && give_up(control, idle->why);
+}
+
+/* After a scancel or a preemption, the ranks have until Slurm kills them for a last snapshot. */
+static bool check_allocation(cairn_monitor_control *control, double now)
+{
+    control->ask_at = control->ask_at > 0 ? control->ask_at : now + ASK_SECONDS;
+    if (now < control->ask_at || !watches_allocation(control)) {
+        return false;
+    }
+    const char *const why = cairn_allocation_why_give_up();
+
+    control->ask_at = now + fmax(ASK_SECONDS, ASK_FACTOR * (cairn_monotonic() - now));
+    return why != NULL && give_up(control, why);
+}
+
+bool cairn_monitor_control_check_idleness(cairn_monitor_control *control, double now)
+{
+    return control->shutdown.phase == CAIRN_SHUTDOWN_NONE &&
+           (check_allocation(control, now) || check_steps(control, now));
+}
+
+bool cairn_monitor_control_has_lost_allocation(cairn_monitor_control *control)
+{
+    const cairn_run_kind *const kind = &control->options->kind;
+    const char *why = control->shutdown.idleness;
+
+    if (why == NULL && (kind->is_step || kind->is_native || watches_allocation(control)) &&
+        (why = cairn_allocation_why_give_up()) != NULL) {
+        (void)give_up(control, why);
+    }
+    return why != NULL;
+}
+
 const char *cairn_shutdown_cause(const cairn_shutdown *shutdown)
 {
     if (shutdown->by_time_limit) {
         return "the time limit was near";
+    }
+    if (shutdown->idleness != NULL) {
+        return shutdown->idleness;
     }
     if (shutdown->by_step) {
         return "a step has stopped";

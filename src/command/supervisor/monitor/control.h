@@ -6,11 +6,13 @@
 #ifndef CAIRN_SUPERVISOR_MONITOR_CONTROL_H
 #define CAIRN_SUPERVISOR_MONITOR_CONTROL_H
 
+#include "command/supervisor/cores/idle.h"
 #include "command/supervisor/monitor/suspension.h"
 #include "command/supervisor/monitor/time_limit.h"
 #include "command/supervisor/options.h"
 #include "command/supervisor/steps/set.h"
 #include "foundation/os/lock.h"
+#include "foundation/rundir/requests/news.h"
 #include "protocols/heartbeat/launch_history.h"
 
 /* Between two ticks of the supervisor, unless its bell rings (lookout.h). */
@@ -39,6 +41,7 @@ typedef struct cairn_shutdown {
     bool by_signal;       /* which the ranks may have received too */
     bool by_command;      /* `cairn stop`: a batch script does not requeue the job */
     bool by_time_limit;   /* the end of the allocation is near */
+    const char *idleness; /* why the allocation is given up (cores/idle.h), or NULL */
     bool by_step;         /* a step of the script has stopped, or cannot continue */
     uint64_t received;    /* a bit for each signal that has asked for it */
     bool nothing_to_save; /* the ranks were ended by SIGTERM, without a snapshot */
@@ -61,6 +64,9 @@ typedef struct cairn_monitor_control {
     double asked_at; /* when Ctrl-C was last answered with what a stop would lose; 0: never */
     cairn_time_limit time_limit;
     bool has_warned_of_end;
+    cairn_idle idle;
+    cairn_look for_queued;
+    double ask_at;          /* when to ask again whether an interactive job still has its allocation */
     beat_schedule schedule; /* as the ranks have last published it */
     cairn_suspension suspension;
     int doubtful_signal;   /* of the terminal, which the script's processes may ignore; 0: none */
@@ -79,7 +85,7 @@ void cairn_monitor_control_close(const char *dir, cairn_lock *lease);
 /* Keeps a stop for the start in the other mode, if one follows (cli/run/script.h). */
 void cairn_monitor_control_hand_over(const cairn_monitor_control *control);
 
-/* These four return true if a shutdown has just been requested. The caller then announces it. The
+/* These five return true if a shutdown has just been requested. The caller then announces it. The
  * first one also suspends the job on SIGTSTP, and then returns only when that continues. */
 bool cairn_monitor_control_read_signals(cairn_monitor_control *control, double now);
 /* Obeys `doubtful_signal`. */
@@ -88,6 +94,10 @@ bool cairn_monitor_control_obey(cairn_monitor_control *control, double now);
 bool cairn_monitor_control_poll(cairn_monitor_control *control, bool reads_file, double now);
 /* Call it while the ranks compute. It may also print a warning, or request a snapshot. */
 bool cairn_monitor_control_check_time(cairn_monitor_control *control, const launch_history *history, double now);
+/* Call it at each tick. It may also have a step ask anew for its resources. */
+bool cairn_monitor_control_check_idleness(cairn_monitor_control *control, double now);
+/* After a failed launch: returns whether the allocation is gone. The run is then stopping. */
+bool cairn_monitor_control_has_lost_allocation(cairn_monitor_control *control);
 /* `plan` says how the job will stop, as in "stopping after a last snapshot". */
 void cairn_monitor_control_announce(const cairn_monitor_control *control, const char *plan);
 /* Tells the user what a stop would lose for this `cause`, and withdraws the stop, of which the ranks

@@ -394,7 +394,8 @@ static void tick(cairn_monitor *m, double now)
     cairn_ranks_follow(&m->evidence.ranks, m->requests.dir, interest_in_ranks(m), lookout->has_news || has_requests(m),
                        now);
     cairn_launch_events_update(&m->history, &m->evidence, false);
-    if (cairn_monitor_control_poll(m->control, lookout->checks_unasked, now) || is_out_of_time(m, now)) {
+    if (cairn_monitor_control_poll(m->control, lookout->checks_unasked, now) || is_out_of_time(m, now) ||
+        cairn_monitor_control_check_idleness(m->control, now)) {
         announce_shutdown(m);
     }
     if (cairn_background_obey_hangup(&m->hangup, m->control, &m->evidence, now)) {

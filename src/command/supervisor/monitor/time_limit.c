@@ -27,17 +27,18 @@ static bool is_slow(const cairn_time_limit_facts *facts)
 
 static bool gets_no_signal(const cairn_time_limit_facts *facts)
 {
-    return facts->grace > 0 && !facts->is_step && cairn_scheduler_current()->kill_wait <= 0;
+    return facts->grace > 0 && !facts->is_step && (cairn_scheduler_current()->kill_wait <= 0 || facts->is_interactive);
 }
 
-/* In a short allocation the job computes for half of the time that one snapshot leaves. Otherwise
- * each of its starts would stop at once. */
-static double stop_time(const cairn_time_limit *limit, double snapshot_seconds)
+/* Where the ranks outlive the limit for long enough, the stop only stands in for the signal. In a
+ * short allocation the job computes for half of the time that one snapshot leaves. Otherwise each
+ * of its starts would stop at once. */
+static double stop_time(const cairn_time_limit *limit, const cairn_time_limit_facts *facts)
 {
-    const double early = limit->end - REQUEUE_SECONDS - cairn_time_limit_advice(snapshot_seconds);
-    const double latest = limit->end - REQUEUE_SECONDS - snapshot_seconds;
+    const double early = limit->end - REQUEUE_SECONDS - cairn_time_limit_advice(facts->snapshot_seconds);
+    const double latest = limit->end - REQUEUE_SECONDS - facts->snapshot_seconds;
 
-    return fmax(early, (limit->began + latest) / 2);
+    return facts->is_interactive && !is_slow(facts) ? latest : fmax(early, (limit->began + latest) / 2);
 }
 
 static void read_end(cairn_time_limit *limit, double now)
@@ -48,11 +49,10 @@ static void read_end(cairn_time_limit *limit, double now)
 
 static bool is_time_to_stop(cairn_time_limit *limit, const cairn_time_limit_facts *facts)
 {
-    if (limit->read_at <= 0 || facts->now - limit->read_at > REREAD_SECONDS ||
-        facts->now >= stop_time(limit, facts->snapshot_seconds)) {
+    if (limit->read_at <= 0 || facts->now - limit->read_at > REREAD_SECONDS || facts->now >= stop_time(limit, facts)) {
         read_end(limit, facts->now);
     }
-    return facts->now >= stop_time(limit, facts->snapshot_seconds);
+    return facts->now >= stop_time(limit, facts);
 }
 
 static bool is_time_to_measure(cairn_time_limit *limit, const cairn_time_limit_facts *facts)

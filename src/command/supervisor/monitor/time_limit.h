@@ -20,6 +20,7 @@ typedef struct cairn_time_limit_facts {
     bool is_estimated;       /* it has not been measured, or comes mostly from the job's memory */
     bool is_periodic;        /* snapshots are not only taken on request */
     bool is_step;            /* its script's supervisor stops it too */
+    bool is_interactive;     /* the batch system's signal does not reach this process */
 } cairn_time_limit_facts;
 
 /* Starts as all zeros, but for the first member. */

@@ -25,7 +25,7 @@ static void add_options(cairn_strings *words, const cairn_run_options *options)
     }
 }
 
-static bool has_ranks(const char *step)
+bool cairn_step_has_ranks(const char *step)
 {
     cairn_step_request request = {0};
     const bool has =
@@ -69,11 +69,12 @@ cairn_status cairn_step_start(const cairn_run_options *options, const char *step
     for (const int *number = (const int[]){SIGUSR1, SIGUSR2, SIGTERM, CAIRN_STEP_FORCE, 0}; *number != 0; number++) {
         (void)sigaddset(&blocked, *number); /* until the child can act on them */
     }
+    (void)sigaddset(&blocked, CAIRN_STEP_ASK_ANEW);
     cairn_strings_add(&words, "%s", cairn_program_name());
     cairn_strings_add(&words, CAIRN_STEP_COMMAND);
     cairn_strings_add(&words, "%s", step);
     add_options(&words, options);
-    if (options->kill_count > 0 && has_ranks(step)) {
+    if (options->kill_count > 0 && cairn_step_has_ranks(step)) {
         add_kills(&words, options, elapsed);
     }
     (void)cairn_path_format(detour, NULL, "%s=%s", cairn_config_name(CONFIG_DETOUR), cairn_substitute_order());

@@ -13,7 +13,12 @@
 #define CAIRN_STEP_NOTICES 3
 /* Ends a stop at once. No other signal does, since Slurm's may arrive after the parent's. */
 #define CAIRN_STEP_FORCE SIGQUIT
+/* The end of the step's RUNDIR_WAITING while its srun waits, and the signal that has it ask anew. */
+#define CAIRN_STEP_QUEUED   "to get the resources"
+#define CAIRN_STEP_ASK_ANEW SIGRTMIN
 
+/* Whether the step's request is a call of a launcher. */
+bool cairn_step_has_ranks(const char *step);
 /* `options` are the script's, whose supervisor has run for `elapsed` seconds. The first step
  * with ranks also gets the orders of --kill that are overdue. */
 cairn_status cairn_step_start(const cairn_run_options *options, const char *step, double elapsed, int notices,

@@ -7,6 +7,8 @@
 #include "command/supervisor/steps/standin.h"
 #include "foundation/arch/core.h"
 #include "foundation/os/debug_log.h"
+#include "foundation/os/file.h"
+#include "foundation/os/long_wait.h"
 #include "foundation/os/time.h"
 #include "foundation/rundir/requests/news.h"
 #include "foundation/rundir/steps/signals.h"
@@ -71,6 +73,52 @@ bool cairn_steps_has_child(const cairn_steps *steps, pid_t pid)
 bool cairn_steps_are_running(const cairn_steps *steps)
 {
     return find_child(steps, -1) != NULL;
+}
+
+bool cairn_steps_need_allocation(const cairn_steps *steps)
+{
+    for (size_t i = 0; steps != NULL && i < steps->count; i++) {
+        if (steps->of[i].life.state == CAIRN_STEP_RUNNING && steps->of[i].needs_allocation) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static bool is_queued(const cairn_steps *steps, uint64_t number)
+{
+    char dir[CAIRN_PATH_BYTES];
+    char path[CAIRN_PATH_BYTES];
+    char text[CAIRN_LONG_WAIT_BYTES];
+
+    (void)cairn_rundir_path(path, cairn_steps_path(dir, steps, number), RUNDIR_WAITING, NULL);
+    return cairn_file_read_line(path, text, sizeof text) && strstr(text, CAIRN_STEP_QUEUED) != NULL;
+}
+
+uint64_t cairn_steps_find_queued(const cairn_steps *steps)
+{
+    uint64_t first = 0;
+
+    for (size_t i = 0; steps != NULL && i < steps->count; i++) {
+        const cairn_step_life *const life = &steps->of[i].life;
+
+        if (life->state == CAIRN_STEP_RUNNING) {
+            if (!is_queued(steps, life->number)) {
+                return 0;
+            }
+            first = first > 0 ? first : life->number;
+        }
+    }
+    return first;
+}
+
+void cairn_steps_ask_anew(const cairn_steps *steps, uint64_t number)
+{
+    for (size_t i = 0; steps != NULL && i < steps->count; i++) {
+        if (steps->of[i].life.number == number && steps->of[i].life.state == CAIRN_STEP_RUNNING) {
+            (void)kill(steps->of[i].child, CAIRN_STEP_ASK_ANEW);
+        }
+    }
 }
 
 static void signal_children(const cairn_steps *steps, int signal)

@@ -1,6 +1,7 @@
 /* Finds the steps, and carries out what ../cores/step_life.h decides about each. */
 #include "command/supervisor/steps/parts.h"
 
+#include "command/scheduler/slurm.h"
 #include "command/supervisor/steps/child.h"
 #include "command/supervisor/steps/files.h"
 #include "command/supervisor/steps/standin.h"
@@ -72,6 +73,7 @@ static bool start_child(cairn_steps *steps, step *s, const char *path)
     cairn_error error;
 
     s->started = cairn_monotonic();
+    s->needs_allocation = slurm_is_interactive() && cairn_step_has_ranks(path);
     if (cairn_step_start(steps->options, path, s->started - steps->started, steps->notices[1], &s->child, &error) !=
         CAIRN_OK) {
         cairn_console_print(steps->console, CAIRN_ERROR, "step %" PRIu64 ": %s", s->life.number, error.text);

@@ -10,8 +10,9 @@
 typedef struct step {
     cairn_step_life life;
     pid_t child;
-    uint64_t provisional; /* its mark, until it is confirmed and has ended; 0: none */
-    bool is_tied;         /* when it was found or its child ended, and it is not yet confirmed */
+    uint64_t provisional;  /* its mark, until it is confirmed and has ended; 0: none */
+    bool is_tied;          /* when it was found or its child ended, and it is not yet confirmed */
+    bool needs_allocation; /* it has ranks, in an interactive job */
     double started;
     cairn_pid_handle standin; /* in the current launch of the script */
 } step;

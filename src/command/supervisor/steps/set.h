@@ -56,6 +56,12 @@ void cairn_steps_ring(cairn_steps *steps, bool rings_all);
 void cairn_steps_reaped(cairn_steps *steps, pid_t pid, int wait_status);
 bool cairn_steps_has_child(const cairn_steps *steps, pid_t pid);
 bool cairn_steps_are_running(const cairn_steps *steps);
+/* Whether any of them has ranks, in an interactive Slurm job. */
+bool cairn_steps_need_allocation(const cairn_steps *steps);
+/* Returns the first step if all that have a child wait for their resources, and otherwise 0. */
+uint64_t cairn_steps_find_queued(const cairn_steps *steps);
+/* Has such a step end its srun, and start one that overlaps other job steps. */
+void cairn_steps_ask_anew(const cairn_steps *steps, uint64_t number);
 
 void cairn_steps_snapshot(const cairn_steps *steps);
 /* Suspends the steps that run, or continues them. */

@@ -70,26 +70,6 @@ void translation_environment(const cairn_translation *t, cairn_command *command)
     }
 }
 
-/* Slurm may keep the cores of a job step for ever if it has lost a host while it was ending. A step
- * that runs alone could only be waiting for those. */
-static bool is_alone_after_loss(const cairn_translation *t)
-{
-    char dir[CAIRN_PATH_BYTES];
-    char other[CAIRN_PATH_BYTES];
-    uint64_t own = 0;
-
-    if (t->present.lost.count == 0 || !cairn_step_locate(t->caller.dir, dir, &own)) {
-        return false;
-    }
-    for (uint64_t number = cairn_step_count(dir); number > 0; number--) {
-        (void)cairn_rundir_numbered(other, dir, RUNDIR_STEP, number, NULL);
-        if (number != own && cairn_step_has(other, RUNDIR_STEP_REQUEST) && !cairn_step_has(other, RUNDIR_STEP_RESULT)) {
-            return false;
-        }
-    }
-    return true;
-}
-
 static void set_environment(const cairn_translation *t, cairn_command *command)
 {
     const cairn_dialect *const dialect = t->call.dialect;
@@ -115,7 +95,7 @@ static void set_environment(const cairn_translation *t, cairn_command *command)
         cairn_strings_add(environment, "%s", *at);
     }
     /* mpirun's daemons must not wait for the steps that carry other ranks. */
-    if (t->present.is_allocated && overlap != NULL && (!dialect->starts_job_step || is_alone_after_loss(t))) {
+    if (t->present.is_allocated && overlap != NULL && (!dialect->starts_job_step || t->overlaps)) {
         cairn_command_setenv(command, overlap, "1");
     }
 }

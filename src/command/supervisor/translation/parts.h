@@ -41,6 +41,7 @@ struct cairn_translation {
     uint32_t *counts; /* of each program's ranks, if they are known before the survey */
     cairn_launcher_survey survey;
     bool is_relaxed;         /* the survey has ignored the options that place ranks */
+    bool overlaps;           /* the survey does not wait for other job steps */
     bool supplies;           /* the tool is cairn-supplier */
     cairn_step_task *stored; /* the table of an earlier start of this step */
     uint32_t stored_count;

@@ -58,6 +58,16 @@ static bool is_pending(int signal)
     return sigpending(&pending) == 0 && sigismember(&pending, signal) == 1;
 }
 
+/* Returns whether the script's supervisor has told this step to ask anew, and forgets that. */
+static bool take_order_to_ask_anew(const cairn_caller *caller)
+{
+    sigset_t order;
+
+    (void)sigemptyset(&order);
+    (void)sigaddset(&order, CAIRN_STEP_ASK_ANEW);
+    return caller->step != 0 && sigtimedwait(&order, NULL, &(struct timespec){0}) > 0;
+}
+
 int cairn_survey_stop_status(const cairn_caller *caller)
 {
     char by[128];
@@ -298,19 +308,22 @@ cairn_survey_outcome cairn_survey_run(cairn_launcher_survey *survey, const cairn
     double next_look = cairn_monotonic() + LOOK_SECONDS;
     cairn_long_wait wait = {.is_quiet = holds}; /* srun may queue behind other steps for hours */
     bool is_complete = false;
+    bool is_overdue = false;
     cairn_error error;
 
+    (void)take_order_to_ask_anew(survey->caller); /* it was meant for an earlier survey */
     if (start(survey, request, command, holds, &error) != CAIRN_OK) {
         return disturbed(survey, &error);
     }
-    while (!is_complete && cairn_survey_stop_status(survey->caller) == 0 && !has_ended(survey)) {
+    while (!is_complete && !is_overdue && cairn_survey_stop_status(survey->caller) == 0 && !has_ended(survey)) {
         cairn_long_wait_tick(&wait, command->arguments.items[0], survey->pid,
-                             holds ? "to get the resources" : "to place the ranks");
+                             holds ? CAIRN_STEP_QUEUED : "to place the ranks");
         is_complete = survey->notices > 0 && survey->notices >= survey->count;
         if (!is_complete && holds && cairn_monotonic() > next_look) {
             is_complete = has_all_reports(survey, cairn_dialect_of(request));
             next_look = cairn_monotonic() + LOOK_SECONDS;
         }
+        is_overdue = take_order_to_ask_anew(survey->caller);
     }
     cairn_long_wait_end(&wait);
     if (is_complete) {
@@ -318,6 +331,9 @@ cairn_survey_outcome cairn_survey_run(cairn_launcher_survey *survey, const cairn
     }
     if (cairn_survey_stop_status(survey->caller) != 0) {
         return SURVEY_STOPPED;
+    }
+    if (is_overdue) {
+        return SURVEY_OVERDUE;
     }
     if (survey->status == 0 && survey->notices == 0) {
         (void)has_all_reports(survey, cairn_dialect_of(request));

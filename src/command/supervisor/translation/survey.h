@@ -14,6 +14,7 @@ typedef enum cairn_survey_outcome {
     SURVEY_DONE,
     SURVEY_REFUSED,   /* by the launcher, with `status` */
     SURVEY_DISTURBED, /* by a failure of Slurm, of a host or of DIR; another may succeed */
+    SURVEY_OVERDUE,   /* srun waits for resources that no step uses (../cores/idle.h) */
     SURVEY_STOPPED    /* see cairn_survey_stop_status */
 } cairn_survey_outcome;
 

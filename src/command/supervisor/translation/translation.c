@@ -2,6 +2,7 @@
 
 #include "command/supervisor/companion.h"
 #include "command/supervisor/gpu.h"
+#include "command/supervisor/launcher/allocation_state.h"
 #include "command/supervisor/steps/child.h"
 #include "command/supervisor/steps/lost.h"
 #include "command/supervisor/translation/supply.h"
@@ -132,6 +133,7 @@ static cairn_survey_outcome survey(cairn_translation *t, bool is_relaxed, uint32
                             t->call.program_count == 1 ? t->call.programs[0].items[0] : "(one of the programs)");
     }
     cairn_command_free(&command);
+    t->overlaps = t->overlaps || outcome == SURVEY_OVERDUE;
     return outcome == SURVEY_DONE && t->survey.count == 0 ? SURVEY_REFUSED : outcome;
 }
 
@@ -280,7 +282,13 @@ static cairn_survey_outcome survey_until_done(cairn_translation *t, const cairn_
         if (cairn_survey_has_collided(&t->survey) && collisions++ < COLLISIONS_MAX) {
             continue;
         }
-        if (cairn_present_find_lost(&t->present, dir_of_allocations(t), true)) {
+        const char *const why = cairn_allocation_why_give_up();
+
+        if (why != NULL) {
+            cairn_notify_to(t->caller.notices, CAIRN_WARNING, "%s, so the run stops", why);
+            return SURVEY_STOPPED;
+        }
+        if (cairn_present_find_lost(&t->present, dir_of_allocations(t), true) || outcome == SURVEY_OVERDUE) {
             continue;
         }
         if (is_refused && (!in_job || cairn_scheduler_job_runs())) {
@@ -642,6 +650,7 @@ int cairn_translate(const cairn_step_request *request, const char *home, cairn_j
         (void)cairn_fail(&error, CAIRN_E_STATE, "%s cannot start it: %s", t->call.dialect->name,
                          reason_of(&t->survey, reason));
         return fail(t, options, &error);
+    case SURVEY_OVERDUE:
     case SURVEY_STOPPED:
         break;
     }

@@ -44,9 +44,8 @@ static int add_to_index(char *const *words)
 /* LOG PERIOD: keeps the guard running until this process is killed. */
 static int watch(char *const *words)
 {
-    const pid_t srun = guard_start(words[0], "", words[1]);
-
-    return srun > 0 ? cairn_child_wait(srun) : CAIRN_EXIT_OK;
+    guard_keep(words[0], "", words[1]);
+    return CAIRN_EXIT_OK;
 }
 
 static cairn_scheduler_fate requeue_when_back(const cairn_scheduler_start *start)

@@ -244,18 +244,23 @@ static job_action next_of_guard(job_course *course, const job_facts *facts, int 
 {
     switch (course->action) {
     case JOB_REQUEUE:
-        return answer == FATE_REQUEUED ? JOB_NOTHING : JOB_READ_STATE;
+        course->must_repeat = answer == FATE_SILENT;
+        return answer == FATE_RUNNING || answer == FATE_INTERRUPTED ? JOB_READ_STATE : JOB_NOTHING;
     case JOB_READ_STATE:
         if (!answer) {
-            return JOB_NOTHING;
+            return fail_to_continue(course);
         }
         return facts->has_successor ? leave_to_successor(course) : JOB_SUBMIT_SUCCESSOR;
     case JOB_SUBMIT_SUCCESSOR:
-        return answer ? leave_to_successor(course) : JOB_NOTHING;
+        return answer ? leave_to_successor(course) : fail_to_continue(course);
     case JOB_RECORD_CONTINUES:
         return JOB_HAND_OVER;
     case JOB_HAND_OVER:
+    case JOB_ANNOUNCE_END:
         return JOB_CANCEL_JOB;
+    case JOB_CANCEL_JOB:
+        course->must_repeat = !answer;
+        return JOB_NOTHING;
     default:
         return JOB_NOTHING;
     }

@@ -12,7 +12,9 @@
  *       with a message and a status that is not 0.
  *   J5  A start decides once what becomes of the run.
  *   J6  A start whose nodes cannot resume the run is followed by one on other nodes, while there may
- *       be such, and at most JOB_UNFIT_STARTS_MAX times in a row. */
+ *       be such, and at most JOB_UNFIT_STARTS_MAX times in a row.
+ *   J7  A guard leaves no job running without its script. It requeues or cancels it, or tries
+ *       again. */
 #ifndef CAIRN_CLI_SBATCH_JOB_COURSE_H
 #define CAIRN_CLI_SBATCH_JOB_COURSE_H
 
@@ -89,6 +91,7 @@ typedef struct job_course {
     job_action action; /* the one to carry out; JOB_NOTHING: the event is dealt with */
     const char *why;   /* some actions print it */
     int exit_status;   /* of the job; it starts as JOB_UNDECIDED, and the rest as zeros */
+    bool must_repeat;  /* the guard's event, since the batch system has not answered */
 
     /* The rest is private. */
     job_event event;

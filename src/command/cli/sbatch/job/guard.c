@@ -3,6 +3,7 @@
 #include "command/cli/sbatch/chain.h"
 #include "command/cli/sbatch/job/course.h"
 #include "command/scheduler/nodelist.h"
+#include "command/supervisor/launcher/allocation_state.h"
 #include "foundation/base/duration.h"
 #include "foundation/base/invariant.h"
 #include "foundation/base/parse.h"
@@ -12,43 +13,96 @@
 #include "foundation/os/time.h"
 
 #include <inttypes.h>
+#include <math.h>
 
 /* The arguments: the job's id and restarts, the batch node, the number of nodes at the start, and
- * those of guard_start. */
+ * those of guard_keep. */
 enum { JOB, RESTARTS, HOST, NODES, LOG, DIR, PERIOD };
 
-pid_t guard_start(const char *log, const char *dir, const char *period)
+#define PAUSE_SECONDS_MAX 600.0 /* before the next guard, if guards keep failing */
+
+static double seconds_of(const char *period)
+{
+    double seconds = cairn_leading_real(GUARD_SECONDS, 0);
+
+    (void)cairn_parse_duration(period, 0.01, 1e9, &seconds);
+    return seconds;
+}
+
+/* Runs a guard until it ends, on the node that is `turn` places before the last of `list`, not
+ * counting the batch node. Returns false if there is no other node. */
+static bool run_guard(const char *const *words, const char *list, uint32_t turn)
+{
+    char cairn[CAIRN_PATH_BYTES];
+    cairn_nodelist nodes;
+    const bool has_other = cairn_nodelist_parse(&nodes, list, NULL) == CAIRN_OK && nodes.count > 1;
+    pid_t pid = 0;
+
+    if (has_other && cairn_proc_program(0, cairn)) {
+        const char *const node = nodes.names[nodes.count - 1 - (turn % (nodes.count - 1))];
+        const cairn_child srun = {.argv = CAIRN_ARGV("srun", "--quiet", "--mpi=none", "--nodes=1", "--ntasks=1",
+                                                     "--input=none", "--nodelist",
+                                                     strcmp(node, words[HOST]) != 0 ? node : nodes.names[0], cairn,
+                                                     "slurm-job", "guard", words[JOB], words[RESTARTS], words[HOST],
+                                                     words[NODES], words[LOG], words[DIR], words[PERIOD]),
+                                  .env = CAIRN_ARGV("SLURM_OVERLAP=1"),
+                                  .fds = {{0, CAIRN_CHILD_NULL}, {1, CAIRN_CHILD_NULL}, {2, CAIRN_CHILD_NULL}},
+                                  .new_group = true,
+                                  .death_signal = SIGTERM};
+
+        if (cairn_child_start(&srun, &pid, NULL) == CAIRN_OK) {
+            (void)cairn_child_wait(pid);
+        }
+    }
+    cairn_nodelist_free(&nodes);
+    return has_other;
+}
+
+/* Each guard that fails at once costs the job a step, so the pause after it grows. */
+static void replace_guards(const char *const *words, const cairn_scheduler_start *start, const char *list)
+{
+    const double period = seconds_of(words[PERIOD]);
+    cairn_scheduler_job job;
+    uint32_t failures = 0;
+    double pause = 0;
+
+    for (;;) {
+        const double began = cairn_monotonic();
+        cairn_scheduler_fate fate;
+
+        if (!run_guard(words, list, failures)) {
+            return;
+        }
+        failures = cairn_monotonic() - began < period ? failures + 1 : 0;
+        pause = failures > 0 ? fmin(fmax(2 * pause, 1), PAUSE_SECONDS_MAX) : 0;
+        cairn_sleep(pause);
+        while ((fate = cairn_scheduler_fate_of(start, &job)) == FATE_SILENT) {
+            cairn_sleep(period);
+        }
+        if (fate != FATE_RUNNING) {
+            return;
+        }
+        slurm_log(words[LOG], start->id, "the guard of the batch node has ended; the job now has %s", job.nodes);
+        list = job.nodes;
+    }
+}
+
+void guard_keep(const char *log, const char *dir, const char *period)
 {
     const char *const host = getenv("SLURMD_NODENAME");
     const char *const list = getenv("SLURM_JOB_NODELIST");
     const cairn_scheduler_start start = cairn_scheduler_this_start();
-    char cairn[CAIRN_PATH_BYTES];
     char restarts[24];
     char count[24];
     cairn_nodelist nodes;
-    pid_t pid = 0;
 
-    if (host == NULL || list == NULL || !cairn_proc_program(0, cairn) ||
-        cairn_nodelist_parse(&nodes, list, NULL) != CAIRN_OK) {
-        return 0;
+    if (host == NULL || list == NULL || cairn_nodelist_parse(&nodes, list, NULL) != CAIRN_OK) {
+        return;
     }
     (void)snprintf(restarts, sizeof restarts, "%" PRIu64, start.restarts);
     (void)snprintf(count, sizeof count, "%u", nodes.count);
-    if (nodes.count > 1) {
-        const char *const last = nodes.names[nodes.count - 1];
-        const cairn_child srun = {
-            .argv = CAIRN_ARGV("srun", "--quiet", "--mpi=none", "--nodes=1", "--ntasks=1", "--input=none", "--nodelist",
-                               strcmp(last, host) != 0 ? last : nodes.names[0], cairn, "slurm-job", "guard", start.id,
-                               restarts, host, count, log, dir, period),
-            .env = CAIRN_ARGV("SLURM_OVERLAP=1"),
-            .fds = {{0, CAIRN_CHILD_NULL}, {1, CAIRN_CHILD_NULL}, {2, CAIRN_CHILD_NULL}},
-            .new_group = true,
-            .death_signal = SIGTERM};
-
-        (void)cairn_child_start(&srun, &pid, NULL);
-    }
     cairn_nodelist_free(&nodes);
-    return pid;
+    replace_guards(CAIRN_ARGV(start.id, restarts, host, count, log, dir, period), &start, list);
 }
 
 static bool has_node(const cairn_nodelist *nodes, const char *name)
@@ -132,7 +186,8 @@ int guard_release(char *const *words)
 /* Without slurmdbd, Slurm lets nobody update a job that has lost a node until its old start is
  * over, and the guard is a part of that. So the job is requeued in a held state, and either the
  * guard or a small job excludes the node and releases it. */
-static bool requeue(char *const *words, const cairn_scheduler_start *start, const cairn_scheduler_job *job)
+static cairn_scheduler_fate requeue(char *const *words, const cairn_scheduler_start *start,
+                                    const cairn_scheduler_job *job)
 {
     char name[2 * CAIRN_JOB_ID_BYTES];
     char option[CAIRN_JOB_WORD_BYTES];
@@ -144,13 +199,14 @@ static bool requeue(char *const *words, const cairn_scheduler_start *start, cons
         job, name, option,
         CAIRN_ARGV("release", words[JOB], words[RESTARTS], words[HOST], words[NODES], words[LOG], "", ""), helper);
 
-    if (cairn_scheduler_requeue(start, holds) == FATE_REQUEUED) {
-        return guard_release(words) == CAIRN_EXIT_OK;
-    }
-    if (holds) {
+    const cairn_scheduler_fate fate = cairn_scheduler_requeue(start, holds);
+
+    if (fate == FATE_REQUEUED) {
+        (void)guard_release(words);
+    } else if (holds && fate != FATE_SILENT) { /* a silent Slurm may have requeued the job */
         (void)slurm_call(CAIRN_ARGV("scancel", helper), NULL);
     }
-    return false;
+    return fate;
 }
 
 static bool submit_successor(const char *dir, cairn_strings *state)
@@ -164,14 +220,14 @@ static bool submit_successor(const char *dir, cairn_strings *state)
 }
 
 /* Carries out an action of course.h, and returns its answer. `dir` is "" for slurm/cairn.sh. */
-static int act(job_action action, char *const *words, const cairn_scheduler_start *start,
+static int act(const job_course *course, char *const *words, const cairn_scheduler_start *start,
                const cairn_scheduler_job *job, cairn_strings *state)
 {
     const char *const dir = words[DIR];
 
-    switch (action) {
+    switch (course->action) {
     case JOB_REQUEUE:
-        return requeue(words, start, job) ? FATE_REQUEUED : FATE_RUNNING;
+        return (int)requeue(words, start, job);
     case JOB_READ_STATE:
         return dir[0] != '\0' && fields_read(dir, RUNDIR_SBATCH_STATE, state, NULL) == CAIRN_OK &&
                fields_equal(state, "job", start->id);
@@ -183,14 +239,18 @@ static int act(job_action action, char *const *words, const cairn_scheduler_star
     case JOB_HAND_OVER:
         chain_hand_over(dir, state);
         return 0;
+    case JOB_ANNOUNCE_END:
+        slurm_log(words[LOG], start->id, "%s; cancelling it", course->why);
+        return 0;
     case JOB_CANCEL_JOB:
         return slurm_call(CAIRN_ARGV("scancel", start->id), NULL);
     default:
-        cairn_broken("no action \"%s\" in a guard", job_action_text(action));
+        cairn_broken("no action \"%s\" in a guard", job_action_text(course->action));
     }
 }
 
-static void act_on_loss(char *const *words, const cairn_scheduler_start *start, const cairn_scheduler_job *job)
+/* Returns whether Slurm is ending this start. */
+static bool act_on_loss(char *const *words, const cairn_scheduler_start *start, const cairn_scheduler_job *job)
 {
     job_course course = {.exit_status = JOB_UNDECIDED};
     job_facts facts = {.forbids_requeue = job->forbids_requeue};
@@ -198,35 +258,39 @@ static void act_on_loss(char *const *words, const cairn_scheduler_start *start, 
 
     job_course_begin(&course, &facts, JOB_ON_NODE_LOST);
     while (course.action != JOB_NOTHING) {
-        const int answer = act(course.action, words, start, job, &state);
+        const int answer = act(&course, words, start, job, &state);
 
         CAIRN_DEBUG(DEBUG_BATCH, "%s: %s (answer %d)", course.why, job_action_text(course.action), answer);
         facts.has_successor = fields_get(&state, "next") != NULL;
         job_course_step(&course, &facts, answer);
     }
     cairn_strings_free(&state);
+    return !course.must_repeat;
 }
 
+/* A guard goes on until its start is over, since Slurm may not have heard its requests. A step that
+ * began as its job ended has missed its SIGTERM, and would hold the node. */
 int guard_watch(char *const *words)
 {
     cairn_scheduler_start start = {.restarts = cairn_leading_u64(words[RESTARTS], 0)};
-    double period = cairn_leading_real(GUARD_SECONDS, 0);
+    cairn_idle idle = {0};
     cairn_scheduler_job job;
 
     (void)snprintf(start.id, sizeof start.id, "%s", words[JOB]);
-    (void)cairn_parse_duration(words[PERIOD], 0.01, 1e9, &period);
-    do {
-        cairn_sleep(period);
-        /* A step that began as its job ended has missed its SIGTERM, and would hold the node. */
-        if (cairn_scheduler_read_job(start.id, &job) &&
-            (slurm_job_is(&job, "COMPLETING") || !slurm_job_is_active(&job))) {
+    for (;;) {
+        cairn_sleep(seconds_of(words[PERIOD]));
+        const cairn_allocation_state state = cairn_allocation_ask_state(start.id, 0, words[HOST], &job);
+
+        if (state == CAIRN_ALLOCATION_ENDED || job.restarts > start.restarts) {
             return CAIRN_EXIT_OK;
         }
-    } while (!slurm_job_is(&job, "RUNNING") || job.nodes[0] == '\0' || is_listed(job.nodes, words[HOST]));
-
-    (void)signal(SIGTERM, SIG_IGN); /* the job's end includes this step */
-    slurm_log(words[LOG], start.id, "%s, the node of the batch script, is lost; %s", words[HOST],
-              job.forbids_requeue ? "ending this job" : "requeueing");
-    act_on_loss(words, &start, &job);
-    return CAIRN_EXIT_OK;
+        if (cairn_idle_decide(&idle, state, 0) == CAIRN_IDLE_GIVE_UP) {
+            (void)signal(SIGTERM, SIG_IGN); /* the job's end includes this step */
+            slurm_log(words[LOG], start.id, "%s, the node of the batch script, is lost; %s", words[HOST],
+                      job.forbids_requeue ? "ending this job" : "requeueing");
+            if (act_on_loss(words, &start, &job)) {
+                return CAIRN_EXIT_OK;
+            }
+        }
+    }
 }

@@ -3,16 +3,15 @@
 #ifndef CAIRN_CLI_SBATCH_JOB_GUARD_H
 #define CAIRN_CLI_SBATCH_JOB_GUARD_H
 
-#include <sys/types.h>
-
 #define GUARD_SECONDS "30" /* between its checks, by default */
 
-/* Starts the guard, unless the job has one node. It ends with this process. `dir` is that of
- * `cairn sbatch`, or "". Returns the pid of its srun, or 0. */
-pid_t guard_start(const char *log, const char *dir, const char *period);
+/* Keeps a guard running: one that ends, as with its node, is replaced. Returns when the job has no
+ * other node, or is ending. The guard ends with this process. `dir` is that of `cairn sbatch`, or
+ * "". */
+void guard_keep(const char *log, const char *dir, const char *period);
 
 /* The commands `cairn slurm-job guard` and `release`. Both take the GUARD_WORDS arguments that
- * guard_start passes. */
+ * guard_keep passes. */
 #define GUARD_WORDS 7
 int guard_watch(char *const *words);
 int guard_release(char *const *words);

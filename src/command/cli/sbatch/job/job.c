@@ -135,8 +135,9 @@ static cairn_status run_this_start(job *j, const char *wrapper, cairn_error *err
         return status;
     }
     const char *const period = fields_get(&j->submission, "guard");
-    if (period != NULL) {
-        (void)guard_start(j->log, j->dir, period);
+    if (period != NULL && cairn_fork(SIGKILL) == 0) {
+        guard_keep(j->log, j->dir, period);
+        _exit(CAIRN_EXIT_OK);
     }
     j->run_status = job_watch(j);
     j->has_whole_log = contents_launches(j->dir) != launches;

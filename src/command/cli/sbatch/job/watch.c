@@ -194,7 +194,7 @@ void job_leave_comment(const job *j)
 
 /* ---------------------------------------------------------------- the loop */
 
-/* The other children have set the comment. */
+/* The other children have set the comment, or kept the guard. */
 static bool has_supervisor_ended(const job *j, int *status)
 {
     pid_t pid;
