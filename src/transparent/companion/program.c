@@ -165,7 +165,7 @@ static cairn_status restore(companion *c, cairn_tree_options *options, cairn_err
 {
     const cairn_unpack inodes = {.data = c->inodes.data, .bytes = c->inodes.bytes};
 
-    options->renumbered = cairn_journal_find_renumbered(c->journal, c->saved.position, inodes);
+    options->renumbered = cairn_journal_find_renumbered(c->journal, inodes);
     const cairn_status status = cairn_tree_restore(&c->program.tree, options, c->image, c->image_bytes, error);
 
     free(options->renumbered.items);

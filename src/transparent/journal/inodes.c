@@ -173,23 +173,59 @@ static int by_generation(const void *left, const void *right)
     return (a->generation > b->generation) - (a->generation < b->generation);
 }
 
-static cairn_status read_logs(search *s, cairn_journal_position position, cairn_error *error)
+static cairn_status stop_at_alias(void *context, const jn_entry *entry, const char *payload, uint64_t place,
+                                  cairn_error *error)
 {
-    jn_listing listing;
+    (void)context;
+    (void)payload;
+    (void)place;
+    (void)error;
+    return entry->kind == JN_ALIAS ? CAIRN_E_STOPPED : CAIRN_OK;
+}
 
-    s->volumes = (jn_volumes){.disk = &s->journal->disk};
-    cairn_fs_refresh(AT_FDCWD, s->journal->directory);
-    cairn_status status = jn_list(s->journal->directory, &listing, error);
+/* A log that cannot be read counts, so that the ranks that need it report that. */
+static bool may_have_alias(const char *directory, jn_name log)
+{
+    jn_header header;
 
-    if (listing.count > 0) {
-        qsort(listing.names, listing.count, sizeof *listing.names, by_generation);
-    }
-    for (size_t i = 0; status == CAIRN_OK && i < listing.count; i++) {
-        if (jn_is(listing.names[i], "undo") && listing.names[i].generation > position.generation) {
-            status = read_log(s, listing.names[i], error);
+    return jn_read_header(directory, log, &header, &(int64_t){0}, NULL) != CAIRN_OK ||
+           jn_read_entries(directory, log, &header, true, stop_at_alias, NULL, NULL) != CAIRN_OK;
+}
+
+cairn_status jn_find_alias_logs(const char *directory, cairn_journal_position position, jn_listing *logs,
+                                cairn_error *error)
+{
+    size_t left = 0;
+
+    cairn_fs_refresh(AT_FDCWD, directory);
+    const cairn_status status = jn_list(directory, logs, error);
+
+    for (size_t i = 0; i < logs->count; i++) {
+        const jn_name name = logs->names[i];
+
+        if (jn_is(name, "undo") && name.generation > position.generation && may_have_alias(directory, name)) {
+            logs->names[left++] = name;
         }
     }
-    free(listing.names);
+    logs->count = left;
+    if (left > 0) {
+        qsort(logs->names, left, sizeof *logs->names, by_generation);
+    }
+    return status;
+}
+
+static cairn_status read_logs(search *s, cairn_error *error)
+{
+    const jn_listing *logs = &s->journal->alias_logs;
+    cairn_status status = CAIRN_OK;
+
+    s->volumes = (jn_volumes){.disk = &s->journal->disk};
+    if (logs->count > 0) {
+        cairn_fs_refresh(AT_FDCWD, s->journal->directory);
+    }
+    for (size_t i = 0; status == CAIRN_OK && i < logs->count; i++) {
+        status = read_log(s, logs->names[i], error);
+    }
     jn_volumes_free(&s->volumes);
     for (size_t i = 0; i < s->aliased.count; i++) {
         const cairn_renumbered node = s->aliased.items[i];
@@ -241,13 +277,12 @@ static void compare_paths(search *s, cairn_unpack *saved)
     }
 }
 
-cairn_renumbering cairn_journal_find_renumbered(cairn_journal *journal, cairn_journal_position position,
-                                                cairn_unpack saved)
+cairn_renumbering cairn_journal_find_renumbered(cairn_journal *journal, cairn_unpack saved)
 {
     search s = {.journal = journal};
     cairn_error error;
     char text[sizeof error.text + 120];
-    cairn_status status = read_logs(&s, position, &error);
+    cairn_status status = read_logs(&s, &error);
 
     compare_paths(&s, &saved);
     if (s.files.count > 0) {

@@ -238,6 +238,7 @@ void cairn_journal_close(cairn_journal *journal)
     jn_free_loans(journal->temporary.loans);
     free(journal->temporary.items);
     free(journal->temporary.hosts);
+    free(journal->alias_logs.names);
     free(journal->space.earlier);
     free(journal->held);
     free(journal->restarts.items);
@@ -487,6 +488,7 @@ void cairn_journal_release(cairn_journal *journal)
     (void)pthread_mutex_lock(&journal->lock);
     if (journal->is_holding) {
         find_overtaken(journal);
+        jn_writer_gather(journal->writer, true);
         for (size_t i = 0; i < journal->open_files.count; i++) {
             const char *const path = journal->open_files.items[i].path;
 
@@ -497,6 +499,7 @@ void cairn_journal_release(cairn_journal *journal)
                 }
             }
         }
+        jn_writer_gather(journal->writer, false);
         if (jn_writer_start_over(journal->writer)) { /* the disk may have space by the next change */
             jn_recorder_reset(&journal->recorder);
         }

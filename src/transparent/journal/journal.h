@@ -162,10 +162,9 @@ bool cairn_journal_is_copy(const cairn_journal *journal);
 /* After cairn_journal_cut: appends what the snapshot must have for the next function. Returns false
  * without memory. */
 bool cairn_journal_save_inodes(cairn_journal *journal, cairn_pack *pack);
-/* After cairn_journal_undo: what has other numbers than at the position. Free the items. It warns if
+/* After cairn_journal_undo: what has other numbers than at its position. Free the items. It warns if
  * some may be missing. */
-cairn_renumbering cairn_journal_find_renumbered(cairn_journal *journal, cairn_journal_position position,
-                                                cairn_unpack saved);
+cairn_renumbering cairn_journal_find_renumbered(cairn_journal *journal, cairn_unpack saved);
 
 /* After cairn_journal_undo in a job script or a step: whether another part was the last to change
  * this temporary file, and has removed it or has done so before the run was resumed. */

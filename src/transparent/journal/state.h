@@ -132,9 +132,10 @@ struct cairn_journal {
     char directory[CAIRN_PATH_BYTES], tools[CAIRN_PATH_BYTES], unclaimed[CAIRN_PATH_BYTES];
     jn_state streams[2]; /* this process's output, which does not roll back if it is a file */
     cairn_workdir workdir;
-    jn_state view;   /* what is mounted at the old path of that; `mode` is 0 if nothing is */
-    bool is_copy;    /* the last undo was the first in a copy of the journal */
-    bool has_undone; /* in this process */
+    jn_state view;         /* what is mounted at the old path of that; `mode` is 0 if nothing is */
+    bool is_copy;          /* the last undo was the first in a copy of the journal */
+    bool has_undone;       /* in this process */
+    jn_listing alias_logs; /* after an undo: the logs since its snapshot that give nodes other inodes */
 
     pthread_mutex_t syncing; /* for syncing, pruning and undoing; it is taken before `lock` */
     pthread_mutex_t lock;    /* for the rest */
@@ -225,6 +226,9 @@ bool jn_is_in_workdir(const cairn_journal *journal, const char *path);
 
 /* inodes.c: snapshots note the numbers of these temporary files. Returns false without memory. */
 bool jn_follow_inodes(cairn_journal *journal, const jn_scratch_items *set);
+/* Finds what belongs in `alias_logs`, oldest first. Free the names. */
+cairn_status jn_find_alias_logs(const char *directory, cairn_journal_position position, jn_listing *logs,
+                                cairn_error *error);
 
 /* cost.c: the caller holds `lock`. */
 void jn_report_cost(cairn_journal *journal);

@@ -25,8 +25,10 @@ const char *jn_sibling_path(char path[static CAIRN_PATH_BYTES], const char *dire
 bool jn_create_grant_table(jn_grant_table *table, const char *directory, jn_name segment);
 void jn_remove_grant_table(jn_grant_table *table, const char *directory, jn_name segment);
 /* Before an undo, on each host: moves the tables that killed ranks have left there into the
- * journal. */
-void jn_collect_grants(const char *directory);
+ * journal. It takes those whose rank is `share` modulo `shares`. */
+void jn_collect_grants(const char *directory, uint32_t share, uint32_t shares);
+/* Processes with the same number find the same tables on their host. */
+uint64_t jn_grants_place(void);
 /* Whether the segment has had a table that this host cannot read. */
 bool jn_has_lost_grants(const char *directory, jn_name segment, const jn_header *header);
 

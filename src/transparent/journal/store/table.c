@@ -199,7 +199,12 @@ static void collect(const char *path, const char *directory, jn_name segment)
     cairn_close(&fd);
 }
 
-void jn_collect_grants(const char *directory)
+uint64_t jn_grants_place(void)
+{
+    return cairn_place_host() ^ cairn_fs_mount_id(HOST_DIRECTORY);
+}
+
+void jn_collect_grants(const char *directory, uint32_t share, uint32_t shares)
 {
     char path[CAIRN_PATH_BYTES];
 
@@ -209,7 +214,8 @@ void jn_collect_grants(const char *directory)
 
         if (cairn_take_text(&at, HOST_PREFIX) && cairn_take_u64(&at, &segment.generation) &&
             cairn_take_text(&at, "-") && cairn_take_u64(&at, &segment.attempt) && cairn_take_text(&at, "-") &&
-            cairn_take_u32(&at, &segment.rank) && strlen(at) == sizeof "0123456789abcdef") {
+            cairn_take_u32(&at, &segment.rank) && strlen(at) == sizeof "0123456789abcdef" &&
+            segment.rank % shares == share) {
             collect(cairn_path_join(path, HOST_DIRECTORY, entry.name), directory, segment);
         }
     }

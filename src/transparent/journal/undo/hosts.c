@@ -1,4 +1,5 @@
 /* What the ranks tell each other during an undo. */
+#include "foundation/base/array.h"
 #include "transparent/journal/undo/undo.h"
 #include "transparent/journal/undo/view.h"
 
@@ -84,6 +85,35 @@ cairn_status jn_fence(jn_undo *u, uint64_t *generation)
     }
     u->is_fenced = fd >= 0;
     return jn_log_failure(u, fd < 0 || close(fd) != 0 ? errno : 0);
+}
+
+/* As a rule there is none, so each takes a round of its own. Generation 0 ends the list. */
+cairn_status jn_share_alias_logs(jn_undo *u)
+{
+    jn_listing *logs = &u->journal->alias_logs;
+    jn_listing found = {0};
+    cairn_status status = jn_agree(u, &(uint64_t){0}, 1);
+
+    if (status == CAIRN_OK && u->rank == 0) {
+        u->status = jn_find_alias_logs(u->journal->directory, u->sources.position, &found, u->error);
+    }
+    logs->count = 0;
+    for (size_t i = 0; status == CAIRN_OK; i++) {
+        const jn_name own = i < found.count ? found.names[i] : (jn_name){0};
+        uint64_t values[] = {0, own.generation, own.attempt, own.rank};
+
+        status = jn_agree(u, values, CAIRN_COUNT_OF(values));
+        if (status != CAIRN_OK || values[1] == 0) {
+            break;
+        }
+        if (CAIRN_RESERVE(logs->names, logs->capacity, logs->count + 1)) {
+            logs->names[logs->count++] = (jn_name){"undo", values[1], values[2], (uint32_t)values[3]};
+        } else {
+            u->status = jn_log_failure(u, ENOMEM);
+        }
+    }
+    free(found.names);
+    return status;
 }
 
 /* Gives rank 0's view to the ranks for which `keeps` is true. */

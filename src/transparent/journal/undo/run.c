@@ -235,10 +235,26 @@ static void adopt_table(const jn_undo *u, const uint64_t *ids)
     jn_mappers_adopt(&u->journal->mappers, id);
 }
 
+/* The ranks that see the same tables share them out. */
+static cairn_status collect_grants(jn_undo *u)
+{
+    uint32_t share = 0;
+    uint32_t shares = 0;
+
+    for (uint32_t rank = 0; rank < u->ranks; rank++) {
+        if (u->memories[rank] == u->memories[u->rank]) {
+            share += rank < u->rank;
+            shares++;
+        }
+    }
+    jn_collect_grants(u->journal->directory, share, shares);
+    return CAIRN_OK;
+}
+
 cairn_status cairn_journal_undo(cairn_journal *journal, cairn_journal_position position, cairn_error *error)
 {
     const cairn_journal_options *options = &journal->options;
-    const size_t count = (5 * (size_t)options->ranks) + 1;
+    const size_t count = (6 * (size_t)options->ranks) + 1;
     uint64_t *values = calloc(count, sizeof *values);
     char path[CAIRN_PATH_BYTES];
     cairn_error own;
@@ -255,10 +271,11 @@ cairn_status cairn_journal_undo(cairn_journal *journal, cairn_journal_position p
     (void)pthread_mutex_lock(&journal->syncing);
     flush_remote_files(&journal->unsynced);
     (void)pthread_mutex_unlock(&journal->syncing);
-    jn_collect_grants(journal->directory);
     u.hosts = values + 1;
     u.boots = u.hosts + u.ranks;
     u.mounts = u.boots + u.ranks;
+    u.memories = u.mounts + u.ranks;
+    u.memories[u.rank] = jn_grants_place();
     u.mounts[u.rank] = cairn_fs_mount_id(journal->directory);
     u.hosts[u.rank] = journal->disk.files.host;
     u.boots[u.rank] = cairn_place_host();
@@ -270,11 +287,12 @@ cairn_status cairn_journal_undo(cairn_journal *journal, cairn_journal_position p
                     u.is_copy ? ", in a copy of the run" : "");
     }
     journal->is_copy = u.is_copy;
-    offer_table(&u, u.mounts + u.ranks);
+    offer_table(&u, u.memories + u.ranks);
     cairn_status status = jn_agree(&u, values, count);
 
     if (status == CAIRN_OK) {
-        adopt_table(&u, u.mounts + u.ranks);
+        adopt_table(&u, u.memories + u.ranks);
+        status = take_step(&u, true, collect_grants);
     }
     (void)pthread_mutex_lock(&journal->syncing);
     jn_free_named(&journal->unsynced); /* the snapshot's part of them was synced before it was committed */
@@ -285,6 +303,9 @@ cairn_status cairn_journal_undo(cairn_journal *journal, cairn_journal_position p
     jn_trust_caches(&journal->disk);
     jn_return_permissions(&journal->disk);
     jn_writer_end(u.log);
+    if (status == CAIRN_OK && position.attempt > 0) {
+        status = jn_share_alias_logs(&u);
+    }
     jn_disk_forget(&journal->disk);
     (void)pthread_mutex_unlock(&journal->syncing);
     if (status != CAIRN_OK) {

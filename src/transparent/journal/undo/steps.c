@@ -49,7 +49,7 @@ static void allow_changes(jn_alone *alone, const cairn_journal *host)
     alone->sharing.claimer.part = journal->options.step;
     memcpy(alone->sharing.dir, host->temporary.scratch.dir, sizeof alone->sharing.dir);
     jn_neighbours_open(journal);
-    jn_collect_grants(journal->directory);
+    jn_collect_grants(journal->directory, 0, 1);
 }
 
 static cairn_status add_step(jn_rebuild *rebuild, uint64_t number, const char *directory, cairn_journal_target target,

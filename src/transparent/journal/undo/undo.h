@@ -44,6 +44,7 @@ typedef struct jn_undo {
     cairn_journal *journal;
     uint32_t rank, ranks;
     uint64_t *hosts, *boots, *mounts; /* of each rank; the mounts are those of the journal */
+    uint64_t *memories;               /* the same: jn_grants_place */
     jn_undo_scope scope;
     bool force;
     bool is_dry;                 /* only the check runs, on this host, and it writes nothing */
@@ -132,6 +133,8 @@ cairn_status jn_agree(jn_undo *u, uint64_t *values, size_t count);
 /* Begins a new generation, which tells the ranks of all earlier launches to stop writing.
  * CAIRN_E_STOPPED: the scope is JN_UNDO_PRIVATE, and the step was launched without this host. */
 cairn_status jn_fence(jn_undo *u, uint64_t *generation);
+/* Fills the journal's `alias_logs`, once all logs are closed. Only rank 0 lists the directory. */
+cairn_status jn_share_alias_logs(jn_undo *u);
 /* Returns when every host sees what rank 0 has restored. The undo is marked as finished only then,
  * so that the next one begins anew if a host sees something else. */
 cairn_status jn_compare_views(jn_undo *u, bool is_leader);
