@@ -125,9 +125,9 @@ static void callers_that_do_not_return(void)
 
 static void cells_of_ranks(void)
 {
-    const jn_needs shared = {{{7, 1, false}}, 1};
-    const jn_needs exclusive = {{{3, 1, true}, {7, 1, true}}, 2};
-    const jn_needs elsewhere = {{{3, 1, true}}, 1};
+    const jn_needs shared = {.items = {{7, 1, false}}, .count = 1};
+    const jn_needs exclusive = {.items = {{3, 1, true}, {7, 1, true}}, .count = 2};
+    const jn_needs elsewhere = {.items = {{3, 1, true}}, .count = 1};
     jn_cells spinner = {.fd = -1};
     jn_cells owner = {.fd = -1};
     jn_cells third = {.fd = -1};
@@ -143,24 +143,61 @@ static void cells_of_ranks(void)
     CU_ASSERT_EQUAL(jn_cells_write_clock(&owner, &exclusive, 42), 0);
     jn_cells_unlock(&owner);
     CU_ASSERT_EQUAL(jn_cells_lock(&spinner, "turns", &shared), 0);
-    CU_ASSERT_EQUAL(jn_cells_read_clock(&spinner), 42);
+    CU_ASSERT_EQUAL(jn_cells_read_clock(&spinner, "turns", &shared), 42);
     jn_cells_unlock(&spinner);
     /* The removal of a directory follows that of its last name, which has only shared its cell. */
-    const jn_needs inside = {{{JN_CELLS - 1, 1, true}, {7, 1, false}}, 2};
+    const jn_needs inside = {.items = {{JN_CELLS - 1, 1, true}, {7, 1, false}}, .count = 2};
 
     CU_ASSERT_EQUAL(jn_cells_lock(&third, "turns", &inside), 0);
     CU_ASSERT_EQUAL(jn_cells_write_clock(&third, &inside, 43), 0);
     jn_cells_unlock(&third);
     CU_ASSERT_EQUAL(jn_cells_lock(&owner, "turns", &exclusive), 0);
-    CU_ASSERT_EQUAL(jn_cells_read_clock(&owner), 43);
+    CU_ASSERT_EQUAL(jn_cells_read_clock(&owner, "turns", &exclusive), 43);
     jn_cells_unlock(&owner);
+    bed_end();
+}
+
+/* Takes a turn of a large job or a small one, writes `clock` unless it is 0, and returns the one before. */
+static uint64_t exchange_clock(bool is_large, const char *path, uint32_t mode, jn_effect effect, uint64_t clock)
+{
+    jn_cells cells = {.fd = -1, .is_spread = is_large};
+    jn_needs needs = {0};
+
+    jn_need_name(&needs, &bed.journal->disk.files, 0, &(jn_spot){.path = path, .state.mode = mode}, effect);
+    CU_ASSERT_EQUAL(jn_cells_lock(&cells, "turns", &needs), 0);
+    const uint64_t found = jn_cells_read_clock(&cells, "turns", &needs);
+
+    CU_ASSERT_TRUE(clock == 0 || jn_cells_write_clock(&cells, &needs, clock) == 0);
+    jn_cells_unlock(&cells);
+    return found;
+}
+
+static void cells_of_large_jobs(void)
+{
+    char path[32];
+
+    bed_begin(0, "");
+    (void)exchange_clock(true, "/w/first", 0, JN_EFFECT_REPLACES, 1);
+    USER("cp turns before");
+    for (unsigned i = 0; i < 256; i++) { /* creations, which every later turn on their names follows */
+        (void)snprintf(path, sizeof path, "/w/out.%u", i);
+        (void)exchange_clock(true, path, 0, JN_EFFECT_REPLACES, 10 + i);
+        CU_ASSERT_EQUAL(exchange_clock(i % 2 == 0, path, S_IFREG, JN_EFFECT_NONE, 0), 10 + i);
+    }
+    USER("cmp turns before && test $(find . -name 'turns-*' -size +0 | wc -l) = 32");
+    /* Any creation may get the inode that a removal has freed. */
+    (void)exchange_clock(true, "/w/first", S_IFREG, JN_EFFECT_REPLACES, 1000);
+    for (unsigned i = 0; i < 256; i++) {
+        (void)snprintf(path, sizeof path, "/w/new.%u", i);
+        CU_ASSERT_EQUAL(exchange_clock(true, path, 0, JN_EFFECT_REPLACES, 0), 1000);
+    }
     bed_end();
 }
 
 static void steps_that_hold_cells(void)
 {
-    const jn_needs shared = {{{7, 1, false}}, 1};
-    const jn_needs exclusive = {{{7, 1, true}}, 1};
+    const jn_needs shared = {.items = {{7, 1, false}}, .count = 1};
+    const jn_needs exclusive = {.items = {{7, 1, true}}, .count = 1};
     jn_cells holders[] = {{.fd = -1, .step = 9}, {.fd = -1, .step = 2}};
     jn_cells waiter = {.fd = -1, .step = 1};
 
@@ -185,7 +222,7 @@ static void turns_of_lost_steps(void)
     jn_cells holder = {.fd = -1, .step = 2};
 
     bed_begin(0, "");
-    CU_ASSERT_EQUAL(jn_cells_lock(&holder, "../journal/turns", &(jn_needs){{{7, 1, true}}, 1}), 0);
+    CU_ASSERT_EQUAL(jn_cells_lock(&holder, "../journal/turns", &(jn_needs){.items = {{7, 1, true}}, .count = 1}), 0);
     bed.journal->options.step = 1;
     jn_reset_turns(bed.journal);
     CU_ASSERT_TRUE(jn_cells_are_at(&holder, "../journal/turns"));
@@ -216,5 +253,6 @@ static void ranks_without_locks(void)
 }
 
 UNIT_MAIN("journal_turns", {"killed races", killed_races}, {"callers that do not return", callers_that_do_not_return},
-          {"the cells of ranks", cells_of_ranks}, {"steps that hold cells", steps_that_hold_cells},
-          {"the turns of lost steps", turns_of_lost_steps}, {"ranks without locks", ranks_without_locks})
+          {"the cells of ranks", cells_of_ranks}, {"the cells of large jobs", cells_of_large_jobs},
+          {"steps that hold cells", steps_that_hold_cells}, {"the turns of lost steps", turns_of_lost_steps},
+          {"ranks without locks", ranks_without_locks})

@@ -6,6 +6,7 @@
 #include "foundation/os/host/mount.h"
 #include "foundation/os/path.h"
 #include "foundation/os/time.h"
+#include "protocols/snapshot/store/store.h"
 #include "transparent/journal/state.h"
 #include "transparent/journal/store/cells.h"
 
@@ -224,16 +225,16 @@ static void check_locks(cairn_journal *journal, const jn_cells *cells, int failu
 }
 
 /* A turn carries the Lamport clock as a message does, so its entries follow all earlier changes. */
-static void receive_clock(const cairn_journal *journal, const jn_turn *turn)
+static void receive_clock(const cairn_journal *journal, jn_turn *turn, const char *path)
 {
-    const uint64_t received = jn_cells_read_clock(&turn->cells);
+    const uint64_t received = jn_cells_read_clock(&turn->cells, path, &turn->needs);
     uint64_t own = atomic_load(journal->options.clock);
 
     while (own < received && !atomic_compare_exchange_weak(journal->options.clock, &own, received)) {
     }
 }
 
-static void send_clock(const cairn_journal *journal, const jn_turn *turn)
+static void send_clock(const cairn_journal *journal, jn_turn *turn)
 {
     if (turn->cells.fd < 0) {
         return;
@@ -257,7 +258,7 @@ static bool lock_cells(cairn_journal *journal, jn_turn *turn)
     }
     check_locks(journal, &turn->cells, failure);
     if (failure == 0) {
-        receive_clock(journal, turn);
+        receive_clock(journal, turn, path);
         turn->is_wanted = true;
     }
     return true;
@@ -559,7 +560,8 @@ static bool ask(jn_request *request, const jn_intent *intent, jn_needs needs)
 
     require(turn == NULL || turn->phase == GRANTED, "a call is decoded while it waits or runs");
     memcpy(wanted.arguments, call->arguments, sizeof wanted.arguments);
-    wanted.cells = (jn_cells){.fd = -1, .step = journal->options.step};
+    wanted.cells =
+        (jn_cells){.fd = -1, .step = journal->options.step, .is_spread = journal->options.ranks > CAIRN_SMALL_JOB_MAX};
     find_needs(journal, intent, &wanted);
     if (turn == NULL || !jn_needs_cover(&turn->needs, &wanted.needs)) {
         jn_end_turn(journal, call->thread);
@@ -610,6 +612,7 @@ void jn_expect_creation(const jn_request *request, const jn_creation *creation, 
     require(turn != NULL && turn->name_count == 1, "a creation is recorded out of turn");
     turn->announced = is_temporary ? TEMPORARY_CREATION : CREATION;
     turn->creation = *creation;
+    jn_need_creation(&turn->needs, creation->type);
 }
 
 void jn_use_turn(const jn_request *request)

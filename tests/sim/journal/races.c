@@ -4,11 +4,14 @@
 
 #include <string.h>
 
-static uint64_t latest_clock; /* of all cells */
+/* As in a large job, whose turns pass the fewest clocks on (store/cells.h). */
+static uint64_t latest_clock; /* of the far-reaching changes */
+static uint64_t group_clocks[JN_GROUPS];
 
 void races_begin(void)
 {
     latest_clock = 0;
+    memset(group_clocks, 0, sizeof group_clocks);
 }
 
 static size_t path_count(const call *c)
@@ -76,6 +79,7 @@ static jn_reading reading_of(const call *c, size_t i, jn_recorder *recorder)
 
 void races_find_needs(call *c, jn_recorder *recorder, uint32_t rank)
 {
+    c->needs = (jn_needs){0};
     for (size_t i = 0; !c->is_counted && i < path_count(c); i++) {
         jn_spot spot;
 
@@ -86,6 +90,9 @@ void races_find_needs(call *c, jn_recorder *recorder, uint32_t rank)
             jn_need_name(&c->needs, &model_files, 0, &spot, c->effects[i]);
         }
     }
+    if (c->kind >= CREATE && c->kind <= SYMLINK && !c->is_futile) {
+        jn_need_creation(&c->needs, c->kind == CREATE ? S_IFREG : 0);
+    }
     if (c->is_futile ? c->parents[0] == 0 : moves_directory(c)) {
         jn_need_all(&c->needs, !c->is_futile);
     }
@@ -93,16 +100,24 @@ void races_find_needs(call *c, jn_recorder *recorder, uint32_t rank)
 
 void races_receive_clock(const call *c, uint64_t *clock)
 {
-    if (c->needs.count > 0) {
-        *clock = jn_max(*clock, latest_clock);
+    if (c->needs.count == 0) {
+        return;
+    }
+    *clock = jn_max(*clock, latest_clock);
+    for (uint32_t group = 0; group < JN_GROUPS; group++) {
+        if ((c->needs.groups >> group & 1U) != 0) {
+            *clock = jn_max(*clock, group_clocks[group]);
+        }
     }
 }
 
 void races_send_clock(const call *c, uint64_t clock)
 {
     for (const jn_need *need = c->needs.items; need < c->needs.items + c->needs.count; need++) {
+        uint64_t *latest = c->needs.is_far_reaching ? &latest_clock : &group_clocks[jn_group_of(need->first)];
+
         if (need->is_exclusive) {
-            latest_clock = jn_max(latest_clock, clock);
+            *latest = jn_max(*latest, clock);
         }
     }
 }

@@ -4,6 +4,8 @@
 
 #include <string.h>
 
+_Static_assert(JN_GROUPS == 32 && JN_CELLS / JN_GROUPS % JN_LANES == 0, "a group has a bit, and whole files");
+
 static bool contains(const jn_need *outer, const jn_need *inner)
 {
     return outer->first <= inner->first && inner->first + inner->count <= outer->first + outer->count;
@@ -30,14 +32,22 @@ static void add(jn_needs *needs, jn_need need)
     needs->count = left + 1;
 }
 
-static void need_cell(jn_needs *needs, uint64_t key, bool is_exclusive)
+/* The range lies within one group. */
+static void need_cells(jn_needs *needs, uint64_t key, uint32_t count, bool is_exclusive)
 {
-    add(needs, (jn_need){(uint32_t)(key % JN_CELLS), 1, is_exclusive});
+    const uint32_t first = (uint32_t)(key % JN_CELLS);
+
+    add(needs, (jn_need){first, count, is_exclusive});
+    needs->groups |= UINT32_C(1) << jn_group_of(first);
 }
 
 void jn_need_all(jn_needs *needs, bool is_exclusive)
 {
     add(needs, (jn_need){0, JN_CELLS, is_exclusive});
+    if (is_exclusive) {
+        needs->groups = UINT32_MAX;
+        needs->is_far_reaching = true;
+    }
 }
 
 /* A truncation counts even if the file is empty now, since another rank may write it next. */
@@ -77,9 +87,9 @@ void jn_need_file(jn_needs *needs, uint64_t key, uint32_t rank, jn_reading readi
     const uint32_t first = mixed % (JN_CELLS / JN_LANES) * JN_LANES;
 
     if (reading == JN_READING_CUTS) {
-        add(needs, (jn_need){first, JN_LANES, true});
+        need_cells(needs, first, JN_LANES, true);
     } else if (reading == JN_READING_SAVES) {
-        need_cell(needs, first + (rank % JN_LANES), true);
+        need_cells(needs, first + (rank % JN_LANES), 1, true);
     }
 }
 
@@ -87,12 +97,20 @@ void jn_need_name(jn_needs *needs, const jn_files *files, uint64_t host, const j
 {
     const size_t directory_bytes = (size_t)(jn_base(spot->path) - spot->path) - 1;
 
-    need_cell(needs, host ^ files->digest(spot->path, strlen(spot->path)), effect != JN_EFFECT_NONE);
+    need_cells(needs, host ^ files->digest(spot->path, strlen(spot->path)), 1, effect != JN_EFFECT_NONE);
     /* Only an empty directory can be removed, so those further up are safe. */
-    need_cell(needs, host ^ files->digest(spot->path, directory_bytes), false);
+    add(needs, (jn_need){(uint32_t)((host ^ files->digest(spot->path, directory_bytes)) % JN_CELLS), 1, false});
+    if (effect != JN_EFFECT_NONE && spot->state.mode != 0) {
+        needs->is_far_reaching |= effect == JN_EFFECT_REPLACES || !S_ISREG(spot->state.mode);
+    }
     if (effect == JN_EFFECT_REPLACES && S_ISLNK(spot->state.mode)) { /* any path may lead through it */
         jn_need_all(needs, true);
     }
+}
+
+void jn_need_creation(jn_needs *needs, uint32_t type)
+{
+    needs->is_far_reaching |= type != S_IFREG;
 }
 
 bool jn_needs_conflict(const jn_needs *a, const jn_needs *b)
@@ -118,7 +136,8 @@ bool jn_needs_cover(const jn_needs *held, const jn_needs *wanted)
             covered += contains(y, x) && (y->is_exclusive || !x->is_exclusive);
         }
     }
-    return covered == wanted->count;
+    return covered == wanted->count && (wanted->groups & ~held->groups) == 0 &&
+           (held->is_far_reaching || !wanted->is_far_reaching);
 }
 
 bool jn_has_effect(jn_effect effect, const jn_state *before, const jn_state *now)

@@ -7,6 +7,7 @@
 #include "transparent/journal/core/recorder.h"
 
 #define JN_CELLS     4096
+#define JN_GROUPS    32                 /* of neighbouring cells, which have a clock together */
 #define JN_LANES     32                 /* the cells of one file, so that ranks can save from it at once */
 #define JN_NAMES_MAX 2                  /* of one call */
 #define JN_NEEDS_MAX (3 * JN_NAMES_MAX) /* each name, its directory and its node */
@@ -24,11 +25,19 @@ typedef struct jn_need {
     bool is_exclusive;
 } jn_need;
 
-/* No two items overlap. */
+/* No two items overlap. A call follows the earlier changes in its `groups`, and all that were far-reaching.
+ * Those free a name or an inode, or concern a directory, so calls on other names may depend on them. */
 typedef struct jn_needs {
     jn_need items[JN_NEEDS_MAX];
     size_t count;
+    uint32_t groups; /* a bit for each */
+    bool is_far_reaching;
 } jn_needs;
+
+static inline uint32_t jn_group_of(uint32_t cell)
+{
+    return cell / (JN_CELLS / JN_GROUPS);
+}
 
 /* What the record of a call does with the old size and bytes of a regular file. */
 typedef enum jn_reading {
@@ -43,6 +52,8 @@ jn_reading jn_reading_by_change(jn_recorder *recorder, const jn_state *state, co
 void jn_need_file(jn_needs *needs, uint64_t key, uint32_t rank, jn_reading reading);
 /* `host` is 0 unless each host has a file of its own under this path. */
 void jn_need_name(jn_needs *needs, const jn_files *files, uint64_t host, const jn_spot *spot, jn_effect effect);
+/* For a call that turns out to create a node of this type, or of an unknown one. */
+void jn_need_creation(jn_needs *needs, uint32_t type);
 /* For a call that moves a directory, or whose path leads nowhere at present. */
 void jn_need_all(jn_needs *needs, bool is_exclusive);
 bool jn_needs_conflict(const jn_needs *a, const jn_needs *b);

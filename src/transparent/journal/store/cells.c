@@ -2,17 +2,20 @@
 
 #include "foundation/os/file.h"
 #include "foundation/os/host/filesystem.h"
+#include "foundation/os/path.h"
 #include "foundation/os/time.h"
 
 #include <errno.h>
 #include <fcntl.h>
+#include <inttypes.h>
 #include <unistd.h>
 
-#define CELL_BYTES ((off_t)sizeof(uint64_t))
-#define SKEW_MAX   UINT64_C(86400000000000) /* a clock that is further ahead is damage */
+#define CELL_BYTES  ((off_t)sizeof(uint64_t))
+#define GROUP_CELLS (JN_CELLS / JN_GROUPS)
+#define SKEW_MAX    UINT64_C(86400000000000) /* a clock that is further ahead is damage */
 
 /* The offsets of two rows of cells, and of a row with a byte for each step. Only the first has
- * contents. The others lie behind the end of the file, and are only locked. */
+ * contents, and the mark that follows it. The others are only locked. */
 typedef enum row { TURNS = 0, WISHES = JN_CELLS * CELL_BYTES, HOLDERS = (2 * WISHES) + 1 } row;
 
 static const jn_need all = {.count = JN_CELLS};
@@ -128,9 +131,21 @@ int jn_cells_lock(jn_cells *cells, const char *path, const jn_needs *needs)
     return failure == ESTALE ? EAGAIN : failure; /* another host has replaced the file */
 }
 
-/* Closing is not enough, since a child of this process may have inherited the descriptor. */
+static bool has_group(uint32_t groups, uint32_t group)
+{
+    return (groups >> group & 1U) != 0;
+}
+
+/* Closing is not enough, since a child of this process may have inherited the descriptor. The groups
+ * come first, as their close sends their clocks to the server. */
 void jn_cells_unlock(jn_cells *cells)
 {
+    for (uint32_t group = 0; group < JN_GROUPS; group++) {
+        if (has_group(cells->opened, group)) {
+            (void)close(cells->groups[group]);
+        }
+    }
+    cells->opened = 0;
     if (cells->fd >= 0) {
         (void)set_lock(cells, (struct flock){.l_type = F_UNLCK, .l_whence = SEEK_SET});
     }
@@ -138,14 +153,10 @@ void jn_cells_unlock(jn_cells *cells)
     cells->has_wish = false;
 }
 
-/* A lock empties the cache of NFS, so this is one request. Cells that the turn has not locked count
- * too, since a call also depends on those that have emptied its directory or freed its inode. */
-uint64_t jn_cells_read_clock(const jn_cells *cells)
+/* Returns the latest of `latest` and the clocks in the bytes that were read. */
+static uint64_t latest_of(uint64_t latest, const uint64_t *clocks, ssize_t bytes)
 {
     const uint64_t limit = cairn_wall_ns() + SKEW_MAX;
-    uint64_t clocks[JN_CELLS];
-    uint64_t latest = 0;
-    const ssize_t bytes = cairn_pread_all(cells->fd, clocks, sizeof clocks, 0);
 
     for (ssize_t i = 0; i < bytes / CELL_BYTES; i++) {
         if (clocks[i] > latest && clocks[i] <= limit) {
@@ -155,7 +166,57 @@ uint64_t jn_cells_read_clock(const jn_cells *cells)
     return latest;
 }
 
-int jn_cells_write_clock(const jn_cells *cells, const jn_needs *needs, uint64_t clock)
+/* The lock keeps nobody out. It empties the cache of NFS, and keeps that from writing a whole page
+ * back, with the old cells of other ranks. */
+static bool open_group(jn_cells *cells, const char *path, uint32_t group)
+{
+    char own[CAIRN_PATH_BYTES];
+
+    (void)cairn_path_format(own, NULL, "%s-%" PRIu32, path, group);
+    cells->groups[group] = cairn_fs_create(own, O_RDWR, 0600);
+    if (cells->groups[group] < 0) {
+        return false;
+    }
+    (void)fcntl(cells->groups[group], F_OFD_SETLK, &(struct flock){.l_type = F_RDLCK, .l_whence = SEEK_SET});
+    cells->opened |= UINT32_C(1) << group;
+    return true;
+}
+
+/* A lock empties the cache of NFS, so a file is one request. Cells that the turn has not locked count
+ * too, since a call also depends on those that have emptied its directory or freed its inode. */
+uint64_t jn_cells_read_clock(jn_cells *cells, const char *path, const jn_needs *needs)
+{
+    uint64_t clocks[JN_CELLS + 1];
+    const ssize_t bytes = cairn_pread_all(cells->fd, clocks, sizeof clocks, 0);
+    uint64_t latest = latest_of(0, clocks, bytes);
+
+    cells->has_mark = bytes == sizeof clocks;
+    for (uint32_t group = 0; group < JN_GROUPS && (cells->has_mark || cells->is_spread); group++) {
+        if (has_group(needs->groups, group) && open_group(cells, path, group)) {
+            latest =
+                latest_of(latest, clocks, cairn_pread_all(cells->groups[group], clocks, GROUP_CELLS * CELL_BYTES, 0));
+        }
+    }
+    return latest;
+}
+
+/* Returns false if the clock must go to the common file. */
+static bool write_to_group(jn_cells *cells, const jn_need *need, const uint64_t *clocks)
+{
+    const uint32_t group = jn_group_of(need->first);
+    const size_t bytes = need->count * sizeof *clocks;
+
+    if (!cells->is_spread || !has_group(cells->opened, group) || need->count > GROUP_CELLS) {
+        return false;
+    }
+    if (!cells->has_mark) {
+        cells->has_mark = pwrite(cells->fd, &(uint64_t){0}, CELL_BYTES, JN_CELLS * CELL_BYTES) == CELL_BYTES;
+    }
+    return cells->has_mark &&
+           pwrite(cells->groups[group], clocks, bytes, need->first % GROUP_CELLS * CELL_BYTES) == (ssize_t)bytes;
+}
+
+int jn_cells_write_clock(jn_cells *cells, const jn_needs *needs, uint64_t clock)
 {
     uint64_t clocks[JN_CELLS];
 
@@ -165,6 +226,9 @@ int jn_cells_write_clock(const jn_cells *cells, const jn_needs *needs, uint64_t 
         }
         for (uint32_t i = 0; i < need->count; i++) {
             clocks[i] = clock;
+        }
+        if (!needs->is_far_reaching && write_to_group(cells, need, clocks)) {
+            continue;
         }
         if (pwrite(cells->fd, clocks, need->count * sizeof *clocks, need->first * CELL_BYTES) < 0) {
             return errno;
