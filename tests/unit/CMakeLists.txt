@@ -76,6 +76,7 @@ target_compile_definitions(unit_steps PRIVATE CAIRN_SAMPLES="${PROJECT_SOURCE_DI
 target_compile_definitions(unit_checked PRIVATE CAIRN_SAMPLES="${PROJECT_SOURCE_DIR}/tests/released")
 target_compile_definitions(unit_closed PRIVATE CAIRN_SAMPLES="${PROJECT_SOURCE_DIR}/tests/released")
 target_compile_definitions(unit_translation PRIVATE CAIRN_SAMPLES="${PROJECT_SOURCE_DIR}/tests/released")
+target_link_options(unit_part_file PRIVATE LINKER:--wrap=fdatasync,--wrap=close)
 target_link_options(unit_part_source PRIVATE LINKER:--wrap=memcpy)
 target_sources(unit_fragment PRIVATE ${PROJECT_SOURCE_DIR}/src/rank/channel/fragment.c)
 set(copy_sources arena.c copy.c discardable.c)

@@ -5,6 +5,7 @@
 #include "support/unit.h"
 
 #include <errno.h>
+#include <fcntl.h>
 #include <sched.h>
 #include <sys/mount.h>
 #include <sys/resource.h>
@@ -275,6 +276,51 @@ static void truncated_grown_and_swapped(void)
     end();
 }
 
+static unsigned data_syncs;
+static int next_close_failure;
+
+// NOLINTBEGIN(bugprone-reserved-identifier,cert-dcl*,readability-identifier-naming): given names
+int __real_fdatasync(int fd);
+int __wrap_fdatasync(int fd);
+int __real_close(int fd);
+int __wrap_close(int fd);
+
+int __wrap_fdatasync(int fd)
+{
+    data_syncs++;
+    return __real_fdatasync(fd);
+}
+
+/* Only a file that is open for writing can have lost any. */
+int __wrap_close(int fd)
+{
+    const bool fails = next_close_failure != 0 && (fcntl(fd, F_GETFL) & O_ACCMODE) == O_RDWR;
+    const int result = __real_close(fd);
+
+    if (!fails) {
+        return result;
+    }
+    errno = next_close_failure;
+    next_close_failure = 0;
+    return -1;
+}
+// NOLINTEND(bugprone-reserved-identifier,cert-dcl*,readability-identifier-naming)
+
+static void the_leader_syncs_for_its_cache(void)
+{
+    begin(5, 0);
+    (void)model_path(file.path, dir, 7);
+    CU_ASSERT_EQUAL_FATAL(model_lay_out(&file, ranks, RANKS, false, NULL), CAIRN_OK);
+    data_syncs = 0;
+    CU_ASSERT_TRUE(model_fill(&file, 0) == CAIRN_OK && data_syncs == 0);
+    file.places[1].cache++; /* as in a container that has mounted the file system for itself */
+    CU_ASSERT_TRUE(model_fill(&file, 1) == CAIRN_OK && data_syncs == 1);
+    next_close_failure = ENOSPC;
+    CU_ASSERT_EQUAL(model_end(&file, model_fill(&file, 2)), CAIRN_E_FULL);
+    CU_ASSERT_EQUAL(model_files_beside(file.path), 0);
+    end();
+}
+
 static void a_failed_attempt_leaves_nothing(void)
 {
     atomic_bool unwanted = false;
@@ -385,5 +431,6 @@ UNIT_MAIN("part_file", {"round trip", round_trip}, {"vector clocks, and a file a
           {"the global array", global_array}, {"images are private and compressed", images_are_private_and_compressed},
           {"a bit flipped in every byte", every_byte_flipped},
           {"truncated, grown, swapped", truncated_grown_and_swapped},
+          {"the leader syncs for its cache", the_leader_syncs_for_its_cache},
           {"a failed attempt leaves nothing", a_failed_attempt_leaves_nothing}, {"full disk", full_disk},
           {"a limit on file sizes", limit_on_file_sizes})

@@ -92,6 +92,10 @@ static cairn_status make_directories(const char *path, mode_t mode, unsigned *ma
     while (length > 1 && part[length - 1] == '/') {
         part[--length] = '\0';
     }
+    /* As a rule the parent exists, and each mkdir above it would be a request to a server. */
+    if (make_directory(part, mode, made, NULL) == CAIRN_OK) {
+        return CAIRN_OK;
+    }
     for (size_t i = 1; i < length && status == CAIRN_OK; i++) {
         if (part[i] == '/' && part[i - 1] != '/') {
             part[i] = '\0';

@@ -1,6 +1,7 @@
 /* DIR and the run: its id, its record DIR/run.json, and who may be at work there. */
 #include "rank/runtime/runtime_parts.h"
 
+#include "foundation/base/checksum.h"
 #include "foundation/os/detour.h"
 #include "foundation/os/durable.h"
 #include "foundation/os/file.h"
@@ -265,16 +266,19 @@ bool cairn_is_superseded(cairn_process *p)
     }
     /* NFS would answer from its cache for up to a minute, and may still reach a replaced file. */
     (void)cairn_rundir_path(path, p->dir, RUNDIR_RECORD, NULL);
-    if (statx(AT_FDCWD, path, AT_STATX_FORCE_SYNC, STATX_INO | STATX_MTIME | STATX_NLINK, &now) == 0 &&
-        now.stx_nlink > 0 && now.stx_ino == own->record_inode && now.stx_mtime.tv_sec == own->record_changed.tv_sec &&
-        now.stx_mtime.tv_nsec == own->record_changed.tv_nsec) {
+    const bool is_found =
+        statx(AT_FDCWD, path, AT_STATX_FORCE_SYNC, STATX_INO | STATX_MTIME | STATX_CTIME | STATX_NLINK, &now) == 0;
+    const uint64_t facts[] = {now.stx_ino, (uint64_t)now.stx_mtime.tv_sec, now.stx_mtime.tv_nsec,
+                              (uint64_t)now.stx_ctime.tv_sec, now.stx_ctime.tv_nsec};
+    const uint64_t seen = cairn_digest_of(facts, sizeof facts).low;
+
+    if (is_found && now.stx_nlink > 0 && seen == own->record_seen) {
         return false;
     }
     if (has_successor(p)) {
         return true;
     }
-    own->record_inode = now.stx_ino;
-    own->record_changed = (struct timespec){.tv_sec = now.stx_mtime.tv_sec, .tv_nsec = now.stx_mtime.tv_nsec};
+    own->record_seen = seen;
     return false;
 }
 

@@ -112,10 +112,9 @@ typedef struct runtime {
     known_host *known_hosts; /* of the launch, sorted by id */
     size_t known_host_count, known_host_capacity;
 
-    bool own_record;             /* plain mpirun: this process 0 keeps DIR/run.json */
-    struct cairn_lock *dir_lock; /* and DIR/lock, until it ends; NULL: `cairn run` does */
-    ino_t record_inode;          /* of DIR/run.json, as it was read last */
-    struct timespec record_changed;
+    bool own_record;              /* plain mpirun: this process 0 keeps DIR/run.json */
+    struct cairn_lock *dir_lock;  /* and DIR/lock, until it ends; NULL: `cairn run` does */
+    _Atomic uint64_t record_seen; /* a digest of the inode and times of DIR/run.json, as it was read last */
 
     pthread_t driver;
     bool driver_started;

@@ -2,7 +2,7 @@
  *
  *   STRIKES     entries "RANK CALL NUMBER ACTION", separated by commas. Each strikes once in a run: at the
  *               first such call of that rank of mpirun on a temporary part file, from that snapshot on.
- *               CALL is open, sync or rename. ACTION is kill, full (ENOSPC), remove (the file is
+ *               CALL is open, close, sync or rename. ACTION is kill, full (ENOSPC), remove (the file is
  *               removed, and the call goes ahead) or supersede (DIR/later.json replaces run.json, and
  *               the call goes ahead).
  *   STRIKE_LOG  a directory. It gets a file for each entry that has struck, and in `opened` a line
@@ -112,23 +112,32 @@ int open(const char *path, int flags, ...)
     return strikes("open", path) ? -1 : (int)syscall(SYS_openat, AT_FDCWD, path, flags, mode);
 }
 
-static bool strikes_sync(int fd)
+static bool strikes_open_file(const char *call, int fd)
 {
     char link[32];
     char path[PATH_BYTES] = "";
 
     (void)snprintf(link, sizeof link, "/proc/self/fd/%d", fd);
-    return readlink(link, path, sizeof path - 1) > 0 && strikes("sync", path);
+    return readlink(link, path, sizeof path - 1) > 0 && strikes(call, path);
 }
 
 int fsync(int fd)
 {
-    return strikes_sync(fd) ? -1 : (int)syscall(SYS_fsync, fd);
+    return strikes_open_file("sync", fd) ? -1 : (int)syscall(SYS_fsync, fd);
 }
 
 int fdatasync(int fd)
 {
-    return strikes_sync(fd) ? -1 : (int)syscall(SYS_fdatasync, fd);
+    return strikes_open_file("sync", fd) ? -1 : (int)syscall(SYS_fdatasync, fd);
+}
+
+int close(int fd)
+{
+    const int saved = errno;
+    const bool fails = strikes_open_file("close", fd);
+
+    errno = fails ? errno : saved;
+    return syscall(SYS_close, fd) != 0 || fails ? -1 : 0;
 }
 
 int rename(const char *from, const char *to)

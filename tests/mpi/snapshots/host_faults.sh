@@ -26,7 +26,7 @@ expect_struck() {
 }
 
 echo "- relaunches after deaths while laying out, filling and finishing"
-strikes='0 open 2 kill,1 open 4 kill,2 sync 6 kill,0 rename 8 kill'
+strikes='0 open 2 kill,1 open 4 kill,2 close 6 kill,0 rename 8 kill'
 on 3 --files host
 expect_answer "relaunches"
 expect_deaths 4 "relaunches"
@@ -35,7 +35,7 @@ expect_struck "relaunches"
 echo "- failed writes: the attempt ends on all ranks, and a full disk is reported as such"
 printf 'one slots=2\ntwo slots=2\n' >"$room/hosts"
 rm -rf "$dir"
-strikes='2 open 3 full,3 sync 5 full,2 sync 6 full,2 rename 7 full,1 open 8 remove'
+strikes='2 open 3 full,3 close 5 full,2 sync 6 full,2 rename 7 full,1 open 8 remove'
 on 4 --files host --hostfile "$room/hosts" --keep 100
 expect_answer "failed writes"
 expect_text "$err" '10 attempts, 5 committed, 5 abandoned' "failed writes"
@@ -45,7 +45,7 @@ expect_struck "failed writes"
 
 echo "- a launch that is superseded after the layout does not write: the name may be a later launch's"
 rm -rf "$dir" && mkdir "$dir" && cp "$room/reference/run.json" "$dir/later.json"
-strikes='0 open 1 supersede,0 sync 1 kill,1 open 1 kill'
+strikes='0 open 1 supersede,0 close 1 kill,1 open 1 kill'
 on 2 --files host --restarts 0
 expect_text "$err" 'was superseded' "superseded"
 [ "$(cd "$struck" && echo [01]*)" = '0 open 1 supersede' ] || fail "a superseded rank has written: $(ls "$struck")"
@@ -56,7 +56,7 @@ case $(mpirun --version 2>/dev/null) in
     echo "- a member, a leader and the coordinator are replaced on another host"
     printf 'one slots=2\ntwo slots=3\nthree slots=3\n' >"$room/hosts"
     rm -rf "$dir"
-    strikes='3 sync 3 kill,2 rename 6 kill,0 open 9 kill'
+    strikes='3 close 3 kill,2 rename 6 kill,0 open 9 kill'
     CAIRN_SPAWNS=0 on 5 --files host --incremental --hostfile "$room/hosts" --spares 3 --hang-timeout "$patience"
     expect_answer "in place"
     expect_deaths 3 "in place"

@@ -7,6 +7,7 @@
 #include <stdatomic.h>
 
 #define WAIT_SECONDS 5.0       /* the process that has the turn may be stopped */
+#define SET_SECONDS  30.0      /* if all waiters gave up on a slow server, they would slow it down further */
 #define SMALL_BYTES  (1 << 16) /* a smaller file is read faster than another process is woken */
 
 enum { FILE_TURNS = 128, SET_TURNS = 16, ENTRIES = 8192 };
@@ -56,9 +57,9 @@ void cairn_host_digests_join(const cairn_shared_id *id)
     }
 }
 
-static pthread_mutex_t *await_turn(pthread_mutex_t *turn)
+static pthread_mutex_t *await_turn(pthread_mutex_t *turn, double seconds)
 {
-    const struct timespec deadline = cairn_timespec(((double)cairn_wall_ns() / 1e9) + WAIT_SECONDS);
+    const struct timespec deadline = cairn_timespec(((double)cairn_wall_ns() / 1e9) + seconds);
     const int failure = pthread_mutex_timedlock(turn, &deadline);
 
     if (failure == EOWNERDEAD) {
@@ -71,7 +72,7 @@ pthread_mutex_t *cairn_host_digests_await_turn(cairn_digest set)
 {
     table *const all = joined;
 
-    return all != NULL ? await_turn(&all->turns[FILE_TURNS + (set.low % SET_TURNS)]) : NULL;
+    return all != NULL ? await_turn(&all->turns[FILE_TURNS + (set.low % SET_TURNS)], SET_SECONDS) : NULL;
 }
 
 void cairn_host_digests_end_turn(pthread_mutex_t *turn)
@@ -103,6 +104,22 @@ static void add(table *all, cairn_digest identity, cairn_digest contents)
     }
 }
 
+bool cairn_host_digests_is_done(cairn_digest set)
+{
+    const table *const all = joined;
+
+    return all != NULL && find(all, set, &(cairn_digest){0});
+}
+
+void cairn_host_digests_set_done(cairn_digest set)
+{
+    table *const all = joined;
+
+    if (all != NULL) {
+        add(all, set, set);
+    }
+}
+
 static uint64_t ns_of(struct timespec time)
 {
     return ((uint64_t)time.tv_sec * 1000000000) + (uint64_t)time.tv_nsec;
@@ -122,7 +139,8 @@ cairn_status cairn_host_digest(int fd, const struct stat *about, cairn_digest *d
     if (find(all, identity, digest)) {
         return CAIRN_OK;
     }
-    pthread_mutex_t *const turn = all->taken < ENTRIES ? await_turn(&all->turns[identity.low % FILE_TURNS]) : NULL;
+    pthread_mutex_t *const turn =
+        all->taken < ENTRIES ? await_turn(&all->turns[identity.low % FILE_TURNS], WAIT_SECONDS) : NULL;
     const bool is_known = find(all, identity, digest);
     const cairn_status status = is_known ? CAIRN_OK : cairn_digest_start(fd, bytes, digest, path, error);
 

@@ -2,7 +2,7 @@
  * through a table in memory. One rank reads a file while the others wait for its result.
  *
  * This only saves work. A process without a table reads each file itself, and so does one that has
- * waited 5 s for another. */
+ * waited 5 s for another, or 30 s for a set of files. */
 #ifndef CAIRN_OS_HOST_DIGESTS_H
 #define CAIRN_OS_HOST_DIGESTS_H
 
@@ -25,5 +25,8 @@ cairn_status cairn_host_digest(int fd, const struct stat *about, cairn_digest *d
  * done. The result may be NULL, and is for cairn_host_digests_end_turn in the same thread. */
 pthread_mutex_t *cairn_host_digests_await_turn(cairn_digest set);
 void cairn_host_digests_end_turn(pthread_mutex_t *turn);
+/* For work on a set that leaves no trace in the files, such as a sync. */
+bool cairn_host_digests_is_done(cairn_digest set);
+void cairn_host_digests_set_done(cairn_digest set);
 
 #endif

@@ -8,6 +8,7 @@
 #include "foundation/os/durable.h"
 #include "foundation/os/file.h"
 #include "foundation/os/host.h"
+#include "foundation/os/host/digests.h"
 #include "foundation/os/line_log.h"
 #include "foundation/os/notify.h"
 #include "foundation/os/time.h"
@@ -279,6 +280,27 @@ cairn_status cairn_input_notes_flush(cairn_input_notes *notes, cairn_error *erro
     return CAIRN_OK;
 }
 
+/* All ranks of a host have this file, so one of them syncs the directories above it. */
+static cairn_status sync_name(const cairn_input_notes *notes, cairn_error *error)
+{
+    struct stat about;
+
+    if (fstat(notes->fd, &about) != 0) {
+        return cairn_fail_errno(error, errno, notes->path, "examine");
+    }
+    const uint64_t file[] = {cairn_digest_of(notes->path, strlen(notes->path)).low, about.st_dev, about.st_ino};
+    const cairn_digest work = cairn_digest_of(file, sizeof file);
+    pthread_mutex_t *const turn = cairn_host_digests_await_turn(work);
+    const bool is_done = cairn_host_digests_is_done(work);
+    const cairn_status status = is_done ? CAIRN_OK : cairn_sync_above(notes->path, LEVELS_IN_DIR, error);
+
+    if (!is_done && status == CAIRN_OK) {
+        cairn_host_digests_set_done(work);
+    }
+    cairn_host_digests_end_turn(turn);
+    return status;
+}
+
 cairn_status cairn_input_notes_sync(cairn_input_notes *notes, cairn_error *error)
 {
     if (!atomic_exchange(&notes->is_unsynced, false)) {
@@ -288,7 +310,7 @@ cairn_status cairn_input_notes_sync(cairn_input_notes *notes, cairn_error *error
     cairn_status status = failure == 0 ? CAIRN_OK : cairn_fail_errno(error, failure, notes->path, "sync");
 
     if (status == CAIRN_OK && !notes->is_named_durably) {
-        status = cairn_sync_above(notes->path, LEVELS_IN_DIR, error);
+        status = sync_name(notes, error);
         notes->is_named_durably = status == CAIRN_OK;
     }
     if (status != CAIRN_OK) {

@@ -41,8 +41,11 @@ bool cairn_described_read(cairn_described *out, cairn_part_description descripti
  * older files. */
 cairn_status cairn_image_measure(const cairn_state *state, const cairn_blocks *blocks, const atomic_bool *unwanted,
                                  uint64_t *bytes, cairn_error *error);
-/* fill.c: cairn_part_fill, which may leave the sync to a leader in the same process. */
-cairn_status cairn_draft_fill(cairn_part_draft *draft, const char *path, const cairn_part_place *place, bool syncs,
+/* fill.c: stands for the kernel and the mount that hold the unwritten pages of an open file, or is 0.
+ * A sync writes out what any process with the same number has written to the file. */
+uint64_t cairn_cache_of(int fd);
+/* fill.c: cairn_part_fill, for a leader in the same process if `is_alone`. */
+cairn_status cairn_draft_fill(cairn_part_draft *draft, const char *path, const cairn_part_place *place, bool is_alone,
                               cairn_part_receipt *receipt, cairn_error *error);
 
 /* older.c: chooses the older files that are worth keeping, links them into the directory of

@@ -1,7 +1,7 @@
 /* A process writes its range of a part file (stored.h). */
 #include "foundation/base/meter.h"
 #include "foundation/base/xxh3.h"
-#include "foundation/os/host/filesystem.h"
+#include "foundation/os/host.h"
 #include "foundation/os/time.h"
 #include "foundation/sealed/sealed.h"
 #include "protocols/snapshot/part/compression.h"
@@ -9,6 +9,7 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <sys/stat.h>
 #include <unistd.h>
 #include <zstd.h>
 
@@ -438,11 +439,29 @@ static cairn_status put_part(filler *fill, cairn_part_draft *draft, cairn_part_r
 /* The limit on file sizes is near, or the file takes memory. */
 static bool is_space_dear(const cairn_sealed_writer *writer, const cairn_part_place *place)
 {
-    return place->offset + place->capacity + VIEW_BYTES > writer->size_limit ||
-           cairn_fs_type(writer->fd) == CAIRN_FS_TMPFS;
+    return place->offset + place->capacity + VIEW_BYTES > writer->size_limit || place->is_in_memory != 0;
 }
 
-cairn_status cairn_draft_fill(cairn_part_draft *draft, const char *path, const cairn_part_place *place, bool syncs,
+uint64_t cairn_cache_of(int fd)
+{
+    struct stat about;
+
+    return fstat(fd, &about) == 0 ? cairn_place_host() ^ about.st_dev : 0;
+}
+
+/* A client may report a failed write only to the process that closes the file next. */
+static cairn_status hand_over(cairn_sealed_writer *writer, const cairn_part_place *place, cairn_error *error)
+{
+    const int fd = writer->fd;
+
+    if (place->cache == 0 || place->cache != cairn_cache_of(fd)) {
+        return fdatasync(fd) == 0 ? CAIRN_OK : cairn_fail_errno(error, errno, writer->temporary, "sync");
+    }
+    writer->fd = -1;
+    return close(fd) == 0 ? CAIRN_OK : cairn_fail_errno(error, errno, writer->temporary, "close");
+}
+
+cairn_status cairn_draft_fill(cairn_part_draft *draft, const char *path, const cairn_part_place *place, bool is_alone,
                               cairn_part_receipt *receipt, cairn_error *error)
 {
     const cairn_part_head *head = &draft->part.manifest.head;
@@ -466,10 +485,10 @@ cairn_status cairn_draft_fill(cairn_part_draft *draft, const char *path, const c
     if (status == CAIRN_OK) {
         status = put_part(fill, draft, &made);
     }
-    if (status == CAIRN_OK && !syncs) {
+    if (status == CAIRN_OK && is_alone) {
         (void)sync_file_range(fill->writer.fd, 0, 0, SYNC_FILE_RANGE_WRITE);
-    } else if (status == CAIRN_OK && fdatasync(fill->writer.fd) != 0) {
-        status = cairn_fail_errno(error, errno, fill->writer.temporary, "sync");
+    } else if (status == CAIRN_OK) {
+        status = hand_over(&fill->writer, place, error);
     }
     if (status == CAIRN_OK) {
         *receipt = made;
@@ -482,5 +501,5 @@ cairn_status cairn_draft_fill(cairn_part_draft *draft, const char *path, const c
 cairn_status cairn_part_fill(cairn_part_draft *draft, const char *path, const cairn_part_place *place,
                              cairn_part_receipt *receipt, cairn_error *error)
 {
-    return cairn_draft_fill(draft, path, place, true, receipt, error);
+    return cairn_draft_fill(draft, path, place, false, receipt, error);
 }

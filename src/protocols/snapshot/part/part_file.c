@@ -2,6 +2,7 @@
  *
  * Invariant: under its final name the file is whole and durable, with its links, or it is not there. */
 #include "foundation/arch/core.h"
+#include "foundation/os/host/filesystem.h"
 #include "protocols/snapshot/part/draft.h"
 #include "protocols/snapshot/part/view.h"
 
@@ -78,12 +79,16 @@ static uint64_t alignment_of(uint64_t capacity, size_t count)
 static void place_parts(cairn_part_file *file, const cairn_described *parts, size_t count, cairn_part_place *places)
 {
     cairn_index *index = &file->index;
+    const uint32_t type = cairn_fs_type(file->writer.fd);
+    /* A file system in user space may keep the writes of each open file apart. */
+    const uint64_t cache = count > 1 && type != CAIRN_FS_FUSE ? cairn_cache_of(file->writer.fd) : 0;
 
     index->head.part_count = count;
     uint64_t end = cairn_index_end(index);
 
     for (size_t i = 0; i < count; i++) {
-        cairn_part_place place = {.capacity = parts[i].head.capacity};
+        cairn_part_place place = {
+            .capacity = parts[i].head.capacity, .cache = cache, .is_in_memory = type == CAIRN_FS_TMPFS};
 
         for (uint32_t j = 0; j < parts[i].head.older_count; j++) {
             place.older[j] = cairn_older_number(index, &parts[i].older[j].file);
@@ -220,7 +225,7 @@ cairn_status cairn_part_write_alone(const char *path, const cairn_part_contents 
         status = cairn_part_lay_out(&file, path, &description, 1, &place, error);
     }
     if (file != NULL) {
-        status = cairn_draft_fill(draft, path, &place, false, &receipt, error);
+        status = cairn_draft_fill(draft, path, &place, true, &receipt, error);
     }
     cairn_part_draft_free(draft);
     if (file == NULL || status != CAIRN_OK) {

@@ -6,7 +6,8 @@
  *
  *   each     cairn_part_describe   -> a description, for the leader
  *   leader   cairn_part_lay_out    -> a place for each; creates PATH.tmp and links the older files
- *   each     cairn_part_fill       -> a receipt, for the leader; its bytes are durable
+ *   each     cairn_part_fill       -> a receipt, for the leader; its bytes are durable, or in the
+ *                                     cache that the leader syncs
  *   leader   cairn_part_finish     -> the seal; PATH is durable
  *
  * Descriptions, places and receipts are opaque, and are sent as they lie in memory. The seal of a
@@ -59,6 +60,8 @@ typedef struct cairn_part_description {
 
 typedef struct cairn_part_place {
     uint64_t offset, capacity;
+    uint64_t cache;                     /* that the leader's sync writes out (draft.h); 0: each syncs for itself */
+    uint64_t is_in_memory;              /* the file is on a tmpfs */
     uint8_t older[CAIRN_OLDER_MAX + 1]; /* for each older file of the description: its number here, or 0 */
 } cairn_part_place;
 

@@ -12,7 +12,7 @@
  * cairn_host_of, and so are the same on all ranks of one incarnation.
  *
  * A wait can outlast the launch, and a later launch may use the same temporary name. So each step
- * first checks that the launch is not superseded. */
+ * that writes first checks that the launch is not superseded. */
 #include "rank/snapshot/storage/storage.h"
 
 #include "foundation/base/array.h"
@@ -298,7 +298,7 @@ static void fill(cairn_process *p, cairn_task *base)
 {
     host_writing *h = ((step_task *)base)->host;
 
-    cairn_end_if_superseded(p);
+    cairn_writing_check_launch(p);
     cairn_reserve_guard(&h->writing.reserve);
     base->status = cairn_part_fill(h->draft, h->writing.path, &h->place, &h->receipt, &base->error);
     cairn_reserve_guard(NULL);
@@ -387,6 +387,9 @@ static void describe(cairn_process *p, cairn_task *base)
 {
     host_writing *h = ((step_task *)base)->host;
 
+    if (h->writing.part.level == CAIRN_LEVEL_LOCAL) { /* it claims the directory */
+        cairn_end_if_superseded(p);
+    }
     base->status = cairn_writing_prepare(p, &h->writing, &base->error);
     if (base->status == CAIRN_OK) {
         base->status = cairn_part_describe(&h->draft, &h->writing.contents, &h->description, &base->error);

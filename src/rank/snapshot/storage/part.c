@@ -49,6 +49,7 @@ static void write_part(cairn_process *p, cairn_task *base)
         base->status = cairn_writing_sync(p, w, &base->error);
         return;
     }
+    cairn_end_if_superseded(p);
     base->status = cairn_writing_prepare(p, w, &base->error);
     if (base->status == CAIRN_OK) {
         cairn_reserve_guard(&w->reserve);

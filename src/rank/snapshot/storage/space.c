@@ -116,6 +116,7 @@ static void find_need(cairn_process *p, cairn_task *base)
     part_writing *w = &t->writing;
     const bool measures = t->round % 2 == MEASURED;
 
+    cairn_writing_check_launch(p);
     base->status = cairn_writing_prepare(p, w, &base->error);
     if (base->status == CAIRN_OK && !measures) {
         base->status = cairn_writing_sync(p, w, &base->error);

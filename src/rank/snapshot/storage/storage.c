@@ -2,6 +2,7 @@
  * is based on those, and a recovery in place finds them without reading the commit record. */
 #include "rank/snapshot/storage/storage.h"
 
+#include "foundation/os/host/filesystem.h"
 #include "foundation/rundir/config.h"
 
 #include <string.h>
@@ -24,6 +25,7 @@ cairn_status cairn_storage_start(cairn_process *p, cairn_error *error)
     }
     space->is_off = !cairn_reserve_is_on(&(cairn_reserve){.setting = space->setting});
     p->checkpoint->storage->has_host_files = is_auto ? p->count > CAIRN_SMALL_JOB_MAX : strcmp(files, "host") == 0;
+    p->checkpoint->storage->trusts_attributes = p->dir[0] != '\0' && cairn_fs_type_at(p->dir) != CAIRN_FS_FUSE;
     p->checkpoint->storage->incremental = incremental < 0.0   ? INCREMENTAL_WHERE_IT_PAYS
                                           : incremental > 0.0 ? INCREMENTAL_ALWAYS
                                                               : INCREMENTAL_NEVER;

@@ -91,6 +91,7 @@ typedef struct storage {
     space_check space;
     incremental_mode incremental;
     bool has_host_files;
+    bool trusts_attributes;                    /* DIR is on no file system in user space */
     bool has_warned;                           /* that unchanged blocks were written again */
     stored_part written;                       /* the newest one, which may not be committed yet */
     stored_part committed[CAIRN_LEVEL_MEMORY]; /* by level: the newest one that was committed or loaded */
@@ -150,7 +151,9 @@ void cairn_writing_begin(cairn_process *p, part_writing *w, cut *c, uint32_t hos
 cairn_status cairn_writing_sync(cairn_process *p, const part_writing *w, cairn_error *error);
 /* Whether the part has format 3. */
 bool cairn_writing_is_indexed(const cairn_process *p, const part_writing *w);
-/* In the writer's thread: completes `contents`. */
+/* cairn_end_if_superseded with one call as a rule, for the steps that create no file of a snapshot. */
+void cairn_writing_check_launch(cairn_process *p);
+/* In the writer's thread: completes `contents`. The caller has checked the launch. */
 cairn_status cairn_writing_prepare(cairn_process *p, part_writing *w, cairn_error *error);
 /* False once the attempt has ended. */
 bool cairn_writing_is_wanted(const cairn_process *p, const part_writing *w);

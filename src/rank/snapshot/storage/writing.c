@@ -161,9 +161,15 @@ bool cairn_writing_is_indexed(const cairn_process *p, const part_writing *w)
            w->cut->head.count > CAIRN_SMALL_JOB_MAX;
 }
 
+void cairn_writing_check_launch(cairn_process *p)
+{
+    if (!p->checkpoint->storage->trusts_attributes || cairn_is_superseded(p)) {
+        cairn_end_if_superseded(p);
+    }
+}
+
 cairn_status cairn_writing_prepare(cairn_process *p, part_writing *w, cairn_error *error)
 {
-    cairn_end_if_superseded(p);
     if (w->part.level == CAIRN_LEVEL_LOCAL && cairn_local_claim(p, true, error) != CAIRN_OK) {
         return error->status;
     }

@@ -16,6 +16,7 @@
 #include "foundation/rundir/config.h"
 #include "foundation/rundir/paths.h"
 #include "foundation/rundir/steps/step.h"
+#include "transparent/image/host/identity.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -340,6 +341,19 @@ static cairn_status load_list(const char *path, char **data, cairn_unpack *diges
     }
     *digests = (cairn_unpack){.data = (uint8_t *)*data, .bytes = body};
     return cairn_format_check(path, cairn_unpack_u32(digests), LIST_VERSION, error);
+}
+
+uint64_t cairn_copy_list_version(const char *directory, cairn_digest id)
+{
+    char path[CAIRN_PATH_BYTES];
+    struct stat about;
+
+    if (stat(list_path(path, directory, id), &about) != 0) {
+        return 0;
+    }
+    const cairn_file_identity identity = cairn_file_identity_of(&about);
+
+    return cairn_digest_of(&identity, sizeof identity).low ^ id.low;
 }
 
 cairn_status cairn_copy_list_read(const char *directory, cairn_digest id, cairn_digest *digests, size_t count,

@@ -31,6 +31,8 @@ bool cairn_copy_contents(int from, int to);
 
 cairn_status cairn_copy_list_write(const char *directory, cairn_digest id, const cairn_digest *digests, size_t count,
                                    cairn_error *error);
+/* Differs once the list has been changed or replaced, and is 0 if there is none. */
+uint64_t cairn_copy_list_version(const char *directory, cairn_digest id);
 /* CAIRN_E_CORRUPT: it is missing or damaged. */
 cairn_status cairn_copy_list_read(const char *directory, cairn_digest id, cairn_digest *digests, size_t count,
                                   cairn_error *error);

@@ -413,11 +413,8 @@ static cairn_status keep_unless_listed(cairn_tree_files *files, cairn_digest *di
     return status == CAIRN_OK ? keep_all(files, digests, error) : status;
 }
 
-cairn_status cairn_tree_files_keep(cairn_tree_files *files, cairn_error *error)
+static cairn_status keep_listed(cairn_tree_files *files, cairn_error *error)
 {
-    if (files == NULL) {
-        return CAIRN_OK;
-    }
     cairn_digest *digests = calloc((size_t)files->count + 1, sizeof *digests);
     if (digests == NULL) {
         return no_memory(error);
@@ -437,6 +434,21 @@ cairn_status cairn_tree_files_keep(cairn_tree_files *files, cairn_error *error)
     free(digests);
     /* Also after another rank has written the list, for that one may not have come this far. */
     return status == CAIRN_OK ? cairn_sync_directory(files->directory, error) : status;
+}
+
+/* A program seldom maps other files than at its last snapshot. */
+cairn_status cairn_tree_files_keep(cairn_tree_files *files, cairn_error *error)
+{
+    static _Atomic uint64_t last_kept; /* the version of a list that this process has read and synced */
+
+    if (files == NULL) {
+        return CAIRN_OK;
+    }
+    const uint64_t version = cairn_copy_list_version(files->directory, files->id);
+    const cairn_status status = version != 0 && version == last_kept ? CAIRN_OK : keep_listed(files, error);
+
+    last_kept = status == CAIRN_OK ? version : 0;
+    return status;
 }
 
 static cairn_status read_section(cairn_tree_files *files, const void *section, size_t bytes, cairn_error *error)

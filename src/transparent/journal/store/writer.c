@@ -71,6 +71,7 @@ static void create(jn_writer *writer)
         writer->fd =
             open(jn_path(path, writer->directory, writer->name), O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
         writer->failure = writer->fd < 0 ? errno : 0;
+        writer->header.mount = cairn_fs_mount_id(writer->directory);
         write_header(writer);
     }
 }
@@ -204,6 +205,10 @@ static void sync_file(jn_writer *writer)
     writer->is_dirty = false;
     writer->synced_at = cairn_monotonic();
     writer->header.durable = writer->end;
+}
+
+static void announce_sync(jn_writer *writer)
+{
     /* The header would be a second block for the next sync to write, and on NFS two more requests.
      * It only serves to notice damage, which can lose no old data among the records of new names. */
     if (!writer->ends_in_new_name || writer->announced == 0 || writer->end - writer->announced > LAG_BYTES) {
@@ -238,6 +243,7 @@ static int commit(void *context, bool sync)
     if (!writer->is_broken && ((sync && writer->is_dirty) || writer->synced_at == 0 ||
                                cairn_monotonic() - writer->synced_at > JN_LEASE / 1e9)) {
         sync_file(writer);
+        announce_sync(writer);
     }
     const double now = cairn_monotonic();
 
@@ -323,8 +329,7 @@ jn_writer *jn_writer_new(const char *directory, jn_name name, _Atomic uint64_t *
                                      .attempt = name.attempt,
                                      .rank = name.rank,
                                      .boot = cairn_place_host(),
-                                     .place = cairn_place(),
-                                     .mount = cairn_fs_mount_id(directory)};
+                                     .place = cairn_place()};
         memcpy(writer->header.magic, JN_MAGIC, sizeof writer->header.magic);
         cairn_host_name(writer->header.host);
         writer->fd = -1;
