@@ -368,18 +368,6 @@ static void hydra_reads_a_file_of_programs(void)
     end();
 }
 
-static void ranks_leave_a_lost_host_together(void)
-{
-    const cairn_layout layout = {.pool = {.nodes.count = 3, .tasks = (uint32_t[]){2, 2, 2}},
-                                 .host_of = (uint32_t[]){0, 1, 0, 1}};
-    uint32_t hosts[5 + 3];
-
-    CU_ASSERT_EQUAL(cairn_layout_assign(&layout, (bool[]){true, true, true}, 4, 5, hosts), 0);
-    CU_ASSERT_EQUAL(memcmp(hosts, (uint32_t[]){0, 1, 0, 1, 2}, 5 * sizeof *hosts), 0);
-    CU_ASSERT_EQUAL(cairn_layout_assign(&layout, (bool[]){true, false, true}, 4, 5, hosts), 2);
-    CU_ASSERT_EQUAL(memcmp(hosts, (uint32_t[]){0, 2, 0, 2, 0}, 5 * sizeof *hosts), 0);
-}
-
 static void programs_of_a_configuration(void)
 {
     static const char text[] = "# comment\n4-5,1 a %t-%o 'b %t' \\\n c\\ d\n* rest %o\n";
@@ -454,6 +442,5 @@ UNIT_MAIN("translation", {"options reach the survey", options_reach_the_survey},
           {"steps use the present allocation", steps_use_the_present_allocation},
           {"lost hosts do not change the number of ranks", lost_hosts_keep_the_count},
           {"Hydra reads a file of programs", hydra_reads_a_file_of_programs},
-          {"ranks leave a lost host together", ranks_leave_a_lost_host_together},
           {"the programs of --multi-prog", programs_of_a_configuration}, {"tasks are completed", tasks_are_completed},
           {"the released table is read", released_table_is_read})

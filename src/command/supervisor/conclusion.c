@@ -46,19 +46,23 @@ static void blame_daemons(supervisor *s, const cairn_evidence *evidence, cairn_v
     }
 }
 
-/* For a launcher that names no lost host. One that fails the first launch is the user's mistake. */
+/* For a failure of which the launcher names no host. One that fails the run's first launch is the
+ * user's mistake. */
 static void blame_silent_hosts(supervisor *s, const cairn_evidence *evidence, cairn_verdict *verdict)
 {
-    const uint32_t known = s->hosts.lost.count;
+    const cairn_report *const report = &evidence->report;
+    const bool has_started = evidence->ranks.joined > 0 || report->failed_rank >= 0;
+    const bool is_first = evidence->plan->number == 0 && s->options.layout == NULL;
 
-    if (s->options.launcher->find_lost == NULL || s->options.allocation.nodes.count > 0 ||
-        evidence->report.signal == SIGKILL || evidence->shutdown->phase != CAIRN_SHUTDOWN_NONE ||
-        (verdict->outcome != CAIRN_OUTCOME_RESTART && s->failure_count == 0)) {
+    if ((s->options.launcher->names_lost_hosts && (has_started || s->hosts.lost.count > s->hosts_left_out)) ||
+        report->signal == SIGKILL || evidence->shutdown->phase != CAIRN_SHUTDOWN_NONE ||
+        (verdict->outcome != CAIRN_OUTCOME_RESTART && is_first)) {
         return;
     }
-    s->options.launcher->find_lost(evidence->plan, &s->hosts);
-    if (s->hosts.lost.count > known) {
-        *verdict = cairn_verdict_restart("host %s was lost", s->hosts.lost.names[known]);
+    const char *const host = cairn_supervisor_find_silent(s, evidence->plan);
+
+    if (host != NULL) {
+        *verdict = cairn_verdict_restart("host %s was lost", host);
     }
 }
 

@@ -1,4 +1,4 @@
-/* The state of a supervisor, as supervisor.c and conclusion.c share it. */
+/* The state of a supervisor, as supervisor.c, present_hosts.c and conclusion.c share it. */
 #ifndef CAIRN_SUPERVISOR_STATE_H
 #define CAIRN_SUPERVISOR_STATE_H
 
@@ -23,7 +23,9 @@ typedef struct supervisor {
     cairn_job_input input;
     cairn_job_output *output; /* with --transparent or --undo-files */
     cairn_hosts hosts;
-    uint32_t warned_hosts; /* of the lost ones */
+    uint32_t warned_hosts;   /* of the lost ones */
+    uint32_t hosts_left_out; /* the lost ones that the last launch has gone without; they come first */
+    uint32_t slots;          /* of the last launch */
     char allocation_hostfile[CAIRN_PATH_BYTES];
     cairn_dir_lock lock;
     cairn_run run;
@@ -44,6 +46,14 @@ typedef struct supervisor {
     unsigned spurious_crashes;
 } supervisor;
 
+/* --- present_hosts.c --- */
+cairn_status cairn_supervisor_list_hosts(supervisor *s, cairn_error *error);
+/* Sets plan->placement, and warns if it has too few slots. */
+void cairn_supervisor_place(supervisor *s, cairn_launch_plan *plan);
+/* Marks the hosts of a failed launch that do not respond. Returns one that is new, or NULL. */
+const char *cairn_supervisor_find_silent(supervisor *s, const cairn_launch_plan *plan);
+
+/* --- conclusion.c --- */
 /* Acts on the verdict on a launch whose processes are gone. Returns the exit status, or CONTINUE
  * for another launch. */
 int cairn_conclude_launch(supervisor *s, const cairn_monitor *monitor, cairn_verdict verdict);

@@ -168,18 +168,6 @@ static cairn_status claim_directory(supervisor *s, const cairn_identity *identit
     return cairn_console_open_log(&s->console, dir, error);
 }
 
-/* From here on a Slurm allocation is treated like any hostfile. */
-static cairn_status list_hosts(supervisor *s, cairn_error *error)
-{
-    if (s->options.allocation.nodes.count == 0) {
-        s->hosts.hostfile = s->options.hostfile;
-        return CAIRN_OK;
-    }
-    s->hosts.hostfile = s->allocation_hostfile;
-    (void)cairn_rundir_path(s->allocation_hostfile, s->options.dir, RUNDIR_HOSTS, NULL);
-    return cairn_allocation_write_hostfile(&s->options.allocation, s->allocation_hostfile, error);
-}
-
 /* A run does not depend on this. run.json is written next, which syncs DIR. */
 static void remember_invocation(supervisor *s)
 {
@@ -359,7 +347,8 @@ static int prepare_launches(supervisor *s)
     if (s->output == NULL) {
         cairn_output_check_passed(options->dir, s->run.record->launches == 0, &s->console);
     }
-    if (list_hosts(s, &error) != CAIRN_OK || cairn_inputs_note_start(&s->run, &s->program, &error) != CAIRN_OK ||
+    if (cairn_supervisor_list_hosts(s, &error) != CAIRN_OK ||
+        cairn_inputs_note_start(&s->run, &s->program, &error) != CAIRN_OK ||
         cairn_clock_start(&s->run, &error) != CAIRN_OK) {
         return fail(s, &error, cairn_exit_code(error.status));
     }
@@ -420,7 +409,7 @@ static void plan_launch(supervisor *s, cairn_launch_plan *plan)
         .lock = s->lock.file,
         .past = cairn_experience_of(&s->console.record.events),
     };
-    cairn_hosts_place(&s->hosts, options->dir, options->cores, &plan->placement);
+    cairn_supervisor_place(s, plan);
 }
 
 static cairn_status count_launch(supervisor *s, cairn_error *error)

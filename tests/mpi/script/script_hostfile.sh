@@ -41,7 +41,7 @@ begin_transparent -- "$job"
 await_step 1
 companion=$(in_step 1 companion_of 1)
 must_kill "$(ps -o ppid= -p "$companion" | tr -d ' ')" "$companion"
-await_text "$(step_dir 1)/log/mpirun.log" 'placement relaxed: 1 rank of lost hosts'
+await_text "$(step_dir 1)/log/mpirun.log" 'placement relaxed: 1 rank runs unbound'
 touch "$work/open"
 finish
 expect_code 0 "a lost host"
@@ -62,7 +62,7 @@ JOB
     await_step 2
     companion=$(in_step 2 companion_of 2)
     must_kill "$(ps -o ppid= -p "$companion" | tr -d ' ')" "$companion"
-    await_text "$(step_dir 2)/log/mpirun.log" 'placement relaxed: 1 rank of lost hosts'
+    await_text "$(step_dir 2)/log/mpirun.log" 'placement relaxed: 1 rank runs unbound'
     touch "$work/open"
     finish
     expect_code 0 "Hydra"

@@ -1,6 +1,7 @@
 #include "command/supervisor/input_files/named.h"
 
 #include "command/supervisor/output/pattern.h"
+#include "command/supervisor/translation/typed.h"
 #include "foundation/base/array.h"
 #include "foundation/base/text.h"
 #include "foundation/os/durable.h"
@@ -61,22 +62,35 @@ static void add_argument(cairn_input_notes *notes, bool is_transparent, const ch
     }
 }
 
-/* Cairn's own jobs compare their input with their snapshots themselves. */
+static bool is_listed(const cairn_strings *paths, const char *word)
+{
+    const char *const found = cairn_strings_find(paths, word);
+
+    return found != NULL && strcmp(found, word) == 0;
+}
+
+/* Cairn's own jobs compare their input with their snapshots themselves. A launcher's file of hosts
+ * is no input, since the run may continue on others. */
 static void add_command(cairn_input_notes *notes, const cairn_run_options *options, const cairn_program *program)
 {
     char path[CAIRN_PATH_BYTES];
+    cairn_strings host_files = {0};
 
     if (options->kind.saves_processes && options->container == NULL && cairn_find_in_path(program->path, path)) {
         add_argument(notes, true, path);
     }
+    cairn_typed_host_files(options->job, &host_files);
     for (const char *const *word = options->job + 1; *word != NULL && !program->is_bundled; word++) {
         const char *const value = strchr(*word, '=');
 
-        add_argument(notes, options->kind.saves_processes, *word);
-        if (value != NULL) {
+        if (!is_listed(&host_files, *word)) {
+            add_argument(notes, options->kind.saves_processes, *word);
+        }
+        if (value != NULL && !is_listed(&host_files, value + 1) && !cairn_starts_with(*word, "HYDRA_HOST_FILE=")) {
             add_argument(notes, options->kind.saves_processes, value + 1);
         }
     }
+    cairn_strings_free(&host_files);
     if (options->invocation->input != NULL) {
         add_file(notes, CAIRN_NOTED_STANDARD, options->invocation->input);
     }

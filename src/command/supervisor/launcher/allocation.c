@@ -3,8 +3,11 @@
 #include "foundation/base/array.h"
 #include "foundation/base/fail.h"
 #include "foundation/os/debug_log.h"
+#include "foundation/os/file.h"
 
 #include <errno.h>
+
+#define HOSTFILE_BYTES_MAX (16 << 20)
 
 cairn_status cairn_allocation_write_hostfile(const cairn_allocation *allocation, const char *path, cairn_error *error)
 {
@@ -21,25 +24,67 @@ cairn_status cairn_allocation_write_hostfile(const cairn_allocation *allocation,
     return fclose(file) == 0 ? CAIRN_OK : cairn_fail_errno(error, errno, path, "cannot be written");
 }
 
-bool cairn_allocation_parse_hostfile(cairn_allocation *allocation, const char *text, uint32_t slots)
+/* The lines of one host usually follow each other, so the search begins at the end. */
+uint32_t cairn_allocation_find(const cairn_allocation *allocation, const char *name)
+{
+    for (uint32_t i = allocation->nodes.count; i-- > 0;) {
+        if (strcmp(allocation->nodes.names[i], name) == 0) {
+            return i;
+        }
+    }
+    return allocation->nodes.count;
+}
+
+bool cairn_allocation_add(cairn_allocation *allocation, const char *name, uint32_t slots)
+{
+    const uint32_t index = cairn_allocation_find(allocation, name);
+    const bool is_new = index == allocation->nodes.count;
+
+    if (is_new && (!CAIRN_RESIZE(allocation->tasks, index + 1) || !cairn_nodelist_add(&allocation->nodes, name))) {
+        return false;
+    }
+    allocation->tasks[index] = (is_new ? 0 : allocation->tasks[index]) + slots;
+    return true;
+}
+
+/* Until the end, a host with a single line without "slots=" has none. */
+bool cairn_allocation_parse_hostfile(cairn_allocation *allocation, const char *text, uint32_t lone)
 {
     char line[1024];
     char name[CAIRN_HOSTFILE_NAME_BYTES];
 
     for (; *text != '\0'; text += strcspn(text, "\n"), text += *text == '\n') {
-        uint32_t own = slots;
+        uint32_t slots = UINT32_MAX;
 
-        (void)snprintf(line, sizeof line, "%.*s", (int)strcspn(text, "\n"), text);
-        if (!cairn_hostfile_parse_line(line, name, &own)) {
+        (void)snprintf(line, sizeof line, "%.*s", (int)strcspn(text, "#\n"), text);
+        if (!cairn_hostfile_parse_line(line, name, &slots) || slots == 0 || name[0] == '^') {
             continue;
         }
-        if (!CAIRN_RESIZE(allocation->tasks, allocation->nodes.count + 1) ||
-            !cairn_nodelist_add(&allocation->nodes, name)) {
+        const uint32_t index = cairn_allocation_find(allocation, name);
+        const bool is_repeated = index < allocation->nodes.count;
+
+        slots = (slots == UINT32_MAX ? is_repeated : slots) + (is_repeated && allocation->tasks[index] == 0);
+        if (!cairn_allocation_add(allocation, name, slots)) {
             return false;
         }
-        allocation->tasks[allocation->nodes.count - 1] = own;
+    }
+    for (uint32_t i = 0; i < allocation->nodes.count; i++) {
+        allocation->tasks[i] = allocation->tasks[i] > 0 ? allocation->tasks[i] : lone;
     }
     return true;
+}
+
+cairn_status cairn_allocation_read_hostfile(cairn_allocation *allocation, const char *path, uint32_t lone,
+                                            cairn_error *error)
+{
+    char *text = NULL;
+    cairn_status status = cairn_file_read(path, HOSTFILE_BYTES_MAX, &text, NULL, error);
+
+    if (status == CAIRN_OK && !cairn_allocation_parse_hostfile(allocation, text, lone)) {
+        status = cairn_fail(error, CAIRN_E_NOMEM, "no memory for the hosts");
+    }
+    free(text);
+    return status;
 }
 
 /* Sets is_listed[i] for each node i that is in `listed`. The two lists usually have the same order,

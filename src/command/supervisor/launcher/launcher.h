@@ -69,6 +69,8 @@ typedef struct cairn_launcher {
     bool keeps_sigtstp;
     /* Its ranks are never below it, not even on this host. */
     bool has_detached_ranks;
+    /* Its messages name a host that it loses after the ranks have started. */
+    bool names_lost_hosts;
     /* Its arguments that spread ranks over the hosts; NULL: it does so by itself. */
     const char *one_per_host;
     /* This many launches of a run may crash in MPI_Init through no fault of the program. */
@@ -83,8 +85,8 @@ typedef struct cairn_launcher {
     cairn_status (*prepare)(const cairn_launch_plan *plan, cairn_error *error);
     /* Adds the launcher's own options and variables. The ranks' variables are set already. */
     void (*build)(const cairn_launch_plan *plan, const cairn_scratch *scratch, cairn_command *command);
-    /* After a failed launch, marks the hosts that do not respond. NULL: its messages name them. */
-    void (*find_lost)(const cairn_launch_plan *plan, cairn_hosts *hosts);
+    /* Adds what it needs to reach a host, and the option that takes one (reach.h). May be NULL. */
+    void (*reach)(const cairn_launch_plan *plan, cairn_command *command);
 } cairn_launcher;
 
 #define CAIRN_RANKS_OUTPUT_FD 200 /* above the locks that a launcher inherits */

@@ -1,5 +1,6 @@
 /* The hosts of a step's ranks. The script's launcher has chosen them (translation/), and each
- * launch repeats that choice as far as those hosts are left. The companions bind themselves. */
+ * launch repeats that choice as far as those hosts are left (cores/placement.h). The companions
+ * bind themselves. */
 #ifndef CAIRN_SUPERVISOR_LAUNCHER_LAYOUT_H
 #define CAIRN_SUPERVISOR_LAUNCHER_LAYOUT_H
 
@@ -9,7 +10,9 @@
 typedef struct cairn_layout {
     cairn_job_kind job;
     cairn_allocation pool; /* the hosts that the step may use, and their slots */
-    uint32_t *host_of;     /* for each rank, an index into the pool */
+    uint32_t *host_of;     /* for each rank, an index into the pool, or CAIRN_NO_HOST */
+    bool is_refitted;      /* those are not the hosts that the user has asked for */
+    cairn_strings silent;  /* the hosts of the pool that were down at the survey */
     bool is_in_order;      /* mpirun numbers its daemons as the pool's hosts */
     cairn_strings notes;   /* for the log: how it differs from what the script has asked for */
     /* The survey's launcher, if it has proved to be an mpirun of this release of Open MPI; or NULL. */
@@ -19,6 +22,8 @@ typedef struct cairn_layout {
      * that is called before each launch for which no host is lost. Otherwise NULL. */
     const char *entry_tool;
     void (*renew_job_step)(void *context);
+    /* Before a relaunch: reads the user's hostfile again, and changes the pool. May be NULL. */
+    void (*renew_hosts)(void *context);
     /* Waits for the survey's launcher to exit, and passes on what it has printed. May be NULL. */
     void (*await_survey)(void *context);
     /* Changes the options after the ranks have rolled back in order to run natively. */
@@ -26,12 +31,6 @@ typedef struct cairn_layout {
     void *context;
 } cairn_layout;
 
-/* Sets the hosts of `count` processes, of which the first `ranks` have one in the layout. Those
- * whose host is not left, and the spares, go where most slots are free. Returns the number of ranks
- * that have moved. Some host must be left, and `host_of` needs one more element for each of the
- * pool. */
-uint32_t cairn_layout_assign(const cairn_layout *layout, const bool *is_left, uint32_t ranks, uint32_t count,
-                             uint32_t *host_of);
 /* The supervisor sets itself up while the survey's launcher exits. This must follow before anything
  * else writes to the step's streams, or is launched. `layout` may be NULL. */
 void cairn_layout_await_survey(const cairn_layout *layout);

@@ -134,6 +134,7 @@ static cairn_status read_named_file(cairn_call *call, cairn_call_option *option,
 {
     const cairn_option_role role = option->row->role;
     const char *path = option->values[0];
+    char buffer[CAIRN_PATH_BYTES];
 
     if (role == OPTION_MAP && (path = cairn_map_file(path)) != NULL) {
         path = keep(call, path, strcspn(path, ":"));
@@ -141,6 +142,11 @@ static cairn_status read_named_file(cairn_call *call, cairn_call_option *option,
         path = call->dialect->is_srun && strchr(path, '/') != NULL ? path : NULL;
     } else if (role != OPTION_HOSTFILE && role != OPTION_APP) {
         path = NULL;
+    }
+    if (path != NULL) {
+        const char *const found = call->step != NULL ? find_file(call, path, buffer) : path;
+
+        option->path = keep(call, found, strlen(found));
     }
     return path != NULL ? read_file(call, option->name, path, &option->file, error) : CAIRN_OK;
 }

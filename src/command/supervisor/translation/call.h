@@ -12,6 +12,7 @@ typedef struct cairn_call_option {
     const char *name;      /* with its dashes */
     const char *values[2]; /* NULL: it has none */
     const char *file;      /* the contents of the file that it names, or NULL */
+    const char *path;      /* of that file */
     uint32_t program;
 } cairn_call_option;
 

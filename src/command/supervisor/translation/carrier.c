@@ -5,13 +5,11 @@
 
 #include "command/supervisor/launcher/carrier.h"
 #include "foundation/base/array.h"
+#include "foundation/base/fail.h"
 #include "foundation/base/text.h"
 #include "foundation/os/cpu/cores.h"
-#include "foundation/os/durable.h"
 #include "foundation/os/shell.h"
 #include "foundation/rundir/config.h"
-#include "foundation/rundir/paths.h"
-#include "foundation/rundir/steps/allocations.h"
 #include "foundation/scheduler/scheduler.h"
 
 #include <unistd.h>
@@ -173,100 +171,7 @@ static void set_arguments(cairn_translation *t, bool is_own_mpi, cairn_run_optio
     options->launcher_arguments = t->texts.has_failed ? NULL : t->texts.items[t->texts.count - 1];
 }
 
-/* ---------------------------------------------------------------- hosts */
-
-/* Returns the host's index, or UINT32_MAX without memory. */
-static uint32_t enter_host(cairn_allocation *pool, const char *name, uint32_t slots)
-{
-    uint32_t index = pool->nodes.count;
-
-    while (index > 0 && strcmp(pool->nodes.names[index - 1], name) != 0) {
-        index--;
-    }
-    if (index > 0) {
-        return index - 1;
-    }
-    if (!CAIRN_RESIZE(pool->tasks, pool->nodes.count + 1) || !cairn_nodelist_add(&pool->nodes, name)) {
-        return UINT32_MAX;
-    }
-    pool->tasks[pool->nodes.count - 1] = slots > 0 ? slots : 1;
-    return pool->nodes.count - 1;
-}
-
-/* mpirun knows its own host only by its real name. */
-static bool enter_present(const cairn_present *present, cairn_allocation *pool)
-{
-    char own[CAIRN_HOST_NAME_BYTES];
-    bool is_done = true;
-
-    for (size_t i = 0; i < present->hosts.count; i++) {
-        const char *const name = present->hosts.items[i];
-        const bool is_own = !present->is_allocated && cairn_is_this_host(name);
-
-        is_done &=
-            enter_host(pool, is_own ? cairn_host_name(own) : name, cairn_present_slots(present, name)) != UINT32_MAX;
-    }
-    return is_done;
-}
-
-/* Tasks from the table of an earlier allocation have that one's hosts. */
-static const char *node_of(const cairn_translation *t, const cairn_step_task *task, char own[CAIRN_HOST_NAME_BYTES])
-{
-    const cairn_present *const present = &t->present;
-    const char *const name = cairn_present_host(present, cairn_task_get(task, TASK_NODE));
-
-    if (t->survey.count > 0 || cairn_host_index(&present->hosts, name) < present->hosts.count) {
-        return !present->is_allocated && strcmp(cairn_task_get(task, TASK_HOST), cairn_host_name(own)) == 0 ? own
-                                                                                                            : name;
-    }
-    return present->hosts.count > 0 ? present->hosts.items[0] : cairn_host_name(own);
-}
-
-static bool lay_out(cairn_translation *t, const cairn_step_task *tasks, uint32_t count)
-{
-    cairn_layout *const layout = &t->layout;
-    char own[CAIRN_HOST_NAME_BYTES];
-    bool is_done = (layout->host_of = calloc(count, sizeof *layout->host_of)) != NULL &&
-                   (!t->present.is_allocated || enter_present(&t->present, &layout->pool));
-    uint32_t used = 0;
-
-    for (uint32_t i = 0; is_done && i < count; i++) {
-        const char *const name = node_of(t, &tasks[i], own);
-
-        layout->host_of[i] = enter_host(&layout->pool, name, cairn_present_slots(&t->present, name));
-        is_done = layout->host_of[i] != UINT32_MAX;
-        used += layout->host_of[i] == used;
-    }
-    is_done = is_done && enter_present(&t->present, &layout->pool);
-    layout->is_in_order = !t->present.is_allocated || used == layout->pool.nodes.count;
-    return is_done;
-}
-
-/* The supervisor learns of lost hosts, and leaves them out, by an allocation or a hostfile. */
-static cairn_status set_hosts(cairn_translation *t, cairn_run_options *options, cairn_error *error)
-{
-    const cairn_allocation *const pool = &t->layout.pool;
-    char own[CAIRN_HOST_NAME_BYTES];
-    cairn_pack lines = {0};
-
-    options->allocation = t->present.is_allocated ? *pool : (cairn_allocation){0};
-    options->allocation.ranks = t->present.is_allocated ? options->ranks : 0;
-    options->hostfile = NULL;
-    if (t->present.is_allocated ||
-        (pool->nodes.count == 1 && strcmp(pool->nodes.names[0], cairn_host_name(own)) == 0)) {
-        return CAIRN_OK;
-    }
-    for (uint32_t i = 0; i < pool->nodes.count; i++) {
-        cairn_pack_printf(&lines, "%s slots=%u\n", pool->nodes.names[i], pool->tasks[i]);
-    }
-    (void)cairn_rundir_path(t->hostfile, t->caller.home, RUNDIR_TASK_POOL, NULL);
-    const cairn_status status = cairn_pack_ok(&lines) ? cairn_replace_file(t->hostfile, lines.data, lines.bytes, error)
-                                                      : cairn_fail(error, CAIRN_E_NOMEM, "no memory for the hosts");
-
-    options->hostfile = t->hostfile;
-    free(lines.data);
-    return status;
-}
+/* ---------------------------------------------------------------- the run */
 
 /* The options of a script's run are meant for its large steps. */
 static void fit_to_ranks(cairn_run_options *options)
@@ -289,8 +194,8 @@ cairn_status translation_carry(cairn_translation *t, const cairn_step_task *task
     cairn_task_list(tasks, TASK_ARGUMENT, &t->job);
     set_environment(t, is_own_mpi);
     set_arguments(t, is_own_mpi, options);
-    if (!lay_out(t, tasks, count) || t->texts.has_failed || t->job.has_failed) {
-        return cairn_fail(error, CAIRN_E_NOMEM, "no memory for the layout of %u ranks", count);
+    if (t->texts.has_failed || t->job.has_failed) {
+        return cairn_fail(error, CAIRN_E_NOMEM, "no memory for the command of %u ranks", count);
     }
     if (is_own_mpi && t->call.dialect == &cairn_dialect_mpirun && t->survey.count > 0) {
         t->layout.mpirun = t->request->launcher;
@@ -303,5 +208,5 @@ cairn_status translation_carry(cairn_translation *t, const cairn_step_task *task
     options->cores = cairn_cpu_cores();
     options->layout = &t->layout;
     fit_to_ranks(options);
-    return set_hosts(t, options, error);
+    return translation_set_hosts(t, tasks, options, error);
 }

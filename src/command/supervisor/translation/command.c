@@ -5,7 +5,6 @@
 #include "foundation/os/durable.h"
 #include "foundation/os/proc.h"
 #include "foundation/rundir/paths.h"
-#include "foundation/rundir/steps/allocations.h"
 #include "foundation/scheduler/scheduler.h"
 
 #include <unistd.h>
@@ -226,25 +225,21 @@ static void add_excluded(const cairn_translation *t, uint32_t program, cairn_com
 /* "HOST:SLOTS" for each host that is left, unless the options' own hosts count. */
 static void list_hosts_left(const cairn_translation *t, uint32_t program, char separator, cairn_pack *hosts)
 {
-    const cairn_present *const present = &t->present;
-    cairn_strings named = {0};
+    const cairn_allocation *const list = t->is_relaxed ? &t->given : &t->present.whole;
+    cairn_allocation named = {0};
 
-    for (uint32_t i = 0; i < t->call.program_count; i++) {
+    for (uint32_t i = 0; !t->is_relaxed && named.nodes.count == 0 && i < t->call.program_count; i++) {
         if (i == program || program == CAIRN_ANY_PROGRAM) {
-            (void)translation_named_hosts(t, i, &named);
+            hosts->failed |= !translation_named_hosts(t, i, &named);
         }
     }
-    const cairn_strings *const list = named.count > 0 && present->hosts.count == 0 ? &named : &present->hosts;
-
-    for (size_t i = 0; (t->is_relaxed || named.count == 0) && i < list->count; i++) {
-        const uint32_t slots = cairn_present_slots(present, list->items[i]);
-
-        if (cairn_host_index(&present->lost, list->items[i]) == present->lost.count) {
+    for (uint32_t i = 0; named.nodes.count == 0 && i < list->nodes.count; i++) {
+        if (!translation_avoids(t, list->nodes.names[i])) {
             cairn_pack_bytes(hosts, &separator, hosts->bytes > 0);
-            cairn_pack_printf(hosts, "%s:%u", list->items[i], slots > 0 ? slots : 1);
+            cairn_pack_printf(hosts, "%s:%u", list->nodes.names[i], list->tasks[i]);
         }
     }
-    cairn_strings_free(&named);
+    cairn_allocation_free(&named);
 }
 
 /* Without an allocation, mpirun knows only the hosts that it is told of. A node file still has
@@ -339,6 +334,37 @@ static void add_itself(const cairn_translation *t, uint32_t program, cairn_comma
     cairn_command_add(command, words + 1);
 }
 
+static cairn_status add_options(const cairn_translation *t, uint32_t program, cairn_command *command,
+                                cairn_error *error)
+{
+    cairn_status status = CAIRN_OK;
+
+    for (size_t i = 0; i < t->call.option_count && status == CAIRN_OK; i++) {
+        if (t->call.options[i].program == program && !is_dropped(t, &t->call.options[i])) {
+            status = add_given(t, &t->call.options[i], command, error);
+        }
+    }
+    return status;
+}
+
+static void add_launcher(const cairn_translation *t, cairn_command *command)
+{
+    set_environment(t, command);
+    cairn_command_add(command,
+                      CAIRN_ARGV(t->request->arguments.items[0], geteuid() == 0 ? t->call.dialect->for_root : NULL));
+}
+
+/* The call's options may say how hosts are reached. */
+cairn_status translation_reach_command(const cairn_translation *t, cairn_command *command)
+{
+    add_launcher(t, command);
+    cairn_command_add(command, t->call.dialect->always);
+    const cairn_status status = add_options(t, 0, command, NULL);
+
+    cairn_command_add(command, CAIRN_ARGV(t->call.dialect->is_hydra ? "-hosts" : "--host"));
+    return status;
+}
+
 cairn_status translation_command(const cairn_translation *t, uint32_t itself, cairn_command *command,
                                  cairn_error *error)
 {
@@ -347,8 +373,7 @@ cairn_status translation_command(const cairn_translation *t, uint32_t itself, ca
     const uint32_t programs = t->is_relaxed && dialect->starts_job_step ? 1 : call->program_count;
     cairn_status status = CAIRN_OK;
 
-    set_environment(t, command);
-    cairn_command_add(command, CAIRN_ARGV(t->request->arguments.items[0], geteuid() == 0 ? dialect->for_root : NULL));
+    add_launcher(t, command);
     if (dialect->is_hydra && needs_hosts(&t->present)) {
         status = add_machines_left(t, command, error);
     }
@@ -358,11 +383,7 @@ cairn_status translation_command(const cairn_translation *t, uint32_t itself, ca
         if (gives_name(t)) {
             add_option(t, "--job-name", cairn_path_base(call->programs[program].items[0]), command);
         }
-        for (size_t i = 0; i < call->option_count && status == CAIRN_OK; i++) {
-            if (call->options[i].program == program && !is_dropped(t, &call->options[i])) {
-                status = add_given(t, &call->options[i], command, error);
-            }
-        }
+        status = status == CAIRN_OK ? add_options(t, program, command, error) : status;
         add_counts(t, program, command);
         if (dialect->is_srun) {
             add_excluded(t, program, command);

@@ -5,44 +5,34 @@
 #include "foundation/base/parse.h"
 #include "foundation/base/text.h"
 #include "foundation/os/cpu/cores.h"
-#include "foundation/rundir/steps/allocations.h"
 
 #include <strings.h>
 
 #define SPACES " \t\r"
 
-static void add_host(cairn_strings *hosts, const char *name)
-{
-    if (cairn_host_index(hosts, name) == hosts->count) {
-        cairn_strings_add(hosts, "%s", name);
-    }
-}
-
 /* "a:2,b", or a list of Slurm's. */
-static uint32_t add_listed(const char *text, cairn_strings *hosts)
+static bool add_listed(const char *text, cairn_allocation *hosts)
 {
     cairn_pack expanded = {0};
-    uint32_t slots = 0;
 
     cairn_present_rename(&(cairn_present){0}, text, &expanded);
     for (char *rest = cairn_pack_string(&expanded), *name; (name = strsep(&rest, ", \r\n")) != NULL;) {
         char *count = name;
 
         (void)strsep(&count, ":*");
-        if (name[0] != '\0') {
-            add_host(hosts, name);
-            slots += (uint32_t)cairn_leading_u64(count, 1);
-        }
+        const uint32_t slots = (uint32_t)cairn_leading_u64(count, 1);
+
+        expanded.failed |= name[0] != '\0' && slots > 0 && !cairn_allocation_add(hosts, name, slots);
     }
     free(expanded.data);
-    return slots;
+    return !expanded.failed;
 }
 
 /* Each line is "rank N=HOST slot=CORES". */
-static uint32_t add_ranked(const char *text, cairn_strings *hosts)
+static bool add_ranked(const char *text, cairn_allocation *hosts)
 {
     char name[CAIRN_HOST_NAME_BYTES];
-    uint32_t ranks = 0;
+    bool is_done = true;
 
     for (; *text != '\0'; text += strcspn(text, "\n"), text += *text == '\n') {
         const char *at = text + strspn(text, SPACES);
@@ -50,46 +40,41 @@ static uint32_t add_ranked(const char *text, cairn_strings *hosts)
         if (cairn_take_text(&at, "rank") && cairn_take_spaces(&at) && cairn_take_u32(&at, &(uint32_t){0})) {
             at += strspn(at, SPACES "=");
             (void)snprintf(name, sizeof name, "%.*s", (int)strcspn(at, SPACES "\n"), at);
-            add_host(hosts, name);
-            ranks++;
+            is_done &= cairn_allocation_add(hosts, name, 1);
         }
     }
-    return ranks;
+    return is_done;
 }
 
 /* A host without "slots=" has its cores, or what the allocation gives it. */
-static uint32_t add_from_hostfile(const cairn_present *present, const char *text, cairn_strings *hosts)
+static bool add_from_hostfile(const cairn_present *present, const char *text, cairn_allocation *hosts)
 {
-    cairn_allocation listed = {0};
-    uint32_t slots = 0;
+    const bool is_done = cairn_allocation_parse_hostfile(hosts, text, 0);
+    const uint32_t cores = cairn_cpu_cores();
 
-    hosts->has_failed |= !cairn_allocation_parse_hostfile(&listed, text, 0);
-    for (uint32_t i = 0; i < listed.nodes.count; i++) {
-        const char *const name = listed.nodes.names[i];
-        const uint32_t allotted = cairn_present_slots(present, cairn_present_host(present, name));
+    for (uint32_t i = 0; i < hosts->nodes.count; i++) {
+        const uint32_t allotted = cairn_present_slots(present, cairn_present_host(present, hosts->nodes.names[i]));
 
-        add_host(hosts, name);
-        slots += listed.tasks[i] > 0 ? listed.tasks[i] : allotted > 0 ? allotted : cairn_cpu_cores();
+        hosts->tasks[i] = hosts->tasks[i] > 0 ? hosts->tasks[i] : allotted > 0 ? allotted : cores;
     }
-    cairn_allocation_free(&listed);
-    return slots;
+    return is_done;
 }
 
 /* Each line of Hydra's file begins with "HOST" or "HOST:SLOTS". */
-static uint32_t add_machines(const char *text, cairn_strings *hosts)
+static bool add_machines(const char *text, cairn_allocation *hosts)
 {
     char word[CAIRN_HOST_NAME_BYTES];
-    uint32_t slots = 0;
+    bool is_done = true;
 
     for (; *text != '\0'; text += strcspn(text, "\n"), text += *text == '\n') {
         text += strspn(text, SPACES);
         (void)snprintf(word, sizeof word, "%.*s", (int)strcspn(text, SPACES "#\n"), text);
-        slots += add_listed(word, hosts);
+        is_done &= add_listed(word, hosts);
     }
-    return slots;
+    return is_done;
 }
 
-uint32_t translation_named_hosts(const cairn_translation *t, uint32_t program, cairn_strings *hosts)
+bool translation_named_hosts(const cairn_translation *t, uint32_t program, cairn_allocation *hosts)
 {
     const bool is_hydra = t->call.dialect->is_hydra;
     const cairn_call_option *option = cairn_call_find(&t->call, OPTION_HOSTS, program);
@@ -104,14 +89,25 @@ uint32_t translation_named_hosts(const cairn_translation *t, uint32_t program, c
     option = cairn_call_find(&t->call, OPTION_HOSTFILE, program);
     option = option != NULL ? option : cairn_call_find(&t->call, OPTION_MAP, program);
     if (option == NULL || option->file == NULL) {
-        return 0;
+        return true;
     }
     if (is_hydra) {
         return add_machines(option->file, hosts);
     }
-    const uint32_t ranks = add_ranked(option->file, hosts);
+    return add_ranked(option->file, hosts) &&
+           (hosts->nodes.count > 0 || add_from_hostfile(&t->present, option->file, hosts));
+}
 
-    return ranks > 0 ? ranks : add_from_hostfile(&t->present, option->file, hosts);
+bool translation_avoids(const cairn_translation *t, const char *name)
+{
+    const bool is_lost = cairn_present_is_lost(&t->present, name);
+
+    for (uint32_t i = 0; is_lost && i < t->given.nodes.count; i++) {
+        if (!cairn_present_is_lost(&t->present, t->given.nodes.names[i])) {
+            return true;
+        }
+    }
+    return false;
 }
 
 static uint32_t number_of(const cairn_translation *t, cairn_option_role role, uint32_t program)
@@ -161,16 +157,17 @@ static uint32_t count_for_mpirun(const cairn_translation *t, uint32_t program, u
 
 uint32_t translation_count(const cairn_translation *t, uint32_t program)
 {
-    const cairn_allocation *const whole = &t->present.whole;
     const uint32_t given = number_of(t, OPTION_COUNT, program);
-    cairn_strings named = {0};
-    uint32_t slots = translation_named_hosts(t, program, &named);
-    const uint32_t hosts = named.count > 0 ? (uint32_t)named.count : whole->nodes.count;
+    cairn_allocation named = {0};
+    const cairn_allocation *const list =
+        translation_named_hosts(t, program, &named) && named.nodes.count > 0 ? &named : &t->present.whole;
+    const uint32_t hosts = list->nodes.count;
+    uint32_t slots = 0;
 
-    for (uint32_t i = 0; named.count == 0 && i < whole->nodes.count; i++) {
-        slots += whole->tasks[i];
+    for (uint32_t i = 0; i < hosts; i++) {
+        slots += list->tasks[i];
     }
-    cairn_strings_free(&named);
+    cairn_allocation_free(&named);
     if (given > 0 || t->call.dialect == &cairn_dialect_intel) { /* whose default follows from the hardware */
         return given;
     }

@@ -9,10 +9,12 @@
  *   survey.c       runs the script's launcher, with cairn-task for each program
  *   count.c        how many ranks a request means when hosts are lost
  *   command.c      the command line and the environment of a survey
+ *   hosts.c        the hosts that the user has given, and which of them are down
  *   patterns.c     Hydra's options for output
  *   streams.c      the other options for input and output
  *   preview.c      finds refused options in the text of a script
  *   table.c        completes what the tasks have reported
+ *   pool.c         the hosts that the supervisor gets
  *   carrier.c      the options of the run that starts the companions
  *   native.c       those of a run whose only rank is the launcher
  *   translation.c  which surveys are tried, and what their failure means */
@@ -38,7 +40,10 @@ struct cairn_translation {
     int files;                   /* RUNDIR_TASKS, or -1 */
     cairn_call call;
     cairn_present present;
-    uint32_t *counts; /* of each program's ranks, if they are known before the survey */
+    const char *own_hostfile; /* Cairn's --hostfile, or NULL */
+    cairn_allocation named;   /* the hosts in the call's options, as the script knows them */
+    cairn_allocation given;   /* those that the ranks may use, also the lost ones; empty: unknown */
+    uint32_t *counts;         /* of each program's ranks, if they are known before the survey */
     cairn_launcher_survey survey;
     bool is_relaxed;         /* the survey has ignored the options that place ranks */
     bool overlaps;           /* the survey does not wait for other job steps */
@@ -66,9 +71,11 @@ const char *translation_pattern_outside(cairn_translation *t, const char *patter
 /* --- count.c --- */
 /* The ranks that a program would get on the whole allocation; 0: only its launcher can tell. */
 uint32_t translation_count(const cairn_translation *t, uint32_t program);
-/* Appends the hosts that a program's options name, as the script knows them. Returns their
- * slots. */
-uint32_t translation_named_hosts(const cairn_translation *t, uint32_t program, cairn_strings *hosts);
+/* Fills an empty list with the hosts that a program's options name, as the script knows them.
+ * Returns false without memory. */
+bool translation_named_hosts(const cairn_translation *t, uint32_t program, cairn_allocation *hosts);
+/* Whether a host is lost. If all given ones are, they are tried again, since they may be back. */
+bool translation_avoids(const cairn_translation *t, const char *name);
 /* Appends the words for a task from the file of --multi-prog, if it has any. Returns the number of
  * tasks that the file names. */
 uint32_t translation_configured(const char *configuration, uint32_t task, cairn_strings *words);
@@ -80,10 +87,20 @@ void translation_environment(const cairn_translation *t, cairn_command *command)
 /* The survey's command. A relaxed one needs t->counts. The program `itself` is not replaced. */
 cairn_status translation_command(const cairn_translation *t, uint32_t itself, cairn_command *command,
                                  cairn_error *error);
+/* The command for cairn_reach_find_silent. It needs t->is_relaxed. */
+cairn_status translation_reach_command(const cairn_translation *t, cairn_command *command);
 /* The dialect's survey_defaults that apply to this step, as a list that ends with NULL. */
 const char *const *translation_defaults(const cairn_translation *t);
 /* Whether tasks get the script's value of a variable that the survey has not had. */
 bool translation_restores(const cairn_translation *t, const char *variable);
+
+/* --- hosts.c --- */
+/* Sets t->named and t->given. */
+cairn_status translation_find_hosts(cairn_translation *t, cairn_error *error);
+/* The same before a relaunch. Returns whether t->given has changed. */
+bool translation_renew_hosts(cairn_translation *t);
+/* Adds the given hosts that do not respond to the lost ones, and returns whether there are any. */
+bool translation_find_silent(cairn_translation *t);
 
 /* --- patterns.c --- */
 /* Adds the fields for output to the surveyed tasks. CAIRN_E_INVALID: an option is refused. */
@@ -103,6 +120,11 @@ bool translation_is_orte(const cairn_step_task *task);
 /* --- table.c --- */
 /* Makes the surveyed tasks complete. CAIRN_E_INVALID: an option is refused. */
 cairn_status translation_complete(cairn_translation *t, cairn_error *error);
+
+/* --- pool.c --- */
+/* Sets the layout's hosts for the options' number of tasks, and the options that list them. */
+cairn_status translation_set_hosts(cairn_translation *t, const cairn_step_task *tasks, cairn_run_options *options,
+                                   cairn_error *error);
 
 /* --- carrier.c --- */
 /* Sets the run's options and this process's environment. */

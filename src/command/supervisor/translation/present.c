@@ -4,15 +4,12 @@
 #include "command/supervisor/translation/call.h"
 #include "foundation/base/array.h"
 #include "foundation/base/text.h"
-#include "foundation/os/file.h"
 #include "foundation/rundir/steps/allocations.h"
 #include "foundation/rundir/steps/renewal.h"
 #include "foundation/scheduler/scheduler.h"
 
 #include <ctype.h>
 #include <unistd.h>
-
-#define LIST_BYTES_MAX (16 << 20)
 
 static bool has_host(const cairn_strings *hosts, const char *name)
 {
@@ -97,6 +94,11 @@ static void add_lost(cairn_present *present, const char *name)
     }
 }
 
+bool cairn_present_is_lost(const cairn_present *present, const char *name)
+{
+    return has_host(&present->lost, name);
+}
+
 bool cairn_present_find_lost(cairn_present *present, const char *dir, bool asks_system)
 {
     const size_t known = present->lost.count;
@@ -137,6 +139,20 @@ static size_t agreement(const cairn_strings *variables, const cairn_strings *env
     return count;
 }
 
+/* A hostfile may have a line for each slot. */
+static void list_hosts(const cairn_step_task *allocation, cairn_strings *hosts)
+{
+    cairn_strings lines = {0};
+
+    cairn_task_list(allocation, TASK_NODE, &lines);
+    for (size_t i = 0; i < lines.count; i++) {
+        if (!has_host(hosts, lines.items[i])) {
+            cairn_strings_add(hosts, "%s", lines.items[i]);
+        }
+    }
+    cairn_strings_free(&lines);
+}
+
 static cairn_status read_earlier(cairn_present *present, const char *dir, const cairn_strings *environment,
                                  cairn_error *error)
 {
@@ -153,7 +169,7 @@ static cairn_status read_earlier(cairn_present *present, const char *dir, const 
         cairn_step_task allocation = {0};
 
         status = cairn_allocations_read(dir, i, &allocation, error);
-        cairn_task_list(&allocation, TASK_NODE, &present->earlier[count - i]);
+        list_hosts(&allocation, &present->earlier[count - i]);
         cairn_task_list(&allocation, TASK_VARIABLE, &variables);
         const size_t score = agreement(&variables, environment);
 
@@ -162,7 +178,7 @@ static cairn_status read_earlier(cairn_present *present, const char *dir, const 
             cairn_strings_free(&present->known);
             cairn_strings_free(&present->earlier[0]);
             cairn_task_list(&allocation, TASK_VARIABLE, &present->known);
-            cairn_task_list(&allocation, TASK_NODE, &present->earlier[0]);
+            list_hosts(&allocation, &present->earlier[0]);
         }
         cairn_strings_free(&variables);
         cairn_strings_free(&allocation);
@@ -173,16 +189,10 @@ static cairn_status read_earlier(cairn_present *present, const char *dir, const 
 cairn_status cairn_present_open(cairn_present *present, const char *dir, const char *hostfile,
                                 const cairn_strings *environment, cairn_error *error)
 {
-    char *text = NULL;
-
     *present = (cairn_present){0};
-    cairn_status status = hostfile != NULL ? cairn_file_read(hostfile, LIST_BYTES_MAX, &text, NULL, error)
+    cairn_status status = hostfile != NULL ? cairn_allocation_read_hostfile(&present->whole, hostfile, 1, error)
                                            : cairn_allocation_read(&present->whole, error);
 
-    if (text != NULL && !cairn_allocation_parse_hostfile(&present->whole, text, 1)) {
-        status = cairn_fail(error, CAIRN_E_NOMEM, "no memory for the hosts");
-    }
-    free(text);
     present->is_allocated = hostfile == NULL && present->whole.nodes.count > 0;
     for (char **at = environ; *at != NULL; at++) {
         if (cairn_scheduler_is_of_job(*at)) {
@@ -191,7 +201,29 @@ cairn_status cairn_present_open(cairn_present *present, const char *dir, const c
     }
     list_left(present);
     status = status == CAIRN_OK ? cairn_renewal_read(dir, &present->renewals, error) : status;
-    return status == CAIRN_OK ? read_earlier(present, dir, environment, error) : status;
+    status = status == CAIRN_OK ? read_earlier(present, dir, environment, error) : status;
+    for (size_t i = 0; status == CAIRN_OK && hostfile != NULL && i < present->hosts.count; i++) {
+        present->has_moved |= !has_host(&present->earlier[present->earlier_count - 1], present->hosts.items[i]);
+    }
+    return status;
+}
+
+bool cairn_present_take_over(cairn_present *present, const cairn_nodelist *named)
+{
+    if (!present->has_moved) {
+        return true;
+    }
+    if (!CAIRN_RESIZE(present->earlier, present->earlier_count + 1)) {
+        return false;
+    }
+    cairn_strings *const names = &present->earlier[present->earlier_count++];
+
+    *names = (cairn_strings){0};
+    for (uint32_t i = 0; i < named->count; i++) {
+        cairn_strings_add(names, "%s", named->names[i]);
+    }
+    present->is_short |= present->hosts.count < named->count;
+    return !names->has_failed;
 }
 
 void cairn_present_free(cairn_present *present)
@@ -224,17 +256,14 @@ bool cairn_present_is_smaller(const cairn_present *present)
             return true;
         }
     }
-    return present->lost.count > 0 || present->hosts.count < present->earlier[0].count;
+    return present->lost.count > 0 || present->is_short || present->hosts.count < present->earlier[0].count;
 }
 
 uint32_t cairn_present_slots(const cairn_present *present, const char *name)
 {
-    for (uint32_t i = 0; i < present->whole.nodes.count; i++) {
-        if (strcmp(present->whole.nodes.names[i], name) == 0) {
-            return present->whole.tasks[i];
-        }
-    }
-    return 0;
+    const uint32_t index = cairn_allocation_find(&present->whole, name);
+
+    return index < present->whole.nodes.count ? present->whole.tasks[index] : 0;
 }
 
 /* ---------------------------------------------------------------- what the script remembers */

@@ -17,6 +17,8 @@ typedef struct cairn_present {
     /* The hosts of all allocations: first the one in which the script started, then the newest. */
     cairn_strings *earlier;
     uint32_t earlier_count;
+    bool has_moved; /* Cairn's hostfile has a host that it did not have when the run began */
+    bool is_short;  /* it has fewer hosts than a list that it has taken over */
 } cairn_present;
 
 /* Reads the allocation from this process's environment, or from `hostfile` unless that is NULL.
@@ -27,6 +29,10 @@ void cairn_present_free(cairn_present *present);
 /* Reads which hosts other steps have lost, and with `asks_system` which have failed. Returns whether
  * any is new. */
 bool cairn_present_find_lost(cairn_present *present, const char *dir, bool asks_system);
+bool cairn_present_is_lost(const cairn_present *present, const char *name);
+/* If the run has moved, the present hosts take the places of those that a launcher's options name.
+ * Returns false without memory. */
+bool cairn_present_take_over(cairn_present *present, const cairn_nodelist *named);
 /* Whether a request that would have fitted when the script started may not fit now. */
 bool cairn_present_is_smaller(const cairn_present *present);
 

@@ -1,5 +1,6 @@
 #include "command/supervisor/translation/survey.h"
 
+#include "command/supervisor/launcher/hydra/hosts.h"
 #include "command/supervisor/steps/child.h"
 #include "command/supervisor/steps/end.h"
 #include "command/supervisor/steps/signals.h"
@@ -28,6 +29,7 @@
 #define LINGER_SECONDS  30.0  /* for a launcher to exit after all its tasks have reported */
 #define LOOK_SECONDS    2.0   /* between two looks for reports whose notices have not come */
 #define SIGNAL_STATUS   128
+#define HYDRA_FAILURE   255
 
 /* What launchers print when the cluster has failed, and not the request. */
 static const char *const disturbances[] = {
@@ -307,6 +309,8 @@ cairn_survey_outcome cairn_survey_run(cairn_launcher_survey *survey, const cairn
 {
     double next_look = cairn_monotonic() + LOOK_SECONDS;
     cairn_long_wait wait = {.is_quiet = holds}; /* srun may queue behind other steps for hours */
+    const cairn_dialect *const dialect = cairn_dialect_of(request);
+    unsigned stuck_looks = 0; /* in a row, at which Hydra has waited for a host that it cannot reach */
     bool is_complete = false;
     bool is_overdue = false;
     cairn_error error;
@@ -315,12 +319,14 @@ cairn_survey_outcome cairn_survey_run(cairn_launcher_survey *survey, const cairn
     if (start(survey, request, command, holds, &error) != CAIRN_OK) {
         return disturbed(survey, &error);
     }
-    while (!is_complete && !is_overdue && cairn_survey_stop_status(survey->caller) == 0 && !has_ended(survey)) {
+    while (!is_complete && !is_overdue && stuck_looks < 2 && cairn_survey_stop_status(survey->caller) == 0 &&
+           !has_ended(survey)) {
         cairn_long_wait_tick(&wait, command->arguments.items[0], survey->pid,
                              holds ? CAIRN_STEP_QUEUED : "to place the ranks");
         is_complete = survey->notices > 0 && survey->notices >= survey->count;
-        if (!is_complete && holds && cairn_monotonic() > next_look) {
-            is_complete = has_all_reports(survey, cairn_dialect_of(request));
+        if (!is_complete && cairn_monotonic() > next_look) {
+            is_complete = holds && has_all_reports(survey, dialect);
+            stuck_looks = dialect->is_hydra && cairn_hydra_has_lost_starter(survey->pid) ? stuck_looks + 1 : 0;
             next_look = cairn_monotonic() + LOOK_SECONDS;
         }
         is_overdue = take_order_to_ask_anew(survey->caller);
@@ -335,8 +341,14 @@ cairn_survey_outcome cairn_survey_run(cairn_launcher_survey *survey, const cairn
     if (is_overdue) {
         return SURVEY_OVERDUE;
     }
+    if (survey->pid > 0) { /* Hydra is stuck */
+        (void)kill(-survey->pid, SIGKILL);
+        release(survey);
+        survey->status = HYDRA_FAILURE;
+        return SURVEY_DISTURBED;
+    }
     if (survey->status == 0 && survey->notices == 0) {
-        (void)has_all_reports(survey, cairn_dialect_of(request));
+        (void)has_all_reports(survey, dialect);
     }
     return survey->status != 0 ? judge_failure(survey) : read_reports(survey);
 }

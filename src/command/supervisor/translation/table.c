@@ -46,22 +46,16 @@ static const char *choose_node(const cairn_step_task *task, const cairn_strings 
     return host;
 }
 
-static void list_named(const cairn_translation *t, cairn_strings *named)
+static void list_left(const cairn_translation *t, cairn_strings *named)
 {
-    cairn_strings given = {0};
-
-    for (uint32_t i = 0; !t->present.is_allocated && i < t->call.program_count; i++) {
-        (void)translation_named_hosts(t, i, &given);
-    }
-    for (size_t i = 0; i < given.count; i++) {
-        if (!has_host(&t->present.lost, given.items[i])) {
-            cairn_strings_add(named, "%s", cairn_present_host(&t->present, given.items[i]));
+    for (uint32_t i = 0; !t->present.is_allocated && i < t->named.nodes.count; i++) {
+        if (!translation_avoids(t, t->named.nodes.names[i])) {
+            cairn_strings_add(named, "%s", cairn_present_host(&t->present, t->named.nodes.names[i]));
         }
     }
     for (size_t i = 0; i < t->present.hosts.count; i++) {
         cairn_strings_add(named, "%s", t->present.hosts.items[i]);
     }
-    cairn_strings_free(&given);
 }
 
 static void add_nodes(cairn_translation *t)
@@ -70,7 +64,7 @@ static void add_nodes(cairn_translation *t)
     cairn_strings reported = {0};
     cairn_strings nodes = {0}; /* one for each of the reported hosts so far */
 
-    list_named(t, &named);
+    list_left(t, &named);
     for (uint32_t i = 0; i < t->survey.count; i++) {
         const char *const host = cairn_task_get(&t->survey.tasks[i], TASK_HOST);
 

@@ -184,16 +184,11 @@ static bool has_expected_counts(cairn_translation *t)
 
 static bool names_lost_host(const cairn_translation *t)
 {
-    cairn_strings named = {0};
     bool is_found = false;
 
-    for (uint32_t i = 0; i < t->call.program_count; i++) {
-        (void)translation_named_hosts(t, i, &named);
+    for (uint32_t i = 0; i < t->named.nodes.count; i++) {
+        is_found |= cairn_present_is_lost(&t->present, cairn_present_host(&t->present, t->named.nodes.names[i]));
     }
-    for (size_t i = 0; i < named.count; i++) {
-        is_found = is_found || cairn_strings_find(&t->present.lost, cairn_present_host(&t->present, named.items[i]));
-    }
-    cairn_strings_free(&named);
     return is_found;
 }
 
@@ -256,14 +251,26 @@ static cairn_survey_outcome survey_programs(cairn_translation *t, const cairn_ru
     return outcome;
 }
 
+/* Returns whether a host is newly found to be down. Only the first launch of a run needs all its
+ * hosts: one that fails then may be the user's mistake. */
+static bool find_down(cairn_translation *t, cairn_survey_outcome outcome, bool *has_tried)
+{
+    const bool tries = outcome == SURVEY_DISTURBED && !*has_tried && (t->stored_count > 0 || t->caller.step > 1);
+    const bool has_silent = tries && translation_find_silent(t);
+
+    *has_tried |= tries;
+    return cairn_present_find_lost(&t->present, dir_of_allocations(t), true) || has_silent;
+}
+
 /* A failure of the cluster must not become the step's result, which would be final. So a refusal in
  * Slurm counts only if it comes twice, each time in a job that is still running. Without an
- * allocation, a host that cannot be reached is the request's own fault. */
+ * allocation, a host that cannot be reached is the request's own fault, unless it has had ranks. */
 static cairn_survey_outcome survey_until_done(cairn_translation *t, const cairn_run_options *options)
 {
     const bool in_job = cairn_scheduler_has_job();
     const bool has_hosts = in_job || t->present.whole.nodes.count > 0;
     bool was_refused = false;
+    bool has_tried = false;
     unsigned collisions = 0;
     double backoff = 0;
 
@@ -288,8 +295,11 @@ static cairn_survey_outcome survey_until_done(cairn_translation *t, const cairn_
             cairn_notify_to(t->caller.notices, CAIRN_WARNING, "%s, so the run stops", why);
             return SURVEY_STOPPED;
         }
-        if (cairn_present_find_lost(&t->present, dir_of_allocations(t), true) || outcome == SURVEY_OVERDUE) {
+        if (find_down(t, outcome, &has_tried) || outcome == SURVEY_OVERDUE) {
             continue;
+        }
+        if (is_refused && outcome == SURVEY_DISTURBED && (t->stored_count > 0 || names_lost_host(t))) {
+            return cairn_survey_stop_status(&t->caller) != 0 ? SURVEY_STOPPED : SURVEY_DISTURBED;
         }
         if (is_refused && (!in_job || cairn_scheduler_job_runs())) {
             if (was_refused || !in_job) {
@@ -299,6 +309,7 @@ static cairn_survey_outcome survey_until_done(cairn_translation *t, const cairn_
             continue;
         }
         was_refused = false;
+        has_tried = false;
         backoff = fmin(fmax(2 * backoff, 1), BACKOFF_SECONDS_MAX);
         if (failures++ >= options->restarts || !cairn_survey_pause(&t->caller, backoff)) {
             return cairn_survey_stop_status(&t->caller) != 0 ? SURVEY_STOPPED : SURVEY_DISTURBED;
@@ -428,7 +439,7 @@ static cairn_status parse(cairn_translation *t, cairn_error *error)
     if (t->counts == NULL) {
         return cairn_fail(error, CAIRN_E_NOMEM, "no memory for the programs");
     }
-    return CAIRN_OK;
+    return translation_find_hosts(t, error);
 }
 
 /* Returns CONTINUE if the call is to be surveyed, or has been found to run natively. */
@@ -532,8 +543,7 @@ static int carry_stored(cairn_translation *t, cairn_run_options *options, const 
 {
     cairn_error error;
 
-    cairn_strings_add(&t->layout.notes, "placement relaxed: the ranks keep their earlier order of hosts, since %s",
-                      reason);
+    cairn_strings_add(&t->layout.notes, "placement relaxed: the launcher does not place the ranks, since %s", reason);
     cairn_survey_end(&t->survey);
     return translation_carry(t, t->stored, t->stored_count, options, &error) == CAIRN_OK ? CAIRN_TRANSLATED
                                                                                          : fail(t, options, &error);
@@ -606,6 +616,7 @@ int cairn_translate(const cairn_step_request *request, const char *home, cairn_j
     }
     t->files = -1;
     t->request = request;
+    t->own_hostfile = options->hostfile;
     t->layout.job = job;
     t->layout.fall_back = translation_fall_back;
     t->layout.context = t;
@@ -681,7 +692,10 @@ void cairn_translation_free(cairn_translation *translation, int exit_status)
     free(t->counts);
     free(t->layout.host_of);
     cairn_allocation_free(&t->layout.pool);
+    cairn_strings_free(&t->layout.silent);
     cairn_strings_free(&t->layout.notes);
+    cairn_allocation_free(&t->named);
+    cairn_allocation_free(&t->given);
     cairn_strings_free(&t->job);
     cairn_strings_free(&t->texts);
     cairn_present_free(&t->present);

@@ -1,6 +1,8 @@
 #include "command/supervisor/translation/typed.h"
 
 #include "command/supervisor/launcher/program.h"
+#include "command/supervisor/translation/call.h"
+#include "foundation/base/array.h"
 #include "foundation/base/fail.h"
 #include "foundation/base/text.h"
 #include "foundation/os/child.h"
@@ -21,6 +23,29 @@ const char *const *cairn_typed_launcher(const char *const *job)
         } while (*job != NULL && **job != '-' && strchr(*job, '=') != NULL);
     }
     return *job != NULL && cairn_is_launcher_name(cairn_path_base(*job)) ? job : NULL;
+}
+
+/* The words of one dialect are seldom valid in another, and then mean the same. */
+void cairn_typed_host_files(const char *const *job, cairn_strings *paths)
+{
+    const cairn_dialect *const dialects[] = {&cairn_dialect_mpirun, &cairn_dialect_intel, &cairn_dialect_srun};
+
+    while (*job != NULL && !cairn_is_launcher_name(cairn_path_base(*job))) {
+        job++;
+    }
+    for (size_t i = 0; *job != NULL && i < CAIRN_COUNT_OF(dialects); i++) {
+        cairn_call call = {0};
+        const bool is_parsed =
+            dialects[i]->is_srun == (strcmp(cairn_path_base(*job), "srun") == 0) &&
+            cairn_call_preview(&call, dialects[i], (char *const *)job + 1, &(cairn_error){0}) == CAIRN_OK;
+
+        for (size_t k = 0; is_parsed && k < call.option_count; k++) {
+            if (call.options[k].path != NULL && call.options[k].row->role != OPTION_APP) {
+                cairn_strings_add(paths, "%s", call.options[k].path);
+            }
+        }
+        cairn_call_free(&call);
+    }
 }
 
 bool cairn_is_launcher_record(const cairn_run_record *record)

@@ -13,6 +13,8 @@ const char *const *cairn_typed_launcher(const char *const *job);
 bool cairn_typed_find(const char *const *job, char path[CAIRN_PATH_BYTES]);
 /* Describes the call as this process would make it. Free the request in any case. */
 cairn_status cairn_typed_request(const char *const *job, cairn_step_request *request, cairn_error *error);
+/* Appends the files of hosts that the options of the job's launcher name, also behind a wrapper. */
+void cairn_typed_host_files(const char *const *job, cairn_strings *paths);
 /* Whether the record is that of a run of the kind cairn_launcher_run. */
 bool cairn_is_launcher_record(const cairn_run_record *record);
 

@@ -7,17 +7,11 @@
 #include "foundation/os/file.h"
 #include "foundation/os/host/descendants.h"
 #include "foundation/os/proc.h"
-#include "foundation/os/shell.h"
-#include "foundation/os/time.h"
 #include "foundation/rundir/paths.h"
 
 #include <errno.h>
-#include <sys/wait.h>
 
-#define TRIALS_AT_ONCE 64
-#define TRIAL_SECONDS  20.0 /* as long as mpirun's daemons wait for a silent host */
-#define POLL_SECONDS   0.02
-#define LINE_BYTES     1024
+#define LINE_BYTES 1024
 
 void cairn_hydra_translate_host(const char *line, cairn_pack *lines)
 {
@@ -83,68 +77,4 @@ bool cairn_hydra_has_lost_starter(pid_t mpiexec)
     }
     free(children.items);
     return is_found;
-}
-
-/* The user's arguments may say how hosts are reached. Returns 0 if nothing was started. */
-static pid_t start_trial(const cairn_launch_plan *plan, const char *host)
-{
-    const char *const given = plan->options->launcher_arguments;
-    char **const arguments = cairn_shell_split_leniently(given != NULL ? given : "");
-    const char *const at = strchr(host, '@');
-    cairn_command command = {0};
-    pid_t pid = 0;
-
-    cairn_command_add(&command, CAIRN_ARGV(plan->traits->path, "-hosts", host, "-n", "1"));
-    cairn_command_add(&command, arguments != NULL ? (const char *const *)arguments : CAIRN_ARGV(NULL));
-    cairn_command_add(&command, CAIRN_ARGV("true"));
-    if (at == NULL && arguments != NULL && !command.arguments.has_failed) { /* -hosts takes no user */
-        const cairn_child trial = {.argv = (const char *const *)command.arguments.items,
-                                   .fds = {{0, CAIRN_CHILD_NULL}, {1, CAIRN_CHILD_NULL}, {2, CAIRN_CHILD_NULL}},
-                                   .new_group = true,
-                                   .death_signal = SIGKILL};
-
-        (void)cairn_child_start(&trial, &pid, NULL);
-    }
-    cairn_command_free(&command);
-    free(arguments);
-    return pid;
-}
-
-static bool trial_succeeds(pid_t pid, double deadline)
-{
-    int status = 0;
-
-    while (pid > 0 && waitpid(pid, &status, WNOHANG) == 0) {
-        if (cairn_monotonic() > deadline || cairn_hydra_has_lost_starter(pid)) {
-            (void)kill(pid, SIGKILL);
-        }
-        cairn_sleep(POLL_SECONDS);
-    }
-    return status == 0;
-}
-
-void cairn_hydra_find_lost(const cairn_launch_plan *plan, cairn_hosts *hosts)
-{
-    const cairn_nodelist *const all = &plan->placement.hosts;
-    cairn_nodelist silent = {0};
-
-    for (uint32_t first = 0; first < all->count; first += TRIALS_AT_ONCE) {
-        const uint32_t count = all->count - first < TRIALS_AT_ONCE ? all->count - first : TRIALS_AT_ONCE;
-        pid_t pids[TRIALS_AT_ONCE];
-
-        for (uint32_t i = 0; i < count; i++) {
-            pids[i] = start_trial(plan, all->names[first + i]);
-        }
-        const double deadline = cairn_monotonic() + TRIAL_SECONDS;
-
-        for (uint32_t i = 0; i < count; i++) {
-            if (!trial_succeeds(pids[i], deadline)) {
-                (void)cairn_nodelist_add(&silent, all->names[first + i]);
-            }
-        }
-    }
-    for (uint32_t i = 0; silent.count < all->count && i < silent.count; i++) {
-        cairn_hosts_mark_lost(hosts, silent.names[i]);
-    }
-    cairn_nodelist_free(&silent);
 }

@@ -9,9 +9,6 @@
 void cairn_hydra_translate_host(const char *line, cairn_pack *lines);
 /* Writes the placement's hostfile in that format, as RUNDIR_HOSTS_BY_RANK. */
 cairn_status cairn_hydra_write_hosts(const cairn_launch_plan *plan, cairn_error *error);
-/* Hydra does not tell which host it has lost. This tries to start a command on each of the
- * placement, and marks those as lost where that fails, unless it fails on all. */
-void cairn_hydra_find_lost(const cairn_launch_plan *plan, cairn_hosts *hosts);
 /* Whether an ssh or srun of this mpiexec has failed. Hydra before 4.2 then waits for ever. */
 bool cairn_hydra_has_lost_starter(pid_t mpiexec);
 

@@ -133,6 +133,12 @@ static void build(const cairn_launch_plan *plan, const cairn_scratch *scratch, c
     cairn_strings_add(&command->arguments, "%u", cairn_plan_ranks(plan));
 }
 
+static void reach(const cairn_launch_plan *plan, cairn_command *command)
+{
+    (void)plan;
+    cairn_command_add(command, CAIRN_ARGV("-hosts"));
+}
+
 const cairn_launcher cairn_hydra = {
     .name = "mpirun",
     .separates_output = true,
@@ -145,5 +151,5 @@ const cairn_launcher cairn_hydra = {
     .probe = probe,
     .prepare = prepare,
     .build = build,
-    .find_lost = cairn_hydra_find_lost,
+    .reach = reach,
 };

@@ -451,10 +451,19 @@ static void build(const cairn_launch_plan *plan, const cairn_scratch *scratch, c
     }
 }
 
+static void reach(const cairn_launch_plan *plan, cairn_command *command)
+{
+    cairn_archive_environment(plan, command);
+    set_environment(&(builder){plan, plan->traits->openmpi, command});
+    cairn_command_add(command, geteuid() == 0 ? CAIRN_ARGV("--allow-run-as-root", "--host") : CAIRN_ARGV("--host"));
+}
+
 const cairn_launcher cairn_mpirun = {
     .name = "mpirun",
     .passes_few_variables = true,
+    .names_lost_hosts = true,
     .one_per_host = "--map-by node",
     .probe = probe,
     .build = build,
+    .reach = reach,
 };
