@@ -204,11 +204,21 @@ EXPORTED ssize_t getxattr(const char *path, const char *name, void *value, size_
     put(layout + AT_STRIPE, 4, (uint64_t)4 * MIB);
     put(layout + AT_TARGETS, 2, targets);
     (void)snprintf(layout + PLAIN_BYTES, POOL_BYTES, "%s", *pool == ' ' ? pool + 1 : "");
-    if (size < bytes) {
+    if (size > 0 && size < bytes) {
         return refuse(ERANGE);
     }
-    memcpy(value, layout, bytes);
+    if (size > 0) {
+        memcpy(value, layout, bytes);
+    }
     return (ssize_t)bytes;
+}
+
+EXPORTED ssize_t fgetxattr(int fd, const char *name, void *value, size_t size)
+{
+    char path[PATH_MAX];
+
+    return is_on_lustre(fd, path) && is_layout(path, name) ? getxattr(path, name, value, size)
+                                                           : syscall(SYS_fgetxattr, fd, name, value, size);
 }
 
 /* The components must follow each other from 0 to the end, and each ends with a stripe. */

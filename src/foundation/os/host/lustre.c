@@ -48,11 +48,13 @@ static const struct {
     uint16_t targets;
 } stages[COMPONENTS] = {{(uint64_t)256 << 20, 1}, {(uint64_t)4 << 30, 4}, {UINT64_MAX, 16}};
 
+/* Only on Lustre does a file have a layout, and the client knows it. statfs would ask every target
+ * for the project's quota. */
 int cairn_lustre_unpin(int fd, uint64_t offset, uint64_t bytes)
 {
     const bool is_due = offset / PINNED_BYTES != (offset + bytes) / PINNED_BYTES;
 
-    return is_due && cairn_fs_type(fd) == CAIRN_FS_LUSTRE && fdatasync(fd) != 0 ? errno : 0;
+    return is_due && fgetxattr(fd, LAYOUT_ATTRIBUTE, NULL, 0) > 0 && fdatasync(fd) != 0 ? errno : 0;
 }
 
 /* Lustre answers with the file system's default if the directory has no layout of its own. A
