@@ -4,6 +4,7 @@
 #include "foundation/os/file.h"
 #include "foundation/os/host/beegfs.h"
 #include "foundation/os/host/filesystem.h"
+#include "foundation/os/host/mount.h"
 #include "foundation/os/line_log.h"
 #include "foundation/os/proc.h"
 #include "foundation/scheduler/scheduler.h"
@@ -98,7 +99,7 @@ bool cairn_neighbours_may_collide(int fd)
 {
     const uint32_t type = cairn_fs_type(fd);
 
-    return type == CAIRN_FS_NFS || type == CAIRN_FS_FUSE || type == CAIRN_FS_BEEGFS;
+    return type == CAIRN_FS_NFS || type == CAIRN_FS_FUSE || type == CAIRN_FS_BEEGFS || type == CAIRN_FS_CEPH;
 }
 
 /* ---------------------------------------------------------------- locks */

@@ -12,7 +12,6 @@
 #include <sys/stat.h>
 #include <sys/sysmacros.h>
 
-#define FS_CEPH     0x00c36400U
 #define FS_GPFS     0x47504653U
 #define TABLE_BYTES (64 << 20)
 
@@ -67,7 +66,7 @@ cairn_lock_reach cairn_lock_reach_of(int fd)
     if (fcntl(fd, F_OFD_GETLK, &probe) != 0) {
         return CAIRN_LOCKS_ABSENT;
     }
-    if (cairn_fs_kind_of(type) == CAIRN_FS_LOCAL || type == FS_GPFS || type == FS_CEPH) {
+    if (cairn_fs_kind_of(type) == CAIRN_FS_LOCAL || type == FS_GPFS || type == CAIRN_FS_CEPH) {
         return CAIRN_LOCKS_EVERYWHERE;
     }
     if (type == CAIRN_FS_BEEGFS && cairn_beegfs_has_local_locks(CAIRN_BEEGFS_PROC)) {

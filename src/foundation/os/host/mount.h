@@ -2,6 +2,8 @@
 #ifndef CAIRN_OS_HOST_MOUNT_H
 #define CAIRN_OS_HOST_MOUNT_H
 
+#define CAIRN_FS_CEPH 0x00c36400U
+
 /* The hosts on which the locks of fcntl(2) on a file take effect. */
 typedef enum cairn_lock_reach {
     CAIRN_LOCKS_UNKNOWN,   /* the file system does not tell */

@@ -1,11 +1,44 @@
-/* os/host/beegfs.h, with the lines that the client of BeeGFS 7.4 shows in /proc. */
+/* What Cairn concludes from the types of BeeGFS and CephFS, and from the lines that the client of
+ * BeeGFS 7.4 shows in /proc. */
+#include "command/supervisor/output/neighbours.h"
 #include "foundation/os/dir.h"
 #include "foundation/os/durable.h"
 #include "foundation/os/host/beegfs.h"
+#include "foundation/os/host/filesystem.h"
+#include "foundation/os/host/mount.h"
 #include "foundation/os/path.h"
 #include "support/unit.h"
 
 #include <stdlib.h>
+#include <sys/vfs.h>
+
+static uint32_t type; /* of every file system */
+
+// NOLINTBEGIN(readability-inconsistent-declaration-parameter-name): glibc's names are reserved
+int fstatfs(int fd, struct statfs *about)
+{
+    (void)fd;
+    *about = (struct statfs){.f_type = type};
+    return 0;
+}
+
+int statfs(const char *path, struct statfs *about)
+{
+    (void)path;
+    return fstatfs(-1, about);
+}
+// NOLINTEND(readability-inconsistent-declaration-parameter-name)
+
+/* Two real clients of either have overwritten each other's appends. */
+static void appends_and_caches(void)
+{
+    type = CAIRN_FS_BEEGFS;
+    CU_ASSERT(cairn_neighbours_may_collide(0) && cairn_fs_cache_seconds(".") > 1);
+    type = CAIRN_FS_CEPH;
+    CU_ASSERT(cairn_neighbours_may_collide(0) && cairn_fs_cache_seconds(".") == 0);
+    type = CAIRN_FS_TMPFS;
+    CU_ASSERT(!cairn_neighbours_may_collide(0));
+}
 
 static void add_mount(const char *proc, const char *client, int has_global_locks)
 {
@@ -35,4 +68,4 @@ static void reach_of_locks(void)
     CU_ASSERT(!cairn_beegfs_has_local_locks(proc));
 }
 
-UNIT_MAIN("host beegfs", {"the reach of locks", reach_of_locks})
+UNIT_MAIN("file systems", {"appends and caches", appends_and_caches}, {"the reach of locks", reach_of_locks})
