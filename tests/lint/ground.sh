@@ -69,9 +69,11 @@ slurm src/command/cli/run/usage.c names a variable in its help
 slurm src/command/cli/runs/variables.c lists the variables that are no part of a command
 slurm src/command/cli/suggest.c suggests `cairn sbatch`
 slurm src/command/cli/report/run.c shows the submission that `cairn sbatch` has stored
+filesystems src/transparent/image/agent/moves.c asks for the type without the library
 proc src/transparent/port/port.c opens another process's memfd
 proc src/transparent/image/agent/ids/proc.c recognises the program's directories of /proc
 proc src/transparent/image/agent/ids/confined.c lists /proc in a signal handler, without the library
+proc src/transparent/image/agent/moves.c lists /proc in a function that signal handlers may call
 proc src/transparent/image/keeper/namespace.c mounts /proc in a new namespace
 proc src/extras/tables/cli/lab/hosts.c mounts /proc in a new namespace
 proc src/transparent/journal/store/disk.h the journal opens the descriptors and directories of the calling threads
