@@ -4,6 +4,7 @@
 #include "foundation/base/fail.h"
 #include "foundation/base/parse.h"
 #include "foundation/os/child.h"
+#include "foundation/os/lock.h"
 #include "foundation/os/proc.h"
 #include "foundation/os/time.h"
 #include "foundation/rundir/originals.h"
@@ -86,7 +87,7 @@ bool cairn_waiter_is_for_program(int signal)
             return false;
         }
     }
-    return true;
+    return signal != CAIRN_LOCK_GUARD_SIGNAL;
 }
 
 /* A signal for a thread is never merged with the same one for its process, which the supervisor has

@@ -79,7 +79,8 @@ cairn_status cairn_lock_detach_file(cairn_lock *lock, const char *path, cairn_er
 /* For a command that writes in too many places to verify each. After any pause in which the lease
  * may have expired, the calling thread is held in a signal handler until the lease is renewed. If it
  * is lost, the thread that notices calls `on_loss`, which must end the process. One lock of a process
- * can be guarded. */
+ * can be guarded. That thread must not block the guard's signal. */
+#define CAIRN_LOCK_GUARD_SIGNAL (SIGRTMAX - 1)
 cairn_status cairn_lock_guard(cairn_lock *lock, void (*on_loss)(void *context), void *context, cairn_error *error);
 
 /* The directory of the lock may have been renamed. `path` leads to the lock wherever that is now. */

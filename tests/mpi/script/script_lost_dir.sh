@@ -102,6 +102,16 @@ open_ranks
 expect_none_left "$what"
 expect_lines "$work/results" "$what" old new
 
+# A lease that cannot be renewed lets its guard's timer expire. A supervisor that took that signal
+# for the job's would not be held back, and would kill the job's children with it.
+begin_case "the supervisor leaves the signal of its lease's guard unblocked"
+begin_transparent -- sh -c "$gated" guarded
+await_text "$out" begins
+until_true 10 grep -q '^SigBlk:.[0-38-9ab]' "/proc/$(pgrep -P "$pid" -x cairn)/status" || fail "$what: it does not"
+open_ranks
+finish
+expect_code 0 "$what"
+
 begin_case "a spare does not begin again afterwards"
 begin_transparent --spares 1 -n 1 -- sh -c 'echo once >>results; eval "$gated"; echo $$; exec sleep 1000' rank
 await_text "$out" begins

@@ -18,7 +18,6 @@
 #include <unistd.h>
 
 #define HOLD_SECONDS 0.005
-#define GUARD_SIGNAL (SIGRTMAX - 1)
 
 /* The guard's timer expires if the lease is not renewed in time. The kernel then runs the handler
  * before any other code of the guarded thread, whatever has paused the process. */
@@ -148,7 +147,7 @@ static sigset_t guard_signals(void)
     sigset_t signals;
 
     (void)sigemptyset(&signals);
-    (void)sigaddset(&signals, GUARD_SIGNAL);
+    (void)sigaddset(&signals, CAIRN_LOCK_GUARD_SIGNAL);
     return signals;
 }
 
@@ -194,11 +193,11 @@ void cairn_lock_end_if_lost(cairn_lock *lock)
 cairn_status cairn_lock_guard(cairn_lock *lock, void (*on_loss)(void *context), void *context, cairn_error *error)
 {
     struct sigaction action = {.sa_handler = hold_thread, .sa_flags = SA_RESTART};
-    struct sigevent event = {.sigev_notify = SIGEV_THREAD_ID, .sigev_signo = GUARD_SIGNAL};
+    struct sigevent event = {.sigev_notify = SIGEV_THREAD_ID, .sigev_signo = CAIRN_LOCK_GUARD_SIGNAL};
     const sigset_t signals = guard_signals();
 
     event._sigev_un._tid = cairn_thread_id();
-    if (sigaction(GUARD_SIGNAL, &action, NULL) != 0 ||
+    if (sigaction(CAIRN_LOCK_GUARD_SIGNAL, &action, NULL) != 0 ||
         syscall(SYS_timer_create, CLOCK_BOOTTIME, &event, &guard_timer) != 0) {
         return cairn_fail_errno(error, errno, lock->path, "create a timer for its lease");
     }
@@ -274,7 +273,7 @@ void cairn_lock_stop_renewing(cairn_lock *lock)
         return;
     }
     if (lock->on_loss != NULL) {
-        (void)signal(GUARD_SIGNAL, SIG_IGN);
+        (void)signal(CAIRN_LOCK_GUARD_SIGNAL, SIG_IGN);
     }
     (void)pthread_mutex_lock(&lock->mutex);
     lock->is_ending = true;
