@@ -97,6 +97,7 @@ write_job <<'EOF'
 mpirun -n 1 sh -c "$gated; echo \$0 >>steps" first </dev/null
 echo between >>steps
 "$room/spawn" lone later
+until [ -L lone.gone ]; do sleep 0.1; done
 rm "$room/open"
 mpirun -n 1 sh -c "$gated; echo \$0 >>steps" second </dev/null
 EOF
@@ -112,6 +113,10 @@ touch "$work/later"
 await_text "$out" 'has 42'
 kill_script
 ln -s open "$work/lone.open"
+# Open MPI's daemon outlives the program for a moment, in which the script cannot be saved.
+has_no_own_mpi() { ! left_over | xargs -r ps -o comm= -p | grep -Eqx 'spawn|orted|prted?'; }
+await "the end of the program's own MPI" has_no_own_mpi
+ln -s open "$work/lone.gone"
 await_text "$out" 'second begins'
 kill_step 2
 stop_and_resume
