@@ -393,7 +393,8 @@ static void make_call(uint32_t id)
 
     races_look_up(c);
     const uint32_t inode = c->nodes[0];
-    const bool fails = one_in(12) || (inode == 0 && (c->kind < CREATE || c->kind == LINK));
+    const bool links_directory = c->kind == LINK && S_ISDIR(the.fs.nodes[inode].mode); /* after a race */
+    const bool fails = one_in(12) || links_directory || (inode == 0 && (c->kind < CREATE || c->kind == LINK));
 
     tell("  rank %u %s its call", id, fails ? "fails" : "makes");
     the.host = id % the.hosts;
