@@ -47,10 +47,9 @@ list_dir() {
         -printf '%s %P\n' | sort -k 2
 }
 
-# The snapshots' own sizes depend on what the processes happen to do at the stop. The consensus
-# log gets a second segment after some 250 cycles, and has its own compaction.
+# The snapshots' own sizes depend on what the processes happen to do at the stop.
 count_bytes() {
-    awk '$2 !~ /(snapshots|consensus)\// { sum += $1 } END { print sum }' "$1"
+    awk '$2 !~ /snapshots\// { sum += $1 } END { print sum }' "$1"
 }
 
 # Prints the numbered files that are new in the second of three lists, and still in the third.
