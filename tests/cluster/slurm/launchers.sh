@@ -204,7 +204,8 @@ JOB
     launch "--no-kill --partition=$2 --nodes=2 --ntasks-per-node=1" "$checkpointed $3 -- ./job.sh"
     await 60 "$what" says waiting
     "$1" "$(dir=$dir/steps/000001 other_host)"
-    await 60 "$what" grep -Eq 'placement relaxed: 1 rank runs unbound|recovered in place' "$dir/steps/000001/log/mpirun.log"
+    await 60 "$what" grep -Eq 'placement relaxed: 1 rank runs unbound|recovered in place' \
+        "$dir/steps/000001/log/mpirun.log"
     touch "$work/open"
     completes "$what"
     has_said 8 "^rank [01] of 2 .* on $(batch_host) " "$what"

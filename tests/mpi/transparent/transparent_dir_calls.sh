@@ -22,7 +22,8 @@ expect_at_most() {
         $2 == "readdir" { listed[$4] += $1 }
         END {
             for (rank = 3; rank < ranks; rank++) {
-                printf "- %s: rank %d: %d calls, %d syncs, %d entries\n", phase, rank, made[rank], synced[rank], listed[rank]
+                printf "- %s: rank %d: %d calls, %d syncs, %d entries\n", phase, rank, made[rank],
+                    synced[rank], listed[rank]
                 within += made[rank] > 0 && made[rank] <= calls && synced[rank] <= syncs && listed[rank] == 0
             }
             exit within < ranks - 5
