@@ -1,4 +1,4 @@
-/* The two directions of the standard streams. streams.c calls these with its mutex held. They keep
+/* The two directions of the standard streams. Their callers hold the mutex. They keep
  * the first error in `*error`, and do nothing after it. */
 #ifndef CAIRN_COMPANION_STREAMS_PARTS_H
 #define CAIRN_COMPANION_STREAMS_PARTS_H

@@ -207,6 +207,14 @@ bool jn_adopt_returned(jn_plan *plan, uint32_t slot, jn_id id);
 void jn_review_reuse(const jn_plan *plan, jn_node *node, const char **why);
 /* Gives the node with the id `from` another, and notes that for the log. */
 bool jn_add_adoption(jn_plan *plan, jn_id from, jn_id to, uint32_t flags);
+/* The steps of locate.c, in their order. */
+bool jn_locate_roots(jn_plan *plan);
+bool jn_locate_names(jn_plan *plan);
+bool jn_locate_links(jn_plan *plan);
+/* Appends the node to plan->order. */
+bool jn_enqueue(jn_plan *plan, uint32_t node);
+/* Notes in plan->fault that something other than the job has changed the node. */
+void jn_blame(jn_plan *plan, uint32_t node, const char *why);
 /* When the roots have their paths: finds the nodes that are the working directory. */
 bool jn_find_workdir(jn_plan *plan);
 bool jn_find_partners(jn_plan *plan);
