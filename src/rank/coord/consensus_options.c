@@ -12,7 +12,7 @@
 #define WINDOW           256
 #define LEARNER_WINDOW   32 /* it has no votes, and keeps only what its followers may have missed */
 #define PIPELINE         32
-#define SEGMENT_BYTES    ((uint64_t)1 << 20)
+#define SEGMENT_BYTES    ((uint64_t)256 << 10)
 #define ELECTION_DEFAULT 0.4 /* seconds */
 /* The same where who dies is replaced: the leader, too, is to be missed soon. */
 #define ELECTION_RECOVER   0.2

@@ -99,11 +99,12 @@ typedef struct lease_book {
 
 /* Of transfer.c. */
 typedef struct image_work {
-    bool writing;       /* the host makes an image durable ... */
-    bool installing;    /* ... of a state that is then installed */
-    uint64_t bytes;     /* of the last one ... */
-    uint64_t slot;      /* ... and after which slot it was made */
-    uint64_t log_bytes; /* of log written when the last one was begun */
+    bool writing;             /* the host makes an image durable ... */
+    bool installing;          /* ... of a state that is then installed */
+    uint64_t bytes;           /* of the last one ... */
+    uint64_t slot;            /* ... and after which slot it was made */
+    uint64_t log_bytes;       /* of log written when the last one was begun */
+    uint64_t inherited_bytes; /* of the full segments that the log had when it was opened */
     transfer incoming, outgoing;
 } image_work;
 

@@ -159,7 +159,11 @@ cairn_status cairn_replica_open(cairn_replica **out, const cairn_replica_options
     if (status == CAIRN_OK && options->disk != NULL) {
         status = recover(r, &image, &local);
     }
+    if (r->log != NULL) {
+        r->images.inherited_bytes = cairn_log_full_bytes(r->log);
+    }
     r->images.slot = image.slot;
+    r->images.bytes = image.bytes;
     cairn_image_free(&image);
     if (status == CAIRN_OK) {
         status = replica_apply_chosen(r);

@@ -64,7 +64,7 @@ typedef struct cairn_replica_options {
      * Else a missing log is made without further ado. */
     bool formed;
     bool lease_reads;      /* the leader answers reads by its lease while that holds (paxos.lease > 0) */
-    uint64_t image_after;  /* bytes of log before an image is made; 0: 64 MiB */
+    uint64_t image_after;  /* bytes of log before an image is made; 0: 64 MiB; UINT64_MAX: never */
     uint32_t requests_max; /* unanswered requests here before CAIRN_E_BUSY; 0: 8192 */
 } cairn_replica_options;
 

@@ -19,7 +19,22 @@ static cairn_status make_image(cairn_replica *r, cairn_image *image)
     return CAIRN_OK;
 }
 
-/* The log has grown by more than it would cost to write the state. */
+/* Whether the log costs more than it would to write the state. Short launches each add little, so
+ * the first image of a launch is also due when the earlier ones have filled a segment. */
+static bool is_image_due(const cairn_replica *r, const cairn_log_stats *log)
+{
+    const uint64_t grown = log->bytes - r->images.log_bytes;
+    const uint64_t cost = 4 * r->images.bytes;
+
+    if (r->options.image_after == UINT64_MAX) {
+        return false;
+    }
+    if (r->stats.images == 0 && r->images.inherited_bytes > cost) {
+        return true;
+    }
+    return grown >= r->options.image_after && grown >= cost;
+}
+
 void image_consider(cairn_replica *r)
 {
     cairn_log_stats log;
@@ -29,8 +44,7 @@ void image_consider(cairn_replica *r)
         return;
     }
     cairn_log_get_stats(r->log, &log);
-    if (log.bytes - r->images.log_bytes < r->options.image_after ||
-        log.bytes - r->images.log_bytes < 4 * r->images.bytes) {
+    if (!is_image_due(r, &log)) {
         return;
     }
     if (make_image(r, &image) != CAIRN_OK) {

@@ -262,10 +262,7 @@ void cairn_log_written(cairn_log *log, uint64_t *number)
     log->stats.groups = w->groups;
     log->stats.records = w->records;
     log->stats.bytes = w->bytes;
-    log->stats.live_bytes = w->at;
-    for (size_t i = 0; i + 1 < log->segment_count; i++) {
-        log->stats.live_bytes += log->segments[i].bytes;
-    }
+    log->stats.live_bytes = cairn_log_full_bytes(log) + w->at;
     if (number != NULL) {
         *number = w->last_record;
     }
@@ -309,4 +306,14 @@ void cairn_log_get_stats(const cairn_log *log, cairn_log_stats *out)
     *out = log->stats;
     out->segments = log->segment_count;
     out->first_slot = log->index.first;
+}
+
+uint64_t cairn_log_full_bytes(const cairn_log *log)
+{
+    uint64_t bytes = 0;
+
+    for (size_t i = 0; i + 1 < log->segment_count; i++) {
+        bytes += log->segments[i].bytes;
+    }
+    return bytes;
 }

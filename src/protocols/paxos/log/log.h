@@ -94,5 +94,7 @@ typedef struct cairn_log_stats {
     uint64_t live_bytes;             /* of segments in use: when it is large it is time for an image */
 } cairn_log_stats;
 void cairn_log_get_stats(const cairn_log *log, cairn_log_stats *out);
+/* The size of the segments in use, without the last one. */
+uint64_t cairn_log_full_bytes(const cairn_log *log);
 
 #endif
