@@ -150,14 +150,24 @@ static void hold_token(fc_core *core, const fc_frame *token)
     core->token_count += is_first;
 }
 
-static void pass_token(fc_core *core, fc_frame token, uint32_t awaited)
+/* A cycle without the origin concerns the origin only if no blocked sender is in it. Such a sender
+ * has its own token. It and its receiver also seem to form a cycle whenever they take turns on one
+ * core, since the token then crosses the payloads that end the receiver's wait. */
+static void pass_token(fc_core *core, fc_frame token, fc_wait how, uint32_t awaited)
 {
-    if (awaited == token.origin || awaited == token.landmark) {
+    token.senders += how == FC_SENDS;
+    if (awaited == token.origin || (awaited == token.landmark && token.senders == 0)) {
         return_token(core, token);
         return;
     }
+    if (awaited == token.landmark) {
+        return;
+    }
     token.hops++;
-    token.landmark = (token.hops & (token.hops - 1)) == 0 ? core->self : token.landmark;
+    if ((token.hops & (token.hops - 1)) == 0) {
+        token.landmark = core->self;
+        token.senders = how == FC_SENDS;
+    }
     send_frame(core, awaited, token);
 }
 
@@ -183,7 +193,7 @@ void fc_waits(fc_core *core, fc_wait how, uint32_t awaited, double now)
             continue;
         }
         if (awaited < core->count && awaited != core->self) {
-            pass_token(core, held->token, awaited);
+            pass_token(core, held->token, how, awaited);
             *held = core->tokens[--core->token_count];
         } else {
             held->is_new = false;

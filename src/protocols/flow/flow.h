@@ -74,8 +74,11 @@ typedef enum fc_kind {
 /* Drivers carry it as bytes. */
 typedef struct fc_frame {
     uint64_t kind;
-    uint64_t number;           /* bytes of credit, a deferred send's sequence, or a census's answer */
-    int64_t size;              /* credit: the granted window */
+    uint64_t number; /* bytes of credit, a deferred send's sequence, or a census's answer */
+    union {
+        int64_t size;    /* credit: the granted window */
+        int64_t senders; /* token: the blocked senders that it has met, from its landmark on */
+    };
     double poll_seconds;       /* for so long a program must have polled to count as waiting */
     uint32_t origin, receiver; /* token: of the deferred send */
     uint32_t hops;
