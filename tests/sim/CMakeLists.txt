@@ -92,8 +92,8 @@ if(CAIRN_TRANSPARENT)
   simulator(kept 500 10000 ${kept})
   cairn_objects(journal_core transparent_journal "/(core/|print)")
   simulator(journal 500 10000 ${journal_core})
-  foreach(seed 10665 13668 28739 40519 50349 82342 90690 96102 102394 123675 124215 132389 184358 184397 184482
-               204660 217467 240784 283887 286405 286855 292886 297320 308997 398205 7750617 7780107 7870065)
+  foreach(seed 10665 13668 28739 30160 40519 50349 82342 90690 96102 102394 123675 124215 132389 184358 184397
+               184482 204660 217467 240784 283887 286405 286855 292886 297320 308997 398205 7750617 7780107 7870065)
     sim_test(journal_${seed} sim_journal --seed ${seed})
   endforeach()
   sim_test(journal_page sim_journal --page ${PROJECT_SOURCE_DIR}/docs/internals/journal.md)

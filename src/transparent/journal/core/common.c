@@ -291,6 +291,18 @@ static bool should_linger(const common_file *f)
     return plan->admit_lingering(plan->context, f->now.path, f->node->state.size);
 }
 
+/* An undo that had to copy a removed file has given its entries to the copy. The file's other hard
+ * links then look like strangers, but still have a time that the job has noted. */
+static bool has_own_time(const common_file *f)
+{
+    for (uint32_t at = f->own != NULL ? f->own->first_item : 0; at != 0; at = f->plan->items[at].next) {
+        if (f->plan->items[at].entry.mtime == f->node->state.mtime) {
+            return true;
+        }
+    }
+    return false;
+}
+
 /* Whether only another job can have put the known bytes there. An unknown inode does not prove it if
  * a creation may lack its entry or its result. Nor does a file server's time while the job was still
  * running, since that server has its own clock and may write late. */
@@ -305,7 +317,7 @@ static bool is_written_by_other(const common_file *f, const char *why)
         return false;
     }
     if (f->is_stranger) {
-        return !jn_may_be_new(node) || f->now.size > 0;
+        return !has_own_time(f) && (!jn_may_be_new(node) || f->now.size > 0);
     }
     if ((jn_volume_flags(f->plan, node) & JN_REMOTE) != 0) {
         return node->state.mtime > jn_deadline(&f->plan->sources[f->plan->items[node->last_item].source]);
