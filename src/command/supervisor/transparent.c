@@ -235,7 +235,10 @@ cairn_status cairn_transparent_show_so_far(cairn_job_output *output, cairn_monit
     if (status == CAIRN_OK) {
         status = show_all(output, control, CAIRN_OUTPUT_RUNNING, true, error);
     }
-    return status == CAIRN_OK ? cairn_output_wait(output, error) : status;
+    if (status == CAIRN_OK) {
+        status = cairn_output_wait(output, error);
+    }
+    return status;
 }
 
 cairn_verdict cairn_transparent_show_rest(cairn_job_output *output, cairn_monitor_control *control,

@@ -133,8 +133,11 @@ static int create(cairn_journal *journal, const char *path, int *fd)
     jn_spot spot;
     int failure = jn_look_at_spot(&journal->disk.files, path, &spot);
 
-    if (failure != 0 || spot.state.mode != 0) {
-        return failure != 0 ? failure : EEXIST;
+    if (failure != 0) {
+        return failure;
+    }
+    if (spot.state.mode != 0) {
+        return EEXIST;
     }
     failure = jn_note_create(&journal->recorder, &spot, &creation);
     if (failure != 0) {
@@ -165,7 +168,10 @@ static int announce_contents(cairn_journal *journal, const char *path, uint64_t 
     }
     failure =
         jn_note_change(&journal->recorder, &target, (jn_entry){.flags = JN_WRITE | JN_UNTIMED, .length = size}, &file);
-    return failure != 0 ? failure : jn_commit(&journal->recorder);
+    if (failure != 0) {
+        return failure;
+    }
+    return jn_commit(&journal->recorder);
 }
 
 int cairn_journal_begin_filling(cairn_journal *journal, const char *path, uint64_t size)

@@ -440,7 +440,10 @@ cairn_status cairn_input_choose(cairn_job_input *input, cairn_run *run, cairn_er
     }
     const bool continues = run->has_state || (options->is_resume && !options->other_input);
 
-    return status == CAIRN_OK ? cairn_further_begin(input, run, continues, error) : status;
+    if (status != CAIRN_OK) {
+        return status;
+    }
+    return cairn_further_begin(input, run, continues, error);
 }
 
 void cairn_input_remove_earlier(const char *dir)

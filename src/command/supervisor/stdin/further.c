@@ -87,7 +87,10 @@ static cairn_status begin_source(further_pipe *p, cairn_error *error)
     if (status == CAIRN_OK) {
         status = cairn_input_copy_refresh(copy, error);
     }
-    return status == CAIRN_OK ? compare(p, error) : status;
+    if (status == CAIRN_OK) {
+        status = compare(p, error);
+    }
+    return status;
 }
 
 /* The reader is a new one, which has probably begun its own output anew. A run without a snapshot

@@ -124,8 +124,11 @@ static cairn_status store_arrived(cairn_input_stream *stream, cairn_error *error
     const uint64_t seen = cairn_input_source_seen(source);
 
     source->wants_line = false;
-    if (status != CAIRN_OK || seen <= stream->stored) {
-        return status == CAIRN_OK ? make_space(stream, error) : status;
+    if (status != CAIRN_OK) {
+        return status;
+    }
+    if (seen <= stream->stored) {
+        return make_space(stream, error);
     }
     status = cairn_input_copy_store(&stream->copy, source->data + (stream->stored - source->offset),
                                     (size_t)(seen - stream->stored), stream->stored,

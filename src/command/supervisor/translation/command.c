@@ -383,7 +383,9 @@ cairn_status translation_command(const cairn_translation *t, uint32_t itself, ca
         if (gives_name(t)) {
             add_option(t, "--job-name", cairn_path_base(call->programs[program].items[0]), command);
         }
-        status = status == CAIRN_OK ? add_options(t, program, command, error) : status;
+        if (status == CAIRN_OK) {
+            status = add_options(t, program, command, error);
+        }
         add_counts(t, program, command);
         if (dialect->is_srun) {
             add_excluded(t, program, command);

@@ -295,7 +295,10 @@ static cairn_status discard_attempt(const cairn_translation *t, const cairn_step
         status = cairn_remove_tree(path, error);
     }
     record->transparent = 1;
-    return status == CAIRN_OK ? cairn_run_record_write(dir, record, error) : status;
+    if (status != CAIRN_OK) {
+        return status;
+    }
+    return cairn_run_record_write(dir, record, error);
 }
 
 /* The new table is written after this, so an interrupted call is repeated. */

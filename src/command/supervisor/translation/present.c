@@ -201,7 +201,9 @@ cairn_status cairn_present_open(cairn_present *present, const char *dir, const c
     }
     list_left(present);
     status = status == CAIRN_OK ? cairn_renewal_read(dir, &present->renewals, error) : status;
-    status = status == CAIRN_OK ? read_earlier(present, dir, environment, error) : status;
+    if (status == CAIRN_OK) {
+        status = read_earlier(present, dir, environment, error);
+    }
     for (size_t i = 0; status == CAIRN_OK && hostfile != NULL && i < present->hosts.count; i++) {
         present->has_moved |= !has_host(&present->earlier[present->earlier_count - 1], present->hosts.items[i]);
     }

@@ -412,8 +412,12 @@ static cairn_status posix_rename(void *context, const char *from, const char *to
     char staged[CAIRN_PATH_BYTES];
     cairn_status status = path_of(disk, old, from, error);
 
-    status = status == CAIRN_OK ? path_of(disk, new, to, error) : status;
-    status = status == CAIRN_OK ? stage_file(disk, from, old, staged, "rename", error) : status;
+    if (status == CAIRN_OK) {
+        status = path_of(disk, new, to, error);
+    }
+    if (status == CAIRN_OK) {
+        status = stage_file(disk, from, old, staged, "rename", error);
+    }
     if (status != CAIRN_OK) {
         return status;
     }
@@ -433,7 +437,9 @@ static cairn_status posix_remove(void *context, const char *name, cairn_error *e
     char staged[CAIRN_PATH_BYTES];
     cairn_status status = path_of(disk, path, name, error);
 
-    status = status == CAIRN_OK ? stage_file(disk, name, path, staged, "remove", error) : status;
+    if (status == CAIRN_OK) {
+        status = stage_file(disk, name, path, staged, "remove", error);
+    }
     if (status != CAIRN_OK) {
         return status;
     }

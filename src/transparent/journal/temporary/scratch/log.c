@@ -184,7 +184,10 @@ static cairn_status remove_other_lists(const jn_scratch_log *log, bool is_durabl
     cairn_fs_refresh(AT_FDCWD, index_path(index, log));
     const cairn_status status = remove_others_from(index, log, true, error);
 
-    return status == CAIRN_OK ? remove_others_from(log->directory, log, is_durable, error) : status;
+    if (status != CAIRN_OK) {
+        return status;
+    }
+    return remove_others_from(log->directory, log, is_durable, error);
 }
 
 static cairn_status write_items(const jn_scratch_log *log, const char *path, uint64_t folded,
