@@ -7,7 +7,6 @@
 
 #include "foundation/base/fail.h"
 #include "foundation/os/file.h"
-#include "foundation/os/proc.h"
 #include "foundation/os/time.h"
 
 #include <fcntl.h>
@@ -28,13 +27,6 @@ bool given_share(given_item *item, int fd)
 {
     item->inlet.connection.theirs = fcntl(fd, F_DUPFD_CLOEXEC, 0);
     return item->inlet.connection.theirs >= 0;
-}
-
-int given_reopen(int fd, int flags)
-{
-    char path[CAIRN_PATH_BYTES];
-
-    return open(cairn_proc_path(path, getpid(), "fd/%d", fd), flags | O_CLOEXEC);
 }
 
 void given_refuse(const given_item *item, given_context *context, const char *why)
@@ -109,7 +101,7 @@ void given_connect_trap(given_item *item, given_context *context)
         (void)socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, ends);
         *c = (stream_connection){ends[0], ends[1]};
     } else if (pipe2(ends, O_CLOEXEC) == 0) {
-        c->theirs = given_reopen(ends[0], O_RDWR);
+        c->theirs = stream_reopen(ends[0], O_RDWR);
         cairn_close(&ends[0]);
         cairn_close(&ends[1]);
     }

@@ -127,7 +127,7 @@ static bool has_contents(const cairn_given_state *state, int fd, bool may_have_g
 /* Gives the program a description of its own. */
 static bool use_own(given_item *item, int fd, int flags)
 {
-    item->inlet.connection.theirs = given_reopen(fd, flags);
+    item->inlet.connection.theirs = stream_reopen(fd, flags);
     return lseek(item->inlet.connection.theirs, (off_t)item->state.position, SEEK_SET) >= 0;
 }
 

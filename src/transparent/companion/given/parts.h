@@ -57,8 +57,6 @@ bool given_connect_keyboard(given_item *item, given_context *context);
 int given_counterpart(const given_item *item);
 /* Gives the program a duplicate of `fd`, which may be -1. */
 bool given_share(given_item *item, int fd);
-/* Opens a new description of `fd`, or returns -1. */
-int given_reopen(int fd, int flags);
 bool given_connect_jobserver(given_item *item, const given_item *other_end, given_context *context);
 /* Gives the program a descriptor whose use ends the run. */
 void given_connect_trap(given_item *item, given_context *context);

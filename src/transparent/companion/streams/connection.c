@@ -26,10 +26,16 @@ void stream_disconnect(stream_connection *c)
     cairn_close(&c->theirs);
 }
 
-static bool reopen_in_place(int fd, int flags)
+int stream_reopen(int fd, int flags)
 {
     char path[CAIRN_PATH_BYTES];
-    int other = open(cairn_proc_path(path, getpid(), "fd/%d", fd), flags | O_CLOEXEC);
+
+    return open(cairn_proc_path(path, getpid(), "fd/%d", fd), flags | O_CLOEXEC);
+}
+
+static bool reopen_in_place(int fd, int flags)
+{
+    int other = stream_reopen(fd, flags);
     const bool is_done = other >= 0 && dup3(other, fd, O_CLOEXEC) >= 0;
 
     cairn_close(&other);

@@ -77,13 +77,6 @@ static void note_progress(const stream_mirror *m, uint64_t from)
 
 /* ---------------------------------------------------------------- the beginning */
 
-int mirror_reopen(int fd, int flags)
-{
-    char path[CAIRN_PATH_BYTES];
-
-    return open(cairn_proc_path(path, getpid(), "fd/%d", fd), flags | O_CLOEXEC);
-}
-
 /* The program may overwrite what the file has beyond its position, so that is saved first. */
 static void copy_old_contents(stream_outlet *o, cairn_error *error)
 {
@@ -116,7 +109,7 @@ static void connect_file(stream_outlet *o, cairn_error *error)
         (void)cairn_fail(error, CAIRN_E_CORRUPT, "%s is incomplete", m->record.path); /* it lacks a takeover */
         return;
     }
-    o->connection = (stream_connection){mirror_reopen(given, O_RDONLY), fcntl(given, F_DUPFD_CLOEXEC, 0)};
+    o->connection = (stream_connection){stream_reopen(given, O_RDONLY), fcntl(given, F_DUPFD_CLOEXEC, 0)};
     if (o->connection.ours < 0 || o->connection.theirs < 0) {
         stream_fail(error, outlet_name(o), "open");
         return;

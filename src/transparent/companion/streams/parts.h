@@ -35,6 +35,8 @@ static inline uint64_t stream_least(uint64_t a, uint64_t b)
 void stream_fail(cairn_error *error, const char *path, const char *what);
 bool stream_open_terminal(stream_connection *c);
 void stream_open_pipe(stream_connection *c, bool program_reads, cairn_error *error);
+/* Opens a new description of `fd`, or returns -1. */
+int stream_reopen(int fd, int flags);
 /* False: `like` is no stream socket, or there is no other. */
 bool stream_open_socket(stream_connection *c, int like);
 /* Whether the kernel confirms that no other process has the program's end of a pipe or a socket. If
@@ -143,7 +145,6 @@ static inline bool mirror_is_appended(const stream_outlet *o)
 
 /* The place of the file's end. */
 uint64_t mirror_end(const stream_outlet *o);
-int mirror_reopen(int fd, int flags);
 /* Makes the connection, after the rank's file has rolled back. */
 void mirror_connect(stream_outlet *o, cairn_error *error);
 /* Rolls the user's file back, unless that is done or the program has a proxy. Nothing is read before. */

@@ -155,7 +155,7 @@ static void roll_back(stream_outlet *o, int fd, cairn_error *error)
 
 void restore_users_file(stream_outlet *o, cairn_error *error)
 {
-    int fd = mirror_reopen(o->connection.ours, O_RDWR);
+    int fd = stream_reopen(o->connection.ours, O_RDWR);
 
     if (fd < 0) {
         stream_fail(error, outlet_name(o), "open");
