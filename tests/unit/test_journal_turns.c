@@ -157,10 +157,10 @@ static void cells_of_ranks(void)
     bed_end();
 }
 
-/* Takes a turn of a large job or a small one, writes `clock` unless it is 0, and returns the one before. */
-static uint64_t exchange_clock(bool is_large, const char *path, uint32_t mode, jn_effect effect, uint64_t clock)
+/* Takes a turn, writes `clock` unless it is 0, and returns the one before. */
+static uint64_t exchange_clock(const char *path, uint32_t mode, jn_effect effect, uint64_t clock)
 {
-    jn_cells cells = {.fd = -1, .is_spread = is_large};
+    jn_cells cells = {.fd = -1};
     jn_needs needs = {0};
 
     jn_need_name(&needs, &bed.journal->disk.files, 0, &(jn_spot){.path = path, .state.mode = mode}, effect);
@@ -172,24 +172,22 @@ static uint64_t exchange_clock(bool is_large, const char *path, uint32_t mode, j
     return found;
 }
 
-static void cells_of_large_jobs(void)
+static void clocks_of_groups(void)
 {
     char path[32];
 
     bed_begin(0, "");
-    (void)exchange_clock(true, "/w/first", 0, JN_EFFECT_REPLACES, 1);
-    USER("cp turns before");
     for (unsigned i = 0; i < 256; i++) { /* creations, which every later turn on their names follows */
         (void)snprintf(path, sizeof path, "/w/out.%u", i);
-        (void)exchange_clock(true, path, 0, JN_EFFECT_REPLACES, 10 + i);
-        CU_ASSERT_EQUAL(exchange_clock(i % 2 == 0, path, S_IFREG, JN_EFFECT_NONE, 0), 10 + i);
+        (void)exchange_clock(path, 0, JN_EFFECT_REPLACES, 10 + i);
+        CU_ASSERT_EQUAL(exchange_clock(path, S_IFREG, JN_EFFECT_NONE, 0), 10 + i);
     }
-    USER("cmp turns before && test $(find . -name 'turns-*' -size +0 | wc -l) = 32");
+    USER("test ! -s turns && test $(find . -name 'turns-*' -size +0 | wc -l) = 32");
     /* Any creation may get the inode that a removal has freed. */
-    (void)exchange_clock(true, "/w/first", S_IFREG, JN_EFFECT_REPLACES, 1000);
+    (void)exchange_clock("/w/first", S_IFREG, JN_EFFECT_REPLACES, 1000);
     for (unsigned i = 0; i < 256; i++) {
         (void)snprintf(path, sizeof path, "/w/new.%u", i);
-        CU_ASSERT_EQUAL(exchange_clock(true, path, 0, JN_EFFECT_REPLACES, 0), 1000);
+        CU_ASSERT_EQUAL(exchange_clock(path, 0, JN_EFFECT_REPLACES, 0), 1000);
     }
     bed_end();
 }
@@ -253,6 +251,6 @@ static void ranks_without_locks(void)
 }
 
 UNIT_MAIN("journal_turns", {"killed races", killed_races}, {"callers that do not return", callers_that_do_not_return},
-          {"the cells of ranks", cells_of_ranks}, {"the cells of large jobs", cells_of_large_jobs},
+          {"the cells of ranks", cells_of_ranks}, {"the clocks of groups", clocks_of_groups},
           {"steps that hold cells", steps_that_hold_cells}, {"the turns of lost steps", turns_of_lost_steps},
           {"ranks without locks", ranks_without_locks})

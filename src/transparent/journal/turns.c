@@ -6,7 +6,6 @@
 #include "foundation/os/host/mount.h"
 #include "foundation/os/path.h"
 #include "foundation/os/time.h"
-#include "protocols/snapshot/store/store.h"
 #include "transparent/journal/state.h"
 #include "transparent/journal/store/cells.h"
 
@@ -234,7 +233,7 @@ static void receive_clock(const cairn_journal *journal, jn_turn *turn, const cha
     }
 }
 
-static void send_clock(const cairn_journal *journal, jn_turn *turn)
+static void send_clock(const cairn_journal *journal, const jn_turn *turn)
 {
     if (turn->cells.fd < 0) {
         return;
@@ -560,8 +559,7 @@ static bool ask(jn_request *request, const jn_intent *intent, jn_needs needs)
 
     require(turn == NULL || turn->phase == GRANTED, "a call is decoded while it waits or runs");
     memcpy(wanted.arguments, call->arguments, sizeof wanted.arguments);
-    wanted.cells =
-        (jn_cells){.fd = -1, .step = journal->options.step, .is_spread = journal->options.ranks > CAIRN_SMALL_JOB_MAX};
+    wanted.cells = (jn_cells){.fd = -1, .step = journal->options.step};
     find_needs(journal, intent, &wanted);
     if (turn == NULL || !jn_needs_cover(&turn->needs, &wanted.needs)) {
         jn_end_turn(journal, call->thread);

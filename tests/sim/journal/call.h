@@ -39,9 +39,12 @@ void races_begin(void);
 /* Returns whether the call is one that has lost a race: it fails, or truncates the winner's file. */
 bool races_pick_loser(call *c);
 void races_find_needs(call *c, jn_recorder *recorder, uint32_t rank);
-/* A turn receives the latest clock of all cells, and leaves its own in its exclusive ones. */
+/* For two calls that are under way at once. */
+void races_check_apart(const call *a, const call *b);
+/* A turn receives the clocks that its needs name, and leaves its own in its exclusive cells. */
 void races_receive_clock(const call *c, uint64_t *clock);
 void races_send_clock(const call *c, uint64_t clock);
+void races_end_turn(call *c, uint64_t clock);
 /* Finds the nodes that the call's paths lead to now. */
 void races_look_up(call *c);
 void races_note_result(const call *c, jn_recorder *recorder);

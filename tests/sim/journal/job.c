@@ -479,8 +479,7 @@ static void notice_return(rank *r)
     } else if (r->phase == RETURNED && c->is_by_name) {
         races_note_result(c, &r->recorder);
     }
-    races_send_clock(c, r->clock);
-    r->call.needs.count = 0;
+    races_end_turn(&r->call, r->clock);
     r->phase = IDLE;
 }
 
@@ -528,6 +527,11 @@ static void begin_call(uint32_t id)
     tell("rank %u: call %d on %s (%u) %s (%u) at %" PRIu64 " '%s'", id, c->kind, c->paths[0], c->nodes[0], c->paths[1],
          c->nodes[1], c->offset, c->data);
     the.totals->calls++;
+    for (const rank *other = ranks; other < ranks + the.ranks; other++) {
+        if (other->phase != IDLE) {
+            races_check_apart(c, &other->call);
+        }
+    }
     races_receive_clock(c, &r->clock);
     exchange_clocks(r, true);
     r->phase = RECORDING;

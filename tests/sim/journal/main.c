@@ -14,6 +14,8 @@
  *   kept       a user's byte that goes after a loss, or by force, is saved first
  *   abandoned  a snapshot counts as lost exactly if an undo has gone back behind it
  *   invariant  no plan violates one of core/invariants.c, whatever the user has done
+ *   turn       no call changes a name, or its directory, while another has that name's turn
+ *   order      a turn receives the clocks of the earlier changes that its call depends on
  *   record     every call can be recorded
  *   format     every entry is one that the reader accepts
  *   flags      and has a row in the table of docs/internals/journal.md

@@ -4,13 +4,26 @@
 
 #include <string.h>
 
-/* As in a large job, whose turns pass the fewest clocks on (store/cells.h). */
+#define CHANGES_KEPT 64
+
+/* What a call has done to a name in its turn. */
+typedef struct past_change {
+    char path[PATH_BYTES];
+    uint64_t clock;
+    bool frees_node;
+} past_change;
+
+/* As in store/cells.h. */
 static uint64_t latest_clock; /* of the far-reaching changes */
 static uint64_t group_clocks[JN_GROUPS];
+
+static past_change changes[CHANGES_KEPT]; /* the latest ones */
+static size_t change_count;
 
 void races_begin(void)
 {
     latest_clock = 0;
+    change_count = 0;
     memset(group_clocks, 0, sizeof group_clocks);
 }
 
@@ -98,17 +111,71 @@ void races_find_needs(call *c, jn_recorder *recorder, uint32_t rank)
     }
 }
 
+static bool is_below(const char *path, const char *directory)
+{
+    return strncmp(path, directory, strlen(directory)) == 0 && path[strlen(directory)] == '/';
+}
+
+/* The properties `order` and `turn` go by paths alone, and so are independent of core/needs.c. */
+static bool depends_on(const call *c, const past_change *past)
+{
+    bool depends = past->frees_node && c->kind >= CREATE && c->kind <= SYMLINK;
+
+    for (size_t i = 0; i < path_count(c); i++) {
+        const bool is_on_way = is_below(c->paths[i], past->path);
+        const bool is_moved = moves_directory(c) && is_below(past->path, c->paths[i]);
+
+        depends |= strcmp(c->paths[i], past->path) == 0 || (!c->is_futile && (is_on_way || is_moved));
+    }
+    return depends;
+}
+
+static bool changes_name_or_directory_of(const call *c, const call *other)
+{
+    bool does = false;
+
+    for (size_t i = 0; i < path_count(c); i++) {
+        for (size_t j = 0; c->effects[i] != JN_EFFECT_NONE && j < path_count(other); j++) {
+            const char *path = other->paths[j];
+
+            does |= strcmp(path, c->paths[i]) == 0 ||
+                    (is_below(path, c->paths[i]) && strrchr(path, '/') == path + strlen(c->paths[i]));
+        }
+    }
+    return does;
+}
+
+static bool has_turn_by_name(const call *c)
+{
+    return c->is_by_name && c->needs.count > 0;
+}
+
+void races_check_apart(const call *a, const call *b)
+{
+    if (has_turn_by_name(a) && has_turn_by_name(b) &&
+        (changes_name_or_directory_of(a, b) || changes_name_or_directory_of(b, a))) {
+        fail("turn", "calls on %s and %s have their turns at once", a->paths[0], b->paths[0]);
+    }
+}
+
 void races_receive_clock(const call *c, uint64_t *clock)
 {
+    uint64_t received = latest_clock;
+
     if (c->needs.count == 0) {
         return;
     }
-    *clock = jn_max(*clock, latest_clock);
     for (uint32_t group = 0; group < JN_GROUPS; group++) {
         if ((c->needs.groups >> group & 1U) != 0) {
-            *clock = jn_max(*clock, group_clocks[group]);
+            received = jn_max(received, group_clocks[group]);
         }
     }
+    for (size_t i = 0; c->is_by_name && i < jn_min(change_count, CHANGES_KEPT); i++) {
+        if (changes[i].clock > received && depends_on(c, &changes[i])) {
+            fail("order", "the call on %s does not follow the change of %s", c->paths[0], changes[i].path);
+        }
+    }
+    *clock = jn_max(*clock, received);
 }
 
 void races_send_clock(const call *c, uint64_t clock)
@@ -120,6 +187,21 @@ void races_send_clock(const call *c, uint64_t clock)
             *latest = jn_max(*latest, clock);
         }
     }
+}
+
+void races_end_turn(call *c, uint64_t clock)
+{
+    races_send_clock(c, clock);
+    for (size_t i = 0; has_turn_by_name(c) && i < path_count(c); i++) {
+        if (c->effects[i] != JN_EFFECT_NONE && jn_has_effect(c->effects[i], &c->before[i], &SPOT(c->paths[i])->state)) {
+            past_change *past = &changes[change_count++ % CHANGES_KEPT];
+
+            memcpy(past->path, c->paths[i], sizeof past->path);
+            past->clock = clock;
+            past->frees_node = c->effects[i] == JN_EFFECT_REPLACES && c->before[i].mode != 0;
+        }
+    }
+    c->needs.count = 0;
 }
 
 void races_note_result(const call *c, jn_recorder *recorder)

@@ -15,7 +15,7 @@
 #define SKEW_MAX    UINT64_C(86400000000000) /* a clock that is further ahead is damage */
 
 /* The offsets of two rows of cells, and of a row with a byte for each step. Only the first has
- * contents, and the mark that follows it. The others are only locked. */
+ * contents. The others are only locked. */
 typedef enum row { TURNS = 0, WISHES = JN_CELLS * CELL_BYTES, HOLDERS = (2 * WISHES) + 1 } row;
 
 static const jn_need all = {.count = JN_CELLS};
@@ -186,12 +186,10 @@ static bool open_group(jn_cells *cells, const char *path, uint32_t group)
  * too, since a call also depends on those that have emptied its directory or freed its inode. */
 uint64_t jn_cells_read_clock(jn_cells *cells, const char *path, const jn_needs *needs)
 {
-    uint64_t clocks[JN_CELLS + 1];
-    const ssize_t bytes = cairn_pread_all(cells->fd, clocks, sizeof clocks, 0);
-    uint64_t latest = latest_of(0, clocks, bytes);
+    uint64_t clocks[JN_CELLS];
+    uint64_t latest = latest_of(0, clocks, cairn_pread_all(cells->fd, clocks, sizeof clocks, 0));
 
-    cells->has_mark = bytes == sizeof clocks;
-    for (uint32_t group = 0; group < JN_GROUPS && (cells->has_mark || cells->is_spread); group++) {
+    for (uint32_t group = 0; group < JN_GROUPS; group++) {
         if (has_group(needs->groups, group) && open_group(cells, path, group)) {
             latest =
                 latest_of(latest, clocks, cairn_pread_all(cells->groups[group], clocks, GROUP_CELLS * CELL_BYTES, 0));
@@ -201,22 +199,16 @@ uint64_t jn_cells_read_clock(jn_cells *cells, const char *path, const jn_needs *
 }
 
 /* Returns false if the clock must go to the common file. */
-static bool write_to_group(jn_cells *cells, const jn_need *need, const uint64_t *clocks)
+static bool write_to_group(const jn_cells *cells, const jn_need *need, const uint64_t *clocks)
 {
     const uint32_t group = jn_group_of(need->first);
     const size_t bytes = need->count * sizeof *clocks;
 
-    if (!cells->is_spread || !has_group(cells->opened, group) || need->count > GROUP_CELLS) {
-        return false;
-    }
-    if (!cells->has_mark) {
-        cells->has_mark = pwrite(cells->fd, &(uint64_t){0}, CELL_BYTES, JN_CELLS * CELL_BYTES) == CELL_BYTES;
-    }
-    return cells->has_mark &&
+    return has_group(cells->opened, group) && need->count <= GROUP_CELLS &&
            pwrite(cells->groups[group], clocks, bytes, need->first % GROUP_CELLS * CELL_BYTES) == (ssize_t)bytes;
 }
 
-int jn_cells_write_clock(jn_cells *cells, const jn_needs *needs, uint64_t clock)
+int jn_cells_write_clock(const jn_cells *cells, const jn_needs *needs, uint64_t clock)
 {
     uint64_t clocks[JN_CELLS];
 

@@ -2,9 +2,9 @@
  * which a turn locks, and which hold the clock of the last change. Locks belong to an open file, so
  * each turn has a descriptor of its own, and the kernel ends the turns of a killed rank.
  *
- * On a parallel file system, hosts that write to one file pass a lock on it around. So a large job
- * writes there only the clocks of far-reaching changes, and the others to a file for each group of
- * cells, "turns-N". Once a job has done so, a mark behind the cells tells all turns to read those too. */
+ * On a parallel file system, hosts that write to one file pass a lock on it around. So only
+ * far-reaching changes write their clocks there. All others go to a file for each group of cells,
+ * "turns-N". */
 #ifndef CAIRN_JOURNAL_STORE_CELLS_H
 #define CAIRN_JOURNAL_STORE_CELLS_H
 
@@ -17,8 +17,6 @@ typedef struct jn_cells {
     int fd;          /* or -1 */
     uint32_t step;   /* of a job script, which others can tell from the locks; or 0 */
     bool has_wish;   /* later turns that need the same cells let this one go first */
-    bool is_spread;  /* this job writes to the files of the groups */
-    bool has_mark;   /* as jn_cells_read_clock has found it */
     uint32_t opened; /* a bit for each of `groups` that is open */
     int groups[JN_GROUPS];
 } jn_cells;
@@ -33,6 +31,6 @@ bool jn_cells_are_at(const jn_cells *cells, const char *path);
 /* The latest clock in the whole file, and in those of the needed groups. Call it once in a turn. */
 uint64_t jn_cells_read_clock(jn_cells *cells, const char *path, const jn_needs *needs);
 /* Into the exclusive cells. Returns 0 or an errno. */
-int jn_cells_write_clock(jn_cells *cells, const jn_needs *needs, uint64_t clock);
+int jn_cells_write_clock(const jn_cells *cells, const jn_needs *needs, uint64_t clock);
 
 #endif
