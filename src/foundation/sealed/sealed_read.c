@@ -12,13 +12,15 @@
 
 #define PIECE_BYTES ((size_t)1 << 20)
 
-static hid_t open_file(const char *path, cairn_status *status, cairn_error *error)
+/* A commit record is small, so HDF5 reads it at once, and not in dozens of pieces. */
+static hid_t open_file(const char *path, cairn_sealed_kind kind, cairn_status *status, cairn_error *error)
 {
     hid_t file = H5I_INVALID_HID;
     hid_t access_list = H5Pcreate(H5P_FILE_ACCESS);
 
     if (access_list >= 0 && H5Pset_fclose_degree(access_list, H5F_CLOSE_STRONG) >= 0 &&
-        H5Pset_file_locking(access_list, false, true) >= 0) {
+        H5Pset_file_locking(access_list, false, true) >= 0 &&
+        (kind != CAIRN_SEALED_SNAPSHOT || H5Pset_fapl_core(access_list, PIECE_BYTES, false) >= 0)) {
         file = H5Fopen(path, H5F_ACC_RDONLY, access_list);
     }
     *status = file >= 0 ? CAIRN_OK : cairn_h5_fail(error, CAIRN_E_CORRUPT, path, "open as HDF5");
@@ -47,7 +49,7 @@ cairn_status cairn_sealed_open(cairn_sealed_reader *reader, const char *path, ca
         }
     }
     if (status == CAIRN_OK && reader->format != CAIRN_FORMAT_INDEXED) {
-        reader->file = open_file(path, &status, error);
+        reader->file = open_file(path, kind, &status, error);
     }
     if (status != CAIRN_OK) {
         cairn_sealed_close(reader);

@@ -122,7 +122,7 @@ static cairn_status stop_program(companion *c, cairn_error *error)
     if (c->is_ending) {
         return cairn_fail(error, CAIRN_E_PEER, "the run ends");
     }
-    if (cairn_detour_check(NULL)) {
+    if (c->rank == 0 ? cairn_detour_check(NULL) : cairn_detour_poll()) { /* one refusal ends the attempt */
         return cairn_fail(error, CAIRN_E_STATE, "the run has lost its directory");
     }
     if (native_is_on()) { /* its MPI would be disturbed for nothing */

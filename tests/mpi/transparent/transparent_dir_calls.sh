@@ -30,8 +30,9 @@ expect_at_most() {
         }' "$show" || fail "$1: more than $2 calls or $3 syncs, or a listing"
 }
 
-expect_at_most first 20 2
-expect_at_most later 8 0
+expect_at_most first 18 2
+expect_at_most later 6 0
+! grep -E '^[0-9]+ (access .*/unrecorded|fstat .*[.]tmp) [1-9]' "$show" || fail "later: a rank repeats the leader's look"
 expect_at_most create 45 3
 expect_at_most writing 47 4
 expect_at_most restart 135 0

@@ -449,12 +449,23 @@ uint64_t cairn_cache_of(int fd)
     return fstat(fd, &about) == 0 ? cairn_place_host() ^ about.st_dev : 0;
 }
 
+/* A process keeps its mounts, and on a parallel file system fstat asks each server of the file. */
+static bool shares_cache(int fd, const cairn_part_place *place)
+{
+    static _Atomic uint64_t own; /* of the last file that this process has examined */
+
+    if (place->cache != 0 && place->cache != own) {
+        own = cairn_cache_of(fd);
+    }
+    return place->cache != 0 && place->cache == own;
+}
+
 /* A client may report a failed write only to the process that closes the file next. */
 static cairn_status hand_over(cairn_sealed_writer *writer, const cairn_part_place *place, cairn_error *error)
 {
     const int fd = writer->fd;
 
-    if (place->cache == 0 || place->cache != cairn_cache_of(fd)) {
+    if (!shares_cache(fd, place)) {
         return fdatasync(fd) == 0 ? CAIRN_OK : cairn_fail_errno(error, errno, writer->temporary, "sync");
     }
     writer->fd = -1;

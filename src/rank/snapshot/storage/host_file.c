@@ -11,8 +11,9 @@
  * loss of a rank. That ends every wait here, which therefore needs no timeout. The groups follow from
  * cairn_host_of, and so are the same on all ranks of one incarnation.
  *
- * A wait can outlast the launch, and a later launch may use the same temporary name. So each step
- * that writes first checks that the launch is not superseded. */
+ * A wait can outlast the launch. So the leader checks that the launch is not superseded before each
+ * of its steps, and before it lets the ranks write. A later launch uses other numbers in DIR
+ * (space.c), but may use the same name on a local disk, where each rank therefore checks too. */
 #include "rank/snapshot/storage/storage.h"
 
 #include "foundation/base/array.h"
@@ -298,7 +299,9 @@ static void fill(cairn_process *p, cairn_task *base)
 {
     host_writing *h = ((step_task *)base)->host;
 
-    cairn_writing_check_launch(p);
+    if (h->writing.part.level == CAIRN_LEVEL_LOCAL) {
+        cairn_writing_check_launch(p);
+    }
     cairn_reserve_guard(&h->writing.reserve);
     base->status = cairn_part_fill(h->draft, h->writing.path, &h->place, &h->receipt, &base->error);
     cairn_reserve_guard(NULL);
@@ -323,6 +326,7 @@ static void lay_out(cairn_process *p, cairn_task *base)
     cairn_end_if_superseded(p);
     base->status =
         cairn_part_lay_out(&h->file, h->writing.path, h->descriptions, h->member_count, h->places, &base->error);
+    cairn_writing_check_launch(p);
 }
 
 static void laid_out(cairn_process *p, host_writing *h)
