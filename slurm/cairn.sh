@@ -45,7 +45,7 @@ cairn_ask() {
     timeout 30 scontrol show job "$cairn_job" 2>/dev/null | sed -n "s/.*\<$1=\([^ ]*\).*/\1/p" | head -n 1
 }
 
-# Another node watches that of the batch script (src/command/cli/sbatch/job/guard.h).
+# The other nodes watch that of the batch script (src/command/cli/sbatch/job/guard.h).
 cairn_guard() {
     "$cairn_command" slurm-job watch "$cairn_dir.guard" "${CAIRN_GUARD:-30}" >/dev/null 2>&1 &
     cairn_guard_pid=$!

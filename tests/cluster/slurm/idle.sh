@@ -4,23 +4,20 @@
 
 together
 
-has_guard_on() {
-    on head squeue --noheader --steps --jobs="$id" --format='%j %N' | grep -qx "cairn $1"
+has_guards() {
+    on "${rough[1]}" pgrep -f "slurm-job guard $id " && on "${rough[2]}" pgrep -f "slurm-job guard $id "
 }
 
-# The guard's node is lost, and later that of the script.
+# The node of the first guard is lost together with that of the script.
 guard_is_lost() {
-    begin_case "the guard's node is lost before the batch node"
+    begin_case "a guard's node is lost together with the batch node"
     printf '%s\n' '#!/bin/bash' 'echo waiting' 'until [ -L gate ]; do sleep 0.5; done' 'echo after' >"$work/job.sh"
     submit_script -p all -N3 --ntasks-per-node=1 --no-kill job.sh
-    await 60 "$what" says waiting && await 60 "$what" has_guard_on "${rough[2]}" || return
+    await 60 "$what" says waiting && await 60 "$what" has_guards || return
     user cairn snapshot "$id" >/dev/null || fail "$what: cairn snapshot"
     touch "$work.guarded"
-    await 90 "$what" has_guard_on "${rough[1]}" || return
-    await 90 "$what" test -e "$room/steps-are-done" || return
-    power_off "${rough[0]}"
-    await_start 1 || return
-    noted "${rough[0]}, the node of the batch script, is lost; requeueing" || fail "$what: the log does not say why"
+    await 120 "$what" noted "${rough[0]}, the node of the batch script, is lost; requeueing" && await_start 1 || return
+    [ "$(grep -c 'is lost; requeueing' "$dir/log/slurm.log")" = 1 ] || fail "$what: several guards have acted"
     ln -s open "$work/gate"
     expect_end COMPLETED
     expect_log waiting after
@@ -54,7 +51,6 @@ SCRIPT
     expect_end COMPLETED
     is_restarted 0 || fail "$what: the job was requeued"
     [ "$(grep '^ended' "$log" | sort | xargs)" = "$(echo ended\ {1..5})" ] || show=$log fail "$what: its output"
-    touch "$room/steps-are-done"
     took "$what"
 }
 
@@ -89,6 +85,7 @@ beside guard_is_lost
 beside steps_wait
 beside step_waits_its_turn
 await 100 "$what" are_guarded
+power_off "${rough[0]}"
 power_off "${rough[2]}"
 together
 on head scontrol delete PartitionName=mixed

@@ -1,6 +1,8 @@
 /* The batch system: its queue, time limits, lost nodes and cancellations. */
 #include "world.h"
 
+#include <string.h>
+
 #define KILL_WAIT 4 /* ticks between SIGTERM and SIGKILL */
 
 void submit(unsigned follows)
@@ -77,6 +79,7 @@ void lose_node(start *s, bool is_cut_off)
     }
     if (!s->is_cut_off && job->state == RUNNING) {
         job->node_down = w.now + between(8, 30);
+        lose_guards(job);
     }
     /* Nothing can continue a chain whose link is lost before it has a successor. */
     w.excuses.error = w.excuses.error || job->state != RUNNING ||
@@ -103,6 +106,7 @@ static void run_job(unsigned id)
         job->is_interrupted = job->is_interrupted && !job->is_requeued;
         job->is_requeued = false;
         job->node_down = job->idle_ticks = 0;
+        memset(job->guards, 0, sizeof job->guards);
         job->due = w.now + between(1, 6);
     } else if (job->state == RUNNING && is_down && !w.has_guard && !w.forbids_requeue) {
         requeue(id);
@@ -111,7 +115,7 @@ static void run_job(unsigned id)
         job->is_interrupted = true;
         end_job(id);
     } else if (job->state == RUNNING && w.has_guard) {
-        run_guard(id);
+        run_guards(id);
     }
 }
 

@@ -1,9 +1,11 @@
 /* Allocations in which nothing works, and the three drivers of the core idle.h. */
 #include "world.h"
 
+#include <string.h>
+
 /* The longest that a job may idle while Slurm answers. */
 #define QUEUED_TICKS_MAX ((unsigned)((CAIRN_IDLE_LOOK_SECONDS + CAIRN_IDLE_LAST_SECONDS) / TICK_SECONDS) + 2)
-#define GUARD_TICKS_MAX  2
+#define GUARD_TICKS_MAX  GUARDS
 
 bool is_silent(const start *s)
 {
@@ -103,7 +105,7 @@ void check_allocation(part *p)
     require(p->is_stopping || state != CAIRN_ALLOCATION_ENDED, "idle", "a launch goes into an allocation that is gone");
 }
 
-/* ---------------------------------------------------------------- the guard */
+/* ---------------------------------------------------------------- the guards */
 
 static bool is_guard_acting(unsigned job)
 {
@@ -115,25 +117,57 @@ static bool is_guard_acting(unsigned job)
     return false;
 }
 
-/* A lost guard is replaced, so the model always has one. */
-void run_guard(unsigned id)
+/* One is left, since Slurm itself ends a job that has no node. */
+void lose_guards(batch_job *job)
+{
+    const unsigned left = between(0, GUARDS - 1);
+
+    memset(job->guards, 0, sizeof job->guards);
+    for (unsigned i = 0; i < GUARDS; i++) {
+        job->guards[i].down = i != left && fault(2) ? job->node_down + between(0, 6) - 3 : 0;
+    }
+}
+
+/* Returns whether the guard acts. A period is one tick. */
+static bool run_guard(batch_job *job, unsigned index, cairn_allocation_state state)
+{
+    cairn_idle idle = {0};
+    uint32_t ahead = 0;
+
+    if (job->guards[index].down != 0 || w.now < job->guards[index].due) {
+        return false;
+    }
+    for (unsigned i = 0; i < index; i++) {
+        ahead += job->guards[i].down == 0 || w.now < job->guards[i].down;
+    }
+    job->guards[index].due = w.now + cairn_idle_guard_periods(ahead);
+    return cairn_idle_decide_as_guard(&idle, state, ahead) == CAIRN_IDLE_GIVE_UP;
+}
+
+void run_guards(unsigned id)
 {
     batch_job *const job = &w.jobs[id];
     const bool is_headless = job->node_down != 0 && w.now >= job->node_down;
     const bool answers = w.now >= w.silent_until;
-    cairn_idle idle = {0};
+    const cairn_allocation_state known = is_headless ? CAIRN_ALLOCATION_HEADLESS : CAIRN_ALLOCATION_WHOLE;
+    bool knows_losses = true;
 
     if (is_guard_acting(id)) {
         return;
     }
-    const cairn_allocation_state known = is_headless ? CAIRN_ALLOCATION_HEADLESS : CAIRN_ALLOCATION_WHOLE;
-
-    job->idle_ticks += is_headless && answers;
-    if (cairn_idle_decide(&idle, answers ? known : CAIRN_ALLOCATION_UNKNOWN, 0) == CAIRN_IDLE_GIVE_UP) {
-        require(is_headless, "idle", "the guard acts on a job that has its script");
-        job->idle_ticks = 0;
-        w.silent_until = fault(2) ? w.now + between(1, 30) : w.silent_until;
-        begin_start(id, true);
+    for (unsigned i = 0; i < GUARDS; i++) {
+        knows_losses = knows_losses && w.now >= job->guards[i].down;
+    }
+    job->idle_ticks = is_headless && answers && knows_losses ? job->idle_ticks + 1 : 0;
+    for (unsigned i = 0, acting = 0; i < GUARDS; i++) {
+        if (run_guard(job, i, answers ? known : CAIRN_ALLOCATION_UNKNOWN)) {
+            require(is_headless, "idle", "a guard acts on a job that has its script");
+            require(acting++ == 0, "idle", "two guards act at once");
+            w.seen->later_guards += i > 0;
+            job->idle_ticks = 0;
+            w.silent_until = fault(2) ? w.now + between(1, 30) : w.silent_until;
+            begin_start(id, true);
+        }
     }
     require(job->idle_ticks <= GUARD_TICKS_MAX, "idle", "a job stays in its allocation without its script");
 }

@@ -36,7 +36,7 @@
     X(total_ends) X(outages) X(unfit_starts) X(exclusions) X(unfit_ends) \
     X(kills_between_effects) X(resumes) X(revoked_steps) X(reopened_steps) X(withdrawn_results) \
     X(confirmed_ties) X(void_ends) X(repeated_guards) X(long_queues) X(asked_anew) \
-    X(idle_stops) X(revoked_allocations)
+    X(idle_stops) X(revoked_allocations) X(later_guards)
 // clang-format on
 
 typedef struct totals {
@@ -155,12 +155,17 @@ typedef struct start {
     supervisor run;
 } start;
 
+#define GUARDS 3
+
 typedef struct batch_job {
     enum { PENDING, RUNNING, COMPLETING, OVER } state;
     unsigned token, follows, restarts;
     bool is_requeued, is_interrupted, is_cancelled;
     unsigned due, limit, node_down; /* ticks: its next change, its time limit, and when its node is missed */
     unsigned idle_ticks;
+    struct {
+        unsigned down, due; /* ticks: when its node is missed, or 0, and its next question */
+    } guards[GUARDS];
 } batch_job;
 
 /* What justifies an early end of the present submission. */
@@ -218,9 +223,11 @@ bool is_revoked(const start *s);
 void lose_other_node(start *s);
 /* Whether Slurm starts the step's srun now. */
 bool gets_processors(const part *p);
-/* At each tick of the script's supervisor, and of a job that has a guard. */
+/* At each tick of the script's supervisor, and of a job that has guards. */
 void watch_queued_steps(supervisor *run);
-void run_guard(unsigned job);
+void run_guards(unsigned job);
+/* The nodes of some guards fail together with that of the script. */
+void lose_guards(batch_job *job);
 /* After a failed launch. */
 void check_allocation(part *p);
 

@@ -41,3 +41,13 @@ cairn_idle_action cairn_idle_decide(cairn_idle *idle, cairn_allocation_state sta
     idle->due = now + CAIRN_IDLE_LAST_SECONDS;
     return because(idle, CAIRN_IDLE_ASK_ANEW, "all steps wait for cores since a host was lost");
 }
+
+cairn_idle_action cairn_idle_decide_as_guard(cairn_idle *idle, cairn_allocation_state state, uint32_t ahead)
+{
+    return ahead == 0 ? cairn_idle_decide(idle, state, 0) : CAIRN_IDLE_WAIT;
+}
+
+uint32_t cairn_idle_guard_periods(uint32_t ahead)
+{
+    return ahead + 1;
+}

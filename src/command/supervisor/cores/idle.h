@@ -5,7 +5,7 @@
  *
  *   a script's supervisor   when all steps wait for their resources (../monitor/control.c)
  *   any, under salloc       after a failure, and at intervals (../launcher/allocation_state.c)
- *   the guard               at intervals, since it cannot see the script (cli/sbatch/job/guard.c)
+ *   the guards              at intervals, as they cannot see the script (cli/sbatch/job/guard.c)
  *
  * A program that sleeps or waits of its own accord works, and so does one that is being saved or
  * restored. tests/sim/supervisor drives the core too.
@@ -13,7 +13,8 @@
  * Invariants:
  *   I1  Nothing is done to a job whose allocation is whole, or while the batch system is silent.
  *   I2  An allocation that has ended, or has lost the script's host, is given up at once.
- *   I3  In one that has shrunk, a step asks anew once, and then the allocation is given up. */
+ *   I3  In one that has shrunk, a step asks anew once, and then the allocation is given up.
+ *   I4  Of the guards that a job has left, only the first acts, and it asks once in each period. */
 #ifndef CAIRN_SUPERVISOR_CORES_IDLE_H
 #define CAIRN_SUPERVISOR_CORES_IDLE_H
 
@@ -50,5 +51,11 @@ typedef struct cairn_idle {
 bool cairn_idle_note(cairn_idle *idle, uint64_t queued, double now);
 /* Call it then, or whenever else nothing is known to work. */
 cairn_idle_action cairn_idle_decide(cairn_idle *idle, cairn_allocation_state state, double now);
+
+/* Every host but the script's has a guard. `ahead` counts the guards that come before this one,
+ * among the hosts that the job had at its last question. */
+cairn_idle_action cairn_idle_decide_as_guard(cairn_idle *idle, cairn_allocation_state state, uint32_t ahead);
+/* The periods until its next question. All guards of 1000 hosts together ask 8 times in one. */
+uint32_t cairn_idle_guard_periods(uint32_t ahead);
 
 #endif

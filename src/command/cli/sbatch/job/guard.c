@@ -29,22 +29,23 @@ static double seconds_of(const char *period)
     return seconds;
 }
 
-/* Runs a guard until it ends, on the node that is `turn` places before the last of `list`, not
- * counting the batch node. Returns false if there is no other node. */
-static bool run_guard(const char *const *words, const char *list, uint32_t turn)
+/* Runs one job step, with a guard on each node of `list` but the batch node, until it ends. It
+ * outlasts the loss of a node, but not a guard that fails. Returns false if there is no other node. */
+static bool run_guards(const char *const *words, const char *list)
 {
     char cairn[CAIRN_PATH_BYTES];
+    char count[24];
     cairn_nodelist nodes;
     const bool has_other = cairn_nodelist_parse(&nodes, list, NULL) == CAIRN_OK && nodes.count > 1;
     pid_t pid = 0;
 
     if (has_other && cairn_proc_program(0, cairn)) {
-        const char *const node = nodes.names[nodes.count - 1 - (turn % (nodes.count - 1))];
-        const cairn_child srun = {.argv = CAIRN_ARGV("srun", "--quiet", "--mpi=none", "--nodes=1", "--ntasks=1",
-                                                     "--input=none", "--nodelist",
-                                                     strcmp(node, words[HOST]) != 0 ? node : nodes.names[0], cairn,
-                                                     "slurm-job", "guard", words[JOB], words[RESTARTS], words[HOST],
-                                                     words[NODES], words[LOG], words[DIR], words[PERIOD]),
+        (void)snprintf(count, sizeof count, "%u", nodes.count - 1);
+        const cairn_child srun = {.argv = CAIRN_ARGV("srun", "--quiet", "--mpi=none", "--input=none", "--no-kill",
+                                                     "--kill-on-bad-exit=1", "--nodes", count, "--ntasks", count,
+                                                     "--exclude", words[HOST], cairn, "slurm-job", "guard", words[JOB],
+                                                     words[RESTARTS], words[HOST], words[NODES], words[LOG], words[DIR],
+                                                     words[PERIOD]),
                                   .env = CAIRN_ARGV("SLURM_OVERLAP=1"),
                                   .fds = {{0, CAIRN_CHILD_NULL}, {1, CAIRN_CHILD_NULL}, {2, CAIRN_CHILD_NULL}},
                                   .new_group = true,
@@ -58,23 +59,21 @@ static bool run_guard(const char *const *words, const char *list, uint32_t turn)
     return has_other;
 }
 
-/* Each guard that fails at once costs the job a step, so the pause after it grows. */
+/* A job may have only so many steps. If one fails at once, the pause after it grows. */
 static void replace_guards(const char *const *words, const cairn_scheduler_start *start, const char *list)
 {
     const double period = seconds_of(words[PERIOD]);
     cairn_scheduler_job job;
-    uint32_t failures = 0;
     double pause = 0;
 
     for (;;) {
         const double began = cairn_monotonic();
         cairn_scheduler_fate fate;
 
-        if (!run_guard(words, list, failures)) {
+        if (!run_guards(words, list)) {
             return;
         }
-        failures = cairn_monotonic() - began < period ? failures + 1 : 0;
-        pause = failures > 0 ? fmin(fmax(2 * pause, 1), PAUSE_SECONDS_MAX) : 0;
+        pause = cairn_monotonic() - began < period ? fmin(fmax(2 * pause, 1), PAUSE_SECONDS_MAX) : 0;
         cairn_sleep(pause);
         while ((fate = cairn_scheduler_fate_of(start, &job)) == FATE_SILENT) {
             cairn_sleep(period);
@@ -82,7 +81,7 @@ static void replace_guards(const char *const *words, const cairn_scheduler_start
         if (fate != FATE_RUNNING) {
             return;
         }
-        slurm_log(words[LOG], start->id, "the guard of the batch node has ended; the job now has %s", job.nodes);
+        slurm_log(words[LOG], start->id, "the guards of the batch node have ended; the job now has %s", job.nodes);
         list = job.nodes;
     }
 }
@@ -268,23 +267,42 @@ static bool act_on_loss(char *const *words, const cairn_scheduler_start *start, 
     return !course.must_repeat;
 }
 
+/* The last node has the first guard, since the batch node is most likely to fail with its
+ * neighbours. All guards are ahead of one whose node is not in `list`. */
+static uint32_t count_ahead(const char *list, const char *batch_node)
+{
+    const char *const own = getenv("SLURMD_NODENAME");
+    cairn_nodelist nodes = {0};
+    uint32_t ahead = 0;
+
+    if (own != NULL && list != NULL && cairn_nodelist_parse(&nodes, list, NULL) == CAIRN_OK) {
+        for (uint32_t i = nodes.count; i > 0 && strcmp(nodes.names[i - 1], own) != 0; i--) {
+            ahead += strcmp(nodes.names[i - 1], batch_node) != 0;
+        }
+    }
+    cairn_nodelist_free(&nodes);
+    return ahead;
+}
+
 /* A guard goes on until its start is over, since Slurm may not have heard its requests. A step that
  * began as its job ended has missed its SIGTERM, and would hold the node. */
 int guard_watch(char *const *words)
 {
     cairn_scheduler_start start = {.restarts = cairn_leading_u64(words[RESTARTS], 0)};
+    uint32_t ahead = count_ahead(getenv("SLURM_JOB_NODELIST"), words[HOST]);
     cairn_idle idle = {0};
     cairn_scheduler_job job;
 
     (void)snprintf(start.id, sizeof start.id, "%s", words[JOB]);
     for (;;) {
-        cairn_sleep(seconds_of(words[PERIOD]));
+        cairn_sleep(cairn_idle_guard_periods(ahead) * seconds_of(words[PERIOD]));
         const cairn_allocation_state state = cairn_allocation_ask_state(start.id, 0, words[HOST], &job);
 
         if (state == CAIRN_ALLOCATION_ENDED || job.restarts > start.restarts) {
             return CAIRN_EXIT_OK;
         }
-        if (cairn_idle_decide(&idle, state, 0) == CAIRN_IDLE_GIVE_UP) {
+        ahead = state != CAIRN_ALLOCATION_UNKNOWN ? count_ahead(job.nodes, words[HOST]) : ahead;
+        if (cairn_idle_decide_as_guard(&idle, state, ahead) == CAIRN_IDLE_GIVE_UP) {
             (void)signal(SIGTERM, SIG_IGN); /* the job's end includes this step */
             slurm_log(words[LOG], start.id, "%s, the node of the batch script, is lost; %s", words[HOST],
                       job.forbids_requeue ? "ending this job" : "requeueing");
