@@ -221,10 +221,21 @@ static progress ask(jn_mappers *mappers, jn_shared_file *file, uint64_t wanted, 
         mappers->saving_count++;
     }
     unlock(mappers);
-    if (seen->saved != wanted) {
-        return UNSAVED;
+    if (seen->saver != 0) {
+        return BEING_SAVED;
     }
-    return seen->saver == 0 ? SAVED : BEING_SAVED;
+    return seen->saved == wanted ? SAVED : UNSAVED;
+}
+
+static bool has_several_ranks(const jn_mappers *mappers, const jn_shared_file *file)
+{
+    if (file == NULL || !lock(mappers)) {
+        return false;
+    }
+    const bool has_several = file->row->ranks > 1;
+
+    unlock(mappers);
+    return has_several;
 }
 
 static void borrow_copy(cairn_journal *journal, const jn_shared_file *file, const row *seen)
@@ -245,12 +256,15 @@ static void borrow_copy(cairn_journal *journal, const jn_shared_file *file, cons
 
 int jn_note_mapping(cairn_journal *journal, const jn_target *target, jn_entry change, bool waits, uint32_t *file)
 {
-    const uint64_t words[] = {target->state.device, target->state.inode, change.offset, journal->writer->name.attempt};
-    const uint64_t wanted = journal->disk.files.digest(words, sizeof words);
     const double deadline = cairn_monotonic() + PATIENCE_SECONDS + ((double)target->state.size / SLOWEST_RATE);
     const jn_known *known = jn_know(&journal->recorder, NULL, &target->state, (jn_id){0}, 0);
     const char *path = target->path != NULL || known == NULL ? target->path : known->path;
     jn_shared_file *shared = path != NULL ? join(journal, path) : NULL;
+
+    /* Ranks that map slices would each save from their own to the file's end. */
+    change.offset = has_several_ranks(&journal->mappers, shared) ? 0 : change.offset;
+    const uint64_t words[] = {target->state.device, target->state.inode, change.offset, journal->writer->name.attempt};
+    const uint64_t wanted = journal->disk.files.digest(words, sizeof words);
     row seen = {0};
     progress found = shared != NULL ? ask(&journal->mappers, shared, wanted, &seen) : UNSAVED;
 

@@ -1,7 +1,9 @@
 /* plain_host_segments GATES PHASES SHM MIB: as in Global Arrays, each rank makes a POSIX segment, and
  * maps those of all others. It keeps counting in a word of its own in each page of each segment, and
  * fails if one differs from its private count. So a snapshot must have each segment as it was at the
- * cut of each rank. A phase lasts until the file GATES/PHASE exists. */
+ * cut of each rank. A phase lasts until the file GATES/PHASE exists.
+ *
+ * With a further argument, a rank maps only its own slice of each segment. */
 #include <fcntl.h>
 #include <mpi.h>
 #include <stdint.h>
@@ -23,7 +25,7 @@ static void must(int holds, const char *what)
     }
 }
 
-static uint64_t *map(const char *prefix, int owner, size_t bytes, int flags)
+static uint64_t *map(const char *prefix, int owner, size_t bytes, size_t offset, int flags)
 {
     char name[200];
 
@@ -31,7 +33,7 @@ static uint64_t *map(const char *prefix, int owner, size_t bytes, int flags)
     const int fd = shm_open(name, O_RDWR | flags, 0600);
 
     must(fd >= 0 && (flags == 0 || ftruncate(fd, (off_t)bytes) == 0), name);
-    uint64_t *words = mmap(NULL, bytes, PROT_READ | PROT_WRITE, MAP_SHARED, fd, 0);
+    uint64_t *words = mmap(NULL, bytes, PROT_READ | PROT_WRITE, MAP_SHARED, fd, (off_t)offset);
 
     must(words != MAP_FAILED && close(fd) == 0, name);
     return words;
@@ -55,13 +57,15 @@ int main(int argc, char **argv)
     MPI_Init(&argc, &argv);
     MPI_Comm_rank(MPI_COMM_WORLD, &rank);
     MPI_Comm_size(MPI_COMM_WORLD, &ranks);
-    must(argc == 5 && ranks <= RANKS_MAX, "usage");
+    must(argc >= 5 && ranks <= RANKS_MAX, "usage");
     const size_t bytes = strtoul(argv[4], NULL, 10) << 20;
-    uint64_t *const own = memset(map(argv[3], rank, bytes, O_CREAT | O_EXCL), FILLING & 0xff, bytes);
+    uint64_t *const own = memset(map(argv[3], rank, bytes, 0, O_CREAT | O_EXCL), FILLING & 0xff, bytes);
+    const size_t slice = argc > 5 ? bytes / (size_t)ranks & ~(size_t)0xffff : bytes;
+    const size_t offset = argc > 5 ? slice * (size_t)rank : 0;
 
     MPI_Barrier(MPI_COMM_WORLD);
     for (int i = 0; i < ranks; i++) {
-        segments[i] = i == rank ? own : map(argv[3], i, bytes, 0);
+        segments[i] = i == rank ? own + (offset / sizeof *own) : map(argv[3], i, slice, offset, 0);
     }
     for (long phase = 1; phase <= strtol(argv[2], NULL, 10); phase++) {
         MPI_Barrier(MPI_COMM_WORLD);
@@ -72,7 +76,7 @@ int main(int argc, char **argv)
         (void)snprintf(path, sizeof path, "%s/%ld", argv[1], phase);
         do {
             for (int i = 0; i < ranks; i++) {
-                count_in(segments[i], bytes, rank, count);
+                count_in(segments[i], slice, rank, count);
             }
             count++;
             (void)usleep(1000);

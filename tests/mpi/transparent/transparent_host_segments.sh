@@ -63,6 +63,15 @@ expect_no_text "$err" warning "$what"
 rm "/dev/shm/$shm"-*
 resume_and_end
 
+begin_case "slices" -n 3 -- "${program[@]}" slices
+expect_saved 0 0
+take_snapshot
+expect_saved $((3 * mib)) 1
+kill_program 1 && await "the ranks" has_computed 2
+stop_run
+rm "/dev/shm/$shm"-*
+resume_and_end
+
 write_job <<<"mpirun -n 3 ${program[*]}"
 unset CAIRN_TEMPORARY_SIZE
 begin_case "a step" --script -- "$job"
