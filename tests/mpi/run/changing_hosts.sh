@@ -6,7 +6,7 @@
 # The hosts of a hostfile are lost, return and are replaced, between launches and during them. Each
 # launch must use the hosts that the user has then. cluster.changing_nodes does it under Slurm.
 #
-#   changing_hosts.sh [FORM...]    mpirun, hydra, script or run
+#   changing_hosts.sh [FORM...]    mpirun, hydra, script, run or spellings
 #
 # SEED=n repeats a test, and ROUNDS=n extends it.
 plain_environment=yes
@@ -21,7 +21,7 @@ mkdir "$room/bin" "$room/down"
 cat >"$room/bin/ssh" <<SSH
 #!/usr/bin/env bash
 while [[ \$1 == -* ]]; do shift; done
-[ -e "$room/down/\$1" ] || exec "$room/agent" "\$@"
+[ -e "$room/down/\$1" ] || exec "$room/agent" "\${1#*@}" "\${@:2}"
 echo "ssh: connect to host \$1 port 22: No route to host" >&2
 exit 255
 SSH
@@ -158,9 +158,58 @@ try_form() {
         fail "$what: the next step has run on $(xargs <"$work/later")"
 }
 
-[ $# -gt 0 ] || set -- mpirun hydra script run
+# stop_on HOSTS COMMAND...: it runs the ranks there, and is stopped.
+stop_on() {
+    echo "- $what"
+    begin env -C "$work" "$cairn" "${@:2}"
+    find_ranks
+    [ "${placed[*]}" = "$1" ] || fail "$what: the ranks run on ${placed[*]}"
+    (cd "$work" && "$cairn" stop >/dev/null)
+    finish
+}
+
+# is_refused STATUS MESSAGE COMMAND...
+is_refused() {
+    echo "- $what"
+    run env -C "$work" "$cairn" "${@:3}"
+    expect_code "$1" "$what"
+    expect_text "$err" "$2" "$what"
+}
+
+try_spellings() {
+    local ranks=2 text
+    work=$room/spellings line=(mpirun --hostfile hosts --nolocal -n 2 sh rank.sh)
+    mkdir "$work" && rm -f "$room"/down/* && write_rank
+    printf '%s slots=1\n' ann@fern reed >"$work/hosts"
+    what="a host with a user" && is_refused 2 'ann@fern is not supported' "${line[@]}"
+    printf '%s slots=1\n' "$(uname -n)" fern reed >"$work/hosts"
+    what="--nolocal" && stop_on "fern reed" "${line[@]}"
+    touch "$room/down/reed"
+    what="--nolocal, with a host down" && stop_on "fern fern" "${line[@]}"
+    printf '%s\n' 'moss slots=2' 'slate slots=1' '^moss' >"$work/hosts"
+    what="an excluded host" && stop_on "slate slate" "${line[@]}"
+
+    ask end # a run that wrongly resumes ends at once
+    for text in '' '#fern' 'fern slots=two'; do
+        printf %s "$text" >"$work/hosts"
+        what="a hostfile with '$text'" && is_refused 2 'hosts is gone or names no host' "${line[@]}"
+    done
+    mv "$work/hosts" "$work/other"
+    what="a removed hostfile" && is_refused 2 'hosts is gone or names no host' resume
+    what="another file without slots" && is_refused 2 'other names no host' resume --hostfile other
+    what="a pipe" && is_refused 2 'must be a regular file' resume --hostfile <(echo fern)
+    echo reed slots=2 >"$work/other"
+    what="a host that is down" && is_refused 69 'host reed .*No route to host' resume --hostfile other
+    echo stone slots=2 >"$work/other"
+    ask 0
+    what="the corrected file" && stop_on "stone stone" resume
+}
+
+[ $# -gt 0 ] || set -- mpirun hydra script run spellings
 for form; do
-    if [ "$form" = hydra ] && ! command -v mpiexec.mpich >/dev/null; then
+    if [ "$form" = spellings ]; then
+        try_spellings
+    elif [ "$form" = hydra ] && ! command -v mpiexec.mpich >/dev/null; then
         left_out "Debian's MPICH is not installed"
     else
         try_form "$form"

@@ -60,7 +60,6 @@ static int place_probes(check *c)
     const char *const arguments = options->launcher_arguments;
     cairn_placement placement = {0};
     cairn_error error;
-    struct stat file;
 
     if (options->hostfile != NULL) {
         if (!check_file_responds(options->hostfile, touch_deadline(c))) {
@@ -70,9 +69,6 @@ static int place_probes(check *c)
         }
         if (cairn_hostfile_check(options->hostfile, &error) != CAIRN_OK) {
             return cairn_cli_usage_error("check", "--hostfile %s", error.text);
-        }
-        if (stat(options->hostfile, &file) != 0 || !S_ISREG(file.st_mode)) {
-            return cairn_cli_usage_error("check", "--hostfile %s: must be a regular file", options->hostfile);
         }
         cairn_hosts_place(&(cairn_hosts){.hostfile = options->hostfile}, "", 0, &placement);
     }

@@ -253,10 +253,9 @@ static pid_t fork_detached(void)
 bool check_file_responds(const char *path, double deadline)
 {
     const pid_t pid = fork_detached();
-    struct stat file;
 
     if (pid == 0) {
-        (void)(stat(path, &file) == 0 && S_ISREG(file.st_mode) && cairn_hostfile_check(path, NULL) == CAIRN_OK);
+        (void)cairn_hostfile_check(path, NULL);
         _exit(0);
     }
     if (pid < 0 || await_exit(pid, deadline, NULL)) {

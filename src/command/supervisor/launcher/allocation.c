@@ -47,6 +47,15 @@ bool cairn_allocation_add(cairn_allocation *allocation, const char *name, uint32
     return true;
 }
 
+void cairn_allocation_remove(cairn_allocation *allocation, uint32_t index)
+{
+    const size_t later = --allocation->nodes.count - index;
+
+    memmove(&allocation->nodes.names[index], &allocation->nodes.names[index + 1],
+            later * sizeof *allocation->nodes.names);
+    memmove(&allocation->tasks[index], &allocation->tasks[index + 1], later * sizeof *allocation->tasks);
+}
+
 /* Until the end, a host with a single line without "slots=" has none. */
 bool cairn_allocation_parse_hostfile(cairn_allocation *allocation, const char *text, uint32_t lone)
 {
@@ -57,12 +66,18 @@ bool cairn_allocation_parse_hostfile(cairn_allocation *allocation, const char *t
         uint32_t slots = UINT32_MAX;
 
         (void)snprintf(line, sizeof line, "%.*s", (int)strcspn(text, "#\n"), text);
-        if (!cairn_hostfile_parse_line(line, name, &slots) || slots == 0 || name[0] == '^') {
+        if (!cairn_hostfile_parse_line(line, name, &slots) || slots == 0) {
             continue;
         }
-        const uint32_t index = cairn_allocation_find(allocation, name);
+        const uint32_t index = cairn_allocation_find(allocation, name + (name[0] == '^'));
         const bool is_repeated = index < allocation->nodes.count;
 
+        if (name[0] == '^') {
+            if (is_repeated) {
+                cairn_allocation_remove(allocation, index);
+            }
+            continue;
+        }
         slots = (slots == UINT32_MAX ? is_repeated : slots) + (is_repeated && allocation->tasks[index] == 0);
         if (!cairn_allocation_add(allocation, name, slots)) {
             return false;

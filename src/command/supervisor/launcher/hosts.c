@@ -193,7 +193,7 @@ cairn_status cairn_hostfile_check(const char *path, cairn_error *error)
         return cairn_fail(error, CAIRN_E_INVALID, "%s: is a directory", path);
     }
     if (!S_ISREG(file.st_mode)) {
-        return CAIRN_OK; /* reading a pipe would empty it */
+        return cairn_fail(error, CAIRN_E_INVALID, "%s: must be a regular file, since each launch reads it", path);
     }
     read_hostfile(&(cairn_hosts){.hostfile = path}, &placement, NULL);
     const bool has_hosts = placement.hosts.count > 0;

@@ -74,6 +74,14 @@ static bool add_machines(const char *text, cairn_allocation *hosts)
     return is_done;
 }
 
+bool translation_hosts_in_file(const cairn_translation *t, const char *text, cairn_allocation *hosts)
+{
+    if (t->call.dialect->is_hydra) {
+        return add_machines(text, hosts);
+    }
+    return add_ranked(text, hosts) && (hosts->nodes.count > 0 || add_from_hostfile(&t->present, text, hosts));
+}
+
 bool translation_named_hosts(const cairn_translation *t, uint32_t program, cairn_allocation *hosts)
 {
     const bool is_hydra = t->call.dialect->is_hydra;
@@ -88,14 +96,7 @@ bool translation_named_hosts(const cairn_translation *t, uint32_t program, cairn
     }
     option = cairn_call_find(&t->call, OPTION_HOSTFILE, program);
     option = option != NULL ? option : cairn_call_find(&t->call, OPTION_MAP, program);
-    if (option == NULL || option->file == NULL) {
-        return true;
-    }
-    if (is_hydra) {
-        return add_machines(option->file, hosts);
-    }
-    return add_ranked(option->file, hosts) &&
-           (hosts->nodes.count > 0 || add_from_hostfile(&t->present, option->file, hosts));
+    return option == NULL || option->file == NULL || translation_hosts_in_file(t, option->file, hosts);
 }
 
 bool translation_avoids(const cairn_translation *t, const char *name)

@@ -51,24 +51,52 @@ static bool is_written_by_script(const cairn_translation *t, const char *path)
     return is_written;
 }
 
-/* The call keeps what it has if the file is gone, or is empty because it is being rewritten. A step
- * in an allocation has its names translated instead (present.h). */
-static void read_files_again(cairn_translation *t)
+/* A launcher that is given no host would use this one. */
+static bool is_usable(const cairn_translation *t, const cairn_call_option *option, const char *text)
 {
-    const bool is_step = t->caller.step != 0;
+    cairn_allocation hosts = {0};
 
-    for (size_t i = 0; i < t->call.option_count && !(is_step && t->present.is_allocated); i++) {
-        cairn_call_option *const option = &t->call.options[i];
-        char *text = NULL;
-
-        if (option->path != NULL && option->row->role != OPTION_APP && can_be_read_again(option->path) &&
-            cairn_file_read(option->path, FILE_BYTES_MAX, &text, NULL, NULL) == CAIRN_OK && text[0] != '\0' &&
-            strcmp(text, option->file) != 0 && !(is_step && is_written_by_script(t, option->path))) {
-            cairn_strings_add(&t->call.texts, "%s", text);
-            option->file = t->call.texts.has_failed ? option->file : t->call.texts.items[t->call.texts.count - 1];
-        }
-        free(text);
+    if (option->row->role != OPTION_HOSTFILE && option->row->role != OPTION_MAP) {
+        return text[0] != '\0';
     }
+    const bool has_host = translation_hosts_in_file(t, text, &hosts) && hosts.nodes.count > 0;
+
+    cairn_allocation_free(&hosts);
+    return has_host;
+}
+
+/* Returns false if the file is gone or names no host. It may just be being rewritten, so the call
+ * keeps what it has. */
+static bool read_again(cairn_translation *t, cairn_call_option *option)
+{
+    char *text = NULL;
+    const bool is_read =
+        can_be_read_again(option->path) && cairn_file_read(option->path, FILE_BYTES_MAX, &text, NULL, NULL) == CAIRN_OK;
+    const bool is_same = is_read && strcmp(text, option->file) == 0;
+    const bool is_new = is_read && !is_same && is_usable(t, option, text);
+
+    if (is_new && !(t->caller.step != 0 && is_written_by_script(t, option->path))) {
+        cairn_strings_add(&t->call.texts, "%s", text);
+        option->file = t->call.texts.has_failed ? option->file : t->call.texts.items[t->call.texts.count - 1];
+    }
+    free(text);
+    return is_same || is_new;
+}
+
+/* Returns the path of a file that is of no use now, or NULL. A step in an allocation has its names
+ * translated instead (present.h). */
+static const char *read_files_again(cairn_translation *t)
+{
+    const char *useless = NULL;
+
+    for (size_t i = 0; i < t->call.option_count && !(t->caller.step != 0 && t->present.is_allocated); i++) {
+        cairn_call_option *const option = &t->call.options[i];
+
+        if (option->path != NULL && option->row->role != OPTION_APP && !read_again(t, option)) {
+            useless = option->path;
+        }
+    }
+    return useless;
 }
 
 /* ---------------------------------------------------------------- the given hosts */
@@ -100,6 +128,29 @@ static bool list_named(const cairn_translation *t, cairn_allocation *named)
     return is_done;
 }
 
+/* Whether the options keep the ranks off the launcher's own host. */
+static bool spares_this_host(const cairn_translation *t)
+{
+    bool is_found = false;
+
+    for (size_t i = 0; i < t->call.option_count; i++) {
+        const cairn_call_option *const option = &t->call.options[i];
+
+        is_found |= strstr(option->name, "-nolocal") != NULL ||
+                    (option->row->role == OPTION_MAP && strcasestr(option->values[0], ":nolocal") != NULL);
+    }
+    return is_found;
+}
+
+static void leave_out_this_host(cairn_allocation *hosts)
+{
+    for (uint32_t i = hosts->nodes.count; i-- > 0;) {
+        if (cairn_is_this_host(hosts->nodes.names[i])) {
+            cairn_allocation_remove(hosts, i);
+        }
+    }
+}
+
 static bool list_given(const cairn_translation *t, cairn_allocation *given)
 {
     const cairn_present *const present = &t->present;
@@ -118,12 +169,26 @@ static bool list_given(const cairn_translation *t, cairn_allocation *given)
             is_done &= add_missing(given, name, t->named.tasks[i]);
         }
     }
+    if (!present->is_allocated && spares_this_host(t)) {
+        leave_out_this_host(given);
+    }
     return is_done;
 }
 
 cairn_status translation_find_hosts(cairn_translation *t, cairn_error *error)
 {
-    read_files_again(t);
+    const char *const useless = read_files_again(t);
+
+    if (t->own_hostfile != NULL && t->present.whole.nodes.count == 0) {
+        return cairn_fail(error, CAIRN_E_INVALID, "%s names no host with a slot", t->own_hostfile);
+    }
+    /* Nothing runs yet, and the user may have given up the earlier hosts. */
+    if (useless != NULL && t->caller.step == 0 && t->stored_count > 0 && t->present.whole.nodes.count == 0) {
+        return cairn_fail(error, CAIRN_E_INVALID,
+                          "%s is gone or names no host with a slot. Correct it, or give another with "
+                          "`cairn resume --hostfile FILE`",
+                          useless);
+    }
     return list_named(t, &t->named) && cairn_present_take_over(&t->present, &t->named.nodes) && list_given(t, &t->given)
                ? CAIRN_OK
                : cairn_fail(error, CAIRN_E_STATE, "the list of hosts cannot be read");
@@ -143,7 +208,7 @@ bool translation_renew_hosts(cairn_translation *t)
 {
     cairn_allocation given = {0};
 
-    read_files_again(t);
+    (void)read_files_again(t);
     cairn_allocation_free(&t->named);
     const bool has_changed = list_named(t, &t->named) && cairn_present_take_over(&t->present, &t->named.nodes) &&
                              list_given(t, &given) && given.nodes.count > 0 && !is_same_list(&given, &t->given);

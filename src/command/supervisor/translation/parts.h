@@ -74,6 +74,8 @@ uint32_t translation_count(const cairn_translation *t, uint32_t program);
 /* Fills an empty list with the hosts that a program's options name, as the script knows them.
  * Returns false without memory. */
 bool translation_named_hosts(const cairn_translation *t, uint32_t program, cairn_allocation *hosts);
+/* The same for the text of a hostfile or rankfile. */
+bool translation_hosts_in_file(const cairn_translation *t, const char *text, cairn_allocation *hosts);
 /* Whether a host is lost. If all given ones are, they are tried again, since they may be back. */
 bool translation_avoids(const cairn_translation *t, const char *name);
 /* Appends the words for a task from the file of --multi-prog, if it has any. Returns the number of

@@ -268,7 +268,8 @@ static bool find_down(cairn_translation *t, cairn_survey_outcome outcome, bool *
 static cairn_survey_outcome survey_until_done(cairn_translation *t, const cairn_run_options *options)
 {
     const bool in_job = cairn_scheduler_has_job();
-    const bool has_hosts = in_job || t->present.whole.nodes.count > 0;
+    const bool is_typed_resume = t->caller.step == 0 && t->stored_count > 0; /* a failure leaves it resumable */
+    const bool has_hosts = in_job || (t->present.whole.nodes.count > 0 && !is_typed_resume);
     bool was_refused = false;
     bool has_tried = false;
     unsigned collisions = 0;
@@ -561,6 +562,20 @@ static void await_survey(void *context)
     }
 }
 
+/* Cairn's mpirun takes each rank's host from a list that cannot name users. */
+static cairn_status refuse_users(const cairn_translation *t, const cairn_run_options *options, cairn_error *error)
+{
+    for (uint32_t i = 0; options->launcher == &cairn_mpirun && i < t->survey.count; i++) {
+        const char *const node = cairn_task_get(&t->survey.tasks[i], TASK_NODE);
+
+        if (strchr(node, '@') != NULL) {
+            return cairn_fail(error, CAIRN_E_INVALID,
+                              "the host %s is not supported under Cairn: name the user in ~/.ssh/config instead", node);
+        }
+    }
+    return CAIRN_OK;
+}
+
 static int carry_surveyed(cairn_translation *t, cairn_run_options *options, const char *table)
 {
     const bool is_new = t->stored_count == 0;
@@ -568,7 +583,7 @@ static int carry_surveyed(cairn_translation *t, cairn_run_options *options, cons
     cairn_error error;
     cairn_status status = translation_complete(t, &error);
 
-    if (status != CAIRN_OK) {
+    if (status != CAIRN_OK || refuse_users(t, options, &error) != CAIRN_OK) {
         return refuse_call(t, options, &error);
     }
     status = checks ? check_programs(t, options, &error) : CAIRN_OK;
