@@ -3,7 +3,7 @@
 # loses its host and is resumed on another.
 # timeout: 300
 # covers: src/transparent/image/agent/moves.c src/protocols/paxos/log src/foundation/os/lock
-# covers: tests/sites/fuse
+# covers: src/transparent/journal/open_moves.c tests/sites/fuse
 # shellcheck source=clients_common.sh
 . "$(dirname "$0")/clients_common.sh"
 
@@ -15,11 +15,16 @@ gate() {
 gates=$1
 mv near far done/ || exit 1
 ! mv own done/ 2>/dev/null <own || exit 2
+"$gates/static" held done/held || exit 3
 gate 1
 [ ! -e "$gates/2" ] || mv own done/ # only before the rollback
 echo line >>lines
 gate 2
 JOB
+cc -static -x c -o "$room/static" - <<'END' || give_up "cannot link statically"
+#include <stdio.h>
+int main(int argc, char **argv) { return argc != 3 || rename(argv[1], argv[2]) != 0; }
+END
 start_hosts beegfs
 cwd=$mnt
 store=$room/store
@@ -47,13 +52,15 @@ show=$out expect_code 0 "the files of a consensus log"
 
 ln -s /bin/bash "$room/cairn-companion"
 mkdir "$store/done"
-touch "$store"/{near,far,own} "$room"/{1,2}
+touch "$store"/{near,far,own,held} "$room"/{1,2}
 hold a near
 hold b far
+hold a held
 begin "${via[@]}" "${job[@]}"
 await_gate 1
 what="a move of a file that the job itself has open"
 expect_count "$store.refused" '^own$' 1
+echo held >>"$store.refused" # ends its holder, since a static program's move is not refused
 
 on a timeout "$patience" "$cairn" snapshot D >/dev/null || give_up "no snapshot"
 rm "$room/1"
@@ -68,5 +75,5 @@ flock --shared "$lost"
 reach b
 run "${via[@]}" "${job[@]}"
 expect_code 0 "the resume on another host"
-[ "$(cd "$store" && echo done/* own* "$(<lines)")" = 'done/far done/near own line' ] || fail "the files differ"
+[ "$(cd "$store" && echo done/* own* "$(<lines)")" = 'done/far done/held done/near own line' ] || fail "the files differ"
 report

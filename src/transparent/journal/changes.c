@@ -9,6 +9,7 @@
 #include "transparent/journal/claims/moves.h"
 #include "transparent/journal/copies.h"
 #include "transparent/journal/intercept/memory.h"
+#include "transparent/journal/open_moves.h"
 #include "transparent/journal/state.h"
 
 #include <errno.h>
@@ -726,6 +727,7 @@ void jn_rename_place(jn_request *request, const jn_place *from, const jn_place *
             jn_note_rename(&request->journal->recorder, SPOT(from), SPOT(to), (flags & RENAME_EXCHANGE) != 0);
         if (request->failure == 0) {
             follow_rename(request->journal, from, to, (flags & RENAME_EXCHANGE) != 0);
+            jn_make_movable(request, from, to);
         }
     }
 }

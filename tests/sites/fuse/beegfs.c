@@ -1,15 +1,16 @@
 /* mock_beegfs STORE MOUNT: a client of a file system that follows the rules which BeeGFS 7.4 has
  * shown with its default settings. Several clients may share the directory STORE.
  *
- *   - A file with one link does not move to another directory while any client has it open. Each
- *     such refusal appends the file's name to STORE.refused.
+ *   - A file that was never linked does not move to another directory while any client has it open.
+ *     Each such refusal appends the file's name to STORE.refused.
  *   - A rename takes no flags, and neither replaces a directory nor puts one in another's place.
  *   - A client trusts the name and the attributes of a directory for a second, and those of a file
  *     not at all.
  *   - Locks and appends exclude only the processes of one client.
  *   - Times have whole seconds, and there is no fallocate, O_TMPFILE or extended attribute.
  *
- * The id of a node is its descriptor with O_PATH. Each open holds a shared flock in STORE. */
+ * The id of a node is its descriptor with O_PATH. Each open holds a shared flock in STORE, and
+ * the sticky bit there marks a file that was linked. */
 #define FUSE_USE_VERSION 31
 #include <dirent.h>
 #include <errno.h>
@@ -54,6 +55,7 @@ static void reply_result(fuse_req_t request, long result)
 static double describe(int fd, struct stat *about)
 {
     (void)fstat(fd, about);
+    about->st_mode &= S_ISREG(about->st_mode) ? ~(mode_t)S_ISVTX : ~(mode_t)0;
     about->st_atim.tv_nsec = about->st_mtim.tv_nsec = about->st_ctim.tv_nsec = 0;
     return S_ISDIR(about->st_mode) ? 1 : 0;
 }
@@ -123,7 +125,14 @@ static void on_symlink(fuse_req_t request, const char *target, fuse_ino_t parent
 
 static void on_link(fuse_req_t request, fuse_ino_t node, fuse_ino_t parent, const char *name)
 {
-    reply_entry(request, parent, name, linkat(fd_of(node), "", fd_of(parent), name, AT_EMPTY_PATH));
+    char link[LINK_BYTES];
+    struct stat about;
+    const int result = linkat(fd_of(node), "", fd_of(parent), name, AT_EMPTY_PATH);
+
+    if (result == 0 && fstat(fd_of(node), &about) == 0 && S_ISREG(about.st_mode)) {
+        (void)chmod(link_of(link, node), about.st_mode | S_ISVTX);
+    }
+    reply_entry(request, parent, name, result);
 }
 
 static void on_unlink(fuse_req_t request, fuse_ino_t parent, const char *name)
@@ -157,7 +166,7 @@ static void on_rename(fuse_req_t request, fuse_ino_t parent, const char *name, f
         (void)fuse_reply_err(request, EINVAL);
     } else if (S_ISDIR(replaced.st_mode) || (S_ISDIR(moved.st_mode) && replaced.st_mode != 0)) {
         (void)fuse_reply_err(request, EEXIST);
-    } else if (parent != new_parent && S_ISREG(moved.st_mode) && moved.st_nlink == 1 && is_open(parent, name)) {
+    } else if (parent != new_parent && (moved.st_mode & (S_IFMT | S_ISVTX)) == S_IFREG && is_open(parent, name)) {
         (void)dprintf(refusals, "%s\n", name);
         (void)fuse_reply_err(request, EBUSY);
     } else {

@@ -1,0 +1,10 @@
+/* Keeps a move on BeeGFS from failing because Cairn has the file open. */
+#ifndef CAIRN_JOURNAL_OPEN_MOVES_H
+#define CAIRN_JOURNAL_OPEN_MOVES_H
+
+#include "transparent/journal/state.h"
+
+/* Precedes a rename. It reports no failure, since the call may well succeed without it. */
+void jn_make_movable(const jn_request *request, const jn_place *from, const jn_place *to);
+
+#endif
