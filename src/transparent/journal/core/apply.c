@@ -220,11 +220,12 @@ static bool announce(jn_plan *plan, uint32_t slots, spares *beside)
     return ok;
 }
 
-/* A moved run has taken the journal's link to a removed file along, and the file's name may now be
- * on another mount. A copy can stand for the file unless that would split it from other names. */
-static bool may_copy_back(const jn_plan *plan, const jn_node *node)
+/* A removed file cannot be linked back if a moved run has taken the journal's link to another mount,
+ * or if the directory is of another quota project. A copy can stand for the file unless that would
+ * split it from other names. */
+static bool may_copy_back(const jn_node *node)
 {
-    return plan->name_count > 0 && S_ISREG(node->state.mode) && node->state.links <= node->names;
+    return S_ISREG(node->state.mode) && node->state.links <= node->names;
 }
 
 /* Returns an errno. */
@@ -266,7 +267,7 @@ static bool move(jn_plan *plan, uint32_t index, uint32_t from, uint32_t to)
     } else if (failure == 0) {
         failure = (from != 0 ? files->rename : files->link)(files->context, source, goal);
     }
-    if (failure == EXDEV && from == 0 && may_copy_back(plan, &plan->nodes[index])) {
+    if (failure == EXDEV && from == 0 && may_copy_back(&plan->nodes[index])) {
         failure = copy_back(plan, index, source, goal);
     }
     if (from != 0) {
