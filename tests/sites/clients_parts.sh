@@ -57,6 +57,7 @@ begin "${via[@]}" "$cairn" run --transparent --script --interval off --dir D -- 
 await_gate 1
 touch "$room/gate-0" && await_gate 2
 kill_part a D
+await_gate 2 # again: the script has yet to repeat its append, which must precede that of the step
 touch "$room/gate-1" && await_gate 3
 kill_part b D/steps/000001
 touch "$room"/gate-{2,3}
