@@ -197,6 +197,7 @@ static void jump_to_other_mode(void)
         write_name(fd);
         MUST(false);
     }
+    MUST(write(log_file, "t", 1) == 1); /* it returns when the first write has been recorded */
     MUST(close(fd) == 0 && open("large", O_WRONLY | O_CLOEXEC) == fd);
     write_name(fd);
 }
