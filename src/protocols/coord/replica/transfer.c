@@ -19,20 +19,19 @@ static cairn_status make_image(cairn_replica *r, cairn_image *image)
     return CAIRN_OK;
 }
 
-/* Whether the log costs more than it would to write the state. Short launches each add little, so
- * the first image of a launch is also due when the earlier ones have filled a segment. */
+/* Whether the log costs more than it would to write the state. Short launches each add little, but
+ * read all of it. So the first image of a launch is also due if it has inherited a long log. */
 static bool is_image_due(const cairn_replica *r, const cairn_log_stats *log)
 {
     const uint64_t grown = log->bytes - r->images.log_bytes;
-    const uint64_t cost = 4 * r->images.bytes;
 
     if (r->options.image_after == UINT64_MAX) {
         return false;
     }
-    if (r->stats.images == 0 && r->images.inherited_bytes > cost) {
+    if (r->stats.images == 0 && r->images.inherited_bytes > r->images.bytes) {
         return true;
     }
-    return grown >= r->options.image_after && grown >= cost;
+    return grown >= r->options.image_after && grown >= 4 * r->images.bytes;
 }
 
 void image_consider(cairn_replica *r)
