@@ -4,16 +4,18 @@
 #include "foundation/os/host.h"
 #include "foundation/rundir/config.h"
 #include "protocols/spanning/spanning.h"
+#include "rank/runtime/proxy.h"
 
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
-#define WINDOW           256
-#define LEARNER_WINDOW   32 /* it has no votes, and keeps only what its followers may have missed */
-#define PIPELINE         32
-#define SEGMENT_BYTES    ((uint64_t)256 << 10)
-#define ELECTION_DEFAULT 0.4 /* seconds */
+#define WINDOW              256
+#define LEARNER_WINDOW      32 /* it has no votes, and keeps only what its followers may have missed */
+#define PIPELINE            32
+#define SEGMENT_BYTES       ((uint64_t)1 << 20)
+#define SHORT_SEGMENT_BYTES ((uint64_t)128 << 10)
+#define ELECTION_DEFAULT    0.4 /* seconds */
 /* The same where who dies is replaced: the leader, too, is to be missed soon. */
 #define ELECTION_RECOVER   0.2
 #define BEATS_PER_ELECTION 6
@@ -83,10 +85,12 @@ mp_options consensus_paxos_options(const cairn_process *p, const cairn_group *gr
     return o;
 }
 
-/* Longer segments are for logs that are busy. */
+/* Longer segments are for logs that are busy. That of an unmodified program has only its snapshots. */
 static uint64_t segment_bytes(void)
 {
-    return (uint64_t)cairn_config_number(CONFIG_LOG_SEGMENT, (double)SEGMENT_BYTES) / 512 * 512;
+    const uint64_t usual = cairn_proxy.is_on ? SHORT_SEGMENT_BYTES : SEGMENT_BYTES;
+
+    return (uint64_t)cairn_config_number(CONFIG_LOG_SEGMENT, (double)usual) / 512 * 512;
 }
 
 /* 0: the replica's default. */
