@@ -29,30 +29,50 @@ static double seconds_of(const char *period)
     return seconds;
 }
 
-/* Runs one job step, with a guard on each node of `list` but the batch node, until it ends. It
- * outlasts the loss of a node, but not a guard that fails. Returns false if there is no other node. */
-static bool run_guards(const char *const *words, const char *list)
+/* Starts a job step with a guard on each of `count` nodes, and returns the pid of its srun, or 0. The
+ * step outlasts the loss of a node, but not a guard that fails. */
+static pid_t start_guards(const char *const *words, const char *name, uint32_t count, const char *option,
+                          const char *nodes)
 {
     char cairn[CAIRN_PATH_BYTES];
-    char count[24];
+    char tasks[24];
+    pid_t pid = 0;
+    const cairn_child srun = {.argv = CAIRN_ARGV("srun", "--quiet", "--mpi=none", "--input=none", "--no-kill",
+                                                 "--kill-on-bad-exit=1", "--job-name", name, "--nodes", tasks,
+                                                 "--ntasks", tasks, option, nodes, cairn, "slurm-job", "guard",
+                                                 words[JOB], words[RESTARTS], words[HOST], words[NODES], words[LOG],
+                                                 words[DIR], words[PERIOD]),
+                              .env = CAIRN_ARGV("SLURM_OVERLAP=1"),
+                              .fds = {{0, CAIRN_CHILD_NULL}, {1, CAIRN_CHILD_NULL}, {2, CAIRN_CHILD_NULL}},
+                              .new_group = true,
+                              .death_signal = SIGTERM};
+
+    (void)snprintf(tasks, sizeof tasks, "%u", count);
+    return count > 0 && cairn_proc_program(0, cairn) && cairn_child_start(&srun, &pid, NULL) == CAIRN_OK ? pid : 0;
+}
+
+/* Runs a guard on each node of `list` but the batch node, until the first has ended. That one has a
+ * step of its own, by which squeue shows where it is. Returns false if there is no other node. */
+static bool run_guards(const char *const *words, const char *list)
+{
+    char taken[2 * CAIRN_HOST_NAME_BYTES];
     cairn_nodelist nodes;
     const bool has_other = cairn_nodelist_parse(&nodes, list, NULL) == CAIRN_OK && nodes.count > 1;
-    pid_t pid = 0;
 
-    if (has_other && cairn_proc_program(0, cairn)) {
-        (void)snprintf(count, sizeof count, "%u", nodes.count - 1);
-        const cairn_child srun = {.argv = CAIRN_ARGV("srun", "--quiet", "--mpi=none", "--input=none", "--no-kill",
-                                                     "--kill-on-bad-exit=1", "--nodes", count, "--ntasks", count,
-                                                     "--exclude", words[HOST], cairn, "slurm-job", "guard", words[JOB],
-                                                     words[RESTARTS], words[HOST], words[NODES], words[LOG], words[DIR],
-                                                     words[PERIOD]),
-                                  .env = CAIRN_ARGV("SLURM_OVERLAP=1"),
-                                  .fds = {{0, CAIRN_CHILD_NULL}, {1, CAIRN_CHILD_NULL}, {2, CAIRN_CHILD_NULL}},
-                                  .new_group = true,
-                                  .death_signal = SIGTERM};
+    if (has_other) {
+        const bool ends_with_batch_node = strcmp(nodes.names[nodes.count - 1], words[HOST]) == 0;
+        const char *const node = nodes.names[nodes.count - (ends_with_batch_node ? 2 : 1)];
+        const pid_t first = start_guards(words, "cairn", 1, "--nodelist", node);
 
-        if (cairn_child_start(&srun, &pid, NULL) == CAIRN_OK) {
-            (void)cairn_child_wait(pid);
+        (void)snprintf(taken, sizeof taken, "%s,%s", words[HOST], node);
+        const pid_t others = start_guards(words, "cairn-reserve", nodes.count - 2, "--exclude", taken);
+
+        if (first > 0) {
+            (void)cairn_child_wait(first);
+        }
+        if (others > 0) {
+            (void)kill(others, SIGTERM);
+            (void)cairn_child_wait(others);
         }
     }
     cairn_nodelist_free(&nodes);
