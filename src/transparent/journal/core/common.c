@@ -292,11 +292,13 @@ static bool should_linger(const common_file *f)
 }
 
 /* An undo that had to copy a removed file has given its entries to the copy. The file's other hard
- * links then look like strangers, but still have a time that the job has noted. */
-static bool has_own_time(const common_file *f)
+ * links then look like strangers, but still have the inode and the time that those entries name. */
+static bool is_split_link(const common_file *f)
 {
     for (uint32_t at = f->own != NULL ? f->own->first_item : 0; at != 0; at = f->plan->items[at].next) {
-        if (f->plan->items[at].entry.mtime == f->node->state.mtime) {
+        const jn_entry *entry = &f->plan->items[at].entry;
+
+        if (entry->node.inode == f->node->state.inode && entry->mtime == f->node->state.mtime) {
             return true;
         }
     }
@@ -317,7 +319,7 @@ static bool is_written_by_other(const common_file *f, const char *why)
         return false;
     }
     if (f->is_stranger) {
-        return !has_own_time(f) && (!jn_may_be_new(node) || f->now.size > 0);
+        return !is_split_link(f) && (!jn_may_be_new(node) || f->now.size > 0);
     }
     if ((jn_volume_flags(f->plan, node) & JN_REMOTE) != 0) {
         return node->state.mtime > jn_deadline(&f->plan->sources[f->plan->items[node->last_item].source]);
