@@ -57,6 +57,7 @@ messages+=("$err")
 await has_said '^at 1$'
 touch "$gates/0" && await has_said '^at 2$'
 kill_part a D
+await on_server "grep -qx script results" # it repeats that append, which must precede that of the step
 touch "$gates/1" && await has_said '^at 3$'
 kill_part b D/steps/000001
 touch "$gates"/{2,3}

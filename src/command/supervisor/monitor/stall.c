@@ -66,7 +66,8 @@ static bool lacks_cairn(const cairn_evidence *evidence, cairn_console *console, 
     if (program->kind == CAIRN_PROGRAM_UNMODIFIED) {
         return !program->is_preloaded; /* the user has been told at the start */
     }
-    if (program->kind == CAIRN_PROGRAM_TRANSPARENT ||
+    /* A program that is linked with Cairn may still be loading. */
+    if (program->kind != CAIRN_PROGRAM_UNKNOWN ||
         idle <= (timeout > 0 ? fmin(timeout, SILENT_SECONDS) : SILENT_SECONDS)) {
         return false;
     }
