@@ -191,8 +191,61 @@ static void check_pipes(void)
     MUST(takes(17, "!") && gives(16, "named!"));
 }
 
+static void open_fifo(const char *name, int reader, int writer)
+{
+    MUST(mkfifo(name, 0600) == 0 || errno == EEXIST);
+    put(open(name, O_RDONLY | O_NONBLOCK), reader);
+    if (writer >= 0) {
+        put(open(name, O_WRONLY), writer);
+    }
+}
+
+static void open_fifos_with_one_end(void)
+{
+    open_fifo("fed", 10, 11);
+    MUST(takes(11, "last") && close(11) == 0);
+    open_fifo("removed", 12, 13);
+    MUST(takes(13, "gone") && close(13) == 0 && unlink("removed") == 0);
+    open_fifo("unread", 14, 15);
+    MUST(close(14) == 0);
+    open_fifo("awaiting", 16, -1);
+}
+
+static bool has_hung_up(int fd)
+{
+    return poll(&(struct pollfd){.fd = fd}, 1, 0) == 1;
+}
+
+static void check_fifos_with_one_end(void)
+{
+    MUST(gives(10, "last") && read(10, block, 1) == 0 && has_hung_up(10));
+    MUST(gives(12, "gone") && read(12, block, 1) == 0 && has_hung_up(12));
+    MUST(write(15, "x", 1) == -1 && errno == EPIPE);
+    MUST(!has_hung_up(16));
+    put(open("awaiting", O_WRONLY), 17);
+    MUST(takes(17, "first") && gives(16, "first"));
+}
+
+static void share_fifo(void)
+{
+    put(open("shared", O_RDONLY | O_NONBLOCK), 10);
+    put(open("shared", O_WRONLY), 11);
+    MUST(takes(11, "once") && close(11) == 0);
+}
+
 static void pipes(void)
 {
+    MUST(mkfifo("shared", 0600) == 0 || errno == EEXIST);
+    const pid_t reader = fork();
+    if (reader == 0) {
+        put(open("shared", O_RDONLY), 10);
+        MUST(raise(SIGSTOP) == 0);
+    }
+    put(open("shared", O_WRONLY), 60);
+    MUST(waitpid(reader, NULL, WUNTRACED) == reader && close(60) == 0);
+    bed_defers(share_fifo, NULL, "may read too");
+    MUST(kill(reader, SIGKILL) == 0 && waitpid(reader, NULL, 0) == reader);
+    bed_round_trip(open_fifos_with_one_end, check_fifos_with_one_end);
     bed_round_trip(open_pipes, check_pipes);
 }
 

@@ -94,7 +94,6 @@ static void write_to_outside(void)
 
 static void open_fifo(void)
 {
-    MUST(mkfifo("commands", 0600) == 0);
     put(open("commands", O_RDONLY | O_NONBLOCK), 10);
 }
 
@@ -114,7 +113,10 @@ static void pipes(void)
     put(ends[1], 61);
     bed_refuses(read_from_outside, "is a pipe whose other end is outside the program");
     bed_refuses(write_to_outside, "is a pipe whose other end is outside the program");
-    bed_refuses(open_fifo, "/commands whose other end is outside the program");
+    MUST(mkfifo("commands", 0600) == 0);
+    put(open("commands", O_RDWR), 62);
+    bed_refuses(open_fifo, "/commands whose other end is outside the program, which cannot be saved; start both ends");
+    MUST(close(62) == 0);
     bed_refuses(write_packets, "packets");
     MUST(close(60) == 0 && close(61) == 0);
 }

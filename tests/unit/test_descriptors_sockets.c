@@ -387,24 +387,88 @@ static void closed_connection(void)
     cairn_closed_forget();
 }
 
-static size_t sent;
+/* Shared with the children. */
+static struct load {
+    size_t read, sent[2];
+    int buffer, reads_first, ending;
+} * load;
+
+enum { STAYS_OPEN, IS_SHUT_DOWN, IS_CLOSED };
+
+static char byte_at(size_t place)
+{
+    return (char)((place % 251) + (place >> 16));
+}
+
+/* Sends small pieces until the kernel has taken nothing for a while. */
+static void send_to_limit(int fd, size_t *sent)
+{
+    do {
+        for (ssize_t bytes = 0; bytes >= 0; *sent += bytes > 0 ? (size_t)bytes : 0) {
+            for (size_t i = 0; i < 5000; i++) {
+                block[i] = byte_at(*sent + i);
+            }
+            bytes = send(fd, block, 5000, MSG_DONTWAIT);
+        }
+    } while (has_event(fd, POLLOUT, 10));
+}
+
+static size_t read_in_order(int fd, size_t from, size_t to)
+{
+    for (ssize_t bytes = 0; from < to; from += (size_t)bytes) {
+        MUST((bytes = read(fd, block, to - from < sizeof block ? to - from : sizeof block)) > 0);
+        for (ssize_t i = 0; i < bytes; i++) {
+            MUST(block[i] == byte_at(from + (size_t)i));
+        }
+    }
+    return to;
+}
 
 static void fill_connection(void)
 {
     open_listener();
+    MUST(load->buffer == 0 || setsockopt(10, SOL_SOCKET, SO_RCVBUF, &load->buffer, sizeof(int)) == 0);
     connect_through(10, 11, SOCK_STREAM, name_of(10));
-    for (ssize_t bytes = 0; (bytes = send(11, block, sizeof block, MSG_DONTWAIT)) > 0;) {
-        sent += (size_t)bytes;
+    MUST(load->buffer == 0 || (setsockopt(11, SOL_SOCKET, SO_SNDBUF, &load->buffer, sizeof(int)) == 0 &&
+                               setsockopt(11, IPPROTO_TCP, TCP_CORK, &(int){1}, sizeof(int)) == 0));
+    for (int round = 0; round < load->reads_first; round++) { /* the kernel enlarges the buffers */
+        send_to_limit(11, &load->sent[0]);
+        load->read = read_in_order(12, load->read, load->sent[0]);
+    }
+    send_to_limit(11, &load->sent[0]);
+    if (load->ending == STAYS_OPEN) {
+        send_to_limit(12, &load->sent[1]);
+    } else {
+        MUST((load->ending == IS_CLOSED ? close(11) : shutdown(11, SHUT_WR)) == 0);
     }
 }
 
 static void check_full_connection(void)
 {
-    MUST(close(11) == 0);
-    for (ssize_t bytes = 0; (bytes = read(12, block, sizeof block)) > 0;) {
-        sent -= (size_t)bytes;
+    if (load->buffer != 0) {
+        MUST(option(12, SOL_SOCKET, SO_RCVBUF) == 2 * load->buffer &&
+             option(11, SOL_SOCKET, SO_SNDBUF) == 2 * load->buffer);
+        MUST(option(11, IPPROTO_TCP, TCP_CORK) == 1 && option(11, IPPROTO_TCP, TCP_NODELAY) == 0);
     }
-    MUST(sent == 0);
+    (void)read_in_order(12, load->read, load->sent[0]);
+    if (load->ending == STAYS_OPEN) {
+        (void)read_in_order(11, 0, load->sent[1]);
+        MUST(takes(11, "more") && close(11) == 0 && gives(12, "more"));
+    }
+    MUST(read(12, block, 1) == 0);
+}
+
+static void unsent_data(void)
+{
+    const struct load loads[] = {
+        {.ending = STAYS_OPEN}, {.reads_first = 1}, {.buffer = 30000}, {.ending = IS_SHUT_DOWN}, {.ending = IS_CLOSED}};
+
+    load = mmap(NULL, sizeof *load, PROT_READ | PROT_WRITE, MAP_SHARED | MAP_ANONYMOUS, -1, 0);
+    MUST(load != MAP_FAILED);
+    for (size_t i = 0; i < sizeof loads / sizeof *loads; i++) {
+        *load = loads[i];
+        bed_round_trip(fill_connection, check_full_connection);
+    }
 }
 
 static void send_before_accept(void)
@@ -431,7 +495,6 @@ static void send_pipe_before_accept(void)
 static void passing_states(void)
 {
     bed_defers(send_pipe_before_accept, NULL, "may be in a connection that is not yet accepted");
-    bed_defers(fill_connection, check_full_connection, "than that end can take");
     noted[0] = abstract;
     bed_defers(send_before_accept, check_early_data, "has not yet accepted");
     noted[0] = ipv4(INADDR_LOOPBACK, 0);
@@ -472,4 +535,5 @@ UNIT_MAIN("descriptors: sockets", {"begin", begin}, {"Unix sockets", unix_socket
           {"descriptors in transit", descriptors_in_transit}, {"TCP", tcp}, {"UDP", udp},
           {"a shared port", shared_port}, {"a taken port", taken_port},
           {"a connection's taken port", taken_port_of_connection}, {"an absent address", absent_address},
-          {"a closed connection", closed_connection}, {"passing states", passing_states}, {"version 1", version_1})
+          {"a closed connection", closed_connection}, {"unsent data", unsent_data}, {"passing states", passing_states},
+          {"version 1", version_1})

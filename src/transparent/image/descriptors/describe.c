@@ -103,7 +103,7 @@ static cairn_status find_object(fd_scan *scan, inode_group *group, const fd_entr
 
     *object = group->object != FD_NONE ? group->object : scan->model->object_count;
     if ((entry->flags & O_ASYNC) != 0) {
-        return cairn_fd_refuse(entry, error, "%s with signal-driven input (O_ASYNC)", entry->link);
+        return cairn_fd_refuse(entry, error, "%s with signal-driven input (O_ASYNC); use poll instead", entry->link);
     }
     if (group->object != FD_NONE) {
         return CAIRN_OK;
@@ -128,7 +128,8 @@ static cairn_status find_object(fd_scan *scan, inode_group *group, const fd_entr
         return owners != NULL ? add_external(scan, owners, true, error) : cairn_fd_add_terminal(scan, entry, error);
     }
     if (is_message_queue(entry)) {
-        return cairn_fd_refuse(entry, error, "the POSIX message queue %s", entry->link);
+        return cairn_fd_refuse(entry, error, "the POSIX message queue %s; use a pipe or a Unix socket instead",
+                               entry->link);
     }
     if (cairn_fd_is_unnamed(entry)) {
         group->object = *object;

@@ -125,8 +125,10 @@ static cairn_status note_spent(const fd_scan *scan, const fd_entry *set, const f
         watch->events |= FD_WATCH_SPENT;
         return is_first && events_of(scan, target) != 0
                    ? CAIRN_OK
-                   : cairn_fd_defer(set, error, "an epoll set whose one-shot entry for descriptor %u is disarmed",
-                                    watch->target);
+                   : cairn_fd_defer(
+                         set, error,
+                         "an epoll set whose one-shot entry for descriptor %u is disarmed; arm or remove that entry",
+                         watch->target);
     }
     if ((watch->events & (EPOLLET | EPOLLONESHOT | EPOLLEXCLUSIVE)) == EPOLLET && is_first) {
         *set_events = *set_events < 0 ? events_of(scan, set) : *set_events;
@@ -176,7 +178,10 @@ cairn_status cairn_fd_describe_watches(fd_scan *scan, const fd_entry *entries, s
             }
         }
         if (set == NULL || target == NULL || is_described(model, set, watch.target)) {
-            return cairn_fd_refuse(entries, error, "an epoll set that watches the closed descriptor %u", watch.target);
+            return cairn_fd_refuse(
+                entries, error,
+                "an epoll set that watches the closed descriptor %u; remove an entry before closing its descriptor",
+                watch.target);
         }
         watch.process = set->process;
         watch.set = (uint32_t)set->number;

@@ -92,10 +92,10 @@ static cairn_status refuse(const fd_entry *entry, cairn_error *error)
 
     for (size_t i = 0; i < CAIRN_COUNT_OF(names); i++) {
         if (strstr(entry->link, names[i][0]) != NULL) {
-            return cairn_fd_refuse(entry, error, "%s", names[i][1]);
+            return cairn_fd_refuse(entry, error, "%s; close it between uses", names[i][1]);
         }
     }
-    return cairn_fd_refuse(entry, error, "the kernel object %s", entry->link);
+    return cairn_fd_refuse(entry, error, "the kernel object %s; close it between uses", entry->link);
 }
 
 cairn_status cairn_fd_describe_event(fd_scan *scan, const fd_entry *entry, cairn_error *error)

@@ -18,6 +18,8 @@ cairn_status cairn_fd_describe_unnamed(fd_scan *scan, const fd_entry *entry, cai
 /* Refuses a deleted file that the tree writes and another process of this host has open. Ranks that
  * share one would each get their own at a restore. */
 cairn_status cairn_fd_check_unshared(const fd_scan *scan, cairn_error *error);
+/* Whether a process is neither in the tree nor its owner. */
+bool cairn_fd_is_outside(const fd_scan *scan, pid_t pid);
 /* The sum of its extents, or UINT64_MAX if they are not valid. */
 uint64_t cairn_fd_unnamed_bytes(const fd_object *object, bool is_padded);
 cairn_status cairn_fd_make_unnamed(cairn_descriptors *model, fd_object *object, cairn_image_reader *contents,

@@ -20,7 +20,7 @@ cairn_status cairn_fd_describe_locks(fd_scan *scan, const fd_entry *entry, cairn
 
     for (const char *at = entry->info; cairn_held_lock_next(&at, &held);) {
         if (held.command == CAIRN_HELD_LEASE) {
-            return cairn_fd_refuse(entry, error, "%s with a lease (F_SETLEASE; a lock can be saved)", entry->link);
+            return cairn_fd_refuse(entry, error, "%s with a lease (F_SETLEASE); use a lock instead", entry->link);
         }
         if (CAIRN_APPEND(model->locks, model->lock_count, model->lock_capacity) == NULL) {
             return cairn_fd_no_memory(error);

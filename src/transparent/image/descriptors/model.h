@@ -80,6 +80,7 @@ typedef struct fd_object {
         } unnamed;
         struct {
             uint64_t capacity;
+            uint64_t awaits_writer; /* a FIFO whose readers have not yet seen one */
         } pipe;
         struct {
             uint64_t type, peer, input_closed, send_buffer, receive_buffer, passes_credentials, send_us, receive_us;

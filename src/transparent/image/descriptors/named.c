@@ -61,7 +61,7 @@ static cairn_status refuse_device(const fd_entry *entry, cairn_error *error)
         return cairn_fd_refuse(entry, error, "the RDMA device %s (let the program communicate through MPI only)",
                                entry->link);
     }
-    return cairn_fd_refuse(entry, error, "the device %s", entry->link);
+    return cairn_fd_refuse(entry, error, "the device %s; close it between uses", entry->link);
 }
 
 /* `rest` follows "/proc/PID". */

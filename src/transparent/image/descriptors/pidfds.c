@@ -17,11 +17,12 @@ cairn_status cairn_fd_describe_pidfd(fd_scan *scan, const fd_entry *entry, cairn
     const uint32_t process = cairn_fd_find_process(scan, pid, true);
 
     if ((entry->flags & O_EXCL) != 0) { /* PIDFD_THREAD */
-        return cairn_fd_refuse(entry, error, "a pidfd of a thread");
+        return cairn_fd_refuse(entry, error, "a pidfd of a thread; close it between uses");
     }
     if (process == FD_NONE) {
-        return pid < 0 ? cairn_fd_defer(entry, error, "a pidfd of a process that has been reaped")
-                       : cairn_fd_refuse(entry, error, "a pidfd of process %d outside the program", (int)pid);
+        return pid < 0 ? cairn_fd_defer(entry, error, "a pidfd of a process that has been reaped; close it")
+                       : cairn_fd_refuse(entry, error,
+                                         "a pidfd of process %d outside the program; close it between uses", (int)pid);
     }
     fd_object *object = cairn_fd_add_object(scan->model, FD_PIDFD, "", 0);
     if (object == NULL) {

@@ -1,6 +1,8 @@
 /* Pipes and FIFOs whose ends are in the tree, or closed. */
 #include "foundation/base/fail.h"
+#include "foundation/os/dir.h"
 #include "foundation/os/file.h"
+#include "foundation/os/proc.h"
 #include "transparent/image/descriptors/kinds.h"
 #include "transparent/image/descriptors/sockets/sockets.h"
 
@@ -10,14 +12,64 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-/* Whether no process has the end opposite to `access` open. */
-static bool is_other_end_closed(const fd_entry *entry, int access)
-{
-    struct pollfd end = {.fd = cairn_fd_open_entry(entry, access)};
-    const bool closed = end.fd >= 0 && poll(&end, 1, 0) == 1 && (end.revents & (POLLHUP | POLLERR)) != 0;
+typedef enum other_end { END_OPEN, END_CLOSED, END_AWAITED } other_end;
 
-    cairn_close(&end.fd);
-    return closed;
+static bool has_hung_up(int fd)
+{
+    struct pollfd end = {.fd = fd};
+
+    return fd >= 0 && poll(&end, 1, 0) == 1 && (end.revents & (POLLHUP | POLLERR)) != 0;
+}
+
+/* tee(2) returns 0 for an empty pipe without a writer, and fails for one that has a writer. */
+static bool is_at_end(int fd)
+{
+    int copy[2] = {-1, -1};
+    const bool is = pipe2(copy, O_CLOEXEC) == 0 && tee(fd, copy[1], 1, SPLICE_F_NONBLOCK) == 0;
+
+    cairn_close(&copy[0]);
+    cairn_close(&copy[1]);
+    return is;
+}
+
+/* The state of the end that the tree lacks. A FIFO reports a hangup only to a reader that has had a
+ * writer, so the program's own descriptions are asked. */
+static other_end find_other_end(const fd_scan *scan, const fd_entry *entries, size_t count, bool is_read)
+{
+    int fresh = cairn_fd_open_entry(entries, is_read ? O_RDONLY : O_WRONLY);
+    bool is_closed = has_hung_up(fresh);
+
+    for (size_t i = 0; i < count && !is_closed && entries->link[0] == '/'; i++) {
+        int fd = cairn_fd_borrow(scan, &entries[i]);
+
+        is_closed = has_hung_up(fd);
+        cairn_close(&fd);
+    }
+    const other_end otherwise = is_read && is_at_end(fresh) ? END_AWAITED : END_OPEN;
+
+    cairn_close(&fresh);
+    return is_closed ? END_CLOSED : otherwise;
+}
+
+/* Two ranks that read the same FIFO would both save its data. */
+static cairn_status check_only_reader(const fd_scan *scan, const fd_entry *entry, cairn_error *error)
+{
+    char path[CAIRN_PATH_BYTES];
+    char link[CAIRN_PATH_BYTES];
+
+    CAIRN_PROC_EACH(pid) {
+        CAIRN_DIR_EACH(fd, cairn_proc_path(path, pid, "fd")) {
+            const ssize_t length = readlinkat(fd.fd, fd.name, link, sizeof link - 1);
+
+            link[length > 0 ? length : 0] = '\0';
+            if (strcmp(link, entry->link) == 0 && cairn_fd_is_outside(scan, pid)) {
+                return cairn_fd_defer(entry, error,
+                                      "the FIFO %s with data that process %d may read too; open it in one rank only",
+                                      entry->link, (int)pid);
+            }
+        }
+    }
+    return CAIRN_OK;
 }
 
 /* tee(2) copies the contents without consuming them. Returns the number of bytes that one read of
@@ -59,7 +111,7 @@ static cairn_status save_contents(const fd_entry *entry, fd_object *object, cair
     object->pipe.capacity = (uint64_t)capacity;
     return got == waiting && waiting <= capacity
                ? CAIRN_OK
-               : cairn_fd_refuse(entry, error, "a pipe that holds packets (O_DIRECT)");
+               : cairn_fd_refuse(entry, error, "a pipe that holds packets (O_DIRECT); use a socket pair instead");
 }
 
 cairn_status cairn_fd_describe_pipe(fd_scan *scan, const fd_entry *entries, size_t count, cairn_error *error)
@@ -74,15 +126,18 @@ cairn_status cairn_fd_describe_pipe(fd_scan *scan, const fd_entry *entries, size
         is_written = is_written || cairn_fd_writes(entries[i].flags);
         has_packets = has_packets || (entries[i].flags & O_DIRECT) != 0;
     }
-    /* Any process may open the missing end of a FIFO later. */
-    if (!(is_read && is_written) && (named || !is_other_end_closed(entries, is_read ? O_RDONLY : O_WRONLY))) {
+    const bool has_both_ends = is_read && is_written;
+    const other_end other = has_both_ends ? END_CLOSED : find_other_end(scan, entries, count, is_read);
+
+    if (other == END_OPEN || (other == END_AWAITED && !named)) {
         if (!named && cairn_fd_may_hide_transits(scan)) {
-            return cairn_fd_defer(entries, error,
-                                  "a pipe whose other end may be in a connection that is not yet accepted");
+            return cairn_fd_defer(
+                entries, error,
+                "a pipe whose other end may be in a connection that is not yet accepted; accept the connection");
         }
-        return cairn_fd_refuse(entries, error, "%s%s whose other end is outside the program",
-                               entries->link[0] == '/' ? "the FIFO " : "a pipe",
-                               entries->link[0] == '/' ? entries->link : "");
+        return cairn_fd_refuse(
+            entries, error, "%s%s whose other end is outside the program; start both ends in one rank, or use a file",
+            entries->link[0] == '/' ? "the FIFO " : "a pipe", entries->link[0] == '/' ? entries->link : "");
     }
     for (size_t i = 0; i < count; i++) {
         int fd = i == 0 || entries[i].first != entries[i - 1].first ? cairn_fd_borrow(scan, &entries[i]) : -1;
@@ -98,8 +153,13 @@ cairn_status cairn_fd_describe_pipe(fd_scan *scan, const fd_entry *entries, size
         return cairn_fd_no_memory(error);
     }
     const cairn_status status = save_contents(entries, object, error);
+
+    object->pipe.awaits_writer = other == END_AWAITED && object->content.bytes == 0;
     if (status == CAIRN_OK && has_packets && object->content.bytes > 0) {
-        return cairn_fd_refuse(entries, error, "a pipe that holds packets (O_DIRECT)");
+        return cairn_fd_refuse(entries, error, "a pipe that holds packets (O_DIRECT); use a socket pair instead");
+    }
+    if (status == CAIRN_OK && entries->link[0] == '/' && !has_both_ends && object->content.bytes > 0) {
+        return check_only_reader(scan, entries, error);
     }
     return status;
 }
@@ -112,7 +172,7 @@ static cairn_status open_fifo(fd_object *object, cairn_error *error)
     if (stat(object->path, &about) != 0 || !S_ISFIFO(about.st_mode)) {
         return cairn_fail(error, CAIRN_E_MISMATCH, "the FIFO %s, which the program has open, is missing", object->path);
     }
-    object->fd = cairn_fd_open(object->path, O_RDWR);
+    object->fd = cairn_fd_open(object->path, object->pipe.awaits_writer ? O_RDONLY : O_RDWR);
     if (object->fd < 0 || ioctl(object->fd, FIONREAD, &waiting) != 0) {
         return cairn_fail_errno(error, errno, object->path, "open it for the program");
     }

@@ -20,6 +20,7 @@
 #include <unistd.h>
 
 #define NAME_BYTES 80
+#define WHAT_BYTES 320
 
 static const char *name_of(const fd_entry *entry, char name[static NAME_BYTES])
 {
@@ -37,14 +38,18 @@ static const char *name_of(const fd_entry *entry, char name[static NAME_BYTES])
 cairn_status cairn_fd_reject(cairn_status status, const fd_entry *entry, cairn_error *error, const char *format, ...)
 {
     char name[NAME_BYTES];
-    char what[380];
+    char what[2 * CAIRN_PATH_BYTES];
+    const char *const cure = strstr(format, "; ") != NULL ? strstr(format, "; ") : "";
     va_list arguments;
 
     va_start(arguments, format);
     (void)vsnprintf(what, sizeof what, format, arguments);
     va_end(arguments);
-    return cairn_fail(error, status, "%s is %s%s", name_of(entry, name), what,
-                      status == CAIRN_E_AGAIN ? "" : ", which cannot be saved");
+    const size_t length = strlen(what) - strlen(cure);
+
+    return cairn_fail(error, status, "%s is %.*s%s%s", name_of(entry, name),
+                      (int)(length < WHAT_BYTES ? length : WHAT_BYTES), what,
+                      status == CAIRN_E_AGAIN ? "" : ", which cannot be saved", cure);
 }
 
 cairn_status cairn_fd_advise(cairn_error *error, cairn_status status, const char *cure)
@@ -63,7 +68,8 @@ cairn_status cairn_fd_check_no_owner(const fd_entry *entry, int fd, cairn_error 
 
     return fcntl(fd, F_GETOWN_EX, &owner) != 0 || owner.pid == 0
                ? CAIRN_OK
-               : cairn_fd_refuse(entry, error, "%s with an owner for signals (F_SETOWN)", entry->link);
+               : cairn_fd_refuse(entry, error, "%s with an owner for signals (F_SETOWN); use poll instead",
+                                 entry->link);
 }
 
 uint32_t cairn_fd_find_process(const fd_scan *scan, int64_t pid, bool with_zombies)

@@ -46,7 +46,8 @@ int cairn_fd_open_entry(const fd_entry *entry, int flags);
  * `shared` name. It must be async-signal-safe. Returns its result, which is 0 or an errno. */
 int cairn_fd_call_in_child(int (*function)(void *), void *context, int shared);
 
-/* Fails with CAIRN_E_STATE: "descriptor 5 of lmp (process 77) is WHAT, which cannot be saved". */
+/* Fails with CAIRN_E_STATE: "descriptor 5 of lmp (process 77) is WHAT, which cannot be saved; CURE".
+ * The format is "WHAT; CURE", and only WHAT may have conversions. */
 #define cairn_fd_refuse(...) cairn_fd_reject(CAIRN_E_STATE, __VA_ARGS__)
 /* The same with CAIRN_E_AGAIN, for a state that usually passes. */
 #define cairn_fd_defer(...) cairn_fd_reject(CAIRN_E_AGAIN, __VA_ARGS__)

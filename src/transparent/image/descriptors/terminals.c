@@ -158,10 +158,11 @@ static cairn_status save_queues(const fd_entry *entry, fd_object *object, int sl
         return cairn_fd_fail(entry, "read its settings", error);
     }
     if ((t.settings.c_lflag & EXTPROC) != 0 || t.settings.c_line != 0) {
-        return cairn_fd_refuse(entry, error, "a pseudo-terminal with another line discipline");
+        return cairn_fd_refuse(entry, error, "a pseudo-terminal with another line discipline; use the default one");
     }
     if (!is_short(object->fd, QUEUE_BYTES) || !is_short(slave, QUEUE_BYTES / 2)) {
-        return cairn_fd_defer(entry, error, "a pseudo-terminal that is stopped, or holds much unread data");
+        return cairn_fd_defer(
+            entry, error, "a pseudo-terminal that is stopped, or holds much unread data; read its data, or use a pipe");
     }
     struct termios2 by_bytes = t.settings;
 
@@ -206,11 +207,15 @@ static cairn_status describe_session(const fd_scan *scan, const fd_entry *entry,
         object->master.foreground = cairn_fd_find_process(scan, group, false);
     }
     if (object->master.leader == FD_NONE) {
-        return cairn_fd_refuse(entry, error, "the terminal of the session %d outside the program", (int)session);
+        return cairn_fd_refuse(entry, error,
+                               "the terminal of the session %d outside the program; start that session within the job",
+                               (int)session);
     }
     return object->master.foreground != FD_NONE
                ? CAIRN_OK
-               : cairn_fd_defer(entry, error, "a pseudo-terminal whose foreground group has lost its leader");
+               : cairn_fd_defer(
+                     entry, error,
+                     "a pseudo-terminal whose foreground group has lost its leader; give it another foreground group");
 }
 
 static bool has_flag(int fd, unsigned long request)
@@ -231,17 +236,21 @@ static cairn_status describe_master(const fd_scan *scan, const fd_entry *entry, 
         has_slave |= model->objects[i].kind == FD_SLAVE && model->objects[i].slave.master == index;
     }
     if (entry->process == FD_IN_TRANSIT || (!has_slave && (events_of(object->fd, 0, 0) & POLLHUP) == 0)) {
-        return cairn_fd_defer(entry, error, "a pseudo-terminal whose other end is not open in the program");
+        return cairn_fd_defer(
+            entry, error,
+            "a pseudo-terminal whose other end is not open in the program; open that end, or close this one");
     }
     if (has_flag(object->fd, TIOCGPKT) || has_flag(object->fd, TIOCGPTLCK)) {
-        return cairn_fd_refuse(entry, error, "a pseudo-terminal that is locked or in packet mode (TIOCPKT)");
+        return cairn_fd_refuse(
+            entry, error,
+            "a pseudo-terminal that is locked or in packet mode (TIOCPKT); unlock it, and leave that mode");
     }
     int slave = open_slave(object->fd);
     cairn_status status = slave >= 0 && fstat(slave, &about) == 0 ? describe_session(scan, entry, object, error)
                                                                   : cairn_fd_fail(entry, "open its other end", error);
 
     if (status == CAIRN_OK && has_flag(slave, TIOCGEXCL)) {
-        status = cairn_fd_refuse(entry, error, "a pseudo-terminal in exclusive mode (TIOCEXCL)");
+        status = cairn_fd_refuse(entry, error, "a pseudo-terminal in exclusive mode (TIOCEXCL); leave that mode");
     }
     if (status == CAIRN_OK) {
         object->master.mode = about.st_mode & ACCESSPERMS;
@@ -293,7 +302,8 @@ static cairn_status find_master(const cairn_descriptors *model, const fd_entry *
             return CAIRN_OK;
         }
     }
-    return cairn_fd_refuse(entry, error, "the terminal %s whose other end is outside the program", entry->link);
+    return cairn_fd_refuse(
+        entry, error, "the terminal %s whose other end is outside the program; close it between uses", entry->link);
 }
 
 cairn_status cairn_fd_describe_terminals(fd_scan *scan, const fd_entry *const *entries, cairn_error *error)

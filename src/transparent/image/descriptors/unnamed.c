@@ -145,7 +145,7 @@ static bool may_be_shared(const fd_scan *scan, const fd_entry *entry)
            cairn_descriptors_find_unnamed(scan->model, entry->link, entry->device, entry->inode, &object);
 }
 
-static bool is_outside(const fd_scan *scan, pid_t pid)
+bool cairn_fd_is_outside(const fd_scan *scan, pid_t pid)
 {
     char path[CAIRN_PATH_BYTES];
 
@@ -174,7 +174,7 @@ static const fd_entry *find_shared(const fd_scan *scan, pid_t pid)
             continue;
         }
         for (const fd_entry *entry = scan->entries; entry < scan->entries + scan->count; entry++) {
-            if (strcmp(entry->link, link) == 0 && may_be_shared(scan, entry) && is_outside(scan, pid) &&
+            if (strcmp(entry->link, link) == 0 && may_be_shared(scan, entry) && cairn_fd_is_outside(scan, pid) &&
                 fstatat(fd.fd, fd.name, &about, 0) == 0 && about.st_ino == entry->inode) {
                 return entry;
             }

@@ -99,7 +99,8 @@ static cairn_status add_watch(const fd_scan *scan, const fd_entry *entry, const 
         return cairn_fd_fail(entry, "read its watches", error);
     }
     if (!find_path(scan, makedev((unsigned)(device >> MINOR_BITS), device & ((1U << MINOR_BITS) - 1)), inode, path)) {
-        return cairn_fd_refuse(entry, error, "an inotify instance that watches a file whose path is unknown");
+        return cairn_fd_refuse(entry, error,
+                               "an inotify instance that watches a file whose path is unknown; remove that watch");
     }
     watch *const w = CAIRN_APPEND(watches->items, watches->count, watches->capacity);
 
@@ -176,7 +177,8 @@ static cairn_status pack_unread(const fd_scan *scan, const fd_entry *entry, cons
         cairn_pack_text(pack, events.items[i].name, strlen(events.items[i].name));
     }
     free(events.items);
-    return is_known && left == 0 ? CAIRN_OK : cairn_fd_defer(entry, error, "an inotify instance with unread events");
+    return is_known && left == 0 ? CAIRN_OK
+                                 : cairn_fd_defer(entry, error, "an inotify instance with unread events; read them");
 }
 
 /* The files are read before the queue. So a change in between is reported twice, and not never. */
@@ -193,8 +195,9 @@ cairn_status cairn_fd_describe_inotify(const fd_scan *scan, const fd_entry *entr
     }
     for (size_t i = 0; i < watches.count && status == CAIRN_OK; i++) {
         if (!pack_watch(&packed, &watches.items[i])) {
-            status = cairn_fd_defer(entry, error, "an inotify instance that watches %.200s, which cannot be read: %s",
-                                    watches.items[i].path, strerror(errno));
+            status = cairn_fd_defer(
+                entry, error, "an inotify instance that watches %.200s, which cannot be read: %s; remove that watch",
+                watches.items[i].path, strerror(errno));
         }
     }
     status = status == CAIRN_OK ? pack_unread(scan, entry, &watches, &object->content, error) : status;

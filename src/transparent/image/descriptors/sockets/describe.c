@@ -15,7 +15,7 @@ static const char *kind_of(const fd_socket *socket)
     return socket->domain == AF_UNIX ? "Unix" : (socket->domain == AF_NETLINK ? "netlink" : "network");
 }
 
-cairn_status cairn_socket_refuse(const fd_socket *socket, cairn_error *error)
+static cairn_status name_socket(const fd_socket *socket, cairn_error *error)
 {
     char text[FD_ADDRESS_TEXT_BYTES];
 
@@ -29,6 +29,11 @@ cairn_status cairn_socket_refuse(const fd_socket *socket, cairn_error *error)
     }
     return cairn_fd_refuse(socket->entry, error, "a %s socket %s %s", kind_of(socket),
                            socket->state == FD_LISTENING ? "that listens on" : "bound to", text);
+}
+
+cairn_status cairn_socket_refuse(const fd_socket *socket, const char *cure, cairn_error *error)
+{
+    return cairn_fd_advise(error, name_socket(socket, error), cure != NULL ? cure : "close it between uses");
 }
 
 static bool is_supported(const fd_socket *socket, int protocol)
@@ -75,10 +80,10 @@ cairn_status cairn_fd_add_socket(fd_scan *scan, const fd_entry *entry, cairn_err
     socket->state = socket->remote.bytes > 0 ? FD_CONNECTED : FD_UNCONNECTED;
     socket->state = cairn_socket_get(fd, SO_ACCEPTCONN) == 1 ? FD_LISTENING : socket->state;
     if (!is_supported(socket, cairn_socket_get(fd, SO_PROTOCOL))) {
-        return cairn_socket_refuse(socket, error);
+        return cairn_socket_refuse(socket, NULL, error);
     }
     if (getsockopt(fd, SOL_SOCKET, SO_GET_FILTER, NULL, &filter_length) != 0 ? errno == EACCES : filter_length > 0) {
-        return cairn_fd_refuse(entry, error, "a socket with a filter (SO_ATTACH_FILTER)");
+        return cairn_fd_refuse(entry, error, "a socket with a filter (SO_ATTACH_FILTER); detach the filter");
     }
     if (!cairn_socket_save_options(socket, fd)) {
         return cairn_fd_fail(entry, "read its options", error);

@@ -92,6 +92,7 @@ static bool take_inet(void *context, cairn_unpack in)
             .own = address_from(found.idiag_family, found.id.idiag_src, found.id.idiag_sport, found.id.idiag_if),
             .remote = address_from(found.idiag_family, found.id.idiag_dst, found.id.idiag_dport, found.id.idiag_if),
             .inode = found.idiag_inode,
+            .unsent = found.idiag_wqueue,
             .is_output_closed = is_output_closed,
             .is_in_time_wait = found.idiag_state == TCP_TIME_WAIT};
     }

@@ -1,6 +1,5 @@
 /* Finds the states and the peers of TCP and UDP sockets. TCP may use any address of this host
- * (hosts.c), and UDP only loopback and wildcard addresses. Without privilege a TCP socket shows what
- * it has received, but not what it has yet to send; so all that was sent must have arrived. */
+ * (hosts.c), and UDP only loopback and wildcard addresses. */
 #include "foundation/os/file.h"
 #include "foundation/os/time.h"
 #include "transparent/image/descriptors/sockets/parts.h"
@@ -36,8 +35,7 @@ static struct tcp_info info_of(int fd)
     return info;
 }
 
-/* This has an effect only if the program has read all data. */
-static void send_delayed_ack(int fd)
+void cairn_socket_send_delayed_ack(int fd)
 {
     int was_quick = 1;
 
@@ -46,9 +44,33 @@ static void send_delayed_ack(int fd)
     (void)setsockopt(fd, IPPROTO_TCP, TCP_QUICKACK, &was_quick, sizeof was_quick);
 }
 
+/* The other end may have been shut down or closed before it could send all. */
+static void receive_rest(const fd_socket *socket, int fd)
+{
+    fd_inet_facts *list = NULL;
+    size_t count = 0;
+
+    if ((socket->events & (POLLIN | POLLRDHUP)) != POLLIN && cairn_socket_get(fd, SO_RCVLOWAT) == 1) {
+        return;
+    }
+    (void)cairn_diag_inet(IPPROTO_TCP, cairn_address_port(&socket->remote), &list, &count);
+    for (size_t i = 0; i < count; i++) {
+        if (list[i].is_output_closed && list[i].unsent > 0 && cairn_address_equal(&list[i].own, &socket->remote) &&
+            cairn_address_equal(&list[i].remote, &socket->own)) {
+            cairn_socket_receive_rest(fd, list[i].unsent);
+        }
+    }
+    free(list);
+}
+
 /* Data counts as unsent until it is acknowledged, and small writes wait for that too. */
 static void settle(const cairn_descriptors *model)
 {
+    for (uint32_t i = 0; i < model->object_count; i++) {
+        if (is_connection(inet_socket(model, i))) {
+            receive_rest(inet_socket(model, i), model->objects[i].fd);
+        }
+    }
     for (int round = 0; round < SETTLE_ROUNDS; round++) {
         bool is_settled = true;
 
@@ -60,7 +82,7 @@ static void settle(const cairn_descriptors *model)
         }
         for (uint32_t i = 0; i < model->object_count; i++) {
             if (is_connection(inet_socket(model, i))) {
-                send_delayed_ack(model->objects[i].fd);
+                cairn_socket_send_delayed_ack(model->objects[i].fd);
             }
         }
         cairn_sleep(round < 2 ? 0 : SETTLE_SECONDS);
@@ -81,11 +103,9 @@ static cairn_status check_addresses(const cairn_descriptors *model, const fd_soc
                            (socket->events & POLLRDHUP) != 0) {
         return CAIRN_OK;
     }
-    const cairn_status status = cairn_socket_refuse(socket, error);
-
     return is_connected && !cairn_address_is_local(model, &socket->remote)
-               ? status
-               : cairn_fd_advise(error, status, "if it is used only within the rank, use the address 127.0.0.1");
+               ? cairn_socket_refuse(socket, NULL, error)
+               : cairn_socket_refuse(socket, "if it is used only within the rank, use the address 127.0.0.1", error);
 }
 
 /* getpeername fails once a connection has ended. */
@@ -114,7 +134,6 @@ static void yield_ports(const cairn_descriptors *model, fd_socket *socket)
 
 static cairn_status read_tcp_state(const cairn_descriptors *model, fd_socket *socket, int fd, cairn_error *error)
 {
-    const bool has_sent_all = socket->state == FD_LISTENING || cairn_socket_queued(fd, SIOCOUTQ) == 0;
     const struct tcp_info info = info_of(fd);
     char text[FD_ADDRESS_TEXT_BYTES];
 
@@ -128,11 +147,18 @@ static cairn_status read_tcp_state(const cairn_descriptors *model, fd_socket *so
         socket->flags |= socket->has_ended ? FD_OUTPUT_CLOSED : 0;
         socket->remote = last_peer(model, socket, fd);
     } else if (socket->state != FD_CONNECTED) {
-        return cairn_fd_defer(socket->entry, error, "a TCP socket that is connecting");
-    } else if (!has_sent_all ||
-               (info.tcpi_state != ESTABLISHED && info.tcpi_state != FIN_WAIT2 && info.tcpi_state != CLOSE_WAIT)) {
-        return cairn_fd_defer(socket->entry, error, "a TCP socket that has more data for %s than that end can take",
+        return cairn_fd_defer(socket->entry, error,
+                              "a TCP socket that is connecting; connect only to a server that answers");
+    } else if (info.tcpi_state != ESTABLISHED && info.tcpi_state != FIN_WAIT2 && info.tcpi_state != CLOSE_WAIT) {
+        return cairn_fd_defer(socket->entry, error,
+                              "a TCP socket that is closing, and has more data for %s than that end can take; close it "
+                              "only when the data has been read",
                               cairn_address_text(&socket->remote, text));
+    } else if (info.tcpi_unacked > 0) {
+        return cairn_fd_defer(
+            socket->entry, error,
+            "a TCP socket whose data for %s is not yet acknowledged; give its reader a larger SO_RCVBUF",
+            cairn_address_text(&socket->remote, text));
     } else {
         socket->flags |= info.tcpi_state == FIN_WAIT2 ? FD_OUTPUT_CLOSED : 0;
     }
@@ -192,19 +218,24 @@ static cairn_status place_connected(const cairn_descriptors *model, uint32_t ind
     }
     const struct tcp_info info = info_of(model->objects[index].fd);
     if (is_peer_open(socket, !has_listener && info.tcpi_state != CLOSE_WAIT)) {
-        return cairn_socket_refuse(socket, error);
+        return cairn_socket_refuse(socket, NULL, error);
     }
-    if (cairn_fd_is_udp(socket) || info.tcpi_state == CLOSE_WAIT) {
+    const bool has_sent_all = cairn_socket_queued(model->objects[index].fd, SIOCOUTQ) == 0;
+
+    if (cairn_fd_is_udp(socket) || (has_sent_all && info.tcpi_state == CLOSE_WAIT)) {
         return CAIRN_OK; /* its peer is closed, and all has arrived */
     }
     /* The SYN counts as one byte. */
-    if (has_listener && info.tcpi_state == ESTABLISHED && info.tcpi_bytes_acked == 1 && info.tcpi_bytes_received == 0) {
+    if (has_listener && has_sent_all && info.tcpi_state == ESTABLISHED && info.tcpi_bytes_acked == 1 &&
+        info.tcpi_bytes_received == 0) {
         socket->state = FD_WAITING;
         socket->peer = found;
         return CAIRN_OK;
     }
-    return cairn_fd_defer(socket->entry, error, "a TCP socket whose other end %s is closing or not yet accepted",
-                          cairn_address_text(&socket->remote, text));
+    return cairn_fd_defer(
+        socket->entry, error,
+        "a TCP socket whose other end %s is closing or not yet accepted; accept or close the connection",
+        cairn_address_text(&socket->remote, text));
 }
 
 /* The kernel does not show the order of several waiting connections. */
@@ -221,7 +252,8 @@ static cairn_status check_listener(const cairn_descriptors *model, uint32_t inde
     }
     return clients <= 1 && clients == info_of(model->objects[index].fd).tcpi_unacked
                ? CAIRN_OK
-               : cairn_fd_defer(listener->entry, error, "a TCP socket that listens on %s and has connections to accept",
+               : cairn_fd_defer(listener->entry, error,
+                                "a TCP socket that listens on %s and has connections to accept; accept them",
                                 cairn_address_text(&listener->own, text));
 }
 
@@ -250,11 +282,13 @@ static cairn_status check_udp(fd_socket *saved, int fd, cairn_error *error)
     cairn_close(&fresh);
     saved->flags |= is_output_closed(saved) ? FD_OUTPUT_CLOSED : 0;
     if (is_member) {
-        return cairn_fd_refuse(saved->entry, error, "a UDP socket in a multicast group");
+        return cairn_fd_refuse(saved->entry, error, "a UDP socket in a multicast group; leave the group between uses");
     }
     return cairn_socket_queued(fd, SIOCOUTQ) == 0
                ? CAIRN_OK
-               : cairn_fd_defer(saved->entry, error, "a UDP socket with a datagram that is not yet sent");
+               : cairn_fd_defer(
+                     saved->entry, error,
+                     "a UDP socket with a datagram that is not yet sent; send it without UDP_CORK or MSG_MORE");
 }
 
 static cairn_status place_all(const cairn_descriptors *model, cairn_error *error)

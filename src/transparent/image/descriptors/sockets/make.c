@@ -8,15 +8,18 @@
 
 #include <errno.h>
 #include <limits.h>
-#include <poll.h>
-
-#define DELIVERY_MS 5000
 
 cairn_status cairn_socket_fail(const fd_socket *socket, cairn_error *error)
 {
     char own[FD_ADDRESS_TEXT_BYTES];
     const int why = errno;
 
+    if (why == ENOBUFS && cairn_fd_is_tcp(socket)) {
+        return cairn_fail(error, CAIRN_E_MISMATCH,
+                          "the data of the program's TCP socket at %s does not fit into this host's buffers; resume on "
+                          "a host with a larger net.ipv4.tcp_rmem",
+                          cairn_address_text(&socket->own, own));
+    }
     return cairn_fail(error, why == EAFNOSUPPORT || why == ENOPROTOOPT ? CAIRN_E_MISMATCH : cairn_errno_status(why),
                       "cannot restore a socket of the program%s%s: %s",
                       cairn_address_is_named(&socket->own) ? " at " : "",
@@ -61,25 +64,6 @@ cairn_status cairn_fd_make_sockets(cairn_descriptors *model, cairn_error *error)
     return status;
 }
 
-static bool send_stream(int from, int to, const fd_message *message)
-{
-    /* This makes TCP enlarge the receive buffer, and unlike SO_RCVBUF leaves its tuning on. */
-    bool ok = cairn_socket_set(to, SO_RCVLOWAT, (int)(message->bytes & INT_MAX));
-
-    for (size_t done = 0; ok && done < message->bytes;) {
-        const ssize_t sent = send(from, message->data + done, message->bytes - done, MSG_DONTWAIT | MSG_NOSIGNAL);
-
-        if (sent < 0 && errno == EAGAIN) {
-            errno = ENOBUFS;
-            ok = TEMP_FAILURE_RETRY(poll(&(struct pollfd){.fd = from, .events = POLLOUT}, 1, DELIVERY_MS)) == 1;
-        } else {
-            ok = sent > 0;
-            done += (size_t)sent;
-        }
-    }
-    return ok && cairn_socket_set(to, SO_RCVLOWAT, 1);
-}
-
 /* `to` has no bytes for a connected sender. */
 static bool send_message(const cairn_descriptors *model, int from, fd_address to, const fd_message *message)
 {
@@ -112,15 +96,19 @@ static fd_address udp_target(const fd_socket *receiver, const fd_socket *sender)
     return cairn_address_convert(host, sender->domain, cairn_address_port(&receiver->own));
 }
 
+static int peer_of(const cairn_descriptors *model, uint32_t index)
+{
+    const fd_socket *socket = cairn_fd_socket(model, index);
+
+    return cairn_fd_is_mutual(model, index) ? model->objects[socket->peer].fd : socket->stand_in;
+}
+
 static bool deliver(const cairn_descriptors *model, uint32_t index, const fd_message *message)
 {
     const fd_object *object = &model->objects[index];
     const fd_socket *receiver = object->socket;
-    const int peer = cairn_fd_is_mutual(model, index) ? model->objects[receiver->peer].fd : receiver->stand_in;
+    const int peer = peer_of(model, index);
 
-    if (cairn_fd_is_tcp(receiver)) {
-        return send_stream(peer, object->fd, message);
-    }
     if (cairn_fd_is_udp(receiver)) {
         const fd_object *sender = &model->objects[message->sender];
 
@@ -146,6 +134,9 @@ static bool fill(const cairn_descriptors *model, uint32_t index)
     cairn_unpack in = {.data = socket->messages.data, .bytes = socket->messages.bytes};
     bool ok = true;
 
+    if (cairn_fd_is_tcp(socket)) {
+        return in.bytes == 0 || cairn_socket_send_stream(peer_of(model, index), model->objects[index].fd, socket);
+    }
     for (fd_message message; ok && cairn_socket_take_message(&in, &message);) {
         ok = deliver(model, index, &message);
     }

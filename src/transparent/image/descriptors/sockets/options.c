@@ -9,8 +9,7 @@
 #define VALUE_BYTES 16
 
 /* Older headers lack these. */
-enum { BUFFER_LOCKS = 72, PASS_PIDFD = 76, PASS_RIGHTS = 83, UDP_SEGMENT_SIZE = 103, UDP_COALESCE = 104 };
-enum { SEND_BUFFER_IS_SET = 1, RECEIVE_BUFFER_IS_SET = 2 };
+enum { PASS_PIDFD = 76, PASS_RIGHTS = 83, UDP_SEGMENT_SIZE = 103, UDP_COALESCE = 104 };
 
 enum { UNIX = 1, TCP = 2, UDP = 4, INET = TCP | UDP, ALL = UNIX | INET, EARLY = 8 };
 
@@ -139,10 +138,11 @@ void cairn_socket_pack_option(fd_socket *socket, int level, int name, const void
  * them for a moment. */
 static bool must_store_buffer(const fd_socket *socket, int fd, int name, bool is_smaller)
 {
-    const int locks = cairn_socket_get(fd, BUFFER_LOCKS);
+    const int locks = cairn_socket_get(fd, FD_BUFFER_LOCKS);
 
     return !cairn_fd_is_tcp(socket) ||
-           (locks < 0 ? is_smaller : (locks & (name == SO_SNDBUF ? SEND_BUFFER_IS_SET : RECEIVE_BUFFER_IS_SET)) != 0);
+           (locks < 0 ? is_smaller
+                      : (locks & (name == SO_SNDBUF ? FD_SEND_BUFFER_IS_SET : FD_RECEIVE_BUFFER_IS_SET)) != 0);
 }
 
 bool cairn_socket_save_options(fd_socket *saved, int fd)

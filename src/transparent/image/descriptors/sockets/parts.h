@@ -6,6 +6,7 @@
  *     queue.c     peeks at queued data       stored.c     the stored form
  *     outside.c   connections out of the job closed.c     watches them once they are closed
  *     hosts.c     the addresses of earlier hosts
+ *     unsent.c    the data that TCP has yet to send
  *     address.c, options.c; diag.c asks the kernel through sock_diag(7) */
 #ifndef CAIRN_IMAGE_DESCRIPTORS_SOCKETS_PARTS_H
 #define CAIRN_IMAGE_DESCRIPTORS_SOCKETS_PARTS_H
@@ -22,6 +23,9 @@
 #define FD_MAX_RIGHTS         253 /* descriptors in one message */
 /* A killed process keeps its addresses until the kernel has freed its memory. */
 #define FD_RELEASE_SECONDS 2.0
+
+/* SO_BUF_LOCK of Linux 5.14 and its bits, which older headers lack. */
+enum { FD_BUFFER_LOCKS = 72, FD_SEND_BUFFER_IS_SET = 1, FD_RECEIVE_BUFFER_IS_SET = 2 };
 
 typedef struct fd_address {
     socklen_t bytes; /* 0: there is none. What follows these bytes is zero. */
@@ -163,7 +167,8 @@ bool cairn_diag_unix(uint64_t inode, fd_unix_facts *facts);
 
 typedef struct fd_inet_facts {
     fd_address own, remote;
-    uint32_t inode; /* 0: no process has it open */
+    uint32_t inode;  /* 0: no process has it open */
+    uint32_t unsent; /* bytes */
     bool is_in_time_wait, is_output_closed;
 } fd_inet_facts;
 /* Lists this host's TCP or UDP sockets that have this port. The list must be freed. */
@@ -177,11 +182,21 @@ int cairn_socket_queued(int fd, unsigned long request);
 uint32_t cairn_socket_memory(int fd, size_t element);
 cairn_status cairn_socket_save_queue(fd_scan *scan, uint32_t index, cairn_error *error);
 
-/* describe.c: names a socket that leads outside the tree. */
-cairn_status cairn_socket_refuse(const fd_socket *socket, cairn_error *error);
+/* unsent.c. The first saves what a TCP socket has received together with what its peer has yet to
+ * send. If it cannot put the data back, it kills the tree. */
+cairn_status cairn_socket_save_stream(const fd_scan *scan, uint32_t index, cairn_error *error);
+/* Tries to get the last `bytes` from a peer that has closed its output. */
+void cairn_socket_receive_rest(int fd, size_t bytes);
+/* Fills a new connection with the receiver's messages. False sets errno. */
+bool cairn_socket_send_stream(int from, int to, const fd_socket *receiver);
+
+/* describe.c: names a socket that leads outside the tree. Without a cure, that is to close it. */
+cairn_status cairn_socket_refuse(const fd_socket *socket, const char *cure, cairn_error *error);
 /* unix.c and inet.c: these find the state and the peer of all their sockets. */
 cairn_status cairn_socket_place_unix(fd_scan *scan, cairn_error *error);
 cairn_status cairn_socket_place_inet(fd_scan *scan, cairn_error *error);
+/* inet.c: this has an effect only if the program has read all data. */
+void cairn_socket_send_delayed_ack(int fd);
 /* The object of the socket with this inode, or FD_NONE. */
 uint32_t cairn_socket_find_inode(const cairn_descriptors *model, uint64_t inode);
 /* outside.c: it precedes those two, which skip the sockets that it has described. */

@@ -126,7 +126,7 @@ static cairn_status walk_stream(walk *w, peeked *message)
             return cairn_fd_fail(w->entry, "read its contents", w->error);
         }
         if (message->bytes <= 0 || (!is_unix && message->bytes != bytes)) {
-            return cairn_fd_defer(w->entry, w->error, "a socket that holds urgent data (MSG_OOB)");
+            return cairn_fd_defer(w->entry, w->error, "a socket that holds urgent data (MSG_OOB); read that data");
         }
         status = w->visit(w, message);
     }
@@ -155,7 +155,8 @@ static cairn_status check_empty_messages(const walk *w, bool has_any, bool has_e
         }
         inodes[at] = w->entry->inode;
     }
-    return at < count ? cairn_fd_defer(w->entry, w->error, "a socket that holds an empty message") : CAIRN_OK;
+    return at < count ? cairn_fd_defer(w->entry, w->error, "a socket that holds an empty message; read that message")
+                      : CAIRN_OK;
 }
 
 static cairn_status walk_messages(walk *w, peeked *message, bool has_end)
@@ -181,6 +182,13 @@ static cairn_status walk_messages(walk *w, peeked *message, bool has_end)
     return status;
 }
 
+static bool has_unsent_data(const walk *w)
+{
+    return w->socket != NULL && cairn_fd_is_tcp(w->socket) && !w->socket->has_ended &&
+           cairn_fd_is_mutual(w->scan->model, w->index) &&
+           cairn_socket_queued(w->scan->model->objects[w->socket->peer].fd, SIOCOUTQ) > 0;
+}
+
 static cairn_status walk_queue(walk *w)
 {
     const int type = cairn_socket_get(w->fd, SO_TYPE);
@@ -191,16 +199,25 @@ static cairn_status walk_queue(walk *w)
 
     /* A peek would consume the error. That of a Unix stream comes after the data, and is saved. */
     if ((events & POLLERR) != 0 && !(is_unix && type == SOCK_STREAM)) {
-        return cairn_fd_defer(w->entry, w->error, "a socket with an error that the program has not yet seen");
+        return cairn_fd_defer(w->entry, w->error,
+                              "a socket with an error that the program has not yet seen; read from it, or close it");
     }
     if ((events & POLLPRI) != 0) {
-        return cairn_fd_defer(w->entry, w->error, "a socket that holds urgent data (MSG_OOB)");
+        return cairn_fd_defer(w->entry, w->error, "a socket that holds urgent data (MSG_OOB); read that data");
+    }
+    if (has_unsent_data(w)) {
+        /* After shutdown(SHUT_RD) a socket does not announce that it has room again. */
+        return (events & POLLRDHUP) == 0
+                   ? cairn_socket_save_stream(w->scan, w->index, w->error)
+                   : cairn_fd_defer(w->entry, w->error,
+                                    "a TCP socket that has shut down its input, and is sent more data; close it");
     }
     if (type != SOCK_STREAM && (events & POLLIN) == 0) {
         return check_empty_messages(w, false, false);
     }
     if (is_unix && cairn_socket_passes_credentials(w->fd) && cairn_socket_queued(w->fd, SIOCINQ) > 0) {
-        return cairn_fd_defer(w->entry, w->error, "a socket that holds messages with credentials (SO_PASSCRED)");
+        return cairn_fd_defer(w->entry, w->error,
+                              "a socket that holds messages with credentials (SO_PASSCRED); read them");
     }
     /* Only its credentials tell an empty packet from the end of the connection. */
     const bool asks_credentials =
@@ -335,7 +352,7 @@ static cairn_status add_message(walk *w, const peeked *found)
     char from[FD_ADDRESS_TEXT_BYTES];
 
     if (w->socket->type == SOCK_DGRAM && !find_sender(w, &found->from, &message.sender)) {
-        return cairn_fd_defer(w->entry, w->error, "a socket that holds a datagram from %s",
+        return cairn_fd_defer(w->entry, w->error, "a socket that holds a datagram from %s; read it",
                               cairn_address_is_named(&found->from) ? cairn_address_text(&found->from, from)
                                                                    : "an earlier peer");
     }
@@ -343,8 +360,9 @@ static cairn_status add_message(walk *w, const peeked *found)
         const uint32_t slot = message.slots[i] = slot_of_transit(w->scan, w->entry->inode, w->rights_seen++);
 
         if (slot == FD_NONE || is_opened_late(cairn_fd_object_of(model, slot))) {
-            return cairn_fd_defer(w->entry, w->error,
-                                  "a socket with a directory, a pidfd or a file of a process in transit");
+            return cairn_fd_defer(
+                w->entry, w->error,
+                "a socket with a directory, a pidfd or a file of a process in transit; receive that descriptor");
         }
     }
     cairn_socket_pack_message(w->socket, &message);

@@ -78,7 +78,8 @@ static cairn_status describe_file(fd_object *object, uint32_t inode, cairn_error
     }
     CAIRN_DIR_EACH(other, cairn_path_parent(directory, name)) {
         if (is_file(other.fd, other.name, inode, socket)) {
-            return cairn_fd_refuse(socket->entry, error, "a Unix socket whose file %s was renamed", name);
+            return cairn_fd_refuse(socket->entry, error,
+                                   "a Unix socket whose file %s was renamed; bind it to its final name", name);
         }
     }
     return CAIRN_OK;
@@ -97,11 +98,15 @@ static cairn_status place_clients(const cairn_descriptors *model, uint32_t index
 
         if (found == FD_NONE && facts->waiting[place] != 0) {
             return cairn_fd_refuse(listener->entry, error,
-                                   "a Unix socket that listens on %s and has a client outside the program", name);
+                                   "a Unix socket that listens on %s and has a client outside the program; start the "
+                                   "client in the same rank",
+                                   name);
         }
         if (found == FD_NONE || cairn_socket_queued(model->objects[found].fd, SIOCOUTQ) != 0) {
-            return cairn_fd_defer(listener->entry, error,
-                                  "a Unix socket that listens on %s and has not yet accepted a client's data", name);
+            return cairn_fd_defer(
+                listener->entry, error,
+                "a Unix socket that listens on %s and has not yet accepted a client's data; accept the connection",
+                name);
         }
         fd_socket *client = cairn_fd_socket(model, found);
 
@@ -172,7 +177,7 @@ static cairn_status check_placed(const cairn_descriptors *model, uint32_t index,
     }
     if (socket->state == FD_CONNECTED && socket->peer != FD_NONE && !cairn_fd_is_mutual(model, index) &&
         (cairn_fd_socket(model, socket->peer)->state == FD_CONNECTED || !cairn_address_is_named(&socket->remote))) {
-        return cairn_fd_refuse(socket->entry, error, "a Unix socket whose peer has left it for another");
+        return cairn_fd_refuse(socket->entry, error, "a Unix socket whose peer has left it for another; close it");
     }
     if (socket->is_placed || (socket->state == FD_UNCONNECTED && !cairn_address_is_named(&socket->own))) {
         return CAIRN_OK;
@@ -187,10 +192,10 @@ static cairn_status check_placed(const cairn_descriptors *model, uint32_t index,
         return CAIRN_OK;
     }
     if (!has_diag && socket->state == FD_CONNECTED && name[0] == '\0') {
-        return cairn_fd_refuse(socket->entry, error, "a Unix socket whose other end was not found");
+        return cairn_fd_refuse(socket->entry, error,
+                               "a Unix socket whose other end was not found; load the kernel module unix_diag");
     }
-    const cairn_status status = cairn_socket_refuse(socket, error);
-    return has_diag ? status : cairn_fd_advise(error, status, "this kernel lacks the module unix_diag");
+    return cairn_socket_refuse(socket, has_diag ? NULL : "this kernel lacks the module unix_diag", error);
 }
 
 cairn_status cairn_socket_place_unix(fd_scan *scan, cairn_error *error)
