@@ -567,7 +567,9 @@ static void what_cannot_be_undone(void)
     }
     if (may_be_called(0x40000000 | SYS_getpid, "x32")) {
         CALL(use_x32);
-        CU_ASSERT_TRUE(refuses_cut("32-bit") && bed_refuses(START, CAIRN_E_MISMATCH, "32-bit"));
+        CU_ASSERT_TRUE(bed_contains(bed.warning, "cannot be rolled back until the next snapshot"));
+        (void)bed_snapshot();
+        CU_ASSERT_TRUE(bed_refuses(START, CAIRN_E_MISMATCH, "32-bit"));
     }
     free(picture);
     bed_end();

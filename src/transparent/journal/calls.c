@@ -1,4 +1,5 @@
 /* Decodes the system calls that the filter stops. */
+#include "foundation/arch/compat.h"
 #include "foundation/base/fail.h"
 #include "foundation/os/host/features.h"
 #include "transparent/journal/hidden.h"
@@ -29,11 +30,11 @@ static bool fetch(jn_request *request, uint64_t address, void *data, size_t byte
     return jn_succeeds(request, jn_peek(&request->journal->channel, request->call->thread, address, data, bytes));
 }
 
-static void lose_sight(const jn_request *request, const char *reason)
+/* The call costs the way back to earlier snapshots, but does not prevent later ones. */
+static void leave_undecoded(jn_request *request, const char *kind)
 {
-    if (request->journal->cannot_record.status == CAIRN_OK) {
-        (void)cairn_fail(&request->journal->cannot_record, CAIRN_E_STATE, "%s", reason);
-    }
+    request->failure = ENOTSUP;
+    request->undecoded = kind;
 }
 
 /* A negative offset stands for the file position. */
@@ -178,7 +179,7 @@ static void open_file_how(jn_request *request, int directory, uint64_t address, 
         jn_read_path(request, directory, address);
         jn_hide_ahead(request, directory, address, how[0]);
     } else if ((how[2] & RESOLVE_IN_ROOT) != 0 && (how[0] & (O_CREAT | O_TRUNC)) != 0) {
-        lose_sight(request, "the program opens files with RESOLVE_IN_ROOT, which the journal does not follow");
+        leave_undecoded(request, "openat2 with RESOLVE_IN_ROOT");
     } else {
         open_file(request, directory, address, how[0]);
     }
@@ -540,9 +541,8 @@ static bool decode_read(jn_request *request, long number, const uint64_t *a)
     return true;
 }
 
-static void decode_file_call(jn_request *request)
+static void decode_file_call(jn_request *request, cairn_arch_call call)
 {
-    const cairn_arch_call call = cairn_arch_common_call(request->call->number, (const long *)request->call->arguments);
     const uint64_t *a = (const uint64_t *)call.arguments;
 
     if (decode_contents(request, call.number, a)) {
@@ -564,19 +564,36 @@ static void decode_file_call(jn_request *request)
     }
 }
 
+/* The filter stops all calls of a 32-bit program. */
+static void decode_compat_call(jn_request *request)
+{
+    const jn_call *given = request->call;
+    const cairn_arch_call call = cairn_arch_compat_call(given->architecture, given->number, given->arguments);
+    const bool is_clone = call.arguments[1] == JN_FICLONE || call.arguments[1] == JN_FICLONERANGE;
+
+    if (call.number == CAIRN_COMPAT_UNKNOWN) {
+        leave_undecoded(request, "a 32-bit system call");
+    } else if (call.number != CAIRN_COMPAT_HARMLESS && (call.number != SYS_ioctl || is_clone)) {
+        decode_file_call(request, call);
+    }
+}
+
 void jn_decode(jn_request *request)
 {
     const jn_call *call = request->call;
 
     if (call->architecture != CAIRN_ARCH_AUDIT || (call->number & CAIRN_ARCH_NO_CALL) != 0) {
-        lose_sight(request, "the program makes 32-bit system calls, which the journal does not decode");
+        decode_compat_call(request);
     } else if (call->number == CAIRN_SYS_IO_URING_ENTER) { /* on a ring that is older than the filter */
-        lose_sight(request, "the program uses io_uring, which changes files without system calls");
+        (void)cairn_fail(
+            &request->journal->cannot_record, CAIRN_E_STATE,
+            "the program uses io_uring, which changes files without system calls; let it use plain reads and "
+            "writes");
     } else if (call->number == SYS_rt_sigaction) {
         install_handler(request, (int)call->arguments[0], call->arguments[1]);
     } else if (jn_brings_descriptor(call->number)) {
         jn_add_arrival(request->journal, call);
     } else {
-        decode_file_call(request);
+        decode_file_call(request, cairn_arch_common_call(call->number, (const long *)call->arguments));
     }
 }

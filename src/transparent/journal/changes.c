@@ -15,6 +15,7 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <limits.h>
+#include <linux/audit.h>
 #include <stdio.h>
 #include <sys/uio.h>
 #include <unistd.h>
@@ -318,6 +319,22 @@ static void note_change(jn_request *request, jn_target *target, jn_entry change,
     }
 }
 
+int jn_peek_vectors(const jn_request *request, uint64_t address, struct iovec *parts, size_t count)
+{
+    jn_channel *channel = &request->journal->channel;
+    uint32_t narrow[IOV_MAX][2];
+
+    if (request->call->architecture == CAIRN_ARCH_AUDIT) {
+        return jn_peek(channel, request->call->thread, address, parts, count * sizeof *parts);
+    }
+    const int failure = jn_peek(channel, request->call->thread, address, narrow, count * sizeof *narrow);
+
+    for (size_t i = 0; failure == 0 && i < count; i++) {
+        parts[i] = (struct iovec){(void *)(uintptr_t)narrow[i][0], narrow[i][1]};
+    }
+    return failure;
+}
+
 /* Sets the length of a write, and the digest of its start if that can be read. */
 static void read_data(jn_request *request, const jn_data *data, jn_entry *change)
 {
@@ -330,8 +347,7 @@ static void read_data(jn_request *request, const jn_data *data, jn_entry *change
 
     parts[0] = (struct iovec){(void *)data->address, data->count};
     change->length = 0;
-    if (data->is_vector &&
-        !jn_succeeds(request, jn_peek(&journal->channel, thread, data->address, parts, count * sizeof *parts))) {
+    if (data->is_vector && !jn_succeeds(request, jn_peek_vectors(request, data->address, parts, count))) {
         return;
     }
     for (size_t i = 0; i < count; i++) {

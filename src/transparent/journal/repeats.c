@@ -75,8 +75,7 @@ static char *fetch_all(jn_request *request, const jn_data *data, size_t length)
     size_t used = 0;
 
     parts[0] = (struct iovec){(void *)data->address, data->count};
-    bool ok =
-        all != NULL && (!data->is_vector || jn_peek(channel, thread, data->address, parts, count * sizeof *parts) == 0);
+    bool ok = all != NULL && (!data->is_vector || jn_peek_vectors(request, data->address, parts, count) == 0);
 
     for (size_t i = 0; ok && i < count; i++) {
         const size_t bytes = jn_min(parts[i].iov_len, length - used);

@@ -64,6 +64,12 @@ static void explain_failure(const jn_request *request, cairn_error *reason)
     const char *const subject = request->subject[0] != '\0' ? request->subject : "an open file";
     char program[CAIRN_PATH_BYTES] = "a program";
 
+    if (request->undecoded != NULL) {
+        (void)cairn_proc_program(request->call->thread, program);
+        (void)cairn_fail(reason, CAIRN_E_IO, "%.40s may change a file by %s, which cannot be recorded",
+                         cairn_path_base(program), request->undecoded);
+        return;
+    }
     if (request->failure != EXDEV) {
         (void)cairn_fail(reason, CAIRN_E_IO, "the change of %s cannot be recorded: %s", subject,
                          request->failure == ENOLINK ? "there is no permission to search a directory above it"

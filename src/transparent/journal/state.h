@@ -203,12 +203,13 @@ typedef struct jn_request {
     cairn_journal *journal;
     const jn_call *call;
     bool is_noted, must_wait;
-    bool has_turn;       /* so it concerns a name that rolls back */
-    bool waits_for_turn; /* that is why it must wait */
-    bool is_unresolved;  /* one of its paths has led to no name */
-    bool is_answered;    /* so the kernel does not make it */
-    int failure;         /* an errno that keeps the call from being recorded */
-    char subject[256];   /* the end of the path that it is about */
+    bool has_turn;         /* so it concerns a name that rolls back */
+    bool waits_for_turn;   /* that is why it must wait */
+    bool is_unresolved;    /* one of its paths has led to no name */
+    bool is_answered;      /* so the kernel does not make it */
+    int failure;           /* an errno that keeps the call from being recorded */
+    const char *undecoded; /* with `failure`: the kind of call, if that is the cause */
+    char subject[256];     /* the end of the path that it is about */
 } jn_request;
 
 bool jn_add_named(jn_named_list *list, const char *path, const jn_state *state, bool may_be_gone);
@@ -316,6 +317,9 @@ typedef struct jn_data {
     uint64_t address, count; /* of bytes, or of iovecs */
     bool is_vector, ignores_append;
 } jn_data;
+
+/* changes.c: reads at most IOV_MAX iovecs of the caller. Returns 0 or an errno. */
+int jn_peek_vectors(const jn_request *request, uint64_t address, struct iovec *parts, size_t count);
 
 /* repeats.c */
 /* Takes this rank's part of what the log of an undo has as ahead. */
