@@ -229,7 +229,9 @@ static void print_outlook(const cairn_run_status *s, bool is_step, cairn_pack *o
         cairn_pack_printf(out, "%s of work%s\n", duration(TEXT, s->account.at_risk),
                           s->script.total > 0 ? " of the script itself" : "");
     }
-    if (s->stop > 0 && !is_step) {
+    if (s->may_stop_unsaved && !is_step) {
+        cairn_pack_printf(out, LABEL "may take its whole grace period, and lose unsaved work\n", "a stop");
+    } else if (s->stop > 0 && !is_step) {
         cairn_pack_printf(out, LABEL "would take about %s\n", "a stop", duration(TEXT, s->stop));
     }
 }

@@ -9,6 +9,7 @@
 #include "foundation/os/file.h"
 #include "foundation/os/long_wait.h"
 #include "foundation/os/time.h"
+#include "foundation/rundir/ending.h"
 #include "foundation/rundir/paths.h"
 #include "foundation/rundir/requests/stop_request.h"
 #include "protocols/heartbeat/file.h"
@@ -296,13 +297,16 @@ static void find_warning(cairn_run_status *s)
     }
 }
 
-/* A snapshot that is under way ends before the last one begins. */
-static void estimate_stop(cairn_run_status *s)
+/* A snapshot that is under way ends before the last one begins. While snapshots fail, a stop may go
+ * on trying until its time is over. */
+static void estimate_stop(cairn_run_status *s, const char *warning)
 {
     const double snapshot = cairn_snapshot_estimate(&s->events, s->next.cost);
     const double rest = s->transfer.left > 0 ? s->transfer.left : snapshot;
 
-    if (s->next.why != NULL) {
+    s->may_stop_unsaved =
+        warning != NULL && strcmp(warning, CAIRN_WARNING_NO_SNAPSHOT) != 0 && cairn_obstacle_prevents_stop(warning);
+    if (s->next.why != NULL && !s->may_stop_unsaved) {
         s->stop = CAIRN_RUN_EXIT_SECONDS + snapshot + (s->transfer.kind == RUN_TRANSFER_SAVING ? rest : 0);
     }
 }
@@ -321,7 +325,7 @@ static void find_outlook(cairn_run_status *s)
         }
         if (s->phase == RUN_PHASE_COMPUTING) {
             s->next = (cairn_run_schedule){last->text, last->next, last->duration, last->cost};
-            estimate_stop(s);
+            estimate_stop(s, last->warning);
         }
     }
 }

@@ -105,7 +105,8 @@ typedef struct cairn_run_status {
     const char *host_names; /* the first few */
     cairn_run_snapshot snapshot, shared_snapshot;
     cairn_run_schedule next;
-    double stop; /* the seconds that a stop would take; run_steps.h adds those of the steps */
+    double stop;           /* the seconds that a stop would take; run_steps.h adds those of the steps */
+    bool may_stop_unsaved; /* snapshots fail, so `stop` is unknown */
     cairn_run_transfer transfer;
     bool is_resumable;
     cairn_run_steps script;

@@ -98,7 +98,10 @@ static void adopt_deadlock(cairn_run_status *script, const cairn_run_step *step)
 /* The parts save at the same time, but to the same disk. */
 static void add_stop(cairn_run_status *script, const cairn_run_step *step)
 {
-    if (script->stop > 0 && step->status.stop > 0 && step->status.state == RUN_RUNNING) {
+    if (step->status.may_stop_unsaved) {
+        script->may_stop_unsaved = true;
+        script->stop = 0;
+    } else if (script->stop > 0 && step->status.stop > 0 && step->status.state == RUN_RUNNING) {
         script->stop += step->status.stop - CAIRN_RUN_EXIT_SECONDS;
     }
 }

@@ -29,6 +29,8 @@ begin_transparent -n 2 --interval 1h -- "$room/watcher"
 await_text "$err" '^cairn: warning: rank 1 cannot be saved: .*netlink.* starts from the beginning$'
 await "the warning" warns 'rank 1 cannot be saved: .*netlink'
 is_protected && fail "the JSON has no warning"
+"$cairn" status "$dir" | grep -Eq '^  a stop +may take its whole grace period' || fail "a quick stop is promised"
+"$cairn" status --json "$dir" | grep -Eq '"seconds_to_stop": ?[0-9]' && fail "the JSON promises a quick stop"
 touch "$work/2"
 await "the end of the warning" is_protected
 take_snapshot
