@@ -37,7 +37,7 @@ cairn_tool(cairn_agent cairn-agent)
 add_executable(cairn_loader transparent/image/loader/main.c transparent/image/descriptors/receive.c ${arch}/loader.c)
 cairn_without_sanitizers(cairn_loader)
 set_target_properties(cairn_loader PROPERTIES POSITION_INDEPENDENT_CODE OFF)
-target_compile_options(cairn_loader PRIVATE -ffreestanding -fno-pie -fno-stack-protector)
+target_compile_options(cairn_loader PRIVATE -ffreestanding -fPIE -fvisibility=hidden -fno-stack-protector)
 include(CheckCCompilerFlag)
 check_c_compiler_flag(-mbranch-protection=none CAIRN_HAVE_BRANCH_PROTECTION)
 if(CAIRN_HAVE_BRANCH_PROTECTION) # its keys change while it runs
@@ -46,7 +46,7 @@ endif()
 include(CheckLinkerFlag)
 check_linker_flag(C "-no-pie;LINKER:-Ttext-segment=0x100000" CAIRN_HAVE_TEXT_SEGMENT)
 target_link_options(cairn_loader PRIVATE -static -nostdlib
-  "LINKER:$<IF:$<BOOL:${CAIRN_HAVE_TEXT_SEGMENT}>,-Ttext-segment,--image-base>=0x100000") # CAIRN_LOADER_START
+  "LINKER:$<IF:$<BOOL:${CAIRN_HAVE_TEXT_SEGMENT}>,-Ttext-segment,--image-base>=0x100000")
 cairn_tool(cairn_loader cairn-loader)
 
 # The two sides of a guest (transparent/guest/guest.h). The host's code also runs with the guest's

@@ -5,7 +5,6 @@
 #include "transparent/image/descriptors/descriptors.h"
 #include "transparent/image/format.h"
 #include "transparent/image/ipc/ipc.h"
-#include "transparent/image/loader/orders.h"
 #include "transparent/image/origin.h"
 #include "transparent/image/restore/parts.h"
 
@@ -41,7 +40,6 @@ static size_t walk(const cairn_image *image)
         }
         for (uint32_t k = 0; k < process->mapping_count; k++, mapping++) {
             require(mapping->start >= low && mapping->end > mapping->start);
-            require(mapping->end <= CAIRN_LOADER_START || mapping->start >= CAIRN_LOADER_END);
             require(mapping->kind != CAIRN_MAPPING_OBJECT || mapping->source < image->object_count);
             low = mapping->end;
             for (uint32_t n = 0; n < mapping->run_count; n++, run++) {

@@ -3,7 +3,6 @@
 #include "foundation/base/array.h"
 #include "foundation/base/format.h"
 #include "foundation/base/invariant.h"
-#include "transparent/image/loader/orders.h"
 #include "transparent/image/reader.h"
 
 #include <stdlib.h>
@@ -60,11 +59,6 @@ uint64_t cairn_image_layout(const cairn_image_header *header, uint64_t offsets[C
 static bool is_range(uint64_t start, uint64_t end, uint64_t low, uint64_t high)
 {
     return (start | end) % CAIRN_PAGE_BYTES == 0 && low <= start && start < end && end <= high;
-}
-
-static bool avoids_loader(uint64_t start, uint64_t end)
-{
-    return end <= CAIRN_LOADER_START || start >= CAIRN_LOADER_END;
 }
 
 static bool has_contents(const cairn_image *image, const cairn_image_mapping *mapping, const cairn_image_run *run)
@@ -144,15 +138,13 @@ static const char *check_mappings(cursor *at, const cairn_image_process *process
     bool has_vdso = process->first_vdso == 0;
     uint64_t low = CAIRN_PAGE_BYTES;
 
-    if (process->first_vdso % CAIRN_PAGE_BYTES != 0 || process->vdso % CAIRN_PAGE_BYTES != 0 ||
-        (process->vdso != process->first_vdso && avoids_loader(process->vdso, process->vdso + 1))) {
+    if (process->first_vdso % CAIRN_PAGE_BYTES != 0 || process->vdso % CAIRN_PAGE_BYTES != 0) {
         return "the address of a vDSO";
     }
     for (uint32_t i = 0; i < process->mapping_count; i++) {
         const cairn_image_mapping *mapping = &at->image->mappings[at->mapping++];
 
-        if (!is_range(mapping->start, mapping->end, low, CAIRN_USER_END) ||
-            !avoids_loader(mapping->start, mapping->end)) {
+        if (!is_range(mapping->start, mapping->end, low, CAIRN_USER_END)) {
             return "the address of a mapping";
         }
         if ((mapping->protection & ~(PROT_READ | PROT_WRITE | PROT_EXEC | CAIRN_ARCH_PROT_LANDING_PADS)) != 0 ||

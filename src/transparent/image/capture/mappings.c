@@ -45,10 +45,10 @@ static const char *obstacle(const cairn_maps_entry *entry)
          !cairn_starts_with(path, "/dev/hugepages/") && !is_anonymous(entry)) ||
         cairn_starts_with(path, "anon_inode:") || cairn_maps_has_flag(entry, "io") ||
         cairn_maps_has_flag(entry, "pf")) {
-        return "the memory of a device";
+        return "the memory of a device (let it unmap that between uses)";
     }
     if (cairn_maps_has_flag(entry, "um") || cairn_maps_has_flag(entry, "uw") || cairn_maps_has_flag(entry, "ui")) {
-        return "memory under userfaultfd";
+        return "memory under userfaultfd (turn off the feature that handles its page faults)";
     }
     if (cairn_maps_has_flag(entry, "ss")) {
         return "a shadow stack (GLIBC_TUNABLES=glibc.cpu.hwcaps=-SHSTK turns it off)";
@@ -57,10 +57,10 @@ static const char *obstacle(const cairn_maps_entry *entry)
         return "memory with tags (MTE; GLIBC_TUNABLES=glibc.mem.tagging=0 turns them off for malloc)";
     }
     if (entry->has_key && entry->protection != PROT_EXEC) {
-        return "memory with a protection key";
+        return "memory with a protection key (let it use mprotect instead of pkey_mprotect)";
     }
-    if (entry->end > CAIRN_USER_END || (entry->start < CAIRN_LOADER_END && entry->end > CAIRN_LOADER_START)) {
-        return "memory at an address that a restore cannot use";
+    if (entry->end > CAIRN_USER_END) {
+        return "memory above the usual address space (let it call mmap without so high an address)";
     }
     return NULL;
 }
@@ -183,7 +183,8 @@ static cairn_status add_shared(const process_capture *from, const cairn_maps_ent
         return add_written(from, entry, path, mapping);
     }
     if (!is_anonymous(entry) && !cairn_link_is_removed(entry->path)) {
-        return refuse(from, entry, "a file for writing that cannot be found by its path");
+        return refuse(from, entry,
+                      "a file for writing that cannot be found by its path (keep the file where the job can open it)");
     }
     if (!is_anonymous(entry) && is_shared_outside(from->capture->tree, entry)) {
         return refuse(from, entry,
@@ -316,11 +317,15 @@ static uint32_t advice_of(const cairn_maps_entry *entry)
 }
 
 /* What the kernel or the loader maps anew. */
-static bool is_left_out(process_capture *from, const cairn_maps_entry *entry)
+static bool is_left_out(process_capture *from, const cairn_image_process *process, const cairn_maps_entry *entry)
 {
-    from->has_loader |= entry->start == CAIRN_LOADER_START && strstr(entry->path, "/" CAIRN_LOADER_NAME) != NULL;
-    return (from->has_loader && entry->end <= CAIRN_LOADER_END) || cairn_starts_with(entry->path, "[vvar") ||
-           strcmp(entry->path, "[vsyscall]") == 0 || strcmp(entry->path, "[uprobes]") == 0;
+    const uint64_t loader = from->capture->tree->loader;
+
+    from->has_loader |= entry->start == loader && strstr(entry->path, "/" CAIRN_LOADER_NAME) != NULL;
+    return (from->has_loader && entry->end <= loader + CAIRN_LOADER_VDSO) ||
+           (strcmp(entry->path, "[vdso]") == 0 && entry->start != process->first_vdso) ||
+           cairn_starts_with(entry->path, "[vvar") || strcmp(entry->path, "[vsyscall]") == 0 ||
+           strcmp(entry->path, "[uprobes]") == 0;
 }
 
 static cairn_status add_all(process_capture *from, char *at, cairn_image_process *process)
@@ -340,7 +345,7 @@ static cairn_status add_all(process_capture *from, char *at, cairn_image_process
                                        .advice = advice_of(&entry)};
 
         process->vdso = strcmp(entry.path, "[vdso]") == 0 ? entry.start : process->vdso;
-        if (!is_left_out(from, &entry) && !cairn_capture_is_of_guest(from->capture, from->index, &entry)) {
+        if (!is_left_out(from, process, &entry) && !cairn_capture_is_of_guest(from->capture, from->index, &entry)) {
             if (!cairn_is_same_inode(entry.inode, last.inode) || strcmp(entry.path, last.path) != 0) {
                 inode = cairn_link_inode_of_mapping(entry.path, entry.inode.number);
                 last = entry;

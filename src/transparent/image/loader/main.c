@@ -1,5 +1,6 @@
 /* cairn-loader: an executable without any library, which the owner turns into a saved process
- * (orders.h). */
+ * (orders.h). It moves by starting a copy of its code, so it must have no absolute address and no
+ * initialised variable. */
 #include "foundation/os/host/passing.h"
 #include "transparent/image/container/holder.h"
 #include "transparent/image/descriptors/receive.h"
@@ -18,11 +19,13 @@
 
 /* The entry calls it on a stack of the loader's own (arch/arch.h). */
 _Noreturn void cairn_loader_main(const uint64_t *initial_stack);
+__attribute__((visibility("hidden"))) void cairn_loader_entry(void) __asm__("_start");
 
 static cairn_order orders[CAIRN_BATCH_ORDERS];
 static int fds[CAIRN_BATCH_FDS];
 static size_t fd_count;
-static int owner = CAIRN_LOADER_SOCKET;
+static int owner;
+static volatile bool is_copy;
 
 static _Noreturn void fail(void)
 {
@@ -99,6 +102,13 @@ static void receive_descriptors(void)
     }
 }
 
+static _Noreturn void start_copy(uint64_t distance)
+{
+    *(volatile bool *)((uintptr_t)&is_copy + distance) = true;
+    ((void (*)(void))((uintptr_t)cairn_loader_entry + distance))();
+    fail();
+}
+
 static long execute(const cairn_order *order)
 {
     const uint64_t *with = order->arguments;
@@ -134,6 +144,8 @@ static long execute(const cairn_order *order)
     case CAIRN_ORDER_FLUSH:
         cairn_arch_flush_code(with[0], with[1]);
         return 0;
+    case CAIRN_ORDER_MOVE:
+        start_copy(with[0]);
     case CAIRN_ORDER_ENTER:
         (void)CAIRN_SYSTEM_CALL(SYS_close, owner);
         ((void (*)(uint64_t, uint64_t))with[0])(with[1], with[2]);
@@ -160,9 +172,14 @@ _Noreturn void cairn_loader_main(const uint64_t *initial_stack)
 {
     const uint64_t all = UINT64_MAX;
 
-    (void)CAIRN_SYSTEM_CALL(SYS_rt_sigprocmask, SIG_SETMASK, &all, NULL, sizeof all);
-    cairn_introduce(true);
-    reply((long)find_vdso(initial_stack), 0);
+    owner = CAIRN_LOADER_SOCKET;
+    if (is_copy) {
+        reply(0, 0);
+    } else {
+        (void)CAIRN_SYSTEM_CALL(SYS_rt_sigprocmask, SIG_SETMASK, &all, NULL, sizeof all);
+        cairn_introduce(true);
+        reply((long)find_vdso(initial_stack), 0);
+    }
     for (;;) {
         const size_t count = receive();
         long result = 0;

@@ -11,12 +11,11 @@
 
 #define CAIRN_LOADER_NAME "cairn-loader"
 
-/* The loader's addresses are below those of any executable. They stay mapped, and are in no
- * image. */
-#define CAIRN_LOADER_START   UINT64_C(0x100000) /* also in Tools.cmake */
-#define CAIRN_LOADER_SCRATCH UINT64_C(0x170000) /* for the arguments of system calls */
-#define CAIRN_LOADER_VDSO    UINT64_C(0x180000) /* for a vDSO that is not the one of the image */
-#define CAIRN_LOADER_END     UINT64_C(0x200000)
+/* The loader first moves to addresses that the image does not use (restore/place.c). It stays there,
+ * and is in no later image. Its code comes first, and these are offsets from there. */
+#define CAIRN_LOADER_SCRATCH UINT64_C(0x70000) /* for the arguments of system calls */
+#define CAIRN_LOADER_VDSO    UINT64_C(0x80000) /* for a vDSO that is not the one of the image */
+#define CAIRN_LOADER_BYTES   UINT64_C(0x100000)
 
 enum { CAIRN_LOADER_SOCKET = 0, CAIRN_LOADER_PIPE = 1 };
 enum { CAIRN_BATCH_ORDERS = 256, CAIRN_BATCH_FDS = 16 };
@@ -34,7 +33,8 @@ typedef enum cairn_order_kind {
     CAIRN_ORDER_DESCRIPTORS, /* descriptors/receive.h; no reply follows */
     CAIRN_ORDER_ENTER,       /* a function and its two arguments; no reply follows */
     CAIRN_ORDER_POINTER,     /* sets the thread pointer */
-    CAIRN_ORDER_FLUSH        /* address, bytes: code that has been filled */
+    CAIRN_ORDER_FLUSH,       /* address, bytes: code that has been filled */
+    CAIRN_ORDER_MOVE         /* starts a copy of the loader, which is so many bytes higher; that replies */
 } cairn_order_kind;
 
 typedef struct cairn_order {

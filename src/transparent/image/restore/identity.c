@@ -11,7 +11,6 @@
 
 #include <fcntl.h>
 #include <stdio.h>
-#include <sys/mman.h>
 #include <sys/prctl.h>
 #include <sys/stat.h>
 #include <unistd.h>
@@ -86,49 +85,24 @@ void cairn_restore_request_namespace(cairn_image_restore *restore)
     memcpy(request->clocks, restore->origin.tree.clocks, sizeof request->clocks);
 }
 
-/* The kernel changes the executable only if the old one is not mapped. It compares the mounts too,
- * so the loader's file counts as another if it is mapped from the owner's mount namespace. */
-static void map_loader_again(cairn_image_restore *restore, pid_t pid, int loader)
-{
-    char *maps = cairn_proc_read(pid, "smaps", NULL);
-    cairn_maps_entry entry;
-
-    for (char *at = maps; at != NULL && cairn_maps_next(&at, &entry) && entry.start < CAIRN_LOADER_SCRATCH;) {
-        if (entry.inode.number != 0 && (entry.protection & PROT_WRITE) == 0) {
-            const uint64_t fd = cairn_batch_descriptor(&restore->batch, loader);
-
-            cairn_batch_add(&restore->batch, "cannot map " CAIRN_LOADER_NAME,
-                            (cairn_order){CAIRN_ORDER_MAP,
-                                          0,
-                                          {entry.start, entry.end - entry.start, entry.protection,
-                                           MAP_FIXED | MAP_PRIVATE, fd, entry.offset}});
-        }
-    }
-    free(maps);
-}
-
 /* If this fails, as for a file that has been removed, the agent answers for the link. */
 void cairn_restore_executable(cairn_image_restore *restore, size_t index)
 {
     const cairn_image_process *process = &restore->image.processes[index];
     cairn_batch *batch = &restore->batch;
     struct prctl_mm_map bounds = {0};
-    char path[CAIRN_PATH_BYTES];
 
     if (!restore->tree->control->namespace.is_active) {
         return;
     }
-    int loader = open(cairn_path_join(path, restore->options->tools, CAIRN_LOADER_NAME), O_RDONLY | O_CLOEXEC);
     int executable = open(restore->origin.processes[index].executable, O_RDONLY | O_CLOEXEC | O_NONBLOCK);
-    if (loader >= 0 && executable >= 0) {
-        map_loader_again(restore, restore->processes[index].pid, loader);
+    if (executable >= 0) {
         memcpy(&bounds, process->bounds, sizeof process->bounds);
-        cairn_batch_fill(batch, CAIRN_LOADER_SCRATCH, &bounds, sizeof bounds);
+        cairn_batch_fill(batch, cairn_restore_scratch(restore), &bounds, sizeof bounds);
         const uint64_t fd = cairn_batch_descriptor(batch, executable);
-        cairn_batch_add(batch, "", (cairn_order){CAIRN_ORDER_EXECUTABLE, 0, {CAIRN_LOADER_SCRATCH, fd}});
+        cairn_batch_add(batch, "", (cairn_order){CAIRN_ORDER_EXECUTABLE, 0, {cairn_restore_scratch(restore), fd}});
         (void)cairn_batch_execute(batch);
     }
-    cairn_close(&loader);
     cairn_close(&executable);
 }
 

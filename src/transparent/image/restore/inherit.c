@@ -49,7 +49,7 @@ static size_t list_heirs(const cairn_image *image, const cairn_image_mapping **l
         for (uint32_t i = 0; i < mapping->run_count; i++) {
             inherits |= cairn_run_is_inherited(run++);
         }
-        if (inherits && mapping->start >= CAIRN_LOADER_END) {
+        if (inherits) {
             list[count++] = mapping;
         }
     }
@@ -210,25 +210,18 @@ static void drop_foreign(cairn_batch *batch, const cairn_held_pages *held, const
     drop(batch, low, mapping->end);
 }
 
-static void unmap(cairn_batch *batch, uint64_t start, uint64_t end)
-{
-    if (start < end) {
-        CAIRN_BATCH_CALL(batch, "cannot unmap memory", SYS_munmap, start, end - start);
-    }
-}
-
 void cairn_restore_trim(cairn_image_restore *restore, size_t index)
 {
     const cairn_image_mapping *mapping = restore->mapping;
     const cairn_image_run *runs = restore->run;
-    uint64_t low = CAIRN_LOADER_END;
+    uint64_t low = 0;
 
     for (uint32_t i = 0; i < restore->image.processes[index].mapping_count; i++, runs += mapping++->run_count) {
         if (cairn_restore_is_inherited(restore, mapping)) {
-            unmap(&restore->batch, low, mapping->start);
+            cairn_restore_unmap(restore, low, mapping->start);
             drop_foreign(&restore->batch, &restore->processes[index].held, mapping, runs);
             low = mapping->end;
         }
     }
-    unmap(&restore->batch, low, restore->user_end);
+    cairn_restore_unmap(restore, low, restore->user_end);
 }

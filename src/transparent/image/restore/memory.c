@@ -35,12 +35,8 @@ static void move_vdso(cairn_image_restore *restore, uint64_t from, uint64_t to)
 
 void cairn_restore_clear(cairn_image_restore *restore, uint64_t vdso)
 {
-    cairn_batch *batch = &restore->batch;
-
-    move_vdso(restore, vdso - restore->vdso.code_offset, CAIRN_LOADER_VDSO);
-    CAIRN_BATCH_CALL(batch, "cannot unmap memory", SYS_munmap, CAIRN_LOADER_END, restore->user_end - CAIRN_LOADER_END);
-    cairn_restore_map(restore, &(cairn_image_mapping){
-                                   .start = CAIRN_LOADER_SCRATCH, .end = CAIRN_LOADER_VDSO, .protection = READ_WRITE});
+    move_vdso(restore, vdso - restore->vdso.code_offset, restore->tree->loader + CAIRN_LOADER_VDSO);
+    cairn_restore_unmap(restore, 0, restore->user_end);
 }
 
 /* glibc has the addresses of the functions of the first vDSO, which under another kernel is plain
@@ -157,21 +153,21 @@ static void fill_missing(cairn_image_restore *restore, size_t index, const cairn
 
 /* The kernel needs these for brk, and shows the command line and the environment by them. It
  * refuses an auxiliary vector that is longer than its own. */
-static void set_bounds(cairn_batch *batch, const cairn_image_process *process)
+static void set_bounds(cairn_batch *batch, uint64_t scratch, const cairn_image_process *process)
 {
     struct prctl_mm_map bounds[2] = {{.exe_fd = UINT32_MAX}};
-    const uint64_t auxv = CAIRN_LOADER_SCRATCH + sizeof bounds;
+    const uint64_t auxv = scratch + sizeof bounds;
 
     _Static_assert(offsetof(struct prctl_mm_map, auxv) == sizeof process->bounds, "the addresses come first");
     memcpy(&bounds[0], process->bounds, sizeof process->bounds);
     bounds[1] = bounds[0];
     bounds[1].auxv = (void *)auxv;
     bounds[1].auxv_size = process->auxv_bytes;
-    cairn_batch_fill(batch, CAIRN_LOADER_SCRATCH, bounds, sizeof bounds);
+    cairn_batch_fill(batch, scratch, bounds, sizeof bounds);
     cairn_batch_fill(batch, auxv, process->auxv, sizeof process->auxv);
-    CAIRN_BATCH_CALL(batch, "cannot set the bounds of its heap", SYS_prctl, PR_SET_MM, PR_SET_MM_MAP,
-                     CAIRN_LOADER_SCRATCH, sizeof *bounds);
-    CAIRN_BATCH_TRY(batch, SYS_prctl, PR_SET_MM, PR_SET_MM_MAP, CAIRN_LOADER_SCRATCH + sizeof *bounds, sizeof *bounds);
+    CAIRN_BATCH_CALL(batch, "cannot set the bounds of its heap", SYS_prctl, PR_SET_MM, PR_SET_MM_MAP, scratch,
+                     sizeof *bounds);
+    CAIRN_BATCH_TRY(batch, SYS_prctl, PR_SET_MM, PR_SET_MM_MAP, scratch + sizeof *bounds, sizeof *bounds);
     (void)cairn_batch_execute(batch);
 }
 
@@ -191,7 +187,8 @@ uint64_t cairn_restore_memory(cairn_image_restore *restore, size_t index)
     const cairn_image_process *process = &restore->image.processes[index];
     const cairn_image_mapping *mappings = restore->mapping;
     const cairn_image_run *runs = restore->run;
-    uint64_t vdso = CAIRN_LOADER_VDSO + restore->vdso.code_offset;
+    const uint64_t parked = restore->tree->loader + CAIRN_LOADER_VDSO;
+    uint64_t vdso = parked + restore->vdso.code_offset;
 
     restore->has_guards = madvise(NULL, 0, CAIRN_MADV_GUARD_INSTALL) == 0;
     cairn_restore_trim(restore, index);
@@ -199,13 +196,13 @@ uint64_t cairn_restore_memory(cairn_image_restore *restore, size_t index)
         restore_mapping(restore, restore->mapping++);
     }
     fill_missing(restore, index, mappings, runs);
-    if (restore->has_same_vdso && process->vdso >= CAIRN_LOADER_END) {
+    if (restore->has_same_vdso && process->vdso != 0) {
         vdso = process->vdso;
-        move_vdso(restore, CAIRN_LOADER_VDSO, vdso - restore->vdso.code_offset);
+        move_vdso(restore, parked, vdso - restore->vdso.code_offset);
     } else if (!restore->has_same_vdso && process->first_vdso != 0) {
         redirect_vdso(restore, process, vdso);
     }
     seal(restore, mappings);
-    set_bounds(&restore->batch, process);
+    set_bounds(&restore->batch, cairn_restore_scratch(restore), process);
     return vdso;
 }

@@ -1,7 +1,8 @@
 /* A restore. restore.c has its steps, shape.c creates the processes, identity.c gives them what
  * /proc has shown of them, attributes.c sets limits and affinities, and batch.c talks to the
  * loaders. memory.c rebuilds the memory of a process: mapping.c maps, fill.c moves pages, and
- * inherit.c shares them again. containers.c starts the containers. */
+ * inherit.c shares them again. place.c moves the loader out of the way, and containers.c starts the
+ * containers. */
 #ifndef CAIRN_IMAGE_RESTORE_PARTS_H
 #define CAIRN_IMAGE_RESTORE_PARTS_H
 
@@ -113,6 +114,12 @@ static inline void cairn_restore_seek(cairn_image_restore *restore, cairn_image_
     cairn_image_reader_seek(&restore->reader, restore->image.offsets[section], restore->image.bytes[section]);
 }
 
+/* The address at which a loader has space for the arguments of system calls. */
+static inline uint64_t cairn_restore_scratch(const cairn_image_restore *restore)
+{
+    return restore->tree->loader + CAIRN_LOADER_SCRATCH;
+}
+
 /* Calls options->warn. */
 void cairn_restore_warn(const cairn_image_restore *restore, const char *format, ...) CAIRN_PRINTF(2, 3);
 
@@ -143,6 +150,10 @@ void cairn_restore_limit(pid_t pid, unsigned resource, const uint64_t wanted[2])
 /* When all threads exist: their limits and affinities. */
 void cairn_restore_attributes(const cairn_image_restore *restore);
 
+/* Moves the first loader, which is selected, to addresses that the image does not use. */
+void cairn_restore_place_loader(cairn_image_restore *restore);
+/* Makes the selected loader unmap all of a range but itself. */
+void cairn_restore_unmap(cairn_image_restore *restore, uint64_t start, uint64_t end);
 /* Leaves the selected loader nothing but itself and its vDSO, which is at this address so far. */
 void cairn_restore_clear(cairn_image_restore *restore, uint64_t vdso);
 /* Gives the selected loader the memory of the next process. Returns the address of its vDSO. */

@@ -239,14 +239,14 @@ static cairn_status prepare(cairn_image_restore *restore, cairn_error *error)
 
 /* Restores the working directory. If that has been removed, the process enters a substitute, which
  * is then removed too. */
-static void enter_directory(cairn_batch *batch, const char *directory)
+static void enter_directory(cairn_batch *batch, uint64_t scratch, const char *directory)
 {
     char substitute[CAIRN_PATH_BYTES];
     const bool is_removed = cairn_sharing_replace_directory(directory, substitute);
     const char *path = is_removed ? substitute : directory;
 
-    cairn_batch_fill(batch, CAIRN_LOADER_SCRATCH, path, strlen(path) + 1);
-    CAIRN_BATCH_CALL(batch, directory, SYS_chdir, CAIRN_LOADER_SCRATCH);
+    cairn_batch_fill(batch, scratch, path, strlen(path) + 1);
+    CAIRN_BATCH_CALL(batch, directory, SYS_chdir, scratch);
     if (is_removed) {
         (void)cairn_batch_execute(batch);
         (void)rmdir(substitute);
@@ -280,7 +280,7 @@ static void load_process(cairn_image_restore *restore, size_t index, size_t runn
     cairn_batch_select(batch, process->socket);
     set_keys(batch, process->pid, saved);
     cairn_restore_join_container(restore, index);
-    enter_directory(batch, saved->directory);
+    enter_directory(batch, cairn_restore_scratch(restore), saved->directory);
     const uint64_t vdso = cairn_restore_memory(restore, index);
     cairn_restore_executable(restore, index);
     cairn_restore_limit(process->pid, RLIMIT_NOFILE, (const uint64_t[]){RLIM_INFINITY, RLIM_INFINITY});

@@ -99,6 +99,7 @@ static void start_first_loader(cairn_image_restore *restore)
     }
     tree->parent = (pid_t)stat.fields[CAIRN_STAT_PARENT];
     cairn_batch_select(batch, first->socket);
+    cairn_restore_place_loader(restore);
     cairn_restore_clear(restore, (uint64_t)greeting.result);
     cairn_restore_map_areas(restore);
 }
@@ -284,8 +285,8 @@ static void create_process(cairn_image_restore *restore, size_t index, cairn_res
         CAIRN_BATCH_CALL(batch, "cannot create a process group", SYS_setpgid, 0);
     }
     if (index == 0 && owners_terminal(restore) >= 0) {
-        cairn_batch_fill(batch, CAIRN_LOADER_SCRATCH, &process->inner_id, sizeof process->inner_id);
-        CAIRN_BATCH_TRY(batch, SYS_ioctl, STDERR_FILENO, TIOCSPGRP, CAIRN_LOADER_SCRATCH);
+        cairn_batch_fill(batch, cairn_restore_scratch(restore), &process->inner_id, sizeof process->inner_id);
+        CAIRN_BATCH_TRY(batch, SYS_ioctl, STDERR_FILENO, TIOCSPGRP, cairn_restore_scratch(restore));
     }
     create_children(restore, index);
     if (leads_session(restore, index)) {
@@ -359,15 +360,16 @@ static void end_zombie(cairn_image_restore *restore, size_t index)
 
     if (WIFSIGNALED(saved->wait_status)) {
         const int signal = WTERMSIG(saved->wait_status);
+        const uint64_t scratch = cairn_restore_scratch(restore);
         /* An action, a limit and a mask. A batch system's signal may be pending, and stays so. */
         const uint64_t arguments[] = {0, 0, 0, 0, 1, 1, CAIRN_SIGNAL_BIT(signal)};
 
         restore->tree->control->sent[process->inner_id] |= cairn_sent_bit(signal);
         cairn_batch_select(batch, process->socket);
-        cairn_batch_fill(batch, CAIRN_LOADER_SCRATCH, arguments, sizeof arguments);
-        CAIRN_BATCH_TRY(batch, SYS_setrlimit, RLIMIT_CORE, CAIRN_LOADER_SCRATCH + sizeof(cairn_kernel_action));
-        CAIRN_BATCH_TRY(batch, SYS_rt_sigaction, (uint64_t)signal, CAIRN_LOADER_SCRATCH, 0, 8);
-        CAIRN_BATCH_TRY(batch, SYS_rt_sigprocmask, SIG_UNBLOCK, CAIRN_LOADER_SCRATCH + (6 * sizeof *arguments), 0, 8);
+        cairn_batch_fill(batch, scratch, arguments, sizeof arguments);
+        CAIRN_BATCH_TRY(batch, SYS_setrlimit, RLIMIT_CORE, scratch + sizeof(cairn_kernel_action));
+        CAIRN_BATCH_TRY(batch, SYS_rt_sigaction, (uint64_t)signal, scratch, 0, 8);
+        CAIRN_BATCH_TRY(batch, SYS_rt_sigprocmask, SIG_UNBLOCK, scratch + (6 * sizeof *arguments), 0, 8);
         (void)cairn_batch_execute(batch);
         (void)kill(process->pid, batch->status == CAIRN_OK ? signal : 0);
     } else {
