@@ -26,7 +26,6 @@ static void refusals(void)
     check_refusal(CAIRN_ARGV("./static_subject"), "is statically linked");
     check_refusal(CAIRN_ARGV("sh", "-c", "./static_subject; exit $?"), "static_subject (process");
     check_refusal(SUBJECT("no_agent"), "without libcairn-agent.so in LD_PRELOAD");
-    check_refusal(SUBJECT("inheritance"), "priority inheritance");
     check_refusal(SUBJECT("thread_timer"), "POSIX timer");
     check_refusal(SUBJECT("undumpable"), "undumpable");
 
@@ -53,6 +52,36 @@ static void check_temporary(const char *name, cairn_status status, const char *t
 static void temporary_obstacles(void)
 {
     check_temporary("deaf", CAIRN_E_AGAIN, "has a thread that does not stop");
+}
+
+static void a_revoked_key(void)
+{
+    tree_bed bed;
+
+    bed_start(&bed, SUBJECT("key"));
+    const bool has_keys = bed_await_gate(&bed);
+    bed_free(&bed);
+    if (has_keys) {
+        check_temporary("key", CAIRN_E_STATE, "has a key in a keyring");
+    } else {
+        (void)printf("\nSKIPPED: image_refusals: this system refuses add_key\n");
+    }
+}
+
+static void an_inheriting_mutex(void)
+{
+    bed_run_case("inheritance");
+}
+
+static void low_memory(void)
+{
+    tree_bed bed;
+
+    bed_start(&bed, SUBJECT("low_memory"));
+    bed_cycle(&bed);
+    bed_open_gate(&bed);
+    bed_cycle(&bed);
+    CU_ASSERT_EQUAL(bed_finish(&bed), 0);
 }
 
 static void removed_directory(void)
@@ -390,6 +419,7 @@ static void signal_filter(void)
 }
 
 UNIT_MAIN("image refusals", {"refusals", refusals}, {"temporary obstacles", temporary_obstacles},
+          {"a revoked key", a_revoked_key}, {"an inheriting mutex", an_inheriting_mutex}, {"low memory", low_memory},
           {"a removed directory", removed_directory}, {"failures", failures}, {"unusable images", unusable_images},
           {"other machines", other_machines}, {"a smaller address space", a_smaller_address_space},
           {"a missing data file", a_missing_data_file}, {"deaths", deaths}, {"own kills", own_kills_are_no_deaths},

@@ -10,6 +10,7 @@
  * and the parent of any other cannot see a death before the owner, which rolls the rank back. */
 #include "foundation/base/array.h"
 #include "foundation/base/parse.h"
+#include "foundation/os/file.h"
 #include "foundation/os/host/descendants.h"
 #include "foundation/os/proc.h"
 #include "foundation/os/time.h"
@@ -101,7 +102,8 @@ static void signal_thread(stop_round *round, const cairn_tree_process *process, 
     }
     round->tree->threads[slot].is_bare = process->agent == CAIRN_AGENT_BARE;
     if (seccomp_state(status) > round->seccomp) { /* it might kill the agent's handler */
-        round->status = cairn_tree_fail(round->error, CAIRN_E_STATE, process->pid, "has installed a seccomp filter");
+        round->status = cairn_tree_fail(round->error, CAIRN_E_STATE, process->pid,
+                                        "has installed a seccomp filter; turn its sandbox off");
     } else if (cairn_tree_has_member(round->tree, cairn_status_tracer(status))) {
         round->status = cairn_tree_fail(round->error, CAIRN_E_STATE, process->pid,
                                         "is traced by another process of the program; run it without strace or gdb");
@@ -157,8 +159,9 @@ static uint32_t find_slot(stop_round *round, pid_t pid, pid_t id)
         }
     }
     if (tree->thread_count + tree->process_count >= CAIRN_CONTROL_THREADS) {
-        round->status = cairn_tree_fail(round->error, CAIRN_E_STATE, pid,
-                                        "has more threads than the %d that can be saved", CAIRN_CONTROL_THREADS);
+        round->status =
+            cairn_tree_fail(round->error, CAIRN_E_STATE, pid,
+                            "has more threads than the %d that can be saved; give it fewer", CAIRN_CONTROL_THREADS);
         return CAIRN_TREE_NONE;
     }
     if (!CAIRN_RESERVE(tree->threads, tree->thread_capacity, tree->thread_count + 1)) {
@@ -398,6 +401,15 @@ static bool is_exiting(pid_t pid)
     return !has_memory;
 }
 
+static bool is_32_bit(pid_t pid)
+{
+    char path[CAIRN_PATH_BYTES];
+    char header[EI_NIDENT] = "";
+
+    (void)cairn_file_read_start(cairn_proc_path(path, pid, "exe"), header, sizeof header);
+    return header[EI_CLASS] == ELFCLASS32;
+}
+
 /* CAIRN_E_TIMEOUT: the agent may still come. */
 static cairn_status explain_no_agent(cairn_tree *tree, pid_t pid, cairn_error *error)
 {
@@ -414,9 +426,11 @@ static cairn_status explain_no_agent(cairn_tree *tree, pid_t pid, cairn_error *e
 
     free(environment);
     if (!is_readable) {
-        reason = "cannot be inspected: it is set-user-ID, or has made itself undumpable";
+        reason = "cannot be inspected: it is set-user-ID, or has made itself undumpable; run a plain, readable copy";
+    } else if (is_32_bit(pid)) {
+        reason = "is a 32-bit program; use a 64-bit build if it runs for long";
     } else if (entry != 0 && !preloads) {
-        reason = "was started without " CAIRN_AGENT_NAME " in LD_PRELOAD";
+        reason = "was started without " CAIRN_AGENT_NAME " in LD_PRELOAD; let its parent pass that variable on";
     }
     if (reason == NULL || cairn_proc_has_mapped(pid, CAIRN_AGENT_NAME) || is_exiting(pid)) {
         return CAIRN_E_TIMEOUT;
@@ -434,7 +448,7 @@ static cairn_status find_obstacle(const stop_round *round)
         return status;
     }
     if (cairn_tree_read_stat(round->late, &stat) && stat.state == 'T') {
-        return cairn_tree_fail(round->error, CAIRN_E_AGAIN, round->late, "is suspended");
+        return cairn_tree_fail(round->error, CAIRN_E_AGAIN, round->late, "is suspended; continue it with kill -CONT");
     }
     return round->without_agent > 0 ? explain_no_agent(round->tree, round->without_agent, round->error)
                                     : CAIRN_E_TIMEOUT;

@@ -1,6 +1,7 @@
 #include "subject.h"
 
 #include <dlfcn.h>
+#include <linux/keyctl.h>
 #include <sys/prctl.h>
 #include <sys/stat.h>
 
@@ -24,13 +25,37 @@ static void case_shared_outside(void)
     gate();
 }
 
+static void *pass_lock(void *lock)
+{
+    CHECK(pthread_mutex_lock(lock) == 0 && pthread_mutex_unlock(lock) == 0);
+    return NULL;
+}
+
+/* Another thread waits for the mutex, which has been held since before the restore. */
 static void case_inheritance(void)
 {
     pthread_mutexattr_t attributes;
+    pthread_mutex_t lock;
+    pthread_t thread;
 
     CHECK(pthread_mutexattr_init(&attributes) == 0 &&
           pthread_mutexattr_setprotocol(&attributes, PTHREAD_PRIO_INHERIT) == 0);
+    CHECK(pthread_mutex_init(&lock, &attributes) == 0 && pthread_mutex_lock(&lock) == 0);
+    CHECK(pthread_create(&thread, NULL, pass_lock, &lock) == 0);
     gate();
+    CHECK(pthread_mutex_unlock(&lock) == 0 && pthread_join(thread, NULL) == 0);
+}
+
+/* Where a container forbids keys, the test is told so by a missing gate. */
+static void case_key(void)
+{
+    const long key = syscall(SYS_add_key, "user", "subject", "x", 1, KEY_SPEC_PROCESS_KEYRING);
+
+    if (key >= 0) {
+        gate();
+        CHECK(syscall(SYS_keyctl, KEYCTL_REVOKE, key) == 0);
+        gate();
+    }
 }
 
 static void case_thread_timer(void)
@@ -85,7 +110,7 @@ int main(int argc, char **argv)
                  CASE(signals),      CASE(timers),       CASE(expired_timer), CASE(signal_filter),  CASE(children),
                  CASE(own_kills),    CASE(shell),        CASE(new_ids),       CASE(shared_outside), CASE(inheritance),
                  CASE(thread_timer), CASE(no_directory), CASE(no_agent),      CASE(undumpable),     CASE(deaf),
-                 {"gate", gate}};
+                 CASE(low_memory),   CASE(key),          {"gate", gate}};
 
     for (size_t i = 0; argc > 1 && i < sizeof cases / sizeof *cases; i++) {
         if (strcmp(argv[1], cases[i].name) == 0) {

@@ -116,6 +116,26 @@ void case_memory(void)
     use_stack();
 }
 
+/* Lisp systems are linked at the lowest addresses. These include those at which the loader starts,
+ * and a restore must leave them free too. */
+void case_low_memory(void)
+{
+    char *const start = (char *)0x20000;
+    const size_t bytes = 2 << 20;
+    char resident = 0;
+
+    gate();
+    for (size_t i = 0; i < bytes; i += PAGE) {
+        CHECK(mincore(start + i, PAGE, (unsigned char *)&resident) != 0 && errno == ENOMEM);
+    }
+    CHECK(mmap(start, bytes, READ_WRITE, MAP_PRIVATE | MAP_ANONYMOUS | MAP_FIXED, -1, 0) == start);
+    memset(start, 'l', bytes);
+    gate();
+    for (size_t i = 0; i < bytes; i++) {
+        CHECK(start[i] == 'l');
+    }
+}
+
 /* The test checks that the image is small. */
 void case_sparse(void)
 {

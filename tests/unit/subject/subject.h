@@ -35,6 +35,7 @@ int reap(pid_t pid);
 
 void case_memory(void);
 void case_sparse(void);
+void case_low_memory(void);
 void case_shared(void);
 void case_name_cache(void);
 void case_attributes(void);

@@ -108,7 +108,7 @@ typedef struct cairn_agent_process {
     cairn_tree_control *control; /* NULL outside a tree */
     pid_t pid;                   /* differs from the kernel's in a child of vfork, which shares this memory */
     _Atomic uint32_t restores;
-    const char *_Atomic refusal; /* what the program has used that cannot be saved */
+    const char *_Atomic refusal; /* what the program has that cannot be saved, and never goes away */
 } cairn_agent_process;
 
 typedef struct cairn_agent_thread {
@@ -116,8 +116,9 @@ typedef struct cairn_agent_thread {
     volatile uint32_t deferred_slot; /* plus 1; 0: no stop is waiting for the thread */
     /* Set by a restore, and 0 in a thread that has not been through one. */
     int32_t real_id, library_id;
-    int32_t *exit_word; /* the kernel clears it when the thread exits; NULL in a child of clone */
-    cairn_rseq rseq;    /* what the program has registered through syscall(2) */
+    int32_t *exit_word;    /* the kernel clears it when the thread exits; NULL in a child of clone */
+    cairn_rseq rseq;       /* what the program has registered through syscall(2) */
+    bool dispatches_calls; /* PR_SET_SYSCALL_USER_DISPATCH is on */
 } cairn_agent_thread;
 
 extern cairn_agent_process cairn_self;

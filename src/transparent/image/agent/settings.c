@@ -6,6 +6,7 @@
 
 #include <fcntl.h>
 #include <linux/capability.h>
+#include <linux/keyctl.h>
 #include <sched.h>
 #include <stdarg.h>
 #include <sys/mman.h>
@@ -311,10 +312,10 @@ static const setting thread_settings[] = {
     {get_option, set_option, "cannot set PR_SET_KEEPCAPS", PR_GET_KEEPCAPS, PR_SET_KEEPCAPS},
     {get_option_by_pointer, set_option, "cannot forbid rdtsc", PR_GET_TSC, PR_SET_TSC},
     CAIRN_ARCH_THREAD_SETTINGS(KEPT, REFUSED)
-    {get_deadline_policy, NULL, "has a thread with the policy SCHED_DEADLINE", 0, 0},
-    {get_credentials, NULL, "has changed its user or its groups", 0, 0},
-    {get_capabilities, NULL, "has given up capabilities", 0, 0},
-    {get_access_to_keeper, NULL, "has restricted itself with Landlock", 0, 0},
+    {get_deadline_policy, NULL, "has a thread with the policy SCHED_DEADLINE; give it another policy", 0, 0},
+    {get_credentials, NULL, "has changed its user or its groups; start Cairn as that user instead", 0, 0},
+    {get_capabilities, NULL, "has given up capabilities; start Cairn without them instead", 0, 0},
+    {get_access_to_keeper, NULL, "has restricted itself with Landlock; turn its sandbox off", 0, 0},
     {0},
 };
 /* clang-format on */
@@ -322,6 +323,9 @@ static const setting thread_settings[] = {
 _Static_assert(sizeof thread_settings / sizeof *thread_settings <= CAIRN_SETTINGS &&
                    CAIRN_SETTINGS <= sizeof cairn_self.control->inherited[0] / sizeof(int64_t),
                "all settings fit");
+
+#define KEYS_MAX 64
+#define HAS_KEY  "has a key in a keyring of the kernel; let it revoke the key after use, or keep it in a file"
 
 enum { OF_PROCESS, OF_THREAD };
 static const setting *const lists[] = {process_settings, thread_settings};
@@ -376,9 +380,39 @@ void cairn_settings_start(void)
     note_inherited(OF_THREAD);
 }
 
+/* The keys that the program has added. A slot is free if its key has been removed or has expired. */
+static _Atomic long added_keys[KEYS_MAX];
+
+static bool key_exists(long key)
+{
+    return key != 0 && CAIRN_SYSTEM_CALL(SYS_keyctl, KEYCTL_DESCRIBE, key) >= 0;
+}
+
+static void note_key(long key)
+{
+    for (size_t i = 0; i < KEYS_MAX; i++) {
+        long old = added_keys[i];
+
+        if (old == key || (!key_exists(old) && atomic_compare_exchange_strong(&added_keys[i], &old, key))) {
+            return;
+        }
+    }
+    cairn_self.refusal = HAS_KEY;
+}
+
 const char *cairn_settings_save(cairn_settings *of_thread)
 {
-    return of_thread != NULL ? save(OF_THREAD, of_thread) : save(OF_PROCESS, &of_process);
+    if (of_thread != NULL) {
+        return cairn_this_thread.dispatches_calls ? "uses syscall user dispatch; let it turn that off while it computes"
+                                                  : save(OF_THREAD, of_thread);
+    }
+    for (size_t i = 0; i < KEYS_MAX; i++) {
+        if (key_exists(added_keys[i])) {
+            return HAS_KEY;
+        }
+        added_keys[i] = 0; /* on another host the number may be another key's */
+    }
+    return save(OF_PROCESS, &of_process);
 }
 
 void cairn_settings_restore(const cairn_settings *of_thread)
@@ -393,11 +427,11 @@ static void note_option(long option, long value)
     if (option == PR_SET_PDEATHSIG) {
         cairn_ids_note_own_signal((int)value);
     } else if (option == PR_SET_SECCOMP) {
-        cairn_self.refusal = "has installed a seccomp filter";
+        cairn_self.refusal = "has installed a seccomp filter; turn its sandbox off";
     }
 }
 
-static void note_call(long number, const long arguments[6])
+static void note_call(long number, const long arguments[6], long result)
 {
     switch (number) {
     case SYS_prctl:
@@ -416,7 +450,7 @@ static void note_call(long number, const long arguments[6])
         }
         break;
     default:
-        cairn_self.refusal = "has put a key into a keyring of the kernel";
+        note_key(result);
     }
 }
 
@@ -432,9 +466,10 @@ static long dispatch_calls(const long arguments[6])
     }
     const long result =
         CAIRN_SYSTEM_CALL(SYS_prctl, arguments[0], arguments[1], arguments[2], arguments[3], arguments[4]);
-    if (enables && result == 0) {
-        cairn_self.refusal = "uses syscall user dispatch";
-    } else {
+    if (result == 0) {
+        cairn_this_thread.dispatches_calls = enables;
+    }
+    if (!cairn_this_thread.dispatches_calls) {
         (void)CAIRN_SYSTEM_CALL(SYS_rt_sigprocmask, SIG_UNBLOCK, &signal, NULL, 8);
     }
     return result;
@@ -461,7 +496,7 @@ bool cairn_settings_call(long number, const long arguments[6], long *result)
     const long outcome =
         cairn_system_call(number, arguments[0], second, arguments[2], arguments[3], arguments[4], arguments[5]);
     if (outcome >= 0) {
-        note_call(number, arguments);
+        note_call(number, arguments, outcome);
     }
     cairn_agent_allow();
     *result = cairn_agent_result(outcome);

@@ -73,7 +73,7 @@ static bool has_capacity(void)
 {
     const bool has = cairn_agent_reserve(&pending, (pending_count + 1) * sizeof(pending_signal));
 
-    refuse(has ? NULL : "has no memory left for its pending signals");
+    refuse(has ? NULL : "has no memory left for its pending signals; raise ulimit -v");
     return has;
 }
 
@@ -87,7 +87,7 @@ static void save_pending(int signal, int32_t thread, bool with_process)
 
     marker.si_value.sival_ptr = &pending;
     if (!has_capacity() || queue(&marker, true) != 0) {
-        refuse("has too many pending signals");
+        refuse("has too many pending signals; raise ulimit -i");
         return;
     }
     for (const siginfo_t *info; has_capacity() && (info = dequeue(signal, thread)) != NULL;) {
@@ -208,7 +208,8 @@ static void save_rseq(cairn_thread_state *thread)
         thread->rseq = cairn_library_rseq();
     }
     if (thread->rseq.area == 0 && CAIRN_SYSTEM_CALL(CAIRN_SYS_RSEQ, UINT64_MAX << 55, RSEQ_BYTES) == -EINVAL) {
-        refuse("has registered restartable sequences (rseq) without the C library");
+        refuse("has registered restartable sequences (rseq) without the C library; use another allocator than "
+               "tcmalloc, which does that");
     }
 }
 
@@ -228,7 +229,9 @@ static int32_t find_library_id(const cairn_thread_state *thread)
 {
     const int32_t id = thread->exit_word != NULL ? cairn_library_thread_id(pthread_self()) : 0;
 
-    refuse(thread->exit_word == NULL && !thread->is_main ? "has a thread that the C library has not created" : NULL);
+    refuse(thread->exit_word == NULL && !thread->is_main
+               ? "has a thread that the C library has not created; let it use pthread_create instead of clone"
+               : NULL);
     return id > 0 ? id : thread->shown.id;
 }
 

@@ -68,22 +68,24 @@ const char *cairn_timers_save(void)
 {
     timer_count = 0;
     if (!read_list()) {
-        return "cannot read the list of its timers";
+        return "cannot read the list of its timers; mount /proc for it";
     }
     for (const char *at = text.data; (at = strstr(at, "ID: ")) != NULL; timer_count++) {
         if (!cairn_agent_reserve(&timers, (timer_count + 1) * sizeof(saved_timer))) {
-            return "has no memory left for its timers";
+            return "has no memory left for its timers; raise ulimit -v";
         }
         saved_timer *timer = (saved_timer *)timers.data + timer_count;
         at = parse_timer(at, timer);
         if (timer->clock < 0 && timer->clock != OWN_PROCESS_CLOCK) {
-            return "has a POSIX timer on the processor time of a thread or of another process";
+            return "has a POSIX timer on the processor time of a thread or of another process; run it without its "
+                   "profiler";
         }
         if (CAIRN_SYSTEM_CALL(SYS_timer_gettime, timer->id, &timer->setting) != 0) {
             return "cannot read one of its POSIX timers";
         }
         if (reads_overruns && CAIRN_SYSTEM_CALL(SYS_timer_getoverrun, timer->id) > 0) {
-            return "has a POSIX timer whose last signal was late, and the result of timer_getoverrun cannot be saved";
+            return "has a POSIX timer whose last signal was late, and timer_getoverrun cannot be saved; give it a "
+                   "longer period";
         }
         if (timer->event.sigev_notify == SIGEV_THREAD_ID &&
             CAIRN_SYSTEM_CALL(SYS_tgkill, cairn_self.pid, timer->event._sigev_un._tid, 0) != 0) {

@@ -60,7 +60,8 @@ static cairn_status check_thread(const cairn_image_capture *capture, const cairn
     if (id != member->live) {
         return compare(id, member->live, KCMP_FILES) == 1 || compare(id, member->live, KCMP_FS) == 1
                    ? cairn_tree_fail(capture->error, CAIRN_E_STATE, member->pid,
-                                     "has a thread with descriptors or a working directory of its own (unshare)")
+                                     "has a thread with descriptors or a working directory of its own (unshare); "
+                                     "let it use a process for that")
                    : CAIRN_OK;
     }
     const cairn_status status = cairn_tree_check_namespaces(tree, member->pid, id, capture->error);
@@ -71,7 +72,8 @@ static cairn_status check_thread(const cairn_image_capture *capture, const cairn
     if (compare(id, parent, KCMP_VM) == 0 || compare(id, parent, KCMP_FILES) == 0 ||
         compare(id, parent, KCMP_FS) == 0) {
         return cairn_tree_fail(capture->error, CAIRN_E_STATE, member->pid,
-                               "shares its memory, its descriptors or its working directory with its parent (clone)");
+                               "shares its memory, its descriptors or its working directory with its parent (clone); "
+                               "let it use fork or pthread_create");
     }
     return CAIRN_OK;
 }
@@ -163,8 +165,10 @@ static cairn_status read_directory(const cairn_image_capture *capture, size_t in
                                                  : process->directory;
 
     if (stat(link, &open_one) != 0 || stat(name, &named) != 0 || named.st_ino != open_one.st_ino) {
-        return cairn_tree_fail(capture->error, CAIRN_E_STATE, member->pid,
-                               "has a working directory that was removed or cannot be reached: %s", process->directory);
+        return cairn_tree_fail(
+            capture->error, CAIRN_E_STATE, member->pid,
+            "has a working directory that was removed or cannot be reached: %s; let it change to another",
+            process->directory);
     }
     return CAIRN_OK;
 }

@@ -225,13 +225,15 @@ static void prepare_cancellation(void)
     }
 }
 
-/* The kernel looks up the owner of such a mutex by the id in it. */
+/* The kernel looks up the owner of a priority-inheriting mutex by the id in it, which is wrong after
+ * a restore. Inheritance only concerns real-time threads, so the program gets an ordinary mutex. */
 CAIRN_WRAPPER int pthread_mutexattr_setprotocol(pthread_mutexattr_t *attributes, int protocol)
 {
-    if (protocol != PTHREAD_PRIO_NONE) {
-        cairn_self.refusal = "uses mutexes with priority inheritance or a priority ceiling";
+    if (protocol == PTHREAD_PRIO_PROTECT) { /* glibc gives the thread's old id to the kernel to lock it */
+        cairn_self.refusal = "uses mutexes with a priority ceiling; let it do without PTHREAD_PRIO_PROTECT";
     }
-    return CAIRN_NEXT(pthread_mutexattr_setprotocol)(attributes, protocol);
+    return CAIRN_NEXT(pthread_mutexattr_setprotocol)(attributes,
+                                                     protocol == PTHREAD_PRIO_INHERIT ? PTHREAD_PRIO_NONE : protocol);
 }
 
 /* ---------------------------------------------------------------- restored threads */
