@@ -15,7 +15,6 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <limits.h>
-#include <linux/audit.h>
 #include <stdio.h>
 #include <sys/uio.h>
 #include <unistd.h>
@@ -317,22 +316,6 @@ static void note_change(jn_request *request, jn_target *target, jn_entry change,
          ((change.flags & JN_MAPPED) != 0 && !jn_table_set(&journal->writable, target->state.inode, 0, 1)))) {
         request->failure = ENOMEM;
     }
-}
-
-int jn_peek_vectors(const jn_request *request, uint64_t address, struct iovec *parts, size_t count)
-{
-    jn_channel *channel = &request->journal->channel;
-    uint32_t narrow[IOV_MAX][2];
-
-    if (request->call->architecture == CAIRN_ARCH_AUDIT) {
-        return jn_peek(channel, request->call->thread, address, parts, count * sizeof *parts);
-    }
-    const int failure = jn_peek(channel, request->call->thread, address, narrow, count * sizeof *narrow);
-
-    for (size_t i = 0; failure == 0 && i < count; i++) {
-        parts[i] = (struct iovec){(void *)(uintptr_t)narrow[i][0], narrow[i][1]};
-    }
-    return failure;
 }
 
 /* Sets the length of a write, and the digest of its start if that can be read. */

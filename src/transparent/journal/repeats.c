@@ -9,6 +9,7 @@
 #include <fcntl.h>
 #include <inttypes.h>
 #include <limits.h>
+#include <linux/audit.h>
 #include <stdio.h>
 #include <sys/mman.h>
 #include <sys/uio.h>
@@ -62,6 +63,22 @@ cairn_status jn_record_ahead(cairn_journal *journal, cairn_error *error)
 static jn_ahead_node *find(const cairn_journal *journal, const char *path)
 {
     return path != NULL ? jn_ahead_find(&journal->ahead, path, JN_ANY_RANK) : NULL;
+}
+
+int jn_peek_vectors(const jn_request *request, uint64_t address, struct iovec *parts, size_t count)
+{
+    jn_channel *channel = &request->journal->channel;
+    uint32_t narrow[IOV_MAX][2];
+
+    if (request->call->architecture == CAIRN_ARCH_AUDIT) {
+        return jn_peek(channel, request->call->thread, address, parts, count * sizeof *parts);
+    }
+    const int failure = jn_peek(channel, request->call->thread, address, narrow, count * sizeof *narrow);
+
+    for (size_t i = 0; failure == 0 && i < count; i++) {
+        parts[i] = (struct iovec){(void *)(uintptr_t)narrow[i][0], narrow[i][1]};
+    }
+    return failure;
 }
 
 /* Returns all the data of a write, to be freed, or NULL. */

@@ -318,10 +318,9 @@ typedef struct jn_data {
     bool is_vector, ignores_append;
 } jn_data;
 
-/* changes.c: reads at most IOV_MAX iovecs of the caller. Returns 0 or an errno. */
-int jn_peek_vectors(const jn_request *request, uint64_t address, struct iovec *parts, size_t count);
-
 /* repeats.c */
+/* Reads at most IOV_MAX iovecs of the caller. Returns 0 or an errno. */
+int jn_peek_vectors(const jn_request *request, uint64_t address, struct iovec *parts, size_t count);
 /* Takes this rank's part of what the log of an undo has as ahead. */
 cairn_status jn_load_ahead(cairn_journal *journal, jn_name log, cairn_error *error);
 /* At a cut: makes what is still ahead durable in the new segment. */
