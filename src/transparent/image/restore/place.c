@@ -116,9 +116,7 @@ void cairn_restore_place_loader(cairn_image_restore *restore)
         batch->status = cairn_fail(batch->error, CAIRN_E_PEER, "a process has ended while it was restored");
     } else {
         batch->status = choose_place(restore, own, count);
-    }
-    if (batch->status == CAIRN_OK) {
-        start_copy(restore, own, count, file);
+        start_copy(restore, own, count, file); /* a batch that has failed sends nothing */
     }
     cairn_close(&file);
     free(maps);
