@@ -58,7 +58,7 @@ static bool accepts_all_images(probe *p)
         char *const other = cairn_json_bytes_of(host, "section", &bytes);
 
         accepts = cairn_image_check_machine(its, &error) == CAIRN_OK &&
-                  cairn_cpu_check(other, bytes, false, &error) == CAIRN_OK;
+                  cairn_cpu_check(other, bytes, CAIRN_CPU_CONVERTS, &error) == CAIRN_OK;
         if (!accepts) {
             const cairn_probe_result result = {"processors", SITE_WEAKER,
                                                "run on hosts of one kind, as with Slurm's --constraint",

@@ -172,6 +172,14 @@ void cairn_arch_fit_frame(ucontext_t *context);
  * `limit`. */
 ucontext_t *cairn_arch_move_frame(ucontext_t *context, uintptr_t top, uintptr_t limit);
 
+/* ---------------------------------------------------------------- agent/binding.c */
+
+/* Gives the dynamic linker room to save the registers of any processor, when a process starts.
+ * Returns false if that is not possible. */
+bool cairn_arch_widen_binding(void);
+/* Whether the linker has registers of this thread on the stack, in this processor's layout. */
+bool cairn_arch_is_binding(const ucontext_t *context, bool (*is_readable)(const void *data, size_t bytes));
+
 /* ---------------------------------------------------------------- agent/keys.c, outside/keys.c */
 
 /* A processor may sign pointers with keys that only the kernel has. An image has
@@ -249,13 +257,17 @@ void cairn_arch_skip_traced(pid_t thread, long result);
     "this host's processor lacks features that the program may use:%s; if it uses none of them, resume with "          \
     "--ignore-cpu-features"
 
+/* The allowances of a check. */
+#define CAIRN_CPU_IGNORES_FEATURES 1U /* only the registers count */
+#define CAIRN_CPU_CONVERTS         2U /* each process fits all its frames, and has widened its binding */
+
 struct cairn_pack;
 
 /* Appends the section for this host. */
 void cairn_cpu_pack(struct cairn_pack *pack);
 /* CAIRN_E_MISMATCH: this host cannot run the image, and the error names what it lacks.
- * CAIRN_E_CORRUPT: the section is damaged. With `ignores_features` only the registers count. */
-cairn_status cairn_cpu_check(const void *section, size_t bytes, bool ignores_features, cairn_error *error);
+ * CAIRN_E_CORRUPT: the section is damaged. */
+cairn_status cairn_cpu_check(const void *section, size_t bytes, unsigned allowances, cairn_error *error);
 /* Whether this host lacks features of the section. Each of their names follows a space. */
 bool cairn_cpu_lacks(const void *section, size_t bytes, char names[static CAIRN_CPU_NAMES_BYTES]);
 

@@ -223,13 +223,21 @@ typedef struct cairn_tree_control {
 /* The part of it that every agent has mapped. */
 #define CAIRN_CONTROL_FIRST_BYTES (offsetof(cairn_tree_control, sent) + (CAIRN_ID_LIMIT * sizeof(uint32_t)))
 
+/* Whether a process can take its signal frames to a processor with another layout of registers. */
+enum {
+    CAIRN_FRAMES_FIXED, /* it never could, as with the bare agent and those up to 0.4.0 */
+    CAIRN_FRAMES_CONVERTED,
+    CAIRN_FRAMES_OF_THIS_HOST /* it could, but now has a handler that the agent does not see return */
+};
+
 /* What the owner reads in the memory of a stopped process. */
 typedef struct cairn_stopped_process {
     uint64_t entry; /* void entry(vdso, vdso_bytes), which the loader calls */
     uint64_t brk;
     uint64_t first_vdso; /* the one that glibc knows */
     uint64_t vdso_functions[CAIRN_VDSO_FUNCTIONS];
-    char refusal[128]; /* what it has that cannot be saved, or "" */
+    char refusal[127]; /* what it has that cannot be saved, or "" */
+    uint8_t frames;    /* CAIRN_FRAMES_... */
 
     /* Agents of image version 1 have nothing from here on. */
     uint32_t restores;

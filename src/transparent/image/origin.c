@@ -11,7 +11,7 @@ static void add_process(const cairn_tree *tree, const cairn_tree_process *member
 {
     const cairn_tree_control *control = tree->control;
     const int64_t shift = control->namespace.clock_shifts[CAIRN_TREE_BOOTTIME] / CAIRN_NS_PER_TICK;
-    cairn_origin_process process = {0};
+    cairn_origin_process process = {.converts = member->is_zombie || member->frames == CAIRN_FRAMES_CONVERTED};
     cairn_tree_stat stat;
 
     if (cairn_tree_read_stat(member->pid, &stat)) {
@@ -31,13 +31,15 @@ static void add_process(const cairn_tree *tree, const cairn_tree_process *member
 }
 
 /* Libraries choose their code when their process starts. So a program needs the processor of an
- * earlier host until it starts another program on this one. */
+ * earlier host until it starts another program on this one, or has frames that only fit here. */
 static void add_cpu(const cairn_tree *tree, cairn_pack *section)
 {
     bool has_started_here = tree->has_old_agents;
 
     for (size_t i = 0; i < tree->process_count; i++) {
-        has_started_here |= !tree->processes[i].is_zombie && !tree->processes[i].is_restored;
+        const cairn_tree_process *member = &tree->processes[i];
+
+        has_started_here |= !member->is_zombie && (!member->is_restored || member->frames == CAIRN_FRAMES_OF_THIS_HOST);
     }
     if (has_started_here) {
         cairn_cpu_pack(section);
@@ -107,4 +109,14 @@ cairn_status cairn_origin_read(cairn_origin *origin, const cairn_image *image, c
         return cairn_fail(error, CAIRN_E_CORRUPT, "the process image is damaged: the identity of a process is wrong");
     }
     return CAIRN_OK;
+}
+
+bool cairn_origin_converts(const cairn_origin *origin, size_t count)
+{
+    bool converts = origin->processes != NULL;
+
+    for (size_t i = 0; converts && i < count; i++) {
+        converts = origin->processes[i].converts != 0;
+    }
+    return converts;
 }

@@ -17,7 +17,8 @@ typedef struct cairn_origin_tree {
 typedef struct cairn_origin_process {
     uint64_t started;       /* as in /proc/PID/stat */
     int32_t group, session; /* their leaders may have ended; 0: it is the one around the tree */
-    char executable[4096];  /* "" for a zombie */
+    char executable[4095];  /* "" for a zombie */
+    uint8_t converts;       /* its agent has shown CAIRN_FRAMES_CONVERTED, or it is a zombie */
 } cairn_origin_process;
 
 typedef struct cairn_origin {
@@ -33,5 +34,7 @@ struct cairn_image_capture;
 void cairn_origin_capture(struct cairn_image_capture *capture, cairn_image_tree *whole);
 /* Trusts nothing. CAIRN_E_CORRUPT. */
 cairn_status cairn_origin_read(cairn_origin *origin, const cairn_image *image, cairn_error *error);
+/* Whether all `count` processes can take their registers to a processor with another layout. */
+bool cairn_origin_converts(const cairn_origin *origin, size_t count);
 
 #endif

@@ -23,6 +23,7 @@ typedef struct cairn_tree_process {
     /* From its agent, at a capture. */
     char *executable;
     bool is_restored; /* or forked from such a process */
+    uint8_t frames;   /* CAIRN_FRAMES_... */
     pid_t holder;     /* of its container (container/holder.h), or 0; from a capture */
 } cairn_tree_process;
 

@@ -115,8 +115,9 @@ static bool stop(uint32_t slot, const ucontext_t *context)
         cairn_this_thread.deferred_slot = slot + 1;
         return false;
     }
-    /* The vDSO's code and data belong to this kernel. */
-    if (CAIRN_ARCH_INSTRUCTION(context) - vdso_start < vdso_bytes) {
+    /* The vDSO's code and data belong to this kernel, and what the linker saves to this processor. */
+    if (CAIRN_ARCH_INSTRUCTION(context) - vdso_start < vdso_bytes ||
+        (!CAIRN_IS_BARE && cairn_arch_is_binding(context, cairn_is_readable))) {
         (void)atomic_compare_exchange_strong(&control->slots[slot], &wanted, wanted | CAIRN_SLOT_DECLINED);
         notify_owner();
         return false;
@@ -329,6 +330,7 @@ __attribute__((constructor)) static void start(void)
 
     if (stack != NULL && pthread_atfork(NULL, NULL, cairn_cut_after_fork) == 0) {
         cairn_library_verify();
+        cairn_shown_process.frames = cairn_arch_widen_binding() ? CAIRN_FRAMES_CONVERTED : CAIRN_FRAMES_FIXED;
         cairn_stack_use(stack);
         cairn_cut_start(getauxval(AT_SYSINFO_EHDR));
         cairn_handlers_start();

@@ -128,6 +128,20 @@ static void restore_pending(int32_t thread)
 
 /* ---------------------------------------------------------------- the process */
 
+/* The agent does not wrap a handler that was set by a raw system call. */
+static bool has_raw_handler(void)
+{
+    for (int signal = 1; signal <= SIGNALS; signal++) {
+        const uint64_t handler = actions[signal].handler;
+
+        if (handler > (uint64_t)SIG_IGN && handler != (uint64_t)cairn_arch_handler_entry &&
+            signal != CAIRN_CUT_SIGNAL && signal != CAIRN_CANCEL_SIGNAL) {
+            return true;
+        }
+    }
+    return false;
+}
+
 /* Returns the signals that were pending when the timers were read. A timer that expires later is
  * saved as running, so its signal must not be saved too. */
 static uint64_t save_process(void)
@@ -145,6 +159,9 @@ static uint64_t save_process(void)
     (void)CAIRN_SYSTEM_CALL(SYS_prctl, PR_GET_CHILD_SUBREAPER, &is_subreaper);
     refuse(cairn_settings_save(NULL));
     cairn_arch_save_frames();
+    if (!CAIRN_IS_BARE && cairn_shown_process.frames != CAIRN_FRAMES_FIXED) {
+        cairn_shown_process.frames = has_raw_handler() ? CAIRN_FRAMES_OF_THIS_HOST : CAIRN_FRAMES_CONVERTED;
+    }
     cairn_shown_process.has_keys = !cairn_arch_keys_are_off();
     cairn_paths_save();
     cairn_clocks_save();

@@ -117,6 +117,7 @@ static cairn_status add_threads(cairn_image_capture *capture, size_t index, cair
     free(member->executable);
     member->executable = strndup(shown->executable, sizeof shown->executable - 1);
     member->is_restored = shown->restores > 0;
+    member->frames = shown->frames;
     if (shown->refusal[0] != '\0') {
         return cairn_tree_fail(capture->error, CAIRN_E_STATE, member->pid, "%.*s", (int)sizeof shown->refusal,
                                shown->refusal);

@@ -124,8 +124,11 @@ static cairn_status check_host(cairn_image_restore *restore, cairn_error *error)
 {
     const cairn_image *image = &restore->image;
     const cairn_tree_options *options = restore->options;
-    cairn_status status = cairn_cpu_check(image->sections[CAIRN_SECTION_CPU], image->bytes[CAIRN_SECTION_CPU],
-                                          options->ignores_cpu_features, error);
+    const unsigned allowances =
+        (options->ignores_cpu_features ? CAIRN_CPU_IGNORES_FEATURES : 0) |
+        (cairn_origin_converts(&restore->origin, image->process_count) ? CAIRN_CPU_CONVERTS : 0);
+    cairn_status status =
+        cairn_cpu_check(image->sections[CAIRN_SECTION_CPU], image->bytes[CAIRN_SECTION_CPU], allowances, error);
 
     if (status != CAIRN_OK) {
         return status;

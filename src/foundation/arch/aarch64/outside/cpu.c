@@ -165,8 +165,9 @@ bool cairn_cpu_lacks(const void *section, size_t bytes, char names[static CAIRN_
 }
 
 /* The registers come first, since no option overrides that refusal. */
-cairn_status cairn_cpu_check(const void *section, size_t bytes, bool ignores_features, cairn_error *error)
+cairn_status cairn_cpu_check(const void *section, size_t bytes, unsigned allowances, cairn_error *error)
 {
+    const bool ignores_features = (allowances & CAIRN_CPU_IGNORES_FEATURES) != 0;
     char lacking[CAIRN_CPU_NAMES_BYTES];
     cpu_description saved;
 

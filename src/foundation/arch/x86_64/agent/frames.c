@@ -2,49 +2,28 @@
  * size that the kernel would give it, and otherwise drops the vector registers without a word. So a
  * frame is rebuilt if a restore has brought it to a processor with other registers, and a thread
  * whose frame has the tiles of AMX is made one for which the kernel keeps them. */
-#include "foundation/arch/arch.h"
+#include "foundation/arch/x86_64/xsave.h"
 
 #include <alloca.h>
-#include <cpuid.h>
 #include <errno.h>
-#include <string.h>
 
-#define XSAVE_LEAF  0xd
-#define OSXSAVE_BIT 27
-#define PKRU        (UINT64_C(1) << 9)
-#define TILE_CONFIG (UINT64_C(1) << 17)
-#define TILE_NUMBER 18
-#define TILE_DATA   (UINT64_C(1) << TILE_NUMBER)
-#define FIRST_MAGIC 0x46505853U
-#define LAST_MAGIC  0x46505845U
+#define MAX_LAYOUTS 12
 
 /* Of arch_prctl; the headers of Linux 4.18 lack them. */
 enum { GET_PERMITTED = 0x1022, REQUEST_PERMISSION };
 
-/* The start of the state. Further components follow at offsets that CPUID tells, then
- * LAST_MAGIC. */
-typedef struct xsave_area {
-    unsigned char registers[464];
-    uint32_t magic, bytes_with_magic;
-    uint64_t components;
-    uint32_t bytes, unused[7];
-    uint64_t in_use, rest_of_header[7];
-} xsave_area;
-
-typedef struct xsave_layout {
-    uint64_t components;
-    uint32_t bytes, bytes_without_tiles;
-} xsave_layout;
-
-static xsave_layout host;
-static bool has_changed;
+/* A handler may outlast many moves, so the layouts of all processors so far are kept. A frame tells
+ * its own by its components and its size. `host` is NULL before the first snapshot. */
+static xsave_layout layouts[MAX_LAYOUTS + 1];
+static size_t layout_count;
+static const xsave_layout *host;
 static uint64_t permitted;
 
 static xsave_area *area_of(const ucontext_t *context)
 {
     xsave_area *area = (xsave_area *)(void *)context->uc_mcontext.fpregs;
 
-    return area->magic == FIRST_MAGIC ? area : NULL;
+    return area->magic == XSAVE_FIRST_MAGIC ? area : NULL;
 }
 
 static size_t state_bytes_of(const ucontext_t *context)
@@ -81,37 +60,47 @@ static bool uses_tiles(const ucontext_t *context)
 {
     const xsave_area *area = area_of(context);
 
-    return area != NULL && (area->in_use & area->components & (TILE_CONFIG | TILE_DATA)) != 0;
+    return area != NULL && (area->in_use & area->components & XSAVE_AMX) != 0;
 }
 
-static xsave_layout read_layout(void)
+static const xsave_layout *layout_of(const xsave_area *area)
 {
-    xsave_layout layout = {.bytes_without_tiles = sizeof(xsave_area)};
-    unsigned a, b, c, d; // NOLINT(readability-isolate-declaration): the registers of CPUID
-
-    __cpuid(1, a, b, c, d);
-    if ((c >> OSXSAVE_BIT & 1) == 0) {
-        return layout;
-    }
-    __asm__("xgetbv" : "=a"(a), "=d"(d) : "c"(0));
-    layout.components = (uint64_t)d << 32 | a;
-    __cpuid_count(XSAVE_LEAF, 0, a, layout.bytes, c, d);
-    if ((layout.components & TILE_DATA) == 0) {
-        layout.bytes_without_tiles = layout.bytes;
-        return layout;
-    }
-    for (unsigned i = 2; i < 64; i++) {
-        if (i != TILE_NUMBER && (layout.components >> i & 1) != 0) {
-            __cpuid_count(XSAVE_LEAF, i, a, b, c, d);
-            layout.bytes_without_tiles = a + b > layout.bytes_without_tiles ? a + b : layout.bytes_without_tiles;
+    for (size_t i = 0; i < layout_count; i++) {
+        if (xsave_has_layout(area, &layouts[i])) {
+            return &layouts[i];
         }
     }
-    return layout;
+    return NULL;
 }
 
+/* Returns false if the table is full, or if the frames of this processor could be taken for those
+ * of one that has other offsets. */
+static bool learn_host(void)
+{
+    xsave_layout *own = memset(&layouts[layout_count], 0, sizeof *own);
+
+    xsave_read_layout(own);
+    for (host = layouts; host < own; host++) {
+        const bool is_alike =
+            xsave_components(host, 0) == xsave_components(own, 0) && xsave_bytes(host, 0) == xsave_bytes(own, 0);
+        bool is_same = host->components == own->components && host->bytes == own->bytes;
+
+        for (unsigned i = 0; i < XSAVE_COMPONENTS; i++) {
+            is_same &= host->offsets[i] == own->offsets[i];
+            if (is_alike && i != XSAVE_TILE_NUMBER && host->offsets[i] != own->offsets[i]) {
+                return false;
+            }
+        }
+        if (is_same) {
+            return true;
+        }
+    }
+    return ++layout_count <= MAX_LAYOUTS;
+}
+
+/* CPUID is slow in a virtual machine, and most processes end before a snapshot. */
 void cairn_arch_start_frames(void)
 {
-    host = read_layout();
 }
 
 /* A permission outlasts a stay on a processor without AMX. */
@@ -119,6 +108,9 @@ void cairn_arch_save_frames(void)
 {
     uint64_t now = 0;
 
+    if (host == NULL) {
+        (void)learn_host();
+    }
     (void)cairn_system_call(SYS_arch_prctl, GET_PERMITTED, (long)&now, 0, 0, 0, 0);
     permitted |= now;
 }
@@ -132,12 +124,10 @@ const char *cairn_arch_check_frame(const ucontext_t *context)
 /* No thread has an alternate stack yet, so none can be too small for the permission. */
 void cairn_arch_restore_frames(cairn_arch_require *require)
 {
-    const xsave_layout before = host;
-
-    host = read_layout();
-    has_changed |= host.components != before.components || host.bytes != before.bytes;
-    if ((permitted & host.components & TILE_DATA) != 0) {
-        require(cairn_system_call(SYS_arch_prctl, REQUEST_PERMISSION, TILE_NUMBER, 0, 0, 0, 0), "cannot enable AMX");
+    require(learn_host() ? 0 : -ENOTSUP, "cannot convert its registers for this processor");
+    if ((permitted & host->components & XSAVE_TILE_DATA) != 0) {
+        require(cairn_system_call(SYS_arch_prctl, REQUEST_PERMISSION, XSAVE_TILE_NUMBER, 0, 0, 0, 0),
+                "cannot enable AMX");
     }
 }
 
@@ -160,39 +150,35 @@ void cairn_arch_restore_frame(const ucontext_t *context, cairn_arch_require *req
 {
     const xsave_area *area = area_of(context);
 
-    if (uses_tiles(context) && (host.components & TILE_DATA) == 0) {
+    if (uses_tiles(context) && (host->components & XSAVE_TILE_DATA) == 0) {
         require(-ENOTSUP, "a thread is using the tiles of AMX");
     }
-    if (area != NULL && (area->components & host.components & TILE_DATA) != 0) {
+    if (area != NULL && layout_count > 1 && layout_of(area) == NULL) {
+        require(-ENOTSUP, "the last host's kernel has saved its registers in an unknown layout");
+    }
+    if (area != NULL && (area->components & host->components & XSAVE_TILE_DATA) != 0) {
         use_a_tile();
     }
 }
 
-/* The owner has checked that all components but PKRU have their old offsets. PKRU keeps its present
- * value, since no memory with a protection key is saved. */
+/* PKRU keeps its present value, since no memory with a protection key is saved. Registers that this
+ * processor lacks are dropped: an instruction that would read them raises SIGILL. */
 void cairn_arch_fit_frame(ucontext_t *context)
 {
-    const xsave_area *old = has_changed ? area_of(context) : NULL;
+    const xsave_area *old = layout_count > 1 ? area_of(context) : NULL;
+    const xsave_layout *from = old != NULL && !xsave_has_layout(old, host) ? layout_of(old) : NULL;
 
-    if (old == NULL) {
+    if (from == NULL) {
         return;
     }
-    const uint64_t components = host.components & (old->components | ~TILE_DATA);
-    const uint32_t bytes = (components & TILE_DATA) != 0 ? host.bytes : host.bytes_without_tiles;
-    if (old->components == components && old->bytes == bytes) {
-        return;
-    }
-    char *space = (char *)(((uintptr_t)alloca(bytes + sizeof(uint32_t) + 63) + 63) & ~(uintptr_t)63);
-    xsave_area *area = memcpy(memset(space, 0, bytes), old, old->bytes < bytes ? old->bytes : bytes);
-    memcpy(space + bytes, &(uint32_t){LAST_MAGIC}, sizeof(uint32_t));
-    area->bytes = bytes;
-    area->bytes_with_magic = bytes + (uint32_t)sizeof(uint32_t);
-    area->components = components;
-    area->in_use &= components & ~PKRU;
+    const size_t bytes = xsave_bytes(host, old->components) + sizeof(uint32_t);
+    xsave_area *area = (xsave_area *)(((uintptr_t)alloca(bytes + 63) + 63) & ~(uintptr_t)63);
+
+    xsave_convert(area, host, old, from);
     context->uc_mcontext.fpregs = (fpregset_t)(void *)area;
     __asm__ volatile("xsave64 (%0); mov %1, %%rsp; jmp cairn_arch_sigreturn"
                      :
-                     : "r"(area), "r"(context), "a"((uint32_t)PKRU), "d"(0)
+                     : "r"(area), "r"(context), "a"((uint32_t)XSAVE_PKRU), "d"(0)
                      : "memory");
     __builtin_unreachable();
 }

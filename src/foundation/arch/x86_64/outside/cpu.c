@@ -1,19 +1,14 @@
 /* The section: a text with the names of the features, each followed by a space; u64 XCR0; u32 the
  * size of the XSAVE area; and a u32 offset for each bit of XCR0. */
-#include "foundation/arch/arch.h"
+#include "foundation/arch/x86_64/xsave.h"
 
 #include "foundation/base/array.h"
 #include "foundation/base/pack.h"
 #include "foundation/base/text.h"
 
-#include <cpuid.h>
 #include <pthread.h>
 
 enum { EAX, EBX, ECX, EDX };
-
-#define OSXSAVE_BIT      27
-#define XSAVE_LEAF       0xd
-#define XSAVE_COMPONENTS 64
 
 /* The features that give a program instructions, by their names in /proc/cpuinfo.
  * Those for the kernel, for mitigations, and mere hints such as erms and hle are left out. */
@@ -137,20 +132,15 @@ static const struct {
 static const char *const COMPONENTS[XSAVE_COMPONENTS] = {
     "x87", "SSE", "AVX", "MPX", "MPX", "AVX-512", "AVX-512", "AVX-512", [9] = "PKRU", [17] = "AMX", "AMX", "APX"};
 
-/* The dynamic linker saves all other registers that the processor has, in an area whose size it has
- * computed at the program's start. So only these may be new: PKRU and AMX. */
-#define MAY_BE_NEW ((UINT64_C(1) << 9) | (UINT64_C(3) << 17))
-
-typedef struct xsave_layout {
-    uint64_t components;
-    uint32_t bytes;
-    uint32_t offsets[XSAVE_COMPONENTS];
-} xsave_layout;
+/* The components in which two processors may differ. An agent that does not convert frames still
+ * rebuilds them for the first. MPX is obsolete: no compiler emits its instructions, and a processor
+ * without it takes them for no-ops. agent/binding.c has room for all of these. */
+#define MAY_BE_NEW           (XSAVE_PKRU | XSAVE_AMX)
+#define MAY_DIFFER_CONVERTED (XSAVE_PKRU | XSAVE_AMX | XSAVE_MPX | XSAVE_AVX512)
 
 /* In a virtual machine each CPUID takes many microseconds, so it is asked once. */
 static pthread_once_t once = PTHREAD_ONCE_INIT;
-static uint32_t host_words[CAIRN_COUNT_OF(FEATURES)];
-static xsave_layout host_layout;
+static cairn_x86_cpu host;
 
 static uint32_t cpuid(unsigned leaf, unsigned subleaf, unsigned reg)
 {
@@ -161,98 +151,94 @@ static uint32_t cpuid(unsigned leaf, unsigned subleaf, unsigned reg)
 
 static void read_host(void)
 {
-    uint32_t low = 0;
-    uint32_t high = 0;
-
     for (size_t i = 0; i < CAIRN_COUNT_OF(FEATURES); i++) {
-        host_words[i] = cpuid(FEATURES[i].leaf, FEATURES[i].subleaf, FEATURES[i].reg);
+        const uint32_t word = cpuid(FEATURES[i].leaf, FEATURES[i].subleaf, FEATURES[i].reg);
+
+        for (unsigned bit = 0; bit < 32; bit++) {
+            if ((word >> bit & 1) != 0 && FEATURES[i].names[bit] != NULL) {
+                (void)cairn_text_append(host.names, sizeof host.names, "%s ", FEATURES[i].names[bit]);
+            }
+        }
     }
-    if ((cpuid(1, 0, ECX) >> OSXSAVE_BIT & 1) == 0) {
-        return;
-    }
-    __asm__("xgetbv" : "=a"(low), "=d"(high) : "c"(0));
-    host_layout.components = (uint64_t)high << 32 | low;
-    host_layout.bytes = cpuid(XSAVE_LEAF, 0, EBX);
-    for (unsigned i = 2; i < XSAVE_COMPONENTS; i++) {
-        host_layout.offsets[i] = (host_layout.components >> i & 1) != 0 ? cpuid(XSAVE_LEAF, i, EBX) : 0;
-    }
+    xsave_read_layout(&host.layout);
 }
 
-/* The name of the feature with this number, or NULL if the host lacks it or it does not matter. */
-static const char *host_feature(size_t number)
+static const cairn_x86_cpu *this_host(void)
 {
-    return (host_words[number / 32] >> (number % 32) & 1) != 0 ? FEATURES[number / 32].names[number % 32] : NULL;
+    (void)pthread_once(&once, read_host);
+    return &host;
+}
+
+void cairn_cpu_pack_of(const cairn_x86_cpu *cpu, cairn_pack *pack)
+{
+    cairn_pack_text(pack, cpu->names, strlen(cpu->names));
+    cairn_pack_u64(pack, cpu->layout.components);
+    cairn_pack_u32(pack, cpu->layout.bytes);
+    for (unsigned i = 0; i < XSAVE_COMPONENTS; i++) {
+        if ((cpu->layout.components >> i & 1) != 0) {
+            cairn_pack_u32(pack, cpu->layout.offsets[i]);
+        }
+    }
 }
 
 void cairn_cpu_pack(cairn_pack *pack)
 {
-    (void)pthread_once(&once, read_host);
-    cairn_pack_u32(pack, 0);
-    const size_t names = pack->bytes;
-    for (size_t i = 0; i < CAIRN_COUNT_OF(FEATURES) * 32; i++) {
-        if (host_feature(i) != NULL) {
-            cairn_pack_printf(pack, "%s ", host_feature(i));
-        }
-    }
-    cairn_pack_close_text(pack, names);
-    cairn_pack_u64(pack, host_layout.components);
-    cairn_pack_u32(pack, host_layout.bytes);
-    for (unsigned i = 0; i < XSAVE_COMPONENTS; i++) {
-        if ((host_layout.components >> i & 1) != 0) {
-            cairn_pack_u32(pack, host_layout.offsets[i]);
-        }
-    }
+    cairn_cpu_pack_of(this_host(), pack);
 }
 
-static bool host_has(const char *name, size_t length)
+static bool has_feature(const cairn_x86_cpu *cpu, const char *name, size_t length)
 {
-    for (size_t i = 0; i < CAIRN_COUNT_OF(FEATURES) * 32; i++) {
-        const char *own = host_feature(i);
-
-        if (own != NULL && strlen(own) == length && memcmp(own, name, length) == 0) {
+    for (const char *own = cpu->names; *own != '\0'; own += strcspn(own, " ") + 1) {
+        if (strcspn(own, " ") == length && memcmp(own, name, length) == 0) {
             return true;
         }
     }
     return false;
 }
 
-static cairn_status check_layout(const xsave_layout *saved, cairn_error *error)
+static cairn_status check_layout(const xsave_layout *saved, const xsave_layout *own, unsigned allowances,
+                                 cairn_error *error)
 {
     static const char other[] = "this host's processor differs from the one on which the program ran";
+    const bool converts = (allowances & CAIRN_CPU_CONVERTS) != 0;
+    const char *cause = converts ? ""
+                                 : "; Cairn converts no registers of a static program, of one that sets signal "
+                                   "handlers by raw system calls, or of a run that began with 0.4.0 or earlier";
+    const uint64_t may_be_new = converts ? MAY_DIFFER_CONVERTED : MAY_BE_NEW;
+    const uint64_t unused = (allowances & CAIRN_CPU_IGNORES_FEATURES) != 0 ? MAY_DIFFER_CONVERTED : XSAVE_MPX;
     /* By masks, because gcc 12.2 inverts a comparison of two extracted bits. */
-    const uint64_t lacking = saved->components & ~host_layout.components;
-    const uint64_t added = host_layout.components & ~saved->components & ~MAY_BE_NEW;
+    const uint64_t lacking = saved->components & ~own->components & ~(converts ? unused : 0);
+    const uint64_t added = own->components & ~saved->components & ~may_be_new;
+    const uint64_t unmoved = saved->components & own->components & ~(converts ? MAY_DIFFER_CONVERTED : 0);
 
     for (unsigned i = 0; i < XSAVE_COMPONENTS; i++) {
-        const bool had = (saved->components >> i & 1) != 0;
         const char *name = COMPONENTS[i] != NULL ? COMPONENTS[i] : "some";
 
         if (((lacking | added) >> i & 1) != 0) {
-            return cairn_fail(error, CAIRN_E_MISMATCH, "%s: it %s %s registers (XSAVE component %u)", other,
-                              had ? "lacks the" : "has, in addition,", name, i);
+            return cairn_fail(error, CAIRN_E_MISMATCH, "%s: it %s %s registers (XSAVE component %u)%s", other,
+                              (lacking >> i & 1) != 0 ? "lacks the" : "has, in addition,", name, i, cause);
         }
-        if (had && saved->offsets[i] != host_layout.offsets[i]) {
-            return cairn_fail(error, CAIRN_E_MISMATCH, "%s: it saves the %s registers in another XSAVE layout", other,
-                              name);
+        if ((unmoved >> i & 1) != 0 && saved->offsets[i] != own->offsets[i]) {
+            return cairn_fail(error, CAIRN_E_MISMATCH, "%s: it saves the %s registers in another XSAVE layout%s", other,
+                              name, cause);
         }
     }
     /* The kernel would drop the vector registers of a signal frame that is larger than its own. */
-    if (saved->bytes > host_layout.bytes) {
-        return cairn_fail(error, CAIRN_E_MISMATCH, "%s: its XSAVE area has %u bytes, not %u", other, host_layout.bytes,
-                          saved->bytes);
+    if (!converts && saved->bytes > own->bytes) {
+        return cairn_fail(error, CAIRN_E_MISMATCH, "%s: its XSAVE area has %u bytes, not %u%s", other, own->bytes,
+                          saved->bytes, cause);
     }
     return CAIRN_OK;
 }
 
 /* Returns false if the section is damaged. */
-static bool read_section(const void *section, size_t bytes, xsave_layout *saved,
+static bool read_section(const cairn_x86_cpu *cpu, const void *section, size_t bytes, xsave_layout *saved,
                          char lacking[static CAIRN_CPU_NAMES_BYTES])
 {
     cairn_unpack in = {.data = section, .bytes = bytes};
     size_t length = 0;
     const char *names = (const char *)cairn_unpack_text(&in, &length);
 
-    (void)pthread_once(&once, read_host);
     lacking[0] = '\0';
     saved->components = cairn_unpack_u64(&in);
     saved->bytes = cairn_unpack_u32(&in);
@@ -264,7 +250,7 @@ static bool read_section(const void *section, size_t bytes, xsave_layout *saved,
             in.bad = end + 1 == length || names[end] < '0' || names[end] > 'z';
             continue;
         }
-        if (!host_has(names + begin, end - begin)) {
+        if (!has_feature(cpu, names + begin, end - begin)) {
             (void)cairn_text_append(lacking, CAIRN_CPU_NAMES_BYTES, " %.*s", (int)(end - begin), names + begin);
         }
         begin = end + 1;
@@ -276,19 +262,25 @@ bool cairn_cpu_lacks(const void *section, size_t bytes, char names[static CAIRN_
 {
     xsave_layout saved;
 
-    return read_section(section, bytes, &saved, names) && names[0] != '\0';
+    return read_section(this_host(), section, bytes, &saved, names) && names[0] != '\0';
 }
 
-cairn_status cairn_cpu_check(const void *section, size_t bytes, bool ignores_features, cairn_error *error)
+cairn_status cairn_cpu_check_on(const cairn_x86_cpu *cpu, const void *section, size_t bytes, unsigned allowances,
+                                cairn_error *error)
 {
     char lacking[CAIRN_CPU_NAMES_BYTES];
     xsave_layout saved;
 
-    if (!read_section(section, bytes, &saved, lacking)) {
+    if (!read_section(cpu, section, bytes, &saved, lacking)) {
         return cairn_fail(error, CAIRN_E_CORRUPT, CAIRN_CPU_DAMAGED);
     }
-    if (lacking[0] != '\0' && !ignores_features) {
+    if (lacking[0] != '\0' && (allowances & CAIRN_CPU_IGNORES_FEATURES) == 0) {
         return cairn_fail(error, CAIRN_E_MISMATCH, CAIRN_CPU_LACKS, lacking);
     }
-    return check_layout(&saved, error);
+    return check_layout(&saved, &cpu->layout, allowances, error);
+}
+
+cairn_status cairn_cpu_check(const void *section, size_t bytes, unsigned allowances, cairn_error *error)
+{
+    return cairn_cpu_check_on(this_host(), section, bytes, allowances, error);
 }
