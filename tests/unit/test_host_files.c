@@ -274,6 +274,29 @@ static void data_files(void)
     CU_ASSERT(fails(CAIRN_E_MISMATCH, "is missing"));
 }
 
+/* Each snapshot maps another shard, so only the directory can know the total. */
+static void data_has_a_limit(void)
+{
+    char text[] = "shard 0";
+
+    begin_anew();
+    install("table", "large");
+    MUST(truncate("table", (16 << 20) + 1) == 0);
+    set_old_time("table");
+    CU_ASSERT(keep(capture("table")) == CAIRN_OK && count_copies() == 0);
+    for (size_t i = 1; i <= 5; i++) {
+        text[strlen("shard ")] = (char)('0' + i);
+        install("table", text);
+        MUST(truncate("table", 16 << 20) == 0);
+        set_old_time("table");
+        CU_ASSERT(keep(capture("table")) == CAIRN_OK && count_copies() == (i < 4 ? i : 4));
+    }
+    CU_ASSERT(restore("shard 5") == inode_of("table"));
+    flip("table", 50);
+    CU_ASSERT(fails(CAIRN_E_MISMATCH, "/table, a data file that the program has mapped, has changed"));
+    CU_ASSERT(keep(capture("library")) == CAIRN_OK && count_copies() == 5);
+}
+
 static void many_ranks(void)
 {
     pid_t ranks[12];
@@ -368,5 +391,5 @@ static void small_noexec_disk(void)
 
 UNIT_MAIN("host files", {"begin", bed_enter}, {"an updated library", updated_library},
           {"changed within a second", changed_within_a_second}, {"replaced early", replaced_early}, {"damage", damage},
-          {"data files", data_files}, {"many ranks", many_ranks}, {"interrupted copies", interrupted_copies},
-          {"a small noexec disk", small_noexec_disk})
+          {"data files", data_files}, {"data has a limit", data_has_a_limit}, {"many ranks", many_ranks},
+          {"interrupted copies", interrupted_copies}, {"a small noexec disk", small_noexec_disk})

@@ -1,12 +1,15 @@
 /* The section: a u32 count, and for each file its path as a text, the six u64 of its identity, and
  * a u8: 1 if the job may be writing it, 2 if it is mapped for writing, and otherwise 0.
  *
- * Programs and libraries are always copied. Other files are not if they are large, or if the job
- * may be writing them, so that the journal rolls them back. A restore needs their originals. */
+ * Programs and libraries are always copied. Data is copied only up to a total, and only if others
+ * are likely to replace it: the files of the system's packages, and small ones such as caches. A
+ * restore needs the originals of the rest, and of what the job may be writing, which the journal
+ * rolls back. */
 #include "transparent/image/host/files.h"
 
 #include "foundation/base/array.h"
 #include "foundation/base/fail.h"
+#include "foundation/os/dir.h"
 #include "foundation/os/durable.h"
 #include "foundation/os/file.h"
 #include "foundation/os/host/digests.h"
@@ -32,6 +35,10 @@
 #include <unistd.h>
 
 #define LARGE_BYTES ((uint64_t)256 << 20) /* glibc's archive of all locales is smaller */
+#define SMALL_BYTES ((uint64_t)16 << 20)
+/* The totals are those of one directory of copies. */
+#define SMALL_TOTAL_BYTES ((uint64_t)64 << 20)
+#define DATA_TOTAL_BYTES  ((uint64_t)512 << 20)
 
 enum { STORED_WRITTEN = 2 };
 
@@ -39,6 +46,7 @@ typedef struct mapped_file {
     char *path;
     cairn_file_identity identity;
     bool recent, is_written, is_settled;
+    bool is_chosen;       /* to be copied, even if it is no code */
     cairn_digest lacking; /* of its copy, if the directory lacked it, until all copies are made */
     int fd;               /* keeps the contents reachable if the file is replaced before it is copied, or -1 */
 } mapped_file;
@@ -260,9 +268,53 @@ static cairn_status fail_changed(const mapped_file *file, cairn_error *error)
                       file->path);
 }
 
-static bool needs_copy(const mapped_file *file, bool is_code)
+typedef struct data_totals {
+    bool is_measured;
+    uint64_t all, small;
+} data_totals;
+
+static void count_data(data_totals *totals, uint64_t size)
 {
-    return is_code || (!file->recent && file->identity.size <= LARGE_BYTES);
+    totals->all += size;
+    totals->small += size <= SMALL_BYTES ? size : 0;
+}
+
+/* The copies of earlier snapshots and of other ranks count too. */
+static void measure_data(const char *directory, data_totals *totals)
+{
+    char path[CAIRN_PATH_BYTES];
+
+    CAIRN_DIR_EACH(entry, directory) {
+        cairn_file_identity copy = {0};
+        int fd = cairn_digest_parse(entry.name, &(cairn_digest){0})
+                     ? open_regular(cairn_path_join(path, directory, entry.name), &copy)
+                     : -1;
+
+        if (fd >= 0 && !is_elf(fd)) {
+            count_data(totals, copy.size);
+        }
+        cairn_close(&fd);
+    }
+    totals->is_measured = true;
+}
+
+/* Returns whether a data file is to be copied, and then counts it. */
+static bool choose_data(const char *directory, const mapped_file *file, data_totals *totals)
+{
+    const uint64_t size = file->identity.size;
+    const bool is_packaged = is_of_package(file->path);
+
+    if (file->recent || size > (is_packaged ? LARGE_BYTES : SMALL_BYTES)) {
+        return false;
+    }
+    if (!totals->is_measured) {
+        measure_data(directory, totals);
+    }
+    if (totals->all + size > DATA_TOTAL_BYTES || (!is_packaged && totals->small + size > SMALL_TOTAL_BYTES)) {
+        return false;
+    }
+    count_data(totals, size);
+    return true;
 }
 
 /* Sets the file's digest, or NOT_COPIED. CAIRN_E_BUSY: another process is copying it. */
@@ -271,7 +323,7 @@ static cairn_status keep_open(const char *directory, const mapped_file *file, bo
 {
     const bool is_code = is_elf(file->fd);
 
-    if (!needs_copy(file, is_code)) {
+    if (!is_code && !file->is_chosen) {
         *digest = NOT_COPIED;
         return CAIRN_OK;
     }
@@ -291,6 +343,13 @@ static cairn_status keep_open(const char *directory, const mapped_file *file, bo
                : cairn_wrap(error, status, "cannot copy %s, which the program has mapped", file->path);
 }
 
+/* Whether that is known without reading the file. */
+static bool has_copy(const char *directory, const mapped_file *file, cairn_digest *digest)
+{
+    return !file->recent && cairn_file_identity_recall(&file->identity, digest) &&
+           cairn_copy_exists(directory, *digest, file->identity.size);
+}
+
 static cairn_status keep_one(const char *directory, mapped_file *file, bool wait, cairn_digest *digest,
                              cairn_error *error)
 {
@@ -300,8 +359,7 @@ static cairn_status keep_one(const char *directory, mapped_file *file, bool wait
         *digest = NOT_COPIED;
         return CAIRN_OK;
     }
-    if (cairn_file_identity_recall(&file->identity, digest) && !file->recent &&
-        cairn_copy_exists(directory, *digest, file->identity.size)) {
+    if (has_copy(directory, file, digest)) {
         return CAIRN_OK;
     }
     if (file->fd >= 0) {
@@ -316,18 +374,19 @@ static cairn_status keep_one(const char *directory, mapped_file *file, bool wait
 }
 
 /* Returns NOT_COPIED also if the file cannot be read, which keep_one reports. */
-static cairn_digest digest_to_copy(const mapped_file *file)
+static cairn_digest digest_to_copy(const char *directory, mapped_file *file, data_totals *totals)
 {
     cairn_digest digest = NOT_COPIED;
 
-    if (file->is_written || (!file->recent && cairn_file_identity_recall(&file->identity, &digest))) {
-        return digest;
+    if (file->is_written || has_copy(directory, file, &digest)) {
+        return NOT_COPIED;
     }
     int opened = file->fd < 0 ? open_regular(file->path, &(cairn_file_identity){0}) : -1;
     const int fd = file->fd < 0 ? opened : file->fd;
 
-    if (fd >= 0 && needs_copy(file, is_elf(fd))) {
-        (void)cairn_file_identity_digest(fd, file->path, &digest, NULL);
+    file->is_chosen = fd >= 0 && (is_elf(fd) || choose_data(directory, file, totals));
+    if (!file->is_chosen || cairn_file_identity_digest(fd, file->path, &digest, NULL) != CAIRN_OK) {
+        digest = NOT_COPIED;
     }
     cairn_close(&opened);
     return digest;
@@ -354,8 +413,10 @@ static uint64_t count_lacking(cairn_tree_files *files)
  * may have taken space for the same ones since they were counted. */
 static cairn_status check_space(cairn_tree_files *files, cairn_error *error)
 {
+    data_totals totals = {0};
+
     for (uint32_t i = 0; i < files->count; i++) {
-        files->items[i].lacking = digest_to_copy(&files->items[i]);
+        files->items[i].lacking = digest_to_copy(files->directory, &files->items[i], &totals);
     }
     for (uint64_t bytes = count_lacking(files); cairn_copies_check_space(files->directory, bytes, error) != CAIRN_OK;) {
         const uint64_t before = bytes;
