@@ -36,8 +36,9 @@ static cairn_subcommand commands[COMMANDS_MAX] = {
     {&cairn_snapshot_usage, cairn_cli_snapshot}, {&cairn_list_usage, cairn_cli_list},
     {&cairn_show_usage, cairn_cli_show},         {&cairn_verify_usage, cairn_cli_verify},
     {&cairn_keep_usage, cairn_cli_keep},         {&cairn_prune_usage, cairn_cli_prune},
-    {&cairn_rehearse_usage, cairn_cli_rehearse}, {&cairn_check_usage, cairn_cli_check},
-    {&cairn_report_usage, cairn_cli_report},     {&cairn_run_usage, cairn_cli_run},
+    {&cairn_hold_usage, cairn_cli_hold},         {&cairn_rehearse_usage, cairn_cli_rehearse},
+    {&cairn_check_usage, cairn_cli_check},       {&cairn_report_usage, cairn_cli_report},
+    {&cairn_run_usage, cairn_cli_run},
 };
 static size_t core_count, command_count;
 static const char *names[2 + COMMANDS_MAX + 1] = {"help", "version"};
@@ -109,7 +110,7 @@ static void print_overview(void)
                 "  ls         list your runs\n"
                 "  rm         remove a run's snapshots and logs\n"
                 "\n"
-                "Snapshots:   snapshot, list, show, verify, keep, prune\n"
+                "Snapshots:   snapshot, list, show, verify, keep, prune, hold\n"
                 "Diagnosis:   tail, report, version\n"
                 "Named state: run\n",
                 stdout);
@@ -284,7 +285,10 @@ int main(int argc, char **argv)
     if (strcmp(argv[1], "help") == 0) {
         return help_with(argv[2]);
     }
-    const int code = run_command(argv[1], argc - 1, argv + 1);
+    if (strcmp(argv[1], "--hold") == 0) {
+        return finish("hold", cairn_cli_hold(argc - 1, argv + 1));
+    }
+    const int code = cairn_cli_is_users_program(argv[1]) ? NOT_A_COMMAND : run_command(argv[1], argc - 1, argv + 1);
 
     return code != NOT_A_COMMAND ? code : finish("run", cairn_cli_front(argc, argv, names));
 }

@@ -46,6 +46,7 @@ endif()
 if(NOT CAIRN_MPI)
   return()
 endif()
+install(FILES ${PROJECT_SOURCE_DIR}/packaging/python/under_cairn.py DESTINATION ${share}/python COMPONENT runtime)
 install(DIRECTORY ${PROJECT_SOURCE_DIR}/packaging/recipes DESTINATION ${share} COMPONENT runtime USE_SOURCE_PERMISSIONS)
 if(CAIRN_JOBS) # installed by jobs/CMakeLists.txt
   install(DIRECTORY ${PROJECT_SOURCE_DIR}/slurm ${PROJECT_SOURCE_DIR}/jobs/examples ${PROJECT_SOURCE_DIR}/data

@@ -16,6 +16,8 @@ int cairn_cli_qsub(int argc, char **argv);
 int cairn_cli_slurm_job(int argc, char **argv); /* not in the help */
 int cairn_cli_status(int argc, char **argv);
 int cairn_cli_snapshot(int argc, char **argv);
+/* Within a job: waits for a snapshot of it, or for its failure, and prints nothing. */
+void cairn_cli_snapshot_quietly(void);
 int cairn_cli_rehearse(int argc, char **argv);
 int cairn_cli_check(int argc, char **argv);
 int cairn_cli_report(int argc, char **argv);
@@ -25,6 +27,7 @@ int cairn_cli_verify(int argc, char **argv);
 int cairn_cli_keep(int argc, char **argv);
 int cairn_cli_prune(int argc, char **argv);
 int cairn_cli_stop(int argc, char **argv);
+int cairn_cli_hold(int argc, char **argv);
 int cairn_cli_ls(int argc, char **argv);
 int cairn_cli_rm(int argc, char **argv);
 int cairn_cli_tail(int argc, char **argv);
@@ -33,6 +36,6 @@ int cairn_cli_tail(int argc, char **argv);
 extern const cairn_usage cairn_run_usage, cairn_resume_usage, cairn_status_usage, cairn_snapshot_usage,
     cairn_list_usage, cairn_show_usage, cairn_verify_usage, cairn_keep_usage, cairn_prune_usage, cairn_stop_usage,
     cairn_rehearse_usage, cairn_check_usage, cairn_report_usage, cairn_sbatch_usage, cairn_qsub_usage, cairn_ls_usage,
-    cairn_rm_usage, cairn_tail_usage;
+    cairn_rm_usage, cairn_tail_usage, cairn_hold_usage;
 
 #endif

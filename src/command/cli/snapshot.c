@@ -1,8 +1,10 @@
 /* `cairn snapshot`: asks the run in DIR for a snapshot, and waits for its commit. */
 #include "command/cli/cli.h"
 #include "command/cli/common.h"
+#include "command/cli/inside.h"
 #include "command/cli/options.h"
 #include "command/cli/snapshots/steps.h"
+#include "command/client/run_status.h"
 #include "foundation/base/duration.h"
 #include "foundation/os/time.h"
 #include "foundation/rundir/claim/owner.h"
@@ -55,7 +57,7 @@ const cairn_usage cairn_snapshot_usage = {
     .synopsis = "cairn snapshot [OPTIONS] [DIR]",
     .about = "Ask the run in DIR for a snapshot, wait until one that began after the request is "
              "committed in DIR, and print its number. The job continues. It works from any host that shares DIR, and "
-             "also with --interval off. Of a job script, the steps that run are saved too.",
+             "also with --interval off. Of a job script, the steps that run are saved too. " CLI_INSIDE_HELP,
     .rows = rows,
     .statuses = statuses,
     .operands = USAGE_DIRECTORY,
@@ -65,6 +67,8 @@ const cairn_usage cairn_snapshot_usage = {
 
 static volatile sig_atomic_t caught; /* the reply's file is removed before the signal takes effect */
 
+static bool is_quiet;
+
 static void catch_signal(int number)
 {
     caught = number;
@@ -72,7 +76,9 @@ static void catch_signal(int number)
 
 static int fail(const char *dir, int exit_status, const char *text)
 {
-    (void)fprintf(stderr, "cairn: snapshot: %s: %s\n", dir, text);
+    if (!is_quiet) {
+        (void)fprintf(stderr, "cairn: snapshot: %s: %s\n", dir, text);
+    }
     return exit_status;
 }
 
@@ -97,6 +103,19 @@ static int make_request(const char *dir, char *reply_path)
     return fail(dir, EXIT_NO_RUN, "no job is running");
 }
 
+/* This process was saved after its request, and has been restored. Nobody will reply any more. */
+static cairn_snapshot_reply reply_after_resume(void)
+{
+    cairn_snapshot_reply reply = {.result = CAIRN_REPLY_COMMITTED};
+    cairn_run_status status;
+
+    if (cairn_run_status_read(cairn_inside_dir(), 0, &status, NULL) == CAIRN_OK) {
+        reply.snapshot = status.shared_snapshot.number;
+        cairn_run_status_free(&status);
+    }
+    return reply;
+}
+
 static cairn_snapshot_reply await_reply(const char *dir, const char *path, double timeout)
 {
     const double started = cairn_monotonic();
@@ -104,12 +123,14 @@ static cairn_snapshot_reply await_reply(const char *dir, const char *path, doubl
     char printed[sizeof reply.text] = "";
 
     while (reply.result == CAIRN_REPLY_PENDING && caught == 0 && cairn_monotonic() - started < timeout) {
-        if (cairn_monotonic() - started > QUIET_SECONDS && strcmp(reply.text, printed) != 0) {
+        if (!is_quiet && cairn_monotonic() - started > QUIET_SECONDS && strcmp(reply.text, printed) != 0) {
             (void)fprintf(stderr, "cairn: snapshot: %s: waiting for up to %s: %s\n", dir,
                           cairn_format_duration((char[CAIRN_DURATION_BYTES]){0}, timeout), reply.text);
             memcpy(printed, reply.text, sizeof printed);
         }
-        cairn_sleep(POLL_SECONDS);
+        if (!cairn_inside_sleep(POLL_SECONDS)) {
+            return reply_after_resume();
+        }
         const bool is_running = cairn_rundir_is_held(dir, false, NULL); /* a reply may come just before the end */
         (void)cairn_snapshot_reply_read(path, &reply);
         if (!is_running && reply.result == CAIRN_REPLY_PENDING) {
@@ -127,7 +148,9 @@ static int report(const char *dir, const cairn_snapshot_reply *reply, double tim
     (void)cairn_rundir_path(log, dir, RUNDIR_LAUNCHER_LOG, NULL);
     switch (reply->result) {
     case CAIRN_REPLY_COMMITTED:
-        (void)printf("%" PRIu64 "\n", reply->snapshot);
+        if (!is_quiet) {
+            (void)printf("%" PRIu64 "\n", reply->snapshot);
+        }
         return CAIRN_EXIT_OK;
     case CAIRN_REPLY_REFUSED:
         return fail(dir, CAIRN_EXIT_FAILURE, reply->text);
@@ -181,7 +204,9 @@ static int await_step(const part *step, double deadline, double timeout)
 
     while (reply.result == CAIRN_REPLY_ENDED && caught == 0 && cairn_monotonic() < deadline &&
            cairn_rundir_is_held(step->dir, false, NULL)) {
-        cairn_sleep(POLL_SECONDS);
+        if (!cairn_inside_sleep(POLL_SECONDS)) {
+            return CAIRN_EXIT_OK;
+        }
     }
     return reply.result == CAIRN_REPLY_COMMITTED || caught != 0 ||
                    cairn_step_result_read(step->dir, &(int){0}, NULL) == CAIRN_OK
@@ -233,6 +258,17 @@ static int take_snapshot(const char *dir, double timeout)
     return status;
 }
 
+void cairn_cli_snapshot_quietly(void)
+{
+    const char *const dir = cairn_inside_begin("");
+
+    is_quiet = true;
+    if (dir != NULL) {
+        (void)take_snapshot(dir, TIMEOUT_SECONDS);
+    }
+    cairn_inside_end();
+}
+
 int cairn_cli_snapshot(int argc, char **argv)
 {
     snapshot_settings settings = {.timeout = TIMEOUT_SECONDS};
@@ -245,10 +281,11 @@ int cairn_cli_snapshot(int argc, char **argv)
     if (argc - optind > 1) {
         return cairn_cli_usage_error("snapshot", "give one DIR");
     }
-    if (argc == optind && !cairn_cli_running_dir("snapshot", default_dir)) {
+    const char *const dir = cairn_inside_choose("snapshot", argv[optind], cairn_cli_running_dir, default_dir);
+
+    if (dir == NULL || (settings.timeout > 0 && cairn_inside_refuse_wait("snapshot"))) {
         return CAIRN_EXIT_USAGE;
     }
-    const char *const dir = argc == optind ? default_dir : cairn_cli_job_dir(argv[optind]);
     cairn_error error;
 
     if (cairn_rundir_check_requester(dir, &error) != CAIRN_OK) {

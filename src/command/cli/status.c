@@ -3,6 +3,7 @@
 
 #include "command/cli/cli.h"
 #include "command/cli/common.h"
+#include "command/cli/inside.h"
 #include "command/cli/options.h"
 #include "command/cli/sbatch/chain.h"
 #include "command/client/run_steps.h"
@@ -16,7 +17,7 @@
 #define STACKS_SECONDS 10
 
 typedef struct status_settings {
-    bool json, watch, all, stacks;
+    bool json, watch, all, stacks, resumes;
     double interval, timeout;
 } status_settings;
 
@@ -33,6 +34,8 @@ static const cairn_usage_row rows[] = {
                "ask the ranks of a running job which call each is in, where, and whether they are deadlocked"),
     USAGE_TIME("timeout", 't', status_settings, timeout, 0.1, 86400,
                "how long --stacks waits for a rank's answer (default " USAGE_NUMBER(STACKS_SECONDS) "s)"),
+    USAGE_BOOL("resumes", 0, status_settings, resumes,
+               "within a job: print only how often it has been resumed; elsewhere 0"),
     USAGE_HELP('h'),
     USAGE_HEADING("States"),
     USAGE_TERM("running", "a job is using DIR"),
@@ -70,7 +73,7 @@ const cairn_usage cairn_status_usage = {
     .about = "Show whether the run in DIR is running, how far it is, its newest snapshot, its failures and what they "
              "have cost, and how to resume it. DIR is read from any host that sees it; only --stacks writes to it. "
              "Several runs are listed "
-             "in a table. Without DIR, it is CAIRN_DIR, or else every run in ./cairn-* or ./.cairn.",
+             "in a table. Without DIR, it is CAIRN_DIR, or else every run in ./cairn-* or ./.cairn. " CLI_INSIDE_HELP,
     .rows = rows,
     .notes = "Availability is the share of time spent on work that no failure has undone. Time between two jobs, such "
              "as in a batch queue, does not count.",
@@ -192,7 +195,7 @@ static int show_all(char *const *dirs, size_t count, const status_settings *sett
     }
     int exit_status = show(runs, count, settings, &is_running);
     while (settings->watch && is_running) {
-        cairn_sleep(settings->interval > 0 ? settings->interval : WATCH_SECONDS);
+        (void)cairn_inside_sleep(settings->interval > 0 ? settings->interval : WATCH_SECONDS);
         exit_status = show(runs, count, settings, &is_running);
     }
     free(runs);
@@ -219,6 +222,12 @@ static int show_named(char *const *names, const status_settings *settings)
     return exit_status;
 }
 
+static int print_resumes(void)
+{
+    printf("%u\n", cairn_inside_resumes());
+    return CAIRN_EXIT_OK;
+}
+
 int cairn_cli_status(int argc, char **argv)
 {
     status_settings settings = {0};
@@ -236,6 +245,18 @@ int cairn_cli_status(int argc, char **argv)
     }
     if (settings.stacks && settings.watch) {
         return cairn_cli_usage_error("status", "--stacks and --watch exclude each other");
+    }
+    if (settings.resumes) {
+        return argc > 2 ? cairn_cli_usage_error("status", "--resumes takes no DIR and no other option")
+                        : print_resumes();
+    }
+    char *const own = argc - optind <= 1 ? cairn_inside_begin(argv[optind]) : NULL;
+
+    if (own != NULL) {
+        if (settings.stacks) { /* the ranks must be able to pause */
+            cairn_inside_end();
+        }
+        return show_all(&own, 1, &settings);
     }
     if (optind < argc) {
         return show_named(argv + optind, &settings);

@@ -1,6 +1,7 @@
 /* `cairn stop`: asks the run in DIR to take a last snapshot and end, and waits for that. */
 #include "command/cli/cli.h"
 #include "command/cli/common.h"
+#include "command/cli/inside.h"
 #include "command/cli/options.h"
 #include "command/cli/remote.h"
 #include "command/cli/sbatch/chain.h"
@@ -75,7 +76,8 @@ const cairn_usage cairn_stop_usage = {
     .about =
         "Ask the run in DIR to take a last snapshot and exit with status 85, and wait until it has. "
         "Cairn's batch scripts then do not requeue the job. The request is the file DIR/stop, so it works from any "
-        "host that shares DIR. Without DIR, it is the only run here, or the only running one.\n"
+        "host that shares DIR. Without DIR, it is the only run here, or the only running one. " CLI_INSIDE_HELP
+        " The command then returns when the job is resumed.\n"
         "If you type this command on a terminal, and the run is known to be unable to take a snapshot, it only says "
         "what would be lost. In a script it always stops the run.\n"
         "If nothing is running in DIR, the request remains, and a queued job that uses `cairn sbatch` or --obey-stop "
@@ -180,7 +182,9 @@ static int await_end(const char *dir, double timeout, bool is_strict)
         if (!is_requested(dir) && cairn_stop_write(dir, CAIRN_STOP_FOR_GOOD, &error) != CAIRN_OK) {
             return cairn_cli_fail("stop", &error);
         }
-        cairn_sleep(POLL_SECONDS);
+        if (!cairn_inside_sleep(POLL_SECONDS)) {
+            return CAIRN_EXIT_OK; /* the job has been stopped and resumed, with this process in it */
+        }
     }
     return report_end(dir, cairn_monotonic() - started, is_strict);
 }
@@ -275,10 +279,13 @@ int cairn_cli_stop(int argc, char **argv)
         return cairn_cli_usage_error("stop", "give one DIR, or --url URL without --withdraw");
     }
     char default_dir[CAIRN_PATH_BYTES];
-    if (argc == optind && !(settings.withdraw ? cairn_cli_default_dir : cairn_cli_running_dir)("stop", default_dir)) {
+    const bool waits = !settings.withdraw && islessgreater(settings.timeout, 0.0);
+    const char *const dir = cairn_inside_choose(
+        "stop", argv[optind], settings.withdraw ? cairn_cli_default_dir : cairn_cli_running_dir, default_dir);
+
+    if (dir == NULL || (waits && cairn_inside_refuse_wait("stop"))) {
         return CAIRN_EXIT_USAGE;
     }
-    const char *const dir = argc == optind ? default_dir : cairn_cli_job_dir(argv[optind]);
     cairn_error error;
 
     if (cairn_rundir_check_requester(dir, &error) != CAIRN_OK) {
@@ -290,7 +297,7 @@ int cairn_cli_stop(int argc, char **argv)
                 chain_is_array(dir) ? "this is an array: name one task, as in 123_4" : "not the directory of a run");
         return CAIRN_EXIT_FAILURE;
     }
-    if (!settings.withdraw && !settings.force && asks_first(dir)) {
+    if (!settings.withdraw && !settings.force && cairn_inside_dir() == NULL && asks_first(dir)) {
         return CAIRN_EXIT_CANNOT_WRITE;
     }
     return settings.withdraw ? withdraw(dir) : stop(dir, settings.timeout, settings.strict);

@@ -33,9 +33,9 @@ typedef struct cairn_refusal {
 /* None of these may call Cairn. They run in the job's thread, unless their comment says otherwise.
  *
  * A failure of `begin` or `capture` abandons the attempt, after all ranks have recorded it.
- * CAIRN_E_AGAIN is temporary: another attempt follows soon, without a message. Any other status is
- * lasting: attempts become rarer, and a stop goes ahead without a last snapshot and reports what
- * is lost. The owner prints the cause. */
+ * CAIRN_E_AGAIN is temporary: another attempt follows soon, without a message. So is CAIRN_E_BUSY,
+ * for which a stop waits as long as it may. Any other status is lasting: attempts become rarer, and
+ * a stop goes ahead without a last snapshot and reports what is lost. The owner prints the cause. */
 typedef struct cairn_capturer {
     /* The rank records. This comes before any of its states is saved. */
     cairn_status (*begin)(void *context, uint64_t attempt);

@@ -143,7 +143,13 @@ typedef struct copying {
 } copying;
 
 /* notices.c: by rising severity. */
-typedef enum refusal_kind { REFUSAL_NONE, REFUSAL_TEMPORARY, REFUSAL_LOST_COPY, REFUSAL_LASTING } refusal_kind;
+typedef enum refusal_kind {
+    REFUSAL_NONE,
+    REFUSAL_HELD,
+    REFUSAL_TEMPORARY,
+    REFUSAL_LOST_COPY,
+    REFUSAL_LASTING
+} refusal_kind;
 
 typedef struct refusal {
     uint64_t attempt;

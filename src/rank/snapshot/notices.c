@@ -129,7 +129,7 @@ static const char *describe_refusal(refusal_kind kind)
     if (kind == REFUSAL_LOST_COPY) {
         return "because the kernel has taken the memory of its copy";
     }
-    return kind == REFUSAL_TEMPORARY ? "for a passing reason" : "for a lasting reason";
+    return kind != REFUSAL_LASTING ? "for a passing reason" : "for a lasting reason";
 }
 
 /* A rank passes on only a refusal that is worse than those before it. That precedes its RECORDED

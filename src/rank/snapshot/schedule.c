@@ -14,6 +14,7 @@
 
 #define FAILED_PAUSE_SECONDS 1.0  /* doubled with every further failure, up to 64 s */
 #define RETRY_PAUSE_SECONDS  0.05 /* after a temporary refusal; doubled with each further one */
+#define HELD_RETRIES_MAX     4    /* the count stays here while a stop waits for a hold */
 #define RETRIES_MAX          8    /* then it counts as a lasting one, after 13 s */
 
 double cairn_snapshot_period(const cairn_process *p)
@@ -139,7 +140,11 @@ void cairn_snapshot_ended(cairn_process *p, bool committed, bool failed, uint64_
     const refusal refused = refusal_of(p, attempt);
 
     cairn_levels_note_number(p, cl_latest(own->core));
-    if ((refused.kind == REFUSAL_TEMPORARY || refused.kind == REFUSAL_LOST_COPY) && own->retries < RETRIES_MAX) {
+    if (refused.kind == REFUSAL_HELD && own->stop_requested && !own->stopping.must_save &&
+        own->retries > HELD_RETRIES_MAX) {
+        own->retries = HELD_RETRIES_MAX;
+    }
+    if (refused.kind != REFUSAL_NONE && refused.kind != REFUSAL_LASTING && own->retries < RETRIES_MAX) {
         schedule_retry(p, attempt, now);
         return;
     }

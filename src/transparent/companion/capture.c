@@ -133,6 +133,7 @@ static cairn_status stop_program(companion *c, cairn_error *error)
     }
     connections_before_stop(c);
     const cairn_status status = cairn_tree_stop(c->program.tree, error);
+    cairn_tree_note_attempt(c->program.tree);
     c->is_stopped_for_it = status == CAIRN_OK;
     if (status == CAIRN_OK) {
         cairn_journal_note_stop(c->journal);

@@ -74,7 +74,7 @@ static void look_now(look *l, companion *c)
 
     l->earliest = now + fmax(GAP_SECONDS, GAP_FACTOR * (now - start));
     l->latest = connections_may_change() ? l->earliest : now + (now - l->began);
-    if (status == CAIRN_OK) {
+    if (status == CAIRN_OK || status == CAIRN_E_BUSY) { /* a stop would wait for `cairn hold` */
         l->findings = 0;
         l->obstacle.status = CAIRN_OK;
     } else if (++l->findings >= (status == CAIRN_E_AGAIN ? TEMPORARY_FINDINGS : LASTING_FINDINGS)) {

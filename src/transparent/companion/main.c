@@ -10,10 +10,12 @@
 #include "foundation/os/proc.h"
 #include "foundation/os/thread.h"
 #include "foundation/os/worker.h"
+#include "foundation/rundir/claim/owner.h"
 #include "foundation/rundir/config.h"
 #include "foundation/rundir/lost.h"
 #include "foundation/rundir/paths.h"
 #include "foundation/rundir/preloads.h"
+#include "foundation/rundir/requests/stop_request.h"
 #include "foundation/rundir/steps/renewal.h"
 #include "foundation/rundir/steps/step.h"
 #include "foundation/rundir/steps/ties.h"
@@ -207,9 +209,24 @@ static void before_change(void *context, const char *path, cairn_change_kind kin
 }
 
 /* The supervisor and the batch system append to a script's log, so it cannot roll back. */
-static bool is_log(void *context, const char *path)
+/* What `cairn stop` and `cairn snapshot` write within the job is no file of the program. */
+static bool is_request(const companion *c, const char *path)
 {
-    return cairn_streams_is_log(((companion *)context)->streams, path);
+    char dir[CAIRN_PATH_BYTES];
+    char script[CAIRN_PATH_BYTES];
+
+    if (!cairn_request_dir_of(path, dir)) {
+        return false;
+    }
+    return cairn_rundir_is_same(dir,
+                                cairn_step_locate(c->process->dir, script, &(uint64_t){0}) ? script : c->process->dir);
+}
+
+static bool is_exempt(void *context, const char *path)
+{
+    const companion *const c = context;
+
+    return (c->is_script && cairn_streams_is_log(c->streams, path)) || is_request(c, path);
 }
 
 static bool is_stream(void *context, uint64_t device, uint64_t inode)
@@ -301,7 +318,7 @@ static cairn_status open_parts(companion *c, cairn_error *error)
         .maximum = maximum,
         .warn = warn,
         .progress = cairn_transfer_rolls_back,
-        .is_exempt = c->is_script ? is_log : NULL,
+        .is_exempt = is_exempt,
         .before_open = c->is_script ? before_open : NULL,
         .watched = {cairn_streams_log(c->streams, 0), cairn_streams_log(c->streams, 1)},
         .is_stream = is_stream,

@@ -149,7 +149,7 @@ void obstacles_add(void *context, const cairn_refusal *found)
 {
     companion *const c = context;
     obstacle_log *const log = &c->obstacles;
-    const bool is_lasting = found->cause.status != CAIRN_E_AGAIN;
+    const bool is_lasting = found->cause.status != CAIRN_E_AGAIN && found->cause.status != CAIRN_E_BUSY;
     const double now = cairn_monotonic();
 
     note_commit(c, found->newest);

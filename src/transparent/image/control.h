@@ -218,6 +218,8 @@ typedef struct cairn_tree_control {
     _Atomic int32_t has_lone_front;     /* cairn_tree_take_lone_front */
     _Atomic int32_t has_met_time_limit; /* a process has (time_limit.h) */
     char detour[4096];                  /* as in cairn_tree_options, or "" */
+    _Atomic uint32_t resumes;           /* the restores in the history of this tree; its agents remember that */
+    _Atomic int32_t owes_snapshot;      /* cairn_tree_note_attempt */
 } cairn_tree_control;
 
 /* The part of it that every agent has mapped. */

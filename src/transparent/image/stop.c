@@ -21,6 +21,7 @@
 #include "transparent/image/tree_parts.h"
 
 #include <elf.h>
+#include <fcntl.h>
 #include <sys/wait.h>
 
 #define FIRST_ROUND_SECONDS 0.05
@@ -468,6 +469,22 @@ static cairn_status explain_late(const stop_round *round)
                                        "was not made by fork or pthread_create");
 }
 
+/* `cairn hold` has a lock on the control block (agent/inside.c), which ends with its process. */
+static cairn_status check_hold(const cairn_tree *tree, cairn_error *error)
+{
+    struct flock lock = {.l_type = F_WRLCK, .l_whence = SEEK_SET};
+
+    if (fcntl(tree->control_fd, F_GETLK, &lock) != 0 || lock.l_type == F_UNLCK) {
+        return CAIRN_OK;
+    }
+    return cairn_tree_fail(error, CAIRN_E_BUSY, lock.l_pid, "keeps snapshots away until its command ends");
+}
+
+void cairn_tree_note_attempt(cairn_tree *tree)
+{
+    tree->control->owes_snapshot = check_hold(tree, &(cairn_error){0}) != CAIRN_OK;
+}
+
 cairn_status cairn_tree_stop(cairn_tree *tree, cairn_error *error)
 {
     stop_round round = {0};
@@ -478,6 +495,9 @@ cairn_status cairn_tree_stop(cairn_tree *tree, cairn_error *error)
     }
     if (!cairn_tree_is_supported()) {
         return cairn_fail(error, CAIRN_E_STATE, CAIRN_TREE_UNSUPPORTED);
+    }
+    if (check_hold(tree, error) != CAIRN_OK) { /* the command is not even paused */
+        return CAIRN_E_BUSY;
     }
     char *given = cairn_proc_read(tree->parent, "status", NULL);
     const uint64_t seccomp = given != NULL ? seccomp_state(given) : UINT64_MAX;
@@ -498,6 +518,9 @@ cairn_status cairn_tree_stop(cairn_tree *tree, cairn_error *error)
                              .error = error};
         status = gather(&round, seconds);
         status = status == CAIRN_E_TIMEOUT ? find_obstacle(&round) : status;
+    }
+    if (check_hold(tree, error) != CAIRN_OK) { /* it has begun meanwhile */
+        status = CAIRN_E_BUSY;
     }
     status = status == CAIRN_OK ? save(tree, error) : status == CAIRN_E_TIMEOUT ? explain_late(&round) : status;
     if (status != CAIRN_OK) {

@@ -125,6 +125,9 @@ bool cairn_tree_is_foreign(const cairn_byte_source *image, uint64_t bytes);
  * has something that cannot be saved, which the error names. CAIRN_E_PEER: the program has
  * ended. */
 cairn_status cairn_tree_stop(cairn_tree *tree, cairn_error *error);
+/* Follows the stop for a snapshot. If `cairn hold` has made that fail with CAIRN_E_BUSY, the next
+ * hold waits for a snapshot. */
+void cairn_tree_note_attempt(cairn_tree *tree);
 
 /* The image of a stopped tree. Only its metadata is in memory. Any thread may read or free it, also
  * while the tree is resumed or freed, and afterwards. */

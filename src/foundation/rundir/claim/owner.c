@@ -142,6 +142,14 @@ cairn_status cairn_rundir_check_requester(const char *dir, cairn_error *error)
                : cairn_rundir_check_owner(dir, error);
 }
 
+bool cairn_rundir_is_same(const char *dir, const char *other)
+{
+    struct stat a;
+    struct stat b;
+
+    return stat(dir, &a) == 0 && stat(other, &b) == 0 && a.st_dev == b.st_dev && a.st_ino == b.st_ino;
+}
+
 cairn_status cairn_rundir_make(const char *dir, cairn_error *error)
 {
     char parent[CAIRN_PATH_BYTES];

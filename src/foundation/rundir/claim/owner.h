@@ -4,6 +4,7 @@
 #define CAIRN_RUNDIR_CLAIM_OWNER_H
 
 #include <cairn/status.h>
+#include <stdbool.h>
 #include <sys/types.h>
 
 #define CAIRN_USER_NAME_BYTES 64
@@ -18,6 +19,9 @@ cairn_status cairn_rundir_check_reader(const char *dir, cairn_error *error);
 /* Adds to a CAIRN_E_ACCESS who owns `path`, or the nearest directory above it that can be examined,
  * if that is another user. Returns the error's status. */
 cairn_status cairn_rundir_name_owner(const char *path, cairn_error *error);
+
+/* Whether both paths lead to one DIR. */
+bool cairn_rundir_is_same(const char *dir, const char *other);
 
 /* Creates DIR, which only this user can write. Missing parents follow the umask, since they may be
  * meant for the runs of others too. DIR is not synced into its parent. */

@@ -13,6 +13,7 @@
 
 #include <errno.h>
 #include <stdio.h>
+#include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -84,4 +85,21 @@ bool cairn_stop_clear(const char *dir)
 
     (void)cairn_rundir_path(path, dir, RUNDIR_STOP, NULL);
     return cairn_stop_read(dir, by, sizeof by) == CAIRN_STOP_NONE || unlink(path) == 0 || errno == ENOENT;
+}
+
+bool cairn_request_dir_of(const char *path, char dir[CAIRN_PATH_BYTES])
+{
+    char name[CAIRN_RUNDIR_NAME_BYTES];
+    char parent[CAIRN_PATH_BYTES];
+    const char *rest = cairn_path_base(path);
+
+    (void)cairn_path_parent(dir, path);
+    if (cairn_rundir_match(cairn_path_base(dir), RUNDIR_SNAPSHOT_REQUESTS, NULL)) {
+        (void)cairn_path_parent(dir, cairn_path_parent(parent, path));
+        return true;
+    }
+    if (cairn_take_text(&rest, cairn_rundir_name(name, RUNDIR_STOP, 0))) {
+        return *rest == '\0' || strcmp(rest, ".tmp") == 0; /* of cairn_replace_file */
+    }
+    return cairn_rundir_match(rest, RUNDIR_SNAPSHOT_REQUESTS, NULL);
 }

@@ -12,6 +12,8 @@
 #ifndef CAIRN_RUNDIR_REQUESTS_STOP_REQUEST_H
 #define CAIRN_RUNDIR_REQUESTS_STOP_REQUEST_H
 
+#include "foundation/os/path.h"
+
 #include <cairn/status.h>
 #include <stdbool.h>
 #include <stddef.h>
@@ -23,5 +25,9 @@ cairn_status cairn_stop_write(const char *dir, cairn_stop_kind kind, cairn_error
 cairn_stop_kind cairn_stop_read(const char *dir, char *by, size_t bytes);
 /* Withdraws the request. Returns false, with errno set, if there is one and it cannot be removed. */
 bool cairn_stop_clear(const char *dir);
+
+/* Whether an absolute path has the name of a request to stop, of one for a snapshot, or of a file
+ * that goes with them. If so, `dir` is the directory that would be their DIR. */
+bool cairn_request_dir_of(const char *path, char dir[CAIRN_PATH_BYTES]);
 
 #endif

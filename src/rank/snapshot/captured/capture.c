@@ -56,6 +56,14 @@ cairn_status cairn_capture_give(cairn_capture *capture, const cairn_captured_sta
     return status;
 }
 
+static refusal_kind kind_of_refusal(cairn_status status)
+{
+    if (status == CAIRN_E_BUSY) {
+        return REFUSAL_HELD;
+    }
+    return status == CAIRN_E_AGAIN ? REFUSAL_TEMPORARY : REFUSAL_LASTING;
+}
+
 void cairn_captured_finish(cairn_process *p, cut *c, uint64_t attempt, cairn_status status)
 {
     struct captured *own = p->checkpoint->captured;
@@ -73,7 +81,7 @@ void cairn_captured_finish(cairn_process *p, cut *c, uint64_t attempt, cairn_sta
         c->dead = true;
         c->refused = true;
     }
-    cairn_notice_refuse(p, attempt, status == CAIRN_E_AGAIN ? REFUSAL_TEMPORARY : REFUSAL_LASTING);
+    cairn_notice_refuse(p, attempt, kind_of_refusal(status));
 }
 
 static void copy_late_bytes(const cairn_process *p, cut *c)

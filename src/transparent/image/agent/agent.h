@@ -62,6 +62,17 @@ bool cairn_agent_is_from_outside(const siginfo_t *info);
 /* This process. */
 pid_t cairn_agent_pid(void);
 
+/* For `cairn` commands within a job (command/cli/inside.h). Only the first may be called outside a
+ * tree. It writes DIR, of up to PATH_MAX bytes, or returns false. */
+bool cairn_agent_run_dir(char *path);
+/* How often the tree has been restored, also before this process began. */
+uint32_t cairn_agent_resumes(void);
+/* Keeps the tree from being stopped until this process ends. Returns 0 or an errno. EAGAIN, only
+ * if it `yields`: an earlier hold has put off a snapshot, which could be taken now. */
+int cairn_agent_hold(bool yields);
+/* Whether an ancestor of this process has done that. */
+bool cairn_agent_is_held(void);
+
 /* For the host of a guest (image/guest_table.h). The agents of older images lack these. The table
  * is NULL in a tree that cannot have guests. */
 struct cairn_guest_table *cairn_agent_guest_table(void);

@@ -11,7 +11,7 @@
 #include <string.h>
 #include <sys/mman.h>
 
-_Static_assert(CAIRN_KEEPER_CONTROL == 4, "map_control has the number in a path");
+_Static_assert(CAIRN_KEEPER_CONTROL == 4, "cairn_agent_open_control has the number in a path");
 
 cairn_agent_process cairn_self;
 _Thread_local cairn_agent_thread cairn_this_thread;
@@ -114,11 +114,17 @@ bool cairn_agent_reserve(cairn_agent_buffer *buffer, size_t bytes)
 }
 
 /* It is no file, so the journal need not see these calls. */
-static cairn_tree_control *map_control(int32_t keeper)
+long cairn_agent_open_control(int32_t keeper)
 {
     char path[32];
-    const long fd = CAIRN_SYSTEM_CALL(SYS_openat, cairn_marked(CAIRN_MARK_AGENT, AT_FDCWD),
-                                      cairn_agent_proc_path(path, keeper, "/fd/4"), O_RDWR | O_CLOEXEC);
+
+    return CAIRN_SYSTEM_CALL(SYS_openat, cairn_marked(CAIRN_MARK_AGENT, AT_FDCWD),
+                             cairn_agent_proc_path(path, keeper, "/fd/4"), O_RDWR | O_CLOEXEC);
+}
+
+static cairn_tree_control *map_control(int32_t keeper)
+{
+    const long fd = cairn_agent_open_control(keeper);
 
     if (fd < 0) {
         return NULL;

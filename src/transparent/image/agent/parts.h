@@ -131,6 +131,8 @@ bool cairn_agent_is_member(int32_t pid);
 /* Finds the first process from `pid` upwards whose name is given as " (NAME) ". Returns 0 if there
  * is none, and -1 if one of them has ended meanwhile. */
 int32_t cairn_agent_find_ancestor(int32_t pid, const char *name);
+/* Opens the control block that this process has at CAIRN_KEEPER_CONTROL, or returns -errno. */
+long cairn_agent_open_control(int32_t keeper);
 /* Whether the main thread of this process has exited. */
 bool cairn_agent_has_main_exited(void);
 

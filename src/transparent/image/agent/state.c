@@ -28,6 +28,8 @@ static int is_subreaper;
 static cairn_agent_buffer pending;
 static size_t pending_count;
 
+static uint32_t earlier_resumes;
+
 static void refuse(const char *what)
 {
     if (what != NULL) {
@@ -150,6 +152,7 @@ static uint64_t save_process(void)
 
     cairn_shown_process.refusal[0] = '\0';
     refuse(cairn_self.refusal);
+    earlier_resumes = cairn_self.control->resumes;
     cairn_shown_process.brk = (uint64_t)CAIRN_SYSTEM_CALL(SYS_brk, 0);
     for (int signal = 1; signal <= SIGNALS; signal++) {
         (void)CAIRN_SYSTEM_CALL(SYS_rt_sigaction, signal, NULL, &actions[signal], 8);
@@ -183,6 +186,7 @@ static uint64_t save_process(void)
 
 void cairn_state_restore_process(void)
 {
+    cairn_self.control->resumes = earlier_resumes + 1;
     /* This discards the SIGCHLD of children that the loader has made and that have ended. */
     (void)CAIRN_SYSTEM_CALL(SYS_rt_sigaction, SIGCHLD, &(cairn_kernel_action){0}, NULL, 8);
     for (int signal = 1; signal <= SIGNALS; signal++) {
