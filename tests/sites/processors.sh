@@ -28,9 +28,9 @@ cd "$place/$run" && mkdir -p gates || exit
 for ((gate = 1; gate < stage; gate++)); do : >"gates/$gate"; done
 : >"$place/said"
 cairn "$@" >>"$place/said" </dev/null &
-while kill -0 $! 2>/dev/null && ! grep -qx "stage $stage" "$place/said"; do sleep 0.1; done
-kill -TERM $! 2>/dev/null
-wait $!
+pid=$!
+grep -qx "stage $stage" <(tail -n +1 -f --pid=$pid "$place/said") && kill -TERM $pid
+wait $pid
 code=$?
 cat "$place/said"
 rm -rf "${shared:?}/$run" && cp -a "$place/$run" "$shared" && exit $code
