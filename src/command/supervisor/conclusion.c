@@ -467,7 +467,8 @@ int cairn_conclude_launch(supervisor *s, const cairn_monitor *monitor, cairn_ver
     blame_tied_step(s, &verdict);
     if (verdict.outcome != CAIRN_OUTCOME_STOPPED && !verdict.is_requested && !verdict.is_of_output &&
         cairn_connections_have_failed(&s->run)) {
-        verdict = cairn_verdict_restart("the program could not continue with a closed connection");
+        verdict = cairn_verdict_restart("the program could not continue %s",
+                                        s->options.hook != NULL ? "from its snapshot" : "with a closed connection");
     }
     if (!blame_allocation(s, &verdict)) {
         blame_cluster(s, evidence, &verdict);

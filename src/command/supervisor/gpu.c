@@ -97,7 +97,13 @@ void cairn_gpu_warn(const cairn_program *program, const cairn_run_options *optio
     if (program->kind == CAIRN_PROGRAM_UNMODIFIED) { /* the user has heard that it has no snapshots */
         return;
     }
-    if (program->uses_gpu) {
+    if (options->hook != NULL && strcmp(options->hook, "cuda") == 0) {
+        if (!options->kind.is_step) {
+            cairn_console_print(console, CAIRN_WARNING,
+                                "--hook cuda has never run on a GPU: try it with `cairn rehearse` before you rely on "
+                                "it. It saves a program that uses a GPU only at a stop");
+        }
+    } else if (program->uses_gpu) {
         cairn_console_print(console, CAIRN_WARNING, "%s is built for a GPU, which Cairn cannot save. %s",
                             cairn_path_base(program->name), saving);
     } else if (has_request) {

@@ -88,6 +88,8 @@ typedef struct cairn_run_options {
     const char *incremental; /* the value of CAIRN_INCREMENTAL; NULL: neither option was given */
     bool no_copy, trace;
     bool close_connections;
+    const char *hook;
+    double hook_timeout;
     const char *final_from;
     bool final_snapshot;
     cairn_kill_order kills[CAIRN_KILLS_MAX];

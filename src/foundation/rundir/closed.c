@@ -13,6 +13,7 @@
 #define FAILURE_BYTE 0
 #define SET          1
 #define RESTORED     2
+#define FOR_HOOK     3
 
 static cairn_status set_byte(const char *dir, const char *run, uint64_t offset, char value, cairn_error *error)
 {
@@ -64,14 +65,19 @@ static int open_marks(const char *dir, const char *run)
     return fd;
 }
 
-static bool is_set(const char *dir, const char *run, uint64_t offset)
+static char get_byte(const char *dir, const char *run, uint64_t offset)
 {
     int fd = open_marks(dir, run);
     char byte = 0;
     const bool is_read = fd >= 0 && pread(fd, &byte, 1, (off_t)offset) == 1;
 
     cairn_close(&fd);
-    return is_read && byte != 0;
+    return is_read ? byte : '\0';
+}
+
+static bool is_set(const char *dir, const char *run, uint64_t offset)
+{
+    return get_byte(dir, run, offset) != 0;
 }
 
 cairn_status cairn_closed_mark(const char *dir, const char *run, uint64_t snapshot, cairn_error *error)
@@ -79,9 +85,14 @@ cairn_status cairn_closed_mark(const char *dir, const char *run, uint64_t snapsh
     return set_byte(dir, run, snapshot, SET, error);
 }
 
+cairn_status cairn_closed_mark_for_hook(const char *dir, const char *run, uint64_t snapshot, cairn_error *error)
+{
+    return get_byte(dir, run, snapshot) == SET ? CAIRN_OK : set_byte(dir, run, snapshot, FOR_HOOK, error);
+}
+
 cairn_status cairn_closed_mark_restored(const char *dir, const char *run, uint64_t snapshot, cairn_error *error)
 {
-    return set_byte(dir, run, snapshot, RESTORED, error);
+    return get_byte(dir, run, snapshot) == FOR_HOOK ? CAIRN_OK : set_byte(dir, run, snapshot, RESTORED, error);
 }
 
 cairn_status cairn_closed_mark_failure(const char *dir, const char *run, cairn_error *error)

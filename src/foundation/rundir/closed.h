@@ -2,8 +2,9 @@
  * be able to continue from them, so the run keeps its way back to the newest snapshot without any.
  *
  * Byte N of RUNDIR_CLOSED is 1 if snapshot N has such a connection, and 2 once it has been
- * restored. Byte 0 is 1 once the program has failed over one. Ranks that write at the same time
- * write the same value, so they need no lock. */
+ * restored. It is 3 if the snapshot has none, but a hook may be unable to restore it. Byte 0 is 1
+ * once the program has failed over such a snapshot. Any of these values keeps the way back, so ranks
+ * that write at the same time need no lock. */
 #ifndef CAIRN_RUNDIR_CLOSED_H
 #define CAIRN_RUNDIR_CLOSED_H
 
@@ -15,6 +16,7 @@ struct cairn_run_record;
 
 /* These are durable. A snapshot is marked before it is committed. */
 cairn_status cairn_closed_mark(const char *dir, const char *run, uint64_t snapshot, cairn_error *error);
+cairn_status cairn_closed_mark_for_hook(const char *dir, const char *run, uint64_t snapshot, cairn_error *error);
 cairn_status cairn_closed_mark_restored(const char *dir, const char *run, uint64_t snapshot, cairn_error *error);
 cairn_status cairn_closed_mark_failure(const char *dir, const char *run, cairn_error *error);
 

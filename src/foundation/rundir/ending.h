@@ -54,9 +54,10 @@ cairn_leftovers cairn_leftovers_read(const char *dir);
 void cairn_obstacle_write(const char *dir, uint32_t launch, const char *text);
 void cairn_obstacle_read(const char *dir, uint32_t launch, char *text, size_t capacity);
 
-/* The end of the text of an obstacle that does not prevent a last snapshot. */
+/* The ends of the texts of obstacles that do not prevent a last snapshot. */
 #define CAIRN_OBSTACLE_IDLE                                                                                            \
     "It is idle, so a stop saves it as closed; add --close-connections to let every snapshot do so"
+#define CAIRN_OBSTACLE_HOOK "its hook acts only at the last snapshot of a stop"
 bool cairn_obstacle_prevents_stop(const char *text);
 
 #endif

@@ -37,6 +37,9 @@ typedef struct cairn_refusal {
  * for which a stop waits as long as it may. Any other status is lasting: attempts become rarer, and
  * a stop goes ahead without a last snapshot and reports what is lost. The owner prints the cause. */
 typedef struct cairn_capturer {
+    /* The rank is about to record. This runs without the gate, so it may take any time while the
+     * heartbeats go on. It may be repeated, and in rare cases `begin` comes without it. May be NULL. */
+    void (*prepare)(void *context, bool is_last);
     /* The rank records. This comes before any of its states is saved. */
     cairn_status (*begin)(void *context, uint64_t attempt);
     /* Runs after the states of callbacks are saved. After CAIRN_OK it must have given its own. */
@@ -75,6 +78,10 @@ CAIRN_MUST_CHECK cairn_status cairn_protect_captured(cairn_process *process, con
 /* For the functions of a capturer that run in the job's thread: whether the job is known to stop
  * once a snapshot is committed. */
 bool cairn_captured_is_last(const cairn_process *process);
+
+/* Whether an attempt is under way or about to begin, which this rank has not recorded. The caller
+ * holds the gate. */
+bool cairn_captured_is_awaited(const cairn_process *process);
 
 /* The source that `load` got is not needed any more. A new launch reports only now that it has
  * restarted. */

@@ -3,6 +3,7 @@
 #include "foundation/os/time.h"
 #include "foundation/rundir/config.h"
 #include "rank/runtime/messages/flow.h"
+#include "rank/snapshot/captured/parts.h"
 #include "rank/snapshot/checkpoint_parts.h"
 
 #include <inttypes.h>
@@ -242,7 +243,8 @@ static cairn_next run_idle(cairn_process *p, const cairn_handlers *h, void *cont
 /* Be at a safe point while the core has work, and only then: it costs nothing otherwise. */
 static void serve_safepoint(cairn_process *p)
 {
-    if (p->is_active && !p->checkpoint->at_safepoint) {
+    if (p->is_active && !p->checkpoint->at_safepoint &&
+        (p->checkpoint->captured == NULL || cairn_captured_prepare(p))) {
         arrive(p, CL_NO_STEP);
     }
 }

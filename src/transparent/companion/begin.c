@@ -21,6 +21,7 @@
 #include "foundation/os/notify.h"
 #include "foundation/rundir/paths.h"
 #include "rank/snapshot/captured.h"
+#include "transparent/companion/hook.h"
 #include "transparent/companion/part.h"
 #include "transparent/image/descriptors/descriptors.h"
 
@@ -168,7 +169,7 @@ static cairn_status check_image(companion *c, failure *own, uint64_t *worst)
     }
     /* MPI's shared windows may fail with another page size, but it is the image that tells why. */
     const bool has_windows = error.status == CAIRN_OK || program_is_foreign(c);
-    const bool is_refused = !has_windows || program_check(c, &error) != CAIRN_OK;
+    const bool is_refused = !has_windows || hook_check(c, &error) != CAIRN_OK || program_check(c, &error) != CAIRN_OK;
 
     if (!is_refused || has_misread(c, 0, own)) {
         return agree(c, own, worst);

@@ -8,6 +8,7 @@
  * relay/state.c adds the messages in flight, and streams.c the standard streams. In each attempt
  * the runtime calls the following functions (rank/snapshot/captured.h):
  *
+ *   prepare       calls the user's hook, if there is one (hook.c)
  *   begin         stops the program, and marks that instant in its messages and files
  *   capture       describes its processes, and copies as much of their memory as fits
  *   end           lets it continue, unless hold.c has a reason to keep it stopped
@@ -25,6 +26,7 @@
 #include "transparent/companion/awaited.h"
 #include "transparent/companion/build_tool.h"
 #include "transparent/companion/connections/connections.h"
+#include "transparent/companion/hook.h"
 #include "transparent/companion/native.h"
 #include "transparent/companion/part.h"
 #include "transparent/image/host/files.h"
@@ -49,7 +51,7 @@ static cairn_status save_program(void *context, cairn_sink *sink)
 
     cairn_pack_u32(&pack, LAYOUT_VERSION);
     cairn_pack_text(&pack, c->process->run, strlen(c->process->run));
-    cairn_pack_u8(&pack, c->saved.is_gone ? STATE_GONE : (uint8_t)c->saved.state);
+    cairn_pack_u8(&pack, (c->saved.is_gone ? STATE_GONE : (uint8_t)c->saved.state) | c->saved.hook);
     cairn_pack_u64(&pack, c->saved.age_ms);
     if (c->saved.is_gone) {
         cairn_pack_u32(&pack, (uint32_t)c->saved.wait_status);
@@ -77,8 +79,10 @@ static cairn_status load_program(void *context, const void *data, size_t bytes, 
                           version, LAYOUT_VERSION);
     }
     const uint8_t *const run = cairn_unpack_text(&unpack, &run_bytes);
-    const uint8_t state = cairn_unpack_u8(&unpack);
-    saved_program saved = {.is_gone = state == STATE_GONE, .age_ms = cairn_unpack_u64(&unpack)};
+    const uint8_t byte = cairn_unpack_u8(&unpack);
+    const uint8_t hook = byte & (HOOK_CALLED | HOOK_AT_RISK);
+    const uint8_t state = byte ^ hook;
+    saved_program saved = {.is_gone = state == STATE_GONE, .hook = hook, .age_ms = cairn_unpack_u64(&unpack)};
 
     saved.state = saved.is_gone ? PROGRAM_RUNS : (program_state)state;
     saved.wait_status = saved.is_gone ? (int)cairn_unpack_u32(&unpack) : 0;
@@ -117,7 +121,7 @@ static const cairn_error *obstacle(void *context)
 }
 
 /* Stops every thread of the program, wherever it is. A program that has ended needs no stop. */
-static cairn_status stop_program(companion *c, cairn_error *error)
+static cairn_status stop_program(companion *c, uint64_t attempt, cairn_error *error)
 {
     if (c->is_ending) {
         return cairn_fail(error, CAIRN_E_PEER, "the run ends");
@@ -130,6 +134,9 @@ static cairn_status stop_program(companion *c, cairn_error *error)
     }
     if (program_observe(c) != PROGRAM_RUNS) {
         return CAIRN_OK;
+    }
+    if (hook_admit(c, attempt, error) != CAIRN_OK) {
+        return error->status;
     }
     connections_before_stop(c);
     const cairn_status status = cairn_tree_stop(c->program.tree, error);
@@ -187,7 +194,7 @@ static cairn_status begin(void *context, uint64_t attempt)
 
     hold_release(c); /* the last attempt is over */
     c->obstacle.status = CAIRN_OK;
-    const cairn_status stopped = stop_program(c, &error);
+    const cairn_status stopped = stop_program(c, attempt, &error);
 
     /* Even a failed attempt stamps the lanes. They would stay shut if only the other rank did. */
     cairn_relay_cut(c->relay, attempt);
@@ -199,6 +206,7 @@ static cairn_status begin(void *context, uint64_t attempt)
     build_tool_after_cut(c);
     cairn_outputs_cut(c->outputs, c->journal, attempt);
     now.state = c->program.state;
+    now.hook = now.state == PROGRAM_RUNS ? hook_flags() : 0;
     now.is_gone = c->program.tree != NULL && cairn_tree_is_program_gone(c->program.tree, &now.wait_status);
     now.age_ms = (uint64_t)(1e3 * (cairn_monotonic() - c->program.born_at));
     c->saved = now;
@@ -251,6 +259,7 @@ static cairn_status capture(void *context, cairn_capture *into)
 
     CAIRN_ASSERT(c->program.tree == NULL || c->is_stopped_for_it);
     if (c->program.tree != NULL && program_capture(c, &own->image, &error) != CAIRN_OK) {
+        hook_note_obstacle(&error);
         return refuse(c, &error);
     }
     own->image_bytes = own->image != NULL ? cairn_tree_image_bytes(own->image) : 0;
@@ -279,6 +288,7 @@ static void returned(void *context)
 
 static void end(void *context)
 {
+    hook_after_cut();
     hold_after_cut(context);
 }
 
@@ -391,19 +401,20 @@ static cairn_status protect_small_states(companion *c)
 
 cairn_status capture_protect(companion *c)
 {
-    static const cairn_capturer capturer = {.begin = begin,
-                                            .capture = capture,
-                                            .end = end,
-                                            .all_recorded = all_recorded,
-                                            .returned = returned,
-                                            .sync = sync_files,
-                                            .pruned = pruned,
-                                            .load = load_image,
-                                            .estimate = estimate,
-                                            .measure = measure,
-                                            .cause = obstacle,
-                                            .refused = obstacles_add};
+    static cairn_capturer capturer = {.begin = begin,
+                                      .capture = capture,
+                                      .end = end,
+                                      .all_recorded = all_recorded,
+                                      .returned = returned,
+                                      .sync = sync_files,
+                                      .pruned = pruned,
+                                      .load = load_image,
+                                      .estimate = estimate,
+                                      .measure = measure,
+                                      .cause = obstacle,
+                                      .refused = obstacles_add};
     const cairn_status status = protect_small_states(c);
 
+    capturer.prepare = hook_is_on() ? hook_prepare : NULL;
     return status == CAIRN_OK ? cairn_protect_captured(c->process, "image", &capturer, c) : status;
 }

@@ -15,6 +15,7 @@
  *   ending.c     a rank dies, or ends the run
  *   part.c       the floor of a script or a step, and a step's signals
  *   hold.c       when the program resumes after its cut
+ *   hook.c       calling the user's hook around a snapshot, and after a restore
  *   capture.c    what a snapshot saves and loads
  *   begin.c      the collective part of a start or rollback
  *   stacks.c     the reply to `cairn status --stacks`
@@ -88,6 +89,7 @@ typedef struct saved_program {
     program_state state;
     bool is_gone;    /* the script has ended, and the image has what it has left running */
     int wait_status; /* then its own */
+    uint8_t hook;    /* HOOK_CALLED and HOOK_AT_RISK (hook.h) */
     uint64_t age_ms;
     cairn_journal_position position;
 } saved_program;

@@ -11,6 +11,7 @@
 #include "foundation/rundir/requests/news.h"
 #include "mpi/route.h"
 #include "rank/membership/membership.h"
+#include "transparent/companion/hook.h"
 #include "transparent/companion/look.h"
 #include "transparent/companion/part.h"
 #include "transparent/companion/pause.h"
@@ -320,7 +321,8 @@ static cairn_status tick(loop *l)
     }
     cairn_status status = tell_warning(c);
     status = status == CAIRN_OK && c->is_step ? pass_signals(l) : status;
-    if (status == CAIRN_OK && c->program.state != PROGRAM_KILLED && look_review(&l->look, c)) {
+    /* A look would take what the hook releases for an obstacle. */
+    if (status == CAIRN_OK && c->program.state != PROGRAM_KILLED && !hook_is_on() && look_review(&l->look, c)) {
         status = tell_obstacle(l);
     }
     if (status != CAIRN_OK || l->has_told_mpi || l->phase == CAIRN_RELAY_NO_MPI) {
@@ -375,6 +377,7 @@ static cairn_status act(loop *l)
     companion *const c = l->c;
     cairn_error error;
 
+    hook_review(c);
     if (!c->is_ending && cairn_journal_check(c->journal, &error) != CAIRN_OK) {
         fail_on_journal(c, &error);
     }
@@ -442,6 +445,7 @@ cairn_status serve_program(companion *c)
         obstacles_withdraw(c);
     }
     c->stacks.request = 0; /* the new program has not been asked */
+    hook_begin(c);
     const cairn_status status = cairn_serve(c->process, &handlers, &l);
     free(l.signals.known);
     return status;

@@ -93,6 +93,8 @@ static void describe_options(const run_settings *settings, cairn_strings *option
         cairn_strings_remove(options, option);
         if (has_name(option, "hostfile") && cairn_path_absolute(path, settings->run.hostfile, NULL) == CAIRN_OK) {
             cairn_strings_add(options, "%s=%s", row->name, path);
+        } else if (has_name(option, "hook")) {
+            cairn_strings_add(options, "%s=%s", row->name, settings->run.hook);
         } else {
             cairn_strings_add(options, "%s", option);
         }

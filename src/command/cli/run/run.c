@@ -359,6 +359,30 @@ static int check_undo_files(command_line *line)
     return check_streams(line, "--undo-files");
 }
 
+/* Ranks and steps may have other working directories, so the path becomes absolute. */
+static int resolve_hook(command_line *line)
+{
+    static char path[CAIRN_PATH_BYTES];
+    cairn_run_options *const options = &line->settings.run;
+
+    if (options->hook == NULL) {
+        return options->hook_timeout > 0 ? REFUSE("--hook-timeout needs --hook") : CONTINUE;
+    }
+    if (!options->kind.saves_processes) {
+        return REFUSE("--hook is for --transparent");
+    }
+    if (strcmp(options->hook, "cuda") == 0) {
+        return CONTINUE;
+    }
+    char found[CAIRN_PATH_BYTES];
+
+    if (!cairn_find_in_path(options->hook, found) || cairn_path_absolute(path, found, NULL) != CAIRN_OK) {
+        return REFUSE("--hook: there is no executable program '%s'", options->hook);
+    }
+    options->hook = path;
+    return CONTINUE;
+}
+
 static int check_transparent(command_line *line)
 {
     const cairn_run_options *const options = &line->settings.run;
@@ -486,10 +510,10 @@ static int take_steps(command_line *line, line_step *const *steps, size_t count)
 /* Sets *is_changed if the job is to be started again, in the new *mode. */
 static int start(const run_settings *settings, run_mode *mode, bool *is_changed)
 {
-    static line_step *const steps[] = {resolve_job,       resolve_dir,      resolve_from,          resolve_kind,
-                                       follow_origin,     resolve_launcher, check_snapshots,       check_transparent,
-                                       check_undo_files,  check_others,     leave_requeued_script, describe,
-                                       redirect_job_files};
+    static line_step *const steps[] = {resolve_job,   resolve_dir,       resolve_from,    resolve_kind,
+                                       follow_origin, resolve_launcher,  check_snapshots, check_transparent,
+                                       resolve_hook,  check_undo_files,  check_others,    leave_requeued_script,
+                                       describe,      redirect_job_files};
     command_line line = {.settings = *settings, .mode = *mode};
     int status = take_steps(&line, steps, CAIRN_COUNT_OF(steps));
 

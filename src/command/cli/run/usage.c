@@ -82,6 +82,11 @@ static const cairn_usage_row rows[] = {
     FLAG("close-connections", close_connections,
          "with --transparent: let every snapshot save an idle connection to a server outside the job as closed by that "
          "server (default: only the last snapshot of a stop does)"),
+    STRING("hook", hook, "PROGRAM", USAGE_FILE,
+           "with --transparent: call PROGRAM with a rank's processes before a snapshot, after it and after a restore, "
+           "to release and regain what cannot be saved. `cuda` names Cairn's hook for NVIDIA's cuda-checkpoint, which "
+           "has never run on a GPU"),
+    TIME("hook-timeout", hook_timeout, 1e-3, 1e9, "end a call of the hook as failed after this long (default 300)"),
     FLAG("no-native", no_native,
          "fail if a launcher's ranks need an option, an MPI or a function that Cairn does not support (default: they "
          "run with their own launcher and MPI, and are not saved)"),

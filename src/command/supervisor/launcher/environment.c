@@ -145,6 +145,8 @@ static void describe_launch(const cairn_launch_plan *plan, cairn_command *comman
     override(command, CONFIG_STEP, step);
     override(command, CONFIG_TASKS, plan->options->layout != NULL ? "1" : "");
     override(command, CONFIG_CLOSE_CONNECTIONS, plan->options->close_connections ? "1" : "");
+    override(command, CONFIG_HOOK, plan->options->hook != NULL ? plan->options->hook : "");
+    override_number(command, CONFIG_HOOK_TIMEOUT, plan->options->hook_timeout);
     override(command, CONFIG_SPARES, spares);
     override(command, CONFIG_HOST_LACKS, lacks);
     override(command, CONFIG_ANCHOR, plan->traits->has_anchor ? "1" : "");

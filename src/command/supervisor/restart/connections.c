@@ -29,12 +29,12 @@ cairn_status cairn_connections_go_back(cairn_run *run, cairn_error *error)
     }
     const uint64_t target = cairn_store_before_closed(dir, run->record->run);
     const uint64_t marked = cairn_closed_newest(dir, run->record->run);
+    const bool has_hook = run->options->hook != NULL;
 
     if (cairn_files_check_floor(dir, run->record, target, &cause) != CAIRN_OK) {
         return cairn_fail(error, CAIRN_E_CORRUPT,
-                          "the program needs a connection that was closed, and cannot go back to before it: %.300s. "
-                          "To begin anew: --start-over",
-                          cause.text);
+                          "the program needs %s, and cannot go back to before it: %.300s. To begin anew: --start-over",
+                          has_hook ? "what was released for its snapshot" : "a connection that was closed", cause.text);
     }
     run->newest_snapshot = marked > run->newest_snapshot ? marked : run->newest_snapshot;
     const cairn_status status = cairn_back_move(run, target, error);
@@ -44,6 +44,13 @@ cairn_status cairn_connections_go_back(cairn_run *run, cairn_error *error)
     }
     if (target > 0) {
         (void)snprintf(where, sizeof where, "returns to snapshot %" PRIu64, target);
+    }
+    if (has_hook) {
+        cairn_console_print(run->console, CAIRN_WARNING,
+                            "the program has not regained what was released for its snapshot, so it %s, and will not "
+                            "be saved in that way again",
+                            where);
+        return CAIRN_OK;
     }
     cairn_console_print(run->console, CAIRN_WARNING,
                         "the program needs its connections, so it %s, and they will not be closed again. What it "

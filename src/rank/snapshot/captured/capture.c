@@ -35,6 +35,35 @@ bool cairn_captured_is_last(const cairn_process *p)
     return p->checkpoint->stop_heard_at > 0.0;
 }
 
+bool cairn_captured_is_awaited(const cairn_process *p)
+{
+    const cl *const core = p->checkpoint->core;
+
+    return !cl_idle(core) && cl_get_standing(core) < CL_RECORDED;
+}
+
+/* A rank that has recorded stays away from safe points, or the next attempt could find it at one
+ * unprepared. A stop may be announced while the owner prepares. */
+bool cairn_captured_prepare(cairn_process *p)
+{
+    const struct captured *const own = p->checkpoint->captured;
+    bool is_last = false;
+
+    if (own->hooks->prepare == NULL || cl_idle(p->checkpoint->core)) {
+        return true;
+    }
+    if (!cairn_captured_is_awaited(p)) {
+        return false;
+    }
+    do {
+        is_last = cairn_captured_is_last(p);
+        cairn_exit_call(p);
+        own->hooks->prepare(own->context, is_last);
+        cairn_enter(p);
+    } while (is_last != cairn_captured_is_last(p));
+    return p->fatal == CAIRN_OK && !p->stopped;
+}
+
 cairn_status cairn_capture_give(cairn_capture *capture, const cairn_captured_state *state, uint64_t *lent_bytes,
                                 cairn_error *error)
 {

@@ -59,6 +59,8 @@ void cairn_captured_release(cairn_process *p);
 void cairn_prune_after_restore(cairn_process *p);
 
 /* --- capture.c --- */
+/* Calls `prepare` if that is due, and returns whether the rank may enter a safe point. */
+bool cairn_captured_prepare(cairn_process *p);
 /* Gives the cut, which may be NULL, its arena, and calls `begin`. */
 cairn_status cairn_captured_begin(cairn_process *p, cut *c, uint64_t attempt);
 /* Adds the state to a cut that lists all others and copies them, if `status` is CAIRN_OK, and calls

@@ -123,9 +123,9 @@ static bool has_first_step(const char *dir)
     return cairn_rundir_numbered(step, dir, RUNDIR_STEP, 1, NULL) == CAIRN_OK && access(step, F_OK) == 0;
 }
 
-/* Whether the script can still go back, but could not once a snapshot has confirmed its steps. */
-static bool would_lose_way_back(const cairn_process *p)
+bool connections_would_lose_way_back(const companion *c)
 {
+    const cairn_process *const p = c->process;
     uint64_t provisional = 0;
     uint64_t firm = 0;
 
@@ -144,7 +144,7 @@ static cairn_status check_without_option(const companion *c, bool is_attempt, bo
 {
     const bool has_steps = c->is_script && has_first_step(c->process->dir);
 
-    if (has_steps && would_lose_way_back(c->process)) {
+    if (has_steps && connections_would_lose_way_back(c)) {
         return cairn_fail(error, CAIRN_E_STATE,
                           "%s. If it were saved as closed, the script's steps could not be undone any more; add "
                           "--close-connections if the script can do without it",
@@ -220,25 +220,32 @@ static bool find_failure(const program *p, cairn_error *why)
     if (!own.is_on_trial || !(has_crashed || (has_given_up && p->failure.status != 0))) {
         return false;
     }
-    (void)cairn_fail(why, CAIRN_E_STATE, "the program has failed after its connections were closed");
+    (void)cairn_fail(why, CAIRN_E_STATE, "the program has failed after %s",
+                     cairn_config_is_set(CONFIG_HOOK) ? "its restore" : "its connections were closed");
     return true;
+}
+
+void connections_go_back(const companion *c, const cairn_error *why)
+{
+    cairn_error error;
+
+    own.has_failed = true;
+    if (!cairn_closed_has_failed(c->process->dir, c->process->run)) {
+        cairn_notify(CAIRN_WARNING, "%s", why->text);
+    }
+    if (cairn_closed_mark_failure(c->process->dir, c->process->run, &error) != CAIRN_OK) {
+        cairn_notify(CAIRN_ERROR, "%s", error.text);
+    }
 }
 
 bool connections_judge(const companion *c)
 {
     cairn_error why;
-    cairn_error error;
 
     if (c->is_ending || !find_failure(&c->program, &why)) {
         return false;
     }
-    own.has_failed = true;
-    if (!cairn_closed_has_failed(c->process->dir, c->process->run)) {
-        cairn_notify(CAIRN_WARNING, "%s", why.text);
-    }
-    if (cairn_closed_mark_failure(c->process->dir, c->process->run, &error) != CAIRN_OK) {
-        cairn_notify(CAIRN_ERROR, "%s", error.text);
-    }
+    connections_go_back(c, &why);
     return true;
 }
 

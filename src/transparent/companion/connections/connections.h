@@ -14,10 +14,14 @@ cairn_status connections_capture(companion *c, cairn_tree_externals externals, c
                                  cairn_error *error);
 /* Whether the last capture has met a connection, whose state may change without any other sign. */
 bool connections_may_change(void);
+/* Whether a script can still go back, but could not once a marked snapshot has confirmed its steps. */
+bool connections_would_lose_way_back(const companion *c);
 
 /* Returns whether the run must go back, given program.state. If so, it has warned and recorded that,
  * and the launch must end. */
 bool connections_judge(const companion *c);
+/* Warns and records the same for another cause. The restored snapshot must be a marked one. */
+void connections_go_back(const companion *c, const cairn_error *why);
 /* Whether that has happened. */
 bool connections_have_failed(void);
 

@@ -31,15 +31,18 @@ const char *job_shown_path(const job_rehearsal *r, const char *path)
 /* ---------------------------------------------------------------- the end of a run */
 
 /* Cairn also inspects a job between snapshots, and warns of what it could not save. Other warnings
- * of the killed run are passed on, unless every kill causes them. */
-static void read_warnings(job_rehearsal *r, version which)
+ * of the killed run are passed on, unless every kill causes them. Returns whether a hook has
+ * failed to restore the job, which the next stop may hide. */
+static bool read_warnings(job_rehearsal *r, version which)
 {
     FILE *const errors = fopen(r->runs[which].errors, "re");
     char line[2 * sizeof r->obstacle];
+    bool has_hook_failed = false;
 
     while (errors != NULL && fgets(line, sizeof line, errors) != NULL) {
         const char *const warning = cairn_starts_with(line, "cairn: ") ? strstr(line, "warning: ") : NULL;
 
+        has_hook_failed = has_hook_failed || (warning != NULL && strstr(warning, "`restore` has failed") != NULL);
         if (warning != NULL && strstr(warning, "cannot be saved") != NULL) {
             const char *const text = warning + strlen("warning: ");
             const char *const end = strstr(text, ". ");
@@ -54,6 +57,7 @@ static void read_warnings(job_rehearsal *r, version which)
     if (errors != NULL) {
         (void)fclose(errors);
     }
+    return has_hook_failed;
 }
 
 static void show_end_of(const char *path)
@@ -90,7 +94,10 @@ bool job_judge_end(job_rehearsal *r, version which)
         r->obstacle[0] = '\0';
         return judge_failure(r, which);
     }
-    read_warnings(r, which);
+    if (read_warnings(r, which)) {
+        r->obstacle[0] = '\0';
+        return job_conclude(r, VERDICT_DIFFERS, "its hook has failed to restore it");
+    }
     if (r->obstacle[0] != '\0') {
         return job_conclude(r, VERDICT_DIFFERS, "%s", r->obstacle);
     }

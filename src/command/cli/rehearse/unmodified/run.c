@@ -1,5 +1,6 @@
 /* One run of the job, by the commands that a user would type. A kill is a stop without a grace
- * period: the supervisor ends the job on all its hosts, and takes no last snapshot. */
+ * period: the supervisor ends the job on all its hosts, and takes no last snapshot. A job with a
+ * hook gets a real stop instead, since the hook may act at no other snapshot. */
 #include "command/cli/rehearse/unmodified/unmodified.h"
 
 #include "foundation/os/child.h"
@@ -190,6 +191,25 @@ static bool take_snapshot(const runner *j, double limit, cairn_error *error)
     return false;
 }
 
+/* Returns whether the job was stopped, and has a new snapshot. */
+static bool save_and_end(runner *j, double limit, cairn_error *error)
+{
+    if (j->r->settings->run.run.hook == NULL) {
+        return take_snapshot(j, limit, error) && runs_for(j, LOST_SHARE * j->r->runs[VERSION_FIRST].seconds) && end(j);
+    }
+    const unsigned before = count_events(j, RUN_EVENT_SNAPSHOT, false);
+
+    if (!end(j)) {
+        return false;
+    }
+    if (count_events(j, RUN_EVENT_SNAPSHOT, false) > before) {
+        return true;
+    }
+    j->run->is_cut = true;
+    (void)snprintf(j->r->obstacle, sizeof j->r->obstacle, "the stop has taken no last snapshot");
+    return false;
+}
+
 /* Returns whether the job runs again. A failure of the rehearsal's own sets `error`. */
 static bool kill_and_resume(runner *j, const char *const *argv, unsigned earlier, double limit, cairn_error *error)
 {
@@ -199,7 +219,7 @@ static bool kill_and_resume(runner *j, const char *const *argv, unsigned earlier
 
     if (!runs_for(j, SAVED_SHARE * seconds) ||
         (notes_files && job_files_take(r->dir, NULL, &r->before_snapshot, error) != CAIRN_OK) ||
-        !take_snapshot(j, limit, error) || !runs_for(j, LOST_SHARE * seconds) || !end(j)) {
+        !save_and_end(j, limit, error)) {
         return false;
     }
     if (notes_files) {
@@ -283,9 +303,12 @@ cairn_status job_run_perform(job_rehearsal *r, version which, cairn_error *error
     if (cairn_make_directories(cairn_path_join(run->dir, r->dir, version_names[which]), error) != CAIRN_OK) {
         return error->status;
     }
-    for (const char *const *word = CAIRN_ARGV("cairn", "--quiet", "--interval=off", "--restarts=0", "--grace=0");
-         *word != NULL; word++) {
+    for (const char *const *word = CAIRN_ARGV("cairn", "--quiet", "--interval=off", "--restarts=0"); *word != NULL;
+         word++) {
         cairn_strings_add(&words, "%s", *word);
+    }
+    if (r->settings->run.run.hook == NULL) {
+        cairn_strings_add(&words, "--grace=0");
     }
     cairn_strings_add(&words, "--dir=%s", cairn_path_join(j.dir, r->dir, REHEARSAL_RUN_DIR));
     for (size_t i = 0; i < r->settings->passed.count; i++) {
