@@ -10,7 +10,7 @@
 #define WAIT_KILLABLE (1U << 5)
 #define STARVED       20 /* signals during one call */
 
-typedef enum reaction { RETURNS, WRITES_TO_PIPE, WRITES_TO_FILE, REPLACES_FILE, JUMPS, WAITS } reaction;
+typedef enum reaction { RETURNS, WRITES_TO_PIPE, WRITES_TO_FILE, JUMPS, WAITS } reaction;
 
 /* The journal's thread and the program share this. */
 static struct {
@@ -30,7 +30,7 @@ static void interrupt(void *context, const char *path, cairn_change_kind kind, u
     const int handled = timer->handled;
 
     (void)context, (void)kind, (void)end;
-    if (timer->signals_left > 0 && strncmp(strrchr(path, '/'), "/log", 4) != 0) {
+    if (timer->signals_left > 0 && strcmp(strrchr(path, '/'), "/log") != 0) {
         timer->signals_left--;
         MUST(kill(bed.program, SIGALRM) == 0);
         while (timer->handled == handled) {
@@ -50,11 +50,6 @@ static void tick(int signal)
     }
     if (now == WRITES_TO_PIPE || now == WRITES_TO_FILE) {
         MUST(write(now == WRITES_TO_PIPE ? pipe_ends[1] : log_file, "t", 1) == 1);
-    }
-    if (now == REPLACES_FILE) {
-        const int fd = open("log.new", O_WRONLY | O_CREAT | O_CLOEXEC, 0600);
-
-        MUST(fd >= 0 && write(fd, "t", 1) == 1 && close(fd) == 0 && rename("log.new", "log.last") == 0);
     }
     while (now == WAITS && !timer->may_return) {
         (void)usleep(100);
@@ -126,7 +121,7 @@ static void change_files(void)
 
 static void calls_come_through(void)
 {
-    for (reaction each = RETURNS; each <= REPLACES_FILE; each++) {
+    for (reaction each = RETURNS; each <= WRITES_TO_FILE; each++) {
         char *picture = begin();
 
         timer->reaction = each;
@@ -187,29 +182,6 @@ static void jump_to_other_position(void)
     write_name(fd);
 }
 
-static void jump_to_other_mode(void)
-{
-    const int fd = open("large", O_WRONLY | O_APPEND | O_CLOEXEC);
-
-    timer->reaction = JUMPS;
-    timer->signals_left = 1;
-    if (sigsetjmp(exit_of_call, 1) == 0) {
-        write_name(fd);
-        MUST(false);
-    }
-    MUST(write(log_file, "t", 1) == 1); /* it returns when the first write has been recorded */
-    MUST(close(fd) == 0 && open("large", O_WRONLY | O_CLOEXEC) == fd);
-    write_name(fd);
-}
-
-static void jump_and_replace_file(void)
-{
-    name[0] = 'a';
-    leave_creation();
-    MUST(rename("g", "a") == 0 && unlink("a") == 0);
-    create();
-}
-
 /* The parent makes no call that the journal sees until the child has had the name's turn. */
 static void jump_and_leave_turn(void)
 {
@@ -227,7 +199,7 @@ static void jump_and_leave_turn(void)
 static void other_calls_are_recorded(void)
 {
     void (*const programs[])(void) = {jump_to_other_name, jump_to_other_directory, jump_to_other_position,
-                                      jump_to_other_mode, jump_and_replace_file,   jump_and_leave_turn};
+                                      jump_and_leave_turn};
 
     for (size_t i = 0; i < sizeof programs / sizeof *programs; i++) {
         char *picture = begin();

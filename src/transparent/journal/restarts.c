@@ -3,9 +3,6 @@
  * late. So a cancelled call keeps its record and its turn for a moment, and its restart is resumed
  * at once. To the rest of the journal it looks like a call that the kernel is slow to make.
  *
- * To it the handler's calls look like those of another thread. But one that has to wait ends the
- * cancelled call, whose turn it may be waiting for.
- *
  * A handler may also jump out of the call, and the program may then make another one with the same
  * arguments. So a call counts as the restart only if the arguments still lead to the same things. */
 #include "foundation/base/array.h"
@@ -33,25 +30,22 @@ bool jn_is_same_call(const jn_call *a, const jn_call *b)
            memcmp(a->arguments, b->arguments, sizeof a->arguments) == 0;
 }
 
-/* A digest of the working directory, and of the files and modes of all arguments that could be
- * descriptors. It makes no request to a file server. */
-static uint64_t identify_files(cairn_journal *journal, const jn_call *call)
+/* A digest of the working directory, and of the files of all arguments that could be descriptors.
+ * It makes no request to a file server. */
+static uint64_t identify_files(const cairn_journal *journal, const jn_call *call)
 {
-    uint64_t ids[CAIRN_COUNT_OF(call->arguments) + 1][4] = {{0}};
+    uint64_t ids[CAIRN_COUNT_OF(call->arguments) + 1][3] = {{0}};
     char link[JN_LINK_BYTES];
     struct statx about;
 
     for (size_t i = 0; i < CAIRN_COUNT_OF(ids); i++) {
         const int fd = i == 0 ? AT_FDCWD : (int)call->arguments[i - 1];
 
-        if ((i == 0 || fd >= 0) && statx(AT_FDCWD, jn_link_of(link, call->thread, fd), AT_STATX_DONT_SYNC,
-                                         STATX_INO | STATX_TYPE, &about) == 0) {
+        if ((i == 0 || fd >= 0) &&
+            statx(AT_FDCWD, jn_link_of(link, call->thread, fd), AT_STATX_DONT_SYNC, STATX_INO, &about) == 0) {
             ids[i][0] = about.stx_dev_major;
             ids[i][1] = about.stx_dev_minor;
             ids[i][2] = about.stx_ino;
-            if (S_ISREG(about.stx_mode)) {
-                (void)jn_read_position(&journal->caller, call->thread, fd, &(uint64_t){0}, &ids[i][3]);
-            }
         }
     }
     return journal->disk.files.digest(ids, sizeof ids);
@@ -98,10 +92,13 @@ static void begin_wait(cairn_journal *journal, jn_cancelled *cancelled)
 void jn_await_restart(cairn_journal *journal, const jn_call *call)
 {
     jn_restarts *restarts = &journal->restarts;
+    jn_cancelled *cancelled = find(journal, call->thread);
 
-    jn_give_up_restart(journal, call->thread); /* another signal has interrupted its handler */
+    if (cancelled != NULL) { /* another signal has interrupted its handler */
+        give_up(journal, cancelled);
+    }
     restarts->are_expected = true;
-    jn_cancelled *const cancelled =
+    cancelled =
         journal->channel.peeks.is_complete ? CAIRN_APPEND(restarts->items, restarts->count, restarts->capacity) : NULL;
     if (cancelled != NULL) {
         *cancelled = (jn_cancelled){.call = *call, .peeks = journal->channel.peeks, .files = restarts->files};
@@ -110,20 +107,24 @@ void jn_await_restart(cairn_journal *journal, const jn_call *call)
     }
 }
 
-void jn_give_up_restart(cairn_journal *journal, pid_t thread)
+/* What handlers commonly do. None of it gives a descriptor or a name another file. */
+static bool may_be_of_handler(const jn_call *call)
 {
-    jn_cancelled *cancelled = find(journal, thread);
-
-    if (cancelled != NULL) {
-        give_up(journal, cancelled);
-    }
+    return call->number == SYS_write || call->number == SYS_writev || call->number == SYS_pwrite64 ||
+           call->number == SYS_rt_sigaction || call->number == SYS_kill || call->number == SYS_newfstatat;
 }
 
 bool jn_resume_restart(cairn_journal *journal, const jn_call *call)
 {
     jn_cancelled *cancelled = find(journal, call->thread);
 
-    if (cancelled == NULL || !jn_is_same_call(&cancelled->call, call)) {
+    if (cancelled == NULL) {
+        return false;
+    }
+    if (!jn_is_same_call(&cancelled->call, call)) {
+        if (!may_be_of_handler(call)) {
+            give_up(journal, cancelled);
+        }
         return false;
     }
     if (identify_files(journal, call) != cancelled->files ||

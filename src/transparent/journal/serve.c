@@ -187,9 +187,6 @@ static bool answer(cairn_journal *journal, const jn_call *call)
         jn_end_turn(journal, call->thread);
         return true;
     }
-    if (request.must_wait) {
-        jn_give_up_restart(journal, call->thread);
-    }
     if (request.waits_for_turn) {
         return false;
     }

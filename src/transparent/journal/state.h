@@ -290,8 +290,6 @@ bool jn_resume_restart(cairn_journal *journal, const jn_call *call);
 double jn_restarts_due(const cairn_journal *journal);
 /* Gives up the calls whose restart has not come. */
 void jn_review_restarts(cairn_journal *journal, bool is_call_waiting);
-/* Has no effect unless the thread has a cancelled call. */
-void jn_give_up_restart(cairn_journal *journal, pid_t thread);
 /* The program is stopped or gone. */
 void jn_give_up_restarts(cairn_journal *journal);
 

@@ -555,10 +555,6 @@ static bool ask(jn_request *request, const jn_intent *intent, jn_needs needs)
     cairn_journal *journal = request->journal;
     const jn_call *call = request->call;
     jn_turn wanted = {.thread = call->thread, .number = call->number, .needs = needs, .since = cairn_monotonic()};
-
-    if (intent->scope == JN_SCOPE_TREE) { /* it may redirect the path of a cancelled call that has no turn */
-        jn_give_up_restart(journal, call->thread);
-    }
     jn_turn *turn = find(journal, call->thread);
 
     require(turn == NULL || turn->phase == GRANTED, "a call is decoded while it waits or runs");
