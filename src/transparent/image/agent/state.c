@@ -152,6 +152,9 @@ static uint64_t save_process(void)
 
     cairn_shown_process.refusal[0] = '\0';
     refuse(cairn_self.refusal);
+    if (cairn_is_under_valgrind()) { /* what follows would save its emulation of the kernel */
+        refuse("runs under Valgrind; start it directly");
+    }
     earlier_resumes = cairn_self.control->resumes;
     cairn_shown_process.brk = (uint64_t)CAIRN_SYSTEM_CALL(SYS_brk, 0);
     for (int signal = 1; signal <= SIGNALS; signal++) {
