@@ -75,5 +75,6 @@ flock --shared "$lost"
 reach b
 run "${via[@]}" "${job[@]}"
 expect_code 0 "the resume on another host"
-[ "$(cd "$store" && echo done/* own* "$(<lines)")" = 'done/far done/held done/near own line' ] || fail "the files differ"
+[ "$(cd "$store" && echo done/* own* "$(<lines)")" = 'done/far done/held done/near own line' ] ||
+    fail "the files differ"
 report

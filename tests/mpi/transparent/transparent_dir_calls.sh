@@ -32,7 +32,8 @@ expect_at_most() {
 
 expect_at_most first 18 2
 expect_at_most later 6 0
-! grep -E '^[0-9]+ (access .*/unrecorded|fstat .*[.]tmp) [1-9]' "$show" || fail "later: a rank repeats the leader's look"
+! grep -E '^[0-9]+ (access .*/unrecorded|fstat .*[.]tmp) [1-9]' "$show" ||
+    fail "later: a rank repeats the leader's look"
 expect_at_most create 45 3
 expect_at_most writing 47 4
 expect_at_most restart 135 0
