@@ -88,6 +88,24 @@ finish
 expect_code 0 "$what"
 expect_results held 1
 
+what="a stop during a held step"
+write_job <<EOF
+cairn hold ${mpirun[*]} -n 1 sh -c 'echo held >>"$results"; until [ -e "$room/open" ]; do sleep 0.1; done
+    echo "left \$(cairn status --resumes)" >>"$results"'
+until [ "\$(cairn status --resumes)" = 1 ]; do sleep 0.1; done
+EOF
+rm -rf "$dir"
+start cairn -v --interval off "$job"
+await_text "$results" '^held'
+! grep -rq 'is tried again' "$dir/log" || fail "$what: the step has waited for its own hold"
+must cairn stop --timeout 0
+await "an attempt of the step that fails ($what)" grep -rq 'until the step ends' "$dir/log"
+: >"$room/open"
+finish
+expect_code 85 "$what"
+run_to 0 cairn --interval off "$job"
+expect_results held 'left 0'
+
 what="a program named hold"
 printf '#!/bin/sh\necho "mine $*"\n' >"$work/hold"
 chmod a+rx "$work/hold"

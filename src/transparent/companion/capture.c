@@ -139,8 +139,9 @@ static cairn_status stop_program(companion *c, uint64_t attempt, cairn_error *er
         return error->status;
     }
     connections_before_stop(c);
-    const cairn_status status = cairn_tree_stop(c->program.tree, error);
-    cairn_tree_note_attempt(c->program.tree);
+    const cairn_status stopped = cairn_tree_stop(c->program.tree, error);
+    const cairn_status status = cairn_tree_note_attempt(c->program.tree, stopped, error);
+
     c->is_stopped_for_it = status == CAIRN_OK;
     if (status == CAIRN_OK) {
         cairn_journal_note_stop(c->journal);

@@ -107,6 +107,7 @@ static cairn_tree_options options_of(companion *c)
                                 .script_dir = c->is_script ? c->script_dir : NULL,
                                 .detour = cairn_config_text(CONFIG_DETOUR),
                                 .is_step = c->has_task,
+                                .is_held = c->is_step && cairn_step_has(c->process->dir, RUNDIR_STEP_HELD),
                                 .commands_keep_mpi = native_is_for_commands(c),
                                 .renewals = (const char *const *)c->renewals.items,
                                 .notes_reads = true,

@@ -220,6 +220,7 @@ typedef struct cairn_tree_control {
     char detour[4096];                  /* as in cairn_tree_options, or "" */
     _Atomic uint32_t resumes;           /* the restores in the history of this tree; its agents remember that */
     _Atomic int32_t owes_snapshot;      /* cairn_tree_note_attempt */
+    _Atomic int32_t awaits_refusal;     /* cairn_agent_await_refusal, until the next attempt */
 } cairn_tree_control;
 
 /* The part of it that every agent has mapped. */

@@ -474,15 +474,23 @@ static cairn_status check_hold(const cairn_tree *tree, cairn_error *error)
 {
     struct flock lock = {.l_type = F_WRLCK, .l_whence = SEEK_SET};
 
+    if (tree->is_held) {
+        return cairn_fail(error, CAIRN_E_BUSY, "`cairn hold` keeps snapshots away until the step ends");
+    }
     if (fcntl(tree->control_fd, F_GETLK, &lock) != 0 || lock.l_type == F_UNLCK) {
         return CAIRN_OK;
     }
     return cairn_tree_fail(error, CAIRN_E_BUSY, lock.l_pid, "keeps snapshots away until its command ends");
 }
 
-void cairn_tree_note_attempt(cairn_tree *tree)
+cairn_status cairn_tree_note_attempt(cairn_tree *tree, cairn_status status, cairn_error *error)
 {
-    tree->control->owes_snapshot = check_hold(tree, &(cairn_error){0}) != CAIRN_OK;
+    tree->control->owes_snapshot = status == CAIRN_E_BUSY;
+    if (atomic_exchange(&tree->control->awaits_refusal, 0) != 0 && status == CAIRN_E_BUSY) {
+        error->status = CAIRN_E_STATE;
+        return CAIRN_E_STATE;
+    }
+    return status;
 }
 
 cairn_status cairn_tree_stop(cairn_tree *tree, cairn_error *error)

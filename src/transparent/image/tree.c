@@ -101,6 +101,7 @@ cairn_status cairn_tree_create(cairn_tree **out, const cairn_tree_options *optio
     }
     tree->socket = -1;
     tree->translates_ids = options->translates_ids;
+    tree->is_held = options->is_held;
     tree->control_fd = memfd_create(CAIRN_CONTROL_NAME, MFD_CLOEXEC);
     if (tree->control_fd >= 0 && ftruncate(tree->control_fd, sizeof(cairn_tree_control)) == 0 &&
         (tree->files_directory = strdup(options->files)) != NULL) {

@@ -65,6 +65,7 @@ typedef struct cairn_tree_options {
      * they are refused, and `is_step` chooses the message. */
     const char *script_dir;
     bool is_step;
+    bool is_held; /* The program is a rank of a step that has begun within `cairn hold`. */
     /* If the program is a launcher that runs natively: cairn_journal_gap_path. Otherwise NULL. */
     const char *native_gap;
     const char *detour; /* for the stand-ins: the value of CONFIG_DETOUR, or NULL */
@@ -125,9 +126,10 @@ bool cairn_tree_is_foreign(const cairn_byte_source *image, uint64_t bytes);
  * has something that cannot be saved, which the error names. CAIRN_E_PEER: the program has
  * ended. */
 cairn_status cairn_tree_stop(cairn_tree *tree, cairn_error *error);
-/* Follows the stop for a snapshot. If `cairn hold` has made that fail with CAIRN_E_BUSY, the next
- * hold waits for a snapshot. */
-void cairn_tree_note_attempt(cairn_tree *tree);
+/* Follows the stop for a snapshot, and returns its status. If `cairn hold` has made that fail with
+ * CAIRN_E_BUSY, the next hold waits for a snapshot. If the held command itself waits for this
+ * attempt, no later one can succeed, so the status becomes CAIRN_E_STATE. */
+cairn_status cairn_tree_note_attempt(cairn_tree *tree, cairn_status status, cairn_error *error);
 
 /* The image of a stopped tree. Only its metadata is in memory. Any thread may read or free it, also
  * while the tree is resumed or freed, and afterwards. */

@@ -51,7 +51,7 @@ struct cairn_tree {
     bool has_old_agents;  /* it was restored from an image that has agents of version 1 */
     cairn_pack first_cpu; /* the section CPU of the image that it was restored from */
     uint64_t loader;      /* where its restored processes have the loader; 0: there are none */
-    bool translates_ids;
+    bool translates_ids, is_held;
     bool knows_bare_obstacle;
     const char *bare_obstacle; /* why none of its bare processes can be saved, or NULL */
 

@@ -116,6 +116,7 @@ static cairn_snapshot_reply request_snapshot(uint64_t number)
     section s;
 
     section_begin(&s, number);
+    cairn_agent_await_refusal();
     const uint32_t restores = cairn_agent_restores();
     bool is_over = cairn_snapshot_request_make(s.dir, path, &s.error) == CAIRN_E_NOT_FOUND;
     if (is_over) {

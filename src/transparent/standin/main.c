@@ -36,6 +36,7 @@ typedef struct standin {
     input input;
     output outputs[2];
     bool has_result, has_lost_reader;
+    bool is_held;            /* it runs within `cairn hold`, and so does its step */
     bool is_joined, is_tied; /* known with the result */
     int status;
     double unsaved_at, next_save; /* the script could not be saved then; 0: it was */
@@ -53,7 +54,7 @@ static void prepare_effect(standin *self, cairn_rundir_entry effect, uint64_t in
 /* An obstacle may be gone in a moment, long before the next regular snapshot. */
 static void retry_saving(standin *self)
 {
-    if (self->unsaved_at > 0 && cairn_monotonic() >= self->next_save) {
+    if (self->unsaved_at > 0 && !self->is_held && cairn_monotonic() >= self->next_save) {
         self->unsaved_at = save_script(self->number) ? 0 : self->unsaved_at;
         self->next_save = cairn_monotonic() + fmin(cairn_monotonic() - self->unsaved_at, SAVE_GAP_MAX_SECONDS);
     }
@@ -239,6 +240,7 @@ static void prepare_step(standin *self, const cairn_step_request *request)
 {
     self->mark = -1;
     self->first_restores = cairn_agent_restores();
+    self->is_held = cairn_agent_is_held();
     run_natively_if_lost(self, request);
     do {
         cairn_close(&self->mark);
@@ -248,21 +250,29 @@ static void prepare_step(standin *self, const cairn_step_request *request)
     } while (is_revoked(self));
 }
 
+static void create_file(section *s, cairn_rundir_entry entry)
+{
+    char path[CAIRN_PATH_BYTES];
+    int fd = open(section_path(s, entry, path), O_WRONLY | O_CREAT | O_CLOEXEC, 0600);
+
+    if (fd < 0) {
+        (void)cairn_fail_errno(&s->error, errno, path, "create");
+    }
+    cairn_close(&fd);
+}
+
 /* The request may be there from before a rollback, and the step may even have ended. */
 static void publish(standin *self, cairn_step_request *request)
 {
-    char path[CAIRN_PATH_BYTES];
     section s;
 
     section_begin(&s, self->number);
     const bool is_new = section_size(&s, RUNDIR_STEP_REQUEST) < 0;
     for (size_t i = 0; is_new && i < CAIRN_COUNT_OF(self->outputs); i++) {
-        int fd = open(section_path(&s, self->outputs[i].entry, path), O_WRONLY | O_CREAT | O_CLOEXEC, 0600);
-
-        if (fd < 0) {
-            (void)cairn_fail_errno(&s.error, errno, path, "create");
-        }
-        cairn_close(&fd);
+        create_file(&s, self->outputs[i].entry);
+    }
+    if (self->is_held) {
+        create_file(&s, RUNDIR_STEP_HELD);
     }
     input_begin(&self->input, &s);
     if (is_new && s.error.status == CAIRN_OK) {

@@ -72,6 +72,8 @@ uint32_t cairn_agent_resumes(void);
 int cairn_agent_hold(bool yields);
 /* Whether an ancestor of this process has done that. */
 bool cairn_agent_is_held(void);
+/* Precedes a request for a snapshot. If this process is held, the refusal then comes at once. */
+void cairn_agent_await_refusal(void);
 
 /* For the host of a guest (image/guest_table.h). The agents of older images lack these. The table
  * is NULL in a tree that cannot have guests. */

@@ -62,3 +62,10 @@ bool cairn_agent_is_held(void)
 {
     return find_ancestor(" (" HOLDER_NAME ") ") > 0;
 }
+
+void cairn_agent_await_refusal(void)
+{
+    if (cairn_agent_is_held()) {
+        cairn_self.control->awaits_refusal = 1;
+    }
+}
