@@ -85,8 +85,24 @@ async function signIn() {
     browser.errors = []; // the responses of 401
 }
 
-async function failure() {
+/** The page goes on after an answer that has taken an hour, as when a laptop has slept. */
+async function slowAnswer() {
     await awaitText('.facts', /Availability\s+[\d.]+ %/);
+    await browser.value(`new Promise((done) => {
+        const [send, now] = [fetch, performance.now.bind(performance)];
+        let looks = 0;
+        performance.now = () => now() + (looks > 0 ? 3600e3 : 0);
+        window.fetch = (url, how) => {
+            if (String(url).endsWith('/timeline') && ++looks === 2) {
+                window.fetch = send;
+                done();
+            }
+            return send(url, how);
+        };
+    })`);
+}
+
+async function failure() {
     process.kill(rankPid(dir, 1), 'SIGKILL');
     await awaitText('.events', /Recovered from snapshot \d+[^]*Failure: .*rank 1 was killed/);
     await awaitText('.log', /restart 1 of/);
@@ -103,11 +119,31 @@ async function stop() {
     await browser.until(`${one('h2 .stopped')} && ${count('[aria-label=Ranks] .stopped')} === 2`);
 }
 
+/** An answer from before the stop arrives after it, and does not make the job run again. */
+async function stopBeforeLateAnswer() {
+    await browser.value(`new Promise((done) => {
+        const send = fetch;
+        window.fetch = async (url, how) => {
+            if (!/jobs.[^/]+$/.test(url)) {
+                return send(url, how);
+            }
+            window.fetch = send;
+            const answer = await send(url, { headers: { Authorization: how.headers.Authorization } });
+            const value = await answer.json();
+            answer.json = () => new Promise((give) => (window.deliver = () => give(value), done()));
+            return answer;
+        };
+    })`);
+    await stop();
+    await browser.value('deliver(), new Promise((done) => setTimeout(done))');
+    assert.equal(await browser.value(`${button('Resume')}.disabled`), false);
+}
+
 async function stopAndResume() {
     await browser.until(`${one('h2 .running')} !== null`);
     await browser.value(`${button('Take a snapshot')}.click()`);
     await awaitText('#said', /is committed/);
-    await stop();
+    await stopBeforeLateAnswer();
     await awaitText('[aria-label=Summary]', /cairn resume cairn-heat/);
     await look('stopped');
     await fitsSchemas(address);
@@ -247,7 +283,7 @@ async function errors() {
 }
 
 try {
-    for (const part of [steps, signIn, failure, stopAndResume, weeks, errors]) {
+    for (const part of [steps, signIn, slowAnswer, failure, stopAndResume, weeks, errors]) {
         watchdog.refresh();
         await part();
     }

@@ -58,6 +58,8 @@ class Panel {
     #tag = null;
     #over = false;
     #took = 0;
+    #asked = 0; // looks that have begun
+    #newest = 0; // the latest of them that has its answer
     /** @type {Panel[]} */
     #inner = [];
     /** @type {Viewer | undefined} */
@@ -79,12 +81,16 @@ class Panel {
         this.#inner.forEach((panel) => panel.end());
     }
 
+    /** One slow look says nothing about the next: the machine may have been busy, or asleep. */
     async #live() {
-        while (!this.#over) {
+        for (let tookBefore = 0; !this.#over;) {
+            this.#took = 0;
             if (!document.hidden) {
                 await this.look();
             }
-            await pause(Math.max(LOOK, SHARE * this.#took));
+            const took = this.#took;
+            await pause(Math.max(LOOK, SHARE * Math.min(took, tookBefore)));
+            tookBefore = took;
         }
     }
 
@@ -92,8 +98,13 @@ class Panel {
         const begun = performance.now();
         let answered = false;
         const query = this.#query;
+        const turn = ++this.#asked;
         try {
             const answer = await ask(this.path + query, { tag: this.#tag });
+            if (turn < this.#newest) {
+                return; // a later look has overtaken it
+            }
+            this.#newest = turn;
             answered = true;
             this.#problem = '';
             this.#took = performance.now() - begun;
