@@ -478,6 +478,12 @@ static void send_before_accept(void)
     MUST(takes(11, "early"));
 }
 
+static void leave_before_accept(void)
+{
+    send_before_accept();
+    MUST(close(11) == 0);
+}
+
 static void check_early_data(void)
 {
     MUST(gives(accept(10, NULL, NULL), "early"));
@@ -498,7 +504,39 @@ static void passing_states(void)
     noted[0] = abstract;
     bed_defers(send_before_accept, check_early_data, "has not yet accepted");
     noted[0] = ipv4(INADDR_LOOPBACK, 0);
-    bed_defers(send_before_accept, check_early_data, "not yet accepted");
+    bed_defers(leave_before_accept, check_early_data, "has connections to accept");
+}
+
+/* The order of the queue is not that of the descriptors. */
+static void queue_clients(void)
+{
+    bind_at(10, SOCK_STREAM, ipv4(INADDR_LOOPBACK, 0));
+    connect_at(13, SOCK_STREAM, name_of(10));
+    connect_at(11, SOCK_STREAM, name_of(10));
+    connect_at(14, SOCK_STREAM, name_of(10));
+    connect_at(12, SOCK_STREAM, name_of(10));
+    MUST(takes(13, "first") && takes(11, "second") && shutdown(11, SHUT_WR) == 0 && write(12, block, 30000) == 30000);
+    MUST(fcntl(13, F_SETFL, O_NONBLOCK) == 0);
+    note_names(14);
+}
+
+static void check_queued_clients(void)
+{
+    for (int number = 20; number < 24; number++) {
+        put(accept(10, NULL, NULL), number);
+    }
+    check_names(14);
+    MUST(!has_event(10, POLLIN, 0) && !has_event(13, POLLIN, 0) && option(13, SOL_SOCKET, SO_ERROR) == 0 &&
+         option(13, IPPROTO_TCP, TCP_NODELAY) == 0);
+    MUST(gives(20, "first") && takes(20, "reply") && has_event(13, POLLIN, -1) && gives(13, "reply"));
+    MUST(gives(21, "second") && read(21, block, 1) == 0 && takes(21, "back") && gives(11, "back"));
+    MUST(!has_event(22, POLLIN, 0) && takes(14, "third") && gives(22, "third"));
+    MUST(recv(23, block, 30000, MSG_WAITALL) == 30000 && !has_event(23, POLLIN, 0));
+}
+
+static void queued_clients(void)
+{
+    bed_round_trip(queue_clients, check_queued_clients);
 }
 
 static void check_old_pair(void)
@@ -536,4 +574,4 @@ UNIT_MAIN("descriptors: sockets", {"begin", begin}, {"Unix sockets", unix_socket
           {"a shared port", shared_port}, {"a taken port", taken_port},
           {"a connection's taken port", taken_port_of_connection}, {"an absent address", absent_address},
           {"a closed connection", closed_connection}, {"unsent data", unsent_data}, {"passing states", passing_states},
-          {"version 1", version_1})
+          {"queued clients", queued_clients}, {"version 1", version_1})

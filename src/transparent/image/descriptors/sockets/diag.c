@@ -94,6 +94,7 @@ static bool take_inet(void *context, cairn_unpack in)
             .inode = found.idiag_inode,
             .unsent = found.idiag_wqueue,
             .is_output_closed = is_output_closed,
+            .is_connecting = found.idiag_state == TCP_SYN_RECV,
             .is_in_time_wait = found.idiag_state == TCP_TIME_WAIT};
     }
     return true;

@@ -202,6 +202,22 @@ static bool is_peer_open(const fd_socket *socket, bool counts_listeners)
     return is_open;
 }
 
+/* A listener whose queue is full leaves its end of a connection half open, outside that queue. */
+static bool is_peer_complete(const fd_socket *socket)
+{
+    fd_inet_facts *list = NULL;
+    size_t count = 0;
+    bool is_complete = false;
+
+    (void)cairn_diag_inet(IPPROTO_TCP, cairn_address_port(&socket->remote), &list, &count);
+    for (size_t i = 0; i < count; i++) {
+        is_complete |= !list[i].is_connecting && cairn_address_equal(&list[i].own, &socket->remote) &&
+                       cairn_address_equal(&list[i].remote, &socket->own);
+    }
+    free(list);
+    return is_complete;
+}
+
 static cairn_status place_connected(const cairn_descriptors *model, uint32_t index, cairn_error *error)
 {
     fd_socket *socket = cairn_fd_socket(model, index);
@@ -225,9 +241,8 @@ static cairn_status place_connected(const cairn_descriptors *model, uint32_t ind
     if (cairn_fd_is_udp(socket) || (has_sent_all && info.tcpi_state == CLOSE_WAIT)) {
         return CAIRN_OK; /* its peer is closed, and all has arrived */
     }
-    /* The SYN counts as one byte. */
-    if (has_listener && has_sent_all && info.tcpi_state == ESTABLISHED && info.tcpi_bytes_acked == 1 &&
-        info.tcpi_bytes_received == 0) {
+    /* An end that was accepted and closed would have sent something, if only its FIN. */
+    if (has_listener && has_sent_all && info.tcpi_bytes_received == 0 && is_peer_complete(socket)) {
         socket->state = FD_WAITING;
         socket->peer = found;
         return CAIRN_OK;
@@ -238,9 +253,10 @@ static cairn_status place_connected(const cairn_descriptors *model, uint32_t ind
         cairn_address_text(&socket->remote, text));
 }
 
-/* The kernel does not show the order of several waiting connections. */
-static cairn_status check_listener(const cairn_descriptors *model, uint32_t index, cairn_error *error)
+/* Only the tree's own clients can connect again, so the queue must have no others. */
+static cairn_status save_listener(const fd_scan *scan, uint32_t index, cairn_error *error)
 {
+    const cairn_descriptors *model = scan->model;
     const fd_socket *listener = cairn_fd_socket(model, index);
     char text[FD_ADDRESS_TEXT_BYTES];
     uint32_t clients = 0;
@@ -250,8 +266,8 @@ static cairn_status check_listener(const cairn_descriptors *model, uint32_t inde
 
         clients += other != NULL && other->state == FD_WAITING && other->peer == index;
     }
-    return clients <= 1 && clients == info_of(model->objects[index].fd).tcpi_unacked
-               ? CAIRN_OK
+    return clients == info_of(model->objects[index].fd).tcpi_unacked
+               ? cairn_socket_save_clients(scan, index, clients, error)
                : cairn_fd_defer(listener->entry, error,
                                 "a TCP socket that listens on %s and has connections to accept; accept them",
                                 cairn_address_text(&listener->own, text));
@@ -291,8 +307,9 @@ static cairn_status check_udp(fd_socket *saved, int fd, cairn_error *error)
                      "a UDP socket with a datagram that is not yet sent; send it without UDP_CORK or MSG_MORE");
 }
 
-static cairn_status place_all(const cairn_descriptors *model, cairn_error *error)
+static cairn_status place_all(const fd_scan *scan, cairn_error *error)
 {
+    const cairn_descriptors *model = scan->model;
     cairn_status status = CAIRN_OK;
 
     for (uint32_t i = 0; i < model->object_count && status == CAIRN_OK; i++) {
@@ -317,7 +334,7 @@ static cairn_status place_all(const cairn_descriptors *model, cairn_error *error
     }
     for (uint32_t i = 0; i < model->object_count && status == CAIRN_OK; i++) {
         if (inet_socket(model, i) != NULL && inet_socket(model, i)->state == FD_LISTENING) {
-            status = check_listener(model, i, error);
+            status = save_listener(scan, i, error);
         }
     }
     return status;
@@ -336,5 +353,5 @@ cairn_status cairn_socket_place_inet(fd_scan *scan, cairn_error *error)
         }
     }
     settle(model);
-    return place_all(model, error);
+    return place_all(scan, error);
 }

@@ -134,6 +134,9 @@ static bool fill(const cairn_descriptors *model, uint32_t index)
     cairn_unpack in = {.data = socket->messages.data, .bytes = socket->messages.bytes};
     bool ok = true;
 
+    if (cairn_fd_is_tcp(socket) && socket->state == FD_WAITING) {
+        return cairn_socket_send_stream(model->objects[index].fd, -1, socket);
+    }
     if (cairn_fd_is_tcp(socket)) {
         return in.bytes == 0 || cairn_socket_send_stream(peer_of(model, index), model->objects[index].fd, socket);
     }

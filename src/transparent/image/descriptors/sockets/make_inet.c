@@ -46,7 +46,7 @@ static bool await(int fd, short event, int ms)
     return TEMP_FAILURE_RETRY(poll(&(struct pollfd){.fd = fd, .events = event}, 1, ms)) == 1;
 }
 
-static bool connect_to(int fd, const fd_address *address)
+bool cairn_socket_connect(int fd, const fd_address *address)
 {
     if ((connect(fd, &address->any, address->bytes) != 0 && errno != EINPROGRESS) ||
         !await(fd, POLLOUT, HANDSHAKE_MS)) {
@@ -111,7 +111,7 @@ static bool try_connection(fd_object *object, const fd_address *own, const fd_so
     const fd_address bound = cairn_address_of(listener, false);
     const fd_address target = cairn_address_convert(&bound, remote->any.sa_family, cairn_address_port(&bound));
     bool ok = listen(listener, SOMAXCONN) == 0 && (*peer_fd = bound_socket(peer, remote, false)) >= 0 &&
-              connect_to(*peer_fd, &target);
+              cairn_socket_connect(*peer_fd, &target);
 
     /* Some other process may connect just now. */
     while (ok && object->fd < 0) {
@@ -177,7 +177,7 @@ static bool try_make(cairn_descriptors *model, fd_object *object, bool may_diffe
         ok = listen(object->fd, (int)socket->backlog) == 0 && cairn_socket_set(object->fd, SO_REUSEADDR, 0) &&
              cairn_socket_set_options(socket, object->fd, false);
     } else if (ok && socket->state == FD_WAITING) {
-        ok = connect_to(object->fd, &socket->remote);
+        ok = cairn_socket_connect(object->fd, &socket->remote);
     }
     if (!ok) {
         cairn_close(&object->fd);

@@ -6,7 +6,7 @@
  *     queue.c     peeks at queued data       stored.c     the stored form
  *     outside.c   connections out of the job closed.c     watches them once they are closed
  *     hosts.c     the addresses of earlier hosts
- *     unsent.c    the data that TCP has yet to send
+ *     unsent.c    the data that TCP has yet to send, or that waits to be accepted
  *     address.c, options.c; diag.c asks the kernel through sock_diag(7) */
 #ifndef CAIRN_IMAGE_DESCRIPTORS_SOCKETS_PARTS_H
 #define CAIRN_IMAGE_DESCRIPTORS_SOCKETS_PARTS_H
@@ -66,7 +66,8 @@ struct fd_socket {
     uint32_t backlog;      /* FD_WAITING: its place in the listener's queue */
     uint32_t mode;         /* of its file */
     fd_address own, remote;
-    cairn_pack options;  /* each: u32 level, u32 name, text value */
+    cairn_pack options; /* each: u32 level, u32 name, text value */
+    /* What it has received or, if it is FD_WAITING, what it has sent. */
     cairn_pack messages; /* each: u32 sender, u32 count, that many u32 slots, text data */
 
     /* At a capture. */
@@ -169,7 +170,7 @@ typedef struct fd_inet_facts {
     fd_address own, remote;
     uint32_t inode;  /* 0: no process has it open */
     uint32_t unsent; /* bytes */
-    bool is_in_time_wait, is_output_closed;
+    bool is_connecting, is_in_time_wait, is_output_closed;
 } fd_inet_facts;
 /* Lists this host's TCP or UDP sockets that have this port. The list must be freed. */
 bool cairn_diag_inet(int protocol, uint16_t port, fd_inet_facts **list, size_t *count);
@@ -185,10 +186,13 @@ cairn_status cairn_socket_save_queue(fd_scan *scan, uint32_t index, cairn_error 
 /* unsent.c. The first saves what a TCP socket has received together with what its peer has yet to
  * send. If it cannot put the data back, it kills the tree. */
 cairn_status cairn_socket_save_stream(const fd_scan *scan, uint32_t index, cairn_error *error);
+/* Saves the order and the data of a listener's `count` clients, and fails in the same way. */
+cairn_status cairn_socket_save_clients(const fd_scan *scan, uint32_t listener, uint32_t count, cairn_error *error);
 /* Tries to get the last `bytes` from a peer that has closed its output. */
 void cairn_socket_receive_rest(int fd, size_t bytes);
-/* Fills a new connection with the receiver's messages. False sets errno. */
-bool cairn_socket_send_stream(int from, int to, const fd_socket *receiver);
+/* Fills a new connection with the socket's messages. `to` is -1 if it is not yet accepted. False
+ * sets errno. */
+bool cairn_socket_send_stream(int from, int to, const fd_socket *socket);
 
 /* describe.c: names a socket that leads outside the tree. Without a cure, that is to close it. */
 cairn_status cairn_socket_refuse(const fd_socket *socket, const char *cure, cairn_error *error);
@@ -223,6 +227,8 @@ bool cairn_socket_take_message(cairn_unpack *in, fd_message *message);
 /* make_unix.c and make_inet.c. The first two set object->fd, also that of a mutual peer. */
 cairn_status cairn_socket_make_unix(cairn_descriptors *model, uint32_t index, cairn_error *error);
 cairn_status cairn_socket_make_inet(cairn_descriptors *model, uint32_t index, cairn_error *error);
+/* It waits for the handshake, also if the socket does not block. False sets errno. */
+bool cairn_socket_connect(int fd, const fd_address *address);
 /* Ends TIME_WAIT at the ports of a socket. True: they may become free by waiting. */
 bool cairn_socket_free_ports(const cairn_descriptors *model, const fd_socket *socket);
 /* An address that leads to a Unix socket from any directory, even if its file is removed. */

@@ -171,7 +171,8 @@ static bool is_of_same_kind(const cairn_descriptors *model, const fd_socket *soc
 static bool has_valid_messages(const cairn_descriptors *model, const fd_socket *socket)
 {
     cairn_unpack in = {.data = socket->messages.data, .bytes = socket->messages.bytes};
-    bool ok = in.bytes == 0 || socket->type == SOCK_DGRAM || socket->state == FD_CONNECTED;
+    bool ok = in.bytes == 0 || socket->type == SOCK_DGRAM || socket->state == FD_CONNECTED ||
+              (socket->state == FD_WAITING && cairn_fd_is_tcp(socket));
 
     for (fd_message message; ok && cairn_socket_take_message(&in, &message);) {
         ok = message.sender == FD_NONE ? !cairn_fd_is_udp(socket)

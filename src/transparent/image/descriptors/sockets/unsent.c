@@ -4,7 +4,10 @@
  * holds the rest.
  *
  * The same bytes need not fit into the same buffers twice, and a restore begins with small ones. So
- * the buffers grow while the data does not fit. */
+ * the buffers grow while the data does not fit.
+ *
+ * A connection that waits for a listener has no other end to read until it is accepted, and that
+ * cannot be undone. So a capture accepts it, and connects the client's socket anew. */
 #include "foundation/base/parse.h"
 #include "foundation/os/file.h"
 #include "foundation/os/time.h"
@@ -27,6 +30,7 @@
 #define SLACK_BYTES   (256 << 10)
 #define TUNED_BYTES   (5U << 20) /* tuning follows the bytes read in a round trip, and may stop here */
 #define NO_MARK       SIZE_MAX
+#define URGENT_DATA   "a socket that holds urgent data (MSG_OOB); read that data"
 
 typedef struct stream {
     int from, to;
@@ -255,9 +259,24 @@ static bool send_all(stream *s, int plain_rounds)
     return false;
 }
 
-bool cairn_socket_send_stream(int from, int to, const fd_socket *receiver)
+/* The data has once fitted into the buffer of an end that nobody has accepted. */
+static bool send_to_listener(const stream *s)
 {
-    cairn_unpack in = {.data = receiver->messages.data, .bytes = receiver->messages.bytes};
+    size_t done = 0;
+
+    enlarge(s->from, SO_SNDBUF);
+    for (int round = 0; round < MAX_ROUNDS && done < s->data.bytes; round++) {
+        if (!send_some(s, &done)) {
+            return false;
+        }
+    }
+    errno = ENOBUFS;
+    return done == s->data.bytes;
+}
+
+bool cairn_socket_send_stream(int from, int to, const fd_socket *socket)
+{
+    cairn_unpack in = {.data = socket->messages.data, .bytes = socket->messages.bytes};
     stream s = {.from = from, .to = to, .mark = NO_MARK};
 
     for (fd_message message; cairn_socket_take_message(&in, &message);) {
@@ -267,7 +286,7 @@ bool cairn_socket_send_stream(int from, int to, const fd_socket *receiver)
         cairn_pack_bytes(&s.data, message.data, message.bytes);
     }
     errno = ENOMEM;
-    const bool ok = !s.data.failed && send_all(&s, 0);
+    const bool ok = !s.data.failed && (to >= 0 ? send_all(&s, 0) : send_to_listener(&s));
 
     /* The program's own settings follow. */
     (void)cairn_socket_set(from, FD_BUFFER_LOCKS, 0);
@@ -311,7 +330,7 @@ static cairn_status exchange(const fd_scan *scan, fd_socket *receiver, stream *s
         return abandon(scan, receiver->entry, error);
     }
     if (s->mark != NO_MARK) {
-        return cairn_fd_defer(receiver->entry, error, "a socket that holds urgent data (MSG_OOB); read that data");
+        return cairn_fd_defer(receiver->entry, error, URGENT_DATA);
     }
     fd_message message = {.sender = FD_NONE, .data = s->data.data, .bytes = unread};
 
@@ -350,4 +369,93 @@ void cairn_socket_receive_rest(int fd, size_t bytes)
         pauses = arrived > before ? 0 : pauses;
     }
     put_back(&old);
+}
+
+/* ---------------------------------------------------------------- a listener's queue */
+
+static fd_object *find_client(const cairn_descriptors *model, int accepted)
+{
+    const fd_address address = cairn_address_of(accepted, true);
+
+    for (uint32_t i = 0; i < model->object_count; i++) {
+        const fd_socket *socket = cairn_fd_socket(model, i);
+
+        if (socket != NULL && cairn_fd_is_tcp(socket) && socket->state == FD_WAITING &&
+            cairn_address_equal(&socket->own, &address)) {
+            return &model->objects[i];
+        }
+    }
+    errno = ENOTCONN;
+    return NULL;
+}
+
+/* AF_UNSPEC resets a connection, and leaves its socket as new. The bind fails if the socket has kept
+ * its port, or if another connection shares that. The kernel then chooses one. */
+static bool connect_anew(const fd_object *client)
+{
+    const fd_socket *socket = client->socket;
+
+    if (connect(client->fd, &(struct sockaddr){.sa_family = AF_UNSPEC}, sizeof(struct sockaddr)) != 0) {
+        return false;
+    }
+    (void)bind(client->fd, &socket->own.any, socket->own.bytes);
+    return cairn_socket_connect(client->fd, &socket->remote);
+}
+
+/* Moves the accepted connection's data to a new one, at the end of the queue. False sets errno. */
+static bool queue_again(const fd_object *client, stream *s)
+{
+    const size_t bytes = (size_t)cairn_socket_queued(s->to, SIOCINQ);
+
+    errno = ENOMEM;
+    const ssize_t taken = cairn_pack_extend(&s->data, bytes + 1) != NULL ? take_all(s) : -1;
+
+    s->data.bytes = taken < 0 ? 0 : (size_t)taken;
+    return taken >= 0 && connect_anew(client) && send_to_listener(s) &&
+           ((client->socket->flags & FD_OUTPUT_CLOSED) == 0 || shutdown(client->fd, SHUT_WR) == 0) &&
+           ((client->socket->events & POLLRDHUP) == 0 || shutdown(client->fd, SHUT_RD) == 0);
+}
+
+/* Sets *has_urgent if the connection has an urgent byte, which no image can hold. */
+static bool save_first_client(const cairn_descriptors *model, int listener, uint32_t place, bool *has_urgent)
+{
+    stream s = {.to = (cairn_socket_events(listener) & POLLIN) != 0 ? accept4(listener, NULL, NULL, SOCK_CLOEXEC) : -1,
+                .mark = NO_MARK};
+    const fd_object *const client = find_client(model, s.to);
+
+    if (client == NULL) {
+        cairn_close(&s.to);
+        return false;
+    }
+    s.from = client->fd;
+    (void)suspend(s.to, SO_RCVBUF);
+    const settings old = suspend(s.from, SO_SNDBUF);
+    const bool is_queued = queue_again(client, &s);
+    const int why = errno;
+
+    put_back(&old);
+    cairn_close(&s.to);
+    client->socket->backlog = place;
+    if (s.data.bytes > 0) {
+        cairn_socket_pack_message(client->socket,
+                                  &(fd_message){.sender = FD_NONE, .data = s.data.data, .bytes = s.data.bytes});
+    }
+    *has_urgent |= s.mark != NO_MARK;
+    free(s.data.data);
+    errno = why;
+    return is_queued;
+}
+
+/* After one full turn the queue has its old order. */
+cairn_status cairn_socket_save_clients(const fd_scan *scan, uint32_t listener, uint32_t count, cairn_error *error)
+{
+    const fd_object *const object = &scan->model->objects[listener];
+    bool has_urgent = false;
+
+    for (uint32_t place = 0; place < count; place++) {
+        if (!save_first_client(scan->model, object->fd, place, &has_urgent)) {
+            return abandon(scan, object->socket->entry, error);
+        }
+    }
+    return has_urgent ? cairn_fd_defer(object->socket->entry, error, URGENT_DATA) : CAIRN_OK;
 }
