@@ -40,4 +40,13 @@ if command -v valgrind >/dev/null; then
 else
     left_out "there is no Valgrind"
 fi
+
+what="a program under QEMU handles a signal"
+if command -v "qemu-$(uname -m)" >/dev/null; then
+    run "${as_user[@]}" "$cairn" --dir qemu "qemu-$(uname -m)" /bin/sh -c 'trap "echo handled" USR1; kill -USR1 $$'
+    expect_code 0 "$what"
+    expect_text "$out" '^handled$' "$what"
+else
+    left_out "there is no user mode of QEMU"
+fi
 report

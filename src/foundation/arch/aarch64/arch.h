@@ -30,6 +30,8 @@
 #define CAIRN_ARCH_PROT_LANDING_PADS    0x10U /* PROT_BTI */
 #define CAIRN_ARCH_KEY_WORDS            12
 
+#define CAIRN_ARCH_IN_HANDLER
+
 /* In a handler: whether the kernel has called it. The stack then begins with the siginfo. */
 #define CAIRN_ARCH_IS_OWN_FRAME(context) ((void *)(context) == (siginfo_t *)__builtin_dwarf_cfa() + 1)
 

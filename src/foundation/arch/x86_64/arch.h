@@ -32,6 +32,9 @@
 #define CAIRN_ARCH_PROT_LANDING_PADS    0U
 #define CAIRN_ARCH_KEY_WORDS            0
 
+/* For what the entry of handlers calls. The user mode of QEMU 7.2 misaligns their stack. */
+#define CAIRN_ARCH_IN_HANDLER __attribute__((force_align_arg_pointer))
+
 /* In a handler: whether the kernel has called it. It puts the context behind the return address. */
 #define CAIRN_ARCH_IS_OWN_FRAME(context) ((context) == (void **)__builtin_frame_address(0) + 2)
 

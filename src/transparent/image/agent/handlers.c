@@ -79,7 +79,7 @@ static ucontext_t *deliver(int signal, ucontext_t *context) // NOLINT(misc-no-re
     return context;
 }
 
-ucontext_t *cairn_handler_place(int signal, ucontext_t *context)
+CAIRN_ARCH_IN_HANDLER ucontext_t *cairn_handler_place(int signal, ucontext_t *context)
 {
     cairn_arch_clean_frame(context);
     if (is_filtered(signal) && cairn_signal_filter_drops(cairn_arch_signal_info(context))) {
@@ -97,7 +97,7 @@ ucontext_t *cairn_handler_place(int signal, ucontext_t *context)
     return deliver(signal, context);
 }
 
-void cairn_handler_run(int signal, ucontext_t *context, uint64_t mask)
+CAIRN_ARCH_IN_HANDLER void cairn_handler_run(int signal, ucontext_t *context, uint64_t mask)
 {
     cairn_kernel_action *action = &cairn_program_actions[signal];
     const uint64_t handler = action->handler;
