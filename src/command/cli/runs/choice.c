@@ -22,6 +22,7 @@
 #include "foundation/rundir/claim/contents.h"
 #include "foundation/rundir/claim/owner.h"
 #include "foundation/rundir/config.h"
+#include "foundation/rundir/originals.h"
 #include "foundation/rundir/state.h"
 
 #include <unistd.h>
@@ -527,7 +528,8 @@ static cairn_status on_launch(void *context, const char *run, bool resumes, cair
     if (c->may_overwrite) {
         return runs_protect_files(c->dir, run, NULL, true, error);
     }
-    const bool may_be_mistyped = c->usual[0] != '\0' || c->settings->is_in_front;
+    /* A rehearsal puts all files back. */
+    const bool may_be_mistyped = (c->usual[0] != '\0' || c->settings->is_in_front) && !cairn_is_rehearsed(c->dir);
 
     return may_be_mistyped && !resumes ? protect_stopped_runs(c, error) : CAIRN_OK;
 }
