@@ -91,6 +91,16 @@ static void killed(void)
           "", 3, 11, -1);
 }
 
+static void after_progress_bar(void)
+{
+    begin();
+    feed("\rprogress 50 %");
+    feed(RULE "mpirun noticed that process rank 2 with PID 4711 on node vm exited on signal 9 (Killed).\n" RULE);
+    end();
+    CU_ASSERT_STRING_EQUAL(seen, "\rprogress 50 %");
+    CU_ASSERT_EQUAL(report.failed_rank, 2);
+}
+
 /* What the others say may come into the middle of such a block. */
 static void ours_inside(void)
 {
@@ -519,4 +529,4 @@ UNIT_MAIN("what mpirun says", {"on standard output", on_standard_output}, {"the 
           {"lost hosts", lost_hosts}, {"of the loader", of_the_loader}, {"of libraries", of_libraries},
           {"of srun", of_srun}, {"a node fails", a_node_fails}, {"long lines", long_lines},
           {"a slow reader", slow_reader}, {"of sinfo", of_sinfo}, {"of the list of MPIs", of_the_list_of_mpis},
-          {"which mpirun", which_mpirun})
+          {"after a progress bar", after_progress_bar}, {"which mpirun", which_mpirun})

@@ -241,6 +241,14 @@ open_gates && finish
 expect_text "$work/f" '^cairn: ' "$what"
 grep -v '^cairn: ' "$work/f" | cmp - "$room/expected" || show=$work/f fail "$what"
 
+afresh "a warning does not wait for the end of a progress bar"
+begin_line '$c sh -c "printf \"\\rhalf\" >&2; gate 1; printf \"\\rall\" >&2" >f 2>e'
+await_text "$work/f" 'phase 1' && ask snapshot
+chmod a-w "$dir/snapshots" && "${as_user[@]}" "$cairn" snapshot "$dir" &>/dev/null
+await_text "$work/e" '^cairn: ' && chmod u+w "$dir/snapshots"
+open_gates && finish
+[ "$(grep -v '^cairn: ' "$work/e" | tr -d '\n')" = $'\rhalf\rall' ] || show=$work/e fail "$what"
+
 afresh "a line of the calling shell stays"
 begin_line 'mkfifo go; exec >f; $c writer appends & read -r <go; echo mine; wait $!'
 at_record 1 && ask snapshot

@@ -288,7 +288,7 @@ static size_t consume(cairn_filter *filter, char *data, size_t bytes, urgency ur
         return consume_incomplete_line(filter, data, bytes, urgent);
     }
     const size_t length = (size_t)(newline - data);
-    if (!filter->console->err_mid_line && is_rule(data, length)) {
+    if (is_rule(data, length)) { /* also after an incomplete line of the job */
         return consume_block(filter, data, bytes, length + 1, urgent);
     }
     *newline = '\0';

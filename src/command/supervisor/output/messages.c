@@ -2,6 +2,7 @@
  * goes back to. So it is written only at the end of a line, in a file that has only grown, and not
  * during a rollback. A program may also measure its standard output, so only a warning is worth a
  * place in the middle of that. Other messages wait until the launch ends. The log has them at once.
+ * A progress bar has no end, but is drawn anew after each carriage return, so a message may cut it.
  *
  * Each one is recorded under a lock, so that the copy leaves it out (rundir/direct.h). */
 #include "command/supervisor/output/messages.h"
@@ -12,17 +13,26 @@
 #include <string.h>
 #include <unistd.h>
 
-static bool ends_with_line(int fd)
+#define BAR_BYTES 1024
+
+typedef enum file_end { END_OF_LINE, WITHIN_BAR, WITHIN_LINE } file_end;
+
+static file_end end_of(int fd)
 {
     const uint64_t size = cairn_output_fd_size(fd);
     int file = cairn_output_fd_reopen(fd);
-    char last = '\n';
+    char tail[BAR_BYTES];
+    const size_t wanted = size < sizeof tail ? (size_t)size : sizeof tail;
+    const ssize_t bytes = cairn_pread_all(file, tail, wanted, size - wanted);
 
-    if (size > 0) {
-        (void)cairn_pread_all(file, &last, 1, size - 1);
-    }
     cairn_close(&file);
-    return last == '\n';
+    if (bytes <= 0 || tail[bytes - 1] == '\n') {
+        return END_OF_LINE;
+    }
+    const char *const newline = memrchr(tail, '\n', (size_t)bytes);
+    const char *const line = newline != NULL ? newline : tail;
+
+    return memchr(line, '\r', (size_t)(tail + bytes - line)) != NULL ? WITHIN_BAR : WITHIN_LINE;
 }
 
 /* An empty line has only ended one of the program's. */
@@ -85,6 +95,15 @@ static void write_text(cairn_messages *m, const void *text, size_t bytes)
     cairn_direct_unlock(m->record);
 }
 
+static void write_waiting(cairn_messages *m)
+{
+    if (end_of(m->fd) != END_OF_LINE) {
+        write_text(m, "\n", 1);
+    }
+    write_text(m, m->waiting.data, m->waiting.bytes);
+    m->waiting.bytes = 0;
+}
+
 static bool is_due(const cairn_messages *m)
 {
     static const char label[] = ": warning: ";
@@ -111,9 +130,8 @@ void cairn_messages_try(cairn_messages *m)
         m->saved.bytes = 0;
     }
     if (is_due(m) && !may_roll_back && !has[CAIRN_DIRECT_PATCHED] &&
-        cairn_output_fd_offset(m->fd) == cairn_output_fd_size(m->fd) && ends_with_line(m->fd)) {
-        write_text(m, m->waiting.data, m->waiting.bytes);
-        m->waiting.bytes = 0;
+        cairn_output_fd_offset(m->fd) == cairn_output_fd_size(m->fd) && end_of(m->fd) != WITHIN_LINE) {
+        write_waiting(m);
     }
 }
 
@@ -135,10 +153,7 @@ bool cairn_messages_release(cairn_messages *m)
 
     if (has_any) {
         (void)lseek(m->fd, 0, SEEK_END);
-        if (!ends_with_line(m->fd)) {
-            write_text(m, "\n", 1);
-        }
-        write_text(m, m->waiting.data, m->waiting.bytes);
+        write_waiting(m);
     }
     free(m->waiting.data);
     free(m->saved.data);
