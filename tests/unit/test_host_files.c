@@ -268,6 +268,10 @@ static void data_files(void)
     CU_ASSERT(restore("new table") == inode_of("table") && count_copies() == 1);
     flip("table", 50);
     CU_ASSERT(fails(CAIRN_E_MISMATCH, "/table, a data file that the program has mapped, has changed"));
+    cairn_mapped_files_force(true);
+    CU_ASSERT(restore("new table") == inode_of("table") && truncate("table", 9) == 0);
+    CU_ASSERT(fails(CAIRN_E_MISMATCH, "has changed") && strstr(error.text, "--force") == NULL);
+    cairn_mapped_files_force(false);
 
     make_file("table", "written by the job");
     CU_ASSERT(keep(capture("table")) == CAIRN_OK && count_copies() == 1 && unlink("table") == 0);

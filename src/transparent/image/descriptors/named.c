@@ -38,6 +38,7 @@ void cairn_descriptors_follow_inputs(const cairn_writable_inputs *inputs)
 void cairn_descriptors_force(bool is_forced)
 {
     accepts_changed_inputs = is_forced;
+    cairn_mapped_files_force(is_forced);
 }
 
 /* /dev/null, zero, full, random and urandom. */

@@ -47,6 +47,7 @@ typedef struct mapped_file {
     cairn_file_identity identity;
     bool recent, is_written, is_settled;
     bool is_chosen;       /* to be copied, even if it is no code */
+    bool is_forced;       /* a restore maps it although it has changed */
     cairn_digest lacking; /* of its copy, if the directory lacked it, until all copies are made */
     int fd;               /* keeps the contents reachable if the file is replaced before it is copied, or -1 */
 } mapped_file;
@@ -65,7 +66,13 @@ static const cairn_digest NOT_COPIED = {0, 0};
 static struct {
     bool (*is_restored)(void *context, const char *path);
     void *context;
+    bool is_forced;
 } owner;
+
+void cairn_mapped_files_force(bool is_forced)
+{
+    owner.is_forced = is_forced;
+}
 
 void cairn_mapped_files_trust(bool (*is_restored)(void *context, const char *path), void *context)
 {
@@ -557,11 +564,24 @@ static cairn_status make_executable(mapped_file *file, cairn_error *error)
     return copied ? CAIRN_OK : cairn_fail_errno(error, errno, file->path, "copy it into memory");
 }
 
-static bool is_as_saved(const mapped_file *file)
+/* Not even --force accepts a shorter file, at whose missing pages the program would get SIGBUS. */
+static cairn_status check_data(mapped_file *file, cairn_error *error)
 {
     const cairn_file_facts saved = {.size = file->identity.size, .modified_ns = file->identity.modified_ns};
+    const cairn_difference found = file->fd >= 0 ? cairn_file_compare_open(&saved, file->fd, NULL) : CAIRN_FILE_GONE;
+    const bool may_be_forced = found == CAIRN_FILE_RETIMED || found == CAIRN_FILE_LONGER;
 
-    return cairn_file_compare_open(&saved, file->fd, NULL) == CAIRN_FILE_SAME;
+    if (found == CAIRN_FILE_SAME || (file->fd >= 0 && cairn_mapped_files_is_restored(file->path))) {
+        return CAIRN_OK;
+    }
+    file->is_forced = may_be_forced && owner.is_forced;
+    if (file->is_forced) {
+        return CAIRN_OK;
+    }
+    return cairn_fail(error, CAIRN_E_MISMATCH,
+                      "%s, a data file that the program has mapped, %s; put it back, with its modification time%s",
+                      file->path, file->fd < 0 ? "is missing" : "has changed since the snapshot",
+                      may_be_forced ? ", or read on in this one with --force" : "");
 }
 
 /* file->fd is the file that has the path now, or -1. Afterwards it has the saved contents. */
@@ -572,12 +592,7 @@ static cairn_status open_changed(const char *directory, mapped_file *file, cairn
     cairn_digest found = {0};
 
     if (cairn_digest_equal(digest, NOT_COPIED)) {
-        return file->fd >= 0 && (is_as_saved(file) || cairn_mapped_files_is_restored(file->path))
-                   ? CAIRN_OK
-                   : cairn_fail(
-                         error, CAIRN_E_MISMATCH,
-                         "%s, a data file that the program has mapped, %s; put it back, with its modification time",
-                         file->path, file->fd < 0 ? "is missing" : "has changed since the snapshot");
+        return check_data(file, error);
     }
     if (file->fd >= 0 && fstat(file->fd, &about) == 0 && (uint64_t)about.st_size == file->identity.size &&
         cairn_file_identity_digest(file->fd, file->path, &found, NULL) == CAIRN_OK &&
@@ -683,6 +698,16 @@ int cairn_mapped_files_find_open(const cairn_mapped_files_opened *opened, const 
         }
     }
     return -1;
+}
+
+const char *cairn_mapped_files_find_forced(const cairn_mapped_files_opened *opened)
+{
+    for (uint32_t i = 0; i < opened->count; i++) {
+        if (opened->list->items[i].is_forced) {
+            return opened->list->items[i].path;
+        }
+    }
+    return NULL;
 }
 
 void cairn_mapped_files_close(cairn_mapped_files_opened *opened)

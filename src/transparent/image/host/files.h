@@ -38,6 +38,8 @@ void cairn_mapped_files_take_back(cairn_tree_files *files);
  * differs from the image's description. This holds for all trees of the process. */
 void cairn_mapped_files_trust(bool (*is_restored)(void *context, const char *path), void *context);
 bool cairn_mapped_files_is_restored(const char *path);
+/* As cairn_descriptors_force, which calls it. */
+void cairn_mapped_files_force(bool is_forced);
 
 /* By index, a read-only descriptor with the contents that the file had, which can be mapped for
  * execution: the original if it is unchanged, and otherwise its verified copy. That of a written
@@ -56,6 +58,8 @@ cairn_status cairn_mapped_files_open(cairn_mapped_files_opened *out, const char 
                                      size_t bytes, bool with_data, cairn_error *error);
 /* The descriptor of a file of cairn_mapped_files_add_open, or -1. */
 int cairn_mapped_files_find_open(const cairn_mapped_files_opened *opened, const char *path);
+/* The path of a changed data file that only --force has let pass, or NULL. */
+const char *cairn_mapped_files_find_forced(const cairn_mapped_files_opened *opened);
 void cairn_mapped_files_close(cairn_mapped_files_opened *opened);
 
 #endif

@@ -421,6 +421,14 @@ static cairn_status create_processes(cairn_image_restore *restore, cairn_error *
 /* Sets what needs all threads to exist, such as their limits and affinities. */
 static void finish(cairn_image_restore *restore, uint64_t bytes)
 {
+    const char *const forced = cairn_mapped_files_find_forced(&restore->files);
+
+    if (forced != NULL) {
+        cairn_restore_warn(restore,
+                           "%s, which the program has mapped, has changed; as --force demands, it reads on in the new "
+                           "contents, so its results may be wrong",
+                           forced);
+    }
     cairn_restore_attributes(restore);
     cairn_restore_identities(restore);
     warn_of_cpu(restore);
