@@ -16,6 +16,11 @@ expect_results() {
     rm -f "$results" "$room/open"
 }
 
+status_says() {
+    must cairn status
+    grep -q "$1" "$said"
+}
+
 what="a script that is resumed from its own snapshot and stop"
 dir=$work/cairn-job.sh
 write_job <<EOF
@@ -67,8 +72,10 @@ cairn hold sh -c 'echo "held \$(cairn status --resumes)" >>"$results"; until [ -
 EOF
 start cairn --interval off --grace 1 "$job"
 await_text "$results" '^held'
+await "a status that names the hold ($what)" status_says 'keeps snapshots away'
+expect_said 'a stop +may take its whole grace period'
 stop_run
-expect_text "$err" 'no last snapshot was taken' "$what"
+expect_text "$err" 'no last snapshot was taken: .*keeps snapshots away' "$what"
 : >"$room/open"
 run_to 0 cairn --interval off --grace 1 "$job"
 expect_results 'held 1'

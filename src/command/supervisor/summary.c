@@ -11,6 +11,7 @@
 #include "foundation/base/text.h"
 #include "foundation/os/rank/container_runtime.h"
 #include "foundation/os/time.h"
+#include "foundation/rundir/ending.h"
 #include "foundation/rundir/originals.h"
 #include "foundation/rundir/paths.h"
 #include "foundation/scheduler/scheduler.h"
@@ -200,7 +201,14 @@ static void describe_loss(char *text, size_t capacity, const cairn_run *run, uin
             is_requested && (is_saved || (event->kind == RUN_EVENT_SNAPSHOT && event->level == RUN_LEVEL_SHARED));
     }
     const cairn_run_event *const launch = cairn_run_events_last(events, RUN_EVENT_LAUNCH);
-    const char *const cause = progress != NULL && launch != NULL && progress > launch ? progress->warning : NULL;
+    const char *cause = progress != NULL && launch != NULL && progress > launch ? progress->warning : NULL;
+    char obstacle[300] = "";
+
+    /* A stop that was still trying when its time was over has counted no attempt as failed. */
+    if (cause == NULL && failure != NULL && launch != NULL) {
+        cairn_obstacle_read(run->options->dir, (uint32_t)launch->launch, obstacle, sizeof obstacle);
+        cause = obstacle[0] != '\0' && cairn_obstacle_prevents_stop(obstacle) ? obstacle : NULL;
+    }
 
     /* A job that stops itself leaves no event, so only a known cause counts then. */
     if (!has_computed || (failure == NULL && (is_saved || (!is_requested && cause == NULL)))) {

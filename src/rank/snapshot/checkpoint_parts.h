@@ -156,6 +156,7 @@ typedef struct refusal {
     refusal_kind kind;
     uint32_t rank;
     bool has_cause;
+    char cause[256]; /* its beginning */
 } refusal;
 
 /* What the log says of a snapshot in DIR: the value of its key. */

@@ -150,6 +150,7 @@ static void take_refusal(cairn_process *p, const refusal_notice *message)
         return;
     }
     own->refused = heard;
+    memcpy(own->refused.cause, message->cause.text, sizeof own->refused.cause - 1);
     if (p->self == COORDINATOR) {
         CAIRN_DEBUG(DEBUG_SNAPSHOT, "rank %" PRIu32 " refuses snapshot %" PRIu64 " %s%s%.*s", heard.rank, heard.attempt,
                     describe_refusal(heard.kind), heard.has_cause ? ": " : "",

@@ -70,14 +70,15 @@ static void look_now(look *l, companion *c)
     const double start = cairn_monotonic();
     cairn_error error;
     const cairn_status status = look_for_obstacle(c, &error);
+    const bool is_temporary = status == CAIRN_E_AGAIN || status == CAIRN_E_BUSY;
     const double now = cairn_monotonic();
 
     l->earliest = now + fmax(GAP_SECONDS, GAP_FACTOR * (now - start));
     l->latest = connections_may_change() ? l->earliest : now + (now - l->began);
-    if (status == CAIRN_OK || status == CAIRN_E_BUSY) { /* a stop would wait for `cairn hold` */
+    if (status == CAIRN_OK) {
         l->findings = 0;
         l->obstacle.status = CAIRN_OK;
-    } else if (++l->findings >= (status == CAIRN_E_AGAIN ? TEMPORARY_FINDINGS : LASTING_FINDINGS)) {
+    } else if (++l->findings >= (is_temporary ? TEMPORARY_FINDINGS : LASTING_FINDINGS)) {
         l->obstacle = error;
         l->obstacle.status = status;
         if (obstacles_kind_of(&l->obstacle) == OBSTACLE_IDLE) {

@@ -130,6 +130,12 @@ static void report(const companion *c, const cairn_refusal *found)
     }
 }
 
+/* The job has asked for a hold, so that gets a warning only once it has put off a snapshot for long. */
+static bool is_hold(const char *cause)
+{
+    return strstr(cause, CAIRN_TREE_HELD) != NULL;
+}
+
 /* An idle connection must not hide an obstacle that prevents a stop too. */
 static void add_idle(companion *c, const cairn_refusal *found)
 {
@@ -149,7 +155,7 @@ void obstacles_add(void *context, const cairn_refusal *found)
 {
     companion *const c = context;
     obstacle_log *const log = &c->obstacles;
-    const bool is_lasting = found->cause.status != CAIRN_E_AGAIN && found->cause.status != CAIRN_E_BUSY;
+    const bool is_lasting = found->cause.status != CAIRN_E_AGAIN && !is_hold(found->cause.text);
     const double now = cairn_monotonic();
 
     note_commit(c, found->newest);
@@ -190,7 +196,7 @@ static void add_found(companion *c, uint32_t rank, const char *cause, uint64_t n
         return;
     }
     publish(c, rank, cause);
-    if (!log->is_reported_as_lasting) {
+    if (!log->is_reported_as_lasting && !is_hold(cause)) {
         report(c, &found);
         log->is_reported = log->is_reported_as_lasting = log->was_ever_reported = true;
     }

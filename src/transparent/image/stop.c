@@ -475,12 +475,12 @@ static cairn_status check_hold(const cairn_tree *tree, cairn_error *error)
     struct flock lock = {.l_type = F_WRLCK, .l_whence = SEEK_SET};
 
     if (tree->is_held) {
-        return cairn_fail(error, CAIRN_E_BUSY, "`cairn hold` keeps snapshots away until the step ends");
+        return cairn_fail(error, CAIRN_E_BUSY, "`cairn hold` " CAIRN_TREE_HELD " until the step ends");
     }
     if (fcntl(tree->control_fd, F_GETLK, &lock) != 0 || lock.l_type == F_UNLCK) {
         return CAIRN_OK;
     }
-    return cairn_tree_fail(error, CAIRN_E_BUSY, lock.l_pid, "keeps snapshots away until its command ends");
+    return cairn_tree_fail(error, CAIRN_E_BUSY, lock.l_pid, CAIRN_TREE_HELD " until its command ends");
 }
 
 cairn_status cairn_tree_note_attempt(cairn_tree *tree, cairn_status status, cairn_error *error)

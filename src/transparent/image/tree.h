@@ -126,6 +126,8 @@ bool cairn_tree_is_foreign(const cairn_byte_source *image, uint64_t bytes);
  * has something that cannot be saved, which the error names. CAIRN_E_PEER: the program has
  * ended. */
 cairn_status cairn_tree_stop(cairn_tree *tree, cairn_error *error);
+/* It is part of the error if `cairn hold` prevents a stop. */
+#define CAIRN_TREE_HELD "keeps snapshots away"
 /* Follows the stop for a snapshot, and returns its status. If `cairn hold` has made that fail with
  * CAIRN_E_BUSY, the next hold waits for a snapshot. If the held command itself waits for this
  * attempt, no later one can succeed, so the status becomes CAIRN_E_STATE. */

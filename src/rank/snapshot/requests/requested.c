@@ -113,6 +113,9 @@ void cairn_requested_ended(cairn_process *p, uint64_t attempt, bool is_shared, b
 void cairn_requested_refused(cairn_process *p, uint64_t attempt, uint32_t rank)
 {
     if (state.served > state.replied && attempt > state.before) {
-        reply(p, state.served, CAIRN_REPLY_REFUSED, attempt, "the program of rank %" PRIu32 " cannot be saved", rank);
+        const char *const cause = p->checkpoint->refused.cause;
+
+        reply(p, state.served, CAIRN_REPLY_REFUSED, attempt, "the program of rank %" PRIu32 " cannot be saved%s%s",
+              rank, cause[0] != '\0' ? ": " : "", cause);
     }
 }
