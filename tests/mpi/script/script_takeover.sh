@@ -11,6 +11,11 @@ at_record 2 && kill_program 0
 at_record 3 && ask stop && finish
 begin_line "$line" && ends_alike
 
+compare "a file that the user may not open for writing" 'exec >f; chmod a-w f; $c writer patches'
+at_record 1 && ask snapshot
+at_record 3 && kill_program 0
+ends_alike
+
 compare "old contents come back without a snapshot, and with one" 'seq 50000 >f; { $c writer maps; echo b; } 1<>f'
 at_record 2 && kill_program 0
 at_record 3 && ask snapshot

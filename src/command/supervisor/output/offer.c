@@ -73,27 +73,34 @@ static bool ends_with_output(const cairn_destination *d, int file, uint64_t size
     return has_only_messages(file, *messages);
 }
 
+/* The user's own descriptor shares its position with the shell, but must work as the first one did. */
+static bool is_like_first(const cairn_destination *d)
+{
+    const int flags = fcntl(d->fd, F_GETFL);
+
+    return (flags & O_APPEND) == 0 && (d->direct->start.access_mode != O_RDWR || (flags & O_ACCMODE) == O_RDWR);
+}
+
 /* After a launch, the processes that still print to the file are its own, and are being killed. */
 static bool may_offer(const cairn_destination *d, int file)
 {
     const uint64_t inexact = CAIRN_READER_DIFFERS | CAIRN_READER_IS_MIXED | CAIRN_READER_RESTARTS;
     const bool lacks_dropped = d->readers[0].shown.bytes < cairn_output_read_start(d->directory, 0).bytes;
     const bool is_inexact = d->pieces.count > 0 && (d->readers[0].flags & inexact) != 0;
+    const bool has_descriptor = is_like_first(d) || (fcntl(file, F_GETFL) & O_ACCMODE) == O_RDWR;
 
-    if (is_inexact || d->was_changed || d->has_damaged_source || lacks_dropped) {
+    if (file < 0 || is_inexact || d->was_changed || d->has_damaged_source || lacks_dropped) {
         return false;
     }
-    return (fcntl(file, F_GETFL) & O_ACCMODE) == O_RDWR && (d->was_taken_over || !cairn_neighbours_print_to(d->fd));
+    return has_descriptor && (d->was_taken_over || !cairn_neighbours_print_to(d->fd));
 }
 
 /* ---------------------------------------------------------------- the offer */
 
-/* The user's own descriptor shares its position with the shell, but must work as the first one did. */
 static cairn_status choose_descriptor(cairn_destination *d, int number, cairn_error *error)
 {
     const int wanted = (int)d->direct->start.access_mode;
-    const int flags = fcntl(d->fd, F_GETFL);
-    const bool will_do = (flags & O_APPEND) == 0 && (wanted != O_RDWR || (flags & O_ACCMODE) == O_RDWR);
+    const bool will_do = is_like_first(d);
     char path[CAIRN_PATH_BYTES];
 
     if (!will_do && d->reopened < 0) {

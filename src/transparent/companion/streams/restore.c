@@ -103,8 +103,9 @@ static uint64_t count_intact(const stream_outlet *o, cairn_error *error)
 
 /* The caller may have gone on after starting the command, as in `cairn ./solver >>f & date >>f`.
  * Returns the size up to which the file may be removed. */
-static uint64_t keep_late_text(const stream_outlet *o, int fd, uint64_t removable, cairn_error *error)
+static uint64_t keep_late_text(const stream_outlet *o, uint64_t removable, cairn_error *error)
 {
+    const int fd = o->connection.ours;
     const uint64_t size = (uint64_t)lseek(fd, 0, SEEK_END);
     char kept[CAIRN_PATH_BYTES];
 
@@ -114,8 +115,11 @@ static uint64_t keep_late_text(const stream_outlet *o, int fd, uint64_t removabl
     return size;
 }
 
-static void roll_back(stream_outlet *o, int fd, cairn_error *error)
+/* It writes through the program's descriptor, since the user may have no right to open the file for
+ * that, as in `sudo -u USER cairn ./solver >log`. */
+void restore_users_file(stream_outlet *o, cairn_error *error)
 {
+    const int fd = o->connection.theirs;
     cairn_direct *const record = &o->mirror.record;
     const uint64_t end = patches_load(o);
     const uint64_t kept = stream_least(mirror_base(o) + count_intact(o, error), end);
@@ -123,7 +127,7 @@ static void roll_back(stream_outlet *o, int fd, cairn_error *error)
     if (error->status != CAIRN_OK) {
         return;
     }
-    const uint64_t removable = keep_late_text(o, fd, record->offer.size, error);
+    const uint64_t removable = keep_late_text(o, record->offer.size, error);
     /* Nobody computes offsets in standard error, so messages that no removed text precedes can stay. */
     const bool keeps_messages = o->file.is_errors && o->written.column == 0 && !record->has[CAIRN_DIRECT_PATCHED];
     const cairn_direct_event shortened = {CAIRN_DIRECT_SHORTENED, .cut = {kept, keeps_messages ? kept + 1 : kept}};
@@ -131,7 +135,7 @@ static void roll_back(stream_outlet *o, int fd, cairn_error *error)
     if (error->status != CAIRN_OK || cairn_direct_add(record, shortened, error) != CAIRN_OK) {
         return;
     }
-    (void)keep_late_text(o, fd, removable, error); /* the event has taken a while */
+    (void)keep_late_text(o, removable, error); /* the event has taken a while */
 
     const off_t size = (off_t)cairn_direct_locate(record, kept).offset;
 
@@ -151,16 +155,4 @@ static void roll_back(stream_outlet *o, int fd, cairn_error *error)
     if (error->status == CAIRN_OK && (errno = cairn_sync_descriptor(fd)) != 0) {
         stream_fail(error, outlet_name(o), "sync");
     }
-}
-
-void restore_users_file(stream_outlet *o, cairn_error *error)
-{
-    int fd = stream_reopen(o->connection.ours, O_RDWR);
-
-    if (fd < 0) {
-        stream_fail(error, outlet_name(o), "open");
-        return;
-    }
-    roll_back(o, fd, error);
-    cairn_close(&fd);
 }
