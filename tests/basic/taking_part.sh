@@ -84,7 +84,8 @@ what="a snapshot that a hold has put off"
 rm -rf "$dir"
 write_job <<EOF
 cairn hold sh -c 'echo held >>"$results"; until [ -e "$room/open" ]; do sleep 0.1; done'
-cairn hold sh -c 'cairn list "$dir" | grep -c -m 1 "yes\$" >>"$results"'
+# The snapshot is taken between the holds, but may be committed during the second.
+cairn hold sh -c 'until cairn list "$dir" | grep -q "yes\$"; do sleep 0.1; done; echo 1 >>"$results"'
 EOF
 start cairn -v --interval off "$job"
 await_text "$results" '^held'

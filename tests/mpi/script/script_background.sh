@@ -181,13 +181,15 @@ sh -c "\$gated" monitor >log &
 END
 begin_transparent --interval off -- "$job"
 await_text "$out" header
-take_snapshot
-must_kill "$(keeper_of 0)" && await_step 0 2
+kill -TERM "$pid" && finish
+# The output now begins elsewhere, so the script gets a proxy instead of the file.
+begin "${as_user[@]}" sh -c 'echo before && exec "$@"' sh "$cairn" resume "$dir"
+await_step 0 2
 : >"$room/patch"
 await_text "$err" "The command waits for them"
 open_ranks
 finish
 expect_code 0 "$what"
-expect_lines "$out" "$what" "true header"
+expect_lines "$out" "$what" before "true header"
 
 report
