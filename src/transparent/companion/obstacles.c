@@ -130,7 +130,7 @@ static void report(const companion *c, const cairn_refusal *found)
     }
 }
 
-/* The job has asked for a hold, so that gets a warning only once it has put off a snapshot for long. */
+/* The job has asked for a hold, so that gets a warning only if it puts off a snapshot for long. */
 static bool is_hold(const char *cause)
 {
     return strstr(cause, CAIRN_TREE_HELD) != NULL;

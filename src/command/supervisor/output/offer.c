@@ -73,7 +73,7 @@ static bool ends_with_output(const cairn_destination *d, int file, uint64_t size
     return has_only_messages(file, *messages);
 }
 
-/* The user's own descriptor shares its position with the shell, but must work as the first one did. */
+/* The user's descriptor shares its position with the shell, but must work as the first one did. */
 static bool is_like_first(const cairn_destination *d)
 {
     const int flags = fcntl(d->fd, F_GETFL);

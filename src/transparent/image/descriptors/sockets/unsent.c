@@ -389,8 +389,8 @@ static fd_object *find_client(const cairn_descriptors *model, int accepted)
     return NULL;
 }
 
-/* AF_UNSPEC resets a connection, and leaves its socket as new. The bind fails if the socket has kept
- * its port, or if another connection shares that. The kernel then chooses one. */
+/* AF_UNSPEC resets a connection, and leaves its socket as new. The bind fails if the socket has
+ * kept its port. It also fails if another connection shares it; the kernel then chooses one. */
 static bool connect_anew(const fd_object *client)
 {
     const fd_socket *socket = client->socket;
