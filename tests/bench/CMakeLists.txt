@@ -17,7 +17,7 @@ foreach(file ${programs})
   endif()
   if(name STREQUAL "bench_mpi")
     target_link_libraries(${name} PRIVATE cairn_flags cairnmpi m)
-  elseif(name STREQUAL "bench_stops") # loading MPI would take longer than what it measures
+  elseif(name MATCHES "bench_stops|bench_resume") # loading MPI would take longer than what it measures
     target_link_libraries(${name} PRIVATE cairn_serial cairn_flags)
     target_link_options(${name} PRIVATE LINKER:--as-needed)
   else()

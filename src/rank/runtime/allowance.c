@@ -145,6 +145,14 @@ static size_t end_of_step(size_t present)
                                           : (present + step) / CAIRN_MEMORY_STEP_BYTES * CAIRN_MEMORY_STEP_BYTES;
 }
 
+size_t cairn_allowance_to_hold(size_t present, size_t wanted)
+{
+    if (wanted > CAIRN_ALLOWANCE_MIN && read_spare().mappable != UINT64_MAX) {
+        return 0;
+    }
+    return smaller(end_of_step(present), cairn_allowance(wanted, present));
+}
+
 size_t cairn_allowance_claim(void *memory, size_t present, size_t bytes, const atomic_bool *is_wanted)
 {
     volatile char *const pages = memory;

@@ -28,6 +28,10 @@ size_t cairn_allowance(size_t wanted, size_t present);
  * become false. It may overwrite the bytes from `present` on. */
 size_t cairn_allowance_claim(void *memory, size_t present, size_t bytes, const atomic_bool *is_wanted);
 
+/* How many of `wanted` bytes of an image may be held until its restore, if `present` are; then ask
+ * again. Under a limit on mappings that is none, since the program maps all of its memory first. */
+size_t cairn_allowance_to_hold(size_t present, size_t wanted);
+
 /* Whether every rank of this host could make so many more bytes resident at once. */
 bool cairn_allowance_fits_all(size_t bytes);
 

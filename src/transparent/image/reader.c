@@ -10,19 +10,28 @@
 #define WINDOW_BYTES (UINT64_C(1) << 20)
 #define ALIGNMENT    CAIRN_PAGE_BYTES /* so that a window fits into the pipe to the loaders */
 
+static cairn_status view(const cairn_byte_source *source, uint64_t offset, size_t bytes, void *buffer,
+                         const unsigned char **data, cairn_error *error)
+{
+    cairn_error cause = {0};
+
+    *data = bytes > 0 ? source->view(source->context, offset, bytes, buffer, &cause) : buffer;
+    if (*data == NULL) {
+        return cairn_fail(error, cause.status != CAIRN_OK ? cause.status : CAIRN_E_IO, "%s", cause.text);
+    }
+    return CAIRN_OK;
+}
+
 cairn_status cairn_image_copy(const cairn_byte_source *source, uint64_t offset, size_t bytes, void *into,
                               cairn_error *error)
 {
-    cairn_error cause = {0};
-    const void *data = bytes > 0 ? source->view(source->context, offset, bytes, into, &cause) : into;
+    const unsigned char *data = NULL;
+    const cairn_status status = view(source, offset, bytes, into, &data, error);
 
-    if (data == NULL) {
-        return cairn_fail(error, cause.status != CAIRN_OK ? cause.status : CAIRN_E_IO, "%s", cause.text);
-    }
-    if (data != into) {
+    if (data != NULL && data != into) {
         memcpy(into, data, bytes);
     }
-    return CAIRN_OK;
+    return status;
 }
 
 void cairn_image_reader_seek(cairn_image_reader *reader, uint64_t offset, uint64_t bytes)
@@ -42,9 +51,9 @@ static cairn_status move_window(cairn_image_reader *reader, cairn_error *error)
         return CAIRN_E_NOMEM;
     }
     reader->is_in_second = !reader->is_in_second;
-    unsigned char *window = reader->buffers + (reader->is_in_second ? WINDOW_BYTES : 0);
-    const cairn_status status = cairn_image_copy(reader->source, reader->position, bytes, window, error);
-    reader->window = window;
+    unsigned char *buffer = reader->buffers + (reader->is_in_second ? WINDOW_BYTES : 0);
+    const cairn_status status = view(reader->source, reader->position, bytes, buffer, &reader->window, error);
+
     reader->window_end += status == CAIRN_OK ? bytes : 0;
     return status;
 }

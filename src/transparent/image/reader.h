@@ -1,4 +1,7 @@
-/* Reads the bulk of a stored image through a window, so that only that much is in memory. */
+/* Reads the bulk of a stored image through a window, so that only that much is in memory.
+ *
+ * The window's pages are lent to a pipe (restore/batch.c). So a source that gives its bytes where
+ * they lie may free them at its next view, but must never overwrite them. */
 #ifndef CAIRN_IMAGE_READER_H
 #define CAIRN_IMAGE_READER_H
 
@@ -21,8 +24,8 @@ cairn_status cairn_image_copy(const cairn_byte_source *source, uint64_t offset, 
 
 /* Chooses the range to read next. Nothing behind it is requested from the source. */
 void cairn_image_reader_seek(cairn_image_reader *reader, uint64_t offset, uint64_t bytes);
-/* Whether the next cairn_image_reader_next moves the window. A result stays valid during one such
- * move, and no longer. */
+/* Whether the next cairn_image_reader_next moves the window. A result must be used or lent
+ * before that, and what is lent stays unchanged during one such move. */
 static inline bool cairn_image_reader_is_empty(const cairn_image_reader *reader)
 {
     return reader->position == reader->window_end;

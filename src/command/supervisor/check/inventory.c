@@ -192,7 +192,7 @@ static void write_inventory(const checked_part *script)
 void cairn_inventory_write(const char *dir)
 {
     cairn_run_record *record = NULL;
-    checked_part script = {.dir = dir, .script = &script};
+    checked_part script = {.dir = dir, .script = &script, .is_just_written = true};
 
     if (cairn_run_record_read(dir, &record, NULL) == CAIRN_OK && !record->finished) {
         script.record = record;

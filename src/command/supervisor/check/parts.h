@@ -19,6 +19,7 @@ typedef struct checked_part {
     const cairn_run_record *record;    /* NULL: it has none */
     const cairn_workdir *workdir;      /* NULL: it is not known, so the files are not checked */
     const struct checked_part *script; /* itself for a script; NULL in any other run */
+    bool is_just_written;              /* its snapshots are, so their images need not be read */
     cairn_resume_point point;
 
     uint64_t floor;

@@ -185,21 +185,40 @@ static bool is_candidate(const checked_part *part, const cairn_entry *entry)
            !cairn_run_has_left(&part->record->back, entry->number);
 }
 
+/* A script's snapshot says which steps a resume needs, so one that the script's rank will find
+ * damaged must be passed over here too. Without steps nothing depends on that, and the image is
+ * left to the rank. */
+static void read_script(checked_part *script, const cairn_commit *commit, cairn_error *fault)
+{
+    cairn_part *first = NULL;
+    cairn_part *whole = NULL;
+
+    if (cairn_store_open_part(script->dir, commit, 0, CAIRN_PART_SEAL, &first, fault) != CAIRN_OK) {
+        return;
+    }
+    read_awaited(script, first);
+    const bool is_enough = script->knows_awaited && (script->is_just_written || script->awaited.step_count == 0);
+
+    if (!is_enough && cairn_store_open_part(script->dir, commit, 0, CAIRN_PART_FILE, &whole, fault) != CAIRN_OK) {
+        free(script->awaited.steps);
+        script->awaited = (cairn_awaited){0};
+        script->knows_awaited = false;
+    }
+    cairn_part_close(whole);
+    cairn_part_close(first);
+}
+
 /* `fault` is one that reading the snapshot has shown. */
 static void consider(checked_part *part, const cairn_entry *entry, cairn_error fault)
 {
-    cairn_part *first = NULL;
-
     if (entry->use == CAIRN_USE_UNCOMMITTED) {
         part->point.undecided = part->point.undecided == 0 && entry->undecided ? entry->number : part->point.undecided;
         return;
     }
     if (entry->use != CAIRN_USE_YES) {
         (void)cairn_fail(&fault, entry->use == CAIRN_USE_NEWER ? CAIRN_E_VERSION : CAIRN_E_CORRUPT, "%s", entry->why);
-    } else if (fault.status == CAIRN_OK && part->script == part && entry->number >= part->floor &&
-               cairn_store_open_part(part->dir, entry->commit, 0, CAIRN_PART_FILE, &first, &fault) == CAIRN_OK) {
-        read_awaited(part, first);
-        cairn_part_close(first);
+    } else if (fault.status == CAIRN_OK && part->script == part && entry->number >= part->floor) {
+        read_script(part, entry->commit, &fault);
     }
     if (fault.status == CAIRN_OK) {
         part->point.snapshot = entry->number;

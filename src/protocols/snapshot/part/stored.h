@@ -51,7 +51,8 @@ cairn_status cairn_stored_read_messages(cairn_stored_part *part, cairn_error *er
 enum {
     CAIRN_CHECK_OLDER = 1, /* its blocks in older files */
     CAIRN_CHECK_REST = 2,  /* the rest of its range and the gap behind it; for the first part, all metadata */
-    CAIRN_CHECK_IMAGE = 4  /* its image, decompressed */
+    CAIRN_CHECK_IMAGE = 4,  /* its image, decompressed */
+    CAIRN_CHECK_NO_IMAGE = 8 /* not its image at all, which the caller checks */
 };
 cairn_status cairn_stored_check(const cairn_stored_part *part, unsigned checks, cairn_error *error);
 /* Reads those of `count` blocks that a new part would take from `base`. They have its numbers of
@@ -63,17 +64,21 @@ cairn_status cairn_stored_check_inherited(const cairn_stored_part *base, const c
 typedef struct cairn_block_reader {
     const cairn_stored_part *part;
     int older[CAIRN_OLDER_MAX];
+    uint64_t cached[CAIRN_OLDER_MAX + 1]; /* for each file, where its pages in the cache begin */
     char *stored, *plain;
     void *zstd;
 } cairn_block_reader;
 
 cairn_block_reader cairn_block_reader_begin(const cairn_stored_part *part);
-/* Reads `count` whole blocks of an image, and checks them. */
+/* Reads `count` whole blocks of an image, and checks them. Without `data` they are not
+ * decompressed. */
 cairn_status cairn_block_read_image(cairn_block_reader *reader, const cairn_state *state, size_t first, size_t count,
                                     void *data, cairn_error *error);
 /* Reads a range of any other state, and checks each block that it touches. */
 cairn_status cairn_block_read(cairn_block_reader *reader, const cairn_state *state, uint64_t at, uint64_t bytes,
                               void *data, cairn_error *error);
+/* Drops from the page cache what lies more than `kept_bytes` before a block that has been read. */
+void cairn_block_drop_before(cairn_block_reader *reader, const cairn_block *block, uint64_t kept_bytes);
 void cairn_block_reader_end(cairn_block_reader *reader);
 
 #endif

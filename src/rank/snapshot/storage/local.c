@@ -16,6 +16,7 @@
 #include "foundation/rundir/paths.h"
 #include "protocols/snapshot/store/local_root.h"
 #include "protocols/snapshot/store/report.h"
+#include "rank/runtime/allowance.h"
 
 #include <inttypes.h>
 #include <stdlib.h>
@@ -153,7 +154,7 @@ static cairn_status open_file(cairn_process *p, const char *path, identity commi
     own->location.seal = info.seal;
     if (committed.is_incarnation || info.seal.digest.low == committed.value) {
         cairn_reading_begin(p);
-        status = cairn_part_open_of(&own->part, path, p->self, &info.seal, CAIRN_PART_FILE, &error);
+        status = cairn_part_open_to_load(&own->part, path, p->self, &info.seal, cairn_allowance_to_hold, &error);
         status = cairn_reading_end(p, o, status, &error);
         if (status != CAIRN_OK || !committed.is_incarnation ||
             cairn_part_get_head(own->part)->incarnation == committed.value) {

@@ -30,17 +30,19 @@ void cairn_snapshot_close(opened *o)
     *o = (opened){0};
 }
 
-static cairn_status open_part(cairn_process *p, const opened *o, const needed_part *needed, cairn_part_depth depth,
+static cairn_status open_part(cairn_process *p, const opened *o, const needed_part *needed, bool is_checked,
                               cairn_part **part)
 {
     const snapshot_summary *s = &o->summary;
+    const cairn_part_seal *seal = &needed->location.seal;
     char path[CAIRN_PATH_BYTES];
     cairn_error error;
 
     cairn_store_located_path(path, cairn_store_snapshot_path(path, p->dir, s->number), needed->process,
                              needed->location.host);
     cairn_reading_begin(p);
-    cairn_status status = cairn_part_open_of(part, path, needed->process, &needed->location.seal, depth, &error);
+    cairn_status status = is_checked ? cairn_part_open_to_load(part, path, needed->process, seal, cairn_allowance_to_hold, &error)
+        : cairn_part_open_of(part, path, needed->process, seal, CAIRN_PART_SEAL, &error);
 
     status = cairn_reading_end(p, o, status, &error);
     if (status != CAIRN_OK) {
@@ -63,7 +65,7 @@ cairn_status cairn_snapshot_part(cairn_process *p, opened *o, size_t index, cair
     if (o->parts[index].part == NULL) {
         cairn_part_close(o->reopened);
         o->reopened = NULL;
-        status = open_part(p, o, &o->parts[index], CAIRN_PART_SEAL, &o->reopened);
+        status = open_part(p, o, &o->parts[index], false /* is_checked */, &o->reopened);
     }
     *part = o->parts[index].part != NULL ? o->parts[index].part : o->reopened;
     return status;
@@ -77,7 +79,7 @@ static cairn_status check_parts(cairn_process *p, opened *o)
     for (size_t i = 0; i < o->part_count && status == CAIRN_OK; i++) {
         needed_part *needed = &o->parts[i];
 
-        status = open_part(p, o, needed, needed->is_skimmed ? CAIRN_PART_SEAL : CAIRN_PART_FILE, &needed->part);
+        status = open_part(p, o, needed, !needed->is_skimmed, &needed->part);
         if (status != CAIRN_OK) {
             break;
         }

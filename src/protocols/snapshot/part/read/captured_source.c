@@ -97,10 +97,10 @@ static const void *find_range(image_source *image, uint64_t offset, size_t bytes
     if (bytes == 0) {
         return "";
     }
-    const size_t index = piece_at(image, offset);
+    const void *const held = cairn_held_image_view(&image->part->held, offset, bytes);
 
-    if (offset + bytes <= image->starts[index + 1]) {
-        return keep(image, index, error) == CAIRN_OK ? image->kept + (offset - image->starts[index]) : NULL;
+    if (held != NULL) {
+        return held;
     }
     return read_range(image, offset, offset + bytes, buffer, error) == CAIRN_OK ? buffer : NULL;
 }

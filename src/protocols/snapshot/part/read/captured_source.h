@@ -1,5 +1,5 @@
-/* The captured state of an open part as a source of bytes, so that it is never in memory as a
- * whole.
+/* The captured state of an open part as a source of bytes, so that it is never in memory beside
+ * the program that it becomes. What the part's check has held is given from there (held_image.h).
  *
  * It takes two buffers: of 256 KiB in format 3, and of a chunk in format 2, which is at most 1/512
  * of the state if that is more. Format 3 checks each block that it reads. Format 2 has one

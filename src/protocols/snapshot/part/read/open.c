@@ -7,7 +7,8 @@
 #include <unistd.h>
 
 /* Format 3. */
-static cairn_status get_from_index(cairn_part *part, uint32_t process, cairn_part_depth depth, cairn_error *error)
+static cairn_status get_from_index(cairn_part *part, uint32_t process, cairn_part_depth depth,
+                                   cairn_memory_grant *grant, cairn_error *error)
 {
     const cairn_sealed_reader *reader = &part->reader;
     const cairn_manifest *manifest = &part->stored.manifest;
@@ -19,7 +20,8 @@ static cairn_status get_from_index(cairn_part *part, uint32_t process, cairn_par
     }
     if (status == CAIRN_OK && depth != CAIRN_PART_SEAL) {
         const unsigned checks = CAIRN_CHECK_OLDER | (depth >= CAIRN_PART_USED ? CAIRN_CHECK_IMAGE : 0) |
-                                (depth == CAIRN_PART_ALL ? CAIRN_CHECK_REST : 0);
+                                (depth == CAIRN_PART_ALL ? CAIRN_CHECK_REST : 0) |
+                                (grant != NULL ? CAIRN_CHECK_NO_IMAGE : 0);
 
         (void)posix_fadvise(reader->fd, 0, 0, POSIX_FADV_SEQUENTIAL);
         status = cairn_stored_check(&part->stored, checks, error);
@@ -41,7 +43,10 @@ static cairn_status get_from_index(cairn_part *part, uint32_t process, cairn_par
             part->compressed.stored_bytes = part->stored.blocks[i].own_bytes + part->stored.blocks[i].older_bytes;
         }
     }
-    return CAIRN_OK;
+    if (grant == NULL || part->captured == NULL) {
+        return CAIRN_OK;
+    }
+    return cairn_held_image_read(&part->held, &part->stored, part->captured, grant, error);
 }
 
 /* Format 2. */
@@ -59,7 +64,7 @@ static cairn_status check_chunks(const cairn_part *part, cairn_error *error)
 }
 
 static cairn_status open_kind(cairn_part **out, const char *path, cairn_sealed_kind kind, uint32_t process,
-                              const cairn_part_seal *expected, cairn_part_depth depth, cairn_error *error)
+                              const cairn_part_seal *expected, cairn_part_depth depth, cairn_memory_grant *grant, cairn_error *error)
 {
     cairn_part *part = calloc(1, sizeof *part);
     cairn_status status = CAIRN_E_BUG;
@@ -78,7 +83,7 @@ static cairn_status open_kind(cairn_part **out, const char *path, cairn_sealed_k
     cairn_sealed_release(&part->reader);
     cairn_quiet_end(quiet);
     if (status == CAIRN_OK && cairn_part_is_indexed(part)) {
-        status = get_from_index(part, process, depth, error);
+        status = get_from_index(part, process, depth, grant, error);
     } else if (status == CAIRN_OK && depth >= CAIRN_PART_USED && part->captured != NULL) {
         status = check_chunks(part, error);
     }
@@ -93,7 +98,13 @@ static cairn_status open_kind(cairn_part **out, const char *path, cairn_sealed_k
 cairn_status cairn_part_open_of(cairn_part **out, const char *path, uint32_t process, const cairn_part_seal *expected,
                                 cairn_part_depth depth, cairn_error *error)
 {
-    return open_kind(out, path, CAIRN_SEALED_PART, process, expected, depth, error);
+    return open_kind(out, path, CAIRN_SEALED_PART, process, expected, depth, NULL, error);
+}
+
+cairn_status cairn_part_open_to_load(cairn_part **out, const char *path, uint32_t process,
+                                     const cairn_part_seal *expected, cairn_memory_grant *grant, cairn_error *error)
+{
+    return open_kind(out, path, CAIRN_SEALED_PART, process, expected, CAIRN_PART_FILE, grant, error);
 }
 
 cairn_status cairn_part_open_depth(cairn_part **out, const char *path, const cairn_part_seal *expected,
@@ -104,7 +115,7 @@ cairn_status cairn_part_open_depth(cairn_part **out, const char *path, const cai
 
 cairn_status cairn_part_open_deadlock(cairn_part **out, const char *path, uint64_t *bytes, cairn_error *error)
 {
-    cairn_status status = open_kind(out, path, CAIRN_SEALED_DEADLOCK, CAIRN_PART_FIRST, NULL, CAIRN_PART_ALL, error);
+    cairn_status status = open_kind(out, path, CAIRN_SEALED_DEADLOCK, CAIRN_PART_FIRST, NULL, CAIRN_PART_ALL, NULL, error);
 
     *bytes = *out != NULL ? (*out)->reader.bytes : 0;
     return status;
@@ -115,6 +126,7 @@ void cairn_part_close(cairn_part *part)
     if (part == NULL || part->sharers-- > 0) {
         return;
     }
+    cairn_held_image_free(&part->held);
     cairn_sealed_close(&part->reader);
     if (cairn_part_is_indexed(part)) {
         cairn_stored_free(&part->stored);

@@ -3,7 +3,7 @@
 #define CAIRN_SNAPSHOT_PART_OPENED_H
 
 #include "foundation/sealed/chunked.h"
-#include "protocols/snapshot/part/stored.h"
+#include "protocols/snapshot/part/read/held_image.h"
 
 struct cairn_part {
     char *path;
@@ -24,6 +24,7 @@ struct cairn_part {
     size_t payload_count;
     cairn_index index;        /* format 3 */
     cairn_stored_part stored; /* the same; it then owns the states and the messages */
+    cairn_held_image held;    /* the same */
 };
 
 /* read.c: fills a part of format 1 or 2 from its open reader. */

@@ -65,6 +65,18 @@ static const char *path_of(char path[CAIRN_PATH_BYTES], const cairn_index *index
     return block->older == 0 ? index->path : cairn_older_path(path, index->path, &index->older[block->older - 1]);
 }
 
+static int fd_of(const cairn_block_reader *reader, const cairn_block *block)
+{
+    return block->older != 0 ? reader->older[block->older - 1] : reader->part->index->fd;
+}
+
+void cairn_block_drop_before(cairn_block_reader *reader, const cairn_block *block, uint64_t kept_bytes)
+{
+    if (block->offset >= kept_bytes) {
+        cairn_drop_behind(fd_of(reader, block), &reader->cached[block->older], block->offset - kept_bytes);
+    }
+}
+
 /* Reads `count` blocks that follow each other in one file, as they are stored, and checks them. */
 static cairn_status read_stored(cairn_block_reader *reader, const cairn_state *state, const cairn_block *first,
                                 size_t count, char *to, cairn_error *error)
@@ -79,7 +91,7 @@ static cairn_status read_stored(cairn_block_reader *reader, const cairn_state *s
         status = cairn_older_open(&reader->older[first->older - 1], path, &index->older[first->older - 1], error);
     }
     if (status == CAIRN_OK) {
-        status = cairn_read_at(first->older != 0 ? reader->older[first->older - 1] : index->fd, to,
+        status = cairn_read_at(fd_of(reader, first), to,
                                (size_t)(last->offset - first->offset) + last->stored_bytes, first->offset, path, error);
     }
     for (const cairn_block *block = first; status == CAIRN_OK && block <= last; block++) {
@@ -148,8 +160,9 @@ cairn_status cairn_block_read_image(cairn_block_reader *reader, const cairn_stat
                                     void *data, cairn_error *error)
 {
     const cairn_blocks *blocks = &reader->part->blocks[state - reader->part->manifest.states];
+    const unsigned checks = CAIRN_CHECK_OLDER | (data != NULL ? CAIRN_CHECK_IMAGE : 0);
 
-    return read_blocks(reader, state, &blocks->items[first], count, data, CAIRN_CHECK_OLDER | CAIRN_CHECK_IMAGE, error);
+    return read_blocks(reader, state, &blocks->items[first], count, data, checks, error);
 }
 
 cairn_status cairn_block_read(cairn_block_reader *reader, const cairn_state *state, uint64_t at, uint64_t bytes,
@@ -189,7 +202,6 @@ cairn_status cairn_stored_check_inherited(const cairn_stored_part *base, const c
                                           const cairn_block *blocks, size_t count, cairn_error *error)
 {
     cairn_block_reader reader = cairn_block_reader_begin(base);
-    uint64_t kept[CAIRN_OLDER_MAX + 1] = {0};
     cairn_status status = CAIRN_OK;
 
     for (size_t i = 0; (status == CAIRN_OK || status == CAIRN_E_NOT_FOUND) && i < count; i++) {
@@ -198,8 +210,7 @@ cairn_status cairn_stored_check_inherited(const cairn_stored_part *base, const c
         if (block.older != 0) {
             block.older = block.older > base->index->head.older_count ? 0 : block.older;
             status = read_blocks(&reader, state, &block, 1, NULL, CAIRN_CHECK_OLDER, error);
-            cairn_drop_behind(block.older != 0 ? reader.older[block.older - 1] : base->index->fd, &kept[block.older],
-                              block.offset);
+            cairn_block_drop_before(&reader, &block, 0);
         }
     }
     cairn_block_reader_end(&reader);
@@ -346,9 +357,11 @@ cairn_status cairn_stored_check(const cairn_stored_part *part, unsigned checks, 
         cairn_meter_add(CAIRN_METER_TO_CHECK, part->manifest.states[i].bytes);
     }
     for (size_t i = 0; status == CAIRN_OK && i < part->manifest.state_count; i++) {
-        const cairn_blocks *blocks = &part->blocks[i];
+        const cairn_state *state = &part->manifest.states[i];
 
-        status = read_blocks(&reader, &part->manifest.states[i], blocks->items, blocks->count, NULL, checks, error);
+        if (state->kind != CAIRN_STATE_CAPTURED || (checks & CAIRN_CHECK_NO_IMAGE) == 0) {
+            status = read_blocks(&reader, state, part->blocks[i].items, part->blocks[i].count, NULL, checks, error);
+        }
     }
     cairn_block_reader_end(&reader);
     if (status != CAIRN_OK || (checks & CAIRN_CHECK_REST) == 0) {
