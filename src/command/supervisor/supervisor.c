@@ -28,6 +28,7 @@
 #include "command/supervisor/summary.h"
 #include "command/supervisor/transparent.h"
 #include "foundation/base/array.h"
+#include "foundation/os/durable.h"
 #include "foundation/os/long_wait.h"
 #include "foundation/os/time.h"
 #include "foundation/rundir/claim/owner.h"
@@ -257,6 +258,14 @@ static cairn_status report_launch(const supervisor *s, cairn_error *error)
                : CAIRN_OK;
 }
 
+/* Until its record counts a launch, a run makes all its files again at each start. */
+static void group_syncs_if_new(const supervisor *s)
+{
+    if (s->run.record->launches == 0) {
+        cairn_sync_group_begin();
+    }
+}
+
 /* Asks the user's launcher for the ranks, and examines what depends on them. srun may wait for a
  * long time, so a new run is recorded first. */
 static int place_ranks(supervisor *s)
@@ -264,7 +273,8 @@ static int place_ranks(supervisor *s)
     cairn_run_options *const options = &s->options;
     cairn_error error;
 
-    if ((s->run.record->launches == 0 && cairn_run_record_write(options->dir, s->run.record, &error) != CAIRN_OK) ||
+    if (cairn_sync_group_end(&error) != CAIRN_OK ||
+        (s->run.record->launches == 0 && cairn_run_record_write(options->dir, s->run.record, &error) != CAIRN_OK) ||
         report_launch(s, &error) != CAIRN_OK || cairn_launcher_call_open(&s->call, &s->run, &error) != CAIRN_OK) {
         return fail_setup(s, error.status, &error);
     }
@@ -273,6 +283,7 @@ static int place_ranks(supervisor *s)
     if (result != CAIRN_TRANSLATED) {
         return end_unplaced(s, result);
     }
+    group_syncs_if_new(s);
     if (options->launcher->probe(options, &s->program, &s->traits, &error) != CAIRN_OK) {
         return fail(s, &error, CAIRN_EXIT_FAILURE);
     }
@@ -328,6 +339,9 @@ static int choose_run(supervisor *s)
     if (status == CAIRN_OK && s->run.record->finished) {
         return CAIRN_EXIT_OK;
     }
+    if (status == CAIRN_OK) {
+        group_syncs_if_new(s);
+    }
     status = status == CAIRN_OK ? cairn_check_before_resume(&s->run, &error) : status;
     status = status == CAIRN_OK ? cairn_move_begin(&s->move, &s->run, &s->options, &error) : status;
     if (status == CAIRN_OK) {
@@ -380,11 +394,14 @@ static int set_up(supervisor *s)
     static setup_stage *const of_launcher[] = {choose_run, open_run, place_ranks, open_output, prepare_launches, NULL};
     setup_stage *const *stage = s->options.kind.is_launcher ? of_launcher : usual;
     int exit_status = CONTINUE;
+    cairn_error error;
 
     for (; *stage != NULL && exit_status == CONTINUE; stage++) {
         exit_status = (*stage)(s);
     }
-    return exit_status;
+    const cairn_status status = cairn_sync_group_end(&error);
+
+    return status == CAIRN_OK || exit_status != CONTINUE ? exit_status : fail_setup(s, status, &error);
 }
 
 /* ---------------------------------------------------------------- a launch */

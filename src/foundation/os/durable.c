@@ -1,5 +1,6 @@
 #include "foundation/os/durable.h"
 
+#include "foundation/base/string_list.h"
 #include "foundation/os/detour.h"
 #include "foundation/os/file.h"
 #include "foundation/os/host/lustre.h"
@@ -21,8 +22,47 @@ int cairn_sync_descriptor(int fd)
     return failure == EINVAL || failure == ENOTSUP || failure == ENOSYS ? 0 : failure;
 }
 
+static _Thread_local struct {
+    bool is_open;
+    cairn_strings directories;
+} group;
+
+/* Returns false if the directory must be synced at once. */
+static bool add_to_group(const char *path)
+{
+    for (size_t i = 0; i < group.directories.count; i++) {
+        if (strcmp(group.directories.items[i], path) == 0) {
+            return true;
+        }
+    }
+    cairn_strings_add(&group.directories, "%s", path);
+    return !group.directories.has_failed;
+}
+
+void cairn_sync_group_begin(void)
+{
+    group.is_open = true;
+}
+
+cairn_status cairn_sync_group_end(cairn_error *error)
+{
+    cairn_status status = CAIRN_OK;
+
+    group.is_open = false;
+    for (size_t i = 0; i < group.directories.count && status == CAIRN_OK; i++) {
+        const char *const path = group.directories.items[i];
+
+        status = access(path, F_OK) != 0 && errno == ENOENT ? CAIRN_OK : cairn_sync_directory(path, error);
+    }
+    cairn_strings_free(&group.directories);
+    return status;
+}
+
 cairn_status cairn_sync_directory(const char *path, cairn_error *error)
 {
+    if (group.is_open && add_to_group(path)) {
+        return CAIRN_OK;
+    }
     cairn_status status = CAIRN_OK;
     int fd = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
 

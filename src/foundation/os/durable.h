@@ -19,6 +19,11 @@ cairn_status cairn_sync_above(const char *path, unsigned made, cairn_error *erro
 cairn_status cairn_make_user_directories(const char *path, cairn_error *error);
 /* Syncs a directory: the entries that were created, renamed and removed in it are durable. */
 cairn_status cairn_sync_directory(const char *path, cairn_error *error);
+/* Between these two calls, this thread's syncs of directories are only noted, and the second makes
+ * each of them once. Files are still synced before they get their names. So a group suits work
+ * whose names nothing relies on before it is complete. The second call may come without the first. */
+void cairn_sync_group_begin(void);
+cairn_status cairn_sync_group_end(cairn_error *error);
 
 /* Syncs the entries that lead to a path, as far up as this user can have made them. */
 cairn_status cairn_sync_ancestors(const char *path, cairn_error *error);

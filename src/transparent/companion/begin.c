@@ -16,6 +16,7 @@
 
 #include "foundation/base/invariant.h"
 #include "foundation/os/debug_log.h"
+#include "foundation/os/durable.h"
 #include "foundation/os/host.h"
 #include "foundation/os/host/digests.h"
 #include "foundation/os/notify.h"
@@ -186,8 +187,20 @@ static cairn_status check_image(companion *c, failure *own, uint64_t *worst)
     return agree(c, own, worst);
 }
 
-/* Step 2. The journal (journal/undo/run.c) returns the files to the position that capture.c
- * saved. */
+/* The journal (journal/undo/run.c) returns the files to the position that capture.c saved. The
+ * first launch has nothing to undo, and only creates the journal. */
+static cairn_status undo(companion *c, cairn_error *error)
+{
+    if (c->incarnation == 0 && c->snapshot == 0) {
+        cairn_sync_group_begin();
+    }
+    const cairn_status status = cairn_journal_undo(c->journal, c->saved.position, error);
+    const cairn_status synced = cairn_sync_group_end(status == CAIRN_OK ? error : NULL);
+
+    return status != CAIRN_OK ? status : synced;
+}
+
+/* Step 2. */
 static cairn_status roll_files_back(companion *c, failure *own, uint64_t *worst)
 {
     cairn_error error = {0};
@@ -196,7 +209,7 @@ static cairn_status roll_files_back(companion *c, failure *own, uint64_t *worst)
         cairn_outputs_inherit(c->outputs);
     }
     c->collective = CAIRN_OK;
-    const cairn_status status = cairn_journal_undo(c->journal, c->saved.position, &error);
+    const cairn_status status = undo(c, &error);
 
     if (c->collective != CAIRN_OK) {
         return c->collective; /* the ranks have lost touch during the rollback */

@@ -135,6 +135,7 @@ static bool write_shown(cairn_destination *d, const void *data, size_t bytes, ui
         return false;
     }
     d->owes_flush = true;
+    d->settled = (cairn_digest){0};
     return cairn_write_at(d->shown_file, data, bytes, offset, d->shown_path, &d->record_failure) == CAIRN_OK;
 }
 
@@ -562,15 +563,30 @@ void cairn_destination_set_urgent(cairn_destination *d, bool is_urgent)
     }
 }
 
+/* Returns whether RUNDIR_SHOWN has the present state durably. */
+static bool store_state(cairn_destination *d)
+{
+    const cairn_digest digest = cairn_digest_of(d->state.data, d->state.bytes);
+
+    if (cairn_digest_equal(digest, d->settled)) {
+        return true;
+    }
+    if (!write_shown(d, d->state.data, d->state.bytes, 0) || cairn_sync_descriptor(d->shown_file) != 0 ||
+        cairn_sync_directory(d->directory, NULL) != CAIRN_OK) {
+        return false;
+    }
+    (void)cairn_sync_descriptor(d->pieces.fd);
+    d->settled = digest;
+    return true;
+}
+
 cairn_status cairn_destination_settle(cairn_destination *d, cairn_error *error)
 {
     if (cairn_destination_wait(d, NULL) == CAIRN_OK) {
         sync_batch(d);
         pack_readers(d);
     }
-    if (status_of(d, NULL) == CAIRN_OK && d->state.bytes > 0 && write_shown(d, d->state.data, d->state.bytes, 0) &&
-        cairn_sync_descriptor(d->shown_file) == 0 && cairn_sync_directory(d->directory, NULL) == CAIRN_OK) {
-        (void)cairn_sync_descriptor(d->pieces.fd);
+    if (status_of(d, NULL) == CAIRN_OK && d->state.bytes > 0 && store_state(d)) {
         cairn_batch_remove(&d->log);
     }
     cairn_close(&d->shown_file);

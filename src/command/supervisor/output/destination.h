@@ -11,6 +11,7 @@
 #include "command/supervisor/output/batch.h"
 #include "command/supervisor/output/messages.h"
 #include "command/supervisor/output/pieces.h"
+#include "foundation/base/checksum.h"
 #include "foundation/rundir/output.h"
 #include "foundation/rundir/sums.h"
 
@@ -71,6 +72,7 @@ typedef struct cairn_destination {
 
     char shown_path[CAIRN_PATH_BYTES];
     int shown_file;        /* open until the readers are settled, and flushed after writing */
+    cairn_digest settled;  /* of that file's contents, if they are durable; otherwise zeros */
     uint32_t stored_count; /* of readers in it */
     bool owes_flush;
     bool has_warned_of_record;
