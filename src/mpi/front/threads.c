@@ -2,8 +2,8 @@
 
 #include "foundation/os/time.h"
 #include "mpi/back.h"
+#include "rank/channel/bell.h"
 
-#include <pthread.h>
 #include <sched.h>
 
 #define YIELDS         200
@@ -12,13 +12,18 @@
 #define SLEEP_SECONDS  4e-6 /* the first one */
 #define SLEEP_DOUBLES  4
 #define ROUNDS_A_SLEEP 16
+#define GATE_SLEEP_NS 10000000L
 
 bool threads_many;
 const char *threads_call;
 const void *threads_caller;
 struct wait_frame *threads_wait;
 
-static pthread_mutex_t gate = PTHREAD_MUTEX_INITIALIZER;
+/* The gate is a lock that a plain store opens. With a mutex, each call would pay for a second
+ * atomic exchange, which takes as long as a short MPI_Get. A thread that begins to sleep at that
+ * very moment may be missed, and wakes up at its timeout. */
+static atomic_bool is_gate_taken;
+static _Atomic uint32_t gate_sleeps;
 static int wanted;   /* threads at the gate; it is relaxed, being a hint of when to yield */
 static int entering; /* those of them that are not resting; it is relaxed likewise */
 static threads_absent *resting;
@@ -37,18 +42,33 @@ static bool has_called;    /* since it has left */
  * created afterwards. */
 static bool in_unlocked_call;
 
+static inline bool try_gate(void)
+{
+    return !atomic_exchange_explicit(&is_gate_taken, true, memory_order_acquire);
+}
+
+static inline void open_gate(void)
+{
+    atomic_store_explicit(&is_gate_taken, false, memory_order_release);
+    cairn_futex_wake(&gate_sleeps);
+}
+
+/* A wake-up clears the futex and reaches one thread, which sets it again for the others. The counts
+ * are relaxed, as their declarations say. */
 static void await_gate(bool enters)
 {
     (void)__atomic_add_fetch(&wanted, 1, __ATOMIC_RELAXED);
     (void)__atomic_add_fetch(&entering, enters, __ATOMIC_RELAXED);
-    (void)pthread_mutex_lock(&gate);
+    for (atomic_store(&gate_sleeps, CAIRN_FUTEX_WAITS); !try_gate(); atomic_store(&gate_sleeps, CAIRN_FUTEX_WAITS)) {
+        cairn_futex_sleep(&gate_sleeps, CAIRN_FUTEX_WAITS, GATE_SLEEP_NS);
+    }
     (void)__atomic_sub_fetch(&entering, enters, __ATOMIC_RELAXED);
     (void)__atomic_sub_fetch(&wanted, 1, __ATOMIC_RELAXED);
 }
 
 static inline void take_gate(bool enters)
 {
-    if (pthread_mutex_trylock(&gate) != 0) {
+    if (!try_gate()) {
         await_gate(enters);
     }
     has_called = true;
@@ -93,7 +113,7 @@ static __attribute__((noinline)) threads_entry enter_locked(const char *call, co
 static __attribute__((noinline)) void leave_locked(void)
 {
     if (depth > 0 && --depth == 0) {
-        (void)pthread_mutex_unlock(&gate);
+        open_gate();
     }
 }
 
@@ -150,7 +170,7 @@ void threads_background_begins(void)
 
 bool threads_background_enter(void)
 {
-    if (__atomic_load_n(&in_unlocked_call, __ATOMIC_ACQUIRE) || pthread_mutex_trylock(&gate) != 0) {
+    if (__atomic_load_n(&in_unlocked_call, __ATOMIC_ACQUIRE) || !try_gate()) {
         return false;
     }
     depth = 1;
@@ -169,7 +189,7 @@ void threads_background_leave(bool dozes)
     has_called = false;
     is_background = false;
     depth = 0;
-    (void)pthread_mutex_unlock(&gate);
+    open_gate();
 }
 
 bool threads_is_background(void)
@@ -183,7 +203,7 @@ threads_absent threads_step_out(void)
 
     if (absent.depth > 0) {
         depth = 0;
-        (void)pthread_mutex_unlock(&gate);
+        open_gate();
     }
     return absent;
 }
@@ -218,7 +238,7 @@ void threads_undone(void)
     __atomic_store_n(&in_unlocked_call, false, __ATOMIC_RELEASE);
     if (depth > 0) {
         depth = 0;
-        (void)pthread_mutex_unlock(&gate);
+        open_gate();
     }
 }
 
@@ -253,7 +273,7 @@ void threads_rest(void)
     absent.next = resting;
     resting = &absent;
     depth = 0;
-    (void)pthread_mutex_unlock(&gate);
+    open_gate();
     if (rests++ < YIELDS && no_yields == 0 && __atomic_load_n(&wanted, __ATOMIC_RELAXED) == 0) {
         yield();
     } else {

@@ -177,7 +177,7 @@ match_message *match_probe(const match *m, const match_envelope *envelope)
 
 match_message *match_post(match *m, match_receive *receive)
 {
-    match_message *found = match_probe(m, &receive->envelope);
+    match_message *found = m->kept.first != NULL ? match_probe(m, &receive->envelope) : NULL;
     receives *list;
 
     receive->order = ++m->order;

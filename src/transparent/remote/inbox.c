@@ -88,11 +88,11 @@ static void make_ready(source *s)
     }
 }
 
-static __attribute__((noinline)) queued_message *enqueue(source *s, const back_message *message)
+static __attribute__((noinline)) queued_message *enqueue(source *s, back_message message)
 {
-    queued_message *l = memory_alloc(sizeof *l + (message->deferred == NULL ? message->bytes : 0));
+    queued_message *l = memory_alloc(sizeof *l + (message.deferred == NULL ? message.bytes : 0));
 
-    *l = (queued_message){.message = *message, .sent_at = s->sent_at, .is_complete = message->deferred != NULL};
+    *l = (queued_message){.message = message, .sent_at = s->sent_at, .is_complete = message.deferred != NULL};
     *(s->first == NULL ? &s->first : &s->last->next) = l;
     s->last = l;
     make_ready(s);
@@ -103,7 +103,7 @@ void inbox_add_own(uint32_t word, const void *data, size_t bytes)
 {
     source *s = &sources[back_rank()];
     queued_message *l =
-        enqueue(s, &(back_message){.from = back_rank(), .word = word, .bytes = bytes, .number = ++s->messages});
+        enqueue(s, (back_message){.from = back_rank(), .word = word, .bytes = bytes, .number = ++s->messages});
 
     if (bytes > 0) {
         memcpy(l + 1, data, bytes);
@@ -116,7 +116,12 @@ static inline char *present(claim *wanted, const back_message *message, uint64_t
 {
     const back_target *target = wanted->target;
 
-    *wanted->message = *message;
+    /* Copied as a whole, it would be loaded in wider words than it has just been stored in. */
+    wanted->message->from = message->from;
+    wanted->message->word = message->word;
+    wanted->message->bytes = message->bytes;
+    wanted->message->number = message->number;
+    wanted->message->deferred = message->deferred;
     wanted->sent_at = sent_at;
     wanted->is_described = true;
     wanted->is_placed = message->deferred == NULL && target != NULL && message->bytes <= target->capacity &&
@@ -247,7 +252,7 @@ static inline __attribute__((always_inline)) bool start_message(uint32_t from, c
             expect(s, data, message.bytes, &wanted->is_complete);
         }
     } else {
-        queued_message *l = enqueue(s, &message);
+        queued_message *l = enqueue(s, message);
 
         if (message.deferred == NULL) {
             expect(s, (char *)(l + 1), message.bytes, &l->is_complete);

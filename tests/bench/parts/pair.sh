@@ -90,19 +90,20 @@ bench_pair() {
         from MPI_Win_allocate, and each is followed by a flush.'
     [ -e "$build/libexec/cairn/cairn-companion" ] || ways=(library)
     where='one host'
-    by_name=yes pair_rows '64 messages of 8 B at a time' '<=1.5' \
+    by_name=yes pair_rows '64 messages of 8 B at a time' '<=1' \
         'strided round trip of 8 KiB' '<=1.25' 'strided round trip of 512 KiB' '<=1.25' \
         '1 MiB in blocks of 8 B, 16 B apart' '<=1.25' '8 KiB in blocks of 8 B, 8 KiB apart' none \
         '128 KiB in blocks of 128 B, 256 B apart' '<=1.25' '512 KiB in blocks of 1 KiB, 2 KiB apart' '<=1.25'
     program=("$build/bin/mpi_get")
-    pair_rows 'MPI_Get of 8 B' '<=2' 'MPI_Get of 64 KiB' '<=2' 'MPI_Put of 8 B' none MPI_Fetch_and_op none
+    pair_rows 'MPI_Get of 8 B' '<=1.1' 'MPI_Get of 64 KiB' '<=2' 'MPI_Put of 8 B' none MPI_Fetch_and_op none
     if [ "$(id -u)" -ne 0 ] || [ "$(nproc)" -lt 2 ]; then
         not_measured 'two hosts' 'needs root and 2 cores'
         return
     fi
     where='two hosts' program=("$build/bin/mpi_calls")
     by_name=yes pair_rows 'round trip of 8 B' '<=1.25' 'round trip of 8 KiB' '<=1.25' 'round trip of 4 MiB' '<=1.25' \
-        'Allreduce 8 B' '<=1.25' 'Allreduce 1 MiB' '<=1.25' 'Bcast 1 MiB' '<=1.25'
+        'Allreduce 8 B' '<=1.25' 'Allreduce 1 MiB' '<=1.25' 'Bcast 1 MiB' '<=1.25' \
+        '64 messages of 8 B at a time' '<=1'
     program=("$build/bin/mpi_idle" first)
     pair_rows 'round trip after a wait of 200 ms' '<=1.25'
     if [ "${ways[0]}" = transparent ]; then

@@ -201,8 +201,10 @@ static inline __attribute__((always_inline)) int hand_out_inline(const char *cal
         return fault_null_on(comm, MPI_ERR_REQUEST);
     }
     r = request_new(kind, c, buffer, count, type, peer, tag);
-    r->synchronous = mode == SYNCHRONOUS;
-    r->buffered = r->is_local = mode == BUFFERED;
+    if (mode != PLAIN) { /* the flags are loaded as one word, which would wait for stores to its bytes */
+        r->synchronous = mode == SYNCHRONOUS;
+        r->buffered = r->is_local = mode == BUFFERED;
+    }
     r->persistent = when == LATER;
     request_hand_out(r, out);
     if (finding_checks_mpi() && kind == REQUEST_SEND) {
