@@ -112,7 +112,7 @@ if(CMAKE_C_COMPILER_ID STREQUAL "GNU" AND NOT CMAKE_BUILD_TYPE STREQUAL "Debug")
   file(GLOB message_path CONFIGURE_DEPENDS mpi/match/*.c mpi/front/threads.c mpi/front/p2p/*.c mpi/front/rma/*.c
        mpi/front/coll/schedule.c mpi/front/comm/communicator.c transparent/port/stamped.c transparent/port/pool.c
        transparent/remote/*.c)
-  set(options -flto=auto -ffat-lto-objects --param=max-inline-insns-single=200 -fno-plt
+  set(options -flto=auto -ffat-lto-objects -fno-plt --param=max-inline-insns-single=200
               --param=max-inline-insns-auto=150 --param=inline-unit-growth=200
               -Wno-ignored-optimization-argument -Wno-unused-command-line-argument) # these two are for clang-tidy
   set_source_files_properties(${message_path} PROPERTIES COMPILE_OPTIONS "${options}")

@@ -187,5 +187,84 @@ static void little_memory(void)
     }
 }
 
+/* ---------------------------------------------------------------- an image that its check holds */
+
+static size_t grant_limit;
+
+static size_t grant(size_t present, size_t wanted)
+{
+    const size_t next = present + (3 * MIB) < wanted ? present + (3 * MIB) : wanted;
+
+    return next < grant_limit ? next : grant_limit;
+}
+
+static cairn_status open_held(cairn_byte_source *source, size_t limit)
+{
+    cairn_part *part = NULL;
+
+    grant_limit = limit;
+    cairn_status status = cairn_part_open_to_load(&part, file.path, CAIRN_PART_FIRST, NULL, grant, &error);
+
+    if (status == CAIRN_OK) {
+        status = cairn_captured_source_open(source, part, &error);
+    }
+    cairn_part_close(part);
+    return status;
+}
+
+/* The file is emptied after the check, so only what is held can be given. */
+static void held_is_not_read_again(void)
+{
+    for (enum layout layout = FORMAT_3; layout < LAYOUTS; layout++) {
+        const size_t bytes = (70 * MIB) + 4321; /* for several threads */
+        const char *data = write_part(layout, bytes);
+        cairn_byte_source source = {0};
+
+        CU_ASSERT_EQUAL_FATAL(open_held(&source, SIZE_MAX), CAIRN_OK);
+        CU_ASSERT_EQUAL(truncate(file.path, 0), 0);
+        CU_ASSERT_EQUAL(read_through(&source, data, bytes), bytes);
+        CU_ASSERT_EQUAL(source.release(source.context, bytes, &error), CAIRN_OK);
+        CU_ASSERT_FALSE(gives(&source, data, bytes / 2, MIB)); /* it was freed */
+        end(&source);
+    }
+}
+
+static void held_in_part(void)
+{
+    static const size_t limits[] = {0, MIB, 5 * MIB, SIZE_MAX};
+
+    for (size_t i = 0; i < LAYOUTS * sizeof limits / sizeof limits[0]; i++) {
+        const size_t bytes = (9 * MIB) + 4321;
+        const char *data = write_part((enum layout)(i % LAYOUTS), bytes);
+        cairn_byte_source source = {0};
+        uint64_t seed = i;
+
+        CU_ASSERT_EQUAL_FATAL(open_held(&source, limits[i / LAYOUTS]), CAIRN_OK);
+        for (int turn = 0; turn < 100; turn++) {
+            CU_ASSERT_TRUE(gives(&source, data, sample_random(&seed) % (bytes - MIB), sample_random(&seed) % MIB));
+        }
+        CU_ASSERT_EQUAL(read_through(&source, data, bytes), bytes);
+        end(&source);
+    }
+}
+
+static void damage_held_or_not(void)
+{
+    const size_t bytes = 70 * MIB;
+
+    (void)write_part(FORMAT_3, bytes);
+    for (uint64_t eighth = 1; eighth < 8; eighth++) {
+        cairn_byte_source source = {0};
+
+        flip_at(file.outcome.seal.bytes / 8 * eighth);
+        CU_ASSERT_EQUAL(open_held(&source, bytes / 2), CAIRN_E_CORRUPT);
+        CU_ASSERT_PTR_NOT_NULL(strstr(error.text, "checksum does not match"));
+        flip_at(file.outcome.seal.bytes / 8 * eighth);
+    }
+    end(&(cairn_byte_source){0});
+}
+
 UNIT_MAIN("captured source", {"any range", any_range}, {"damage while reading", damage_while_reading},
-          {"damage out of turn", damage_out_of_turn}, {"little memory", little_memory})
+          {"damage out of turn", damage_out_of_turn}, {"little memory", little_memory},
+          {"held is not read again", held_is_not_read_again}, {"held in part", held_in_part},
+          {"damage, held or not", damage_held_or_not})

@@ -12,7 +12,7 @@
 #define SLEEP_SECONDS  4e-6 /* the first one */
 #define SLEEP_DOUBLES  4
 #define ROUNDS_A_SLEEP 16
-#define GATE_SLEEP_NS 10000000L
+#define GATE_SLEEP_NS  10000000L
 
 bool threads_many;
 const char *threads_call;

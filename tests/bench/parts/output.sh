@@ -39,7 +39,7 @@ bench_output() {
     fi
     build_printer
     measure output_round cairn plain synced
-    row '400 MB to a file' s '<=1.5' cairn:time plain:time
+    row '400 MB to a file' s '<=1.15' cairn:time plain:time
     row '400 MB to a file, if the baseline syncs it too' s none cairn:time synced:time
     row '400 MB to a file, processor time' s none cairn:cpu plain:cpu
     row '400 MB to a file, what stays in DIR' B '<=2000000' cairn:left

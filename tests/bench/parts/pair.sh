@@ -69,16 +69,22 @@ gromacs_step() {
     rm "$work"/water.{log,edr}
 }
 
-# The box of water that comes with GROMACS. Its timers are reset after the warm-up.
+# write_water SIDE [OPTION...]: makes water.tpr, from the box of water that comes with GROMACS.
+write_water() {
+    local inputs=$top/tests/mpi/transparent/inputs/gmx
+    grep -v '^nst' "$inputs/water.mdp" >"$work/water.mdp"
+    cp "$inputs/water.top" "$work"
+    quietly env -C "$work" gmx solvate -cs spc216 -box "$1" "${@:2}" -o start.gro -p water.top
+    quietly env -C "$work" gmx grompp -f water.mdp -c start.gro -p water.top -o water.tpr
+}
+
+# The timers are reset after the warm-up.
 pair_gromacs() {
-    local samples=gromacs_step inputs=$top/tests/mpi/transparent/inputs/gmx
+    local samples=gromacs_step
     local program=(gmx_mpi mdrun -deffnm "$work/water" -ntomp 1 -pin off -dlb no -notunepme -noconfout
         -nsteps 2400 -resetstep 400)
     command -v gmx_mpi >/dev/null || { not_measured GROMACS 'no gmx_mpi' && return; }
-    grep -v '^nst' "$inputs/water.mdp" >"$work/water.mdp"
-    cp "$inputs/water.top" "$work"
-    quietly env -C "$work" gmx solvate -cs spc216 -box 1.86206 -scale 0 -o start.gro -p water.top
-    quietly env -C "$work" gmx grompp -f water.mdp -c start.gro -p water.top -o water.tpr
+    write_water 1.86206 -scale 0
     pair_rows 'a step of GROMACS, 648 atoms' '<=1.05'
 }
 

@@ -19,7 +19,7 @@ bench_step() {
         return
     fi
     measure script_round cairn plain
-    row 'an empty step: mpirun -n 2 true' s '<=3' cairn:inside plain:inside
+    row 'an empty step: mpirun -n 2 true' s '<=2.5' cairn:inside plain:inside
     row 'the same, absolute' s '<=0.2' cairn:inside
 }
 

@@ -2,6 +2,7 @@
 # Whole jobs with no option: `cairn mpirun ...` against the same command alone.
 #
 # A part sets `command`, to which the number of laps is added. The program prints "lap N" after each.
+# With is_profiled=yes, perf samples both commands.
 
 whole_seconds=${CAIRN_BENCH_SECONDS:-100} # for which a job should run
 
@@ -16,15 +17,26 @@ whole_job() (
         # shellcheck disable=SC2016 # for the inner shell
         words+=(sh -c 'echo $$ >"$0/cgroup.procs" && exec "$@"' "$group")
     fi
+    [ -z "${is_profiled-}" ] || words+=(perf record --quiet --event cpu-clock --freq 499 --output "$work/profile" --)
     [ "$name" = plain ] || words+=("$cairn")
     words+=("${command[@]}" "$laps")
     begun=$EPOCHREALTIME
     timeout $((whole_seconds * 3 + 60)) "${words[@]}" >out 2>err </dev/null || whole_fail "${words[@]}"
     sample "$name" "$EPOCHREALTIME - $begun"
     grep -qx "lap $laps" out || whole_fail "${words[@]}"
+    [ -z "${is_profiled-}" ] || sample_shares "$name"
     [ "$name" = plain ] || sample snapshots "$(awk '
         /"event":"snapshot"/ && sub(/.*"count":/, "") { sum += $0 } END { print sum + 0 }' ./*/log/events.jsonl)"
 )
+
+# sample_shares plain|cairn: the percentages of the job's processor time in the processes and threads
+# of Cairn, and in the libraries of Cairn and of Open MPI within the program.
+sample_shares() {
+    perf script --input "$work/profile" --fields comm,ip,dso 2>/dev/null | awk -v name="$1" '
+        $1 ~ /^cairn/ { own++; next }
+        $1 != "mpirun" && /\/(libcairn|libmpi\.|libopen-|mca_)/ { libraries++ }
+        END { printf "SAMPLE\t%s:own\t%g\nSAMPLE\t%s:libraries\t%g\n", name, 100 * own / NR, name, 100 * libraries / NR }'
+}
 
 whole_fail() {
     echo "bench: failed: $*" >&2
@@ -67,10 +79,21 @@ whole_rows() {
         not_measured all 'needs --transparent and 2 cores'
         return
     fi
-    laps=$(whole_laps)
+    laps=$(cd "$work" && whole_laps)
     measure "$2"
     row "$1" s '<=1.01' cairn plain
     row 'its snapshots' '' '>=1' snapshots
+}
+
+# profiled_rows WHAT: a job with a rank on each core. Its time varies by more than Cairn costs, but
+# the shares of its processor time do not.
+profiled_rows() {
+    local is_profiled=yes
+    perf record --quiet --event cpu-clock --output "$work/profile" true 2>/dev/null || is_profiled=''
+    whole_rows "$1" whole_in_turn
+    [ -n "$is_profiled" ] || { not_measured 'processor time' 'perf cannot sample here' && return; }
+    row "processor time of Cairn's processes and threads" % '<=1' cairn:own
+    row 'processor time in the libraries of MPI and Cairn' % '<=1' cairn:libraries plain:libraries
 }
 
 whole_text='The baseline is the same mpirun line without cairn, and the time is that of the whole command. Cairn
@@ -91,7 +114,20 @@ print "lap ${lap}"
 next lap
 jump SELF again
 TEXT
-    whole_rows 'LAMMPS, 32,000 atoms' whole_in_turn
+    profiled_rows 'LAMMPS, 32,000 atoms'
+}
+
+bench_whole_gromacs() {
+    local limit_mib='' command=(mpirun --use-hwthread-cpus -n "$(nproc)" "$work/gromacs")
+    section 'A whole job: GROMACS' "$whole_text The job has a rank on each core."
+    command -v gmx_mpi >/dev/null || { not_measured all 'no gmx_mpi' && return; }
+    write_water 5
+    cat >"$work/gromacs" <<TEXT
+#!/bin/sh
+gmx_mpi mdrun -s '$work/water.tpr' -deffnm md -ntomp 1 -nobackup -nsteps "\${1}00" && echo "lap \$1"
+TEXT
+    chmod +x "$work/gromacs"
+    profiled_rows 'GROMACS, a box of water of 5 nm'
 }
 
 bench_whole_full() {

@@ -49,8 +49,8 @@ void check_add_repair(cairn_check *check, const char *path, uint64_t size);
 bool check_surroundings(cairn_check *check, const cairn_run_record *record, cairn_workdir *workdir);
 
 /* --- snapshots.c --- */
-/* Sets the part's fields from `point` on. Without check->report it reads only the snapshot that is
- * chosen, and that only for a script. Free part->awaited.steps afterwards. */
+/* Sets the part's fields from `point` on. Without check->report it reads at most the snapshot that
+ * is chosen, and that only for a script. Free part->awaited.steps afterwards. */
 cairn_status check_choose_snapshot(const cairn_check *check, checked_part *part, cairn_error *error);
 
 /* --- consensus.c --- */

@@ -49,9 +49,9 @@ cairn_status cairn_stored_read_messages(cairn_stored_part *part, cairn_error *er
 
 /* What cairn_stored_check reads beside the blocks in the part's own range. */
 enum {
-    CAIRN_CHECK_OLDER = 1, /* its blocks in older files */
-    CAIRN_CHECK_REST = 2,  /* the rest of its range and the gap behind it; for the first part, all metadata */
-    CAIRN_CHECK_IMAGE = 4,  /* its image, decompressed */
+    CAIRN_CHECK_OLDER = 1,   /* its blocks in older files */
+    CAIRN_CHECK_REST = 2,    /* the rest of its range and the gap behind it; for the first part, all metadata */
+    CAIRN_CHECK_IMAGE = 4,   /* its image, decompressed */
     CAIRN_CHECK_NO_IMAGE = 8 /* not its image at all, which the caller checks */
 };
 cairn_status cairn_stored_check(const cairn_stored_part *part, unsigned checks, cairn_error *error);

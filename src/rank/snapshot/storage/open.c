@@ -41,8 +41,9 @@ static cairn_status open_part(cairn_process *p, const opened *o, const needed_pa
     cairn_store_located_path(path, cairn_store_snapshot_path(path, p->dir, s->number), needed->process,
                              needed->location.host);
     cairn_reading_begin(p);
-    cairn_status status = is_checked ? cairn_part_open_to_load(part, path, needed->process, seal, cairn_allowance_to_hold, &error)
-        : cairn_part_open_of(part, path, needed->process, seal, CAIRN_PART_SEAL, &error);
+    cairn_status status =
+        is_checked ? cairn_part_open_to_load(part, path, needed->process, seal, cairn_allowance_to_hold, &error)
+                   : cairn_part_open_of(part, path, needed->process, seal, CAIRN_PART_SEAL, &error);
 
     status = cairn_reading_end(p, o, status, &error);
     if (status != CAIRN_OK) {

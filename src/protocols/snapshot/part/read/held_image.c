@@ -10,10 +10,10 @@
 #include <stdlib.h>
 #include <sys/mman.h>
 
-#define STEP_BYTES        CAIRN_MEMORY_STEP_BYTES
-#define THREADS_MAX       8
-#define THREAD_BYTES_MIN  ((uint64_t)32 << 20)          /* less is not worth another thread */
-#define CACHE_KEPT_BYTES  (THREADS_MAX * (2 * STEP_BYTES)) /* another thread may still be so far behind */
+#define STEP_BYTES       CAIRN_MEMORY_STEP_BYTES
+#define THREADS_MAX      8
+#define THREAD_BYTES_MIN ((uint64_t)32 << 20)             /* less is not worth another thread */
+#define CACHE_KEPT_BYTES (THREADS_MAX * (2 * STEP_BYTES)) /* another thread may still be so far behind */
 
 /* What the threads share, under the mutex. */
 typedef struct image_check {
@@ -23,9 +23,9 @@ typedef struct image_check {
     const cairn_blocks *blocks;
     cairn_memory_grant *grant;
     pthread_mutex_t mutex;
-    size_t next;      /* the first block that no thread has taken */
-    uint64_t offset;  /* of that block in the image */
-    size_t granted;   /* so many bytes may be held without asking again */
+    size_t next;       /* the first block that no thread has taken */
+    uint64_t offset;   /* of that block in the image */
+    size_t granted;    /* so many bytes may be held without asking again */
     cairn_error error; /* the first one */
 } image_check;
 

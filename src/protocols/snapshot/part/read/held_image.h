@@ -13,9 +13,9 @@
 typedef struct cairn_held_image {
     char *mapping;
     size_t mapped_bytes;
-    char *data;      /* the image's first byte, at the border of a step */
-    uint64_t bytes;  /* so many were held at first */
-    bool *is_freed;  /* for each step */
+    char *data;                      /* the image's first byte, at the border of a step */
+    uint64_t bytes;                  /* so many were held at first */
+    bool *is_freed;                  /* for each step */
     size_t passed_first, passed_end; /* the steps whose last byte the previous view has given */
 } cairn_held_image;
 

@@ -64,7 +64,8 @@ static cairn_status check_chunks(const cairn_part *part, cairn_error *error)
 }
 
 static cairn_status open_kind(cairn_part **out, const char *path, cairn_sealed_kind kind, uint32_t process,
-                              const cairn_part_seal *expected, cairn_part_depth depth, cairn_memory_grant *grant, cairn_error *error)
+                              const cairn_part_seal *expected, cairn_part_depth depth, cairn_memory_grant *grant,
+                              cairn_error *error)
 {
     cairn_part *part = calloc(1, sizeof *part);
     cairn_status status = CAIRN_E_BUG;
@@ -115,7 +116,8 @@ cairn_status cairn_part_open_depth(cairn_part **out, const char *path, const cai
 
 cairn_status cairn_part_open_deadlock(cairn_part **out, const char *path, uint64_t *bytes, cairn_error *error)
 {
-    cairn_status status = open_kind(out, path, CAIRN_SEALED_DEADLOCK, CAIRN_PART_FIRST, NULL, CAIRN_PART_ALL, NULL, error);
+    cairn_status status =
+        open_kind(out, path, CAIRN_SEALED_DEADLOCK, CAIRN_PART_FIRST, NULL, CAIRN_PART_ALL, NULL, error);
 
     *bytes = *out != NULL ? (*out)->reader.bytes : 0;
     return status;

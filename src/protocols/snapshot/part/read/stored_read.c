@@ -91,8 +91,8 @@ static cairn_status read_stored(cairn_block_reader *reader, const cairn_state *s
         status = cairn_older_open(&reader->older[first->older - 1], path, &index->older[first->older - 1], error);
     }
     if (status == CAIRN_OK) {
-        status = cairn_read_at(fd_of(reader, first), to,
-                               (size_t)(last->offset - first->offset) + last->stored_bytes, first->offset, path, error);
+        status = cairn_read_at(fd_of(reader, first), to, (size_t)(last->offset - first->offset) + last->stored_bytes,
+                               first->offset, path, error);
     }
     for (const cairn_block *block = first; status == CAIRN_OK && block <= last; block++) {
         status = cairn_block_is_intact(state, block, to) ? CAIRN_OK
