@@ -1,6 +1,7 @@
-/* The lines of all three versions are sorted together by their checksums. Lines that are equal but
- * for possible timings form a group, and groups that differ only in their numbers form a family. A
- * group is balanced if each version has as many lines in it. */
+/* The lines of all three versions are sorted together by their checksums. Lines that differ only in
+ * their numbers form a *family*, and the numbers at one position in those lines form a *column*.
+ * Within a family, lines that are equal but for possible timings form a *group*. Each version must
+ * have as many lines in a group, and each column of possible timings is then judged by itself. */
 #include "command/cli/rehearse/unmodified/contents.h"
 
 #include "foundation/base/array.h"
@@ -29,9 +30,14 @@ typedef struct contents {
 } contents;
 
 typedef struct text_line {
-    line_sums sums;
+    uint64_t whole, shape; /* checksums of the line, and of the line without its numbers */
+    uint64_t loose;        /* without its possible timings; judge_family sets it */
     size_t offset;
+    size_t first_field;
+    uint32_t field_count;
     uint32_t number;
+    uint32_t position; /* among the lines that are not ignored */
+    bool is_complete;  /* it ends with a newline */
     version of;
 } text_line;
 
@@ -52,6 +58,8 @@ typedef struct texts {
     const comparison_rules *rules;
     text_line *lines;
     size_t count, capacity;
+    field_list fields;
+    uint64_t numbers, left_out; /* of the killed run */
     size_t horizon; /* later lines need no counterpart */
     uint64_t order[VERSIONS];
     uint64_t ignored;
@@ -148,6 +156,7 @@ static bool read_lines(texts *t, version v, comparison *found)
     const contents file = t->files[v];
     timing_reader reader = {.span = t->rules->span};
     cairn_pack copy = {0};
+    const size_t first_line = t->count;
     uint32_t number = 1;
     size_t at = 0;
 
@@ -162,17 +171,25 @@ static bool read_lines(texts *t, version v, comparison *found)
         if (text == NULL || length > INT_MAX || !CAIRN_RESERVE(t->lines, t->capacity, t->count + 1)) {
             break;
         }
-        line_sums sums = timings_read_line(&reader, text);
+        text_line line = {.whole = cairn_digest_of(file.data + at, length).low,
+                          .offset = at,
+                          .first_field = t->fields.count,
+                          .number = number,
+                          .position = (uint32_t)(t->count - first_line),
+                          .is_complete = is_complete,
+                          .of = v};
 
+        if (!timings_read_line(&reader, text, &line.shape, &t->fields)) {
+            break;
+        }
         if (t->rules->ignored_lines != NULL && regexec(t->rules->ignored_lines, text, 0, NULL, 0) == 0) {
             t->ignored += v == VERSION_KILLED;
             continue;
         }
-        sums.loose += is_complete;
-        t->lines[t->count++] = (text_line){sums, at, number, v};
-        if (number <= t->horizon) {
-            t->order[v] = cairn_digest_of((uint64_t[]){t->order[v], sums.loose}, 2 * sizeof(uint64_t)).low;
-            found->bytes = v == VERSION_KILLED ? at + length : found->bytes;
+        line.field_count = (uint32_t)(t->fields.count - line.first_field);
+        t->lines[t->count++] = line;
+        if (number <= t->horizon && v == VERSION_KILLED) {
+            found->bytes = at + length;
         }
     }
     free(copy.data);
@@ -184,11 +201,11 @@ static int by_sums(const void *left, const void *right)
     const text_line *const a = left;
     const text_line *const b = right;
 
-    if (a->sums.shape != b->sums.shape) {
-        return a->sums.shape < b->sums.shape ? -1 : 1;
+    if (a->shape != b->shape) {
+        return a->shape < b->shape ? -1 : 1;
     }
-    if (a->sums.loose != b->sums.loose) {
-        return a->sums.loose < b->sums.loose ? -1 : 1;
+    if (a->loose != b->loose) {
+        return a->loose < b->loose ? -1 : 1;
     }
     return a->of != b->of ? (int)a->of - (int)b->of : (a->number > b->number) - (a->number < b->number);
 }
@@ -201,12 +218,30 @@ typedef struct group {
     size_t early[VERSIONS]; /* before the horizon */
 } group;
 
+typedef struct column {
+    uint64_t sums[VERSIONS]; /* of the possible timings of one group, whatever their order is */
+    bool is_clock;           /* the undisturbed runs differ in them, so they are timings */
+    uint64_t doubtful;       /* lines of the groups in which the killed run differs in them */
+    line_triple first_doubtful;
+} column;
+
 typedef struct family {
-    uint64_t unmatched[VERSIONS], timings, doubtful;
-    line_triple first_unmatched, first_timing, first_doubtful;
-    bool varies;        /* the undisturbed runs differ in more than timings */
-    bool has_own_clock; /* they differ in a possible timing, which therefore is one */
+    uint64_t unmatched[VERSIONS], timings;
+    line_triple first_unmatched, first_timing;
+    bool varies; /* the undisturbed runs differ in more than timings */
+    column *columns;
+    size_t column_count;
 } family;
+
+static uint64_t mix(uint64_t first, uint64_t second)
+{
+    return cairn_digest_of((uint64_t[]){first, second}, 2 * sizeof(uint64_t)).low;
+}
+
+static text_field *fields_of(const texts *t, const text_line *line)
+{
+    return &t->fields.items[line->first_field];
+}
 
 static uint32_t position_of(const line_triple *lines)
 {
@@ -225,7 +260,29 @@ static void keep_earlier(line_triple *kept, line_triple lines)
     }
 }
 
-static void judge_group(const group *g, family *f)
+/* `differing` lines of the group are not the same in the killed run, and `earliest` is the first. */
+static void judge_columns(family *f, uint64_t differing, line_triple earliest)
+{
+    for (column *c = f->columns; c < f->columns + f->column_count; c++) {
+        c->is_clock = c->is_clock || c->sums[VERSION_FIRST] != c->sums[VERSION_SECOND];
+        if (c->sums[VERSION_FIRST] != c->sums[VERSION_KILLED]) {
+            c->doubtful += differing;
+            keep_earlier(&c->first_doubtful, earliest);
+        }
+        memset(c->sums, 0, sizeof c->sums);
+    }
+}
+
+static void add_to_columns(const texts *t, const text_line *line, family *f)
+{
+    const text_field *const fields = fields_of(t, line);
+
+    for (size_t i = 0; i < f->column_count; i++) {
+        f->columns[i].sums[line->of] += fields[i].evidence == POSSIBLE_TIMING ? fields[i].sum : 0;
+    }
+}
+
+static void judge_group(const texts *t, const group *g, family *f)
 {
     const size_t common = MIN(g->count[VERSION_KILLED], MIN(g->count[VERSION_FIRST], g->count[VERSION_SECOND]));
 
@@ -239,7 +296,6 @@ static void judge_group(const group *g, family *f)
             *first = *first == NULL || g->of[v][common].number < (*first)->number ? &g->of[v][common] : *first;
         }
     }
-    uint64_t firm[VERSIONS] = {0}; /* sums, which do not depend on the order */
     line_triple earliest = {0};
     uint64_t differing = 0;
 
@@ -247,20 +303,16 @@ static void judge_group(const group *g, family *f)
         const line_triple lines = {{&g->of[VERSION_FIRST][i], &g->of[VERSION_KILLED][i], &g->of[VERSION_SECOND][i]}};
 
         for (version v = 0; v < VERSIONS; v++) {
-            firm[v] += lines.of[v]->sums.firm;
+            add_to_columns(t, lines.of[v], f);
         }
-        if (lines.of[VERSION_KILLED]->sums.whole != lines.of[VERSION_FIRST]->sums.whole) {
+        if (lines.of[VERSION_KILLED]->whole != lines.of[VERSION_FIRST]->whole) {
             keep_earlier(&earliest, lines);
             differing++;
         }
     }
     f->timings += differing;
     keep_earlier(&f->first_timing, earliest);
-    f->has_own_clock = f->has_own_clock || firm[VERSION_FIRST] != firm[VERSION_SECOND];
-    if (firm[VERSION_FIRST] != firm[VERSION_KILLED]) {
-        f->doubtful += differing;
-        keep_earlier(&f->first_doubtful, earliest);
-    }
+    judge_columns(f, differing, earliest);
 }
 
 static void count_finding(tally *to, uint64_t lines, line_triple first)
@@ -278,35 +330,139 @@ static void count_finding(tally *to, uint64_t lines, line_triple first)
     to->lines += lines;
 }
 
-/* Returns the index after the family that begins at `at`. */
-static size_t judge_family(texts *t, size_t at)
+/* What a heading means for a line depends on the order of the lines, which ranks may change. So in a
+ * family whose lines are the same in all versions, nothing is taken for a timing. */
+static void forget_timings_if_equal(const texts *t, const text_line *lines, size_t count)
 {
-    const uint64_t shape = t->lines[at].sums.shape;
-    family f = {0};
+    uint64_t sums[VERSIONS] = {0};
 
-    while (at < t->count && t->lines[at].sums.shape == shape) {
-        const uint64_t loose = t->lines[at].sums.loose;
+    for (size_t i = 0; i < count; i++) {
+        sums[lines[i].of] += lines[i].whole;
+    }
+    if (sums[VERSION_FIRST] != sums[VERSION_KILLED] || sums[VERSION_FIRST] != sums[VERSION_SECOND]) {
+        return;
+    }
+    for (size_t i = 0; i < count; i++) {
+        for (size_t k = 0; k < lines[i].field_count; k++) {
+            fields_of(t, &lines[i])[k].evidence = NO_TIMING;
+        }
+    }
+}
+
+/* Spaces count only in a line without a possible timing. */
+static uint64_t loose_sum(const texts *t, const text_line *line)
+{
+    const text_field *const fields = fields_of(t, line);
+    uint64_t sum = mix(line->shape, line->is_complete);
+    bool has_timing = false;
+
+    for (size_t i = 0; i < line->field_count; i++) {
+        has_timing = has_timing || fields[i].evidence != NO_TIMING;
+        sum = mix(sum, fields[i].evidence == NO_TIMING ? fields[i].sum : 0);
+    }
+    return has_timing ? sum : line->whole;
+}
+
+static void judge_groups(const texts *t, const text_line *lines, size_t count, family *f)
+{
+    for (size_t at = 0; at < count;) {
+        const uint64_t loose = lines[at].loose;
         group g = {0};
 
         for (version v = 0; v < VERSIONS; v++) {
-            for (g.of[v] = t->lines + at; at < t->count && t->lines[at].sums.shape == shape &&
-                                          t->lines[at].sums.loose == loose && t->lines[at].of == v;
-                 at++) {
+            for (g.of[v] = lines + at; at < count && lines[at].loose == loose && lines[at].of == v; at++) {
                 g.count[v]++;
-                g.early[v] += t->lines[at].number <= t->horizon;
+                g.early[v] += lines[at].number <= t->horizon;
             }
         }
-        judge_group(&g, &f);
+        judge_group(t, &g, f);
     }
-    count_finding(&t->tallies[f.varies ? FOUND_VARYING : FOUND_WRONG],
-                  MAX(f.unmatched[VERSION_KILLED], MAX(f.unmatched[VERSION_FIRST], f.unmatched[VERSION_SECOND])),
-                  f.first_unmatched);
-    count_finding(&t->tallies[FOUND_DOUBTFUL], f.has_own_clock ? 0 : f.doubtful, f.first_doubtful);
-    count_finding(&t->tallies[FOUND_TIMING], f.timings, f.first_timing);
-    return at;
+}
+
+/* Afterwards the numbers of this line that were left out are its certain timings. */
+static void count_left_out(texts *t, const text_line *line, const family *f)
+{
+    text_field *const fields = fields_of(t, line);
+
+    for (size_t i = 0; i < f->column_count; i++) {
+        if (fields[i].evidence == POSSIBLE_TIMING && f->columns[i].is_clock) {
+            fields[i].evidence = CERTAIN_TIMING;
+        }
+        t->left_out += fields[i].evidence == CERTAIN_TIMING;
+    }
+    t->numbers += f->column_count;
+}
+
+static void count_findings(texts *t, const family *f)
+{
+    const uint64_t *const unmatched = f->unmatched;
+    const column *worst = &(column){0};
+
+    for (const column *c = f->columns; c < f->columns + f->column_count; c++) {
+        worst = !c->is_clock && c->doubtful > worst->doubtful ? c : worst;
+    }
+    count_finding(&t->tallies[f->varies ? FOUND_VARYING : FOUND_WRONG],
+                  MAX(unmatched[VERSION_KILLED], MAX(unmatched[VERSION_FIRST], unmatched[VERSION_SECOND])),
+                  f->first_unmatched);
+    count_finding(&t->tallies[FOUND_DOUBTFUL], worst->doubtful, worst->first_doubtful);
+    count_finding(&t->tallies[FOUND_TIMING], f->timings, f->first_timing);
+}
+
+/* Returns false without memory. */
+static bool judge_family(texts *t, text_line *lines, size_t count)
+{
+    family f = {.column_count = lines->field_count, .columns = calloc(lines->field_count + 1, sizeof *f.columns)};
+
+    if (f.columns == NULL) {
+        return false;
+    }
+    forget_timings_if_equal(t, lines, count);
+    for (text_line *line = lines; line < lines + count; line++) {
+        line->loose = loose_sum(t, line);
+        t->order[line->of] += line->number <= t->horizon ? mix(line->position, line->loose) : 0;
+    }
+    qsort(lines, count, sizeof *lines, by_sums);
+    judge_groups(t, lines, count, &f);
+    for (const text_line *line = lines; line < lines + count; line++) {
+        if (line->of == VERSION_KILLED && line->number <= t->horizon) {
+            count_left_out(t, line, &f);
+        }
+    }
+    count_findings(t, &f);
+    free(f.columns);
+    return true;
+}
+
+static bool judge_families(texts *t)
+{
+    if (t->count > 0) {
+        qsort(t->lines, t->count, sizeof *t->lines, by_sums);
+    }
+    for (size_t first = 0, end = 0; first < t->count; first = end) {
+        while (end < t->count && t->lines[end].shape == t->lines[first].shape) {
+            end++;
+        }
+        if (!judge_family(t, t->lines + first, end - first)) {
+            return false;
+        }
+    }
+    return true;
 }
 
 /* ---------------------------------------------------------------- the outcome of a text */
+
+static void mark_left_out(const texts *t, const text_line *line, char marks[EXAMPLE_BYTES])
+{
+    const text_field *const fields = fields_of(t, line);
+
+    for (const text_field *field = fields; field < fields + line->field_count; field++) {
+        const size_t end = MIN((size_t)field->at + field->bytes, EXAMPLE_BYTES - 1);
+
+        for (size_t at = strlen(marks); field->evidence == CERTAIN_TIMING && at < end; at++) {
+            marks[at] = at < field->at ? ' ' : '^';
+        }
+    }
+}
 
 static void quote_examples(const texts *t, const tally *from, comparison *found)
 {
@@ -326,6 +482,9 @@ static void quote_examples(const texts *t, const tally *from, comparison *found)
             for (size_t k = 0; k < length && text[k] != '\n'; k++) {
                 found->examples[i].text[v][k] = isprint((unsigned char)text[k]) ? text[k] : ' ';
             }
+            if (v == VERSION_KILLED) {
+                mark_left_out(t, line, found->examples[i].marks);
+            }
         }
     }
 }
@@ -336,7 +495,7 @@ static void describe_equivalence(const texts *t, bool is_reordered, comparison *
     char list[sizeof found->detail - 10] = "";
 
     if (timings > 0) {
-        (void)cairn_text_append(list, sizeof list, ", timings in %" PRIu64 " line%s", timings, cairn_plural(timings));
+        (void)cairn_text_append(list, sizeof list, ", timings in %" PRIu64 " line%s: %" PRIu64 " of its %" PRIu64 " numbers", timings, cairn_plural(timings), t->left_out, t->numbers);
     }
     if (t->ignored > 0) {
         (void)cairn_text_append(list, sizeof list, ", %" PRIu64 " ignored line%s", t->ignored,
@@ -392,13 +551,10 @@ static bool compare_lines(const contents *files, size_t fewest, const comparison
     for (version v = 0; is_read && v < VERSIONS; v++) {
         is_read = read_lines(&t, v, found);
     }
-    if (is_read && t.count > 0) {
-        qsort(t.lines, t.count, sizeof *t.lines, by_sums);
-        for (size_t at = 0; at < t.count;) {
-            at = judge_family(&t, at);
-        }
-    }
+    is_read = is_read && judge_families(&t);
     conclude(&t, found);
+    found->left_out = t.left_out;
+    free(t.fields.items);
     free(t.lines);
     return is_read;
 }

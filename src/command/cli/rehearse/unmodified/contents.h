@@ -1,8 +1,9 @@
 /* Compares what three runs have left in one file.
  *
  * A difference is forgiven only if it is a timing (timings.h), or the order of lines where that is
- * free. Any other one is blamed on the resume if the undisturbed runs agree, and otherwise cannot
- * be judged. */
+ * free. A possible timing is forgiven only if the undisturbed runs differ in that very field. Any
+ * other difference is blamed on the resume if the undisturbed runs agree, and otherwise cannot be
+ * judged. */
 #ifndef CAIRN_CLI_REHEARSE_UNMODIFIED_CONTENTS_H
 #define CAIRN_CLI_REHEARSE_UNMODIFIED_CONTENTS_H
 
@@ -11,7 +12,7 @@
 #include <cairn/status.h>
 #include <regex.h>
 
-#define EXAMPLES_MAX  3
+#define EXAMPLES_MAX  5
 #define EXAMPLE_BYTES 120
 
 /* The runs, in their order. The killed one is in the middle, so it has any date on which the other
@@ -33,12 +34,14 @@ typedef enum outcome {
 typedef struct example {
     uint64_t line[VERSIONS]; /* from 1; 0: that version has no such line */
     char text[VERSIONS][EXAMPLE_BYTES];
+    char marks[EXAMPLE_BYTES]; /* a ^ under each byte of the killed run's text that was left out */
 } example;
 
 typedef struct comparison {
     outcome outcome;
     char detail[160];
     uint64_t bytes;    /* how much of the killed run's version was compared */
+    uint64_t left_out; /* the number of timings in it; 0 if the bytes are equal */
     example *examples; /* the caller frees them */
     size_t example_count;
 } comparison;

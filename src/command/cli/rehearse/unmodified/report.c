@@ -2,6 +2,7 @@
 #include "command/cli/rehearse/unmodified/unmodified.h"
 
 #include "foundation/base/duration.h"
+#include "foundation/base/text.h"
 
 #include <inttypes.h>
 
@@ -14,18 +15,28 @@ static bool is_unsaved(const job_rehearsal *r)
 
 /* ---------------------------------------------------------------- text */
 
+static bool is_shown(outcome of, version v)
+{
+    if (of == OUTCOME_EQUIVALENT) {
+        return v == VERSION_KILLED;
+    }
+    return of != OUTCOME_DIFFERS || v != VERSION_SECOND;
+}
+
 static void print_examples(const comparison *found)
 {
     for (size_t i = 0; i < found->example_count; i++) {
         const example *const e = &found->examples[i];
 
         for (version v = 0; v < VERSIONS; v++) {
-            const bool is_shown = found->outcome == OUTCOME_EQUIVALENT ? v == VERSION_KILLED && i == 0
-                                  : found->outcome == OUTCOME_DIFFERS  ? v != VERSION_SECOND
-                                                                       : true;
+            if (!is_shown(found->outcome, v) || e->line[v] == 0) {
+                continue;
+            }
+            const int indent = printf("    %-6s run, line %" PRIu64 ": ", version_names[v], e->line[v]);
 
-            if (is_shown && e->line[v] > 0) {
-                printf("    %-6s run, line %" PRIu64 ": %s\n", version_names[v], e->line[v], e->text[v]);
+            printf("%s\n", e->text[v]);
+            if (v == VERSION_KILLED && e->marks[0] != '\0') {
+                printf("%*s%s\n", indent, "", e->marks);
             }
         }
     }
@@ -58,6 +69,23 @@ static void print_results(const job_rehearsal *r, outcome which)
     }
 }
 
+static void print_amount(const job_rehearsal *r)
+{
+    char size[CAIRN_SIZE_TEXT_BYTES];
+    uint64_t bytes = 0;
+    uint64_t left_out = 0;
+
+    for (size_t i = 0; i < r->result_count; i++) {
+        bytes += r->results[i].found.bytes;
+        left_out += r->results[i].found.left_out;
+    }
+    printf("  compared: %s", cairn_format_bytes(size, bytes));
+    if (left_out > 0) {
+        printf(", without %" PRIu64 " timing%s (^)", left_out, cairn_plural(left_out));
+    }
+    printf("\n");
+}
+
 static void print_text(const job_rehearsal *r)
 {
     static const char *const headings[] = {
@@ -75,11 +103,12 @@ static void print_text(const job_rehearsal *r)
     }
     printf("  killed and resumed %s in %s %s\n", r->resumes == 1 ? "once" : "twice",
            first->is_cut ? "its first" : "a run of", cairn_format_duration(time, first->seconds));
+    print_amount(r);
     for (outcome which = 0; which < OUTCOMES; which++) {
         print_results(r, which);
     }
     if (r->verdict == VERDICT_UNREPEATABLE) {
-        printf("Fix the program's seeds, or leave out what does not matter with --ignore or --ignore-lines.\n");
+        printf("If these are results, fix the program's seeds. If not, leave them out with --ignore or --ignore-lines.\n");
     } else if (r->verdict == VERDICT_UNFINISHED) {
         printf("The job has not ended. To compare its final results, give a smaller case or a longer --time.\n");
     }
@@ -109,8 +138,8 @@ static json_t *json_result(const job_result *result)
         }
         (void)json_array_append_new(examples, lines);
     }
-    return json_pack("{s:o, s:s, s:o, s:o}", "path", text_or_null(result->path), "result", names[result->found.outcome],
-                     "detail", text_or_null(result->found.detail), "examples", examples);
+    return json_pack("{s:o, s:s, s:o, s:I, s:I, s:o}", "path", text_or_null(result->path), "result", names[result->found.outcome],
+                     "detail", text_or_null(result->found.detail), "bytes", (json_int_t)result->found.bytes, "left_out", (json_int_t)result->found.left_out, "examples", examples);
 }
 
 static json_t *json_rehearsal(const job_rehearsal *r)

@@ -1,28 +1,38 @@
 /* A number is judged by its form, its unit, the word before it, and the heading above it. */
 #include "command/cli/rehearse/unmodified/timings.h"
 
+#include "foundation/base/array.h"
 #include "foundation/base/checksum.h"
 #include "foundation/base/parse.h"
 
 #include <ctype.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/param.h>
 
 #define DIGITS      "0123456789"
 #define SEPARATORS  " \t\r,;|"
 #define WORD_BYTES  32
 #define COLUMNS_MAX 64
 
-typedef enum evidence { NO_TIMING, POSSIBLE_TIMING, CERTAIN_TIMING } evidence;
-
 /* In these lists, a star stands for any beginning. */
 static const char units[] = "s sec secs second seconds ms msec milliseconds us usec microseconds min minutes hours "
                             "kb mb gb kib mib gib kbytes mbytes";
 static const char rates[] = "ns/day tau/day hours/ns it/s s/it *step/s *steps/s s/step ms/step *b/s *flops *flop/s";
-static const char possible_labels[] = "time timer timing duration cpu wall throughput memory rss eta";
+static const char possible_labels[] = "*time *times timer timers timing timings duration cpu wall eta latency overhead "
+    "throughput bandwidth bw rate speed speedup performance efficiency fom "
+    "*flop *flops mop mops gops iops gups *teps memory rss";
+/* In a label or a heading, these units make a number a possible timing too. */
+static const char label_units[] = "sec secs second seconds ms msec us usec usecs ns nsec nanoseconds microseconds "
+    "kb mb gb kib mib gib kbytes mbytes gbytes mbps gbps";
+/* These describe a quantity that an earlier word has named. */
+static const char statistics[] = "min max avg mean average minimum maximum median std stddev dev total";
 static const char certain_labels[] = "elapsed took runtime walltime wallclock cputime clocktime executiontime pid";
 /* These turn a possible timing beside them into a certain one. */
 static const char of_clock[] = "elapsed wall clock cpu execution loop run real user sys";
+/* These have other meanings, as in "wall shear" and "took 12 iterations", and do not name a timing alone. */
+static const char ambiguous_labels[] = "wall took";
+static const char velocities[] = "m/s km/s cm/s mm/s rad/s";
 static const char fillers[] = "of is in was s sec seconds ms used spent taken per";
 static const char headings[] = "timing timings timers";
 
@@ -45,6 +55,17 @@ static bool is_listed(const char *list, const word *w)
         at += bytes;
     }
     return false;
+}
+
+static bool names_timing(const word *w)
+{
+    return is_listed(possible_labels, w) || is_listed(certain_labels, w) || is_listed(label_units, w);
+}
+
+/* The same for the word at `at`, which may also be the "s" of "(s)" or of "cells/s". */
+static bool names_timing_at(const char *line, const char *at, const word *w)
+{
+    return names_timing(w) || (strcmp(w->text, "s") == 0 && at > line && strchr("/([", at[-1]) != NULL);
 }
 
 /* `joiners` may stand between its letters. */
@@ -124,10 +145,38 @@ static bool is_present_time(const timing_reader *reader, const char *at)
 typedef struct label {
     word last, before;
     bool ends_with_in;
+    bool names_timing; /* any of them does */
+    bool has_subject;  /* one of them is no statistic; otherwise the previous number's label holds */
 } label;
 
+static void extend_label(label *l, const word *w, bool is_timing)
+{
+    if (!is_listed(fillers, w)) {
+        l->before = l->last;
+        l->last = *w;
+    }
+    l->ends_with_in = strcmp(w->text, "in") == 0;
+    if (!l->has_subject && !is_listed(statistics, w)) {
+        l->has_subject = true;
+        l->names_timing = false;
+    }
+    l->names_timing = l->names_timing || (is_timing && !is_listed(ambiguous_labels, w));
+}
+
+/* Whether a unit such as "cells/s" or "updates per second" begins here. */
+static bool is_per_second(const char *at)
+{
+    const word unit = word_at(at, "/");
+    const char *const rest = at + unit.bytes;
+
+    if (is_listed(velocities, &unit)) {
+        return false;
+    }
+    return is_listed("*/s */sec */second", &unit) || strncmp(rest, " per sec", strlen(" per sec")) == 0;
+}
+
 /* Sets *length to that of the number, with its unit if that is a timing's: it may change too. */
-static evidence judge_number(const timing_reader *reader, const char *at, const label *l, size_t *length)
+static timing_evidence judge_number(const timing_reader *reader, const char *at, const label *l, size_t *length)
 {
     *length = clock_length(at);
     if (*length > 0) {
@@ -156,7 +205,10 @@ static evidence judge_number(const timing_reader *reader, const char *at, const 
     if (strcmp(l->last.text, "time") == 0 && is_listed(of_clock, &l->before)) {
         return CERTAIN_TIMING;
     }
-    return has_unit || is_listed(possible_labels, &l->last) ? POSSIBLE_TIMING : NO_TIMING;
+    const bool is_named_before = l->names_timing || strcmp(l->last.text, "wall") == 0;
+    const bool is_named_after = !is_next_label && (names_timing(&unit) || is_per_second(after));
+
+    return has_unit || is_named_before || is_named_after ? POSSIBLE_TIMING : NO_TIMING;
 }
 
 static bool begins_column(const char *line, const char *at)
@@ -174,7 +226,49 @@ static size_t count_columns(const char *line)
     return count;
 }
 
-/* A heading has words and no number. */
+/* The length of the part of a heading that begins here, up to a gap of two spaces, a tab or a bar. */
+static size_t cell_length(const char *cell)
+{
+    const char *at = cell;
+
+    while (*at != '\0' && strchr("\t|", *at) == NULL && strncmp(at, "  ", 2) != 0) {
+        at++;
+    }
+    return (size_t)(at - cell);
+}
+
+static bool has_timing_word(const char *line, const char *cell, size_t bytes)
+{
+    for (const char *at = cell; at < cell + bytes;) {
+        const word w = word_at(at, "");
+
+        if (names_timing_at(line, at, &w)) {
+            return true;
+        }
+        at += MAX(w.bytes, 1);
+    }
+    return false;
+}
+
+/* A part of a heading covers the places up to the next part. A heading of one part may be a sentence, and
+ * covers nothing unless it ends with a colon, as "Time summary:" does. */
+static void mark_places(timing_reader *reader, const char *line)
+{
+    const char *const first = line + strspn(line, SEPARATORS "#");
+    const char *const first_end = first + cell_length(first);
+    const bool is_sentence = first_end[strspn(first_end, SEPARATORS)] == '\0' && first_end[-1] != ':';
+
+    memset(reader->is_under_timing, 0, sizeof reader->is_under_timing);
+    for (const char *cell = first; !is_sentence && *cell != '\0'; cell += strspn(cell, " \t|")) {
+        const size_t bytes = cell_length(cell);
+        const size_t place = cell == first ? 0 : MIN((size_t)(cell - line), HEADING_BYTES);
+
+        memset(reader->is_under_timing + place, has_timing_word(line, cell, bytes), HEADING_BYTES - place);
+        cell += bytes;
+    }
+}
+
+/* A heading has words and no number. An empty line ends what the headings have said. */
 static void read_heading(timing_reader *reader, const char *line)
 {
     uint64_t timing_columns = 0;
@@ -187,18 +281,33 @@ static void read_heading(timing_reader *reader, const char *line)
         columns += begins_column(line, at);
         has_words = has_words || w.bytes > 0;
         reader->is_in_timings = reader->is_in_timings || is_listed(headings, &w);
-        if (columns < COLUMNS_MAX &&
-            (is_listed(possible_labels, &w) || is_listed(certain_labels, &w) || is_listed("seconds", &w))) {
+        if (columns < COLUMNS_MAX && (names_timing_at(line, at, &w) || is_listed("stddev", &w))) {
             timing_columns |= UINT64_C(1) << columns;
         }
-        at += w.bytes > 0 ? w.bytes : 1;
+        at += MAX(w.bytes, 1);
     }
     if (has_words) {
         reader->columns = columns;
         reader->timing_columns = timing_columns;
+        mark_places(reader, line);
     } else if (columns == 0) {
         *reader = (timing_reader){.span = reader->span};
     }
+}
+
+/* Where the line has a column for each word of its heading, they belong together. Otherwise the place of a
+ * number's end counts. */
+static timing_evidence judge_by_heading(const timing_reader *reader, const char *line, size_t columns, size_t column,
+                                        size_t last_place)
+{
+    if (reader->is_in_timings && strchr(line, '|') != NULL) {
+        return CERTAIN_TIMING;
+    }
+    const bool is_under_timing = columns == reader->columns
+                                     ? column < COLUMNS_MAX && (reader->timing_columns >> column & 1) != 0
+                                     : reader->is_under_timing[MIN(last_place, HEADING_BYTES - 1)];
+
+    return is_under_timing || reader->is_in_timings ? POSSIBLE_TIMING : NO_TIMING;
 }
 
 static void add(uint64_t *sum, const char *text, size_t bytes)
@@ -208,48 +317,51 @@ static void add(uint64_t *sum, const char *text, size_t bytes)
     *sum = cairn_digest_of(both, sizeof both).low;
 }
 
-line_sums timings_read_line(timing_reader *reader, const char *line)
+static bool add_field(field_list *fields, const char *line, const char *at, size_t length, timing_evidence evidence)
+{
+    text_field *const field = CAIRN_APPEND(fields->items, fields->count, fields->capacity);
+
+    if (field != NULL) {
+        *field = (text_field){.sum = cairn_digest_of(at, length).low,
+                              .at = (uint16_t)MIN((size_t)(at - line), UINT16_MAX),
+                              .bytes = (uint16_t)MIN(length, UINT16_MAX),
+                              .evidence = evidence};
+    }
+    return field != NULL;
+}
+
+bool timings_read_line(timing_reader *reader, const char *line, uint64_t *shape, field_list *fields)
 {
     const size_t columns = count_columns(line);
-    line_sums sums = {.whole = cairn_digest_of(line, strlen(line)).low};
     label l = {0};
     size_t column = 0;
     size_t numbers = 0;
-    bool has_timing = false;
 
+    *shape = 0;
     /* Spaces are left out, since the width of a timing moves what follows it. */
     for (const char *at = line; *(at += strspn(at, " \t")) != '\0';) {
         const bool is_number = isdigit((unsigned char)at[*at == '-']);
         const word w = word_at(at, "");
-        size_t length = w.bytes > 0 ? w.bytes : 1;
-        evidence found = NO_TIMING;
+        size_t length = MAX(w.bytes, 1);
 
         column += begins_column(line, at);
         if (is_number) {
-            const bool is_in_column =
-                columns == reader->columns && column < COLUMNS_MAX && (reader->timing_columns >> column & 1) != 0;
-            const bool is_in_table = reader->is_in_timings && strchr(line, '|') != NULL;
+            const timing_evidence own = judge_number(reader, at, &l, &length);
+            const timing_evidence above = judge_by_heading(reader, line, columns, column, (size_t)(at - line) + length - 1);
 
-            found = judge_number(reader, at, &l, &length);
-            found = found == NO_TIMING && is_in_column ? POSSIBLE_TIMING : found;
-            found = is_in_table ? CERTAIN_TIMING : found;
+            if (!add_field(fields, line, at, length, MAX(own, above))) {
+                return false;
+            }
             numbers += at == line || !isalpha((unsigned char)at[-1]);
-            l = (label){0};
+            l = (label){.names_timing = l.names_timing};
         } else if (w.bytes > 0) {
-            l = is_listed(fillers, &w) ? l : (label){.last = w, .before = l.last};
-            l.ends_with_in = strcmp(w.text, "in") == 0;
+            extend_label(&l, &w, names_timing_at(line, at, &w));
         }
-        has_timing = has_timing || found != NO_TIMING;
-        add(&sums.firm, at, found == CERTAIN_TIMING ? 0 : length);
-        add(&sums.loose, at, found != NO_TIMING ? 0 : length);
-        add(&sums.shape, at, is_number ? 0 : length);
+        add(shape, at, is_number ? 0 : length);
         at += length;
     }
     if (numbers == 0) {
         read_heading(reader, line);
     }
-    if (!has_timing) {
-        sums.firm = sums.loose = sums.whole;
-    }
-    return sums;
+    return true;
 }

@@ -1,4 +1,5 @@
-/* Finds the numbers in a program's text that say when, how fast or as which process it ran. */
+/* Finds the numbers in a program's text that say when, how fast or as which process it ran.
+ * All of these are called timings. */
 #ifndef CAIRN_CLI_REHEARSE_UNMODIFIED_TIMINGS_H
 #define CAIRN_CLI_REHEARSE_UNMODIFIED_TIMINGS_H
 
@@ -11,22 +12,37 @@ typedef struct time_span {
     uint64_t from, to;
 } time_span;
 
-/* Checksums of a line, each without more of its numbers than the one before. */
-typedef struct line_sums {
-    uint64_t whole;
-    uint64_t firm;  /* without certain timings, as in "elapsed 3 s" */
-    uint64_t loose; /* without possible ones too, as in "time 3", which may be a simulated time */
-    uint64_t shape; /* without any number */
-} line_sums;
+typedef enum timing_evidence {
+    NO_TIMING,
+    POSSIBLE_TIMING, /* as in "time 3", which may be a simulated time */
+    CERTAIN_TIMING   /* as in "elapsed 3 s" */
+} timing_evidence;
+
+/* A number of a line, with its unit if that is a timing's. */
+typedef struct text_field {
+    uint64_t sum;
+    uint16_t at, bytes; /* in the line; the place of one that is further right is not kept */
+    timing_evidence evidence;
+} text_field;
+
+typedef struct field_list {
+    text_field *items;
+    size_t count, capacity;
+} field_list;
+
+#define HEADING_BYTES 256
 
 /* What the earlier lines of a text mean for the next. Only `span` is set at first. */
 typedef struct timing_reader {
     time_span span;
-    size_t columns;          /* of the last heading */
+    size_t columns;          /* of the last heading, in which each word counts as one */
     uint64_t timing_columns; /* a bit for each */
+    bool is_under_timing[HEADING_BYTES]; /* for each place, whether its part of that heading names a timing */
     bool is_in_timings;      /* a heading of this paragraph has announced them */
 } timing_reader;
 
-line_sums timings_read_line(timing_reader *reader, const char *line);
+/* Appends the line's numbers, and sets a checksum of all else but its spaces. Lines of one shape have
+ * as many numbers. Returns false without memory. */
+bool timings_read_line(timing_reader *reader, const char *line, uint64_t *shape, field_list *fields);
 
 #endif
