@@ -118,6 +118,21 @@ static void warn_of_disorder(const scan *s)
     }
 }
 
+/* A row of totals does no harm among selected rows, or once the condition deals with its column. */
+static void warn_of_totals(const scan *s)
+{
+    const uint32_t *where = NULL;
+    const uint32_t count = s->query.where != NULL ? cairn_expr_columns(s->query.where, &where) : 0;
+    bool matters = s->plan.remarks[PLAN_TOTALS] != NULL && !s->query.selects;
+
+    for (uint32_t i = 0; i < count; i++) {
+        matters = matters && where[i] != s->plan.totals_column;
+    }
+    if (matters) {
+        fprintf(stderr, "scan: warning: %s\n", s->plan.remarks[PLAN_TOTALS]);
+    }
+}
+
 /* A query that names no column does not tell which table of the file it means. */
 static void warn_of_grids(const scan *s)
 {
@@ -175,7 +190,7 @@ static cairn_status make_plan(scan *s, cairn_error *error)
         status = cairn_plan_make(&s->plan, s->options.paths, s->options.path_count, &options, error);
     }
     for (int i = 0; i < PLAN_REMARKS && status == CAIRN_OK; i++) {
-        if (s->plan.remarks[i] != NULL) {
+        if (s->plan.remarks[i] != NULL && i != PLAN_TOTALS) {
             fprintf(stderr, "scan: warning: %s\n", s->plan.remarks[i]);
         }
     }
@@ -188,6 +203,7 @@ static cairn_status make_plan(scan *s, cairn_error *error)
     }
     if (status == CAIRN_OK) {
         warn_of_disorder(s);
+        warn_of_totals(s);
         warn_of_grids(s);
     }
     s->planned = status == CAIRN_OK;

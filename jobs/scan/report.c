@@ -126,6 +126,21 @@ static void warn_of_order(const scan *s, const cairn_answer_rows *answer)
     }
 }
 
+static void warn_of_spellings(const scan *s, cairn_answer_rows *answer)
+{
+    for (uint32_t k = 0; k < s->query.group_count && !s->query.selects; k++) {
+        cairn_spellings found;
+
+        if (!cairn_answer_numeric(answer)[k] && cairn_answer_find_spellings(answer, k, &found)) {
+            const char *const name = s->plan.columns.name[s->query.group_column[k]];
+
+            fprintf(stderr, "scan: warning: %s holds '%s' and '%s', which differ only in %s and are separate groups: "
+                    "--where \"%s in ('%s', '%s')\" without --group-by takes them together\n", name, found.first,
+                    found.second, found.differ_in_case ? "letter case" : "Unicode form", name, found.first, found.second);
+        }
+    }
+}
+
 static cairn_status print_answer(scan *s, cairn_error *error)
 {
     static char buffer[65536];
@@ -157,6 +172,7 @@ static cairn_status print_answer(scan *s, cairn_error *error)
         warn_of_texts(s, answer);
         warn_of_samples(s);
         warn_of_order(s, answer);
+        warn_of_spellings(s, answer);
         if (cairn_answer_has_formulas(answer)) {
             fputs("scan: warning: some strings begin with =, +, - or @, and a spreadsheet would take them for "
                   "formulas: --format spreadsheet keeps them text\n",

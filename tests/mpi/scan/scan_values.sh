@@ -90,6 +90,30 @@ given 'site,kind\nLyon,gpu\nOslo, gpu\n'
 answers 'count 1' --where "kind = 'gpu'"
 expect_text "$err" 'warning: kind holds strings with spaces around them.*--spaces trim' "some spaces"
 
+echo "- totals and spellings"
+# warns PATTERN OPTION...: a query of table.csv prints one warning, or none if PATTERN is empty
+warns() {
+    run_singleton "$jobs/scan" "${@:2}" table.csv
+    expect_code 0 "scan ${*:2}"
+    [ "$(grep -c warning "$err")" = $((${#1} > 0)) ] || fail "scan ${*:2}: $(cat "$err")"
+    expect_text "$err" "$1" "scan ${*:2}"
+}
+printf 'day,v\r\na,1\r\nb,2\r\nc,3\r\nGrand Total:,6\r\n,\r\n' >table.csv
+warns "last row looks like totals.*day != 'Grand Total:'" --agg 'sum(v)'
+expect_text "$out" 12 "the row still counts"
+warns '' --agg 'sum(v)' --where "day != 'Grand Total:'"
+expect_text "$out" 6 "the filter leaves it out"
+{ echo day,v && seq 30000 | sed 's/.*/d&,1/' && echo ,30000; } >table.csv
+warns 'last row has only numbers.*day is not null' --agg 'sum(v)'
+printf 'k,v\nTotal,1\n,2\n,3\nb,4\nc,5\n,6\n' >table.csv
+warns '' --agg 'sum(v)'
+printf 'k,v\nÉcole,1\nLAX,2\nécole,3\n' >table.csv
+warns "k holds 'École' and 'école'.*letter case" --group-by k
+printf 'k,v\nZürich,1\nZu\xcc\x88rich,2\n' >table.csv
+warns "k holds 'Z.*Unicode form" --group-by k
+printf 'k,v\ncôté,1\ncôtè,2\ncote,3\nsør,4\nsa\xcc\x8ar,5\n' >table.csv
+warns '' --group-by k
+
 echo "- comments and thousands"
 given '# by "sim, 2\n# step,v\n1,10\n#2,"99\n3,30\n' --comment '#'
 answers 'sum(step),sum(v) 4,40' --agg 'sum(step),sum(v)'

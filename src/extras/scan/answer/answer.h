@@ -48,6 +48,17 @@ const bool *cairn_answer_numeric(const cairn_answer_rows *answer);
 /* [group_count] the answer is ordered by the column, and a key of it was seen to be a number. */
 const bool *cairn_answer_some_numbers(const cairn_answer_rows *answer);
 
+#define CAIRN_SPELLING_BYTES 64
+
+typedef struct cairn_spellings {
+    char first[CAIRN_SPELLING_BYTES], second[CAIRN_SPELLING_BYTES];
+    bool differ_in_case; /* otherwise in Unicode form */
+} cairn_spellings;
+
+/* Whether two short keys of this group column, among the first rows, differ only in letter case or
+ * in the Unicode form of Latin letters. */
+bool cairn_answer_find_spellings(cairn_answer_rows *answer, uint32_t column, cairn_spellings *found);
+
 /* ---------------------------------------------------------------- made by many
  *
  * Groups on disk are merged by the hashes of their keys, and sorted: by several processes, each a

@@ -5,7 +5,8 @@
  *   answer_sort.c     the order of groups that are on disk
  *   answer.c          the answer is made, of either
  *   answer_text.c     it is printed
- *   answer_columns.c  it is written as a shard */
+ *   answer_columns.c  it is written as a shard
+ *   answer_spellings.c  two of its keys differ only in their spelling */
 #ifndef CAIRN_DATASET_ANSWER_ANSWER_PARTS_H
 #define CAIRN_DATASET_ANSWER_ANSWER_PARTS_H
 

@@ -90,6 +90,7 @@ typedef enum plan_remark {
     PLAN_HEADER,
     PLAN_NAMES,
     PLAN_FIRST_ROW,
+    PLAN_TOTALS,
     PLAN_REMARKS
 } plan_remark;
 
@@ -125,6 +126,7 @@ typedef struct cairn_plan {
     uint32_t layout_count;
     char *encoding;              /* that was asked for; "" */
     char *remarks[PLAN_REMARKS]; /* or NULL; only where the plan was made */
+    uint32_t totals_column; /* the one that the remark PLAN_TOTALS names */
 } cairn_plan;
 
 typedef struct cairn_plan_options {

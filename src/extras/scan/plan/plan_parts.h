@@ -6,6 +6,7 @@
  *   plan_sample.c  the first bytes of all files
  *   plan_text.c    what the first bytes of a text say: how it is written, header, kinds of columns
  *   plan_kinds.c   what the samples of all files say of each column
+ *   plan_totals.c  whether the last row of a text holds totals
  *   plan_layout.c  where the columns of shards lie
  *   plan_pack.c    a plan as bytes; two plans compared */
 #ifndef CAIRN_DATASET_PLAN_PLAN_PARTS_H
@@ -80,6 +81,12 @@ cairn_status plan_look_at_text(cairn_plan *plan, cairn_plan_file *file, plan_sam
 cairn_status plan_take_units(cairn_plan *plan, cairn_plan_file *file, const cairn_hdf5_text *text);
 /* When all files were seen: holds, disorder, doubt and trims. CAIRN_E_NOMEM. */
 cairn_status plan_judge_columns(cairn_plan *plan, const plan_sampled *s);
+
+/* --- plan_totals.c --- */
+/* `text` is the end of the file's text. The file's sample has been counted. */
+void plan_look_at_last_row(cairn_plan *plan, const cairn_plan_file *file, const plan_sampled *s, cairn_field text);
+/* The same for a file that is longer than its sample, if its end can be read directly. */
+void plan_read_last_row(cairn_plan *plan, const cairn_plan_file *file, const plan_sampled *s, int fd);
 
 /* --- plan_layout.c --- */
 cairn_status plan_take_layout(cairn_plan *plan, cairn_plan_file *file, const cairn_hdf5_text *text);

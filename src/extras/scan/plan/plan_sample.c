@@ -111,6 +111,9 @@ static cairn_status look_at_place(cairn_plan *plan, cairn_plan_file *file, const
     for (size_t room = CAIRN_SAMPLE_BYTES; status == CAIRN_OK && !enough; room *= 4) {
         status = look_at_head(plan, file, path, fd, s, room, &enough, error);
     }
+    if (status == CAIRN_OK) {
+        plan_read_last_row(plan, file, s, fd);
+    }
 out:
     if (fd >= 0) {
         (void)close(fd);

@@ -52,7 +52,7 @@ static cairn_status check_columns(const cairn_plan *plan, const cairn_plan_file 
     return CAIRN_OK;
 }
 
-static cairn_status count_kinds(const cairn_plan *plan, const cairn_plan_file *file, plan_sampled *s, cairn_sample text)
+static cairn_status count_kinds(cairn_plan *plan, const cairn_plan_file *file, plan_sampled *s, cairn_sample text)
 {
     uint32_t columns = plan->columns.count;
 
@@ -70,6 +70,9 @@ static cairn_status count_kinds(const cairn_plan *plan, const cairn_plan_file *f
                                              plan->delimiter, columns, s->kinds, &padded);
 
     s->padded = s->padded || (padded && file->compression != CAIRN_HDF5 && !s->options->as_is);
+    if (text.whole && file->compression != CAIRN_HDF5) {
+        plan_look_at_last_row(plan, file, s, (cairn_field){text.text, text.bytes});
+    }
     return status;
 }
 
