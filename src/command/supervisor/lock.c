@@ -174,14 +174,14 @@ static cairn_status try_lock(cairn_dir_lock *lock, const cairn_run_options *opti
     return cairn_lock_take_with(&lock->lease, lock->path, &request, error);
 }
 
-/* The launcher of a step's killed supervisor has the lock until it ends, which may take long.
- * Nothing else can be running there, since the script's supervisor holds the run's lock. */
-static void kill_orphans(const char *step)
+/* The launcher of a killed supervisor has the lock until it ends. It was told to end, but Open MPI 4's
+ * mpirun can deadlock when a signal reaches it on its way out. */
+static void kill_orphans(const char *dir)
 {
     cairn_run_record *record = NULL;
 
-    if (cairn_run_record_read(step, &record, NULL) == CAIRN_OK) {
-        cairn_processes_kill((cairn_run_key){record->run, step});
+    if (cairn_run_record_read(dir, &record, NULL) == CAIRN_OK) {
+        cairn_processes_kill((cairn_run_key){record->run, dir});
     }
     cairn_run_record_free(record);
 }
@@ -242,7 +242,9 @@ static cairn_status await_lock(cairn_dir_lock *lock, const char *path, const cai
             has_asked = true;
             ask_to_yield(&other, options, console);
         }
-        if (is_orphaned && options->kind.is_step && !has_killed && now - busy_since > ORPHAN_SECONDS) {
+        /* What a run has left behind when it ended in good order may be meant to go on. */
+        if (is_orphaned && !has_killed && now - busy_since > ORPHAN_SECONDS &&
+            (options->kind.is_step || !has_recorded_end(options->dir))) {
             kill_orphans(options->dir);
             has_killed = true;
             busy_since = cairn_monotonic();

@@ -17,4 +17,23 @@ started+=("$!")
 until_true 20 test -e "$room/open" || give_up "the launcher does not end"
 run "${command[@]}"
 expect_code 0 "the run after a killed one"
+
+echo "- a launcher that never ends is killed"
+rm "$room/open"
+mkdir "$room/bin"
+cat >"$room/bin/mpirun" <<END
+#!/bin/sh
+case "\$*" in *begun*) trap '' TERM HUP && echo begun && exec sleep $patience ;; esac
+exec $(command -v mpirun) "\$@"
+END
+chmod +x "$room/bin/mpirun"
+begin env PATH="$room/bin:$PATH" "${command[@]}"
+until_true 20 grep -q begun "$out" || give_up "the launcher does not start"
+launcher=$(pgrep -P "$pid" -x sleep)
+must_kill "$pid"
+finish 2>/dev/null
+: >"$room/open"
+run "${command[@]}"
+expect_code 0 "the run after one whose launcher hangs"
+! still_lives "$launcher" || { kill -KILL "$launcher" && fail "the launcher is left"; }
 report
