@@ -1,8 +1,8 @@
 #include "mpi/front/threads.h"
 
+#include "foundation/os/futex.h"
 #include "foundation/os/time.h"
 #include "mpi/back.h"
-#include "rank/channel/bell.h"
 
 #include <sched.h>
 

@@ -100,9 +100,9 @@ begin_transparent -n 1 --interval off -- sh -c 'text=$(head -c 6M /dev/urandom |
     until [ -e end ]; do sleep 0.1; done; echo "${#text}"'
 await_text "$out" ready
 stop_run
-ration "$(($(du -s -B1 "$dir/snapshots" | cut -f1) + 2000000))" '*/snapshots/*'
+ration 2000000 '*/snapshots/*' # the image is read only once, while it is checked
 on_terminal resume "$dir"
-await_bar "restoring snapshot [0-9]+: $size of $size, [0-9]+ s left"
+await_bar "checking snapshot [0-9]+: $size of $size, [0-9]+ s left"
 rm "$room/ration"
 touch "$work/end"
 finish

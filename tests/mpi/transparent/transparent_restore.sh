@@ -1,6 +1,7 @@
 #!/bin/bash
-# A restore reads the image in pieces: the companion never holds it, after a relaunch, on a spare or
-# in a rollback from disk. Damage leads to the previous snapshot, also if it comes during the read.
+# Without memory to spare, a restore reads the image in pieces and the companion never holds all of
+# it, after a relaunch, on a spare or in a rollback from disk. Damage leads to the previous
+# snapshot, also if it comes between the check and the second read.
 in_memory=yes
 readme_form=yes
 # shellcheck source=tests/mpi/transparent/steps.bash
@@ -34,7 +35,7 @@ has_open() {
 
 afresh "relaunched; damaged between the check and the read"
 plain_user=("${as_user[@]}")
-as_user+=("LD_PRELOAD=$room/preload_gate.so" "GATE=$room/gate" "GATE_AT=${steps[0]}")
+as_user+=("LD_PRELOAD=$room/preload_gate.so" "GATE=$room/gate" "GATE_AT=${steps[0]}" "CAIRN_COPY_SIZE=$((mib / 4))")
 begin_transparent -n 2 --interval off --no-incremental -- "${steps[@]}"
 as_user=("${plain_user[@]}")
 reach 1 && take_snapshot
