@@ -43,6 +43,8 @@ input=deck rehearses 0 'all kinds of changes' mpirun --oversubscribe -n 2 sh job
 says '^the resumed job gives the same results$'
 says 'killed and resumed twice'
 says 'equal: standard output \(but for timings in [12] line'
+says 'compared: [0-9]+ .*, without [12] timings? \(\^\)'
+says '^ +\^+$'
 says 'equal: .*/outside/absolute, .*/outside/target'
 
 rehearses 1 'a wrong result' sh -c '. ../gate.sh; gate; e=1; is_killed_run && e=2

@@ -21,6 +21,7 @@
 
 #define LINES_MAX    10000000 /* of a version, which bounds the memory */
 #define RAGGED_SHARE 8        /* in the last 8th of an unfinished text, some ranks may be ahead */
+#define TABLE_LINES 48 /* of a family, in all versions together */
 
 const char *const version_names[VERSIONS] = {"first", "killed", "second"};
 
@@ -229,6 +230,8 @@ typedef struct family {
     uint64_t unmatched[VERSIONS], timings;
     line_triple first_unmatched, first_timing;
     bool varies; /* the undisturbed runs differ in more than timings */
+    bool is_table; /* its lines are many, so they mean the same, and some timings agree by chance */
+    column steady; /* counts the lines of changes_steady_value */
     column *columns;
     size_t column_count;
 } family;
@@ -282,6 +285,23 @@ static void add_to_columns(const texts *t, const text_line *line, family *f)
     }
 }
 
+/* A column of timings may also have a result, if lines of different meanings have the same words. Two
+ * undisturbed runs show it by agreeing in many digits. */
+static bool changes_steady_value(const texts *t, const line_triple *lines, size_t count)
+{
+    const text_field *const first = fields_of(t, lines->of[VERSION_FIRST]);
+    const text_field *const killed = fields_of(t, lines->of[VERSION_KILLED]);
+    const text_field *const second = fields_of(t, lines->of[VERSION_SECOND]);
+
+    for (size_t i = 0; i < count; i++) {
+        if (first[i].evidence == POSSIBLE_TIMING && first[i].is_precise && first[i].sum == second[i].sum &&
+            first[i].sum != killed[i].sum) {
+            return true;
+        }
+    }
+    return false;
+}
+
 static void judge_group(const texts *t, const group *g, family *f)
 {
     const size_t common = MIN(g->count[VERSION_KILLED], MIN(g->count[VERSION_FIRST], g->count[VERSION_SECOND]));
@@ -308,6 +328,10 @@ static void judge_group(const texts *t, const group *g, family *f)
         if (lines.of[VERSION_KILLED]->whole != lines.of[VERSION_FIRST]->whole) {
             keep_earlier(&earliest, lines);
             differing++;
+        }
+        if (!f->is_table && changes_steady_value(t, &lines, f->column_count)) {
+            keep_earlier(&f->steady.first_doubtful, lines);
+            f->steady.doubtful++;
         }
     }
     f->timings += differing;
@@ -396,7 +420,7 @@ static void count_left_out(texts *t, const text_line *line, const family *f)
 static void count_findings(texts *t, const family *f)
 {
     const uint64_t *const unmatched = f->unmatched;
-    const column *worst = &(column){0};
+    const column *worst = &f->steady;
 
     for (const column *c = f->columns; c < f->columns + f->column_count; c++) {
         worst = !c->is_clock && c->doubtful > worst->doubtful ? c : worst;
@@ -411,7 +435,7 @@ static void count_findings(texts *t, const family *f)
 /* Returns false without memory. */
 static bool judge_family(texts *t, text_line *lines, size_t count)
 {
-    family f = {.column_count = lines->field_count, .columns = calloc(lines->field_count + 1, sizeof *f.columns)};
+    family f = {.is_table = count > TABLE_LINES, .column_count = lines->field_count, .columns = calloc(lines->field_count + 1, sizeof *f.columns)};
 
     if (f.columns == NULL) {
         return false;

@@ -14,6 +14,7 @@
 #define SEPARATORS  " \t\r,;|"
 #define WORD_BYTES  32
 #define COLUMNS_MAX 64
+#define PRECISE_DIGITS 5
 
 /* In these lists, a star stands for any beginning. */
 static const char units[] = "s sec secs second seconds ms msec milliseconds us usec microseconds min minutes hours "
@@ -21,10 +22,10 @@ static const char units[] = "s sec secs second seconds ms msec milliseconds us u
 static const char rates[] = "ns/day tau/day hours/ns it/s s/it *step/s *steps/s s/step ms/step *b/s *flops *flop/s";
 static const char possible_labels[] = "*time *times timer timers timing timings duration cpu wall eta latency overhead "
     "throughput bandwidth bw rate speed speedup performance efficiency fom "
-    "*flop *flops mop mops gops iops gups *teps memory rss";
+    "*flop *flops mop mops gops iops gups *teps memory rss clock";
 /* In a label or a heading, these units make a number a possible timing too. */
 static const char label_units[] = "sec secs second seconds ms msec us usec usecs ns nsec nanoseconds microseconds "
-    "kb mb gb kib mib gib kbytes mbytes gbytes mbps gbps";
+    "kb mb gb kib mib gib kbytes mbytes gbytes mbps gbps ops";
 /* These describe a quantity that an earlier word has named. */
 static const char statistics[] = "min max avg mean average minimum maximum median std stddev dev total";
 static const char certain_labels[] = "elapsed took runtime walltime wallclock cputime clocktime executiontime pid";
@@ -250,20 +251,29 @@ static bool has_timing_word(const char *line, const char *cell, size_t bytes)
     return false;
 }
 
-/* A part of a heading covers the places up to the next part. A heading of one part may be a sentence, and
- * covers nothing unless it ends with a colon, as "Time summary:" does. */
+/* A part of a heading covers the places up to the next part, and a share ("% Loop") belongs to the part
+ * before it. A heading of one part may be a sentence. It covers nothing unless it ends with a colon, as
+ * "Time summary:" does, and then only the lines that are indented further. */
 static void mark_places(timing_reader *reader, const char *line)
 {
     const char *const first = line + strspn(line, SEPARATORS "#");
     const char *const first_end = first + cell_length(first);
-    const bool is_sentence = first_end[strspn(first_end, SEPARATORS)] == '\0' && first_end[-1] != ':';
+    const bool has_one_part = first_end[strspn(first_end, SEPARATORS)] == '\0';
+    const char *const colon = strrchr(first, ':');
+    bool is_timing = false;
 
     memset(reader->is_under_timing, 0, sizeof reader->is_under_timing);
-    for (const char *cell = first; !is_sentence && *cell != '\0'; cell += strspn(cell, " \t|")) {
+    reader->is_title = has_one_part && colon != NULL && colon[1 + strspn(colon + 1, SEPARATORS)] == '\0';
+    reader->indent = strspn(line, " \t");
+    if (has_one_part && !reader->is_title) {
+        return;
+    }
+    for (const char *cell = first; *cell != '\0'; cell += strspn(cell, " \t|")) {
         const size_t bytes = cell_length(cell);
         const size_t place = cell == first ? 0 : MIN((size_t)(cell - line), HEADING_BYTES);
 
-        memset(reader->is_under_timing + place, has_timing_word(line, cell, bytes), HEADING_BYTES - place);
+        is_timing = has_timing_word(line, cell, bytes) || (is_timing && *cell == '%');
+        memset(reader->is_under_timing + place, is_timing, HEADING_BYTES - place);
         cell += bytes;
     }
 }
@@ -297,17 +307,24 @@ static void read_heading(timing_reader *reader, const char *line)
 
 /* Where the line has a column for each word of its heading, they belong together. Otherwise the place of a
  * number's end counts. */
-static timing_evidence judge_by_heading(const timing_reader *reader, const char *line, size_t columns, size_t column,
-                                        size_t last_place)
+static bool is_under_timing(const timing_reader *reader, const char *line, size_t columns, size_t column, size_t last_place)
 {
-    if (reader->is_in_timings && strchr(line, '|') != NULL) {
+    if (reader->is_title) {
+        return reader->is_under_timing[0] && strspn(line, " \t") > reader->indent;
+    }
+    if (columns == reader->columns) {
+        return column < COLUMNS_MAX && (reader->timing_columns >> column & 1) != 0;
+    }
+    return reader->is_under_timing[MIN(last_place, HEADING_BYTES - 1)];
+}
+
+/* A column of timings is certain in a paragraph that has announced them. So is any table with bars there. */
+static timing_evidence judge_by_heading(const timing_reader *reader, const char *line, bool is_in_column)
+{
+    if (reader->is_in_timings && ((is_in_column && !reader->is_title) || strchr(line, '|') != NULL)) {
         return CERTAIN_TIMING;
     }
-    const bool is_under_timing = columns == reader->columns
-                                     ? column < COLUMNS_MAX && (reader->timing_columns >> column & 1) != 0
-                                     : reader->is_under_timing[MIN(last_place, HEADING_BYTES - 1)];
-
-    return is_under_timing || reader->is_in_timings ? POSSIBLE_TIMING : NO_TIMING;
+    return is_in_column ? POSSIBLE_TIMING : NO_TIMING;
 }
 
 static void add(uint64_t *sum, const char *text, size_t bytes)
@@ -315,6 +332,20 @@ static void add(uint64_t *sum, const char *text, size_t bytes)
     const uint64_t both[] = {*sum, cairn_digest_of(text, bytes).low};
 
     *sum = cairn_digest_of(both, sizeof both).low;
+}
+
+/* The digits from the first to the last that is not zero, without an exponent. */
+static size_t count_significant(const char *number)
+{
+    const char *const first = number + strspn(number, "-0.");
+    size_t digits = 0;
+    size_t significant = 0;
+
+    for (const char *at = first; isdigit((unsigned char)*at) || *at == '.'; at++) {
+        digits += *at != '.';
+        significant = *at != '.' && *at != '0' ? digits : significant;
+    }
+    return significant;
 }
 
 static bool add_field(field_list *fields, const char *line, const char *at, size_t length, timing_evidence evidence)
@@ -325,7 +356,8 @@ static bool add_field(field_list *fields, const char *line, const char *at, size
         *field = (text_field){.sum = cairn_digest_of(at, length).low,
                               .at = (uint16_t)MIN((size_t)(at - line), UINT16_MAX),
                               .bytes = (uint16_t)MIN(length, UINT16_MAX),
-                              .evidence = evidence};
+                              .evidence = evidence,
+.is_precise = count_significant(at) >= PRECISE_DIGITS};
     }
     return field != NULL;
 }
@@ -334,6 +366,7 @@ bool timings_read_line(timing_reader *reader, const char *line, uint64_t *shape,
 {
     const size_t columns = count_columns(line);
     label l = {0};
+    label outside = {0}; /* of the present brackets */
     size_t column = 0;
     size_t numbers = 0;
 
@@ -347,7 +380,8 @@ bool timings_read_line(timing_reader *reader, const char *line, uint64_t *shape,
         column += begins_column(line, at);
         if (is_number) {
             const timing_evidence own = judge_number(reader, at, &l, &length);
-            const timing_evidence above = judge_by_heading(reader, line, columns, column, (size_t)(at - line) + length - 1);
+            const size_t last_place = (size_t)(at - line) + length - 1;
+            const timing_evidence above = judge_by_heading(reader, line, is_under_timing(reader, line, columns, column, last_place));
 
             if (!add_field(fields, line, at, length, MAX(own, above))) {
                 return false;
@@ -356,12 +390,19 @@ bool timings_read_line(timing_reader *reader, const char *line, uint64_t *shape,
             l = (label){.names_timing = l.names_timing};
         } else if (w.bytes > 0) {
             extend_label(&l, &w, names_timing_at(line, at, &w));
+        } else if (*at == '(') {
+            outside = l;
+        } else if (*at == ')') { /* a remark such as "(per rank)" does not begin another label */
+            l.names_timing = l.names_timing || outside.names_timing;
+            l.has_subject = outside.has_subject;
         }
         add(shape, at, is_number ? 0 : length);
         at += length;
     }
     if (numbers == 0) {
         read_heading(reader, line);
+    } else if (strncmp(line, "Timings ", strlen("Timings ")) == 0) { /* "Timings for rank 0" */
+        reader->is_in_timings = true;
     }
     return true;
 }

@@ -23,6 +23,7 @@ typedef struct text_field {
     uint64_t sum;
     uint16_t at, bytes; /* in the line; the place of one that is further right is not kept */
     timing_evidence evidence;
+    bool is_precise; /* it has so many digits that two timings hardly agree in them */
 } text_field;
 
 typedef struct field_list {
@@ -38,6 +39,8 @@ typedef struct timing_reader {
     size_t columns;          /* of the last heading, in which each word counts as one */
     uint64_t timing_columns; /* a bit for each */
     bool is_under_timing[HEADING_BYTES]; /* for each place, whether its part of that heading names a timing */
+    bool is_title; /* the heading is one phrase that ends with a colon */
+    size_t indent; /* of the heading */
     bool is_in_timings;      /* a heading of this paragraph has announced them */
 } timing_reader;
 
