@@ -134,6 +134,7 @@ async function walk() {
     const seen = [];
     await browser.value(`${byId('diagram')}.focus()`);
     await browser.press('Escape');
+    await browser.press('Home');
     for (let last = ''; ; seen.push(last)) {
         await browser.press('ArrowRight');
         const now = await said();

@@ -3,7 +3,7 @@
 # Makes one text of the page: its style and its script are put into page.html. The modules become
 # one script, in an order in which each stands behind those that it imports; their names must
 # differ, or the browser refuses the script.
-set(modules data history past text scene raster messages paint find diagram deadlock main)
+set(modules data history past text scene raster labels messages paint overview find diagram opening deadlock main)
 
 set(script "")
 foreach(module ${modules})

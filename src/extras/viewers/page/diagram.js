@@ -1,6 +1,7 @@
 // The canvas: what it shows, and what a reader does to it with a pointer or with keys.
 import { lower } from './data.js';
 import { EDGE_PAXOS, NOWHERE } from './history.js';
+import { listenToOverview, paintOverview } from './overview.js';
 import { BOTTOM, LEFT, middleOf, paint, pixelOf, scaleOf, stepOf } from './paint.js';
 import { coneOf, lineOf } from './past.js';
 import { Raster, pixelColour } from './raster.js';
@@ -21,6 +22,7 @@ function readColours() {
         'faint',
         'message',
         'cut',
+        'marker',
         'kept',
         'paxos',
         'store',
@@ -37,13 +39,18 @@ function readColours() {
 
 export class Diagram {
     /**
-     * @param {HTMLCanvasElement} element
+     * @param {object} parts of the page
+     * @param {HTMLCanvasElement} parts.element
+     * @param {HTMLCanvasElement} parts.overview
+     * @param {HTMLElement} parts.partial says that messages are left out
      * @param {Scene} scene
      * @param {(id: number | undefined) => void} told of the event that was chosen
      * @param {(id: number | undefined, x: number, y: number) => void} pointed at an event
      */
-    constructor(element, scene, told, pointed) {
+    constructor({ element, overview, partial }, scene, told, pointed) {
         this.element = element;
+        this.overview = overview;
+        this.partial = partial;
         this.told = told;
         this.pointed = pointed;
         /** @type {Frame} */
@@ -54,22 +61,29 @@ export class Diagram {
             raster: new Raster(1, 1, 1),
             ...readColours(),
             step: 1,
+            cuts: [],
             cone: undefined,
             found: new Set(),
         };
         this.waiting = false;
         new ResizeObserver(() => {
             this.resize();
-            paint(this.frame); // resizing clears the canvas to black, after this frame's repaint
+            this.paintNow(); // resizing clears the canvas to black, after this frame's repaint
         }).observe(element);
         matchMedia('(prefers-color-scheme: dark)').addEventListener('change', () => {
             Object.assign(this.frame, readColours());
             this.repaint();
         });
         this.listenToPointer();
+        listenToOverview(overview, this);
         element.addEventListener('keydown', (event) => this.press(event));
         this.resize();
         this.showAll();
+    }
+
+    paintNow() {
+        this.partial.hidden = paint(this.frame);
+        paintOverview(this.overview, this.frame);
     }
 
     repaint() {
@@ -77,7 +91,7 @@ export class Diagram {
             this.waiting = true;
             requestAnimationFrame(() => {
                 this.waiting = false;
-                paint(this.frame);
+                this.paintNow();
             });
         }
     }
@@ -96,13 +110,20 @@ export class Diagram {
     }
 
     /**
-     * Other events or places; the chosen one stays in sight.
+     * Other events or places. The view stays, unless the axis or its range is another one.
      * @param {Scene} scene
      */
     setScene(scene) {
+        const { scene: old, view } = this.frame;
         this.frame.scene = scene;
-        this.frame.step = stepOf(scene, this.frame.view.height);
-        this.showAll();
+        this.frame.step = stepOf(scene, view.height);
+        const [a, b] = [old.choice, scene.choice];
+        if (a.wall === b.wall && a.from === b.from && a.to === b.to) {
+            this.lookAround(scene.place(old.value((view.from + view.to) / 2)), view.to - view.from);
+        } else {
+            this.showAll();
+        }
+        this.move(0, 0);
     }
 
     /** @param {number[]} ids */
@@ -133,13 +154,22 @@ export class Diagram {
     }
 
     /**
+     * @param {number} middle
+     * @param {number} width
+     */
+    lookAround(middle, width) {
+        this.look(middle - width / 2, middle + width / 2);
+    }
+
+    /**
      * @param {number} x pixels to the right
      * @param {number} y down
      */
     move(x, y) {
         const { view, scene, step } = this.frame;
         const by = x / scaleOf(this.frame);
-        const rows = (scene.rows.length + 1) * step + BOTTOM + 8;
+        const last = scene.rows.length - 1;
+        const rows = last < 0 ? 0 : middleOf(this.frame, last) + view.top + step / 2 + BOTTOM;
         view.top = Math.min(Math.max(view.top + y, 0), Math.max(rows - view.height, 0));
         this.look(view.from + by, view.to + by);
     }
@@ -181,7 +211,7 @@ export class Diagram {
         const i = lower(scene.at, first.from, first.to, scene.x[id]);
         const around = scene.at[Math.min(i + 20, first.to - 1)] - scene.at[Math.max(i - 20, first.from)];
         const width = Math.min(view.to - view.from, Math.max(around, scene.choice.wall ? 1e-6 : 10));
-        this.look(scene.x[id] - width / 2, scene.x[id] + width / 2);
+        this.lookAround(scene.x[id], width);
         if (row >= 0) {
             const y = middleOf(this.frame, row);
             this.move(0, y < step || y > view.height - BOTTOM - step ? y - view.height / 2 : 0);
@@ -195,7 +225,7 @@ export class Diagram {
      */
     eventAt(x, y) {
         const { scene, step, view } = this.frame;
-        const row = scene.rows.findIndex((_, i) => Math.abs(middleOf(this.frame, i) - y) <= step / 2);
+        const row = scene.rows.findIndex(({ high }, i) => Math.abs(middleOf(this.frame, i) - y) <= (step * high) / 2);
         return row < 0 || x < LEFT || y > view.height - BOTTOM ? undefined : this.nearest(row, x, AROUND);
     }
 
@@ -284,12 +314,13 @@ export class Diagram {
 
     /** @param {number} by to the next event of the process, or the one before */
     step(by) {
-        const { scene, cone } = this.frame;
+        const { scene, cone, view } = this.frame;
         const row = scene.rows[this.currentRow()];
         if (row === undefined) {
             return;
         }
-        const at = cone === undefined ? row.from - by : lower(scene.ids, row.from, row.to, cone.event);
+        const first = lower(scene.at, row.from, row.to, view.from);
+        const at = cone === undefined ? first - by : lower(scene.ids, row.from, row.to, cone.event);
         const next = Math.min(Math.max(at + by, row.from), row.to - 1);
         this.visit(scene.ids[next]);
     }

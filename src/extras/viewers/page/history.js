@@ -8,9 +8,11 @@ import { MORE, readColumns, unfolded, unfoldedSmall } from './data.js';
 export const LOCAL = 1;
 export const SEND = 2;
 export const RECEIVE = 3;
+export const MARKER = 4;
 export const RECORD = 5;
 export const STATE = 6;
 export const COMMIT = 7;
+export const CHOSEN = 20;
 export const PAXOS_SEND = 24;
 
 /** Kinds of edges, as edges.h has them. */
@@ -44,6 +46,7 @@ const TIME_STEP = 1e-8; // seconds
  * @typedef {object} Cut
  * @property {number} snapshot
  * @property {number[]} records where each process was recorded
+ * @property {number[]} markers where one arrived whose sender's record the trace has
  * @property {number[]} crossing sends of the messages in its channels
  */
 
@@ -74,7 +77,7 @@ const TIME_STEP = 1e-8; // seconds
  * @property {Uint32Array | Float64Array} clock
  * @property {Float64Array} time seconds since the first event
  * @property {Int32Array} partner of a receive and of a message in a channel: the send; of a send:
- *     the first receive
+ *     the first receive; of a marker: its sender's record
  * @property {Map<number, number[]>} again later receives of a send: recoveries repeat them
  * @property {Edges} edges
  * @property {Cut[]} cuts of committed snapshots
@@ -230,33 +233,50 @@ function readEdges(column) {
 }
 
 /**
+ * Also gives each marker its partner.
  * @param {Events & Pick<History, 'number' | 'partner'>} h
  * @returns {Cut[]}
  */
 function findCuts(h) {
     /** @type {Map<string, Cut>} */
     const all = new Map();
+    /** @type {Map<number, number>} of each record */
+    const processOf = new Map();
     const committed = new Set();
     for (const line of h.lines) {
         /** @type {Cut | undefined} */
-        let cut;
+        let recorded;
         for (let id = line.first; id < line.end; id++) {
-            if (h.kind[id] < RECORD || h.kind[id] > COMMIT) {
+            if (h.kind[id] < MARKER || h.kind[id] > COMMIT) {
+                continue;
+            }
+            if (h.kind[id] === STATE) {
+                if (h.partner[id] !== NOWHERE) {
+                    recorded?.crossing.push(h.partner[id]);
+                }
                 continue;
             }
             const name = `${line.incarnation} ${h.number[id]}`;
+            const cut = all.get(name) ?? { snapshot: h.number[id], records: [], markers: [], crossing: [] };
+            all.set(name, cut);
             if (h.kind[id] === COMMIT) {
-                committed.add(name);
-            } else if (h.kind[id] === RECORD) {
-                cut = all.get(name) ?? { snapshot: h.number[id], records: [], crossing: [] };
+                committed.add(cut);
+            } else if (h.kind[id] === MARKER) {
+                cut.markers.push(id);
+            } else {
+                recorded = cut;
                 cut.records.push(id);
-                all.set(name, cut);
-            } else if (h.partner[id] !== NOWHERE) {
-                cut?.crossing.push(h.partner[id]);
+                processOf.set(id, line.process);
             }
         }
     }
-    return [...all].filter(([name]) => committed.has(name)).map(([, cut]) => cut);
+    const cuts = [...all.values()].filter((cut) => committed.has(cut) && cut.records.length > 0);
+    for (const cut of cuts) {
+        const recordOf = new Map(cut.records.map((id) => [processOf.get(id), id]));
+        cut.markers.forEach((id) => (h.partner[id] = recordOf.get(h.peer[id]) ?? NOWHERE));
+        cut.markers = cut.markers.filter((id) => h.partner[id] !== NOWHERE);
+    }
+    return cuts;
 }
 
 /**

@@ -3,6 +3,7 @@ import { ranksOfInterest, readDeadlock, showDeadlock } from './deadlock.js';
 import { Diagram } from './diagram.js';
 import { find, readProcesses, sentence } from './find.js';
 import { NOWHERE, readHistory } from './history.js';
+import { showOpening } from './opening.js';
 import { lineOf } from './past.js';
 import { layScene } from './scene.js';
 import { duration, nameOf, nameOfLine } from './text.js';
@@ -25,7 +26,10 @@ function element(id, type) {
 
 const field = (/** @type {string} */ id) => element(id, HTMLInputElement);
 
-/** @param {History} h */
+/**
+ * The filter and the legend have only the kinds of events that the trace has.
+ * @param {History} h
+ */
 function makeKinds(h) {
     const list = element('kinds', HTMLElement);
     const seen = new Uint8Array(h.kinds.length);
@@ -43,6 +47,10 @@ function makeKinds(h) {
             list.append(label);
         }
     });
+    for (const entry of element('legend', HTMLElement).querySelectorAll('li')) {
+        entry.hidden = entry.dataset.kinds?.split(',').every((name) => !seen[h.kinds.indexOf(name)]) ?? false;
+    }
+    element('killed', HTMLElement).hidden = !h.lines.some(({ killed }) => killed);
 }
 
 /** @returns {Choice} */
@@ -146,17 +154,17 @@ function listenToSearch(diagram) {
 }
 
 /**
- * Moves to the newest failure, unless it is outside of the clocks that were asked for.
+ * Moves to the newest failure in the clocks that were asked for, or else to a snapshot.
  * @param {Diagram} diagram
+ * @returns {string} what is to be seen
  */
-function showFailure(diagram) {
+function showFirst(diagram) {
     const { h, choice } = diagram.frame.scene;
-    if (h.failure !== NOWHERE && h.clock[h.failure] >= choice.from && h.clock[h.failure] <= choice.to) {
-        const { process } = h.lines[lineOf(h, h.failure)];
-        diagram.center(h.failure);
-        element('said', HTMLElement).textContent =
-            `The newest failure: process ${process} ends at clock ${h.clock[h.failure]}. Home shows all events.`;
+    if (h.failure === NOWHERE || h.clock[h.failure] < choice.from || h.clock[h.failure] > choice.to) {
+        return showOpening(diagram);
     }
+    diagram.center(h.failure);
+    return `The newest failure: process ${h.lines[lineOf(h, h.failure)].process} ends at clock ${h.clock[h.failure]}.`;
 }
 
 async function main() {
@@ -176,7 +184,11 @@ async function main() {
     const tip = element('tip', HTMLElement);
     /** @type {Diagram} */
     const diagram = new Diagram(
-        element('diagram', HTMLCanvasElement),
+        {
+            element: element('diagram', HTMLCanvasElement),
+            overview: element('overview', HTMLCanvasElement),
+            partial: element('partial', HTMLElement),
+        },
         layScene(h, readChoice()),
         (id) => showEvent(diagram, id),
         (id, x, y) => {
@@ -198,7 +210,7 @@ async function main() {
     });
     listenToSearch(diagram);
     if (deadlock === undefined) {
-        showFailure(diagram);
+        element('said', HTMLElement).textContent = `${showFirst(diagram)} Home shows all events.`;
     } else {
         showDeadlock(deadlock, diagram);
         element('said', HTMLElement).textContent =

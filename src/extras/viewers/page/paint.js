@@ -2,13 +2,22 @@
 // events: where they are closer than dots can be, a line shows how many there are, and only some of
 // the messages are drawn.
 //
-// First come lines and dots, as pixels, then what the canvas draws over them: texts, cuts and
-// rings.
+// First come lines and dots, as pixels, then what the canvas draws over them: cuts, markers and
+// rings, and at last the labels, the most important ones first.
 import { lower } from './data.js';
-import { LOCAL, PAXOS_SEND } from './history.js';
-import { paintCuts, paintEdges, paintMessages } from './messages.js';
+import { CHOSEN, COMMIT, LOCAL, MARKER, PAXOS_SEND, RECORD, STATE } from './history.js';
+import { Labels } from './labels.js';
+import {
+    cutsSeen,
+    nameCuts,
+    paintChosenArrow,
+    paintCuts,
+    paintEdges,
+    paintMarkers,
+    paintMessages,
+} from './messages.js';
 import { lineOf } from './past.js';
-import { isRepeated } from './scene.js';
+import { isRepeated, ticks } from './scene.js';
 import { PHASES, ROLES, duration } from './text.js';
 
 /** @typedef {import('./scene.js').Scene} Scene */
@@ -25,7 +34,7 @@ import { PHASES, ROLES, duration } from './text.js';
  * @property {number} height
  */
 
-/** @typedef {'paper' | 'ink' | 'faint' | 'message' | 'cut' | 'kept'} PlainColour */
+/** @typedef {'paper' | 'ink' | 'faint' | 'message' | 'cut' | 'marker' | 'kept'} PlainColour */
 /** @typedef {PlainColour | 'paxos' | 'store' | 'kill' | 'past' | 'future' | 'chosen'} Colour */
 /** @typedef {Record<Colour, string>} Colours */
 
@@ -38,15 +47,19 @@ import { PHASES, ROLES, duration } from './text.js';
  * @property {Colours} colours
  * @property {Record<keyof Colours, number>} pixels the same, for the raster
  * @property {number} step between rows
+ * @property {import('./messages.js').SeenCut[]} cuts
  * @property {Cone | undefined} cone
  * @property {Set<number>} found
  */
 
 export const LEFT = 84; // names of processes
+export const TOP = 20; // names of cuts
 export const BOTTOM = 24; // the axis
+export const CLOCK_SIZE = 10; // of the digits of an event's Lamport time
 const GAP = 18; // between incarnations
 const DOT = 3;
 const NEAR = 5; // pixels between events: closer ones are drawn as a sum
+const ROOMY = 11; // and closer ones have no Lamport times written at them
 const RUN = 1000; // local events that are counted when they are drawn as one
 
 /** @param {Frame} frame */
@@ -63,12 +76,16 @@ export function pixelOf(frame, x) {
 }
 
 /**
- * Rows share the window's height, within limits.
+ * Rows share the window's height, within limits. Where they would get too low for their labels,
+ * only those of the programs have to fit.
  * @param {Scene} scene
  * @param {number} height
  */
 export function stepOf(scene, height) {
-    return Math.min(Math.max((height - BOTTOM - 8) / Math.max(scene.rows.length, 1), 16), 64);
+    const room = height - TOP - BOTTOM;
+    const processes = new Set(scene.rows.map(({ line }) => scene.h.lines[line].process)).size;
+    const least = Math.min(Math.max(room / (processes + 0.2), 18), 44);
+    return Math.min(Math.max(room / scene.high, least), 140);
 }
 
 /**
@@ -76,8 +93,8 @@ export function stepOf(scene, height) {
  * @param {number} row
  */
 export function middleOf({ scene, view, step }, row) {
-    const { incarnation } = scene.h.lines[scene.rows[row].line];
-    return 8 + (row + 0.5) * step + (incarnation > 0 ? GAP : 0) - view.top;
+    const { line, top, high } = scene.rows[row];
+    return TOP + (top + high / 2) * step + (scene.h.lines[line].incarnation > 0 ? GAP : 0) - view.top;
 }
 
 /**
@@ -87,7 +104,8 @@ export function middleOf({ scene, view, step }, row) {
  * @param {number} y
  */
 function paintCone(frame, row, y) {
-    const { raster, scene, pixels, step, cone } = frame;
+    const { raster, scene, pixels, cone } = frame;
+    const step = frame.step * row.high;
     const { first, end } = scene.h.lines[row.line];
     const band = (/** @type {number} */ a, /** @type {number} */ b, /** @type {number} */ colour) => {
         const from = pixelOf(frame, scene.x[a]) - DOT - 1;
@@ -117,7 +135,7 @@ function paintSum({ raster, scene, view, pixels, step }, from, to, y) {
         const next = lower(scene.at, at, to, end);
         if (next > at) {
             const high = Math.min(2 + Math.log2(next - at + 1) * 1.2, highest);
-            raster.bar(x, y - high, wide, 2 * high, pixels.ink);
+            raster.bar(x, y - high, wide, 2 * high, pixels.faint, 150);
         }
         at = next;
     }
@@ -128,20 +146,30 @@ function paintSum({ raster, scene, view, pixels, step }, from, to, y) {
  * @param {number} i the row
  */
 function paintEvents(frame, i) {
-    const { raster, scene, view, pixels, step } = frame;
-    const { line, from, to } = scene.rows[i];
+    const { raster, scene, view, pixels } = frame;
+    const step = frame.step * scene.rows[i].high;
+    const line = scene.h.lines[scene.rows[i].line];
     const y = middleOf(frame, i);
-    const begin = lower(scene.at, from, to, view.from);
-    const end = lower(scene.at, begin, to, view.to);
-    if (isDense(frame, begin, end)) {
+    const { begin, end, apart } = eventsSeen(frame, i);
+    if (apart < NEAR) {
         paintSum(frame, begin, end, y);
     } else {
         for (let at = begin; at < end; at++) {
-            raster.dot(pixelOf(frame, scene.at[at]), y, DOT, pixels.ink);
+            const kind = scene.h.kind[scene.ids[at]];
+            const x = pixelOf(frame, scene.at[at]);
+            if (ticks(scene.h, line, scene.ids[at])) {
+                raster.dot(x, y, DOT, pixels.ink);
+            } else if (kind === RECORD) {
+                raster.bar(x - 4, y - 7, 8, 14, pixels.cut);
+            } else if (kind === MARKER) {
+                raster.bar(x - 1.5, y - 5, 3, 10, pixels.marker);
+            } else if (kind !== STATE) {
+                raster.bar(x - 0.5, y - DOT, 1, 2 * DOT, pixels.ink);
+            }
         }
         paintRuns(frame, begin, end, y);
     }
-    const { alive, end: last } = scene.h.lines[line];
+    const { alive, end: last } = line;
     if (alive < last) {
         const undone = pixelOf(frame, scene.x[alive]) - DOT - 1;
         raster.bar(undone, y - step / 2, view.width - undone, step, pixels.paper, 150);
@@ -149,12 +177,17 @@ function paintEvents(frame, i) {
 }
 
 /**
+ * The events of a row in the window, and the pixels between them. Marks share the column of a
+ * clock, so however many they are, they make no row denser than its columns.
  * @param {Frame} frame
- * @param {number} from
- * @param {number} to
+ * @param {number} i the row
  */
-function isDense({ view }, from, to) {
-    return (to - from) * NEAR > view.width - LEFT;
+function eventsSeen(frame, i) {
+    const { scene, view } = frame;
+    const begin = lower(scene.at, scene.rows[i].from, scene.rows[i].to, view.from);
+    const end = lower(scene.at, begin, scene.rows[i].to, view.to);
+    const column = scene.choice.wall ? 0 : scaleOf(frame);
+    return { begin, end, column, apart: Math.max((view.width - LEFT) / (end - begin), column) };
 }
 
 /**
@@ -192,19 +225,14 @@ function paintRuns(frame, from, to, y) {
 }
 
 /**
- * The process's name, where it was killed, where it goes on from, and labels of its events.
+ * Where the process was killed, and where it goes on from.
  * @param {Frame} frame
  * @param {number} i the row
  */
-function paintWords(frame, i) {
+function paintEnds(frame, i) {
     const { canvas, scene, view, colours } = frame;
-    const row = scene.rows[i];
-    const line = scene.h.lines[row.line];
+    const line = scene.h.lines[scene.rows[i].line];
     const y = middleOf(frame, i);
-    canvas.fillStyle = colours.ink;
-    canvas.textAlign = 'right';
-    const role = line.incarnation > 0 && line.role === 0 ? 'again' : ROLES[line.role];
-    canvas.fillText(`${role} ${line.process}`, LEFT - 10, y + 4);
     if (line.first === line.end) {
         return;
     }
@@ -232,30 +260,60 @@ function paintWords(frame, i) {
         canvas.stroke();
         canvas.setLineDash([]);
     }
-    paintLabels(frame, row, y);
 }
 
 /**
- * @param {Frame} frame
- * @param {Row} row
- * @param {number} y
+ * What is written above an event, or ''. A message to several members has one label.
+ * @param {Scene} scene
+ * @param {import('./history.js').Line} line
+ * @param {number} id
  */
-function paintLabels(frame, row, y) {
-    const { canvas, scene, view } = frame;
+function labelOf(scene, line, id) {
     const { h } = scene;
-    const line = h.lines[row.line];
-    const from = lower(scene.at, row.from, row.to, view.from);
-    const to = lower(scene.at, from, row.to, view.to);
-    canvas.textAlign = 'left';
-    for (let i = from; i < to && !isDense(frame, from, to); i++) {
-        const id = scene.ids[i];
-        if (h.kind[id] === LOCAL) {
+    switch (h.kind[id]) {
+        case LOCAL: {
             const times = endOfRun(scene, id, line) - id + 1;
-            const label = line.labels[h.number[id]] ?? '';
-            const text = times > RUN ? `over ${RUN} × ${label}` : times > 1 ? `${times} × ${label}` : label;
-            canvas.fillText(text, pixelOf(frame, scene.at[i]) - DOT, y - DOT - 5);
-        } else if (h.kind[id] === PAXOS_SEND && h.kind[id - 1] !== PAXOS_SEND) {
-            canvas.fillText(PHASES[h.stream[id]], pixelOf(frame, scene.at[i]) - DOT, y - DOT - 5);
+            const count = times > RUN ? `over ${RUN}` : times;
+            return `${times > 1 ? `${count} × ` : ''}${line.labels[h.number[id]] ?? ''}`;
+        }
+        case PAXOS_SEND: {
+            const isSame = [h.kind, h.stream, h.number].every((column) => column[id] === column[id - 1]);
+            return isSame ? '' : `${PHASES[h.stream[id]]} ${h.number[id]}`;
+        }
+        case CHOSEN:
+            return `chosen ${h.number[id]}`;
+        case COMMIT:
+            return `${h.number[id]} committed`;
+        default:
+            return '';
+    }
+}
+
+/**
+ * Below each event its Lamport time, and above it what it is.
+ * @param {Frame} frame
+ * @param {Labels} labels
+ * @param {number} i the row
+ */
+function labelEvents(frame, labels, i) {
+    const { scene, colours } = frame;
+    const step = frame.step * scene.rows[i].high;
+    const line = scene.h.lines[scene.rows[i].line];
+    const y = middleOf(frame, i);
+    const { begin, end, column, apart } = eventsSeen(frame, i);
+    const word = { colour: line.role === 1 ? colours.paxos : colours.ink, size: 11 };
+    const digits = { colour: colours.ink, size: CLOCK_SIZE };
+    const below = step >= 80 ? 23 : 15; // the tips of arrows stay free where there is room
+    const heights = step >= 48 ? [below - 7, below + 6] : [7];
+    for (let at = begin; at < end && (column || apart) >= NEAR; at++) {
+        const id = scene.ids[at];
+        const x = pixelOf(frame, scene.at[at]);
+        const text = labelOf(scene, line, id);
+        if ((column || apart) >= ROOMY && ticks(scene.h, line, id)) {
+            labels.write(String(scene.h.clock[id]), x, y + below, digits);
+        }
+        if (text !== '') {
+            heights.some((above) => labels.write(text, x, y - above, word));
         }
     }
 }
@@ -292,8 +350,11 @@ function paintRings(frame) {
     }
 }
 
-/** @param {Frame} frame */
-function paintAxis(frame) {
+/**
+ * @param {Frame} frame
+ * @param {Labels} labels
+ */
+function paintAxis(frame, labels) {
     const { canvas, scene, view, colours } = frame;
     const { choice } = scene;
     const y = view.height - BOTTOM;
@@ -301,9 +362,8 @@ function paintAxis(frame) {
     canvas.fillRect(0, y, view.width, BOTTOM);
     canvas.fillStyle = colours.faint;
     canvas.fillRect(LEFT, y, view.width - LEFT, 1);
-    canvas.textAlign = 'right';
-    canvas.fillText(choice.wall ? 'time' : 'clock', LEFT - 10, y + 16);
-    canvas.textAlign = 'center';
+    const style = { colour: colours.faint, size: 11 };
+    labels.write(choice.wall ? 'time' : 'Lamport time', LEFT - 4, y + 17, { ...style, anchor: 1 });
     const rough = ((view.to - view.from) * 90) / (view.width - LEFT);
     const power = 10 ** Math.floor(Math.log10(rough));
     const step = Math.max([1, 2, 5, 10].map((m) => m * power).find((s) => s >= rough) ?? rough, choice.wall ? 0 : 1);
@@ -311,14 +371,38 @@ function paintAxis(frame) {
         const value = Math.round(scene.value(x) / step) * step; // a round one near here
         const at = pixelOf(frame, scene.place(value));
         if (x >= scene.left - step && x <= scene.right + step && value !== last && at >= LEFT) {
+            canvas.fillStyle = colours.faint;
             canvas.fillRect(at, y, 1, 5);
-            canvas.fillText(choice.wall ? duration(value) : String(value), at, y + 17);
+            labels.write(choice.wall ? duration(value) : String(value), at, y + 17, style);
         }
         last = value;
     }
 }
 
-/** @param {Frame} frame */
+/**
+ * @param {Frame} frame
+ * @param {number[]} rows
+ */
+function paintLabels(frame, rows) {
+    const { canvas, scene, view, colours } = frame;
+    const labels = new Labels(canvas, colours.paper, { left: 0, right: view.width, top: 0, bottom: view.height });
+    paintAxis(frame, labels);
+    labels.area.bottom -= BOTTOM;
+    for (const i of rows) {
+        const { role, incarnation, process } = scene.h.lines[scene.rows[i].line];
+        const name = `${incarnation > 0 && role === 0 ? 'again' : ROLES[role]} ${process}`;
+        const style = { colour: colours.ink, size: 11, anchor: 0 };
+        labels.write(name, 4, middleOf(frame, i) + 4, style);
+    }
+    labels.area.left = LEFT;
+    nameCuts(frame, labels);
+    rows.forEach((i) => labelEvents(frame, labels, i));
+}
+
+/**
+ * @param {Frame} frame
+ * @returns {boolean} all messages of the window are drawn
+ */
 export function paint(frame) {
     const { canvas, raster, scene, view, pixels, step } = frame;
     const seen = scene.rows
@@ -327,6 +411,7 @@ export function paint(frame) {
             const y = middleOf(frame, i);
             return y > -step && y < view.height;
         });
+    frame.cuts = cutsSeen(frame);
     raster.clip(0);
     raster.bar(0, 0, view.width, view.height, pixels.paper);
     raster.clip(LEFT);
@@ -341,18 +426,16 @@ export function paint(frame) {
     const all = [paintMessages(frame, seen), paintEdges(frame, seen)].every(Boolean);
     seen.forEach((i) => paintEvents(frame, i));
     canvas.putImageData(raster.image, 0, 0);
-    canvas.font = '11px system-ui, sans-serif';
-    seen.forEach((i) => paintWords(frame, i));
+    seen.forEach((i) => paintEnds(frame, i));
     canvas.save();
     canvas.beginPath();
     canvas.rect(LEFT, 0, view.width - LEFT, view.height);
     canvas.clip();
     paintCuts(frame);
+    paintMarkers(frame);
+    paintChosenArrow(frame);
     paintRings(frame);
     canvas.restore();
-    paintAxis(frame);
-    if (!all) {
-        canvas.textAlign = 'right';
-        canvas.fillText('Only some of the messages are drawn: zoom in.', view.width - 8, view.height - BOTTOM - 8);
-    }
+    paintLabels(frame, seen);
+    return all;
 }

@@ -1,6 +1,6 @@
 // Where events are: their places along the axis, and which of them are shown.
 import { lower } from './data.js';
-import { LOCAL, NOWHERE, RECEIVE } from './history.js';
+import { COMMIT, LOCAL, NOWHERE, RECEIVE, RECORD } from './history.js';
 
 /** @typedef {import('./history.js').History} History */
 
@@ -21,6 +21,8 @@ import { LOCAL, NOWHERE, RECEIVE } from './history.js';
  * @property {number} line
  * @property {number} from
  * @property {number} to
+ * @property {number} top in steps of the frame
+ * @property {number} high
  */
 
 /**
@@ -29,6 +31,7 @@ import { LOCAL, NOWHERE, RECEIVE } from './history.js';
  * @property {Choice} choice
  * @property {Float64Array} x of each event, shown or not
  * @property {Row[]} rows by incarnation, then by process
+ * @property {number} high all rows together
  * @property {Int32Array} rowOf by line, or -1
  * @property {Uint32Array} ids of the events that are shown
  * @property {Float64Array} at their x, for searching
@@ -41,8 +44,14 @@ import { LOCAL, NOWHERE, RECEIVE } from './history.js';
 
 export const BLOCK = 1024;
 
-/** Beside the event whose clock they carry. */
-const MARK = 0.45;
+/** Marks are beside the event whose clock they carry, and on their side of a record there. */
+const MARK = 0.3;
+const MARK_RECORD = 0.5;
+const MARK_RECORDED = 0.7;
+
+/** Among so few rows, those of the consensus leave some of their height to the programs. */
+const FEW_ROWS = 8;
+const CONSENSUS_HIGH = 0.5;
 
 /** More clocks than this have no columns of their own, and gaps between them stay. */
 const COLUMNS_MAX = 2 ** 28;
@@ -54,6 +63,16 @@ const COLUMNS_MAX = 2 ** 28;
  */
 export function isRepeated(kind, stream) {
     return kind === LOCAL && stream === 1;
+}
+
+/**
+ * Whether the event counts in the clock. The others are marks.
+ * @param {History} h
+ * @param {import('./history.js').Line} line
+ * @param {number} id
+ */
+export function ticks({ kind, clock }, { first, role }, id) {
+    return kind[id] <= RECEIVE || (kind[id] > COMMIT && (id > first ? clock[id] > clock[id - 1] : role > 0));
 }
 
 /**
@@ -93,16 +112,22 @@ function layEvents(h, { wall, collapse }) {
     const x = new Float64Array(h.count);
     const columns = wall ? undefined : layColumns(h, collapse);
     const time = wall ? h.time : undefined;
-    for (const { first, end, role } of h.lines) {
+    for (const line of h.lines) {
         let last = -Infinity;
-        for (let id = first; id < end; id++) {
+        let recorded = -1; // the clock of the last record
+        for (let id = line.first; id < line.end; id++) {
             let here = 0;
             if (time !== undefined) {
                 here = time[id];
             } else {
                 here = clock[id] - least;
-                const ticks = kind[id] <= RECEIVE || (id > first ? clock[id] > clock[id - 1] : role > 0);
-                here = (columns === undefined ? here : columns[here]) + (ticks ? 0 : MARK);
+                here = columns === undefined ? here : columns[here];
+                if (kind[id] === RECORD) {
+                    here += MARK_RECORD;
+                    recorded = clock[id];
+                } else if (!ticks(h, line, id)) {
+                    here += clock[id] === recorded ? MARK_RECORDED : MARK;
+                }
             }
             last = here > last ? here : last;
             x[id] = last;
@@ -132,8 +157,9 @@ function chooseEvents(h, choice, lines) {
     const axis = choice.wall ? h.time : h.clock;
     const ids = new Uint32Array(lines.reduce((sum, line) => sum + h.lines[line].count, 0));
     let count = 0;
+    let bottom = 0;
     const rows = lines.map((line) => {
-        const { first, end } = h.lines[line];
+        const { first, end, role } = h.lines[line];
         const begin = count;
         for (let id = first; id < end; id++) {
             if (
@@ -144,9 +170,11 @@ function chooseEvents(h, choice, lines) {
                 ids[count++] = id;
             }
         }
-        return { line, from: begin, to: count };
+        const high = role === 1 && lines.length <= FEW_ROWS ? CONSENSUS_HIGH : 1;
+        bottom += high;
+        return { line, from: begin, to: count, top: bottom - high, high };
     });
-    return { rows, ids: ids.subarray(0, count) };
+    return { rows, high: bottom, ids: ids.subarray(0, count) };
 }
 
 /**
@@ -158,7 +186,7 @@ export function layScene(h, choice) {
     const laid = layEvents(h, choice);
     const lines = h.lines.map((_, i) => i).filter((i) => choice.process(h.lines[i].process));
     lines.sort((a, b) => h.lines[a].incarnation - h.lines[b].incarnation || a - b);
-    const { rows, ids } = chooseEvents(h, choice, lines);
+    const { rows, high, ids } = chooseEvents(h, choice, lines);
     const rowOf = new Int32Array(h.lines.length).fill(-1);
     lines.forEach((line, row) => {
         rowOf[line] = row;
@@ -171,6 +199,7 @@ export function layScene(h, choice) {
         choice,
         ...laid,
         rows,
+        high,
         rowOf,
         ids,
         at,
