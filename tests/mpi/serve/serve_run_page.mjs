@@ -1,6 +1,6 @@
-// node serve_run_page.mjs ADDRESS DIR WEEKS_ADDRESS WEEKS_DIR [SCRIPT_ADDRESS SCRIPT_WORKDIR]: a
-// user follows a run of `cairn run` in a browser, then a job script to its end, and looks at a
-// made-up run of weeks in the empty WEEKS_DIR.
+// node serve_run_page.mjs ADDRESS DIR WEEKS_ADDRESS WEEKS_DIR [SCRIPT_ADDRESS SCRIPT_WORKDIR
+// FINISHED_ADDRESS]: a user follows a run of `cairn run` in a browser, then a job script to its
+// end, and looks at a finished run and at a made-up run of weeks in the empty WEEKS_DIR.
 import assert from 'node:assert/strict';
 import { mkdirSync, writeFileSync } from 'node:fs';
 
@@ -9,7 +9,7 @@ import { checkResponse } from './serve_openapi.mjs';
 import { rankPid } from './serve_ranks.mjs';
 import { Browser } from '../../support/browser.mjs';
 
-const [address, dir, weeksAddress, weeksDir, scriptAddress, scriptWorkdir] = process.argv.slice(2);
+const [address, dir, weeksAddress, weeksDir, scriptAddress, scriptWorkdir, finishedAddress] = process.argv.slice(2);
 const browser = new Browser('chromium');
 const watchdog = setTimeout(
     async () => {
@@ -26,6 +26,12 @@ const button = (/** @type {string} */ label) =>
     `[...document.querySelectorAll('button')].find((one) => one.textContent === '${label}')`;
 /** @param {string} selector @param {RegExp} pattern */
 const awaitText = (selector, pattern) => browser.until(`${pattern}.test(${one(selector)}?.innerText ?? '')`);
+
+/** The texts of the links that a user sees. @param {string} selector */
+const links = (selector) =>
+    browser.value(
+        `[...document.querySelectorAll('${selector} a')].filter((a) => a.checkVisibility()).map((a) => a.textContent)`,
+    );
 
 /** @param {string} selector */
 async function isRed(selector, property = 'color') {
@@ -79,8 +85,14 @@ async function signIn() {
     await awaitText('#refused', /does not accept this token/);
     await isRed('#refused');
     await browser.open(address);
-    await awaitText('tbody tr', /running\s+heat --size 24.*\s+cairn-heat\s+\d+ %\s+2\s+0\s/);
+    await awaitText('h2', /heat\s+running/);
     assert.equal(await browser.value(`location.hash + ${one('#enter')}.hidden`), 'true');
+    assert.deepEqual(await links('nav'), ['Run']);
+    assert.deepEqual(await links('main > .row'), ['Keys', 'Locks']);
+    await browser.value(`${one('main > .row a')}.click()`);
+    await awaitText('main', /at revision/);
+    await browser.value(`location.hash = 'jobs'`);
+    await awaitText('tbody tr', /running\s+heat --size 24.*\s+cairn-heat\s+\d+ %\s+2\s+0\s/);
     await browser.value(`${one('tbody a')}.click()`);
     browser.errors = []; // the responses of 401
 }
@@ -145,6 +157,7 @@ async function stopAndResume() {
     await awaitText('#said', /is committed/);
     await stopBeforeLateAnswer();
     await awaitText('[aria-label=Summary]', /cairn resume cairn-heat/);
+    assert.deepEqual(await links('main > .row'), []);
     await look('stopped');
     await fitsSchemas(address);
     await browser.value(`${button('Resume')}.click()`);
@@ -214,6 +227,8 @@ async function weeks() {
     const name = `${one('.timeline')}?.getAttribute('aria-label')`;
     recordWeeks();
     await browser.open(weeksAddress);
+    await awaitText('h2', /^ocean/);
+    await browser.value(`location.hash = 'jobs'`);
     await browser.until(`${one('tbody a')}?.textContent === 'ocean --years 300'`);
     await awaitText('tbody .alert', /not protected: 3 snapshots in a row failed/);
     await look('jobs');
@@ -247,6 +262,9 @@ async function steps() {
         return;
     }
     await browser.open(scriptAddress);
+    await awaitText('h2', /^sh\s+running/);
+    assert.deepEqual([await links('nav'), await links('main > .row')], [['Run'], []]);
+    await browser.value(`location.hash = 'jobs'`);
     await browser.until(`${one('tbody a')}?.textContent.startsWith('sh -c')`);
     await awaitText('tbody .badge.failed', /^running, 1 failed step$/);
     await browser.value(`${one('tbody a')}.click()`);
@@ -270,6 +288,22 @@ async function steps() {
     await awaitText('h2 .badge.failed', /^finished, 1 failed step$/);
 }
 
+/** A run of `cairn mpirun` removes its snapshots when it finishes. */
+async function finished() {
+    if (!finishedAddress) {
+        return;
+    }
+    await browser.open(finishedAddress);
+    await awaitText('h2', /^mpirun\s+finished/);
+    assert.deepEqual([await links('nav'), await links('main > .row')], [['Run'], []]);
+    await awaitText('[aria-label=Snapshots] p', /./);
+    const said = await browser.value(`${one('[aria-label=Snapshots] p')}.innerText`);
+    const taken = /^The run took ([1-9]\d*) and has ended/.exec(said)?.[1] ?? assert.fail(said);
+    await awaitText('.facts', new RegExp(`Snapshots\\s+${taken}\\s`));
+    await look('finished');
+    await fitsSchemas(finishedAddress);
+}
+
 async function errors() {
     assert.deepEqual(browser.errors, []);
     await browser.value(`location.hash = 'jobs/none'`);
@@ -283,7 +317,7 @@ async function errors() {
 }
 
 try {
-    for (const part of [steps, signIn, slowAnswer, failure, stopAndResume, weeks, errors]) {
+    for (const part of [steps, finished, signIn, slowAnswer, failure, stopAndResume, weeks, errors]) {
         watchdog.refresh();
         await part();
     }

@@ -118,6 +118,12 @@ static json_t *job_json(const serve_server *server, const serve_job *job)
     return value;
 }
 
+/* The store is in the ranks, and an unmodified program makes no use of it. */
+static bool has_store(const serve_job *job)
+{
+    return job->state == SERVE_RUNNING && job->record != NULL && job->record->transparent == 0;
+}
+
 void serve_job_get(serve_request *r)
 {
     static const char *const parts[] = {"summary", "timeline", "processes", "snapshots", "output",
@@ -143,6 +149,7 @@ void serve_job_get(serve_request *r)
         (void)json_object_set_new(value, "cannot_resume", json_string(obstacle));
     }
     (void)json_object_set_new(value, "traced", json_boolean(serve_job_has(job->dir, RUNDIR_TRACE)));
+    (void)json_object_set_new(value, "has_store", json_boolean(has_store(job)));
     (void)json_object_set_new(value, "links", links);
     serve_respond_tagged_json(r, value);
 }

@@ -112,19 +112,35 @@ static json_t *steps_json(const cairn_run_steps *steps)
     return listed;
 }
 
+static uint64_t count_taken(const cairn_run_status *status)
+{
+    uint64_t count = status->account.snapshots;
+
+    for (size_t i = 0; i < status->script.count; i++) {
+        count += status->script.of[i].status.account.snapshots;
+    }
+    return count;
+}
+
 void serve_snapshots_get(serve_request *r)
 {
-    const serve_job *job = serve_requested_brief_job(r);
+    const snapshot_list *list = list_snapshots(r, serve_requested_brief_job(r));
 
-    if (job != NULL && serve_job_has(job->dir, RUNDIR_STEPS)) {
-        job = serve_requested_job(r);
+    if (list == NULL) {
+        return;
     }
-    const snapshot_list *list = list_snapshots(r, job);
-
-    if (list != NULL) {
-        serve_respond_tagged_json(r, json_pack("{s:o, s:o}", "snapshots", entries_json(list->entries, list->count),
-                                               "steps", steps_json(&list->job->status.script)));
+    const bool has_none_left = list->count == 0 && !list->job->active;
+    const serve_job *job =
+        has_none_left || serve_job_has(list->job->dir, RUNDIR_STEPS) ? serve_requested_job(r) : list->job;
+    if (job == NULL) {
+        return;
     }
+    json_t *value = json_pack("{s:o, s:o}", "snapshots", entries_json(list->entries, list->count), "steps",
+                              steps_json(&job->status.script));
+    if (has_none_left) {
+        (void)json_object_set_new(value, "taken", json_integer((json_int_t)count_taken(&job->status)));
+    }
+    serve_respond_tagged_json(r, value);
 }
 
 void serve_snapshot_get(serve_request *r)

@@ -8,6 +8,7 @@ const OUTPUT_BYTES = 20000;
 /** @type {import('./main.js').Viewer} */
 export function show(job, tools) {
     const path = `jobs/${job.id}`;
+    const store = tools.path === 'jobs/current' ? '' : `${path}/`; // at the root, locks can be released
     const isActive = job.state === 'running' || job.state === 'starting';
     const hasHalted = job.state === 'stopped' || job.state === 'failed';
     const launches = job.launches > 1 ? ` · ${job.launches} launches` : '';
@@ -31,8 +32,8 @@ export function show(job, tools) {
             danger('Stop', 'the job', stop, !isActive),
             make('button', { disabled: !hasHalted || 'cannot_resume' in job, click: resume }, 'Resume'),
             job.traced && make('a', { href: `#${path}/trace` }, 'Space-time diagram'),
-            make('a', { href: `#${path}/keys` }, 'Keys'),
-            make('a', { href: `#${path}/locks` }, 'Locks'),
+            job.has_store && make('a', { href: `#${store}keys?limit=1000` }, 'Keys'),
+            job.has_store && make('a', { href: `#${store}locks` }, 'Locks'),
         ),
         job.cannot_resume && make('p', { 'data-key': 'obstacle' }, `It cannot be resumed here: ${job.cannot_resume}.`),
         job.launches > 0 && tools.embed(`${path}/summary`, 'Summary'),

@@ -2,6 +2,7 @@
 import { ask, hasToken, Problem, setToken, takeTokenFromAddress } from './ask.js';
 import { make } from './make.js';
 import { patch } from './patch.js';
+import { markTab, showTabs } from './tabs.js';
 
 /**
  * What a viewer gets beside the value. It returns what is to be seen.
@@ -212,32 +213,28 @@ class Panel {
 /** @type {Panel | undefined} */
 let panel;
 
-function open() {
+async function open() {
     takeTokenFromAddress();
     enter.hidden = true;
-    const path = location.hash.slice(1) || 'jobs';
     panel?.end();
     say('');
     place.replaceChildren();
+    const home = await showTabs();
+    const path = location.hash.slice(1) || home;
+    panel?.end(); // of another call that has waited too
     document.title = `${path.split('?')[0]} · Cairn`;
-    for (const link of document.querySelectorAll('nav a')) {
-        if (path.split(/[/?]/)[0] === link.getAttribute('href')?.slice(1).split('?')[0]) {
-            link.setAttribute('aria-current', 'page');
-        } else {
-            link.removeAttribute('aria-current');
-        }
-    }
+    markTab(path);
     panel = new Panel(place, path);
 }
 
 enter.addEventListener('submit', (event) => {
     event.preventDefault();
     setToken(/** @type {HTMLInputElement} */ (element('token')).value);
-    open();
+    void open();
     place.focus();
 });
 addEventListener('hashchange', () => {
-    open();
+    void open();
     place.focus();
 });
-open();
+void open();

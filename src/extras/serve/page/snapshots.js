@@ -2,8 +2,16 @@
 import { badge, make, size, time } from './make.js';
 import { table } from './table.js';
 
+/** @param {number | undefined} taken by a job that has ended */
+function whyNone(taken) {
+    if (taken === undefined) {
+        return 'None yet.';
+    }
+    return taken === 0 ? 'The run took none.' : `The run took ${taken} and has ended. None is left in its directory.`;
+}
+
 /** @type {import('./main.js').Viewer} */
-export function show({ snapshots, steps }) {
+export function show({ snapshots, steps, taken }) {
     const hasSteps = steps.length > 0;
     /** @type {any[]} */
     const items = [...steps, { snapshots }].flatMap(({ script_step: step, snapshots: own }) =>
@@ -13,7 +21,7 @@ export function show({ snapshots, steps }) {
     return [
         make('h3', {}, 'Snapshots'),
         items.length === 0
-            ? make('p', { class: 'faint' }, 'None yet.')
+            ? make('p', { class: 'faint' }, whyNone(taken))
             : table('Newest first', hasSteps ? ['Of', ...heads] : heads, {
                   items,
                   key: (one) => `${one.owner} ${one.number}`,
