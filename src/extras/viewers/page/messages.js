@@ -298,7 +298,8 @@ export function paintCuts(frame) {
 export function nameCuts(frame, labels) {
     const style = { colour: frame.colours.cut, size: 13, bold: true };
     for (const { snapshot, points } of frame.cuts) {
-        const y = middleOf(frame, points[0].row) - frame.step * 0.5 - 5;
-        labels.write(`snapshot ${snapshot}`, points[0].at, Math.max(y, TOP - 6), style);
+        const first = points.find(({ at }) => at >= LEFT && at <= frame.view.width) ?? points[0];
+        const y = middleOf(frame, first.row) - frame.step * 0.5 - 5;
+        labels.write(`snapshot ${snapshot}`, first.at, Math.max(y, TOP - 6), style);
     }
 }

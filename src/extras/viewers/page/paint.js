@@ -82,8 +82,9 @@ export function pixelOf(frame, x) {
  * @param {number} height
  */
 export function stepOf(scene, height) {
-    const room = height - TOP - BOTTOM;
-    const processes = new Set(scene.rows.map(({ line }) => scene.h.lines[line].process)).size;
+    const lines = scene.rows.map(({ line }) => scene.h.lines[line]);
+    const room = height - TOP - BOTTOM - (lines.some(({ incarnation }) => incarnation > 0) ? GAP : 0);
+    const processes = new Set(lines.map(({ process }) => process)).size;
     const least = Math.min(Math.max(room / (processes + 0.2), 18), 44);
     return Math.min(Math.max(room / scene.high, least), 140);
 }
