@@ -10,6 +10,7 @@ import { lineOf } from './past.js';
 /** @typedef {import('./scene.js').Scene} Scene */
 
 const COLUMN_MOST = 56; // pixels
+const CUT_WIDEST = 40; // columns that a usual window has room for
 const BESIDE = 2; // columns before and behind a snapshot
 
 /**
@@ -23,9 +24,9 @@ function extentOf({ x }, ids) {
 }
 
 /**
- * A snapshot shows the idea if it has all processes, messages in flight, markers, and some of
- * Paxos below it. Markers move no clock, so one can point to the left, which a first picture does
- * better without. Each flaw weighs more than all that follow it.
+ * A snapshot shows the idea if it has all processes, messages in flight, a cut that fits, markers,
+ * and some of Paxos below it. Markers move no clock, so one can point to the left, which a first
+ * picture does better without. Each flaw weighs more than all that follow it.
  * @param {Scene} scene
  * @param {import('./history.js').Cut} cut
  */
@@ -37,6 +38,7 @@ function flawsOf(scene, { records, crossing, markers }) {
     const flaws = [
         records.length < h.processes,
         crossing.length === 0,
+        extentOf(scene, records).width > CUT_WIDEST,
         markers.length === 0,
         markers.some((id) => x[id] < x[h.partner[id]]),
         !h.lines.some(isBelow),
