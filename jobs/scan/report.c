@@ -134,9 +134,11 @@ static void warn_of_spellings(const scan *s, cairn_answer_rows *answer)
         if (!cairn_answer_numeric(answer)[k] && cairn_answer_find_spellings(answer, k, &found)) {
             const char *const name = s->plan.columns.name[s->query.group_column[k]];
 
-            fprintf(stderr, "scan: warning: %s holds '%s' and '%s', which differ only in %s and are separate groups: "
-                    "--where \"%s in ('%s', '%s')\" without --group-by takes them together\n", name, found.first,
-                    found.second, found.differ_in_case ? "letter case" : "Unicode form", name, found.first, found.second);
+            fprintf(stderr,
+                    "scan: warning: %s holds '%s' and '%s', which differ only in %s and are separate groups: "
+                    "--where \"%s in ('%s', '%s')\" without --group-by takes them together\n",
+                    name, found.first, found.second, found.differ_in_case ? "letter case" : "Unicode form", name,
+                    found.first, found.second);
         }
     }
 }

@@ -126,7 +126,7 @@ typedef struct cairn_plan {
     uint32_t layout_count;
     char *encoding;              /* that was asked for; "" */
     char *remarks[PLAN_REMARKS]; /* or NULL; only where the plan was made */
-    uint32_t totals_column; /* the one that the remark PLAN_TOTALS names */
+    uint32_t totals_column;      /* the one that the remark PLAN_TOTALS names */
 } cairn_plan;
 
 typedef struct cairn_plan_options {

@@ -14,8 +14,8 @@
 
 static bool says_total(cairn_field field)
 {
-    static const char *const labels[] = {"total", "totals", "grand total", "subtotal",    "sum",   "summe",
-                                         "gesamt", "totale", "totaal",     "gesamtsumme", "somme", "suma"};
+    static const char *const labels[] = {"total",  "totals", "grand total", "subtotal",    "sum",   "summe",
+                                         "gesamt", "totale", "totaal",      "gesamtsumme", "somme", "suma"};
     const size_t bytes = field.bytes - (field.text[field.bytes - 1] == ':');
 
     for (size_t i = 0; i < CAIRN_COUNT_OF(labels); i++) {
@@ -103,10 +103,13 @@ void plan_look_at_last_row(cairn_plan *plan, const cairn_plan_file *file, const 
 
     plan->totals_column = label_column;
     if (has_text) {
-        plan_say(plan, PLAN_TOTALS, "%s: its last row looks like totals, and is read as data: --where \"%s != '%.*s'\" leaves it out",
+        plan_say(plan, PLAN_TOTALS,
+                 "%s: its last row looks like totals, and is read as data: --where \"%s != '%.*s'\" leaves it out",
                  file->path, name, (int)label.bytes, label.text);
     } else {
-        plan_say(plan, PLAN_TOTALS, "%s: its last row has only numbers, like totals, and is read as data: --where \"%s is not null\" leaves it out",
+        plan_say(plan, PLAN_TOTALS,
+                 "%s: its last row has only numbers, like totals, and is read as data: --where \"%s is not null\" "
+                 "leaves it out",
                  file->path, name);
     }
 }

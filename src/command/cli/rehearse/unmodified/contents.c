@@ -21,7 +21,7 @@
 
 #define LINES_MAX    10000000 /* of a version, which bounds the memory */
 #define RAGGED_SHARE 8        /* in the last 8th of an unfinished text, some ranks may be ahead */
-#define TABLE_LINES 48 /* of a family, in all versions together */
+#define TABLE_LINES  48       /* of a family, in all versions together */
 
 const char *const version_names[VERSIONS] = {"first", "killed", "second"};
 
@@ -61,7 +61,7 @@ typedef struct texts {
     size_t count, capacity;
     field_list fields;
     uint64_t numbers, left_out; /* of the killed run */
-    size_t horizon; /* later lines need no counterpart */
+    size_t horizon;             /* later lines need no counterpart */
     uint64_t order[VERSIONS];
     uint64_t ignored;
     tally tallies[FINDINGS];
@@ -229,7 +229,7 @@ typedef struct column {
 typedef struct family {
     uint64_t unmatched[VERSIONS], timings;
     line_triple first_unmatched, first_timing;
-    bool varies; /* the undisturbed runs differ in more than timings */
+    bool varies;   /* the undisturbed runs differ in more than timings */
     bool is_table; /* its lines are many, so they mean the same, and some timings agree by chance */
     column steady; /* counts the lines of changes_steady_value */
     column *columns;
@@ -435,7 +435,9 @@ static void count_findings(texts *t, const family *f)
 /* Returns false without memory. */
 static bool judge_family(texts *t, text_line *lines, size_t count)
 {
-    family f = {.is_table = count > TABLE_LINES, .column_count = lines->field_count, .columns = calloc(lines->field_count + 1, sizeof *f.columns)};
+    family f = {.is_table = count > TABLE_LINES,
+                .column_count = lines->field_count,
+                .columns = calloc(lines->field_count + 1, sizeof *f.columns)};
 
     if (f.columns == NULL) {
         return false;
@@ -519,7 +521,9 @@ static void describe_equivalence(const texts *t, bool is_reordered, comparison *
     char list[sizeof found->detail - 10] = "";
 
     if (timings > 0) {
-        (void)cairn_text_append(list, sizeof list, ", timings in %" PRIu64 " line%s: %" PRIu64 " of its %" PRIu64 " numbers", timings, cairn_plural(timings), t->left_out, t->numbers);
+        (void)cairn_text_append(list, sizeof list,
+                                ", timings in %" PRIu64 " line%s: %" PRIu64 " of its %" PRIu64 " numbers", timings,
+                                cairn_plural(timings), t->left_out, t->numbers);
     }
     if (t->ignored > 0) {
         (void)cairn_text_append(list, sizeof list, ", %" PRIu64 " ignored line%s", t->ignored,

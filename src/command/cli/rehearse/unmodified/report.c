@@ -108,7 +108,8 @@ static void print_text(const job_rehearsal *r)
         print_results(r, which);
     }
     if (r->verdict == VERDICT_UNREPEATABLE) {
-        printf("If these are results, fix the program's seeds. If not, leave them out with --ignore or --ignore-lines.\n");
+        printf(
+            "If these are results, fix the program's seeds. If not, leave them out with --ignore or --ignore-lines.\n");
     } else if (r->verdict == VERDICT_UNFINISHED) {
         printf("The job has not ended. To compare its final results, give a smaller case or a longer --time.\n");
     }
@@ -138,8 +139,10 @@ static json_t *json_result(const job_result *result)
         }
         (void)json_array_append_new(examples, lines);
     }
-    return json_pack("{s:o, s:s, s:o, s:I, s:I, s:o}", "path", text_or_null(result->path), "result", names[result->found.outcome],
-                     "detail", text_or_null(result->found.detail), "bytes", (json_int_t)result->found.bytes, "left_out", (json_int_t)result->found.left_out, "examples", examples);
+    return json_pack("{s:o, s:s, s:o, s:I, s:I, s:o}", "path", text_or_null(result->path), "result",
+                     names[result->found.outcome], "detail", text_or_null(result->found.detail), "bytes",
+                     (json_int_t)result->found.bytes, "left_out", (json_int_t)result->found.left_out, "examples",
+                     examples);
 }
 
 static json_t *json_rehearsal(const job_rehearsal *r)

@@ -10,10 +10,10 @@
 #include <string.h>
 #include <sys/param.h>
 
-#define DIGITS      "0123456789"
-#define SEPARATORS  " \t\r,;|"
-#define WORD_BYTES  32
-#define COLUMNS_MAX 64
+#define DIGITS         "0123456789"
+#define SEPARATORS     " \t\r,;|"
+#define WORD_BYTES     32
+#define COLUMNS_MAX    64
 #define PRECISE_DIGITS 5
 
 /* In these lists, a star stands for any beginning. */
@@ -21,11 +21,11 @@ static const char units[] = "s sec secs second seconds ms msec milliseconds us u
                             "kb mb gb kib mib gib kbytes mbytes";
 static const char rates[] = "ns/day tau/day hours/ns it/s s/it *step/s *steps/s s/step ms/step *b/s *flops *flop/s";
 static const char possible_labels[] = "*time *times timer timers timing timings duration cpu wall eta latency overhead "
-    "throughput bandwidth bw rate speed speedup performance efficiency fom "
-    "*flop *flops mop mops gops iops gups *teps memory rss clock";
+                                      "throughput bandwidth bw rate speed speedup performance efficiency fom "
+                                      "*flop *flops mop mops gops iops gups *teps memory rss clock";
 /* In a label or a heading, these units make a number a possible timing too. */
 static const char label_units[] = "sec secs second seconds ms msec us usec usecs ns nsec nanoseconds microseconds "
-    "kb mb gb kib mib gib kbytes mbytes gbytes mbps gbps ops";
+                                  "kb mb gb kib mib gib kbytes mbytes gbytes mbps gbps ops";
 /* These describe a quantity that an earlier word has named. */
 static const char statistics[] = "min max avg mean average minimum maximum median std stddev dev total";
 static const char certain_labels[] = "elapsed took runtime walltime wallclock cputime clocktime executiontime pid";
@@ -307,7 +307,8 @@ static void read_heading(timing_reader *reader, const char *line)
 
 /* Where the line has a column for each word of its heading, they belong together. Otherwise the place of a
  * number's end counts. */
-static bool is_under_timing(const timing_reader *reader, const char *line, size_t columns, size_t column, size_t last_place)
+static bool is_under_timing(const timing_reader *reader, const char *line, size_t columns, size_t column,
+                            size_t last_place)
 {
     if (reader->is_title) {
         return reader->is_under_timing[0] && strspn(line, " \t") > reader->indent;
@@ -357,7 +358,7 @@ static bool add_field(field_list *fields, const char *line, const char *at, size
                               .at = (uint16_t)MIN((size_t)(at - line), UINT16_MAX),
                               .bytes = (uint16_t)MIN(length, UINT16_MAX),
                               .evidence = evidence,
-.is_precise = count_significant(at) >= PRECISE_DIGITS};
+                              .is_precise = count_significant(at) >= PRECISE_DIGITS};
     }
     return field != NULL;
 }
@@ -381,7 +382,8 @@ bool timings_read_line(timing_reader *reader, const char *line, uint64_t *shape,
         if (is_number) {
             const timing_evidence own = judge_number(reader, at, &l, &length);
             const size_t last_place = (size_t)(at - line) + length - 1;
-            const timing_evidence above = judge_by_heading(reader, line, is_under_timing(reader, line, columns, column, last_place));
+            const timing_evidence above =
+                judge_by_heading(reader, line, is_under_timing(reader, line, columns, column, last_place));
 
             if (!add_field(fields, line, at, length, MAX(own, above))) {
                 return false;

@@ -36,12 +36,12 @@ typedef struct field_list {
 /* What the earlier lines of a text mean for the next. Only `span` is set at first. */
 typedef struct timing_reader {
     time_span span;
-    size_t columns;          /* of the last heading, in which each word counts as one */
-    uint64_t timing_columns; /* a bit for each */
+    size_t columns;                      /* of the last heading, in which each word counts as one */
+    uint64_t timing_columns;             /* a bit for each */
     bool is_under_timing[HEADING_BYTES]; /* for each place, whether its part of that heading names a timing */
-    bool is_title; /* the heading is one phrase that ends with a colon */
-    size_t indent; /* of the heading */
-    bool is_in_timings;      /* a heading of this paragraph has announced them */
+    bool is_title;                       /* the heading is one phrase that ends with a colon */
+    size_t indent;                       /* of the heading */
+    bool is_in_timings;                  /* a heading of this paragraph has announced them */
 } timing_reader;
 
 /* Appends the line's numbers, and sets a checksum of all else but its spaces. Lines of one shape have
