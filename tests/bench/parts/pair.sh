@@ -69,12 +69,14 @@ gromacs_step() {
     rm "$work"/water.{log,edr}
 }
 
-# write_water SIDE [OPTION...]: makes water.tpr, from the box of water that comes with GROMACS.
+# write_water BOXES: so many boxes of 216 molecules in each direction.
 write_water() {
     local inputs=$top/tests/mpi/transparent/inputs/gmx
     grep -v '^nst' "$inputs/water.mdp" >"$work/water.mdp"
     cp "$inputs/water.top" "$work"
-    quietly env -C "$work" gmx solvate -cs spc216 -box "$1" "${@:2}" -o start.gro -p water.top
+    quietly env -C "$work" gmx solvate -cs spc216 -box 1.86206 -scale 0 -o box.gro
+    quietly env -C "$work" gmx genconf -f box.gro -nbox "$1" -o start.gro
+    echo "SOL $((216 * $1 ** 3))" >>"$work/water.top"
     quietly env -C "$work" gmx grompp -f water.mdp -c start.gro -p water.top -o water.tpr
 }
 
@@ -84,7 +86,7 @@ pair_gromacs() {
     local program=(gmx_mpi mdrun -deffnm "$work/water" -ntomp 1 -pin off -dlb no -notunepme -noconfout
         -nsteps 2400 -resetstep 400)
     command -v gmx_mpi >/dev/null || { not_measured GROMACS 'no gmx_mpi' && return; }
-    write_water 1.86206 -scale 0
+    write_water 1
     pair_rows 'a step of GROMACS, 648 atoms' '<=1.05'
 }
 

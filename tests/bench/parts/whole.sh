@@ -121,13 +121,13 @@ bench_whole_gromacs() {
     local limit_mib='' command=(mpirun --use-hwthread-cpus -n "$(nproc)" "$work/gromacs")
     section 'A whole job: GROMACS' "$whole_text The job has a rank on each core."
     command -v gmx_mpi >/dev/null || { not_measured all 'no gmx_mpi' && return; }
-    write_water 5
+    write_water 3
     cat >"$work/gromacs" <<TEXT
 #!/bin/sh
 gmx_mpi mdrun -s '$work/water.tpr' -deffnm md -ntomp 1 -nobackup -nsteps "\${1}00" && echo "lap \$1"
 TEXT
     chmod +x "$work/gromacs"
-    profiled_rows 'GROMACS, a box of water of 5 nm'
+    profiled_rows 'GROMACS, 17,496 atoms'
 }
 
 bench_whole_full() {
