@@ -93,6 +93,10 @@ back_watch back_watched(void); /* --watch */
 /* A mistake in the use of MPI, and the one or two calls that make it. */
 typedef struct back_finding {
     bool is_warning; /* it does not fail the run */
+    /* back_abort follows. Such a finding may come from any thread, and before back_init or after
+     * back_finalize. */
+    bool is_last;
+    bool keeps_status; /* that of back_abort stands, so a job script continues */
     const char *kind, *text;
     struct {
         uint32_t rank;

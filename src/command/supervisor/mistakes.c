@@ -65,6 +65,19 @@ static json_t *ranks_of(const findings *same, int side, uint32_t ranks)
     return list;
 }
 
+/* An offset in a program without lines would tell its user nothing. */
+static void print_place(const json_t *frames, cairn_pack *line)
+{
+    const json_t *const first = json_array_get(frames, 0);
+    const char *const function = json_string_value(json_object_get(first, "function"));
+
+    if (json_is_string(json_object_get(first, "file"))) {
+        cairn_symbols_print(frames, 2, line);
+    } else {
+        cairn_pack_printf(line, "an unknown line%s%s", function != NULL ? " in " : "", function != NULL ? function : "");
+    }
+}
+
 static void print_call(const findings *same, int side, uint32_t ranks, cairn_symbols *symbols, cairn_console *console)
 {
     const cairn_finding_call *const call = &same->all[0].calls[side];
@@ -76,7 +89,7 @@ static void print_call(const findings *same, int side, uint32_t ranks, cairn_sym
     cairn_pack_printf(&line, ": %s", call->function);
     if (symbols != NULL && call->site[0] != '\0') {
         cairn_pack_printf(&line, " at ");
-        cairn_symbols_print(json_object_get(cairn_symbols_resolve(symbols, call->site), "frames"), 2, &line);
+        print_place(json_object_get(cairn_symbols_resolve(symbols, call->site), "frames"), &line);
     }
     if (cairn_pack_string(&line) != NULL) {
         cairn_console_print(console, CAIRN_NOTE, "  %s", (const char *)line.data);
@@ -85,7 +98,7 @@ static void print_call(const findings *same, int side, uint32_t ranks, cairn_sym
     json_decref(list);
 }
 
-/* Returns the number of mistakes, without the warnings. */
+/* Returns the number of mistakes that decide the exit status. */
 static size_t print_mistakes(const findings *found, uint32_t ranks, cairn_console *console)
 {
     cairn_symbols *const symbols = cairn_symbols_new();
@@ -98,7 +111,7 @@ static size_t print_mistakes(const findings *found, uint32_t ranks, cairn_consol
                compare_mistakes(same.all, same.all + same.count) == 0) {
             same.count++;
         }
-        mistakes += !same.all->is_warning;
+        mistakes += !same.all->is_warning && !same.all->keeps_status;
         if (++count > SHOWN_MAX) {
             continue;
         }

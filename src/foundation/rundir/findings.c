@@ -44,7 +44,9 @@ bool cairn_findings_append(const char *dir, const cairn_finding *finding)
     if (fd < 0) {
         return false;
     }
-    add_field(&line, finding->is_warning ? "warning" : "mistake", '\t');
+    const char *const mistake = finding->keeps_status ? "error" : "mistake";
+
+    add_field(&line, finding->is_warning ? "warning" : mistake, '\t');
     add_field(&line, finding->kind, '\t');
     add_field(&line, finding->text, '\t');
     for (int i = 0; i < 2; i++) {
@@ -73,7 +75,10 @@ static bool parse_call(char **line, cairn_finding_call *call)
 bool cairn_findings_next(char **at, cairn_finding *finding)
 {
     for (char *line; (line = strsep(at, "\n")) != NULL && *at != NULL;) {
-        finding->is_warning = strcmp(strsep(&line, "\t"), "warning") == 0;
+        const char *const severity = strsep(&line, "\t");
+
+        finding->is_warning = strcmp(severity, "warning") == 0;
+        finding->keeps_status = strcmp(severity, "error") == 0;
         finding->kind = strsep(&line, "\t");
         finding->text = strsep(&line, "\t");
         if (parse_call(&line, &finding->calls[0]) && parse_call(&line, &finding->calls[1]) && line == NULL) {

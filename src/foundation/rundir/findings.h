@@ -1,7 +1,7 @@
 /* The mistakes that libcairnmpi finds in a program's use of MPI, on their way to `cairn run`.
  *
  * RUNDIR_FINDINGS has a line for each, whose fields are separated by tabs:
- *   mistake|warning KIND TEXT RANK FUNCTION SITE RANK FUNCTION SITE
+ *   mistake|warning|error KIND TEXT RANK FUNCTION SITE RANK FUNCTION SITE
  * The supervisor creates the file before each launch, because on NFS it would see a new name late.
  * Ranks append to it under a lock. */
 #ifndef CAIRN_RUNDIR_FINDINGS_H
@@ -18,6 +18,7 @@ typedef struct cairn_finding_call {
 
 typedef struct cairn_finding {
     bool is_warning;
+    bool keeps_status; /* "error": the process has ended with a status of its own, which stands */
     const char *kind, *text;
     cairn_finding_call calls[2];
 } cairn_finding;

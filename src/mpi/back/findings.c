@@ -1,5 +1,5 @@
 /* Passes the mistakes that the front finds to `cairn run`. */
-#include "mpi/back.h"
+#include "mpi/back/parts.h"
 
 #include "foundation/rundir/config.h"
 #include "foundation/rundir/findings.h"
@@ -13,8 +13,11 @@ back_watch back_watched(void)
 
 bool back_record_finding(const back_finding *finding)
 {
-    const char *const dir = back_scratch_directory();
-    cairn_finding line = {.is_warning = finding->is_warning, .kind = finding->kind, .text = finding->text};
+    const char *const dir = back.process != NULL ? back_scratch_directory() : cairn_config_text(CONFIG_DIR);
+    cairn_finding line = {.is_warning = finding->is_warning,
+                          .keeps_status = finding->keeps_status,
+                          .kind = finding->kind,
+                          .text = finding->text};
 
     for (int i = 0; i < 2; i++) {
         line.calls[i] =

@@ -1,4 +1,5 @@
 /* Beginning and ending, and what a program asks about that. */
+#include "mpi/front/claims.h"
 #include "mpi/front/finding.h"
 #include "mpi/front/fortran/fortran.h"
 #include "mpi/front/front.h"
@@ -11,6 +12,7 @@ static int level; /* of threads */
 
 static void rolled_back(void)
 {
+    claims_forget();
     message_undone();
     communicator_undone();
     windows_undone();
@@ -21,6 +23,7 @@ static void rolled_back(void)
 
 static void restarted(void)
 {
+    claims_forget();
     message_restarted();
     windows_restarted();
 }
@@ -41,7 +44,7 @@ int MPI_Init_thread(int *argc, char ***argv, int required, int *provided)
     int available = MPI_THREAD_SINGLE;
 
     if (time_of_life != BEFORE) {
-        back_abort(CAIRN_EXIT_FAILURE, "MPI_Init: called more than once");
+        finding_error(CAIRN_EXIT_FAILURE, "MPI_Init", "called more than once", "", NULL);
     }
     fortran_redirect(); /* for what was loaded since the program began */
     back_init(argc, argv, required == MPI_THREAD_MULTIPLE, __builtin_return_address(0), &events);
@@ -51,7 +54,7 @@ int MPI_Init_thread(int *argc, char ***argv, int required, int *provided)
     time_of_life = DURING;
     (void)PMPI_Query_thread(&available);
     level = required == MPI_THREAD_MULTIPLE && available != MPI_THREAD_MULTIPLE ? MPI_THREAD_SERIALIZED : required;
-    threads_begin(level == MPI_THREAD_MULTIPLE);
+    threads_begin(level);
     communicator_meet(threads_many);
     *provided = level;
     return MPI_SUCCESS;
@@ -66,6 +69,9 @@ int MPI_Init(int *argc, char ***argv)
 
 int MPI_Finalize(void)
 {
+    if (finding_checks_mpi()) {
+        threads_check_last();
+    }
     communicator_delete_last_attributes();
     windows_finalize();
     if (finding_checks_mpi()) {

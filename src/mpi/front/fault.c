@@ -4,8 +4,10 @@
  * them again. So every object has a handler of this file in its place, also for the errors that
  * MPI finds itself (in MPI_Type_size, MPI_File_seek, ...). The program never sees that handler. */
 #include "mpi/front/comm/communicator.h"
+#include "mpi/front/finding.h"
 #include "mpi/front/types.h"
 
+#include <inttypes.h>
 #include <stdarg.h>
 #include <stdio.h>
 
@@ -17,8 +19,80 @@ static MPI_Comm quiet = MPI_COMM_NULL;
  * on it are fatal until it sets a handler. */
 static bool self_has_default = true;
 
+/* Of the error that this thread is about to raise. */
+static _Thread_local struct {
+    int code;
+    char values[200];
+    finding_call other; /* its function is NULL if there is none */
+} cause;
+
+/* ---------------------------------------------------------------- the values of an error */
+
+int fault_because(int code, const char *format, ...)
+{
+    va_list arguments;
+
+    va_start(arguments, format);
+    (void)vsnprintf(cause.values, sizeof cause.values, format, arguments);
+    va_end(arguments);
+    cause.other.function = NULL;
+    cause.code = code;
+    return code;
+}
+
+void fault_forget(void)
+{
+    cause.code = MPI_SUCCESS;
+}
+
+int fault_count(int64_t count)
+{
+    return fault_because(MPI_ERR_COUNT, "the count is %" PRId64, count);
+}
+
+int fault_tag(int tag)
+{
+    return fault_because(MPI_ERR_TAG, "the tag is %d", tag);
+}
+
+int fault_rank(int code, int rank, const communicator *c)
+{
+    char name[MPI_MAX_OBJECT_NAME];
+
+    return fault_because(code, "the %s is %d, and the last rank of %s is %d", code == MPI_ERR_ROOT ? "root" : "rank",
+                         rank, finding_communicator(c, name), c->peers - 1);
+}
+
+int fault_buffer(int code, int64_t count, MPI_Datatype type)
+{
+    char name[MPI_MAX_OBJECT_NAME];
+
+    if (code != MPI_ERR_BUFFER && code != MPI_ERR_TRUNCATE) {
+        return code;
+    }
+    return fault_because(code, "the buffer of %" PRId64 " %s is %s", count, types_name(type, name),
+                         code == MPI_ERR_BUFFER ? "a null pointer" : "too short for the message");
+}
+
+static __attribute__((cold)) void explain_type(MPI_Datatype type)
+{
+    const finding_call *const freed = types_freed_by(type);
+
+    if (freed != NULL) {
+        (void)fault_because(MPI_ERR_TYPE, "the datatype has been freed");
+        cause.other = *freed;
+    } else if (type == MPI_DATATYPE_NULL || type == 0) {
+        (void)fault_because(MPI_ERR_TYPE, "the datatype is %s", type == 0 ? "0" : "MPI_DATATYPE_NULL");
+    } else {
+        (void)fault_because(MPI_ERR_TYPE, "the datatype is not committed, or does not exist");
+    }
+}
+
+/* ---------------------------------------------------------------- fatal errors */
+
 _Noreturn void fault_end(int code, const char *call)
 {
+    const bool has_cause = cause.code == code;
     char why[MPI_MAX_ERROR_STRING];
     int length = 0;
 
@@ -30,7 +104,8 @@ _Noreturn void fault_end(int code, const char *call)
     }
     (void)PMPI_Error_class(code, &code);
     /* The exit status is the error class, as with Open MPI alone, unless Cairn uses that status. */
-    back_abort(code > 0 && code < CAIRN_EXIT_DAMAGED ? code : CAIRN_EXIT_FAILURE, "%s: %s", call, why);
+    finding_error(code > 0 && code < CAIRN_EXIT_DAMAGED ? code : CAIRN_EXIT_FAILURE, call, why,
+                  has_cause ? cause.values : "", has_cause && cause.other.function != NULL ? &cause.other : NULL);
 }
 
 _Noreturn static void end_in_handler(int code, va_list more)
@@ -93,9 +168,14 @@ MPI_Comm fault_quiet(void)
 bool fault_is_bad_type(MPI_Datatype type)
 {
     char nothing;
+    const bool is_bad =
+        type == MPI_DATATYPE_NULL ||
+        (types_known_flat(type) == 0 && PMPI_Pack(&nothing, 0, type, &nothing, 0, &(int){0}, quiet) != MPI_SUCCESS);
 
-    return type == MPI_DATATYPE_NULL ||
-           (types_known_flat(type) == 0 && PMPI_Pack(&nothing, 0, type, &nothing, 0, &(int){0}, quiet) != MPI_SUCCESS);
+    if (is_bad) {
+        explain_type(type);
+    }
+    return is_bad;
 }
 
 /* A reference to a handler of communicators. Open MPI counts those to its own handlers, too. */
@@ -144,6 +224,7 @@ static MPI_Errhandler prepare(MPI_Errhandler handler, int code, const char *call
     if (handler == comm_default || handler == comm_fatal || handler == file_fatal) {
         fault_end(code, call);
     }
+    fault_forget();
     (void)PMPI_Errhandler_free(&(MPI_Errhandler){handler});
     return handler;
 }
@@ -171,7 +252,10 @@ int fault_null_on(MPI_Comm comm, int code)
 {
     const communicator *const on = communicator_of(comm, threads_call);
 
-    return on == NULL ? MPI_ERR_COMM : communicator_error(on, ABI_CLASS_OF_NULL(code), threads_call);
+    if (on == NULL) {
+        return MPI_ERR_COMM;
+    }
+    return communicator_error(on, fault_because(ABI_CLASS_OF_NULL(code), FAULT_NULL_POINTER), threads_call);
 }
 
 int fault_null(int code)

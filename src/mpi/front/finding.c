@@ -15,6 +15,13 @@ finding_call finding_this_call(const char *function)
     return (finding_call){.rank = back_rank(), .function = function, .site = cairn_site_pack(cairn_site_caller(NULL))};
 }
 
+finding_call finding_call_at(const char *function, const void *caller)
+{
+    const bool is_known = cairn_site_is_program((uintptr_t)caller);
+
+    return (finding_call){.rank = back_rank(), .function = function, .site = is_known ? cairn_site_pack(caller) : 0};
+}
+
 static uint64_t mix_text(uint64_t hash, const char *text)
 {
     for (; *text != '\0'; text++) {
@@ -44,17 +51,17 @@ static bool is_new(const char *kind, const finding_call *const calls[2])
     return true;
 }
 
-/* Only the exit status can show a mistake that is not recorded, so it ends the job. */
+/* Only the exit status can show a mistake that is not recorded, so it ends the job. No rank can
+ * look up the line of a site. */
 static void print(const back_finding *finding)
 {
-    char line[TEXT_BYTES + (3 * CAIRN_SITE_BYTES)];
+    char line[2 * TEXT_BYTES];
 
     (void)snprintf(line, sizeof line, "%s (%s): %s", finding->is_warning ? "warning" : "mistake", finding->kind,
                    finding->text);
     for (int i = 0; i < 2 && finding->calls[i].function[0] != '\0'; i++) {
-        (void)cairn_text_append(line, sizeof line, "\n  rank %u: %s%s%s", finding->calls[i].rank,
-                                finding->calls[i].function, finding->calls[i].site[0] != '\0' ? " at " : "",
-                                finding->calls[i].site);
+        (void)cairn_text_append(line, sizeof line, "\n  rank %u: %s", finding->calls[i].rank,
+                                finding->calls[i].function);
     }
     cairn_notify(CAIRN_NOTE, "rank %u: %s", back_rank(), line);
     if (!finding->is_warning) {
@@ -62,27 +69,34 @@ static void print(const back_finding *finding)
     }
 }
 
-CAIRN_PRINTF(4, 0)
-static void report(bool is_warning, const char *kind, const finding_call *const calls[2], const char *format,
-                   va_list arguments)
+/* Also fills in the finding's calls, without their sites. */
+static bool record(back_finding *finding, const finding_call *const calls[2])
 {
-    char text[TEXT_BYTES];
     char sites[2][CAIRN_SITE_BYTES];
-    back_finding finding = {.is_warning = is_warning, .kind = kind, .text = text};
+    back_finding placed = *finding;
 
-    if (!is_new(kind, calls)) {
-        return;
-    }
-    (void)vsnprintf(text, sizeof text, format, arguments);
     for (int i = 0; i < 2; i++) {
         const finding_call call = calls[i] != NULL ? *calls[i] : (finding_call){.function = ""};
 
         cairn_site_text(cairn_site_unpack(call.site), sites[i], sizeof sites[i]);
-        finding.calls[i].rank = call.rank;
-        finding.calls[i].function = call.function;
-        finding.calls[i].site = sites[i];
+        placed.calls[i].rank = finding->calls[i].rank = call.rank;
+        placed.calls[i].function = finding->calls[i].function = call.function;
+        placed.calls[i].site = sites[i];
     }
-    if (!back_record_finding(&finding)) {
+    return back_record_finding(&placed);
+}
+
+CAIRN_PRINTF(3, 0)
+static void report(back_finding finding, const finding_call *const calls[2], const char *format, va_list arguments)
+{
+    char text[TEXT_BYTES];
+
+    if (!finding.is_last && !is_new(finding.kind, calls)) {
+        return;
+    }
+    (void)vsnprintf(text, sizeof text, format, arguments);
+    finding.text = text;
+    if (!record(&finding, calls)) {
         print(&finding);
     }
 }
@@ -92,7 +106,7 @@ void finding_report(const char *kind, const finding_call *call, const finding_ca
     va_list arguments;
 
     va_start(arguments, format);
-    report(false, kind, (const finding_call *[]){call, other}, format, arguments);
+    report((back_finding){.kind = kind}, (const finding_call *[]){call, other}, format, arguments);
     va_end(arguments);
 }
 
@@ -101,8 +115,33 @@ void finding_warn(const char *kind, const finding_call *call, const finding_call
     va_list arguments;
 
     va_start(arguments, format);
-    report(true, kind, (const finding_call *[]){call, other}, format, arguments);
+    report((back_finding){.kind = kind, .is_warning = true}, (const finding_call *[]){call, other}, format, arguments);
     va_end(arguments);
+}
+
+void finding_fatal(const char *kind, const finding_call *call, const finding_call *other, const char *format, ...)
+{
+    const back_finding finding = {.kind = kind, .is_last = true, .keeps_status = finding_watch == BACK_WATCH_NOTHING};
+    va_list arguments;
+
+    va_start(arguments, format);
+    report(finding, (const finding_call *[]){call, other}, format, arguments);
+    va_end(arguments);
+    finding_end();
+}
+
+/* The rank prints a line as well, since the report comes only when the launch has ended. */
+void finding_error(int exit_status, const char *function, const char *why, const char *values,
+                   const finding_call *other)
+{
+    const finding_call own = finding_this_call(function);
+    char text[TEXT_BYTES];
+    back_finding finding = {.kind = "mpi-error", .text = text, .is_last = true, .keeps_status = true};
+
+    (void)snprintf(text, sizeof text, "%s%s%s", why, values[0] != '\0' ? "; " : "", values);
+    const bool is_recorded = record(&finding, (const finding_call *[]){&own, other});
+
+    back_abort(exit_status, "%s: %s", function, is_recorded ? why : text);
 }
 
 void finding_end(void)

@@ -234,12 +234,21 @@ int fault_without_object(int code, const char *call);
  * has any effect. `code` is Open MPI's class for it. */
 __attribute__((cold)) int fault_null(int code);
 __attribute__((cold)) int fault_null_on(MPI_Comm comm, int code);
+/* fault.c: says which values are wrong, for the report of an error with this code that the thread
+ * raises next. They all return the code. */
+__attribute__((cold)) int fault_because(int code, const char *format, ...) CAIRN_PRINTF(2, 3);
+__attribute__((cold)) int fault_count(int64_t count);
+__attribute__((cold)) int fault_tag(int tag);
+/* `code` is MPI_ERR_RANK or MPI_ERR_ROOT. */
+__attribute__((cold)) int fault_rank(int code, int rank, const communicator *c);
+/* `code` is MPI_ERR_BUFFER for a null buffer, or else the outcome of a receive into it. */
+__attribute__((cold)) int fault_buffer(int code, int64_t count, MPI_Datatype type);
 /* An array without elements may be null, and so may a status where that means MPI_STATUS_IGNORE. */
 #define LACKS_ARRAY(array, count) ((array) == NULL && (count) > 0)
 #define LACKS_STATUS(status)      ((status) == NULL && (status) != MPI_STATUS_IGNORE)
 /* With other datatypes than flat ones (types.h), a null buffer is MPI_BOTTOM. */
 #define LACKS_BUFFER(buffer, count, type) (LACKS_ARRAY(buffer, count) && types_flat(type) != 0)
-/* fault.c: is it MPI_DATATYPE_NULL, no datatype, or not committed? */
+/* fault.c: is it MPI_DATATYPE_NULL, no datatype, or not committed? It says which, as above. */
 bool fault_is_bad_type(MPI_Datatype type);
 /* The datatype with which to treat a buffer. Some MPIs accept any handle if the buffer is empty. */
 #define TYPE_OF_BUFFER(count, type) (!ABI_CHECKS_UNUSED_TYPE && (count) == 0 ? MPI_BYTE : (type))

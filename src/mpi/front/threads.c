@@ -2,7 +2,7 @@
 
 #include "foundation/os/futex.h"
 #include "foundation/os/time.h"
-#include "mpi/back.h"
+#include "mpi/front/finding.h"
 
 #include <sched.h>
 
@@ -34,6 +34,11 @@ static _Thread_local bool is_counted;
 static unsigned callers; /* threads that have called */
 static bool needs_gate;  /* calls take the slow way in */
 static bool has_ended;
+static bool has_background;
+/* With --watch mpi, below MPI_THREAD_MULTIPLE. Calls then take the slow way in, but not the lock. */
+static bool is_level_watched;
+static int thread_level;
+static _Thread_local bool is_main;
 static bool is_background; /* the progress thread has the lock */
 static bool is_dozing;     /* it has left the lock for back_doze */
 static bool has_called;    /* since it has left */
@@ -93,10 +98,50 @@ static void take_up(const threads_absent *absent)
     threads_wait = absent->wait;
 }
 
+static void require_main_thread(const char *call)
+{
+    if (!is_main && thread_level != MPI_THREAD_SERIALIZED) {
+        const finding_call own = finding_this_call(call);
+
+        finding_fatal("thread-level", &own, NULL,
+                      "a thread other than the main one calls %s, but the program has asked for %s", call,
+                      thread_level == MPI_THREAD_FUNNELED ? "MPI_THREAD_FUNNELED" : "MPI_THREAD_SINGLE");
+    }
+}
+
+/* threads_enter without the lock, where it notices a second thread. */
+static threads_entry enter_watched(const char *call, const void *caller)
+{
+    static _Atomic(const bool *) occupant; /* its `is_main`, whose address names a thread */
+
+    if (!__atomic_exchange_n(&in_unlocked_call, true, __ATOMIC_ACQ_REL)) {
+        threads_call = call;
+        threads_caller = caller;
+        occupant = &is_main;
+        return THREADS_UNLOCKED;
+    }
+    if (occupant != &is_main && caller != NULL) {
+        const finding_call own = finding_this_call(call);
+        const finding_call other = finding_call_at(threads_call, threads_caller);
+
+        finding_fatal("thread-level", &own, &other,
+                      "two threads are in MPI at once, but the program has asked for MPI_THREAD_SERIALIZED");
+    }
+    return THREADS_NESTED;
+}
+
 static __attribute__((noinline)) threads_entry enter_locked(const char *call, const void *caller)
 {
-    if (has_ended) {
-        back_abort(CAIRN_EXIT_FAILURE, "%s: called after MPI_Finalize", call);
+    if (__builtin_expect(has_ended | is_level_watched, 0)) {
+        if (has_ended) {
+            finding_error(CAIRN_EXIT_FAILURE, call, "called after MPI_Finalize", "", NULL);
+        }
+        if (caller != NULL) { /* or it is a call of Cairn's */
+            require_main_thread(call);
+        }
+        if (!has_background) {
+            return enter_watched(call, caller);
+        }
     }
     if (depth++ == 0) {
         take_gate(true);
@@ -153,9 +198,29 @@ void threads_alone(bool begins)
     }
 }
 
-void threads_begin(bool are_many)
+void threads_begin(int level)
 {
-    needs_gate = threads_many = are_many;
+    thread_level = level;
+    is_main = true;
+    threads_many = level == MPI_THREAD_MULTIPLE;
+    is_level_watched = finding_checks_mpi() && !threads_many;
+    needs_gate = threads_many || is_level_watched;
+}
+
+void threads_check_last(void)
+{
+    ENTER_AS("MPI_Finalize");
+    const finding_call own = finding_this_call("MPI_Finalize");
+
+    if (threads_many && resting != NULL) {
+        const finding_call other = finding_call_at(resting->call, resting->caller);
+
+        finding_fatal("thread-finalize", &own, &other, "MPI_Finalize is called while another thread waits in %s",
+                      other.function);
+    }
+    if (!is_main) {
+        finding_fatal("thread-finalize", &own, NULL, "MPI_Finalize is called by a thread that has not initialised MPI");
+    }
 }
 
 void threads_end(void)
@@ -165,7 +230,7 @@ void threads_end(void)
 
 void threads_background_begins(void)
 {
-    needs_gate = true;
+    needs_gate = has_background = true;
 }
 
 bool threads_background_enter(void)

@@ -3,10 +3,12 @@
 #include "foundation/os/rank/mpi_family.h"
 #include "mpi/front/comm/communicator.h"
 #include "mpi/front/contents.h"
+#include "mpi/front/finding.h"
 #include "mpi/front/layout.h"
 
 #include <limits.h>
 #include <stdint.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -14,6 +16,7 @@
 #define PAIRS 61  /* of a type and an operation; a prime */
 
 #define HELD_LISTS 1021 /* a prime */
+#define GRAVES     256  /* freed datatypes that --watch mpi remembers */
 
 #define LAYOUT_BYTES 256   /* fewer are not worth the layout of a datatype that may be used only once */
 #define PIECE_BYTES  32768 /* of a copy between two derived datatypes */
@@ -30,6 +33,10 @@ known_type types_latest;
 static known_type known[KNOWN];
 static held_type *held[HELD_LISTS];
 static bool has_program_ops;
+static struct grave {
+    MPI_Datatype type;
+    finding_call freed_by; /* its function is NULL if the grave is empty */
+} graves[GRAVES];
 
 static bool has_name(MPI_Datatype type)
 {
@@ -355,13 +362,63 @@ void types_drop(MPI_Datatype type)
     }
 }
 
+const char *types_name(MPI_Datatype type, char name[MPI_MAX_OBJECT_NAME])
+{
+    int length = 0;
+
+    if (PMPI_Type_get_name(type, name, &length) != MPI_SUCCESS || length == 0) {
+        (void)snprintf(name, MPI_MAX_OBJECT_NAME, "elements of a derived datatype");
+    }
+    return name;
+}
+
+const finding_call *types_freed_by(MPI_Datatype type)
+{
+    for (const struct grave *at = graves; at < graves + GRAVES && at->freed_by.function != NULL; at++) {
+        if (at->type == type) {
+            return &at->freed_by;
+        }
+    }
+    return NULL;
+}
+
+/* The program may have a copy of the handle. If MPI gives that to the next datatype, the old one is
+ * certainly gone. The new one then keeps the handle from others, and is refused in any transfer,
+ * since it is not committed. */
+static int free_and_bury(MPI_Datatype *type)
+{
+    static size_t buried;
+    const MPI_Datatype former = *type;
+    MPI_Datatype next = MPI_DATATYPE_NULL;
+
+    if (types_freed_by(former) != NULL) {
+        (void)fault_is_bad_type(former); /* for its explanation */
+        return fault_without_object(MPI_ERR_TYPE, "MPI_Type_free");
+    }
+    const int code = PMPI_Type_free(type);
+
+    if (code != MPI_SUCCESS || PMPI_Type_contiguous(2, MPI_BYTE, &next) != MPI_SUCCESS) {
+        return code;
+    }
+    if (next != former) {
+        return PMPI_Type_free(&next);
+    }
+    struct grave *const grave = &graves[buried++ % GRAVES];
+
+    if (grave->freed_by.function != NULL) {
+        (void)PMPI_Type_free(&grave->type);
+    }
+    *grave = (struct grave){next, finding_this_call("MPI_Type_free")};
+    return MPI_SUCCESS;
+}
+
 int MPI_Type_free(MPI_Datatype *type)
 {
     ENTER;
     held_type *one = type == NULL ? NULL : *find_held(*type);
 
     if (one == NULL) {
-        return PMPI_Type_free(type);
+        return type != NULL && finding_checks_mpi() ? free_and_bury(type) : PMPI_Type_free(type);
     }
     one->frees++;
     *type = MPI_DATATYPE_NULL;

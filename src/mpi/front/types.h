@@ -55,6 +55,11 @@ void types_free(void *room, MPI_Datatype type);
 MPI_Datatype types_hold(MPI_Datatype type);
 void types_drop(MPI_Datatype type);
 
+/* For reports: writes the name of a valid datatype, or a description, and returns `name`. */
+const char *types_name(MPI_Datatype type, char name[MPI_MAX_OBJECT_NAME]);
+/* The call that has freed this handle, or NULL. Only --watch mpi knows any. */
+const struct finding_call *types_freed_by(MPI_Datatype type);
+
 /* inout = in op inout, element by element. An error code of MPI, if the operation is not for them. */
 int types_reduce(const void *in, void *inout, size_t count, MPI_Datatype type, MPI_Op op);
 /* Is the operation for such elements? */

@@ -516,7 +516,9 @@ static program_state judge(companion *c)
         return PROGRAM_FAILED;
     }
     if (report.phase == CAIRN_RELAY_ABORTED) {
-        return failed(c, report.abort_status, "called MPI_Abort with error code", &report.abort_status);
+        return failed(c, report.abort_status,
+                      report.has_erred ? "was ended by an error of MPI with status" : "called MPI_Abort with error code",
+                      &report.abort_status);
     }
     if (has_lost_process(c, &report, exit_status, &signal) ||
         (report.phase == CAIRN_RELAY_DIED && has_missed_process(own, exit_status, &signal))) {

@@ -1,9 +1,14 @@
 /* The checks of --watch. The companion records what they find, since the journal would take back
- * what the program writes to a file. */
+ * what the program writes to a file. No rollback follows a last finding, which may come when there
+ * is no port, so the program records that itself. */
 #include "transparent/remote/remote.h"
 
 #include "foundation/base/pack.h"
 #include "foundation/os/time.h"
+#include "foundation/rundir/findings.h"
+#include "transparent/image/agent/agent.h"
+
+#include <limits.h>
 
 #define DELIVERY_SECONDS 0.001 /* between two looks at whether the companion has a finding */
 
@@ -39,8 +44,26 @@ static void deliver(const port_piece *piece, const cairn_pack *body)
     remote_leave();
 }
 
+static bool record_last(const back_finding *finding)
+{
+    char dir[PATH_MAX];
+    cairn_finding line = {.keeps_status = finding->keeps_status, .kind = finding->kind, .text = finding->text};
+
+    for (int i = 0; i < 2; i++) {
+        line.calls[i] =
+            (cairn_finding_call){finding->calls[i].rank, finding->calls[i].function, finding->calls[i].site};
+    }
+    if (remote_port.header != NULL) {
+        atomic_store(&remote_port.header->has_erred, true);
+    }
+    return cairn_agent_run_dir(dir) && cairn_findings_append(dir, &line);
+}
+
 bool back_record_finding(const back_finding *finding)
 {
+    if (finding->is_last) {
+        return record_last(finding);
+    }
     if (watch == BACK_WATCH_NOTHING || remote_port.header == NULL) {
         return false;
     }

@@ -174,7 +174,7 @@ void collective_allgather(schedule *s, const void *in, int64_t count, MPI_Dataty
     size_t sum = 0;
 
     if (in != MPI_IN_PLACE && count < 0) {
-        schedule_fail(s, MPI_ERR_COUNT);
+        schedule_fail(s, fault_count(count));
         return;
     }
     if (!pieces_check(s, out, c->peers)) {

@@ -10,15 +10,17 @@ schedule *collective_begin(const char *call, MPI_Comm comm, int64_t count, int r
 {
     communicator *c = communicator_of(comm, call);
 
-    *code = c == NULL ? MPI_ERR_COMM : count < 0 ? MPI_ERR_COUNT : !is_root(c, root) ? MPI_ERR_ROOT : 0;
-    if (*code == MPI_SUCCESS) {
-        back_trace_call(call);
-        return schedule_new(c);
+    if (c == NULL) {
+        *code = MPI_ERR_COMM;
+        return NULL;
     }
-    if (c != NULL) {
-        *code = communicator_error(c, *code, call);
+    if (count < 0 || !is_root(c, root)) {
+        *code = communicator_error(c, count < 0 ? fault_count(count) : fault_rank(MPI_ERR_ROOT, root, c), call);
+        return NULL;
     }
-    return NULL;
+    *code = MPI_SUCCESS;
+    back_trace_call(call);
+    return schedule_new(c);
 }
 
 schedule *collective_begin_within(const char *call, MPI_Comm comm, int64_t count, int *code)

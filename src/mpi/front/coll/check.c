@@ -13,6 +13,7 @@
 #include "mpi/front/comm/topology.h"
 #include "mpi/front/finding.h"
 #include "mpi/front/signature.h"
+#include "mpi/front/waits.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -357,12 +358,28 @@ static void set_function(call_check *k, const char *function)
     }
 }
 
+/* Nothing then orders the two calls in the same way on all ranks. */
+static void report_concurrent(const communicator *c)
+{
+    for (const threads_absent *thread = threads_resting(); thread != NULL; thread = thread->next) {
+        if (thread->wait != NULL && thread->wait->kind == WAIT_SCHEDULE && schedule_on(thread->wait->schedule) == c) {
+            const finding_call own = finding_this_call(threads_call);
+            const finding_call other = finding_call_at(thread->call, thread->caller);
+            char name[MPI_MAX_OBJECT_NAME];
+
+            finding_fatal("thread-collective", &own, &other, "two threads make collective calls on %s at once",
+                          finding_communicator(c, name));
+        }
+    }
+}
+
 call_check *check_new(schedule *s)
 {
     communicator *c = schedule_on(s);
     const int half = (c->size + 1) / 2;
     call_check plan = {.on = c, .size = c->size, .own = {.first.rank = back_rank(), .flags = HAS_ROOT}};
 
+    report_concurrent(c);
     if (c->local != NULL) {
         plan.is_second = c->local->members[0] > c->members[0];
     } else {

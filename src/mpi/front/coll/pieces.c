@@ -1,6 +1,7 @@
 #include "mpi/front/coll/pieces.h"
 
 #include "mpi/front/coll/schedule.h"
+#include "mpi/front/finding.h"
 #include "mpi/front/types.h"
 
 void *pieces_at(const pieces *all, int rank)
@@ -24,7 +25,7 @@ bool pieces_check_one(schedule *s, const pieces *all, int rank)
     const bool is_bad = count < 0 || (count > 0 && fault_is_bad_type(pieces_type(all, rank)));
 
     if (is_bad) {
-        schedule_fail(s, count < 0 ? MPI_ERR_COUNT : MPI_ERR_TYPE);
+        schedule_fail(s, count < 0 ? fault_count(count) : MPI_ERR_TYPE);
     }
     return !is_bad;
 }
@@ -46,10 +47,10 @@ bool pieces_check_pointers(schedule *s, const pieces *all, int size, int if_no_c
         schedule_fail(s, ABI_CLASS_OF_NULL(all->counts == NULL ? if_no_counts : if_no_places));
         return false;
     }
-    for (int i = 0; ABI_REFUSES_NULL_BUFFERS && all->buffer == NULL && i < size; i++) {
+    for (int i = 0; all->buffer == NULL && finding_refuses_null_buffers() && i < size; i++) {
         if (pieces_count(all, i) > 0 && !fault_is_bad_type(pieces_type(all, i)) &&
             LACKS_BUFFER(pieces_at(all, i), 1, pieces_type(all, i))) {
-            schedule_fail(s, MPI_ERR_BUFFER);
+            schedule_fail(s, fault_buffer(MPI_ERR_BUFFER, pieces_count(all, i), pieces_type(all, i)));
             return false;
         }
     }
@@ -65,7 +66,7 @@ void pieces_check_apart(schedule *s, const pieces *in, int in_index, const piece
     if (pieces_bytes(in, in_index) > 0 && pieces_bytes(out, out_index) > 0 &&
         pieces_type(in, in_index) == pieces_type(out, out_index) &&
         pieces_at(in, in_index) == pieces_at(out, out_index)) {
-        schedule_fail(s, MPI_ERR_BUFFER);
+        schedule_fail(s, fault_because(MPI_ERR_BUFFER, "both buffers are the same, which needs MPI_IN_PLACE"));
     }
 }
 

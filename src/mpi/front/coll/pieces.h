@@ -47,7 +47,7 @@ bool pieces_check_pointers(schedule *s, const pieces *all, int size, int if_no_c
 /* The same for pieces of one size. */
 static inline bool pieces_check_buffer(schedule *s, const pieces *all)
 {
-    return !ABI_REFUSES_NULL_BUFFERS || all->buffer != NULL || pieces_check_pointers(s, all, 1, 0, 0);
+    return all->buffer != NULL || pieces_check_pointers(s, all, 1, 0, 0);
 }
 /* The schedule fails if this rank's pieces of its data and of its result are the same memory. The
  * program should have passed MPI_IN_PLACE, but only some MPIs insist on that. */

@@ -2,15 +2,31 @@
 #include "mpi/front/coll/define.h"
 #include "mpi/front/types.h"
 
+static __attribute__((cold)) int wrong_operation(MPI_Datatype type, MPI_Op op)
+{
+    const char *given = stamp_operation_name(stamp_operation(op));
+    char name[MPI_MAX_OBJECT_NAME];
+
+    if (op == MPI_OP_NULL || op == 0) {
+        return fault_because(MPI_ERR_OP, "the operation is %s", op == 0 ? "0" : "MPI_OP_NULL");
+    }
+    if (op == MPI_REPLACE || op == MPI_NO_OP) {
+        given = op == MPI_REPLACE ? "MPI_REPLACE" : "MPI_NO_OP";
+    }
+    return fault_because(MPI_ERR_OP, "%s cannot reduce %s", given, types_name(type, name));
+}
+
 /* Else some processes would get an error, and some none: those that have nothing to add up. */
 static bool is_right(const char *call, MPI_Datatype type, MPI_Op op, MPI_Comm comm, int *code)
 {
-    const int error = fault_is_bad_type(type) ? MPI_ERR_TYPE : types_reducible(type, op) ? MPI_SUCCESS : MPI_ERR_OP;
+    const bool has_type = !fault_is_bad_type(type);
     const communicator *c;
 
-    if (error == MPI_SUCCESS) {
+    if (has_type && types_reducible(type, op)) {
         return true;
     }
+    const int error = has_type ? wrong_operation(type, op) : MPI_ERR_TYPE;
+
     c = communicator_of(comm, call);
     *code = c == NULL ? MPI_ERR_COMM : communicator_error(c, error, call);
     return false;

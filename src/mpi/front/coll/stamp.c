@@ -62,15 +62,14 @@ void stamp_refuse(const communicator *c, uint32_t own_tag, uint32_t got_tag, uin
     own.site = is_in_call ? own.site : 0;
     (void)finding_communicator(c, name);
     if (kind != kind_in(got_tag)) {
-        finding_report("collective-call", &own, &other, "%s meets %s on %s; %s", own.function, other.function, name,
-                       hint);
-    } else if (kinds[kind].flow == FLOW_FROM_ROOT || kinds[kind].flow == FLOW_TO_ROOT) {
-        finding_report("collective-root", &own, &other, "%s on %s has different roots%s; %s", own.function, name,
-                       kind == KIND_REDUCE ? " or operations" : "", hint);
-    } else {
-        finding_report("collective-operation", &own, &other, "%s on %s has the operations %s and %s; %s", own.function,
-                       name, stamp_operation_name(own_tag / STAMP_NUMBERS % STAMP_DETAILS),
-                       stamp_operation_name(got_tag / STAMP_NUMBERS % STAMP_DETAILS), hint);
+        finding_fatal("collective-call", &own, &other, "%s meets %s on %s; %s", own.function, other.function, name,
+                      hint);
     }
-    finding_end();
+    if (kinds[kind].flow == FLOW_FROM_ROOT || kinds[kind].flow == FLOW_TO_ROOT) {
+        finding_fatal("collective-root", &own, &other, "%s on %s has different roots%s; %s", own.function, name,
+                      kind == KIND_REDUCE ? " or operations" : "", hint);
+    }
+    finding_fatal("collective-operation", &own, &other, "%s on %s has the operations %s and %s; %s", own.function, name,
+                  stamp_operation_name(own_tag / STAMP_NUMBERS % STAMP_DETAILS),
+                  stamp_operation_name(got_tag / STAMP_NUMBERS % STAMP_DETAILS), hint);
 }

@@ -12,6 +12,7 @@
 #include "mpi/front/coll/collective.h"
 #include "mpi/front/coll/schedule.h"
 #include "mpi/front/comm/attribute.h"
+#include "mpi/front/finding.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -153,8 +154,11 @@ communicator *communicator_of(MPI_Comm handle, const char *call)
         return c;
     }
     if (world == NULL) {
-        back_abort(CAIRN_EXIT_FAILURE, "%s: called before MPI_Init or after MPI_Finalize", call);
+        finding_error(CAIRN_EXIT_FAILURE, call, "called before MPI_Init", "", NULL);
     }
+    const char *const other = handle == 0 ? "is 0" : "has been freed, or has never existed";
+
+    (void)fault_because(MPI_ERR_COMM, "the communicator %s", handle == MPI_COMM_NULL ? "is MPI_COMM_NULL" : other);
     (void)fault_without_object(MPI_ERR_COMM, call);
     return NULL;
 }
@@ -164,7 +168,7 @@ communicator *communicator_within(MPI_Comm handle, const char *call)
     communicator *c = communicator_of(handle, call);
 
     if (c != NULL && c->local != NULL) {
-        (void)communicator_error(c, MPI_ERR_COMM, call);
+        (void)communicator_error(c, fault_because(MPI_ERR_COMM, "it is an intercommunicator"), call);
         return NULL;
     }
     return c;

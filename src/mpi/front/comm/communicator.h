@@ -32,7 +32,10 @@ MPI_Comm fault_quiet(void);
 void fault_inherit(MPI_Comm parent, MPI_Comm child);
 /* Calls the error handler of a file, or of MPI_FILE_NULL, and returns the code. */
 int fault_on_file(MPI_File file, int code, const char *call);
-/* MPI_ERRORS_ARE_FATAL: prints the error and ends the run, which is not restarted. */
+#define FAULT_NULL_POINTER "a pointer among the arguments is null" /* for fault_because */
+/* The program's handler has let an error pass, so what fault_because has said is obsolete. */
+void fault_forget(void);
+/* MPI_ERRORS_ARE_FATAL: reports the error and ends the run, which is not restarted. */
 _Noreturn void fault_end(int code, const char *call);
 
 /* Tags: those of MPI_Comm_create_group are lower. */

@@ -263,7 +263,7 @@ int MPI_Cart_coords(MPI_Comm comm, int rank, int count, int *at)
         return fault_null_on(comm, MPI_ERR_ARG);
     }
     if (c != NULL && (rank < 0 || rank >= c->size)) {
-        return communicator_error(c, MPI_ERR_RANK, "MPI_Cart_coords");
+        return communicator_error(c, fault_rank(MPI_ERR_RANK, rank, c), "MPI_Cart_coords");
     }
     if (c != NULL) {
         coordinates_of(c->grid, rank, count, at);

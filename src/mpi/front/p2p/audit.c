@@ -1,6 +1,7 @@
 #include "mpi/front/p2p/audit.h"
 
 #include "foundation/os/rank/site.h"
+#include "mpi/front/claims.h"
 #include "mpi/front/coll/collective.h"
 #include "mpi/front/coll/schedule.h"
 #include "mpi/front/p2p/message_parts.h"
@@ -77,10 +78,26 @@ static const char *elements_text(signature elements, char text[ELEMENTS_BYTES])
 
 /* ---------------------------------------------------------------- requests */
 
+/* A blocking call returns before the program could change its buffer. */
+static void claim_buffer(const request *r)
+{
+    claims_begin((claim){.owner = r,
+                         .peer = r->peer,
+                         .call = call_of(r),
+                         .buffer = r->buffer,
+                         .count = r->count,
+                         .type = r->type,
+                         .writes = r->kind == REQUEST_RECEIVE,
+                         .is_final = r->kind == REQUEST_SEND && r->is_handed_out});
+}
+
 void audit_made(request *r)
 {
     r->made_by = threads_call;
     r->made_at = cairn_site_caller(threads_caller);
+    if (r->kind == REQUEST_RECEIVE && !r->persistent) {
+        claim_buffer(r);
+    }
 }
 
 static void add_label(request *r, signature elements)
@@ -99,6 +116,9 @@ void audit_made_send(request *r, int64_t count, MPI_Datatype type)
         return;
     }
     add_label(r, signature_of(type, (uint64_t)count));
+    if (!r->persistent && r->packed == NULL) {
+        claim_buffer(r);
+    }
     peer_of(r->on->members[r->peer])->was_sent_to = true;
     /* An empty message needs no buffer, so no MPI library makes its sender wait. */
     r->strict = !r->synchronous && !r->buffered && r->label->signature.bytes > 0;
@@ -136,6 +156,7 @@ void audit_start(request *r)
         finding_end();
     }
     r->was_seen_complete = false;
+    claim_buffer(r);
 }
 
 static void report_if_active(request *r)

@@ -1,4 +1,5 @@
 /* MPI's waits and tests. */
+#include "mpi/front/claims.h"
 #include "mpi/front/comm/communicator.h"
 #include "mpi/front/finding.h"
 #include "mpi/front/waits.h"
@@ -68,7 +69,8 @@ static inline int end(MPI_Request *handle, MPI_Status *status, const char *call)
         error = released == MPI_SUCCESS ? error : released;
     }
     if (error != MPI_SUCCESS && call != NULL) {
-        (void)communicator_error(r->on, error, call);
+        (void)communicator_error(
+            r->on, r->kind == REQUEST_RECEIVE ? fault_buffer(error, (int64_t)r->count, r->type) : error, call);
     }
     request_end(handle);
     return error;
@@ -82,6 +84,9 @@ static int inspect(MPI_Request *handle, MPI_Status *status, const char *call)
     const int error = outcome_of(r, status);
 
     r->was_seen_complete = true;
+    if (finding_checks_mpi()) {
+        claims_end(r, CLAIMS_ALL, true);
+    }
     if (error == MPI_SUCCESS || r->kind != REQUEST_GENERAL) {
         return MPI_SUCCESS;
     }
@@ -422,7 +427,7 @@ int MPI_Waitsome(int count, MPI_Request *handles, int *done, int *indices, MPI_S
 
 static int no_request(const char *call)
 {
-    return fault_without_object(MPI_ERR_REQUEST, call);
+    return fault_without_object(fault_because(MPI_ERR_REQUEST, "the request is null, or does not exist"), call);
 }
 
 int MPI_Cancel(MPI_Request *handle)

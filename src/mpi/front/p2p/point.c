@@ -19,15 +19,15 @@ static inline __attribute__((always_inline)) communicator *check(const char *cal
         return NULL;
     }
     if (count < 0) {
-        *code = MPI_ERR_COUNT;
+        *code = fault_count(count);
     } else if ((type == MPI_DATATYPE_NULL || types_known_flat(type) == 0) && fault_is_bad_type(type)) {
         *code = MPI_ERR_TYPE;
     } else if (LACKS_BUFFER(buffer, count, type) && peer != MPI_PROC_NULL) {
-        *code = MPI_ERR_BUFFER;
+        *code = fault_buffer(MPI_ERR_BUFFER, count, type);
     } else if (tag < 0 && !(receives && tag == MPI_ANY_TAG)) {
-        *code = MPI_ERR_TAG;
+        *code = fault_tag(tag);
     } else if ((peer < 0 || peer >= c->peers) && peer != MPI_PROC_NULL && !(receives && peer == MPI_ANY_SOURCE)) {
-        *code = MPI_ERR_RANK;
+        *code = fault_rank(MPI_ERR_RANK, peer, c);
     }
     if (*code != MPI_SUCCESS) {
         *code = communicator_error(c, *code, call);
@@ -83,7 +83,10 @@ static int receive_rest(const char *call, request *receive, MPI_Status *status)
 
     (void)request_complete(receive, true);
     request_status(receive, status);
-    code = receive->error == MPI_SUCCESS ? MPI_SUCCESS : communicator_error(receive->on, receive->error, call);
+    code = receive->error;
+    if (code != MPI_SUCCESS) {
+        (void)communicator_error(receive->on, fault_buffer(code, (int64_t)receive->count, receive->type), call);
+    }
     request_free(receive);
     return code;
 }
@@ -105,7 +108,7 @@ static inline __attribute__((always_inline)) int receive_now(const char *call, v
         return receive_rest(call, receive_begin(c, buffer, count, type, from, tag, NULL), status);
     }
     code = message_receive_now(c, c->context, buffer, count, type, from, tag, status);
-    return code == MPI_SUCCESS ? code : communicator_error(c, code, call);
+    return code == MPI_SUCCESS ? code : communicator_error(c, fault_buffer(code, count, type), call);
 }
 
 #define MESSAGE(COUNT)     void *buffer, COUNT count, MPI_Datatype type, int peer, int tag, MPI_Comm comm

@@ -24,9 +24,9 @@ static communicator *check(const char *call, MPI_Comm comm, int from, int tag, i
         return NULL;
     }
     if (tag < 0 && tag != MPI_ANY_TAG) {
-        *code = MPI_ERR_TAG;
+        *code = fault_tag(tag);
     } else if ((from < 0 || from >= c->peers) && from != MPI_PROC_NULL && from != MPI_ANY_SOURCE) {
-        *code = MPI_ERR_RANK;
+        *code = fault_rank(MPI_ERR_RANK, from, c);
     }
     if (*code != MPI_SUCCESS) {
         *code = communicator_error(c, *code, call);
@@ -161,12 +161,17 @@ static int receive(const char *call, void *buffer, int64_t count, MPI_Datatype t
     const bool nobody = *from == MPI_MESSAGE_NO_PROC;
     claimed *one = nobody || *from == MPI_MESSAGE_NULL ? NULL : OBJECT_OF(MESSAGE, *from);
     communicator *c = one == NULL ? communicator_of(MPI_COMM_WORLD, call) : one->on;
-    int code = one == NULL && !nobody                         ? MPI_ERR_REQUEST
-               : count < 0                                    ? MPI_ERR_COUNT
-               : fault_is_bad_type(type)                      ? MPI_ERR_TYPE
-               : LACKS_BUFFER(buffer, count, type) && !nobody ? MPI_ERR_BUFFER
-                                                              : MPI_SUCCESS;
+    int code = MPI_SUCCESS;
 
+    if (one == NULL && !nobody) {
+        code = MPI_ERR_REQUEST;
+    } else if (count < 0) {
+        code = fault_count(count);
+    } else if (fault_is_bad_type(type)) {
+        code = MPI_ERR_TYPE;
+    } else if (LACKS_BUFFER(buffer, count, type) && !nobody) {
+        code = fault_buffer(MPI_ERR_BUFFER, count, type);
+    }
     if (code != MPI_SUCCESS) {
         return one == NULL ? fault_without_object(code, call) : communicator_error(c, code, call);
     }

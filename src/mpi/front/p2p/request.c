@@ -1,4 +1,5 @@
 /* The life of a request: made, begun, complete, used again or freed. */
+#include "mpi/front/claims.h"
 #include "mpi/front/p2p/audit.h"
 #include "mpi/front/p2p/message_parts.h"
 #include "mpi/front/types.h"
@@ -92,8 +93,12 @@ inline void request_end(MPI_Request *handle)
         return;
     }
     message_known(r);
-    if (r->active && r->persistent && r->kind == REQUEST_SCHEDULE) {
-        schedule_rest();
+    if (r->active && r->persistent) {
+        if (r->kind == REQUEST_SCHEDULE) {
+            schedule_rest();
+        } else if (r->made_by != NULL) {
+            claims_end(r, CLAIMS_ALL, true);
+        }
     }
     r->active = false;
     if (!r->persistent) {
@@ -118,6 +123,7 @@ void request_refuse(const char *call)
 
 static __attribute__((noinline)) void free_parts(request *r)
 {
+    claims_end(r, CLAIMS_ALL, true);
     if (r->holds) {
         types_drop(r->type);
     }
@@ -133,7 +139,7 @@ static __attribute__((noinline)) void free_parts(request *r)
 inline void request_free(request *r)
 {
     message_known(r);
-    if (r->holds || r->kind > REQUEST_SEND || r->label != NULL) {
+    if (r->holds || r->kind > REQUEST_SEND || r->made_by != NULL) {
         free_parts(r);
     }
     communicator_leave(r->on);
@@ -330,6 +336,9 @@ void request_let_go(MPI_Request *handle)
     message_known(r);
     r->nonblocking = false; /* a message for it is known when it comes */
     r->is_handed_out = false;
+    if (r->made_by != NULL) { /* the program learns of its completion in some other way */
+        claims_end(r, CLAIMS_ALL, false);
+    }
     r->next_free = left;
     left = r;
     *handle = MPI_REQUEST_NULL;

@@ -1,8 +1,10 @@
 /* Reading and changing the memory of another rank: the origin's side. */
+#include "mpi/front/claims.h"
 #include "mpi/front/large.h"
 #include "mpi/front/rma/window.h"
 #include "mpi/front/types.h"
 
+#include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -65,7 +67,7 @@ static inline __attribute__((always_inline)) size_t simple_bytes(const call *c)
 static int check_span(int64_t count, MPI_Datatype type)
 {
     if (count < 0) {
-        return MPI_ERR_COUNT;
+        return fault_count(count);
     }
     return type == 0 || fault_is_bad_type(type) ? MPI_ERR_TYPE : MPI_SUCCESS;
 }
@@ -108,13 +110,13 @@ static inline __attribute__((always_inline)) int check_target(const window *w, c
     const int rank = c->to.rank;
 
     if (rank < 0 || rank >= w->all->size) {
-        return MPI_ERR_RANK;
+        return fault_rank(MPI_ERR_RANK, rank, w->all);
     }
     if (c->to.displacement < 0 && w->flavor != MPI_WIN_FLAVOR_DYNAMIC) {
-        return MPI_ERR_DISP;
+        return fault_because(MPI_ERR_DISP, "the displacement is %td", (ptrdiff_t)c->to.displacement);
     }
     if (!w->epochs.fenced && w->peers[rank].lock == LOCK_NONE && !w->peers[rank].started && window_checks_epochs(w)) {
-        return MPI_ERR_RMA_SYNC;
+        return fault_because(MPI_ERR_RMA_SYNC, "no fence, lock or start has begun an epoch for rank %d", rank);
     }
     return MPI_SUCCESS;
 }
@@ -127,14 +129,17 @@ static bool lacks_buffer(const span *origin)
 static int check_types(const call *c, size_t bytes)
 {
     if (bytes > 0 && (lacks_buffer(c->data) || lacks_buffer(c->result))) {
-        return MPI_ERR_BUFFER;
+        return fault_because(MPI_ERR_BUFFER, "the buffer for %zu bytes is a null pointer", bytes);
     }
     if (c->expected != NULL && (types_flat(c->to.type) == 0 || !abi_can_swap(c->to.type))) {
         return MPI_ERR_TYPE;
     }
-    if ((c->data != NULL && bytes_of(c->data->count, c->data->type) > bytes) ||
-        (c->result != NULL && bytes > bytes_of(c->result->count, c->result->type))) {
-        return MPI_ERR_TRUNCATE;
+    const size_t sent = c->data != NULL ? bytes_of(c->data->count, c->data->type) : 0;
+    const size_t room = c->result != NULL ? bytes_of(c->result->count, c->result->type) : bytes;
+
+    if (sent > bytes || bytes > room) {
+        return fault_because(MPI_ERR_TRUNCATE, "the origin has %zu bytes, and the target %zu",
+                             sent > bytes ? sent : room, bytes);
     }
     return MPI_SUCCESS;
 }
@@ -195,7 +200,7 @@ static inline __attribute__((always_inline)) bool copy_directly(window *w, const
 {
     const int rank = c->to.rank;
 
-    if ((ABI_REFUSES_NULL_BUFFERS && (c->result != NULL ? c->result : c->data)->buffer == NULL) ||
+    if (((c->result != NULL ? c->result : c->data)->buffer == NULL && finding_refuses_null_buffers()) ||
         check_target(w, c) != MPI_SUCCESS || !is_within(w, &c->to, 0, (int64_t)bytes) ||
         !direct_begin(w, rank, false)) {
         return false;
@@ -338,7 +343,12 @@ static int access_target(window *w, const call *c, size_t bytes, MPI_Request *la
 
     if (!is_within(w, &c->to, element->first + (to_last < 0 ? to_last : 0),
                    element->end + (to_last > 0 ? to_last : 0))) {
-        return MPI_ERR_RMA_RANGE;
+        const window_memory *memory = &w->memories[c->to.rank];
+
+        return fault_because(MPI_ERR_RMA_RANGE,
+                             "%zu bytes at displacement %td, in units of %" PRId64 ", leave the %" PRId64
+                             " bytes of rank %d",
+                             bytes, (ptrdiff_t)c->to.displacement, memory->unit, memory->size, c->to.rank);
     }
     if (bytes > UNFLUSHED_BYTES) {
         access_in_pieces(w, c, element, later);
@@ -346,6 +356,24 @@ static int access_target(window *w, const call *c, size_t bytes, MPI_Request *la
         access_whole(w, c, element, later);
     }
     return MPI_SUCCESS;
+}
+
+/* With --watch mpi. A read waits for its result, so that any later change is the program's. */
+static __attribute__((noinline)) void claim_origin(window *w, const call *c)
+{
+    const span *origin = c->result != NULL ? c->result : c->data;
+
+    if (c->result != NULL) {
+        window_await(w, c->to.rank);
+    }
+    claims_begin((claim){.owner = w,
+                         .peer = c->to.rank,
+                         .call = finding_this_call(c->name),
+                         .buffer = origin->buffer,
+                         .count = bytes_of(c->to.count, c->to.type) > 0 ? (size_t)origin->count : 0,
+                         .type = origin->type,
+                         .writes = c->result != NULL,
+                         .is_final = true});
 }
 
 /* `later`: NULL, or where the program gets its request. */
@@ -371,6 +399,9 @@ static int perform(const call *c, MPI_Request *later)
     }
     if (code != MPI_SUCCESS) {
         return window_error(w, code, c->name);
+    }
+    if (finding_checks_mpi() && later == NULL && c->to.rank != MPI_PROC_NULL && (c->is_copy || c->result == NULL)) {
+        claim_origin(w, c);
     }
     if (later != NULL && handle == MPI_REQUEST_NULL) { /* the data is copied, and nothing is to come */
         request *complete = window_reply_into(w, MPI_PROC_NULL, NULL, 0, MPI_BYTE);

@@ -1,6 +1,7 @@
 /* Error handlers of windows. MPI keeps and calls them, but its own MPI_ERRORS_ARE_FATAL would end
  * the ranks in a way that `cairn run` takes for a failure to restart from. A handler of this file
  * stands in for it. */
+#include "mpi/front/claims.h"
 #include "mpi/front/rma/window.h"
 
 #include <stdarg.h>
@@ -37,6 +38,7 @@ int window_error(const window *w, int code, const char *call)
     failing_call = call;
     abi_invoke_on_window(w->handle, code, call);
     failing_call = NULL;
+    fault_forget();
     return code;
 }
 
@@ -44,7 +46,20 @@ int window_null(MPI_Win handle)
 {
     const window *const w = window_of(handle, threads_call);
 
-    return w == NULL ? MPI_ERR_WIN : window_error(w, MPI_ERR_ARG, threads_call);
+    return w == NULL ? MPI_ERR_WIN : window_error(w, fault_because(MPI_ERR_ARG, FAULT_NULL_POINTER), threads_call);
+}
+
+void window_check_complete(const window *w, const char *call)
+{
+    const finding_call *const open = claims_find(w);
+
+    if (open != NULL) {
+        const finding_call own = finding_this_call(threads_call);
+
+        finding_report("access-not-completed", open, &own, "rank %u calls %s, but nothing has completed its %s",
+                       own.rank, call, open->function);
+        claims_end(w, CLAIMS_ALL, false);
+    }
 }
 
 int MPI_Win_set_errhandler(MPI_Win handle, MPI_Errhandler handler)

@@ -1,4 +1,5 @@
 /* Epochs: when one-sided calls may be made, and when they are complete. */
+#include "mpi/front/claims.h"
 #include "mpi/front/coll/collective.h"
 #include "mpi/front/coll/schedule.h"
 #include "mpi/front/rma/window.h"
@@ -14,11 +15,19 @@ static inline window *check(MPI_Win handle, int rank, int assertion, int allowed
     if (w == NULL) {
         *code = MPI_ERR_WIN;
     } else if ((assertion & ~allowed) != 0) {
-        *code = window_error(w, MPI_ERR_ASSERT, call);
+        *code = window_error(w, fault_because(MPI_ERR_ASSERT, "the assertion is %d", assertion), call);
     } else if (rank != MPI_PROC_NULL && (rank < 0 || rank >= w->all->size)) {
-        *code = window_error(w, MPI_ERR_RANK, call);
+        *code = window_error(w, fault_rank(MPI_ERR_RANK, rank, w->all), call);
     }
     return *code == MPI_SUCCESS && rank != MPI_PROC_NULL ? w : NULL;
+}
+
+/* The call completes this rank's accesses to that one, or to all (CLAIMS_ALL). */
+static inline void end_claims(const window *w, int rank)
+{
+    if (finding_checks_mpi()) {
+        claims_end(w, rank, true);
+    }
 }
 
 /* All operations are complete when each rank has the confirmations of its targets. */
@@ -36,6 +45,10 @@ int MPI_Win_fence(int assertion, MPI_Win handle)
     if ((w->epochs.locks > 0 || w->epochs.started) && window_checks_epochs(w)) {
         return window_error(w, MPI_ERR_RMA_SYNC, __func__);
     }
+    if ((assertion & MPI_MODE_NOPRECEDE) != 0) {
+        window_check_complete(w, "MPI_Win_fence with MPI_MODE_NOPRECEDE");
+    }
+    end_claims(w, CLAIMS_ALL);
     window_flush(w, MPI_ANY_SOURCE);
     w->epochs.fenced = (assertion & MPI_MODE_NOSUCCEED) == 0;
     s = schedule_new(w->all);
@@ -68,6 +81,7 @@ static void lock(window *w, int rank, order_kind kind, int assertion)
 /* Ends the epochs of the ranks from `first` to `last`. */
 static void unlock(window *w, int first, int last)
 {
+    end_claims(w, first == last ? first : CLAIMS_ALL);
     for (int i = first; i <= last; i++) {
         if (w->peers[i].lock == LOCK_HELD) {
             window_tell(w, i, ORDER_UNLOCK, true);
@@ -90,7 +104,7 @@ int MPI_Win_lock(int type, int rank, int assertion, MPI_Win handle)
         return code;
     }
     if (type != MPI_LOCK_EXCLUSIVE && type != MPI_LOCK_SHARED) {
-        return window_error(w, MPI_ERR_LOCKTYPE, __func__);
+        return window_error(w, fault_because(MPI_ERR_LOCKTYPE, "the type is %d", type), __func__);
     }
     if (w->peers[rank].lock != LOCK_NONE || (w->epochs.started && window_checks_epochs(w))) {
         return window_error(w, MPI_ERR_RMA_SYNC, __func__);
@@ -167,6 +181,7 @@ static int flush(MPI_Win handle, int rank, bool to_all, const char *call)
     if (w->epochs.locks == 0 && window_checks_epochs(w)) {
         return window_error(w, MPI_ERR_RMA_SYNC, call);
     }
+    end_claims(w, to_all ? CLAIMS_ALL : rank);
     if (to_all || w->peers[rank].unconfirmed || w->peers[rank].first != NULL) {
         window_flush(w, to_all ? MPI_ANY_SOURCE : rank);
     }
@@ -327,6 +342,7 @@ int MPI_Win_complete(MPI_Win handle)
     if (!w->epochs.started && window_checks_epochs(w)) {
         return window_error(w, MPI_ERR_RMA_SYNC, __func__);
     }
+    end_claims(w, CLAIMS_ALL);
     for (int i = 0; i < w->all->size; i++) {
         if (w->peers[i].started) {
             window_tell(w, i, ORDER_COMPLETE, false);

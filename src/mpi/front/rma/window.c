@@ -5,6 +5,7 @@
 #include "mpi/front/coll/collective.h"
 #include "mpi/front/coll/schedule.h"
 #include "mpi/front/comm/attribute.h"
+#include "mpi/front/finding.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -27,7 +28,7 @@ window *window_if_usable(MPI_Win handle)
 {
     window *w = find(handle);
 
-    return w != NULL && !w->all->is_void ? w : NULL;
+    return w != NULL && !w->all->is_void && !finding_checks_mpi() ? w : NULL;
 }
 
 inline window *window_of(MPI_Win handle, const char *call)
@@ -38,6 +39,8 @@ inline window *window_of(MPI_Win handle, const char *call)
         communicator_refuse_void(w->all, call);
         return w;
     }
+    (void)fault_because(MPI_ERR_WIN, "the window %s",
+                        handle == MPI_WIN_NULL ? "is MPI_WIN_NULL" : "has been freed, or has never existed");
     (void)fault_without_object(MPI_ERR_WIN, call);
     return NULL;
 }
@@ -135,6 +138,7 @@ static void barrier(const window *w, const char *call)
 /* Completes this rank's operations, and serves the other ranks until they have completed theirs. */
 static void quiesce(window *w, const char *call)
 {
+    window_check_complete(w, call);
     if (!w->all->is_void) {
         window_flush(w, MPI_ANY_SOURCE);
         barrier(w, call);
@@ -171,7 +175,9 @@ static window *begin(const char *call, MPI_Comm comm, int flavor, MPI_Aint size,
         return NULL;
     }
     if (size < 0 || unit < 1) {
-        *code = communicator_error(c, size < 0 ? MPI_ERR_SIZE : MPI_ERR_DISP, call);
+        *code = fault_because(size < 0 ? MPI_ERR_SIZE : MPI_ERR_DISP, "the size is %td, and the displacement unit is %td",
+                              (ptrdiff_t)size, (ptrdiff_t)unit);
+        *code = communicator_error(c, *code, call);
         return NULL;
     }
     *code = communicator_create(call, c, c->size, c->members, &all);
@@ -241,7 +247,7 @@ static int create(const char *call, void *base, MPI_Aint size, MPI_Aint unit, MP
 {
     int code;
     window *w = begin(call, comm, MPI_WIN_FLAVOR_CREATE, size, unit, info,
-                      out == NULL || (ABI_REFUSES_NULL_BUFFERS && LACKS_ARRAY(base, size)), &code);
+                      out == NULL || (finding_refuses_null_buffers() && LACKS_ARRAY(base, size)), &code);
 
     if (w == NULL) {
         return code;
@@ -324,7 +330,7 @@ int MPI_Win_free(MPI_Win *handle)
         return MPI_ERR_WIN;
     }
     if (has_open_epoch(w) && window_checks_epochs(w)) {
-        return window_error(w, MPI_ERR_RMA_SYNC, __func__);
+        return window_error(w, fault_because(MPI_ERR_RMA_SYNC, "an epoch is still open"), __func__);
     }
     code = attribute_delete_all((attribute_owner){w->all, w->handle}, false);
     if (code != MPI_SUCCESS) {

@@ -118,7 +118,7 @@ _Static_assert(sizeof(order) % 16 == 0 && sizeof(layout_run) % 16 == 0, "reducti
 
 /* NULL, after an error that the program's handler has let pass. */
 window *window_of(MPI_Win handle, const char *call);
-/* The same without an error. */
+/* The same without an error, for a call that takes no notice of --watch mpi; with that it is NULL. */
 window *window_if_usable(MPI_Win handle);
 /* Must operations and flushes lie in an epoch? Open MPI does not check that in windows whose memory
  * it allocates on one host, and programs rely on it. */
@@ -138,6 +138,8 @@ void window_errors_are_fatal(MPI_Win handle);
 int window_error(const window *w, int code, const char *call);
 /* As fault_null, for a call on a window. */
 __attribute__((cold)) int window_null(MPI_Win handle);
+/* With --watch mpi, in a call that requires all accesses of this rank to be complete. */
+void window_check_complete(const window *w, const char *call);
 
 /* ---------------------------------------------------------------- order.c */
 

@@ -285,6 +285,7 @@ cairn_relay_report cairn_relay_get_report(const cairn_relay *relay)
         report.phase = phase == PORT_NO_MPI ? CAIRN_RELAY_NO_MPI : CAIRN_RELAY_FINALIZED;
     } else if (phase == PORT_ABORTED) {
         report.phase = CAIRN_RELAY_ABORTED;
+        report.has_erred = header->has_erred;
     } else if (relay->is_gone) {
         report.phase = phase == PORT_EXITED ? CAIRN_RELAY_EXITED : CAIRN_RELAY_DIED;
     }

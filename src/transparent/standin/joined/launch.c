@@ -94,7 +94,10 @@ static void review_use_of_mpi(joined_step *step)
         const int code = rank->port.header->status;
 
         if (phase == PORT_ABORTED) { /* the error code 256 is no success */
-            note_failure(step, rank, "called MPI_Abort with error code", &code);
+            note_failure(step, rank,
+                         rank->port.header->has_erred ? "was ended by an error of MPI with status"
+                                                      : "called MPI_Abort with error code",
+                         &code);
             end_ranks(step, code != 0 && (code & STATUS_MASK) == 0 ? CAIRN_EXIT_FAILURE : code & STATUS_MASK);
         }
         has_mpi |= phase != PORT_NO_MPI;
