@@ -73,6 +73,9 @@ foreach(file ${programs})
   target_link_libraries(${name} PRIVATE cairn_flags MPI::MPI_C Threads::Threads m ${CMAKE_DL_LIBS})
   set_target_properties(${name} PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${PROJECT_BINARY_DIR}/tests)
 endforeach()
+target_compile_options(plain_mistakes PRIVATE -g -Og) # each call keeps its own line
+find_package(OpenMP QUIET COMPONENTS C)
+target_link_libraries(plain_mistakes PRIVATE $<TARGET_NAME_IF_EXISTS:OpenMP::OpenMP_C>)
 
 if(CAIRN_TRANSPARENT AND CAIRN_FABRIC_FOUND) # for cluster.transparent_direct
   add_executable(program_stranger transparent/stranger.c)

@@ -74,7 +74,8 @@ static void print_place(const json_t *frames, cairn_pack *line)
     if (json_is_string(json_object_get(first, "file"))) {
         cairn_symbols_print(frames, 2, line);
     } else {
-        cairn_pack_printf(line, "an unknown line%s%s", function != NULL ? " in " : "", function != NULL ? function : "");
+        cairn_pack_printf(line, "an unknown line%s%s", function != NULL ? " in " : "",
+                          function != NULL ? function : "");
     }
 }
 
@@ -84,8 +85,12 @@ static void print_call(const findings *same, int side, uint32_t ranks, cairn_sym
     json_t *const list = ranks_of(same, side, ranks);
     cairn_pack line = {0};
 
-    cairn_pack_printf(&line, "rank%s ", cairn_plural(json_array_size(list)));
-    fold_print_ranks(list, &line);
+    if (json_array_size(list) == 0) { /* a process has no number before MPI_Init */
+        cairn_pack_printf(&line, "a rank");
+    } else {
+        cairn_pack_printf(&line, "rank%s ", cairn_plural(json_array_size(list)));
+        fold_print_ranks(list, &line);
+    }
     cairn_pack_printf(&line, ": %s", call->function);
     if (symbols != NULL && call->site[0] != '\0') {
         cairn_pack_printf(&line, " at ");

@@ -48,7 +48,7 @@ int MPI_Init_thread(int *argc, char ***argv, int required, int *provided)
     }
     fortran_redirect(); /* for what was loaded since the program began */
     back_init(argc, argv, required == MPI_THREAD_MULTIPLE, __builtin_return_address(0), &events);
-    finding_watch = back_watched();
+    finding_begin();
     communicator_begin();
     message_begin();
     time_of_life = DURING;

@@ -5,7 +5,8 @@
 
 #include <string.h>
 
-#define CLAIMS_MAX 1024 /* each call looks at all of them */
+#define CLAIMS_MAX       1024               /* each call looks at all of them */
+#define PACKED_BYTES_MAX ((size_t)16 << 20) /* of a derived datatype, for a checksum */
 
 typedef struct entry {
     claim claim;
@@ -19,8 +20,10 @@ static size_t entry_count;
 /* Each step is a bijection, so the change of any one word changes the result. */
 static uint64_t checksum_of(const claim *c)
 {
+    const size_t most = PACKED_BYTES_MAX / types_size(c->type);
     size_t bytes = c->count * types_flat(c->type);
-    char *const packed = bytes == 0 ? types_pack(c->buffer, c->count, c->type, &bytes) : NULL;
+    char *const packed =
+        bytes == 0 && most > 0 ? types_pack(c->buffer, c->count < most ? c->count : most, c->type, &bytes) : NULL;
     const char *const data = packed != NULL ? packed : c->buffer;
     uint64_t sum = 0;
 
@@ -53,26 +56,36 @@ static void find_first_block(entry *e)
     e->end = e->first + bytes;
 }
 
-static void report_overlaps(const entry *e)
+/* Benchmarks and tests give one buffer to several calls if they ignore its contents. MPI forbids that
+ * too, but it does not fail the run. A buffer that MPI writes to has no checksum any more. */
+static void report_overlaps(entry *e)
 {
-    const claim *const c = &e->claim;
+    claim *const c = &e->claim;
     const layout *const element = c->writes && types_flat(c->type) == 0 ? layout_if_short(c->type) : NULL;
+    bool has_reported[2] = {false, false};
 
     if (element != NULL && (int64_t)types_size(c->type) > element->end - element->first) {
         finding_report("buffer-overlap", &c->call, NULL,
                        "%s writes with a datatype whose parts overlap: it has %zu bytes within %zu", c->call.function,
                        types_size(c->type), (size_t)(element->end - element->first));
     }
-    for (const entry *other = entries; other < entries + entry_count; other++) {
+    for (entry *other = entries; other < entries + entry_count; other++) {
         const uintptr_t first = e->first > other->first ? e->first : other->first;
         const uintptr_t end = e->end < other->end ? e->end : other->end;
+        const bool is_same = e->first == other->first && e->end == other->end;
 
-        if (first < end && (c->writes || other->claim.writes)) {
-            finding_report("buffer-overlap", &c->call, &other->claim.call,
-                           "%s %s %zu bytes that a pending %s of rank %u %s", c->call.function,
-                           c->writes ? "writes" : "reads", (size_t)(end - first), other->claim.call.function,
-                           back_rank(), other->claim.writes ? "writes" : "reads");
-            return;
+        if (first >= end || !(c->writes || other->claim.writes)) {
+            continue;
+        }
+        other->claim.is_final &= !c->writes;
+        c->is_final &= !other->claim.writes;
+        if (!has_reported[is_same]) {
+            has_reported[is_same] = true;
+            (is_same ? finding_warn : finding_report)(
+                is_same ? "buffer-shared" : "buffer-overlap", &c->call, &other->claim.call,
+                "%s %s %zu bytes that a pending %s of rank %u %s", c->call.function, c->writes ? "writes" : "reads",
+                (size_t)(end - first), other->claim.call.function, back_rank(),
+                other->claim.writes ? "writes" : "reads");
         }
     }
 }
@@ -90,7 +103,7 @@ void claims_begin(claim wanted)
     find_first_block(&e);
     report_overlaps(&e);
     if (entry_count < CLAIMS_MAX) {
-        e.checksum = wanted.is_final ? checksum_of(&wanted) : 0;
+        e.checksum = e.claim.is_final ? checksum_of(&wanted) : 0;
         (void)types_hold(wanted.type);
         entries[entry_count++] = e;
     }

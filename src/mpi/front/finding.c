@@ -9,17 +9,24 @@
 #define TEXT_BYTES 600
 
 back_watch finding_watch;
+static uint32_t own_rank = UINT32_MAX; /* the back has none before MPI_Init and after MPI_Finalize */
+
+void finding_begin(void)
+{
+    finding_watch = back_watched();
+    own_rank = back_rank();
+}
 
 finding_call finding_this_call(const char *function)
 {
-    return (finding_call){.rank = back_rank(), .function = function, .site = cairn_site_pack(cairn_site_caller(NULL))};
+    return (finding_call){.rank = own_rank, .function = function, .site = cairn_site_pack(cairn_site_caller(NULL))};
 }
 
 finding_call finding_call_at(const char *function, const void *caller)
 {
     const bool is_known = cairn_site_is_program((uintptr_t)caller);
 
-    return (finding_call){.rank = back_rank(), .function = function, .site = is_known ? cairn_site_pack(caller) : 0};
+    return (finding_call){.rank = own_rank, .function = function, .site = is_known ? cairn_site_pack(caller) : 0};
 }
 
 static uint64_t mix_text(uint64_t hash, const char *text)
@@ -63,7 +70,7 @@ static void print(const back_finding *finding)
         (void)cairn_text_append(line, sizeof line, "\n  rank %u: %s", finding->calls[i].rank,
                                 finding->calls[i].function);
     }
-    cairn_notify(CAIRN_NOTE, "rank %u: %s", back_rank(), line);
+    cairn_notify(CAIRN_NOTE, "rank %u: %s", own_rank, line);
     if (!finding->is_warning) {
         finding_end();
     }

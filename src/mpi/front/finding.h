@@ -13,6 +13,8 @@
 
 extern back_watch finding_watch; /* from MPI_Init on */
 
+void finding_begin(void); /* in MPI_Init */
+
 static inline bool finding_checks_mpi(void)
 {
     return __builtin_expect(finding_watch == BACK_WATCH_MPI, 0);
@@ -25,7 +27,7 @@ static inline bool finding_refuses_null_buffers(void)
 }
 
 typedef struct finding_call {
-    uint32_t rank; /* in MPI_COMM_WORLD */
+    uint32_t rank; /* in MPI_COMM_WORLD; UINT32_MAX before MPI_Init */
     const char *function;
     uint64_t site; /* of cairn_site_pack, so it is valid in every rank; 0: unknown */
 } finding_call;

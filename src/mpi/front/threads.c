@@ -4,6 +4,7 @@
 #include "foundation/os/time.h"
 #include "mpi/front/finding.h"
 
+#include <dlfcn.h>
 #include <sched.h>
 
 #define YIELDS         200
@@ -39,9 +40,10 @@ static bool has_background;
 static bool is_level_watched;
 static int thread_level;
 static _Thread_local bool is_main;
-static bool is_background; /* the progress thread has the lock */
-static bool is_dozing;     /* it has left the lock for back_doze */
-static bool has_called;    /* since it has left */
+static int (*in_parallel)(void); /* OpenMP's omp_in_parallel, while a call there would be worth a warning */
+static bool is_background;       /* the progress thread has the lock */
+static bool is_dozing;           /* it has left the lock for back_doze */
+static bool has_called;          /* since it has left */
 /* A call that began without the lock has not returned, such as the one that creates the first
  * window. The progress thread stays out until it has. Setting it is relaxed, since that thread is
  * created afterwards. */
@@ -109,6 +111,19 @@ static void require_main_thread(const char *call)
     }
 }
 
+/* MPI_THREAD_SINGLE promises that there is no other thread, but few MPI libraries depend on it. */
+static void warn_of_openmp(const char *call)
+{
+    if (in_parallel != NULL && in_parallel()) {
+        const finding_call own = finding_this_call(call);
+
+        in_parallel = NULL;
+        finding_warn("thread-level", &own, NULL,
+                     "%s is called in a parallel region of OpenMP, but the program has asked for MPI_THREAD_SINGLE",
+                     call);
+    }
+}
+
 /* threads_enter without the lock, where it notices a second thread. */
 static threads_entry enter_watched(const char *call, const void *caller)
 {
@@ -118,6 +133,7 @@ static threads_entry enter_watched(const char *call, const void *caller)
         threads_call = call;
         threads_caller = caller;
         occupant = &is_main;
+        warn_of_openmp(call);
         return THREADS_UNLOCKED;
     }
     if (occupant != &is_main && caller != NULL) {
@@ -205,6 +221,9 @@ void threads_begin(int level)
     threads_many = level == MPI_THREAD_MULTIPLE;
     is_level_watched = finding_checks_mpi() && !threads_many;
     needs_gate = threads_many || is_level_watched;
+    if (is_level_watched && level == MPI_THREAD_SINGLE) {
+        in_parallel = (int (*)(void))(uintptr_t)dlsym(RTLD_DEFAULT, "omp_in_parallel");
+    }
 }
 
 void threads_check_last(void)

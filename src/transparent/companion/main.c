@@ -222,11 +222,25 @@ static bool is_request(const companion *c, const char *path)
                                 cairn_step_locate(c->process->dir, script, &(uint64_t){0}) ? script : c->process->dir);
 }
 
+/* Nor is its report of a fatal error of MPI (transparent/remote/findings.c). */
+static bool is_findings(const companion *c, const char *path)
+{
+    char status[CAIRN_PATH_BYTES];
+    char dir[CAIRN_PATH_BYTES];
+    char findings[CAIRN_PATH_BYTES];
+    char script[CAIRN_PATH_BYTES];
+
+    (void)cairn_path_parent(dir, cairn_path_parent(status, path));
+    return cairn_rundir_path(findings, dir, RUNDIR_FINDINGS, NULL) == CAIRN_OK && strcmp(findings, path) == 0 &&
+           (cairn_rundir_is_same(dir, c->process->dir) ||
+            (cairn_step_locate(c->process->dir, script, &(uint64_t){0}) && cairn_rundir_is_same(dir, script)));
+}
+
 static bool is_exempt(void *context, const char *path)
 {
     const companion *const c = context;
 
-    return (c->is_script && cairn_streams_is_log(c->streams, path)) || is_request(c, path);
+    return (c->is_script && cairn_streams_is_log(c->streams, path)) || is_request(c, path) || is_findings(c, path);
 }
 
 static bool is_stream(void *context, uint64_t device, uint64_t inode)

@@ -517,7 +517,8 @@ static program_state judge(companion *c)
     }
     if (report.phase == CAIRN_RELAY_ABORTED) {
         return failed(c, report.abort_status,
-                      report.has_erred ? "was ended by an error of MPI with status" : "called MPI_Abort with error code",
+                      report.has_erred ? "was ended by an error of MPI with status"
+                                       : "called MPI_Abort with error code",
                       &report.abort_status);
     }
     if (has_lost_process(c, &report, exit_status, &signal) ||

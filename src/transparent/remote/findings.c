@@ -1,6 +1,6 @@
-/* The checks of --watch. The companion records what they find, since the journal would take back
- * what the program writes to a file. No rollback follows a last finding, which may come when there
- * is no port, so the program records that itself. */
+/* The checks of --watch. The companion records what they find, so that no snapshot has a program
+ * that holds the file. The program records its last finding itself, since any thread may have one,
+ * and there may be no port. */
 #include "transparent/remote/remote.h"
 
 #include "foundation/base/pack.h"
@@ -55,6 +55,9 @@ static bool record_last(const back_finding *finding)
     }
     if (remote_port.header != NULL) {
         atomic_store(&remote_port.header->has_erred, true);
+    }
+    if (back_scratch_directory() != NULL) { /* a step has its own DIR, and its own report */
+        return cairn_findings_append(back_scratch_directory(), &line);
     }
     return cairn_agent_run_dir(dir) && cairn_findings_append(dir, &line);
 }

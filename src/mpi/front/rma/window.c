@@ -175,8 +175,8 @@ static window *begin(const char *call, MPI_Comm comm, int flavor, MPI_Aint size,
         return NULL;
     }
     if (size < 0 || unit < 1) {
-        *code = fault_because(size < 0 ? MPI_ERR_SIZE : MPI_ERR_DISP, "the size is %td, and the displacement unit is %td",
-                              (ptrdiff_t)size, (ptrdiff_t)unit);
+        *code = fault_because(size < 0 ? MPI_ERR_SIZE : MPI_ERR_DISP,
+                              "the size is %td, and the displacement unit is %td", (ptrdiff_t)size, (ptrdiff_t)unit);
         *code = communicator_error(c, *code, call);
         return NULL;
     }
