@@ -98,7 +98,7 @@ void claims_begin(claim wanted)
         return;
     }
     if (entries == NULL) {
-        entries = memory_alloc(CLAIMS_MAX * sizeof *entries);
+        entries = memory_zeroed(CLAIMS_MAX * sizeof *entries);
     }
     find_first_block(&e);
     report_overlaps(&e);

@@ -388,7 +388,7 @@ const finding_call *types_freed_by(MPI_Datatype type)
 static int free_and_bury(MPI_Datatype *type)
 {
     static size_t buried;
-    const MPI_Datatype former = *type;
+    MPI_Datatype former = *type;
     MPI_Datatype next = MPI_DATATYPE_NULL;
 
     if (types_freed_by(former) != NULL) {

@@ -55,9 +55,9 @@ static bool record_last(const back_finding *finding)
     }
     if (remote_port.header != NULL) {
         atomic_store(&remote_port.header->has_erred, true);
-    }
-    if (back_scratch_directory() != NULL) { /* a step has its own DIR, and its own report */
-        return cairn_findings_append(back_scratch_directory(), &line);
+        if (remote_port.header->scratch[0] != '\0') { /* a step has its own DIR, and its own report */
+            return cairn_findings_append(remote_port.header->scratch, &line);
+        }
     }
     return cairn_agent_run_dir(dir) && cairn_findings_append(dir, &line);
 }

@@ -111,7 +111,7 @@ await_snapshot
 touch "$work/go"
 finish
 expect_code 6 "$what"
-! grep -raq status/findings "$dir/transparent" || fail "$what: the journal has it"
+[ -z "$(find "$dir"/transparent/*/journal -name 'segment-*' 2>&1)" ] || fail "$what: the journal has a change"
 run "${slow[@]}"
 expect_code 6 "$what"
 names mpi-error '.*the rank is 2' MPI_Send rank
