@@ -90,6 +90,11 @@ static void report_overlaps(entry *e)
     }
 }
 
+bool claims_have_room(void)
+{
+    return entry_count < CLAIMS_MAX;
+}
+
 void claims_begin(claim wanted)
 {
     entry e = {.claim = wanted};
@@ -102,7 +107,7 @@ void claims_begin(claim wanted)
     }
     find_first_block(&e);
     report_overlaps(&e);
-    if (entry_count < CLAIMS_MAX) {
+    if (claims_have_room()) {
         e.checksum = e.claim.is_final ? checksum_of(&wanted) : 0;
         (void)types_hold(wanted.type);
         entries[entry_count++] = e;

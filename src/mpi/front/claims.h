@@ -22,6 +22,8 @@ typedef struct claim {
 } claim;
 
 void claims_begin(claim wanted);
+/* Whether the next claim will be remembered. */
+bool claims_have_room(void);
 /* Ends the owner's claims for this peer. `compares`: their buffers must be as they were. */
 void claims_end(const void *owner, int peer, bool compares);
 /* The call of one of the owner's claims, or NULL. */

@@ -92,7 +92,7 @@ static __attribute__((cold)) void explain_type(MPI_Datatype type)
 
 _Noreturn void fault_end(int code, const char *call)
 {
-    const bool has_cause = cause.code == code;
+    const bool has_cause = cause.code == code || cause.code == FAULT_ANY;
     char why[MPI_MAX_ERROR_STRING];
     int length = 0;
 

@@ -67,7 +67,9 @@ static void make_error(void)
     } else if (is("stale")) {                 /* the values of an error that has passed do not explain the next one */
         MPI_Comm_set_errhandler(MPI_COMM_SELF, MPI_ERRORS_RETURN);
         MPI_Send(data, -7, MPI_INT, 0, 0, MPI_COMM_SELF);
-        MPI_Type_contiguous(-1, MPI_INT, &type); /* @stale */
+        MPI_Type_create_hvector(-1, 1, 1, MPI_INT, &type); /* @stale */
+    } else if (is("block")) {
+        MPI_Type_vector(2, -3, 4, MPI_INT, &type); /* @block */
     } else {
         MPI_Type_free(&type); /* @free */
         type = every_other(); /* it must not get the same handle */

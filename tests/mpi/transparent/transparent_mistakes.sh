@@ -46,7 +46,9 @@ expect_text "$err" 'called MPI_Abort with error code 6' "$what"
 ends 2 count --watch mpi
 names mpi-error 'MPI_ERR_COUNT: .*the count is -7' MPI_Bcast count
 ends 2 stale
-names mpi-error 'MPI_ERR_COUNT: [^;]*$' MPI_Type_contiguous stale
+names mpi-error 'MPI_ERR_COUNT: [^;]*$' MPI_Type_create_hvector stale
+ends 13 block
+names mpi-error ".*a block's length is -3" MPI_Type_vector block
 ends 10 operation
 names mpi-error '.*MPI_BXOR cannot reduce MPI_FLOAT' MPI_Allreduce operation
 ends 15 short

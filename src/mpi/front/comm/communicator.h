@@ -32,7 +32,9 @@ MPI_Comm fault_quiet(void);
 void fault_inherit(MPI_Comm parent, MPI_Comm child);
 /* Calls the error handler of a file, or of MPI_FILE_NULL, and returns the code. */
 int fault_on_file(MPI_File file, int code, const char *call);
-#define FAULT_NULL_POINTER "a pointer among the arguments is null" /* for fault_because */
+/* For fault_because: a code that stands for any, until fault_forget, and a common text. */
+#define FAULT_ANY          (-1)
+#define FAULT_NULL_POINTER "a pointer among the arguments is null"
 /* The program's handler has let an error pass, so what fault_because has said is obsolete. */
 void fault_forget(void);
 /* MPI_ERRORS_ARE_FATAL: reports the error and ends the run, which is not restarted. */

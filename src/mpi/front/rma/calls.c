@@ -362,8 +362,9 @@ static int access_target(window *w, const call *c, size_t bytes, MPI_Request *la
 static __attribute__((noinline)) void claim_origin(window *w, const call *c)
 {
     const span *origin = c->result != NULL ? c->result : c->data;
+    const bool is_final = claims_have_room();
 
-    if (c->result != NULL) {
+    if (c->result != NULL && is_final) {
         window_await(w, c->to.rank);
     }
     claims_begin((claim){.owner = w,
@@ -373,7 +374,7 @@ static __attribute__((noinline)) void claim_origin(window *w, const call *c)
                          .count = bytes_of(c->to.count, c->to.type) > 0 ? (size_t)origin->count : 0,
                          .type = origin->type,
                          .writes = c->result != NULL,
-                         .is_final = true});
+                         .is_final = is_final});
 }
 
 /* `later`: NULL, or where the program gets its request. */

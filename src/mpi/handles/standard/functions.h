@@ -90,6 +90,7 @@ int PMPI_Type_match_size(int, int, MPI_Datatype *);
 int PMPI_Type_set_attr(MPI_Datatype, int, void *);
 int PMPI_Type_size(MPI_Datatype, int *);
 int PMPI_Type_size_x(MPI_Datatype, MPI_Count *);
+int PMPI_Type_vector(int, int, int, MPI_Datatype, MPI_Datatype *);
 int PMPI_Unpack(const void *, int, int *, void *, int, MPI_Datatype, MPI_Comm);
 int PMPI_Win_allocate(MPI_Aint, int, MPI_Info, MPI_Comm, void *, MPI_Win *);
 int PMPI_Win_call_errhandler(MPI_Win, int);
