@@ -7,6 +7,7 @@
  *   plan_text.c    what the first bytes of a text say: how it is written, header, kinds of columns
  *   plan_kinds.c   what the samples of all files say of each column
  *   plan_totals.c  whether the last row of a text holds totals
+ *   plan_remark.c  what is said about the input before it is read
  *   plan_layout.c  where the columns of shards lie
  *   plan_pack.c    a plan as bytes; two plans compared */
 #ifndef CAIRN_DATASET_PLAN_PLAN_PARTS_H
@@ -65,9 +66,11 @@ static inline bool plan_has_catalogue(const cairn_plan *plan, const cairn_plan_f
 }
 cairn_status plan_look_at_files(cairn_plan *plan, plan_sampled *sampled, cairn_error *error);
 
-/* --- plan_text.c --- */
+/* --- plan_remark.c --- */
 /* Once each. */
 void plan_say(cairn_plan *plan, plan_remark remark, const char *format, ...) __attribute__((format(printf, 3, 4)));
+
+/* --- plan_text.c --- */
 /* .csv and .CSV */
 bool plan_ends_with(const char *name, size_t bytes, const char *ending);
 /* text: the first bytes of the file, decompressed. *enough: false: more are needed to see a whole

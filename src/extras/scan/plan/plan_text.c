@@ -7,7 +7,6 @@
 #include "foundation/base/text.h"
 #include "foundation/os/path.h"
 
-#include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -18,19 +17,6 @@ bool plan_ends_with(const char *name, size_t length, const char *ending)
     size_t bytes = strlen(ending);
 
     return length > bytes && strncasecmp(name + length - bytes, ending, bytes) == 0;
-}
-
-void plan_say(cairn_plan *plan, plan_remark remark, const char *format, ...)
-{
-    va_list arguments;
-
-    if (plan->remarks[remark] == NULL) { /* of many files the first one is enough */
-        va_start(arguments, format);
-        if (vasprintf(&plan->remarks[remark], format, arguments) < 0) {
-            plan->remarks[remark] = NULL;
-        }
-        va_end(arguments);
-    }
 }
 
 /* Name the difference of a header. */
