@@ -2,6 +2,7 @@
 
 #include "model.h"
 #include "mpi/front/coll/schedule.h"
+#include "mpi/front/finding.h"
 #include "mpi/front/types.h"
 
 #include <stdio.h>
@@ -63,6 +64,29 @@ void back_abort(int exit_status, const char *format, ...)
 void back_out_of_memory(void)
 {
     back_abort(EXIT_FAILURE, "out of memory");
+}
+
+/* ---------------------------------------------------------------- errors, without their reasons */
+
+back_watch finding_watch = BACK_WATCH_NOTHING;
+
+int fault_because(int code, const char *format, ...)
+{
+    (void)format;
+    return code;
+}
+
+int fault_count(int64_t count)
+{
+    (void)count;
+    return MPI_ERR_COUNT;
+}
+
+int fault_buffer(int code, int64_t count, MPI_Datatype type)
+{
+    (void)count;
+    (void)type;
+    return code;
 }
 
 /* ---------------------------------------------------------------- datatypes */
