@@ -38,7 +38,7 @@ static cairn_subcommand commands[COMMANDS_MAX] = {
     {&cairn_keep_usage, cairn_cli_keep},         {&cairn_prune_usage, cairn_cli_prune},
     {&cairn_hold_usage, cairn_cli_hold},         {&cairn_rehearse_usage, cairn_cli_rehearse},
     {&cairn_check_usage, cairn_cli_check},       {&cairn_report_usage, cairn_cli_report},
-    {&cairn_run_usage, cairn_cli_run},
+    {&cairn_debug_usage, cairn_cli_debug},       {&cairn_run_usage, cairn_cli_run},
 };
 static size_t core_count, command_count;
 static const char *names[2 + COMMANDS_MAX + 1] = {"help", "version"};
@@ -111,7 +111,7 @@ static void print_overview(void)
                 "  rm         remove a run's snapshots and logs\n"
                 "\n"
                 "Snapshots:   snapshot, list, show, verify, keep, prune, hold\n"
-                "Diagnosis:   tail, report, version\n"
+                "Diagnosis:   tail, debug, report, version\n"
                 "Named state: run\n",
                 stdout);
     for (size_t i = core_count; i < command_count; i++) {
@@ -285,8 +285,8 @@ int main(int argc, char **argv)
     if (strcmp(argv[1], "help") == 0) {
         return help_with(argv[2]);
     }
-    if (strcmp(argv[1], "--hold") == 0) {
-        return finish("hold", cairn_cli_hold(argc - 1, argv + 1));
+    if (strcmp(argv[1], "--hold") == 0 || strcmp(argv[1], "--debug") == 0) {
+        return run_command(argv[1] + 2, argc - 1, argv + 1);
     }
     const int code = cairn_cli_is_users_program(argv[1]) ? NOT_A_COMMAND : run_command(argv[1], argc - 1, argv + 1);
 

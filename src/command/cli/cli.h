@@ -21,6 +21,7 @@ void cairn_cli_snapshot_quietly(void);
 int cairn_cli_rehearse(int argc, char **argv);
 int cairn_cli_check(int argc, char **argv);
 int cairn_cli_report(int argc, char **argv);
+int cairn_cli_debug(int argc, char **argv);
 int cairn_cli_list(int argc, char **argv);
 int cairn_cli_show(int argc, char **argv);
 int cairn_cli_verify(int argc, char **argv);
@@ -36,6 +37,6 @@ int cairn_cli_tail(int argc, char **argv);
 extern const cairn_usage cairn_run_usage, cairn_resume_usage, cairn_status_usage, cairn_snapshot_usage,
     cairn_list_usage, cairn_show_usage, cairn_verify_usage, cairn_keep_usage, cairn_prune_usage, cairn_stop_usage,
     cairn_rehearse_usage, cairn_check_usage, cairn_report_usage, cairn_sbatch_usage, cairn_qsub_usage, cairn_ls_usage,
-    cairn_rm_usage, cairn_tail_usage, cairn_hold_usage;
+    cairn_rm_usage, cairn_tail_usage, cairn_hold_usage, cairn_debug_usage;
 
 #endif

@@ -122,9 +122,7 @@ static const char *find_meant(const char *word)
 
 bool cairn_cli_is_users_program(const char *word)
 {
-    char path[CAIRN_PATH_BYTES];
-
-    return strcmp(word, "hold") == 0 && (cairn_find_in_path(word, path) || cairn_find_in_path("./hold", path));
+    return is_listed(word, " hold debug ") && cairn_names_program(word);
 }
 
 bool cairn_cli_refuse_reserved(const char *word, const char *const *commands)

@@ -15,11 +15,15 @@
 #include "command/supervisor/summary.h"
 #include "command/supervisor/transparent.h"
 #include "foundation/base/invariant.h"
+#include "foundation/base/parse.h"
 #include "foundation/os/debug_log.h"
 #include "foundation/os/host/filesystem.h"
+#include "foundation/os/shell.h"
 #include "foundation/os/time.h"
 #include "foundation/rundir/config.h"
+#include "foundation/rundir/debugging.h"
 #include "foundation/rundir/ending.h"
+#include "foundation/rundir/originals.h"
 #include "foundation/rundir/paths.h"
 #include "foundation/rundir/steps/home.h"
 #include "foundation/rundir/steps/native.h"
@@ -222,6 +226,23 @@ static bool check_hosts(supervisor *s)
     return true;
 }
 
+/* `crash` is the text of the ending, which begins with the rank. */
+static void suggest_debugger(supervisor *s, const char *crash)
+{
+    const char *const dir = s->options.dir;
+    char words[40];
+    char command[CAIRN_SHELL_COMMAND_BYTES];
+    uint32_t rank = 0;
+
+    if (s->run.newest_snapshot == 0 || cairn_step_count(dir) > 0 || cairn_is_rehearsed(dir) ||
+        cairn_debugging_read(dir).is_on || !cairn_take_text(&crash, "rank ") || !cairn_take_u32(&crash, &rank)) {
+        return;
+    }
+    (void)snprintf(words, sizeof words, "%sdebug --rank %u", cairn_names_program("debug") ? "--" : "", rank);
+    cairn_console_print(&s->console, CAIRN_NOTE, "to debug the crash from snapshot %llu: %s",
+                        (unsigned long long)s->run.newest_snapshot, cairn_shell_command(command, words, dir));
+}
+
 /* Carries out an action that needs the monitor of the launch, and returns its answer. */
 static int act_on_launch(supervisor *s, const cairn_monitor *monitor, const cairn_verdict *verdict)
 {
@@ -235,6 +256,7 @@ static int act_on_launch(supervisor *s, const cairn_monitor *monitor, const cair
         /* The user's shell would have named a crash, but sees only an exit status. */
         if (!s->options.kind.is_step && strstr(verdict->text, CAIRN_ENDING_CRASHED) != NULL) {
             cairn_console_release(&s->console);
+            suggest_debugger(s, verdict->text);
         }
         return 0;
     }

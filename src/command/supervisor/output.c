@@ -14,6 +14,7 @@
 #include "foundation/os/file.h"
 #include "foundation/os/time.h"
 #include "foundation/rundir/config.h"
+#include "foundation/rundir/debugging.h"
 #include "foundation/rundir/originals.h"
 #include "foundation/rundir/paths.h"
 #include "foundation/rundir/spool.h"
@@ -445,7 +446,8 @@ static cairn_status open_files(const cairn_run_options *options, const char *pat
 
         if (cairn_pack_string(&path) == NULL) {
             status = cairn_fail_errno(error, ENOMEM, pattern, "open");
-        } else if (cairn_originals_save_output(directory, (char *)path.data, error) != CAIRN_OK) {
+        } else if (cairn_debugging_check_output(directory, (char *)path.data, error) != CAIRN_OK ||
+                   cairn_originals_save_output(directory, (char *)path.data, error) != CAIRN_OK) {
             status = error->status;
         } else if (!is_per_rank) {
             status = open_named((char *)path.data, is_new && !options->streams.appends ? O_TRUNC : 0, fd, error);

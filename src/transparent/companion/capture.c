@@ -195,7 +195,9 @@ static cairn_status begin(void *context, uint64_t attempt)
 
     hold_release(c); /* the last attempt is over */
     c->obstacle.status = CAIRN_OK;
-    const cairn_status stopped = stop_program(c, attempt, &error);
+    const cairn_status stopped = c->debugging.is_on
+                                     ? cairn_fail(&error, CAIRN_E_STATE, "the debugger's copy takes no snapshots")
+                                     : stop_program(c, attempt, &error);
 
     /* Even a failed attempt stamps the lanes. They would stay shut if only the other rank did. */
     cairn_relay_cut(c->relay, attempt);

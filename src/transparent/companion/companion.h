@@ -16,6 +16,7 @@
  *   part.c       the floor of a script or a step, and a step's signals
  *   hold.c       when the program resumes after its cut
  *   hook.c       calling the user's hook around a snapshot, and after a restore
+ *   debugger.c   the programs wait for the gdb of `cairn debug`
  *   capture.c    what a snapshot saves and loads
  *   begin.c      the collective part of a start or rollback
  *   stacks.c     the reply to `cairn status --stacks`
@@ -29,6 +30,7 @@
 #include "foundation/base/string_list.h"
 #include "foundation/os/notify.h"
 #include "foundation/os/path.h"
+#include "foundation/rundir/debugging.h"
 #include "foundation/rundir/ending.h"
 #include "rank/runtime/runtime.h"
 #include "rank/snapshot/captured.h"
@@ -191,6 +193,9 @@ typedef struct companion {
         double deadline;
     } stacks;
 
+    cairn_debugging debugging;
+    bool awaits_debugger; /* the program is restored, and still stopped */
+
     bool is_ending;      /* the run ends before its work is done */
     int exit_status;     /* of the companions then */
     cairn_ending ending; /* if this rank has declared it; otherwise its text is empty */
@@ -269,6 +274,12 @@ void hold_review(companion *c);
 void hold_release(companion *c);
 /* Lets the program continue if it was held for a stop that has been withdrawn. */
 void hold_review_stop(companion *c);
+
+/* --- debugger.c --- */
+/* Takes the place of the program's resume after its restore. */
+void debugger_begin(companion *c);
+/* Call it a few times a second. */
+void debugger_review(companion *c);
 
 /* --- capture.c --- */
 cairn_status capture_protect(companion *c);

@@ -600,6 +600,7 @@ int main(int argc, char **argv)
     if (cairn_detour_check(NULL)) { /* a spare would repeat the program over files that have no record */
         ending_abort(c);
     }
+    c->debugging = cairn_debugging_read(c->process->dir);
     report_long_waits(c);
     cores_take_over(c);
     cairn_limits_lower(); /* a task may have limits of its own */

@@ -315,14 +315,18 @@ static cairn_status tick(loop *l)
     obstacles_review(c);
     cairn_relay_observe(c->relay);
     stacks_serve(c);
+    debugger_review(c);
     if (c->is_script) {
         script_serve(c, &l->for_signals);
+    }
+    if (c->is_script && !c->debugging.is_on) {
         pauses_review(&l->pauses, &l->look, c);
     }
     cairn_status status = tell_warning(c);
     status = status == CAIRN_OK && c->is_step ? pass_signals(l) : status;
-    /* A look would take what the hook releases for an obstacle. */
-    if (status == CAIRN_OK && c->program.state != PROGRAM_KILLED && !hook_is_on() && look_review(&l->look, c)) {
+    /* A look would take what the hook releases for an obstacle, and gdb would report its signal. */
+    if (status == CAIRN_OK && c->program.state != PROGRAM_KILLED && !hook_is_on() && !c->debugging.is_on &&
+        look_review(&l->look, c)) {
         status = tell_obstacle(l);
     }
     if (status != CAIRN_OK || l->has_told_mpi || l->phase == CAIRN_RELAY_NO_MPI) {

@@ -99,6 +99,7 @@ static bool may_change(jn_request *request, const char *path, cairn_path_change 
         return is_active(request);
     }
     if ((change != CAIRN_PATH_APPEND && is_refused(journal, path, &error)) ||
+        jn_check_debugged_path(journal, path, &error) != CAIRN_OK ||
         cairn_originals_save(journal->directory, path, change, &error) != CAIRN_OK) {
         journal->channel.obstacle = error;
         request->failure = EPERM;
@@ -112,6 +113,8 @@ static bool may_rename(jn_request *request, const jn_place *from, const jn_place
     cairn_error error;
 
     if (is_refused(journal, from->path, &error) || is_refused(journal, to->path, &error) ||
+        jn_check_debugged_path(journal, from->path, &error) != CAIRN_OK ||
+        jn_check_debugged_path(journal, to->path, &error) != CAIRN_OK ||
         cairn_originals_save_rename(journal->directory, from->path, to->path, &error) != CAIRN_OK) {
         journal->channel.obstacle = error;
         request->failure = EPERM;

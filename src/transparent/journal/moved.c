@@ -4,7 +4,9 @@
 #include "foundation/os/notify.h"
 #include "transparent/journal/state.h"
 
+#include <errno.h>
 #include <signal.h>
+#include <sys/stat.h>
 
 /* The journal's own directory is reached through the view, since hard links cannot cross mounts. */
 cairn_status jn_workdir_open(cairn_journal *journal, cairn_error *error)
@@ -14,6 +16,7 @@ cairn_status jn_workdir_open(cairn_journal *journal, cairn_error *error)
     const cairn_status status = dir != NULL ? cairn_workdir_read(dir, &journal->workdir, error) : CAIRN_OK;
     const char *const name = cairn_workdir_name(workdir);
 
+    journal->debugging = dir != NULL ? cairn_debugging_read(dir) : (cairn_debugging){0};
     if (status == CAIRN_OK && workdir->moves > 0) {
         journal->disk.workdir = workdir;
         if (strcmp(name, workdir->place) != 0) {
@@ -64,4 +67,20 @@ void jn_use_present_path(const cairn_journal *journal, char path[static CAIRN_PA
 bool jn_is_in_workdir(const cairn_journal *journal, const char *path)
 {
     return journal->workdir.names.count > 0 && cairn_path_is_within(path, cairn_workdir_name(&journal->workdir));
+}
+
+cairn_status jn_check_debugged_path(const cairn_journal *journal, const char *path, cairn_error *error)
+{
+    if (!journal->debugging.is_on || jn_is_in_workdir(journal, path)) {
+        return CAIRN_OK;
+    }
+    const bool is_temporary = jn_has_temporary_name(&journal->temporary, path) || jn_is_temporary(journal, path);
+    const bool is_missing = lstat(path, &(struct stat){0}) != 0 && errno == ENOENT;
+
+    if (is_temporary && (is_missing || cairn_directory_id_of(path).born_ns >= journal->debugging.since_ns)) {
+        return CAIRN_OK;
+    }
+    return cairn_fail(error, CAIRN_E_MISMATCH,
+                      "%.300s is outside the working directory, so the debugger's copy may not change it%s", path,
+                      is_temporary ? " without --share-temporary" : "");
 }

@@ -33,12 +33,15 @@ static void warn(const cairn_journal *journal, const char *reason, const char *c
 }
 
 /* Gives up rolling back to the last cut, and tells the user. Returns 0, or an errno if not even
- * that can be recorded. A rehearsal never gives up, since it must put all files back. */
+ * that can be recorded. A rehearsal never gives up, since it must put all files back, and neither
+ * does the debugger's copy. */
 static int give_up(cairn_journal *journal, const char *reason)
 {
-    if (cairn_is_rehearsed(journal->directory)) {
+    if (cairn_is_rehearsed(journal->directory) || journal->debugging.is_on) {
         if (!atomic_load(&journal->is_halted)) {
-            (void)cairn_fail(&journal->halt, CAIRN_E_ACCESS, "%s, so the rehearsal could not put files back", reason);
+            (void)cairn_fail(&journal->halt, CAIRN_E_ACCESS, "%s, so %s", reason,
+                             journal->debugging.is_on ? "files outside the debugger's copy might change"
+                                                      : "the rehearsal could not put files back");
             atomic_store(&journal->is_halted, true);
         }
         return EPERM;

@@ -80,12 +80,14 @@ static void forget_removed(cairn_journal *journal)
     space->count = left;
 }
 
-/* A rehearsal must put all files back, and a rank that was taken for dead has no say. */
+/* A rehearsal and the debugger's copy must see every change, and a rank that was taken for dead has
+ * no say. */
 static bool may_give_way(const cairn_journal *journal)
 {
     const cairn_journal_options *options = &journal->options;
 
-    if (!journal->is_watching || atomic_load(&journal->is_halted) || cairn_is_rehearsed(journal->directory)) {
+    if (!journal->is_watching || atomic_load(&journal->is_halted) || cairn_is_rehearsed(journal->directory) ||
+        journal->debugging.is_on) {
         return false;
     }
     if (options->is_stopping != NULL && options->is_stopping(options->context)) {

@@ -34,6 +34,7 @@
 #define CAIRN_JOURNAL_STATE_H
 
 #include "foundation/os/worker.h"
+#include "foundation/rundir/debugging.h"
 #include "foundation/rundir/journal_cost.h"
 #include "transparent/journal/claims/sharing.h"
 #include "transparent/journal/intercept/caller.h"
@@ -132,6 +133,7 @@ struct cairn_journal {
     char directory[CAIRN_PATH_BYTES], tools[CAIRN_PATH_BYTES], unclaimed[CAIRN_PATH_BYTES];
     jn_state streams[2]; /* this process's output, which does not roll back if it is a file */
     cairn_workdir workdir;
+    cairn_debugging debugging;
     jn_state view;         /* what is mounted at the old path of that; `mode` is 0 if nothing is */
     bool is_copy;          /* the last undo was the first in a copy of the journal */
     bool has_undone;       /* in this process */
@@ -224,6 +226,8 @@ bool jn_has_lost_dir(const cairn_journal *journal);
 /* cairn_journal_present_path in place. */
 void jn_use_present_path(const cairn_journal *journal, char path[static CAIRN_PATH_BYTES]);
 bool jn_is_in_workdir(const cairn_journal *journal, const char *path);
+/* Fails if this is the copy of `cairn debug`, and a change of the path would show outside it. */
+cairn_status jn_check_debugged_path(const cairn_journal *journal, const char *path, cairn_error *error);
 
 /* inodes.c: snapshots note the numbers of these temporary files. Returns false without memory. */
 bool jn_follow_inodes(cairn_journal *journal, const jn_scratch_items *set);

@@ -7,6 +7,7 @@
 #include "foundation/os/proc.h"
 #include "foundation/os/shell.h"
 #include "foundation/rundir/config.h"
+#include "foundation/rundir/debugging.h"
 #include "foundation/rundir/steps/step.h"
 
 #include <fcntl.h>
@@ -65,6 +66,9 @@ cairn_status cairn_step_start(const cairn_run_options *options, const char *step
     cairn_strings words = {0};
     sigset_t blocked;
 
+    if (cairn_debugging_read(options->dir).is_on) {
+        return cairn_fail(error, CAIRN_E_STATE, "the debugger's copy of a script cannot start a step");
+    }
     (void)sigemptyset(&blocked);
     for (const int *number = (const int[]){SIGUSR1, SIGUSR2, SIGTERM, CAIRN_STEP_FORCE, 0}; *number != 0; number++) {
         (void)sigaddset(&blocked, *number); /* until the child can act on them */

@@ -5,6 +5,7 @@
 #include "foundation/base/array.h"
 #include "foundation/base/parse.h"
 #include "foundation/base/text.h"
+#include "foundation/rundir/debugging.h"
 #include "foundation/rundir/originals.h"
 
 #include <strings.h>
@@ -138,7 +139,9 @@ static void add_own_files(cairn_translation *t, const char *name, cairn_task_fie
         /* The task reports what is wrong with the file. */
         if (!is_number && !translation_appends(&t->call) && cairn_pack_string(&path) != NULL &&
             cairn_originals_save_output(t->dir, (const char *)path.data + 1, &(cairn_error){0}) == CAIRN_OK) {
-            (void)!truncate(cairn_workdir_outside(&t->workdir, (const char *)path.data + 1, outside), 0);
+            const char *const real = cairn_workdir_outside(&t->workdir, (const char *)path.data + 1, outside);
+
+            (void)!(cairn_debugging_check_output(t->dir, real, NULL) == CAIRN_OK && truncate(real, 0) == 0);
         }
         cairn_strings_take(&t->survey.tasks[i], &path);
     }

@@ -499,7 +499,8 @@ static cairn_status check(jn_undo *u)
     journal->disk.unseen = NULL;
     jn_neighbours_forget(&journal->neighbours);
     jn_trust_caches(&journal->disk);
-    if (u->rank == 0 && u->plan.fault.error == 0 && jn_check_copy(u) != CAIRN_OK) {
+    if (u->plan.fault.error == 0 &&
+        (jn_check_debugged(u) != CAIRN_OK || (u->rank == 0 && jn_check_copy(u) != CAIRN_OK))) {
         return CAIRN_E_MISMATCH;
     }
     if (!is_possible) {

@@ -132,14 +132,21 @@ static char *find_outside(const jn_undo *u)
     return NULL;
 }
 
-static const char *find_temporary(cairn_journal *journal)
+static const jn_scratch_items *list_temporary(cairn_journal *journal)
 {
     const jn_temporary *temporary = &journal->temporary;
-    const jn_scratch_items *set = temporary->scratch.is_on ? &temporary->scratch.view : &temporary->catalog.chosen;
 
-    if (temporary->scratch.is_on) {
-        (void)jn_scratch_find(journal, "/"); /* loads the view */
+    if (!temporary->scratch.is_on) {
+        return &temporary->catalog.chosen;
     }
+    (void)jn_scratch_find(journal, "/"); /* loads the view */
+    return &temporary->scratch.view;
+}
+
+static const char *find_temporary(cairn_journal *journal)
+{
+    const jn_scratch_items *set = list_temporary(journal);
+
     for (size_t i = 0; i < set->count; i++) {
         const jn_scratch_item *item = &set->items[i];
 
@@ -148,6 +155,43 @@ static const char *find_temporary(cairn_journal *journal)
         }
     }
     return NULL;
+}
+
+/* Frees the path, which is NULL without memory. */
+static cairn_status check_debugged(const jn_undo *u, char *path)
+{
+    const cairn_status status =
+        path != NULL ? jn_check_debugged_path(u->journal, path, u->error) : jn_log_failure(u, ENOMEM);
+
+    free(path);
+    return status;
+}
+
+cairn_status jn_check_debugged(const jn_undo *u)
+{
+    if (!u->journal->debugging.is_on) {
+        return CAIRN_OK;
+    }
+    const jn_plan *plan = &u->plan;
+    const jn_scratch_items *set = list_temporary(u->journal);
+    cairn_status status = CAIRN_OK;
+
+    for (uint32_t i = 1; status == CAIRN_OK && i <= plan->slot_count; i++) {
+        status = plan->slots[i].is_changed ? check_debugged(u, jn_slot_path(plan, i)) : CAIRN_OK;
+    }
+    for (uint32_t i = 1; status == CAIRN_OK && i <= plan->node_count; i++) {
+        const jn_node *node = &plan->nodes[i];
+
+        if (node->slot != 0 && (node->has_size || node->is_guarded || node->has_mode)) {
+            status = check_debugged(u, jn_node_path(plan, i));
+        }
+    }
+    for (size_t i = 0; status == CAIRN_OK && i < set->count; i++) {
+        if ((set->items[i].flags & JN_ITEM_FOREIGN) == 0) {
+            status = jn_check_debugged_path(u->journal, set->items[i].path, u->error);
+        }
+    }
+    return status;
 }
 
 /* A host's own disks are not copied. */

@@ -90,8 +90,11 @@ static bool takes_over(const jn_undo *u, uint32_t rank)
 cairn_status jn_check_copies(jn_undo *u)
 {
     jn_scratch *scratch = &u->journal->temporary.scratch;
-    cairn_status status = CAIRN_OK;
+    cairn_status status = jn_check_debugged(u);
 
+    if (status != CAIRN_OK) {
+        return status;
+    }
     if (!scratch->is_on) {
         return jn_catalog_check(u->journal, &u->plan, u->force, u->error);
     }

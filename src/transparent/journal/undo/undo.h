@@ -142,6 +142,8 @@ cairn_status jn_compare_views(jn_undo *u, bool is_leader);
 /* copied.c: for rank 0. The first precedes the plan, and the second follows its check. */
 cairn_status jn_check_identity(jn_undo *u);
 cairn_status jn_check_copy(const jn_undo *u);
+/* The copy of `cairn debug` may undo and restore nothing outside itself. */
+cairn_status jn_check_debugged(const jn_undo *u);
 /* If u->must_identify: precedes the first change of a file. */
 cairn_status jn_write_identity(jn_undo *u);
 /* Takes that back in a copy, by an identity of no directory. The journal reached to `oldest`. */
