@@ -1,6 +1,6 @@
 /* In the copy that `cairn debug` resumes, all programs stay stopped after their restore. The chosen
- * rank names its process, and gdb attaches to it. When the user lets that process run, it still
- * waits in the agent, so its companion cannot miss that, and releases all ranks. */
+ * rank names its process, and releases it once gdb holds it. The other ranks are released when the
+ * user has let that process run. If that was too short to be seen, it has not waited for them. */
 #include "transparent/companion/companion.h"
 
 #include "foundation/base/parse.h"
@@ -45,33 +45,48 @@ void debugger_begin(companion *c)
     }
 }
 
-static bool runs_under_tracer(pid_t pid)
+static bool is_traced(pid_t pid)
 {
     char *const status = cairn_proc_read(pid, "status", NULL);
     const char *const tracer = status != NULL ? strstr(status, TRACER) : NULL;
-    const bool runs =
-        tracer != NULL && cairn_leading_u64(tracer + strlen(TRACER), 0) != 0 && strstr(status, "\nState:\tt") == NULL;
+    const bool is = tracer != NULL && cairn_leading_u64(tracer + strlen(TRACER), 0) != 0;
 
     free(status);
-    return runs;
+    return is;
+}
+
+static bool has_running_thread(pid_t pid)
+{
+    cairn_dir threads = cairn_proc_threads(pid);
+    cairn_proc_stat stat;
+    bool has = false;
+
+    for (pid_t id; !has && (id = cairn_proc_next(&threads)) > 0;) {
+        has = cairn_proc_read_stat(pid, id, &stat) == CAIRN_OK && stat.state != 't' && stat.state != 'Z';
+    }
+    cairn_dir_close(&threads);
+    return has;
 }
 
 void debugger_review(companion *c)
 {
     const char *const dir = c->process->dir;
+    const bool is_chosen = c->rank == c->debugging.rank;
     char path[CAIRN_PATH_BYTES];
 
-    if (!c->awaits_debugger || c->program.tree == NULL) {
+    if (!c->debugging.is_on || c->program.tree == NULL || (!c->awaits_debugger && !is_chosen)) {
         return;
     }
     (void)cairn_rundir_path(path, dir, RUNDIR_STATUS, NULL);
     cairn_fs_refresh(AT_FDCWD, path);
-    if (c->rank == c->debugging.rank && cairn_rundir_has(dir, RUNDIR_ATTACHED) && runs_under_tracer(find_process(c))) {
-        (void)cairn_rundir_path(path, dir, RUNDIR_RELEASED, NULL);
-        (void)cairn_replace_file(path, "", 0, NULL); /* the next review tries again */
-    }
-    if (cairn_rundir_has(dir, RUNDIR_RELEASED)) {
+    if (c->awaits_debugger && cairn_rundir_has(dir, is_chosen ? RUNDIR_ATTACHED : RUNDIR_RELEASED) &&
+        (!is_chosen || is_traced(find_process(c)))) {
         c->awaits_debugger = false;
         cairn_tree_resume(c->program.tree);
+    }
+    if (!c->awaits_debugger && !cairn_rundir_has(dir, RUNDIR_RELEASED) && cairn_rundir_has(dir, RUNDIR_PROMPTED) &&
+        has_running_thread(find_process(c))) {
+        (void)cairn_rundir_path(path, dir, RUNDIR_RELEASED, NULL);
+        (void)cairn_replace_file(path, "", 0, NULL); /* the next review tries again */
     }
 }

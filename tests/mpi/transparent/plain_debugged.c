@@ -3,6 +3,7 @@
  *
  *   plain_debugged [EARLY [LATE]]   rank 0 also appends to these files, before and after the gate */
 #include <mpi.h>
+#include <pthread.h>
 #include <stdio.h>
 #include <unistd.h>
 
@@ -15,6 +16,13 @@ static void append(const char *path, const char *line)
     if (file == NULL || fputs(line, file) < 0 || fclose(file) != 0) {
         MPI_Abort(MPI_COMM_WORLD, 3);
     }
+}
+
+static void *stand_by(void *unused)
+{
+    while (pause() != 0) {
+    }
+    return unused;
 }
 
 static void await_gate(int rank)
@@ -57,6 +65,9 @@ int main(int argc, char **argv)
     if (rank == 0) {
         send_both(argc > 1 ? argv[1] : "history", argc > 2 ? argv[2] : "result");
     } else {
+        pthread_t helper;
+
+        (void)pthread_create(&helper, NULL, stand_by, NULL);
         await_gate(rank);
         MPI_Recv(&first, 1, MPI_INT, 0, 0, MPI_COMM_WORLD, MPI_STATUS_IGNORE);
         MPI_Recv(&second, 1, MPI_INT, 0, 0, MPI_COMM_WORLD, MPI_STATUS_IGNORE);

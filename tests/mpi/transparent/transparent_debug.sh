@@ -84,8 +84,9 @@ expect_no_trace
 
 what='the ranks are stopped, with the files of the snapshot'
 begin_gdb 1
-say backtrace
-await_text "$out" 'await_gate \(rank=1\) at solver.c'
+expect_text "$out" 'await_gate \(rank=1\) at solver.c' "$what"
+say 'thread apply all backtrace'
+await_text "$out" 'stand_by .* at solver.c'
 "${as_user[@]}" "$cairn" snapshot "$copy/cairn-solver" >"$room/said" 2>&1 && fail "$what: the copy has been saved"
 show=$room/said expect_text "$room/said" 'takes no snapshots' "$what"
 [ "$(cat "$copy/history" "$copy/doomed" | xargs)" = 'early mine' ] || fail "$what: $(cat "$copy/history")"
@@ -100,8 +101,8 @@ await "the release" test -e "$copy/cairn-solver/status/released"
 kill -INT -- "-$pid"
 await_text "$out" 'received signal SIGINT'
 touch "$copy/gate"
-say continue backtrace
-await_text "$out" '#1 .* in main'
+say continue
+await_text "$out" 'cell \+= 1'
 expect_crash_shown "$out"
 say 'quit 7'
 finish

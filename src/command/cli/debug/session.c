@@ -5,6 +5,7 @@
 
 #include "command/cli/common.h"
 #include "command/cli/rehearse/rehearse.h"
+#include "foundation/base/array.h"
 #include "foundation/base/fail.h"
 #include "foundation/base/string_list.h"
 #include "foundation/os/file.h"
@@ -98,17 +99,38 @@ static cairn_status start_job(const debug_session *s, int output, child *job, ca
 
 /* ---------------------------------------------------------------- gdb */
 
-static void add_gdb(cairn_strings *words, const debug_session *s, const cairn_debuggee *debuggee)
+static void add_mark(cairn_strings *words, const debug_session *s, cairn_rundir_entry mark)
 {
-    char attached[CAIRN_PATH_BYTES];
+    char path[CAIRN_PATH_BYTES];
     char quoted[CAIRN_SHELL_COMMAND_BYTES];
 
-    (void)cairn_rundir_path(attached, s->copy_dir, RUNDIR_ATTACHED, NULL);
-    (void)cairn_shell_quote(quoted, sizeof quoted, attached);
-    add_words(words, CAIRN_ARGV("gdb", "-q", "-iex", "set sysroot /", "-p"));
-    cairn_strings_add(words, "%" PRIu32, debuggee->pid);
+    (void)cairn_rundir_path(path, s->copy_dir, mark, NULL);
+    (void)cairn_shell_quote(quoted, sizeof quoted, path);
     cairn_strings_add(words, "-ex");
     cairn_strings_add(words, "shell touch %s", quoted);
+}
+
+/* A restored thread waits in the agent, and not on its own stack. So gdb lets each thread in turn
+ * return from the snapshot's signal, which leaves it at the instruction where it was saved. */
+static void add_gdb(cairn_strings *words, const debug_session *s, const cairn_debuggee *debuggee)
+{
+    static const char *const to_program[] = {
+        "set scheduler-locking on",
+        "pipe catch syscall rt_sigreturn | cat >/dev/null",
+        "pipe thread apply all continue | cat >/dev/null",
+        "delete $bpnum",
+        "pipe thread apply all stepi | cat >/dev/null",
+        "set scheduler-locking replay",
+        "backtrace",
+    };
+
+    add_words(words, CAIRN_ARGV("gdb", "-q", "-iex", "set sysroot /", "-p"));
+    cairn_strings_add(words, "%" PRIu32, debuggee->pid);
+    add_mark(words, s, RUNDIR_ATTACHED);
+    for (size_t i = 0; i < CAIRN_COUNT_OF(to_program); i++) {
+        add_words(words, CAIRN_ARGV("-ex", to_program[i]));
+    }
+    add_mark(words, s, RUNDIR_PROMPTED);
     add_words(words, (const char *const *)s->gdb_arguments);
 }
 
