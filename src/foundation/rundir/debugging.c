@@ -14,7 +14,7 @@
 #include <string.h>
 #include <sys/stat.h>
 
-#define LINE_BYTES      (CAIRN_HOST_NAME_BYTES + 80)
+#define LINE_BYTES      (CAIRN_HOST_NAME_BYTES + CAIRN_PATH_BYTES + 80)
 #define DEBUGGED_PREFIX "cairn-debugged 1 rank "
 #define DEBUGGEE_PREFIX "cairn-debuggee 1 "
 
@@ -69,11 +69,12 @@ cairn_status cairn_debugging_check_output(const char *dir, const char *path, cai
                             "%s is outside the working directory, so the debugger's copy may not change it", path);
 }
 
-cairn_status cairn_debuggee_write(const char *dir, pid_t pid, const char *host, cairn_error *error)
+cairn_status cairn_debuggee_write(const char *dir, const cairn_debuggee *debuggee, cairn_error *error)
 {
     char line[LINE_BYTES];
 
-    (void)snprintf(line, sizeof line, DEBUGGEE_PREFIX "%d %" PRIx64 " %s\n", (int)pid, cairn_place(), host);
+    (void)snprintf(line, sizeof line, DEBUGGEE_PREFIX "%" PRIu32 " %" PRIx64 " %s\n%s", debuggee->pid, debuggee->place,
+                   debuggee->host, debuggee->program);
     return write_line(dir, RUNDIR_DEBUGGEE, line, error);
 }
 
@@ -86,11 +87,12 @@ bool cairn_debuggee_read(const char *dir, cairn_debuggee *debuggee)
     (void)cairn_rundir_path(path, dir, RUNDIR_STATUS, NULL);
     cairn_fs_refresh(AT_FDCWD, path);
     (void)cairn_rundir_path(path, dir, RUNDIR_DEBUGGEE, NULL);
-    if (!cairn_file_read_line(path, line, sizeof line) || !cairn_take_text(&at, DEBUGGEE_PREFIX) ||
+    if (cairn_file_read_start(path, line, sizeof line) <= 0 || !cairn_take_text(&at, DEBUGGEE_PREFIX) ||
         !cairn_take_u32(&at, &debuggee->pid) || !cairn_take_text(&at, " ") || !cairn_take_hex(&at, &debuggee->place) ||
-        !cairn_take_text(&at, " ")) {
+        !cairn_take_text(&at, " ") || strchr(at, '\n') == NULL) {
         return false;
     }
-    (void)snprintf(debuggee->host, sizeof debuggee->host, "%.*s", (int)sizeof debuggee->host - 1, at);
+    (void)snprintf(debuggee->host, sizeof debuggee->host, "%.*s", (int)strcspn(at, "\n"), at);
+    (void)cairn_path_format(debuggee->program, NULL, "%s", strchr(at, '\n') + 1);
     return true;
 }

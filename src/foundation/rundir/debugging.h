@@ -5,11 +5,11 @@
 #define CAIRN_RUNDIR_DEBUGGING_H
 
 #include "foundation/os/host.h"
+#include "foundation/os/path.h"
 
 #include <cairn/status.h>
 #include <stdbool.h>
 #include <stdint.h>
-#include <sys/types.h>
 
 /* All zeros is any other run. */
 typedef struct cairn_debugging {
@@ -25,14 +25,16 @@ cairn_debugging cairn_debugging_read(const char *dir);
  * in such a copy, and the file does not. */
 cairn_status cairn_debugging_check_output(const char *dir, const char *path, cairn_error *error);
 
-/* RUNDIR_DEBUGGEE: the process that waits for gdb, as "cairn-debuggee 1 PID PLACE HOST". */
+/* RUNDIR_DEBUGGEE: the process that waits for gdb, as "cairn-debuggee 1 PID PLACE HOST", a newline,
+ * and the program. */
 typedef struct cairn_debuggee {
     uint32_t pid;   /* 0: the rank's program had ended before the snapshot */
     uint64_t place; /* cairn_place() */
     char host[CAIRN_HOST_NAME_BYTES];
+    char program[CAIRN_PATH_BYTES]; /* the file that has its symbols; "": unknown */
 } cairn_debuggee;
 
-cairn_status cairn_debuggee_write(const char *dir, pid_t pid, const char *host, cairn_error *error);
+cairn_status cairn_debuggee_write(const char *dir, const cairn_debuggee *debuggee, cairn_error *error);
 bool cairn_debuggee_read(const char *dir, cairn_debuggee *debuggee);
 
 #endif

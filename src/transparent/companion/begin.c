@@ -161,6 +161,11 @@ static cairn_status check_image(companion *c, failure *own, uint64_t *worst)
     if (status != CAIRN_OK) {
         return status;
     }
+    if (c->debugging.is_on && c->snapshot == 0) {
+        own->ending = (cairn_ending){.status = CAIRN_EXIT_NO_SNAPSHOT, .text = "there is no snapshot to debug"};
+        set_number(c, own, true);
+        return agree(c, own, worst);
+    }
     if (would_repeat_script(c)) {
         own->ending = (cairn_ending){.status = CAIRN_EXIT_GAVE_UP,
                                      .text = "what the command had left running is lost, and was not saved. "

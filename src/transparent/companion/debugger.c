@@ -8,11 +8,14 @@
 #include "foundation/os/host/filesystem.h"
 #include "foundation/os/proc.h"
 #include "foundation/rundir/paths.h"
+#include "foundation/rundir/workdir.h"
 #include "transparent/companion/task.h"
 
+#include <elf.h>
 #include <fcntl.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 #define TRACER "\nTracerPid:\t"
 
@@ -27,17 +30,63 @@ static pid_t find_process(const companion *c)
     return with_mpi != 0 ? with_mpi : cairn_tree_pid(c->program.tree);
 }
 
+static uint64_t find_entry(pid_t pid)
+{
+    size_t bytes = 0;
+    char *const vector = cairn_proc_read(pid, "auxv", &bytes);
+    uint64_t pair[2] = {0};
+
+    for (size_t at = 0; vector != NULL && at + sizeof pair <= bytes && pair[0] != AT_ENTRY; at += sizeof pair) {
+        memcpy(pair, vector + at, sizeof pair);
+    }
+    free(vector);
+    return pair[0] == AT_ENTRY ? pair[1] : 0;
+}
+
+/* The user may have built the program anew. The process then maps the snapshot's copy, although
+ * /proc names the new file as its executable. */
+static void find_program(const companion *c, pid_t pid, char out[CAIRN_PATH_BYTES])
+{
+    const uint64_t entry = find_entry(pid);
+    char *const maps = cairn_proc_read(pid, "maps", NULL);
+    char buffer[CAIRN_PATH_BYTES];
+    cairn_workdir workdir;
+
+    (void)cairn_workdir_read(c->process->dir, &workdir, NULL);
+    for (char *rest = maps; rest != NULL;) {
+        const char *at = strsep(&rest, "\n");
+        const char *const path = strchr(at, '/');
+        uint64_t start = 0;
+        uint64_t end = 0;
+
+        if (cairn_take_hex(&at, &start) && cairn_take_text(&at, "-") && cairn_take_hex(&at, &end) && start <= entry &&
+            entry < end && path != NULL && access(path, R_OK) == 0) {
+            (void)cairn_path_format(out, NULL, "%s", cairn_workdir_outside(&workdir, path, buffer));
+        }
+    }
+    cairn_workdir_free(&workdir);
+    free(maps);
+}
+
+static cairn_status name_process(const companion *c, cairn_error *error)
+{
+    const pid_t pid = find_process(c);
+    cairn_debuggee debuggee = {.pid = (uint32_t)pid, .place = cairn_place()};
+    char host[CAIRN_HOST_NAME_BYTES];
+
+    (void)snprintf(debuggee.host, sizeof debuggee.host, "%s", task_node(cairn_host_name(host)));
+    if (pid != 0) {
+        find_program(c, pid, debuggee.program);
+    }
+    return cairn_debuggee_write(c->process->dir, &debuggee, error);
+}
+
 void debugger_begin(companion *c)
 {
-    char host[CAIRN_HOST_NAME_BYTES];
     cairn_error error;
 
     c->awaits_debugger = c->program.tree != NULL;
-    if (c->snapshot == 0) {
-        ending_declare(c, &(cairn_ending){.status = CAIRN_EXIT_NO_SNAPSHOT, .text = "there is no snapshot to debug"});
-    } else if (c->rank == c->debugging.rank &&
-               cairn_debuggee_write(c->process->dir, find_process(c), task_node(cairn_host_name(host)), &error) !=
-                   CAIRN_OK) {
+    if (c->rank == c->debugging.rank && name_process(c, &error) != CAIRN_OK) {
         cairn_ending ending = {.status = cairn_exit_code(error.status)};
 
         (void)snprintf(ending.text, sizeof ending.text, "%s", error.text);

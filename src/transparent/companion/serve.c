@@ -205,12 +205,15 @@ static void fail_on_journal(companion *c, const cairn_error *cause)
 {
     cairn_ending ending = {.status = cairn_exit_code(cause->status)};
 
-    (void)program_end(c, NULL);
     (void)snprintf(ending.text, sizeof ending.text, "rank %u%s: %s", c->rank,
                    cairn_journal_has_lost_data(c->journal) || cause->status == CAIRN_E_MISMATCH
                        ? ""
                        : " was ended before a change of a file that could not have been rolled back",
                    cause->text);
+    if (c->debugging.is_on) { /* gdb may exit with the program, and the command then looks for the cause */
+        (void)cairn_ending_write(c->process->dir, c->process->launch, &ending, NULL);
+    }
+    (void)program_end(c, NULL);
     ending_declare(c, &ending);
 }
 

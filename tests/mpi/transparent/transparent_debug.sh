@@ -45,7 +45,7 @@ refuses() {
     expect_text "$err" "$2" "$what"
 }
 
-# begin_gdb RANK: in a process group of its own. `say` types into gdb, whose process is $gdb.
+# begin_gdb RANK: starts the command in a process group of its own. `say` types into gdb, whose process is $gdb.
 begin_gdb() {
     rm -f "$room/typed" && mkfifo -m 666 "$room/typed" && exec {typed}<>"$room/typed"
     begin "${as_user[@]}" setsid env --default-signal sh -c 'exec "$@" <"$0"' "$room/typed" "$cairn" debug --rank "$1"
@@ -65,8 +65,8 @@ copy=$dir/debugger-copy/work
 
 what='a run that is running'
 start_run "${solver[@]}"
-refuses 2 'is running' "$dir"
-err=$room/err
+"${as_user[@]}" "$cairn" debug >"$room/said" 2>&1 </dev/null
+[ $? = 2 ] && grep -q 'is running' "$room/said" || show=$room/said fail "$what"
 
 what='the message about the crash'
 kill -TERM "$pid" && finish
@@ -124,6 +124,16 @@ expect_none_left "$what"
 [ -d "$copy" ] || fail "$what: there is no copy for the next session to remove"
 debug "${to_crash[@]}"
 expect_crash_shown "$out"
+expect_no_trace
+
+what='Ctrl-C during the copy'
+mkdir -m 755 "$room/slow"
+printf '#!/bin/sh\necho copies\nexec sleep infinity\n' >"$room/slow/cp" && chmod 755 "$room/slow/cp"
+begin "${as_user[@]}" "PATH=$room/slow:$PATH" setsid env --default-signal "$cairn" debug
+await_text "$out" copies
+kill -INT -- "-$pid"
+finish
+expect_code 130 "$what"
 expect_no_trace
 
 what='wrong requests'

@@ -29,7 +29,7 @@ static const cairn_usage_row rows[] = {
     USAGE_UNSIGNED("rank", 'r', debug_session, rank, "N", 0, 1e6, "the rank that gdb gets (default 0)"),
     USAGE_UNSIGNED("from", 0, debug_session, from, "N", 1, 1e15, "begin at snapshot N (default: the newest)"),
     USAGE_BOOL("share-temporary", 0, debug_session, shares_temporary,
-               "let the copy change existing temporary files, after which the run may need --force"),
+               "let the copy change existing temporary files"),
     USAGE_HELP('h'),
     USAGE_END,
 };
@@ -41,9 +41,9 @@ static const cairn_usage_entry examples[] = {
 };
 
 static const cairn_usage_status statuses[] = {
-    {CAIRN_EXIT_USAGE, "usage error, or the run cannot be debugged now"},
+    {CAIRN_EXIT_USAGE, "usage error"},
     {CAIRN_EXIT_NO_SNAPSHOT, "no snapshot can be resumed"},
-    {CAIRN_EXIT_IO, "the copy has failed"},
+    {CAIRN_EXIT_IO, "I/O error"},
     {127, "gdb cannot be started"},
     {-1, "that of gdb"},
     {0, NULL},
@@ -57,7 +57,10 @@ const cairn_usage cairn_debug_usage = {
              "stopped, and attach gdb to one of them. The copy takes no snapshots, and is removed when gdb "
              "exits. " CLI_DEFAULT_DIR_HELP,
     .rows = rows,
-    .notes = "A program named debug, here or in PATH, takes precedence. `cairn --debug` is always this command.",
+    .notes = "A run that is running, has steps or names its state is refused as a usage error.\n"
+             "The copy may change no file outside its working directory, except for new temporary files. After "
+             "--share-temporary, the run itself may need --force to resume.\n"
+             "A program named debug, here or in PATH, takes precedence. `cairn --debug` is always this command.",
     .statuses = statuses,
     .operands = USAGE_DIRECTORY,
     .examples = examples,

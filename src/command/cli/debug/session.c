@@ -12,6 +12,7 @@
 #include "foundation/os/proc.h"
 #include "foundation/os/shell.h"
 #include "foundation/rundir/debugging.h"
+#include "foundation/rundir/ending.h"
 #include "foundation/rundir/paths.h"
 
 #include <errno.h>
@@ -126,6 +127,9 @@ static void add_gdb(cairn_strings *words, const debug_session *s, const cairn_de
 
     add_words(words, CAIRN_ARGV("gdb", "-q", "-iex", "set sysroot /", "-p"));
     cairn_strings_add(words, "%" PRIu32, debuggee->pid);
+    if (debuggee->program[0] != '\0') {
+        add_words(words, CAIRN_ARGV("-se", debuggee->program));
+    }
     add_mark(words, s, RUNDIR_ATTACHED);
     for (size_t i = 0; i < CAIRN_COUNT_OF(to_program); i++) {
         add_words(words, CAIRN_ARGV("-ex", to_program[i]));
@@ -196,6 +200,18 @@ static int run_gdb(const debug_session *s, const cairn_debuggee *debuggee, int o
     return gdb.status;
 }
 
+/* Whether Cairn is ending the job for a reason that the user has to learn. */
+static bool is_refused(const debug_session *s)
+{
+    cairn_run_record *record = NULL;
+    cairn_ending ending;
+    const bool is = cairn_run_record_read(s->copy_dir, &record, NULL) == CAIRN_OK &&
+                    cairn_ending_read(s->copy_dir, record->launches - 1, &ending) && !ending.is_own;
+
+    cairn_run_record_free(record);
+    return is;
+}
+
 static int follow_job(const debug_session *s, child *job, int output)
 {
     cairn_debuggee debuggee;
@@ -214,7 +230,14 @@ static int follow_job(const debug_session *s, child *job, int output)
     if (debuggee.pid == 0) {
         return cairn_cli_usage_error("debug", "rank %" PRIu32 " had ended before the snapshot", s->rank);
     }
-    return run_gdb(s, &debuggee, output);
+    const int status = run_gdb(s, &debuggee, output);
+
+    for (bool waits = is_refused(s); waits && rehearse_caught_signal() == 0;) {
+        const bool is_over = has_ended(job);
+
+        waits = pass_output(output, STDERR_FILENO) || !is_over;
+    }
+    return status;
 }
 
 int debug_session_run(const debug_session *s)
