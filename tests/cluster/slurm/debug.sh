@@ -34,6 +34,18 @@ debug_srun() {
         >"$log" 2>&1 <&"$never" || fail "$what: it has failed"
     expect_crash_shown "$log"
     expect_unchanged "$work"
+
+    what="cairn debug, and srun's output outside the working directory"
+    rm -r "$work/gate" "$dir" && mkdir "$work.out" && user_directory "$work.out"
+    id=$(user sbatch --parsable --output="$log" "${allocation[@]}" --wrap "cairn srun -o $work.out/%t ./solver") ||
+        fail "$what: sbatch"
+    await 90 "$what" grep -q waits "$work.out/1" || return
+    user cairn stop "$dir" >/dev/null 2>&1
+    await 90 "$what" is_over || return
+    fingerprint "$work" "$work.out" >"$work.before"
+    user salloc "${allocation[@]}" cairn debug -- -batch >"$log" 2>&1 </dev/null && fail "$what: it has succeeded"
+    expect_text "$log" '[.]out/0 is outside the working directory' "$what"
+    expect_unchanged "$work" "$work.out"
     took "$what"
 }
 

@@ -182,6 +182,13 @@ if [[ $room == /tmp/* ]]; then
     [ "$(xargs <"$room/state/late")" = 'mine late' ] || fail "$what: $(cat "$room/state/late")"
 fi
 
+what='a run with a spare'
+start_run --dir "$dir" --spares 1 --watch mpi "${solver[@]}"
+crash
+debug "$dir" "${to_crash[@]}"
+expect_crash_shown "$out"
+expect_no_trace
+
 what='a program without a launcher'
 fresh
 begin "${as_user[@]}" "$cairn" --dir "$dir" sh -c 'echo waits; until [ -e gate ]; do sleep 0.1; done; kill -SEGV $$'

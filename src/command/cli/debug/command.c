@@ -28,8 +28,7 @@
 static const cairn_usage_row rows[] = {
     USAGE_UNSIGNED("rank", 'r', debug_session, rank, "N", 0, 1e6, "the rank that gdb gets (default 0)"),
     USAGE_UNSIGNED("from", 0, debug_session, from, "N", 1, 1e15, "begin at snapshot N (default: the newest)"),
-    USAGE_BOOL("share-temporary", 0, debug_session, shares_temporary,
-               "let the copy change existing temporary files"),
+    USAGE_BOOL("share-temporary", 0, debug_session, shares_temporary, "let the copy change existing temporary files"),
     USAGE_HELP('h'),
     USAGE_END,
 };
@@ -184,8 +183,8 @@ static cairn_status take_home(debug_session *s, cairn_lock **lock, cairn_error *
 static bool has_been_resumed(const debug_session *s, const cairn_run_record *before)
 {
     cairn_run_record *now = NULL;
-    const bool has = cairn_rundir_is_held(s->dir, true, NULL) || cairn_run_record_read(s->dir, &now, NULL) != CAIRN_OK ||
-                     now->launches != before->launches;
+    const bool has = cairn_rundir_is_held(s->dir, true, NULL) ||
+                     cairn_run_record_read(s->dir, &now, NULL) != CAIRN_OK || now->launches != before->launches;
 
     cairn_run_record_free(now);
     return has;

@@ -163,9 +163,10 @@ static cairn_status start_gdb(const debug_session *s, const cairn_debuggee *debu
 
     if (debuggee->place == cairn_place()) {
         add_gdb(&words, s, debuggee);
-    } else if (s->is_in_slurm) {
-        add_words(&words, CAIRN_ARGV("srun", "--overlap", "--nodes=1", "--ntasks=1", "--ntasks-per-node=1", "--mpi=none",
-                                     "--nodelist", debuggee->host, isatty(STDIN_FILENO) ? "--pty" : "--unbuffered"));
+    } else if (s->is_in_slurm) { /* with --mem=0 it shares the memory of the ranks' step */
+        add_words(&words,
+                  CAIRN_ARGV("srun", "--overlap", "--nodes=1", "--ntasks=1", "--ntasks-per-node=1", "--mpi=none",
+                             "--mem=0", "--nodelist", debuggee->host, isatty(STDIN_FILENO) ? "--pty" : "--unbuffered"));
         add_gdb(&words, s, debuggee);
     } else {
         add_gdb_by_ssh(&words, s, debuggee);

@@ -224,7 +224,9 @@ cairn_status jn_check_copy(const jn_undo *u)
                        temporary);
         status = jn_object(u, text, "Resume when that has ended, or on another host", "their results may be wrong");
     }
-    if (status == CAIRN_OK && outside != NULL) {
+    if (status == CAIRN_OK && outside != NULL && u->journal->debugging.is_on) {
+        status = cairn_fail(u->error, CAIRN_E_MISMATCH, "the run has no copy of %.200s, and still needs it", outside);
+    } else if (status == CAIRN_OK && outside != NULL) {
         (void)snprintf(text, sizeof text,
                        "%.200s is outside the working directory, so another copy of this run writes it too", outside);
         status = jn_object(u, text, "Remove the other copy's DIR", "what the other has written to it may be lost");
