@@ -262,9 +262,7 @@ static cairn_status launch_program(companion *c, failure *own, uint64_t *worst)
 static void resume_program(companion *c)
 {
     script_await_reopened(c);
-    if (c->debugging.is_on) {
-        debugger_begin(c);
-    } else if (c->snapshot > 0 && c->program.tree != NULL) {
+    if (c->snapshot > 0 && c->program.tree != NULL && !c->debugging.is_on) {
         cairn_tree_resume(c->program.tree);
     }
     if (c->snapshot > 0 && c->rank == 0) {

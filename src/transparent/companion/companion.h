@@ -194,7 +194,11 @@ typedef struct companion {
     } stacks;
 
     cairn_debugging debugging;
-    bool awaits_debugger; /* the program is restored, and still stopped */
+    struct {
+        bool is_named; /* this rank has told gdb of `pid` */
+        pid_t pid;
+        bool has_resumed;
+    } debugger;
 
     bool is_ending;      /* the run ends before its work is done */
     int exit_status;     /* of the companions then */
@@ -276,9 +280,7 @@ void hold_release(companion *c);
 void hold_review_stop(companion *c);
 
 /* --- debugger.c --- */
-/* Takes the place of the program's resume after its restore. */
-void debugger_begin(companion *c);
-/* Call it a few times a second. */
+/* Call it a few times a second, after cairn_relay_observe. */
 void debugger_review(companion *c);
 
 /* --- capture.c --- */

@@ -19,17 +19,6 @@
 
 #define TRACER "\nTracerPid:\t"
 
-/* Behind a wrapper script, it is the process that uses MPI. */
-static pid_t find_process(const companion *c)
-{
-    if (c->program.tree == NULL) {
-        return 0;
-    }
-    const pid_t with_mpi = cairn_relay_program(c->relay);
-
-    return with_mpi != 0 ? with_mpi : cairn_tree_pid(c->program.tree);
-}
-
 static uint64_t find_entry(pid_t pid)
 {
     size_t bytes = 0;
@@ -68,25 +57,21 @@ static void find_program(const companion *c, pid_t pid, char out[CAIRN_PATH_BYTE
     free(maps);
 }
 
-static cairn_status name_process(const companion *c, cairn_error *error)
+/* Behind a wrapper script, it is the process that uses MPI. */
+static void name_process(companion *c)
 {
-    const pid_t pid = find_process(c);
+    const pid_t pid = c->program.tree != NULL ? cairn_relay_program(c->relay) : 0;
     cairn_debuggee debuggee = {.pid = (uint32_t)pid, .place = cairn_place()};
     char host[CAIRN_HOST_NAME_BYTES];
+    cairn_error error;
 
+    c->debugger.is_named = true;
+    c->debugger.pid = pid;
     (void)snprintf(debuggee.host, sizeof debuggee.host, "%s", task_node(cairn_host_name(host)));
     if (pid != 0) {
         find_program(c, pid, debuggee.program);
     }
-    return cairn_debuggee_write(c->process->dir, &debuggee, error);
-}
-
-void debugger_begin(companion *c)
-{
-    cairn_error error;
-
-    c->awaits_debugger = c->program.tree != NULL;
-    if (c->rank == c->debugging.rank && name_process(c, &error) != CAIRN_OK) {
+    if (cairn_debuggee_write(c->process->dir, &debuggee, &error) != CAIRN_OK) {
         cairn_ending ending = {.status = cairn_exit_code(error.status)};
 
         (void)snprintf(ending.text, sizeof ending.text, "%s", error.text);
@@ -123,18 +108,21 @@ void debugger_review(companion *c)
     const bool is_chosen = c->rank == c->debugging.rank;
     char path[CAIRN_PATH_BYTES];
 
-    if (!c->debugging.is_on || c->program.tree == NULL || (!c->awaits_debugger && !is_chosen)) {
+    if (c->debugging.is_on && is_chosen && !c->debugger.is_named) {
+        name_process(c);
+    }
+    if (!c->debugging.is_on || c->program.tree == NULL || (c->debugger.has_resumed && !is_chosen)) {
         return;
     }
     (void)cairn_rundir_path(path, dir, RUNDIR_STATUS, NULL);
     cairn_fs_refresh(AT_FDCWD, path);
-    if (c->awaits_debugger && cairn_rundir_has(dir, is_chosen ? RUNDIR_ATTACHED : RUNDIR_RELEASED) &&
-        (!is_chosen || is_traced(find_process(c)))) {
-        c->awaits_debugger = false;
+    if (!c->debugger.has_resumed && cairn_rundir_has(dir, is_chosen ? RUNDIR_ATTACHED : RUNDIR_RELEASED) &&
+        (!is_chosen || is_traced(c->debugger.pid))) {
+        c->debugger.has_resumed = true;
         cairn_tree_resume(c->program.tree);
     }
-    if (!c->awaits_debugger && !cairn_rundir_has(dir, RUNDIR_RELEASED) && cairn_rundir_has(dir, RUNDIR_PROMPTED) &&
-        has_running_thread(find_process(c))) {
+    if (c->debugger.has_resumed && !cairn_rundir_has(dir, RUNDIR_RELEASED) && cairn_rundir_has(dir, RUNDIR_PROMPTED) &&
+        has_running_thread(c->debugger.pid)) {
         (void)cairn_rundir_path(path, dir, RUNDIR_RELEASED, NULL);
         (void)cairn_replace_file(path, "", 0, NULL); /* the next review tries again */
     }

@@ -182,8 +182,8 @@ if [[ $room == /tmp/* ]]; then
     [ "$(xargs <"$room/state/late")" = 'mine late' ] || fail "$what: $(cat "$room/state/late")"
 fi
 
-what='a run with a spare'
-start_run --dir "$dir" --spares 1 --watch mpi "${solver[@]}"
+what='a run with a spare, and a wrapper'
+start_run --dir "$dir" --spares 1 --watch mpi mpirun --oversubscribe -n 2 sh -c './solver; exit $?'
 crash
 debug "$dir" "${to_crash[@]}"
 expect_crash_shown "$out"
