@@ -7,7 +7,7 @@ debug_srun() {
     local allocation=(--nodes=2 --ntasks-per-node=1)
     begin_case 'cairn debug'
     dir=$work/cairn-solver log=$work.log show=$work.log
-    build_solver
+    build_solver -O0
     install -m 666 /dev/null "$log"
     id=$(user sbatch --parsable --output="$log" "${allocation[@]}" --wrap 'cairn srun -o out-%t ./solver') ||
         fail "$what: sbatch"

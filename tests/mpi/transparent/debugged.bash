@@ -1,7 +1,7 @@
 # shellcheck shell=bash disable=SC2154 # the variables are those of the tests
 # What the tests of `cairn debug` share, on one host and under Slurm.
 
-# build_solver [FLAG...]: $work/solver, with its source beside it.
+# build_solver FLAG...: $work/solver, with its source beside it.
 build_solver() {
     cp "$top/tests/mpi/transparent/plain_debugged.c" "$work/solver.c" &&
         env -C "$work" mpicc -g "$@" -o solver solver.c || give_up "mpicc"

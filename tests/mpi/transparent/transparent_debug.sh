@@ -13,7 +13,7 @@ need_user_namespaces
 # start_run ARGUMENT...: `cairn` with these, up to a snapshot at the gate.
 start_run() {
     fresh
-    build_solver
+    build_solver -O0
     echo mine >"$work/doomed"
     mkdir "$work/sealed" && echo mine >"$work/sealed/input" && chmod 555 "$work/sealed"
     give "$work"
@@ -158,6 +158,15 @@ run "${as_user[@]}" "PATH=$work:$PATH" "$cairn" debug
 expect_text "$out" '^my own$' "$what"
 run "${as_user[@]}" "$cairn" --debug --rank 2 "$dir"
 expect_text "$err" 'the ranks are 0 to 1' "$what"
+
+what='cairn rm after a killed command'
+rm "$work/debug" && chmod 755 "$work/sealed"
+begin_gdb 1
+must_kill "$pid"
+finish
+expect_none_left "$what"
+run "${as_user[@]}" "$cairn" rm --force "$dir"
+[ ! -e "$dir" ] || fail "$what: $(ls "$dir") is left"
 
 what='a file outside, which the rollback would change'
 dir=$room/state/run

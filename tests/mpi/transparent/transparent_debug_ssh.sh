@@ -12,7 +12,7 @@ use_named_hosts
 what='gdb on another host'
 work="$room/a case"
 fresh
-build_solver
+build_solver -O0
 mkdir "$room/bin"
 printf '%s\n' '#!/bin/sh' 'echo "ssh $1 $2" && cd / && exec sh -c "$3"' >"$room/bin/ssh"
 chmod +x "$room/bin/ssh"

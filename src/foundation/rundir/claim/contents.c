@@ -355,6 +355,7 @@ static bool is_own_child(cairn_rundir_entry parent, const char *name)
         return cairn_run_is_id(name);
     case RUNDIR_SERVE_RESUME:
     case RUNDIR_ARRAY_SHARED:
+    case RUNDIR_DEBUGGER_COPY:
         return true;
     default:
         return strcmp(name, "format") == 0 || cairn_rundir_identify(name, &parent, &entry);
