@@ -160,7 +160,7 @@ run "${as_user[@]}" "$cairn" --debug --rank 2 "$dir"
 expect_text "$err" 'the ranks are 0 to 1' "$what"
 
 what='cairn rm after a killed command'
-rm "$work/debug" && chmod 755 "$work/sealed"
+rm -rf "$work/debug" "$work/cairn-debug" && chmod 755 "$work/sealed"
 begin_gdb 1
 must_kill "$pid"
 finish
