@@ -174,8 +174,8 @@ static cairn_status try_lock(cairn_dir_lock *lock, const cairn_run_options *opti
     return cairn_lock_take_with(&lock->lease, lock->path, &request, error);
 }
 
-/* The launcher of a killed supervisor has the lock until it ends. It was told to end, but Open MPI 4's
- * mpirun can deadlock when a signal reaches it on its way out. */
+/* The launcher of a killed supervisor has the lock until it ends. It was told to end, but Open MPI
+ * 4's mpirun can deadlock when a signal reaches it on its way out. */
 static void kill_orphans(const char *dir)
 {
     cairn_run_record *record = NULL;

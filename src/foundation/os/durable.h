@@ -21,7 +21,8 @@ cairn_status cairn_make_user_directories(const char *path, cairn_error *error);
 cairn_status cairn_sync_directory(const char *path, cairn_error *error);
 /* Between these two calls, this thread's syncs of directories are only noted, and the second makes
  * each of them once. Files are still synced before they get their names. So a group suits work
- * whose names nothing relies on before it is complete. The second call may come without the first. */
+ * whose names nothing relies on before it is complete. The second call may come without the
+ * first. */
 void cairn_sync_group_begin(void);
 cairn_status cairn_sync_group_end(cairn_error *error);
 

@@ -56,8 +56,8 @@ static void find_first_block(entry *e)
     e->end = e->first + bytes;
 }
 
-/* Benchmarks and tests give one buffer to several calls if they ignore its contents. MPI forbids that
- * too, but it does not fail the run. A buffer that MPI writes to has no checksum any more. */
+/* Benchmarks and tests give one buffer to several calls if they ignore its contents. MPI forbids
+ * that too, but it does not fail the run. A buffer that MPI writes to has no checksum any more. */
 static void report_overlaps(entry *e)
 {
     claim *const c = &e->claim;

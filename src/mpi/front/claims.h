@@ -1,8 +1,9 @@
-/* Under --watch mpi, a call claims its buffer until the program knows that it is complete. Two claims
- * must not overlap if either call writes, and the program must not change what a call has claimed.
+/* Under --watch mpi, a call claims its buffer until the program knows that it is complete. Two
+ * claims must not overlap if either call writes, and the program must not change what a call has
+ * claimed.
  *
- * The checks may miss a mistake, but report only certain ones: of a datatype with gaps only the first
- * block is compared with other claims, and there is a limit to their number. */
+ * The checks may miss a mistake, but report only certain ones: of a datatype with gaps only the
+ * first block is compared with other claims, and there is a limit to their number. */
 #ifndef CAIRN_MPI_CLAIMS_H
 #define CAIRN_MPI_CLAIMS_H
 

@@ -1,5 +1,5 @@
-/* The commonest constructors of datatypes. MPI does their work and decides what is an error, but its
- * errors do not say which value is wrong. */
+/* The commonest constructors of datatypes. MPI does their work and decides what is an error, but
+ * its errors do not say which value is wrong. */
 #include "mpi/front/comm/communicator.h"
 
 static void explain_block(int length, MPI_Datatype old)

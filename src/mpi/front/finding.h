@@ -47,8 +47,8 @@ void finding_warn(const char *kind, const finding_call *call, const finding_call
 /* finding_report and finding_end at once. Any thread may call it, without the front's lock. */
 _Noreturn void finding_fatal(const char *kind, const finding_call *call, const finding_call *other, const char *format,
                              ...) CAIRN_PRINTF(4, 5);
-/* Ends the job with this status after a fatal error of MPI in this thread's call, at any time of the
- * process's life. `values` may be "", and `other` NULL. */
+/* Ends the job with this status after a fatal error of MPI in this thread's call, at any time of
+ * the process's life. `values` may be "", and `other` NULL. */
 _Noreturn void finding_error(int exit_status, const char *function, const char *why, const char *values,
                              const finding_call *other);
 /* Ends the job after a mistake with which it cannot continue. */

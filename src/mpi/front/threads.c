@@ -36,7 +36,8 @@ static unsigned callers; /* threads that have called */
 static bool needs_gate;  /* calls take the slow way in */
 static bool has_ended;
 static bool has_background;
-/* With --watch mpi, below MPI_THREAD_MULTIPLE. Calls then take the slow way in, but not the lock. */
+/* With --watch mpi, below MPI_THREAD_MULTIPLE. Calls then take the slow way in, but not the
+ * lock. */
 static bool is_level_watched;
 static int thread_level;
 static _Thread_local bool is_main;

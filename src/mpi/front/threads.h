@@ -37,7 +37,8 @@ void threads_alone(bool begins); /* the same two, as a call of its own */
 
 /* In MPI_Init: sets threads_many. With --watch mpi, calls must keep to the level from now on. */
 void threads_begin(int level);
-/* With --watch mpi, at the start of MPI_Finalize: this must be the main thread, and the only one in MPI. */
+/* With --watch mpi, at the start of MPI_Finalize: this must be the main thread, and the only one in
+ * MPI. */
 void threads_check_last(void);
 /* At the end of MPI_Finalize. From then on, entering the front ends the process. */
 void threads_end(void);

@@ -117,7 +117,8 @@ typedef struct port_header {
     int32_t fabric_fd;         /* the endpoint's environment, as strings with their zeros */
     _Atomic uint64_t lane_key; /* the same on all ranks; 0: there is no such lane */
     _Atomic uint64_t stamp;    /* the last attempt that the rank has recorded, or never will */
-    /* The program sets this before PORT_ABORTED if it has not called MPI_Abort. Older images do not. */
+    /* The program sets this before PORT_ABORTED if it has not called MPI_Abort. Older images do
+     * not. */
     atomic_bool has_erred;
 
     /* The program writes these too. */

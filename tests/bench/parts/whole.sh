@@ -29,13 +29,16 @@ whole_job() (
         /"event":"snapshot"/ && sub(/.*"count":/, "") { sum += $0 } END { print sum + 0 }' ./*/log/events.jsonl)"
 )
 
-# sample_shares plain|cairn: the percentages of the job's processor time in the processes and threads
-# of Cairn, and in the libraries of Cairn and of Open MPI within the program.
+# sample_shares plain|cairn: the percentages of the job's processor time in the processes and
+# threads of Cairn, and in the libraries of Cairn and of Open MPI within the program.
 sample_shares() {
     perf script --input "$work/profile" --fields comm,ip,dso 2>/dev/null | awk -v name="$1" '
         $1 ~ /^cairn/ { own++; next }
         $1 != "mpirun" && /\/(libcairn|libmpi\.|libopen-|mca_)/ { libraries++ }
-        END { printf "SAMPLE\t%s:own\t%g\nSAMPLE\t%s:libraries\t%g\n", name, 100 * own / NR, name, 100 * libraries / NR }'
+        END {
+            printf "SAMPLE\t%s:own\t%g\n", name, 100 * own / NR
+            printf "SAMPLE\t%s:libraries\t%g\n", name, 100 * libraries / NR
+        }'
 }
 
 whole_fail() {

@@ -1,5 +1,6 @@
 # shellcheck shell=bash disable=SC2034,SC2154
-# `cairn srun` crashes in one job. In another, `cairn debug` puts gdb on the rank of the second host.
+# `cairn srun` crashes in one job. In another, `cairn debug` puts gdb on the rank of the second
+# host.
 # shellcheck source=tests/mpi/transparent/debugged.bash
 . "$top/tests/mpi/transparent/debugged.bash"
 

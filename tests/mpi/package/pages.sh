@@ -66,8 +66,8 @@ completes() {
     [ "$got" = "$2" ] || fail "$1: completed by '$got' instead of '$2'"
 }
 completes 'cairn _' \
-    "resume sbatch qsub status stop ls tail rm snapshot list show verify keep prune hold rehearse check report debug run \
-scan data kv lab trace scale serve help version"
+    "resume sbatch qsub status stop ls tail rm snapshot list show verify keep prune hold rehearse check report debug \
+run scan data kv lab trace scale serve help version"
 completes 'cairn help ve' 'verify version'
 completes 'cairn --vers' '--version'
 completes 'cairn ./f' './file ./folder'

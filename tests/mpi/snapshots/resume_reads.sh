@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
-# What a stop and a resume read of a large image, and that damage in it is found before a file changes.
+# What a stop and a resume read of a large image, and that damage in it is found before a file
+# changes.
 # shellcheck disable=SC2016 # the lines are for inner shells
 plain_environment=yes
 # shellcheck source=tests/mpi/common.sh

@@ -1,7 +1,9 @@
 /* A crash that needs two ranks, for `cairn debug`. Rank 0 sends one number before the file `gate`
  * exists, and another afterwards. Rank 1 receives both only then, and their sum leads it astray.
  *
- *   plain_debugged [EARLY [LATE]]   rank 0 also appends to these files, before and after the gate */
+ *   plain_debugged [EARLY [LATE]]
+ *
+ * Rank 0 also appends to these files, before and after the gate. */
 #include <mpi.h>
 #include <pthread.h>
 #include <stdio.h>

@@ -1,5 +1,5 @@
-/* plain_mistakes CASE: programs for transparent_mistakes.sh, on two ranks. A comment with "@" names the
- * line that a report must give. */
+/* plain_mistakes CASE: programs for transparent_mistakes.sh, on two ranks. A comment with "@" names
+ * the line that a report must give. */
 #include <mpi.h>
 #include <pthread.h>
 #include <string.h>
@@ -182,7 +182,8 @@ static void *second_thread(void *unused)
     return unused;
 }
 
-/* If both threads of rank 0 call, rank 1 stays away, so neither returns before the other has called. */
+/* If both threads of rank 0 call, rank 1 stays away, so neither returns before the other has
+ * called. */
 static void use_threads(int both_call)
 {
     pthread_t thread;

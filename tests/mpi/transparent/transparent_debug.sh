@@ -45,7 +45,8 @@ refuses() {
     expect_text "$err" "$2" "$what"
 }
 
-# begin_gdb RANK: starts the command in a process group of its own. `say` types into gdb, whose process is $gdb.
+# begin_gdb RANK: starts the command in a process group of its own. `say` types into gdb, whose
+# process is $gdb.
 begin_gdb() {
     rm -f "$room/typed" && mkfifo -m 666 "$room/typed" && exec {typed}<>"$room/typed"
     begin "${as_user[@]}" setsid env --default-signal sh -c 'exec "$@" <"$0"' "$room/typed" "$cairn" debug --rank "$1"

@@ -24,7 +24,8 @@ touch "$work/gate"
 finish
 expect_code 139 "$what"
 fingerprint "$work" "$dir" >"$work.before"
-run env -C "$work" "PATH=$room/bin:$PATH" "$cairn" debug "$dir" --rank 1 -- -batch -ex continue -ex up -ex 'print first + 1'
+run env -C "$work" "PATH=$room/bin:$PATH" "$cairn" debug "$dir" --rank 1 -- \
+    -batch -ex continue -ex up -ex 'print first + 1'
 expect_text "$out" '^ssh -T far$' "$what"
 expect_crash_shown "$out"
 expect_text "$out" ' = 41$' "$what"

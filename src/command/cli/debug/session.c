@@ -1,6 +1,6 @@
-/* Two children: `cairn resume` of the copy, and gdb. The first has a session of its own, so that the
- * terminal and Ctrl-C are gdb's. It writes into a pipe, since Cairn would take a regular file for
- * the run's output. Both end if this process is killed. */
+/* Two children: `cairn resume` of the copy, and gdb. The first has a session of its own, so that
+ * the terminal and Ctrl-C are gdb's. It writes into a pipe, since Cairn would take a regular file
+ * for the run's output. Both end if this process is killed. */
 #include "command/cli/debug/debug.h"
 
 #include "command/cli/common.h"

@@ -118,7 +118,8 @@ _Static_assert(sizeof(order) % 16 == 0 && sizeof(layout_run) % 16 == 0, "reducti
 
 /* NULL, after an error that the program's handler has let pass. */
 window *window_of(MPI_Win handle, const char *call);
-/* The same without an error, for a call that takes no notice of --watch mpi; with that it is NULL. */
+/* The same without an error, for a call that takes no notice of --watch mpi; with that it is
+ * NULL. */
 window *window_if_usable(MPI_Win handle);
 /* Must operations and flushes lie in an epoch? Open MPI does not check that in windows whose memory
  * it allocates on one host, and programs rely on it. */

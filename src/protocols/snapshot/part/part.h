@@ -138,10 +138,11 @@ cairn_status cairn_part_open_depth(cairn_part **out, const char *path, const cai
 #define CAIRN_PART_FIRST UINT32_MAX
 cairn_status cairn_part_open_of(cairn_part **out, const char *path, uint32_t process, const cairn_part_seal *expected,
                                 cairn_part_depth depth, cairn_error *error);
-/* Returns how many of `wanted` bytes may be resident, if `present` are. It is asked again when these
- * are used up. */
+/* Returns how many of `wanted` bytes may be resident, if `present` are. It is asked again when
+ * these are used up. */
 typedef size_t cairn_memory_grant(size_t present, size_t wanted);
-/* The same at CAIRN_PART_FILE, but the check keeps a process image in memory (read/held_image.h). */
+/* The same at CAIRN_PART_FILE, but the check keeps a process image in memory
+ * (read/held_image.h). */
 cairn_status cairn_part_open_to_load(cairn_part **out, const char *path, uint32_t process,
                                      const cairn_part_seal *expected, cairn_memory_grant *grant, cairn_error *error);
 /* Opens the file that says how a process stood in a deadlock. *bytes: of the file. */

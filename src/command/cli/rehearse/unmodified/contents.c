@@ -263,7 +263,8 @@ static void keep_earlier(line_triple *kept, line_triple lines)
     }
 }
 
-/* `differing` lines of the group are not the same in the killed run, and `earliest` is the first. */
+/* `differing` lines of the group are not the same in the killed run, and `earliest` is the
+ * first. */
 static void judge_columns(family *f, uint64_t differing, line_triple earliest)
 {
     for (column *c = f->columns; c < f->columns + f->column_count; c++) {
@@ -285,8 +286,8 @@ static void add_to_columns(const texts *t, const text_line *line, family *f)
     }
 }
 
-/* A column of timings may also have a result, if lines of different meanings have the same words. Two
- * undisturbed runs show it by agreeing in many digits. */
+/* A column of timings may also have a result, if lines of different meanings have the same words.
+ * Two undisturbed runs show it by agreeing in many digits. */
 static bool changes_steady_value(const texts *t, const line_triple *lines, size_t count)
 {
     const text_field *const first = fields_of(t, lines->of[VERSION_FIRST]);
@@ -354,8 +355,8 @@ static void count_finding(tally *to, uint64_t lines, line_triple first)
     to->lines += lines;
 }
 
-/* What a heading means for a line depends on the order of the lines, which ranks may change. So in a
- * family whose lines are the same in all versions, nothing is taken for a timing. */
+/* What a heading means for a line depends on the order of the lines, which ranks may change. So in
+ * a family whose lines are the same in all versions, nothing is taken for a timing. */
 static void forget_timings_if_equal(const texts *t, const text_line *lines, size_t count)
 {
     uint64_t sums[VERSIONS] = {0};

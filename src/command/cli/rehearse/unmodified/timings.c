@@ -31,7 +31,8 @@ static const char statistics[] = "min max avg mean average minimum maximum media
 static const char certain_labels[] = "elapsed took runtime walltime wallclock cputime clocktime executiontime pid";
 /* These turn a possible timing beside them into a certain one. */
 static const char of_clock[] = "elapsed wall clock cpu execution loop run real user sys";
-/* These have other meanings, as in "wall shear" and "took 12 iterations", and do not name a timing alone. */
+/* These have other meanings, as in "wall shear" and "took 12 iterations", and do not name a timing
+ * alone. */
 static const char ambiguous_labels[] = "wall took";
 static const char velocities[] = "m/s km/s cm/s mm/s rad/s";
 static const char fillers[] = "of is in was s sec seconds ms used spent taken per";
@@ -227,7 +228,8 @@ static size_t count_columns(const char *line)
     return count;
 }
 
-/* The length of the part of a heading that begins here, up to a gap of two spaces, a tab or a bar. */
+/* The length of the part of a heading that begins here, up to a gap of two spaces, a tab or a
+ * bar. */
 static size_t cell_length(const char *cell)
 {
     const char *at = cell;
@@ -251,9 +253,9 @@ static bool has_timing_word(const char *line, const char *cell, size_t bytes)
     return false;
 }
 
-/* A part of a heading covers the places up to the next part, and a share ("% Loop") belongs to the part
- * before it. A heading of one part may be a sentence. It covers nothing unless it ends with a colon, as
- * "Time summary:" does, and then only the lines that are indented further. */
+/* A part of a heading covers the places up to the next part, and a share ("% Loop") belongs to the
+ * part before it. A heading of one part may be a sentence. It covers nothing unless it ends with a
+ * colon, as "Time summary:" does, and then only the lines that are indented further. */
 static void mark_places(timing_reader *reader, const char *line)
 {
     const char *const first = line + strspn(line, SEPARATORS "#");
@@ -305,8 +307,8 @@ static void read_heading(timing_reader *reader, const char *line)
     }
 }
 
-/* Where the line has a column for each word of its heading, they belong together. Otherwise the place of a
- * number's end counts. */
+/* Where the line has a column for each word of its heading, they belong together. Otherwise the
+ * place of a number's end counts. */
 static bool is_under_timing(const timing_reader *reader, const char *line, size_t columns, size_t column,
                             size_t last_place)
 {
@@ -319,7 +321,8 @@ static bool is_under_timing(const timing_reader *reader, const char *line, size_
     return reader->is_under_timing[MIN(last_place, HEADING_BYTES - 1)];
 }
 
-/* A column of timings is certain in a paragraph that has announced them. So is any table with bars there. */
+/* A column of timings is certain in a paragraph that has announced them. So is any table with bars
+ * there. */
 static timing_evidence judge_by_heading(const timing_reader *reader, const char *line, bool is_in_column)
 {
     if (reader->is_in_timings && ((is_in_column && !reader->is_title) || strchr(line, '|') != NULL)) {

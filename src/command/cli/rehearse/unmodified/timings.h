@@ -44,8 +44,8 @@ typedef struct timing_reader {
     bool is_in_timings;                  /* a heading of this paragraph has announced them */
 } timing_reader;
 
-/* Appends the line's numbers, and sets a checksum of all else but its spaces. Lines of one shape have
- * as many numbers. Returns false without memory. */
+/* Appends the line's numbers, and sets a checksum of all else but its spaces. Lines of one shape
+ * have as many numbers. Returns false without memory. */
 bool timings_read_line(timing_reader *reader, const char *line, uint64_t *shape, field_list *fields);
 
 #endif
