@@ -52,6 +52,10 @@ rehearses 1 'a wrong result' sh -c '. ../gate.sh; gate; e=1; is_killed_run && e=
 says 'DIFFERS: result \(1 line\)'
 says 'killed run, line 1: energy 2,'
 
+rehearses 4 'a serial job that swaps two lines' sh -c '. ../gate.sh; gate
+    if is_killed_run; then printf "2\n1\n"; else printf "1\n2\n"; fi'
+says 'the same lines in another order'
+
 rehearses 5 'a job that fails' sh -c 'rm result; exit 3'
 says 'no result: the job has failed with exit status 3'
 

@@ -145,7 +145,7 @@ static comparison_rules rules_of(const job_rehearsal *r, bool has_free_order)
 {
     return (comparison_rules){.span = r->span,
                               .ignored_lines = r->settings->ignore_lines != NULL ? &r->settings->ignored_lines : NULL,
-                              .has_free_order = has_free_order,
+                              .has_free_order = has_free_order && !r->runs[VERSION_FIRST].is_serial,
                               .is_partial = r->runs[VERSION_FIRST].is_cut};
 }
 

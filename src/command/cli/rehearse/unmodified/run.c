@@ -3,6 +3,7 @@
  * hook gets a real stop instead, since the hook may act at no other snapshot. */
 #include "command/cli/rehearse/unmodified/unmodified.h"
 
+#include "command/supervisor/translation/typed.h"
 #include "foundation/os/child.h"
 #include "foundation/os/file.h"
 #include "foundation/os/host/descendants.h"
@@ -10,6 +11,7 @@
 #include "foundation/rundir/events.h"
 #include "foundation/rundir/paths.h"
 #include "foundation/rundir/stdin/copy.h"
+#include "foundation/rundir/steps/step.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -286,6 +288,8 @@ static cairn_status perform(runner *j, version which, const char *const *argv, c
         return error->status;
     }
     j->run->names_state = names_state(j);
+    j->run->is_serial = j->r->settings->run.run.ranks == 0 &&
+                        cairn_typed_launcher(j->r->settings->run.run.job) == NULL && cairn_step_count(j->dir) == 0;
     j->r->resumes += kills;
     if ((j->run->exit_status == CAIRN_EXIT_OK || j->run->is_cut) && count_events(j, RUN_EVENT_LAUNCH, true) < kills) {
         return cairn_fail(error, CAIRN_E_STATE, "the killed job has begun again, and not at its snapshot");

@@ -20,15 +20,15 @@
 static const char units[] = "s sec secs second seconds ms msec milliseconds us usec microseconds min minutes hours "
                             "kb mb gb kib mib gib kbytes mbytes";
 static const char rates[] = "ns/day tau/day hours/ns it/s s/it *step/s *steps/s s/step ms/step *b/s *flops *flop/s";
-static const char possible_labels[] = "*time *times timer timers timing timings duration cpu wall eta latency overhead "
-                                      "throughput bandwidth bw rate speed speedup performance efficiency fom "
-                                      "*flop *flops mop mops gops iops gups *teps memory rss clock";
+static const char possible_labels[] =
+    "*time *times timer timers timing timings duration cpu wall eta latency overhead throughput bandwidth bw speedup "
+    "performance fom *flop *flops mop mops gops iops gups *teps memory rss clock pid";
 /* In a label or a heading, these units make a number a possible timing too. */
 static const char label_units[] = "sec secs second seconds ms msec us usec usecs ns nsec nanoseconds microseconds "
                                   "kb mb gb kib mib gib kbytes mbytes gbytes mbps gbps ops";
 /* These describe a quantity that an earlier word has named. */
 static const char statistics[] = "min max avg mean average minimum maximum median std stddev dev total";
-static const char certain_labels[] = "elapsed took runtime walltime wallclock cputime clocktime executiontime pid";
+static const char certain_labels[] = "elapsed took runtime walltime wallclock cputime clocktime executiontime";
 /* These turn a possible timing beside them into a certain one. */
 static const char of_clock[] = "elapsed wall clock cpu execution loop run real user sys";
 /* These have other meanings, as in "wall shear" and "took 12 iterations", and do not name a timing
@@ -174,15 +174,17 @@ static bool is_per_second(const char *at)
     if (is_listed(velocities, &unit)) {
         return false;
     }
-    return is_listed("*/s */sec */second", &unit) || strncmp(rest, " per sec", strlen(" per sec")) == 0;
+    return is_listed("*/s */sec */second */ms */us", &unit) || strncmp(rest, " per sec", strlen(" per sec")) == 0;
 }
 
 /* Sets *length to that of the number, with its unit if that is a timing's: it may change too. */
 static timing_evidence judge_number(const timing_reader *reader, const char *at, const label *l, size_t *length)
 {
     *length = clock_length(at);
-    if (*length > 0) {
-        return CERTAIN_TIMING;
+    if (*length > 0) { /* it may also be a model's time of day, or an angle */
+        const bool is_of_clock = is_listed(of_clock, &l->last) || is_listed(of_clock, &l->before);
+
+        return is_of_clock || is_listed(certain_labels, &l->last) ? CERTAIN_TIMING : POSSIBLE_TIMING;
     }
     *length = number_length(at);
     const char *const after = at + *length + strspn(at + *length, " %");
@@ -191,6 +193,7 @@ static timing_evidence judge_number(const timing_reader *reader, const char *at,
     const word next = word_at(rest, "");
     const bool is_next_label = *rest == '=' || *rest == ':' || (*rest != '\0' && strchr("-" DIGITS, *rest) != NULL);
     const bool has_unit = is_listed(units, &unit) && (!is_next_label || after == at + *length);
+    const bool has_other_unit = unit.bytes > 0 && !has_unit && !is_next_label;
     const bool is_load = at[*length] == '%' && strcmp(unit.text, "cpu") == 0;
     const bool is_rate = is_listed(rates, &unit) && !is_next_label;
 
@@ -198,7 +201,7 @@ static timing_evidence judge_number(const timing_reader *reader, const char *at,
     if (is_rate || is_load || is_present_time(reader, at)) {
         return CERTAIN_TIMING;
     }
-    if (is_listed(certain_labels, &l->last) && (has_unit || strcmp(l->last.text, "took") != 0)) {
+    if (is_listed(certain_labels, &l->last) && (has_unit || (strcmp(l->last.text, "took") != 0 && !has_other_unit))) {
         return CERTAIN_TIMING;
     }
     if (has_unit && (l->ends_with_in || is_listed(of_clock, &l->last) || is_listed("cpu wall", &next))) {

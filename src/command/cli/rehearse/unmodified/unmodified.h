@@ -40,6 +40,7 @@ typedef struct job_run {
     int exit_status;
     bool is_cut;      /* by the time limit */
     bool names_state; /* a program behind a wrapper has called cairn_init */
+    bool is_serial;   /* no launcher has run */
     double seconds;
     job_files files;
 } job_run;
