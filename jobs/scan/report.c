@@ -6,6 +6,7 @@
 #include "foundation/base/text.h"
 #include "foundation/os/durable.h"
 #include "foundation/os/path.h"
+#include "foundation/os/shell.h"
 #include "foundation/os/time.h"
 #include "foundation/rundir/config.h"
 
@@ -126,19 +127,39 @@ static void warn_of_order(const scan *s, const cairn_answer_rows *answer)
     }
 }
 
+static cairn_field field_of(const char *text)
+{
+    return (cairn_field){text, strlen(text)};
+}
+
+static void print_spellings(const char *name, const cairn_spellings *found)
+{
+    cairn_pack condition = {0};
+    cairn_pack option = {0};
+
+    cairn_pack_name(&condition, field_of(name));
+    cairn_pack_printf(&condition, " in (");
+    cairn_pack_quoted(&condition, field_of(found->first), '\'');
+    cairn_pack_printf(&condition, ", ");
+    cairn_pack_quoted(&condition, field_of(found->second), '\'');
+    cairn_pack_printf(&condition, ")");
+    cairn_pack_where(&option, &condition);
+    fprintf(stderr,
+            "scan: warning: %s holds '%s' and '%s', which differ only in %s and are separate groups: "
+            "%s without --group-by takes them together\n",
+            name, found->first, found->second, found->differ_in_case ? "letter case" : "Unicode form",
+            cairn_shell_text(&option));
+    free(condition.data);
+    free(option.data);
+}
+
 static void warn_of_spellings(const scan *s, cairn_answer_rows *answer)
 {
     for (uint32_t k = 0; k < s->query.group_count && !s->query.selects; k++) {
         cairn_spellings found;
 
         if (!cairn_answer_numeric(answer)[k] && cairn_answer_find_spellings(answer, k, &found)) {
-            const char *const name = s->plan.columns.name[s->query.group_column[k]];
-
-            fprintf(stderr,
-                    "scan: warning: %s holds '%s' and '%s', which differ only in %s and are separate groups: "
-                    "--where \"%s in ('%s', '%s')\" without --group-by takes them together\n",
-                    name, found.first, found.second, found.differ_in_case ? "letter case" : "Unicode form", name,
-                    found.first, found.second);
+            print_spellings(s->plan.columns.name[s->query.group_column[k]], &found);
         }
     }
 }

@@ -99,12 +99,16 @@ warns() {
     expect_text "$err" "$1" "scan ${*:2}"
 }
 printf 'day,v\r\na,1\r\nb,2\r\nc,3\r\nGrand Total:,6\r\n,\r\n' >table.csv
-warns "last row looks like totals.*day != 'Grand Total:'" --agg 'sum(v)'
+warns "its end looks like totals.*day != 'Grand Total:'" --agg 'sum(v)'
 expect_text "$out" 12 "the row still counts"
 warns '' --agg 'sum(v)' --where "day != 'Grand Total:'"
 expect_text "$out" 6 "the filter leaves it out"
+printf '%s\n' "It's \$1,v" a,1 ,2 'Total (all),3' 'Mean,' >table.csv
+warns 'looks like totals' --agg 'sum(v)'
+eval "warns '' --agg 'sum(v)' $(grep -o -- '--where ".*"' "$err")"
+expect_text "$out" '\<3$' "the advice works as it is typed, and keeps a row without a key"
 { echo day,v && seq 30000 | sed 's/.*/d&,1/' && echo ,30000; } >table.csv
-warns 'last row has only numbers.*day is not null' --agg 'sum(v)'
+warns 'its end has only numbers.*day is not null' --agg 'sum(v)'
 printf 'k,v\nTotal,1\n,2\n,3\nb,4\nc,5\n,6\n' >table.csv
 warns '' --agg 'sum(v)'
 printf 'k,v\nÉcole,1\nLAX,2\nécole,3\n' >table.csv

@@ -100,6 +100,11 @@ const char *cairn_read_name(const char *at, const char *stops, char name[CAIRN_N
 /* In any case of letters, and whatever blanks are around them, as many write one behind each comma,
  * or a # before the first name. */
 bool cairn_same_name(const char *a, const char *b);
+/* These write a condition for the user to type. A name gets double quotes if it needs them. */
+void cairn_pack_name(cairn_pack *condition, cairn_field name);
+void cairn_pack_quoted(cairn_pack *condition, cairn_field text, char quote);
+/* The option --where with that condition, for a shell. */
+void cairn_pack_where(cairn_pack *option, cairn_pack *condition);
 /* Loosely: in that sense; else by every byte. */
 bool cairn_is_named(const char *column, const char *name, bool loosely);
 bool cairn_has_name(const cairn_columns *columns, const char *name); /* by every byte */
