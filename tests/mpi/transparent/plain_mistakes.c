@@ -55,6 +55,8 @@ static void make_error(void)
         MPI_Bcast(data, -7, MPI_INT, 0, WORLD); /* @count */
     } else if (is("operation")) {
         MPI_Allreduce(data, other, 1, MPI_FLOAT, MPI_BXOR, WORLD); /* @operation */
+    } else if (is("alias")) {
+        MPI_Allreduce(data, data, 2, MPI_INT, MPI_SUM, WORLD); /* @alias */
     } else if (is("short")) {
         MPI_Recv(data, 2, MPI_INT, 0, 0, WORLD, IGNORE); /* @short */
     } else if (is("range")) {

@@ -57,6 +57,8 @@ ends 1 range
 names mpi-error '.*8 bytes at displacement 99, in units of 4, leave the 400 bytes of rank 0' MPI_Put range
 ends 1 null --watch mpi
 names mpi-error '.*the buffer of 1 MPI_INT is a null pointer' MPI_Allgather null
+ends 1 alias --watch mpi
+names mpi-error '.*needs MPI_IN_PLACE' MPI_Allreduce alias
 ends 87 mismatch
 names collective-operation '.*MPI_SUM' MPI_Allreduce mismatch
 

@@ -1,5 +1,6 @@
 /* MPI's collective calls that compute. */
 #include "mpi/front/coll/define.h"
+#include "mpi/front/finding.h"
 #include "mpi/front/types.h"
 
 static __attribute__((cold)) int wrong_operation(MPI_Datatype type, MPI_Op op)
@@ -40,9 +41,12 @@ static bool has_buffers(schedule *s, const void *in, int64_t in_count, const voi
            pieces_check_buffer(s, SAME(out, out_count, type));
 }
 
+/* With --watch mpi, this also refuses what Open MPI refuses, which tolerates a single element. */
 static void check_apart(schedule *s, const void *in, const void *out, int64_t count, MPI_Datatype type)
 {
-    if (in == out) {
+    if (in == out && finding_checks_mpi() && count > 1 && in != MPI_IN_PLACE && !schedule_is_inter(s)) {
+        schedule_fail(s, fault_because(MPI_ERR_BUFFER, "both buffers are the same, which needs MPI_IN_PLACE"));
+    } else if (in == out) {
         pieces_check_apart(s, SAME(in, count, type), 0, SAME(out, count, type), 0);
     }
 }
