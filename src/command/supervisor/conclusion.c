@@ -255,8 +255,8 @@ static int act_on_launch(supervisor *s, const cairn_monitor *monitor, const cair
         cairn_console_event(&s->console, &failure, "%s", failure.text);
         /* The user's shell would have named a crash, but sees only an exit status. */
         if (!s->options.kind.is_step && strstr(verdict->text, CAIRN_ENDING_CRASHED) != NULL) {
-            cairn_console_release(&s->console);
             suggest_debugger(s, verdict->text);
+            cairn_console_release(&s->console);
         }
         return 0;
     }

@@ -167,10 +167,9 @@ cairn_ending ending_of_refusal(const companion *c, const cairn_error *cause)
                                                                                                 : status};
     char host[CAIRN_HOST_NAME_BYTES];
 
-    (void)snprintf(ending.text, sizeof ending.text,
-                   "snapshot %" PRIu64
-                   " cannot be resumed (rank %u on %s): %s%s. It is kept; to discard it: --start-over",
-                   c->snapshot, c->rank, cairn_host_name(host), cause->text, cure_of(cause));
+    (void)snprintf(ending.text, sizeof ending.text, "snapshot %" PRIu64 " cannot be resumed (rank %u on %s): %s%s%s",
+                   c->snapshot, c->rank, cairn_host_name(host), cause->text, cure_of(cause),
+                   c->debugging.is_on ? "" : ". It is kept; to discard it: --start-over");
     return ending;
 }
 

@@ -210,4 +210,6 @@ fingerprint "$work" "$room/state" >"$work.before"
 debug "$dir" -- -batch -ex continue
 expect_text "$out" 'received signal SIGSEGV' "$what"
 expect_no_trace
+run "${as_user[@]}" "$cairn" resume "$dir"
+expect_text "$err" 'to debug the crash from snapshot' "$what"
 report

@@ -125,7 +125,8 @@ static void add_gdb(cairn_strings *words, const debug_session *s, const cairn_de
         "backtrace",
     };
 
-    add_words(words, CAIRN_ARGV("gdb", "-q", "-iex", "set sysroot /", "-p"));
+    /* After a new build, gdb would replace the snapshot's executable with the new one. */
+    add_words(words, CAIRN_ARGV("gdb", "-q", "-iex", "set sysroot /", "-iex", "set exec-file-mismatch off", "-p"));
     cairn_strings_add(words, "%" PRIu32, debuggee->pid);
     if (debuggee->program[0] != '\0') {
         add_words(words, CAIRN_ARGV("-se", debuggee->program));

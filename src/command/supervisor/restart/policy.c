@@ -3,6 +3,7 @@
 #include "command/supervisor/restart/back.h"
 #include "command/supervisor/restart/files.h"
 #include "foundation/os/debug_log.h"
+#include "foundation/rundir/debugging.h"
 #include "protocols/snapshot/store/aside.h"
 #include "protocols/snapshot/store/files.h"
 
@@ -97,6 +98,9 @@ static uint64_t snapshot_before(const cairn_run *run, const cairn_run_reach *now
 
 static void suggest(const cairn_run *run, uint64_t newest, uint64_t before)
 {
+    if (cairn_debugging_read(run->options->dir).is_on) { /* the copy is about to be removed */
+        return;
+    }
     cairn_console_print(run->console, CAIRN_NOTE,
                         "to give up snapshot %" PRIu64 ", and try the one before: %s --from %" PRIu64, newest,
                         run->options->resume_command, before);
