@@ -407,7 +407,8 @@ static int link_once(const char *from, const char *to)
 }
 
 /* A moved run sees its working directory through a mount, which neither a link nor a rename can
- * cross. At its real place the directory may be on the mount of the other path. */
+ * cross. At its real place the directory may be on the mount of the other path, unless the view
+ * hides that place. */
 static int across_view(void *context, int (*call)(const char *from, const char *to), const char *from, const char *to)
 {
     const jn_disk *const disk = context;
@@ -417,10 +418,10 @@ static int across_view(void *context, int (*call)(const char *from, const char *
     jn_disk_forget(context);
     const int failure = call(from, to);
 
-    return failure == EXDEV && disk->workdir != NULL && !is_descriptor(from)
-               ? call(cairn_workdir_outside(disk->workdir, from, source),
-                      cairn_workdir_outside(disk->workdir, to, goal))
-               : failure;
+    if (failure != EXDEV || disk->workdir == NULL || is_descriptor(from) || cairn_workdir_is_hidden(disk->workdir)) {
+        return failure;
+    }
+    return call(cairn_workdir_outside(disk->workdir, from, source), cairn_workdir_outside(disk->workdir, to, goal));
 }
 
 /* A restored program opens its files in a mount namespace of its own. */
