@@ -9,13 +9,14 @@
 #include "command/supervisor/restart/connections.h"
 #include "command/supervisor/restart/own_mpi.h"
 #include "command/supervisor/steps/end.h"
+#include "command/supervisor/steps/files.h"
 #include "command/supervisor/steps/lost.h"
 #include "command/supervisor/steps/standin.h"
 #include "command/supervisor/substitute.h"
 #include "command/supervisor/summary.h"
 #include "command/supervisor/transparent.h"
 #include "foundation/base/invariant.h"
-#include "foundation/base/parse.h"
+#include "foundation/base/text.h"
 #include "foundation/os/debug_log.h"
 #include "foundation/os/host/filesystem.h"
 #include "foundation/os/shell.h"
@@ -226,21 +227,39 @@ static bool check_hosts(supervisor *s)
     return true;
 }
 
-/* `crash` is the text of the ending, which begins with the rank. */
-static void suggest_debugger(supervisor *s, const char *crash)
+/* `step` is the step that has crashed, or 0. */
+static void suggest_debugger(supervisor *s, uint64_t step, uint32_t rank, uint64_t snapshot)
 {
     const char *const dir = s->options.dir;
-    char words[40];
+    char words[80] = "";
     char command[CAIRN_SHELL_COMMAND_BYTES];
-    uint32_t rank = 0;
 
-    if (s->run.newest_snapshot == 0 || cairn_step_count(dir) > 0 || cairn_is_rehearsed(dir) ||
-        cairn_debugging_read(dir).is_on || !cairn_take_text(&crash, "rank ") || !cairn_take_u32(&crash, &rank)) {
+    if (snapshot == 0 || cairn_is_rehearsed(dir) || cairn_debugging_read(dir).is_on) {
         return;
     }
-    (void)snprintf(words, sizeof words, "%sdebug --rank %u", cairn_names_program("debug") ? "--" : "", rank);
-    cairn_console_print(&s->console, CAIRN_NOTE, "to debug the crash from snapshot %llu: %s",
-                        (unsigned long long)s->run.newest_snapshot, cairn_shell_command(command, words, dir));
+    (void)cairn_text_append(words, sizeof words, "%sdebug", cairn_names_program("debug") ? "--" : "");
+    if (cairn_step_count(dir) > 0) {
+        (void)cairn_text_append(words, sizeof words, " --step %" PRIu64, step);
+    }
+    (void)cairn_text_append(words, sizeof words, " --rank %" PRIu32, rank);
+    cairn_console_print(&s->console, CAIRN_NOTE, "to debug the crash from snapshot %" PRIu64 ": %s", snapshot,
+                        cairn_shell_command(command, words, dir));
+}
+
+/* The script has failed, perhaps because one of its steps has crashed. */
+static void suggest_debugger_for_step(supervisor *s)
+{
+    const uint64_t number = cairn_steps_find_debuggable(s->options.dir);
+    char step[CAIRN_PATH_BYTES];
+    cairn_run_record *record = NULL;
+    uint32_t rank = 0;
+
+    (void)cairn_rundir_numbered(step, s->options.dir, RUNDIR_STEP, number, NULL);
+    if (number > 0 && cairn_step_has_crashed(step, &rank) && cairn_run_record_read(step, &record, NULL) == CAIRN_OK) {
+        suggest_debugger(s, number, rank, cairn_restart_point_of(step, record->run).snapshot);
+        cairn_console_release(&s->console);
+    }
+    cairn_run_record_free(record);
 }
 
 /* Carries out an action that needs the monitor of the launch, and returns its answer. */
@@ -251,11 +270,12 @@ static int act_on_launch(supervisor *s, const cairn_monitor *monitor, const cair
     switch (s->end.action) {
     case CAIRN_END_ANNOUNCE_ENDING: {
         const cairn_run_event failure = cairn_summary_failure(evidence, verdict->text, RUN_RECOVERY_NONE);
+        uint32_t rank = 0;
 
         cairn_console_event(&s->console, &failure, "%s", failure.text);
         /* The user's shell would have named a crash, but sees only an exit status. */
-        if (!s->options.kind.is_step && strstr(verdict->text, CAIRN_ENDING_CRASHED) != NULL) {
-            suggest_debugger(s, verdict->text);
+        if (!s->options.kind.is_step && cairn_ending_is_crash(s->options.dir, s->run.record->launches, &rank)) {
+            suggest_debugger(s, 0, rank, s->run.newest_snapshot);
             cairn_console_release(&s->console);
         }
         return 0;
@@ -288,6 +308,9 @@ static int act(supervisor *s, const cairn_monitor *monitor, const cairn_verdict 
     switch (s->end.action) {
     case CAIRN_END_RECORD_FAILURE:
         cairn_transparent_fail(&s->run, s->output);
+        if (s->options.kind.is_script) {
+            suggest_debugger_for_step(s);
+        }
         return 0;
     case CAIRN_END_LEAVE_RESUMABLE:
         cairn_output_allow_repeats(s->output, false);

@@ -30,8 +30,8 @@ cairn_status cairn_debugging_write(const char *dir, cairn_debugging debugging, c
 {
     char line[LINE_BYTES];
 
-    (void)snprintf(line, sizeof line, DEBUGGED_PREFIX "%" PRIu32 " since %" PRIu64 "\n", debugging.rank,
-                   debugging.since_ns);
+    (void)snprintf(line, sizeof line, DEBUGGED_PREFIX "%" PRIu32 " from %" PRIu64 " since %" PRIu64 "\n",
+                   debugging.rank, debugging.from, debugging.since_ns);
     return write_line(dir, RUNDIR_DEBUGGED, line, error);
 }
 
@@ -44,7 +44,8 @@ cairn_debugging cairn_debugging_read(const char *dir)
 
     (void)cairn_rundir_path(path, dir, RUNDIR_DEBUGGED, NULL);
     found.is_on = cairn_file_read_line(path, line, sizeof line) && cairn_take_text(&at, DEBUGGED_PREFIX) &&
-                  cairn_take_u32(&at, &found.rank) && cairn_take_text(&at, " since ") &&
+                  cairn_take_u32(&at, &found.rank) && cairn_take_text(&at, " from ") &&
+                  cairn_take_u64(&at, &found.from) && cairn_take_text(&at, " since ") &&
                   cairn_take_u64(&at, &found.since_ns);
     return found;
 }

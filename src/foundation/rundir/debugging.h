@@ -1,6 +1,6 @@
 /* The copy of a run that `cairn debug` resumes (docs/internals/debugging.md). RUNDIR_DEBUGGED marks
- * its DIR, and holds a line:
- *   cairn-debugged 1 rank R since NANOSECONDS */
+ * its DIR, and that of the step which is debugged. It holds a line:
+ *   cairn-debugged 1 rank R from SNAPSHOT since NANOSECONDS */
 #ifndef CAIRN_RUNDIR_DEBUGGING_H
 #define CAIRN_RUNDIR_DEBUGGING_H
 
@@ -11,10 +11,14 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+/* The rank in the mark of a script whose step is debugged. That script stays stopped. */
+#define CAIRN_DEBUGGING_NO_RANK UINT32_MAX
+
 /* All zeros is any other run. */
 typedef struct cairn_debugging {
     bool is_on;
     uint32_t rank;     /* that gdb gets */
+    uint64_t from;     /* the snapshot that a step goes back to; 0: its newest */
     uint64_t since_ns; /* the copy may change temporary files that were created after this time */
 } cairn_debugging;
 

@@ -92,6 +92,17 @@ bool cairn_ending_read(const char *dir, uint32_t launch, cairn_ending *ending)
     return true;
 }
 
+bool cairn_ending_is_crash(const char *dir, uint32_t launches, uint32_t *rank)
+{
+    cairn_ending ending;
+    const char *at = ending.text;
+
+    if (launches == 0 || !cairn_ending_read(dir, launches - 1, &ending)) {
+        return false;
+    }
+    return strstr(at, CAIRN_ENDING_CRASHED) != NULL && cairn_take_text(&at, "rank ") && cairn_take_u32(&at, rank);
+}
+
 bool cairn_leftovers_write(const char *dir, const cairn_leftovers *leftovers)
 {
     char line[LINE_BYTES];

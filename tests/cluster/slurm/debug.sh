@@ -1,6 +1,6 @@
 # shellcheck shell=bash disable=SC2034,SC2154
 # `cairn srun` crashes in one job. In another, `cairn debug` puts gdb on the rank of the second
-# host.
+# host. The same holds for a step of `cairn sbatch`.
 # shellcheck source=tests/mpi/transparent/debugged.bash
 . "$top/tests/mpi/transparent/debugged.bash"
 
@@ -50,5 +50,34 @@ debug_srun() {
     took "$what"
 }
 
+debug_script() {
+    begin_case 'cairn debug after cairn sbatch'
+    build_solver -O0
+    cat >"$work/job.sh" <<'TEXT'
+#!/bin/bash
+#SBATCH --nodes=2 --ntasks-per-node=1
+set -e
+echo prepared >input
+srun ./solver >solver.log
+echo done
+TEXT
+    submit_script job.sh
+    await 90 "$what" grep -q 'rank 0 waits' "$work/solver.log" || return
+    await 60 "$what" grep -q 'rank 1 waits' "$work/solver.log" || return
+    user cairn snapshot "$dir" >/dev/null || fail "$what: the snapshot"
+    touch "$work/gate"
+    await 90 "$what" is_over || return
+    expect_text "$log" 'cairn debug --step 1 --rank 1 ' "$what"
+    fingerprint "$work" >"$work.before"
+
+    log=$work.log show=$work.log
+    user salloc --nodes=2 --ntasks-per-node=1 cairn debug "$id" -- -batch -ex continue -ex backtrace \
+        >"$log" 2>&1 </dev/null || fail "$what: it has failed"
+    expect_crash_shown "$log"
+    expect_unchanged "$work"
+    took "$what"
+}
+
 beside debug_srun
+beside debug_script
 together

@@ -8,13 +8,14 @@
 #include "command/start/point.h"
 #include "command/supervisor/launcher/allocation.h"
 #include "command/supervisor/restart/move.h"
+#include "command/supervisor/steps/files.h"
 #include "foundation/base/fail.h"
 #include "foundation/os/lock.h"
 #include "foundation/os/time.h"
 #include "foundation/rundir/claim/owner.h"
+#include "foundation/rundir/ending.h"
 #include "foundation/rundir/paths.h"
 #include "foundation/rundir/state.h"
-#include "foundation/rundir/steps/step.h"
 #include "foundation/scheduler/scheduler.h"
 
 #include <errno.h>
@@ -26,7 +27,10 @@
 #define SIGNAL_STATUS 128 /* as in a shell, plus the signal's number */
 
 static const cairn_usage_row rows[] = {
-    USAGE_UNSIGNED("rank", 'r', debug_session, rank, "N", 0, 1e6, "the rank that gdb gets (default 0)"),
+    USAGE_UNSIGNED("rank", 'r', debug_session, rank, "N", 0, 1e6,
+                   "the rank that gdb gets (default: the one that has crashed, or 0)"),
+    USAGE_UNSIGNED("step", 0, debug_session, step, "N", 0, 1e9,
+                   "the step of a job script (default: the newest that has a snapshot); 0 is the script itself"),
     USAGE_UNSIGNED("from", 0, debug_session, from, "N", 1, 1e15, "begin at snapshot N (default: the newest)"),
     USAGE_BOOL("share-temporary", 0, debug_session, shares_temporary, "let the copy change existing temporary files"),
     USAGE_HELP('h'),
@@ -56,7 +60,7 @@ const cairn_usage cairn_debug_usage = {
              "stopped, and attach gdb to one of them. The copy takes no snapshots, and is removed when gdb "
              "exits. " CLI_DEFAULT_DIR_HELP,
     .rows = rows,
-    .notes = "A run that is running, has steps or names its state is refused as a usage error.\n"
+    .notes = "A run that is running or names its state is refused as a usage error.\n"
              "The copy may change no file outside its working directory, except for new temporary files. After "
              "--share-temporary, the run itself may need --force to resume.\n"
              "A program named debug, here or in PATH, takes precedence. `cairn --debug` is always this command.",
@@ -123,6 +127,34 @@ static bool lacks_allocation(debug_session *s)
     return lacks;
 }
 
+/* `dir` is that of the run or of the chosen step. */
+static int choose_rank(debug_session *s, const char *dir, const cairn_run_record *record)
+{
+    if (s->rank == DEBUG_NOT_GIVEN && !cairn_ending_is_crash(dir, record->launches, &s->rank)) {
+        s->rank = 0;
+    }
+    if (s->rank >= record->transparent) {
+        return cairn_cli_usage_error("debug", "--rank %" PRIu32 ": the ranks are 0 to %" PRIu32, s->rank,
+                                     record->transparent - 1);
+    }
+    return CONTINUE;
+}
+
+static int check_step(debug_session *s)
+{
+    char step[CAIRN_PATH_BYTES];
+    cairn_run_record *record = NULL;
+
+    (void)cairn_rundir_numbered(step, s->dir, RUNDIR_STEP, s->step, NULL);
+    if (!cairn_step_can_be_debugged(step) || cairn_run_record_read(step, &record, NULL) != CAIRN_OK) {
+        return refuse(s, CAIRN_EXIT_NO_SNAPSHOT, "has no snapshot from which that step could continue alone");
+    }
+    const int status = choose_rank(s, step, record);
+
+    cairn_run_record_free(record);
+    return status;
+}
+
 static int check_run(debug_session *s, const cairn_run_record *record)
 {
     if (record->transparent == 0) {
@@ -131,17 +163,20 @@ static int check_run(debug_session *s, const cairn_run_record *record)
     if (cairn_rundir_is_held(s->dir, true, NULL)) {
         return refuse(s, CAIRN_EXIT_USAGE, "is running, so its files cannot be copied: stop it first");
     }
-    if (cairn_step_count(s->dir) > 0) {
-        return refuse(s, CAIRN_EXIT_USAGE, "is a job script with steps: put `cairn` before the launcher instead");
+    if (s->step == DEBUG_NOT_GIVEN) {
+        s->step = (uint32_t)cairn_steps_find_debuggable(s->dir);
     }
-    if (s->rank >= record->transparent) {
-        return cairn_cli_usage_error("debug", "--rank %" PRIu32 ": the ranks are 0 to %" PRIu32, s->rank,
-                                     record->transparent - 1);
+    const int status = s->step > 0 ? check_step(s) : choose_rank(s, s->dir, record);
+
+    if (status != CONTINUE) {
+        return status;
     }
-    if (s->from == 0 && record->finished) {
+    const bool resumes_newest = s->from == 0 || s->step > 0;
+
+    if (resumes_newest && record->finished) {
         return refuse(s, CAIRN_EXIT_NO_SNAPSHOT, "is finished: name a snapshot that it has kept with --from");
     }
-    if (s->from == 0 && !cairn_restart_point_of(s->dir, record->run).may_exist) {
+    if (resumes_newest && !cairn_restart_point_of(s->dir, record->run).may_exist) {
         return refuse(s, CAIRN_EXIT_NO_SNAPSHOT, "has no snapshot");
     }
     return lacks_allocation(s)
@@ -228,7 +263,7 @@ static int debug(debug_session *s, const cairn_run_record *record)
 
 int cairn_cli_debug(int argc, char **argv)
 {
-    debug_session s = {0};
+    debug_session s = {.step = DEBUG_NOT_GIVEN, .rank = DEBUG_NOT_GIVEN};
     cairn_run_record *record = NULL;
     cairn_error error;
     int status = read_command_line(&s, argc, argv);

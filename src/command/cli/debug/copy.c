@@ -10,6 +10,7 @@
 #include "foundation/os/time.h"
 #include "foundation/rundir/debugging.h"
 #include "foundation/rundir/state.h"
+#include "foundation/rundir/steps/step.h"
 
 #include <errno.h>
 #include <string.h>
@@ -81,10 +82,45 @@ static cairn_status copy_tree(const debug_session *s, const char *from, const ch
     return chdir(here) == 0 ? status : cairn_fail_errno(error, errno, here, "enter");
 }
 
+/* Leaves the chosen step as the only one without a result, and so the only one that is resumed. */
+static cairn_status single_out_step(const debug_session *s, cairn_error *error)
+{
+    char path[CAIRN_PATH_BYTES];
+
+    for (uint64_t number = cairn_step_count(s->copy_dir); number > 0; number--) {
+        (void)cairn_rundir_numbered(path, s->copy_dir, RUNDIR_STEP, number, NULL);
+        if (!cairn_step_has(path, RUNDIR_STEP_RESULT) &&
+            cairn_step_result_write(path, CAIRN_EXIT_FAILURE, error) != CAIRN_OK) {
+            return error->status;
+        }
+    }
+    (void)cairn_rundir_path(path, s->copy_dir, RUNDIR_INVENTORY, NULL);
+    (void)unlink(path); /* it lists the result, and a resume can do without it */
+    return unlink(cairn_step_path(path, s->copy_part, RUNDIR_STEP_RESULT)) == 0
+               ? CAIRN_OK
+               : cairn_fail_errno(error, errno, path, "remove");
+}
+
+/* A step runs only with its script. That stays stopped, so it never acts on the step's end. */
+static cairn_status mark_copy(debug_session *s, uint64_t since_ns, cairn_error *error)
+{
+    const cairn_debugging of_part = {.rank = s->rank, .from = s->from, .since_ns = since_ns};
+    const cairn_debugging of_script = {.rank = CAIRN_DEBUGGING_NO_RANK, .since_ns = since_ns};
+
+    (void)cairn_path_format(s->copy_part, NULL, "%s", s->copy_dir);
+    if (s->step > 0) {
+        (void)cairn_rundir_numbered(s->copy_part, s->copy_dir, RUNDIR_STEP, s->step, NULL);
+        if (single_out_step(s, error) != CAIRN_OK || cairn_debugging_write(s->copy_dir, of_script, error) != CAIRN_OK) {
+            return error->status;
+        }
+    }
+    return cairn_debugging_write(s->copy_part, of_part, error);
+}
+
 cairn_status debug_copy_make(debug_session *s, cairn_error *error)
 {
     const bool is_inside = cairn_path_is_within(s->dir, s->workdir);
-    const cairn_debugging debugging = {.rank = s->rank, .since_ns = s->shares_temporary ? 0 : cairn_wall_ns()};
+    const uint64_t since_ns = s->shares_temporary ? 0 : cairn_wall_ns();
 
     (void)cairn_path_join(s->copy_workdir, s->home, WORK);
     (void)cairn_path_format(s->copy_dir, NULL, "%s/%s%s", s->home, is_inside ? WORK : RUN,
@@ -97,7 +133,7 @@ cairn_status debug_copy_make(debug_session *s, cairn_error *error)
         (!is_inside && copy_tree(s, s->dir, s->copy_dir, error) != CAIRN_OK)) {
         return error->status;
     }
-    return cairn_debugging_write(s->copy_dir, debugging, error);
+    return mark_copy(s, since_ns, error);
 }
 
 /* A directory that the user has made read-only is so in the copy too. */

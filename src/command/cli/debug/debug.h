@@ -7,7 +7,10 @@
 
 #include <stdint.h>
 
+#define DEBUG_NOT_GIVEN UINT32_MAX
+
 typedef struct debug_session {
+    uint32_t step; /* of a job script; 0: the run's own ranks are debugged */
     uint32_t rank;
     uint64_t from; /* 0: the newest snapshot */
     bool shares_temporary;
@@ -18,6 +21,7 @@ typedef struct debug_session {
     char dir[CAIRN_PATH_BYTES], workdir[CAIRN_PATH_BYTES];
     char home[CAIRN_PATH_BYTES]; /* RUNDIR_DEBUGGER_COPY, which holds the next two */
     char copy_dir[CAIRN_PATH_BYTES], copy_workdir[CAIRN_PATH_BYTES];
+    char copy_part[CAIRN_PATH_BYTES]; /* copy_dir, or the directory of the step in it */
 } debug_session;
 
 /* copy.c: these need the lock in `home`. A signal to the command interrupts the first. */

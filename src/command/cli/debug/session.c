@@ -85,7 +85,7 @@ static cairn_status start_job(const debug_session *s, int output, child *job, ca
     add_words(&words, CAIRN_ARGV("cairn", "resume", s->copy_dir, "--workdir", s->copy_workdir, "--quiet",
                                  "--interval=off", "--restarts=0", "--grace=0", "--hang-timeout=0", "--without=spares",
                                  "--without=copies", "--without=local", "--without=mtbf", "--without=wait-timeout"));
-    if (s->from > 0) {
+    if (s->from > 0 && s->step == 0) { /* a step finds it in its mark */
         cairn_strings_add(&words, "--from=%" PRIu64, s->from);
     }
     const cairn_child resume = {
@@ -105,7 +105,7 @@ static void add_mark(cairn_strings *words, const debug_session *s, cairn_rundir_
     char path[CAIRN_PATH_BYTES];
     char quoted[CAIRN_SHELL_COMMAND_BYTES];
 
-    (void)cairn_rundir_path(path, s->copy_dir, mark, NULL);
+    (void)cairn_rundir_path(path, s->copy_part, mark, NULL);
     (void)cairn_shell_quote(quoted, sizeof quoted, path);
     cairn_strings_add(words, "-ex");
     cairn_strings_add(words, "shell touch %s", quoted);
@@ -207,8 +207,8 @@ static bool is_refused(const debug_session *s)
 {
     cairn_run_record *record = NULL;
     cairn_ending ending;
-    const bool is = cairn_run_record_read(s->copy_dir, &record, NULL) == CAIRN_OK &&
-                    cairn_ending_read(s->copy_dir, record->launches - 1, &ending) && !ending.is_own;
+    const bool is = cairn_run_record_read(s->copy_part, &record, NULL) == CAIRN_OK &&
+                    cairn_ending_read(s->copy_part, record->launches - 1, &ending) && !ending.is_own;
 
     cairn_run_record_free(record);
     return is;
@@ -218,7 +218,7 @@ static int follow_job(const debug_session *s, child *job, int output)
 {
     cairn_debuggee debuggee;
 
-    while (!cairn_debuggee_read(s->copy_dir, &debuggee)) {
+    while (!cairn_debuggee_read(s->copy_part, &debuggee)) {
         const bool is_over = has_ended(job);
 
         if (rehearse_caught_signal() != 0) {

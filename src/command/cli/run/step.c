@@ -19,6 +19,7 @@
 #include "foundation/os/long_wait.h"
 #include "foundation/os/shell.h"
 #include "foundation/rundir/debug.h"
+#include "foundation/rundir/debugging.h"
 #include "foundation/rundir/paths.h"
 
 #include <errno.h>
@@ -235,6 +236,7 @@ int cairn_cli_run_step(int argc, char **argv)
         start_debug_log(dir, options->step);
         options->kind = cairn_script_step;
         options->kind.outlasts_failure = number == 1 && is_only_wrapped(dir);
+        options->back_to = cairn_debugging_read(step).from;
         inherit(&settings);
         status = cairn_step_request_read(step, &request, &error) == CAIRN_OK &&
                          cairn_translate_paths(step, &request, &error) == CAIRN_OK

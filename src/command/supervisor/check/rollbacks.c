@@ -8,6 +8,7 @@
 #include "command/supervisor/restart/move.h"
 #include "command/supervisor/steps/end.h"
 #include "command/supervisor/steps/signals.h"
+#include "foundation/rundir/debugging.h"
 #include "foundation/rundir/state.h"
 #include "foundation/rundir/steps/provisional.h"
 #include "protocols/snapshot/store/store.h"
@@ -115,7 +116,9 @@ static cairn_status check_step(const checked_part *script, uint64_t number, cair
     }
     const checked_part step = {
         .dir = dir, .record = record, .workdir = script->workdir, .script = script, .point = {.step = number}};
-    cairn_status status = record->finished || script->workdir == NULL ? CAIRN_OK : check_plan(&step, error);
+    /* In the debugger's copy, the script may first have to undo what it has done after the step. */
+    const bool is_checked = !record->finished && script->workdir != NULL && !cairn_debugging_read(dir).is_on;
+    cairn_status status = is_checked ? check_plan(&step, error) : CAIRN_OK;
 
     if (status == CAIRN_OK) {
         status = set_target(&step, error);

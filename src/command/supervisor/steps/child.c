@@ -66,8 +66,8 @@ cairn_status cairn_step_start(const cairn_run_options *options, const char *step
     cairn_strings words = {0};
     sigset_t blocked;
 
-    if (cairn_debugging_read(options->dir).is_on) {
-        return cairn_fail(error, CAIRN_E_STATE, "the debugger's copy of a script cannot start a step");
+    if (cairn_debugging_read(options->dir).is_on && !cairn_debugging_read(step).is_on) {
+        return cairn_fail(error, CAIRN_E_STATE, "the debugger's copy of a script cannot start a new step");
     }
     (void)sigemptyset(&blocked);
     for (const int *number = (const int[]){SIGUSR1, SIGUSR2, SIGTERM, CAIRN_STEP_FORCE, 0}; *number != 0; number++) {

@@ -1,5 +1,6 @@
 #include "command/supervisor/steps/end.h"
 
+#include "command/supervisor/steps/files.h"
 #include "command/supervisor/steps/standin.h"
 #include "foundation/base/parse.h"
 #include "foundation/os/file.h"
@@ -179,7 +180,9 @@ int cairn_step_end(cairn_run *run, int result)
     }
     cairn_standin_tell(run->options->step, CAIRN_NEWS_OF_STEP);
     if (run->record != NULL && run->record->launches > 0 && !may_be_reopened) {
-        (void)cairn_run_record_finish(step, run->record, NULL); /* only the result counts */
+        if (!cairn_step_has_crashed(step, &(uint32_t){0})) {
+            (void)cairn_run_record_finish(step, run->record, NULL); /* only the result counts */
+        }
         if (run->record->local != NULL) {
             (void)cairn_store_prune_local(run->record->local, run->record->run, UINT64_MAX, &(cairn_local_freed){0},
                                           NULL);

@@ -5,11 +5,13 @@
 #include "foundation/os/dir.h"
 #include "foundation/os/durable.h"
 #include "foundation/rundir/claim/contents.h"
+#include "foundation/rundir/ending.h"
 #include "foundation/rundir/paths.h"
 #include "foundation/rundir/steps/provisional.h"
 #include "foundation/rundir/steps/step.h"
 #include "foundation/rundir/steps/ties.h"
 #include "foundation/rundir/sums.h"
+#include "protocols/snapshot/store/store.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -51,7 +53,36 @@ static void prune_pool(const char *step)
     }
 }
 
-void cairn_step_discard_state(const char *step)
+bool cairn_step_can_be_debugged(const char *step)
+{
+    return cairn_store_has_committed(step) && cairn_provisional_attempt(step) == 0 && cairn_tie_read(step) == 0;
+}
+
+uint64_t cairn_steps_find_debuggable(const char *dir)
+{
+    char step[CAIRN_PATH_BYTES];
+
+    for (uint64_t number = cairn_step_count(dir); number > 0; number--) {
+        (void)cairn_rundir_numbered(step, dir, RUNDIR_STEP, number, NULL);
+        if (cairn_step_can_be_debugged(step)) {
+            return number;
+        }
+    }
+    return 0;
+}
+
+bool cairn_step_has_crashed(const char *step, uint32_t *rank)
+{
+    cairn_run_record *record = NULL;
+    const bool has_crashed = cairn_step_can_be_debugged(step) &&
+                             cairn_run_record_read(step, &record, NULL) == CAIRN_OK && !record->finished &&
+                             cairn_ending_is_crash(step, record->launches, rank);
+
+    cairn_run_record_free(record);
+    return has_crashed;
+}
+
+static void remove_state(const char *step)
 {
     static const cairn_rundir_entry entries[] = {
         RUNDIR_TRANSPARENT, RUNDIR_SNAPSHOTS, RUNDIR_ASIDE, RUNDIR_CONSENSUS, RUNDIR_STATUS, RUNDIR_LAST_NUMBER,
@@ -76,6 +107,20 @@ void cairn_step_discard_state(const char *step)
     }
 }
 
+void cairn_step_discard_state(const char *step)
+{
+    if (!cairn_step_has_crashed(step, &(uint32_t){0})) {
+        remove_state(step);
+    }
+}
+
+void cairn_step_discard_crash(const char *step)
+{
+    if (cairn_step_has_crashed(step, &(uint32_t){0})) {
+        remove_state(step);
+    }
+}
+
 /* The output goes last, since it tells a later supervisor that something is left. */
 void cairn_step_discard_streams(const char *step)
 {
@@ -83,6 +128,7 @@ void cairn_step_discard_streams(const char *step)
                                                  RUNDIR_STEP_INPUT_WANTED, RUNDIR_STEP_ERRORS, RUNDIR_STEP_OUTPUT};
     char path[CAIRN_PATH_BYTES];
 
+    cairn_step_discard_crash(step);
     for (size_t i = 0; i < CAIRN_COUNT_OF(entries); i++) {
         (void)cairn_rundir_child(path, step, entries[i], 0, NULL);
         if (entries[i] == RUNDIR_STEP_OUTPUT || entries[i] == RUNDIR_STEP_ERRORS) {

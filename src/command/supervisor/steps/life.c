@@ -68,10 +68,23 @@ static void find_directories(cairn_steps *steps)
     }
 }
 
+/* The next step may need their disk space. */
+static void discard_crashes(const cairn_steps *steps)
+{
+    char path[CAIRN_PATH_BYTES];
+
+    for (size_t i = 0; i < steps->count; i++) {
+        if (steps->of[i].life.state == CAIRN_STEP_ENDED) {
+            cairn_step_discard_crash(cairn_steps_path(path, steps, steps->of[i].life.number));
+        }
+    }
+}
+
 static bool start_child(cairn_steps *steps, step *s, const char *path)
 {
     cairn_error error;
 
+    discard_crashes(steps);
     s->started = cairn_monotonic();
     s->needs_allocation = slurm_is_interactive() && cairn_step_has_ranks(path);
     if (cairn_step_start(steps->options, path, s->started - steps->started, steps->notices[1], &s->child, &error) !=
