@@ -110,10 +110,10 @@ static void lost_name(void)
 }
 
 /* Each change adds its digest as a decimal digit. */
-static cairn_status add_digit(void *digits, const jn_entry *entry, const char *payload, uint64_t place,
+static cairn_status add_digit(void *digits, const jn_entry *entry, const char *payload, uint64_t log_offset,
                               cairn_error *error)
 {
-    (void)payload, (void)place, (void)error;
+    (void)payload, (void)log_offset, (void)error;
     if (entry->kind == JN_CHANGE) {
         *(uint64_t *)digits = (*(uint64_t *)digits * 10) + entry->digest;
     }
@@ -138,9 +138,9 @@ static cairn_grant *begin_with_three_runs(jn_grant_table *table)
     CU_ASSERT_TRUE_FATAL(jn_create_grant_table(table, the.top, segment));
     cairn_grant *grant = &table->shared->items[5];
 
-    first.check = jn_record_check(&first, known->last_place);
+    first.check = jn_record_check(&first, known->last_log_offset);
     memcpy(grant->record, &first, sizeof first);
-    grant->place = known->last_place;
+    grant->log_offset = known->last_log_offset;
     grant->time = 2;
     grant->earlier[0] = (cairn_grant_run){0, BLOCK, 1};
     grant->earlier[1] = (cairn_grant_run){4 * BLOCK, 5 * BLOCK, 2};

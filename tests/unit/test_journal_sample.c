@@ -16,7 +16,7 @@ static jn_table old_inodes; /* by the present ones */
 static int read_payload(void *context, const jn_item *item, void *data)
 {
     (void)context;
-    return jn_read_payload(sources.directory, sources.origins[item->source].name, item->place, &item->entry, data);
+    return jn_read_payload(sources.directory, sources.origins[item->source].name, item->log_offset, &item->entry, data);
 }
 
 static jn_reach reach(void *context, const jn_entry *root)
@@ -26,7 +26,8 @@ static jn_reach reach(void *context, const jn_entry *root)
 }
 
 /* The files are now at another mount point. The last source of the plan is being read. */
-static cairn_status add(void *context, const jn_entry *stored, const char *payload, uint64_t place, cairn_error *error)
+static cairn_status add(void *context, const jn_entry *stored, const char *payload, uint64_t log_offset,
+                        cairn_error *error)
 {
     jn_plan *plan = context;
     jn_entry entry = *stored;
@@ -37,7 +38,7 @@ static cairn_status add(void *context, const jn_entry *stored, const char *paylo
         payload = mount_point;
         entry.payload_bytes = (uint32_t)strlen(mount_point);
     }
-    return jn_plan_add(plan, (uint32_t)plan->source_count - 1, &entry, payload, place) ? CAIRN_OK : CAIRN_E_NOMEM;
+    return jn_plan_add(plan, (uint32_t)plan->source_count - 1, &entry, payload, log_offset) ? CAIRN_OK : CAIRN_E_NOMEM;
 }
 
 /* A line of the file `inodes` has the old number of a path in `mount`. */
@@ -143,10 +144,10 @@ static void results_of_calls(void)
     roll_back(UNPACK("journal-3"), 0, false, "diff -r wanted mount/tmp/sample3/out");
 }
 
-static cairn_status keep_last(void *last, const jn_entry *entry, const char *payload, uint64_t place,
+static cairn_status keep_last(void *last, const jn_entry *entry, const char *payload, uint64_t log_offset,
                               cairn_error *error)
 {
-    (void)payload, (void)place, (void)error;
+    (void)payload, (void)log_offset, (void)error;
     *(jn_entry *)last = *entry;
     return CAIRN_OK;
 }
@@ -197,14 +198,14 @@ static void grants(void)
     (void)cairn_remove_tree(top, NULL);
 }
 
-static cairn_status add_ahead(void *ahead, const jn_entry *entry, const char *payload, uint64_t place,
+static cairn_status add_ahead(void *ahead, const jn_entry *entry, const char *payload, uint64_t log_offset,
                               cairn_error *error)
 {
     char path[CAIRN_PATH_BYTES];
 
-    (void)place, (void)error;
+    (void)log_offset, (void)error;
     (void)snprintf(path, sizeof path, "%.*s", (int)entry->payload_bytes, entry->payload_bytes > 0 ? payload : "");
-    MUST(entry->kind != JN_AHEAD || jn_ahead_add(ahead, path, entry->mode, entry->flags, jn_range_of(entry)));
+    MUST(entry->kind != JN_AHEAD || jn_ahead_load(ahead, path, entry->mode, entry));
     return CAIRN_OK;
 }
 

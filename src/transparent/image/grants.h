@@ -51,11 +51,11 @@ typedef struct cairn_grant {
     _Atomic uint64_t state;
 
     /* The journal's part. */
-    _Atomic uint64_t place; /* of the entry with which it has begun; 0: the segment has all */
-    uint64_t stamp;         /* of that entry */
-    int64_t expiry;         /* by CLOCK_REALTIME, in nanoseconds */
-    uint64_t appends;       /* 1: it is for one run of writes with O_APPEND */
-    uint64_t goes_back;     /* 1: a write may begin before the end of the last one */
+    _Atomic uint64_t log_offset; /* of the entry with which it has begun; 0: the segment has all */
+    uint64_t stamp;              /* of that entry */
+    int64_t expiry;              /* by CLOCK_REALTIME, in nanoseconds */
+    uint64_t appends;            /* 1: it is for one run of writes with O_APPEND */
+    uint64_t goes_back;          /* 1: a write may begin before the end of the last one */
     uint64_t bar_count;
 
     /* The agent's part, as is `earlier`. It fills what `state` does not count, and then changes that. */

@@ -23,7 +23,7 @@
 #define WRITE_NO_APPEND 0x20 /* RWF_NOAPPEND */
 #define RESOLVE_IN_ROOT 0x10
 
-#define PLACE(name) __attribute__((cleanup(jn_place_free))) jn_place name = {0}
+#define PLACE(name) __attribute__((cleanup(jn_location_free))) jn_location name = {0}
 
 static bool fetch(jn_request *request, uint64_t address, void *data, size_t bytes)
 {
@@ -118,15 +118,15 @@ static bool only_reads(uint64_t flags)
 }
 
 /* For a call with one path, whose `address` is 0 if it has only a descriptor. */
-static bool is_in_turn(jn_request *request, uint64_t address, const jn_place *place, jn_effect effect)
+static bool is_in_turn(jn_request *request, uint64_t address, const jn_location *location, jn_effect effect)
 {
     const jn_scope scope = address == 0 ? JN_SCOPE_DESCRIPTOR : JN_SCOPE_NAMES;
 
     /* The file may have lost its name during the look, and then the path leads to another. */
-    if (address != 0 && place->path == NULL && S_ISREG(place->state.mode)) {
+    if (address != 0 && location->path == NULL && S_ISREG(location->state.mode)) {
         return jn_ask_for_turn(request, &(jn_intent){.scope = JN_SCOPE_UNKNOWN});
     }
-    return jn_is_in_turn(request, &(jn_intent){scope, {place}, {effect}});
+    return jn_is_in_turn(request, &(jn_intent){scope, {location}, {effect}});
 }
 
 static jn_effect replaces_if(bool may_succeed)
@@ -148,23 +148,23 @@ static void open_file(jn_request *request, int directory, uint64_t address, uint
 {
     const bool follows = (flags & O_NOFOLLOW) == 0 && (flags & (O_CREAT | O_EXCL)) != (O_CREAT | O_EXCL);
     const bool may_change = (flags & (O_CREAT | O_TRUNC)) != 0;
-    PLACE(place);
+    PLACE(location);
 
     if ((flags & (O_WRONLY | O_RDWR | O_CREAT | O_TRUNC)) == 0 || (flags & (O_PATH | O_DIRECTORY)) != 0) {
         return;
     }
-    if (!jn_find_place(request, directory, address, follows ? 0 : AT_SYMLINK_NOFOLLOW, &place)) {
+    if (!jn_find_location(request, directory, address, follows ? 0 : AT_SYMLINK_NOFOLLOW, &location)) {
         request->is_unresolved &= may_change || request->failure != 0;
         if ((flags & O_CREAT) != 0) {
             jn_warn_of_lost_directory(request, directory, address);
         }
         return;
     }
-    const bool may_block = S_ISFIFO(place.state.mode) || S_ISCHR(place.state.mode);
+    const bool may_block = S_ISFIFO(location.state.mode) || S_ISCHR(location.state.mode);
 
-    jn_before_fifo(request, &place);
-    if (!may_change || may_block || is_in_turn(request, address, &place, effect_of_open(&place.state, flags))) {
-        jn_open_place(request, &place, flags);
+    jn_before_fifo(request, &location);
+    if (!may_change || may_block || is_in_turn(request, address, &location, effect_of_open(&location.state, flags))) {
+        jn_open_location(request, &location, flags);
     }
 }
 
@@ -200,32 +200,32 @@ static jn_effect effect_of(action what, const jn_state *state)
 
 static void act(jn_request *request, action what, int directory, uint64_t address, uint64_t flags)
 {
-    PLACE(place);
+    PLACE(location);
 
-    if (!jn_find_place(request, directory, address, (int)flags, &place)) {
+    if (!jn_find_location(request, directory, address, (int)flags, &location)) {
         return;
     }
-    const jn_effect effect = effect_of(what, &place.state);
+    const jn_effect effect = effect_of(what, &location.state);
 
-    if (!is_in_turn(request, address, &place, effect)) {
+    if (!is_in_turn(request, address, &location, effect)) {
         return;
     }
     if (what == CREATE) {
-        jn_before_new_end(request, &place);
+        jn_before_new_end(request, &location);
     }
     if (what == CREATE || what == MAKE_SYMLINK) {
-        jn_create_place(request, &place, (jn_creation){.type = what == MAKE_SYMLINK ? S_IFLNK : 0});
+        jn_create_location(request, &location, (jn_creation){.type = what == MAKE_SYMLINK ? S_IFLNK : 0});
     } else if (what == MAKE_DIRECTORY) {
-        jn_mkdir_place(request, &place);
+        jn_mkdir_location(request, &location);
     } else if (what == REMOVE || what == REMOVE_DIRECTORY) {
         if (effect == JN_EFFECT_REPLACES) {
-            jn_end_use(request->journal, &place);
-            jn_remove_place(request, &place);
+            jn_end_use(request->journal, &location);
+            jn_remove_location(request, &location);
         }
     } else if (what == SET_MODE) {
-        jn_chmod_place(request, &place);
+        jn_chmod_location(request, &location);
     } else {
-        jn_change_place(request, &place, (jn_entry){.flags = JN_UNTIMED});
+        jn_change_location(request, &location, (jn_entry){.flags = JN_UNTIMED});
     }
 }
 
@@ -237,7 +237,7 @@ static void bind_socket(jn_request *request, uint64_t address, uint32_t bytes)
         char end;
     } name = {0};
     const char *path = name.address.sun_path;
-    PLACE(place);
+    PLACE(location);
 
     if (bytes > sizeof name.address || !fetch(request, address, &name, bytes)) {
         return;
@@ -245,14 +245,14 @@ static void bind_socket(jn_request *request, uint64_t address, uint32_t bytes)
     if (name.address.sun_family != AF_UNIX || path[0] == '\0') {
         return;
     }
-    const int failure = jn_resolve(&request->journal->disk, request->call->thread, AT_FDCWD, path, false, &place);
+    const int failure = jn_resolve(&request->journal->disk, request->call->thread, AT_FDCWD, path, false, &location);
 
     if (!jn_succeeds(request, failure)) {
         return;
     }
-    if (is_in_turn(request, address, &place, effect_of(CREATE, &place.state))) {
-        jn_before_new_end(request, &place);
-        jn_create_place(request, &place, (jn_creation){0});
+    if (is_in_turn(request, address, &location, effect_of(CREATE, &location.state))) {
+        jn_before_new_end(request, &location);
+        jn_create_location(request, &location, (jn_creation){0});
     }
 }
 
@@ -269,24 +269,24 @@ static void set_attribute(jn_request *request, uint64_t name_address, int direct
 
 static void truncate_file(jn_request *request, uint64_t address, uint64_t size)
 {
-    PLACE(place);
+    PLACE(location);
 
-    if (!jn_find_place(request, AT_FDCWD, address, 0, &place)) {
+    if (!jn_find_location(request, AT_FDCWD, address, 0, &location)) {
         return;
     }
-    if (is_in_turn(request, address, &place, S_ISREG(place.state.mode) ? JN_EFFECT_RESIZES : JN_EFFECT_NONE)) {
-        jn_change_place(request, &place, resize_to(size));
+    if (is_in_turn(request, address, &location, S_ISREG(location.state.mode) ? JN_EFFECT_RESIZES : JN_EFFECT_NONE)) {
+        jn_change_location(request, &location, resize_to(size));
     }
 }
 
-static jn_intent intent_to_link(const jn_place *from, const jn_place *to)
+static jn_intent intent_to_link(const jn_location *from, const jn_location *to)
 {
     const jn_effect effect = replaces_if(from->state.mode != 0 && to->state.mode == 0);
 
     return (jn_intent){JN_SCOPE_NAMES, {from, to}, {JN_EFFECT_NONE, effect}};
 }
 
-static jn_intent intent_to_rename(const jn_place *from, const jn_place *to, uint64_t flags)
+static jn_intent intent_to_rename(const jn_location *from, const jn_location *to, uint64_t flags)
 {
     const bool is_taken = (flags & RENAME_NOREPLACE) != 0 && to->state.mode != 0;
     const bool may_succeed = from->state.mode != 0 && !is_taken;
@@ -305,10 +305,10 @@ static void rename_or_link(jn_request *request, bool links, const uint64_t a[sta
     PLACE(from);
     PLACE(to);
 
-    if (!jn_find_place(request, (int)a[0], a[1], from_flags, &from)) {
+    if (!jn_find_location(request, (int)a[0], a[1], from_flags, &from)) {
         return;
     }
-    if (!jn_find_place(request, (int)a[2], a[3], AT_SYMLINK_NOFOLLOW, &to)) {
+    if (!jn_find_location(request, (int)a[2], a[3], AT_SYMLINK_NOFOLLOW, &to)) {
         jn_warn_of_lost_directory(request, (int)a[2], a[3]);
         return;
     }
@@ -319,9 +319,9 @@ static void rename_or_link(jn_request *request, bool links, const uint64_t a[sta
     }
     jn_before_second_name(request, &from, &to);
     if (links) {
-        jn_link_place(request, &from, &to);
+        jn_link_location(request, &from, &to);
     } else {
-        jn_rename_place(request, &from, &to, flags);
+        jn_rename_location(request, &from, &to, flags);
     }
 }
 
@@ -476,7 +476,7 @@ static void announce_watch(jn_request *request, uint64_t address, uint32_t mask)
     cairn_journal *journal = request->journal;
     const pid_t thread = request->call->thread;
     char text[CAIRN_PATH_BYTES];
-    PLACE(place);
+    PLACE(location);
 
     if (journal->options.before_watch == NULL) {
         return;
@@ -484,9 +484,9 @@ static void announce_watch(jn_request *request, uint64_t address, uint32_t mask)
     if (address == 0) {
         journal->options.before_watch(NULL, 0);
     } else if (jn_peek_string(&journal->channel, thread, address, text) == 0 &&
-               jn_resolve(&journal->disk, thread, AT_FDCWD, text, (mask & IN_DONT_FOLLOW) == 0, &place) == 0 &&
-               place.path != NULL) {
-        journal->options.before_watch(place.path, mask);
+               jn_resolve(&journal->disk, thread, AT_FDCWD, text, (mask & IN_DONT_FOLLOW) == 0, &location) == 0 &&
+               location.path != NULL) {
+        journal->options.before_watch(location.path, mask);
     }
 }
 

@@ -19,8 +19,8 @@
 #include <sys/uio.h>
 #include <unistd.h>
 
-#define WRITE_MAX   (INT32_MAX & -CAIRN_PAGE_BYTES) /* the kernel writes no more at once */
-#define SPOT(place) (&(jn_spot){(place)->path, (place)->state, (place)->directory})
+#define WRITE_MAX      (INT32_MAX & -CAIRN_PAGE_BYTES) /* the kernel writes no more at once */
+#define SPOT(location) (&(jn_spot){(location)->path, (location)->state, (location)->directory})
 
 static bool is_active(const jn_request *request)
 {
@@ -70,7 +70,7 @@ static void announce(const jn_request *request, const char *path, cairn_change_k
     }
 }
 
-static void announce_rename(const jn_request *request, const jn_place *from, const jn_place *to, bool exchanges)
+static void announce_rename(const jn_request *request, const jn_location *from, const jn_location *to, bool exchanges)
 {
     if (S_ISDIR(from->state.mode) || (exchanges && S_ISDIR(to->state.mode))) {
         announce(request, from->path, CAIRN_CHANGE_MOVES_TREE, 0);
@@ -107,7 +107,7 @@ static bool may_change(jn_request *request, const char *path, cairn_path_change 
     return is_active(request);
 }
 
-static bool may_rename(jn_request *request, const jn_place *from, const jn_place *to)
+static bool may_rename(jn_request *request, const jn_location *from, const jn_location *to)
 {
     cairn_journal *journal = request->journal;
     cairn_error error;
@@ -195,15 +195,16 @@ static bool is_stand_in(const char *path)
     return cairn_starts_with(jn_base(path), ".nfs") && strlen(jn_base(path)) == 28;
 }
 
-bool jn_rolls_back(const cairn_journal *journal, const jn_place *place)
+bool jn_rolls_back(const cairn_journal *journal, const jn_location *location)
 {
-    const char *path = place->path;
+    const char *path = location->path;
 
-    if (cairn_detour_is_taken() || is_stream(journal, &place->state) || jn_is_owners_stream(journal, &place->state)) {
+    if (cairn_detour_is_taken() || is_stream(journal, &location->state) ||
+        jn_is_owners_stream(journal, &location->state)) {
         return false;
     }
     if (path == NULL) {
-        return S_ISREG(place->state.mode) && place->state.links > 0;
+        return S_ISREG(location->state.mode) && location->state.links > 0;
     }
     for (const char *at = path; at != NULL; at = strchr(at + 1, '/')) {
         if (jn_is_session(at + 1, strcspn(at + 1, "/"))) {
@@ -212,38 +213,38 @@ bool jn_rolls_back(const cairn_journal *journal, const jn_place *place)
     }
     if (path[1] == '\0' || cairn_path_is_within(path, journal->directory) || jn_sharing_owns(journal->sharing, path) ||
         (journal->options.is_exempt != NULL && journal->options.is_exempt(journal->options.context, path)) ||
-        (is_stand_in(path) && place->state.links == 1)) {
+        (is_stand_in(path) && location->state.links == 1)) {
         return false;
     }
     return jn_kind_above(&journal->disk, path, &(uint64_t){0}) != CAIRN_FS_VIRTUAL;
 }
 
-int jn_find_open_file(cairn_journal *journal, const char *link, jn_place *place)
+int jn_find_open_file(cairn_journal *journal, const char *link, jn_location *location)
 {
     const jn_files *files = &journal->disk.files;
-    const int failure = jn_resolve_link(files, link, place);
+    const int failure = jn_resolve_link(files, link, location);
 
     for (size_t i = journal->long_paths.count; failure == ENAMETOOLONG && i-- > 0;) {
         const char *path = journal->long_paths.items[i].path;
         jn_state state;
 
         if (files->look(files->context, path, false, &state) == 0 && state.mode != 0 &&
-            state.device == place->state.device && state.inode == place->state.inode) {
-            place->path = jn_copy(path);
+            state.device == location->state.device && state.inode == location->state.inode) {
+            location->path = jn_copy(path);
             break;
         }
     }
     return failure == ENAMETOOLONG ? 0 : failure; /* if it has no path, a hard link can stand for it */
 }
 
-static int remember_if_long(cairn_journal *journal, const jn_place *place)
+static int remember_if_long(cairn_journal *journal, const jn_location *location)
 {
-    bool is_new = place->path != NULL && strlen(place->path) >= CAIRN_PATH_BYTES - 1;
+    bool is_new = location->path != NULL && strlen(location->path) >= CAIRN_PATH_BYTES - 1;
 
     for (size_t i = 0; is_new && i < journal->long_paths.count; i++) {
-        is_new = strcmp(journal->long_paths.items[i].path, place->path) != 0;
+        is_new = strcmp(journal->long_paths.items[i].path, location->path) != 0;
     }
-    return !is_new || jn_add_named(&journal->long_paths, place->path, &place->state, false) ? 0 : ENOMEM;
+    return !is_new || jn_add_named(&journal->long_paths, location->path, &location->state, false) ? 0 : ENOMEM;
 }
 
 static bool claims_change(jn_request *request, const jn_target *target, const jn_entry *change)
@@ -363,31 +364,31 @@ static bool is_repeated(jn_request *request, jn_target *target, const jn_entry *
 }
 
 /* Returns whether the file rolls back. Another call may have removed its name since it was opened. */
-static bool find_written_file(jn_request *request, const char *link, jn_place *place)
+static bool find_written_file(jn_request *request, const char *link, jn_location *location)
 {
     cairn_journal *journal = request->journal;
 
-    if (!jn_succeeds(request, jn_find_open_file(journal, link, place)) || !jn_rolls_back(journal, place)) {
+    if (!jn_succeeds(request, jn_find_open_file(journal, link, location)) || !jn_rolls_back(journal, location)) {
         return false;
     }
-    if (place->path != NULL && !is_stand_in(place->path)) {
+    if (location->path != NULL && !is_stand_in(location->path)) {
         return true;
     }
-    free(place->path);
-    place->path = NULL;
-    const int failure = journal->disk.files.look(&journal->disk, link, true, &place->state);
+    free(location->path);
+    location->path = NULL;
+    const int failure = journal->disk.files.look(&journal->disk, link, true, &location->state);
 
-    return failure != ESTALE && jn_succeeds(request, failure) && place->state.links > 0;
+    return failure != ESTALE && jn_succeeds(request, failure) && location->state.links > 0;
 }
 
 /* A change needs a turn if its record has the file's path, or its old size or bytes. One io_submit
  * may name any number of files. */
-static bool is_change_in_turn(jn_request *request, const jn_place *place, jn_target file, const jn_entry *change)
+static bool is_change_in_turn(jn_request *request, const jn_location *location, jn_target file, const jn_entry *change)
 {
     jn_recorder *recorder = &request->journal->recorder;
     const jn_reading reading = jn_reading_by_change(recorder, &file.state, change);
 
-    if ((place->path == NULL && reading == JN_READING_NONE) || request->call->number == SYS_io_submit) {
+    if ((location->path == NULL && reading == JN_READING_NONE) || request->call->number == SYS_io_submit) {
         return true;
     }
     const jn_known *known = jn_know(recorder, NULL, &file.state, (jn_id){0}, 0);
@@ -395,14 +396,14 @@ static bool is_change_in_turn(jn_request *request, const jn_place *place, jn_tar
     if (file.path == NULL && known != NULL) {
         file.path = known->path;
     }
-    return jn_ask_for_file(request, place, &file, reading);
+    return jn_ask_for_file(request, location, &file, reading);
 }
 
 void jn_change_descriptor(jn_request *request, int fd, jn_entry change, const jn_data *data)
 {
     cairn_journal *journal = request->journal;
     char link[JN_LINK_BYTES];
-    jn_place place = {0};
+    jn_location location = {0};
     jn_target target = {.access = jn_link_of(link, request->call->thread, fd)};
     uint64_t position;
     uint64_t flags;
@@ -428,8 +429,8 @@ void jn_change_descriptor(jn_request *request, int fd, jn_entry change, const jn
     if ((flags & O_APPEND) != 0 && data == NULL && (change.flags & JN_POSITION) != 0) {
         return; /* the kernel copies into no such file; cat tries that first */
     }
-    if (is_of_stream || jn_knows_id(&journal->recorder, &target.state) || find_written_file(request, link, &place)) {
-        target.path = place.path;
+    if (is_of_stream || jn_knows_id(&journal->recorder, &target.state) || find_written_file(request, link, &location)) {
+        target.path = location.path;
         change.offset = (change.flags & JN_POSITION) != 0 ? position : change.offset;
         if (data != NULL) {
             change.flags |= (flags & O_APPEND) != 0 && !data->ignores_append ? JN_APPEND : 0;
@@ -443,11 +444,11 @@ void jn_change_descriptor(jn_request *request, int fd, jn_entry change, const jn
         }
         const bool is_new = data == NULL || (change.length > 0 && !is_repeated(request, &target, &change, data));
 
-        if (is_new && is_change_in_turn(request, &place, target, &change)) {
+        if (is_new && is_change_in_turn(request, &location, target, &change)) {
             note_change(request, &target, change, fd);
         }
     }
-    jn_place_free(&place);
+    jn_location_free(&location);
 }
 
 /* Whether a path may have failed to resolve because another call is changing one of its names. */
@@ -456,12 +457,12 @@ static bool is_transient(int failure)
     return failure != 0 && failure != EACCES && failure != EPERM && failure != ESRCH;
 }
 
-bool jn_find_place(jn_request *request, int directory, uint64_t address, int at_flags, jn_place *place)
+bool jn_find_location(jn_request *request, int directory, uint64_t address, int at_flags, jn_location *location)
 {
     const pid_t thread = request->call->thread;
     char text[CAIRN_PATH_BYTES] = "";
 
-    *place = (jn_place){0};
+    *location = (jn_location){0};
     if (!is_active(request) ||
         (address != 0 && !jn_succeeds(request, jn_peek_string(&request->journal->channel, thread, address, text))) ||
         (text[0] == '\0' && (at_flags & AT_EMPTY_PATH) == 0)) {
@@ -469,23 +470,24 @@ bool jn_find_place(jn_request *request, int directory, uint64_t address, int at_
     }
     (void)snprintf(request->subject, sizeof request->subject, "%.200s", text);
     const int failure =
-        jn_resolve(&request->journal->disk, thread, directory, text, (at_flags & AT_SYMLINK_NOFOLLOW) == 0, place);
+        jn_resolve(&request->journal->disk, thread, directory, text, (at_flags & AT_SYMLINK_NOFOLLOW) == 0, location);
 
     /* Only the caller's link leads to its mount namespace, in which a hard link must be made. */
     if (failure == 0 && text[0] == '\0' && directory >= 0) {
-        (void)jn_link_of(place->link, thread, directory);
+        (void)jn_link_of(location->link, thread, directory);
     }
-    if (failure == ENAMETOOLONG && S_ISREG(place->state.mode) && text[0] == '\0') {
-        return jn_succeeds(request, jn_find_open_file(request->journal, jn_link_of(text, thread, directory), place)) &&
-               place->path != NULL;
+    if (failure == ENAMETOOLONG && S_ISREG(location->state.mode) && text[0] == '\0') {
+        return jn_succeeds(request,
+                           jn_find_open_file(request->journal, jn_link_of(text, thread, directory), location)) &&
+               location->path != NULL;
     }
     request->is_unresolved = text[0] != '\0' && is_transient(failure);
     return jn_succeeds(request, failure);
 }
 
-static bool is_named(const jn_request *request, const jn_place *place)
+static bool is_named(const jn_request *request, const jn_location *location)
 {
-    return place->path != NULL && jn_rolls_back(request->journal, place);
+    return location->path != NULL && jn_rolls_back(request->journal, location);
 }
 
 /* Spares the entries and syncs of calls that fail, as when Python tries to cache a module in
@@ -495,12 +497,12 @@ static bool is_writable(const char *path)
     return path == NULL || access(path, W_OK) == 0 || (errno != EACCES && errno != EROFS);
 }
 
-static bool may_create(cairn_journal *journal, const jn_place *place)
+static bool may_create(cairn_journal *journal, const jn_location *location)
 {
-    if (jn_know(&journal->recorder, NULL, &place->directory, (jn_id){0}, 0) != NULL) {
+    if (jn_know(&journal->recorder, NULL, &location->directory, (jn_id){0}, 0) != NULL) {
         return true;
     }
-    char *parent = parent_of(place->path);
+    char *parent = parent_of(location->path);
     const bool may = is_writable(parent);
 
     free(parent);
@@ -510,12 +512,12 @@ static bool may_create(cairn_journal *journal, const jn_place *place)
 bool jn_is_in_turn(jn_request *request, const jn_intent *intent)
 {
     for (size_t i = 0; i < JN_NAMES_MAX; i++) {
-        const jn_place *place = intent->places[i];
+        const jn_location *location = intent->locations[i];
 
-        if (place == NULL || !is_named(request, place)) {
+        if (location == NULL || !is_named(request, location)) {
             continue;
         }
-        if (place->state.mode == 0 && !may_create(request->journal, place)) {
+        if (location->state.mode == 0 && !may_create(request->journal, location)) {
             return false;
         }
         return jn_ask_for_turn(request, intent);
@@ -549,7 +551,7 @@ void jn_read_path(jn_request *request, int directory, uint64_t address)
     cairn_journal *journal = request->journal;
     const pid_t thread = request->call->thread;
     char text[CAIRN_PATH_BYTES];
-    jn_place place = {0};
+    jn_location location = {0};
 
     if (journal->sharing == NULL || jn_peek_string(&journal->channel, thread, address, text) != 0) {
         return;
@@ -563,23 +565,23 @@ void jn_read_path(jn_request *request, int directory, uint64_t address)
         announce_read(request, directory, text);
     }
     if (!journal->sharing->is_alone && is_active(request) && is_data &&
-        jn_resolve(&journal->disk, thread, directory, text, true, &place) == 0 && S_ISREG(place.state.mode) &&
-        is_named(request, &place) && jn_claims_read(journal->sharing, place.path)) {
-        (void)claims(request, place.path, JN_CLAIM_READ);
+        jn_resolve(&journal->disk, thread, directory, text, true, &location) == 0 && S_ISREG(location.state.mode) &&
+        is_named(request, &location) && jn_claims_read(journal->sharing, location.path)) {
+        (void)claims(request, location.path, JN_CLAIM_READ);
     }
-    jn_before_fifo(request, &place);
-    jn_place_free(&place);
+    jn_before_fifo(request, &location);
+    jn_location_free(&location);
 }
 
-void jn_change_place(jn_request *request, const jn_place *place, jn_entry change)
+void jn_change_location(jn_request *request, const jn_location *location, jn_entry change)
 {
-    jn_target target = {place->path, place->link[0] != '\0' ? place->link : place->path, place->state};
+    jn_target target = {location->path, location->link[0] != '\0' ? location->link : location->path, location->state};
 
-    if (jn_is_owners_stream(request->journal, &place->state)) {
-        announce_to_stream(request, &place->state, &change);
+    if (jn_is_owners_stream(request->journal, &location->state)) {
+        announce_to_stream(request, &location->state, &change);
     }
-    if (S_ISREG(place->state.mode) && jn_rolls_back(request->journal, place) &&
-        ((change.flags & JN_UNTIMED) != 0 || is_writable(place->path))) {
+    if (S_ISREG(location->state.mode) && jn_rolls_back(request->journal, location) &&
+        ((change.flags & JN_UNTIMED) != 0 || is_writable(location->path))) {
         note_change(request, &target, change, -1);
     }
 }
@@ -595,95 +597,98 @@ static bool may_write_name(jn_request *request, const char *path, cairn_path_cha
     return may_change(request, path, change);
 }
 
-void jn_create_place(jn_request *request, const jn_place *place, jn_creation creation)
+void jn_create_location(jn_request *request, const jn_location *location, jn_creation creation)
 {
-    if (place->state.mode != 0 || !request->has_turn) {
+    if (location->state.mode != 0 || !request->has_turn) {
         return;
     }
     cairn_journal *journal = request->journal;
 
-    if (!may_write_name(request, place->path, CAIRN_PATH_WRITE)) {
+    if (!may_write_name(request, location->path, CAIRN_PATH_WRITE)) {
         return;
     }
-    request->failure = jn_note_create(&journal->recorder, SPOT(place), &creation);
+    request->failure = jn_note_create(&journal->recorder, SPOT(location), &creation);
     if (request->failure == 0) {
-        request->failure = jn_confirm_create(&journal->recorder, place->path, &creation);
+        request->failure = jn_confirm_create(&journal->recorder, location->path, &creation);
     }
     if (request->failure == ESTALE) {
         return;
     }
-    announce(request, place->path, CAIRN_CHANGE_CREATES, 0);
+    announce(request, location->path, CAIRN_CHANGE_CREATES, 0);
     const bool is_temporary =
-        jn_track(journal, place->path, JN_USAGE_CHANGES | (creation.truncates ? JN_USAGE_REWRITES : 0));
+        jn_track(journal, location->path, JN_USAGE_CHANGES | (creation.truncates ? JN_USAGE_REWRITES : 0));
 
     if (request->failure != 0) {
         return;
     }
     jn_expect_creation(request, &creation, is_temporary);
     if (is_temporary) {
-        jn_begin_creation(journal, place->path);
+        jn_begin_creation(journal, location->path);
     }
 }
 
-void jn_mkdir_place(jn_request *request, const jn_place *place)
+void jn_mkdir_location(jn_request *request, const jn_location *location)
 {
-    if (jn_repeat_mkdir(request, place)) {
+    if (jn_repeat_mkdir(request, location)) {
         return;
     }
-    if (S_ISDIR(place->state.mode) && place->path != NULL) {
-        jn_announce_use(request->journal, place->path);
+    if (S_ISDIR(location->state.mode) && location->path != NULL) {
+        jn_announce_use(request->journal, location->path);
     }
-    jn_create_place(request, place, (jn_creation){.type = S_IFDIR});
+    jn_create_location(request, location, (jn_creation){.type = S_IFDIR});
 }
 
-void jn_open_place(jn_request *request, const jn_place *place, uint64_t flags)
+void jn_open_location(jn_request *request, const jn_location *location, uint64_t flags)
 {
-    if (request->journal->options.before_open != NULL && place->path != NULL) {
-        request->journal->options.before_open(request->journal->options.context, place->path);
+    if (request->journal->options.before_open != NULL && location->path != NULL) {
+        request->journal->options.before_open(request->journal->options.context, location->path);
     }
-    (void)jn_succeeds(request, remember_if_long(request->journal, place));
+    (void)jn_succeeds(request, remember_if_long(request->journal, location));
     /* The descriptor would lead to a removed file if another part undid its creation. */
-    if (request->journal->sharing != NULL && S_ISREG(place->state.mode) && (flags & O_TRUNC) == 0 &&
-        is_named(request, place) && claims(request, place->path, JN_CLAIM_PATH) && (flags & O_ACCMODE) != O_WRONLY) {
-        (void)claims(request, place->path, JN_CLAIM_READ);
+    if (request->journal->sharing != NULL && S_ISREG(location->state.mode) && (flags & O_TRUNC) == 0 &&
+        is_named(request, location) && claims(request, location->path, JN_CLAIM_PATH) &&
+        (flags & O_ACCMODE) != O_WRONLY) {
+        (void)claims(request, location->path, JN_CLAIM_READ);
     }
-    if ((flags & O_APPEND) != 0 && (place->state.mode == 0 || S_ISREG(place->state.mode)) && is_named(request, place)) {
-        (void)jn_track(request->journal, place->path, JN_USAGE_APPENDS);
+    if ((flags & O_APPEND) != 0 && (location->state.mode == 0 || S_ISREG(location->state.mode)) &&
+        is_named(request, location)) {
+        (void)jn_track(request->journal, location->path, JN_USAGE_APPENDS);
     }
     const bool is_exclusive = (flags & (O_CREAT | O_EXCL)) == (O_CREAT | O_EXCL);
     const bool appends = (flags & O_APPEND) != 0 && !is_exclusive;
 
-    if (S_ISREG(place->state.mode) && place->path != NULL) {
-        jn_review_known(&request->journal->recorder, place->path, &place->state);
-        jn_announce_open(request->journal, place, flags);
+    if (S_ISREG(location->state.mode) && location->path != NULL) {
+        jn_review_known(&request->journal->recorder, location->path, &location->state);
+        jn_announce_open(request->journal, location, flags);
     }
     if ((flags & O_CREAT) != 0) {
-        jn_create_place(request, place,
-                        (jn_creation){.type = S_IFREG,
-                                      .truncates = (flags & O_TRUNC) != 0,
-                                      .appends = appends,
-                                      .is_exclusive = is_exclusive});
+        jn_create_location(request, location,
+                           (jn_creation){.type = S_IFREG,
+                                         .truncates = (flags & O_TRUNC) != 0,
+                                         .appends = appends,
+                                         .is_exclusive = is_exclusive});
     }
-    if ((flags & O_TRUNC) != 0 && !is_exclusive && !jn_refuse_truncation(request, place)) {
-        jn_change_place(request, place, (jn_entry){.flags = JN_RESIZE, .length = JN_END});
+    if ((flags & O_TRUNC) != 0 && !is_exclusive && !jn_refuse_truncation(request, location)) {
+        jn_change_location(request, location, (jn_entry){.flags = JN_RESIZE, .length = JN_END});
     }
 }
 
-void jn_remove_place(jn_request *request, const jn_place *place)
+void jn_remove_location(jn_request *request, const jn_location *location)
 {
-    if (place->state.mode != 0 && place->link[0] == '\0' && is_named(request, place) &&
-        may_write_name(request, place->path, CAIRN_PATH_REMOVE)) {
-        announce(request, place->path, S_ISDIR(place->state.mode) ? CAIRN_CHANGE_PRUNES : CAIRN_CHANGE_REMOVES, 0);
-        jn_count_names(request->journal, &place->state, false);
-        (void)jn_track(request->journal, place->path, JN_USAGE_REMOVES);
-        request->failure = jn_note_remove(&request->journal->recorder, SPOT(place));
+    if (location->state.mode != 0 && location->link[0] == '\0' && is_named(request, location) &&
+        may_write_name(request, location->path, CAIRN_PATH_REMOVE)) {
+        announce(request, location->path, S_ISDIR(location->state.mode) ? CAIRN_CHANGE_PRUNES : CAIRN_CHANGE_REMOVES,
+                 0);
+        jn_count_names(request->journal, &location->state, false);
+        (void)jn_track(request->journal, location->path, JN_USAGE_REMOVES);
+        request->failure = jn_note_remove(&request->journal->recorder, SPOT(location));
         if (request->failure == 0) {
-            jn_follow_removal(request->journal, &place->state);
+            jn_follow_removal(request->journal, &location->state);
         }
     }
 }
 
-static void follow_rename(cairn_journal *journal, const jn_place *from, const jn_place *to, bool exchanges)
+static void follow_rename(cairn_journal *journal, const jn_location *from, const jn_location *to, bool exchanges)
 {
     if (to->state.mode != 0 && (to->state.device != from->state.device || to->state.inode == from->state.inode)) {
         return; /* the call fails, or does nothing */
@@ -698,7 +703,7 @@ static void follow_rename(cairn_journal *journal, const jn_place *from, const jn
 }
 
 /* Another part may have the node open, or a file below it. */
-static bool announce_move(jn_request *request, const jn_place *from, const jn_place *to)
+static bool announce_move(jn_request *request, const jn_location *from, const jn_location *to)
 {
     if (from->path != NULL) {
         request->failure = jn_note_move(request->journal, from->path, to->path, S_ISDIR(from->state.mode));
@@ -706,7 +711,7 @@ static bool announce_move(jn_request *request, const jn_place *from, const jn_pl
     return request->failure == 0;
 }
 
-void jn_rename_place(jn_request *request, const jn_place *from, const jn_place *to, uint64_t flags)
+void jn_rename_location(jn_request *request, const jn_location *from, const jn_location *to, uint64_t flags)
 {
     if (from->state.mode == 0 || from->link[0] != '\0' || to->link[0] != '\0' ||
         ((flags & RENAME_NOREPLACE) != 0 && to->state.mode != 0) ||
@@ -734,7 +739,7 @@ void jn_rename_place(jn_request *request, const jn_place *from, const jn_place *
     }
 }
 
-void jn_link_place(jn_request *request, const jn_place *from, const jn_place *to)
+void jn_link_location(jn_request *request, const jn_location *from, const jn_location *to)
 {
     if (from->state.mode != 0 && to->state.mode == 0 && is_named(request, to) &&
         claims(request, from->path, JN_CLAIM_READ) && claims(request, to->path, JN_CLAIM_WRITE) &&
@@ -762,18 +767,18 @@ void jn_link_place(jn_request *request, const jn_place *from, const jn_place *to
     }
 }
 
-void jn_chmod_place(jn_request *request, const jn_place *place)
+void jn_chmod_location(jn_request *request, const jn_location *location)
 {
-    if (place->state.mode != 0 && !S_ISLNK(place->state.mode) && is_named(request, place) &&
-        may_write_name(request, place->path, CAIRN_PATH_WRITE)) {
-        announce(request, place->path, CAIRN_CHANGE_SETS_MODE, 0);
-        if (S_ISDIR(place->state.mode)) {
-            jn_warn_of_directory_mode(request->journal, place->path);
+    if (location->state.mode != 0 && !S_ISLNK(location->state.mode) && is_named(request, location) &&
+        may_write_name(request, location->path, CAIRN_PATH_WRITE)) {
+        announce(request, location->path, CAIRN_CHANGE_SETS_MODE, 0);
+        if (S_ISDIR(location->state.mode)) {
+            jn_warn_of_directory_mode(request->journal, location->path);
         }
-        (void)jn_track(request->journal, place->path, JN_USAGE_CHANGES);
-        request->failure = jn_track_other_names(request->journal, place->path, &place->state);
+        (void)jn_track(request->journal, location->path, JN_USAGE_CHANGES);
+        request->failure = jn_track_other_names(request->journal, location->path, &location->state);
         if (request->failure == 0) {
-            request->failure = jn_note_mode(&request->journal->recorder, place->path);
+            request->failure = jn_note_mode(&request->journal->recorder, location->path);
         }
     }
 }

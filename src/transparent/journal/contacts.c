@@ -103,9 +103,9 @@ static bool is_of_part(const jn_request *request)
     return request->journal->sharing != NULL && !request->must_wait && request->failure == 0;
 }
 
-static jn_end end_at(const jn_request *request, const jn_place *place)
+static jn_end end_at(const jn_request *request, const jn_location *location)
 {
-    return jn_end_of_name(request->journal->sharing, place->path, strlen(place->path));
+    return jn_end_of_name(request->journal->sharing, location->path, strlen(location->path));
 }
 
 static void take(jn_request *request, jn_end end)
@@ -117,58 +117,58 @@ static void take(jn_request *request, jn_end end)
     }
 }
 
-static void offer(const jn_request *request, const jn_place *place)
+static void offer(const jn_request *request, const jn_location *location)
 {
     const jn_sharing *sharing = request->journal->sharing;
 
     if (sharing->claimer.part == JN_SCRIPT) {
-        cairn_offer_path(sharing->dir, end_at(request, place).key, place->path);
+        cairn_offer_path(sharing->dir, end_at(request, location).key, location->path);
     }
 }
 
-void jn_before_new_end(jn_request *request, const jn_place *place)
+void jn_before_new_end(jn_request *request, const jn_location *location)
 {
-    if (is_of_part(request) && place->path != NULL && place->state.mode == 0) {
-        take(request, end_at(request, place));
-        offer(request, place);
+    if (is_of_part(request) && location->path != NULL && location->state.mode == 0) {
+        take(request, end_at(request, location));
+        offer(request, location);
     }
 }
 
-static bool is_fifo_of_part(const jn_request *request, const jn_place *place)
+static bool is_fifo_of_part(const jn_request *request, const jn_location *location)
 {
-    return is_of_part(request) && S_ISFIFO(place->state.mode) && place->path != NULL && place->path[0] == '/';
+    return is_of_part(request) && S_ISFIFO(location->state.mode) && location->path != NULL && location->path[0] == '/';
 }
 
-static void share(jn_request *request, const jn_place *place)
+static void share(jn_request *request, const jn_location *location)
 {
     cairn_error error;
 
-    if (jn_end_share(request->journal->sharing, end_at(request, place), &error) != CAIRN_OK) {
+    if (jn_end_share(request->journal->sharing, end_at(request, location), &error) != CAIRN_OK) {
         halt(request, &error);
     }
-    offer(request, place);
+    offer(request, location);
 }
 
 /* A FIFO belongs to all parts that have made or opened it. Of two at once, one sees the other. */
-void jn_before_fifo(jn_request *request, const jn_place *place)
+void jn_before_fifo(jn_request *request, const jn_location *location)
 {
-    if (is_fifo_of_part(request, place)) {
-        share(request, place);
-        approach(request, end_at(request, place));
+    if (is_fifo_of_part(request, location)) {
+        share(request, location);
+        approach(request, end_at(request, location));
     }
 }
 
-void jn_note_open_fifo(cairn_journal *journal, const jn_place *place)
+void jn_note_open_fifo(cairn_journal *journal, const jn_location *location)
 {
     jn_request request = {.journal = journal};
 
-    if (is_fifo_of_part(&request, place)) {
-        share(&request, place);
+    if (is_fifo_of_part(&request, location)) {
+        share(&request, location);
     }
 }
 
 /* The end of another part keeps that owner under the old name, so this counts as a contact. */
-void jn_before_second_name(jn_request *request, const jn_place *from, const jn_place *to)
+void jn_before_second_name(jn_request *request, const jn_location *from, const jn_location *to)
 {
     const bool is_end = S_ISFIFO(from->state.mode) || S_ISSOCK(from->state.mode);
 
@@ -324,13 +324,13 @@ static void connect_to_port(jn_request *request, int fd, const socket_address *a
 /* The socket is missing while its owner rolls back, and the call must wait then too. */
 static void connect_to_path(jn_request *request, const char *path)
 {
-    jn_place place = {0};
+    jn_location location = {0};
 
-    if (jn_resolve(&request->journal->disk, request->call->thread, AT_FDCWD, path, true, &place) == 0 &&
-        place.path != NULL) {
-        connect_to(request, end_at(request, &place));
+    if (jn_resolve(&request->journal->disk, request->call->thread, AT_FDCWD, path, true, &location) == 0 &&
+        location.path != NULL) {
+        connect_to(request, end_at(request, &location));
     }
-    jn_place_free(&place);
+    jn_location_free(&location);
 }
 
 void jn_before_connect(jn_request *request, int fd, uint64_t pointer, uint32_t bytes)

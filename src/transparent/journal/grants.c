@@ -113,7 +113,7 @@ static void close_grant(cairn_journal *journal, unsigned index, bool is_over)
         jn_note_granted(&journal->recorder, own->file, &granted);
         jn_writer_flush(journal->writer);
         if (journal->writer->failure == 0) { /* else only the table tells an undo of these writes */
-            grant->place = 0;
+            grant->log_offset = 0;
         }
         announce_appends(journal, &journal->recorder.known[own->file], &granted);
         own->use = jn_has_pending(&granted) ? JN_GRANT_PENDING : JN_GRANT_FREE;
@@ -302,7 +302,7 @@ static void publish(cairn_grant *grant, const jn_writer *writer, const jn_known 
 
     CAIRN_ASSERT(terms->kind != JN_GRANT_NONE);
     CAIRN_ASSERT(terms->bar_count <= CAIRN_GRANT_BARS);
-    first.check = jn_record_check(&first, file->last_place);
+    first.check = jn_record_check(&first, file->last_log_offset);
     grant->state = 0;
     memcpy(grant->record, &first, sizeof first);
     memcpy(grant->bars, terms->bars, terms->bar_count * sizeof *terms->bars);
@@ -315,7 +315,7 @@ static void publish(cairn_grant *grant, const jn_writer *writer, const jn_known 
     grant->time = (int64_t)cairn_wall_ns();
     grant->expiry = grant->time + (int64_t)(seconds * 1e9);
     grant->stamp = file->last.stamp;
-    grant->place = file->last_place;
+    grant->log_offset = file->last_log_offset;
     grant->state = CAIRN_GRANT_OPEN;
 }
 

@@ -258,7 +258,7 @@ bool cairn_journal_has_changes(cairn_journal *journal)
 }
 
 /* The place is to be freed in any case. */
-static bool find_recorded_file(cairn_journal *journal, const char *link, jn_place *place)
+static bool find_recorded_file(cairn_journal *journal, const char *link, jn_location *place)
 {
     return jn_look_through(link, false, &place->state) == 0 && S_ISREG(place->state.mode) &&
            jn_find_open_file(journal, link, place) == 0 && place->path != NULL && jn_rolls_back(journal, place);
@@ -267,20 +267,20 @@ static bool find_recorded_file(cairn_journal *journal, const char *link, jn_plac
 bool cairn_journal_rolls_back(cairn_journal *journal, int fd, char path[static CAIRN_PATH_BYTES])
 {
     char link[JN_LINK_BYTES];
-    jn_place place = {0};
+    jn_location place = {0};
 
     (void)pthread_mutex_lock(&journal->lock);
     const bool rolls_back = find_recorded_file(journal, jn_link_of(link, getpid(), fd), &place);
     (void)pthread_mutex_unlock(&journal->lock);
     (void)snprintf(path, CAIRN_PATH_BYTES, "%s", rolls_back ? place.path : "");
-    jn_place_free(&place);
+    jn_location_free(&place);
     return rolls_back;
 }
 
 /* Without memory, another part's removal of the directory counts as foreign. */
 static void inspect_directory_or_fifo(cairn_journal *journal, const char *link)
 {
-    jn_place place = {0};
+    jn_location place = {0};
 
     if (journal->sharing == NULL || jn_look_through(link, false, &place.state) != 0) {
         return;
@@ -289,12 +289,12 @@ static void inspect_directory_or_fifo(cairn_journal *journal, const char *link)
         char path[CAIRN_PATH_BYTES] = "";
 
         (void)!readlink(link, path, sizeof path - 1);
-        jn_note_open_fifo(journal, &(jn_place){.path = path, .state = place.state});
+        jn_note_open_fifo(journal, &(jn_location){.path = path, .state = place.state});
     } else if (S_ISDIR(place.state.mode) && jn_find_open_file(journal, link, &place) == 0 && place.path != NULL &&
                jn_rolls_back(journal, &place)) {
         (void)jn_add_named(&journal->directories, place.path, &place.state, false);
     }
-    jn_place_free(&place);
+    jn_location_free(&place);
 }
 
 static bool appends(cairn_journal *journal, pid_t process, const char *descriptor)
@@ -316,7 +316,7 @@ static cairn_status inspect(cairn_journal *journal, pid_t process, cairn_error *
     inspect_directory_or_fifo(journal, jn_link_of(directory, process, AT_FDCWD));
     (void)snprintf(directory, sizeof directory, JN_PROC "/%d/fd", process);
     CAIRN_DIR_EACH(entry, directory) {
-        jn_place place = {0};
+        jn_location place = {0};
         struct stat about;
 
         if (status != CAIRN_OK || fstatat(entry.fd, entry.name, &about, AT_SYMLINK_NOFOLLOW) != 0) {
@@ -338,7 +338,7 @@ static cairn_status inspect(cairn_journal *journal, pid_t process, cairn_error *
         } else if (writes) {
             journal->open_files.items[journal->open_files.count - 1].appends = appends(journal, process, entry.name);
         }
-        jn_place_free(&place);
+        jn_location_free(&place);
     }
     return status;
 }

@@ -16,7 +16,7 @@
 #include <sys/uio.h>
 #include <unistd.h>
 
-#define PLACE(name) __attribute__((cleanup(jn_place_free))) jn_place name = {0}
+#define PLACE(name) __attribute__((cleanup(jn_location_free))) jn_location name = {0}
 
 /* ---------------------------------------------------------------- listings */
 
@@ -83,12 +83,12 @@ static void hide_in_listing(jn_request *request, const uint64_t *a)
     cairn_journal *journal = request->journal;
     const pid_t thread = request->call->thread;
     cairn_pid_handle process;
-    PLACE(place);
+    PLACE(location);
 
-    if (jn_resolve(&journal->disk, thread, (int)a[0], "", true, &place) != 0 || place.path == NULL) {
+    if (jn_resolve(&journal->disk, thread, (int)a[0], "", true, &location) != 0 || location.path == NULL) {
         return;
     }
-    jn_ahead_node *node = jn_find_hidden_below(journal, place.path);
+    jn_ahead_node *node = jn_find_hidden_below(journal, location.path);
 
     if (node == NULL || !cairn_pid_open(&process, jn_process_of(thread))) {
         return;
@@ -96,7 +96,7 @@ static void hide_in_listing(jn_request *request, const uint64_t *a)
     int fd = cairn_pid_get_fd(&process, (int)a[0]);
     const off_t position = fd >= 0 ? lseek(fd, 0, SEEK_CUR) : -1;
 
-    request->is_answered = position >= 0 && list_for_caller(request, fd, place.path, a);
+    request->is_answered = position >= 0 && list_for_caller(request, fd, location.path, a);
     if (!request->is_answered && position >= 0) {
         (void)lseek(fd, position, SEEK_SET);
     }
@@ -111,7 +111,7 @@ static void hide_in_listing(jn_request *request, const uint64_t *a)
 
 /* `name` has a directory's descriptor and the address of a path. A path that cannot be examined is
  * left to the decoding. */
-static bool resolve(const jn_request *request, const uint64_t name[static 2], uint64_t flags, jn_place *place)
+static bool resolve(const jn_request *request, const uint64_t name[static 2], uint64_t flags, jn_location *location)
 {
     cairn_journal *journal = request->journal;
     const pid_t thread = request->call->thread;
@@ -120,7 +120,7 @@ static bool resolve(const jn_request *request, const uint64_t name[static 2], ui
     if (name[1] == 0 || jn_peek_string(&journal->channel, thread, name[1], text) != 0 || text[0] == '\0') {
         return false;
     }
-    return jn_resolve(&journal->disk, thread, (int)name[0], text, (flags & AT_SYMLINK_NOFOLLOW) == 0, place) == 0;
+    return jn_resolve(&journal->disk, thread, (int)name[0], text, (flags & AT_SYMLINK_NOFOLLOW) == 0, location) == 0;
 }
 
 static void answer(jn_request *request, int failure)
@@ -132,9 +132,9 @@ static void answer(jn_request *request, int failure)
 /* The call needs the name to exist. */
 static void deny(jn_request *request, const uint64_t name[static 2], uint64_t flags)
 {
-    PLACE(place);
+    PLACE(location);
 
-    if (resolve(request, name, flags, &place) && jn_find_hidden(request->journal, place.path) != NULL) {
+    if (resolve(request, name, flags, &location) && jn_find_hidden(request->journal, location.path) != NULL) {
         answer(request, ENOENT);
     }
 }
@@ -147,25 +147,26 @@ static bool commit(jn_request *request)
 }
 
 /* Returns the hidden file that has the name, or NULL. */
-static jn_ahead_node *find_file(jn_request *request, const uint64_t name[static 2], uint64_t flags, jn_place *place)
+static jn_ahead_node *find_file(jn_request *request, const uint64_t name[static 2], uint64_t flags,
+                                jn_location *location)
 {
-    if (request->is_answered || !resolve(request, name, flags, place)) {
+    if (request->is_answered || !resolve(request, name, flags, location)) {
         return NULL;
     }
-    return jn_find_hidden(request->journal, place->path);
+    return jn_find_hidden(request->journal, location->path);
 }
 
 /* Those who have the file open keep its bytes. The removal is recorded like one of the program's, so
  * another rollback brings the file back. */
-static bool remove_hidden(jn_request *request, const jn_place *place)
+static bool remove_hidden(jn_request *request, const jn_location *location)
 {
     jn_disk *disk = &request->journal->disk;
 
-    jn_remove_place(request, place);
+    jn_remove_location(request, location);
     if (!commit(request)) {
         return false;
     }
-    const int failure = disk->files.remove(disk, place->path);
+    const int failure = disk->files.remove(disk, location->path);
 
     if (failure != 0 && failure != ENOENT) {
         answer(request, failure);
@@ -177,10 +178,10 @@ static bool remove_hidden(jn_request *request, const jn_place *place)
 /* The call creates the name, so the hidden file goes now. */
 static void make_way(jn_request *request, const uint64_t name[static 2], uint64_t flags)
 {
-    PLACE(place);
-    jn_ahead_node *node = find_file(request, name, flags, &place);
+    PLACE(location);
+    jn_ahead_node *node = find_file(request, name, flags, &location);
 
-    if (node == NULL || !jn_is_in_turn(request, &(jn_intent){JN_SCOPE_NAMES, {&place}, {JN_EFFECT_REPLACES}})) {
+    if (node == NULL || !jn_is_in_turn(request, &(jn_intent){JN_SCOPE_NAMES, {&location}, {JN_EFFECT_REPLACES}})) {
         return;
     }
     if (node->lingers) {
@@ -189,7 +190,7 @@ static void make_way(jn_request *request, const uint64_t name[static 2], uint64_
         if (failure != 0) {
             answer(request, failure);
         }
-    } else if (remove_hidden(request, &place)) {
+    } else if (remove_hidden(request, &location)) {
         node->flags = 0;
     }
 }
@@ -222,7 +223,7 @@ static void remove_all_below(jn_request *request, const char *directory)
         if (jn_look_at_spot(&journal->disk.files, node->path, &spot) != 0) {
             return;
         }
-        const jn_place file = {.path = node->path, .state = spot.state, .directory = spot.directory};
+        const jn_location file = {.path = node->path, .state = spot.state, .directory = spot.directory};
 
         if (!remove_hidden(request, &file)) {
             return;
@@ -236,15 +237,15 @@ static void remove_all_below(jn_request *request, const char *directory)
 static void clear_for_step(jn_request *request, const uint64_t name[static 2])
 {
     const jn_sharing *sharing = request->journal->sharing;
-    PLACE(place);
+    PLACE(location);
 
-    if (sharing == NULL || !resolve(request, name, AT_SYMLINK_NOFOLLOW, &place) || place.path == NULL) {
+    if (sharing == NULL || !resolve(request, name, AT_SYMLINK_NOFOLLOW, &location) || location.path == NULL) {
         return;
     }
-    if (!jn_sharing_owns(sharing, place.path) || !cairn_rundir_match(jn_base(place.path), RUNDIR_STEP, NULL)) {
+    if (!jn_sharing_owns(sharing, location.path) || !cairn_rundir_match(jn_base(location.path), RUNDIR_STEP, NULL)) {
         return;
     }
-    if (jn_ask_for_turn(request, &(jn_intent){JN_SCOPE_TREE, {&place}, {JN_EFFECT_NONE}})) {
+    if (jn_ask_for_turn(request, &(jn_intent){JN_SCOPE_TREE, {&location}, {JN_EFFECT_NONE}})) {
         remove_all_below(request, "/");
         request->has_turn = false; /* the call itself is not recorded */
     }
@@ -257,21 +258,21 @@ typedef enum departure { IS_MOVED, IS_REMOVED_IF_EMPTY } departure;
 static void clear_out(jn_request *request, const uint64_t name[static 2], departure how)
 {
     cairn_journal *journal = request->journal;
-    PLACE(place);
+    PLACE(location);
 
-    if (is_decided(request) || !resolve(request, name, AT_SYMLINK_NOFOLLOW, &place)) {
+    if (is_decided(request) || !resolve(request, name, AT_SYMLINK_NOFOLLOW, &location)) {
         return;
     }
-    if (!S_ISDIR(place.state.mode) || place.path == NULL) {
+    if (!S_ISDIR(location.state.mode) || location.path == NULL) {
         return;
     }
-    jn_ahead_node *node = jn_find_hidden_below(journal, place.path);
+    jn_ahead_node *node = jn_find_hidden_below(journal, location.path);
 
-    if (node == NULL || (how == IS_REMOVED_IF_EMPTY && !looks_empty(journal, place.path))) {
+    if (node == NULL || (how == IS_REMOVED_IF_EMPTY && !looks_empty(journal, location.path))) {
         return;
     }
-    if (jn_is_in_turn(request, &(jn_intent){JN_SCOPE_TREE, {&place}, {JN_EFFECT_REPLACES}})) {
-        remove_all_below(request, place.path);
+    if (jn_is_in_turn(request, &(jn_intent){JN_SCOPE_TREE, {&location}, {JN_EFFECT_REPLACES}})) {
+        remove_all_below(request, location.path);
     }
 }
 
@@ -279,21 +280,21 @@ static void clear_out(jn_request *request, const uint64_t name[static 2], depart
 static void clear_for_mode(jn_request *request, const uint64_t name[static 2], uint64_t flags, uint64_t mode)
 {
     cairn_journal *journal = request->journal;
-    PLACE(place);
+    PLACE(location);
 
     if (is_decided(request) || (mode & S_IRWXU) == S_IRWXU) {
         return;
     }
-    const bool is_found = name[1] != 0
-                              ? resolve(request, name, flags, &place)
-                              : jn_resolve(&journal->disk, request->call->thread, (int)name[0], "", true, &place) == 0;
+    const bool is_found =
+        name[1] != 0 ? resolve(request, name, flags, &location)
+                     : jn_resolve(&journal->disk, request->call->thread, (int)name[0], "", true, &location) == 0;
 
-    if (!is_found || !S_ISDIR(place.state.mode) || place.path == NULL) {
+    if (!is_found || !S_ISDIR(location.state.mode) || location.path == NULL) {
         return;
     }
-    if (jn_find_hidden_below(journal, place.path) != NULL &&
-        jn_is_in_turn(request, &(jn_intent){JN_SCOPE_TREE, {&place}, {JN_EFFECT_MARKS}})) {
-        jn_end_lingering(journal, place.path);
+    if (jn_find_hidden_below(journal, location.path) != NULL &&
+        jn_is_in_turn(request, &(jn_intent){JN_SCOPE_TREE, {&location}, {JN_EFFECT_MARKS}})) {
+        jn_end_lingering(journal, location.path);
     }
 }
 
@@ -323,7 +324,7 @@ static void replace(jn_request *request, const uint64_t *a)
         to.state = (jn_state){0}; /* for the journal the name is free */
     }
     jn_close_grants(journal, NULL);
-    jn_rename_place(request, &from, &to, 0);
+    jn_rename_location(request, &from, &to, 0);
     if (!commit(request)) {
         return;
     }

@@ -62,13 +62,13 @@ static cairn_status add_mapped(cairn_journal *journal, pid_t process, const mapp
                                cairn_error *error)
 {
     const jn_files *files = &journal->disk.files;
-    jn_place place = {.path = path};
-    const bool is_found = files->look(files->context, path, false, &place.state) == 0;
+    jn_location location = {.path = path};
+    const bool is_found = files->look(files->context, path, false, &location.state) == 0;
 
-    if (is_found && jn_is_owners_stream(journal, &place.state)) {
+    if (is_found && jn_is_owners_stream(journal, &location.state)) {
         return CAIRN_OK;
     }
-    if (!is_found || !jn_rolls_back(journal, &place) || journal->options.watches_itself) {
+    if (!is_found || !jn_rolls_back(journal, &location) || journal->options.watches_itself) {
         return cairn_fail(error, CAIRN_E_STATE,
                           "the program has mapped %s shared and may write to it, which the journal cannot see; %s",
                           path, journal->options.watches_itself ? "use --transparent" : "keep that file elsewhere");
@@ -91,7 +91,7 @@ static cairn_status add_mapped(cairn_journal *journal, pid_t process, const mapp
         free(file.path);
         return cairn_fail(error, CAIRN_E_STATE, "%s", cause.text);
     }
-    if (file.fd < 0 || file.path == NULL || !jn_add_named(&journal->open_files, path, &place.state, false) ||
+    if (file.fd < 0 || file.path == NULL || !jn_add_named(&journal->open_files, path, &location.state, false) ||
         !CAIRN_RESERVE(journal->mapped, journal->mapped_capacity, journal->mapped_count + 1)) {
         (void)cairn_fail(error, CAIRN_E_STATE, "%s, which the program has mapped for writing, cannot be read: %s", path,
                          strerror(errno));
@@ -101,7 +101,7 @@ static cairn_status add_mapped(cairn_journal *journal, pid_t process, const mapp
     }
     journal->mapped[journal->mapped_count++] = file;
     /* Something else may remove this last name, as a logout does in /dev/shm. */
-    if (place.state.links == 1 && jn_table_get(&journal->names_left, seen->inode, 0) != 0) {
+    if (location.state.links == 1 && jn_table_get(&journal->names_left, seen->inode, 0) != 0) {
         (void)jn_table_set(&journal->names_left, seen->inode, 0, 0);
     }
     return CAIRN_OK;
@@ -252,11 +252,11 @@ bool cairn_journal_has_mapped(cairn_journal *journal)
 static int save_file(cairn_journal *journal, const jn_mapped *file, bool waits)
 {
     char link[JN_LINK_BYTES];
-    jn_place place = {0};
-    int failure = jn_find_open_file(journal, jn_link_of(link, cairn_thread_id(), file->fd), &place);
+    jn_location location = {0};
+    int failure = jn_find_open_file(journal, jn_link_of(link, cairn_thread_id(), file->fd), &location);
 
-    if (failure == 0 && place.state.links > 0) {
-        const jn_target target = {place.path, link, place.state};
+    if (failure == 0 && location.state.links > 0) {
+        const jn_target target = {location.path, link, location.state};
         const jn_entry change = {.flags = JN_MAPPED, .offset = file->offset, .length = JN_END};
         uint32_t index;
 
@@ -266,7 +266,7 @@ static int save_file(cairn_journal *journal, const jn_mapped *file, bool waits)
             jn_finish(&journal->recorder, index, JN_UNKNOWN);
         }
     }
-    jn_place_free(&place);
+    jn_location_free(&location);
     jn_disk_forget(&journal->disk);
     return failure;
 }

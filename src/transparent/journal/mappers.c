@@ -248,7 +248,7 @@ static void borrow_copy(cairn_journal *journal, const jn_shared_file *file, cons
 
     if (seen->pack != 0) {
         jn_pack_offer(&journal->writer->loans,
-                      scratch->is_on ? jn_place_path(store, scratch, scratch->place)
+                      scratch->is_on ? jn_logical_host_path(store, scratch, scratch->logical_host)
                                      : jn_path(store, journal->directory, name),
                       &item);
     }

@@ -175,14 +175,14 @@ static void announce_interest(cairn_journal *journal, const char *path)
     }
 }
 
-void jn_announce_open(cairn_journal *journal, const jn_place *place, uint64_t flags)
+void jn_announce_open(cairn_journal *journal, const jn_location *location, uint64_t flags)
 {
     const bool fails = (flags & (O_CREAT | O_EXCL)) == (O_CREAT | O_EXCL);
 
-    if (fails || ((flags & O_APPEND) == 0 && place->state.size > 0)) {
-        announce_interest(journal, place->path);
+    if (fails || ((flags & O_APPEND) == 0 && location->state.size > 0)) {
+        announce_interest(journal, location->path);
     } else {
-        announce(journal, place->path, (flags & (O_APPEND | O_TRUNC)) == O_TRUNC ? NEEDS_START : NEEDS_NODE);
+        announce(journal, location->path, (flags & (O_APPEND | O_TRUNC)) == O_TRUNC ? NEEDS_START : NEEDS_NODE);
     }
 }
 
@@ -236,10 +236,10 @@ static bool forget_directory(cairn_journal *journal, const char *path)
     return jn_table_get(&journal->neighbours.found, key, 0) != 0 && jn_table_set(&journal->neighbours.found, key, 0, 0);
 }
 
-void jn_end_use(cairn_journal *journal, const jn_place *place)
+void jn_end_use(cairn_journal *journal, const jn_location *location)
 {
-    if (S_ISDIR(place->state.mode) && place->path != NULL) {
-        (void)forget_directory(journal, place->path);
+    if (S_ISDIR(location->state.mode) && location->path != NULL) {
+        (void)forget_directory(journal, location->path);
     }
 }
 
@@ -270,14 +270,14 @@ void jn_warn_of_lost_directory(jn_request *request, int directory, uint64_t addr
         return;
     }
     for (char *slash = strrchr(text, '/'); failure == ENOENT && slash != NULL; slash = strrchr(text, '/')) {
-        jn_place place;
+        jn_location location;
 
         *slash = '\0';
-        failure = jn_resolve(&journal->disk, thread, directory, text, true, &place);
-        if (failure == 0 && place.state.mode == 0 && place.path != NULL) {
-            warn_if_relied_on(journal, place.path);
+        failure = jn_resolve(&journal->disk, thread, directory, text, true, &location);
+        if (failure == 0 && location.state.mode == 0 && location.path != NULL) {
+            warn_if_relied_on(journal, location.path);
         }
-        jn_place_free(&place);
+        jn_location_free(&location);
     }
 }
 

@@ -19,7 +19,7 @@ static bool may_be_on_beegfs(const jn_disk *disk, const char *path)
     return type == CAIRN_FS_BEEGFS || type == CAIRN_FS_FUSE;
 }
 
-void jn_make_movable(const jn_request *request, const jn_place *from, const jn_place *to)
+void jn_make_movable(const jn_request *request, const jn_location *from, const jn_location *to)
 {
     const jn_disk *disk = &request->journal->disk;
     const jn_writer *writer = request->journal->writer;

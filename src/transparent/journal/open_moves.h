@@ -5,6 +5,6 @@
 #include "transparent/journal/state.h"
 
 /* Precedes a rename. It reports no failure, since the call may well succeed without it. */
-void jn_make_movable(const jn_request *request, const jn_place *from, const jn_place *to);
+void jn_make_movable(const jn_request *request, const jn_location *from, const jn_location *to);
 
 #endif

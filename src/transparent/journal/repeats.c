@@ -18,14 +18,14 @@
 #define COPY_BYTES   ((uint64_t)64 << 20) /* at most, of a file that is copied for a reader */
 #define SEARCH_BYTES ((size_t)256 << 10)
 
-static cairn_status load_entry(void *context, const jn_entry *entry, const char *payload, uint64_t place,
+static cairn_status load_entry(void *context, const jn_entry *entry, const char *payload, uint64_t location,
                                cairn_error *error)
 {
     cairn_journal *journal = context;
     char path[CAIRN_PATH_BYTES];
     const bool is_own = entry->mode % journal->options.ranks == journal->options.rank;
 
-    (void)place;
+    (void)location;
     if (entry->kind != JN_AHEAD || (!is_own && entry->flags != JN_REMOVES)) { /* all ranks hide a file */
         return CAIRN_OK;
     }
@@ -247,17 +247,17 @@ void jn_hide_ahead(jn_request *request, int directory, uint64_t address, uint64_
     cairn_journal *journal = request->journal;
     const pid_t thread = request->call->thread;
     char text[CAIRN_PATH_BYTES];
-    jn_place place = {0};
+    jn_location location = {0};
     jn_state state = {0};
 
     if (request->must_wait || request->failure != 0 || !has_bytes_ahead(&journal->ahead) ||
         jn_peek_string(&journal->channel, thread, address, text) != 0) {
         return;
     }
-    const int failure = jn_resolve(&journal->disk, thread, directory, text, (flags & O_NOFOLLOW) == 0, &place);
-    jn_ahead_node *node = failure == 0 && S_ISREG(place.state.mode) ? find(journal, place.path) : NULL;
+    const int failure = jn_resolve(&journal->disk, thread, directory, text, (flags & O_NOFOLLOW) == 0, &location);
+    jn_ahead_node *node = failure == 0 && S_ISREG(location.state.mode) ? find(journal, location.path) : NULL;
 
-    jn_place_free(&place);
+    jn_location_free(&location);
     if (node == NULL || node->bytes.count == 0 || jn_ahead_is_abandoned(node) ||
         journal->disk.files.look(&journal->disk, node->path, true, &state) != 0) {
         return;
@@ -276,10 +276,10 @@ void jn_hide_ahead(jn_request *request, int directory, uint64_t address, uint64_
     }
 }
 
-bool jn_repeat_mkdir(jn_request *request, const jn_place *place)
+bool jn_repeat_mkdir(jn_request *request, const jn_location *location)
 {
     cairn_journal *journal = request->journal;
-    jn_ahead_node *node = find(journal, place->path);
+    jn_ahead_node *node = find(journal, location->path);
 
     if (node == NULL || node->flags != JN_CREATES) {
         return false;
@@ -288,23 +288,23 @@ bool jn_repeat_mkdir(jn_request *request, const jn_place *place)
         request->must_wait = true;
         return true;
     }
-    (void)jn_track(journal, place->path, JN_USAGE_CHANGES);
-    request->is_answered = S_ISDIR(place->state.mode);
+    (void)jn_track(journal, location->path, JN_USAGE_CHANGES);
+    request->is_answered = S_ISDIR(location->state.mode);
     if (!request->is_answered || jn_channel_complete(&journal->channel, request->call, 0)) {
         node->flags = 0;
     }
     return request->is_answered;
 }
 
-bool jn_refuse_truncation(jn_request *request, const jn_place *place)
+bool jn_refuse_truncation(jn_request *request, const jn_location *location)
 {
     cairn_journal *journal = request->journal;
-    jn_ahead_node *node = find(journal, place->path);
+    jn_ahead_node *node = find(journal, location->path);
 
     if (node == NULL || node->flags != JN_RESIZE) {
         return false;
     }
-    if (place->state.size <= node->size) {
+    if (location->state.size <= node->size) {
         node->flags = 0;
         node->bytes.count = 0;
         return false;
@@ -313,7 +313,7 @@ bool jn_refuse_truncation(jn_request *request, const jn_place *place)
         (void)cairn_fail(&journal->halt, CAIRN_E_CORRUPT, /* for its exit status */
                          "the job is about to create %.250s a second time, which would erase what other jobs have "
                          "appended since. Rename that file, and resume",
-                         place->path);
+                         location->path);
         atomic_store(&journal->is_halted, true);
     }
     return request->is_answered = true; /* as with a full journal, the call waits for ever */

@@ -303,11 +303,11 @@ void jn_neighbours_close(jn_neighbours *neighbours);
 /* The program relies on a directory that another job may have made. */
 void jn_announce_use(cairn_journal *journal, const char *path);
 /* It removes or renames what is at this place. */
-void jn_end_use(cairn_journal *journal, const jn_place *place);
+void jn_end_use(cairn_journal *journal, const jn_location *location);
 /* It cannot create a file at this path. Warns if that is because such a directory is gone. */
 void jn_warn_of_lost_directory(jn_request *request, int directory, uint64_t address);
 /* It opens an existing file for writing, with these flags. */
-void jn_announce_open(cairn_journal *journal, const jn_place *place, uint64_t flags);
+void jn_announce_open(cairn_journal *journal, const jn_location *location, uint64_t flags);
 /* For the check of an undo, which jn_neighbours_forget ends. */
 bool jn_is_used_by_others(cairn_journal *journal, const char *path);
 jn_interest jn_interest_of_others(cairn_journal *journal, const char *path);
@@ -332,46 +332,46 @@ cairn_status jn_record_ahead(cairn_journal *journal, cairn_error *error);
 void jn_hide_ahead(jn_request *request, int directory, uint64_t address, uint64_t flags);
 /* These return true if the call is not to be recorded: it is answered, or must wait. */
 bool jn_repeat_append(jn_request *request, jn_target *target, const char *path, const jn_data *data, size_t length);
-bool jn_repeat_mkdir(jn_request *request, const jn_place *place);
-bool jn_refuse_truncation(jn_request *request, const jn_place *place);
+bool jn_repeat_mkdir(jn_request *request, const jn_location *location);
+bool jn_refuse_truncation(jn_request *request, const jn_location *location);
 
 /* contacts.c: these do nothing outside a job script's run. */
 /* A FIFO or a socket is about to be made at this place. */
-void jn_before_new_end(jn_request *request, const jn_place *place);
+void jn_before_new_end(jn_request *request, const jn_location *location);
 /* What is at this place is about to be opened. */
-void jn_before_fifo(jn_request *request, const jn_place *place);
+void jn_before_fifo(jn_request *request, const jn_location *location);
 /* At a cut: the journal does not see what a script without steps opens for reading. */
-void jn_note_open_fifo(cairn_journal *journal, const jn_place *place);
-void jn_before_second_name(jn_request *request, const jn_place *from, const jn_place *to);
+void jn_note_open_fifo(cairn_journal *journal, const jn_location *location);
+void jn_before_second_name(jn_request *request, const jn_location *from, const jn_location *to);
 void jn_before_bind(jn_request *request, int fd, uint64_t pointer, uint32_t bytes);
 void jn_before_listen(jn_request *request, int fd, int backlog);
 void jn_before_connect(jn_request *request, int fd, uint64_t pointer, uint32_t bytes);
 
 /* changes.c */
-bool jn_rolls_back(const cairn_journal *journal, const jn_place *place);
+bool jn_rolls_back(const cairn_journal *journal, const jn_location *location);
 /* Asks cairn_journal_options.is_stream. */
 bool jn_is_owners_stream(const cairn_journal *journal, const jn_state *state);
 /* Finds the file of a descriptor of the program. */
-int jn_find_open_file(cairn_journal *journal, const char *link, jn_place *place);
+int jn_find_open_file(cairn_journal *journal, const char *link, jn_location *location);
 /* With JN_POSITION the offset is the descriptor's. `data` may be NULL, and else gives the
  * length. */
 void jn_change_descriptor(jn_request *request, int fd, jn_entry change, const jn_data *data);
 /* Sets the request's failure, unless the call itself fails for this reason. Returns `failure ==
  * 0`. */
 bool jn_succeeds(jn_request *request, int failure);
-bool jn_find_place(jn_request *request, int directory, uint64_t address, int at_flags, jn_place *place);
+bool jn_find_location(jn_request *request, int directory, uint64_t address, int at_flags, jn_location *location);
 /* Precedes the jn_*_place below. Returns false if the call must wait for its turn, or will fail. */
 bool jn_is_in_turn(jn_request *request, const jn_intent *intent);
 /* The file is about to be opened or executed. Only scripts and steps stop such calls. */
 void jn_read_path(jn_request *request, int directory, uint64_t address);
-void jn_change_place(jn_request *request, const jn_place *place, jn_entry change);
-void jn_open_place(jn_request *request, const jn_place *place, uint64_t flags);
-void jn_create_place(jn_request *request, const jn_place *place, jn_creation creation);
-void jn_mkdir_place(jn_request *request, const jn_place *place);
-void jn_remove_place(jn_request *request, const jn_place *place);
-void jn_rename_place(jn_request *request, const jn_place *from, const jn_place *to, uint64_t flags);
-void jn_link_place(jn_request *request, const jn_place *from, const jn_place *to);
-void jn_chmod_place(jn_request *request, const jn_place *place);
+void jn_change_location(jn_request *request, const jn_location *location, jn_entry change);
+void jn_open_location(jn_request *request, const jn_location *location, uint64_t flags);
+void jn_create_location(jn_request *request, const jn_location *location, jn_creation creation);
+void jn_mkdir_location(jn_request *request, const jn_location *location);
+void jn_remove_location(jn_request *request, const jn_location *location);
+void jn_rename_location(jn_request *request, const jn_location *from, const jn_location *to, uint64_t flags);
+void jn_link_location(jn_request *request, const jn_location *from, const jn_location *to);
+void jn_chmod_location(jn_request *request, const jn_location *location);
 
 /* links.c */
 /* Precedes a change of a file with several names, and a new link. Returns 0 or an errno. */

@@ -505,19 +505,19 @@ static void find_needs(cairn_journal *journal, const jn_intent *intent, jn_turn 
     const uint32_t rank = journal->options.rank;
 
     for (size_t i = 0; i < JN_NAMES_MAX; i++) {
-        const jn_place *place = intent->places[i];
+        const jn_location *location = intent->locations[i];
         uint64_t device = 0;
 
-        if (place == NULL || place->path == NULL) {
+        if (location == NULL || location->path == NULL) {
             continue;
         }
-        const bool is_local = jn_kind_above(disk, place->path, &device) == CAIRN_FS_LOCAL;
+        const bool is_local = jn_kind_above(disk, location->path, &device) == CAIRN_FS_LOCAL;
         const uint64_t host = is_local && device != disk->shared_device ? disk->files.host : 0;
-        const jn_spot spot = {.path = place->path, .state = place->state};
-        const jn_reading reading = jn_reading_by_name(&place->state, intent->effects[i]);
+        const jn_spot spot = {.path = location->path, .state = location->state};
+        const jn_reading reading = jn_reading_by_name(&location->state, intent->effects[i]);
 
         if (reading != JN_READING_NONE) {
-            jn_need_file(&turn->needs, key_of(journal, place->path, &place->state, is_local), rank, reading);
+            jn_need_file(&turn->needs, key_of(journal, location->path, &location->state, is_local), rank, reading);
         }
         jn_need_name(&turn->needs, &disk->files, host, &spot, intent->effects[i]);
         turn->is_remote |= !is_local;
@@ -534,17 +534,17 @@ static bool watch_names(jn_turn *turn, const jn_intent *intent)
     turn->scope = intent->scope;
     turn->announced = NOTHING;
     for (size_t i = 0; i < JN_NAMES_MAX; i++) {
-        const jn_place *place = intent->places[i];
+        const jn_location *location = intent->locations[i];
 
-        if (intent->effects[i] == JN_EFFECT_NONE || place->path == NULL) {
+        if (intent->effects[i] == JN_EFFECT_NONE || location->path == NULL) {
             continue;
         }
-        char *path = jn_copy(place->path);
+        char *path = jn_copy(location->path);
 
         if (path == NULL) {
             return false;
         }
-        turn->names[turn->name_count++] = (watched_name){path, place->state, intent->effects[i]};
+        turn->names[turn->name_count++] = (watched_name){path, location->state, intent->effects[i]};
     }
     return true;
 }
@@ -588,7 +588,7 @@ bool jn_ask_for_turn(jn_request *request, const jn_intent *intent)
     return ask(request, intent, (jn_needs){0});
 }
 
-bool jn_ask_for_file(jn_request *request, const jn_place *place, const jn_target *file, jn_reading reading)
+bool jn_ask_for_file(jn_request *request, const jn_location *location, const jn_target *file, jn_reading reading)
 {
     cairn_journal *journal = request->journal;
     jn_needs needs = {0};
@@ -600,7 +600,7 @@ bool jn_ask_for_file(jn_request *request, const jn_place *place, const jn_target
 
         jn_need_file(&needs, key_of(journal, file->path, &file->state, is_local), journal->options.rank, reading);
     }
-    return ask(request, &(jn_intent){.scope = JN_SCOPE_DESCRIPTOR, .places = {place}}, needs);
+    return ask(request, &(jn_intent){.scope = JN_SCOPE_DESCRIPTOR, .locations = {location}}, needs);
 }
 
 void jn_expect_creation(const jn_request *request, const jn_creation *creation, bool is_temporary)

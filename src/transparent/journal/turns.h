@@ -28,7 +28,7 @@ typedef enum jn_scope {
 /* What a call is about to do, according to a look. Unused places are NULL. */
 typedef struct jn_intent {
     jn_scope scope;
-    const jn_place *places[JN_NAMES_MAX];
+    const jn_location *locations[JN_NAMES_MAX];
     jn_effect effects[JN_NAMES_MAX];
 } jn_intent;
 
@@ -36,7 +36,8 @@ typedef struct jn_intent {
  * be decoded again once jn_try_turn has succeeded. */
 bool jn_ask_for_turn(struct jn_request *request, const jn_intent *intent);
 /* The same for a change of an open file. `place` has a path if the record needs that. */
-bool jn_ask_for_file(struct jn_request *request, const jn_place *place, const jn_target *file, jn_reading reading);
+bool jn_ask_for_file(struct jn_request *request, const jn_location *location, const jn_target *file,
+                     jn_reading reading);
 bool jn_has_asked_for_turn(const cairn_journal *journal, pid_t thread);
 bool jn_try_turn(cairn_journal *journal, pid_t thread);
 /* The call has its turn, and jn_note_create has announced its first name. */

@@ -11,7 +11,7 @@
 
 #define KILL_TIMEOUT 30.0 /* seconds; a killed process may be waiting for a file server */
 
-static cairn_status kill_writer(void *context, const jn_entry *entry, const char *payload, uint64_t place,
+static cairn_status kill_writer(void *context, const jn_entry *entry, const char *payload, uint64_t pid_space,
                                 cairn_error *error)
 {
     const int64_t pid = (int64_t)entry->offset;
@@ -20,7 +20,7 @@ static cairn_status kill_writer(void *context, const jn_entry *entry, const char
     cairn_pid_handle handle;
     cairn_proc_stat about;
 
-    (void)context, (void)payload, (void)place;
+    (void)context, (void)payload, (void)pid_space;
     if (entry->kind != JN_PROCESS || pid <= 1 || pid > INT32_MAX || pid == getpid() || !cairn_pid_open(&handle, pid)) {
         return CAIRN_OK;
     }
@@ -51,8 +51,8 @@ cairn_status jn_stop_writers(const jn_sources *sources, uint64_t boot, cairn_err
         if (sources->headers[i].boot == boot) { /* the undo must not rest on entries that may yet be lost */
             (void)jn_sync_path(jn_path(path, jn_source_directory(sources, i), sources->origins[i].name));
         }
-        must_wait |= sources->headers[i].place != here;
-        if (sources->headers[i].place == here &&
+        must_wait |= sources->headers[i].pid_space != here;
+        if (sources->headers[i].pid_space == here &&
             jn_read_source(sources, i, kill_writer, NULL, error) == CAIRN_E_TIMEOUT) {
             return CAIRN_E_TIMEOUT;
         }

@@ -154,7 +154,7 @@ static int read_payload(void *context, const jn_item *item, void *data)
 {
     const source *const *chosen = context;
 
-    memcpy(data, chosen[item->source]->records[item->place - 1].payload, item->entry.payload_bytes);
+    memcpy(data, chosen[item->source]->records[item->log_offset - 1].payload, item->entry.payload_bytes);
     return 0;
 }
 

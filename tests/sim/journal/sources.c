@@ -12,7 +12,7 @@ static uint64_t stamp(void *context)
     return *s->clock = jn_max(*s->clock + 1, (uint64_t)(the.now++ + the.skew[s->host]));
 }
 
-static uint64_t put(void *context, const jn_entry *entry, const void *payload, uint64_t place)
+static uint64_t put(void *context, const jn_entry *entry, const void *payload, uint64_t log_offset)
 {
     source *s = context;
 
@@ -20,8 +20,8 @@ static uint64_t put(void *context, const jn_entry *entry, const void *payload, u
         fail("format", "an entry of kind %u would be read as damaged", entry->kind);
     } else if (!page_allows(entry, s->about.is_undo)) {
         fail("flags", "page.c has no form for an entry of kind %u with the flags %x", entry->kind, entry->flags);
-    } else if (may_step() && place != 0) {
-        s->records[place - 1].entry = *entry;
+    } else if (may_step() && log_offset != 0) {
+        s->records[log_offset - 1].entry = *entry;
     } else if (the.steps_left != 0 && CAIRN_RESERVE(s->records, s->capacity, s->count + 1)) {
         s->records[s->count] = (record){.entry = *entry, .durable = *entry};
         memcpy(s->records[s->count++].payload, entry->payload_bytes > 0 ? payload : "", entry->payload_bytes);
@@ -34,7 +34,7 @@ static uint64_t put(void *context, const jn_entry *entry, const void *payload, u
          s->about.is_undo ? "undo " : "", s->about.rank, entry->kind, entry->flags, entry->node.inode % 1000,
          entry->parent.inode % 1000, (int)entry->payload_bytes, entry->payload_bytes > 0 ? (const char *)payload : "",
          entry->offset, entry->length % 1000, entry->size, entry->stamp);
-    return place != 0 ? place : s->count;
+    return log_offset != 0 ? log_offset : s->count;
 }
 
 void source_sync(source *s)

@@ -76,7 +76,7 @@ static jn_ahead_node *add_node(jn_ahead *ahead, const char *path, uint32_t rank)
     return index_last(ahead) ? node : NULL;
 }
 
-bool jn_ahead_add(jn_ahead *ahead, const char *path, uint32_t rank, uint32_t flags, jn_range bytes)
+static bool add(jn_ahead *ahead, const char *path, uint32_t rank, uint32_t flags, jn_range bytes)
 {
     jn_ahead_node *node = jn_ahead_find(ahead, path, rank);
 
@@ -89,6 +89,16 @@ bool jn_ahead_add(jn_ahead *ahead, const char *path, uint32_t rank, uint32_t fla
     }
     node->flags |= flags;
     return jn_ranges_add(&node->bytes, bytes);
+}
+
+bool jn_ahead_add_lines(jn_ahead *ahead, const char *path, uint32_t rank, jn_range bytes)
+{
+    return add(ahead, path, rank, 0, bytes);
+}
+
+bool jn_ahead_add_directory(jn_ahead *ahead, const char *path, uint32_t rank)
+{
+    return add(ahead, path, rank, JN_CREATES, (jn_range){0});
 }
 
 bool jn_ahead_hide(jn_ahead *ahead, const char *path, uint32_t rank, const jn_state *state)
@@ -123,7 +133,7 @@ bool jn_ahead_entry_lingers(const jn_entry *entry)
 
 bool jn_ahead_add_creation(jn_ahead *ahead, const char *path, uint32_t rank, uint64_t size)
 {
-    if (!jn_ahead_add(ahead, path, rank, JN_RESIZE, (jn_range){0})) {
+    if (!add(ahead, path, rank, JN_RESIZE, (jn_range){0})) {
         return false;
     }
     jn_ahead_find(ahead, path, rank)->size = size;
@@ -153,7 +163,7 @@ bool jn_ahead_load(jn_ahead *ahead, const char *path, uint32_t rank, const jn_en
     if (entry->flags == JN_RESIZE) {
         return jn_ahead_add_creation(ahead, path, rank, entry->size);
     }
-    return jn_ahead_add(ahead, path, rank, entry->flags, jn_range_of(entry));
+    return add(ahead, path, rank, entry->flags, jn_range_of(entry));
 }
 
 static void put_range(const jn_log *log, const jn_ahead_node *node, uint32_t flags, jn_range bytes)

@@ -41,7 +41,8 @@ typedef struct jn_ahead {
 #define JN_ANY_RANK UINT32_MAX
 
 /* Returns false if there is no memory. */
-bool jn_ahead_add(jn_ahead *ahead, const char *path, uint32_t rank, uint32_t flags, jn_range bytes);
+bool jn_ahead_add_lines(jn_ahead *ahead, const char *path, uint32_t rank, jn_range bytes);
+bool jn_ahead_add_directory(jn_ahead *ahead, const char *path, uint32_t rank);
 bool jn_ahead_hide(jn_ahead *ahead, const char *path, uint32_t rank, const jn_state *state);
 bool jn_ahead_linger(jn_ahead *ahead, const char *path, uint32_t rank, const jn_state *state);
 bool jn_ahead_add_creation(jn_ahead *ahead, const char *path, uint32_t rank, uint64_t size);

@@ -251,11 +251,11 @@ static bool search(tail *t, append *a, uint64_t room)
     const bool tries_all = got * covered <= SEARCH_BYTES;
 
     for (size_t at = 0; at + covered <= got; at++) {
-        const jn_range place = {entry->offset + at, entry->offset + at + (a->was_made ? a->length : covered)};
+        const jn_range log_offset = {entry->offset + at, entry->offset + at + (a->was_made ? a->length : covered)};
 
-        if ((at == 0 || tries_all || data[at - 1] == '\n') && place.to <= t->range.to &&
-            !jn_ranges_overlap(&t->own, place) && t->plan->files->digest(data + at, covered) == entry->digest) {
-            a->found = place;
+        if ((at == 0 || tries_all || data[at - 1] == '\n') && log_offset.to <= t->range.to &&
+            !jn_ranges_overlap(&t->own, log_offset) && t->plan->files->digest(data + at, covered) == entry->digest) {
+            a->found = log_offset;
             return true;
         }
     }
@@ -480,7 +480,7 @@ static bool add_unexplained(tail *t, const append *a, const char *path)
 
     for (rest.from = jn_max(rest.from, t->range.from); jn_ranges_gap(&t->own, rest, &gap); rest.from = gap.to) {
         t->is_doubtful = true;
-        if (!jn_ranges_add(&t->own, gap) || !jn_ahead_add(&t->plan->ahead, path, a->source->rank, 0, gap)) {
+        if (!jn_ranges_add(&t->own, gap) || !jn_ahead_add_lines(&t->plan->ahead, path, a->source->rank, gap)) {
             return false;
         }
     }
@@ -500,8 +500,8 @@ static bool stay(tail *t)
         const uint32_t rank = a->source->rank;
 
         ok = !has(&a->item->entry, JN_APPEND) ||
-             (jn_ahead_add(&plan->ahead, t->path, rank, 0, a->found) &&
-              jn_ahead_add(&plan->ahead, t->path, rank, 0, replaced_by(t, a)) && add_unexplained(t, a, t->path));
+             (jn_ahead_add_lines(&plan->ahead, t->path, rank, a->found) &&
+              jn_ahead_add_lines(&plan->ahead, t->path, rank, replaced_by(t, a)) && add_unexplained(t, a, t->path));
     }
     if (ok && t->truncation != NULL && t->range.to > 0) {
         const bool is_all_own = !t->is_for_appending && count_unproved(t) == 0;

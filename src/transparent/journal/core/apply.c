@@ -5,11 +5,11 @@
 
 #include <errno.h>
 
-static uint64_t put(const jn_plan *plan, jn_entry entry, const char *name, uint64_t place)
+static uint64_t put(const jn_plan *plan, jn_entry entry, const char *name, uint64_t log_offset)
 {
     entry.stamp = plan->log->stamp(plan->log->context);
     entry.payload_bytes = name == NULL ? 0 : (uint32_t)strlen(name);
-    return plan->log->put(plan->log->context, &entry, name, place);
+    return plan->log->put(plan->log->context, &entry, name, log_offset);
 }
 
 static bool commit(jn_plan *plan, bool sync)
@@ -508,7 +508,7 @@ static bool restore_contents(jn_plan *plan, uint32_t index)
     jn_node *node = &plan->nodes[index];
     const jn_entry step = {
         .kind = JN_CHANGE, .flags = JN_UNTIMED, .node = node->id, .offset = node->size, .size = node->state.size};
-    const uint64_t place = put(plan, step, NULL, 0);
+    const uint64_t log_offset = put(plan, step, NULL, 0);
     char *path = jn_node_path(plan, index);
     bool ok = commit(plan, false);
     int failure = path == NULL ? ENOMEM : 0;
@@ -523,7 +523,7 @@ static bool restore_contents(jn_plan *plan, uint32_t index)
         failure = failure == 0 || failure == EPERM ? files->look(files->context, path, true, &state) : failure;
     }
     if (ok && failure == 0) {
-        (void)put(plan, jn_entry_of(JN_CHANGE, JN_SETTLED, node->id, &state), NULL, place);
+        (void)put(plan, jn_entry_of(JN_CHANGE, JN_SETTLED, node->id, &state), NULL, log_offset);
     }
     return jn_end_step(plan, ok ? failure : 0, "restore the contents", path) && ok;
 }
@@ -544,7 +544,7 @@ static bool cut_back(jn_plan *plan, uint32_t index)
     const uint64_t size = jn_survives(node) ? node->size : 0;
     const jn_entry step = {
         .kind = JN_CHANGE, .flags = JN_UNTIMED, .node = node->id, .offset = size, .size = node->state.size};
-    const uint64_t place = put(plan, step, NULL, 0);
+    const uint64_t log_offset = put(plan, step, NULL, 0);
 
     if (!commit(plan, false)) {
         return false;
@@ -563,7 +563,7 @@ static bool cut_back(jn_plan *plan, uint32_t index)
     failure = failure == 0 && jn_survives(node) ? files->look(files->context, path, true, &node->state) : failure;
     if (failure == 0) {
         node->state.size = size; /* what others append from now on is not for the later steps to cut off */
-        (void)put(plan, jn_entry_of(JN_CHANGE, JN_SETTLED, node->id, &node->state), NULL, place);
+        (void)put(plan, jn_entry_of(JN_CHANGE, JN_SETTLED, node->id, &node->state), NULL, log_offset);
     }
     if (failure == 0 && !jn_survives(node)) {
         plan->slots[node->slot].occupant = 0;

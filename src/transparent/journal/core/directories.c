@@ -58,8 +58,7 @@ bool jn_leave_directory(jn_plan *plan, uint32_t index)
     jn_slot *slot = &plan->slots[node->slot];
     const jn_item *maker = &plan->items[slot->creation != 0 ? slot->creation : slot->last_item];
     char *path = jn_node_path(plan, index);
-    const bool ok =
-        path != NULL && jn_ahead_add(&plan->ahead, path, plan->sources[maker->source].rank, JN_CREATES, (jn_range){0});
+    const bool ok = path != NULL && jn_ahead_add_directory(&plan->ahead, path, plan->sources[maker->source].rank);
 
     free(path);
     node->sharing = JN_SHARING_STAYS;

@@ -179,7 +179,7 @@ typedef struct jn_log {
     uint64_t (*stamp)(void *context);
     /* Appends if `place` is 0, and otherwise replaces an entry with the same payload. Returns its
      * place. */
-    uint64_t (*put)(void *context, const jn_entry *entry, const void *payload, uint64_t place);
+    uint64_t (*put)(void *context, const jn_entry *entry, const void *payload, uint64_t log_offset);
     /* Precedes every change of a file. Fails if this writer was fenced. It syncs if it is told to,
      * or if its last sync is older than JN_LEASE. */
     int (*commit)(void *context, bool sync);

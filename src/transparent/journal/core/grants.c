@@ -7,7 +7,7 @@ static jn_grant_kind find_kind(const jn_known *known)
     const jn_entry *last = &known->last;
 
     /* A granted write does not see the file's path, which is the id of some files. */
-    if (known->unfinished != 1 || known->is_by_path || known->last_place == 0) {
+    if (known->unfinished != 1 || known->is_by_path || known->last_log_offset == 0) {
         return JN_GRANT_NONE;
     }
     if (known->needs_name) { /* G2: jn_knows does not find it, so its next call would not end the grant */

@@ -206,7 +206,7 @@ static int save(jn_recorder *recorder, const char *access, jn_known *known, jn_r
 
 static void rewrite_last(jn_recorder *recorder, jn_known *known)
 {
-    (void)recorder->log->put(recorder->log->context, &known->last, NULL, known->last_place);
+    (void)recorder->log->put(recorder->log->context, &known->last, NULL, known->last_log_offset);
 }
 
 /* Compares a file on which no call is running with what the last one should have left. */
@@ -238,11 +238,11 @@ static void put_change(jn_recorder *recorder, jn_known *known, jn_entry change, 
 {
     const jn_log *log = recorder->log;
     const jn_entry *last = &known->last;
-    uint64_t place = 0;
+    uint64_t log_offset = 0;
     const uint32_t limit = (change.flags & JN_APPEND) != 0 ? recorder->limits.appends : recorder->limits.changes;
 
-    if (known->changes >= limit && known->last_place != 0 && !known->last_stays && !stays) {
-        place = known->last_place;
+    if (known->changes >= limit && known->last_log_offset != 0 && !known->last_stays && !stays) {
+        log_offset = known->last_log_offset;
         change.replaced = hull(last->replaced, jn_range_of(last));
         change.flags |= (last->flags & (JN_APPEND | JN_RESIZE | JN_ANY_SIZE | JN_MIXED)) != 0 ? JN_MIXED : 0;
         change.flags |= (change.flags & JN_APPEND) != 0 && !known->is_rewritten ? JN_UNBROKEN : 0;
@@ -252,7 +252,7 @@ static void put_change(jn_recorder *recorder, jn_known *known, jn_entry change, 
             rewrite_last(recorder, known);
         }
     }
-    known->last_place = log->put(log->context, &change, NULL, place);
+    known->last_log_offset = log->put(log->context, &change, NULL, log_offset);
     known->last = change;
     known->last_stays = stays;
     known->last_fell_short = false;

@@ -120,7 +120,7 @@ static int note_slot(jn_recorder *recorder, const slot *found, uint32_t flags, u
     }
     entry.mtime =
         (flags & JN_FREES) != 0 && incoming == 0 ? time_of_lock(recorder->files, found, found->is_exclusive) : 0;
-    recorder->name_place = jn_put(recorder, entry, name, strlen(name));
+    recorder->name_log_offset = jn_put(recorder, entry, name, strlen(name));
     /* What arrives within a moved directory has no `directory`, and is synced with that move. */
     jn_known *parent = found->directory.mode != 0 ? know_parent(recorder, found) : &(jn_known){0};
 
@@ -254,7 +254,7 @@ int jn_confirm_create(jn_recorder *recorder, const char *path, const jn_creation
                                 .parent = creation->parent,
                                 .payload_bytes = (uint32_t)strlen(name)};
 
-    (void)log->put(log->context, &withdrawn, name, recorder->name_place);
+    (void)log->put(log->context, &withdrawn, name, recorder->name_log_offset);
     (void)log->commit(log->context, true);
     return jn_table_set(&recorder->slots, jn_slot_key(recorder, creation->parent, name), creation->parent.inode, 0)
                ? ESTALE

@@ -1,5 +1,5 @@
 /* The one rule that says whose a node is. The undo takes its proof from the journal's entries
- * (survey.c), and the restoration of temporary files from the facts that outlast those
+ * (check.c), and the restoration of temporary files from the facts that outlast those
  * (temporary/proof.c). */
 #ifndef CAIRN_JOURNAL_CORE_OWNER_H
 #define CAIRN_JOURNAL_CORE_OWNER_H

@@ -39,8 +39,8 @@ typedef enum jn_reach {
 
 typedef struct jn_item {
     jn_entry entry;
-    uint64_t place; /* in its source */
-    char *text;     /* the name or path of its payload */
+    uint64_t log_offset; /* in its source */
+    char *text;          /* the name or path of its payload */
     uint32_t source;
     uint32_t next;    /* the next item of its node; indexes of items, slots and nodes begin at 1 */
     uint32_t partner; /* of a JN_NAME in a moved run: an item about the node that arrives (moved.c) */
@@ -169,7 +169,7 @@ typedef struct jn_plan {
 } jn_plan;
 
 /* These return false after they have set plan->fault. */
-bool jn_plan_add(jn_plan *plan, uint32_t source, const jn_entry *entry, const char *payload, uint64_t place);
+bool jn_plan_add(jn_plan *plan, uint32_t source, const jn_entry *entry, const char *payload, uint64_t log_offset);
 bool jn_plan_check(jn_plan *plan);
 /* Makes the adoptions durable, and changes no file. Otherwise jn_plan_apply does that. */
 bool jn_plan_adopt(jn_plan *plan, const jn_log *log);

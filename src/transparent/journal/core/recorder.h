@@ -43,7 +43,7 @@ typedef struct jn_known {
     jn_range last_save; /* where writing continues if it is sequential */
     uint64_t saves;     /* each has cost a sync */
     jn_entry last;      /* its newest JN_CHANGE */
-    uint64_t last_place;
+    uint64_t last_log_offset;
     bool last_stays, last_fell_short;
     bool was_made_appending, is_exclusive;
     bool is_shared;    /* others append to it too */
@@ -76,9 +76,9 @@ typedef struct jn_recorder {
     bool is_saved_by_other; /* the driver knows that another rank has committed the old bytes of this change */
     char *buffer;
     bool must_sync;
-    uint64_t name_place;   /* of the newest JN_NAME */
-    uint64_t appends_paid; /* the stamp at which the synced appends have had their periods */
-    uint64_t search_cost;  /* what the driver has spent on finding hard links */
+    uint64_t name_log_offset; /* of the newest JN_NAME */
+    uint64_t appends_paid;    /* the stamp at which the synced appends have had their periods */
+    uint64_t search_cost;     /* what the driver has spent on finding hard links */
 } jn_recorder;
 
 /* A regular file that is about to change. */

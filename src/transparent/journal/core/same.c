@@ -104,7 +104,7 @@ bool jn_is_saved_whole(const jn_plan *plan, const jn_node *node)
 /* reuse.c may have moved an item behind later ones of its source. */
 static bool is_after(const jn_item *item, const jn_item *other)
 {
-    return item->source == other->source ? item->place > other->place : item > other;
+    return item->source == other->source ? item->log_offset > other->log_offset : item > other;
 }
 
 /* The first item after `item` that is about a new file with the node's inode, or 0. */

@@ -79,7 +79,7 @@ int64_t jn_deadline(const jn_source *source)
     return (int64_t)jn_min(source->mtime > 0 ? (uint64_t)source->mtime : 0, JN_END / 2) + JN_LEASE + JN_SLACK;
 }
 
-bool jn_plan_add(jn_plan *plan, uint32_t source, const jn_entry *entry, const char *payload, uint64_t place)
+bool jn_plan_add(jn_plan *plan, uint32_t source, const jn_entry *entry, const char *payload, uint64_t log_offset)
 {
     jn_source *from = &plan->sources[source];
     const bool is_still = (entry->flags & JN_STILL) != 0;
@@ -98,7 +98,7 @@ bool jn_plan_add(jn_plan *plan, uint32_t source, const jn_entry *entry, const ch
     }
     plan->items[0] = (jn_item){0};
     plan->items[++plan->item_count] = (jn_item){.entry = *entry,
-                                                .place = place,
+                                                .log_offset = log_offset,
                                                 .text = text,
                                                 .source = source,
                                                 .era = (3 * from->generation) - (from->is_undo ? 2 : is_still)};
@@ -229,7 +229,7 @@ static int oldest_first(const void *left, const void *right)
     const jn_item *a = left;
     const jn_item *b = right;
     const uint64_t keys[][2] = {
-        {a->era, b->era}, {a->entry.stamp, b->entry.stamp}, {a->source, b->source}, {a->place, b->place}};
+        {a->era, b->era}, {a->entry.stamp, b->entry.stamp}, {a->source, b->source}, {a->log_offset, b->log_offset}};
 
     for (size_t i = 0; i < CAIRN_COUNT_OF(keys); i++) {
         if (keys[i][0] != keys[i][1]) {

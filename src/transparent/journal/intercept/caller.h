@@ -48,20 +48,20 @@ int jn_read_string(pid_t thread, uint64_t address, char text[static CAIRN_PATH_B
 const char *jn_link_of(char link[static JN_LINK_BYTES], pid_t thread, int fd);
 
 /* Where a path of the caller leads. */
-typedef struct jn_place {
+typedef struct jn_location {
     char *path;               /* absolute, without links before its end; NULL if the node has lost its name */
     jn_state state;           /* of what is there */
     jn_state directory;       /* of `path`, if `link` is empty */
     int fd;                   /* if `link` is not empty */
     char link[JN_LINK_BYTES]; /* to the node, if the path has led through a descriptor */
-} jn_place;
+} jn_location;
 
 /* Resolves a path as the kernel will for the caller. EPERM: the caller cannot be examined. EXDEV:
  * it leads into a lasting file system that this process lacks. ENOLINK: it begins below a directory
  * that may not be searched. Other errors of a path fail its call too. */
-int jn_resolve(jn_disk *disk, pid_t thread, int directory, const char *text, bool follows, jn_place *place);
+int jn_resolve(jn_disk *disk, pid_t thread, int directory, const char *text, bool follows, jn_location *location);
 /* The same for the node of a descriptor. ENAMETOOLONG leaves place->state valid. */
-int jn_resolve_link(const jn_files *files, const char *link, jn_place *place);
-void jn_place_free(jn_place *place);
+int jn_resolve_link(const jn_files *files, const char *link, jn_location *location);
+void jn_location_free(jn_location *location);
 
 #endif

@@ -16,7 +16,7 @@
 #define DEVICE_BYTES 32
 
 /* A caller knows its files by paths from its root directory, which chroot may have moved. */
-static bool translate(const jn_files *files, pid_t thread, const char *shown, jn_place *place)
+static bool translate(const jn_files *files, pid_t thread, const char *shown, jn_location *location)
 {
     char path[CAIRN_PATH_BYTES];
     char root[CAIRN_PATH_BYTES] = "";
@@ -32,10 +32,10 @@ static bool translate(const jn_files *files, pid_t thread, const char *shown, jn
         return false;
     }
     if (files->look(files->context, path, false, &named) == 0 && named.mode != 0 &&
-        named.device == place->state.device && named.inode == place->state.inode) {
-        place->path = jn_copy(path);
+        named.device == location->state.device && named.inode == location->state.inode) {
+        location->path = jn_copy(path);
     }
-    return place->path != NULL;
+    return location->path != NULL;
 }
 
 static bool is_in_memory(pid_t thread, const char *device)
@@ -86,22 +86,22 @@ static bool is_transient(pid_t thread, const char *link)
     return (type == CAIRN_FS_TMPFS || is_in_memory(thread, device)) && !is_own_device(device);
 }
 
-void jn_find_across_mounts(const jn_files *files, pid_t thread, const char *link, jn_place *place)
+void jn_find_across_mounts(const jn_files *files, pid_t thread, const char *link, jn_location *location)
 {
     char shown[CAIRN_PATH_BYTES] = "";
 
-    if (readlink(link, shown, sizeof shown - 1) > 0 && !translate(files, thread, shown, place) &&
+    if (readlink(link, shown, sizeof shown - 1) > 0 && !translate(files, thread, shown, location) &&
         is_transient(thread, link)) {
-        place->state.links = 0;
+        location->state.links = 0;
     }
 }
 
-int jn_why_unreachable(const char *link, const jn_place *place)
+int jn_why_unreachable(const char *link, const jn_location *location)
 {
     char shown[CAIRN_PATH_BYTES] = "";
     char device[DEVICE_BYTES];
     struct stat node;
     const bool is_denied = readlink(link, shown, sizeof shown - 1) > 0 && stat(shown, &node) != 0 && errno == EACCES;
 
-    return is_denied && is_own_device(name_device(device, place->state.device)) ? ENOLINK : EXDEV;
+    return is_denied && is_own_device(name_device(device, location->state.device)) ? ENOLINK : EXDEV;
 }

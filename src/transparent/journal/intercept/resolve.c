@@ -91,39 +91,40 @@ static int use_present_name(const jn_disk *disk, char **path)
     return *path == NULL ? ENOMEM : 0;
 }
 
-static int resolve_link(const jn_files *files, pid_t thread, const char *link, jn_place *place)
+static int resolve_link(const jn_files *files, pid_t thread, const char *link, jn_location *location)
 {
-    int failure = jn_look_through(link, false, &place->state);
+    int failure = jn_look_through(link, false, &location->state);
 
     /* The name may be changing. */
-    for (int tries = 0; failure == 0 && place->state.links > 0 && tries < 3; tries++) {
+    for (int tries = 0; failure == 0 && location->state.links > 0 && tries < 3; tries++) {
         jn_state named = {0};
 
-        failure = read_path(link, S_ISDIR(place->state.mode), &place->path);
-        failure = failure != 0 ? failure : use_present_name(files->context, &place->path);
-        if (failure == 0 && place->path[0] == '/' && files->look(files->context, place->path, false, &named) == 0 &&
-            named.mode != 0 && named.device == place->state.device && named.inode == place->state.inode) {
+        failure = read_path(link, S_ISDIR(location->state.mode), &location->path);
+        failure = failure != 0 ? failure : use_present_name(files->context, &location->path);
+        if (failure == 0 && location->path[0] == '/' &&
+            files->look(files->context, location->path, false, &named) == 0 && named.mode != 0 &&
+            named.device == location->state.device && named.inode == location->state.inode) {
             return 0;
         }
-        free(place->path);
-        place->path = NULL;
+        free(location->path);
+        location->path = NULL;
         /* The /proc of a PID namespace has other files under the same names, and none rolls
          * back. */
         if (cairn_fs_type_at(link) == CAIRN_FS_PROC) {
-            place->state.links = 0;
+            location->state.links = 0;
         } else if (failure == 0) { /* it may just have been removed */
-            failure = jn_look_through(link, false, &place->state);
+            failure = jn_look_through(link, false, &location->state);
         }
     }
-    if (failure == 0 && place->state.links > 0) {
-        jn_find_across_mounts(files, thread, link, place);
+    if (failure == 0 && location->state.links > 0) {
+        jn_find_across_mounts(files, thread, link, location);
     }
     return failure;
 }
 
-int jn_resolve_link(const jn_files *files, const char *link, jn_place *place)
+int jn_resolve_link(const jn_files *files, const char *link, jn_location *location)
 {
-    return resolve_link(files, (pid_t)cairn_leading_u64(link + strlen(JN_PROC "/"), 0), link, place);
+    return resolve_link(files, (pid_t)cairn_leading_u64(link + strlen(JN_PROC "/"), 0), link, location);
 }
 
 typedef struct walk {
@@ -268,63 +269,65 @@ static bool is_same_for_caller(pid_t thread, int directory, const char *text, co
            (look_as_caller(thread, directory, text, strlen(text), &reached) && is_same_node(&reached, state));
 }
 
-static bool resolve_again(jn_disk *disk, pid_t thread, int directory, const char *text, bool follows, jn_place *place)
+static bool resolve_again(jn_disk *disk, pid_t thread, int directory, const char *text, bool follows,
+                          jn_location *location)
 {
     const char *name = text + directory_length(text);
     const bool is_name = name[0] != '\0' && strcmp(name, ".") != 0 && strcmp(name, "..") != 0;
     const jn_directory *known = is_name ? reach_again(disk, thread, directory, text) : NULL;
 
-    if (known != NULL && (place->path = jn_join(known->path, name)) != NULL &&
-        disk->files.look(disk, place->path, true, &place->state) == 0 &&
-        (!follows || (!S_ISLNK(place->state.mode) && is_same_for_caller(thread, directory, text, &place->state)))) {
-        place->directory = known->state;
+    if (known != NULL && (location->path = jn_join(known->path, name)) != NULL &&
+        disk->files.look(disk, location->path, true, &location->state) == 0 &&
+        (!follows ||
+         (!S_ISLNK(location->state.mode) && is_same_for_caller(thread, directory, text, &location->state)))) {
+        location->directory = known->state;
         return true;
     }
-    jn_place_free(place);
+    jn_location_free(location);
     return false;
 }
 
 /* Describes the end of a walk: `name` in the directory w->fd, or with NULL w->fd itself. */
-static int arrive(jn_disk *disk, walk *w, const char *text, const char *name, jn_place *place)
+static int arrive(jn_disk *disk, walk *w, const char *text, const char *name, jn_location *location)
 {
     const jn_files *files = &disk->files;
     char link[JN_LINK_BYTES];
-    int failure = resolve_link(files, w->thread, own_link(link, w->fd), place);
+    int failure = resolve_link(files, w->thread, own_link(link, w->fd), location);
 
     if (failure != 0) {
         return failure;
     }
     if (name == NULL) {
-        place->fd = w->fd;
+        location->fd = w->fd;
         w->fd = -1;
-        (void)own_link(place->link, place->fd);
+        (void)own_link(location->link, location->fd);
         return 0;
     }
-    if (place->path == NULL || !S_ISDIR(place->state.mode)) {
-        return S_ISDIR(place->state.mode) && place->state.links > 0 ? jn_why_unreachable(link, place) : ENOENT;
+    if (location->path == NULL || !S_ISDIR(location->state.mode)) {
+        return S_ISDIR(location->state.mode) && location->state.links > 0 ? jn_why_unreachable(link, location) : ENOENT;
     }
-    char *path = jn_join(place->path, name);
+    char *path = jn_join(location->path, name);
 
     if (!w->has_left_text && strcmp(text + directory_length(text), name) == 0) {
-        jn_remember_directory(disk, text, directory_length(text), place->path, &place->state, w->fd);
+        jn_remember_directory(disk, text, directory_length(text), location->path, &location->state, w->fd);
     }
-    free(place->path);
-    place->path = path;
-    place->directory = place->state;
-    failure = path == NULL ? ENOMEM : files->look(files->context, path, true, &place->state);
+    free(location->path);
+    location->path = path;
+    location->directory = location->state;
+    failure = path == NULL ? ENOMEM : files->look(files->context, path, true, &location->state);
     return failure == ENAMETOOLONG ? ENOENT : failure;
 }
 
 /* Whether the caller finds a file under `name` that is mounted there from elsewhere. */
-static bool has_mounted_file(const walk *w, const char *name, const jn_place *place)
+static bool has_mounted_file(const walk *w, const char *name, const jn_location *location)
 {
     char link[JN_LINK_BYTES];
     char path[CAIRN_PATH_BYTES];
     jn_state found;
 
     (void)snprintf(path, sizeof path, "%s/%s", own_link(link, w->fd), name);
-    return place->state.mode != 0 && jn_look_through(path, false, &found) == 0 && S_ISREG(found.mode) &&
-           !is_same_node(&found, &place->state);
+    return location->state.mode != 0 && jn_look_through(path, false, &found) == 0 && S_ISREG(found.mode) &&
+           !is_same_node(&found, &location->state);
 }
 
 /* FUSE lets no process in from outside the user namespace that has mounted it. */
@@ -335,7 +338,8 @@ static bool is_shut_out(const walk *w)
     return cairn_fs_type(w->fd) == CAIRN_FS_FUSE && fstat(w->fd, &about) != 0 && errno == EACCES;
 }
 
-static int resolve_anew(jn_disk *disk, pid_t thread, int directory, const char *text, bool follows, jn_place *place)
+static int resolve_anew(jn_disk *disk, pid_t thread, int directory, const char *text, bool follows,
+                        jn_location *location)
 {
     char link[JN_LINK_BYTES];
     walk w = {.thread = thread, .fd = -1};
@@ -344,12 +348,12 @@ static int resolve_anew(jn_disk *disk, pid_t thread, int directory, const char *
 
     failure = failure != 0 ? failure : redirect(&w, text);
     failure = failure != 0 ? failure : walk_path(&w, follows, &name);
-    failure = failure != 0 ? failure : arrive(disk, &w, text, name, place);
-    if (follows && name != NULL && has_mounted_file(&w, name, place)) {
-        jn_place_free(place);
+    failure = failure != 0 ? failure : arrive(disk, &w, text, name, location);
+    if (follows && name != NULL && has_mounted_file(&w, name, location)) {
+        jn_location_free(location);
         failure = enter(&w, name);
-        failure = failure != 0 ? failure : arrive(disk, &w, text, NULL, place);
-        failure = failure == 0 && place->path == NULL && place->state.links > 0 ? EXDEV : failure;
+        failure = failure != 0 ? failure : arrive(disk, &w, text, NULL, location);
+        failure = failure == 0 && location->path == NULL && location->state.links > 0 ? EXDEV : failure;
     }
     failure = failure == EACCES && is_shut_out(&w) ? EXDEV : failure;
     cairn_close(&w.fd);
@@ -357,19 +361,19 @@ static int resolve_anew(jn_disk *disk, pid_t thread, int directory, const char *
     return failure;
 }
 
-int jn_resolve(jn_disk *disk, pid_t thread, int directory, const char *text, bool follows, jn_place *place)
+int jn_resolve(jn_disk *disk, pid_t thread, int directory, const char *text, bool follows, jn_location *location)
 {
-    *place = (jn_place){0};
-    return resolve_again(disk, thread, directory, text, follows, place)
+    *location = (jn_location){0};
+    return resolve_again(disk, thread, directory, text, follows, location)
                ? 0
-               : resolve_anew(disk, thread, directory, text, follows, place);
+               : resolve_anew(disk, thread, directory, text, follows, location);
 }
 
-void jn_place_free(jn_place *place)
+void jn_location_free(jn_location *location)
 {
-    if (place->link[0] != '\0') {
-        cairn_close(&place->fd);
+    if (location->link[0] != '\0') {
+        cairn_close(&location->fd);
     }
-    free(place->path);
-    *place = (jn_place){0};
+    free(location->path);
+    *location = (jn_location){0};
 }

@@ -17,7 +17,7 @@ _Static_assert(sizeof(jn_record) == CAIRN_GRANT_RECORD_BYTES, "a grant holds its
 
 /* Version 1 of the table, in the file "tallies-G-A-R". A tally is a grant of one run. */
 typedef struct tally {
-    uint64_t state, file[2], from, expiry, place, stamp;
+    uint64_t state, file[2], from, expiry, log_offset, stamp;
     int64_t time;
     struct {
         uint64_t to, digest;
@@ -36,7 +36,7 @@ typedef struct reader {
         tallies first;
         cairn_grants second;
     } table;
-    uint64_t places[CAIRN_GRANTS];
+    uint64_t log_offsets[CAIRN_GRANTS];
     uint64_t completed[CAIRN_GRANTS]; /* the stamps of the grants that were taken from the table */
     bool may_be_torn;
     jn_each each;
@@ -103,7 +103,7 @@ static bool is_whole(const cairn_grant *grant, uint64_t stamp)
         CAIRN_DEBUG(DEBUG_JOURNAL,
                     "the grant of the entry at byte %" PRIu64 " is torn: expected the seal %016" PRIx64
                     ", found %016" PRIx64,
-                    (uint64_t)grant->place, seal, stored);
+                    (uint64_t)grant->log_offset, seal, stored);
     }
     return seal == stored;
 }
@@ -116,7 +116,7 @@ static bool take_grant(const reader *r, const cairn_grant *grant, jn_entry *entr
     jn_record first;
 
     memcpy(&first, grant->record, sizeof first);
-    if (first.check != jn_record_check(&first, grant->place) || first.entry.stamp != entry->stamp) {
+    if (first.check != jn_record_check(&first, grant->log_offset) || first.entry.stamp != entry->stamp) {
         return false;
     }
     const bool is_rewritten = entry->mtime != first.entry.mtime;
@@ -134,7 +134,7 @@ static bool take_grant(const reader *r, const cairn_grant *grant, jn_entry *entr
 
 static cairn_status complete_from(reader *r, unsigned index, const jn_entry *stored, cairn_error *error)
 {
-    const uint64_t place = r->places[index];
+    const uint64_t log_offset = r->log_offsets[index];
     jn_entry entry = *stored;
     jn_granted granted;
     const bool is_taken = r->table.version == 1 ? take_tally(&r->table.first.items[index], &entry, &granted)
@@ -142,30 +142,30 @@ static cairn_status complete_from(reader *r, unsigned index, const jn_entry *sto
     cairn_status status = CAIRN_OK;
 
     if (!is_taken) {
-        return r->each(r->context, stored, "", place, error);
+        return r->each(r->context, stored, "", log_offset, error);
     }
     r->completed[index] = entry.stamp;
     for (uint32_t i = 0; status == CAIRN_OK && i < jn_granted_count(&granted); i++) {
         entry = jn_granted_entry(&granted, i, &entry);
-        status = r->each(r->context, &entry, "", place + i, error); /* places order the items of one stamp */
+        status = r->each(r->context, &entry, "", log_offset + i, error); /* places order the items of one stamp */
     }
     return status;
 }
 
-static cairn_status complete(void *context, const jn_entry *entry, const char *payload, uint64_t place,
+static cairn_status complete(void *context, const jn_entry *entry, const char *payload, uint64_t log_offset,
                              cairn_error *error)
 {
     reader *r = context;
 
     for (unsigned i = 0; entry->kind == JN_CHANGE && i < CAIRN_GRANTS; i++) {
-        if (r->places[i] == place) {
+        if (r->log_offsets[i] == log_offset) {
             return complete_from(r, i, entry, error);
         }
         if (r->completed[i] != 0 && r->completed[i] == entry->stamp) { /* G3 */
             return CAIRN_OK;
         }
     }
-    return r->each(r->context, entry, payload, place, error);
+    return r->each(r->context, entry, payload, log_offset, error);
 }
 
 /* The table is never synced. Without it a file only differs from the entries, as it does when the
@@ -186,9 +186,9 @@ static cairn_status load(reader *r, const char *directory, jn_name name, cairn_e
     }
     for (unsigned i = 0; i < CAIRN_GRANTS; i++) {
         if (r->table.version == 1 && got == sizeof r->table.first) {
-            r->places[i] = r->table.first.items[i].place;
+            r->log_offsets[i] = r->table.first.items[i].log_offset;
         } else if (r->table.version == CAIRN_GRANTS_VERSION && got == sizeof r->table.second) {
-            r->places[i] = r->table.second.items[i].place;
+            r->log_offsets[i] = r->table.second.items[i].log_offset;
         }
     }
     return CAIRN_OK;

@@ -28,7 +28,7 @@ void jn_remove_grant_table(jn_grant_table *table, const char *directory, jn_name
  * journal. It takes those whose rank is `share` modulo `shares`. */
 void jn_collect_grants(const char *directory, uint32_t share, uint32_t shares);
 /* Processes with the same number find the same tables on their host. */
-uint64_t jn_grants_place(void);
+uint64_t jn_grants_domain(void);
 /* Whether the segment has had a table that this host cannot read. */
 bool jn_has_lost_grants(const char *directory, jn_name segment, const jn_header *header);
 

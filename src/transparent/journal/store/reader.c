@@ -45,9 +45,9 @@ uint64_t jn_header_check(const jn_header *header)
     return cairn_digest_of(header, offsetof(jn_header, check)).low;
 }
 
-uint64_t jn_record_check(const jn_record *record, uint64_t place)
+uint64_t jn_record_check(const jn_record *record, uint64_t log_offset)
 {
-    return cairn_digest_of(record, offsetof(jn_record, check)).low ^ place;
+    return cairn_digest_of(record, offsetof(jn_record, check)).low ^ log_offset;
 }
 
 uint64_t jn_record_bytes(const jn_entry *entry)
@@ -114,9 +114,9 @@ cairn_status jn_list_index(const char *directory, jn_listing *listing, cairn_err
                                                                                  : jn_list(index, listing, error);
 }
 
-static cairn_status damaged(const char *path, uint64_t place, cairn_error *error)
+static cairn_status damaged(const char *path, uint64_t log_offset, cairn_error *error)
 {
-    CAIRN_DEBUG(DEBUG_JOURNAL, "%s: damaged at byte %" PRIu64, path, place);
+    CAIRN_DEBUG(DEBUG_JOURNAL, "%s: damaged at byte %" PRIu64, path, log_offset);
     return cairn_fail(error, CAIRN_E_CORRUPT, "%s: damaged", path);
 }
 
@@ -151,12 +151,12 @@ cairn_status jn_read_header(const char *directory, jn_name name, jn_header *head
 typedef enum finding { WHOLE, CUT_OFF, DAMAGED } finding;
 
 /* `payload` has space for JN_PAYLOAD_BYTES. */
-static finding read_record(FILE *file, uint64_t place, jn_record *record, char *payload)
+static finding read_record(FILE *file, uint64_t log_offset, jn_record *record, char *payload)
 {
     if (fread(record, sizeof *record, 1, file) != 1) {
         return CUT_OFF;
     }
-    if (record->check != jn_record_check(record, place) || record->entry.payload_bytes > JN_PAYLOAD_BYTES) {
+    if (record->check != jn_record_check(record, log_offset) || record->entry.payload_bytes > JN_PAYLOAD_BYTES) {
         return DAMAGED;
     }
     if (jn_is_borrowed(&record->entry)) {
@@ -178,7 +178,7 @@ cairn_status jn_read_entries(const char *directory, jn_name name, const jn_heade
 {
     char path[CAIRN_PATH_BYTES];
     cairn_status status = CAIRN_OK;
-    uint64_t place = sizeof *header;
+    uint64_t log_offset = sizeof *header;
     finding found = WHOLE;
     jn_lender lender = {.fd = -1};
     jn_record record;
@@ -191,38 +191,39 @@ cairn_status jn_read_entries(const char *directory, jn_name name, const jn_heade
         return cairn_fail_errno(error, errno, path, "open");
     }
     char *payload = malloc(JN_PAYLOAD_BYTES);
-    if (payload == NULL || fseek(file, (long)place, SEEK_SET) != 0) {
+    if (payload == NULL || fseek(file, (long)log_offset, SEEK_SET) != 0) {
         status = cairn_fail_errno(error, errno, path, "read");
     }
-    while (status == CAIRN_OK && payload != NULL && (found = read_record(file, place, &record, payload)) == WHOLE) {
+    while (status == CAIRN_OK && payload != NULL &&
+           (found = read_record(file, log_offset, &record, payload)) == WHOLE) {
         const uint64_t stored = jn_record_bytes(&record.entry);
 
         if (jn_is_borrowed(&record.entry) && !jn_read_borrowed(&lender, directory, name, &record, payload)) {
             status = cairn_fail(error, CAIRN_E_CORRUPT, "%s, which has old bytes, is missing or damaged", lender.path);
         } else {
-            status = each(context, &record.entry, payload, place, error);
+            status = each(context, &record.entry, payload, log_offset, error);
         }
-        place += stored;
+        log_offset += stored;
     }
     cairn_close(&lender.fd);
     if (status == CAIRN_OK && ferror(file)) {
         status = cairn_fail_errno(error, EIO, path, "read");
-    } else if (status == CAIRN_OK && (place < header->durable || (found == DAMAGED && !may_be_torn))) {
-        status = damaged(path, place, error);
+    } else if (status == CAIRN_OK && (log_offset < header->durable || (found == DAMAGED && !may_be_torn))) {
+        status = damaged(path, log_offset, error);
     }
     free(payload);
     (void)fclose(file);
     return status;
 }
 
-int jn_read_payload(const char *directory, jn_name name, uint64_t place, const jn_entry *entry, void *data)
+int jn_read_payload(const char *directory, jn_name name, uint64_t log_offset, const jn_entry *entry, void *data)
 {
     char path[CAIRN_PATH_BYTES];
     jn_record record = {0};
     int fd = open(jn_path(path, directory, name), O_RDONLY | O_CLOEXEC);
-    const ssize_t got = fd < 0 || cairn_pread_all(fd, &record, sizeof record, place) < 0
+    const ssize_t got = fd < 0 || cairn_pread_all(fd, &record, sizeof record, log_offset) < 0
                             ? -1
-                            : cairn_pread_all(fd, data, entry->payload_bytes, place + sizeof record);
+                            : cairn_pread_all(fd, data, entry->payload_bytes, log_offset + sizeof record);
 
     cairn_close(&fd);
     if (got < 0) {

@@ -67,8 +67,8 @@ typedef struct jn_header {
     uint32_t version, flags;
     uint64_t generation, attempt;
     uint64_t rank;
-    uint64_t durable;     /* the file was synced up to here, so nothing before is torn */
-    uint64_t boot, place; /* of the writer: cairn_place_host, cairn_place */
+    uint64_t durable;         /* the file was synced up to here, so nothing before is torn */
+    uint64_t boot, pid_space; /* of the writer: cairn_place_host, cairn_place */
     char host[432];
     uint64_t mount; /* cairn_fs_mount_id of the directory; 0 in older journals */
     uint64_t check;
@@ -96,7 +96,7 @@ const char *jn_index_path(char path[static CAIRN_PATH_BYTES], const char *direct
 int jn_publish_name(const char *directory, jn_name name);
 
 uint64_t jn_header_check(const jn_header *header);
-uint64_t jn_record_check(const jn_record *record, uint64_t place);
+uint64_t jn_record_check(const jn_record *record, uint64_t log_offset);
 uint64_t jn_record_bytes(const jn_entry *entry);
 
 /* Makes space for a writer, and may break it for that (../space.h). */
@@ -173,13 +173,13 @@ bool jn_is(jn_name name, const char *kind);
 cairn_status jn_read_header(const char *directory, jn_name name, jn_header *header, int64_t *mtime, cairn_error *error);
 
 /* `payload` is valid during the call. */
-typedef cairn_status (*jn_each)(void *context, const jn_entry *entry, const char *payload, uint64_t place,
+typedef cairn_status (*jn_each)(void *context, const jn_entry *entry, const char *payload, uint64_t log_offset,
                                 cairn_error *error);
 /* A last record may be incomplete. If the writer's host may have failed (`may_be_torn`), reading
  * ends at the first damaged record that was not synced. Any other damage is CAIRN_E_CORRUPT. */
 cairn_status jn_read_entries(const char *directory, jn_name name, const jn_header *header, bool may_be_torn,
                              jn_each each, void *context, cairn_error *error);
 /* Reads a payload again, and checks it. Returns 0 or an errno. */
-int jn_read_payload(const char *directory, jn_name name, uint64_t place, const jn_entry *entry, void *data);
+int jn_read_payload(const char *directory, jn_name name, uint64_t log_offset, const jn_entry *entry, void *data);
 
 #endif

@@ -199,7 +199,7 @@ static void collect(const char *path, const char *directory, jn_name segment)
     cairn_close(&fd);
 }
 
-uint64_t jn_grants_place(void)
+uint64_t jn_grants_domain(void)
 {
     return cairn_place_host() ^ cairn_fs_mount_id(HOST_DIRECTORY);
 }

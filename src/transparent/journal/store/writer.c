@@ -36,17 +36,17 @@ static uint64_t stamp(void *context)
     return jn_max(seen + 1, now);
 }
 
-static void write_parts(jn_writer *writer, struct iovec *parts, int count, uint64_t place)
+static void write_parts(jn_writer *writer, struct iovec *parts, int count, uint64_t log_offset)
 {
     while (writer->failure == 0 && count > 0) {
-        const ssize_t result = TEMP_FAILURE_RETRY(pwritev(writer->fd, parts, count, (off_t)place));
+        const ssize_t result = TEMP_FAILURE_RETRY(pwritev(writer->fd, parts, count, (off_t)log_offset));
         size_t written = result > 0 ? (size_t)result : 0;
 
         writer->failure = result > 0 ? 0 : result < 0 ? errno : ENOSPC;
         if (writer->failure == 0) {
-            writer->failure = cairn_lustre_unpin(writer->fd, place, written);
+            writer->failure = cairn_lustre_unpin(writer->fd, log_offset, written);
         }
-        place += written;
+        log_offset += written;
         for (; count > 0 && written >= parts->iov_len; count--) {
             written -= parts++->iov_len;
         }
@@ -137,7 +137,7 @@ void jn_writer_gather(jn_writer *writer, bool gathers)
     }
 }
 
-static uint64_t put(void *context, const jn_entry *entry, const void *payload, uint64_t place)
+static uint64_t put(void *context, const jn_entry *entry, const void *payload, uint64_t log_offset)
 {
     static const char zeros[sizeof(jn_record)];
     jn_writer *writer = context;
@@ -152,24 +152,24 @@ static uint64_t put(void *context, const jn_entry *entry, const void *payload, u
                             {(void *)payload, bytes},
                             {(void *)zeros, jn_record_bytes(entry) - sizeof record - bytes}};
 
-    const bool is_new = place == 0;
+    const bool is_new = log_offset == 0;
 
     if (entry->kind == JN_BYTES && writer->owner.context != NULL && !writer->is_broken && writer->failure == 0) {
         writer->owner.before_saving(writer->owner.context, jn_record_bytes(entry));
     }
     if (is_new) {
         writer->ends_in_new_name = entry->kind == JN_NAME && entry->node.volume == 0 && (entry->flags & JN_APPEND) == 0;
-        place = writer->end;
+        log_offset = writer->end;
         writer->end += jn_record_bytes(entry);
     }
     writer->is_dirty = true;
     if (!writer->is_broken) {
-        record.check = jn_record_check(&record, place);
+        record.check = jn_record_check(&record, log_offset);
         create(writer);
-        write_record(writer, parts, bytes > 0 ? 3 : 1, (jn_range){place, place + jn_record_bytes(entry)});
+        write_record(writer, parts, bytes > 0 ? 3 : 1, (jn_range){log_offset, log_offset + jn_record_bytes(entry)});
         writer->held += is_new && writer->failure == 0 ? jn_record_bytes(entry) : 0;
     }
-    return place;
+    return log_offset;
 }
 
 /* The name is not synced: it matters only if the file, which is durable, gets lost too. */
@@ -329,7 +329,7 @@ jn_writer *jn_writer_new(const char *directory, jn_name name, _Atomic uint64_t *
                                      .attempt = name.attempt,
                                      .rank = name.rank,
                                      .boot = cairn_place_host(),
-                                     .place = cairn_place()};
+                                     .pid_space = cairn_place()};
         memcpy(writer->header.magic, JN_MAGIC, sizeof writer->header.magic);
         cairn_host_name(writer->header.host);
         writer->fd = -1;

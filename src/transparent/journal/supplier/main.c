@@ -47,11 +47,11 @@ static bool has_other_log(const jn_scratch *scratch, bool only_pending)
 {
     CAIRN_DIR_EACH(entry, scratch->root) {
         const char *at = entry.name;
-        uint64_t place = 0;
+        uint64_t logical_host = 0;
 
-        if (cairn_take_hex(&at, &place) && *at == '\0' && place != JN_SCRIPT_PLACE &&
-            (place <= scratch->last_place || place >= JN_NAMED_PLACE) &&
-            !(only_pending && jn_scratch_is_rebuilt(scratch, place)) && jn_log_exists(scratch, place)) {
+        if (cairn_take_hex(&at, &logical_host) && *at == '\0' && logical_host != JN_SCRIPT_HOST &&
+            (logical_host <= scratch->last_logical_host || logical_host >= JN_NAMED_HOST) &&
+            !(only_pending && jn_scratch_is_rebuilt(scratch, logical_host)) && jn_log_exists(scratch, logical_host)) {
             return true;
         }
     }

@@ -30,23 +30,23 @@ static bool is_on_temporary_side(const cairn_journal *journal, const char *path,
 
 /* Whether what arrives is one of the run's temporary files already. It may come with a directory
  * named `tmp`, or return before any snapshot has had it as an output. */
-static bool is_own_temporary(cairn_journal *journal, const jn_place *place, const jn_found *found)
+static bool is_own_temporary(cairn_journal *journal, const jn_location *location, const jn_found *found)
 {
-    if (jn_is_temporary(journal, place->path)) {
+    if (jn_is_temporary(journal, location->path)) {
         return jn_is_made(journal, found);
     }
-    return jn_table_get(&journal->temporary.departed, place->state.device, place->state.inode) != 0 &&
+    return jn_table_get(&journal->temporary.departed, location->state.device, location->state.inode) != 0 &&
            jn_has_fact(journal, found, JN_FACT_MADE);
 }
 
 /* A resume must not take what arrives for another job's file, whatever name it gets. Returns
  * whether the node may count as the run's. */
-static bool take_in(cairn_journal *journal, const jn_place *place, const char *to)
+static bool take_in(cairn_journal *journal, const jn_location *location, const char *to)
 {
-    const jn_known *known = jn_know(&journal->recorder, NULL, &place->state, (jn_id){0}, 0);
+    const jn_known *known = jn_know(&journal->recorder, NULL, &location->state, (jn_id){0}, 0);
     jn_found found;
 
-    if (jn_find_node(journal, place->path, &found) != 0) {
+    if (jn_find_node(journal, location->path, &found) != 0) {
         return false;
     }
     if (found.about.stx_uid != geteuid()) { /* no list will have it */
@@ -55,56 +55,56 @@ static bool take_in(cairn_journal *journal, const jn_place *place, const char *t
     (void)jn_track(journal, to, JN_USAGE_CHANGES);
     const bool is_born = known != NULL && known->is_born;
 
-    if (!is_born && !is_own_temporary(journal, place, &found)) {
+    if (!is_born && !is_own_temporary(journal, location, &found)) {
         jn_add_fact(journal, &found, JN_FACT_BROUGHT);
     }
-    jn_vouch(journal, place->path);
+    jn_vouch(journal, location->path);
     return true;
 }
 
 /* Sets the state of the place. */
-static bool is_on_device(cairn_journal *journal, jn_place *place, uint64_t device)
+static bool is_on_device(cairn_journal *journal, jn_location *location, uint64_t device)
 {
-    const int failure = journal->disk.files.look(&journal->disk, place->path, true, &place->state);
+    const int failure = journal->disk.files.look(&journal->disk, location->path, true, &location->state);
 
-    return failure == 0 && place->state.mode != 0 && place->state.device == device;
+    return failure == 0 && location->state.mode != 0 && location->state.device == device;
 }
 
 /* `to` is its new path among the temporary files, or NULL if it leaves them. */
 /* NOLINTNEXTLINE(misc-no-recursion): the length of a path limits it */
-static int record_tree(cairn_journal *journal, const jn_place *place, const char *to)
+static int record_tree(cairn_journal *journal, const jn_location *location, const char *to)
 {
-    const bool is_directory = S_ISDIR(place->state.mode);
-    const bool has_one_name = is_directory || place->state.links == 1;
+    const bool is_directory = S_ISDIR(location->state.mode);
+    const bool has_one_name = is_directory || location->state.links == 1;
 
-    if (S_ISSOCK(place->state.mode) || !jn_rolls_back(journal, place)) {
+    if (S_ISSOCK(location->state.mode) || !jn_rolls_back(journal, location)) {
         return 0;
     }
-    int failure = jn_note_exposed(&journal->recorder, place->path);
+    int failure = jn_note_exposed(&journal->recorder, location->path);
 
     if (failure != 0) { /* what cannot be kept does not become the run's either */
         return failure == EACCES ? 0 : failure;
     }
-    if (to == NULL && !jn_table_set(&journal->temporary.departed, place->state.device, place->state.inode, 1)) {
+    if (to == NULL && !jn_table_set(&journal->temporary.departed, location->state.device, location->state.inode, 1)) {
         return ENOMEM;
     }
-    const bool is_taken = to != NULL && take_in(journal, place, to);
+    const bool is_taken = to != NULL && take_in(journal, location, to);
 
     if (!has_one_name) {
-        jn_add_link(journal, place->path, place->path, true);
+        jn_add_link(journal, location->path, location->path, true);
     } else if (is_taken) {
-        jn_add_made(journal, place->path, false);
+        jn_add_made(journal, location->path, false);
     }
     if (!is_directory) {
         return 0;
     }
-    CAIRN_DIR_EACH(entry, place->path) {
-        jn_place child = {.path = jn_join(place->path, entry.name)};
+    CAIRN_DIR_EACH(entry, location->path) {
+        jn_location child = {.path = jn_join(location->path, entry.name)};
         char *goal = to != NULL ? jn_join(to, entry.name) : NULL;
 
         if (child.path == NULL || (to != NULL && goal == NULL)) {
             failure = ENOMEM;
-        } else if (failure == 0 && is_on_device(journal, &child, place->state.device)) {
+        } else if (failure == 0 && is_on_device(journal, &child, location->state.device)) {
             failure = record_tree(journal, &child, goal);
         }
         free(child.path);
@@ -113,7 +113,7 @@ static int record_tree(cairn_journal *journal, const jn_place *place, const char
     return failure;
 }
 
-int jn_track_new_name(cairn_journal *journal, const jn_place *from, const jn_place *to, bool is_link)
+int jn_track_new_name(cairn_journal *journal, const jn_location *from, const jn_location *to, bool is_link)
 {
     const jn_state *state = &from->state;
 
@@ -182,7 +182,7 @@ static void track_tree(cairn_journal *journal, const char *present, const char *
     }
 }
 
-static void track_move(cairn_journal *journal, const jn_place *source, const jn_place *goal)
+static void track_move(cairn_journal *journal, const jn_location *source, const jn_location *goal)
 {
     const bool is_tree = S_ISDIR(source->state.mode) && source->state.device == goal->directory.device;
 
@@ -192,7 +192,7 @@ static void track_move(cairn_journal *journal, const jn_place *source, const jn_
     }
 }
 
-int jn_track_rename(cairn_journal *journal, const jn_place *from, const jn_place *to, bool exchanges)
+int jn_track_rename(cairn_journal *journal, const jn_location *from, const jn_location *to, bool exchanges)
 {
     track_move(journal, from, to);
     if (exchanges) {

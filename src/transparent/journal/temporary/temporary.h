@@ -128,8 +128,8 @@ void jn_vouch_segment(cairn_journal *journal);
 void jn_vouch_forgotten(void *context, const jn_known *known);
 
 /* crossing.c. These precede the entries of the call, and return 0 or an errno. */
-int jn_track_rename(cairn_journal *journal, const jn_place *from, const jn_place *to, bool exchanges);
-int jn_track_new_name(cairn_journal *journal, const jn_place *from, const jn_place *to, bool is_link);
+int jn_track_rename(cairn_journal *journal, const jn_location *from, const jn_location *to, bool exchanges);
+int jn_track_new_name(cairn_journal *journal, const jn_location *from, const jn_location *to, bool is_link);
 /* For a change of a file's contents or mode, which also reaches its names on the other side. */
 int jn_track_other_names(cairn_journal *journal, const char *path, const jn_state *state);
 

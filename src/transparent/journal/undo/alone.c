@@ -14,8 +14,8 @@ static void join_script(cairn_journal *journal, jn_sharing *sharing, const cairn
 
     scratch->is_on = scratch->is_stale = true;
     scratch->part = run->step;
-    scratch->place = JN_SCRIPT_PLACE;
-    scratch->last_place = JN_NAMED_PLACE - 1; /* the size of the next allocation is unknown */
+    scratch->logical_host = JN_SCRIPT_HOST;
+    scratch->last_logical_host = JN_NAMED_HOST - 1; /* the size of the next allocation is unknown */
     scratch->attempt = run->position.attempt;
     (void)cairn_path_absolute(scratch->dir, run->script_dir, NULL);
     (void)cairn_path_join(scratch->root, run->script_journal, "scratch");

@@ -30,7 +30,7 @@ static int read_payload(void *context, const jn_item *item, void *data)
     const jn_undo *u = context;
 
     return jn_read_payload(jn_source_directory(&u->sources, item->source), u->sources.origins[item->source].name,
-                           item->place, &item->entry, data);
+                           item->log_offset, &item->entry, data);
 }
 
 /* Whether the undo would only take the job's own bytes out of the file. */
@@ -246,7 +246,7 @@ static void add_root(jn_undo *u, const jn_entry *root, const char *payload)
 
 /* An append with JN_PROMISES runs only when its entry is synced, and the header says so. A kill
  * often falls into that sync. The header is read anew, since its writer may have ended just now. */
-static bool was_never_made(const jn_undo *u, const jn_entry *entry, uint64_t place)
+static bool was_never_made(const jn_undo *u, const jn_entry *entry, uint64_t log_offset)
 {
     const uint32_t flags = entry->flags & (JN_APPEND | JN_PROMISES | JN_DONE | JN_SETTLED | JN_OVERLAPPED);
     jn_header header = u->sources.headers[u->source];
@@ -254,16 +254,16 @@ static bool was_never_made(const jn_undo *u, const jn_entry *entry, uint64_t pla
     if (entry->kind != JN_CHANGE || flags != (JN_APPEND | JN_PROMISES) || entry->replaced.to != 0) {
         return false;
     }
-    if (u->sources.items[u->source].is_distant || header.version < 3 || place < header.durable) {
+    if (u->sources.items[u->source].is_distant || header.version < 3 || log_offset < header.durable) {
         return false;
     }
     const cairn_status status = jn_read_header(jn_source_directory(&u->sources, u->source),
                                                u->sources.origins[u->source].name, &header, &(int64_t){0}, NULL);
 
-    return status == CAIRN_OK && place >= header.durable;
+    return status == CAIRN_OK && log_offset >= header.durable;
 }
 
-static cairn_status add_entry(void *context, const jn_entry *entry, const char *payload, uint64_t place,
+static cairn_status add_entry(void *context, const jn_entry *entry, const char *payload, uint64_t log_offset,
                               cairn_error *error)
 {
     jn_undo *u = context;
@@ -271,8 +271,8 @@ static cairn_status add_entry(void *context, const jn_entry *entry, const char *
     const jn_source *source = &u->sources.items[u->source];
 
     (void)error;
-    if (place < u->sources.headers[u->source].durable && u->bytes_read + place < u->bytes) {
-        progress(u, JN_LOADING, (double)(u->bytes_read + place) / (double)u->bytes);
+    if (log_offset < u->sources.headers[u->source].durable && u->bytes_read + log_offset < u->bytes) {
+        progress(u, JN_LOADING, (double)(u->bytes_read + log_offset) / (double)u->bytes);
     }
     if (entry->kind == JN_CHANGE && (entry->flags & JN_MAPPED) != 0 && source->is_distant && !source->is_ended &&
         u->sources.uses[u->source] == JN_USE_ALL) {
@@ -284,10 +284,10 @@ static cairn_status add_entry(void *context, const jn_entry *entry, const char *
     if (u->sources.uses[u->source] == JN_USE_ALIASES && entry->kind != JN_ALIAS && entry->kind != JN_AHEAD) {
         return CAIRN_OK;
     }
-    if (was_never_made(u, entry, place)) {
+    if (was_never_made(u, entry, log_offset)) {
         return CAIRN_OK;
     }
-    if (!jn_plan_add(&u->plan, (uint32_t)u->source, entry, payload, place)) {
+    if (!jn_plan_add(&u->plan, (uint32_t)u->source, entry, payload, log_offset)) {
         return jn_explain(u);
     }
     jn_sharing_review_guard(u->journal->sharing, &u->plan);

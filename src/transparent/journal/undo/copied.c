@@ -140,7 +140,7 @@ static const jn_scratch_items *list_temporary(cairn_journal *journal)
         return &temporary->catalog.chosen;
     }
     (void)jn_scratch_find(journal, "/"); /* loads the view */
-    return &temporary->scratch.view;
+    return &temporary->scratch.current;
 }
 
 static const char *find_temporary(cairn_journal *journal)

@@ -42,7 +42,7 @@ static void end_lines(const file_lines *lines)
 static void describe_item(file_lines *lines, const jn_undo *u, uint32_t at)
 {
     const jn_item *item = &u->plan.items[at];
-    char place[JN_EVIDENCE_BYTES];
+    char log_offset[JN_EVIDENCE_BYTES];
     char text[TEXT_BYTES] = "";
     FILE *out = at != 0 ? fmemopen(text, sizeof text - 1, "w") : NULL;
 
@@ -50,7 +50,7 @@ static void describe_item(file_lines *lines, const jn_undo *u, uint32_t at)
         jn_print_entry(out, &item->entry, item->text);
         jn_print_details(out, &item->entry);
         (void)fclose(out);
-        add_line(lines, jn_copy(jn_cite(u, at, place)), "%s", text);
+        add_line(lines, jn_copy(jn_cite(u, at, log_offset)), "%s", text);
     }
 }
 

@@ -30,11 +30,11 @@ static cairn_status check_copy(const jn_scratch_log *log, const jn_scratch_item 
     return CAIRN_OK;
 }
 
-static cairn_status check_place(cairn_journal *journal, uint64_t place, cairn_error *error)
+static cairn_status check_place(cairn_journal *journal, uint64_t log_offset, cairn_error *error)
 {
     jn_scratch_items set = {0};
     jn_scratch_log log = {0};
-    cairn_status status = jn_log_open(&log, journal, place, error);
+    cairn_status status = jn_log_open(&log, journal, log_offset, error);
 
     if (status == CAIRN_OK) {
         status = jn_log_read(&log, false, &set, error);
@@ -53,10 +53,10 @@ static cairn_status check_places(cairn_journal *journal, cairn_error *error)
 
     CAIRN_DIR_EACH(entry, journal->temporary.scratch.root) {
         const char *at = entry.name;
-        uint64_t place = 0;
+        uint64_t log_offset = 0;
 
-        if (status == CAIRN_OK && cairn_take_hex(&at, &place) && *at == '\0') {
-            status = check_place(journal, place, error);
+        if (status == CAIRN_OK && cairn_take_hex(&at, &log_offset) && *at == '\0') {
+            status = check_place(journal, log_offset, error);
         }
     }
     return status;

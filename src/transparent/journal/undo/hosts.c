@@ -1,7 +1,7 @@
 /* What the ranks tell each other during an undo. */
 #include "foundation/base/array.h"
+#include "transparent/journal/undo/coherence.h"
 #include "transparent/journal/undo/undo.h"
-#include "transparent/journal/undo/view.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -117,70 +117,70 @@ cairn_status jn_share_alias_logs(jn_undo *u)
 }
 
 /* Gives rank 0's view to the ranks for which `keeps` is true. */
-static cairn_status send_view(jn_undo *u, jn_view *view, bool keeps)
+static cairn_status send_view(jn_undo *u, jn_description *description, bool keeps)
 {
     uint64_t *round = calloc(1 + WORDS_PER_ROUND, sizeof *round);
-    uint64_t size[] = {0, view->count};
+    uint64_t size[] = {0, description->count};
 
     u->status = round == NULL ? jn_log_failure(u, ENOMEM) : u->status;
     cairn_status status = jn_agree(u, size, 2);
 
     if (status == CAIRN_OK && keeps && u->rank != 0) {
-        view->words = calloc(size[1] + 1, sizeof *view->words);
-        view->count = view->words != NULL ? size[1] : 0;
-        u->status = jn_log_failure(u, view->words == NULL ? ENOMEM : 0);
+        description->words = calloc(size[1] + 1, sizeof *description->words);
+        description->count = description->words != NULL ? size[1] : 0;
+        u->status = jn_log_failure(u, description->words == NULL ? ENOMEM : 0);
     }
     for (size_t at = 0; status == CAIRN_OK && round != NULL && at < size[1]; at += WORDS_PER_ROUND) {
         const size_t count = jn_min(size[1] - at, WORDS_PER_ROUND);
 
         for (size_t i = 0; i < count; i++) {
-            round[1 + i] = u->rank == 0 && view->words != NULL ? view->words[at + i] : 0;
+            round[1 + i] = u->rank == 0 && description->words != NULL ? description->words[at + i] : 0;
         }
         status = jn_agree(u, round, 1 + count);
-        if (view->words != NULL) {
-            memcpy(view->words + at, round + 1, count * sizeof *round);
+        if (description->words != NULL) {
+            memcpy(description->words + at, round + 1, count * sizeof *round);
         }
     }
     free(round);
     return status;
 }
 
-static cairn_status await_view(jn_undo *u, jn_view *view)
+static cairn_status await_view(jn_undo *u, jn_description *description)
 {
     const uint32_t touching[] = {0, jn_second_leader(u)};
     uint64_t value = 0;
 
     if (u->status == CAIRN_OK) {
-        u->status = jn_view_await(view, &u->journal->disk, u->error);
+        u->status = jn_await_coherence(description, &u->journal->disk, u->error);
     }
     cairn_status status = jn_agree(u, &value, 1);
 
     for (size_t i = 0; status == CAIRN_OK && i < 2; i++) {
         if (u->rank == touching[i]) {
-            jn_view_touch(view);
+            jn_touch_directories(description);
         }
         status = jn_agree(u, &value, 1);
     }
     if (status != CAIRN_OK) {
         return status;
     }
-    jn_view_forget(view, &u->journal->disk);
+    jn_forget_cached_names(description, &u->journal->disk);
     return CAIRN_OK;
 }
 
 cairn_status jn_compare_views(jn_undo *u, bool is_leader)
 {
     jn_disk *disk = &u->journal->disk;
-    jn_view view = {0};
+    jn_description description = {0};
 
-    if (u->rank == 0 && !jn_view_describe(&view, &u->plan, &u->sources, disk)) {
+    if (u->rank == 0 && !jn_describe_undo(&description, &u->plan, &u->sources, disk)) {
         u->status = jn_log_failure(u, ENOMEM);
     }
-    cairn_status status = send_view(u, &view, is_leader);
+    cairn_status status = send_view(u, &description, is_leader);
 
     if (status == CAIRN_OK) {
-        status = await_view(u, &view);
+        status = await_view(u, &description);
     }
-    free(view.words);
+    free(description.words);
     return status;
 }

@@ -22,7 +22,7 @@ const char *jn_cite(const jn_undo *u, uint32_t item, char text[static JN_EVIDENC
     char path[CAIRN_PATH_BYTES];
 
     (void)jn_path(path, step != NULL ? jn_base(step) : "", u->sources.origins[cited->source].name);
-    (void)snprintf(text, JN_EVIDENCE_BYTES, "%.150s:%" PRIu64, step != NULL ? path : path + 1, cited->place);
+    (void)snprintf(text, JN_EVIDENCE_BYTES, "%.150s:%" PRIu64, step != NULL ? path : path + 1, cited->log_offset);
     return text;
 }
 

@@ -275,7 +275,7 @@ cairn_status cairn_journal_undo(cairn_journal *journal, cairn_journal_position p
     u.boots = u.hosts + u.ranks;
     u.mounts = u.boots + u.ranks;
     u.memories = u.mounts + u.ranks;
-    u.memories[u.rank] = jn_grants_place();
+    u.memories[u.rank] = jn_grants_domain();
     u.mounts[u.rank] = cairn_fs_mount_id(journal->directory);
     u.hosts[u.rank] = journal->disk.files.host;
     u.boots[u.rank] = cairn_place_host();

@@ -82,7 +82,7 @@ static cairn_status add_step(jn_rebuild *rebuild, uint64_t number, const char *d
 
     step->alone.undo.error = &step->error;
     step->alone.undo.scope = scratch->part == 0 ? JN_UNDO_LOCAL : JN_UNDO_PRIVATE;
-    step->alone.journal.temporary.scratch.place = scratch->place;
+    step->alone.journal.temporary.scratch.logical_host = scratch->logical_host;
     if (status == CAIRN_OK && !host->temporary.is_dry) {
         allow_changes(&step->alone, host);
     }
@@ -362,7 +362,7 @@ cairn_status jn_rebuild_host(cairn_journal *journal, const cairn_journal_positio
     if (!jn_scratch_awaits_rebuild(journal)) {
         return CAIRN_OK;
     }
-    cairn_status status = jn_lock_place(&lock, scratch, scratch->place, "rebuilding", error);
+    cairn_status status = jn_lock_logical_host(&lock, scratch, scratch->logical_host, "rebuilding", error);
 
     if (status == CAIRN_OK) {
         status = begin(&rebuild, journal, own, error);

@@ -1,6 +1,6 @@
 /* One undo, for the files of this directory. A file calls only those above it:
  *
- *   view.c       describes restored files, and compares a host's view with that
+ *   coherence.c  describes restored files, and compares a host's view with that
  *   report.c     words the refusals and warnings
  *   decisions.c  writes to the debug log what becomes of each file
  *   target.c     the snapshot to which a step is expected to roll back
@@ -44,7 +44,7 @@ typedef struct jn_undo {
     cairn_journal *journal;
     uint32_t rank, ranks;
     uint64_t *hosts, *boots, *mounts; /* of each rank; the mounts are those of the journal */
-    uint64_t *memories;               /* the same: jn_grants_place */
+    uint64_t *memories;               /* the same: jn_grants_domain */
     jn_undo_scope scope;
     bool force;
     bool is_dry;                 /* only the check runs, on this host, and it writes nothing */

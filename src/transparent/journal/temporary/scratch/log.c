@@ -208,19 +208,19 @@ static cairn_status write_items(const jn_scratch_log *log, const char *path, uin
 
 /* ---------------------------------------------------------------- a log */
 
-const char *jn_place_path(char path[static CAIRN_PATH_BYTES], const jn_scratch *scratch, uint64_t place)
+const char *jn_logical_host_path(char path[static CAIRN_PATH_BYTES], const jn_scratch *scratch, uint64_t logical_host)
 {
-    (void)cairn_path_format(path, NULL, "%s/%016" PRIx64, scratch->root, place);
+    (void)cairn_path_format(path, NULL, "%s/%016" PRIx64, scratch->root, logical_host);
     return path;
 }
 
-bool jn_log_exists(const jn_scratch *scratch, uint64_t place)
+bool jn_log_exists(const jn_scratch *scratch, uint64_t logical_host)
 {
     char path[CAIRN_PATH_BYTES];
     jn_list_name name;
     uint64_t part = 0;
 
-    CAIRN_DIR_EACH(entry, jn_place_path(path, scratch, place)) {
+    CAIRN_DIR_EACH(entry, jn_logical_host_path(path, scratch, logical_host)) {
         if (is_list(entry.name, &name) || strcmp(entry.name, "base") == 0 || jn_is_announcement(entry.name, &part)) {
             return true;
         }
@@ -268,12 +268,12 @@ static cairn_status find_lists(jn_scratch_log *log, cairn_error *error)
     return status;
 }
 
-cairn_status jn_lock_place(cairn_lock **lock, const jn_scratch *scratch, uint64_t place, const char *name,
-                           cairn_error *error)
+cairn_status jn_lock_logical_host(cairn_lock **lock, const jn_scratch *scratch, uint64_t logical_host, const char *name,
+                                  cairn_error *error)
 {
     char path[CAIRN_PATH_BYTES];
     cairn_long_wait wait = {.is_quiet = true};
-    cairn_status status = cairn_make_directories(jn_place_path(path, scratch, place), error);
+    cairn_status status = cairn_make_directories(jn_logical_host_path(path, scratch, logical_host), error);
 
     cairn_path_join(path, path, name);
     while (status == CAIRN_OK && *lock == NULL) {
@@ -288,14 +288,15 @@ cairn_status jn_lock_place(cairn_lock **lock, const jn_scratch *scratch, uint64_
     return status;
 }
 
-cairn_status jn_log_open(jn_scratch_log *log, cairn_journal *journal, uint64_t place, cairn_error *error)
+cairn_status jn_log_open(jn_scratch_log *log, cairn_journal *journal, uint64_t logical_host, cairn_error *error)
 {
     const jn_scratch *scratch = &journal->temporary.scratch;
 
     *log = (jn_scratch_log){.journal = journal};
-    (void)jn_place_path(log->directory, scratch, place);
-    const cairn_status status = journal->temporary.is_dry ? cairn_make_directories(log->directory, error)
-                                                          : jn_lock_place(&log->lock, scratch, place, "in-use", error);
+    (void)jn_logical_host_path(log->directory, scratch, logical_host);
+    const cairn_status status = journal->temporary.is_dry
+                                    ? cairn_make_directories(log->directory, error)
+                                    : jn_lock_logical_host(&log->lock, scratch, logical_host, "in-use", error);
 
     if (status != CAIRN_OK) {
         return status;

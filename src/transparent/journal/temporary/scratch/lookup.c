@@ -19,7 +19,7 @@ bool jn_scratch_add_keys(jn_scratch *scratch, const jn_scratch_items *set)
     return true;
 }
 
-static void add_paths(jn_scratch *scratch, const jn_files *files, const jn_scratch_items *set, uint64_t place)
+static void add_paths(jn_scratch *scratch, const jn_files *files, const jn_scratch_items *set, uint64_t logical_host)
 {
     for (const jn_scratch_item *item = set->items; item < set->items + set->count; item++) {
         const bool is_omitted = (item->flags & JN_ITEM_OMITTED) != 0;
@@ -33,7 +33,7 @@ static void add_paths(jn_scratch *scratch, const jn_files *files, const jn_scrat
                 (void)jn_table_set(&scratch->paths, files->digest(item->path, at), COMES_BACK, 1);
             }
         }
-        if (place > scratch->last_place && place < JN_NAMED_PLACE && S_ISREG(item->mode) &&
+        if (logical_host > scratch->last_logical_host && logical_host < JN_NAMED_HOST && S_ISREG(item->mode) &&
             scratch->homeless[0] == '\0' && jn_has_result(scratch, item->part)) {
             (void)cairn_path_format(scratch->homeless, NULL, "%s", item->path);
         }
@@ -53,11 +53,12 @@ void jn_scratch_load_paths(cairn_journal *journal)
         const char *at = entry.name;
         jn_scratch_items set = {0};
         jn_scratch_log log = {0};
-        uint64_t place = 0;
+        uint64_t logical_host = 0;
 
-        if (cairn_take_hex(&at, &place) && *at == '\0' && jn_log_exists(scratch, place) &&
-            jn_log_open(&log, journal, place, NULL) == CAIRN_OK && jn_log_read(&log, false, &set, NULL) == CAIRN_OK) {
-            add_paths(scratch, &journal->disk.files, &set, place);
+        if (cairn_take_hex(&at, &logical_host) && *at == '\0' && jn_log_exists(scratch, logical_host) &&
+            jn_log_open(&log, journal, logical_host, NULL) == CAIRN_OK &&
+            jn_log_read(&log, false, &set, NULL) == CAIRN_OK) {
+            add_paths(scratch, &journal->disk.files, &set, logical_host);
             (void)jn_scratch_add_keys(scratch, &set);
         }
         jn_log_close(&log);
@@ -82,14 +83,14 @@ const jn_scratch_item *jn_scratch_find(cairn_journal *journal, const char *path)
     char present[CAIRN_PATH_BYTES];
 
     path = cairn_journal_present_path(journal, path, present);
-    if (!scratch->has_view && jn_log_exists(scratch, scratch->place) &&
-        jn_log_open(&log, journal, scratch->place, NULL) == CAIRN_OK) {
-        (void)jn_log_read(&log, false, &scratch->view, NULL);
-        (void)jn_scratch_add_keys(scratch, &scratch->view);
+    if (!scratch->has_current && jn_log_exists(scratch, scratch->logical_host) &&
+        jn_log_open(&log, journal, scratch->logical_host, NULL) == CAIRN_OK) {
+        (void)jn_log_read(&log, false, &scratch->current, NULL);
+        (void)jn_scratch_add_keys(scratch, &scratch->current);
     }
     jn_log_close(&log);
-    scratch->has_view = true;
-    return jn_items_find(&scratch->view, path, strlen(path));
+    scratch->has_current = true;
+    return jn_items_find(&scratch->current, path, strlen(path));
 }
 
 static bool comes_back(cairn_journal *journal, const char *path)
@@ -160,9 +161,9 @@ bool cairn_journal_has_scratch_of_part(cairn_journal *journal, const char *path)
 
 void jn_scratch_forget(jn_scratch *scratch)
 {
-    jn_items_free(&scratch->view);
+    jn_items_free(&scratch->current);
     free(scratch->paths.cells);
     scratch->paths = (jn_table){0};
-    scratch->has_view = scratch->has_paths = false;
+    scratch->has_current = scratch->has_paths = false;
     scratch->homeless[0] = '\0';
 }

@@ -12,7 +12,7 @@ static uint64_t place_of_writer(const cairn_journal *journal, const jn_scratch_i
 
     return item->part == scratch->part && item->mode != 0 && !S_ISDIR(item->mode) &&
                    (item->flags & JN_ITEM_FOREIGN) == 0 && item->rank < journal->options.ranks
-               ? scratch->places[item->rank]
+               ? scratch->logical_hosts[item->rank]
                : 0;
 }
 
@@ -30,11 +30,11 @@ static cairn_status choose(cairn_journal *journal, const jn_scratch_items *their
 
     for (const jn_scratch_item *item = theirs->items; status == CAIRN_OK && item < theirs->items + theirs->count;
          item++) {
-        const jn_scratch_item *own = jn_items_find(&journal->temporary.scratch.view, item->path, strlen(item->path));
-        const uint64_t place = place_of_writer(journal, item);
+        const jn_scratch_item *own = jn_items_find(&journal->temporary.scratch.current, item->path, strlen(item->path));
+        const uint64_t logical_host = place_of_writer(journal, item);
 
         if (item->mode == 0 || (item->flags & JN_ITEM_FOREIGN) != 0 ||
-            (place != 0 && place != journal->temporary.scratch.place)) {
+            (logical_host != 0 && logical_host != journal->temporary.scratch.logical_host)) {
             continue;
         }
         if (own == NULL || own->mode == 0 || (own->flags & JN_ITEM_FOREIGN) != 0) {
@@ -51,10 +51,10 @@ static cairn_status choose(cairn_journal *journal, const jn_scratch_items *their
 }
 
 /* Close the log after a failure too. */
-static cairn_status open_and_read(jn_scratch_log *log, cairn_journal *journal, uint64_t place, jn_scratch_items *set,
-                                  cairn_error *error)
+static cairn_status open_and_read(jn_scratch_log *log, cairn_journal *journal, uint64_t logical_host,
+                                  jn_scratch_items *set, cairn_error *error)
 {
-    const cairn_status status = jn_log_open(log, journal, place, error);
+    const cairn_status status = jn_log_open(log, journal, logical_host, error);
 
     if (status != CAIRN_OK) {
         return status;
@@ -89,7 +89,7 @@ cairn_status jn_scratch_check_arrival(cairn_journal *journal, uint64_t from, con
         status = jn_check_restoration(r, plan);
     }
     for (const jn_scratch_item *item = chosen.items; status == CAIRN_OK && item < chosen.items + chosen.count; item++) {
-        if (!jn_items_put(&journal->temporary.scratch.view, item, item->path, jn_item_target(item))) {
+        if (!jn_items_put(&journal->temporary.scratch.current, item, item->path, jn_item_target(item))) {
             status = jn_scratch_no_memory(error);
         }
     }
@@ -119,7 +119,7 @@ cairn_status jn_scratch_take_over(cairn_journal *journal, uint64_t from, bool fo
                        "later steps find what these ranks write only on that host",
                        cairn_host_name(host), chosen.items[chosen.count - 1].path);
         journal->options.warn(journal->options.context, text);
-        status = jn_log_open(&log, journal, scratch->place, error);
+        status = jn_log_open(&log, journal, scratch->logical_host, error);
         if (status == CAIRN_OK) {
             status = jn_scratch_record(&log, &chosen, error);
         }
@@ -137,9 +137,9 @@ static cairn_status find_departures(jn_scratch_log *log, cairn_journal *journal,
     cairn_status status = open_and_read(log, journal, from, &all, error);
 
     for (const jn_scratch_item *item = all.items; status == CAIRN_OK && item < all.items + all.count; item++) {
-        const uint64_t place = place_of_writer(journal, item);
+        const uint64_t logical_host = place_of_writer(journal, item);
 
-        if (place != 0 && place != from && !jn_items_put(gone, &removed, item->path, "")) {
+        if (logical_host != 0 && logical_host != from && !jn_items_put(gone, &removed, item->path, "")) {
             status = jn_scratch_no_memory(error);
         }
     }
@@ -152,7 +152,7 @@ cairn_status jn_scratch_check_departure(cairn_journal *journal, uint64_t from, c
     jn_scratch_items gone = {0};
     jn_scratch_log log;
 
-    if (from != JN_SCRIPT_PLACE || from == journal->temporary.scratch.place) {
+    if (from != JN_SCRIPT_HOST || from == journal->temporary.scratch.logical_host) {
         return CAIRN_OK;
     }
     cairn_status status = find_departures(&log, journal, from, &gone, error);
@@ -175,7 +175,7 @@ cairn_status jn_scratch_hand_over(cairn_journal *journal, uint64_t from, cairn_e
     jn_scratch_log log;
     cairn_status status = find_departures(&log, journal, from, &gone, error);
 
-    if (status == CAIRN_OK && from == scratch->place) {
+    if (status == CAIRN_OK && from == scratch->logical_host) {
         status = jn_scratch_supply(&log, &gone, false, error);
     }
     if (status == CAIRN_OK) {

@@ -53,8 +53,8 @@ void jn_scratch_announce_outputs(const cairn_journal *journal)
         }
     }
     if (paths.bytes > 0 && cairn_pack_ok(&paths)) {
-        (void)cairn_path_format(path, NULL, "%s/" OUTPUTS "%" PRIu64, jn_place_path(path, scratch, JN_SCRIPT_PLACE),
-                                scratch->part);
+        (void)cairn_path_format(path, NULL, "%s/" OUTPUTS "%" PRIu64,
+                                jn_logical_host_path(path, scratch, JN_SCRIPT_HOST), scratch->part);
         (void)cairn_replace_file(path, paths.data, paths.bytes, NULL);
     }
     free(paths.data);

@@ -16,14 +16,14 @@ typedef struct rebuilt_head {
 } rebuilt_head;
 
 /* Sets *lists, which is to be freed, unless it is NULL. */
-static rebuilt_head read_rebuilt(const jn_scratch *scratch, uint64_t place, char **lists, size_t *bytes)
+static rebuilt_head read_rebuilt(const jn_scratch *scratch, uint64_t logical_host, char **lists, size_t *bytes)
 {
     char path[CAIRN_PATH_BYTES];
     rebuilt_head head = {0};
     char *data = NULL;
     size_t size = 0;
 
-    cairn_path_join(path, jn_place_path(path, scratch, place), "rebuilt");
+    cairn_path_join(path, jn_logical_host_path(path, scratch, logical_host), "rebuilt");
     if (cairn_file_read(path, SIZE_MAX, &data, &size, NULL) == CAIRN_OK && size >= sizeof head) {
         memcpy(&head, data, sizeof head);
     }
@@ -38,13 +38,13 @@ static rebuilt_head read_rebuilt(const jn_scratch *scratch, uint64_t place, char
 
 uint64_t jn_scratch_last_host(const jn_scratch *scratch)
 {
-    return read_rebuilt(scratch, scratch->place, NULL, NULL).host;
+    return read_rebuilt(scratch, scratch->logical_host, NULL, NULL).host;
 }
 
 bool jn_scratch_awaits_rebuild(const cairn_journal *journal)
 {
     const jn_scratch *scratch = &journal->temporary.scratch;
-    const rebuilt_head head = read_rebuilt(scratch, scratch->place, NULL, NULL);
+    const rebuilt_head head = read_rebuilt(scratch, scratch->logical_host, NULL, NULL);
 
     if (journal->temporary.is_dry) { /* `cairn verify` may run on a host that the job never gets */
         return head.host == journal->disk.files.host;
@@ -57,7 +57,7 @@ bool jn_scratch_has_files(const cairn_journal *journal)
     const jn_scratch *scratch = &journal->temporary.scratch;
     jn_scratch_items parents = {0};
 
-    if (scratch->site_directories.count > 0 || jn_log_exists(scratch, scratch->place)) {
+    if (scratch->site_directories.count > 0 || jn_log_exists(scratch, scratch->logical_host)) {
         return true;
     }
     (void)jn_scratch_read_made(journal, NULL, &parents, NULL); /* the rebuild reports a failure */
@@ -67,9 +67,9 @@ bool jn_scratch_has_files(const cairn_journal *journal)
     return has_made;
 }
 
-bool jn_scratch_is_rebuilt(const jn_scratch *scratch, uint64_t place)
+bool jn_scratch_is_rebuilt(const jn_scratch *scratch, uint64_t logical_host)
 {
-    return read_rebuilt(scratch, place, NULL, NULL).session == scratch->session;
+    return read_rebuilt(scratch, logical_host, NULL, NULL).session == scratch->session;
 }
 
 /* What a killed step has left was saved only if a part has run on its host since. */
@@ -95,7 +95,7 @@ static cairn_status provide_site_directories(const jn_restoration *r, jn_pass pa
         cairn_path_join(path, directory, "");
         const int failure = pass == JN_PASS_CHECK ? jn_check_parents(path) : jn_make_parents(path);
 
-        if (failure != 0 && scratch->place == JN_SCRIPT_PLACE) {
+        if (failure != 0 && scratch->logical_host == JN_SCRIPT_HOST) {
             status = jn_scratch_object(r->journal, r->force, r->error,
                                        "the job remembers the directory %.200s of its first job, which cannot be "
                                        "created on %.40s: %s. Have it created",
@@ -190,7 +190,7 @@ static cairn_status rebuild(jn_restoration r, jn_pass pass, const jn_plan *plan)
         jn_scratch_load_paths(journal);
     }
     if (status == CAIRN_OK) {
-        status = jn_log_open(&log, journal, scratch->place, r.error);
+        status = jn_log_open(&log, journal, scratch->logical_host, r.error);
     }
     if (status == CAIRN_OK) {
         status = jn_log_read(&log, false, &set, r.error);
@@ -237,12 +237,12 @@ cairn_status jn_scratch_supply(jn_scratch_log *log, jn_scratch_items *set, bool 
 static cairn_status list_corrections(const jn_scratch_log *log, jn_scratch_items *set, cairn_error *error)
 {
     const jn_scratch *scratch = &log->journal->temporary.scratch;
-    jn_scratch_items view = {0};
+    jn_scratch_items current = {0};
     cairn_status status = CAIRN_OK;
     char *used = NULL;
     size_t bytes = 0;
 
-    (void)read_rebuilt(scratch, scratch->place, &used, &bytes);
+    (void)read_rebuilt(scratch, scratch->logical_host, &used, &bytes);
     for (const jn_list_name *name = log->lists; status == CAIRN_OK && name < log->lists + log->count; name++) {
         const bool was_used = used != NULL && memmem(used, bytes, name, sizeof *name) != NULL;
 
@@ -251,18 +251,18 @@ static cairn_status list_corrections(const jn_scratch_log *log, jn_scratch_items
         }
     }
     if (status == CAIRN_OK && set->count > 0) {
-        status = jn_log_read(log, false, &view, error);
+        status = jn_log_read(log, false, &current, error);
     }
     for (size_t i = 0; status == CAIRN_OK && i < set->count; i++) {
         const char *path = set->items[i].path;
-        const jn_scratch_item *right = jn_items_find(&view, path, strlen(path));
+        const jn_scratch_item *right = jn_items_find(&current, path, strlen(path));
 
         if (!jn_items_put(set, right != NULL ? right : &(jn_scratch_item){0}, path,
                           right != NULL ? jn_item_target(right) : "")) {
             status = jn_scratch_no_memory(error);
         }
     }
-    jn_items_free(&view);
+    jn_items_free(&current);
     free(used);
     return status;
 }
@@ -272,7 +272,7 @@ cairn_status jn_scratch_remove_surplus(cairn_journal *journal, cairn_error *erro
     jn_scratch_items set = {0};
     jn_scratch_items surplus = {0};
     jn_scratch_log log;
-    cairn_status status = jn_log_open(&log, journal, journal->temporary.scratch.place, error);
+    cairn_status status = jn_log_open(&log, journal, journal->temporary.scratch.logical_host, error);
 
     if (status == CAIRN_OK) {
         status = list_corrections(&log, &set, error);

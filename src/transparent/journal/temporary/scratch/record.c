@@ -15,8 +15,9 @@ static const char *announcement_path(char path[static CAIRN_PATH_BYTES], const c
 {
     const jn_scratch *scratch = &journal->temporary.scratch;
 
-    (void)cairn_path_format(path, NULL, "%s/open-%" PRIu64 "-%" PRIu32, jn_place_path(path, scratch, scratch->place),
-                            scratch->part, journal->options.rank);
+    (void)cairn_path_format(path, NULL, "%s/open-%" PRIu64 "-%" PRIu32,
+                            jn_logical_host_path(path, scratch, scratch->logical_host), scratch->part,
+                            journal->options.rank);
     return path;
 }
 
@@ -109,7 +110,7 @@ static bool is_alone(jn_scratch *scratch)
 {
     char path[CAIRN_PATH_BYTES];
 
-    if (!scratch->is_leader || (scratch->part != 0 && scratch->place == JN_SCRIPT_PLACE)) {
+    if (!scratch->is_leader || (scratch->part != 0 && scratch->logical_host == JN_SCRIPT_HOST)) {
         return false;
     }
     (void)cairn_rundir_path(path, scratch->dir, RUNDIR_STEPS, NULL);
@@ -188,7 +189,7 @@ static cairn_status add_list(jn_scratch_log *log, cairn_journal *journal, uint64
                              cairn_error *error)
 {
     jn_scratch *scratch = &journal->temporary.scratch;
-    cairn_status status = jn_log_open(log, journal, scratch->place, error);
+    cairn_status status = jn_log_open(log, journal, scratch->logical_host, error);
 
     if (status != CAIRN_OK) {
         return status;
@@ -225,7 +226,7 @@ cairn_status jn_scratch_save(cairn_journal *journal, uint64_t attempt, cairn_err
     }
     if (temporary->is_incomplete) {
         status = jn_scratch_no_memory(error);
-    } else if (paths.count > 0 || (scratch->is_leader && jn_log_exists(scratch, scratch->place))) {
+    } else if (paths.count > 0 || (scratch->is_leader && jn_log_exists(scratch, scratch->logical_host))) {
         status = add_list(&log, journal, attempt, &paths, error);
         jn_log_close(&log);
     }

@@ -27,7 +27,7 @@
  *   made.c     stores the facts of proof.h
  *   log.c      reads and changes a log
  *   outputs.c  the files to which a step's supervisor writes
- *   place.c    which place this host is
+ *   host.c     which place this host is
  *   record.c   appends the list of a cut
  *   lookup.c   answers about a path
  *   rebuild.c  restores a host from its log, once in a session
@@ -47,8 +47,8 @@
 #include <sys/stat.h>
 
 #define JN_LAST_ATTEMPT UINT64_MAX          /* of the list at the end of a step */
-#define JN_SCRIPT_PLACE 1                   /* the allocation's other hosts follow in their order */
-#define JN_NAMED_PLACE  (UINT64_C(1) << 63) /* with the digest of a host's name, outside an allocation */
+#define JN_SCRIPT_HOST  1                   /* the allocation's other hosts follow in their order */
+#define JN_NAMED_HOST   (UINT64_C(1) << 63) /* with the digest of a host's name, outside an allocation */
 
 typedef struct jn_list_name {
     uint64_t number, part, attempt;
@@ -67,7 +67,7 @@ typedef struct jn_scratch_log {
 typedef struct jn_scratch {
     bool is_on;
     uint64_t part; /* 0 for the script, or the number of a step */
-    uint64_t session, place, last_place, budget;
+    uint64_t session, logical_host, last_logical_host, budget;
     char dir[CAIRN_PATH_BYTES];         /* the script's DIR */
     char root[CAIRN_PATH_BYTES];        /* the directory `scratch` */
     char last_parent[CAIRN_PATH_BYTES]; /* see made.c */
@@ -77,19 +77,19 @@ typedef struct jn_scratch {
 
     /* Of the last undo. */
     uint64_t attempt;
-    bool is_stale;    /* the part's last launch was in an earlier session */
-    bool has_moved;   /* some rank had another place then */
-    bool is_leader;   /* the lowest rank of this place */
-    bool has_undone;  /* successfully */
-    uint64_t *places; /* of each rank, while it lasts */
+    bool is_stale;           /* the part's last launch was in an earlier session */
+    bool has_moved;          /* some rank had another place then */
+    bool is_leader;          /* the lowest rank of this place */
+    bool has_undone;         /* successfully */
+    uint64_t *logical_hosts; /* of each rank, while it lasts */
 
     /* During a rebuild: the snapshots to which it rolls the unfinished steps back. */
     const jn_list_name *targets;
     size_t target_count;
 
     /* What lookup.c has loaded. */
-    bool has_view, has_paths;
-    jn_scratch_items view;           /* of this place, at the part's snapshot */
+    bool has_current, has_paths;
+    jn_scratch_items current;        /* of this place, at the part's snapshot */
     jn_table paths;                  /* of all places */
     char homeless[CAIRN_PATH_BYTES]; /* a finished step's file at a place that has no host now, or "" */
 } jn_scratch;
@@ -104,19 +104,19 @@ cairn_status jn_scratch_read_made(const cairn_journal *journal, jn_facts *facts,
 cairn_status jn_scratch_inherit_facts(const cairn_journal *journal, uint64_t host, cairn_error *error);
 
 /* log.c */
-const char *jn_place_path(char path[static CAIRN_PATH_BYTES], const jn_scratch *scratch, uint64_t place);
+const char *jn_logical_host_path(char path[static CAIRN_PATH_BYTES], const jn_scratch *scratch, uint64_t logical_host);
 bool jn_has_result(const jn_scratch *scratch, uint64_t part);
 /* Such a step has a result, but none of its lists counts (rundir/steps/provisional.h). */
 bool jn_is_revoked(const jn_scratch *scratch, uint64_t part);
 /* The snapshot from which an unfinished part continues, or 0. */
 uint64_t jn_snapshot_of(const jn_scratch *scratch, uint64_t part);
 /* Whether anything was ever appended. It needs no lock. */
-bool jn_log_exists(const jn_scratch *scratch, uint64_t place);
+bool jn_log_exists(const jn_scratch *scratch, uint64_t logical_host);
 /* Waits for the lock of a place that has this name. */
-cairn_status jn_lock_place(cairn_lock **lock, const jn_scratch *scratch, uint64_t place, const char *name,
-                           cairn_error *error);
+cairn_status jn_lock_logical_host(cairn_lock **lock, const jn_scratch *scratch, uint64_t logical_host, const char *name,
+                                  cairn_error *error);
 /* Waits for the lock. Close the log after a failure too. */
-cairn_status jn_log_open(jn_scratch_log *log, cairn_journal *journal, uint64_t place, cairn_error *error);
+cairn_status jn_log_open(jn_scratch_log *log, cairn_journal *journal, uint64_t logical_host, cairn_error *error);
 void jn_log_close(jn_scratch_log *log);
 /* For this part: up to the snapshot of its last undo. */
 bool jn_list_counts(const jn_scratch_log *log, jn_list_name name);
@@ -140,7 +140,7 @@ void jn_scratch_announce_outputs(const cairn_journal *journal);
 /* Whether this is a file `outputs-PART`, and then its part. */
 bool jn_is_list_of_outputs(const char *name, uint64_t *part);
 
-/* place.c */
+/* host.c */
 /* Finds out whether the journal is that of a script or a step. */
 void jn_scratch_open(cairn_journal *journal);
 /* All parts must agree on what is temporary, wherever the script has started them. */
@@ -192,7 +192,7 @@ bool jn_scratch_has_files(const cairn_journal *journal);
 cairn_status jn_scratch_check_rebuild(cairn_journal *journal, const jn_plan *plan, const jn_forecast *steps, bool force,
                                       cairn_error *error);
 cairn_status jn_scratch_rebuild(cairn_journal *journal, bool force, cairn_error *error);
-bool jn_scratch_is_rebuilt(const jn_scratch *scratch, uint64_t place);
+bool jn_scratch_is_rebuilt(const jn_scratch *scratch, uint64_t logical_host);
 /* These are for a step that goes back further than the rebuild has assumed. The first precedes its
  * undo, and removes the restored copies that its snapshot lacks. The second restores the others. */
 cairn_status jn_scratch_remove_surplus(cairn_journal *journal, cairn_error *error);

@@ -42,9 +42,9 @@ static void add(jn_recording *r, const char *path, uint64_t flags)
     }
 }
 
-static bool rolls_back(const jn_recording *r, char *path) /* NOLINT(readability-non-const-parameter): jn_place */
+static bool rolls_back(const jn_recording *r, char *path) /* NOLINT(readability-non-const-parameter): jn_location */
 {
-    return jn_rolls_back(r->journal, &(jn_place){.path = path, .state = {.links = 1}});
+    return jn_rolls_back(r->journal, &(jn_location){.path = path, .state = {.links = 1}});
 }
 
 static bool has_arrived(const jn_scratch_item *wanted)

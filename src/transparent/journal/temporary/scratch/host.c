@@ -58,10 +58,10 @@ static cairn_status find_place(jn_scratch *scratch, const cairn_script_session *
     size_t index = cairn_host_index(&hosts, cairn_host_name(name));
 
     index = index == hosts.count && node != NULL ? cairn_host_index(&hosts, node) : index;
-    scratch->last_place = JN_SCRIPT_PLACE + hosts.count - (first < hosts.count);
-    scratch->place = strcmp(name, session->host) == 0 ? JN_SCRIPT_PLACE
-                     : index < hosts.count            ? JN_SCRIPT_PLACE + index + (index < first)
-                                                      : files->host | JN_NAMED_PLACE;
+    scratch->last_logical_host = JN_SCRIPT_HOST + hosts.count - (first < hosts.count);
+    scratch->logical_host = strcmp(name, session->host) == 0 ? JN_SCRIPT_HOST
+                            : index < hosts.count            ? JN_SCRIPT_HOST + index + (index < first)
+                                                             : files->host | JN_NAMED_HOST;
     cairn_strings_free(&allocation);
     cairn_strings_free(&hosts);
     return status;
@@ -110,7 +110,7 @@ static void warn_of_names(const cairn_journal *journal)
     const jn_scratch *scratch = &journal->temporary.scratch;
     cairn_step_request request = {0};
     cairn_strings present = {0};
-    const char *shifted = jn_log_exists(scratch, JN_SCRIPT_PLACE + 1) ? find_shifted(scratch, &present) : NULL;
+    const char *shifted = jn_log_exists(scratch, JN_SCRIPT_HOST + 1) ? find_shifted(scratch, &present) : NULL;
     char text[400];
 
     if (shifted != NULL && cairn_step_request_read(cairn_config_text(CONFIG_DIR), &request, NULL) == CAIRN_OK &&
@@ -236,7 +236,7 @@ static void find_job(jn_scratch *scratch)
 
 const char *jn_scratch_warnings_path(char path[static CAIRN_PATH_BYTES], const jn_scratch *scratch)
 {
-    (void)cairn_path_format(path, NULL, "%s/" WARNINGS "%016" PRIx64, scratch->root, scratch->place);
+    (void)cairn_path_format(path, NULL, "%s/" WARNINGS "%016" PRIx64, scratch->root, scratch->logical_host);
     return path;
 }
 

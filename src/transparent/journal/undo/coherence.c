@@ -1,4 +1,4 @@
-#include "transparent/journal/undo/view.h"
+#include "transparent/journal/undo/coherence.h"
 
 #include "foundation/base/array.h"
 #include "foundation/base/fail.h"
@@ -35,14 +35,15 @@ typedef struct expected {
     char path[];
 } expected;
 
-static const expected *record_at(const jn_view *view, size_t word)
+static const expected *record_at(const jn_description *description, size_t word)
 {
-    return word < view->count ? (const expected *)(const void *)&view->words[word] : NULL;
+    return word < description->count ? (const expected *)(const void *)&description->words[word] : NULL;
 }
 
-static const expected *next_record(const jn_view *view, const expected *record)
+static const expected *next_record(const jn_description *description, const expected *record)
 {
-    return record_at(view, (size_t)((const uint64_t *)(const void *)record - view->words) + record->words);
+    return record_at(description,
+                     (size_t)((const uint64_t *)(const void *)record - description->words) + record->words);
 }
 
 /* Returns 0 for a file that cannot be read. */
@@ -69,19 +70,20 @@ static uint64_t digest_samples(jn_disk *disk, const expected *record, const char
 /* ---------------------------------------------------------------- the description */
 
 /* Takes the path over. */
-static bool add_record(jn_view *view, expected record, char *path)
+static bool add_record(jn_description *description, expected record, char *path)
 {
     const size_t bytes = path == NULL ? 0 : strlen(path) + 1;
 
     record.words = (sizeof record + bytes + sizeof(uint64_t) - 1) / sizeof(uint64_t);
-    const bool ok = path != NULL && CAIRN_RESERVE(view->words, view->capacity, view->count + record.words);
+    const bool ok =
+        path != NULL && CAIRN_RESERVE(description->words, description->capacity, description->count + record.words);
 
     if (ok) {
-        char *place = memset(&view->words[view->count], 0, record.words * sizeof(uint64_t));
+        char *place = memset(&description->words[description->count], 0, record.words * sizeof(uint64_t));
 
         memcpy(place, &record, sizeof record);
         memcpy(place + sizeof record, path, bytes);
-        view->count += record.words;
+        description->count += record.words;
     }
     free(path);
     return ok;
@@ -104,7 +106,7 @@ static void choose_samples(expected *record, const jn_node *node)
     record->samples[3] = tail;
 }
 
-static bool add_name(jn_view *view, const jn_plan *plan, uint32_t at, uint64_t host, jn_disk *disk)
+static bool add_name(jn_description *description, const jn_plan *plan, uint32_t at, uint64_t host, jn_disk *disk)
 {
     const jn_slot *slot = &plan->slots[at];
     const jn_node *node = &plan->nodes[slot->occupant];
@@ -124,10 +126,10 @@ static bool add_name(jn_view *view, const jn_plan *plan, uint32_t at, uint64_t h
         choose_samples(&record, node);
         record.digest = digest_samples(disk, &record, path);
     }
-    return add_record(view, record, path);
+    return add_record(description, record, path);
 }
 
-bool jn_view_describe(jn_view *view, const jn_plan *plan, const jn_sources *sources, jn_disk *disk)
+bool jn_describe_undo(jn_description *description, const jn_plan *plan, const jn_sources *sources, jn_disk *disk)
 {
     uint64_t *of_slot = calloc((size_t)plan->slot_count + plan->node_count + 2, sizeof *of_slot);
 
@@ -154,9 +156,9 @@ bool jn_view_describe(jn_view *view, const jn_plan *plan, const jn_sources *sour
         if (!S_ISDIR(node->state.mode) || !jn_survives(node) || (jn_volume_flags(plan, node) & JN_REMOTE) == 0) {
             continue;
         }
-        ok = add_record(view, heading, jn_node_path(plan, index));
+        ok = add_record(description, heading, jn_node_path(plan, index));
         for (uint32_t at = node->first_slot; ok && at != 0; at = plan->slots[at].next) {
-            ok = add_name(view, plan, at, merge_hosts(of_slot[at], of_node[plan->slots[at].occupant]), disk);
+            ok = add_name(description, plan, at, merge_hosts(of_slot[at], of_node[plan->slots[at].occupant]), disk);
         }
     }
     free(of_slot);
@@ -166,21 +168,22 @@ bool jn_view_describe(jn_view *view, const jn_plan *plan, const jn_sources *sour
 /* ---------------------------------------------------------------- the comparison */
 
 typedef struct comparison {
-    const jn_view *view;
+    const jn_description *description;
     jn_disk *disk;
     uint64_t stride;       /* of the records of other hosts, one in so many is compared */
     const expected *stale; /* the first record that differs */
     const char *how;
 } comparison;
 
-static comparison begin_comparison(const jn_view *view, jn_disk *disk)
+static comparison begin_comparison(const jn_description *description, jn_disk *disk)
 {
     size_t count = 0;
 
-    for (const expected *record = record_at(view, 0); record != NULL; record = next_record(view, record)) {
+    for (const expected *record = record_at(description, 0); record != NULL;
+         record = next_record(description, record)) {
         count++;
     }
-    return (comparison){.view = view, .disk = disk, .stride = 1 + (count / OTHERS_MAX)};
+    return (comparison){.description = description, .disk = disk, .stride = 1 + (count / OTHERS_MAX)};
 }
 
 static bool is_chosen(const comparison *c, const expected *record)
@@ -194,7 +197,7 @@ static bool is_chosen(const comparison *c, const expected *record)
 /* The record after `record` if that is a name in the same directory, and else NULL. */
 static const expected *next_name(const comparison *c, const expected *record)
 {
-    const expected *next = next_record(c->view, record);
+    const expected *next = next_record(c->description, record);
 
     return next != NULL && (next->flags & IS_HEADING) == 0 ? next : NULL;
 }
@@ -273,14 +276,15 @@ static bool is_current(comparison *c, const expected *heading)
     return c->stale == NULL;
 }
 
-cairn_status jn_view_await(const jn_view *view, jn_disk *disk, cairn_error *error)
+cairn_status jn_await_coherence(const jn_description *description, jn_disk *disk, cairn_error *error)
 {
-    comparison c = begin_comparison(view, disk);
+    comparison c = begin_comparison(description, disk);
     const expected *furthest = NULL; /* that was stale; the limit of time begins anew with each */
     cairn_long_wait wait = {.is_quiet = true};
     double waited = 0;
 
-    for (const expected *record = record_at(view, 0); record != NULL; record = next_record(view, record)) {
+    for (const expected *record = record_at(description, 0); record != NULL;
+         record = next_record(description, record)) {
         while (is_chosen_directory(&c, record) && !is_current(&c, record)) {
             waited = furthest == NULL || c.stale > furthest ? 0 : waited;
             furthest = waited == 0 ? c.stale : furthest;
@@ -305,22 +309,24 @@ cairn_status jn_view_await(const jn_view *view, jn_disk *disk, cairn_error *erro
     return CAIRN_OK;
 }
 
-void jn_view_touch(const jn_view *view)
+void jn_touch_directories(const jn_description *description)
 {
     cairn_sleep(TICK_SECONDS);
-    for (const expected *record = record_at(view, 0); record != NULL; record = next_record(view, record)) {
+    for (const expected *record = record_at(description, 0); record != NULL;
+         record = next_record(description, record)) {
         if (record->flags == (IS_HEADING | IS_CHANGED)) {
             (void)utimensat(AT_FDCWD, record->path, NULL, 0);
         }
     }
 }
 
-void jn_view_forget(const jn_view *view, jn_disk *disk)
+void jn_forget_cached_names(const jn_description *description, jn_disk *disk)
 {
-    const comparison c = begin_comparison(view, disk);
+    const comparison c = begin_comparison(description, disk);
     double lifetime = 0;
 
-    for (const expected *record = record_at(view, 0); record != NULL; record = next_record(view, record)) {
+    for (const expected *record = record_at(description, 0); record != NULL;
+         record = next_record(description, record)) {
         if (is_chosen_directory(&c, record)) {
             jn_revalidate(record->path);
             lifetime = lifetime > 0 ? lifetime : cairn_fs_cache_seconds(record->path);
