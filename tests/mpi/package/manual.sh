@@ -75,6 +75,7 @@ script_of() {
             next
         }
         /^ *```/ { if (kind == "file") print "END OF FILE" > (base ".sh"); inside = 0; next }
+        inside && kind == "sh" && /^[.][/]dev test/ { next } # .ci/run runs it
         # A busy machine must not come to the kill before there is a snapshot.
         inside && kind == "sh" && /cairn (run |scan |-).*--kill/ && !/--survive/ {
             printf "CAIRN_KILL_WAITS=1 " > (base ".sh")
