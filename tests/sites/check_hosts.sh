@@ -40,7 +40,7 @@ expect_verdicts ''
 
 if [ -d "$build/libexec/cairn" ]; then
     expect_line ok fabric 'go directly, by (net|tcp)'
-    expect_line ok fronts 'takes unchanged programs of'
+    expect_line ok programs 'takes unchanged programs of'
 
     CAIRN_FABRIC=nonesuch check "libfabric lacks the provider" --mode transparent --timeout "$patience" "$dir"
     expect_line weaker fabric 'through the companions.* no suitable provider named nonesuch'

@@ -55,8 +55,8 @@ static void describe_gpus(probe *p)
     const uint32_t count = cairn_gpus_count(&vendor);
 
     if (count > 0) {
-        SITE_ADD_OK(p->results, "devices", "%u GPU%s of %s: --transparent cannot save a process that uses a GPU", count,
-                    cairn_plural(count), vendor);
+        SITE_ADD_OK(p->results, "devices", "%u GPU%s of %s: Cairn cannot save an unchanged program that uses a GPU",
+                    count, cairn_plural(count), vendor);
     }
     (void)json_object_set_new(p->facts, "gpus", json_pack("{s:i, s:s?}", "count", (int)count, "vendor", vendor));
 }

@@ -54,7 +54,7 @@ static bool renames_once(probe *p)
     for (int round = 0; round < RACES; round++) {
         if (race(p, round) > 1) {
             SITE_ADD_IMPOSSIBLE(p->results, "lock", "choose a DIR on a file system with atomic rename",
-                                "one file could be renamed twice, so two runs could take the lease and damage one DIR");
+                                "one file could be renamed twice, so two runs could use one DIR at once and damage it");
             return false;
         }
     }
@@ -83,9 +83,9 @@ static cairn_lock *take_free_lock(probe *p, const char *path, const char *which)
     if (is_held(status)) {
         SITE_ADD_WEAKER(p->results, "lock",
                         "mount DIR's file system with shorter caches, or pause between two runs in one DIR",
-                        "a %s lease still appears to be held after %.0f s", which, p->timeout);
+                        "a %s lock still appears to be held after %.0f s", which, p->timeout);
     } else if (status != CAIRN_OK) {
-        SITE_ADD_IMPOSSIBLE(p->results, "lock", "choose another DIR", "a %s lease cannot be taken: %s", which,
+        SITE_ADD_IMPOSSIBLE(p->results, "lock", "choose another DIR", "a %s lock cannot be taken: %s", which,
                             error.text);
     }
     return status == CAIRN_OK ? lock : NULL;
@@ -99,10 +99,10 @@ static bool is_excluded(probe *p, const char *path)
 
     if (status == CAIRN_OK) {
         SITE_ADD_IMPOSSIBLE(p->results, "lock", "choose another DIR",
-                            "a lease that was held could be taken too, so two runs could damage one DIR");
+                            "a lock that was held could be taken too, so two runs could damage one DIR");
         cairn_lock_release(lock);
     } else if (!is_held(status)) {
-        SITE_ADD_IMPOSSIBLE(p->results, "lock", "choose another DIR", "the lease cannot be tested: %s", error.text);
+        SITE_ADD_IMPOSSIBLE(p->results, "lock", "choose another DIR", "the lock cannot be tested: %s", error.text);
     }
     return is_held(status);
 }
@@ -132,7 +132,7 @@ void probe_lock(probe *p)
 {
     probe_step(p, "lock");
     if (renames_once(p) && passes_lease(p)) {
-        SITE_ADD_OK(p->results, "lock", "rename is atomic, and a lease excludes %s; a dead host's expires in %.0f s",
+        SITE_ADD_OK(p->results, "lock", "a run's lock on DIR excludes %s, and expires %.0f s after its host dies",
                     p->count > 1 ? "the other hosts" : "a second run", CAIRN_LOCK_DIR_TIMEOUT);
     }
     (void)probe_agree(p, true);

@@ -31,7 +31,7 @@ expect_verdicts() {
 # expect_trials HOSTS: of each mode that this build has.
 expect_trials() {
     local mode modes=(named)
-    [ ! -d "$build/libexec/cairn" ] || modes+=(undo-files transparent)
+    [ ! -d "$build/libexec/cairn" ] || modes+=('named[+]files' transparent)
     for mode in "${modes[@]}"; do
         expect_line ok "$mode" "saved, killed and restored on $1 host"
     done

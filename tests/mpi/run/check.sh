@@ -121,10 +121,10 @@ if [ -w /dev/shm ]; then
     memory=$(mktemp -d -p /dev/shm)
     prefix=(env "LD_PRELOAD=$tools/preload_cluster.so")
     check "DIR is in memory, and flock excludes nobody" "${small[@]}" "$memory"
-    expect_line ok lock 'lease'
+    expect_line ok lock 'excludes'
     expect_line weaker directory 'in memory'
     expect_line ok named
-    expect_text "$lines" '^ named state is weaker$' "$what"
+    expect_text "$lines" '^ programs that name their state: weaker$' "$what"
     expect_text "$lines" '^ --interval [0-9]+ if the job fails' "$what"
     expect_code 4 "$what"
     rmdir "$memory" || fail "$what: something is left"
@@ -154,9 +154,11 @@ if [ -d "$build/libexec/cairn" ]; then
 
     prefix=(env "LD_PRELOAD=$tools/preload_linux_4_18.so:$tools/preload_yama.so" MOCK_YAMA=2)
     check "an old kernel that forbids ptrace" --memory 2M "$dir"
-    expect_line impossible kernel 'for undo-files, transparent: .*ptrace_scope is 2'
+    expect_line impossible kernel 'for named[+]files, transparent: .*ptrace_scope is 2'
     expect_line ok named
-    expect_text "$lines" 'named state is (ok|weaker), --undo-files is impossible, --transparent is impossible' "$what"
+    expect_text "$lines" '^ unchanged programs and job scripts: impossible$' "$what"
+    expect_text "$lines" '^ programs that name their state: (ok|weaker)$' "$what"
+    expect_text "$lines" '^ named state with a rollback of files: impossible$' "$what"
     expect_code 1 "$what"
 fi
 

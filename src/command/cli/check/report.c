@@ -170,11 +170,20 @@ static void print_wrapped(const char *text)
     }
 }
 
+/* JSON keeps the released names of topics and modes. The text replaces those that the guide lacks. */
+static const char *label_of(const char *name)
+{
+    if (strcmp(name, "fronts") == 0) {
+        return "programs";
+    }
+    return strcmp(name, cairn_probe_mode_name(SITE_UNDO_FILES)) == 0 ? "named+files" : name;
+}
+
 /* Appends "a, b, c and 997 more". */
-static void list_names(cairn_pack *text, const json_t *names, size_t most)
+static void list_hosts(cairn_pack *text, const json_t *names)
 {
     const size_t count = json_array_size(names);
-    const size_t named = count <= most + 1 ? count : most;
+    const size_t named = count <= HOSTS_NAMED + 1 ? count : HOSTS_NAMED;
 
     for (size_t i = 0; i < named; i++) {
         cairn_pack_printf(text, "%s%s", i > 0 ? ", " : "", json_string_value(json_array_get(names, i)));
@@ -184,9 +193,16 @@ static void list_names(cairn_pack *text, const json_t *names, size_t most)
     }
 }
 
+static void list_labels(cairn_pack *text, const json_t *names)
+{
+    for (size_t i = 0; i < json_array_size(names); i++) {
+        cairn_pack_printf(text, "%s%s", i > 0 ? ", " : "", label_of(json_string_value(json_array_get(names, i))));
+    }
+}
+
 static void print_line(const char *verdict, const char *topic, cairn_pack *text)
 {
-    printf("%-11s %-11s ", verdict, topic);
+    printf("%-11s %-11s ", verdict, label_of(topic));
     print_wrapped(cairn_pack_string(text) != NULL ? (const char *)text->data : "...");
     free(text->data);
 }
@@ -199,12 +215,12 @@ static void print_result(const check *c, const json_t *result)
 
     /* One host reads the free space for all. */
     if (hosts != NULL && json_array_size(hosts) < json_object_size(c->hosts) && strcmp(topic, "space") != 0) {
-        list_names(&text, hosts, HOSTS_NAMED);
+        list_hosts(&text, hosts);
         cairn_pack_printf(&text, ": ");
     }
     if (strcmp(topic, "kernel") == 0 && cairn_probe_verdict_of(result) != SITE_OK) {
         cairn_pack_printf(&text, "for ");
-        list_names(&text, json_object_get(result, "modes"), SITE_MODE_COUNT);
+        list_labels(&text, json_object_get(result, "modes"));
         cairn_pack_printf(&text, ": ");
     }
     cairn_pack_printf(&text, "%s", cairn_probe_text(result, "text"));
@@ -242,19 +258,35 @@ static void print_results(const check *c, const json_t *results)
     }
 }
 
+/* Most users need only the first line. */
+static void print_summary(const json_t *verdicts)
+{
+    static const struct {
+        cairn_probe_mode mode;
+        const char *subject;
+    } lines[] = {{SITE_TRANSPARENT, "unchanged programs and job scripts"},
+                 {SITE_NAMED, "programs that name their state"},
+                 {SITE_UNDO_FILES, "named state with a rollback of files"}};
+
+    for (size_t i = 0; i < CAIRN_COUNT_OF(lines); i++) {
+        const char *const verdict = cairn_probe_text(verdicts, cairn_probe_mode_name(lines[i].mode));
+
+        if (verdict[0] != '\0') {
+            printf("  %s: %s\n", lines[i].subject, verdict);
+        }
+    }
+}
+
 static void print_text(const check *c, json_t *report)
 {
     const json_t *const untried = json_object_get(report, "untried");
     const size_t hosts = json_object_size(c->hosts);
-    const char *separator = " ";
-    const char *mode;
-    json_t *verdict;
 
     print_results(c, json_object_get(report, "results"));
     if (json_array_size(untried) > 0) {
         cairn_pack text = {0};
 
-        list_names(&text, untried, TOPIC_COUNT);
+        list_labels(&text, untried);
         print_line("not tried", "", &text);
     }
     if (c->advice != NULL) {
@@ -264,16 +296,8 @@ static void print_text(const check *c, json_t *report)
     if (hosts > 0) {
         printf(", on %zu host%s", hosts, cairn_plural(hosts));
     }
-    printf(":\n ");
-    json_object_foreach(json_object_get(report, "modes"), mode, verdict)
-    {
-        const bool is_named = strcmp(mode, cairn_probe_mode_name(SITE_NAMED)) == 0;
-
-        printf("%s%s%s is %s", separator, is_named ? "" : "--", is_named ? "named state" : mode,
-               json_string_value(verdict));
-        separator = ", ";
-    }
-    printf("\n");
+    printf(":\n");
+    print_summary(json_object_get(report, "modes"));
 }
 
 int check_report(const check *c)

@@ -65,16 +65,15 @@ bool check_trial(check *c, cairn_probe_mode mode, double deadline)
 
     check_launch(c, &run);
     /* All modes rest on what a run with named state does. */
+    static const char *const subjects[SITE_MODE_COUNT] = {"named state was", "named state and files were",
+                                                          "an unchanged program was"};
     cairn_probe_result result = {name, SITE_IMPOSSIBLE,
                                  "fix what is not ok above; otherwise report a bug, with `cairn check --json`",
                                  mode == SITE_NAMED ? 0 : SITE_BIT(mode)};
 
     if (run.exit_status == CAIRN_EXIT_OK && seen.has_finished && seen.beginnings == 1) {
         result.verdict = SITE_OK;
-        cairn_probe_add(c->results, result, "%s saved, killed and restored on %u host%s (%.1f s)",
-                        mode == SITE_NAMED        ? "named state was"
-                        : mode == SITE_UNDO_FILES ? "state and files were"
-                                                  : "processes and files were",
+        cairn_probe_add(c->results, result, "%s saved, killed and restored on %u host%s (%.1f s)", subjects[mode],
                         hosts, cairn_plural(hosts), cairn_monotonic() - began);
         if (mode == SITE_TRANSPARENT) {
             check_judge_findings(c, &seen.found);
