@@ -1,4 +1,9 @@
-/* Opens a journal in a process that is none of its ranks. That writes nothing. */
+/* Opens a journal in a process that is none of its ranks.
+ *
+ * The check of an undo expects the cairn_journal of a running rank. But `cairn verify` checks a run
+ * that has stopped (dry_run.c), and a job script rolls its steps back before their ranks exist
+ * (steps.c). This file fills in just enough of that struct for them. The undo then has a single
+ * rank, on this host, and is a dry run. Opening a journal in this way writes nothing. */
 #include "foundation/base/fail.h"
 #include "foundation/os/host.h"
 #include "foundation/rundir/paths.h"
@@ -7,7 +12,8 @@
 #include <errno.h>
 #include <unistd.h>
 
-/* As in a new session, in which this host is the script's. */
+/* Prepares the journal of a job script or a step, as a resume would with the script on this
+ * host. */
 static void join_script(cairn_journal *journal, jn_sharing *sharing, const cairn_dry_run *run)
 {
     jn_scratch *const scratch = &journal->temporary.scratch;
@@ -25,8 +31,8 @@ static void join_script(cairn_journal *journal, jn_sharing *sharing, const cairn
     (void)cairn_rundir_path(sharing->claims, scratch->dir, RUNDIR_CLAIMS, NULL);
     (void)jn_part_notes(sharing->own, sharing, run->step);
     sharing->restored = run->position.attempt;
-    sharing->is_alone = run->step == 0; /* this decides only about a warning */
-    (void)jn_sharing_has_news(sharing); /* which reads the notes */
+    sharing->is_alone = run->step == 0; /* here this decides only whether a warning appears */
+    (void)jn_sharing_has_news(sharing); /* reads the notes that other parts have left */
     journal->sharing = sharing;
 }
 
@@ -60,7 +66,7 @@ cairn_status jn_open_alone(jn_alone *alone, const cairn_dry_run *run, cairn_erro
         return cairn_fail_errno(error, errno, run->directory, "open the journal");
     }
     journal->data = alone->data;
-    journal->workdir = *run->workdir; /* borrowed */
+    journal->workdir = *run->workdir; /* a shallow copy, which jn_close_alone does not free */
     journal->options = (cairn_journal_options){
         .ranks = run->ranks, .step = run->step, .clock = &alone->clock, .warn = run->warn, .context = run->context};
     jn_disk_init(&journal->disk, about.st_dev);
@@ -74,7 +80,7 @@ cairn_status jn_open_alone(jn_alone *alone, const cairn_dry_run *run, cairn_erro
     temporary->position = run->position;
     temporary->generation = listing.generation + 1;
     prepare_undo(alone, run, error);
-    if (run->script_dir != NULL) { /* a script has no catalog */
+    if (run->script_dir != NULL) { /* a script lists its temporary files by host, not by rank */
         join_script(journal, &alone->sharing, run);
         return CAIRN_OK;
     }

@@ -1,4 +1,16 @@
-/* Changes the files as a checked plan says. */
+/* Changes the files as a checked plan says.
+ *
+ * The changes themselves are made by the core, in jn_plan_apply. This file does what must come
+ * before and after them, in an order that lets an undo be killed at any moment:
+ *
+ *   1. It saves what may not be the job's (unclaimed.c).
+ *   2. It marks the undo's log as started. From then on, a later undo reads that log, and so knows
+ *      which changes were made by this one.
+ *   3. It applies the plan.
+ *   4. It *guards* the files that are open in the snapshot: it records their state, so that the
+ *      next undo notices if somebody else changes them.
+ *
+ * The caller marks the log as finished once all hosts are done (run.c). */
 #include "foundation/base/parse.h"
 #include "foundation/os/path.h"
 #include "foundation/rundir/steps/shortened.h"
@@ -9,13 +21,18 @@
 #include <stdio.h>
 #include <unistd.h>
 
-/* See foundation/rundir/steps/shortened.h. A missing note only makes tail repeat lines. */
+/* Notes the size of each file that a step's undo is about to shorten, so that the script's `tail
+ * -f` does not print it again (foundation/rundir/steps/shortened.h). A note that fails only makes
+ * tail repeat lines. */
 static void note_shortened(const jn_undo *u)
 {
     const jn_sharing *sharing = u->journal->sharing;
     char path[CAIRN_PATH_BYTES];
 
-    for (uint32_t i = 1; sharing != NULL && sharing->claimer.part != JN_SCRIPT && i <= u->plan.node_count; i++) {
+    if (sharing == NULL || sharing->claimer.part == JN_SCRIPT) {
+        return;
+    }
+    for (uint32_t i = 1; i <= u->plan.node_count; i++) {
         const jn_node *node = &u->plan.nodes[i];
         char size[24] = "";
 
@@ -24,14 +41,16 @@ static void note_shortened(const jn_undo *u)
         }
         (void)cairn_path_format(path, NULL, CAIRN_SHORTENED_FORMAT, sharing->dir, sharing->claimer.part,
                                 (unsigned long long)node->state.inode);
-        (void)!readlink(path, size, sizeof size - 1);
+        (void)!readlink(path, size, sizeof size - 1); /* an earlier undo may have noted more */
         (void)snprintf(size, sizeof size, "%" PRIu64, jn_max(node->state.size, cairn_leading_u64(size, 0)));
         (void)unlink(path);
         (void)!symlink(size, path);
     }
 }
 
-/* The undo may give the name of an unfinished creation back to a node that the run has not made. */
+/* Before it creates a temporary file, a job script records that whatever appears under that name is
+ * the run's. If the call has no result, that record must end now, since the undo may give the name
+ * back to a file of the user's. */
 static void end_creations(const jn_undo *u)
 {
     for (uint32_t at = 1; at <= u->plan.slot_count; at++) {
@@ -46,7 +65,8 @@ static void end_creations(const jn_undo *u)
     }
 }
 
-cairn_status jn_apply_undo(jn_undo *u)
+/* Does all that must be durable before the first file changes. */
+static cairn_status start_log(jn_undo *u)
 {
     cairn_journal *journal = u->journal;
     const jn_name name = {"undo", u->sources.generation, u->sources.position.attempt, u->rank};
@@ -66,7 +86,14 @@ cairn_status jn_apply_undo(jn_undo *u)
     if (status != CAIRN_OK) {
         return status;
     }
-    status = u->must_identify ? jn_write_identity(u) : CAIRN_OK;
+    return u->must_identify ? jn_write_identity(u) : CAIRN_OK;
+}
+
+cairn_status jn_apply_undo(jn_undo *u)
+{
+    cairn_journal *journal = u->journal;
+    cairn_status status = start_log(u);
+
     if (status != CAIRN_OK) {
         return status;
     }
@@ -78,8 +105,8 @@ cairn_status jn_apply_undo(jn_undo *u)
     jn_debug_plan(u);
     note_shortened(u);
     end_creations(u);
-    const bool ok = (u->plan.node_count == 0 && u->plan.ahead.count == 0) ||
-                    (jn_plan_apply(&u->plan, &u->log->log) && jn_plan_guard(&u->plan, &journal->recorder));
+    const bool is_empty = u->plan.node_count == 0 && u->plan.ahead.count == 0;
+    const bool ok = is_empty || (jn_plan_apply(&u->plan, &u->log->log) && jn_plan_guard(&u->plan, &journal->recorder));
 
     if (ok) {
         jn_pass_on_ownership(journal, &u->plan);

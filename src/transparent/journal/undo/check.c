@@ -1,4 +1,14 @@
-/* Reads the sources of an undo, and has the core check them against the files. */
+/* The first half of an undo: reads the journal, and finds out whether the files can be rolled back.
+ * None of the program's files is changed yet.
+ *
+ * `load` gives the core the entries of the *sources*: the segments that the ranks have written
+ * since the snapshot, and the logs of earlier undos. jn_plan_check (core/plan.h) then compares them
+ * with the files on the disk. The core is pure, so it asks about the host through callbacks, which
+ * are the first half of this file. For example, a missing file normally stops the undo, but not if
+ * has_copy says that the snapshot has a copy of it.
+ *
+ * A source is *distant* if its host or storage may have lost what was not synced. The core then
+ * accepts that the files differ a little from its last entries. Begin reading at `check`. */
 #include "foundation/base/fail.h"
 #include "foundation/os/host/filesystem.h"
 #include "foundation/os/long_wait.h"
@@ -11,18 +21,28 @@
 #include <string.h>
 #include <unistd.h>
 
+/* ---------------------------------------------------------------- the core's questions */
+
+/* Says who undoes the file system of this JN_ROOT entry. A host's own disk is for its lowest rank,
+ * and all others are for rank 0. */
 static jn_reach reach(void *context, const jn_entry *root)
 {
     const jn_undo *u = context;
+    const bool is_private = (root->flags & JN_PRIVATE) != 0;
 
     if (u->scope != JN_UNDO_ALL) {
-        const bool is_own = (root->flags & JN_PRIVATE) != 0 && root->digest == u->hosts[0];
+        const bool is_own = is_private && root->digest == u->hosts[0];
 
         return is_own || (u->scope == JN_UNDO_LOCAL && jn_is_disk_of_dir(root)) ? JN_HERE : JN_ELSEWHERE;
     }
-    const uint32_t leader = (root->flags & JN_PRIVATE) != 0 ? jn_leader_of(u, root->digest) : 0;
+    const uint32_t leader = is_private ? jn_leader_of(u, root->digest) : 0;
 
-    return leader == u->rank ? JN_HERE : leader == u->ranks && u->rank == 0 && !u->is_dry ? JN_NOWHERE : JN_ELSEWHERE;
+    if (leader == u->rank) {
+        return JN_HERE;
+    }
+    /* Rank 0 reports a host that has no rank now. A dry run does not know the hosts of the
+     * resume. */
+    return leader == u->ranks && u->rank == 0 && !u->is_dry ? JN_NOWHERE : JN_ELSEWHERE;
 }
 
 static int read_payload(void *context, const jn_item *item, void *data)
@@ -40,9 +60,11 @@ static bool has_only_grown(const jn_plan *plan, const jn_node *node)
 
     for (uint32_t at = node->first_item; at != 0; at = plan->items[at].next) {
         const jn_entry *entry = &plan->items[at].entry;
+        const bool saves_or_renames = entry->kind == JN_BYTES || entry->kind == JN_KEPT || entry->kind == JN_NAME;
+        const bool may_overwrite =
+            entry->kind == JN_CHANGE && entry->size > 0 && (entry->flags & (JN_APPEND | JN_UNTIMED)) == 0;
 
-        if (entry->kind == JN_BYTES || entry->kind == JN_KEPT || entry->kind == JN_NAME ||
-            (entry->kind == JN_CHANGE && entry->size > 0 && (entry->flags & (JN_APPEND | JN_UNTIMED)) == 0)) {
+        if (saves_or_renames || may_overwrite) {
             return false;
         }
         is_changed |= entry->kind == JN_CHANGE;
@@ -50,9 +72,11 @@ static bool has_only_grown(const jn_plan *plan, const jn_node *node)
     return is_changed;
 }
 
-enum { GROWN = 1, LOCK };
+enum { GROWN = 1, LOCK }; /* the values in u->grown */
 
-/* The paths change when the nodes are located. A file that is not listed is needed. */
+/* Lists the files that the resume may be able to do without: those that have only grown, and empty
+ * lock files that are gone. The paths change when the nodes are located, so each phase of the plan
+ * gets a new list. A file that is left out for lack of memory counts as needed. */
 static void list_grown(jn_undo *u)
 {
     free(u->grown.cells);
@@ -79,20 +103,28 @@ static uint32_t find_grown(jn_undo *u, const char *path)
     return jn_table_get(&u->grown, u->plan.files->digest(path, strlen(path)), strlen(path));
 }
 
-/* In any run: whether this is a temporary file that the job has first written after the snapshot,
- * and only by appending. It is other jobs', and the resume does not need it. */
+/* Whether the run's snapshots have copies of temporary files. A dry run assumes so. */
+static bool saves_temporary_files(const jn_undo *u)
+{
+    return u->journal->options.saves_temporary || u->is_dry;
+}
+
+/* Whether this is a temporary file that the job has first written after the snapshot, and only by
+ * appending. Such a file belongs to other jobs, and the resume does not need it. */
 static bool is_dispensable(jn_undo *u, const char *path)
 {
     cairn_journal *journal = u->journal;
 
-    if (!(journal->options.saves_temporary || u->is_dry) || !jn_is_temporary(journal, path) ||
-        (jn_catalog_find(journal, path) & JN_LISTED) != 0) {
+    if (!saves_temporary_files(u) || !jn_is_temporary(journal, path)) {
+        return false;
+    }
+    if ((jn_catalog_find(journal, path) & JN_LISTED) != 0) { /* the snapshot has it */
         return false;
     }
     const jn_scratch_item *item = journal->temporary.scratch.is_on ? jn_scratch_find(journal, path) : NULL;
 
     if (item != NULL && item->mode != 0 && (item->flags & JN_ITEM_FOREIGN) == 0) {
-        return false;
+        return false; /* the job script has saved it */
     }
     return find_grown(u, path) == GROWN;
 }
@@ -105,14 +137,15 @@ static bool is_renewed_directory(const jn_undo *u, const char *path)
     char inside[CAIRN_PATH_BYTES];
     struct stat about;
 
-    if (!(journal->options.saves_temporary || u->is_dry) || lstat(path, &about) != 0 || !S_ISDIR(about.st_mode)) {
+    if (!saves_temporary_files(u) || lstat(path, &about) != 0 || !S_ISDIR(about.st_mode)) {
         return false;
     }
-    if (!jn_is_temporary(journal, cairn_path_join(inside, path, "file"))) {
+    if (!jn_is_temporary(journal, cairn_path_join(inside, path, "file"))) { /* any name would do */
         return false;
     }
     for (uint32_t at = 1; at <= u->plan.slot_count; at++) {
         const jn_slot *slot = &u->plan.slots[at];
+        /* The job has not changed this name, and has only reached its files through it. */
         const bool only_leads_on = !slot->is_changed && jn_type(u->plan.nodes[slot->seen].id) == S_IFDIR;
         char *own = only_leads_on && strcmp(slot->name, jn_base(path)) == 0 ? jn_slot_path(&u->plan, at) : NULL;
         const bool is_it = own != NULL && strcmp(own, path) == 0;
@@ -125,25 +158,29 @@ static bool is_renewed_directory(const jn_undo *u, const char *path)
     return false;
 }
 
-/* In a new container such a node has none of the job's changes. Its copy has those that count. */
+/* Whether a node in a new container is as the container's image has it. It has none of the job's
+ * changes, and its copy in the snapshot has those that count. */
 static bool is_pristine(const jn_undo *u, const char *path)
 {
-    return (u->journal->options.saves_temporary || u->is_dry) && jn_is_from_image(u->journal, path);
+    return saves_temporary_files(u) && jn_is_from_image(u->journal, path);
 }
 
+/* Whether the undo can go on although the node that the snapshot has at this path is gone. Usually
+ * that is because a copy will replace it, but the core is told the same of what nobody needs. */
 static bool has_copy(void *context, const char *path)
 {
     cairn_journal *journal = ((const jn_undo *)context)->journal;
 
-    if (find_grown(context, path) == LOCK && !jn_is_temporary(journal, path)) { /* jn_renew_locks */
+    if (find_grown(context, path) == LOCK && !jn_is_temporary(journal, path)) { /* see deleted.c */
         return true;
     }
     return jn_scratch_has_copy(journal, path) || (jn_catalog_find(journal, path) & JN_COMES_BACK) != 0 ||
            is_dispensable(context, path) || is_renewed_directory(context, path) || is_pristine(context, path);
 }
 
-/* An interrupted undo may have begun to make the file anew, and has left no fact about it. So may
- * a program that was killed in the creation, whose file is then empty. */
+/* Whether the file at this path may be the run's, although nothing records that the run has made
+ * it. An undo may have been interrupted while it made the file anew. Or a program was killed during
+ * the creation, and the file is then empty. */
 static bool may_be_half_made(const jn_plan *plan, const char *path)
 {
     struct stat about;
@@ -161,7 +198,8 @@ static bool may_be_half_made(const jn_plan *plan, const char *path)
     return false;
 }
 
-/* TMPDIR, a directory of the site, or one above them. Another user's could be a trap. */
+/* Whether the site or a resume creates this directory: TMPDIR, a scratch directory of the site, or
+ * one above them. It must belong to this user, since another user's could be a trap. */
 static bool is_provided(void *context, const char *path)
 {
     const jn_temporary *temporary = &((const jn_undo *)context)->journal->temporary;
@@ -175,6 +213,8 @@ static bool is_provided(void *context, const char *path)
     return leads_there && lstat(path, &about) == 0 && about.st_uid == geteuid();
 }
 
+/* Whether the entries about this path are out of date, because a container's image or a restored
+ * copy has put another file there. */
 static bool is_superseded(void *context, const char *path)
 {
     const jn_undo *u = context;
@@ -197,7 +237,7 @@ static bool is_shared(void *context, const char *path)
     return jn_is_used_by_others(((const jn_undo *)context)->journal, path);
 }
 
-/* Each phase has a fixed share of the whole. */
+/* Reports the progress in bytes of the sources. Each phase has a fixed share of the whole. */
 static void progress(void *context, jn_phase phase, double fraction)
 {
     static const double begins[] = {
@@ -224,19 +264,28 @@ static bool is_in_flux(void *context, const char *path, const jn_state *seen)
     return jn_is_being_written(((const jn_undo *)context)->journal, path, seen);
 }
 
+/* ---------------------------------------------------------------- reading the sources */
+
+/* Notes what follows from a file system that the present source has used. */
 static void add_root(jn_undo *u, const jn_entry *root, const char *payload)
 {
     const jn_header *header = &u->sources.headers[u->source];
+    const bool is_same_boot = header->boot == u->boots[u->rank];
+    const bool is_remote = (root->flags & JN_REMOTE) != 0;
+    const uint64_t mount_id = root->size; /* 0 if it is unknown */
     char path[CAIRN_PATH_BYTES];
 
     (void)snprintf(path, sizeof path, "%.*s", (int)root->payload_bytes, payload);
-    if (header->boot == u->boots[u->rank] && root->size != 0 && root->size != cairn_fs_mount_id(path)) {
+    if (is_same_boot && mount_id != 0 && mount_id != cairn_fs_mount_id(path)) { /* mounted anew */
         u->sources.items[u->source].is_distant = true;
     }
     u->needs_others = u->needs_others || reach(u, root) == JN_ELSEWHERE;
-    u->has_remote |= (root->flags & JN_REMOTE) != 0;
-    if ((root->flags & JN_REMOTE) != 0 && header->boot != u->boots[u->rank] && u->rank == 0 &&
-        u->scope == JN_UNDO_ALL) {
+    u->has_remote |= is_remote;
+
+    const bool undoes_shared_files = u->rank == 0 && u->scope == JN_UNDO_ALL;
+
+    /* Another host has changed these files, so the caches of this one may be out of date. */
+    if (is_remote && !is_same_boot && undoes_shared_files) {
         jn_disk *disk = &u->journal->disk;
 
         disk->revalidates = true;
@@ -244,8 +293,10 @@ static void add_root(jn_undo *u, const jn_entry *root, const char *payload)
     }
 }
 
-/* An append with JN_PROMISES runs only when its entry is synced, and the header says so. A kill
- * often falls into that sync. The header is read anew, since its writer may have ended just now. */
+/* Whether an append was recorded, but has certainly not run. An append with JN_PROMISES runs only
+ * after its entry was synced, and the header (from version 3 on) says how far the source is synced.
+ * A kill often falls into that sync. The header is read again, since its writer may have ended only
+ * just now. */
 static bool was_never_made(const jn_undo *u, const jn_entry *entry, uint64_t log_offset)
 {
     const uint32_t flags = entry->flags & (JN_APPEND | JN_PROMISES | JN_DONE | JN_SETTLED | JN_OVERLAPPED);
@@ -263,19 +314,22 @@ static bool was_never_made(const jn_undo *u, const jn_entry *entry, uint64_t log
     return status == CAIRN_OK && log_offset >= header.durable;
 }
 
+/* Gives the plan one entry of the present source. */
 static cairn_status add_entry(void *context, const jn_entry *entry, const char *payload, uint64_t log_offset,
                               cairn_error *error)
 {
     jn_undo *u = context;
-
     const jn_source *source = &u->sources.items[u->source];
 
     (void)error;
     if (log_offset < u->sources.headers[u->source].durable && u->bytes_read + log_offset < u->bytes) {
         progress(u, JN_LOADING, (double)(u->bytes_read + log_offset) / (double)u->bytes);
     }
-    if (entry->kind == JN_CHANGE && (entry->flags & JN_MAPPED) != 0 && source->is_distant && !source->is_ended &&
-        u->sources.uses[u->source] == JN_USE_ALL) {
+    const bool is_mapping = entry->kind == JN_CHANGE && (entry->flags & JN_MAPPED) != 0;
+    const bool may_still_run = source->is_distant && !source->is_ended;
+
+    if (is_mapping && may_still_run && u->sources.uses[u->source] == JN_USE_ALL) {
+        /* report.c warns of these. */
         (void)jn_table_set(&u->mapped, entry->node.volume, entry->node.inode, (uint32_t)u->source + 1);
     }
     if (entry->kind == JN_ROOT) {
@@ -294,11 +348,12 @@ static cairn_status add_entry(void *context, const jn_entry *entry, const char *
     return CAIRN_OK;
 }
 
-/* A host that has stayed up may have lost as much as in a crash: if the file system was mounted
- * anew, if a sync has failed in that launch, or if its table of grants is gone. */
+/* Marks the sources that may have lost their last entries or writes. That holds if their host has
+ * crashed or is absent. But a host that has stayed up may have lost as much: if the file system was
+ * mounted anew, if a sync has failed in that launch, or if its table of grants is gone. */
 static cairn_status find_distant(jn_undo *u)
 {
-    uint64_t failed = 0;    /* the newest such generation */
+    uint64_t failed = 0;    /* the newest generation in which a sync has failed */
     jn_table mounted = {0}; /* by boot and mount; a mount of 0 stands for any */
     bool ok = true;
 
@@ -310,7 +365,9 @@ static cairn_status find_distant(jn_undo *u)
     for (size_t i = 0; i < u->sources.count; i++) {
         const jn_header *header = &u->sources.headers[i];
 
-        failed = (header->flags & JN_DROPPED) != 0 ? jn_max(failed, header->generation) : failed;
+        if ((header->flags & JN_DROPPED) != 0) {
+            failed = jn_max(failed, header->generation);
+        }
     }
     for (size_t i = 0; i < u->sources.count; i++) {
         const jn_header *header = &u->sources.headers[i];
@@ -324,6 +381,8 @@ static cairn_status find_distant(jn_undo *u)
     return ok ? CAIRN_OK : cairn_fail_errno(u->error, ENOMEM, u->sources.directory, "read");
 }
 
+/* Rank 0 reads all sources, unless it undoes only its host's own disks. Any other rank reads those
+ * that its host has written. */
 static bool is_read_here(const jn_undo *u, size_t source)
 {
     const jn_files *files = &u->journal->disk.files;
@@ -332,6 +391,8 @@ static bool is_read_here(const jn_undo *u, size_t source)
     return (u->rank == 0 && u->scope != JN_UNDO_PRIVATE) || files->digest(host, strlen(host)) == files->host;
 }
 
+/* Lists the sources. The rank that has made the fence also ends the processes that may still be
+ * changing files. */
 static cairn_status find_sources(jn_undo *u)
 {
     cairn_status status = jn_find_sources(&u->sources, u->error);
@@ -342,8 +403,8 @@ static cairn_status find_sources(jn_undo *u)
     u->bytes = u->bytes_read = 0;
     for (size_t i = 0; i < u->sources.count; i++) {
         u->bytes += is_read_here(u, i) ? u->sources.headers[i].durable : 0;
-        if (u->scope == JN_UNDO_PRIVATE && !is_read_here(u, i)) { /* its host may be rolling back too */
-            u->sources.uses[i] = JN_USE_NOTHING;
+        if (u->scope == JN_UNDO_PRIVATE && !is_read_here(u, i)) {
+            u->sources.uses[i] = JN_USE_NOTHING; /* its host may be rolling back too */
         }
     }
     progress(u, JN_LOADING, 0);
@@ -364,8 +425,9 @@ static cairn_status load(jn_undo *u)
     status = jn_catalog_read(u->journal, u->error);
     u->plan.sources = u->sources.items;
     u->plan.source_count = u->sources.count;
-    /* A rank that watches itself has its filter already, and so have the other parts of a job script.
-     * A revoked step gets another journal. */
+    /* Hiding a file needs a new seccomp filter for the whole job. A rank that watches itself has
+     * its filter already, and so have the other parts of a job script. A revoked step, whose
+     * sources raise `last_rank`, gets another journal. */
     u->plan.can_hide = !u->journal->options.watches_itself && u->sources.last_rank == 0 &&
                        (u->journal->sharing == NULL || u->journal->sharing->is_alone);
     /* Ranks on several hosts may lack the locks that keep one from removing another's new file. */
@@ -386,7 +448,11 @@ static cairn_status load(jn_undo *u)
     return jn_drop_finished(u);
 }
 
-/* Only the rank that has made what is ahead can repeat it, and a revoked step never runs again. */
+/* ---------------------------------------------------------------- the check */
+
+/* Refuses if a change of a revoked step must stay, because other jobs use it. Only the rank that
+ * has made such a change knows to skip it when the program repeats it. But a revoked step is
+ * started anew, with other ranks (foundation/rundir/steps/provisional.h). */
 static cairn_status check_revoked(const jn_undo *u)
 {
     for (size_t i = 0; u->sources.last_rank > 0 && !u->force && i < u->plan.ahead.count; i++) {
@@ -400,20 +466,29 @@ static cairn_status check_revoked(const jn_undo *u)
     return CAIRN_OK;
 }
 
+/* Whether this is a directory of this user that lacks the permission to read or to enter it. */
+static bool is_locked_directory(const char *path)
+{
+    struct stat about;
+
+    if (lstat(path, &about) != 0 || !S_ISDIR(about.st_mode)) {
+        return false;
+    }
+    return about.st_uid == geteuid() && (~about.st_mode & (S_IRUSR | S_IXUSR)) != 0;
+}
+
 /* A dry run changes no mode, so it cannot look into a directory that the undo would unlock
  * (store/permissions.c). Returns whether that has ended the check. */
 static bool warn_if_locked_out(const jn_undo *u)
 {
     const jn_fault *fault = &u->plan.fault;
     char path[CAIRN_PATH_BYTES];
-    struct stat about;
 
     if (!u->is_dry || fault->error != EACCES || fault->path == NULL) {
         return false;
     }
     (void)snprintf(path, sizeof path, "%s", fault->path);
-    while (lstat(path, &about) != 0 || !S_ISDIR(about.st_mode) || about.st_uid != geteuid() ||
-           (~about.st_mode & (S_IRUSR | S_IXUSR)) == 0) {
+    while (!is_locked_directory(path)) {
         char *slash = strrchr(path, '/');
 
         if (slash == NULL) {
@@ -443,55 +518,78 @@ static bool lacks_only_container(const jn_undo *u)
     return u->journal->temporary.layer.device != 0 && u->journal->temporary.is_directory_local;
 }
 
-static cairn_status check(jn_undo *u)
+static jn_plan blank_plan(jn_undo *u)
 {
     cairn_journal *journal = u->journal;
-    const jn_plan blank = {.files = &journal->disk.files,
-                           .sample = jn_default_limits.sample,
-                           .generation = u->sources.generation,
-                           .attempt = u->sources.position.attempt,
-                           .force = u->force,
-                           .is_copy = u->is_copy,
-                           .names = journal->workdir.names.items,
-                           .name_count = journal->workdir.moves > 0 ? journal->workdir.names.count : 0,
-                           .context = u,
-                           .read_payload = read_payload,
-                           .reach = reach,
-                           .progress = progress,
-                           .has_copy = has_copy,
-                           .interest_in = interest_in,
-                           .admit_lingering = jn_admit_lingering,
-                           .is_in_flux = is_in_flux,
-                           .is_shared = is_shared,
-                           .is_provided = is_provided,
-                           .is_superseded = is_superseded};
+
+    return (jn_plan){.files = &journal->disk.files,
+                     .sample = jn_default_limits.sample,
+                     .generation = u->sources.generation,
+                     .attempt = u->sources.position.attempt,
+                     .force = u->force,
+                     .is_copy = u->is_copy,
+                     .names = journal->workdir.names.items,
+                     .name_count = journal->workdir.moves > 0 ? journal->workdir.names.count : 0,
+                     .context = u,
+                     .read_payload = read_payload,
+                     .reach = reach,
+                     .progress = progress,
+                     .has_copy = has_copy,
+                     .interest_in = interest_in,
+                     .admit_lingering = jn_admit_lingering,
+                     .is_in_flux = is_in_flux,
+                     .is_shared = is_shared,
+                     .is_provided = is_provided,
+                     .is_superseded = is_superseded};
+}
+
+/* Fills the plan. If the journal is damaged or does not fit the snapshot, the undo is refused. With
+ * `force` it goes on with an empty plan instead. */
+static cairn_status make_plan(jn_undo *u)
+{
+    const jn_plan blank = blank_plan(u);
     char text[sizeof u->error->text];
 
     u->plan = blank;
     u->grown_in = JN_LOADING;
     const cairn_status status = load(u);
-    const bool is_unusable = status == CAIRN_E_MISMATCH || status == CAIRN_E_CORRUPT;
 
-    if (is_unusable && !u->force) {
+    if (status != CAIRN_E_MISMATCH && status != CAIRN_E_CORRUPT) {
+        return status;
+    }
+    if (!u->force) {
         (void)snprintf(text, sizeof text, "%s", u->error->text);
         return cairn_fail(u->error, status,
                           "%.400s. No file was touched. Add --force to resume with the files as they are", text);
     }
-    if (is_unusable) {
-        jn_warn(u, u->error->text, "the program's files stay as they are, as --force demands");
-        jn_plan_free(&u->plan);
-        u->plan = blank;
-        u->needs_others = u->has_remote = false;
-        u->is_discarded = status == CAIRN_E_CORRUPT;
-    } else if (status != CAIRN_OK) {
+    jn_warn(u, u->error->text, "the program's files stay as they are, as --force demands");
+    jn_plan_free(&u->plan);
+    u->plan = blank;
+    u->needs_others = u->has_remote = false;
+    u->is_discarded = status == CAIRN_E_CORRUPT;
+    return CAIRN_OK;
+}
+
+/* Whether this is a copy of a run, and the undo would harm another (copied.c). It sets the
+ * error. */
+static bool would_harm_other_copy(const jn_undo *u)
+{
+    return jn_check_debugged(u) != CAIRN_OK || (u->rank == 0 && jn_check_copy(u) != CAIRN_OK);
+}
+
+static cairn_status check(jn_undo *u)
+{
+    cairn_journal *journal = u->journal;
+    cairn_status status = make_plan(u);
+
+    if (status != CAIRN_OK) {
         return status;
     }
     journal->disk.lends = !u->is_dry;
     cairn_long_wait_sleep(u->is_fenced ? journal->disk.cache_seconds : 0, "the file system's cache to expire");
-    const cairn_status found = jn_find_lingering(u);
-
-    if (found != CAIRN_OK) {
-        return found;
+    status = jn_find_lingering(u);
+    if (status != CAIRN_OK) {
+        return status;
     }
     journal->disk.unseen = &u->lingering;
     const bool is_possible = jn_plan_check(&u->plan);
@@ -499,8 +597,7 @@ static cairn_status check(jn_undo *u)
     journal->disk.unseen = NULL;
     jn_neighbours_forget(&journal->neighbours);
     jn_trust_caches(&journal->disk);
-    if (u->plan.fault.error == 0 &&
-        (jn_check_debugged(u) != CAIRN_OK || (u->rank == 0 && jn_check_copy(u) != CAIRN_OK))) {
+    if (u->plan.fault.error == 0 && would_harm_other_copy(u)) {
         return CAIRN_E_MISMATCH;
     }
     if (!is_possible) {
@@ -510,7 +607,9 @@ static cairn_status check(jn_undo *u)
     if (check_revoked(u) != CAIRN_OK || jn_check_doubtful_disks(u) != CAIRN_OK) {
         return CAIRN_E_MISMATCH;
     }
-    /* They go when the run meets that host again, unless they are a revoked step's. */
+    /* New files on an absent host need no warning in two cases. A job script removes them when it
+     * meets that host again, unless they are a revoked step's. And those of an earlier container
+     * have gone with it. */
     if ((journal->temporary.scratch.is_on && u->sources.last_rank == 0) || lacks_only_container(u)) {
         u->plan.skipped.count = 0;
     }
@@ -518,7 +617,8 @@ static cairn_status check(jn_undo *u)
     return CAIRN_OK;
 }
 
-/* The other parts of a job script run meanwhile, and may change a guarded file. */
+/* The other parts of a job script run meanwhile, and may change a file that this part has open.
+ * They leave a note when they do, so a refused check is repeated as long as new notes appear. */
 cairn_status jn_check_undo(jn_undo *u)
 {
     cairn_status status = check(u);

@@ -1,3 +1,15 @@
+/* Waits until this host sees the shared files as rank 0 has restored them (coherence.h).
+ *
+ * Suppose that rank 0 has cut `log` back to 100 bytes, while the NFS client of another host still
+ * has 150 bytes of it in its cache. A program there would continue with the wrong file. So rank 0
+ * makes a *description*: a record for each directory on a network file system, followed by one for
+ * each name in it that the undo has dealt with.
+ *
+ *   /work      a heading, with IS_CHANGED
+ *   /work/log  a regular file of 100 bytes, with the digest of four samples
+ *   /work/tmp  nothing has this name
+ *
+ * Each host refreshes its caches and compares, again and again, until it sees the same. */
 #include "transparent/journal/undo/coherence.h"
 
 #include "foundation/base/array.h"
@@ -16,7 +28,7 @@
  * load on the file server would grow with the square of the number of hosts. */
 #define OTHERS_MAX    2000
 #define SEVERAL_HOSTS UINT64_MAX
-#define TICK_SECONDS  0.02 /* two changes of a directory within one tick of its server look like one */
+#define TICK_SECONDS  0.02 /* to a server, two changes of a directory in one tick look like one */
 
 enum {
     IS_HEADING = 1, /* a directory; the records up to the next heading are names in it */
@@ -26,8 +38,8 @@ enum {
 
 /* A record of the description. */
 typedef struct expected {
-    uint64_t words; /* of the record */
-    uint64_t host;  /* whose ranks have changed it */
+    uint64_t words; /* the length of the record, with its path */
+    uint64_t host;  /* the host whose ranks have changed it, SEVERAL_HOSTS, or 0 */
     uint64_t size, digest;
     uint64_t samples[SAMPLES]; /* the offsets that the digest covers, ascending */
     uint32_t mode;             /* 0: nothing has this name */
@@ -69,7 +81,7 @@ static uint64_t digest_samples(jn_disk *disk, const expected *record, const char
 
 /* ---------------------------------------------------------------- the description */
 
-/* Takes the path over. */
+/* Appends a record, and frees the path. Returns false if that is NULL, or there is no memory. */
 static bool add_record(jn_description *description, expected record, char *path)
 {
     const size_t bytes = path == NULL ? 0 : strlen(path) + 1;
@@ -79,10 +91,10 @@ static bool add_record(jn_description *description, expected record, char *path)
         path != NULL && CAIRN_RESERVE(description->words, description->capacity, description->count + record.words);
 
     if (ok) {
-        char *place = memset(&description->words[description->count], 0, record.words * sizeof(uint64_t));
+        char *start = memset(&description->words[description->count], 0, record.words * sizeof(uint64_t));
 
-        memcpy(place, &record, sizeof record);
-        memcpy(place + sizeof record, path, bytes);
+        memcpy(start, &record, sizeof record);
+        memcpy(start + sizeof record, path, bytes);
         description->count += record.words;
     }
     free(path);
@@ -91,10 +103,13 @@ static bool add_record(jn_description *description, expected record, char *path)
 
 static uint64_t merge_hosts(uint64_t a, uint64_t b)
 {
-    return a == 0 || a == b ? b : b == 0 ? a : SEVERAL_HOSTS;
+    if (a == 0 || a == b) {
+        return b;
+    }
+    return b == 0 ? a : SEVERAL_HOSTS;
 }
 
-/* Both ends of a file, and two of the ranges that were written back. */
+/* The samples are both ends of the file, and two of the ranges that were written back. */
 static void choose_samples(expected *record, const jn_node *node)
 {
     const uint64_t first = node->piece_count > 0 ? node->pieces[0].range.from : 0;
@@ -106,6 +121,7 @@ static void choose_samples(expected *record, const jn_node *node)
     record->samples[3] = tail;
 }
 
+/* Describes a slot, if the undo has dealt with it and knows what it holds now. */
 static bool add_name(jn_description *description, const jn_plan *plan, uint32_t at, uint64_t host, jn_disk *disk)
 {
     const jn_slot *slot = &plan->slots[at];
@@ -113,8 +129,12 @@ static bool add_name(jn_description *description, const jn_plan *plan, uint32_t 
     const bool is_restored = slot->occupant != 0 && (node->has_size || node->has_mode || node->is_guarded);
     expected record = {.host = host, .flags = slot->is_changed ? IS_CHANGED : 0};
 
-    if (!(slot->is_changed || is_restored) || slot->is_aside || slot->has_socket ||
-        (slot->occupant != 0 && jn_is_foreign(node))) {
+    if (!slot->is_changed && !is_restored) {
+        return true;
+    }
+    const bool holds_foreign_node = slot->occupant != 0 && jn_is_foreign(node);
+
+    if (slot->is_aside || slot->has_socket || holds_foreign_node) {
         return true;
     }
     char *path = jn_slot_path(plan, at);
@@ -131,12 +151,12 @@ static bool add_name(jn_description *description, const jn_plan *plan, uint32_t 
 
 bool jn_describe_undo(jn_description *description, const jn_plan *plan, const jn_sources *sources, jn_disk *disk)
 {
-    uint64_t *of_slot = calloc((size_t)plan->slot_count + plan->node_count + 2, sizeof *of_slot);
+    uint64_t *host_of_slot = calloc((size_t)plan->slot_count + plan->node_count + 2, sizeof *host_of_slot);
 
-    if (of_slot == NULL) {
+    if (host_of_slot == NULL) {
         return false;
     }
-    uint64_t *of_node = of_slot + plan->slot_count + 1;
+    uint64_t *host_of_node = host_of_slot + plan->slot_count + 1;
     bool ok = true;
 
     for (uint32_t i = 1; i <= plan->item_count; i++) {
@@ -144,13 +164,13 @@ bool jn_describe_undo(jn_description *description, const jn_plan *plan, const jn
         const char *name = sources->headers[item->source].host;
         const uint64_t host = disk->files.digest(name, strlen(name));
 
-        of_slot[item->slot] = merge_hosts(of_slot[item->slot], host);
-        of_node[item->node] = item->node != 0 ? merge_hosts(of_node[item->node], host) : 0;
+        host_of_slot[item->slot] = merge_hosts(host_of_slot[item->slot], host);
+        host_of_node[item->node] = item->node != 0 ? merge_hosts(host_of_node[item->node], host) : 0;
     }
     for (uint32_t i = 0; ok && i < plan->order_count; i++) {
         const uint32_t index = plan->order[i];
         const jn_node *node = &plan->nodes[index];
-        const expected heading = {.host = of_node[index],
+        const expected heading = {.host = host_of_node[index],
                                   .flags = IS_HEADING | (node->has_changed_slot ? IS_CHANGED : 0)};
 
         if (!S_ISDIR(node->state.mode) || !jn_survives(node) || (jn_volume_flags(plan, node) & JN_REMOTE) == 0) {
@@ -158,10 +178,11 @@ bool jn_describe_undo(jn_description *description, const jn_plan *plan, const jn
         }
         ok = add_record(description, heading, jn_node_path(plan, index));
         for (uint32_t at = node->first_slot; ok && at != 0; at = plan->slots[at].next) {
-            ok = add_name(description, plan, at, merge_hosts(of_slot[at], of_node[plan->slots[at].occupant]), disk);
+            ok = add_name(description, plan, at, merge_hosts(host_of_slot[at], host_of_node[plan->slots[at].occupant]),
+                          disk);
         }
     }
-    free(of_slot);
+    free(host_of_slot);
     return ok;
 }
 
@@ -170,9 +191,9 @@ bool jn_describe_undo(jn_description *description, const jn_plan *plan, const jn
 typedef struct comparison {
     const jn_description *description;
     jn_disk *disk;
-    uint64_t stride;       /* of the records of other hosts, one in so many is compared */
+    uint64_t stride;       /* one in so many of the records of other hosts is compared */
     const expected *stale; /* the first record that differs */
-    const char *how;
+    const char *how;       /* it differs, as part of a message */
 } comparison;
 
 static comparison begin_comparison(const jn_description *description, jn_disk *disk)
@@ -186,6 +207,7 @@ static comparison begin_comparison(const jn_description *description, jn_disk *d
     return (comparison){.description = description, .disk = disk, .stride = 1 + (count / OTHERS_MAX)};
 }
 
+/* Whether this host compares the record. Each host chooses different records of the others. */
 static bool is_chosen(const comparison *c, const expected *record)
 {
     const jn_files *files = &c->disk->files;
@@ -202,6 +224,7 @@ static const expected *next_name(const comparison *c, const expected *record)
     return next != NULL && (next->flags & IS_HEADING) == 0 ? next : NULL;
 }
 
+/* Whether this record is a heading, and it or one of its names is chosen. */
 static bool is_chosen_directory(const comparison *c, const expected *heading)
 {
     const expected *record = (heading->flags & IS_HEADING) != 0 ? heading : NULL;
@@ -212,7 +235,7 @@ static bool is_chosen_directory(const comparison *c, const expected *heading)
     return record != NULL;
 }
 
-/* It looks as the program will, through the caches. Returns how the view differs, or NULL. */
+/* Looks at a name as the program will, through the caches. Returns how it differs, or NULL. */
 static const char *compare_name(const comparison *c, const expected *record)
 {
     const jn_files *files = &c->disk->files;
@@ -221,8 +244,11 @@ static const char *compare_name(const comparison *c, const expected *record)
     jn_revalidate(record->path);
     const int failure = files->look(files->context, record->path, false, &state);
 
-    if (failure != 0 || (record->flags & IS_SHARED) != 0) {
-        return failure == 0 || failure == EACCES ? NULL : "cannot examine";
+    if (failure != 0) {
+        return failure == EACCES ? NULL : "cannot examine";
+    }
+    if ((record->flags & IS_SHARED) != 0) {
+        return NULL;
     }
     if ((state.mode == 0) != (record->mode == 0)) {
         return state.mode == 0 ? "does not see the restored" : "still sees the removed";
@@ -230,9 +256,10 @@ static const char *compare_name(const comparison *c, const expected *record)
     if ((state.mode & S_IFMT) != (record->mode & S_IFMT) || (S_ISREG(state.mode) && state.size != record->size)) {
         return "sees another size or type of";
     }
-    return S_ISREG(state.mode) && digest_samples(c->disk, record, record->path) != record->digest
-               ? "sees other contents of"
-               : NULL;
+    if (S_ISREG(state.mode) && digest_samples(c->disk, record, record->path) != record->digest) {
+        return "sees other contents of";
+    }
+    return NULL;
 }
 
 /* A client caches the list of a directory apart from its names. Returns a record that is listed
@@ -252,9 +279,9 @@ static const expected *compare_list(const comparison *c, const expected *heading
     for (record = is_complete && dir.error == 0 ? next_name(c, heading) : NULL; record != NULL;
          record = next_name(c, record)) {
         const char *name = jn_base(record->path);
+        const bool is_listed = jn_table_get(&listed, files->digest(name, strlen(name)), 0) != 0;
 
-        if ((record->flags & IS_SHARED) == 0 &&
-            (jn_table_get(&listed, files->digest(name, strlen(name)), 0) != 0) != (record->mode != 0)) {
+        if ((record->flags & IS_SHARED) == 0 && is_listed != (record->mode != 0)) {
             break;
         }
     }
@@ -262,6 +289,8 @@ static const expected *compare_list(const comparison *c, const expected *heading
     return record;
 }
 
+/* Whether this host sees one directory as described. If not, c->stale and c->how say what
+ * differs. */
 static bool is_current(comparison *c, const expected *heading)
 {
     jn_revalidate(heading->path);
@@ -279,15 +308,17 @@ static bool is_current(comparison *c, const expected *heading)
 cairn_status jn_await_coherence(const jn_description *description, jn_disk *disk, cairn_error *error)
 {
     comparison c = begin_comparison(description, disk);
-    const expected *furthest = NULL; /* that was stale; the limit of time begins anew with each */
+    const expected *furthest = NULL; /* of the records that were stale */
     cairn_long_wait wait = {.is_quiet = true};
     double waited = 0;
 
     for (const expected *record = record_at(description, 0); record != NULL;
          record = next_record(description, record)) {
         while (is_chosen_directory(&c, record) && !is_current(&c, record)) {
-            waited = furthest == NULL || c.stale > furthest ? 0 : waited;
-            furthest = waited == 0 ? c.stale : furthest;
+            if (furthest == NULL || c.stale > furthest) { /* progress renews the time limit */
+                waited = 0;
+                furthest = c.stale;
+            }
             const double pause = waited < 2 ? 0.2 : 1.2;
             char host[CAIRN_HOST_NAME_BYTES];
 

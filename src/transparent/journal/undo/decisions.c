@@ -1,5 +1,10 @@
-/* What a rollback does to each file, for the debug log. The plan is a pure core and cannot write
- * there, so this file reads the decisions from its slots and nodes. */
+/* Writes to the debug log what a rollback does to each file, and why.
+ *
+ * The plan is made by a pure core, which cannot write there. So this file reads the decisions from
+ * the plan's slots and nodes, and changes nothing. Its lines look like these:
+ *
+ *   /work/tmp: removing it: the job has created it after the snapshot
+ *   /work/log: truncating it from 150 to 100 bytes */
 #include "foundation/os/debug_log.h"
 #include "transparent/journal/print.h"
 #include "transparent/journal/undo/undo.h"
@@ -16,7 +21,7 @@ typedef struct file_lines {
     size_t count;
 } file_lines;
 
-/* Frees the path. */
+/* Writes a line about a path, which may be NULL, and frees that path. */
 static CAIRN_PRINTF(3, 4) void add_line(file_lines *lines, char *path, const char *format, ...)
 {
     char text[TEXT_BYTES];
@@ -38,11 +43,11 @@ static void end_lines(const file_lines *lines)
     }
 }
 
-/* No contents of a file get into the log. */
+/* Shows one entry of the journal. No contents of a file get into the log. */
 static void describe_item(file_lines *lines, const jn_undo *u, uint32_t at)
 {
     const jn_item *item = &u->plan.items[at];
-    char log_offset[JN_EVIDENCE_BYTES];
+    char citation[JN_EVIDENCE_BYTES];
     char text[TEXT_BYTES] = "";
     FILE *out = at != 0 ? fmemopen(text, sizeof text - 1, "w") : NULL;
 
@@ -50,7 +55,7 @@ static void describe_item(file_lines *lines, const jn_undo *u, uint32_t at)
         jn_print_entry(out, &item->entry, item->text);
         jn_print_details(out, &item->entry);
         (void)fclose(out);
-        add_line(lines, jn_copy(jn_cite(u, at, log_offset)), "%s", text);
+        add_line(lines, jn_copy(jn_cite(u, at, citation)), "%s", text);
     }
 }
 
@@ -100,11 +105,12 @@ static void describe_target(file_lines *lines, uint32_t at)
     free(source);
 }
 
+/* Says how the contents and the mode of a surviving node are restored. */
 static void describe_node(file_lines *lines, uint32_t index)
 {
     const jn_plan *const plan = lines->plan;
     const jn_node *const node = &plan->nodes[index];
-    uint64_t bytes = 0;
+    uint64_t bytes = 0; /* that are written back */
 
     for (size_t i = 0; i < node->piece_count; i++) {
         bytes += node->pieces[i].range.to - node->pieces[i].range.from;

@@ -1,5 +1,15 @@
-/* A file that the program has open for writing must exist, or no restore is possible. If it was
- * deleted, a forced undo makes it anew. Any undo does so for an empty lock file. */
+/* Creates anew the files that the program has open at the snapshot, and that somebody else has
+ * deleted since. A program cannot be restored unless the files exist that it has open for writing.
+ *
+ * The journal has no contents of such a file, so there are only two cases:
+ *
+ *   - An empty lock file loses nothing. Another job's rollback may have removed it, and any undo
+ *     creates it again (jn_renew_locks).
+ *   - Any other file stops the undo. With `force` it comes back without its contents, and with a
+ *     warning (jn_make_deleted).
+ *
+ * The new file gets a guard: an entry with its state, by which the next undo notices foreign
+ * changes. */
 #include "foundation/base/fail.h"
 #include "foundation/os/durable.h"
 #include "transparent/journal/undo/undo.h"
@@ -9,7 +19,8 @@
 #include <stdio.h>
 #include <unistd.h>
 
-/* A store beyond the end of a mapped file would kill the program. */
+/* Returns the size that the file had when it was mapped, or 0 if it was not. A store beyond the end
+ * of a mapped file would kill the program. */
 static uint64_t size_needed(const jn_plan *plan, const jn_node *node)
 {
     uint64_t size = 0;
@@ -20,7 +31,7 @@ static uint64_t size_needed(const jn_plan *plan, const jn_node *node)
     return size;
 }
 
-static cairn_status make(jn_undo *u, const char *path, uint64_t size)
+static cairn_status make_anew(jn_undo *u, const char *path, uint64_t size)
 {
     const jn_files *files = &u->journal->disk.files;
     char parent[CAIRN_PATH_BYTES];
@@ -34,9 +45,15 @@ static cairn_status make(jn_undo *u, const char *path, uint64_t size)
     if (failure == EEXIST) {
         return CAIRN_OK;
     }
-    failure = failure != 0 ? failure : files->resize(files->context, path, size);
-    failure = failure != 0 ? failure : files->sync(files->context, parent);
-    failure = failure != 0 ? failure : jn_note_guard(&u->journal->recorder, path, JN_STILL);
+    if (failure == 0) {
+        failure = files->resize(files->context, path, size);
+    }
+    if (failure == 0) {
+        failure = files->sync(files->context, parent);
+    }
+    if (failure == 0) {
+        failure = jn_note_guard(&u->journal->recorder, path, JN_STILL);
+    }
     if (failure != 0) {
         return cairn_fail_errno(u->error, failure, path, "create");
     }
@@ -55,12 +72,13 @@ cairn_status jn_make_deleted(jn_undo *u)
     for (uint32_t i = 1; status == CAIRN_OK && i <= plan->node_count; i++) {
         const jn_node *node = &plan->nodes[i];
         const uint64_t size = size_needed(plan, node);
+        const bool is_gone = jn_is_foreign(node) && !jn_survives(node) && node->hint != 0;
+        const bool is_in_use = node->is_guarded || size > 0; /* open or mapped */
 
-        if (jn_is_foreign(node) && !jn_survives(node) && node->hint != 0 && (node->is_guarded || size > 0) &&
-            plan->reach(plan->context, &plan->items[node->root_item].entry) == JN_HERE) {
+        if (is_gone && is_in_use && plan->reach(plan->context, &plan->items[node->root_item].entry) == JN_HERE) {
             char *path = jn_slot_path(plan, node->hint);
 
-            status = path != NULL ? make(u, path, size) : jn_log_failure(u, ENOMEM);
+            status = path != NULL ? make_anew(u, path, size) : jn_log_failure(u, ENOMEM);
             free(path);
         }
     }
@@ -70,11 +88,13 @@ cairn_status jn_make_deleted(jn_undo *u)
 bool jn_is_renewable_lock(const jn_plan *plan, const jn_node *node)
 {
     const jn_node *directory = &plan->nodes[plan->slots[node->hint].parent];
+    const bool is_gone = node->hint != 0 && node->state.mode == 0;
 
-    return node->hint != 0 && node->state.mode == 0 && jn_survives(directory) && jn_is_empty_lock(plan, node);
+    return is_gone && jn_survives(directory) && jn_is_empty_lock(plan, node);
 }
 
-/* A later cut may have been the first to find it. */
+/* Whether the segment after the snapshot has the file. The program may have opened it only later,
+ * and then creates it again by itself. */
 static bool is_open_at_snapshot(const jn_plan *plan, const jn_node *node)
 {
     for (uint32_t at = node->first_item; at != 0; at = plan->items[at].next) {
@@ -85,7 +105,7 @@ static bool is_open_at_snapshot(const jn_plan *plan, const jn_node *node)
     return false;
 }
 
-static cairn_status renew(const jn_undo *u, const char *path)
+static cairn_status renew_lock(const jn_undo *u, const char *path)
 {
     const jn_files *files = &u->journal->disk.files;
     int failure = files->make(files->context, path, S_IFREG | 0666, NULL);
@@ -107,7 +127,7 @@ cairn_status jn_renew_locks(jn_undo *u)
         char *path = is_due ? jn_slot_path(plan, node->hint) : NULL;
 
         if (path != NULL && !jn_is_temporary(u->journal, path)) {
-            status = renew(u, path);
+            status = renew_lock(u, path);
         }
         free(path);
     }

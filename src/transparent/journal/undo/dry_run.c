@@ -1,3 +1,10 @@
+/* Makes the checks of an undo without its changes (dry_run.h). `cairn verify` uses this to say
+ * whether a run can be resumed, and the supervisor of a job script to check its steps before any
+ * file changes.
+ *
+ * The journal is opened without its ranks (alone.c), and passes through the same checks as in
+ * run.c, so a refusal has the same text. For a job script, the copies of the temporary files of all
+ * its logical hosts are verified too. */
 #include "transparent/journal/undo/dry_run.h"
 
 #include "foundation/base/fail.h"
@@ -11,7 +18,8 @@
 
 /* ---------------------------------------------------------------- temporary files of a script */
 
-/* A copy is extracted only if the host no longer has the file. */
+/* Verifies the saved copy of a temporary file. A resume needs it only if the host no longer has the
+ * file, so damage is only a warning while the file is still there. */
 static cairn_status check_copy(const jn_scratch_log *log, const jn_scratch_item *item, cairn_error *error)
 {
     cairn_journal *const journal = log->journal;
@@ -30,11 +38,11 @@ static cairn_status check_copy(const jn_scratch_log *log, const jn_scratch_item 
     return CAIRN_OK;
 }
 
-static cairn_status check_place(cairn_journal *journal, uint64_t log_offset, cairn_error *error)
+static cairn_status check_logical_host(cairn_journal *journal, uint64_t logical_host, cairn_error *error)
 {
     jn_scratch_items set = {0};
     jn_scratch_log log = {0};
-    cairn_status status = jn_log_open(&log, journal, log_offset, error);
+    cairn_status status = jn_log_open(&log, journal, logical_host, error);
 
     if (status == CAIRN_OK) {
         status = jn_log_read(&log, false, &set, error);
@@ -47,16 +55,17 @@ static cairn_status check_place(cairn_journal *journal, uint64_t log_offset, cai
     return status;
 }
 
-static cairn_status check_places(cairn_journal *journal, cairn_error *error)
+/* Each logical host has a directory that is named by its number (temporary/scratch/scratch.h). */
+static cairn_status check_logical_hosts(cairn_journal *journal, cairn_error *error)
 {
     cairn_status status = CAIRN_OK;
 
     CAIRN_DIR_EACH(entry, journal->temporary.scratch.root) {
         const char *at = entry.name;
-        uint64_t log_offset = 0;
+        uint64_t logical_host = 0;
 
-        if (status == CAIRN_OK && cairn_take_hex(&at, &log_offset) && *at == '\0') {
-            status = check_place(journal, log_offset, error);
+        if (status == CAIRN_OK && cairn_take_hex(&at, &logical_host) && *at == '\0') {
+            status = check_logical_host(journal, logical_host, error);
         }
     }
     return status;
@@ -78,21 +87,22 @@ static cairn_status check(jn_undo *u, const cairn_dry_run *run)
     if (status == CAIRN_OK) {
         status = jn_check_undo(u);
     }
-    if (status == CAIRN_OK && u->plan.fault.error == 0) { /* or an unreadable directory has ended it */
+    if (status == CAIRN_OK && u->plan.fault.error == 0) { /* no unreadable directory has ended it */
         status = jn_check_copies(u);
     }
-    if (status == CAIRN_E_BUSY) { /* as the companion reports it */
+    if (status == CAIRN_E_BUSY) { /* a resume would report it so */
         status = u->error->status = CAIRN_E_MISMATCH;
     }
     jn_free_rebuild(&u->rebuild);
     if (status != CAIRN_OK) {
         return status;
     }
-    return run->script_dir != NULL && run->step == 0 ? check_places(u->journal, u->error) : CAIRN_OK;
+    return run->script_dir != NULL && run->step == 0 ? check_logical_hosts(u->journal, u->error) : CAIRN_OK;
 }
 
 cairn_status cairn_journal_dry_run(const cairn_dry_run *run, cairn_error *error)
 {
+    /* A run that has never begun has no journal, and nothing to undo. */
     if (run->position.attempt == 0 && access(run->directory, F_OK) != 0 && errno == ENOENT) {
         return CAIRN_OK;
     }

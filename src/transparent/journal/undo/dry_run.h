@@ -1,5 +1,5 @@
-/* Finds out whether an undo would succeed, by its own check, and changes nothing. It sees the
- * shared files and those of this host. The job must not be running. */
+/* Finds out whether an undo would succeed, by the undo's own check, and changes nothing. It sees
+ * only the shared files and those of this host. The job must not be running. */
 #ifndef CAIRN_JOURNAL_UNDO_DRY_RUN_H
 #define CAIRN_JOURNAL_UNDO_DRY_RUN_H
 
@@ -10,11 +10,11 @@ typedef struct cairn_dry_run {
     const char *directory; /* of the journal */
     cairn_journal_position position;
     uint32_t ranks;
-    const cairn_workdir *workdir; /* its last name leads to it */
+    const cairn_workdir *workdir; /* its last name must lead to the working directory */
     /* For a job script and its steps: the script's DIR and journal. Otherwise they are NULL. */
     const char *script_dir, *script_journal;
-    uint32_t step;
-    bool ends_writers; /* as the undo does; only for the holder of DIR's lock */
+    uint32_t step;     /* its number, or 0 */
+    bool ends_writers; /* fence and end old programs, as an undo does; this needs DIR's lock */
     void (*warn)(void *context, const char *text);
     void *context;
 } cairn_dry_run;

@@ -1,6 +1,12 @@
-/* A finished undo removes its sources. One that covers only the disks of a host cannot, since they
- * have entries about other files too. It marks its log instead, and later plans skip the entries
- * that it has undone. */
+/* Keeps the entries that one host has undone from being undone a second time.
+ *
+ * An undo of all files removes its sources when it has finished. One that covers only a host's
+ * disks (steps.c) cannot, since the same sources have entries about other files too. It marks its
+ * log as finished for that host instead.
+ *
+ * Suppose that a step has written /tmp/a on host A and /home/b on NFS. At the resume, A first rolls
+ * /tmp/a back and marks its log. When the step's ranks later load the journal, jn_drop_finished
+ * takes the entries about A's disk out of their plan, and only /home/b is left to undo. */
 #include "foundation/rundir/disks.h"
 #include "transparent/journal/undo/undo.h"
 
@@ -8,7 +14,13 @@
 #include <inttypes.h>
 #include <unistd.h>
 
-enum { OWN_DISKS, DISK_OF_DIR, VOLUME }; /* the second word of a key in the table of logs */
+/* The table `logs` says which finished undo covers what. A value is the index of that undo's log
+ * among the sources, plus 1. There are three kinds of key:
+ *
+ *   (host, OWN_DISKS)      the own disks of that host
+ *   (0, DISK_OF_DIR)       the local disk of DIR, which the script's host undoes
+ *   (volume >> 4, VOLUME)  one file system; the four bits that are dropped are a node's type */
+enum { OWN_DISKS, DISK_OF_DIR, VOLUME };
 
 bool jn_is_disk_of_dir(const jn_entry *root)
 {
@@ -21,7 +33,8 @@ cairn_status jn_finish_scope(const jn_undo *u)
     const int failure = jn_writer_mark(u->log, JN_HOST_FINISHED | (u->scope == JN_UNDO_LOCAL ? JN_DIR_FINISHED : 0));
     char path[CAIRN_PATH_BYTES];
 
-    /* The restored files must not have more links than they had at the snapshot. */
+    /* The journal's hard links go, since the restored files must not have more links than they had
+     * at the snapshot. */
     for (uint32_t at = 1; failure == 0 && at <= plan->item_count; at++) {
         const jn_item *item = &plan->items[at];
 
@@ -34,7 +47,7 @@ cairn_status jn_finish_scope(const jn_undo *u)
     return jn_log_failure(u, failure);
 }
 
-/* The table has the index of a log, plus 1. The newest one has gone back furthest. */
+/* Enters a log, unless the key has a newer one. The newest undo has gone back furthest. */
 static bool keep_newest(const jn_sources *sources, jn_table *logs, uint64_t host, uint64_t kind, uint32_t index)
 {
     const uint32_t known = jn_table_get(logs, host, kind);
@@ -45,7 +58,8 @@ static bool keep_newest(const jn_sources *sources, jn_table *logs, uint64_t host
     return jn_table_set(logs, host, kind, index + 1);
 }
 
-/* The script's host has also undone what others have written to the disks that it had. */
+/* Returns the value in `logs` for the file system of a JN_ROOT item, or 0 if no undo has finished
+ * it. */
 static uint32_t log_of(const jn_undo *u, const jn_table *logs, const jn_item *root)
 {
     const jn_disk *disk = &u->journal->disk;
@@ -56,15 +70,19 @@ static uint32_t log_of(const jn_undo *u, const jn_table *logs, const jn_item *ro
     if (jn_is_disk_of_dir(&root->entry)) {
         return of_script;
     }
-    if (of_script == 0 || root->entry.digest != disk->files.host ||
-        (own != 0 && sources[own - 1].generation >= sources[of_script - 1].generation)) {
+    if (of_script == 0 || root->entry.digest != disk->files.host) {
         return own;
     }
+    if (own != 0 && sources[own - 1].generation >= sources[of_script - 1].generation) {
+        return own;
+    }
+    /* The script's host may have had this very disk, and has then undone it under its own name. */
     const uint64_t host = cairn_disk_host(u->sources.headers[of_script - 1].host);
 
     return cairn_disk_compare(disk->run_journal, host, root->text) == CAIRN_DISK_SAME ? of_script : own;
 }
 
+/* Fills the table. Returns false if there is no memory. */
 static bool find_logs(const jn_undo *u, jn_table *logs)
 {
     bool ok = true;
@@ -101,6 +119,7 @@ static bool is_finished(const jn_plan *plan, const jn_table *logs, const jn_item
     if (log == 0 || entry->kind == JN_ALIAS || entry->kind == JN_AHEAD) {
         return false;
     }
+    /* For this file system that undo is complete, so the core's rule for a complete one applies. */
     jn_source undo = plan->sources[log - 1];
 
     undo.is_done = true;

@@ -1,4 +1,13 @@
-/* What the ranks tell each other during an undo. */
+/* What the ranks and hosts of an undo do to stay in step.
+ *
+ * The only means of communication is a reduction to the maximum, in jn_agree. It serves as a
+ * barrier, spreads a failure to all ranks, and also broadcasts: rank 0 gives its values, and all
+ * others give zeros. Every rank must therefore make the same calls, even after a failure of its
+ * own, which it keeps in u->status until the next agreement.
+ *
+ * The ranks of earlier launches cannot be reached, and may still run on a host that was cut off.
+ * They are stopped by a *fence*: the file `fence-G`, by which an undo begins generation G. Every
+ * writer of the journal looks for the next fence before it lets a file change (store/writer.c). */
 #include "foundation/base/array.h"
 #include "transparent/journal/undo/coherence.h"
 #include "transparent/journal/undo/undo.h"
@@ -9,7 +18,7 @@
 #include <string.h>
 #include <unistd.h>
 
-#define WORDS_PER_ROUND 4096 /* of a view that is sent to the ranks */
+#define WORDS_PER_ROUND 4096 /* of a description that is sent to the ranks */
 
 uint32_t jn_leader_of(const jn_undo *u, uint64_t host)
 {
@@ -42,39 +51,49 @@ cairn_status jn_agree(jn_undo *u, uint64_t *values, size_t count)
         *u->error = error;
         return status;
     }
-    if (u->status == CAIRN_OK) {
+    if (u->status == CAIRN_OK) { /* only a rank that has failed has a message */
         u->error->text[0] = '\0';
     }
     return u->error->status = (cairn_status)values[0];
 }
 
-cairn_status jn_fence(jn_undo *u, uint64_t *generation)
+/* Finds a generation above all that have been used. The snapshot and the journal's index count too,
+ * since they may have outlived the files of the journal. */
+static cairn_status find_next_generation(const jn_undo *u, uint64_t *generation)
 {
-    const char *directory = u->journal->directory;
-    char path[CAIRN_PATH_BYTES];
     cairn_status status = CAIRN_OK;
 
-    /* A snapshot or the index may have outlived the directory's files. */
     *generation = jn_min(u->sources.position.generation, JN_END - 2) + 1;
     for (int round = 0; round < 2 && status == CAIRN_OK; round++) {
         jn_listing listing;
 
-        status = (round == 0 ? jn_list : jn_list_index)(directory, &listing, u->error);
+        status = (round == 0 ? jn_list : jn_list_index)(u->journal->directory, &listing, u->error);
         *generation = jn_max(*generation, listing.generation + 1);
         for (size_t i = 0; i < listing.count; i++) {
             *generation = jn_max(*generation, listing.names[i].generation + 1);
         }
         free(listing.names);
     }
+    return status;
+}
+
+cairn_status jn_fence(jn_undo *u, uint64_t *generation)
+{
+    const char *directory = u->journal->directory;
+    char path[CAIRN_PATH_BYTES];
+    const cairn_status status = find_next_generation(u, generation);
+
     if (status != CAIRN_OK) {
         return status;
     }
-    /* A client's list may lack the newest fences. This creation makes it read the list anew. */
+    /* On a network file system the cached listing may lack the newest fences, so O_EXCL decides.
+     * The creation also makes the client read the listing anew. */
     const int flags = O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC;
     int fd = -1;
 
     for (;; ++*generation) {
-        /* A step removes its target before its own fence, so this one stops no running step. */
+        /* A step removes its target (target.h) before it makes its own fence. So as long as the
+         * target exists, this fence stops no running step. */
         if (u->scope == JN_UNDO_PRIVATE && !jn_read_target(directory, &(cairn_journal_target){0})) {
             return CAIRN_E_STOPPED;
         }
@@ -87,7 +106,8 @@ cairn_status jn_fence(jn_undo *u, uint64_t *generation)
     return jn_log_failure(u, fd < 0 || close(fd) != 0 ? errno : 0);
 }
 
-/* As a rule there is none, so each takes a round of its own. Generation 0 ends the list. */
+/* These are the logs of undos that have given files new inodes. As a rule there is none, so each is
+ * sent in a round of its own. Generation 0 ends the list. */
 cairn_status jn_share_alias_logs(jn_undo *u)
 {
     jn_listing *logs = &u->journal->alias_logs;
@@ -116,13 +136,16 @@ cairn_status jn_share_alias_logs(jn_undo *u)
     return status;
 }
 
-/* Gives rank 0's view to the ranks for which `keeps` is true. */
-static cairn_status send_view(jn_undo *u, jn_description *description, bool keeps)
+/* Gives rank 0's description of the restored files to the ranks for which `keeps` is true. The
+ * others take part in the rounds, and are left with an empty one. */
+static cairn_status send_description(jn_undo *u, jn_description *description, bool keeps)
 {
     uint64_t *round = calloc(1 + WORDS_PER_ROUND, sizeof *round);
     uint64_t size[] = {0, description->count};
 
-    u->status = round == NULL ? jn_log_failure(u, ENOMEM) : u->status;
+    if (round == NULL) {
+        u->status = jn_log_failure(u, ENOMEM);
+    }
     cairn_status status = jn_agree(u, size, 2);
 
     if (status == CAIRN_OK && keeps && u->rank != 0) {
@@ -145,7 +168,9 @@ static cairn_status send_view(jn_undo *u, jn_description *description, bool keep
     return status;
 }
 
-static cairn_status await_view(jn_undo *u, jn_description *description)
+/* Waits until all hosts agree with the description, and then clears the names that this has left in
+ * their caches (coherence.h). */
+static cairn_status compare_description(jn_undo *u, jn_description *description)
 {
     const uint32_t touching[] = {0, jn_second_leader(u)};
     uint64_t value = 0;
@@ -168,7 +193,7 @@ static cairn_status await_view(jn_undo *u, jn_description *description)
     return CAIRN_OK;
 }
 
-cairn_status jn_compare_views(jn_undo *u, bool is_leader)
+cairn_status jn_await_hosts(jn_undo *u, bool is_leader)
 {
     jn_disk *disk = &u->journal->disk;
     jn_description description = {0};
@@ -176,10 +201,10 @@ cairn_status jn_compare_views(jn_undo *u, bool is_leader)
     if (u->rank == 0 && !jn_describe_undo(&description, &u->plan, &u->sources, disk)) {
         u->status = jn_log_failure(u, ENOMEM);
     }
-    cairn_status status = send_view(u, &description, is_leader);
+    cairn_status status = send_description(u, &description, is_leader);
 
     if (status == CAIRN_OK) {
-        status = await_view(u, &description);
+        status = compare_description(u, &description);
     }
     free(description.words);
     return status;

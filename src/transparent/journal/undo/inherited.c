@@ -1,4 +1,12 @@
-/* The disks that this host has taken over from one with another name, or may have. */
+/* Deals with local disks that this host has taken over from a host with another name.
+ *
+ * Entries about a host's own disk carry the name of that host, and only that host undoes them. But
+ * a new container has the volumes of the old one under a new name. cairn_disk_compare says whether
+ * a disk is the one that an absent host had (docs/internals/disks.md):
+ *
+ *   - If it is, jn_inherit_disks gives its entries the ids of this host, which then undoes them.
+ *   - If it may also be a clone, the disk is *doubtful*, and is left alone. jn_check_doubtful_disks
+ *     refuses the undo if a file there looks like one that the job has changed. */
 #include "foundation/rundir/disks.h"
 #include "transparent/journal/store/volumes.h"
 #include "transparent/journal/undo/undo.h"
@@ -11,7 +19,7 @@ cairn_status jn_inherit_disks(jn_undo *u)
     const jn_disk *disk = &u->journal->disk;
     jn_volumes volumes = {.disk = disk, .present = u->hosts, .present_count = u->ranks};
     jn_item *items = u->plan.items;
-    uint64_t noted = 0;
+    uint64_t noted = 0; /* the volume that was last recorded as this host's */
     int failure = 0;
 
     for (uint32_t at = 1; failure == 0 && at <= u->plan.item_count; at++) {
@@ -20,9 +28,10 @@ cairn_status jn_inherit_disks(jn_undo *u)
     for (uint32_t at = 1; failure == 0 && at <= u->plan.item_count; at++) {
         jn_entry *entry = &items[at].entry;
         const bool is_inherited = jn_volumes_translate(&volumes, entry);
+        const bool is_new_root = entry->kind == JN_ROOT && entry->node.volume != noted;
 
         /* The undo's log will have this host's ids, which the next host must recognise in turn. */
-        if (is_inherited && entry->kind == JN_ROOT && entry->node.volume != noted && !u->is_dry) {
+        if (is_inherited && is_new_root && !u->is_dry) {
             noted = entry->node.volume;
             failure = cairn_disk_note(disk->run_journal, items[at].text);
         }

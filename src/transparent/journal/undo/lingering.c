@@ -1,5 +1,18 @@
-/* The files that earlier undos have let linger (core/common.c). No snapshot has them, and for the
- * journal they are gone already. So a plan does not see them, and they either linger on or go. */
+/* Deals with the files that earlier undos have let linger.
+ *
+ * Suppose that the job writes `table.dat` after its snapshot, that somebody reads it, and that a
+ * rank is then killed. The undo should remove the file, but the reader may still need it. So the
+ * file *lingers*: it stays on the disk, hidden from the job, until the job writes it again or the
+ * run ends (core/common.c). A JN_AHEAD entry records its path, size and modification time.
+ *
+ * If another undo follows, the file is still there, although no snapshot has it and the journal
+ * counts it as gone. That undo takes two steps, both on rank 0:
+ *
+ *   1. Before the check, jn_find_lingering lists such files, and the check does not see them.
+ *   2. Before the plan is applied, jn_settle_lingering lets each of them linger on, or removes it.
+ *
+ * A file that no longer has the recorded size and time is somebody else's, and is not touched
+ * here. */
 #include "foundation/base/fail.h"
 #include "foundation/os/host/space.h"
 #include "foundation/os/path.h"
@@ -9,20 +22,23 @@
 #include <errno.h>
 
 #define NS          INT64_C(1000000000)
-#define FREE_SHARE  100                 /* all lingering files get one part in so many of the free space */
-#define BLIND_BYTES ((uint64_t)1 << 30) /* and at most this under a quota that cannot be read */
+#define FREE_SHARE  100                 /* lingering files together get 1/100 of the free space */
+#define BLIND_BYTES ((uint64_t)1 << 30) /* their limit if a quota may exist that cannot be read */
 
-static bool counts(const jn_plan *plan, const jn_item *item)
+/* Whether this is the entry of a lingering file, and still holds. What an unfinished undo has
+ * decided does not hold, since this undo decides it again. */
+static bool names_lingering_file(const jn_plan *plan, const jn_item *item)
 {
     const jn_source *source = &plan->sources[item->source];
+    const bool is_unfinished_undo = source->is_undo && !source->is_done;
 
-    /* What an unfinished undo has decided is decided again. */
-    return jn_ahead_entry_lingers(&item->entry) && (!source->is_undo || source->is_done) &&
-           jn_has_current_ahead(plan, source);
+    return jn_ahead_entry_lingers(&item->entry) && !is_unfinished_undo && jn_has_current_ahead(plan, source);
 }
 
-/* The node has an inode if the file is still there. Of several entries, at most one fits it. */
-static bool add_file(jn_undo *u, const jn_item *item)
+/* Adds the file of an entry to u->lingering. It gets an inode number there only if it is still on
+ * the disk as the entry describes it. Several entries may have one path, and at most one of them
+ * fits the file. Returns false if there is no memory. */
+static bool add_lingering_file(jn_undo *u, const jn_item *item)
 {
     jn_disk *disk = &u->journal->disk;
     char path[CAIRN_PATH_BYTES];
@@ -32,15 +48,18 @@ static bool add_file(jn_undo *u, const jn_item *item)
     jn_use_present_path(u->journal, path);
     jn_ahead_node *node = jn_ahead_find_hidden(&u->lingering, path);
 
-    if (node != NULL && node->inode != 0) {
+    if (node != NULL && node->inode != 0) { /* an earlier entry has fitted */
         return true;
     }
-    if (!jn_ahead_load(&u->lingering, path, item->entry.mode, &item->entry)) {
+    const uint32_t rank = item->entry.mode; /* as in every JN_AHEAD entry */
+
+    if (!jn_ahead_load(&u->lingering, path, rank, &item->entry)) {
         return false;
     }
     node = jn_ahead_find_hidden(&u->lingering, path);
     (void)disk->files.look(disk, path, true, &state);
-    if (u->is_copy && state.mtime / NS == node->mtime / NS) { /* a copy may lack the fraction */
+    /* In a copy of the run, the time may have lost its fraction of a second. */
+    if (u->is_copy && state.mtime / NS == node->mtime / NS) {
         node->mtime = state.mtime;
     }
     node->inode = jn_ahead_describes(node, &state) ? state.inode : 0;
@@ -52,15 +71,21 @@ cairn_status jn_find_lingering(jn_undo *u)
 {
     jn_ahead_free(&u->lingering);
     u->lingering_bytes = u->lingering_files = 0;
-    for (uint32_t at = 1; u->rank == 0 && at <= u->plan.item_count; at++) {
-        if (counts(&u->plan, &u->plan.items[at]) && !add_file(u, &u->plan.items[at])) {
+    if (u->rank != 0) {
+        return CAIRN_OK;
+    }
+    for (uint32_t at = 1; at <= u->plan.item_count; at++) {
+        const jn_item *item = &u->plan.items[at];
+
+        if (names_lingering_file(&u->plan, item) && !add_lingering_file(u, item)) {
             return cairn_fail_errno(u->error, ENOMEM, u->sources.directory, "read");
         }
     }
     return CAIRN_OK;
 }
 
-/* The job needs the space a second time if it writes the file under another name. */
+/* The limits are low, because the job needs the space a second time if it writes the file again
+ * under another name. */
 bool jn_admit_lingering(void *context, const char *path, uint64_t bytes)
 {
     jn_undo *u = context;
@@ -82,17 +107,17 @@ bool jn_admit_lingering(void *context, const char *path, uint64_t bytes)
     return true;
 }
 
-/* An older snapshot may need the name, or may lack the directory. */
 cairn_status jn_settle_lingering(jn_undo *u)
 {
+    /* An older snapshot may need a file's name, or may lack its directory. */
     const bool may_stay = u->plan.can_linger && !u->goes_further_back && !u->force;
-    jn_fault *removed = &u->plan.taken_back;
+    jn_fault *removed = &u->plan.taken_back; /* a note names the first of these */
 
     for (size_t i = 0; i < u->lingering.count; i++) {
         jn_ahead_node *node = &u->lingering.items[i];
         const jn_state state = {.size = node->size, .mtime = node->mtime};
 
-        if (node->inode == 0) {
+        if (node->inode == 0) { /* the file is gone, or somebody has changed it */
             continue;
         }
         if (may_stay && jn_admit_lingering(u, node->path, node->size)) {

@@ -1,4 +1,13 @@
-/* The refusals and warnings of an undo. */
+/* Words the refusals and warnings of an undo.
+ *
+ * The pure core only collects *faults* in its plan (jn_fault in core/plan.h). Each kind of fault
+ * has a count, the first path, and a phrase that says what is wrong with that path. This file makes
+ * a message of them, which names one file however many there are:
+ *
+ *   PATH (and 2 more) PHRASE (expected 100 bytes, found 150 bytes). No file was touched. ADVICE
+ *
+ * A warning has the form "WHAT; CONSEQUENCE". A few warnings need the headers of the sources or the
+ * state of the hosts, which the core lacks, so their conditions are here too. */
 #include "foundation/base/fail.h"
 #include "foundation/base/text.h"
 #include "foundation/os/debug_log.h"
@@ -26,6 +35,7 @@ const char *jn_cite(const jn_undo *u, uint32_t item, char text[static JN_EVIDENC
     return text;
 }
 
+/* Appends a value with its unit. A time may lie before 1970, so its seconds are rounded down. */
 static void append_value(char text[static JN_EVIDENCE_BYTES], jn_aspect aspect, uint64_t value)
 {
     const int64_t fraction = (((int64_t)value % NS) + NS) % NS;
@@ -81,7 +91,7 @@ const char *jn_evidence_text(const jn_undo *u, const jn_evidence *evidence, char
     return text;
 }
 
-/* Writes the first path of a fault, with what is wrong with it. */
+/* Writes the first path of a fault, with what is wrong with it. A long path loses its beginning. */
 static void describe(const jn_undo *u, const jn_fault *fault, char *text, size_t capacity)
 {
     const char *path = fault->path != NULL ? fault->path : u->journal->directory;
@@ -114,6 +124,7 @@ static const char *advice_for(const jn_undo *u, const jn_fault *fault, char *tex
 
 cairn_status jn_explain(const jn_undo *u)
 {
+    /* Of several foreign changes, the message names one that not even `force` rolls back. */
     jn_fault fault = u->plan.fault.error == 0 && u->plan.lost.count > 0 ? u->plan.lost : u->plan.fault;
     char text[2 * sizeof u->error->text];
     char part[JN_EVIDENCE_BYTES] = "";
@@ -128,9 +139,14 @@ cairn_status jn_explain(const jn_undo *u)
     }
     if (fault.error != 0) {
         (void)cairn_fail_errno(u->error, fault.error, text, fault.why);
-        return u->error->status = fault.error == EBADMSG ? CAIRN_E_CORRUPT : u->error->status;
+        if (fault.error == EBADMSG) { /* saved bytes are damaged */
+            u->error->status = CAIRN_E_CORRUPT;
+        }
+        return u->error->status;
     }
-    if (fault.node != 0 && fault.source == 0 && !fault.is_gone && is_for_user(&u->plan.nodes[fault.node].evidence)) {
+    const bool has_evidence = fault.node != 0 && fault.source == 0 && !fault.is_gone;
+
+    if (has_evidence && is_for_user(&u->plan.nodes[fault.node].evidence)) {
         append_difference(part, &u->plan.nodes[fault.node].evidence);
         (void)cairn_text_append(text, sizeof text, " (%s)", part);
     }
@@ -166,7 +182,8 @@ cairn_status jn_object(const jn_undo *u, const char *what, const char *cure, con
                       what, cure);
 }
 
-/* The fence stops system calls, but no store. */
+/* Warns of a shared file that a lost host has mapped. The fence stops the system calls of a program
+ * that still runs there, but not its stores into a mapping. */
 static void warn_of_mappings(const jn_undo *u)
 {
     char text[sizeof u->error->text];
@@ -174,9 +191,8 @@ static void warn_of_mappings(const jn_undo *u)
     for (uint32_t i = 1; u->mapped.count > 0 && i <= u->plan.node_count; i++) {
         const jn_node *node = &u->plan.nodes[i];
         const uint32_t source = jn_table_get(&u->mapped, node->id.volume, node->id.inode);
-        char *path = source != 0 && jn_survives(node) && (jn_volume_flags(&u->plan, node) & JN_REMOTE) != 0
-                         ? jn_node_path(&u->plan, i)
-                         : NULL;
+        const bool is_exposed = source != 0 && jn_survives(node) && (jn_volume_flags(&u->plan, node) & JN_REMOTE) != 0;
+        char *path = is_exposed ? jn_node_path(&u->plan, i) : NULL;
 
         if (path != NULL) {
             (void)snprintf(text, sizeof text, "%.300s was mapped for writing on host %.100s, which has failed", path,
@@ -188,27 +204,32 @@ static void warn_of_mappings(const jn_undo *u)
     }
 }
 
-/* Whether the source of a JN_NAME may have lost later ones in that directory, whose files are still
- * there. Then it writes the reason. */
+/* Whether the source of this JN_NAME item may have lost later entries about that directory, while
+ * their files are still there. If so, *reason says why. */
 static bool may_lack_names(const jn_undo *u, const jn_item *item, const char **reason)
 {
     const jn_source *source = &u->sources.items[item->source];
     const jn_header *header = &u->sources.headers[item->source];
     const jn_node *directory = &u->plan.nodes[u->plan.slots[item->slot].parent];
+    const bool may_have_lost_entries = source->is_distant && !source->is_ended && !source->is_undo;
 
-    if (!source->is_distant || source->is_ended || source->is_undo || directory->state.mode == 0) {
+    if (!may_have_lost_entries || directory->state.mode == 0) {
         return false;
     }
     if (header->version == 2 && (header->flags & JN_SYNCS_NAMES) == 0) {
         *reason = "an earlier release of Cairn wrote it on a host that has failed";
         return true;
     }
+    /* New names in a tmpfs are recorded without a sync, since a crash takes the files along. But
+     * the files remain if the host has stayed up, and only the journal's storage was mounted
+     * anew. */
     *reason = "its storage has failed";
     return (jn_volume_flags(&u->plan, directory) & JN_IN_MEMORY) != 0 && header->boot == u->boots[u->rank] &&
            header->mount != u->mounts[u->rank];
 }
 
-/* Nothing tells the job's files without a record from those of others, so they all stay. */
+/* Without an entry, a file of the job cannot be told from that of another, so all such files
+ * stay. */
 static void warn_of_lost_names(const jn_undo *u)
 {
     char text[sizeof u->error->text];
@@ -278,7 +299,7 @@ void jn_warn_of_unclaimed(const jn_undo *u, const char *top)
     }
 }
 
-/* No sign of a reader is reliable, so this does not wait for one. */
+/* No sign of a reader is reliable, so this note appears whether or not there is one. */
 void jn_report_taken_back(const jn_undo *u)
 {
     jn_fault files = u->plan.taken_back;

@@ -1,7 +1,18 @@
-/* The undo, on all ranks together. Rank 0 fences the earlier writers, and undoes the shared files
- * and those of its own host. If other hosts have files on their own disks, the lowest rank of each
- * takes part, and all check before any touches a file. The undo of a network file system is
- * complete only when every host sees its result. */
+/* Leads an undo on all ranks together. Begin reading at cairn_journal_undo and at `run`.
+ *
+ * Rank 0 undoes the shared file systems and the disks of its own host. The own disks of any other
+ * host are undone by that host's lowest rank, its *leader*. The order is this:
+ *
+ *   1. Rank 0 makes a fence, which stops the writers of earlier launches (hosts.c).
+ *   2. Each of those ranks makes a plan, and checks it against the files (check.c).
+ *   3. When all checks have passed, they apply their plans (apply.c).
+ *   4. All hosts wait until they see the result on network file systems (coherence.c).
+ *   5. Rank 0 marks the undo as finished, and removes the entries.
+ *   6. The temporary files that a host has lost are restored from their copies.
+ *
+ * So a refusal touches no file, and an undo that is killed before step 5 is simply made again. If
+ * no other host is involved, rank 0 takes steps 1 to 5 alone, in `lead`. */
+#include "foundation/base/invariant.h"
 #include "foundation/os/debug_log.h"
 #include "foundation/os/host/filesystem.h"
 #include "foundation/os/path.h"
@@ -13,6 +24,7 @@
 #include <stdlib.h>
 #include <unistd.h>
 
+/* Marks the undo as finished, and removes the segments that it has undone. */
 static cairn_status finish(jn_undo *u)
 {
     const char *directory = u->journal->directory;
@@ -20,20 +32,22 @@ static cairn_status finish(jn_undo *u)
     const uint64_t attempt = u->sources.position.attempt;
     const cairn_status status = jn_log_failure(u, jn_writer_mark(u->log, JN_FINISHED));
 
-    if (status == CAIRN_OK) {
-        jn_remove_sources(directory, false, u->sources.generation, (jn_range){attempt, UINT64_MAX});
+    if (status != CAIRN_OK) {
+        return status;
     }
-    if (status == CAIRN_OK && u->force) {
+    jn_remove_sources(directory, false, u->sources.generation, (jn_range){attempt, UINT64_MAX});
+    if (u->force) { /* it holds for one undo */
         (void)unlink(cairn_path_join(path, directory, "force"));
         (void)jn_set_pruning(directory, attempt); /* the older entries may no longer fit */
     }
-    if (status == CAIRN_OK && u->is_discarded) { /* a damaged or missing log would stop every later undo */
+    if (u->is_discarded) { /* a damaged or missing log would stop every later undo */
         jn_remove_sources(directory, true, u->sources.generation, (jn_range){0, UINT64_MAX});
     }
-    return status;
+    return CAIRN_OK;
 }
 
-static cairn_status begin(jn_undo *u, uint64_t generation)
+/* Each rank enters the new generation, and begins the segment for the program's next changes. */
+static cairn_status begin_generation(jn_undo *u, uint64_t generation)
 {
     const cairn_status status = jn_sharing_undo(u->journal->sharing, u->sources.position.attempt, u->force, u->error);
 
@@ -41,13 +55,15 @@ static cairn_status begin(jn_undo *u, uint64_t generation)
     if (status != CAIRN_OK) {
         return status;
     }
-    return jn_begin_segment(u->journal, generation, u->sources.position.attempt)
-               ? jn_temporary_begin(u->journal, u->sources.position, generation, u->hosts, u->error)
-               : jn_log_failure(u, ENOMEM);
+    if (!jn_begin_segment(u->journal, generation, u->sources.position.attempt)) {
+        return jn_log_failure(u, ENOMEM);
+    }
+    return jn_temporary_begin(u->journal, u->sources.position, generation, u->hosts, u->error);
 }
 
-/* This comes when the entries are gone, since a new file may get the inode of one in them. */
-static cairn_status supply(jn_undo *u)
+/* This must wait until the entries are removed, since a new file may get an inode that they name. A
+ * job script has its own way (scratch.c). */
+static cairn_status restore_temporary_files(jn_undo *u)
 {
     uint64_t value = 0;
 
@@ -63,7 +79,8 @@ static cairn_status supply(jn_undo *u)
     return jn_agree(u, &value, 1);
 }
 
-/* Rank 0 tells these to the others. */
+/* The indexes of the values that rank 0 tells the others after its check. HAS_COPIES means that
+ * temporary files may have to be restored, and VALUES is their number. */
 enum { STATUS, GENERATION, NEEDS_OTHERS, HAS_REMOTE, FORCE, IS_COPY, HAS_COPIES, VALUES };
 
 /* Whether other hosts have files of their own to check, or caches to refresh. */
@@ -84,7 +101,7 @@ static cairn_status take_step(jn_undo *u, bool acts, cairn_status (*step)(jn_und
     return jn_agree(u, &value, 1);
 }
 
-/* Rank 0 has made its checks already. */
+/* Steps 2 to 5, if other hosts are involved. Rank 0 has made its checks already. */
 static cairn_status run_together(jn_undo *u, const uint64_t *values)
 {
     const bool is_leader = jn_leader_of(u, u->hosts[u->rank]) == u->rank;
@@ -99,7 +116,7 @@ static cairn_status run_together(jn_undo *u, const uint64_t *values)
         status = take_step(u, takes_part, jn_apply_undo);
     }
     if (status == CAIRN_OK && values[HAS_REMOTE] != 0) {
-        status = jn_compare_views(u, is_leader);
+        status = jn_await_hosts(u, is_leader);
     }
     if (status != CAIRN_OK) {
         return status;
@@ -107,14 +124,14 @@ static cairn_status run_together(jn_undo *u, const uint64_t *values)
     return take_step(u, u->rank == 0, finish);
 }
 
-/* The part of rank 0, up to where it needs the others. */
+/* What rank 0 does before it needs the others. It fills `values` for them. */
 static cairn_status lead(jn_undo *u, uint64_t *values)
 {
     const jn_temporary *temporary = &u->journal->temporary;
     cairn_status status = jn_fence(u, &values[GENERATION]);
 
     if (status == CAIRN_OK) {
-        status = begin(u, values[GENERATION]);
+        status = begin_generation(u, values[GENERATION]);
     }
     if (status == CAIRN_OK) {
         status = jn_check_undo(u);
@@ -137,10 +154,11 @@ static cairn_status lead(jn_undo *u, uint64_t *values)
     return finish(u);
 }
 
-/* A client may still hold writes of the rank's last program, which must not follow the undo. */
+/* The client of a network file system may still hold writes of the rank's last program, which must
+ * not reach the server after the undo. */
 static void flush_remote_files(const jn_named_list *files)
 {
-    uint64_t local = UINT64_MAX; /* a device */
+    uint64_t local = UINT64_MAX; /* the device that was last found to be local */
 
     for (size_t i = 0; i < files->count; i++) {
         const jn_named *file = &files->items[i];
@@ -154,18 +172,19 @@ static void flush_remote_files(const jn_named_list *files)
     }
 }
 
-/* Each rank learns what is ahead of it from the logs of those that have undone its files. */
+/* Each rank learns what the undo has left in place for other jobs (core/ahead.h). That is in the
+ * log of rank 0, and in that of its host's leader. */
 static cairn_status load_ahead(jn_undo *u, bool has_own_disks)
 {
     const uint32_t leader = jn_leader_of(u, u->hosts[u->rank]);
     jn_name log = {"undo", u->sources.generation, u->sources.position.attempt, 0};
-    cairn_status status = jn_load_ahead(u->journal, log, u->error);
+    const cairn_status status = jn_load_ahead(u->journal, log, u->error);
 
-    log.rank = leader;
-    if (status != CAIRN_OK) {
+    if (status != CAIRN_OK || !has_own_disks || leader == 0) {
         return status;
     }
-    return has_own_disks && leader != 0 ? jn_load_ahead(u->journal, log, u->error) : CAIRN_OK;
+    log.rank = leader;
+    return jn_load_ahead(u->journal, log, u->error);
 }
 
 static cairn_status run(jn_undo *u)
@@ -180,25 +199,25 @@ static cairn_status run(jn_undo *u)
     if (status == CAIRN_OK && u->rank != 0) {
         u->force = values[FORCE] != 0;
         u->journal->is_copy = values[IS_COPY] != 0;
-        u->status = begin(u, values[GENERATION]);
+        u->status = begin_generation(u, values[GENERATION]);
     }
     if (status == CAIRN_OK && involves_others(u, values)) {
         status = run_together(u, values);
     }
-    uint64_t any[] = {0, u->plan.ahead.count > 0};
+    uint64_t is_any_ahead[] = {0, u->plan.ahead.count > 0};
 
     if (status == CAIRN_OK) {
-        status = jn_agree(u, any, 2);
+        status = jn_agree(u, is_any_ahead, 2);
     }
     jn_ahead_free(&u->journal->ahead);
-    if (status == CAIRN_OK && any[1] != 0) {
+    if (status == CAIRN_OK && is_any_ahead[1] != 0) {
         u->status = load_ahead(u, values[NEEDS_OTHERS] != 0);
-        status = jn_agree(u, any, 1);
+        status = jn_agree(u, is_any_ahead, 1);
     }
     if (status != CAIRN_OK) {
         return status;
     }
-    return values[HAS_COPIES] != 0 && !u->journal->temporary.scratch.is_on ? supply(u) : u->status;
+    return values[HAS_COPIES] != 0 && !u->journal->temporary.scratch.is_on ? restore_temporary_files(u) : u->status;
 }
 
 static cairn_status run_in_script(jn_undo *u)
@@ -215,8 +234,9 @@ static cairn_status run_in_script(jn_undo *u)
     return jn_scratch_after(u);
 }
 
-/* `ids` has two words for each rank. */
-static void offer_table(const jn_undo *u, uint64_t *ids)
+/* The ranks of a host share a table of the files that they map (mappers.h). Each offers one, and
+ * all adopt that of their leader. `ids` has two words for each rank. */
+static void offer_mappers_table(const jn_undo *u, uint64_t *ids)
 {
     jn_mappers *mappers = &u->journal->mappers;
 
@@ -226,7 +246,7 @@ static void offer_table(const jn_undo *u, uint64_t *ids)
     }
 }
 
-static void adopt_table(const jn_undo *u, const uint64_t *ids)
+static void adopt_mappers_table(const jn_undo *u, const uint64_t *ids)
 {
     cairn_shared_id id;
 
@@ -235,7 +255,8 @@ static void adopt_table(const jn_undo *u, const uint64_t *ids)
     jn_mappers_adopt(&u->journal->mappers, id);
 }
 
-/* The ranks that see the same tables share them out. */
+/* Moves the tables of grants that killed ranks have left in /dev/shm into the journal
+ * (store/table.c). The ranks that see the same /dev/shm divide that work. */
 static cairn_status collect_grants(jn_undo *u)
 {
     uint32_t share = 0;
@@ -247,6 +268,7 @@ static cairn_status collect_grants(jn_undo *u)
             shares++;
         }
     }
+    CAIRN_ASSERT(share < shares); /* this rank has counted itself */
     jn_collect_grants(u->journal->directory, share, shares);
     return CAIRN_OK;
 }
@@ -254,6 +276,8 @@ static cairn_status collect_grants(jn_undo *u)
 cairn_status cairn_journal_undo(cairn_journal *journal, cairn_journal_position position, cairn_error *error)
 {
     const cairn_journal_options *options = &journal->options;
+    /* The first agreement exchanges the status and six words for each rank: its element of the four
+     * arrays in jn_undo, and the id of its table of mapped files. */
     const size_t count = (6 * (size_t)options->ranks) + 1;
     uint64_t *values = calloc(count, sizeof *values);
     char path[CAIRN_PATH_BYTES];
@@ -287,15 +311,17 @@ cairn_status cairn_journal_undo(cairn_journal *journal, cairn_journal_position p
                     u.is_copy ? ", in a copy of the run" : "");
     }
     journal->is_copy = u.is_copy;
-    offer_table(&u, u.memories + u.ranks);
+    offer_mappers_table(&u, u.memories + u.ranks);
     cairn_status status = jn_agree(&u, values, count);
 
     if (status == CAIRN_OK) {
-        adopt_table(&u, u.memories + u.ranks);
+        adopt_mappers_table(&u, u.memories + u.ranks);
         status = take_step(&u, true, collect_grants);
     }
     (void)pthread_mutex_lock(&journal->syncing);
-    jn_free_named(&journal->unsynced); /* the snapshot's part of them was synced before it was committed */
+    /* These files need no sync any more. What the snapshot has of them was synced before its
+     * commit. */
+    jn_free_named(&journal->unsynced);
     if (status == CAIRN_OK) {
         status = journal->temporary.scratch.is_on ? run_in_script(&u) : run(&u);
     }

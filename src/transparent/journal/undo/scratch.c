@@ -1,6 +1,16 @@
-/* The temporary files of a job script and its steps, before and after the undo of a part. The file
- * `places` of the part's journal describes its last launch, as u64: the session, the attempt at
- * which files have last moved with ranks, and the place of each rank. */
+/* Looks after the temporary files of a job script, before and after the undo of one of its parts.
+ *
+ * Those files are saved for each *logical host*: a host as the script knows it, whatever its name
+ * is (temporary/scratch/scratch.h). A *session* lasts from a start or resume of the script until
+ * its supervisor ends. Two things may have happened since the part was last launched:
+ *
+ *   - A new session has begun, perhaps on hosts with empty disks. These are rebuilt (steps.c).
+ *   - Ranks run on other logical hosts. If rank 3 was on host 2 and is now on host 4, its files
+ *     move there too (temporary/scratch/move.c).
+ *
+ * To notice both, the file `places` in the part's journal describes the last launch, in 64-bit
+ * words: the session, the attempt at which files have last moved, and the logical host of each
+ * rank. */
 #include "foundation/base/fail.h"
 #include "foundation/os/durable.h"
 #include "foundation/os/file.h"
@@ -8,8 +18,16 @@
 
 #include <unistd.h>
 
-enum { STATUS, FORCE, SESSION, MOVED_AT, OLD_HOSTS }; /* the present places follow the old ones */
+/* The indexes in u->scratch_words. From SESSION on, the words are those of the file `places`. The
+ * present logical host of each rank follows the old ones. */
+enum { STATUS, FORCE, SESSION, MOVED_AT, OLD_HOSTS };
 
+static size_t launch_bytes(const jn_undo *u)
+{
+    return (OLD_HOSTS - SESSION + (size_t)u->ranks) * sizeof(uint64_t);
+}
+
+/* Leaves the session 0 if the part has never been launched with this number of ranks. */
 static void read_last_launch(const jn_undo *u, uint64_t *words)
 {
     char path[CAIRN_PATH_BYTES];
@@ -17,9 +35,8 @@ static void read_last_launch(const jn_undo *u, uint64_t *words)
     size_t bytes = 0;
 
     words[FORCE] = access(cairn_path_join(path, u->journal->directory, "force"), F_OK) == 0;
-    if (cairn_file_read(cairn_path_join(path, u->journal->directory, "places"), SIZE_MAX, &data, &bytes, NULL) ==
-            CAIRN_OK &&
-        bytes == (OLD_HOSTS - SESSION + (size_t)u->ranks) * sizeof *words) {
+    (void)cairn_path_join(path, u->journal->directory, "places");
+    if (cairn_file_read(path, SIZE_MAX, &data, &bytes, NULL) == CAIRN_OK && bytes == launch_bytes(u)) {
         memcpy(words + SESSION, data, bytes);
     }
     free(data);
@@ -35,12 +52,12 @@ static cairn_status write_launch(const jn_undo *u, uint64_t *words)
     }
     words[SESSION] = scratch->session;
     memcpy(words + OLD_HOSTS, scratch->logical_hosts, u->ranks * sizeof *words);
-    return cairn_replace_file(cairn_path_join(path, u->journal->directory, "places"), words + SESSION,
-                              (OLD_HOSTS - SESSION + (size_t)u->ranks) * sizeof *words, u->error);
+    return cairn_replace_file(cairn_path_join(path, u->journal->directory, "places"), words + SESSION, launch_bytes(u),
+                              u->error);
 }
 
-/* The lowest rank with this place, or `ranks`. */
-static uint32_t first_at(const jn_undo *u, const uint64_t *logical_hosts, uint64_t logical_host)
+/* Returns the lowest rank that has this logical host in the array, or `ranks`. */
+static uint32_t first_rank_on(const jn_undo *u, const uint64_t *logical_hosts, uint64_t logical_host)
 {
     uint32_t rank = 0;
 
@@ -50,8 +67,9 @@ static uint32_t first_at(const jn_undo *u, const uint64_t *logical_hosts, uint64
     return rank;
 }
 
-/* Each place is served by its lowest rank, and one that the step has left by rank 0. */
-static cairn_status for_each_place(jn_undo *u, cairn_status (*serve)(const jn_undo *u, uint64_t logical_host))
+/* Calls `serve` once for each logical host of the part, on its lowest rank. Rank 0 stands in on
+ * those that the part has left. All ranks then agree on the result. */
+static cairn_status for_each_logical_host(jn_undo *u, cairn_status (*serve)(const jn_undo *u, uint64_t logical_host))
 {
     const jn_scratch *scratch = &u->journal->temporary.scratch;
     const uint64_t *old = u->scratch_words + OLD_HOSTS;
@@ -60,8 +78,12 @@ static cairn_status for_each_place(jn_undo *u, cairn_status (*serve)(const jn_un
     if (u->status == CAIRN_OK && scratch->is_leader) {
         u->status = serve(u, scratch->logical_host);
     }
-    for (uint32_t rank = 0; u->status == CAIRN_OK && u->rank == 0 && scratch->has_moved && rank < u->ranks; rank++) {
-        if (first_at(u, old, old[rank]) == rank && first_at(u, scratch->logical_hosts, old[rank]) == u->ranks) {
+    const bool stands_in = u->rank == 0 && scratch->has_moved;
+
+    for (uint32_t rank = 0; stands_in && u->status == CAIRN_OK && rank < u->ranks; rank++) {
+        const bool was_first = first_rank_on(u, old, old[rank]) == rank;
+
+        if (was_first && first_rank_on(u, scratch->logical_hosts, old[rank]) == u->ranks) {
             u->status = serve(u, old[rank]);
         }
     }
@@ -73,7 +95,8 @@ static cairn_status check_departure(const jn_undo *u, uint64_t logical_host)
     return jn_scratch_check_departure(u->journal, logical_host, u->error);
 }
 
-/* Whether this rank brings the files of the old place of `rank` here. */
+/* Whether the calling rank fetches the files of the logical host on which `rank` ran before. The
+ * leader of the new host does so, once for neighbouring ranks that have moved together. */
 static bool takes_over(const jn_undo *u, uint32_t rank)
 {
     const jn_scratch *scratch = &u->journal->temporary.scratch;
@@ -115,6 +138,8 @@ cairn_status jn_check_copies(jn_undo *u)
     return status;
 }
 
+/* Rebuilds the host of a step. An earlier rebuild may have assumed a newer snapshot than the step
+ * has chosen, so the restored files that this one lacks are removed. */
 static cairn_status prepare_host(const jn_undo *u, bool force)
 {
     const jn_scratch *scratch = &u->journal->temporary.scratch;
@@ -156,10 +181,11 @@ cairn_status jn_scratch_before(jn_undo *u)
     if (status != CAIRN_OK) {
         return status;
     }
-    scratch->is_leader = first_at(u, scratch->logical_hosts, scratch->logical_host) == u->rank;
+    scratch->is_leader = first_rank_on(u, scratch->logical_hosts, scratch->logical_host) == u->rank;
     scratch->is_stale = words[SESSION] != 0 && words[SESSION] != scratch->session;
     scratch->has_moved =
         words[SESSION] != 0 && memcmp(words + OLD_HOSTS, scratch->logical_hosts, u->ranks * sizeof *words) != 0;
+    /* The lists of older snapshots belong to the hosts that the files have left. */
     if (u->rank == 0 && scratch->attempt < words[MOVED_AT]) {
         u->status = jn_scratch_object(u->journal, words[FORCE] != 0, u->error,
                                       "temporary files have moved to other hosts after this snapshot, and cannot roll "
@@ -167,14 +193,15 @@ cairn_status jn_scratch_before(jn_undo *u)
     } else if (scratch->is_leader && scratch->part != 0) {
         u->status = prepare_host(u, words[FORCE] != 0);
     }
-    status = for_each_place(u, check_departure);
+    status = for_each_logical_host(u, check_departure);
     if (status == CAIRN_OK && u->rank == 0 && scratch->part != 0) {
         jn_take_over_undo(u->journal);
     }
     return status;
 }
 
-/* Gives up the part's lists that are newer than its snapshot. */
+/* Drops the lists of temporary files that the part has made after its snapshot. In a new session it
+ * first corrects the files that the rebuild has restored from such lists. */
 static cairn_status roll_back(const jn_undo *u, uint64_t logical_host)
 {
     const jn_scratch *scratch = &u->journal->temporary.scratch;
@@ -202,6 +229,7 @@ static cairn_status hand_over(const jn_undo *u, uint64_t logical_host)
                : CAIRN_OK;
 }
 
+/* Files are removed from their old hosts only when all new hosts have theirs. */
 static cairn_status move_files(jn_undo *u)
 {
     const jn_scratch *scratch = &u->journal->temporary.scratch;
@@ -217,20 +245,22 @@ static cairn_status move_files(jn_undo *u)
     }
     const cairn_status status = jn_agree(u, values, VALUES);
 
-    u->scratch_words[MOVED_AT] = values[HAS_FILES] != 0 ? scratch->attempt : u->scratch_words[MOVED_AT];
+    if (values[HAS_FILES] != 0) {
+        u->scratch_words[MOVED_AT] = scratch->attempt;
+    }
     if (status != CAIRN_OK) {
         return status;
     }
-    return for_each_place(u, hand_over);
+    return for_each_logical_host(u, hand_over);
 }
 
-static cairn_status restore_places(jn_undo *u)
+static cairn_status restore_logical_hosts(jn_undo *u)
 {
     const jn_scratch *scratch = &u->journal->temporary.scratch;
     uint64_t value = 0;
 
     u->status = scratch->part == 0 ? jn_apply_rebuild(&u->rebuild, u->force, u->error) : CAIRN_OK;
-    cairn_status status = for_each_place(u, roll_back);
+    cairn_status status = for_each_logical_host(u, roll_back);
 
     if (status != CAIRN_OK) {
         return status;
@@ -248,7 +278,7 @@ static cairn_status restore_places(jn_undo *u)
 cairn_status jn_scratch_after(jn_undo *u)
 {
     jn_scratch *scratch = &u->journal->temporary.scratch;
-    const cairn_status status = restore_places(u);
+    const cairn_status status = restore_logical_hosts(u);
 
     if (status == CAIRN_OK && scratch->is_leader && jn_log_exists(scratch, scratch->logical_host)) {
         jn_add_launch(u->journal);

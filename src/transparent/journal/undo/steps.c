@@ -1,7 +1,14 @@
-/* Gives a host of a job script the order of any other run: all plans and copies are checked, the
- * plans are applied, and then the copies are restored. The ranks of the unfinished steps do not
- * exist yet, so one process undoes what those steps have done to the host's disks. The ranks later
- * undo the rest, which is on network file systems. */
+/* Rebuilds a host of a job script after a resume: rolls back what the unfinished steps have done to
+ * its disks, and then restores its temporary files from their copies.
+ *
+ * Any other run checks all plans and copies, applies the plans, and restores the copies last. A
+ * host of a job script needs the same order, but the ranks of the unfinished steps do not exist
+ * yet. So one process opens their journals (alone.c), and undoes only what is on this host's disks.
+ * That is the script's rank, or on another host the first step or cairn-supplier to arrive there.
+ *
+ * Suppose that step 2 was stopped while it wrote /tmp/work/a and /home/b. The resumed script rolls
+ * /tmp/work/a back to the snapshot that its supervisor has named for the step (target.h). When the
+ * step's ranks start, they skip those entries (finished.c), and undo /home/b, which is on NFS. */
 #include "foundation/base/array.h"
 #include "foundation/base/fail.h"
 #include "foundation/os/debug_log.h"
@@ -19,8 +26,8 @@
 typedef struct jn_step_undo {
     struct jn_step_undo *next;
     cairn_journal_target target;
-    bool is_checked;
-    jn_forecast forecast;
+    bool is_checked;      /* its plan has passed the check */
+    jn_forecast forecast; /* what the paths will hold once that plan is applied */
     cairn_error error;
     jn_alone alone;
 } jn_step_undo;
@@ -52,6 +59,7 @@ static void allow_changes(jn_alone *alone, const cairn_journal *host)
     jn_collect_grants(journal->directory, 0, 1);
 }
 
+/* Opens the journal of a step in `directory`, and adds its undo to the rebuild. */
 static cairn_status add_step(jn_rebuild *rebuild, uint64_t number, const char *directory, cairn_journal_target target,
                              cairn_error *error)
 {
@@ -89,6 +97,8 @@ static cairn_status add_step(jn_rebuild *rebuild, uint64_t number, const char *d
     return status;
 }
 
+/* Returns false if the step is not to be rolled back here. A dry run has no supervisor to name the
+ * target, and so looks for the step's snapshot itself. */
 static bool find_target(const cairn_journal *host, uint64_t number, const char *directory, cairn_journal_target *target)
 {
     if (!host->temporary.is_dry) {
@@ -98,7 +108,9 @@ static bool find_target(const cairn_journal *host, uint64_t number, const char *
     return access(directory, F_OK) == 0;
 }
 
-/* The script's own plan covers a provisional step. */
+/* Adds a step if it is unfinished. A provisional step is left out, since the script's own plan
+ * covers it (foundation/rundir/steps/provisional.h). The calling step has chosen the snapshot
+ * `own`. */
 static cairn_status find_step(jn_rebuild *rebuild, uint64_t number, const cairn_journal_position *own,
                               cairn_error *error)
 {
@@ -146,7 +158,8 @@ static cairn_status find_steps(jn_rebuild *rebuild, const cairn_journal_position
 
 /* ---------------------------------------------------------------- one step */
 
-/* The step's ranks write the identity, since they have yet to adopt the other files of a copy. */
+/* In a copy of the run, the journal's identity is left for the step's ranks to write, since they
+ * have yet to recognise its other files (copied.c). */
 static cairn_status check_step(jn_undo *u)
 {
     cairn_status status = u->scope == JN_UNDO_LOCAL ? jn_check_identity(u) : CAIRN_OK;
@@ -162,7 +175,7 @@ static cairn_status check_step(jn_undo *u)
     if (status == CAIRN_OK) {
         status = jn_check_undo(u);
     }
-    jn_disk_forget(&u->journal->disk); /* a sweep may have more steps than there are descriptors */
+    jn_disk_forget(&u->journal->disk); /* there may be more steps than descriptors */
     return status;
 }
 
@@ -183,20 +196,21 @@ static void announce(const cairn_journal_options *host, const jn_undo *u)
     }
 }
 
-static const char *mark_of(char path[static CAIRN_PATH_BYTES], const jn_scratch *scratch)
+static const char *mark_path(char path[static CAIRN_PATH_BYTES], const jn_scratch *scratch)
 {
     (void)cairn_rundir_numbered(path, scratch->dir, RUNDIR_STEP_ROLLED_BACK, scratch->part, NULL);
     return path;
 }
 
-/* The supervisor warns if the script kills the step before that can repeat its changes. */
+/* Leaves a mark that files of the step are rolled back. The supervisor warns if the script kills
+ * the step before it can repeat those changes. */
 static void mark_if_changed(const jn_undo *u)
 {
     char path[CAIRN_PATH_BYTES];
 
     for (uint32_t at = 1; at <= u->plan.item_count; at++) {
         if (u->plan.items[at].entry.kind == JN_NAME || u->plan.items[at].entry.kind == JN_CHANGE) {
-            int fd = jn_open(mark_of(path, &u->journal->temporary.scratch), O_WRONLY | O_CREAT);
+            int fd = jn_open(mark_path(path, &u->journal->temporary.scratch), O_WRONLY | O_CREAT);
 
             cairn_close(&fd);
             return;
@@ -209,9 +223,11 @@ void jn_take_over_undo(const cairn_journal *step)
     char path[CAIRN_PATH_BYTES];
 
     jn_remove_target(step->directory);
-    (void)unlink(mark_of(path, &step->temporary.scratch));
+    (void)unlink(mark_path(path, &step->temporary.scratch));
 }
 
+/* Applies the plan of a step. The guards of its open files go to a new segment, as they would if
+ * its rank 0 had made the undo. */
 static cairn_status apply_step(jn_undo *u)
 {
     cairn_journal *journal = u->journal;
@@ -237,8 +253,9 @@ static cairn_status apply_step(jn_undo *u)
     return status;
 }
 
-/* An interrupted undo can be continued only by the inodes of its files. So a copy has its own
- * identity meanwhile. The ranks must still find a copy, since they may go back further. */
+/* An interrupted undo can be continued only by the inodes of its files. So a copy of the run gets
+ * its own identity while the plan is applied. Afterwards it must count as a copy again, since the
+ * step's ranks may go back further. */
 static cairn_status apply_in_copy(jn_undo *u)
 {
     uint64_t oldest = 0;
@@ -254,8 +271,10 @@ static cairn_status apply_in_copy(jn_undo *u)
     return jn_remain_copy(u, oldest);
 }
 
-/* A step that has meanwhile been launched on other hosts has removed its entries. This host is then
- * like one that has missed a session, and only the facts tell which files are the run's. */
+/* Turns the failure of a step's undo into that of the rebuild, unless the step's target is gone.
+ * The step has then been launched on other hosts meanwhile, and has removed its entries. This host
+ * is like one that has missed a session, and only the run's records of what it has made
+ * (temporary/proof.h) tell which files are its own. */
 static cairn_status conclude(const jn_step_undo *step, cairn_status status, cairn_error *error)
 {
     const cairn_journal *journal = &step->alone.journal;
@@ -268,6 +287,7 @@ static cairn_status conclude(const jn_step_undo *step, cairn_status status, cair
 
 /* ---------------------------------------------------------------- the host */
 
+/* Checks the plan of each step, and then the temporary files against what all plans will leave. */
 static cairn_status check_all(jn_rebuild *rebuild, const jn_plan *plan, bool force, cairn_error *error)
 {
     const jn_forecast *forecasts = NULL;
@@ -280,7 +300,8 @@ static cairn_status check_all(jn_rebuild *rebuild, const jn_plan *plan, bool for
         if (!step->is_checked && u->is_dry) { /* the step's own dry run names the cause */
             return CAIRN_OK;
         }
-        /* The files of any other snapshot may never have been synced, so the ranks must decide. */
+        /* The files of a snapshot that is not committed may never have been synced. A failed check
+         * then proves nothing, and the step's ranks decide. */
         if (step->target.is_committed && conclude(step, status, error) != CAIRN_OK) {
             return status;
         }
@@ -293,8 +314,8 @@ static cairn_status check_all(jn_rebuild *rebuild, const jn_plan *plan, bool for
     return jn_scratch_check_rebuild(rebuild->journal, plan, forecasts, force, error);
 }
 
-static cairn_status begin(jn_rebuild *rebuild, cairn_journal *journal, const cairn_journal_position *own,
-                          cairn_error *error)
+static cairn_status begin_rebuild(jn_rebuild *rebuild, cairn_journal *journal, const cairn_journal_position *own,
+                                  cairn_error *error)
 {
     if (!jn_scratch_awaits_rebuild(journal)) {
         return CAIRN_OK;
@@ -306,7 +327,7 @@ static cairn_status begin(jn_rebuild *rebuild, cairn_journal *journal, const cai
 cairn_status jn_check_rebuild(jn_rebuild *rebuild, cairn_journal *journal, const jn_plan *plan, bool force,
                               cairn_error *error)
 {
-    const cairn_status status = begin(rebuild, journal, NULL, error);
+    const cairn_status status = begin_rebuild(rebuild, journal, NULL, error);
 
     if (status != CAIRN_OK || rebuild->journal == NULL) {
         return status;
@@ -365,9 +386,9 @@ cairn_status jn_rebuild_host(cairn_journal *journal, const cairn_journal_positio
     cairn_status status = jn_lock_logical_host(&lock, scratch, scratch->logical_host, "rebuilding", error);
 
     if (status == CAIRN_OK) {
-        status = begin(&rebuild, journal, own, error);
+        status = begin_rebuild(&rebuild, journal, own, error);
     }
-    if (status == CAIRN_OK && rebuild.journal != NULL) { /* or another step has held the lock before */
+    if (status == CAIRN_OK && rebuild.journal != NULL) { /* no other step was faster */
         status = check_all(&rebuild, NULL, force, error);
     }
     if (status == CAIRN_OK) {

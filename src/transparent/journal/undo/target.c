@@ -1,5 +1,9 @@
-/* The symbolic link `target` has the attempt, the generation and `is_committed` as its text. So it
- * needs no block of a full disk. Each session writes it anew, and it is not synced. */
+/* Stores a step's target: the snapshot to which its hosts roll back before its ranks start
+ * (target.h).
+ *
+ * It is the text of the symbolic link `target` in the step's journal, and so needs no block of a
+ * full disk. "7-2-1" means attempt 7 of generation 2, which is committed. Each resume of the script
+ * writes the link anew, so it is not synced. */
 #include "foundation/base/fail.h"
 #include "foundation/base/parse.h"
 #include "transparent/journal/undo/undo.h"
@@ -13,7 +17,8 @@
 #define NAME       "target"
 #define TEXT_BYTES 60
 
-/* The generation in which the program has last run. Only the log of rank 0 has that mark. */
+/* Returns the generation in which the program has last run, which is that of the newest finished
+ * undo. Only the log of rank 0 has that mark. */
 static uint64_t last_finished(const char *directory)
 {
     jn_listing listing = {0};
@@ -75,7 +80,7 @@ bool jn_read_target(const char *directory, cairn_journal_target *target)
     const char *at = text;
     uint64_t words[3];
 
-    cairn_fs_refresh(AT_FDCWD, directory);
+    cairn_fs_refresh(AT_FDCWD, directory); /* another host may just have removed the link */
     (void)!readlink(cairn_path_join(path, directory, NAME), text, sizeof text - 1);
     for (size_t i = 0; i < 3; i++) {
         if (!cairn_take_u64(&at, &words[i])) {

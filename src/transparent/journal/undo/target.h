@@ -1,6 +1,8 @@
-/* A step's ranks choose its snapshot, but the hosts' own disks roll back before they start. So the
- * script's supervisor names the newest snapshot that they may choose. They can still go back
- * further. */
+/* The snapshot to which an unfinished step of a job script is expected to roll back.
+ *
+ * A step's ranks choose its snapshot, but the hosts' own disks roll back before those ranks start
+ * (steps.c). So the script's supervisor names the newest snapshot that they may choose, which is
+ * the step's *target*. They can still go back further. */
 #ifndef CAIRN_JOURNAL_UNDO_TARGET_H
 #define CAIRN_JOURNAL_UNDO_TARGET_H
 
@@ -8,11 +10,11 @@
 
 typedef struct cairn_journal_target {
     cairn_journal_position position; /* its generation may be 0 if that is unknown */
-    bool is_committed;               /* and intact, as far as its seals tell */
+    bool is_committed;               /* the snapshot is committed, and its seals are intact */
 } cairn_journal_target;
 
-/* Precedes each session. `directory` is the journal of an unfinished step, and need not exist.
- * Without a target, which may be NULL, only the step's own ranks roll it back. */
+/* Precedes each start or resume of the script. `directory` is the journal of an unfinished step,
+ * and need not exist. If `target` is NULL, only the step's own ranks roll it back. */
 cairn_status cairn_journal_set_target(const char *directory, const cairn_journal_target *target, cairn_error *error);
 
 #endif

@@ -1,10 +1,16 @@
-/* Keeps what an undo is about to take away, and cannot prove to be the job's (core/unclaimed.c).
+/* Saves what an undo is about to take away, although it cannot prove that it is the job's.
+ *
+ * After a host has crashed, a file may hold bytes that no entry explains. They are probably the
+ * job's last writes, but they may be somebody else's. The core calls them *unclaimed*
+ * (core/unclaimed.c), which has nothing to do with the claims of a job script. They are kept before
+ * any file changes:
+ *
+ *   DIR/unclaimed/DATE-XXXXXX/work/new.dat        a whole file, under its whole path
+ *   DIR/unclaimed/DATE-XXXXXX/work/log/from-4096  the bytes of /work/log from that offset on
  *
  * Each undo makes a new directory for that, which nothing prunes. Only the run's owner can enter
- * it, since a file may have been private through a directory above it. A whole file has its whole
- * path below that directory. Of any other, PATH/from-OFFSET has the bytes from that offset on.
- *
- * A file that `force` accepts although it was edited is also copied whole, beside the original. */
+ * it, since a file may have been private through a directory above it. A file that `force` accepts
+ * although it was edited is also copied whole, beside the original. */
 #include "foundation/base/fail.h"
 #include "foundation/os/dir.h"
 #include "foundation/os/durable.h"
@@ -26,8 +32,8 @@
 
 /* The functions that return an int return 0 or an errno. */
 
-/* Copies a range without its holes, to `shift` bytes before its offset. *data is the last range
- * that was found to be no hole. */
+/* Copies a range of a file without its holes. Each byte goes to its own offset minus `shift`. *data
+ * remembers between calls the last range that was found to be no hole. */
 static int copy_range(const jn_plan *plan, const char *from, int fd, jn_range range, uint64_t shift, jn_range *data)
 {
     const jn_files *files = plan->files;
@@ -98,14 +104,14 @@ static int copy_permissions(const jn_plan *plan, const char *from, int fd)
         return errno;
     }
     if (!copy_access(plan, original, fd, &about)) {
-        (void)fchmod(fd, about.st_mode & 0700); /* or it keeps the 0600 of its creation */
+        (void)fchmod(fd, about.st_mode & 0700); /* after a failure it keeps its 0600 */
     }
     cairn_close(&original);
     return 0;
 }
 
-/* Copies the unclaimed ranges of a file that survives, and all of any other. A range that reaches the
- * end takes along what was appended since the check. */
+/* Copies the unclaimed ranges of a file that survives the undo, and all of any other. A range that
+ * reaches the end takes along what was appended since the check. */
 static int copy_contents(const jn_plan *plan, const jn_node *node, const char *from, int fd)
 {
     const jn_range hull = jn_survives(node) ? jn_ranges_hull(&node->unclaimed) : (jn_range){0, node->state.size};
@@ -151,7 +157,8 @@ static int copy_link(const jn_files *files, const char *from, const char *to)
     return failure != 0 ? failure : files->make(files->context, to, S_IFLNK, target);
 }
 
-/* A hard link needs no space, and also keeps what a process that has the file open writes later. */
+/* A file that the undo removes is kept by a hard link if possible. That needs no space, and also
+ * keeps what a process that has the file open writes later. */
 static int keep_node(const jn_plan *plan, const jn_node *node, const char *from, const char *to)
 {
     const jn_files *files = plan->files;
@@ -167,7 +174,7 @@ static int keep_node(const jn_plan *plan, const jn_node *node, const char *from,
 
 /* Makes the directories for a node that is kept at `to`, and completes that path. Fails if it is
  * taken. */
-static cairn_status make_place(const jn_node *node, char to[static CAIRN_PATH_BYTES], cairn_error *error)
+static cairn_status prepare_path(const jn_node *node, char to[static CAIRN_PATH_BYTES], cairn_error *error)
 {
     jn_range first = {0};
     char parent[CAIRN_PATH_BYTES];
@@ -182,6 +189,8 @@ static cairn_status make_place(const jn_node *node, char to[static CAIRN_PATH_BY
                              : cairn_fail_errno(error, failure, to, "create");
 }
 
+/* Keeps the node that is now at `from` below the directory `top`, under the path `name` by which
+ * the user knows it. */
 static cairn_status keep_as(jn_undo *u, uint32_t index, const char *from, const char *top, const char *name)
 {
     const jn_node *node = &u->plan.nodes[index];
@@ -189,10 +198,10 @@ static cairn_status keep_as(jn_undo *u, uint32_t index, const char *from, const 
     cairn_error ignored;
     const bool fits = cairn_path_format(to, NULL, "%s%s", top, name) == CAIRN_OK;
 
-    /* The whole path may be too long, or have been that of two files. */
-    if (!fits || make_place(node, to, &ignored) != CAIRN_OK) {
+    /* That path may be too long, or two files may have had it. The node's index is unique. */
+    if (!fits || prepare_path(node, to, &ignored) != CAIRN_OK) {
         (void)cairn_path_format(to, NULL, "%s/%" PRIu32 "/%s", top, index, jn_base(name));
-        const cairn_status status = make_place(node, to, u->error);
+        const cairn_status status = prepare_path(node, to, u->error);
 
         if (status != CAIRN_OK) {
             return status;
@@ -215,7 +224,8 @@ static cairn_status keep(jn_undo *u, uint32_t index, const char *top)
     return status;
 }
 
-/* A step uses the directory of its script, since its own is removed when it has ended. */
+/* Creates the directory `top` for this undo, in `parent`. A step uses the DIR of its script, since
+ * its own is removed when it has ended. */
 static cairn_status make_top(const jn_undo *u, char parent[static CAIRN_PATH_BYTES], char top[static CAIRN_PATH_BYTES])
 {
     const cairn_journal *journal = u->journal;
@@ -230,9 +240,13 @@ static cairn_status make_top(const jn_undo *u, char parent[static CAIRN_PATH_BYT
                             cairn_timestamp(now, (time_t)(cairn_wall_ns() / 1000000000)));
     const cairn_status status = cairn_make_directories(parent, u->error);
 
-    return status != CAIRN_OK || mkdtemp(top) != NULL ? status : cairn_fail_errno(u->error, errno, top, "create");
+    if (status != CAIRN_OK) {
+        return status;
+    }
+    return mkdtemp(top) != NULL ? CAIRN_OK : cairn_fail_errno(u->error, errno, top, "create");
 }
 
+/* Keeps all unclaimed nodes. If one cannot be kept, the undo fails before it has changed a file. */
 static cairn_status save_in_dir(jn_undo *u)
 {
     char parent[CAIRN_PATH_BYTES];
@@ -244,9 +258,13 @@ static cairn_status save_in_dir(jn_undo *u)
     cairn_status status = make_top(u, parent, top);
     const bool has_top = status == CAIRN_OK;
 
-    status = has_top ? cairn_sync_directory(parent, u->error) : status;
+    if (has_top) {
+        status = cairn_sync_directory(parent, u->error);
+    }
     for (uint32_t i = 1; status == CAIRN_OK && i <= u->plan.node_count; i++) {
-        status = u->plan.nodes[i].is_unclaimed ? keep(u, i, top) : CAIRN_OK;
+        if (u->plan.nodes[i].is_unclaimed) {
+            status = keep(u, i, top);
+        }
     }
     jn_disk_forget(&u->journal->disk);
     if (status == CAIRN_OK) {
@@ -255,7 +273,7 @@ static cairn_status save_in_dir(jn_undo *u)
     }
     const cairn_error cause = *u->error;
 
-    if (has_top) { /* the originals are all in their places */
+    if (has_top) { /* no original has been touched */
         (void)cairn_remove_tree(top, NULL);
     }
     return cairn_fail(u->error, status,
@@ -263,7 +281,7 @@ static cairn_status save_in_dir(jn_undo *u)
                       cause.text, parent);
 }
 
-/* Returns 0 or an errno. */
+/* Copies a whole file to NAME.cairn-aside-GENERATION-INDEX. */
 static int copy_beside(const jn_undo *u, uint32_t index, const char *from)
 {
     jn_node whole = u->plan.nodes[index];
@@ -287,8 +305,9 @@ static int copy_beside(const jn_undo *u, uint32_t index, const char *from)
     return jn_sync_path(cairn_path_parent(parent, to));
 }
 
-/* The undo or the program is about to change these files. Without a copy it goes on all the same,
- * since a large file would otherwise prevent every resume. */
+/* With `force`, the undo or the program is about to change files that somebody has edited. If one
+ * cannot be copied, the undo goes on with a warning, since a large file would otherwise prevent
+ * every resume. */
 static void copy_edited_files(jn_undo *u)
 {
     char text[sizeof u->error->text];
