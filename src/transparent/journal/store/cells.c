@@ -1,3 +1,12 @@
+/* Takes turns by locks on byte ranges of one file (cells.h).
+ *
+ * A turn never waits here. It gets all its cells or none, so turns cannot deadlock, and the caller
+ * tries again later. The file has three rows, of which only the first has contents:
+ *
+ *   TURNS    A turn locks the cells that it needs, shared or exclusively.
+ *   WISHES   A turn that has failed locks the cell that it lacked. New turns then let it go first.
+ *   HOLDERS  A step locks the byte with its number while it holds or awaits a turn, so that others
+ *            can tell whom they are waiting for. */
 #include "transparent/journal/store/cells.h"
 
 #include "foundation/os/file.h"
@@ -14,8 +23,7 @@
 #define GROUP_CELLS (JN_CELLS / JN_GROUPS)
 #define SKEW_MAX    UINT64_C(86400000000000) /* a clock that is further ahead is damage */
 
-/* The offsets of two rows of cells, and of a row with a byte for each step. Only the first has
- * contents. The others are only locked. */
+/* The offset of each row in the file. */
 typedef enum row { TURNS = 0, WISHES = JN_CELLS * CELL_BYTES, HOLDERS = (2 * WISHES) + 1 } row;
 
 static const jn_need all = {.count = JN_CELLS};
@@ -28,6 +36,7 @@ static struct flock lock_of(row start, const jn_need *need, short type)
                           .l_len = need->count * CELL_BYTES};
 }
 
+/* Returns 0, EAGAIN if another turn has the range, or another errno. */
 static int set_lock(const jn_cells *cells, struct flock lock)
 {
     if (fcntl(cells->fd, F_OFD_SETLK, &lock) == 0) {
@@ -43,7 +52,9 @@ static bool is_wished(const jn_cells *cells, const jn_need *need)
     return fcntl(cells->fd, F_OFD_GETLK, &lock) == 0 && lock.l_type != F_UNLCK;
 }
 
-/* Otherwise ranks that spin on a lock file would keep its owner from removing it. */
+/* Whether another turn has wished for one of these cells first. Without wishes, ranks that spin on
+ * a lock file would keep its owner from removing it. The first look covers all cells, since as a
+ * rule there is no wish at all. */
 static bool must_yield(const jn_cells *cells, const jn_needs *needs)
 {
     if (cells->has_wish || !is_wished(cells, &all)) {
@@ -57,7 +68,8 @@ static bool must_yield(const jn_cells *cells, const jn_needs *needs)
     return false;
 }
 
-/* The kernel names any of the locks in a range, so the range is narrowed to the lowest. */
+/* F_OFD_GETLK names any one of the locks in a range, so the range is narrowed until it has no lower
+ * one. */
 uint32_t jn_cells_next_holder(const jn_cells *cells, uint32_t first)
 {
     uint32_t lowest = JN_NO_HOLDER;
@@ -68,7 +80,7 @@ uint32_t jn_cells_next_holder(const jn_cells *cells, uint32_t first)
         if (fcntl(cells->fd, F_OFD_GETLK, &lock) != 0 || lock.l_type == F_UNLCK) {
             break;
         }
-        if (lock.l_start - HOLDERS < first || lock.l_start - HOLDERS >= lowest) { /* it is no turn's lock */
+        if (lock.l_start - HOLDERS < first || lock.l_start - HOLDERS >= lowest) { /* not a step's */
             break;
         }
         lowest = (uint32_t)(lock.l_start - HOLDERS);
@@ -136,8 +148,9 @@ static bool has_group(uint32_t groups, uint32_t group)
     return (groups >> group & 1U) != 0;
 }
 
-/* Closing is not enough, since a child of this process may have inherited the descriptor. The groups
- * come first, as their close sends their clocks to the server. */
+/* Closing the file would not release its locks if a child of this process has inherited the
+ * descriptor. The files of the groups are closed first, since that sends their clocks to the
+ * server. */
 void jn_cells_unlock(jn_cells *cells)
 {
     for (uint32_t group = 0; group < JN_GROUPS; group++) {
@@ -166,8 +179,9 @@ static uint64_t latest_of(uint64_t latest, const uint64_t *clocks, ssize_t bytes
     return latest;
 }
 
-/* The lock keeps nobody out. It empties the cache of NFS, and keeps that from writing a whole page
- * back, with the old cells of other ranks. */
+/* Opens the file of a group, and takes a shared lock that keeps nobody out. The lock empties the
+ * cache of NFS, and keeps that from writing a whole page back, with the old cells of other
+ * ranks. */
 static bool open_group(jn_cells *cells, const char *path, uint32_t group)
 {
     char own[CAIRN_PATH_BYTES];
@@ -182,7 +196,7 @@ static bool open_group(jn_cells *cells, const char *path, uint32_t group)
     return true;
 }
 
-/* A lock empties the cache of NFS, so a file is one request. Cells that the turn has not locked count
+/* Each file is read whole, which takes one request on NFS. Cells that the turn has not locked count
  * too, since a call also depends on those that have emptied its directory or freed its inode. */
 uint64_t jn_cells_read_clock(jn_cells *cells, const char *path, const jn_needs *needs)
 {

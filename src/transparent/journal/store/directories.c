@@ -1,5 +1,10 @@
-/* The directories in which the program has lately changed names. Knowing them spares most of the
- * system calls of a change, and on a network file system as many requests. */
+/* Remembers the last few directories in which the program has changed names.
+ *
+ * For each such call the journal needs the directory's real path, its inode and the type of its
+ * file system. Finding those takes most of the system calls of a change, and on a network file
+ * system as many requests. But a program that creates out/1, out/2 and so on uses one directory
+ * again and again. So the answers are kept in a small ring, where they are found by the text that
+ * the program has used ("out"), or by the real path ("/work/out"). */
 #include "foundation/base/array.h"
 #include "foundation/os/file.h"
 #include "foundation/os/host/filesystem.h"
@@ -9,9 +14,20 @@
 #include <stdlib.h>
 #include <string.h>
 
-static bool is_same(const char *stored, const char *text, size_t length)
+static bool is_same_text(const char *stored, const char *text, size_t length)
 {
     return stored != NULL && strncmp(stored, text, length) == 0 && stored[length] == '\0';
+}
+
+static bool is_same_node(const jn_state *a, const jn_state *b)
+{
+    return a->device == b->device && a->inode == b->inode;
+}
+
+/* The length of the path of the directory that holds `path`. The root keeps its slash. */
+static size_t parent_length(const char *path)
+{
+    return jn_max((size_t)(strrchr(path, '/') - path), 1);
 }
 
 static void forget(jn_directory *directory)
@@ -33,17 +49,20 @@ void jn_remember_directory(jn_disk *disk, const char *text, size_t length, const
                            int fd)
 {
     jn_directory added = {.text = strndup(text, length), .path = strdup(path), .state = *state};
-    const jn_directory *sibling = NULL;
+    const jn_directory *sibling = NULL; /* one on the same device, which spares a statfs */
 
     disk->reached = NULL;
     for (size_t i = 0; i < CAIRN_COUNT_OF(disk->directories); i++) {
         jn_directory *other = &disk->directories[i];
 
-        if (other->path != NULL && strcmp(other->path, path) == 0 &&
-            (other->state.device != state->device || other->state.inode != state->inode)) {
-            forget(other);
+        if (other->path == NULL) {
+            continue;
         }
-        sibling = other->path != NULL && other->state.device == state->device ? other : sibling;
+        if (strcmp(other->path, path) == 0 && !is_same_node(&other->state, state)) {
+            forget(other); /* another directory has its path now */
+        } else if (other->state.device == state->device) {
+            sibling = other;
+        }
     }
     added.type = sibling != NULL ? sibling->type : cairn_fs_type(fd);
     if (added.text == NULL || added.path == NULL || added.type == 0) {
@@ -61,8 +80,7 @@ const jn_directory *jn_directory_called(const jn_disk *disk, const char *text, s
     for (size_t i = 1; i <= CAIRN_COUNT_OF(disk->directories); i++) { /* the newest first */
         const jn_directory *found = &disk->directories[(disk->remembered - i) % CAIRN_COUNT_OF(disk->directories)];
 
-        if (is_same(found->text, text, length) &&
-            (state == NULL || (found->state.device == state->device && found->state.inode == state->inode))) {
+        if (is_same_text(found->text, text, length) && (state == NULL || is_same_node(&found->state, state))) {
             return found;
         }
     }
@@ -71,10 +89,10 @@ const jn_directory *jn_directory_called(const jn_disk *disk, const char *text, s
 
 const jn_directory *jn_directory_of(const jn_disk *disk, const char *path)
 {
-    const size_t length = jn_max((size_t)(strrchr(path, '/') - path), 1);
+    const size_t length = parent_length(path);
 
     for (size_t i = 0; disk != NULL && i < CAIRN_COUNT_OF(disk->directories); i++) {
-        if (is_same(disk->directories[i].path, path, length)) {
+        if (is_same_text(disk->directories[i].path, path, length)) {
             return &disk->directories[i];
         }
     }
@@ -89,7 +107,7 @@ cairn_fs_kind jn_kind_above(const jn_disk *disk, const char *path, uint64_t *dev
         *device = known->state.device;
         return cairn_fs_kind_of(known->type);
     }
-    char *parent = strndup(path, jn_max((size_t)(strrchr(path, '/') - path), 1));
+    char *parent = strndup(path, parent_length(path));
     int fd = parent == NULL ? -1 : jn_open(parent, O_PATH);
     const uint32_t type = cairn_fs_type(fd);
     struct stat about;

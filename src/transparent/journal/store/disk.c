@@ -1,3 +1,16 @@
+/* The system calls behind jn_files, through which the pure core reads and changes files.
+ * core/entry.h says what each function must do. They return 0 or an errno, and their `context` is a
+ * jn_disk.
+ *
+ * Most are a single call. Three things make them longer:
+ *
+ *   - A program can nest directories beyond the longest path that the kernel accepts. So a
+ *     path is first turned into a `spot`: an open directory, and a rest that is short enough.
+ *   - The core reads or writes a file in many pieces, so the last file stays open. Whatever changes
+ *     a name closes it first (jn_disk_forget).
+ *   - Network file systems answer from caches, which a *fresh* look must bypass.
+ *
+ * No symbolic link at the end of a path is followed, except that of a descriptor in /proc. */
 #include "transparent/journal/store/disk.h"
 
 #include "foundation/base/checksum.h"
@@ -33,14 +46,15 @@ static void leave(spot *at)
     }
 }
 
+/* Declares a spot, whose directory is closed at the end of the block. */
 #define SPOT(name, path) __attribute__((cleanup(leave))) spot name = reach(path)
 
+/* Opens as much of the beginning of an absolute path as it must. For most paths that is nothing. */
 static spot reach(const char *path)
 {
     spot at = {path[0] == '/' ? AT_FDCWD : -1, path};
 
-    errno = EINVAL;
-
+    errno = EINVAL; /* for a relative path */
     while (at.directory != -1 && strlen(at.rest) >= CAIRN_PATH_BYTES) {
         char part[CAIRN_PATH_BYTES];
         const char *slash = memrchr(at.rest + 1, '/', sizeof part - 2);
@@ -83,12 +97,15 @@ static uint32_t type_of(const char *directory)
     return type;
 }
 
+/* Open MPI calls it ompi.HOST.UID. */
 bool jn_is_session(const char *name, size_t length)
 {
     char end[16];
-    const size_t bytes = length > 5 && cairn_starts_with(name, "ompi.")
-                             ? (size_t)snprintf(end, sizeof end, ".%u", (unsigned)geteuid())
-                             : length;
+
+    if (length <= strlen("ompi.") || !cairn_starts_with(name, "ompi.")) {
+        return false;
+    }
+    const size_t bytes = (size_t)snprintf(end, sizeof end, ".%u", (unsigned)geteuid());
 
     return bytes < length && memcmp(name + length - bytes, end, bytes) == 0;
 }
@@ -98,7 +115,8 @@ static uint64_t digest(const void *data, size_t bytes)
     return cairn_digest_of(data, bytes).low;
 }
 
-/* Even with `relatime`, the first read after a change sets the access time. */
+/* Whether the file was read since its last change. Even with `relatime`, the first such read sets
+ * the access time. */
 static bool was_read(const struct statx *about)
 {
     const struct statx_timestamp used = about->stx_atime;
@@ -110,6 +128,7 @@ static bool was_read(const struct statx *about)
     return used.tv_sec != changed.tv_sec ? used.tv_sec > changed.tv_sec : used.tv_nsec > changed.tv_nsec;
 }
 
+/* Whether a lingering file has this path, which the check of an undo must not see. */
 static bool is_unseen(const jn_disk *disk, const char *path)
 {
     const jn_ahead_node *node = disk != NULL && disk->unseen != NULL ? jn_ahead_find_hidden(disk->unseen, path) : NULL;
@@ -117,6 +136,8 @@ static bool is_unseen(const jn_disk *disk, const char *path)
     return node != NULL && node->inode != 0;
 }
 
+/* Fills `state` by statx. Times are asked for only if needed, since NFS first flushes the file for
+ * them. A time that does not fit into 64 bits of nanoseconds stays 0. */
 static int examine(int directory, const char *name, int flags, bool with_time, jn_state *state)
 {
     const unsigned mask = STATX_TYPE | STATX_MODE | STATX_NLINK | STATX_INO | STATX_SIZE |
@@ -150,15 +171,34 @@ static bool is_descriptor(const char *path)
     return cairn_path_is_within(path, JN_PROC) && strstr(path, "/fd/") != NULL;
 }
 
-/* Opening a directory costs FUSE a request, and refreshes nothing. */
+/* Whether a fresh look must first open the path's directory, which makes NFS check its cached
+ * names. A local file system needs no such thing, and on FUSE it costs a request and refreshes
+ * nothing. */
 static bool needs_refresh(const jn_disk *disk, const char *path)
 {
     const jn_directory *parent = jn_directory_of(disk, path);
 
-    return parent == NULL || disk->revalidates ||
-           (parent->type != CAIRN_FS_FUSE && cairn_fs_kind_of(parent->type) == CAIRN_FS_OTHER);
+    if (parent == NULL || disk->revalidates) {
+        return true;
+    }
+    return parent->type != CAIRN_FS_FUSE && cairn_fs_kind_of(parent->type) == CAIRN_FS_OTHER;
 }
 
+/* Brings the host's caches up to date for a path. `disk` may be NULL. */
+static void refresh(const jn_disk *disk, const char *path, const spot *at)
+{
+    char parent[CAIRN_PATH_BYTES];
+
+    if (at->directory == -1 || is_descriptor(path) || !needs_refresh(disk, path)) {
+        return;
+    }
+    cairn_fs_refresh(at->directory, cairn_path_parent(parent, at->rest));
+    if (disk != NULL && disk->revalidates) {
+        cairn_fs_revalidate(at->directory, at->rest);
+    }
+}
+
+/* A missing node is no failure, and has the mode 0. `context` may be NULL. */
 static int look(void *context, const char *path, bool fresh, jn_state *state)
 {
     const int flags = (is_descriptor(path) ? 0 : AT_SYMLINK_NOFOLLOW) | (fresh ? AT_STATX_FORCE_SYNC : 0);
@@ -168,17 +208,14 @@ static int look(void *context, const char *path, bool fresh, jn_state *state)
         *state = (jn_state){0};
         return 0;
     }
-    if (fresh && at.directory != -1 && !is_descriptor(path) && needs_refresh(context, path)) {
-        char parent[CAIRN_PATH_BYTES];
-
-        cairn_fs_refresh(at.directory, cairn_path_parent(parent, at.rest));
-        if (context != NULL && ((const jn_disk *)context)->revalidates) {
-            cairn_fs_revalidate(at.directory, at.rest);
-        }
+    if (fresh) {
+        refresh(context, path, &at);
     }
     int failure = examine(at.directory, at.rest, flags, fresh, state);
+    const bool may_wait = fresh && context != NULL;
 
-    while (failure == 0 && fresh && context != NULL && jn_await_stale_name(context, at.directory, at.rest, state)) {
+    /* After a wait the name is looked up again, until it leads to the same inode twice. */
+    while (failure == 0 && may_wait && jn_await_stale_name(context, at.directory, at.rest, state)) {
         const uint64_t inode = state->inode;
 
         cairn_fs_revalidate(at.directory, at.rest);
@@ -187,6 +224,8 @@ static int look(void *context, const char *path, bool fresh, jn_state *state)
             break;
         }
     }
+    /* A link with another target counts as another node, even if it has the inode of the old
+     * one. */
     if (failure == 0 && S_ISLNK(state->mode)) {
         char target[CAIRN_PATH_BYTES];
         const ssize_t length = readlinkat(at.directory, at.rest, target, sizeof target);
@@ -213,10 +252,12 @@ static int classify(void *context, const char *path, uint32_t *flags)
     const int failure = look(context, path, false, &state);
     const uint32_t type = type_of(path);
 
-    if (cairn_fs_kind_of(type) == CAIRN_FS_LOCAL) {
-        *flags = state.device != disk->shared_device ? JN_PRIVATE | (type == CAIRN_FS_TMPFS ? JN_IN_MEMORY : 0) : 0;
-    } else {
+    if (cairn_fs_kind_of(type) != CAIRN_FS_LOCAL) {
         *flags = JN_REMOTE | (cairn_fs_invents_inodes(path) ? JN_BY_PATH : 0);
+    } else if (state.device != disk->shared_device) {
+        *flags = JN_PRIVATE | (type == CAIRN_FS_TMPFS ? JN_IN_MEMORY : 0);
+    } else { /* the local disk of DIR */
+        *flags = 0;
     }
     return failure;
 }
@@ -234,6 +275,7 @@ void jn_disk_forget(jn_disk *disk)
     disk->reached = NULL;
 }
 
+/* Makes disk->fd a descriptor of this file, unless it is one already. */
 static int open_file(jn_disk *disk, const char *path, bool writes)
 {
     if (disk->path != NULL && disk->is_writable == writes && strcmp(disk->path, path) == 0) {
@@ -244,7 +286,8 @@ static int open_file(jn_disk *disk, const char *path, bool writes)
     if (disk->fd < 0) {
         return errno;
     }
-    if (!writes) { /* the journal is no reader; this fails only for the files of other users */
+    /* The journal's own reads must not show in was_read. This fails only for other users' files. */
+    if (!writes) {
         (void)fcntl(disk->fd, F_SETFL, O_NONBLOCK | O_NOATIME);
     }
     disk->path = jn_copy(path);
@@ -258,7 +301,7 @@ static int read_file(void *context, const char *path, uint64_t offset, void *dat
     const int failure = open_file(disk, path, false);
     ssize_t result;
 
-    if (failure == ELOOP) {
+    if (failure == ELOOP) { /* a symbolic link, whose contents are its target */
         SPOT(at, path);
 
         result = readlinkat(at.directory, at.rest, data, bytes);
@@ -298,11 +341,15 @@ static int write_file(void *context, const char *path, uint64_t offset, const vo
     return cairn_write_all(disk->fd, data, bytes) ? cairn_lustre_unpin(disk->fd, offset, bytes) : errno;
 }
 
-/* For the file that is open. */
+/* Does `find_data` for the file that is open. */
 static int seek_data(const jn_disk *disk, uint64_t offset, jn_range *data)
 {
     const off_t from = lseek(disk->fd, (off_t)offset, SEEK_DATA);
-    const off_t to = from >= 0 ? lseek(disk->fd, from, SEEK_HOLE) : errno == ENXIO ? lseek(disk->fd, 0, SEEK_END) : -1;
+
+    if (from < 0 && errno != ENXIO) { /* ENXIO: no data follows */
+        return errno;
+    }
+    const off_t to = from >= 0 ? lseek(disk->fd, from, SEEK_HOLE) : lseek(disk->fd, 0, SEEK_END);
 
     if (to < 0) {
         return errno;
@@ -318,6 +365,8 @@ static int find_data(void *context, const char *path, uint64_t offset, jn_range 
     return failure != 0 ? failure : seek_data(context, offset, data);
 }
 
+/* Punches a hole. If the file system cannot, this writes zeros over the data in the range, and
+ * leaves its holes as they are. */
 static int clear(void *context, const char *path, jn_range range)
 {
     static const char zeros[1 << 16];
@@ -360,7 +409,8 @@ static int set_mode(void *context, const char *path, uint32_t mode)
     return at.directory == -1 ? errno : result_of(fchmodat(at.directory, at.rest, mode, 0));
 }
 
-/* The file is closed first: NFS writes it then, which sets the time, and may fail. */
+/* The open file is closed first, since NFS writes its data only then. That sets the time, and may
+ * fail. */
 static int set_time(void *context, const char *path, int64_t mtime)
 {
     jn_disk *disk = context;
@@ -371,8 +421,11 @@ static int set_time(void *context, const char *path, int64_t mtime)
     disk->fd = -1;
     jn_disk_forget(disk);
     SPOT(at, path);
-    if (failure != 0 || at.directory == -1) {
-        return failure != 0 ? failure : errno;
+    if (failure != 0) {
+        return failure;
+    }
+    if (at.directory == -1) {
+        return errno;
     }
     return result_of(utimensat(at.directory, at.rest, times, AT_SYMLINK_NOFOLLOW));
 }
@@ -406,10 +459,12 @@ static int link_once(const char *from, const char *to)
         linkat(source.directory, source.rest, goal.directory, goal.rest, is_descriptor(from) ? AT_SYMLINK_FOLLOW : 0));
 }
 
-/* A moved run sees its working directory through a mount, which neither a link nor a rename can
- * cross. At its real place the directory may be on the mount of the other path, unless the view
- * hides that place. */
-static int across_view(void *context, int (*call)(const char *from, const char *to), const char *from, const char *to)
+/* Makes a link or a rename. A moved run sees its working directory through a mount view: a bind
+ * mount at the old path, which neither call can cross. So after EXDEV this tries the directory's
+ * present path, which may be on the same mount as the other path, unless the mount view covers
+ * it. */
+static int across_mount_view(void *context, int (*call)(const char *from, const char *to), const char *from,
+                             const char *to)
 {
     const jn_disk *const disk = context;
     char source[CAIRN_PATH_BYTES];
@@ -424,14 +479,17 @@ static int across_view(void *context, int (*call)(const char *from, const char *
     return call(cairn_workdir_outside(disk->workdir, from, source), cairn_workdir_outside(disk->workdir, to, goal));
 }
 
-/* A restored program opens its files in a mount namespace of its own. */
+/* A restored program opens its files in a mount namespace of its own. To link one of its
+ * descriptors, the new name must be reached through that namespace too, by /proc/PID/root. */
 static int link_file(void *context, const char *from, const char *to)
 {
     char inside[CAIRN_PATH_BYTES];
-    const int failure = across_view(context, link_once, from, to);
+    const int failure = across_mount_view(context, link_once, from, to);
 
-    if (failure != EXDEV || !is_descriptor(from) ||
-        cairn_path_format(inside, NULL, "%.*s/root%s", (int)(strstr(from, "/fd/") - from), from, to) != CAIRN_OK) {
+    if (failure != EXDEV || !is_descriptor(from)) {
+        return failure;
+    }
+    if (cairn_path_format(inside, NULL, "%.*s/root%s", (int)(strstr(from, "/fd/") - from), from, to) != CAIRN_OK) {
         return failure;
     }
     return link_once(from, inside);
@@ -445,9 +503,10 @@ static int rename_once(const char *from, const char *to)
     const int failure =
         result_of(renameat2(source.directory, source.rest, goal.directory, goal.rest, RENAME_NOREPLACE));
 
-    return failure == EINVAL || failure == ENOSYS
-               ? result_of(renameat(source.directory, source.rest, goal.directory, goal.rest))
-               : failure;
+    if (failure != EINVAL && failure != ENOSYS) {
+        return failure;
+    }
+    return result_of(renameat(source.directory, source.rest, goal.directory, goal.rest));
 }
 
 static int replace_once(const char *from, const char *to)
@@ -460,10 +519,12 @@ static int replace_once(const char *from, const char *to)
 
 static int replace_file(void *context, const char *from, const char *to)
 {
-    return across_view(context, replace_once, from, to);
+    return across_mount_view(context, replace_once, from, to);
 }
 
-/* Calls `each` for what is no litter, or removes the litter if it is NULL. */
+/* Calls `each` for the names in a directory, except for litter (disk.h) and lingering files. If
+ * `each` is NULL, it removes the litter instead. The directory is read through /proc, since its own
+ * path may be too long. */
 static int list(void *context, const char *path, bool (*each)(void *argument, const char *name), void *argument)
 {
     char link[64];
@@ -496,15 +557,16 @@ static int remove_file(void *context, const char *path)
     if (failure != EISDIR) {
         return failure;
     }
-    (void)list(context, path, NULL, NULL);
+    (void)list(context, path, NULL, NULL); /* removes the litter */
     return result_of(unlinkat(at.directory, at.rest, AT_REMOVEDIR));
 }
 
-/* BeeGFS moves no open file to another directory, and keeps those of a lost host open for half an
- * hour. It does link them, and an undo that is interrupted here finds the second name. */
+/* If a rename is refused, this makes a link and a removal. BeeGFS moves no open file to another
+ * directory, and keeps those of a lost host open for half an hour, but it does link them. An undo
+ * that is interrupted between the two calls finds the second name. */
 static int rename_file(void *context, const char *from, const char *to)
 {
-    const int failure = across_view(context, rename_once, from, to);
+    const int failure = across_mount_view(context, rename_once, from, to);
     const bool is_linked = (failure == EBUSY || failure == EXDEV) && link_file(context, from, to) == 0;
 
     return is_linked ? remove_file(context, from) : failure;

@@ -1,4 +1,9 @@
-/* Syncs the program's files, one by one or with their file system. */
+/* Syncs the program's files, one by one or with their whole file system.
+ *
+ * A snapshot may count only when the files that it relies on are durable. The usual way is an fsync
+ * of each (jn_sync_path). For many files one syncfs is faster, but it is trusted only on ext4, XFS
+ * and Btrfs (jn_flush_local_volume). It does not say which file has failed, so jn_check_writeback
+ * then asks each. A file that cannot be opened, as with the mode 0, leaves no choice but syncfs. */
 #include "foundation/os/durable.h"
 
 #include "foundation/os/file.h"
@@ -36,7 +41,11 @@ static int open_above(const char *path, uint64_t device)
 int jn_sync_volume(const char *path, uint64_t device)
 {
     int fd = open_above(path, device);
-    const int failure = fd < 0 ? ENOENT : syncfs(fd) != 0 ? errno : 0;
+
+    if (fd < 0) {
+        return ENOENT;
+    }
+    const int failure = syncfs(fd) != 0 ? errno : 0;
 
     cairn_close(&fd);
     return failure;
@@ -52,11 +61,14 @@ bool jn_flush_local_volume(const char *path, uint64_t device)
     return is_flushed;
 }
 
+/* sync_file_range reports an error of the file's writeback, and costs no flush of the disk. If it
+ * gives no such answer, the file is synced after all. */
 int jn_check_writeback(const char *path)
 {
     int fd = jn_open(path, O_RDONLY | O_NOFOLLOW | O_NONBLOCK);
     const int failure = fd < 0 || sync_file_range(fd, 0, 0, SYNC_FILE_RANGE_WAIT_BEFORE) != 0 ? errno : 0;
-    const bool is_checked = fd >= 0 && (failure == 0 || failure == EIO || failure == ENOSPC || failure == EDQUOT);
+    const bool is_write_error = failure == EIO || failure == ENOSPC || failure == EDQUOT;
+    const bool is_checked = fd >= 0 && (failure == 0 || is_write_error);
 
     cairn_close(&fd);
     return is_checked ? failure : jn_sync_path(path);
@@ -76,5 +88,6 @@ int jn_sync_path(const char *path)
     }
     failure = cairn_sync_descriptor(fd);
     cairn_close(&fd);
-    return failure == EROFS && S_ISDIR(state.mode) ? 0 : failure; /* a call may have tried to change it */
+    /* A call may have tried in vain to change a directory on a read-only file system. */
+    return failure == EROFS && S_ISDIR(state.mode) ? 0 : failure;
 }

@@ -1,4 +1,13 @@
-/* Reads the table of grants. The program can overwrite it, so nothing in it is trusted. */
+/* Completes the segment of a killed rank from its table of grants (grants.h).
+ *
+ * A grant begins with one write that has an entry in the segment. The writes that follow are only
+ * in the table, as *runs*: writes without a gap between them, which have one digest. Suppose that a
+ * program has written bytes 0 to 300 in three calls, and was killed during a fourth. The segment
+ * has only the first write. The reader finds the grant that has this entry's log offset, and
+ * returns two entries instead: one for the run from 0 to 300, and one for the *pending* write.
+ *
+ * The program can overwrite the table, and it is never synced, so nothing in it is trusted. If a
+ * grant does not fit its entry, the reader returns the entry as it is. */
 #include "transparent/journal/store/grants.h"
 
 #include "foundation/base/fail.h"
@@ -33,16 +42,17 @@ typedef struct tallies {
 typedef struct reader {
     union {
         uint64_t version;
-        tallies first;
-        cairn_grants second;
+        tallies first;       /* version 1 */
+        cairn_grants second; /* version 2 */
     } table;
-    uint64_t log_offsets[CAIRN_GRANTS];
-    uint64_t completed[CAIRN_GRANTS]; /* the stamps of the grants that were taken from the table */
+    uint64_t log_offsets[CAIRN_GRANTS]; /* of each grant's first entry, or 0 */
+    uint64_t completed[CAIRN_GRANTS];   /* the stamps of those that were taken from the table */
     bool may_be_torn;
     jn_each each;
     void *context;
 } reader;
 
+/* Returns a range that is valid for a run, whatever the table says. */
 static jn_range limited(uint64_t from, uint64_t length)
 {
     from = jn_min(from, JN_END - CAIRN_GRANT_RUN_BYTES);
@@ -68,7 +78,8 @@ void jn_read_grant(const cairn_grant *grant, uint64_t state, jn_granted *granted
     granted->time = time_of(state, grant->time);
 }
 
-/* After a power cut the table may be older than the entry. */
+/* Reads a grant of version 1. Returns false if it is not that of the entry, or is older than the
+ * entry, as it may be after a power cut. */
 static bool take_tally(const tally *found, const jn_entry *entry, jn_granted *granted)
 {
     const unsigned side = cairn_grant_side(found->state);
@@ -84,7 +95,8 @@ static bool take_tally(const tally *found, const jn_entry *entry, jn_granted *gr
     return (entry->flags & JN_DONE) == 0 || range.to >= jn_range_of(entry).to;
 }
 
-/* The table is written back while it changes, and a power cut may come between two of its sectors. */
+/* Whether the grant's checksums hold. The table is written back while it changes, and a power cut
+ * may come between two of its sectors. */
 static bool is_whole(const cairn_grant *grant, uint64_t stamp)
 {
     const unsigned side = cairn_grant_side(grant->state);
@@ -108,8 +120,11 @@ static bool is_whole(const cairn_grant *grant, uint64_t stamp)
     return seal == stored;
 }
 
-/* A rank that is killed while it ends a grant leaves only some of the entries, so the table takes
- * the place of all. After a power cut the table may be the older of the two, or be torn. The
+/* Reads a grant, and replaces *entry by the copy of it that the grant has. Returns whether the
+ * grant is to be believed.
+ *
+ * A rank that is killed while it ends a grant leaves only some of the entries, so the table
+ * replaces them all. After a power cut the table may be older than the segment, or be torn. The
  * grant's writes are then lost, as the segment's last entries may be. */
 static bool take_grant(const reader *r, const cairn_grant *grant, jn_entry *entry, jn_granted *granted)
 {
@@ -119,7 +134,7 @@ static bool take_grant(const reader *r, const cairn_grant *grant, jn_entry *entr
     if (first.check != jn_record_check(&first, grant->log_offset) || first.entry.stamp != entry->stamp) {
         return false;
     }
-    const bool is_rewritten = entry->mtime != first.entry.mtime;
+    const bool is_rewritten = entry->mtime != first.entry.mtime; /* when the grant has ended */
 
     if (first.entry.kind != JN_CHANGE || !jn_entry_is_valid(&first.entry, "")) {
         return false;
@@ -132,6 +147,7 @@ static bool take_grant(const reader *r, const cairn_grant *grant, jn_entry *entr
     return granted->runs[0].range.from == entry->offset;
 }
 
+/* Passes on the entries of the grant with this index, in place of its first entry `stored`. */
 static cairn_status complete_from(reader *r, unsigned index, const jn_entry *stored, cairn_error *error)
 {
     const uint64_t log_offset = r->log_offsets[index];
@@ -147,11 +163,13 @@ static cairn_status complete_from(reader *r, unsigned index, const jn_entry *sto
     r->completed[index] = entry.stamp;
     for (uint32_t i = 0; status == CAIRN_OK && i < jn_granted_count(&granted); i++) {
         entry = jn_granted_entry(&granted, i, &entry);
-        status = r->each(r->context, &entry, "", log_offset + i, error); /* places order the items of one stamp */
+        /* All have one stamp, so made-up log offsets keep them in order. */
+        status = r->each(r->context, &entry, "", log_offset + i, error);
     }
     return status;
 }
 
+/* Is called for each entry of the segment. */
 static cairn_status complete(void *context, const jn_entry *entry, const char *payload, uint64_t log_offset,
                              cairn_error *error)
 {
@@ -161,15 +179,17 @@ static cairn_status complete(void *context, const jn_entry *entry, const char *p
         if (r->log_offsets[i] == log_offset) {
             return complete_from(r, i, entry, error);
         }
-        if (r->completed[i] != 0 && r->completed[i] == entry->stamp) { /* G3 */
+        /* The table has supplied this one. Only a grant's entries have its stamp (core/grants.h,
+         * G3). */
+        if (r->completed[i] != 0 && r->completed[i] == entry->stamp) {
             return CAIRN_OK;
         }
     }
     return r->each(r->context, entry, payload, log_offset, error);
 }
 
-/* The table is never synced. Without it a file only differs from the entries, as it does when the
- * last of them are lost. */
+/* A table that is missing, short or of an unknown version has no grants. The files then differ from
+ * the entries, just as they do when the last entries are lost. */
 static cairn_status load(reader *r, const char *directory, jn_name name, cairn_error *error)
 {
     char path[CAIRN_PATH_BYTES];

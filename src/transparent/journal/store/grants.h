@@ -1,5 +1,9 @@
-/* The table of grants (image/grants.h) as a file of the journal. It exists only while its segment
- * is written, or after that was ended by a kill. It then completes the segment's entries.
+/* The table of grants, as a file of the journal.
+ *
+ * With a *grant*, the agent in the program writes to a file without being stopped, and notes each
+ * write in a table that it shares with the journal (image/grants.h, docs/internals/writes.md). The
+ * writes reach the segment only when the grant ends. So after a kill, the table has the last
+ * writes, and an undo needs it. It exists only while its segment is written, or after such a kill.
  *
  *   table.c    creates and removes it, and fetches it from a host
  *   grants.c   reads it */
@@ -21,7 +25,7 @@ typedef struct jn_grant_table {
 const char *jn_sibling_path(char path[static CAIRN_PATH_BYTES], const char *directory, jn_name segment,
                             const char *kind);
 
-/* Returns false if the segment must do without. */
+/* Returns false if that fails. The segment then gets no grants. */
 bool jn_create_grant_table(jn_grant_table *table, const char *directory, jn_name segment);
 void jn_remove_grant_table(jn_grant_table *table, const char *directory, jn_name segment);
 /* Before an undo, on each host: moves the tables that killed ranks have left there into the
@@ -32,13 +36,13 @@ uint64_t jn_grants_domain(void);
 /* Whether the segment has had a table that this host cannot read. */
 bool jn_has_lost_grants(const char *directory, jn_name segment, const jn_header *header);
 
-/* What had been written under a grant when it was in this state. */
+/* Reads what had been written under a grant when its field `state` had this value. */
 void jn_read_grant(const cairn_grant *grant, uint64_t state, jn_granted *granted);
-/* jn_read_entries, with the writes that only the table has. */
+/* Works like jn_read_entries, but adds the writes that only the table has. */
 cairn_status jn_read_completed(const char *directory, jn_name name, const jn_header *header, bool may_be_torn,
                                jn_each each, void *context, cairn_error *error);
 
-/* Between the two files: opens a segment's table for reading, or returns -1 with errno set. */
+/* For grants.c: opens a segment's table for reading, or returns -1 with errno set. */
 int jn_open_grant_table(char path[static CAIRN_PATH_BYTES], const char *directory, jn_name segment);
 
 #endif

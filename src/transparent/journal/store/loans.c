@@ -1,3 +1,10 @@
+/* Lets a segment refer to the copy of a temporary file, instead of storing its old bytes again
+ * (loans.h).
+ *
+ * Each copy that might serve is *offered*, by the inode of its file. When the segment first saves
+ * bytes of that file, it syncs the copy's pack and keeps it by a hard link. For each entry it then
+ * reads the same range from the copy, and stores a reference only if the bytes are equal. After any
+ * failure the entry simply keeps its payload. */
 #include "transparent/journal/store/loans.h"
 
 #include "foundation/base/array.h"
@@ -13,7 +20,8 @@
 typedef struct loan {
     enum { OFFERED, LINKED, UNUSABLE } state;
     char *pack;
-    uint64_t start, link;
+    uint64_t start; /* of the copy in the pack */
+    uint64_t link;  /* the inode of the pack, which names the segment's hard link to it */
 } loan;
 
 struct jn_loans {
@@ -57,6 +65,7 @@ void jn_free_loans(jn_loans *loans)
     free(loans);
 }
 
+/* Reads the bytes to which a record refers. In the pack they are in chunks, each behind a head. */
 static bool read_bytes(jn_lender *lender, const char *directory, jn_name name, const jn_entry *reference, char *data)
 {
     char kept[CAIRN_PATH_BYTES];
@@ -89,7 +98,7 @@ static bool read_bytes(jn_lender *lender, const char *directory, jn_name name, c
 /* The pack and the link are durable before any record refers to them. */
 static bool link_pack(jn_writer *writer, loan *offer)
 {
-    char earlier[CAIRN_PATH_BYTES]; /* the recorder may still be reading from its last link */
+    char earlier[CAIRN_PATH_BYTES];
     struct stat about;
 
     if (stat(offer->pack, &about) != 0) {
@@ -99,8 +108,11 @@ static bool link_pack(jn_writer *writer, loan *offer)
         return false;
     }
     offer->link = about.st_ino;
+
+    /* `keep` changes two fields, which are put back. The recorder may still be using the path in
+     * `kept`. And the pack keeps its other name, so the segment holds no more space than before. */
     memcpy(earlier, writer->kept, sizeof earlier);
-    const uint64_t held = writer->held; /* the pack keeps its other name */
+    const uint64_t held = writer->held;
     const bool is_linked = writer->log.keep(writer, offer->pack, offer->link) != NULL;
 
     writer->held = held;

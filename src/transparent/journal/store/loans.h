@@ -1,7 +1,12 @@
-/* Old bytes that DIR already has, in the copy of a temporary file, are not stored a second time.
- * The segment *borrows* them: it keeps the pack by a hard link, and its JN_BYTES record has JN_LINKED
- * instead of a payload. `digest` then names the link, and `size` is where the copy begins in it.
- * The writer compares the bytes first, and the reader returns an ordinary entry. */
+/* Old bytes that DIR already has are not stored a second time.
+ *
+ * A snapshot copies temporary files into a *pack*, a file that holds many copies. When the program
+ * then overwrites such a file, the old bytes are usually those of its copy. The segment *borrows*
+ * them: it keeps the pack by a hard link, and its JN_BYTES record has the flag JN_LINKED instead of
+ * a payload. `digest` then names the link, and `size` is where the copy begins in the pack.
+ *
+ * The writer compares the bytes first, and the reader returns an ordinary entry, so the core never
+ * sees a loan. */
 #ifndef CAIRN_JOURNAL_STORE_LOANS_H
 #define CAIRN_JOURNAL_STORE_LOANS_H
 
@@ -11,8 +16,8 @@
 
 typedef struct jn_loans jn_loans;
 
-/* The file with this inode may still have the bytes of the copy at `start` in `pack`. *loans is NULL
- * at first. Without memory the offer is dropped. */
+/* Says that the file with this inode may still have the bytes of its copy, which begins at `start`
+ * in `pack`. *loans is NULL at first. Without memory the offer is dropped. */
 void jn_offer_loan(jn_loans **loans, uint64_t inode, const char *pack, uint64_t start);
 /* Accepts NULL. */
 void jn_free_loans(jn_loans *loans);

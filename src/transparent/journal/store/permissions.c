@@ -1,5 +1,9 @@
-/* The job may have made its directories unreadable. An undo lends itself the owner's permissions,
- * and sets the modes that the directories are to have when it has finished. */
+/* Lets an undo into directories that the job has made unreadable, as by `chmod 0 out`.
+ *
+ * The user owns such a directory, so the undo *lends* it the permissions to read and to enter it,
+ * and remembers the mode that it is to have. If the plan sets another mode meanwhile, that one is
+ * remembered instead. jn_return_permissions sets these modes at the end. A directory is held by a
+ * descriptor, since the undo may rename it. */
 #include "foundation/base/array.h"
 #include "foundation/os/file.h"
 #include "transparent/journal/store/disk.h"
@@ -11,6 +15,7 @@
 
 #define NEEDED (S_IRUSR | S_IXUSR)
 
+/* fchmod refuses a descriptor with O_PATH, so this goes through /proc. */
 static bool change_mode(int fd, uint32_t mode)
 {
     char link[64];
@@ -21,29 +26,32 @@ static bool change_mode(int fd, uint32_t mode)
 
 bool jn_lend_permissions(jn_disk *disk, const char *path, uint32_t mode)
 {
+    const bool is_readable = (mode & NEEDED) == NEEDED;
     struct stat about;
 
-    if (!disk->lends || (disk->lent_count == 0 && (mode & NEEDED) == NEEDED)) {
+    if (!disk->lends || (disk->lent_count == 0 && is_readable)) {
         return false;
     }
     int fd = jn_open(path, O_PATH | O_DIRECTORY | O_NOFOLLOW);
-    bool is_lent = fd >= 0 && fstat(fd, &about) == 0 && about.st_uid == geteuid();
 
-    for (size_t i = 0; is_lent && i < disk->lent_count; i++) {
+    if (fd < 0 || fstat(fd, &about) != 0 || about.st_uid != geteuid()) {
+        cairn_close(&fd);
+        return false;
+    }
+    for (size_t i = 0; i < disk->lent_count; i++) {
         if (disk->lent[i].device == about.st_dev && disk->lent[i].inode == about.st_ino) {
             disk->lent[i].mode = mode;
             cairn_close(&fd);
             return change_mode(disk->lent[i].fd, mode | NEEDED);
         }
     }
-    is_lent = is_lent && (mode & NEEDED) != NEEDED &&
-              CAIRN_RESERVE(disk->lent, disk->lent_capacity, disk->lent_count + 1) && change_mode(fd, mode | NEEDED);
-    if (is_lent) {
-        disk->lent[disk->lent_count++] = (jn_lent){fd, mode, about.st_dev, about.st_ino};
-    } else {
+    if (is_readable || !CAIRN_RESERVE(disk->lent, disk->lent_capacity, disk->lent_count + 1) ||
+        !change_mode(fd, mode | NEEDED)) {
         cairn_close(&fd);
+        return false;
     }
-    return is_lent;
+    disk->lent[disk->lent_count++] = (jn_lent){fd, mode, about.st_dev, about.st_ino};
+    return true;
 }
 
 void jn_return_permissions(jn_disk *disk)

@@ -1,4 +1,14 @@
-/* Names the files of the journal, and reads them. Nothing in them is trusted. */
+/* Names the files of the journal, lists them, and reads segments and logs. segment.h has their
+ * format.
+ *
+ * An undo changes the user's files on the word of these records, so nothing in them is trusted:
+ * each header, record and payload has a checksum. The hard part is to tell damage from the normal
+ * end of a file whose writer was killed. For that, the header says up to which log offset the file
+ * was synced (`durable`):
+ *
+ *   - Before that offset, a bad or missing record is damage.
+ *   - After it, the last record may be cut off.
+ *   - After it, a record may also have a wrong checksum, but only if the host may have crashed. */
 #include "foundation/base/array.h"
 #include "foundation/base/checksum.h"
 #include "foundation/base/fail.h"
@@ -55,6 +65,18 @@ uint64_t jn_record_bytes(const jn_entry *entry)
     return (1 + ((entry->payload_bytes + sizeof(jn_record) - 1) / sizeof(jn_record))) * sizeof(jn_record);
 }
 
+/* Parses the end of a name, which is "-G-A-R". */
+static bool parse_numbers(const char *at, jn_name *name)
+{
+    if (!cairn_take_text(&at, "-") || !cairn_take_u64(&at, &name->generation)) {
+        return false;
+    }
+    if (!cairn_take_text(&at, "-") || !cairn_take_u64(&at, &name->attempt)) {
+        return false;
+    }
+    return cairn_take_text(&at, "-") && cairn_take_u32(&at, &name->rank) && *at == '\0';
+}
+
 static bool parse_name(const char *text, jn_name *name)
 {
     static const char *const kinds[] = {"segment",   "kept",    "broken", "undo",    "deleted",
@@ -63,9 +85,7 @@ static bool parse_name(const char *text, jn_name *name)
     for (size_t i = 0; i < CAIRN_COUNT_OF(kinds); i++) {
         const char *at = text;
 
-        if (cairn_take_text(&at, kinds[i]) && cairn_take_text(&at, "-") && cairn_take_u64(&at, &name->generation) &&
-            cairn_take_text(&at, "-") && cairn_take_u64(&at, &name->attempt) && cairn_take_text(&at, "-") &&
-            cairn_take_u32(&at, &name->rank) && *at == '\0') {
+        if (cairn_take_text(&at, kinds[i]) && parse_numbers(at, name)) {
             name->kind = kinds[i];
             return name->generation < JN_END && name->attempt < JN_END;
         }
@@ -110,8 +130,10 @@ cairn_status jn_list_index(const char *directory, jn_listing *listing, cairn_err
     struct stat about;
 
     *listing = (jn_listing){0};
-    return stat(jn_index_path(index, directory), &about) != 0 && errno == ENOENT ? CAIRN_OK
-                                                                                 : jn_list(index, listing, error);
+    if (stat(jn_index_path(index, directory), &about) != 0 && errno == ENOENT) {
+        return CAIRN_OK;
+    }
+    return jn_list(index, listing, error);
 }
 
 static cairn_status damaged(const char *path, uint64_t log_offset, cairn_error *error)
@@ -141,8 +163,10 @@ cairn_status jn_read_header(const char *directory, jn_name name, jn_header *head
         return damaged(path, 0, error);
     }
     header->host[CAIRN_HOST_NAME_BYTES - 1] = '\0';
-    if (header->version <= JN_VERSION &&
-        (header->generation != name.generation || header->attempt != name.attempt || header->rank != name.rank)) {
+    const bool fits_name =
+        header->generation == name.generation && header->attempt == name.attempt && header->rank == name.rank;
+
+    if (header->version <= JN_VERSION && !fits_name) { /* a newer version gets its own message */
         return damaged(path, 0, error);
     }
     return cairn_format_check(path, header->version, JN_VERSION, error);
@@ -150,7 +174,8 @@ cairn_status jn_read_header(const char *directory, jn_name name, jn_header *head
 
 typedef enum finding { WHOLE, CUT_OFF, DAMAGED } finding;
 
-/* `payload` has space for JN_PAYLOAD_BYTES. */
+/* Reads the next record. `payload` has space for JN_PAYLOAD_BYTES. A borrowed payload (loans.h) is
+ * left to the caller. */
 static finding read_record(FILE *file, uint64_t log_offset, jn_record *record, char *payload)
 {
     if (fread(record, sizeof *record, 1, file) != 1) {
@@ -167,10 +192,10 @@ static finding read_record(FILE *file, uint64_t log_offset, jn_record *record, c
     if (fread(payload, 1, padded, file) != padded) {
         return CUT_OFF;
     }
-    return record->payload_check == cairn_digest_of(payload, record->entry.payload_bytes).low &&
-                   jn_entry_is_valid(&record->entry, payload)
-               ? WHOLE
-               : DAMAGED;
+    if (record->payload_check != cairn_digest_of(payload, record->entry.payload_bytes).low) {
+        return DAMAGED;
+    }
+    return jn_entry_is_valid(&record->entry, payload) ? WHOLE : DAMAGED;
 }
 
 cairn_status jn_read_entries(const char *directory, jn_name name, const jn_header *header, bool may_be_torn,
@@ -183,7 +208,7 @@ cairn_status jn_read_entries(const char *directory, jn_name name, const jn_heade
     jn_lender lender = {.fd = -1};
     jn_record record;
 
-    if (header->version == 0) {
+    if (header->version == 0) { /* the file is empty */
         return CAIRN_OK;
     }
     FILE *file = fopen(jn_path(path, directory, name), "re");
@@ -206,9 +231,11 @@ cairn_status jn_read_entries(const char *directory, jn_name name, const jn_heade
         log_offset += stored;
     }
     cairn_close(&lender.fd);
+    const bool is_damaged = log_offset < header->durable || (found == DAMAGED && !may_be_torn);
+
     if (status == CAIRN_OK && ferror(file)) {
         status = cairn_fail_errno(error, EIO, path, "read");
-    } else if (status == CAIRN_OK && (log_offset < header->durable || (found == DAMAGED && !may_be_torn))) {
+    } else if (status == CAIRN_OK && is_damaged) {
         status = damaged(path, log_offset, error);
     }
     free(payload);
@@ -236,7 +263,8 @@ int jn_read_payload(const char *directory, jn_name name, uint64_t log_offset, co
         cairn_close(&lender.fd);
         return is_read ? 0 : EBADMSG;
     }
-    return (size_t)got == entry->payload_bytes && record.payload_check == cairn_digest_of(data, (size_t)got).low
-               ? 0
-               : EBADMSG;
+    if ((size_t)got != entry->payload_bytes || record.payload_check != cairn_digest_of(data, (size_t)got).low) {
+        return EBADMSG;
+    }
+    return 0;
 }

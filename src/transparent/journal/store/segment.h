@@ -1,4 +1,8 @@
-/* The files of the journal's directory. G is a generation, A an attempt and R a rank.
+/* The files of the journal's directory, and how they are written (writer.c) and read (reader.c).
+ *
+ * Each rank writes its entries to a file of its own, a *segment*, and begins a new one at each cut.
+ * An undo announces its own steps in a *log* of the same format. In the names, G is a generation,
+ * which each undo raises, A is the number of a snapshot attempt, and R is a rank.
  *
  *   segment-G-A-R  the entries of a rank after a cut; it is created with the first one
  *   kept-G-A-R/    the hard links of that segment, named by their inodes
@@ -7,9 +11,9 @@
  *   tallies-G-A-R  version 1 of grants-G-A-R
  *   broken-G-A-R   stands for a segment that could not be written, and says why
  *   undo-G-A-R     the log of the undo to attempt A that began generation G
- *   deleted-G-A-0/ a claim for each deleted file that a host has open at that cut
+ *   deleted-G-A-0/ says which host has which deleted file open at that cut (../deleted.c)
  *   temporary-G-A-R/ the rank's temporary files at that cut (temporary/save.c)
- *   step-G-A-N/    the journal of step N, which is revoked and so counts as a segment after attempt A
+ *   step-G-A-N/    the journal of step N, which is revoked; it counts as a segment after attempt A
  *   hosts-G        the digest of each rank's host in that generation
  *   disks/         which host has had which local disk (foundation/rundir/disks.h)
  *   made-R         what the rank can prove about temporary files (temporary/proof.h)
@@ -19,6 +23,7 @@
  *   origin         the directory's own path, which tells a copy from the original
  *   identity       tells a copy of the directory, also at the same path (undo/copied.c)
  *   target         of a step that has not run in this session: its snapshot (undo/target.c)
+ *   places         the logical hosts of the last launch of a script or a step (undo/scratch.c)
  *   force          made by the user: the next undo does not stop for anything
  *
  * The index is a second directory, whose name is the first one's with "-index". It gets an empty
@@ -27,8 +32,8 @@
  *
  * A segment or log is a header of one sector, and records. A record is a jn_entry with two
  * checksums, 128 bytes together, and a payload that is padded to a multiple of that. So neither a
- * header nor a record without payload can be torn when it is rewritten. Numbers are
- * little-endian. */
+ * header nor a record without payload can be torn when it is rewritten. The *log offset* of a
+ * record is its position in the file. Numbers are little-endian. */
 #ifndef CAIRN_JOURNAL_STORE_SEGMENT_H
 #define CAIRN_JOURNAL_STORE_SEGMENT_H
 
@@ -47,19 +52,17 @@
  * longer. */
 #define JN_FENCE_SECONDS 0.2
 
-/* JN_DROPPED: a sync has failed, so the storage may have dropped writes of this launch.
- * JN_SYNCS_NAMES: a new name has its durable entry. In version 2 it may lack that without this flag,
- * if it is in a new directory or in a numbered series.
- * JN_HOST_FINISHED: the undo has rolled back the own disks of the header's host, and with
- * JN_DIR_FINISHED also the local disk of DIR (undo/steps.c). */
+/* The flags of a header. */
 enum {
-    JN_ENDED = 1,
-    JN_STARTED = 2,
-    JN_FINISHED = 4,
-    JN_DROPPED = 8,
+    JN_ENDED = 1,    /* the writer has closed the file, and all its entries are durable */
+    JN_STARTED = 2,  /* the undo may have changed files */
+    JN_FINISHED = 4, /* the undo is complete on all hosts */
+    JN_DROPPED = 8,  /* a sync has failed, so the storage may have dropped writes of this launch */
+    /* Every new name has a durable entry. In version 2 without this flag, a name may lack one if it
+     * is in a new directory or in a numbered series. */
     JN_SYNCS_NAMES = 16,
-    JN_HOST_FINISHED = 32,
-    JN_DIR_FINISHED = 64
+    JN_HOST_FINISHED = 32, /* the undo has rolled back its host's own disks (undo/finished.c) */
+    JN_DIR_FINISHED = 64   /* it has also rolled back the local disk of DIR */
 };
 
 typedef struct jn_header {
@@ -81,6 +84,7 @@ typedef struct jn_record {
 
 _Static_assert(sizeof(jn_header) == 512 && sizeof(jn_record) == 128, "the stored layout");
 
+/* The name of a file in the journal, such as segment-1-2-0. */
 typedef struct jn_name {
     const char *kind; /* "segment", "undo", ... */
     uint64_t generation, attempt;
@@ -95,11 +99,13 @@ const char *jn_index_path(char path[static CAIRN_PATH_BYTES], const char *direct
 /* Makes the name of a synced file durable, and adds it to the index. Returns 0 or an errno. */
 int jn_publish_name(const char *directory, jn_name name);
 
+/* These two compute the field `check`. That of a record holds only at its own log offset. */
 uint64_t jn_header_check(const jn_header *header);
 uint64_t jn_record_check(const jn_record *record, uint64_t log_offset);
+/* The length of the entry's record, with its padded payload. */
 uint64_t jn_record_bytes(const jn_entry *entry);
 
-/* Makes space for a writer, and may break it for that (../space.h). */
+/* Watches the disk space of a writer. It may make space, or give the segment up (../space.h). */
 typedef struct jn_space_owner {
     void *context; /* NULL: there is none */
     void (*before_saving)(void *context, uint64_t bytes);
@@ -108,30 +114,32 @@ typedef struct jn_space_owner {
 
 /* Writes a segment or a log. */
 typedef struct jn_writer {
-    jn_log log;
+    jn_log log; /* the interface through which the core writes */
     const char *directory;
-    _Atomic uint64_t *clock;
+    _Atomic uint64_t *clock; /* the rank's Lamport clock */
     const jn_files *files;
     jn_name name;
     jn_header header;
-    int fd;
-    uint64_t end;
+    int fd;       /* -1 until the file is created */
+    uint64_t end; /* the log offset of the next record */
     jn_space_owner owner;
     uint64_t held;                /* bytes on the disk, with the files that only its links keep */
-    int failure;                  /* the errno of a failed write */
-    bool is_named, has_kept;      /* the file's name is durable; the directory of links is */
+    int failure;                  /* the errno of the first failed write or sync */
+    bool is_named;                /* the file's name is durable */
+    bool has_kept;                /* so is that of its directory of hard links */
     bool is_dirty;                /* something was written since the last sync */
     bool ends_in_new_name;        /* the last record is the JN_NAME of an empty slot */
     uint64_t announced;           /* `durable`, as the header in the file has it */
     bool ignores_fence;           /* other hosts begin generations of their own meanwhile */
-    bool is_broken;               /* entries are dropped */
-    double synced_at, checked_at; /* by cairn_monotonic; 0: never */
-    char kept[CAIRN_PATH_BYTES];
-    struct jn_loans *loans; /* its own, or NULL (loans.h) */
-    /* The last records that were gathered, so that those near to each other go out in one write. */
+    bool is_broken;               /* the segment was given up, and entries are dropped */
+    double synced_at, checked_at; /* cairn_monotonic of the last sync and fence check, or 0 */
+    char kept[CAIRN_PATH_BYTES];  /* the path of the newest hard link */
+    struct jn_loans *loans;       /* the writer frees these; they may be NULL (loans.h) */
+    /* While the writer *gathers*, it keeps its last records in `tail`, so that those near to each
+     * other go out in one write. */
     bool is_gathering;
     char *tail;
-    jn_range in_tail, unwritten; /* places in the file */
+    jn_range in_tail, unwritten; /* the log offsets that `tail` holds, and that the file lacks */
 } jn_writer;
 
 /* Creates no file yet. Returns NULL if there is no memory. `commit` fails with ECANCELED after the
@@ -145,7 +153,8 @@ void jn_writer_flush(jn_writer *writer);
 void jn_writer_add_process(jn_writer *writer, int64_t pid);
 /* Sets flags in the header, durably. These three return 0 or an errno. */
 int jn_writer_mark(jn_writer *writer, uint32_t flags);
-/* Gives the segment up, so that no undo passes it. */
+/* These two give a segment up, so that no undo passes it. The first also drops all later
+ * entries. */
 int jn_writer_break(jn_writer *writer, const char *reason);
 int jn_break_segment(const char *directory, jn_name name, const char *reason);
 /* Returns ECANCELED if an undo has begun since the writer did, and else 0 or an errno. */
@@ -164,6 +173,7 @@ typedef struct jn_listing {
     uint64_t generation; /* of the newest fence */
 } jn_listing;
 
+/* The caller frees listing->names. */
 cairn_status jn_list(const char *directory, jn_listing *listing, cairn_error *error);
 /* An index that does not exist is empty. */
 cairn_status jn_list_index(const char *directory, jn_listing *listing, cairn_error *error);
@@ -175,8 +185,9 @@ cairn_status jn_read_header(const char *directory, jn_name name, jn_header *head
 /* `payload` is valid during the call. */
 typedef cairn_status (*jn_each)(void *context, const jn_entry *entry, const char *payload, uint64_t log_offset,
                                 cairn_error *error);
-/* A last record may be incomplete. If the writer's host may have failed (`may_be_torn`), reading
- * ends at the first damaged record that was not synced. Any other damage is CAIRN_E_CORRUPT. */
+/* Calls `each` for every entry. The last record may be incomplete. If the writer's host may have
+ * failed (`may_be_torn`), reading ends at the first damaged record that was not synced. Any other
+ * damage is CAIRN_E_CORRUPT. */
 cairn_status jn_read_entries(const char *directory, jn_name name, const jn_header *header, bool may_be_torn,
                              jn_each each, void *context, cairn_error *error);
 /* Reads a payload again, and checks it. Returns 0 or an errno. */

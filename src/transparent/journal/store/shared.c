@@ -1,4 +1,13 @@
-/* Takes the job's bytes or directories away from under other jobs, which may come at any moment. */
+/* Takes the job's bytes or directories away while other jobs may use them at any moment.
+ *
+ * Suppose that several jobs append to one log, and that the last lines are this job's. The undo may
+ * cut them off, but another job's line could arrive between the check and the truncation, and would
+ * be lost. So jn_cut_back first keeps other writers out, and then looks at the size again. If it
+ * cannot, or the size has changed, it returns EAGAIN and leaves the file as it is.
+ *
+ * A directory that the undo removes may still hold *litter*, of which the journal has no entries:
+ * sockets, and Open MPI's session directory. The second half of this file removes that, unless a
+ * process uses it. */
 #include "foundation/base/invariant.h"
 #include "foundation/base/parse.h"
 #include "foundation/os/debug_log.h"
@@ -17,7 +26,8 @@
 #include <stdio.h>
 #include <unistd.h>
 
-/* Whether no append can come before the truncation. */
+/* Locks the file as well as its file system allows. Returns whether no append can now come before
+ * the truncation. */
 static bool keep_others_out(const jn_disk *disk, int fd, const char *path)
 {
     switch (cairn_appenders_exclude(fd, 0)) {
@@ -26,13 +36,16 @@ static bool keep_others_out(const jn_disk *disk, int fd, const char *path)
     case CAIRN_EXCLUDED_LOCKERS:
         /* GlusterFS answers even a forced stat from its cache, which the reply to a sync renews. */
         return fsync(fd) == 0;
-    case CAIRN_EXCLUDED_RUNS: /* neither a reader nor another part of this run keeps the job's lines */
+    case CAIRN_EXCLUDED_RUNS:
+        /* Something has the file open. A reader or another part of this run does no harm. */
         return disk->has_other_writer != NULL && !disk->has_other_writer(disk->owner, path);
     default:
         return false;
     }
 }
 
+/* Shortens the file to `size`, or removes it if that is JN_END, provided that it has `expected`
+ * bytes. */
 static int cut_open_file(jn_disk *disk, int fd, const char *path, uint64_t expected, uint64_t size)
 {
     char link[64];
@@ -83,14 +96,16 @@ int jn_cut_back(void *context, const char *path, const jn_state *state, uint64_t
     return result_of_cut(failure, size);
 }
 
-/* All jobs of a user on a host share that directory, and each has one in it with its process id. */
+/* Whether a running job uses Open MPI's session directory. All jobs of a user on a host share it,
+ * and each has a directory "pid.N" in it. */
 static bool is_live_session(const char *path)
 {
     CAIRN_DIR_EACH(entry, path) {
         const char *at = entry.name;
         const int64_t process = cairn_take_text(&at, "pid.") ? cairn_leading_i64(at, 0) : 0;
+        const bool is_pid = process > 0 && process <= INT32_MAX;
 
-        if (process > 0 && process <= INT32_MAX && kill((pid_t)process, 0) == 0 && !cairn_proc_has_ended(process)) {
+        if (is_pid && kill((pid_t)process, 0) == 0 && !cairn_proc_has_ended(process)) {
             return true;
         }
     }
@@ -116,7 +131,10 @@ void jn_remove_litter(const char *directory)
     }
     CAIRN_DIR_EACH(entry, directory) {
         (void)cairn_path_join(path, directory, entry.name);
-        if (jn_is_session(entry.name, strlen(entry.name)) ? !is_live_session(path) : cairn_link_is_stale_socket(path)) {
+        const bool is_unused =
+            jn_is_session(entry.name, strlen(entry.name)) ? !is_live_session(path) : cairn_link_is_stale_socket(path);
+
+        if (is_unused) {
             (void)cairn_remove_tree(path, NULL);
         }
     }

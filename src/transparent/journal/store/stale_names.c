@@ -1,9 +1,13 @@
-/* Names that another host has removed or replaced, and that a FUSE client still shows after
- * cairn_fs_revalidate. An undo that believed them could remove the only name of a file.
+/* Waits out names that another host has removed or replaced, and that a FUSE client still shows
+ * after cairn_fs_revalidate. An undo that believed them could remove the only name of a file.
  *
- * GlusterFS answers the lookup of a name that it has once known from its cache of the inode.
- * So the name leads to the old file whenever that has just been examined under its new name.
- * sshfs remembers a directory for 20 s, but passes statfs on to its server. */
+ * Two signs give such a name away, and the undo then sleeps until the cache has expired:
+ *
+ *   - An inode appears under a second name. GlusterFS answers the lookup of a name that it has once
+ *     known from its cache of the inode. So after `mv a b` on another host, `a` still leads to the
+ *     file whenever that has just been examined as `b`.
+ *   - A directory can be opened, but statfs says that it is gone. sshfs remembers a directory for
+ *     20 s, but passes statfs on to its server. */
 #include "foundation/os/file.h"
 #include "foundation/os/host/filesystem.h"
 #include "foundation/os/time.h"
@@ -18,13 +22,15 @@
 #define WAITS_MAX     8
 #define SSHFS_SECONDS 22
 
+/* Waits if the inode has been seen before. Returns whether it has waited. */
 static bool await_second_name(jn_disk *disk, const jn_state *state)
 {
     const uint32_t names = jn_table_get(&disk->names, state->device, state->inode) + 1;
     const bool is_counted = jn_table_set(&disk->names, state->device, state->inode, names);
     const bool is_possible = !S_ISDIR(state->mode) && names <= state->links;
+    const bool is_believed = names == 1 || (is_possible && disk->waits >= WAITS_MAX);
 
-    if (is_counted && (names == 1 || (is_possible && disk->waits >= WAITS_MAX))) {
+    if (is_counted && is_believed) {
         return false;
     }
     disk->waits++;

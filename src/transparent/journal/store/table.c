@@ -1,6 +1,14 @@
-/* Where the table of grants lies. A store into a mapped file raises SIGBUS if it needs space that
- * is not there, as on a file system that copies on write or on a server. In such a DIR the journal
- * has only a link to the table, which is in the host's memory. Its rank holds a lock on it. */
+/* Creates the table of grants (grants.h), and finds it again after a kill.
+ *
+ * The program maps the table, and a store into a mapped file raises SIGBUS if it needs space that
+ * is not there. That can happen on a file system that copies on write, or on a server. So the table
+ * is a file of the journal only if DIR's file system overwrites in place. Otherwise it is in the
+ * host's memory, and the journal has a symbolic link to it:
+ *
+ *   grants-1-2-0 -> /dev/shm/cairn-grants-1-2-0-RANDOM
+ *
+ * Only that host can read it. Before an undo, each host therefore copies the tables of its killed
+ * ranks into the journal, as granted-1-2-0. A rank holds a lock on its table while it lives. */
 #include "foundation/base/parse.h"
 #include "foundation/os/debug_log.h"
 #include "foundation/os/dir.h"
@@ -40,7 +48,8 @@ static cairn_grants *map(int fd)
     return shared == MAP_FAILED ? NULL : shared;
 }
 
-/* The mapping keeps the lock. */
+/* Creates, locks and maps an empty table, or returns NULL. The lock lasts as long as the mapping.
+ * The zeros are written, so that no later store needs new space. */
 static cairn_grants *create(const char *path)
 {
     cairn_grants *empty = calloc(1, sizeof *empty);
@@ -90,7 +99,7 @@ bool jn_create_grant_table(jn_grant_table *table, const char *directory, jn_name
     return is_created;
 }
 
-/* The link goes first, since one that leads nowhere stands for a loss. */
+/* The link goes first, since one that leads nowhere means that the table was lost. */
 void jn_remove_grant_table(jn_grant_table *table, const char *directory, jn_name segment)
 {
     char path[CAIRN_PATH_BYTES];
@@ -105,7 +114,8 @@ void jn_remove_grant_table(jn_grant_table *table, const char *directory, jn_name
     *table = (jn_grant_table){0};
 }
 
-/* Any user can make a file of that name once the table is gone. */
+/* Opens a table in /dev/shm, if it is this user's. Any user can make a file of that name once the
+ * table is gone. */
 static int open_on_host(const char *path, struct stat *about)
 {
     int fd = open(path, O_RDWR | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC);
@@ -158,7 +168,8 @@ bool jn_has_lost_grants(const char *directory, jn_name segment, const jn_header 
     return true;
 }
 
-/* The program may have outlived its rank, so its grants are ended first. */
+/* Copies a table into the journal. The program may have outlived its rank, so its grants are ended
+ * first. */
 static bool copy_table(int fd, const char *directory, jn_name segment)
 {
     char path[CAIRN_PATH_BYTES];
@@ -177,7 +188,9 @@ static bool copy_table(int fd, const char *directory, jn_name segment)
     return status == CAIRN_OK;
 }
 
-/* Other runs' tables are not locked, since that would keep their own undos from them. */
+/* Deals with a table in /dev/shm whose rank is gone. One of this run is moved into the journal. One
+ * of another run is removed if it is old. A newer one is not even locked, since that could keep the
+ * other run's undo from collecting it. */
 static void collect(const char *path, const char *directory, jn_name segment)
 {
     char target[CAIRN_PATH_BYTES];
@@ -204,18 +217,27 @@ uint64_t jn_grants_domain(void)
     return cairn_place_host() ^ cairn_fs_mount_id(HOST_DIRECTORY);
 }
 
+/* Parses a name that create_on_host has made. */
+static bool parse_table_name(const char *at, jn_name *segment)
+{
+    if (!cairn_take_text(&at, HOST_PREFIX) || !cairn_take_u64(&at, &segment->generation)) {
+        return false;
+    }
+    if (!cairn_take_text(&at, "-") || !cairn_take_u64(&at, &segment->attempt)) {
+        return false;
+    }
+    return cairn_take_text(&at, "-") && cairn_take_u32(&at, &segment->rank) &&
+           strlen(at) == strlen("-0123456789abcdef");
+}
+
 void jn_collect_grants(const char *directory, uint32_t share, uint32_t shares)
 {
     char path[CAIRN_PATH_BYTES];
 
     CAIRN_DIR_EACH(entry, HOST_DIRECTORY) {
-        const char *at = entry.name;
         jn_name segment = {0};
 
-        if (cairn_take_text(&at, HOST_PREFIX) && cairn_take_u64(&at, &segment.generation) &&
-            cairn_take_text(&at, "-") && cairn_take_u64(&at, &segment.attempt) && cairn_take_text(&at, "-") &&
-            cairn_take_u32(&at, &segment.rank) && strlen(at) == sizeof "0123456789abcdef" &&
-            segment.rank % shares == share) {
+        if (parse_table_name(entry.name, &segment) && segment.rank % shares == share) {
             collect(cairn_path_join(path, HOST_DIRECTORY, entry.name), directory, segment);
         }
     }

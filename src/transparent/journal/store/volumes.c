@@ -1,3 +1,9 @@
+/* Gives the entries of an absent host the ids of this one, if this one has its disk (volumes.h).
+ *
+ * A *volume* is a mounted file system. On a host's own disk its id is the digest of the mount
+ * point's path, XOR that of the host's name, with a node's type in the low four bits. An entry that
+ * has the path therefore reveals the host. If that host's disk is here, a single XOR with the
+ * difference between the two hosts translates every id on the volume. */
 #include "transparent/journal/store/volumes.h"
 
 #include "foundation/base/array.h"
@@ -7,6 +13,8 @@
 
 #define TYPE_BITS UINT64_C(15) /* of a volume's id */
 
+/* Whether `host` is absent, and the disk that it had at `root` is the one that is there now. The
+ * host of a shared volume is 0. */
 static bool is_inherited(const jn_volumes *volumes, uint64_t host, const char *root)
 {
     for (size_t i = 0; i < volumes->present_count; i++) {
@@ -49,6 +57,7 @@ static bool translate_id(const jn_volumes *volumes, jn_id *id)
 bool jn_volumes_translate(const jn_volumes *volumes, jn_entry *entry)
 {
     const bool has_node = translate_id(volumes, &entry->node);
+    /* A JN_CHANGE uses the bytes of `parent` for something else. */
     const bool has_parent = entry->kind != JN_CHANGE && translate_id(volumes, &entry->parent);
 
     if (has_node && entry->kind == JN_ROOT) {

@@ -1,11 +1,14 @@
-/* The id of a node on a host's own disk includes the host's name. If that disk is here now, its
- * entries are read as if this host had written them (docs/internals/disks.md). */
+/* Translates the entries of an absent host whose disk is here now, as after a container has got a
+ * new name (docs/internals/disks.md).
+ *
+ * The id of a node on a host's own disk depends on the host's name. After the translation, the
+ * entries read as if this host had written them. */
 #ifndef CAIRN_JOURNAL_STORE_VOLUMES_H
 #define CAIRN_JOURNAL_STORE_VOLUMES_H
 
 #include "transparent/journal/store/disk.h"
 
-/* Set the first group, and end it with jn_volumes_free. */
+/* Set the first three fields, and leave the others zero. End with jn_volumes_free. */
 typedef struct jn_volumes {
     const jn_disk *disk;
     const uint64_t *present; /* these hosts take part, and undo their own entries */

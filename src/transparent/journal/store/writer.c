@@ -1,4 +1,15 @@
-/* Writes a segment, or the log of an undo. */
+/* Writes a segment, or the log of an undo. segment.h has their format.
+ *
+ * The core uses a writer as a jn_log (core/entry.h). Before a file changes, it calls `put` for each
+ * entry that says how to undo the change, and then `commit`. Only if that succeeds may the change
+ * be made. `put` reports no error: the first failure is remembered, and `commit` returns it.
+ *
+ * A written entry survives a kill. To survive a crash of the host it must be synced too, which is
+ * slow, so `commit` syncs only if the core asks for it, or if the last sync is JN_LEASE old. It
+ * also looks for the *fence* of a later undo. A rank that was taken for dead finds that, and can
+ * change no more files.
+ *
+ * After its call an entry may be rewritten with the result, at the same log offset. */
 #include "foundation/base/checksum.h"
 #include "foundation/os/dir.h"
 #include "foundation/os/file.h"
@@ -25,6 +36,7 @@
 #define NEAR_BYTES 4096  /* writing this many again costs less than another call */
 #define LAG_BYTES  16384 /* of synced records that the header may not count yet */
 
+/* Advances the rank's Lamport clock, and returns it. The clock is never behind the time of day. */
 static uint64_t stamp(void *context)
 {
     const jn_writer *writer = context;
@@ -36,15 +48,17 @@ static uint64_t stamp(void *context)
     return jn_max(seen + 1, now);
 }
 
+/* Writes all of the buffers, or sets writer->failure. It changes the array. */
 static void write_parts(jn_writer *writer, struct iovec *parts, int count, uint64_t log_offset)
 {
     while (writer->failure == 0 && count > 0) {
         const ssize_t result = TEMP_FAILURE_RETRY(pwritev(writer->fd, parts, count, (off_t)log_offset));
         size_t written = result > 0 ? (size_t)result : 0;
 
-        writer->failure = result > 0 ? 0 : result < 0 ? errno : ENOSPC;
-        if (writer->failure == 0) {
+        if (result > 0) {
             writer->failure = cairn_lustre_unpin(writer->fd, log_offset, written);
+        } else {
+            writer->failure = result < 0 ? errno : ENOSPC;
         }
         log_offset += written;
         for (; count > 0 && written >= parts->iov_len; count--) {
@@ -63,6 +77,7 @@ static void write_header(jn_writer *writer)
     write_parts(writer, &(struct iovec){&writer->header, sizeof writer->header}, 1, 0);
 }
 
+/* Creates the file, unless it exists. */
 static void create(jn_writer *writer)
 {
     char path[CAIRN_PATH_BYTES];
@@ -87,18 +102,25 @@ void jn_writer_flush(jn_writer *writer)
     writer->unwritten = (jn_range){0};
 }
 
-/* Returns the address in the tail for the record at this range, or NULL if it stays outside. */
-static char *place_in_tail(jn_writer *writer, jn_range range)
+/* Returns the address in the tail for the record at this range, and counts it as unwritten. Returns
+ * NULL if the record must be written directly: it is older than the tail, or is new and is not
+ * gathered. */
+static char *reserve_in_tail(jn_writer *writer, jn_range range)
 {
     jn_range *tail = &writer->in_tail;
     jn_range *unwritten = &writer->unwritten;
 
-    if (range.from >= tail->to) {
-        if (!writer->is_gathering || range.to - range.from > NEAR_BYTES ||
-            (writer->tail == NULL && (writer->tail = malloc(TAIL_BYTES)) == NULL)) {
+    if (range.from >= tail->to) { /* it lies behind the tail */
+        if (!writer->is_gathering || range.to - range.from > NEAR_BYTES) {
             return NULL;
         }
-        if (range.from > tail->to || range.to - tail->from > TAIL_BYTES) {
+        if (writer->tail == NULL) {
+            writer->tail = malloc(TAIL_BYTES);
+        }
+        if (writer->tail == NULL) {
+            return NULL;
+        }
+        if (range.from > tail->to || range.to - tail->from > TAIL_BYTES) { /* a new tail begins */
             jn_writer_flush(writer);
             tail->from = range.from;
         }
@@ -106,6 +128,7 @@ static char *place_in_tail(jn_writer *writer, jn_range range)
     } else if (range.from < tail->from) {
         return NULL;
     }
+    /* What is unwritten stays one range, so a record that is far from it sends it out first. */
     if (range.from > unwritten->to + NEAR_BYTES || range.to + NEAR_BYTES < unwritten->from) {
         jn_writer_flush(writer);
     }
@@ -116,12 +139,13 @@ static char *place_in_tail(jn_writer *writer, jn_range range)
 
 static void write_record(jn_writer *writer, struct iovec *parts, int count, jn_range range)
 {
-    char *at = place_in_tail(writer, range);
+    char *at = reserve_in_tail(writer, range);
 
     for (int i = 0; at != NULL && i < count; at += parts[i++].iov_len) {
         memcpy(at, parts[i].iov_base, parts[i].iov_len);
     }
-    if (at == NULL || !writer->is_gathering) { /* the file has no gap at any time */
+    /* Earlier records go out before a direct write, so that the file never has a gap. */
+    if (at == NULL || !writer->is_gathering) {
         jn_writer_flush(writer);
     }
     if (at == NULL) {
@@ -137,6 +161,8 @@ void jn_writer_gather(jn_writer *writer, bool gathers)
     }
 }
 
+/* Appends an entry if `log_offset` is 0, and otherwise rewrites the one there. Returns its log
+ * offset. */
 static uint64_t put(void *context, const jn_entry *entry, const void *payload, uint64_t log_offset)
 {
     static const char zeros[sizeof(jn_record)];
@@ -151,10 +177,10 @@ static uint64_t put(void *context, const jn_entry *entry, const void *payload, u
     struct iovec parts[] = {{&record, sizeof record},
                             {(void *)payload, bytes},
                             {(void *)zeros, jn_record_bytes(entry) - sizeof record - bytes}};
-
     const bool is_new = log_offset == 0;
+    const bool is_working = !writer->is_broken && writer->failure == 0;
 
-    if (entry->kind == JN_BYTES && writer->owner.context != NULL && !writer->is_broken && writer->failure == 0) {
+    if (entry->kind == JN_BYTES && writer->owner.context != NULL && is_working) {
         writer->owner.before_saving(writer->owner.context, jn_record_bytes(entry));
     }
     if (is_new) {
@@ -172,7 +198,8 @@ static uint64_t put(void *context, const jn_entry *entry, const void *payload, u
     return log_offset;
 }
 
-/* The name is not synced: it matters only if the file, which is durable, gets lost too. */
+/* Adds a name to the index (segment.h). That is not synced, since it matters only if the file
+ * itself, which is durable, gets lost. */
 static int add_to_index(const char *directory, jn_name name)
 {
     char index[CAIRN_PATH_BYTES];
@@ -207,10 +234,11 @@ static void sync_file(jn_writer *writer)
     writer->header.durable = writer->end;
 }
 
+/* Writes to the header how far the file is synced. After the entry of a new name that may wait: the
+ * header would be a second block for the next sync to write, and on NFS two more requests. The
+ * field serves to notice damage, which can lose no old data among the records of new names. */
 static void announce_sync(jn_writer *writer)
 {
-    /* The header would be a second block for the next sync to write, and on NFS two more requests.
-     * It only serves to notice damage, which can lose no old data among the records of new names. */
     if (!writer->ends_in_new_name || writer->announced == 0 || writer->end - writer->announced > LAG_BYTES) {
         write_header(writer);
     }
@@ -229,19 +257,28 @@ int jn_writer_check_fence(const jn_writer *writer)
     if (state.mode != 0) {
         return ECANCELED;
     }
-    /* The mark is set before the fence is pruned, so it is read after the fence. */
+    /* An old fence may have been pruned, and the size of `fences.dropped` then stands for it. That
+     * is set before the fence is removed, so it must be read after the fence. */
     failure = writer->files->look(
         writer->files->context, cairn_path_join(path, writer->directory, JN_FENCES CAIRN_DROPPED_SUFFIX), true, &state);
     return failure == 0 && state.mode != 0 && state.size > writer->name.generation ? ECANCELED : failure;
 }
 
+static bool is_sync_due(const jn_writer *writer, bool is_requested)
+{
+    if (is_requested && writer->is_dirty) {
+        return true;
+    }
+    return writer->synced_at == 0 || cairn_monotonic() - writer->synced_at > JN_LEASE / 1e9;
+}
+
+/* Returns 0 if the change that the entries announce may be made, and otherwise an errno. */
 static int commit(void *context, bool sync)
 {
     jn_writer *writer = context;
 
     jn_writer_flush(writer);
-    if (!writer->is_broken && ((sync && writer->is_dirty) || writer->synced_at == 0 ||
-                               cairn_monotonic() - writer->synced_at > JN_LEASE / 1e9)) {
+    if (!writer->is_broken && is_sync_due(writer, sync)) {
         sync_file(writer);
         announce_sync(writer);
     }
@@ -258,7 +295,7 @@ static int commit(void *context, bool sync)
     const bool has_overflowed = writer->failure == ENOSPC || writer->failure == EDQUOT;
 
     if (has_overflowed && writer->owner.context != NULL && !writer->is_broken) {
-        writer->owner.after_overflow(writer->owner.context);
+        writer->owner.after_overflow(writer->owner.context); /* this may give the segment up */
     }
     return writer->is_broken ? 0 : writer->failure;
 }
@@ -269,7 +306,8 @@ static jn_name sibling(jn_name name, const char *kind)
     return name;
 }
 
-/* The file still has the name that it is about to lose. */
+/* Returns the space that only this link will hold. The file still has the name that it is about to
+ * lose, so two links mean that it has no other. */
 static uint64_t bytes_kept_by(const char *link)
 {
     struct stat about;
@@ -277,6 +315,8 @@ static uint64_t bytes_kept_by(const char *link)
     return stat(link, &about) == 0 && about.st_nlink <= 2 ? (uint64_t)about.st_blocks * S_BLKSIZE : 0;
 }
 
+/* Keeps a file that is about to lose its name, by a durable hard link in the directory kept-G-A-R.
+ * Returns the path of the link, or NULL if there is none. */
 static const char *keep(void *context, const char *path, uint64_t inode)
 {
     jn_writer *writer = context;
@@ -302,8 +342,8 @@ static const char *keep(void *context, const char *path, uint64_t inode)
         (void)unlink(writer->kept);
         return NULL;
     }
-    /* The link is to a file of this device: one of another device cannot be linked, but may have
-     * this inode. */
+    /* A link that has existed already may be to another file. One on another device cannot be
+     * linked, but may have the same inode number. */
     jn_state original;
     if (files->look(files->context, path, false, &original) != 0 ||
         (original.mode != 0 && original.device != state.device)) {
@@ -338,8 +378,8 @@ jn_writer *jn_writer_new(const char *directory, jn_name name, _Atomic uint64_t *
     return writer;
 }
 
-/* The fence is checked after the entry: either the undo finds the entry, or the writer the
- * fence. */
+/* The next commit looks for the fence, after this entry is written. So either an undo finds the
+ * entry and ends the process, or the writer finds the fence. */
 void jn_writer_add_process(jn_writer *writer, int64_t pid)
 {
     cairn_proc_stat about;
@@ -369,7 +409,8 @@ int jn_break_segment(const char *directory, jn_name name, const char *reason)
     char segment[CAIRN_PATH_BYTES];
     char path[CAIRN_PATH_BYTES];
 
-    /* A rename needs no space. */
+    /* The disk may be full, and a rename needs no space. The file then gets the reason as its
+     * text. */
     (void)rename(jn_path(segment, directory, name), jn_path(path, directory, sibling(name, "broken")));
     int fd = open(path, O_WRONLY | O_CREAT | O_CLOEXEC, 0600);
     const int failure = fd < 0 ? errno : jn_sync_path(directory);
@@ -401,7 +442,10 @@ void jn_writer_take_back(jn_writer *writer, uint64_t end)
 {
     struct stat about;
 
-    if (writer->failure != 0 && writer->fd >= 0 && fstat(writer->fd, &about) == 0 && (uint64_t)about.st_size > end) {
+    if (writer->failure == 0 || writer->fd < 0) {
+        return;
+    }
+    if (fstat(writer->fd, &about) == 0 && (uint64_t)about.st_size > end) {
         (void)!ftruncate(writer->fd, (off_t)end);
     }
 }
@@ -410,8 +454,10 @@ bool jn_writer_start_over(jn_writer *writer)
 {
     char path[CAIRN_PATH_BYTES];
 
-    if (writer->failure == 0 || writer->synced_at != 0 ||
-        (writer->fd >= 0 && unlink(jn_path(path, writer->directory, writer->name)) != 0)) {
+    if (writer->failure == 0 || writer->synced_at != 0) {
+        return false;
+    }
+    if (writer->fd >= 0 && unlink(jn_path(path, writer->directory, writer->name)) != 0) {
         return false;
     }
     cairn_close(&writer->fd);
