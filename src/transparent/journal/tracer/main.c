@@ -1,13 +1,19 @@
-/* cairn-tracer: stands in for the seccomp listener where there is none. It traces a rank's program,
- * passes the calls that the filter stops to the journal, and resumes them when the journal answers.
- * It is a process of its own, since a tracer's waitpid would disturb that of the companion.
+/* cairn-tracer uses ptrace where the journal's seccomp filter is not enough. It is a process of its
+ * own, since a tracer's waitpid would disturb that of the companion. It has two uses.
  *
- * Beside a listener it restarts the calls of processes with signal handlers that lack SA_RESTART,
- * where Cairn cannot add that flag (os/rank/restart.h). A signal ends a thread's wait for the
- * listener with EINTR. The tracer sees the signal first, and makes the call restart.
+ * Normally the filter holds a call until the journal answers through a *listener*, the descriptor
+ * of seccomp's user notification. Where there is no listener, the tracer stands in for it. It
+ * traces a rank's program, passes the calls that the filter stops to the journal, and resumes them
+ * when the journal answers.
  *
- * Its standard input is a socket to the journal, and it ends when that is closed. On its standard
- * output, another socket, it gets the id of a thread and returns its memory (intercept/memory.h). */
+ * Beside a listener, it keeps signals from failing such calls. A signal ends a thread's wait for
+ * the listener with EINTR if its handler lacks SA_RESTART, and Cairn cannot always add that flag
+ * (os/rank/restart.h). A write to a file would then fail as it never does without Cairn. The tracer
+ * sees the signal first, and makes the call restart.
+ *
+ * Its standard input is a socket to the journal, with the messages of intercept/filter.h, and it
+ * ends when that is closed. On its standard output, another socket, it gets the id of a thread and
+ * returns a descriptor of that thread's memory (intercept/memory.h). */
 #include "foundation/arch/lookups.h"
 #include "foundation/base/parse.h"
 #include "foundation/os/child.h"
@@ -35,9 +41,15 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-static bool is_beside_listener;
-static pid_t forking; /* the process whose threads are traced only until they fork */
+/* The major numbers of character devices. */
+#define MEMORY_MAJOR    1 /* /dev/null and the like */
+#define PTY_MAJOR_FIRST 136
+#define PTY_MAJOR_LAST  143
 
+static bool is_beside_listener; /* the second use: calls are restarted, and not reported */
+static pid_t forking;           /* the process whose threads are traced only until they fork */
+
+/* Sends a message to the journal, or exits if that is gone. */
 static void tell(const jn_call *message)
 {
     if (send(STDIN_FILENO, message, sizeof *message, MSG_NOSIGNAL) != sizeof *message) {
@@ -57,7 +69,8 @@ static void report_call(pid_t thread)
     }
 }
 
-/* Whether a write to this descriptor would go ahead without waiting. */
+/* Whether a write to this descriptor would go ahead without waiting. A pipe or a pseudo-terminal is
+ * opened again to poll it. Opening another device might have effects. */
 static bool is_ready(pid_t thread, int fd)
 {
     char link[64];
@@ -67,11 +80,11 @@ static bool is_ready(pid_t thread, int fd)
     if (stat(link, &about) != 0 || S_ISREG(about.st_mode)) {
         return true;
     }
-    if (!S_ISFIFO(about.st_mode)) { /* of devices only a pseudo-terminal is opened again */
+    if (!S_ISFIFO(about.st_mode)) {
         const unsigned kind = S_ISCHR(about.st_mode) ? major(about.st_rdev) : 0;
 
-        if (kind < 136 || kind > 143) {
-            return kind == 1; /* /dev/null and the like */
+        if (kind < PTY_MAJOR_FIRST || kind > PTY_MAJOR_LAST) {
+            return kind == MEMORY_MAJOR;
         }
     }
     struct pollfd own = {.fd = open(link, O_WRONLY | O_NONBLOCK | O_NOCTTY | O_CLOEXEC), .events = POLLOUT};
@@ -90,7 +103,7 @@ static bool is_nonblocking(pid_t thread, int fd)
     const char *at = text != NULL ? strstr(text, "flags:\t") : NULL;
     uint64_t flags = 0;
 
-    /* Read as hexadecimal, each octal digit takes four bits. */
+    /* The flags are octal. They are read as hexadecimal, so 04000 becomes 0x4000. */
     const bool is_read = at != NULL && cairn_take_text(&at, "flags:\t") && cairn_take_hex(&at, &flags);
 
     _Static_assert(O_NONBLOCK == 04000, "the digits below");
@@ -98,7 +111,8 @@ static bool is_nonblocking(pid_t thread, int fd)
     return is_read && (flags & 0x4000U) != 0;
 }
 
-/* A FIFO that is opened with O_CREAT or O_TRUNC is taken for a file. */
+/* Whether an open may block, as that of a FIFO does. One with O_CREAT or O_TRUNC is taken to be of
+ * a regular file. */
 static bool open_may_wait(pid_t thread, int directory, uint64_t address, uint64_t flags)
 {
     char text[CAIRN_PATH_BYTES];
@@ -117,30 +131,32 @@ static bool open_may_wait(pid_t thread, int directory, uint64_t address, uint64_
     return stat(path, &about) == 0 && !S_ISREG(about.st_mode);
 }
 
-/* Whether the call could not have been interrupted without the filter. */
+/* Whether the call could not have been interrupted without the filter. Only such a call is
+ * restarted, since a program may rely on the EINTR of one that really waits. */
 static bool is_uninterruptible(pid_t thread, cairn_arch_call call)
 {
-    const uint64_t *a = (const uint64_t *)call.arguments;
+    const uint64_t *arguments = (const uint64_t *)call.arguments;
 
     switch (call.number) {
     case SYS_write:
     case SYS_writev:
     case SYS_pwritev2:
     case SYS_sendfile:
-        return is_ready(thread, (int)a[0]);
+        return is_ready(thread, (int)arguments[0]);
     case SYS_openat:
-        return !open_may_wait(thread, (int)a[0], a[1], a[2]);
+        return !open_may_wait(thread, (int)arguments[0], arguments[1], arguments[2]);
     case SYS_ioctl:
-        return (uint32_t)a[1] == JN_FICLONE || (uint32_t)a[1] == JN_FICLONERANGE;
+        return (uint32_t)arguments[1] == JN_FICLONE || (uint32_t)arguments[1] == JN_FICLONERANGE;
     case SYS_fcntl:
-        return (int)a[1] == F_DUPFD || (int)a[1] == F_DUPFD_CLOEXEC || (int)a[1] == F_SETFL;
+        return (int)arguments[1] == F_DUPFD || (int)arguments[1] == F_DUPFD_CLOEXEC || (int)arguments[1] == F_SETFL;
     case SYS_accept:
     case SYS_accept4:
     case SYS_connect:
-        return is_nonblocking(thread, (int)a[0]);
+        return is_nonblocking(thread, (int)arguments[0]);
     case SYS_recvmsg:
     case SYS_recvmmsg:
-        return ((call.number == SYS_recvmsg ? a[2] : a[3]) & MSG_DONTWAIT) != 0 || is_nonblocking(thread, (int)a[0]);
+        return ((call.number == SYS_recvmsg ? arguments[2] : arguments[3]) & MSG_DONTWAIT) != 0 ||
+               is_nonblocking(thread, (int)arguments[0]);
     case SYS_mmap:
     case SYS_execve:
     case SYS_listen:
@@ -171,6 +187,18 @@ static void restart_call(pid_t thread)
     }
 }
 
+/* After an exec, the new program has no signal handlers. And a thread of the process `forking` was
+ * traced only for its fork; tgkill with the signal 0 tells whether it is one. */
+static bool is_tracing_over(pid_t thread, int event)
+{
+    if (event == PTRACE_EVENT_EXEC) {
+        return true;
+    }
+    return event != 0 && forking > 0 && syscall(SYS_tgkill, forking, thread, 0) == 0;
+}
+
+/* Lets a traced thread continue, unless the journal must first see its call. A stop without an
+ * event is the delivery of a signal. */
 static void handle_stop(pid_t thread, int status)
 {
     const int event = status >> 16;
@@ -178,13 +206,12 @@ static void handle_stop(pid_t thread, int status)
 
     if (event == PTRACE_EVENT_SECCOMP && !is_beside_listener) {
         report_call(thread);
-    } else if (event == PTRACE_EVENT_EXEC || /* the new program has no handlers */
-               (event != 0 && forking > 0 && syscall(SYS_tgkill, forking, thread, 0) == 0)) {
+    } else if (is_tracing_over(thread, event)) {
         (void)ptrace(PTRACE_DETACH, thread, NULL, NULL);
     } else if (event == PTRACE_EVENT_STOP && signal != SIGTRAP) { /* job control */
         (void)ptrace(PTRACE_LISTEN, thread, NULL, NULL);
     } else if (CAIRN_BARE_IS_PORTED && event == 0 && cairn_bare_intercept(thread, &(int){0})) {
-        (void)ptrace(PTRACE_CONT, thread, NULL, NULL);
+        (void)ptrace(PTRACE_CONT, thread, NULL, NULL); /* the signal was Cairn's own */
     } else {
         if (event == 0 && is_beside_listener) {
             restart_call(thread);
@@ -203,7 +230,8 @@ static bool is_traced_here(pid_t thread)
     return is_traced;
 }
 
-/* A child of fork inherits the handlers. Returns 0 or an errno. */
+/* Traces all threads of a process, and its children, which inherit its signal handlers. Threads may
+ * appear meanwhile, so it lists them until it finds no new one. Returns 0 or an errno. */
 static int restart_calls_of(pid_t process)
 {
     const long options = PTRACE_O_TRACECLONE | PTRACE_O_TRACEFORK | PTRACE_O_TRACEEXEC;
@@ -221,7 +249,8 @@ static int restart_calls_of(pid_t process)
     return is_traced_here(process) ? 0 : EPERM;
 }
 
-/* No exec ends the tracing of these, since the tracer could not attach again. */
+/* Traces a thread that is about to fork, and so its child with all descendants (intercept/forks.h).
+ * No exec ends the tracing of these, since the tracer could not attach again. */
 static int follow_fork(pid_t process, pid_t thread)
 {
     const long options = PTRACE_O_TRACECLONE | PTRACE_O_TRACEFORK | PTRACE_O_TRACEVFORK;
@@ -231,7 +260,7 @@ static int follow_fork(pid_t process, pid_t thread)
     return ptrace(PTRACE_SEIZE, thread, NULL, (void *)options) == 0 || is_traced_here(thread) ? 0 : EPERM;
 }
 
-/* Returns false if the journal has closed the socket. */
+/* Answers one request for a thread's memory. Returns false if the journal has closed the socket. */
 static bool pass_memory(void)
 {
     struct msghdr message = CAIRN_PASS_MESSAGE("", 1, CAIRN_PASS_FDS(1));
@@ -247,6 +276,7 @@ static bool pass_memory(void)
     return true;
 }
 
+/* Carries out a message of the journal. A request to trace gets an answer, with 0 or an errno. */
 static void obey(jn_call *message)
 {
     const long everything =
@@ -284,6 +314,8 @@ int main(int argc, char **argv)
         }
         tell(&(jn_call){.thread = getpid()});
     }
+    /* No signal to the job may end the tracer. It learns of stopped threads by SIGCHLD, through a
+     * descriptor. */
     (void)sigfillset(&signals);
     (void)sigprocmask(SIG_SETMASK, &signals, NULL);
     (void)sigemptyset(&signals);
