@@ -1,5 +1,19 @@
-/* The life of a rank's journal between two undos: watching and cuts. */
+/* Opens and closes a rank's journal, starts and stops its thread, and cuts it for snapshots.
+ * journal.h has the order of these calls, and a map of the journal.
+ *
+ * The ranks are cut at slightly different times, and may share files. A change that one rank makes
+ * after its cut must not mix with those that another makes before its own. So a cut has two halves:
+ *
+ *   cairn_journal_cut      The program is stopped. The journal lists its open and mapped files
+ *                          from /proc, refuses what a restore could not reproduce, and begins a
+ *                          new segment. From now on, calls that would change a file wait.
+ *   cairn_journal_release  All ranks have been cut, so no file is changing. The journal writes a
+ *                          guard for each file that is open for writing, and lets the calls go on.
+ *
+ * A guard is an entry that describes a file although no change follows. An undo compares the file
+ * with it, and so notices if something other than the job has changed the file since. */
 #include "foundation/base/fail.h"
+#include "foundation/base/invariant.h"
 #include "foundation/base/parse.h"
 #include "foundation/os/durable.h"
 #include "foundation/os/file.h"
@@ -18,7 +32,25 @@
 #include <sys/eventfd.h>
 #include <unistd.h>
 
-static cairn_status open_parts(cairn_journal *journal, cairn_error *error)
+/* ---------------------------------------------------------------- opening, watching and closing */
+
+/* Makes the paths of the options absolute. Sets *about to the status of the journal's directory. */
+static cairn_status resolve_directories(cairn_journal *journal, const cairn_journal_options *options,
+                                        struct stat *about, cairn_error *error)
+{
+    if (realpath(options->directory, journal->directory) == NULL || stat(journal->directory, about) != 0) {
+        return cairn_fail_errno(error, errno, options->directory, "open the journal");
+    }
+    const char *const unclaimed = options->unclaimed != NULL ? options->unclaimed : options->directory;
+    const cairn_status status = cairn_path_absolute(journal->unclaimed, unclaimed, error);
+
+    if (status != CAIRN_OK) {
+        return status;
+    }
+    return cairn_path_absolute(journal->tools, options->tools, error);
+}
+
+static cairn_status open_modules(cairn_journal *journal, cairn_error *error)
 {
     const cairn_status status = jn_workdir_open(journal, error);
 
@@ -33,18 +65,22 @@ static cairn_status open_parts(cairn_journal *journal, cairn_error *error)
 cairn_status cairn_journal_open(cairn_journal **out, const cairn_journal_options *options, cairn_error *error)
 {
     cairn_status status = cairn_make_directories(options->directory, error);
+
+    if (status != CAIRN_OK) {
+        return status;
+    }
     cairn_journal *journal = calloc(1, sizeof *journal);
     char *data = malloc(JN_PAYLOAD_BYTES);
     char link[JN_LINK_BYTES];
-    struct stat about;
+    struct stat about = {0};
 
-    if (status != CAIRN_OK || journal == NULL || data == NULL ||
-        realpath(options->directory, journal->directory) == NULL || stat(journal->directory, &about) != 0 ||
-        (status = cairn_path_absolute(journal->unclaimed,
-                                      options->unclaimed != NULL ? options->unclaimed : options->directory, error)) !=
-            CAIRN_OK ||
-        (status = cairn_path_absolute(journal->tools, options->tools, error)) != CAIRN_OK) {
-        status = status != CAIRN_OK ? status : cairn_fail_errno(error, errno, options->directory, "open the journal");
+    if (journal == NULL || data == NULL) {
+        free(journal);
+        free(data);
+        return cairn_fail_errno(error, ENOMEM, options->directory, "open the journal");
+    }
+    status = resolve_directories(journal, options, &about, error);
+    if (status != CAIRN_OK) {
         free(journal);
         free(data);
         return status;
@@ -63,7 +99,7 @@ cairn_status cairn_journal_open(cairn_journal **out, const cairn_journal_options
     }
     (void)pthread_mutex_init(&journal->syncing, NULL);
     (void)pthread_mutex_init(&journal->lock, NULL);
-    status = open_parts(journal, error);
+    status = open_modules(journal, error);
     if (status != CAIRN_OK) {
         cairn_journal_close(journal);
         return status;
@@ -112,7 +148,7 @@ bool jn_begin_segment(cairn_journal *journal, uint64_t generation, uint64_t atte
     if (writer == NULL) {
         return false;
     }
-    if (journal->writer == NULL) {
+    if (journal->writer == NULL) { /* only an undo begins a segment without one before it */
         jn_reset_turns(journal);
     }
     jn_watch_space(journal, writer);
@@ -136,6 +172,8 @@ cairn_status cairn_journal_watch(cairn_journal *journal, cairn_error *error)
         if (status != CAIRN_OK) {
             return status;
         }
+        /* Reading calls are stopped only if they need a claim, or must not see what a rollback has
+         * left in place. */
         journal->channel.reads = journal->sharing != NULL || journal->ahead.count > 0 ? JN_READS_OPENS : JN_READS_PASS;
         if (jn_has_hidden(journal)) {
             journal->channel.reads = JN_READS_LOOKUPS;
@@ -167,9 +205,10 @@ int cairn_journal_attach(void *journal)
 cairn_status cairn_journal_check(const cairn_journal *journal, cairn_error *error)
 {
     jn_check_view(journal);
-    return journal->is_watching && atomic_load(&journal->is_halted) && !jn_has_lost_dir(journal)
-               ? cairn_fail(error, journal->halt.status, "%s", journal->halt.text)
-               : CAIRN_OK;
+    if (journal->is_watching && atomic_load(&journal->is_halted) && !jn_has_lost_dir(journal)) {
+        return cairn_fail(error, journal->halt.status, "%s", journal->halt.text);
+    }
+    return CAIRN_OK;
 }
 
 void cairn_journal_unwatch(cairn_journal *journal)
@@ -249,6 +288,9 @@ void cairn_journal_close(cairn_journal *journal)
     free(journal);
 }
 
+/* ---------------------------------------------------------------- the program's open files */
+
+/* The first recorded call of each thread adds it to `threads`. */
 bool cairn_journal_has_changes(cairn_journal *journal)
 {
     (void)pthread_mutex_lock(&journal->lock);
@@ -257,47 +299,55 @@ bool cairn_journal_has_changes(cairn_journal *journal)
     return has_changes;
 }
 
-/* The place is to be freed in any case. */
-static bool find_recorded_file(cairn_journal *journal, const char *link, jn_location *place)
+/* Finds the path of the node behind a link in /proc. Returns whether it has one that rolls back. */
+static bool find_recorded_path(cairn_journal *journal, const char *link, jn_location *location)
 {
-    return jn_look_through(link, false, &place->state) == 0 && S_ISREG(place->state.mode) &&
-           jn_find_open_file(journal, link, place) == 0 && place->path != NULL && jn_rolls_back(journal, place);
+    return jn_find_open_file(journal, link, location) == 0 && location->path != NULL &&
+           jn_rolls_back(journal, location);
+}
+
+/* Whether a link in /proc leads to a regular file that has a name and rolls back. The caller frees
+ * the location in any case. */
+static bool find_recorded_file(cairn_journal *journal, const char *link, jn_location *location)
+{
+    return jn_look_through(link, false, &location->state) == 0 && S_ISREG(location->state.mode) &&
+           find_recorded_path(journal, link, location);
 }
 
 bool cairn_journal_rolls_back(cairn_journal *journal, int fd, char path[static CAIRN_PATH_BYTES])
 {
     char link[JN_LINK_BYTES];
-    jn_location place = {0};
+    jn_location location = {0};
 
     (void)pthread_mutex_lock(&journal->lock);
-    const bool rolls_back = find_recorded_file(journal, jn_link_of(link, getpid(), fd), &place);
+    const bool rolls_back = find_recorded_file(journal, jn_link_of(link, getpid(), fd), &location);
     (void)pthread_mutex_unlock(&journal->lock);
-    (void)snprintf(path, CAIRN_PATH_BYTES, "%s", rolls_back ? place.path : "");
-    jn_location_free(&place);
+    (void)snprintf(path, CAIRN_PATH_BYTES, "%s", rolls_back ? location.path : "");
+    jn_location_free(&location);
     return rolls_back;
 }
 
-/* Without memory, another part's removal of the directory counts as foreign. */
+/* A job script and its steps must know which directories and FIFOs the others have open. If there
+ * is no memory to list a directory, another part's removal of it counts as a foreign change. */
 static void inspect_directory_or_fifo(cairn_journal *journal, const char *link)
 {
-    jn_location place = {0};
+    jn_location location = {0};
 
-    if (journal->sharing == NULL || jn_look_through(link, false, &place.state) != 0) {
+    if (journal->sharing == NULL || jn_look_through(link, false, &location.state) != 0) {
         return;
     }
-    if (S_ISFIFO(place.state.mode)) {
+    if (S_ISFIFO(location.state.mode)) {
         char path[CAIRN_PATH_BYTES] = "";
 
         (void)!readlink(link, path, sizeof path - 1);
-        jn_note_open_fifo(journal, &(jn_location){.path = path, .state = place.state});
-    } else if (S_ISDIR(place.state.mode) && jn_find_open_file(journal, link, &place) == 0 && place.path != NULL &&
-               jn_rolls_back(journal, &place)) {
-        (void)jn_add_named(&journal->directories, place.path, &place.state, false);
+        jn_note_open_fifo(journal, &(jn_location){.path = path, .state = location.state});
+    } else if (S_ISDIR(location.state.mode) && find_recorded_path(journal, link, &location)) {
+        (void)jn_add_named(&journal->directories, location.path, &location.state, false);
     }
-    jn_location_free(&place);
+    jn_location_free(&location);
 }
 
-static bool appends(cairn_journal *journal, pid_t process, const char *descriptor)
+static bool has_append_flag(cairn_journal *journal, pid_t process, const char *descriptor)
 {
     uint64_t position = 0;
     uint64_t flags = 0;
@@ -307,6 +357,26 @@ static bool appends(cairn_journal *journal, pid_t process, const char *descripto
            (flags & O_APPEND) != 0;
 }
 
+/* Adds a file to the lists of the cut. `descriptor` is its number, as text. */
+static cairn_status list_open_file(cairn_journal *journal, pid_t process, const char *descriptor,
+                                   const jn_location *location, bool writes, cairn_error *error)
+{
+    jn_named_list *const list = writes ? &journal->open_files : &journal->read_files;
+
+    if (!writes && !jn_claims_read(journal->sharing, location->path)) {
+        return CAIRN_OK;
+    }
+    if (!jn_add_named(list, location->path, &location->state, false)) {
+        return cairn_fail(error, CAIRN_E_NOMEM, "no memory for the journal");
+    }
+    if (writes) {
+        list->items[list->count - 1].appends = has_append_flag(journal, process, descriptor);
+    }
+    return CAIRN_OK;
+}
+
+/* Lists the mappings, the working directory and the descriptors of a stopped process. A file that
+ * is only read matters in a job script and its steps, or if its name was removed. */
 static cairn_status inspect(cairn_journal *journal, pid_t process, cairn_error *error)
 {
     cairn_status status = jn_inspect_mappings(journal, process, error);
@@ -316,7 +386,7 @@ static cairn_status inspect(cairn_journal *journal, pid_t process, cairn_error *
     inspect_directory_or_fifo(journal, jn_link_of(directory, process, AT_FDCWD));
     (void)snprintf(directory, sizeof directory, JN_PROC "/%d/fd", process);
     CAIRN_DIR_EACH(entry, directory) {
-        jn_location place = {0};
+        jn_location location = {0};
         struct stat about;
 
         if (status != CAIRN_OK || fstatat(entry.fd, entry.name, &about, AT_SYMLINK_NOFOLLOW) != 0) {
@@ -329,16 +399,12 @@ static cairn_status inspect(cairn_journal *journal, pid_t process, cairn_error *
             continue;
         }
         inspect_directory_or_fifo(journal, link);
-        if (!(writes || journal->sharing != NULL) || !find_recorded_file(journal, link, &place)) {
+        if ((writes || journal->sharing != NULL) && find_recorded_file(journal, link, &location)) {
+            status = list_open_file(journal, process, entry.name, &location, writes, error);
+        } else {
             status = jn_inspect_deleted(journal, link, writes, error);
-        } else if ((writes || jn_claims_read(journal->sharing, place.path)) &&
-                   !jn_add_named(writes ? &journal->open_files : &journal->read_files, place.path, &place.state,
-                                 false)) {
-            status = cairn_fail(error, CAIRN_E_NOMEM, "no memory for the journal");
-        } else if (writes) {
-            journal->open_files.items[journal->open_files.count - 1].appends = appends(journal, process, entry.name);
         }
-        jn_location_free(&place);
+        jn_location_free(&location);
     }
     return status;
 }
@@ -356,6 +422,8 @@ static cairn_status inspect_all(cairn_journal *journal, cairn_error *error)
     return status;
 }
 
+/* ---------------------------------------------------------------- the cut and its release */
+
 /* Once all ranks are released, one on another host may record the size and the bytes of a file that
  * this rank has written. So the writes must be at the server by then. NFS sends them when a file is
  * closed, and before it tells its time. */
@@ -368,7 +436,8 @@ static void flush_open_files(cairn_journal *journal)
         jn_state state = {.device = file->device, .inode = file->inode};
         const jn_known *known = jn_knows(&journal->recorder, &state);
 
-        if (known != NULL && known->is_remote && strcmp(known->path, file->path) != 0) { /* jn_settle has the others */
+        /* jn_settle flushes the files that still have the path under which they were written. */
+        if (known != NULL && known->is_remote && strcmp(known->path, file->path) != 0) {
             (void)files->look(files->context, file->path, true, &state);
         }
     }
@@ -388,6 +457,8 @@ static cairn_status inspect_and_check(cairn_journal *journal, uint64_t attempt, 
     return jn_check_deleted(journal, attempt, error);
 }
 
+/* Copies the temporary files, and begins the new segment with what carries over from the last
+ * one. */
 static cairn_status begin_attempt(cairn_journal *journal, uint64_t attempt, cairn_error *error)
 {
     cairn_status status = jn_temporary_save(journal, attempt, error);
@@ -395,6 +466,7 @@ static cairn_status begin_attempt(cairn_journal *journal, uint64_t attempt, cair
     if (status != CAIRN_OK) {
         return status;
     }
+    CAIRN_ASSERT(attempt > journal->writer->name.attempt); /* or the segment might replace an earlier one */
     if (!jn_begin_segment(journal, journal->writer->name.generation, attempt)) {
         return cairn_fail(error, CAIRN_E_NOMEM, "no memory for the journal");
     }
@@ -433,7 +505,7 @@ static cairn_status cut(cairn_journal *journal, uint64_t attempt, cairn_error *e
     if (status == CAIRN_OK) {
         status = begin_attempt(journal, attempt, error);
     }
-    if (status != CAIRN_OK) { /* the last segment continues, and has saved them */
+    if (status != CAIRN_OK) { /* the last segment continues, and has the mapped files' old bytes */
         jn_forget_mapped(journal);
     }
     return status;
@@ -456,8 +528,9 @@ cairn_status cairn_journal_cut(cairn_journal *journal, uint64_t attempt, cairn_j
     return status;
 }
 
-/* A single rank's cut is the only one, so nothing of the job can come between. */
-static void find_overtaken(cairn_journal *journal)
+/* Notes for cairn_journal_confirm whether an open file has left its path since this rank's cut.
+ * Only a rank that was cut later can have done that, so a job of one rank needs no check. */
+static void check_open_paths(cairn_journal *journal)
 {
     journal->overtaken.status = CAIRN_OK;
     for (size_t i = 0; journal->options.ranks > 1 && i < journal->open_files.count; i++) {
@@ -481,24 +554,34 @@ cairn_status cairn_journal_confirm(cairn_journal *journal, cairn_error *error)
     return found.status == CAIRN_OK ? CAIRN_OK : cairn_fail(error, found.status, "%s", found.text);
 }
 
-/* Only now do the files that other ranks write stand still too. A guard that cannot be taken or
- * written leaves its file unchecked until the rank changes it. */
+/* Writes a guard for each file that is open for writing. One that cannot be taken or written leaves
+ * its file unchecked until the rank changes it. */
+static void guard_open_files(cairn_journal *journal)
+{
+    const cairn_journal_options *options = &journal->options;
+
+    for (size_t i = 0; i < journal->open_files.count; i++) {
+        const jn_named *file = &journal->open_files.items[i];
+
+        if (options->is_input != NULL && options->is_input(options->context, file->path)) {
+            continue;
+        }
+        (void)jn_note_guard(&journal->recorder, file->path, file->appends ? JN_APPEND : 0);
+        if (journal->keeps_open_files) {
+            (void)jn_note_kept(&journal->recorder, file->path, JN_SPARE);
+        }
+    }
+}
+
+/* The guards are taken only now, since other ranks may have written to the files until their
+ * cuts. */
 void cairn_journal_release(cairn_journal *journal)
 {
     (void)pthread_mutex_lock(&journal->lock);
     if (journal->is_holding) {
-        find_overtaken(journal);
+        check_open_paths(journal);
         jn_writer_gather(journal->writer, true);
-        for (size_t i = 0; i < journal->open_files.count; i++) {
-            const char *const path = journal->open_files.items[i].path;
-
-            if (journal->options.is_input == NULL || !journal->options.is_input(journal->options.context, path)) {
-                (void)jn_note_guard(&journal->recorder, path, journal->open_files.items[i].appends ? JN_APPEND : 0);
-                if (journal->keeps_open_files) {
-                    (void)jn_note_kept(&journal->recorder, path, JN_SPARE);
-                }
-            }
-        }
+        guard_open_files(journal);
         jn_writer_gather(journal->writer, false);
         if (jn_writer_start_over(journal->writer)) { /* the disk may have space by the next change */
             jn_recorder_reset(&journal->recorder);

@@ -1,9 +1,37 @@
-/* The file journal of one rank: it records how to undo each change that the rank's program makes to
- * a file, before the kernel makes it. A snapshot stores a position in the journal, and files roll
- * back with it. docs/internals/journal.md explains the method.
+/* The file journal of one rank. A restored program must find its files as they were at its
+ * snapshot, but copying them all would take too long. So a seccomp filter stops each system call
+ * that would change a file, and the journal records how to undo the change before the kernel makes
+ * it. If the program appends to a log of 100 bytes, for example, the journal records that size, and
+ * a rollback truncates the log to it.
  *
- * A thread of the journal serves the program's system calls. Unless a comment says otherwise, the
- * functions are for one other thread. */
+ * A record is called an entry. A cut is the instant at which the rank is saved for a snapshot, and
+ * a segment is the file with the rank's entries from one cut to the next. The journal's owner,
+ * usually the companion, calls the functions cairn_journal_* in this order:
+ *
+ *   open     once
+ *   undo     before each start or restore of the program; all ranks roll the files back together
+ *   watch    starts the thread that records calls, and the new program then calls `attach`
+ *   cut      for each snapshot: begins a segment, and keeps the program from changing files
+ *   release  lets it change them again, once all ranks have been cut
+ *   sync     makes what it wrote before the cut durable, so that the snapshot may be committed
+ *   prune    removes the segments that no remaining snapshot needs
+ *   unwatch  when the program is gone; another undo or `close` follows
+ *
+ * The code is divided as follows. To follow a call, begin at `answer` in serve.c. To follow a
+ * rollback, begin in undo/run.c.
+ *
+ *   intercept/  stops the program's calls, and reads their arguments
+ *   ./          decodes, records and resumes them; state.h lists these files
+ *   core/       decides what to record and how to undo it, without any I/O of its own
+ *   store/      writes and reads the journal's files; store/segment.h lists those
+ *   undo/       carries out a rollback on all ranks
+ *   temporary/  copies temporary files, which may be gone at a resume
+ *   claims/     lets a job script and its steps share files, although each rolls back alone
+ *
+ * docs/internals/journal.md shows the entries of a small program, and how they are undone.
+ *
+ * The journal's own thread serves the program's system calls. Unless a comment says otherwise, the
+ * functions here are for one other thread. */
 #ifndef CAIRN_JOURNAL_JOURNAL_H
 #define CAIRN_JOURNAL_JOURNAL_H
 
@@ -20,7 +48,8 @@
 
 typedef struct cairn_journal cairn_journal;
 
-/* It is stored in snapshots, and is the same on all ranks. All zeros is the start of the run. */
+/* A point to which the files can roll back. It is stored in snapshots, and is the same on all
+ * ranks. All zeros is the start of the run. */
 typedef struct cairn_journal_position {
     uint64_t attempt;    /* the snapshot attempt that was cut here */
     uint64_t generation; /* the number of calls of cairn_journal_undo before it */
@@ -46,7 +75,8 @@ typedef struct cairn_stream_change {
     bool is_mapping;
 } cairn_stream_change;
 
-/* The strings are copied. */
+/* How the owner sets the journal up, and the callbacks by which it learns what the program does to
+ * files. The journal copies the four paths at the top. A real path has no symbolic links. */
 typedef struct cairn_journal_options {
     const char *directory; /* of this run's journal; all hosts can reach it */
     const char *tools;     /* the directory of cairn-tracer */
@@ -64,19 +94,21 @@ typedef struct cairn_journal_options {
     cairn_status (*maximum)(void *context, uint64_t *values, size_t count, cairn_error *error);
     /* Shows the user a warning, which is one line. Any thread may call it. */
     void (*warn)(void *context, const char *text);
-    /* Is told how far an undo has come, as a part of the journal's bytes. A total of 0 ends the undo.
- * It may be NULL. */
+    /* Is told how far an undo has come, as a share of the journal's bytes. A total of 0 ends the
+     * undo. It may be NULL. */
     void (*progress)(uint64_t attempt, uint64_t done, uint64_t total);
     /* Names further paths that do not roll back. It may be NULL, and any thread may call it. */
     bool (*is_exempt)(void *context, const char *path);
-    /* Whether this is the regular file of a standard stream, which the owner saves itself. It is told
-     * of each change that no gate lets pass (image/output_gate.h). Both may be NULL. */
+    /* The first says whether this is the regular file of a standard stream, which the owner saves
+     * itself. The second is told of each change to such a file that the agent does not make by
+     * itself (image/output_gate.h). Both may be NULL. */
     bool (*is_stream)(void *context, uint64_t device, uint64_t inode);
     void (*before_stream_change)(void *context, const cairn_stream_change *change);
     /* Precedes an open by a script or a step, and may delay it. The path may be relative. It may be
      * NULL, and must not call the journal. */
     void (*before_open)(void *context, const char *path);
-    /* Paths, or NULL, which stay valid. An open for reading of another base name may go unseen. */
+    /* Files whose opens before_open must see. An open for reading of a file with another base name
+     * may go unseen. Each is NULL, or a path that stays valid. */
     const char *watched[2];
     /* Precedes an open for reading of anything but software, with an absolute path. */
     void (*before_read)(void *context, const char *path);
@@ -98,35 +130,44 @@ typedef struct cairn_journal_options {
     /* In a job script: precedes the execution of a file, which the thread names by this path. It
      * may be NULL, and must not call the journal. */
     void (*before_exec)(void *context, pid_t thread, const char *path);
-    /* Whether the owner notices foreign changes of this file, which is open for writing but has only
-     * been read, so that it needs no guard. It may be NULL, and must not call the journal. */
+    /* Whether the owner itself notices if something else changes this file, which is open for
+     * writing but has only been read. The journal then writes no guard, the entry by which an undo
+     * would notice that. It may be NULL, and must not call the journal. */
     bool (*is_input)(void *context, const char *path);
-    /* Whether a cut is to pass over the descriptor with this link in /proc. It may be NULL, and must
-     * not call the journal. */
+    /* Whether a cut is to pass over the descriptor with this link in /proc. It may be NULL, and
+     * must not call the journal. */
     bool (*is_untouched)(void *context, const char *link);
     /* Whether a process of this host belongs to any rank. NULL: all are taken to. */
     bool (*is_of_job)(void *context, pid_t process);
     void *context;
-    /* A thread of this very process calls cairn_journal_attach, once. Its calls wait from each undo
-     * to the next cairn_journal_watch. No recorded thread may call the other functions. */
+    /* The journal records its own process, as for --undo-files. A thread of that process calls
+     * cairn_journal_attach, once. Its calls wait from each undo to the next cairn_journal_watch. No
+     * recorded thread may call the other functions. */
     bool watches_itself;
-    /* An undo leaves the new files that have been read, and hides them. It needs
-     * cairn_journal_can_hide, and a call of cairn_journal_end_leftovers. */
+    /* An undo does not remove a new file that somebody has read. It hides the file from the
+     * program, and lets it linger until the run ends. This needs cairn_journal_can_hide, and a call
+     * of cairn_journal_end_leftovers. */
     bool lets_files_linger;
     /* Each cut copies the rank's temporary files (temporary/temporary.h), up to so many bytes. */
     bool saves_temporary;
     uint64_t temporary_bytes;
-    /* Whether a cut is for the last snapshot before a stop, which may use the reserve. May be NULL. */
+    /* Whether a cut is for the last snapshot before a stop, which may use the disk space that Cairn
+     * otherwise leaves free. It may be NULL. */
     bool (*is_stopping)(void *context);
 } cairn_journal_options;
+
+/* ---------------------------------------------------------------- opening */
 
 cairn_status cairn_journal_open(cairn_journal **out, const cairn_journal_options *options, cairn_error *error);
 /* Accepts NULL. */
 void cairn_journal_close(cairn_journal *journal);
 
-/* The program has read a file. In an array, the task that has made it then leaves it at a rollback.
- * Any thread but the journal's may call this. */
+/* Announces that the program has read a file. If another task of the same job array has made the
+ * file, that task's rollback then leaves it in place. Any thread but the journal's may call
+ * this. */
 void cairn_journal_announce_read(cairn_journal *journal, const char *path);
+
+/* ---------------------------------------------------------------- rolling back */
 
 /* Rolls the job's files back to a position. It is collective, and comes before every start or
  * restore of the program, the first one too, when this rank's earlier program is gone. Rank 0
@@ -159,11 +200,11 @@ cairn_part_change cairn_journal_changed_by_part(cairn_journal *journal, const ch
 /* After cairn_journal_undo: whether that was the first in a copy of the run, with new inodes. */
 bool cairn_journal_is_copy(const cairn_journal *journal);
 
-/* After cairn_journal_cut: appends what the snapshot must have for the next function. Returns false
- * without memory. */
+/* After cairn_journal_cut: appends the inode numbers that the next function needs from the
+ * snapshot. Returns false without memory. */
 bool cairn_journal_save_inodes(cairn_journal *journal, cairn_pack *pack);
-/* After cairn_journal_undo: what has other numbers than at its position. Free the items. It warns if
- * some may be missing. */
+/* After cairn_journal_undo: lists the files and devices that have other numbers than at its
+ * position. The caller frees the items. It warns if some may be missing. */
 cairn_renumbering cairn_journal_find_renumbered(cairn_journal *journal, cairn_unpack saved);
 
 /* After cairn_journal_undo in a job script or a step: whether another part was the last to change
@@ -172,6 +213,8 @@ bool cairn_journal_has_scratch_of_part(cairn_journal *journal, const char *path)
 /* After cairn_journal_unwatch, when a step ends for good: saves the temporary files that the rank
  * has changed since its last cut. It does nothing in other runs. */
 cairn_status cairn_journal_save_last(cairn_journal *journal, cairn_error *error);
+
+/* ---------------------------------------------------------------- recording */
 
 /* After cairn_journal_undo: prepares to record a new process and its descendants. That process must
  * call cairn_journal_attach with the journal before it executes anything, while it still has this
@@ -200,16 +243,20 @@ bool cairn_journal_rolls_back(cairn_journal *journal, int fd, char path[static C
 /* Returns the position, or the older one that the files have been rolled back to since its cut. */
 cairn_journal_position cairn_journal_reachable(const cairn_journal *journal, cairn_journal_position position);
 
+/* ---------------------------------------------------------------- snapshots */
+
 /* Follows each successful cairn_tree_stop, whether or not a cut comes next. Thread-safe. */
 void cairn_journal_note_stop(cairn_journal *journal);
-/* The program is stopped for a snapshot. From now until cairn_journal_release, its calls that
- * change a file wait. CAIRN_E_STATE: its changes cannot be undone, and the error says why. */
+/* Begins the segment of a new attempt, while the program is stopped for a snapshot. From now until
+ * cairn_journal_release, its calls that change a file wait. CAIRN_E_STATE: its changes cannot be
+ * undone, and the error says why. */
 cairn_status cairn_journal_cut(cairn_journal *journal, uint64_t attempt, cairn_journal_position *position,
                                cairn_error *error);
-/* Thread-safe. Does nothing without a cut before it. */
+/* Lets the program change files again. It does nothing without a cut before it. Thread-safe. */
 void cairn_journal_release(cairn_journal *journal);
-/* CAIRN_E_AGAIN: a file that was open for writing at the last cut had left its path by the release.
- * Another rank may have done that before its own cut, so no restore could open it. Thread-safe. */
+/* After the release: checks that the snapshot can be restored. CAIRN_E_AGAIN: a file that was open
+ * for writing at the last cut had left its path by the release. Another rank may have done that
+ * before its own cut, so no restore could open it. Thread-safe. */
 cairn_status cairn_journal_confirm(cairn_journal *journal, cairn_error *error);
 
 /* Whether the program has a file mapped shared and writable at the last cut. It must then stay
@@ -221,7 +268,8 @@ bool cairn_journal_save_mapped(cairn_journal *journal);
 
 /* Makes durable all that the program has written before the newest cut, or before
  * cairn_journal_unwatch. The kernel reports lost data only once. So after such an error every sync,
- * cut and cairn_journal_check fails, until the files are rolled back. These three are thread-safe. */
+ * cut and cairn_journal_check fails, until the files are rolled back. These three are
+ * thread-safe. */
 cairn_status cairn_journal_sync(cairn_journal *journal, cairn_error *error);
 /* Whether a sync has failed, or a write of the program for lack of space in DIR. */
 bool cairn_journal_has_lost_data(const cairn_journal *journal);
@@ -230,6 +278,8 @@ cairn_status cairn_journal_sync_all(cairn_journal *journal, cairn_error *error);
 /* No snapshot before this one will be restored, so older entries are removed. Only rank 0 acts, for
  * all ranks. Thread-safe. */
 void cairn_journal_prune(cairn_journal *journal, uint64_t oldest_snapshot);
+
+/* ---------------------------------------------------------------- for the supervisor and others */
 
 /* Moves the journal of a revoked step into that of its script, whose next undo to a snapshot before
  * `attempt` rolls back the step's files too. Neither of them runs, and the script has not been
@@ -244,8 +294,8 @@ typedef struct cairn_adoption {
 
 cairn_status cairn_journal_adopt(const cairn_adoption *adoption, cairn_error *error);
 
-/* After an undo. Whoever is about to change files without a record creates this file, with the reason
- * as its text. The next undo is then refused, unless it is forced. Returns `path`. */
+/* After an undo. Whoever is about to change files without a record creates this file, with the
+ * reason as its text. The next undo is then refused, unless it is forced. Returns `path`. */
 const char *cairn_journal_gap_path(const cairn_journal *journal, char path[static CAIRN_PATH_BYTES]);
 
 /* Reads the entries and removed files that an undo to this position needs, of all ranks. It changes

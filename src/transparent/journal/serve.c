@@ -1,4 +1,17 @@
-/* The journal's thread. It records each call that the filter stops, and then resumes it. */
+/* The journal's thread. It receives each system call that the seccomp filter has stopped, records
+ * how to undo it, and then lets the kernel make it. `answer` takes a call through these steps:
+ *
+ *   1. decode  calls.c finds what the call changes, takes its turn (turns.h), and notes entries.
+ *   2. commit  The entries are written, and synced if the undo depends on that.
+ *   3. resume  The kernel makes the call. turns.c and running.c find out later how it has ended.
+ *
+ * A call may have to wait in step 1: for its turn, for the release of a cut, or for a file that
+ * another part of a job script has claimed. It is then held, which means that it stays in
+ * journal->held and is decoded again later. The thread serves other calls meanwhile.
+ *
+ * If a call can never be recorded, the journal gives its segment up, warns, and lets the call run.
+ * If only the journal's disk fails, it halts instead: the call gets no answer, and the owner ends
+ * the program (cairn_journal_check). That keeps the snapshots usable. */
 #include "foundation/base/array.h"
 #include "foundation/base/fail.h"
 #include "foundation/os/host/features.h"
@@ -19,10 +32,18 @@
 #include <sys/eventfd.h>
 #include <unistd.h>
 
-/* After a pause of the program, the sizes and times of its files are recorded. */
+/* When the program has made no call for a while, the journal records the sizes and times of its
+ * files. The pause that it waits for doubles from the first value to the last. Files on a network
+ * file system are examined only after the last, since that flushes them. */
 #define FIRST_PAUSE_MS 10
-#define LAST_PAUSE_MS  2560 /* only then on network file systems */
-#define DECODINGS_MAX  12
+#define LAST_PAUSE_MS  2560
+
+#define DECODINGS_MAX 12 /* of one call in a row, for each of the two reasons in `decode` */
+
+/* The descriptors that the thread polls. */
+enum { EVENT_CALL, EVENT_GREETING, EVENT_WAKE, EVENT_MEMORY, EVENTS };
+
+/* ---------------------------------------------------------------- answering a call */
 
 static void warn(const cairn_journal *journal, const char *reason, const char *consequence)
 {
@@ -60,7 +81,11 @@ static int give_up(cairn_journal *journal, const char *reason)
     return 0;
 }
 
-typedef enum verdict { ALLOW, KILL, HALT } verdict;
+typedef enum verdict {
+    ALLOW, /* the kernel makes the call */
+    KILL,  /* the caller is killed */
+    HALT   /* the call gets no answer */
+} verdict;
 
 static void explain_failure(const jn_request *request, cairn_error *reason)
 {
@@ -86,44 +111,55 @@ static void explain_failure(const jn_request *request, cairn_error *reason)
                      subject, cairn_path_base(program));
 }
 
-/* A change without a record would cost all snapshots. That is accepted only for a call that could
- * never be recorded; a journal that cannot be written now may be writable after a resume. */
+/* Writes the call's entries, and decides what becomes of the call. A change without a record would
+ * cost all snapshots. That is accepted only for a call that could never be recorded, since a
+ * journal that cannot be written now may be writable after a resume. */
 static verdict commit(cairn_journal *journal, const jn_request *request)
 {
     const bool cannot_record = journal->cannot_record.status != CAIRN_OK;
-    int written = request->is_noted || request->failure != 0 ? jn_commit(&journal->recorder) : 0;
+    int write_failure = request->is_noted || request->failure != 0 ? jn_commit(&journal->recorder) : 0;
     cairn_error reason;
 
-    if ((written != 0 || request->failure != 0) && jn_has_lost_dir(journal)) {
+    if ((write_failure != 0 || request->failure != 0) && jn_has_lost_dir(journal)) {
         return ALLOW; /* the run has lost DIR, and will never roll back */
     }
-    if (written == ECANCELED) { /* this rank was taken for dead, and its files have been rolled back */
+    if (write_failure == ECANCELED) { /* this rank was taken for dead, and its files have been rolled back */
         return KILL;
     }
-    if (cannot_record || (written == 0 && request->failure != 0)) {
+    if (cannot_record || (write_failure == 0 && request->failure != 0)) {
         explain_failure(request, &reason);
-        written = give_up(journal, cannot_record ? journal->cannot_record.text : reason.text);
+        write_failure = give_up(journal, cannot_record ? journal->cannot_record.text : reason.text);
     }
-    if (written != 0 && !atomic_load(&journal->is_halted)) {
-        (void)cairn_fail_errno(&journal->halt, written, journal->directory, "write the journal");
+    if (write_failure != 0 && !atomic_load(&journal->is_halted)) {
+        (void)cairn_fail_errno(&journal->halt, write_failure, journal->directory, "write the journal");
         atomic_store(&journal->is_halted, true);
     }
-    return written == 0 ? ALLOW : HALT;
+    return write_failure == 0 ? ALLOW : HALT;
 }
 
-/* A process whose memory the host hides would cost all snapshots with its next change, or might lose
- * a write to a signal. The run ends before that, and can be resumed on another host. A process that
- * has made itself undumpable hides its directory too, and would do so on any host. */
+/* Whether the host has kept the journal from reading the caller's memory, and that does harm: the
+ * call cannot be recorded, or a signal might make it fail. A process that has made itself
+ * undumpable does not count, since no other host would help. Its working directory is unreadable
+ * too. */
+static bool is_blinded_by_host(const jn_channel *channel, const jn_request *request)
+{
+    const bool does_harm = request->failure != 0 || (request->is_noted && channel->has_warned);
+    char link[JN_LINK_BYTES];
+
+    return channel->was_denied && does_harm &&
+           readlink(jn_link_of(link, request->call->thread, AT_FDCWD), &(char){0}, 1) > 0;
+}
+
+/* Halts the journal before a change that this host does not let it record safely. The change would
+ * cost all snapshots, whereas a run that ends now can be resumed on another host. */
 static bool meets_obstacle(cairn_journal *journal, const jn_request *request)
 {
     jn_channel *channel = &journal->channel;
     const pid_t thread = request->call->thread;
-    char link[JN_LINK_BYTES];
     char program[CAIRN_PATH_BYTES] = "a program";
     char setting[48] = "a security policy forbids ptrace";
 
-    if (channel->was_denied && (request->failure != 0 || (request->is_noted && channel->has_warned)) &&
-        readlink(jn_link_of(link, thread, AT_FDCWD), &(char){0}, 1) > 0) {
+    if (is_blinded_by_host(channel, request)) {
         if (cairn_yama_scope() > 0) {
             (void)snprintf(setting, sizeof setting, "kernel.yama.ptrace_scope is %u", cairn_yama_scope());
         }
@@ -145,7 +181,8 @@ static bool meets_obstacle(cairn_journal *journal, const jn_request *request)
     return true;
 }
 
-/* A call is decoded again when it has got its turn, or if a file has moved during the look. */
+/* Decodes the call, and does so again if what it has found is outdated. That is so when the call
+ * has got its turn only afterwards, or when a file has moved during the decoding. */
 static void decode(cairn_journal *journal, const jn_call *call, jn_request *request)
 {
     bool is_outdated = true;
@@ -157,7 +194,7 @@ static void decode(cairn_journal *journal, const jn_call *call, jn_request *requ
         jn_prepare_for_restart(journal, call);
         jn_decode(request);
         jn_disk_forget(&journal->disk);
-        if (request->failure != 0) { /* a symbolic link may have taken the place of one */
+        if (request->failure != 0) { /* a symbolic link may have replaced a cached directory */
             jn_forget_directories(&journal->disk);
         }
         if (request->waits_for_turn) {
@@ -170,20 +207,32 @@ static void decode(cairn_journal *journal, const jn_call *call, jn_request *requ
     }
 }
 
-/* Returns false if the call must wait: for its turn, for cairn_journal_release, or for another part. */
+/* Answers the calls that need no new record: the restart of a recorded call, and those that only
+ * concern the journal's own machinery. Returns false for any other. */
+static bool answer_without_record(cairn_journal *journal, const jn_call *call)
+{
+    if (jn_resume_restart(journal, call) || jn_answer_grants(journal, call)) {
+        return true;
+    }
+    if (jn_memory_answer(&journal->channel, call) || jn_forks_answer(&journal->channel, call)) {
+        return true;
+    }
+    return journal->options.watches_itself && jn_actions_answer(&journal->channel, call);
+}
+
+/* Returns false if the call must wait: for its turn, for cairn_journal_release, or for another
+ * part. */
 static bool answer(cairn_journal *journal, const jn_call *call)
 {
     jn_request request;
 
     jn_thread_has_returned(journal, call->thread);
     jn_end_arrival(journal, call->thread);
-    if (jn_resume_restart(journal, call) || jn_answer_grants(journal, call) ||
-        jn_memory_answer(&journal->channel, call) || jn_forks_answer(&journal->channel, call) ||
-        (journal->options.watches_itself && jn_actions_answer(&journal->channel, call))) {
+    if (answer_without_record(journal, call)) {
         return true;
     }
     journal->channel.was_denied = false;
-    const uint64_t end = journal->writer->end;
+    const uint64_t log_offset = journal->writer->end;
 
     decode(journal, call, &request);
     if (request.is_answered || (request.failure != 0 && !jn_channel_is_waiting(&journal->channel, call))) {
@@ -193,7 +242,7 @@ static bool answer(cairn_journal *journal, const jn_call *call)
     if (request.waits_for_turn) {
         return false;
     }
-    if (request.must_wait) { /* no turn waits for a snapshot, which may in turn wait for another call */
+    if (request.must_wait) { /* it waits for a snapshot, which may need another call to get this turn */
         jn_end_turn(journal, call->thread);
         return false;
     }
@@ -209,15 +258,18 @@ static bool answer(cairn_journal *journal, const jn_call *call)
     }
     jn_end_turn(journal, call->thread);
     if (found == HALT) { /* the call gets no answer: a script would continue after a killed command */
-        jn_writer_take_back(journal->writer, end);
+        jn_writer_take_back(journal->writer, log_offset);
     } else if (jn_channel_is_waiting(&journal->channel, call)) {
         (void)kill(call->thread, SIGKILL);
     }
     return true;
 }
 
-/* Before Linux 5.19 a signal ends the wait of a call, and its thread may then make another. Returns
- * true if that is its restart, which keeps its place. */
+/* ---------------------------------------------------------------- calls that wait */
+
+/* Before Linux 5.19 a signal ends the wait of a held call, and its thread may then make another.
+ * Returns true if the new call is the restart of the held one, and replaces it in the queue. Any
+ * other held call of that thread is dropped. */
 static bool replace_held(cairn_journal *journal, const jn_call *call)
 {
     size_t left = 0;
@@ -256,8 +308,10 @@ static void receive(cairn_journal *journal, int events)
     (void)kill(call.thread, SIGKILL);
 }
 
-/* Returns whether the call waits no more. One that waits for another part's snapshot must not keep
- * this part from taking one, so a review lets it take its signals. */
+/* Tries a held call again if it is due, and returns whether it waits no more. A held thread takes
+ * no signals, and so cannot be stopped for a snapshot. But a call that waits for another part's
+ * snapshot must not keep this part from taking one. So a periodic review lets the thread take its
+ * pending signals, after which it repeats the call. */
 static bool try_held(cairn_journal *journal, const jn_call *call, bool is_due, bool is_review)
 {
     if (jn_has_asked_for_turn(journal, call->thread)) {
@@ -295,11 +349,13 @@ static void answer_held(cairn_journal *journal, bool is_review)
     journal->held_count = left;
 }
 
-/* Returns whether calls wait for another part, and so must be reviewed soon. */
+/* Tries the held calls again. Returns whether calls wait for another part, and so must be reviewed
+ * soon. */
 static bool review_held(cairn_journal *journal, double *next_review)
 {
-    if (journal->sharing == NULL || journal->is_holding ||
-        (journal->held_count == 0 && !jn_sharing_tidy(journal->sharing))) {
+    const bool may_wait_for_part = journal->sharing != NULL && !journal->is_holding;
+
+    if (!may_wait_for_part || (journal->held_count == 0 && !jn_sharing_tidy(journal->sharing))) {
         answer_held(journal, false);
         return false;
     }
@@ -307,11 +363,16 @@ static bool review_held(cairn_journal *journal, double *next_review)
     const bool is_review = now >= *next_review;
 
     answer_held(journal, is_review);
-    *next_review = is_review ? now + (FIRST_PAUSE_MS / 2e3) : *next_review;
+    if (is_review) {
+        *next_review = now + (FIRST_PAUSE_MS / 2e3);
+    }
     return true;
 }
 
-/* A process without a filter must not run before the journal says that it is incomplete. */
+/* ---------------------------------------------------------------- the thread */
+
+/* Answers the process that calls cairn_journal_attach. If it could not install the filter, it may
+ * run only once the journal's files say that changes go unrecorded. */
 static void greet(cairn_journal *journal)
 {
     int32_t answer = 0;
@@ -339,6 +400,23 @@ static int await_events(cairn_journal *journal, struct pollfd *events, size_t co
     return ready;
 }
 
+/* The program has made no call for `pause` milliseconds. Records how its calls have left the files,
+ * and returns the length of the next pause. */
+static int use_pause(cairn_journal *journal, int pause)
+{
+    const bool is_writing = jn_close_idle_grants(journal);
+
+    jn_finish_calls(journal, false);
+    jn_settle(&journal->recorder, pause == LAST_PAUSE_MS);
+    if (journal->recorder.must_sync) {
+        (void)jn_commit(&journal->recorder); /* the next call meets a failure again */
+    }
+    if (is_writing) { /* under a grant, and so without calls that the journal sees */
+        return FIRST_PAUSE_MS;
+    }
+    return pause < LAST_PAUSE_MS ? 2 * pause : pause;
+}
+
 void *jn_serve(void *argument)
 {
     cairn_journal *journal = argument;
@@ -349,10 +427,11 @@ void *jn_serve(void *argument)
 
     (void)pthread_mutex_lock(&journal->lock);
     while (!journal->is_closing) {
-        struct pollfd events[] = {{.fd = jn_channel_descriptor(&journal->channel), .events = POLLIN},
-                                  {.fd = journal->channel.greeting[0], .events = POLLIN},
-                                  {.fd = journal->wake, .events = POLLIN},
-                                  {.fd = journal->channel.lending, .events = POLLIN}};
+        struct pollfd events[EVENTS] = {
+            [EVENT_CALL] = {.fd = jn_channel_descriptor(&journal->channel), .events = POLLIN},
+            [EVENT_GREETING] = {.fd = journal->channel.greeting[0], .events = POLLIN},
+            [EVENT_WAKE] = {.fd = journal->wake, .events = POLLIN},
+            [EVENT_MEMORY] = {.fd = journal->channel.lending, .events = POLLIN}};
         const bool is_settled = journal->running_count == 0 && journal->recorder.unsettled_count == 0;
         const double pause_end = quiet_since + ((has_waiters ? FIRST_PAUSE_MS : pause) / 1e3);
         const double deadline = is_settled && !has_waiters ? (double)INFINITY : pause_end;
@@ -363,27 +442,20 @@ void *jn_serve(void *argument)
         if (ready < 0) { /* the worker becomes dormant */
             break;
         }
-        jn_review_restarts(journal, events[0].revents != 0);
+        jn_review_restarts(journal, events[EVENT_CALL].revents != 0);
         if (has_paused) {
-            const bool is_writing = jn_close_idle_grants(journal);
-
-            jn_finish_calls(journal, false);
-            jn_settle(&journal->recorder, pause == LAST_PAUSE_MS);
-            if (journal->recorder.must_sync) {
-                (void)jn_commit(&journal->recorder); /* the next call meets a failure again */
-            }
-            pause = is_writing ? FIRST_PAUSE_MS : pause < LAST_PAUSE_MS ? 2 * pause : pause;
+            pause = use_pause(journal, pause);
         }
-        if (events[2].revents != 0) {
+        if (events[EVENT_WAKE].revents != 0) {
             (void)eventfd_read(journal->wake, &count);
         }
-        if (events[3].revents != 0) {
+        if (events[EVENT_MEMORY].revents != 0) {
             jn_memory_receive(&journal->channel);
         }
         const double began = cairn_monotonic();
 
-        if (events[0].revents != 0) {
-            receive(journal, events[0].revents);
+        if (events[EVENT_CALL].revents != 0) {
+            receive(journal, events[EVENT_CALL].revents);
             pause = FIRST_PAUSE_MS;
         }
         jn_review_turns(journal);
@@ -392,7 +464,7 @@ void *jn_serve(void *argument)
         if (ready != 0 || has_paused) {
             quiet_since = cairn_monotonic();
         }
-        if (events[1].revents != 0) {
+        if (events[EVENT_GREETING].revents != 0) {
             greet(journal);
         }
     }
