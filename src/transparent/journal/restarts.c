@@ -1,10 +1,16 @@
-/* Before Linux 5.19 a signal cancels a call that waits for the journal, and the kernel restarts it
- * after the handler. If signals come faster than the journal records, every answer would be too
- * late. So a cancelled call keeps its record and its turn for a moment, and its restart is resumed
- * at once. To the rest of the journal it looks like a call that the kernel is slow to make.
+/* Keeps signals from starving a call. Before Linux 5.19 a signal cancels a call that waits for the
+ * journal, and the kernel restarts it after the handler. If signals come faster than the journal
+ * records, as from a fast timer, every answer would be too late. So a cancelled call keeps its
+ * record and its turn for a moment, and its restart is resumed at once. To the rest of the journal
+ * it looks like a call that the kernel is slow to make.
  *
  * A handler may also jump out of the call, and the program may then make another one with the same
- * arguments. So a call counts as the restart only if the arguments still lead to the same things. */
+ * arguments. So a call counts as the restart only if the arguments still lead to the same things:
+ * the same bytes in memory, the same files and the same position. Noting these costs time, so the
+ * journal begins only once it has seen a call cancelled. That first call is recorded twice.
+ *
+ * The record is given up at a cut, if the thread makes a call that is unusual for a handler, or if
+ * the restart does not come soon. */
 #include "foundation/base/array.h"
 #include "foundation/os/time.h"
 #include "transparent/journal/intercept/memory.h"
@@ -14,12 +20,12 @@
 #include <math.h>
 
 #define HANDLER_SECONDS 0.1 /* the call is recorded anew after a slower handler */
-#define QUEUE_MAX       100 /* so many calls may be ahead of a restart */
+#define QUEUE_MAX       100 /* so many other calls may be queued before a restart */
 
 typedef struct jn_cancelled {
     jn_call call;
-    jn_peeks peeks;
-    uint64_t files;
+    jn_peeks peeks; /* what its decoding has read of the caller's memory */
+    uint64_t files; /* from identify_files */
     double expiry;
     unsigned overtaken; /* by other calls, since the expiry */
 } jn_cancelled;
@@ -98,8 +104,10 @@ void jn_await_restart(cairn_journal *journal, const jn_call *call)
         give_up(journal, cancelled);
     }
     restarts->are_expected = true;
-    cancelled =
-        journal->channel.peeks.is_complete ? CAIRN_APPEND(restarts->items, restarts->count, restarts->capacity) : NULL;
+    if (!journal->channel.peeks.is_complete) { /* its restart could not be recognised */
+        return;
+    }
+    cancelled = CAIRN_APPEND(restarts->items, restarts->count, restarts->capacity);
     if (cancelled != NULL) {
         *cancelled = (jn_cancelled){.call = *call, .peeks = journal->channel.peeks, .files = restarts->files};
         journal->channel.peeks = (jn_peeks){0};
@@ -107,11 +115,21 @@ void jn_await_restart(cairn_journal *journal, const jn_call *call)
     }
 }
 
-/* What handlers commonly do. None of it gives a descriptor or a name another file. */
+/* Whether signal handlers commonly make this call. None of these gives a descriptor or a name
+ * another file, so the record of the cancelled call stays true. */
 static bool may_be_of_handler(const jn_call *call)
 {
-    return call->number == SYS_write || call->number == SYS_writev || call->number == SYS_pwrite64 ||
-           call->number == SYS_rt_sigaction || call->number == SYS_kill || call->number == SYS_newfstatat;
+    switch (call->number) {
+    case SYS_write:
+    case SYS_writev:
+    case SYS_pwrite64:
+    case SYS_rt_sigaction:
+    case SYS_kill:
+    case SYS_newfstatat:
+        return true;
+    default:
+        return false;
+    }
 }
 
 bool jn_resume_restart(cairn_journal *journal, const jn_call *call)
@@ -127,15 +145,19 @@ bool jn_resume_restart(cairn_journal *journal, const jn_call *call)
         }
         return false;
     }
-    if (identify_files(journal, call) != cancelled->files ||
-        !jn_peeks_hold(&journal->channel, call->thread, &cancelled->peeks) || !jn_restart_call(journal, call->thread)) {
+    const bool means_the_same = identify_files(journal, call) == cancelled->files &&
+                                jn_peeks_hold(&journal->channel, call->thread, &cancelled->peeks);
+
+    if (!means_the_same || !jn_restart_call(journal, call->thread)) {
         give_up(journal, cancelled);
         return false;
     }
-    jn_add_arrival(journal, call); /* it may be an open, whose first arrival has just ended */
+    /* The call may be an open, which grants.c must know to be running. It has just been told that
+     * the thread's last call is over. */
+    jn_add_arrival(journal, call);
     if (jn_channel_resume(&journal->channel, call)) {
         forget(journal, cancelled);
-    } else {
+    } else { /* it was cancelled again */
         begin_wait(journal, cancelled);
     }
     return true;
@@ -146,11 +168,15 @@ double jn_restarts_due(const cairn_journal *journal)
     double due = (double)INFINITY;
 
     for (size_t i = 0; i < journal->restarts.count; i++) {
-        due = journal->restarts.items[i].expiry < due ? journal->restarts.items[i].expiry : due;
+        if (journal->restarts.items[i].expiry < due) {
+            due = journal->restarts.items[i].expiry;
+        }
     }
     return due;
 }
 
+/* While calls are waiting to be received, an overdue restart may be among them, and only the
+ * journal is late. So the record is kept for QUEUE_MAX more calls. */
 void jn_review_restarts(cairn_journal *journal, bool is_call_waiting)
 {
     for (size_t i = journal->restarts.count; i-- > 0;) {

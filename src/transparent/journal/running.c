@@ -1,5 +1,17 @@
-/* The journal lets the kernel make a write, and is not told when it returns. It finds that out from
- * the thread's next call, or from /proc. */
+/* Finds out when and how a write has ended. The journal lets the kernel make the call, and is not
+ * told when it returns. But an undo can check a file more closely if it knows that a write has
+ * succeeded entirely, and a short write may mean a full disk (full.c).
+ *
+ * So each resumed change of contents stays in journal->running until it is known to be over. That
+ * is so when its thread makes the next call, or when /proc shows that the thread has left it. The
+ * result comes from the thread's counters in /proc, which count its writes and their bytes. If a
+ * write of 100 bytes has raised them by one call and 100 bytes, it has succeeded. If they have
+ * risen by several calls, its result is unknown.
+ *
+ * The end of a write may be noticed late, but never early. Until then, the rank's other calls on
+ * that file count as overlapped, and an undo compares less.
+ *
+ * The two functions for lists of paths, at the top, serve the whole journal. */
 #include "foundation/base/array.h"
 #include "transparent/journal/state.h"
 
@@ -25,11 +37,13 @@ void jn_free_named(jn_named_list *list)
     *list = (jn_named_list){0};
 }
 
+/* A change without a thread runs in the background, and one item stands for all such changes of a
+ * file. Returns false without memory. */
 bool jn_add_running(cairn_journal *journal, jn_running running)
 {
     for (size_t i = 0; running.thread == 0 && i < journal->running_count; i++) {
         if (journal->running[i].thread == 0 && journal->running[i].file == running.file) {
-            jn_finish(&journal->recorder, running.file, JN_UNKNOWN); /* one stands for all */
+            jn_finish(&journal->recorder, running.file, JN_UNKNOWN);
             return true;
         }
     }
@@ -41,7 +55,8 @@ bool jn_add_running(cairn_journal *journal, jn_running running)
     return added != NULL;
 }
 
-/* A write into a hole needs space too. */
+/* Whether the file lacks data in the range of its last recorded write. The size alone would not
+ * tell, since a write into a hole needs space too. */
 static bool may_be_short(cairn_journal *journal, const jn_known *file)
 {
     const jn_files *files = &journal->disk.files;
@@ -53,9 +68,10 @@ static bool may_be_short(cairn_journal *journal, const jn_known *file)
     return failure != 0 || data.from > range.from || data.to < range.to;
 }
 
-/* The kernel counts a write before it moves the position, and /proc reads the position without a
- * lock. So the next write through that open file could be recorded at the offset of this one. Where
- * a write has begun is unknown if calls have overlapped. */
+/* Whether a write that the counters show as done may still have to move the file's position. The
+ * kernel counts first and moves afterwards, and /proc reads the position without a lock. So the
+ * next write through that open file could be recorded at the offset of this one. A changed position
+ * settles the question, unless calls have overlapped, since another may have moved it. */
 static bool may_lag(cairn_journal *journal, const jn_running *call)
 {
     uint64_t position;
@@ -69,7 +85,35 @@ static bool may_lag(cairn_journal *journal, const jn_running *call)
     return (has_overlapped || position == call->position) && !jn_has_left(call->thread, call->number);
 }
 
-/* Returns false if the call may still be running. */
+/* Compares the thread's counters with those before the call, and sets *outcome. Returns whether
+ * they prove that the call has returned, which is not examined if `has_returned` says so
+ * already. */
+static bool judge_by_counters(cairn_journal *journal, const jn_running *call, jn_counters now, bool has_returned,
+                              jn_outcome *outcome)
+{
+    const jn_known *file = &journal->recorder.known[call->file];
+    const uint64_t bytes = now.bytes - call->before.bytes;
+    const bool has_written = now.calls != call->before.calls;
+    /* After a raw system call, further writes may have passed the filter. */
+    const bool has_written_more = now.calls > call->before.calls + 1;
+
+    if (now.calls == call->before.calls + 1 && bytes == call->bytes) {
+        *outcome = JN_SUCCEEDED;
+    } else {
+        *outcome = has_written_more ? JN_UNKNOWN : JN_FELL_SHORT;
+    }
+    const bool is_over = has_returned || has_written_more || (has_written && !may_lag(journal, call));
+    const bool is_short = has_written && bytes < call->bytes;
+
+    if (is_short || (has_written_more && may_be_short(journal, file))) {
+        jn_check_short_write(journal, file);
+    }
+    return is_over;
+}
+
+/* Tells the recorder the outcome of a call, and removes it from the list; the last item moves to
+ * its index. `has_returned`: the caller knows that the call is over. Returns false, and leaves the
+ * call listed, if it may still be running. */
 static bool finish(cairn_journal *journal, size_t index, bool has_returned)
 {
     const jn_running call = journal->running[index];
@@ -80,18 +124,11 @@ static bool finish(cairn_journal *journal, size_t index, bool has_returned)
         return false;
     }
     if (call.is_counted && jn_read_counters(&journal->caller, call.thread, &now)) {
-        journal->waiting = has_returned ? call.thread : journal->waiting;
-        journal->counters = has_returned ? now : journal->counters;
-        const bool is_whole = now.calls == call.before.calls + 1 && now.bytes - call.before.bytes == call.bytes;
-        /* After a raw system call, further writes may have passed the filter. */
-        const bool is_hidden = now.calls > call.before.calls + 1;
-
-        outcome = is_whole ? JN_SUCCEEDED : is_hidden ? JN_UNKNOWN : JN_FELL_SHORT;
-        has_returned = has_returned || is_hidden || (now.calls != call.before.calls && !may_lag(journal, &call));
-        if ((now.calls != call.before.calls && now.bytes - call.before.bytes < call.bytes) ||
-            (is_hidden && may_be_short(journal, &journal->recorder.known[call.file]))) {
-            jn_check_short_write(journal, &journal->recorder.known[call.file]);
+        if (has_returned) { /* the thread's next write starts from these, and need not read them again */
+            journal->waiting = call.thread;
+            journal->counters = now;
         }
+        has_returned = judge_by_counters(journal, &call, now, has_returned, &outcome);
     }
     if (!has_returned) {
         if (call.thread == 0 || !jn_has_left(call.thread, call.number)) {
@@ -113,10 +150,15 @@ void jn_thread_has_returned(cairn_journal *journal, pid_t thread)
     }
     for (size_t i = 0; i < journal->running_count;) {
         const jn_running *call = &journal->running[i];
-        /* A command may end after its append, and the log should soon say that it was made. */
+        const bool is_own = call->thread == thread;
+        /* Another thread's append is examined too. A command may end after it and so make no next
+         * call, but the segment should soon say that the append was made. */
         const bool is_urgent = (journal->recorder.known[call->file].last.flags & JN_PROMISES) != 0;
+        const bool is_finished = (is_own || is_urgent) && finish(journal, i, is_own);
 
-        i += (call->thread != thread && !is_urgent) || !finish(journal, i, call->thread == thread);
+        if (!is_finished) {
+            i++;
+        }
     }
 }
 
@@ -124,7 +166,9 @@ void jn_finish_calls(cairn_journal *journal, bool all)
 {
     jn_finish_turns(journal, all);
     for (size_t i = 0; i < journal->running_count;) {
-        i += !finish(journal, i, all);
+        if (!finish(journal, i, all)) {
+            i++;
+        }
     }
 }
 
@@ -136,7 +180,8 @@ void jn_cancel_call(cairn_journal *journal, pid_t thread)
     jn_cancel_turn(journal, thread);
 }
 
-/* The handler may have moved the position, and its writes have been counted. */
+/* The signal handler may have written meanwhile. If it has moved the file's position, the record no
+ * longer fits. Its writes have also raised the counters, so these are read again. */
 bool jn_restart_call(cairn_journal *journal, pid_t thread)
 {
     uint64_t position;

@@ -1,3 +1,18 @@
+/* Lets the calls on one name take turns, so that the name cannot change between the journal's look
+ * at it and the call (turns.h). What a call relies on or changes is called its needs
+ * (core/needs.h). It gets its turn when two things hold:
+ *
+ *   - No earlier call of this rank, in journal->turns, has needs that conflict with its own.
+ *   - It has locked its cells, the bytes that stand for its names in a file that all ranks and
+ *     parts of the run share (store/cells.h). A rank that is alone in its run skips this.
+ *
+ * The kernel does not tell the journal when a resumed call returns. So the turn ends at the
+ * thread's next call, or when a periodic look finds that the call has had its effect or the thread
+ * has left it.
+ *
+ * Suppose that two ranks create `out` at once. The first gets the turn, records that the name is
+ * free, and is resumed. When its journal sees the new file, it records the inode and unlocks. Only
+ * now is the second call decoded for good, as an open of a file that exists. */
 #include "transparent/journal/turns.h"
 
 #include "foundation/base/array.h"
@@ -15,7 +30,8 @@
 #include <stdio.h>
 #include <unistd.h>
 
-/* Seconds. The pause between two looks is a quarter of the time so far, within these bounds. */
+/* Times are in seconds. The pause between two looks for a result, or two tries to get a turn, is a
+ * quarter of the time that has passed so far, within these bounds. */
 #define PAUSE_MIN      0.0003
 #define PAUSE_MAX      0.05
 #define PAUSE_UNWANTED 0.01 /* at least, if no other call can be waiting */
@@ -23,19 +39,22 @@
 
 #define PAUSE_PER_TRY 4 /* a refused try lengthens the pause by so many times its own duration */
 
+/* A thread is taken to have left its call after so many clock ticks in user mode, or after so long
+ * a sleep on a host that hides in which call it sleeps. */
 #define USER_TICKS   2 /* one could come from rounding */
 #define LOCAL_SLEEP  0.02
 #define REMOTE_SLEEP 1.0
 
-/* Beside the cells: links to the names of the first host that uses them, and of the one that warns. */
+/* Two symbolic links lie beside the file of the cells. Their targets are the names of the first
+ * host that has used the cells, and of the one that has warned about them. */
 #define HOST_NAME   JN_CELLS_NAME "-host"
 #define WARNED_NAME JN_CELLS_NAME "-warned"
 
 typedef enum turn_phase {
-    WAITING,  /* for other turns */
-    GRANTED,  /* the call is being recorded */
-    RESUMED,  /* the kernel is making it */
-    CANCELLED /* it is recorded, and waits for its restart */
+    WAITING,   /* for other turns */
+    RECORDING, /* the call is being recorded */
+    RESUMED,   /* the kernel is making it */
+    CANCELLED  /* it is recorded, and waits for its restart */
 } turn_phase;
 
 /* A name on which the call is to have an effect. */
@@ -56,18 +75,18 @@ typedef struct jn_turn {
     jn_scope scope;
     jn_needs needs;
     jn_cells cells;
-    bool is_remote;    /* one of its names is on a network file system */
-    bool is_wanted;    /* another call waits for it, or one of another rank may */
-    double since, due; /* the start of its phase, and its next look */
-    unsigned long_waits;
-    uint64_t ticks; /* of its thread in user mode at the first look, plus 1 */
+    bool is_remote;      /* one of its names is on a network file system */
+    bool is_wanted;      /* another call waits for it, or one of another rank may */
+    double since, due;   /* the start of its phase, and its next look */
+    unsigned long_waits; /* how often it has waited for LONG_WAIT */
+    uint64_t ticks;      /* of its thread in user mode at the first look, plus 1; 0 before that look */
     watched_name names[JN_NAMES_MAX];
     size_t name_count;
     announcement announced;
     jn_creation creation;
 } jn_turn;
 
-static jn_turn *find(const cairn_journal *journal, pid_t thread)
+static jn_turn *find_turn(const cairn_journal *journal, pid_t thread)
 {
     for (size_t i = 0; i < journal->turns.count; i++) {
         if (journal->turns.items[i].thread == thread && journal->turns.items[i].phase != CANCELLED) {
@@ -84,6 +103,7 @@ static void require(bool holds, const char *rule)
     }
 }
 
+/* Sets the time of the turn's next try, or of the next look for its result. */
 static void plan_look(jn_turn *turn)
 {
     const double now = cairn_monotonic();
@@ -106,6 +126,7 @@ static void forget_names(jn_turn *turn)
 
 /* ---------------------------------------------------------------- other ranks and parts */
 
+/* Whether no other rank or part of the run can make a call, so that the cells need no locks. */
 static bool is_only_journal(const cairn_journal *journal)
 {
     return journal->options.ranks == 1 && (journal->sharing == NULL || journal->sharing->is_alone);
@@ -116,7 +137,8 @@ static const char *path_of(const cairn_journal *journal, const char *name, char 
     return cairn_path_join(path, journal->sharing != NULL ? journal->sharing->claims : journal->directory, name);
 }
 
-/* One rank says this, once in a run. */
+/* Warns that the locks do not keep all other ranks out. Only the rank that makes the link
+ * WARNED_NAME does so, and thus once in a run. */
 static void warn_of_disorder(const cairn_journal *journal, const char *reason)
 {
     char path[CAIRN_PATH_BYTES];
@@ -134,7 +156,8 @@ static void warn_of_disorder(const cairn_journal *journal, const char *reason)
     journal->options.warn(journal->options.context, text);
 }
 
-/* The locks of a step's frozen rank or lost host stay with the old file. */
+/* A frozen rank or a lost host of this step still has locks, which nobody else can release. So the
+ * file is removed, and the locks stay with the old inode. The next turn creates a new file. */
 static void abandon_cells(const cairn_journal *journal, const jn_cells *cells, uint32_t step)
 {
     char path[CAIRN_PATH_BYTES];
@@ -147,7 +170,8 @@ static void abandon_cells(const cairn_journal *journal, const jn_cells *cells, u
     (void)unlink(path);
 }
 
-/* A step replaces the file only if it must, since other steps are using it. */
+/* The undo of a run or a script always removes the file of the cells. A step does that only if its
+ * own earlier launch still has a lock, since other steps are using the file. */
 void jn_reset_turns(const cairn_journal *journal)
 {
     const uint32_t step = journal->options.step;
@@ -169,7 +193,8 @@ void jn_reset_turns(const cairn_journal *journal)
     jn_cells_unlock(&cells);
 }
 
-/* No undo comes to end the turns of a step that is over. */
+/* Checks now and then whether a waiting turn is blocked by a step that is over. No undo would come
+ * to remove that step's locks. */
 static void look_for_ended_holder(const cairn_journal *journal, jn_turn *turn)
 {
     if (journal->sharing == NULL || cairn_monotonic() - turn->since < LONG_WAIT * (turn->long_waits + 1)) {
@@ -199,7 +224,8 @@ static bool is_first_host(const cairn_journal *journal)
     return readlink(path, first, sizeof first - 1) > 0 && strcmp(first, own) == 0;
 }
 
-/* `failure` is that of jn_cells_lock. */
+/* Warns if locks fail, or if they do not reach a second host that uses them. `failure` is the
+ * result of jn_cells_lock. */
 static void check_locks(cairn_journal *journal, const jn_cells *cells, int failure)
 {
     jn_turns *turns = &journal->turns;
@@ -245,7 +271,8 @@ static void send_clock(const cairn_journal *journal, const jn_turn *turn)
     }
 }
 
-/* Returns false if the turn must wait. */
+/* Returns false if the turn must wait. If the file cannot be locked at all, the call goes on
+ * without the locks. */
 static bool lock_cells(cairn_journal *journal, jn_turn *turn)
 {
     char path[CAIRN_PATH_BYTES];
@@ -282,10 +309,14 @@ static bool has_succeeded(const jn_turn *turn)
     return turn->name_count > 0;
 }
 
-/* If a result cannot be recorded, the undo allows for both outcomes, as it does after a kill. */
+/* Records which node a creation has made, or which names a failed call has left unchanged. A
+ * removal, rename or link that has succeeded needs no further entry. If a result cannot be
+ * recorded, the undo allows for both outcomes, as it does after a kill. */
 static void record_result(cairn_journal *journal, const jn_turn *turn)
 {
-    if (turn->announced == TEMPORARY_CREATION) { /* first, as the undo ends only creations without a result */
+    /* That the run owns a new temporary file is noted before the result. After a kill, the undo
+     * completes only the creations that have no result. */
+    if (turn->announced == TEMPORARY_CREATION) {
         jn_own(journal, turn->names[0].path);
     }
     if (turn->announced != CHANGE) {
@@ -299,7 +330,9 @@ static void record_result(cairn_journal *journal, const jn_turn *turn)
     }
 }
 
-static void end(cairn_journal *journal, jn_turn *turn)
+/* Ends a turn in any phase. Later turns move up in the array, so loops that call this run
+ * backwards. */
+static void end_turn(cairn_journal *journal, jn_turn *turn)
 {
     jn_turns *turns = &journal->turns;
 
@@ -313,7 +346,10 @@ static void end(cairn_journal *journal, jn_turn *turn)
     memmove(turn, turn + 1, (size_t)(turns->items + turns->count - turn) * sizeof *turn);
 }
 
-/* A call without an effect leaves no trace, and its thread may compute for hours afterwards. */
+/* Whether the thread has probably left its call. A call without an effect leaves no trace, and its
+ * thread may compute for hours afterwards. The kernel does not tell where a running thread is, but
+ * time in user mode shows that it is no longer in the call. `ticks` is UINT64_MAX if it is
+ * unknown. */
 static bool has_moved_on(jn_turn *turn, jn_whereabouts found, uint64_t ticks)
 {
     if (found == JN_SLEEPS_UNSEEN) {
@@ -328,6 +364,8 @@ static bool has_moved_on(jn_turn *turn, jn_whereabouts found, uint64_t ticks)
     return ticks + 1 >= turn->ticks + USER_TICKS;
 }
 
+/* Ends the turn if its call is over. It relies on has_moved_on's guess only if another call may be
+ * waiting. */
 static void look_for_result(cairn_journal *journal, jn_turn *turn)
 {
     uint64_t ticks = UINT64_MAX;
@@ -335,7 +373,7 @@ static void look_for_result(cairn_journal *journal, jn_turn *turn)
         has_succeeded(turn) ? JN_HAS_LEFT_CALL : jn_find_thread(turn->thread, turn->number, turn->arguments, &ticks);
 
     if (found == JN_HAS_LEFT_CALL) {
-        end(journal, turn);
+        end_turn(journal, turn);
         return;
     }
     if (!turn->is_wanted || !has_moved_on(turn, found, ticks)) {
@@ -345,21 +383,21 @@ static void look_for_result(cairn_journal *journal, jn_turn *turn)
     if (!has_succeeded(turn)) { /* its failure is likely and not proved, so the result stays open */
         turn->announced = NOTHING;
     }
-    end(journal, turn);
+    end_turn(journal, turn);
 }
 
 void jn_end_turn(cairn_journal *journal, pid_t thread)
 {
-    jn_turn *turn = find(journal, thread);
+    jn_turn *turn = find_turn(journal, thread);
 
     if (turn != NULL) {
-        end(journal, turn);
+        end_turn(journal, turn);
     }
 }
 
 void jn_cancel_turn(cairn_journal *journal, pid_t thread)
 {
-    jn_turn *turn = find(journal, thread);
+    jn_turn *turn = find_turn(journal, thread);
 
     if (turn != NULL) {
         turn->phase = CANCELLED;
@@ -377,7 +415,7 @@ void jn_end_cancellation(cairn_journal *journal, pid_t thread, bool is_restarted
             turn->since = cairn_monotonic();
             plan_look(turn);
             if (!is_restarted) {
-                end(journal, turn);
+                end_turn(journal, turn);
             }
         }
     }
@@ -389,7 +427,7 @@ void jn_finish_turns(cairn_journal *journal, bool all)
         jn_turn *turn = &journal->turns.items[i];
 
         if (turn->phase == RESUMED && (all || has_succeeded(turn))) {
-            end(journal, turn);
+            end_turn(journal, turn);
         }
     }
 }
@@ -410,7 +448,9 @@ double jn_turns_due(const cairn_journal *journal)
     double due = (double)INFINITY;
 
     for (size_t i = 0; i < journal->turns.count; i++) {
-        due = journal->turns.items[i].due < due ? journal->turns.items[i].due : due;
+        if (journal->turns.items[i].due < due) {
+            due = journal->turns.items[i].due;
+        }
     }
     return due;
 }
@@ -418,7 +458,7 @@ double jn_turns_due(const cairn_journal *journal)
 void jn_forget_turns(cairn_journal *journal)
 {
     while (journal->turns.count > 0) {
-        end(journal, &journal->turns.items[0]);
+        end_turn(journal, &journal->turns.items[0]);
     }
     free(journal->turns.items);
     journal->turns = (jn_turns){0};
@@ -433,7 +473,9 @@ static bool queue_up(cairn_journal *journal, const jn_turn *turn)
 
     for (jn_turn *earlier = journal->turns.items; earlier < turn; earlier++) {
         if (jn_needs_conflict(&earlier->needs, &turn->needs)) {
-            earlier->due = earlier->is_wanted || earlier->phase == CANCELLED ? earlier->due : 0;
+            if (!earlier->is_wanted && earlier->phase != CANCELLED) {
+                earlier->due = 0;
+            }
             earlier->is_wanted = true;
             is_behind = true;
         }
@@ -443,7 +485,7 @@ static bool queue_up(cairn_journal *journal, const jn_turn *turn)
 
 static bool try_turn(cairn_journal *journal, jn_turn *turn)
 {
-    if (turn->phase == GRANTED) {
+    if (turn->phase == RECORDING) {
         return true;
     }
     const double now = cairn_monotonic();
@@ -462,24 +504,26 @@ static bool try_turn(cairn_journal *journal, jn_turn *turn)
         turn->due += PAUSE_PER_TRY * (cairn_monotonic() - now);
         return false;
     }
-    turn->phase = GRANTED;
+    turn->phase = RECORDING;
     turn->due = now;
     return true;
 }
 
 bool jn_has_asked_for_turn(const cairn_journal *journal, pid_t thread)
 {
-    const jn_turn *turn = find(journal, thread);
+    const jn_turn *turn = find_turn(journal, thread);
 
     return turn != NULL && turn->phase != RESUMED;
 }
 
 bool jn_try_turn(cairn_journal *journal, pid_t thread)
 {
-    return jn_has_asked_for_turn(journal, thread) && try_turn(journal, find(journal, thread));
+    return jn_has_asked_for_turn(journal, thread) && try_turn(journal, find_turn(journal, thread));
 }
 
-/* What stands for a file on all hosts that can reach it. `path` may be NULL. */
+/* Returns a number that stands for a file on all hosts that can reach it. That is its inode,
+ * combined with the host for a local disk other than DIR's. If each client invents its own inode
+ * numbers, it is a digest of the path. `path` may be NULL. */
 static uint64_t key_of(cairn_journal *journal, const char *path, const jn_state *state, bool is_local)
 {
     const jn_disk *disk = &journal->disk;
@@ -499,6 +543,7 @@ static uint64_t key_of(cairn_journal *journal, const char *path, const jn_state 
     return turns->is_by_path ? disk->files.digest(path, strlen(path)) : state->inode;
 }
 
+/* Adds to the turn what the call needs of each name, and of the regular file that has the name. */
 static void find_needs(cairn_journal *journal, const jn_intent *intent, jn_turn *turn)
 {
     const jn_disk *disk = &journal->disk;
@@ -527,7 +572,8 @@ static void find_needs(cairn_journal *journal, const jn_intent *intent, jn_turn 
     }
 }
 
-/* Returns false if there is no memory. */
+/* Remembers what the names hold now, so that the call's effect can be recognised. Returns false if
+ * there is no memory. */
 static bool watch_names(jn_turn *turn, const jn_intent *intent)
 {
     forget_names(turn);
@@ -549,15 +595,17 @@ static bool watch_names(jn_turn *turn, const jn_intent *intent)
     return true;
 }
 
-/* `needs` are those beside the names. */
+/* Returns whether the call has a turn that covers all that the latest look has found. A turn that
+ * covers less is given up, and the call joins the end of the queue. `needs` are those that the call
+ * has beside its names. */
 static bool ask(jn_request *request, const jn_intent *intent, jn_needs needs)
 {
     cairn_journal *journal = request->journal;
     const jn_call *call = request->call;
     jn_turn wanted = {.thread = call->thread, .number = call->number, .needs = needs, .since = cairn_monotonic()};
-    jn_turn *turn = find(journal, call->thread);
+    jn_turn *turn = find_turn(journal, call->thread);
 
-    require(turn == NULL || turn->phase == GRANTED, "a call is decoded while it waits or runs");
+    require(turn == NULL || turn->phase == RECORDING, "a call is decoded while it waits or runs");
     memcpy(wanted.arguments, call->arguments, sizeof wanted.arguments);
     wanted.cells = (jn_cells){.fd = -1, .step = journal->options.step};
     find_needs(journal, intent, &wanted);
@@ -569,7 +617,8 @@ static bool ask(jn_request *request, const jn_intent *intent, jn_needs needs)
             return false;
         }
         *turn = wanted;
-        /* A look before the turn is valid only if this journal knows of all calls. */
+        /* The look has preceded the turn. It is still valid only if this journal sees all calls of
+         * the run, and none is in the way. Otherwise the call is decoded again in its turn. */
         if (!is_only_journal(journal) || !try_turn(journal, turn)) {
             request->must_wait = request->waits_for_turn = true;
             return false;
@@ -605,7 +654,7 @@ bool jn_ask_for_file(jn_request *request, const jn_location *location, const jn_
 
 void jn_expect_creation(const jn_request *request, const jn_creation *creation, bool is_temporary)
 {
-    jn_turn *turn = find(request->journal, request->call->thread);
+    jn_turn *turn = find_turn(request->journal, request->call->thread);
 
     require(turn != NULL && turn->name_count == 1, "a creation is recorded out of turn");
     turn->announced = is_temporary ? TEMPORARY_CREATION : CREATION;
@@ -616,15 +665,15 @@ void jn_expect_creation(const jn_request *request, const jn_creation *creation, 
 void jn_use_turn(const jn_request *request)
 {
     cairn_journal *journal = request->journal;
-    jn_turn *turn = find(journal, request->call->thread);
+    jn_turn *turn = find_turn(journal, request->call->thread);
 
     if (turn == NULL) {
         return;
     }
-    require(turn->phase == GRANTED, "a call is resumed out of turn");
+    require(turn->phase == RECORDING, "a call is resumed out of turn");
     send_clock(journal, turn); /* now already, since a kill would end the turn */
     if (!request->has_turn || turn->scope == JN_SCOPE_DESCRIPTOR) {
-        end(journal, turn);
+        end_turn(journal, turn);
         return;
     }
     if (request->is_noted && turn->announced == NOTHING) {
