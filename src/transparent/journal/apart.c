@@ -1,3 +1,10 @@
+/* Gives the journal a table of descriptors of its own, when it runs inside the program's process
+ * (--undo-files). POSIX locks belong to such a table, and closing any descriptor of a file releases
+ * them. With a shared table, the journal would release the program's locks whenever it has read one
+ * of its files.
+ *
+ * The calling thread takes a private copy of the table, and closes the program's descriptors in it.
+ * The threads that it starts later share that copy. apart.h says who may call the journal then. */
 #include "transparent/journal/apart.h"
 
 #include "foundation/arch/core.h"
@@ -10,7 +17,8 @@
 #include <string.h>
 #include <unistd.h>
 
-/* Of Linux 5.9. Containers allow it where they forbid unshare. */
+/* CLOSE_RANGE_UNSHARE of Linux 5.9. With an empty range, close_range only unshares the table, and
+ * containers allow it where they forbid unshare. */
 #define CLOSE_UNSHARE 2
 
 cairn_status cairn_journal_set_apart(cairn_journal *journal, cairn_error *error)
@@ -27,7 +35,7 @@ cairn_status cairn_journal_set_apart(cairn_journal *journal, cairn_error *error)
         return cairn_fail(error, CAIRN_E_STATE, "this host does not let a thread have its own descriptors (%s)",
                           strerror(errno));
     }
-    /* Copies would keep the program's pipes open, and its locks of flock held. */
+    /* The copied descriptors would keep the program's pipes open, and its locks of flock held. */
     CAIRN_DIR_EACH(entry, JN_PROC "/thread-self/fd") {
         const int fd = (int)cairn_leading_i64(entry.name, -1);
 

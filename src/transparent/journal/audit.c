@@ -1,4 +1,17 @@
-/* Checks the journal's files for `cairn verify`. It changes nothing, and the job may be running. */
+/* Checks for `cairn verify` that the journal could still roll the files back to a snapshot. It
+ * changes nothing, and the job may be running.
+ *
+ * Reading the entries checks their checksums. But a file that the job has removed is often not in
+ * the entries: a hard link in the journal's directory keeps it, and a guard entry has its size, its
+ * time and a digest. Such a file may differ from its guard because it is damaged, or because the
+ * job has written to it through another name or descriptor. So there are up to three passes:
+ *
+ *   1. find_suspects    compares each kept file with its guard.
+ *   2. excuse_suspects  clears those for which the journal has a change by the job.
+ *   3. report_suspects  fails at the first one that is left.
+ *
+ * The entry of a write comes before the write. So pass 2 lists the journal anew, and then finds the
+ * entry of any write that pass 1 has seen. The copies of temporary files are checked last. */
 #include "foundation/base/fail.h"
 #include "foundation/os/path.h"
 #include "transparent/journal/state.h"
@@ -7,19 +20,17 @@
 #include <inttypes.h>
 #include <stdlib.h>
 
-/* A file that a hard link keeps may differ from its guard because the job has written to it. The
- * entry of a write comes before the write, so the entries are read again after the files. */
 typedef struct audit {
     jn_disk disk;
     char *buffer;
     const jn_source *source; /* that is being read */
     bool is_undone;          /* so its links may be gone */
-    jn_table suspects;       /* the nodes whose links differ */
+    jn_table suspects;       /* for each node whose kept file differs, one of these: */
 } audit;
 
 enum { SUSPECT = 1, CHANGED_BY_JOB };
 
-static bool is_link(const jn_entry *entry)
+static bool is_guard_of_kept(const jn_entry *entry)
 {
     return entry->kind == JN_FILE && (entry->flags & JN_LINKED) != 0;
 }
@@ -30,6 +41,7 @@ static const char *path_of_link(char path[static CAIRN_PATH_BYTES], const audit 
     return path;
 }
 
+/* Whether the kept file is as its guard describes it. The digest covers only `limit` bytes. */
 static bool is_intact(audit *a, const jn_entry *guard)
 {
     const jn_files *files = &a->disk.files;
@@ -45,48 +57,68 @@ static bool is_intact(audit *a, const jn_entry *guard)
     const bool is_read =
         (guard->flags & JN_DIGEST) != 0 && jn_digest_sample(files, path, state.size, limit, a->buffer, &digest);
 
-    return (!is_read || digest == guard->digest) && ((is_read && state.size <= limit) || state.mtime == guard->mtime);
+    if (is_read && digest != guard->digest) {
+        return false;
+    }
+    const bool is_wholly_compared = is_read && state.size <= limit;
+
+    return is_wholly_compared || state.mtime == guard->mtime;
 }
 
-static cairn_status suspect(void *context, const jn_entry *entry, const char *payload, uint64_t place,
-                            cairn_error *error)
+static bool is_suspect(const audit *a, const jn_entry *entry)
+{
+    return jn_table_get(&a->suspects, entry->node.volume, entry->node.inode) == SUSPECT;
+}
+
+static cairn_status set_verdict(audit *a, const jn_entry *entry, uint32_t verdict, cairn_error *error)
+{
+    if (!jn_table_set(&a->suspects, entry->node.volume, entry->node.inode, verdict)) {
+        return cairn_fail_errno(error, ENOMEM, a->source->kept, "read");
+    }
+    return CAIRN_OK;
+}
+
+static cairn_status find_suspects(void *context, const jn_entry *entry, const char *payload, uint64_t log_offset,
+                                  cairn_error *error)
 {
     audit *a = context;
 
-    (void)payload, (void)place;
-    return !is_link(entry) || a->is_undone || is_intact(a, entry) ||
-                   jn_table_set(&a->suspects, entry->node.volume, entry->node.inode, SUSPECT)
-               ? CAIRN_OK
-               : cairn_fail_errno(error, ENOMEM, a->source->kept, "read");
+    (void)payload, (void)log_offset;
+    if (!is_guard_of_kept(entry) || a->is_undone || is_intact(a, entry)) {
+        return CAIRN_OK;
+    }
+    return set_verdict(a, entry, SUSPECT, error);
 }
 
-static cairn_status excuse(void *context, const jn_entry *entry, const char *payload, uint64_t place,
-                           cairn_error *error)
+static cairn_status excuse_suspects(void *context, const jn_entry *entry, const char *payload, uint64_t log_offset,
+                                    cairn_error *error)
 {
     audit *a = context;
     const bool is_change = entry->kind == JN_CHANGE || (entry->kind == JN_FILE && (entry->flags & JN_GUARD) == 0);
 
-    (void)payload, (void)place;
-    return !is_change || jn_table_get(&a->suspects, entry->node.volume, entry->node.inode) != SUSPECT ||
-                   jn_table_set(&a->suspects, entry->node.volume, entry->node.inode, CHANGED_BY_JOB)
-               ? CAIRN_OK
-               : cairn_fail_errno(error, ENOMEM, a->source->kept, "read");
+    (void)payload, (void)log_offset;
+    if (!is_change || !is_suspect(a, entry)) {
+        return CAIRN_OK;
+    }
+    return set_verdict(a, entry, CHANGED_BY_JOB, error);
 }
 
-static cairn_status report(void *context, const jn_entry *entry, const char *payload, uint64_t place,
-                           cairn_error *error)
+static cairn_status report_suspects(void *context, const jn_entry *entry, const char *payload, uint64_t log_offset,
+                                    cairn_error *error)
 {
     const audit *a = context;
     char path[CAIRN_PATH_BYTES];
 
-    (void)payload, (void)place;
-    return is_link(entry) && jn_table_get(&a->suspects, entry->node.volume, entry->node.inode) == SUSPECT
-               ? cairn_fail(error, CAIRN_E_CORRUPT, "%s, a file that the job has removed, is missing or has changed",
-                            path_of_link(path, a, entry))
-               : CAIRN_OK;
+    (void)payload, (void)log_offset;
+    if (!is_guard_of_kept(entry) || !is_suspect(a, entry)) {
+        return CAIRN_OK;
+    }
+    return cairn_fail(error, CAIRN_E_CORRUPT, "%s, a file that the job has removed, is missing or has changed",
+                      path_of_link(path, a, entry));
 }
 
-/* Such an undo has removed its links, but has left the entries (undo/finished.c). */
+/* Whether a later undo has already rolled this source back on DIR's local disk. Such an undo
+ * removes the hard links, but leaves the entries (undo/finished.c). */
 static bool is_undone_by_host(const jn_sources *sources, const jn_source *source)
 {
     for (size_t i = 0; i < sources->count; i++) {
@@ -112,6 +144,7 @@ static cairn_status read_all(audit *a, const jn_sources *sources, jn_each each, 
     return status;
 }
 
+/* Checks each rank's copies of temporary files for this snapshot. */
 static cairn_status read_temporary(const char *directory, cairn_journal_position position, cairn_error *error)
 {
     jn_listing index;
@@ -141,16 +174,16 @@ static cairn_status read_anew(audit *a, jn_sources *sources, jn_each each, cairn
 
 static cairn_status check_sources(audit *a, jn_sources *sources, cairn_error *error)
 {
-    cairn_status status = read_anew(a, sources, suspect, error);
+    cairn_status status = read_anew(a, sources, find_suspects, error);
 
     if (status != CAIRN_OK || a->suspects.count == 0) {
         return status;
     }
-    status = read_anew(a, sources, excuse, error);
+    status = read_anew(a, sources, excuse_suspects, error);
     if (status != CAIRN_OK) {
         return status;
     }
-    return read_all(a, sources, report, error);
+    return read_all(a, sources, report_suspects, error);
 }
 
 static cairn_status verify(const char *directory, cairn_journal_position position, cairn_error *error)

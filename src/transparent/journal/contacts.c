@@ -1,6 +1,18 @@
-/* A contact is a call that connects one part of a job script's run to another: it opens a FIFO, or
- * connects to a socket, that the other one owns. The call waits here until both are tied
- * (docs/internals/connected-parts.md). */
+/* Notices when two parts of a job script's run begin to talk to each other. The script and its
+ * steps normally roll back alone. That is wrong once data has passed between two of them, so they
+ * are then tied, and roll back together (docs/internals/connected-parts.md).
+ *
+ * A FIFO, a socket's name and a port are all called ends. A part owns the ends that it makes or
+ * listens on, and the FIFOs that it opens (claims/ends.c). A contact is a call that opens or
+ * connects to an end of another part. Suppose that step 1 listens on port 5000, and step 2 calls
+ * it:
+ *
+ *   1. At `listen`, step 1 becomes the port's owner.
+ *   2. The `connect` of step 2 waits until step 1 has a new snapshot, which includes the socket.
+ *   3. Both steps are tied, and the call is made.
+ *
+ * The script also offers its own ends, so that a new step can run inside the script and needs no
+ * tie (rundir/steps/offers.h). */
 #include "foundation/base/fail.h"
 #include "foundation/base/text.h"
 #include "foundation/os/file.h"
@@ -25,13 +37,13 @@
 
 typedef union socket_address {
     struct sockaddr any;
-    struct sockaddr_in inet; /* the port of IPv6 has the same place */
+    struct sockaddr_in inet; /* the port of IPv6 has the same offset */
     struct sockaddr_in6 inet6;
     struct sockaddr_un local;
     struct sockaddr_storage space; /* it is longer than `local`, so a path is terminated */
 } socket_address;
 
-/* A call that cannot be noted is never made. */
+/* Halts the journal, since a call whose end or tie cannot be recorded must never be made. */
 static void halt(jn_request *request, const cairn_error *cause)
 {
     cairn_journal *journal = request->journal;
@@ -45,7 +57,10 @@ static void halt(jn_request *request, const cairn_error *cause)
 
 /* ---------------------------------------------------------------- a contact */
 
-/* The owner's new snapshot has the end, and shows that the owner is not being restored or stopped. */
+/* Asks the owner of an end for a new snapshot, and returns whether the contact must still wait for
+ * it. That snapshot has the end, so a restored client finds its server. It also shows that the
+ * owner is not being restored or stopped. Once it exists, it becomes the owner's floor, so that the
+ * owner never rolls back further. */
 static bool awaits_snapshot(jn_sharing *sharing, uint32_t owner)
 {
     const uint32_t wanted = jn_table_get(&sharing->wanted_snapshots, owner, 0);
@@ -66,6 +81,7 @@ static bool awaits_snapshot(jn_sharing *sharing, uint32_t owner)
     return true;
 }
 
+/* Only steps get a tie. The script counts as tied while it waits for a tied step. */
 static void tie(jn_request *request, uint32_t part)
 {
     const jn_sharing *sharing = request->journal->sharing;
@@ -77,8 +93,9 @@ static void tie(jn_request *request, uint32_t part)
     }
 }
 
-/* Returns the owner if the call is a contact that may be made now, and otherwise NO_CONTACT. */
-static uint32_t approach(jn_request *request, jn_end end)
+/* The call uses this end. If another part owns it, this makes the call wait or ties the two parts.
+ * Returns the owner if the call is a contact that may be made now, and otherwise NO_CONTACT. */
+static uint32_t make_contact(jn_request *request, jn_end end)
 {
     jn_sharing *sharing = request->journal->sharing;
     uint32_t owner = 0;
@@ -98,6 +115,8 @@ static uint32_t approach(jn_request *request, jn_end end)
 
 /* ---------------------------------------------------------------- the calls */
 
+/* Whether the call is made in a job script or a step, and has neither failed nor been told to
+ * wait. */
 static bool is_of_part(const jn_request *request)
 {
     return request->journal->sharing != NULL && !request->must_wait && request->failure == 0;
@@ -108,7 +127,8 @@ static jn_end end_at(const jn_request *request, const jn_location *location)
     return jn_end_of_name(request->journal->sharing, location->path, strlen(location->path));
 }
 
-static void take(jn_request *request, jn_end end)
+/* This part becomes the end's only owner. */
+static void take_end(jn_request *request, jn_end end)
 {
     cairn_error error;
 
@@ -117,7 +137,7 @@ static void take(jn_request *request, jn_end end)
     }
 }
 
-static void offer(const jn_request *request, const jn_location *location)
+static void offer_path(const jn_request *request, const jn_location *location)
 {
     const jn_sharing *sharing = request->journal->sharing;
 
@@ -129,8 +149,8 @@ static void offer(const jn_request *request, const jn_location *location)
 void jn_before_new_end(jn_request *request, const jn_location *location)
 {
     if (is_of_part(request) && location->path != NULL && location->state.mode == 0) {
-        take(request, end_at(request, location));
-        offer(request, location);
+        take_end(request, end_at(request, location));
+        offer_path(request, location);
     }
 }
 
@@ -139,22 +159,24 @@ static bool is_fifo_of_part(const jn_request *request, const jn_location *locati
     return is_of_part(request) && S_ISFIFO(location->state.mode) && location->path != NULL && location->path[0] == '/';
 }
 
-static void share(jn_request *request, const jn_location *location)
+/* This part becomes one of the end's owners. */
+static void share_end(jn_request *request, const jn_location *location)
 {
     cairn_error error;
 
     if (jn_end_share(request->journal->sharing, end_at(request, location), &error) != CAIRN_OK) {
         halt(request, &error);
     }
-    offer(request, location);
+    offer_path(request, location);
 }
 
-/* A FIFO belongs to all parts that have made or opened it. Of two at once, one sees the other. */
+/* A FIFO belongs to all parts that have made or opened it. Each becomes an owner before it looks
+ * for others. So if two open it at once, at least one sees the other. */
 void jn_before_fifo(jn_request *request, const jn_location *location)
 {
     if (is_fifo_of_part(request, location)) {
-        share(request, location);
-        approach(request, end_at(request, location));
+        share_end(request, location);
+        make_contact(request, end_at(request, location));
     }
 }
 
@@ -163,21 +185,25 @@ void jn_note_open_fifo(cairn_journal *journal, const jn_location *location)
     jn_request request = {.journal = journal};
 
     if (is_fifo_of_part(&request, location)) {
-        share(&request, location);
+        share_end(&request, location);
     }
 }
 
-/* The end of another part keeps that owner under the old name, so this counts as a contact. */
+/* A FIFO or a socket is renamed or linked. Ends are known by their names, so a use of the new name
+ * would not find the old owner. The call therefore counts as a contact itself. */
 void jn_before_second_name(jn_request *request, const jn_location *from, const jn_location *to)
 {
     const bool is_end = S_ISFIFO(from->state.mode) || S_ISSOCK(from->state.mode);
+    const bool has_paths = from->path != NULL && to->path != NULL;
 
-    if (is_of_part(request) && is_end && from->path != NULL && to->path != NULL) {
-        share(request, to);
-        approach(request, end_at(request, from));
+    if (is_of_part(request) && is_end && has_paths) {
+        share_end(request, to);
+        make_contact(request, end_at(request, from));
     }
 }
 
+/* Reads a socket address from the caller's memory. Returns false if the call is of no concern
+ * here. */
 static bool fetch_address(const jn_request *request, uint64_t pointer, uint32_t bytes, socket_address *address)
 {
     const size_t wanted = jn_min(bytes, sizeof address->local);
@@ -210,7 +236,8 @@ static void offer_port(const jn_sharing *sharing, uint16_t number)
     }
 }
 
-/* A server of UDP never calls listen. Another part may own the TCP port with this number. */
+/* A UDP server never calls listen, so it gets its port at bind. It only shares the port, since
+ * another part may own the TCP port with this number. */
 static void share_udp_port(jn_request *request, int fd, uint16_t number)
 {
     jn_sharing *sharing = request->journal->sharing;
@@ -238,13 +265,16 @@ void jn_before_bind(jn_request *request, int fd, uint64_t pointer, uint32_t byte
     }
     request->journal->sharing->bound_port = port_of(&address);
     if (is_abstract(&address)) {
-        take(request, abstract_end(request, &address));
+        take_end(request, abstract_end(request, &address));
     } else if (port_of(&address) != 0) {
         share_udp_port(request, fd, port_of(&address));
     }
 }
 
-/* Only the socket knows a port that the kernel has chosen. Before Linux 5.6 it cannot be asked. */
+/* Returns the port on which the program is about to listen, or 0. Only the socket knows a port that
+ * the kernel has chosen, so the journal asks a copy of it. An unbound socket gets its port from
+ * listen, which is therefore called on the copy. Before Linux 5.6 there is no copy, and the port of
+ * the last bind has to do. */
 static uint16_t find_port(const jn_request *request, int fd, int backlog, bool *is_on_all_addresses)
 {
     int copy = jn_copy_socket(request->call, fd);
@@ -275,14 +305,15 @@ void jn_before_listen(jn_request *request, int fd, int backlog)
     const jn_end end = jn_end_of_port(sharing, number, NULL);
     cairn_error error;
 
-    take(request, end);
+    take_end(request, end);
     if (jn_end_serve(sharing, end, is_on_all_addresses, &error) != CAIRN_OK) {
         halt(request, &error);
     }
     offer_port(sharing, number);
 }
 
-/* Returns the same as approach. */
+/* make_contact for a connect. A script that calls its own socket, as Dask and Ray do, is probably
+ * not waiting for a step there, and so its sockets are no longer offered. */
 static uint32_t connect_to(jn_request *request, jn_end end)
 {
     const jn_sharing *sharing = request->journal->sharing;
@@ -292,11 +323,13 @@ static uint32_t connect_to(jn_request *request, jn_end end)
         !cairn_proc_getenv(request->call->thread, cairn_config_name(CONFIG_JOINED_PORT), value, sizeof value)) {
         cairn_offers_note_own_call(sharing->dir);
     }
-    return approach(request, end);
+    return make_contact(request, end);
 }
 
-/* A restored client remembers where its server was. If it called that host, the server would wait
- * for it for ever. */
+/* A restored client remembers on which host its server was, but the server may have been restored
+ * on another. The call is then redirected. The agent's aliases cannot do that, since they reach
+ * only the caller's own host. If it is impossible the journal halts, since the server would wait
+ * for its client for ever. */
 static void connect_to_port(jn_request *request, int fd, const socket_address *address)
 {
     const jn_sharing *sharing = request->journal->sharing;
@@ -321,7 +354,8 @@ static void connect_to_port(jn_request *request, int fd, const socket_address *a
     halt(request, &error);
 }
 
-/* The socket is missing while its owner rolls back, and the call must wait then too. */
+/* The path need not exist: the socket is missing while its owner rolls back, and the call must wait
+ * then too. */
 static void connect_to_path(jn_request *request, const char *path)
 {
     jn_location location = {0};
@@ -343,7 +377,7 @@ void jn_before_connect(jn_request *request, int fd, uint64_t pointer, uint32_t b
     if (port_of(&address) != 0) {
         connect_to_port(request, fd, &address);
     } else if (is_abstract(&address)) {
-        approach(request, abstract_end(request, &address));
+        make_contact(request, abstract_end(request, &address));
     } else if (address.any.sa_family == AF_UNIX) {
         connect_to_path(request, address.local.sun_path);
     }

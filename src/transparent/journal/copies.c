@@ -1,14 +1,23 @@
+/* Computes digests of the bytes that a call is about to write, where the usual digest of a write
+ * does not cover them. With these an undo can tell that another job has only written the same bytes
+ * again, as when two jobs run `cp input.dat work/` (core/same.h).
+ *
+ * In a copy by sendfile, copy_file_range or the ioctl FICLONE, the bytes never pass through the
+ * program, so the journal reads them from the source file. A long write has more than
+ * JN_PAYLOAD_BYTES, and is read from the program's memory in chunks of that size. A digest that is
+ * too costly or cannot be taken is left out, which never keeps the call from being recorded. */
 #include "transparent/journal/copies.h"
 
 #include "transparent/journal/core/same.h"
 #include "transparent/journal/intercept/memory.h"
 
-/* The program waits for a digest. That takes less time than a copy or a write, but far more than a
- * clone. */
+/* Larger files get no digest, since the program waits for it. A digest takes less time than a copy
+ * or a write, but far more than a clone. */
 #define FILE_BYTES_MAX  ((uint64_t)1 << 30)
 #define CLONE_BYTES_MAX ((uint64_t)64 << 20)
 
-/* Returns the descriptor that the call reads from, or -1. */
+/* Returns the descriptor that a copy reads from, and sets *offset to where it begins. Returns -1
+ * for any other call. */
 static int find_source(const jn_request *request, uint64_t *offset)
 {
     cairn_journal *journal = request->journal;
@@ -21,7 +30,8 @@ static int find_source(const jn_request *request, uint64_t *offset)
     if (call->number != SYS_sendfile && call->number != SYS_copy_file_range) {
         return -1;
     }
-    /* A descriptor, and the address of its offset. */
+    /* Both calls have these two arguments in a row: the descriptor, and the address of an offset.
+     * If that is NULL, they read at the descriptor's position. */
     const uint64_t *source = call->number == SYS_sendfile ? call->arguments + 1 : call->arguments;
     const int failure = source[1] != 0
                             ? jn_peek(&journal->channel, call->thread, source[1], offset, sizeof *offset)
@@ -69,10 +79,10 @@ void jn_describe_long_write(const jn_request *request, const struct iovec *parts
     cairn_journal *journal = request->journal;
     jn_digested all = {0};
     size_t used = 0;  /* of journal->data */
-    size_t taken = 0; /* of the part */
+    size_t taken = 0; /* of the present iovec */
+    const bool is_at_position = (change->flags & (JN_POSITION | JN_APPEND)) == JN_POSITION;
 
-    if (change->length <= JN_PAYLOAD_BYTES || (change->flags & (JN_POSITION | JN_APPEND)) != JN_POSITION ||
-        change->offset + change->length > FILE_BYTES_MAX) {
+    if (change->length <= JN_PAYLOAD_BYTES || !is_at_position || change->offset + change->length > FILE_BYTES_MAX) {
         return;
     }
     while (all.length < change->length) {

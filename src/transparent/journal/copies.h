@@ -1,5 +1,7 @@
-/* Digests of what the usual digest of a change does not cover: a long write, or a call by which the
- * kernel copies from one file to another, as `cp` and `cat` make it. */
+/* The entry of a write has a digest of its bytes, by which an undo recognises them in the file.
+ * These functions add one where the usual digest falls short: for a write of more than
+ * JN_PAYLOAD_BYTES, and for a call by which the kernel copies from one file to another, as `cp` and
+ * `cat` make it. */
 #ifndef CAIRN_JOURNAL_COPIES_H
 #define CAIRN_JOURNAL_COPIES_H
 

@@ -1,5 +1,14 @@
-/* Open or mapped files whose names were removed. An image has a private copy of each, which is
- * wrong if another hard link or another host still reaches the file. */
+/* Checks at a cut the files that the program has open or mapped although their names were removed.
+ * A restore cannot open such a file again, so the process image has a private copy of it. That is
+ * right for a scratch file, but wrong if writes to it can still be seen elsewhere. The cut is
+ * therefore refused in two cases:
+ *
+ *   - The file is written, and has another hard link that the image cannot find. The links by which
+ *     the journals keep removed files do not count, nor does the .nfs name that NFS gives them.
+ *   - Ranks on two hosts have the file, and one writes to it. Each host would get its own copy.
+ *
+ * The first case shows in the number of links. For the second, each rank lists its deleted files
+ * and registers them in the journal's directory, where it finds those of other hosts. */
 #include "foundation/base/array.h"
 #include "foundation/base/parse.h"
 #include "foundation/base/text.h"
@@ -14,6 +23,8 @@
 #include <stdio.h>
 #include <unistd.h>
 
+/* Keeps `names_left` up to date: for a file that has lost a name, how many it still has. The
+ * journal's own links raise st_nlink, so a count that is known already takes precedence. */
 void jn_count_names(cairn_journal *journal, const jn_state *state, bool gains)
 {
     const uint32_t known = jn_table_get(&journal->names_left, state->inode, 0);
@@ -33,6 +44,7 @@ void jn_count_names(cairn_journal *journal, const jn_state *state, bool gains)
     }
 }
 
+/* Counts the hard links to this inode that the segments in a journal's directory have. */
 static uint32_t count_kept_in(const char *journal, uint64_t inode)
 {
     char directory[CAIRN_PATH_BYTES];
@@ -64,8 +76,8 @@ static uint32_t count_kept_by_part(const char *dir, uint64_t inode)
     return count;
 }
 
-/* The hard links by which the journals of all ranks keep a file, and those of all parts of a job
- * script. */
+/* Counts the hard links by which the journals of all ranks keep a file, and those of all parts of a
+ * job script. */
 static uint32_t count_kept(const cairn_journal *journal, const jn_state *state)
 {
     char path[CAIRN_PATH_BYTES];
@@ -97,7 +109,9 @@ static cairn_status refuse_link(const char *shown, cairn_error *error)
                       shown);
 }
 
-static cairn_status add(cairn_journal *journal, const char *shown, uint64_t inode, bool writes, cairn_error *error)
+/* Lists the file for jn_check_deleted. A single rank shares it with no other host. */
+static cairn_status list_deleted(cairn_journal *journal, const char *shown, uint64_t inode, bool writes,
+                                 cairn_error *error)
 {
     if (journal->options.ranks == 1) {
         return CAIRN_OK;
@@ -124,8 +138,20 @@ cairn_status jn_add_deleted_mapping(cairn_journal *journal, const char *shown, u
     if (journal->options.watches_itself) {
         return CAIRN_OK;
     }
-    return writes && jn_table_get(&journal->names_left, inode, 0) > 0 ? refuse_link(shown, error)
-                                                                      : add(journal, shown, inode, writes, error);
+    if (writes && jn_table_get(&journal->names_left, inode, 0) > 0) {
+        return refuse_link(shown, error);
+    }
+    return list_deleted(journal, shown, inode, writes, error);
+}
+
+/* Whether a descriptor's link in /proc, which reads `shown`, leads to a regular file on a disk
+ * whose name was removed. It then sets *state. */
+static bool is_deleted_file(const char *link, const char *shown, jn_state *state)
+{
+    if (!cairn_link_is_removed(shown) || cairn_link_is_memory(shown)) {
+        return false;
+    }
+    return jn_look_through(link, false, state) == 0 && S_ISREG(state->mode);
 }
 
 cairn_status jn_inspect_deleted(cairn_journal *journal, const char *link, bool writes, cairn_error *error)
@@ -137,33 +163,38 @@ cairn_status jn_inspect_deleted(cairn_journal *journal, const char *link, bool w
     jn_state later;
 
     shown[length > 0 ? length : 0] = '\0';
-    if (journal->options.watches_itself || !cairn_link_is_removed(shown) || cairn_link_is_memory(shown) ||
-        jn_look_through(link, false, &state) != 0 || !S_ISREG(state.mode)) {
+    if (journal->options.watches_itself || !is_deleted_file(link, shown, &state)) {
         return CAIRN_OK;
     }
     if (state.links == 0) {
-        return add(journal, shown, state.inode, writes, error);
+        return list_deleted(journal, shown, state.inode, writes, error);
     }
-    if (cairn_link_find(shown, state.inode, path)) { /* the image has it by that name */
-        return !writes || jn_add_named(&journal->open_files, path, &state, false)
-                   ? CAIRN_OK
-                   : cairn_fail(error, CAIRN_E_NOMEM, "no memory for the journal");
+    if (cairn_link_find(shown, state.inode, path)) { /* a link in the same directory; the image uses that */
+        if (writes && !jn_add_named(&journal->open_files, path, &state, false)) {
+            return cairn_fail(error, CAIRN_E_NOMEM, "no memory for the journal");
+        }
+        return CAIRN_OK;
     }
-    /* Rank 0 may be pruning, so the links are read after those of the journal. A file that nobody
-     * writes to is as good as its copy. */
-    const uint32_t own = count_kept(journal, &state) + cairn_link_is_nfs_remnant(shown);
+    const uint32_t harmless_links = count_kept(journal, &state) + cairn_link_is_nfs_remnant(shown);
+    const bool is_written = writes || jn_knows(&journal->recorder, &state) != NULL;
 
-    if ((writes || jn_knows(&journal->recorder, &state) != NULL) && jn_look_through(link, false, &later) == 0 &&
-        later.links > own) {
+    /* A file that nobody writes to is as good as its copy. Rank 0 may be pruning the journal's
+     * links, so the total is read again after they were counted. */
+    if (is_written && jn_look_through(link, false, &later) == 0 && later.links > harmless_links) {
         return refuse_link(shown, error);
     }
-    return add(journal, shown, state.inode, writes, error);
+    return list_deleted(journal, shown, state.inode, writes, error);
 }
 
-/* The first host to be cut makes a symbolic link that is named after the file, and has "r" or "w"
- * and the host's name as its target. The image finds what the ranks of one host share. The obstacle
- * passes if the file was only replaced in the middle of a write. */
-static cairn_status claim(const cairn_journal *journal, const jn_deleted *file, uint64_t attempt, cairn_error *error)
+/* Fails if another host has the file too, and one of the two writes to it. The first host to be cut
+ * makes a symbolic link that is named after the file, with "r" or "w" and the host's name as its
+ * target. The others find that link. The ranks of one host may share the file, since their images
+ * take care of that.
+ *
+ * The failure is CAIRN_E_AGAIN, as a later attempt succeeds if the file was only replaced in the
+ * middle of a write. */
+static cairn_status register_deleted(const cairn_journal *journal, const jn_deleted *file, uint64_t attempt,
+                                     cairn_error *error)
 {
     const jn_files *files = &journal->disk.files;
     const char *host = journal->writer->header.host;
@@ -174,12 +205,12 @@ static cairn_status claim(const cairn_journal *journal, const jn_deleted *file, 
 
     if (files->classify(files->context, cairn_path_parent(directory, file->shown), &flags) == 0 &&
         (flags & JN_PRIVATE) != 0) {
-        return CAIRN_OK;
+        return CAIRN_OK; /* no other host can reach it */
     }
-    const uint64_t place = files->digest(directory, strlen(directory));
+    const uint64_t directory_key = files->digest(directory, strlen(directory));
 
     (void)jn_path(directory, journal->directory, (jn_name){"deleted", journal->writer->name.generation, attempt, 0});
-    (void)cairn_path_format(path, NULL, "%s/%016" PRIx64 "-%" PRIu64, directory, place, file->inode);
+    (void)cairn_path_format(path, NULL, "%s/%016" PRIx64 "-%" PRIu64, directory, directory_key, file->inode);
     (void)snprintf(text, sizeof text, "%c%s", file->writes ? 'w' : 'r', host);
     if ((mkdir(directory, 0700) == 0 || errno == EEXIST) && symlink(text, path) == 0) {
         return CAIRN_OK;
@@ -204,7 +235,7 @@ cairn_status jn_check_deleted(const cairn_journal *journal, uint64_t attempt, ca
     cairn_status status = CAIRN_OK;
 
     for (size_t i = 0; status == CAIRN_OK && i < journal->deleted_count; i++) {
-        status = claim(journal, &journal->deleted[i], attempt, error);
+        status = register_deleted(journal, &journal->deleted[i], attempt, error);
     }
     return status;
 }

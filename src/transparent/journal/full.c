@@ -1,6 +1,10 @@
-/* A write of the program that has fallen short on DIR's file system. Snapshots and the journal take
- * space there, and the journal keeps removed files, so the write might have succeeded without Cairn.
- * Many programs ignore the error, and would finish with a truncated file. */
+/* Ends the run when a full disk has cost the program a write. Snapshots and the journal take space
+ * on DIR's file system, and the journal keeps removed files there, so the write might have
+ * succeeded without Cairn. Many programs ignore the error, and would finish with a truncated file.
+ *
+ * The journal does not see a write's errno, only that it has fallen short (running.c, grants.c). So
+ * it tries to allocate some space itself. If that fails too, it halts: no further snapshot commits,
+ * and a resume repeats the work since the last one. space.c tries to prevent all this. */
 #include "foundation/base/fail.h"
 #include "foundation/os/path.h"
 #include "foundation/rundir/config.h"
@@ -33,7 +37,9 @@ static int try_space(const char *directory)
     }
     int failure = posix_fallocate(fd, 0, TRIAL_BYTES);
 
-    failure = close(fd) != 0 && failure == 0 ? errno : failure;
+    if (close(fd) != 0 && failure == 0) {
+        failure = errno;
+    }
     (void)unlink(path);
     return failure;
 }
@@ -42,9 +48,14 @@ void jn_check_short_write(cairn_journal *journal, const jn_known *file)
 {
     struct stat about;
 
-    if (cairn_journal_has_lost_data(journal) || cairn_config_number(CONFIG_DISK_RESERVE, 1.0) <= 0.0 ||
-        stat(journal->directory, &about) != 0 || about.st_dev != file->device) {
+    if (cairn_journal_has_lost_data(journal)) {
         return;
+    }
+    if (cairn_config_number(CONFIG_DISK_RESERVE, 1.0) <= 0.0) {
+        return; /* the user has turned the care for disk space off */
+    }
+    if (stat(journal->directory, &about) != 0 || about.st_dev != file->device) {
+        return; /* Cairn has not filled that disk */
     }
     const int failure = try_space(journal->directory);
     cairn_error cause;

@@ -1,3 +1,7 @@
+/* Answers two questions for the manifest, which checks the outputs that the job has closed
+ * (companion/outputs.c). A file is not closed while the program holds it open or mapped for
+ * writing, and the last cut has listed those files. A temporary file needs no check, since
+ * snapshots have a copy of it. */
 #include "transparent/journal/held.h"
 
 #include "transparent/journal/state.h"

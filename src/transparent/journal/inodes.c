@@ -1,6 +1,13 @@
-/* Finds the files that have other numbers than at a snapshot (docs/internals/inodes.md). The logs of
- * the undos tell which nodes they have created anew. Temporary files and the working directory may
- * be replaced without an undo, so the snapshot has their numbers. */
+/* Finds the files that have other inode or device numbers than at a snapshot. Programs such as rm
+ * and tar compare these numbers with those that they remember, so the agents go on showing them the
+ * old ones (docs/internals/inodes.md). The list has two sources:
+ *
+ *   - An undo that creates a removed node anew writes an ALIAS entry with the old and the new id
+ *     into its log. The logs of all undos since the snapshot are followed in their order. If one
+ *     has made inode 5 into 9, and the next 9 into 7, the list says that 5 has become 7.
+ *   - Temporary files and the working directory may be replaced without an undo. So the snapshot
+ *     has their paths and numbers, which are compared with the present ones. That also tells which
+ *     devices have other numbers on this host. */
 #include "foundation/base/array.h"
 #include "foundation/base/fail.h"
 #include "foundation/os/debug_log.h"
@@ -10,7 +17,8 @@
 #include <fcntl.h>
 #include <sys/sysmacros.h>
 
-static bool look(const char *path, uint64_t *device, uint64_t *inode)
+/* Returns false if nothing is at the path. */
+static bool read_numbers(const char *path, uint64_t *device, uint64_t *inode)
 {
     struct statx about;
 
@@ -29,6 +37,8 @@ static bool add_path(jn_scratch_items *set, const char *path)
     return jn_items_put(set, &(jn_scratch_item){0}, path, "");
 }
 
+/* A rank follows the temporary files that it has saved. A job script, and a step's lowest rank on
+ * each host, follow all that the host has. */
 bool jn_follow_inodes(cairn_journal *journal, const jn_scratch_items *set)
 {
     for (size_t i = 0; i < set->count; i++) {
@@ -41,13 +51,13 @@ bool jn_follow_inodes(cairn_journal *journal, const jn_scratch_items *set)
     return true;
 }
 
-/* Returns whether the path exists. */
+/* Packs the numbers and the path. Returns false, and packs nothing, if the path does not exist. */
 static bool save_path(cairn_pack *pack, const char *path)
 {
     uint64_t device = 0;
     uint64_t inode = 0;
 
-    if (!look(path, &device, &inode)) {
+    if (!read_numbers(path, &device, &inode)) {
         return false;
     }
     cairn_pack_u64(pack, device);
@@ -56,6 +66,7 @@ static bool save_path(cairn_pack *pack, const char *path)
     return true;
 }
 
+/* Paths that no longer exist are dropped from the list, so that it does not grow for ever. */
 bool cairn_journal_save_inodes(cairn_journal *journal, cairn_pack *pack)
 {
     jn_scratch_items left = {0};
@@ -78,11 +89,13 @@ bool cairn_journal_save_inodes(cairn_journal *journal, cairn_pack *pack)
 
 typedef struct search {
     cairn_journal *journal;
-    cairn_renumbering devices, files;
-    cairn_renumbering aliased; /* `device` is 0 unless an undo has made the node, and this host has it */
-    jn_table by_id;            /* the index in `aliased` plus 1 */
-    jn_table taken;            /* by device: the inodes that `aliased` has brought into `files` */
-    bool has_failed;           /* for lack of memory */
+    cairn_renumbering devices, files; /* the two halves of the result */
+    /* The nodes of the ALIAS entries so far. An item counts only if its `device` is not 0, which
+     * means that an undo has made the node, and that this host has it. */
+    cairn_renumbering aliased;
+    jn_table by_id;  /* the index in `aliased` plus 1 */
+    jn_table taken;  /* by device: the inodes that `aliased` has brought into `files` */
+    bool has_failed; /* for lack of memory */
     jn_volumes volumes;
 } search;
 
@@ -96,8 +109,8 @@ static void append(search *s, cairn_renumbering *list, cairn_renumbered item)
     s->has_failed |= added == NULL;
 }
 
-/* Takes the node with this id out of `aliased`, so that the list stays in the order of changes.
- * Returns its inode at the snapshot. */
+/* Returns the inode that the node with this id had at the snapshot. Its item in `aliased` is
+ * voided, and put_node appends a new one, so that the list stays in the order of the changes. */
 static uint64_t take_node(search *s, jn_id id)
 {
     const uint32_t at = jn_table_get(&s->by_id, id.volume, id.inode);
@@ -115,28 +128,34 @@ static void put_node(search *s, jn_id id, uint64_t was, uint64_t device)
     s->has_failed |= !jn_table_set(&s->by_id, id.volume, id.inode, (uint32_t)s->aliased.count);
 }
 
-/* Of the mount point in an ALIAS, or 0. The id of a symbolic link is not its inode. */
+/* Returns the present device of the mount point that an ALIAS has as its payload. Returns 0 if that
+ * is another host's disk, and for a symbolic link, whose id is not its inode. A volume's id is the
+ * digest of its mount point, combined with the host if the disk is local, and has the type in its
+ * low four bits. */
 static uint64_t device_of(const jn_files *files, const jn_entry *alias, const char *payload)
 {
     const uint64_t host = (alias->node.volume ^ files->digest(payload, alias->payload_bytes)) >> 4;
     char root[CAIRN_PATH_BYTES];
     uint64_t device = 0;
+    const bool is_on_other_host = host != 0 && host != files->host >> 4;
 
-    if (alias->payload_bytes == 0 || jn_type(alias->node) == S_IFLNK || (host != 0 && host != files->host >> 4)) {
+    if (alias->payload_bytes == 0 || jn_type(alias->node) == S_IFLNK || is_on_other_host) {
         return 0;
     }
     (void)snprintf(root, sizeof root, "%.*s", (int)alias->payload_bytes, payload);
-    (void)look(root, &device, &(uint64_t){0});
+    (void)read_numbers(root, &device, &(uint64_t){0});
     return device;
 }
 
-/* An ALIAS exchanges two ids. A node that had the new one is gone, and gets an ALIAS of its own. */
-static cairn_status follow_alias(void *context, const jn_entry *entry, const char *payload, uint64_t place,
+/* An ALIAS says that the node with the id `node` now has the id `parent`. The two ids are
+ * exchanged: a node that had the new id is gone, and is found under the old one when its own ALIAS
+ * comes. */
+static cairn_status follow_alias(void *context, const jn_entry *entry, const char *payload, uint64_t log_offset,
                                  cairn_error *error)
 {
     search *s = context;
 
-    (void)place;
+    (void)log_offset;
     (void)error;
     if (entry->kind == JN_ALIAS) {
         jn_entry alias = *entry;
@@ -151,7 +170,8 @@ static cairn_status follow_alias(void *context, const jn_entry *entry, const cha
     return CAIRN_OK;
 }
 
-/* Rank 0 undoes the shared files, and the other ranks only those of their own hosts. */
+/* Follows the ALIAS entries of a log, unless it is only about another host's disks. Rank 0 undoes
+ * the shared files, and the other ranks only those of their own hosts. */
 static cairn_status read_log(search *s, jn_name name, cairn_error *error)
 {
     char host[CAIRN_HOST_NAME_BYTES];
@@ -173,12 +193,12 @@ static int by_generation(const void *left, const void *right)
     return (a->generation > b->generation) - (a->generation < b->generation);
 }
 
-static cairn_status stop_at_alias(void *context, const jn_entry *entry, const char *payload, uint64_t place,
+static cairn_status stop_at_alias(void *context, const jn_entry *entry, const char *payload, uint64_t log_offset,
                                   cairn_error *error)
 {
     (void)context;
     (void)payload;
-    (void)place;
+    (void)log_offset;
     (void)error;
     return entry->kind == JN_ALIAS ? CAIRN_E_STOPPED : CAIRN_OK;
 }
@@ -192,6 +212,7 @@ static bool may_have_alias(const char *directory, jn_name log)
            jn_read_entries(directory, log, &header, true, stop_at_alias, NULL, NULL) != CAIRN_OK;
 }
 
+/* Only rank 0 searches the logs, and names those that it finds to the other ranks. */
 cairn_status jn_find_alias_logs(const char *directory, cairn_journal_position position, jn_listing *logs,
                                 cairn_error *error)
 {
@@ -214,6 +235,7 @@ cairn_status jn_find_alias_logs(const char *directory, cairn_journal_position po
     return status;
 }
 
+/* Adds the nodes that the undos have made anew to s->files. */
 static cairn_status read_logs(search *s, cairn_error *error)
 {
     const jn_listing *logs = &s->journal->alias_logs;
@@ -250,7 +272,9 @@ static void add_device(search *s, uint64_t was, uint64_t is)
     append(s, &s->devices, (cairn_renumbered){CAIRN_DEVICES, was, is});
 }
 
-/* These override the logs, since a copy may have replaced what an undo has made. */
+/* Compares the numbers that the snapshot has for each path with the present ones. These override
+ * the logs, since the copy of a temporary file may have replaced what an undo has made. So a file
+ * with unchanged numbers is listed too if the logs have used its inode. */
 static void compare_paths(search *s, cairn_unpack *saved)
 {
     char present[CAIRN_PATH_BYTES];
@@ -267,7 +291,7 @@ static void compare_paths(search *s, cairn_unpack *saved)
         }
         path = cairn_journal_present_path(s->journal, path, present);
         s->has_failed |= !add_path(&s->journal->numbered, path);
-        if (!look(path, &file.device, &file.is) || file.was == 0 || file.is == 0) {
+        if (!read_numbers(path, &file.device, &file.is) || file.was == 0 || file.is == 0) {
             continue;
         }
         add_device(s, device, file.device);
@@ -289,6 +313,7 @@ cairn_renumbering cairn_journal_find_renumbered(cairn_journal *journal, cairn_un
         CAIRN_DEBUG(DEBUG_JOURNAL, "%zu files may have other inodes than at the snapshot", s.files.count);
     }
     for (size_t i = 0; i < s.files.count; i++) {
+        /* The result is one list, with the devices first. */
         append(&s, &s.devices, s.files.items[i]);
     }
     if (s.has_failed) {

@@ -1,8 +1,12 @@
-/* The other names of a file that the job changes. The undo needs one of them if the name that the
- * job has used is removed or cleaned away, and the journal cannot link a file of another file system.
+/* Finds the other hard links of a file that the job is about to change. The undo needs one of them
+ * if the name that the job has used is removed or cleaned away. On DIR's file system the journal
+ * can make a link of its own, so this is only for files on other file systems.
  *
- * No call lists them. So the search spreads from the likely directories, upwards and into those of
- * this user, until it has as many names as the file has links or has spent its allowance. */
+ * No system call lists the names of a file. So the search begins in the likely directories: the
+ * file's own, the working directory and the temporary ones. From there it spreads breadth first, to
+ * their parents and into the subdirectories that this user owns. It ends when it has as many names
+ * as the file has links, or has spent its allowance. Each name becomes an entry, and the last one
+ * says whether the list is complete. */
 #include "foundation/base/array.h"
 #include "foundation/os/debug_log.h"
 #include "foundation/os/dir_entry.h"
@@ -14,7 +18,8 @@
 #include <sys/sysmacros.h>
 #include <unistd.h>
 
-/* Costs are counted in entries of a directory. */
+/* The unit of cost is the reading of one directory entry. The search for one file has an allowance,
+ * and so have all searches between two cuts together. */
 #define LOCAL_DIRECTORY_COST  20
 #define REMOTE_DIRECTORY_COST 500
 #define FILE_ALLOWANCE        200000
@@ -22,8 +27,9 @@
 
 typedef struct search {
     const jn_state *file;
-    cairn_strings names, directories;
-    jn_table queued; /* the inodes of `directories` */
+    cairn_strings names;       /* of the file, as far as they are found */
+    cairn_strings directories; /* the queue of those to read */
+    jn_table queued;           /* the inodes of `directories` */
     uint64_t cost, allowance, directory_cost;
 } search;
 
@@ -32,8 +38,9 @@ static bool is_over(const search *s)
     return s->names.count >= s->file->links || s->cost >= s->allowance;
 }
 
-/* It waits for no server of another file system. */
-static bool look(const search *s, const char *path, struct statx *about)
+/* Sets *about, and returns whether the path is on the file's device. The flags keep it from waiting
+ * for the server of another file system. */
+static bool is_on_same_device(const search *s, const char *path, struct statx *about)
 {
     const int flags = AT_SYMLINK_NOFOLLOW | AT_NO_AUTOMOUNT | AT_STATX_DONT_SYNC;
 
@@ -45,7 +52,8 @@ static void add_directory(search *s, const char *path, bool must_be_own)
 {
     struct statx about;
 
-    if (!look(s, path, &about) || !S_ISDIR(about.stx_mode) || jn_table_get(&s->queued, about.stx_ino, 0) != 0) {
+    if (!is_on_same_device(s, path, &about) || !S_ISDIR(about.stx_mode) ||
+        jn_table_get(&s->queued, about.stx_ino, 0) != 0) {
         return;
     }
     s->cost += s->directory_cost;
@@ -54,12 +62,13 @@ static void add_directory(search *s, const char *path, bool must_be_own)
     }
 }
 
+/* The first name is the one that the job uses, and the search meets it again in its directory. */
 static void add_name(search *s, const char *path)
 {
     const bool is_first = s->names.count > 0 && strcmp(s->names.items[0], path) == 0;
     struct statx about;
 
-    if (!is_first && look(s, path, &about) && S_ISREG(about.stx_mode) && about.stx_ino == s->file->inode) {
+    if (!is_first && is_on_same_device(s, path, &about) && S_ISREG(about.stx_mode) && about.stx_ino == s->file->inode) {
         cairn_strings_add(&s->names, "%s", path);
     }
 }
@@ -102,7 +111,9 @@ static void find_names(search *s, const jn_temporary *temporary, const char *pat
     }
 }
 
-/* A copy can stand for the file only if its missing names are temporary too. */
+/* Returns the flags for a list of names that is incomplete. A snapshot's copy of a temporary file
+ * can stand for it only if the missing names are temporary too. JN_OMITTED says that one of them
+ * may be an output. */
 static uint32_t flags_of_incomplete(cairn_journal *journal, const char *path)
 {
     jn_found found;
@@ -114,6 +125,13 @@ static uint32_t flags_of_incomplete(cairn_journal *journal, const char *path)
     return jn_has_fact(journal, &found, JN_FACT_SPANS) ? JN_OMITTED : 0;
 }
 
+/* No snapshot has a file that was born since the cut, and inodes do not identify one that is known
+ * by its path. For any other file, one search between two cuts is enough. */
+static bool needs_no_search(const jn_known *known)
+{
+    return known != NULL && (known->is_born || known->is_by_path || known->has_links);
+}
+
 int jn_find_links(cairn_journal *journal, const char *path, const jn_state *state)
 {
     jn_recorder *recorder = &journal->recorder;
@@ -122,8 +140,7 @@ int jn_find_links(cairn_journal *journal, const char *path, const jn_state *stat
     if (path == NULL || !S_ISREG(state->mode) || state->device == journal->disk.shared_device) {
         return 0;
     }
-    if (strlen(path) >= CAIRN_PATH_BYTES ||
-        (known != NULL && (known->is_born || known->is_by_path || known->has_links))) {
+    if (strlen(path) >= CAIRN_PATH_BYTES || needs_no_search(known)) {
         return 0;
     }
     const bool is_local = jn_kind_above(&journal->disk, path, &(uint64_t){0}) == CAIRN_FS_LOCAL;

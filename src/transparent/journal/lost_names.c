@@ -1,6 +1,15 @@
-/* The job's own removals all have entries. So a deleted file was removed by something else if the
+/* Gives a file its name back if something other than the job has removed it during a stop. At
+ * Ctrl-C, for example, make removes the target that the program is still writing. The restored
+ * program would otherwise finish a file that has no name.
+ *
+ * The job's own removals all have entries. So a deleted file was removed by something else if the
  * newest entry about its name says that it has that name. A cut and an undo write such an entry for
- * each file that is open for writing, and so does the first change after them. */
+ * each file that is open for writing, and so does the first change after them. The first half of
+ * this file searches the segments of the present launch for these entries.
+ *
+ * The second half serves the restore, which creates the file under that name and fills it from the
+ * image. It writes the same entries as if the program had done so, and the next undo therefore
+ * removes the file again. */
 #include "transparent/journal/lost_names.h"
 
 #include "foundation/os/file.h"
@@ -13,14 +22,17 @@
 #include <stdio.h>
 #include <unistd.h>
 
+/* What the entries say about one file, which is sought by its inode or by its name. */
 typedef struct history {
-    uint64_t inode, directory;
+    uint64_t inode, directory;     /* the latter is the inode of its directory */
     uint64_t named_at, removed_at; /* the stamps of the newest such entries, or 0 */
-    uint64_t born_at;              /* of a successor, or 0; the entries about that do not count */
+    uint64_t born_at;              /* when a new file got the name, or 0; the entries about that do not count */
     char name[NAME_MAX + 1];
 } history;
 
-static cairn_status follow_inode(void *context, const jn_entry *entry, const char *payload, uint64_t place,
+/* Adds an entry to the history of a file whose inode is known, and finds its last name. The
+ * `digest` of a JN_NAME is the inode that a rename brings to that name. */
+static cairn_status follow_inode(void *context, const jn_entry *entry, const char *payload, uint64_t log_offset,
                                  cairn_error *error)
 {
     history *const file = context;
@@ -30,7 +42,7 @@ static cairn_status follow_inode(void *context, const jn_entry *entry, const cha
     const bool arrives = entry->kind == JN_NAME && entry->digest == file->inode;
     const bool has_name = arrives || (entry->kind == JN_SEEN && is_about_it);
 
-    (void)place;
+    (void)log_offset;
     (void)error;
     if (is_about_it && removes) {
         file->removed_at = jn_max(file->removed_at, entry->stamp);
@@ -41,7 +53,8 @@ static cairn_status follow_inode(void *context, const jn_entry *entry, const cha
     return CAIRN_OK;
 }
 
-static cairn_status follow_name(void *context, const jn_entry *entry, const char *payload, uint64_t place,
+/* The same for a file of which only the name is known. */
+static cairn_status follow_name(void *context, const jn_entry *entry, const char *payload, uint64_t log_offset,
                                 cairn_error *error)
 {
     history *const file = context;
@@ -49,12 +62,14 @@ static cairn_status follow_name(void *context, const jn_entry *entry, const char
                              memcmp(payload, file->name, entry->payload_bytes) == 0;
     const bool arrives = entry->kind == JN_NAME && entry->digest != 0;
     const bool is_of_successor = file->born_at != 0 && entry->stamp >= file->born_at;
+    const bool has_name = arrives || (entry->kind == JN_SEEN && jn_type(entry->node) == S_IFREG);
+    const bool loses_name = entry->kind == JN_NAME && (entry->node.inode != 0 || arrives);
 
-    (void)place;
+    (void)log_offset;
     (void)error;
-    if (is_about_it && !is_of_successor && (arrives || (entry->kind == JN_SEEN && jn_type(entry->node) == S_IFREG))) {
+    if (is_about_it && !is_of_successor && has_name) {
         file->named_at = jn_max(file->named_at, entry->stamp);
-    } else if (is_about_it && entry->kind == JN_NAME && (entry->node.inode != 0 || arrives)) {
+    } else if (is_about_it && loses_name) {
         file->removed_at = jn_max(file->removed_at, entry->stamp);
     }
     return CAIRN_OK;
@@ -75,8 +90,9 @@ static void read_segments(const cairn_journal *journal, const jn_listing *listin
     }
 }
 
-/* Whether the job has left the file in the directory of `path`, and it is gone all the same.
- * Only a stop asks: while the job runs on, a removed file stays removed, as it does without Cairn. */
+/* Whether the job has left the file in the directory of `path`, and it is gone all the same. Sets
+ * `name` to the file's last path. The answer is yes only during a stop: while the job runs on, a
+ * removed file stays removed, as it does without Cairn. */
 static bool is_taken_away(cairn_journal *journal, const char *path, jn_each follow, history *file,
                           char name[static CAIRN_PATH_BYTES])
 {
@@ -126,7 +142,9 @@ void cairn_journal_keep_open_files(cairn_journal *journal)
     (void)pthread_mutex_unlock(&journal->lock);
 }
 
-/* These two return 0 or an errno. */
+/* ---------------------------------------------------------------- making the file again */
+
+/* Creates an empty file, with the entries of a creation by the program. Returns 0 or an errno. */
 static int create(cairn_journal *journal, const char *path, int *fd)
 {
     jn_creation creation = {.type = S_IFREG};
@@ -157,6 +175,7 @@ static int create(cairn_journal *journal, const char *path, int *fd)
     return jn_created(&journal->recorder, path, &creation);
 }
 
+/* Records that `size` bytes are about to be written to the new file. Returns 0 or an errno. */
 static int announce_contents(cairn_journal *journal, const char *path, uint64_t size)
 {
     jn_target target = {.path = path, .access = path};

@@ -1,3 +1,18 @@
+/* Shares the work on a mapped file among the ranks of a host. A store through a mapping makes no
+ * system call, so the journal must save the file's old bytes beforehand: at mmap, and again after
+ * each cut. If 64 ranks map one file of 1 GiB, they should not save 64 GiB.
+ *
+ * The ranks have a hash table in shared memory, with a row for each such path. A rank joins the row
+ * when it maps the file, and leaves it at the first cut that finds the mapping gone. The row serves
+ * two purposes:
+ *
+ *   - The first rank to need the old bytes enters itself as the `saver`. The others wait until it
+ *     has committed them, and then record their change without bytes (jn_note_mapping).
+ *   - A snapshot has a copy of each temporary file. The row counts the ranks that have been cut,
+ *     and the last one makes the copy, since none can store to the file then (jn_mappers_cut).
+ *
+ * A rank does the work itself if there is no table or no free row, or if the saver dies or
+ * freezes. */
 #include "transparent/journal/mappers.h"
 
 #include "foundation/base/array.h"
@@ -13,21 +28,23 @@
 
 #define ROWS       65536
 #define PROBES     32   /* a path is in one of so many rows after its own */
-#define REVIEW_MIN 1024 /* files are listed before the removed ones are sought */
+#define REVIEW_MIN 1024 /* a rank lists so many files before it looks for removed ones */
 
 /* Only a frozen rank makes another one wait so long. */
-#define PATIENCE_SECONDS 10
-#define SLOWEST_RATE     1e6 /* of saving, in bytes per second */
-#define POLL_SECONDS     0.001
+#define TIMEOUT_SECONDS 10
+#define SLOWEST_RATE    1e6 /* of saving, in bytes per second */
+#define POLL_SECONDS    0.001
 
 typedef struct jn_mapper_row {
     uint64_t key;   /* the digest of the path */
-    uint32_t ranks; /* 0: the row is free */
+    uint32_t ranks; /* how many have joined; 0: the row is free */
     uint32_t cut;   /* how many of them have been cut for `attempt` */
     uint64_t attempt;
     uint64_t saved; /* a digest of what has been saved, or of what `saver` is saving */
-    pid_t saver;
-    uint32_t copier; /* the rank that has made this copy for `attempt`: */
+    pid_t saver;    /* the journal's process that is saving the old bytes, or 0 */
+    /* The rank that has copied the temporary file for `attempt`, and where the copy is stored, as
+     * in jn_scratch_item. `pack` is 0 if there is no copy. */
+    uint32_t copier;
     uint64_t size, stored, pack, offset;
 } row;
 
@@ -84,10 +101,11 @@ static void unlock(const jn_mappers *mappers)
     (void)pthread_mutex_unlock(&mappers->table->lock);
 }
 
-/* After the death of a holder it fails for good. An undo follows then. */
+/* Returns false after a timeout, or if a rank has died with the lock. The mutex is then left
+ * inconsistent, so that it fails for good. An undo follows such a death, and begins a new table. */
 static bool lock(const jn_mappers *mappers)
 {
-    const struct timespec deadline = cairn_timespec(((double)cairn_wall_ns() / 1e9) + PATIENCE_SECONDS);
+    const struct timespec deadline = cairn_timespec(((double)cairn_wall_ns() / 1e9) + TIMEOUT_SECONDS);
     const int failure = pthread_mutex_timedlock(&mappers->table->lock, &deadline);
 
     if (failure == EOWNERDEAD) {
@@ -124,7 +142,9 @@ static row *find_row(table *shared, uint64_t key)
         if (at->ranks > 0 && at->key == key) {
             return at;
         }
-        unused = unused == NULL && at->ranks == 0 ? at : unused;
+        if (unused == NULL && at->ranks == 0) {
+            unused = at;
+        }
     }
     if (unused != NULL) {
         *unused = (row){.key = key};
@@ -132,7 +152,8 @@ static row *find_row(table *shared, uint64_t key)
     return unused;
 }
 
-/* Drops the files whose rows the rank has left. Without memory it also does the work on some alone. */
+/* Drops the files whose rows the rank has left from its own list. If there is no memory to index
+ * one of the others, the rank does the work on that file alone. */
 static void compact(cairn_journal *journal)
 {
     jn_mappers *mappers = &journal->mappers;
@@ -153,8 +174,9 @@ static void compact(cairn_journal *journal)
     mappers->count = mappers->count_left = left;
 }
 
-/* A program may make and remove any number of segments between two cuts. A rank that has left the
- * copy to this one was cut before the removal, which the remover lists. The table is locked. */
+/* Leaves the rows of files that no longer exist, since a program may map and remove any number of
+ * files between two cuts. That loses no copy: a rank that has left the copy to this one was cut
+ * before the removal, which the removing rank lists. The table is locked. */
 static void leave_removed(cairn_journal *journal)
 {
     jn_mappers *mappers = &journal->mappers;
@@ -168,7 +190,8 @@ static void leave_removed(cairn_journal *journal)
     compact(journal);
 }
 
-/* Returns NULL if the rank must act alone. */
+/* Counts this rank in the row of a path, unless it is counted already. Returns NULL if the rank
+ * must act alone. */
 static jn_shared_file *join(cairn_journal *journal, const char *path)
 {
     jn_mappers *mappers = &journal->mappers;
@@ -188,10 +211,10 @@ static jn_shared_file *join(cairn_journal *journal, const char *path)
     }
     const uint64_t key = key_of(journal, path);
     const jn_shared_file added = {.path = jn_copy(path), .row = find_row(mappers->table, key)};
+    const bool is_complete = added.path != NULL && added.row != NULL;
 
     file = NULL;
-    if (added.path != NULL && added.row != NULL &&
-        CAIRN_RESERVE(mappers->files, mappers->capacity, mappers->count + 1) &&
+    if (is_complete && CAIRN_RESERVE(mappers->files, mappers->capacity, mappers->count + 1) &&
         jn_table_set(&mappers->by_path, key, 0, (uint32_t)mappers->count + 1)) {
         added.row->ranks++;
         file = &mappers->files[mappers->count++];
@@ -207,8 +230,10 @@ static jn_shared_file *join(cairn_journal *journal, const char *path)
 
 typedef enum progress { UNSAVED, BEING_SAVED, SAVED } progress;
 
-/* Takes the work on if no rank has. Sets *seen to the row. */
-static progress ask(jn_mappers *mappers, jn_shared_file *file, uint64_t wanted, row *seen)
+/* Finds out whether another rank has saved the bytes for which `wanted` stands, or is saving. If
+ * neither, this rank becomes the saver, and the result is UNSAVED. Sets *seen to the row as it was
+ * before. */
+static progress ask_or_begin_saving(jn_mappers *mappers, jn_shared_file *file, uint64_t wanted, row *seen)
 {
     if (file->is_saving || !lock(mappers)) {
         return UNSAVED;
@@ -238,6 +263,9 @@ static bool has_several_ranks(const jn_mappers *mappers, const jn_shared_file *f
     return has_several;
 }
 
+/* If a rank has just copied the file for the snapshot, that copy has the old bytes. It is offered
+ * to the segment's writer, which can then refer to it and need not store them again
+ * (store/loans.h). */
 static void borrow_copy(cairn_journal *journal, const jn_shared_file *file, const row *seen)
 {
     const jn_scratch *scratch = &journal->temporary.scratch;
@@ -256,24 +284,27 @@ static void borrow_copy(cairn_journal *journal, const jn_shared_file *file, cons
 
 int jn_note_mapping(cairn_journal *journal, const jn_target *target, jn_entry change, bool waits, uint32_t *file)
 {
-    const double deadline = cairn_monotonic() + PATIENCE_SECONDS + ((double)target->state.size / SLOWEST_RATE);
+    const double deadline = cairn_monotonic() + TIMEOUT_SECONDS + ((double)target->state.size / SLOWEST_RATE);
     const jn_known *known = jn_know(&journal->recorder, NULL, &target->state, (jn_id){0}, 0);
     const char *path = target->path != NULL || known == NULL ? target->path : known->path;
     jn_shared_file *shared = path != NULL ? join(journal, path) : NULL;
 
-    /* Ranks that map slices would each save from their own to the file's end. */
-    change.offset = has_several_ranks(&journal->mappers, shared) ? 0 : change.offset;
+    /* Ranks that map different slices would each save from their own offset to the file's end. One
+     * save from the start serves them all. */
+    if (has_several_ranks(&journal->mappers, shared)) {
+        change.offset = 0;
+    }
     const uint64_t words[] = {target->state.device, target->state.inode, change.offset, journal->writer->name.attempt};
     const uint64_t wanted = journal->disk.files.digest(words, sizeof words);
     row seen = {0};
-    progress found = shared != NULL ? ask(&journal->mappers, shared, wanted, &seen) : UNSAVED;
+    progress found = shared != NULL ? ask_or_begin_saving(&journal->mappers, shared, wanted, &seen) : UNSAVED;
 
     if (found == BEING_SAVED && !waits) {
         return EINPROGRESS;
     }
     while (found == BEING_SAVED && cairn_monotonic() < deadline && !cairn_proc_has_ended(seen.saver)) {
         cairn_sleep(POLL_SECONDS);
-        found = ask(&journal->mappers, shared, wanted, &seen);
+        found = ask_or_begin_saving(&journal->mappers, shared, wanted, &seen);
     }
     if (found != SAVED && shared != NULL) {
         borrow_copy(journal, shared, &seen);
@@ -299,7 +330,9 @@ void jn_end_saving(cairn_journal *journal, bool is_committed)
 
     for (jn_shared_file *file = mappers->files; file < mappers->files + mappers->count; file++) {
         if (file->is_saving && is_locked) {
-            file->row->saved = is_committed ? file->row->saved : 0;
+            if (!is_committed) {
+                file->row->saved = 0;
+            }
             file->row->saver = 0;
         }
         file->is_saving = false;
@@ -312,8 +345,10 @@ void jn_end_saving(cairn_journal *journal, bool is_committed)
 
 /* ---------------------------------------------------------------- copies */
 
-/* A rank that no longer maps the file may have stored to it before, so it leaves only now. If the
- * others are at a later attempt, this one has failed. */
+/* Counts this rank as cut in the file's row, and notes whether a rank that is cut later will copy
+ * the file. A rank that no longer maps the file may have stored to it before, so it leaves the row
+ * only now. If the row is at a later attempt, this attempt has failed already. The table is
+ * locked. */
 static void count_cut(jn_shared_file *file, uint64_t attempt)
 {
     row *shared = file->row;
@@ -365,8 +400,9 @@ cairn_status jn_mappers_cut(cairn_journal *journal, uint64_t attempt, cairn_erro
 void jn_share_copy(const cairn_journal *journal, const jn_scratch_item *item)
 {
     const jn_shared_file *file = find(journal, item->path);
+    const bool has_row = file != NULL && file->row != NULL;
 
-    if (file != NULL && file->row != NULL && item->stored > 0 && lock(&journal->mappers)) {
+    if (has_row && item->stored > 0 && lock(&journal->mappers)) {
         file->row->copier = journal->options.rank;
         file->row->size = item->size;
         file->row->stored = item->stored;

@@ -1,4 +1,11 @@
-/* The journal of a run whose working directory was moved or copied (docs/internals/moving.md). */
+/* Lets the journal work in a run whose working directory was moved or copied
+ * (docs/internals/moving.md). The restored program remembers the old path, so the rank gets a mount
+ * view: a private mount that shows the directory's present path, its place, under the old one.
+ * An old path that is a link to the place needs none.
+ *
+ * This file reads at the start where the run is, translates paths, and checks that the mount view
+ * is still there. `cairn debug` runs a copy of the working directory in the same way, and that copy
+ * must change nothing outside it. */
 #include "foundation/base/fail.h"
 #include "foundation/os/detour.h"
 #include "foundation/os/notify.h"
@@ -8,7 +15,8 @@
 #include <signal.h>
 #include <sys/stat.h>
 
-/* The journal's own directory is reached through the view, since hard links cannot cross mounts. */
+/* The journal's own directory is reached through the mount view too, since it makes hard links to
+ * the program's files, and those cannot cross mounts. */
 cairn_status jn_workdir_open(cairn_journal *journal, cairn_error *error)
 {
     const cairn_workdir *const workdir = &journal->workdir;
@@ -29,16 +37,19 @@ cairn_status jn_workdir_open(cairn_journal *journal, cairn_error *error)
     return status == CAIRN_E_NOT_FOUND ? CAIRN_OK : status;
 }
 
-/* The kernel takes the mount away if its directory is removed outside the view, and lets it follow a
- * rename. The old path may then lead to another case. So the rank dies before its program can change
- * a file there, or be saved, and its successor gets a new view. */
+/* The kernel takes the mount view away if the directory at the old path is removed from outside,
+ * and lets it follow a rename. The old path may then lead to other files than the run's. So the
+ * rank dies before its program can change a file there, or be saved, and the next launch gets a new
+ * mount view. */
 void jn_check_view(const cairn_journal *journal)
 {
     const char *const name = cairn_workdir_name(&journal->workdir);
     jn_state state;
 
-    if (journal->view.mode != 0 && jn_look(name, &state) == 0 &&
-        (state.mode == 0 || state.device != journal->view.device || state.inode != journal->view.inode)) {
+    if (journal->view.mode == 0 || jn_look(name, &state) != 0) {
+        return;
+    }
+    if (state.mode == 0 || state.device != journal->view.device || state.inode != journal->view.inode) {
         cairn_notify(CAIRN_NOTE, "%s, the run's old path, was removed or renamed, so rank %u has to roll back", name,
                      journal->options.rank);
         (void)raise(SIGKILL);
@@ -69,6 +80,8 @@ bool jn_is_in_workdir(const cairn_journal *journal, const char *path)
     return journal->workdir.names.count > 0 && cairn_path_is_within(path, cairn_workdir_name(&journal->workdir));
 }
 
+/* Outside its working directory, the debugger's copy may change only temporary files that are new
+ * since it began. Older ones may belong to the real run. */
 cairn_status jn_check_debugged_path(const cairn_journal *journal, const char *path, cairn_error *error)
 {
     if (!journal->debugging.is_on || jn_is_in_workdir(journal, path)) {

@@ -1,6 +1,10 @@
-/* BeeGFS moves an open file to another directory only if the file has ever had a second name. Cairn
- * opens the job's files to digest and to sync them, and the agent repeats a move that meets this
- * (image/agent/moves.c). For a program without an agent, the journal links the file for a moment. */
+/* Keeps a rename on BeeGFS from failing because of Cairn. BeeGFS moves an open file to another
+ * directory only if the file has ever had a second name. Cairn opens the job's files to digest and
+ * to sync them, so `mv out results/` could fail although the program has closed `out`.
+ *
+ * The agent repeats a move that fails in this way (image/agent/moves.c). For a program without an
+ * agent, the journal gives the file a second name before the move, and removes that name at
+ * once. */
 #include "transparent/journal/open_moves.h"
 
 #include "foundation/os/host/beegfs.h"
@@ -19,6 +23,16 @@ static bool may_be_on_beegfs(const jn_disk *disk, const char *path)
     return type == CAIRN_FS_BEEGFS || type == CAIRN_FS_FUSE;
 }
 
+/* Whether a regular file with one name moves to another directory, on the only file system where
+ * the journal can link it. */
+static bool is_at_risk(const jn_disk *disk, const jn_location *from, const jn_location *to)
+{
+    const bool has_one_name = S_ISREG(from->state.mode) && from->state.links == 1 && from->path != NULL;
+    const bool changes_directory = from->directory.inode != to->directory.inode;
+
+    return has_one_name && changes_directory && from->state.device == disk->shared_device;
+}
+
 void jn_make_movable(const jn_request *request, const jn_location *from, const jn_location *to)
 {
     const jn_disk *disk = &request->journal->disk;
@@ -27,8 +41,7 @@ void jn_make_movable(const jn_request *request, const jn_location *from, const j
     char directory[CAIRN_PATH_BYTES];
     char link[CAIRN_PATH_BYTES];
 
-    if (!S_ISREG(from->state.mode) || from->state.links != 1 || from->state.device != disk->shared_device ||
-        from->directory.inode == to->directory.inode || from->path == NULL || !may_be_on_beegfs(disk, from->path) ||
+    if (!is_at_risk(disk, from, to) || !may_be_on_beegfs(disk, from->path) ||
         cairn_proc_has_mapped(request->call->thread, CAIRN_AGENT_NAME)) {
         return;
     }

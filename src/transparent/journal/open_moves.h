@@ -1,4 +1,5 @@
-/* Keeps a move on BeeGFS from failing because Cairn has the file open. */
+/* Keeps a move on BeeGFS from failing because Cairn has the file open. BeeGFS allows such a move
+ * once the file has had a second name, so the journal gives it one for a moment (open_moves.c). */
 #ifndef CAIRN_JOURNAL_OPEN_MOVES_H
 #define CAIRN_JOURNAL_OPEN_MOVES_H
 

@@ -1,3 +1,13 @@
+/* Prints the journal's entries as text, for `cairn show --journal` and the debug log. A line has
+ * the kind, the node's inode, the directory and name if there are any, the range, the size and the
+ * flags:
+ *
+ *   SEEN   #3 in #2 "log"
+ *   CHANGE #3 at 2..4 size 4 WRITE APPEND
+ *
+ * These say that the name "log" in directory 2 leads to file 3, and that two bytes are appended to
+ * it. core/entry.h explains each kind and flag. Some fields mean different things in different
+ * kinds, which is why their labels depend on the kind. */
 #include "transparent/journal/print.h"
 
 #include "foundation/base/array.h"
@@ -62,6 +72,7 @@ void jn_print_quoted(FILE *out, const char *text, size_t bytes)
     fprintf(out, "\"");
 }
 
+/* A range that is all zeros is left out, and so is the end of one that has none. */
 static void print_range(FILE *out, const char *label, jn_range range)
 {
     if (range.from == 0 && range.to == 0) {
@@ -84,7 +95,7 @@ void jn_print_entry(FILE *out, const jn_entry *entry, const char *payload)
         return;
     }
     fprintf(out, "#%" PRIu64, entry->node.inode);
-    if (entry->parent.inode != 0 && entry->kind != JN_CHANGE) {
+    if (entry->parent.inode != 0 && entry->kind != JN_CHANGE) { /* which has a digest there */
         fprintf(out, " %s #%" PRIu64, entry->kind == JN_ALIAS ? "is" : "in", entry->parent.inode);
     }
     if (payload != NULL && shown > 0) {
@@ -106,7 +117,7 @@ void jn_print_details(FILE *out, const jn_entry *entry)
     if (entry->size != 0 && !is_about_contents) {
         fprintf(out, " size %" PRIu64, entry->size);
     }
-    if (entry->mode != 0) { /* some kinds have a number there */
+    if (entry->mode != 0) { /* some kinds have a count or a rank there, which is not octal */
         fprintf(out, is_about_contents || entry->kind == JN_AHEAD ? " mode %u" : " mode %#o", entry->mode);
     }
     if (entry->mtime != 0) {

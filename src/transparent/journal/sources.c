@@ -1,4 +1,16 @@
-/* Chooses the files of the journal that an undo needs, reads them, and removes them. */
+/* Chooses the files of the journal that an undo needs, reads them, and removes those that no undo
+ * will need again. A source is a file of entries: a rank's segment, or the log in which an earlier
+ * undo has announced its own steps. Each name has a generation, which counts the undos, and the
+ * attempt of a snapshot (store/segment.h).
+ *
+ * An undo to snapshot 3, for example, reads the segments of attempt 3 and later, except those that
+ * a finished undo has rolled back already. It also reads the earlier undos' logs: all of one that
+ * was interrupted, and of a finished one only which nodes it gave new inodes. jn_use_of in
+ * core/sources.c has that rule.
+ *
+ * Undoing only some of the changes would give wrong files. So the undo is refused if a source that
+ * it needs has been pruned, is marked as broken, or is missing although the index lists it. The
+ * index is a second directory, with an empty file for each source that was ever synced. */
 #include "foundation/base/array.h"
 #include "foundation/base/fail.h"
 #include "foundation/base/parse.h"
@@ -16,6 +28,8 @@
 #include <string.h>
 #include <unistd.h>
 
+/* ---------------------------------------------------------------- choosing and reading */
+
 const char *jn_source_directory(const jn_sources *sources, size_t index)
 {
     return sources->origins[index].directory != NULL ? sources->origins[index].directory : sources->directory;
@@ -27,7 +41,7 @@ static jn_source source_of(jn_name name)
         .generation = name.generation, .attempt = name.attempt, .rank = name.rank, .is_undo = jn_is(name, "undo")};
 }
 
-static cairn_status make_room(jn_sources *sources, size_t more, cairn_error *error)
+static cairn_status grow_arrays(jn_sources *sources, size_t more, cairn_error *error)
 {
     const size_t capacity = sources->capacity + more;
 
@@ -40,6 +54,8 @@ static cairn_status make_room(jn_sources *sources, size_t more, cairn_error *err
     return CAIRN_OK;
 }
 
+/* Appends a source, for which the arrays have the capacity. It counts as distant, which means that
+ * its host may have lost what it had not synced, until the undo knows better. */
 static cairn_status add_source(jn_sources *sources, jn_name name, cairn_error *error)
 {
     char path[CAIRN_PATH_BYTES];
@@ -63,8 +79,9 @@ static cairn_status add_source(jn_sources *sources, jn_name name, cairn_error *e
     return source->kept != NULL ? CAIRN_OK : cairn_fail_errno(error, ENOMEM, sources->directory, "read");
 }
 
-/* The steps that a script has begun after its snapshot are undone together with it, as if their
- * ranks were its own. Their entries are ordered by the hosts' clocks. */
+/* Adds the segments of a revoked step (adopt.c). They are undone together with the script's, as if
+ * the step's ranks were further ranks of the script. Their entries are ordered by the hosts'
+ * clocks. */
 static cairn_status add_step(jn_sources *sources, jn_name step, cairn_error *error)
 {
     char directory[CAIRN_PATH_BYTES];
@@ -73,7 +90,7 @@ static cairn_status add_step(jn_sources *sources, jn_name step, cairn_error *err
     cairn_status status = jn_list(jn_path(directory, sources->directory, step), &listing, error);
 
     if (status == CAIRN_OK) {
-        status = make_room(sources, listing.count, error);
+        status = grow_arrays(sources, listing.count, error);
     }
     for (size_t i = 0; status == CAIRN_OK && i < listing.count; i++) {
         const size_t index = sources->count;
@@ -102,8 +119,10 @@ cairn_status jn_read_pruned(const char *directory, uint64_t *oldest, cairn_error
     if (!cairn_file_read_line(cairn_path_join(path, directory, "pruned"), line, sizeof line)) {
         return errno == ENOENT ? CAIRN_OK : cairn_fail_errno(error, errno, path, "read");
     }
-    return cairn_parse_u64(line, 0, UINT64_MAX, oldest) ? CAIRN_OK
-                                                        : cairn_fail(error, CAIRN_E_CORRUPT, "%s: damaged", path);
+    if (!cairn_parse_u64(line, 0, UINT64_MAX, oldest)) {
+        return cairn_fail(error, CAIRN_E_CORRUPT, "%s: damaged", path);
+    }
+    return CAIRN_OK;
 }
 
 const char *cairn_journal_gap_path(const cairn_journal *journal, char path[static CAIRN_PATH_BYTES])
@@ -114,24 +133,36 @@ const char *cairn_journal_gap_path(const cairn_journal *journal, char path[stati
     return jn_path(path, journal->directory, name);
 }
 
+/* Whether this journal has recorded the changes since the position. A finished undo must have begun
+ * the position's generation, or have returned to its snapshot later. Here and below, the first
+ * `undos` sources are the logs. */
+static bool has_begun_at(const jn_sources *sources, size_t undos)
+{
+    const cairn_journal_position position = sources->position;
+
+    for (size_t i = 0; i < undos; i++) {
+        const jn_source *log = &sources->items[i];
+        const bool returns_to_it = log->generation > position.generation && log->attempt == position.attempt;
+
+        if (log->is_done && (log->generation == position.generation || returns_to_it)) {
+            return true;
+        }
+    }
+    return position.generation == 0;
+}
+
+/* Fails unless the journal has all changes since the position. */
 static cairn_status check_reach(const jn_sources *sources, const jn_listing *listing, size_t undos, cairn_error *error)
 {
     const cairn_journal_position position = sources->position;
     char path[CAIRN_PATH_BYTES];
     uint64_t oldest;
     const cairn_status status = jn_read_pruned(sources->directory, &oldest, error);
-    bool has_begun = position.generation == 0;
 
-    for (size_t i = 0; i < undos; i++) {
-        const jn_source *log = &sources->items[i];
-
-        has_begun |= log->is_done && (log->generation == position.generation ||
-                                      (log->generation > position.generation && log->attempt == position.attempt));
-    }
     if (status != CAIRN_OK) {
         return status;
     }
-    if (!has_begun || position.attempt < oldest) {
+    if (!has_begun_at(sources, undos) || position.attempt < oldest) {
         return cairn_fail(error, CAIRN_E_MISMATCH,
                           "the journal of the program's files no longer reaches back that far");
     }
@@ -174,7 +205,7 @@ static cairn_status check_index(const jn_sources *sources, const jn_listing *ind
         if (status != CAIRN_OK && status != CAIRN_E_NOT_FOUND) {
             return status;
         }
-        name.kind = "broken"; /* check_reach reports that */
+        name.kind = "broken"; /* a segment that was given up is not lost, and check_reach reports it */
         if (header.version == 0 && access(jn_path(path, sources->directory, name), F_OK) != 0) {
             return cairn_fail(error, CAIRN_E_CORRUPT, "%s is missing or empty",
                               jn_path(path, sources->directory, index->names[i]));
@@ -183,9 +214,10 @@ static cairn_status check_index(const jn_sources *sources, const jn_listing *ind
     return CAIRN_OK;
 }
 
+/* The logs are added first, since they decide which segments are still needed. */
 static cairn_status choose(jn_sources *sources, const jn_listing *index, const jn_listing *listing, cairn_error *error)
 {
-    cairn_status status = make_room(sources, listing->count + 1, error);
+    cairn_status status = grow_arrays(sources, listing->count + 1, error);
 
     for (size_t i = 0; status == CAIRN_OK && i < listing->count; i++) {
         if (jn_is(listing->names[i], "undo") && listing->names[i].generation < sources->generation) {
@@ -210,7 +242,7 @@ static cairn_status choose(jn_sources *sources, const jn_listing *index, const j
     for (size_t i = 0; i < sources->count; i++) {
         sources->uses[i] = jn_use_of(&sources->items[i], sources->position.attempt, sources->items, undos);
         if ((sources->headers[i].flags & JN_HOST_FINISHED) != 0) {
-            sources->uses[i] = JN_USE_ALIASES;
+            sources->uses[i] = JN_USE_ALIASES; /* that undo has finished with its host's own disks */
         }
     }
 
@@ -228,7 +260,9 @@ cairn_status jn_find_sources(jn_sources *sources, cairn_error *error)
 {
     jn_listing index;
     jn_listing listing;
-    cairn_status status = jn_list_index(sources->directory, &index, error); /* first, as the job may be running */
+    /* The job may be running. If the index were read second, a new segment might seem to be
+     * lost. */
+    cairn_status status = jn_list_index(sources->directory, &index, error);
 
     if (status != CAIRN_OK) {
         return status;
@@ -246,11 +280,13 @@ cairn_status jn_read_source(const jn_sources *sources, size_t index, jn_each eac
 {
     const jn_source *source = &sources->items[index];
 
-    return sources->uses[index] == JN_USE_NOTHING
-               ? CAIRN_OK
-               : jn_read_completed(jn_source_directory(sources, index), sources->origins[index].name,
-                                   &sources->headers[index], source->is_distant && !source->is_ended, each, context,
-                                   error);
+    if (sources->uses[index] == JN_USE_NOTHING) {
+        return CAIRN_OK;
+    }
+    const bool may_be_torn = source->is_distant && !source->is_ended;
+
+    return jn_read_completed(jn_source_directory(sources, index), sources->origins[index].name,
+                             &sources->headers[index], may_be_torn, each, context, error);
 }
 
 void jn_free_sources(jn_sources *sources)
@@ -269,6 +305,8 @@ void jn_free_sources(jn_sources *sources)
         (jn_sources){.directory = sources->directory, .position = sources->position, .generation = sources->generation};
 }
 
+/* ---------------------------------------------------------------- removing */
+
 static void remove_from(const char *directory, bool logs, uint64_t generation, jn_range attempts)
 {
     char path[CAIRN_PATH_BYTES];
@@ -277,19 +315,21 @@ static void remove_from(const char *directory, bool logs, uint64_t generation, j
     (void)jn_list(directory, &listing, NULL);
     for (size_t i = 0; i < listing.count; i++) {
         const jn_name name = listing.names[i];
+        const bool is_in_range = name.attempt >= attempts.from && name.attempt < attempts.to;
 
-        /* The snapshot that an undo has gone back to may be restored again. */
+        /* The snapshot that an undo has gone back to may be restored again, and needs its
+         * copies. */
         if (jn_is(name, "temporary") && name.attempt == attempts.from) {
             continue;
         }
-        if (jn_is(name, "undo") == logs && name.generation < generation && name.attempt >= attempts.from &&
-            name.attempt < attempts.to) {
+        if (jn_is(name, "undo") == logs && name.generation < generation && is_in_range) {
             (void)cairn_remove_tree(jn_path(path, directory, name), NULL);
         }
     }
     free(listing.names);
 }
 
+/* The index goes first, so that an interruption leaves no source that seems to be lost. */
 void jn_remove_sources(const char *directory, bool logs, uint64_t generation, jn_range attempts)
 {
     char index[CAIRN_PATH_BYTES];
@@ -326,27 +366,35 @@ bool jn_set_pruning(const char *directory, uint64_t oldest)
     return cairn_replace_file(cairn_path_join(path, directory, "pruned"), line, (size_t)bytes, NULL) == CAIRN_OK;
 }
 
-/* Returns a generation in which, or after which, all snapshots from `oldest` on were taken. It is that
- * of the newest undo to an earlier one, which has made any older generation's snapshots useless. */
+static bool is_finished_log(const char *directory, jn_name log)
+{
+    jn_header header;
+
+    return jn_read_header(directory, log, &header, &(int64_t){0}, NULL) == CAIRN_OK &&
+           (header.flags & JN_FINISHED) != 0;
+}
+
+/* Returns a generation in which, or after which, all snapshots from `oldest` on were taken. It is
+ * that of the newest finished undo to an earlier snapshot, since that undo has made the later
+ * snapshots of older generations useless. */
 static uint64_t first_needed_generation(const char *directory, const jn_listing *listing, uint64_t oldest)
 {
     uint64_t first = 0;
 
     for (size_t i = 0; i < listing->count; i++) {
         const jn_name name = listing->names[i];
-        jn_header header;
+        const bool returns_to_earlier = jn_is(name, "undo") && name.attempt < oldest;
 
-        if (jn_is(name, "undo") && name.attempt < oldest && name.generation > first &&
-            jn_read_header(directory, name, &header, &(int64_t){0}, NULL) == CAIRN_OK &&
-            (header.flags & JN_FINISHED) != 0) {
+        if (returns_to_earlier && name.generation > first && is_finished_log(directory, name)) {
             first = name.generation;
         }
     }
     return first;
 }
 
-/* Removes what each undo leaves behind. One mark takes the place of their fences, since a host that was
- * cut off may still have a writer. */
+/* Removes the logs, fences and lists of hosts of the generations before `first`. A fence is the
+ * file that tells the writers of earlier generations to stop. A host that was cut off may still
+ * have such a writer, so one mark replaces the fences before they are removed. */
 static void remove_generations(const char *directory, uint64_t first)
 {
     char fences[CAIRN_PATH_BYTES];
@@ -369,12 +417,13 @@ static void remove_generations(const char *directory, uint64_t first)
     }
 }
 
-/* What fails here is tried again after the next snapshot. */
+/* The file "pruned" is raised before anything is removed, so that no undo relies on what is about
+ * to go. What fails here is tried again after the next snapshot. */
 void cairn_journal_prune(cairn_journal *journal, uint64_t oldest_snapshot)
 {
     jn_listing listing = {0};
     uint64_t oldest = 0;
-    uint64_t end = 0;
+    uint64_t end = 0; /* the attempts before this one are removed */
 
     if (journal->options.rank != 0) {
         return;

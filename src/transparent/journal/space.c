@@ -1,3 +1,15 @@
+/* Keeps the journal from filling the disk that the program needs. The journal saves overwritten
+ * bytes and keeps removed files, so a job that fits on its disk without Cairn might not fit with
+ * it.
+ *
+ * Cairn tries to leave a reserve free on DIR's file system (foundation/os/host/reserve.h). Before a
+ * write by the program or the journal would take from that reserve, the rank gives up its segments,
+ * the oldest first, and warns. No undo can pass such a segment. So the job first loses its older
+ * snapshots. If the present segment has to go too, it has none until the next one.
+ *
+ * Asking for the free space before each write would be slow. So each look gives the rank an
+ * allowance, its share of half the space above the reserve. It looks again when that is spent, or
+ * when others could have filled the disk. */
 #include "transparent/journal/space.h"
 
 #include "foundation/base/array.h"
@@ -15,26 +27,29 @@
 #include <unistd.h>
 
 #define TRIFLE_BYTES     ((uint64_t)256 << 10) /* a smaller journal costs no look at the disk */
-#define GRANTED_BYTES    ((uint64_t)512 << 20) /* that grants may let through between two looks */
+#define GRANTED_BYTES    ((uint64_t)512 << 20) /* that the agents may write unseen between two looks */
 #define BYTES_PER_SECOND 1e10                  /* no job is expected to fill a disk faster */
 #define REASON           "the disk was nearly full, and the program needed the space"
 
+/* The space that this rank could free by giving up all its segments. */
 static uint64_t held_bytes(const cairn_journal *journal)
 {
     return journal->space.earlier_bytes + (journal->writer->is_broken ? 0 : journal->writer->held);
 }
 
+/* Whether so many bytes are worth the snapshots that freeing them would cost. */
 static bool is_large(const jn_space *space, uint64_t bytes)
 {
     return space->reserve > 0 && bytes >= jn_max(TRIFLE_BYTES, space->reserve / 2);
 }
 
+/* The free space above the reserve, at the last look. */
 static uint64_t spare_bytes(const jn_space *space)
 {
     return space->free - jn_min(space->free, space->reserve);
 }
 
-static void look(cairn_journal *journal)
+static void read_space(cairn_journal *journal)
 {
     const cairn_reserve reserve = {.setting = cairn_config_number(CONFIG_DISK_RESERVE, CAIRN_RESERVE_DEFAULT)};
     jn_space *space = &journal->space;
@@ -52,7 +67,7 @@ bool jn_has_space(cairn_journal *journal, uint64_t bytes)
     jn_space *space = &journal->space;
 
     if (bytes > space->allowance || cairn_monotonic() >= space->due) {
-        look(journal);
+        read_space(journal);
     }
     space->allowance -= jn_min(bytes, space->allowance);
     return bytes <= spare_bytes(space);
@@ -63,7 +78,8 @@ bool jn_is_space_short(const cairn_journal *journal)
     return is_large(&journal->space, held_bytes(journal)) && spare_bytes(&journal->space) < GRANTED_BYTES;
 }
 
-/* A pruning or an undo removes segments, and may be another rank's. */
+/* Drops the earlier segments that no longer exist from the list. A pruning or an undo removes them,
+ * and another rank may have done that. */
 static void forget_removed(cairn_journal *journal)
 {
     jn_space *space = &journal->space;
@@ -80,14 +96,17 @@ static void forget_removed(cairn_journal *journal)
     space->count = left;
 }
 
-/* A rehearsal and the debugger's copy must see every change, and a rank that was taken for dead has
- * no say. */
+/* Whether segments may be given up at all. A rehearsal and the debugger's copy must see every
+ * change. A run that is stopping keeps its snapshots, and a rank that was taken for dead must not
+ * touch the journal any more. */
 static bool may_give_way(const cairn_journal *journal)
 {
     const cairn_journal_options *options = &journal->options;
 
-    if (!journal->is_watching || atomic_load(&journal->is_halted) || cairn_is_rehearsed(journal->directory) ||
-        journal->debugging.is_on) {
+    if (!journal->is_watching || atomic_load(&journal->is_halted)) {
+        return false;
+    }
+    if (cairn_is_rehearsed(journal->directory) || journal->debugging.is_on) {
         return false;
     }
     if (options->is_stopping != NULL && options->is_stopping(options->context)) {
@@ -96,7 +115,8 @@ static bool may_give_way(const cairn_journal *journal)
     return jn_writer_check_fence(journal->writer) == 0;
 }
 
-/* Returns the bytes that this frees, or 0 after a failure. */
+/* Gives up the oldest earlier segment, or the present one if there is no other. Returns the bytes
+ * that this frees, or 0 after a failure. */
 static uint64_t give_up_oldest(cairn_journal *journal)
 {
     jn_space *space = &journal->space;
@@ -134,8 +154,9 @@ static void warn(const cairn_journal *journal)
     journal->options.warn(journal->options.context, text);
 }
 
-/* The freed bytes are counted, since a file system may report them late. A write that would not
- * fit without the journal is left to fail, so that the run can be resumed. */
+/* Gives segments up until a write of `bytes` fits above the reserve. The freed bytes are added up
+ * here, since a file system may report them late. A write that would not fit even without the
+ * journal is left to fail, so that the run can be resumed. */
 static void make_space(cairn_journal *journal, uint64_t bytes)
 {
     jn_space *space = &journal->space;
@@ -158,7 +179,8 @@ static void make_space(cairn_journal *journal, uint64_t bytes)
     }
 }
 
-/* A write within a sparse file is taken to need no space. */
+/* Only what a write adds behind the file's end counts. One into a hole of a sparse file is taken to
+ * need no space. */
 void jn_make_space(cairn_journal *journal, const jn_state *file, uint64_t offset, uint64_t bytes)
 {
     const uint64_t overwritten = file->size - jn_min(offset, file->size);
@@ -173,14 +195,16 @@ static void before_saving(void *context, uint64_t bytes)
     make_space(context, bytes);
 }
 
-/* A quota may show only when it is met. The segment has lost records, so it cannot stay. */
+/* The journal's own write has failed for lack of space, as a quota may show only when it is met.
+ * The present segment has lost records. So the program can go on only if all segments are given up,
+ * and otherwise the journal halts (serve.c). */
 static void after_overflow(void *context)
 {
     cairn_journal *journal = context;
     const jn_writer *writer = journal->writer;
 
     CAIRN_ASSERT(writer->failure == ENOSPC || writer->failure == EDQUOT);
-    look(journal);
+    read_space(journal);
     forget_removed(journal);
     const uint64_t held = held_bytes(journal);
 
@@ -195,7 +219,8 @@ static void after_overflow(void *context)
     }
 }
 
-/* Without memory, a segment stays until it is pruned. */
+/* The segment that ends joins the list of earlier ones. If there is no memory for that, it stays on
+ * the disk until it is pruned. */
 void jn_watch_space(cairn_journal *journal, jn_writer *next)
 {
     jn_space *space = &journal->space;

@@ -1,14 +1,16 @@
-/* The journal's share of DIR's disk. Before the journal or the program would take from the reserve,
- * the rank gives up its segments, the oldest first. No undo passes a segment that was given up.
+/* Limits the journal's share of DIR's disk. Cairn tries to leave a reserve of space free there.
+ * Before the journal or the program would take from it, the rank gives up its segments, the oldest
+ * first. No undo passes a segment that was given up, so the snapshots before it are lost.
  *
- * A small journal stays, since it would cost all snapshots and free next to nothing. So does that
- * of a run that is stopping. The caller of these functions holds the journal's lock. */
+ * A small journal stays, since giving it up would cost all snapshots and free next to nothing. So
+ * does that of a run that is stopping. The caller of these functions holds the journal's lock. */
 #ifndef CAIRN_JOURNAL_SPACE_H
 #define CAIRN_JOURNAL_SPACE_H
 
 #include "transparent/journal/journal.h"
 #include "transparent/journal/store/segment.h"
 
+/* A segment, and the space that it takes together with the removed files that it keeps. */
 typedef struct jn_share {
     jn_name segment;
     uint64_t bytes;
@@ -19,13 +21,13 @@ typedef struct jn_space {
     size_t count, capacity;
     uint64_t earlier_bytes;
     uint64_t free, reserve; /* at the last look */
-    uint64_t allowance;     /* bytes that may be written without another look, */
-    double due;             /* and until when */
+    uint64_t allowance;     /* the bytes that may be written without another look */
+    double due;             /* the time of the next look, by cairn_monotonic */
 } jn_space;
 
-/* Before `next` becomes the journal's writer. */
+/* Lets `next` ask for space, before it becomes the journal's writer. */
 void jn_watch_space(cairn_journal *journal, jn_writer *next);
-/* Before the program writes `bytes` at `offset` of a file. */
+/* Gives segments up if need be, before the program writes `bytes` at `offset` of a file. */
 void jn_make_space(cairn_journal *journal, const jn_state *file, uint64_t offset, uint64_t bytes);
 /* Whether each write of the program must be seen, since the journal may soon have to give way. */
 bool jn_is_space_short(const cairn_journal *journal);

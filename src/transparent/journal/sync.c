@@ -1,9 +1,16 @@
-/* Makes the program's changes durable. Each rank syncs what it has changed itself, since a sync acts
- * only on the host that has the dirty pages.
+/* Makes the program's changes durable before a snapshot is committed. Otherwise a power cut could
+ * lose data that the restored program believes it has written. Each rank syncs what it has changed
+ * itself, since a sync acts only on the host that has the dirty pages.
  *
- * The journal holds no descriptors of the program's files: NFS would keep their names after a
- * removal. So it follows the names that the rank gives them. A file that another rank has moved is
- * synced with its whole file system, which is slower, and reports errors only since Linux 5.8.
+ * A cut lists the changed files and directories in journal->unsynced, and cairn_journal_sync works
+ * through the list while the program runs again. The journal holds no descriptors of these files,
+ * since NFS would keep their names after a removal. So it has to open them by name, and the program
+ * may have renamed them by then. It tries three things in turn:
+ *
+ *   1. the path that the node had at the cut;
+ *   2. the newest name that this rank has given it, from journal->moved;
+ *   3. a sync of the whole file system, as for a file that another rank has moved. That is slower,
+ *      and reports errors only since Linux 5.8.
  *
  * Many files are synced as a group: on a local disk by one sync of the file system, and elsewhere
  * by several threads, since the clients of FUSE and of some others ignore such a sync. */
@@ -17,13 +24,14 @@
 #include <unistd.h>
 
 #define VOLUME_NODES 128 /* fewer are not worth writing out what other programs have left dirty */
-#define THREAD_NODES 16
+#define THREAD_NODES 16  /* for each further thread */
 #define THREADS_MAX  8
 
 /* ---------------------------------------------------------------- following names */
 
-/* An entry with an empty path and `may_be_gone` is of a node that was freed. Without `may_be_gone`
- * it says nothing. */
+/* Returns the item with a node's newest name, or NULL. With a path, `may_be_gone` means that only
+ * the journal's own link still has the node. With an empty path it means that the node was freed.
+ * An item with neither says nothing. */
 static jn_named *find_moved(const cairn_journal *journal, uint64_t device, uint64_t inode)
 {
     const uint32_t index = jn_table_get(&journal->moved_by_inode, device, inode);
@@ -38,7 +46,8 @@ static const jn_known *find_known(const cairn_journal *journal, uint64_t device,
     return index == 0 ? NULL : &journal->recorder.known[index - 1];
 }
 
-/* Without memory the node is not found later, and is synced with its file system. */
+/* Sets the node's item in `moved`. Without memory the node is not found later, and is synced with
+ * its file system. */
 static void set_name(cairn_journal *journal, const jn_state *state, const char *path, bool may_be_gone)
 {
     jn_named *moved = find_moved(journal, state->device, state->inode);
@@ -55,6 +64,7 @@ static void set_name(cairn_journal *journal, const jn_state *state, const char *
     }
 }
 
+/* The directory `from` becomes `to`. If the node is below it, this notes the node's new path. */
 static void follow_into(cairn_journal *journal, const jn_named *node, const char *from, const char *to)
 {
     const jn_named *moved = find_moved(journal, node->device, node->inode);
@@ -96,6 +106,8 @@ static bool is_at(const jn_files *files, const char *path, uint64_t inode, jn_st
     return files->look(files->context, path, false, state) == 0 && state->mode != 0 && state->inode == inode;
 }
 
+/* A node that loses its last name needs no sync if the journal has copied it. If a hard link of the
+ * journal keeps it, it can be synced through that link. */
 void jn_follow_removal(cairn_journal *journal, const jn_state *state)
 {
     const jn_known *known = find_known(journal, state->device, state->inode);
@@ -109,7 +121,7 @@ void jn_follow_removal(cairn_journal *journal, const jn_state *state)
     }
 }
 
-/* Keeps the names of the nodes that the next cut will list. */
+/* Empties `moved` after a sync, except for the nodes that the next cut will list. */
 static void forget_names(cairn_journal *journal)
 {
     jn_named_list old = journal->moved;
@@ -129,13 +141,16 @@ static void forget_names(cairn_journal *journal)
 
 /* ---------------------------------------------------------------- what must be synced */
 
-/* A file that has lost a name may have another, unless that was its last one. */
+/* Whether it does no harm if the node is no longer found at its path. A file that the journal keeps
+ * has lost a name, but may have another. So it still needs a sync if it was changed, unless that
+ * name was its last one. */
 static bool needs_no_sync(const cairn_journal *journal, const jn_known *known)
 {
     const jn_named *moved = find_moved(journal, known->device, known->inode);
+    const bool is_unchanged = !known->is_touched && !known->has_mode;
+    const bool has_no_name = moved != NULL && moved->may_be_gone;
 
-    return known->is_removed ||
-           (known->is_kept && ((!known->is_touched && !known->has_mode) || (moved != NULL && moved->may_be_gone)));
+    return known->is_removed || (known->is_kept && (is_unchanged || has_no_name));
 }
 
 void jn_list_unsynced(cairn_journal *journal)
@@ -150,7 +165,9 @@ void jn_list_unsynced(cairn_journal *journal)
                 !jn_add_named(&journal->unsynced, known->path, &state, needs_no_sync(journal, known));
         }
     }
-    for (size_t i = 0; i < journal->moved.count; i++) { /* a listed node may have got a freed inode */
+    /* A newly listed node may have got the inode of a freed one, so no inode counts as freed
+     * now. */
+    for (size_t i = 0; i < journal->moved.count; i++) {
         journal->moved.items[i].may_be_gone &= journal->moved.items[i].path[0] != '\0';
     }
 }
@@ -188,19 +205,22 @@ cairn_status jn_fail_sync(cairn_journal *journal, int failure, const char *path,
 typedef struct group {
     cairn_journal *journal;
     size_t next, count; /* in `unsynced` */
-    jn_table volumes;   /* by device and a `volume_fact` */
+    jn_table volumes;   /* by device and a `volume_key` */
     cairn_status status;
     cairn_error *error;
 } group;
 
-typedef enum volume_fact {
+/* What a sync notes about each file system. */
+typedef enum volume_key {
     NODES,      /* how many are listed */
     IS_FLUSHED, /* it was synced as a whole at the start */
-    IS_HEALTHY, /* and then a file by itself, as a failed commit may show only in that way */
-    IS_SYNCED   /* as a whole, for a node that was not found */
-} volume_fact;
+    IS_HEALTHY, /* one of its files was then synced too, as only that may reveal a failed commit */
+    IS_SYNCED   /* it was synced as a whole for a node that was not found */
+} volume_key;
 
-/* Returns 0 or an errno; ENOENT if the node is not at the path, or has left it meanwhile. */
+/* Syncs the node at a path. If its file system has been flushed, it only asks for write errors.
+ * Returns 0 or an errno, which is ENOENT if the node is not at the path, or has left it
+ * meanwhile. */
 static int sync_at(const jn_files *files, const char *path, uint64_t inode, bool is_flushed, jn_state *state)
 {
     int failure = ENOENT;
@@ -211,6 +231,7 @@ static int sync_at(const jn_files *files, const char *path, uint64_t inode, bool
     return failure == ESTALE || (failure == 0 && !is_at(files, path, inode, state)) ? ENOENT : failure;
 }
 
+/* Calls sync_at without the journal's lock, so that the program's calls are served meanwhile. */
 static int sync_unlocked(group *g, const char *path, const jn_named *node)
 {
     const bool is_healthy = jn_table_get(&g->volumes, node->device, IS_HEALTHY) != 0;
@@ -225,31 +246,58 @@ static int sync_unlocked(group *g, const char *path, const jn_named *node)
     return failure;
 }
 
-static int sync_node(group *g, const jn_named *node)
+/* Returns ENOENT if this rank has not moved the node, or if it is not at its new path either. */
+static int sync_under_new_name(group *g, const jn_named *node)
 {
-    int failure = sync_unlocked(g, node->path, node);
-
-    if (failure != ENOENT || node->may_be_gone) {
-        return failure == ENOENT ? 0 : failure;
-    }
     const jn_named *moved = find_moved(g->journal, node->device, node->inode);
-    const bool is_freed = moved != NULL && moved->path[0] == '\0' && moved->may_be_gone;
-    char *path = moved != NULL && moved->path[0] != '\0' ? jn_copy(moved->path) : NULL;
 
-    failure = is_freed ? 0 : path != NULL ? sync_unlocked(g, path, node) : ENOENT;
+    if (moved == NULL) {
+        return ENOENT;
+    }
+    if (moved->path[0] == '\0') {
+        return moved->may_be_gone ? 0 : ENOENT; /* a freed node needs no sync */
+    }
+    char *path = jn_copy(moved->path); /* the item may change while the lock is released */
+    const int failure = path != NULL ? sync_unlocked(g, path, node) : ENOENT;
+
     free(path);
-    if (failure != ENOENT || jn_table_get(&g->volumes, node->device, IS_SYNCED) != 0) {
-        return failure == ENOENT ? 0 : failure;
+    return failure;
+}
+
+/* Syncs the node's whole file system, once for all nodes that are not found. */
+static int sync_with_volume(group *g, const jn_named *node)
+{
+    if (jn_table_get(&g->volumes, node->device, IS_SYNCED) != 0) {
+        return 0;
     }
     (void)jn_table_set(&g->volumes, node->device, IS_SYNCED, 1);
     (void)pthread_mutex_unlock(&g->journal->lock);
-    failure = jn_sync_volume(node->path, node->device);
+    const int failure = jn_sync_volume(node->path, node->device);
     (void)pthread_mutex_lock(&g->journal->lock);
     return failure;
 }
 
-/* Returns how many nodes are left to be synced one by one. A failure may be that of another
- * program's file, so the nodes' own syncs decide then. */
+/* Tries the three ways at the top of this file. Returns 0 or an errno. */
+static int sync_node(group *g, const jn_named *node)
+{
+    int failure = sync_unlocked(g, node->path, node);
+
+    if (failure != ENOENT) {
+        return failure;
+    }
+    if (node->may_be_gone) {
+        return 0;
+    }
+    failure = sync_under_new_name(g, node);
+    if (failure != ENOENT) {
+        return failure;
+    }
+    return sync_with_volume(g, node);
+}
+
+/* Syncs each local file system with at least VOLUME_NODES listed nodes as a whole. Returns how many
+ * nodes are left to be synced one by one. A failure may be that of another program's file, so the
+ * nodes' own syncs decide then. */
 static size_t flush_volumes(group *g)
 {
     size_t left = 0;
@@ -266,12 +314,16 @@ static size_t flush_volumes(group *g)
             (void)pthread_mutex_unlock(&g->journal->lock);
             const bool is_flushed = jn_flush_local_volume(node.path, node.device);
             (void)pthread_mutex_lock(&g->journal->lock);
-            left -= is_flushed && jn_table_set(&g->volumes, node.device, IS_FLUSHED, 1) ? nodes : 0;
+            if (is_flushed && jn_table_set(&g->volumes, node.device, IS_FLUSHED, 1)) {
+                left -= nodes;
+            }
         }
     }
     return left;
 }
 
+/* Each thread of a sync runs this, and takes nodes from the list until none is left or one has
+ * failed. */
 static void *sync_share(void *argument)
 {
     group *g = argument;
@@ -281,7 +333,7 @@ static void *sync_share(void *argument)
         const jn_named node = g->journal->unsynced.items[g->next++];
         const int failure = sync_node(g, &node);
 
-        if (failure != 0) { /* also after another one, since it may be the one that loses data */
+        if (failure != 0) { /* even after another thread's failure, since only this one may lose data */
             g->status = jn_fail_sync(g->journal, failure, node.path, g->error);
         }
     }
@@ -309,8 +361,8 @@ static cairn_status sync_group(cairn_journal *journal, size_t count, cairn_error
     return g.status;
 }
 
-/* The caller holds both locks. The nodes stay listed while the disk works, so that a renamed
- * directory takes them along. */
+/* Syncs the first `count` nodes of the list, and removes them from it. The caller holds both locks.
+ * The nodes stay listed while the disk works, so that a renamed directory takes them along. */
 static cairn_status sync_listed(cairn_journal *journal, size_t count, cairn_error *error)
 {
     jn_named_list *list = &journal->unsynced;
@@ -349,7 +401,7 @@ cairn_status cairn_journal_sync(cairn_journal *journal, cairn_error *error)
     const int failure = jn_temporary_finish(copies);
     cairn_status status = CAIRN_OK;
 
-    if (has_unlisted) {
+    if (has_unlisted) { /* some changed files are unknown, so the whole host is synced */
         sync();
     }
     (void)pthread_mutex_lock(&journal->lock);

@@ -1,5 +1,11 @@
-/* Ends the earlier writers before an undo. One whose segment has not ended may be alive, and a call
- * that it has allowed may be running. */
+/* Makes sure before an undo that no process of an earlier launch can still change files. If a
+ * segment has not been marked as ended, its rank was killed or taken for dead. Its program may be
+ * alive, and a call that its journal has allowed may be running.
+ *
+ * A segment has a PROCESS entry for each process that has changed files. If those ran in this PID
+ * namespace, they are killed. Others are out of reach. But the undo has made a fence, a file for
+ * which each journal looks at least every JN_FENCE_SECONDS before it allows a call. So the undo
+ * waits a little longer than that. */
 #include "foundation/os/long_wait.h"
 #include "foundation/os/pid_handle.h"
 #include "foundation/os/proc.h"
@@ -11,36 +17,54 @@
 
 #define KILL_TIMEOUT 30.0 /* seconds; a killed process may be waiting for a file server */
 
-static cairn_status kill_writer(void *context, const jn_entry *entry, const char *payload, uint64_t pid_space,
+/* Returns false if the killed process has not ended by the deadline. */
+static bool await_end(const cairn_pid_handle *handle, int64_t pid, double deadline)
+{
+    cairn_long_wait wait = {0};
+    bool has_ended = cairn_pid_has_ended(handle);
+
+    while (!has_ended && cairn_monotonic() < deadline) {
+        cairn_long_wait_in_resume(&wait, "process %d to end, which may still change the program's files", (int)pid);
+        cairn_sleep(0.001);
+        has_ended = cairn_pid_has_ended(handle);
+    }
+    cairn_long_wait_end(&wait);
+    return has_ended;
+}
+
+/* A PROCESS entry has the process's id as its `offset`, and its start time as its `length`. That
+ * time tells it from a later process with the same id. */
+static cairn_status kill_writer(void *context, const jn_entry *entry, const char *payload, uint64_t log_offset,
                                 cairn_error *error)
 {
     const int64_t pid = (int64_t)entry->offset;
     const double deadline = cairn_monotonic() + KILL_TIMEOUT;
-    cairn_long_wait wait = {0};
     cairn_pid_handle handle;
     cairn_proc_stat about;
 
-    (void)context, (void)payload, (void)pid_space;
-    if (entry->kind != JN_PROCESS || pid <= 1 || pid > INT32_MAX || pid == getpid() || !cairn_pid_open(&handle, pid)) {
+    (void)context, (void)payload, (void)log_offset;
+    if (entry->kind != JN_PROCESS) {
         return CAIRN_OK;
     }
-    bool is_alive = cairn_proc_read_stat(pid, pid, &about) == CAIRN_OK && about.started == entry->length &&
-                    cairn_pid_signal(&handle, SIGKILL);
+    const bool may_be_killed = pid > 1 && pid <= INT32_MAX && pid != getpid();
 
-    while (is_alive && (is_alive = !cairn_pid_has_ended(&handle)) && cairn_monotonic() < deadline) {
-        cairn_long_wait_in_resume(&wait, "process %d to end, which may still change the program's files", (int)pid);
-        cairn_sleep(0.001);
+    if (!may_be_killed || !cairn_pid_open(&handle, pid)) {
+        return CAIRN_OK;
     }
-    cairn_long_wait_end(&wait);
+    const bool is_writer = cairn_proc_read_stat(pid, pid, &about) == CAIRN_OK && about.started == entry->length;
+    const bool survives = is_writer && cairn_pid_signal(&handle, SIGKILL) && !await_end(&handle, pid, deadline);
+
     cairn_pid_close(&handle);
-    return is_alive ? cairn_fail(error, CAIRN_E_TIMEOUT,
-                                 "process %d may still change the program's files, and does not end", (int)pid)
-                    : CAIRN_OK;
+    if (survives) {
+        return cairn_fail(error, CAIRN_E_TIMEOUT, "process %d may still change the program's files, and does not end",
+                          (int)pid);
+    }
+    return CAIRN_OK;
 }
 
 cairn_status jn_stop_writers(const jn_sources *sources, uint64_t boot, cairn_error *error)
 {
-    const uint64_t here = cairn_place();
+    const uint64_t here = cairn_place(); /* stands for this host and PID namespace */
     char path[CAIRN_PATH_BYTES];
     bool must_wait = false;
 
