@@ -1,3 +1,14 @@
+/* Writes the manifest's rows about the files that the program reads (docs/internals/inputs.md). The
+ * agents put each opened path into a slot of the control block. A thread here empties the slots
+ * every PAUSE_SECONDS, or sooner if they fill. After a pause without an open, it sleeps until the
+ * next one wakes it.
+ *
+ * The thread resolves each new path, and digests the user's files. One that has been removed
+ * meanwhile is not noted. Python's packages outside the working directory are left to the first and
+ * the last rank, which skip those that their host has noted already.
+ *
+ * A small input that is open for writing too gets no guard in the journal until the rank writes it,
+ * so that the user can save it again without making a rollback fail. */
 #include "transparent/companion/inputs.h"
 
 #include "foundation/base/array.h"

@@ -1,3 +1,13 @@
+/* Drops the outdated rows of a manifest (docs/internals/inputs.md), which would otherwise grow with
+ * each launch. Before a resume, when no rank runs, the files of all hosts are replaced by one if
+ * more than a quarter of their rows can go. These rows stay:
+ *
+ *   - one of each set of equal rows, and each writer's last MOVED row of a directory;
+ *   - open marks, the CLOSED rows that may be a name's newest, and the last one of each writer that
+ *     is not retired;
+ *   - each part's first and last mark and CLOSED row of a name, which a rollback needs for M3.
+ *
+ * A name that has no open mark and never had facts loses all its marks and CLOSED rows. */
 #include "foundation/rundir/input_files/compact.h"
 
 #include "foundation/base/array.h"
