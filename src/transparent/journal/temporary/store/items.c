@@ -1,3 +1,8 @@
+/* Sets of items, as which lists are held in memory (store.h). A set is an array with a hash table
+ * of its paths. An item replaces an earlier one with the same path, so reading several lists into
+ * one set, the oldest first, gives their sum.
+ *
+ * An item owns one allocation, with its path, a NUL, and the target if it is a symbolic link. */
 #include "foundation/base/array.h"
 #include "foundation/base/checksum.h"
 #include "foundation/base/fail.h"
@@ -10,6 +15,7 @@ cairn_status jn_scratch_no_memory(cairn_error *error)
     return cairn_fail(error, CAIRN_E_NOMEM, "no memory for the list of temporary files");
 }
 
+/* Enters the item at this index into the hash table. */
 static bool enter(jn_scratch_items *set, size_t index)
 {
     const cairn_digest digest = cairn_digest_of(set->items[index].path, strlen(set->items[index].path));

@@ -1,5 +1,11 @@
-/* A list is a u32 version, a u64 (for a sum, the number of its last list), the items, and a u64
- * digest of all that. An item is its numbers, and two texts: its path and its target. */
+/* The stored form of a list (store.h). It consists of these fields, in this order:
+ *
+ *   u32    the version
+ *   u64    0, or for a sum of lists the number of the last one in it (scratch/log.c)
+ *   items  each as the twelve u64 of jn_scratch_item, its path, and its target or ""
+ *   u64    the digest of all that precedes it
+ *
+ * A list is always written and read as a whole. A wrong digest makes all of it count as damaged. */
 #include "foundation/base/array.h"
 #include "foundation/base/checksum.h"
 #include "foundation/base/format.h"
@@ -13,7 +19,7 @@ void jn_list_encode(cairn_pack *pack, uint64_t folded, const jn_scratch_items *s
     cairn_pack_u32(pack, VERSION);
     cairn_pack_u64(pack, folded);
     for (const jn_scratch_item *item = set->items; item < set->items + set->count; item++) {
-        if (item->mode != 0 || folded == 0) {
+        if (item->mode != 0 || folded == 0) { /* a sum has no earlier list that a removal could override */
             for (size_t i = 0; i < CAIRN_COUNT_OF(item->words); i++) {
                 cairn_pack_u64(pack, item->words[i]);
             }
@@ -24,6 +30,7 @@ void jn_list_encode(cairn_pack *pack, uint64_t folded, const jn_scratch_items *s
     cairn_pack_u64(pack, cairn_digest_of(pack->data, pack->bytes).low);
 }
 
+/* Marks the input as bad, and returns "", unless the text ends with a NUL. */
 static const char *take_string(cairn_unpack *in)
 {
     size_t bytes = 0;

@@ -1,5 +1,10 @@
-/* Releases up to 1576480a keep a rank's temporary files in the form of a segment: a JN_TEMPORARY
- * entry for each path, and then the contents as JN_BYTES, whose inode is the index of that entry. */
+/* Reads the temporary files that a rank of release 0.3.0 or older has saved, so that such snapshots
+ * can still be resumed. Those releases wrote no list and no pack, but one file in the form of a
+ * journal's segment (journal/store/segment.h).
+ *
+ * That file has a JN_TEMPORARY entry for each path. The contents follow as JN_BYTES entries, whose
+ * inode field is the index of the path's entry. This file turns the entries into items with
+ * JN_ITEM_OLDER. The contents stay in the segment, where packs.c reads them. */
 #include "foundation/base/array.h"
 #include "foundation/base/checksum.h"
 #include "foundation/base/fail.h"
@@ -8,8 +13,8 @@
 
 #include <fcntl.h>
 
-static bool add_path(const cairn_journal *journal, int fd, uint64_t place, const jn_record *record,
-                     jn_scratch_items *set)
+/* `at` is the record's offset in the file. Its payload is the path, a NUL, and a link's target. */
+static bool add_path(const cairn_journal *journal, int fd, uint64_t at, const jn_record *record, jn_scratch_items *set)
 {
     static const uint32_t flags[][2] = {{JN_OMITTED, JN_ITEM_OMITTED}, {JN_LINKED, JN_ITEM_LINKED},
                                         {JN_APPEND, JN_ITEM_APPENDED}, {JN_RESIZE, JN_ITEM_REWRITTEN},
@@ -25,7 +30,7 @@ static bool add_path(const cairn_journal *journal, int fd, uint64_t place, const
                             .mtime = (uint64_t)entry->mtime,
                             .key = entry->digest,
                             .stamp = entry->stamp};
-    const ssize_t got = cairn_pread_all(fd, text, bytes, place + sizeof *record);
+    const ssize_t got = cairn_pread_all(fd, text, bytes, at + sizeof *record);
 
     if (got != entry->payload_bytes || cairn_digest_of(text, bytes).low != record->payload_check || text[0] != '/') {
         return false;
@@ -37,8 +42,8 @@ static bool add_path(const cairn_journal *journal, int fd, uint64_t place, const
                         text + strlen(text) + 1);
 }
 
-/* The records of one file follow each other. */
-static bool add_bytes(uint64_t place, const jn_record *record, jn_scratch_items *set)
+/* The records of one file follow each other, so the item describes them as one range. */
+static bool add_bytes(uint64_t at, const jn_record *record, jn_scratch_items *set)
 {
     const jn_entry *entry = &record->entry;
 
@@ -47,7 +52,7 @@ static bool add_bytes(uint64_t place, const jn_record *record, jn_scratch_items 
     }
     jn_scratch_item *item = &set->items[entry->node.inode];
 
-    item->offset = place - item->stored;
+    item->offset = at - item->stored;
     item->stored += jn_record_bytes(entry);
     item->digest = jn_add_chunk(item->digest, &(jn_chunk){entry->offset, entry->payload_bytes, record->payload_check});
     return true;
@@ -68,18 +73,18 @@ cairn_status jn_read_older(const cairn_journal *journal, const char *directory, 
     int fd = open(jn_path(path, directory, name), O_RDONLY | O_CLOEXEC);
     bool ok = (header.flags & JN_FINISHED) != 0;
 
-    for (uint64_t place = sizeof header; ok; place += jn_record_bytes(&record.entry)) {
-        const ssize_t got = cairn_pread_all(fd, &record, sizeof record, place);
+    for (uint64_t at = sizeof header; ok; at += jn_record_bytes(&record.entry)) {
+        const ssize_t got = cairn_pread_all(fd, &record, sizeof record, at);
 
-        if (got == 0 && place >= header.durable) {
+        if (got == 0 && at >= header.durable) {
             break;
         }
-        if (got != (ssize_t)sizeof record || record.check != jn_record_check(&record, place)) {
+        if (got != (ssize_t)sizeof record || record.check != jn_record_check(&record, at)) {
             ok = false;
         } else if (record.entry.kind == JN_TEMPORARY) {
-            ok = add_path(journal, fd, place, &record, set);
+            ok = add_path(journal, fd, at, &record, set);
         } else {
-            ok = add_bytes(place, &record, set);
+            ok = add_bytes(at, &record, set);
         }
     }
     cairn_close(&fd);

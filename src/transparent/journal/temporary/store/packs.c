@@ -1,5 +1,12 @@
-/* The contents of a file are chunks in a pack: three u64 (offset, length, digest), and the bytes.
- * Holes have none. Small files share a pack, which stays while a list refers to any of them. */
+/* Writes and reads the contents of saved temporary files. They are kept in *packs*, the files
+ * `pack-ID` beside the lists. Small files share a pack, which saves a sync for each. A pack stays
+ * for as long as a list refers to any file in it.
+ *
+ * The contents of one file are a sequence of *chunks*. A chunk is three u64 (its offset in the
+ * file, its length, and the digest of its bytes), followed by those bytes. Holes have no chunks, so
+ * a sparse file stays small. The file's item says where in the pack the sequence lies, and has a
+ * digest of all its chunks' heads. So every read notices a damaged or a missing chunk, and a file
+ * on disk can be compared with its copy without reading the pack. */
 #include "foundation/base/checksum.h"
 #include "foundation/os/durable.h"
 #include "foundation/os/file.h"
@@ -27,16 +34,17 @@ uint64_t jn_add_chunk(uint64_t digest, const jn_chunk *next)
     return cairn_digest_of(words, sizeof words).low;
 }
 
-/* Reads the chunk after `c` into journal->data. The last is empty. Returns 0 or an errno. */
+/* Reads the next chunk of the item's present file into journal->data, and skips holes. `c` is the
+ * previous chunk and becomes the new one, which is empty at the end. `data` is what remains of the
+ * present range without holes. Returns 0 or an errno. */
 static int read_next(cairn_journal *journal, const jn_scratch_item *item, jn_range *data, jn_chunk *c)
 {
     const jn_files *files = &journal->disk.files;
     size_t got = 0;
 
     data->from += c->length;
-    int failure = data->from < data->to || data->from >= item->size
-                      ? 0
-                      : files->find_data(files->context, item->path, data->from, data);
+    const bool seeks_data = data->from >= data->to && data->from < item->size;
+    int failure = seeks_data ? files->find_data(files->context, item->path, data->from, data) : 0;
 
     data->to = jn_min(data->to, item->size);
     if (failure == 0 && data->from < data->to) {
@@ -59,6 +67,7 @@ cairn_status jn_pack_finish(jn_pack_writer *writer, cairn_status status, cairn_e
     return failure == 0 ? CAIRN_OK : cairn_fail_errno(error, failure, writer->store, "sync a copy");
 }
 
+/* Leaves a pack open that may take `bytes` more: the present one, or else a new one. */
 static cairn_status choose_pack(jn_pack_writer *writer, uint64_t bytes, cairn_error *error)
 {
     char path[CAIRN_PATH_BYTES];
@@ -84,7 +93,8 @@ static cairn_status write_chunks(jn_pack_writer *writer, jn_scratch_item *item, 
     char path[CAIRN_PATH_BYTES];
     jn_range data = {0};
     jn_chunk c = {0};
-    /* The reserve is asked for the whole file first, and then for each chunk, as others write too. */
+    /* The reserve is asked for the whole file first, and then for each chunk, as others write
+     * too. */
     cairn_status status =
         cairn_reserve_take(writer->fd, jn_pack_path(path, writer->store, writer->id), item->stored, error);
 
@@ -121,7 +131,7 @@ cairn_status jn_pack_add(jn_pack_writer *writer, jn_scratch_item *item, cairn_er
     item->offset = writer->end;
     item->digest = 0;
     status = write_chunks(writer, item, error);
-    if (status != CAIRN_OK) {
+    if (status != CAIRN_OK) { /* give the space back, for the files that follow */
         writer->end = item->offset;
         (void)!ftruncate(writer->fd, (off_t)writer->end);
     }
@@ -159,14 +169,15 @@ bool jn_pack_matches(cairn_journal *journal, const jn_scratch_item *item)
 
 /* ---------------------------------------------------------------- reading */
 
+/* Reads the chunks of one item from its pack. */
 typedef struct reader {
     const jn_scratch_item *item;
     char path[CAIRN_PATH_BYTES];
     int fd;
     uint64_t consumed, digest; /* of the item's chunks so far */
     uint64_t position;         /* of a stream */
-    jn_chunk chunk;            /* the last */
-    char data[];
+    jn_chunk chunk;            /* the last one that was read */
+    char data[];               /* its bytes */
 } reader;
 
 /* Returns NULL if there is no memory. A pack that cannot be opened reads as a damaged one. */
@@ -230,6 +241,7 @@ static bool is_complete(const reader *in)
     return in->digest == in->item->digest;
 }
 
+/* jn_pack_verify calls this with `files` NULL, to read the copy without writing it. */
 cairn_status jn_pack_extract(const jn_files *files, const char *store, const jn_scratch_item *item, const char *to,
                              cairn_error *error)
 {
@@ -257,11 +269,13 @@ cairn_status jn_pack_extract(const jn_files *files, const char *store, const jn_
 
 cairn_status jn_pack_verify(const char *store, const jn_scratch_item *item, cairn_error *error)
 {
-    return S_ISREG(item->mode) && (item->flags & JN_ITEM_OMITTED) == 0 ? jn_pack_extract(NULL, store, item, NULL, error)
-                                                                       : CAIRN_OK;
+    if (!S_ISREG(item->mode) || (item->flags & JN_ITEM_OMITTED) != 0) {
+        return CAIRN_OK; /* it has no contents in a pack */
+    }
+    return jn_pack_extract(NULL, store, item, NULL, error);
 }
 
-/* Whether the file of an item has only zeros and holes in this range. */
+/* Whether the item's present file has only zeros and holes in this range. */
 static bool has_zeros(cairn_journal *journal, jn_scratch_item item, jn_range range)
 {
     jn_range data = {range.from, range.from};
@@ -288,6 +302,7 @@ bool jn_pack_equals(cairn_journal *journal, const char *store, const jn_scratch_
     if (jn_pack_matches(journal, item)) {
         return true;
     }
+    /* The holes may differ. So compare each saved chunk, and expect zeros between the chunks. */
     reader *in = open_reader(store, item);
 
     if (in == NULL) {
@@ -308,6 +323,9 @@ bool jn_pack_equals(cairn_journal *journal, const char *store, const jn_scratch_
     return is_equal;
 }
 
+/* ---------------------------------------------------------------- a copy as a stream */
+
+/* Holes read as zeros. */
 static ssize_t read_stream(void *context, char *to, size_t capacity)
 {
     reader *in = context;
@@ -336,6 +354,7 @@ static ssize_t read_stream(void *context, char *to, size_t capacity)
     return (ssize_t)bytes;
 }
 
+/* The reader starts again at the first chunk, and read_stream skips to the new position. */
 static int seek_stream(void *context, off64_t *offset, int whence)
 {
     reader *in = context;

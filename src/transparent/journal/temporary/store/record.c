@@ -1,7 +1,17 @@
-/* Makes the list of a cut. Only paths that this rank has changed are read, since another part may
- * be changing the others. A part that is alone on its host also looks for changes that no journal
- * has seen, in the files and directories of the run. They may be those of scp or of another job, so
- * they are saved only in a directory that belongs to this job alone. */
+/* Makes the list of a cut, and copies its files into packs (store.h). The caller gives the paths
+ * that this rank has changed. Only those are read, since another part of a job script may be
+ * changing the others. jn_record_files takes these steps:
+ *
+ *   1. add_unseen    A part that is alone on its host looks for changes that no journal has seen.
+ *   2. add_arrivals  A directory that was moved in adds all that it holds.
+ *   3. add_affected  A directory that has gone adds its paths, and a written file its other names.
+ *   4. examine       Each path gets an item that describes its present node, or its removal.
+ *   5. omit_largest  The largest files are marked as omitted if the sum exceeds the limit.
+ *   6. copy_all      The other files are copied.
+ *
+ * An unseen change may be that of scp, or of another job. So it is saved only in a directory that
+ * belongs to this job alone. Elsewhere it is listed as foreign, for a warning if the file gets
+ * lost. */
 #include "foundation/base/text.h"
 #include "foundation/os/debug_log.h"
 #include "foundation/os/host/reserve.h"
@@ -27,6 +37,7 @@ uint64_t jn_path_flags(uint32_t usage)
            ((usage & JN_USAGE_REWRITES) != 0 ? JN_ITEM_REWRITTEN : 0);
 }
 
+/* Adds a path that is to be examined. A change that a journal has seen overrides an unseen one. */
 static void add(jn_recording *r, const char *path, uint64_t flags)
 {
     const jn_scratch_item *old = jn_items_find(r->paths, path, strlen(path));
@@ -47,6 +58,7 @@ static bool rolls_back(const jn_recording *r, char *path) /* NOLINT(readability-
     return jn_rolls_back(r->journal, &(jn_location){.path = path, .state = {.links = 1}});
 }
 
+/* Whether the rank has moved a node to this path. */
 static bool has_arrived(const jn_scratch_item *wanted)
 {
     return (wanted->flags & (JN_PATH_UNSEEN | JN_PATH_UNCHANGED | JN_PATH_WITH_CONTENTS)) == JN_PATH_WITH_CONTENTS;
@@ -105,6 +117,7 @@ static void add_unlisted(jn_recording *r, const char *directory)
     }
 }
 
+/* Compares all listed paths with the disk, and searches the run's directories for new ones. */
 static void add_unseen(jn_recording *r)
 {
     for (const jn_scratch_item *item = r->known.items; item < r->known.items + r->known.count; item++) {
@@ -120,8 +133,8 @@ static void add_unseen(jn_recording *r)
     }
 }
 
-/* Whether the rank has changed this file under another name. `linked` has the keys of those that
- * still have that name. */
+/* Whether the rank has changed this file under another name. `linked` has the keys of the changed
+ * paths whose files have several names. */
 static bool is_changed_by_link(const jn_recording *r, const jn_table *linked, const jn_scratch_item *item)
 {
     const jn_table *inodes = &r->journal->temporary.linked;
@@ -138,11 +151,24 @@ static bool is_changed_by_link(const jn_recording *r, const jn_table *linked, co
      * When that returns, the copy needs its own key, or a resume would link the two. */
     const bool has_taken_key = jn_table_get(linked, item->key, 0) != 0 && jn_item_is_alike(item, &about);
     const bool is_written = jn_table_get(inodes, makedev(about.stx_dev_major, about.stx_dev_minor), about.stx_ino) != 0;
+    const bool is_foreign = (item->flags & JN_ITEM_FOREIGN) != 0;
 
-    return jn_table_get(linked, key, 0) != 0 || ((item->flags & JN_ITEM_FOREIGN) == 0 && (is_written || has_taken_key));
+    return jn_table_get(linked, key, 0) != 0 || (!is_foreign && (is_written || has_taken_key));
 }
 
-/* A directory that has gone has taken its paths along, and a write reaches all names of a file. */
+/* Whether a directory above the path is in the set. */
+static bool is_below_any(const jn_scratch_items *directories, const char *path)
+{
+    for (size_t at = strlen(path); directories->count > 0 && at-- > 1;) {
+        if (path[at] == '/' && jn_items_find(directories, path, at) != NULL) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* Adds the listed paths that have changed without being named in a call. A directory that has gone
+ * has taken its paths along, and a write reaches all names of a file. */
 static void add_affected(jn_recording *r)
 {
     jn_scratch_items replaced = {0};
@@ -155,9 +181,9 @@ static void add_affected(jn_recording *r)
         const jn_scratch_item *known = jn_items_find(&r->known, path, strlen(path));
         const bool exists = jn_identify(r->journal, path, &about, &key) == 0;
         const bool is_changed = (r->paths->items[i].flags & (JN_PATH_UNSEEN | JN_PATH_UNCHANGED)) == 0;
+        const bool was_directory = known != NULL && S_ISDIR(known->mode);
 
-        if (known != NULL && S_ISDIR(known->mode) &&
-            (!exists || has_arrived(&r->paths->items[i]) || key != known->key)) {
+        if (was_directory && (!exists || has_arrived(&r->paths->items[i]) || key != known->key)) {
             r->has_failed |= !jn_items_put(&replaced, known, path, "");
         }
         if (exists && is_changed && S_ISREG(about.stx_mode) && about.stx_nlink > 1) {
@@ -165,14 +191,9 @@ static void add_affected(jn_recording *r)
         }
     }
     for (const jn_scratch_item *item = r->known.items; item < r->known.items + r->known.count; item++) {
-        bool is_below = false;
-
-        for (size_t at = strlen(item->path); replaced.count > 0 && item->mode != 0 && !is_below && at-- > 1;) {
-            is_below = item->path[at] == '/' && jn_items_find(&replaced, item->path, at) != NULL;
-        }
         if (is_changed_by_link(r, &linked, item)) {
             add(r, item->path, 0);
-        } else if (is_below) {
+        } else if (item->mode != 0 && is_below_any(&replaced, item->path)) {
             add(r, item->path, JN_PATH_UNSEEN);
         }
     }
@@ -180,8 +201,8 @@ static void add_affected(jn_recording *r)
     free(linked.cells);
 }
 
-/* Whether a list must have a node that this rank has not written. What others append to a common
- * file is no reason. A file that the rank has open for appending is needed once. */
+/* Whether the list needs an item for a path that this rank has not written. `known` is its item in
+ * the earlier lists, or NULL. A file that the rank has open for appending is needed once. */
 static bool is_news(const jn_recording *r, const jn_scratch_item *wanted, const jn_scratch_item *known)
 {
     const bool is_listed = known != NULL && known->mode != 0;
@@ -197,14 +218,21 @@ static bool is_news(const jn_recording *r, const jn_scratch_item *wanted, const 
     if (!is_listed) {
         return (wanted->flags & JN_PATH_UNSEEN) != 0;
     }
-    const bool may_be_equal = S_ISREG(found.about.stx_mode) && found.about.stx_size == known->size &&
-                              S_ISREG(known->mode) && (known->flags & JN_ITEM_OMITTED) == 0;
+    if (jn_item_is_alike(known, &found.about)) {
+        return false;
+    }
+    if (is_saved && jn_has_fact(r->journal, &found, JN_FACT_APPENDED)) {
+        return false; /* what others append to a common file is no reason */
+    }
+    const bool are_files = S_ISREG(found.about.stx_mode) && S_ISREG(known->mode);
+    const bool may_be_equal = are_files && found.about.stx_size == known->size && (known->flags & JN_ITEM_OMITTED) == 0;
 
-    return !jn_item_is_alike(known, &found.about) && !(is_saved && jn_has_fact(r->journal, &found, JN_FACT_APPENDED)) &&
-           !(may_be_equal && jn_pack_matches(r->journal, known));
+    return !may_be_equal || !jn_pack_matches(r->journal, known);
 }
 
-/* A container's image may have files of root that the job is meant to write to. */
+/* Lists have the user's own nodes, except sockets, and the files to which the run appends. They
+ * also have changed files of a container's image, which may be root's although the job is meant to
+ * write to them. */
 static bool is_listable(const jn_recording *r, const char *path, const struct statx *about, uint64_t usages)
 {
     if (about->stx_uid == geteuid() || (usages & JN_ITEM_APPENDED) != 0) {
@@ -213,7 +241,34 @@ static bool is_listable(const jn_recording *r, const char *path, const struct st
     return S_ISREG(about->stx_mode) && jn_is_in_layer(r->journal, path) && !jn_is_from_image(r->journal, path);
 }
 
-/* A file that is yet to be copied gets no `pack`, and an estimate of `stored`. */
+/* Completes the item of a regular file. `stored` is only an estimate until the file is copied. */
+static void describe_file(jn_scratch_item *item, const jn_scratch_item *wanted, const struct statx *about)
+{
+    item->size = about->stx_size;
+    item->stored = jn_min(item->size, jn_max(about->stx_blocks, 1) * BLOCK_BYTES);
+    if (about->stx_nlink > 1) {
+        item->flags |= JN_ITEM_LINKED;
+    }
+    if (item->size > 0 && access(wanted->path, R_OK) != 0) {
+        item->flags |= JN_ITEM_OMITTED;
+    }
+    /* A write within the same tick of the clock, or a store to a mapping, might leave the ctime. */
+    if ((wanted->flags & JN_PATH_MAPPED) == 0 && item->ctime + SETTLED_NS <= cairn_wall_ns()) {
+        item->flags |= JN_ITEM_SETTLED;
+    }
+}
+
+/* Whether an earlier list, such as another rank's, has a copy of the file as it is now. */
+static bool is_copied_already(const jn_scratch_item *item, const jn_scratch_item *known)
+{
+    if (known == NULL || (known->flags & item->flags & JN_ITEM_SETTLED) == 0) {
+        return false;
+    }
+    return known->key == item->key && known->ctime == item->ctime && known->stored > 0;
+}
+
+/* Puts the item for a path into the list. Its mode is 0 if the path no longer has a node that can
+ * be listed, and its `pack` is 0 if the file is yet to be copied. */
 static void examine(jn_recording *r, const jn_scratch_item *wanted)
 {
     const char *path = wanted->path;
@@ -231,7 +286,7 @@ static void examine(jn_recording *r, const jn_scratch_item *wanted)
     if ((wanted->flags & (JN_PATH_UNSEEN | JN_PATH_UNCHANGED)) != 0 && !is_news(r, wanted, known)) {
         return;
     }
-    if (failure == EACCES) { /* the job has locked its directory */
+    if (failure == EACCES) { /* the job has taken away the permissions of its directory */
         item.mode = S_IFREG;
         item.flags = JN_ITEM_OMITTED;
     } else if (failure == 0 && is_listable(r, path, &about, usages)) {
@@ -244,15 +299,9 @@ static void examine(jn_recording *r, const jn_scratch_item *wanted)
     if (S_ISLNK(item.mode)) {
         (void)!readlink(path, target, sizeof target - 1);
     } else if (failure == 0 && S_ISREG(item.mode)) {
-        item.size = about.stx_size;
-        item.stored = jn_min(item.size, jn_max(about.stx_blocks, 1) * BLOCK_BYTES);
-        item.flags =
-            (about.stx_nlink > 1 ? JN_ITEM_LINKED : 0) |
-            (item.size > 0 && access(path, R_OK) != 0 ? JN_ITEM_OMITTED : 0) |
-            ((wanted->flags & JN_PATH_MAPPED) != 0 || item.ctime + SETTLED_NS > cairn_wall_ns() ? 0 : JN_ITEM_SETTLED);
+        describe_file(&item, wanted, &about);
     }
-    if (known != NULL && (known->flags & item.flags & JN_ITEM_SETTLED) != 0 && known->key == item.key &&
-        known->ctime == item.ctime && known->stored > 0) { /* another rank has copied it */
+    if (is_copied_already(&item, known)) {
         item = *known;
     }
     item.flags |= S_ISREG(item.mode) ? usages : 0;
@@ -268,11 +317,15 @@ static int smallest_first(const void *left, const void *right)
     const jn_scratch_item *a = left;
     const jn_scratch_item *b = right;
 
-    return a->stored != b->stored ? (a->stored < b->stored ? -1 : 1) : strcmp(a->path, b->path);
+    if (a->stored != b->stored) {
+        return a->stored < b->stored ? -1 : 1;
+    }
+    return strcmp(a->path, b->path);
 }
 
-/* Returns what an item counts in the budget. The ranks that map a file each count an equal part. Those
- * that leave the copy to another still list the file, as older than any copy. */
+/* Returns what an item counts in the budget. The ranks that map a file each count an equal part.
+ * Those that leave the copy to another rank still list the file, as omitted and with the stamp 0.
+ * So the copy overrides their items, and a resume still knows which ranks need the file. */
 static uint64_t take_share(const jn_recording *r, jn_scratch_item *item, bool *is_copied_later)
 {
     const bool is_of_rank = !r->journal->temporary.scratch.is_on;
@@ -287,7 +340,16 @@ static uint64_t take_share(const jn_recording *r, jn_scratch_item *item, bool *i
     return share;
 }
 
-/* Afterwards the list cannot be searched. */
+/* Whether the earlier lists already lack the contents of a file of the run at this path. */
+static bool was_omitted(const jn_recording *r, const char *path)
+{
+    const jn_scratch_item *known = jn_items_find(&r->known, path, strlen(path));
+
+    return known != NULL && (known->flags & (JN_ITEM_OMITTED | JN_ITEM_FOREIGN)) == JN_ITEM_OMITTED;
+}
+
+/* Omits the files that exceed the budget, and warns of those that are newly omitted. It sorts the
+ * list by size, so jn_items_find does not work on it until jn_items_sort. */
 static void omit_largest(jn_recording *r)
 {
     const uint64_t budget = r->budget;
@@ -298,6 +360,7 @@ static void omit_largest(jn_recording *r)
     uint64_t total = 0;
     size_t omitted = 0;
 
+    /* The earlier copies count too, unless this list replaces them. */
     for (const jn_scratch_item *item = r->known.items; item < r->known.items + r->known.count; item++) {
         total += jn_items_find(&r->list, item->path, strlen(item->path)) == NULL ? item->stored : 0;
     }
@@ -306,16 +369,15 @@ static void omit_largest(jn_recording *r)
         bool is_copied_later = false;
 
         total += take_share(r, item, &is_copied_later);
-        if (is_copied_later || (item->flags & JN_ITEM_FOREIGN) != 0 ||
-            ((item->flags & JN_ITEM_OMITTED) == 0 && (total <= budget || item->stored == 0 || item->pack != 0))) {
+        const bool fits = total <= budget || item->stored == 0 || item->pack != 0;
+        const bool is_saved = fits && (item->flags & JN_ITEM_OMITTED) == 0;
+
+        if (is_saved || is_copied_later || (item->flags & JN_ITEM_FOREIGN) != 0) {
             continue;
         }
-        const jn_scratch_item *known = jn_items_find(&r->known, item->path, strlen(item->path));
-
         item->flags |= JN_ITEM_OMITTED;
         item->stored = 0;
-        if ((known == NULL || (known->flags & (JN_ITEM_OMITTED | JN_ITEM_FOREIGN)) != JN_ITEM_OMITTED) &&
-            omitted++ < NAMED_FILES) {
+        if (!was_omitted(r, item->path) && omitted++ < NAMED_FILES) {
             (void)cairn_text_append(names, sizeof names, "%s%s", omitted > 1 ? ", " : "", item->path);
         }
     }
@@ -353,7 +415,8 @@ static cairn_status copy_all(jn_recording *r, cairn_error *error)
         const cairn_status status =
             item->stored > 0 && item->pack == 0 ? jn_pack_add(&r->writer, item, error) : CAIRN_OK;
 
-        if (status == CAIRN_E_NOT_FOUND && access(item->path, F_OK) != 0) { /* by a rank that is cut later */
+        if (status == CAIRN_E_NOT_FOUND && access(item->path, F_OK) != 0) {
+            /* A rank that is cut later has just removed the file, so it is listed as removed. */
             *item = (jn_scratch_item){.part = item->part, .path = item->path};
         } else if (status == CAIRN_E_FULL && r->is_last) {
             item->flags |= JN_ITEM_OMITTED;
@@ -369,7 +432,8 @@ static cairn_status copy_all(jn_recording *r, cairn_error *error)
     return CAIRN_OK;
 }
 
-/* A later offer for the same file replaces an earlier one. */
+/* Lets the next segment borrow old bytes from these copies (journal/store/loans.h). A later offer
+ * for the same file replaces an earlier one. */
 static void offer_copies(const jn_recording *r, const jn_scratch_items *set)
 {
     for (size_t i = 0; i < set->count; i++) {
@@ -403,6 +467,7 @@ cairn_status jn_record_files(jn_recording *r, cairn_error *error)
         return CAIRN_OK;
     }
     omit_largest(r);
+    /* The last snapshot before a stop may use the disk's reserve. */
     cairn_reserve_guard(stops ? NULL : &reserve);
     const cairn_status status = copy_all(r, error);
 

@@ -1,11 +1,12 @@
-/* The store of temporary files. A *list* describes paths, and refers to their contents in the
- * *packs* of its directory. A rank writes such a directory at each cut (save.c), and a job script
- * keeps one for each host (scratch/).
+/* The store of temporary files. A *list* describes paths as they were at a cut, with one *item* for
+ * each. An item refers to its file's contents in one of the *packs* in the list's directory. A rank
+ * writes such a directory at each cut (save.c), and a job script keeps one for each logical host
+ * (scratch/scratch.h).
  *
- *   items.c   sets of paths
- *   lists.c   their stored form
+ *   items.c   keeps sets of items in memory
+ *   lists.c   writes and reads their stored form
  *   packs.c   writes and reads contents
- *   older.c   reads what the ranks of releases up to 1576480a have written
+ *   older.c   reads what the ranks of release 0.3.0 and older have written
  *   record.c  examines paths, and copies their files */
 #ifndef CAIRN_JOURNAL_TEMPORARY_STORE_STORE_H
 #define CAIRN_JOURNAL_TEMPORARY_STORE_STORE_H
@@ -18,9 +19,10 @@
 
 #define JN_NS(time) (((uint64_t)(time).tv_sec * 1000000000) + (uint64_t)(time).tv_nsec)
 
+/* The flags of an item. */
 enum {
     JN_ITEM_OMITTED = 1, /* its contents were not saved */
-    JN_ITEM_LINKED = 2,  /* it has several names, which have the same key */
+    JN_ITEM_LINKED = 2,  /* the file has several names, whose items have the same key */
     JN_ITEM_SETTLED = 4, /* any change after it was read has given it another `ctime` */
     /* The run has used the path with JN_USAGE_APPENDS, or with JN_USAGE_REWRITES. */
     JN_ITEM_APPENDED = 8,
@@ -37,7 +39,7 @@ enum {
     /* These are never stored. */
     JN_ITEM_OLDER = 1 << 16,   /* its contents are records of a segment (older.c) */
     JN_ITEM_OFFERED = 1 << 17, /* no rank on this host has written it, so it yields to another job's */
-    JN_ITEM_DECLINED = 1 << 18 /* it has done so */
+    JN_ITEM_DECLINED = 1 << 18 /* it was offered, and has yielded */
 };
 
 /* A path in a list. The numbers are stored in this order. */
@@ -48,11 +50,11 @@ typedef struct jn_scratch_item {
             uint64_t flags, size, mtime, ctime;
             uint64_t key; /* jn_identify */
             union {
-                uint64_t part;  /* of a job script */
+                uint64_t part;  /* in the list of a job script: the part that has written it */
                 uint64_t stamp; /* in the list of a rank: the host's monotonic time at the cut, or 0 (mappers.h) */
             };
-            uint64_t rank;
-            uint64_t pack, offset, stored, digest; /* of the contents; `stored` bytes of the pack */
+            uint64_t rank;                         /* that has written it */
+            uint64_t pack, offset, stored, digest; /* the contents take `stored` bytes of the pack */
         };
         uint64_t words[12];
     };
@@ -69,17 +71,19 @@ typedef struct jn_scratch_items {
 const jn_scratch_item *jn_items_find(const jn_scratch_items *set, const char *path, size_t length);
 /* Adds a copy of the item, or replaces the one with its path. Returns false without memory. */
 bool jn_items_put(jn_scratch_items *set, const jn_scratch_item *item, const char *path, const char *target);
-/* By path, so a directory precedes what it holds. */
+/* Sorts by path, so that a directory precedes what it holds. Returns false without memory. */
 bool jn_items_sort(jn_scratch_items *set);
 void jn_items_free(jn_scratch_items *set);
 const char *jn_item_target(const jn_scratch_item *item);
+/* Whether a node looks like the item, without reading a file's contents. It compares the type, the
+ * owner, a file's size and time, and a link's target. */
 bool jn_item_is_alike(const jn_scratch_item *item, const struct statx *about);
 cairn_status jn_scratch_no_memory(cairn_error *error);
 
 /* lists.c */
 /* `folded` is 0, or the number of the last list of which this is the sum. A sum has no removals. */
 void jn_list_encode(cairn_pack *pack, uint64_t folded, const jn_scratch_items *set);
-/* Adds to `set`. With a journal, the paths are those of a moved run's present place. */
+/* Adds the items to `set`. With a journal, the paths of a moved run are translated to its place. */
 cairn_status jn_list_read(const cairn_journal *journal, const char *path, jn_scratch_items *set, cairn_error *error);
 
 /* packs.c. `store` is the directory of an item's list, or the segment of one with JN_ITEM_OLDER. */
@@ -105,13 +109,13 @@ cairn_status jn_pack_add(jn_pack_writer *writer, jn_scratch_item *item, cairn_er
 cairn_status jn_pack_finish(jn_pack_writer *writer, cairn_status status, cairn_error *error);
 /* Lets a segment borrow from the copy of a large file (store/loans.h). */
 void jn_pack_offer(struct jn_loans **loans, const char *store, const jn_scratch_item *item);
-/* Whether the file of an item has its contents and its holes. It does not read the pack. */
+/* Whether the item's present file has the saved contents and holes. It does not read the pack. */
 bool jn_pack_matches(cairn_journal *journal, const jn_scratch_item *item);
-/* The same, but zeros may stand for holes and holes for zeros. */
+/* Compares likewise, but zeros may stand for holes and holes for zeros. */
 bool jn_pack_equals(cairn_journal *journal, const char *store, const jn_scratch_item *item);
-/* CAIRN_E_CORRUPT: the copy is missing or damaged. */
+/* Reads the copy. CAIRN_E_CORRUPT means that it is missing or damaged. */
 cairn_status jn_pack_verify(const char *store, const jn_scratch_item *item, cairn_error *error);
-/* The same, and writes the contents into the empty file `to`. */
+/* Verifies the copy, and writes the contents into the empty file `to`. */
 cairn_status jn_pack_extract(const jn_files *files, const char *store, const jn_scratch_item *item, const char *to,
                              cairn_error *error);
 /* Verifies the copy, and opens it as a stream, which must not outlive the item. */
@@ -124,23 +128,24 @@ cairn_status jn_read_older(const cairn_journal *journal, const char *directory, 
 /* record.c */
 /* The `flags` of a path that is yet to be examined. */
 enum {
-    JN_PATH_WITH_CONTENTS = 1,
-    JN_PATH_MAPPED = 2,
-    JN_PATH_ARRIVAL = 4, /* it keeps its writer */
+    JN_PATH_WITH_CONTENTS = 1, /* all that a directory holds is new too */
+    JN_PATH_MAPPED = 2,        /* it is open or mapped for writing */
+    JN_PATH_ARRIVAL = 4,       /* it comes from another logical host, and keeps its part and rank */
     JN_PATH_USAGES = JN_ITEM_APPENDED | JN_ITEM_REWRITTEN,
     JN_PATH_UNSEEN = JN_ITEM_FOREIGN, /* no journal has seen a change of it */
     JN_PATH_UNCHANGED = 64            /* the rank has only removed it, or has it open for appending */
 };
 
-/* Set the first group. Afterwards finish the writer, and free `known` and `list`. */
+/* The making of one list. Set the fields above the blank line. After jn_record_files, finish the
+ * writer, and free `known` and `list`. */
 typedef struct jn_recording {
     cairn_journal *journal;
     jn_pack_writer writer;
-    jn_scratch_items *paths;
-    jn_scratch_items known; /* the sum of the earlier lists in the directory */
-    uint64_t part, budget;
-    bool is_alone; /* no other part runs on this host, so changes that no journal has seen are sought */
-    bool is_last;  /* the list cannot be made later, so it omits the files for which DIR has no space */
+    jn_scratch_items *paths; /* to be examined, with JN_PATH_ flags */
+    jn_scratch_items known;  /* the sum of the earlier lists in the directory */
+    uint64_t part, budget;   /* for the items' `part` or `stamp`; the limit in bytes */
+    bool is_alone;           /* no other part runs on this host, so changes that no journal has seen are sought */
+    bool is_last;            /* the list cannot be made later, so it omits the files for which DIR has no space */
 
     jn_scratch_items list;
     bool has_failed; /* for lack of memory */
