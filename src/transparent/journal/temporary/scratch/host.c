@@ -1,4 +1,15 @@
-/* Which place this host is, and what the script has found at its first start. */
+/* Sets up a part of a job script for the temporary files that all parts share (scratch.h). It
+ * answers two questions.
+ *
+ * Which logical host is this? The script's host is number 1, and the allocation's others follow in
+ * their order. If the script runs on n5 of the hosts n4, n5 and n6, then n4 is number 2 and n6 is
+ * number 3. In the next allocation, other hosts get these numbers, and with them the files.
+ *
+ * Which paths are temporary? That depends on the working directory and on TMPDIR (track.c), which a
+ * step may have changed. So the script stores them in the file `origin` at its first start, and all
+ * parts read them from there. That file also names the *site's directories*, which the cluster has
+ * made for the first job, such as /scratch/JOBID. A resumed script still uses those names, so
+ * rebuild.c creates them again. */
 #include "foundation/base/array.h"
 #include "foundation/base/fail.h"
 #include "foundation/base/text.h"
@@ -40,10 +51,10 @@ void jn_scratch_open(cairn_journal *journal)
     scratch->first_live = 1;
 }
 
-/* Ranks are placed by the order of the hosts, so their files are too. Without an allocation, the
- * script names its hosts itself. */
-static cairn_status find_place(jn_scratch *scratch, const cairn_script_session *session, const jn_files *files,
-                               cairn_error *error)
+/* Ranks are placed by the order of the hosts, so their files are too. A host that is in no
+ * allocation is identified by its name, since the script then names its hosts itself. */
+static cairn_status find_logical_host(jn_scratch *scratch, const cairn_script_session *session, const jn_files *files,
+                                      cairn_error *error)
 {
     const uint32_t count = cairn_allocations_count(scratch->dir);
     const char *node = cairn_scheduler_getenv(SCHEDULER_THIS_HOST);
@@ -54,20 +65,27 @@ static cairn_status find_place(jn_scratch *scratch, const cairn_script_session *
         count > 0 ? cairn_allocations_read(scratch->dir, count - 1, &allocation, error) : CAIRN_OK;
 
     cairn_task_list(&allocation, TASK_NODE, &hosts);
-    const size_t first = cairn_host_index(&hosts, session->host);
+    const size_t of_script = cairn_host_index(&hosts, session->host); /* hosts.count if it is not there */
     size_t index = cairn_host_index(&hosts, cairn_host_name(name));
 
-    index = index == hosts.count && node != NULL ? cairn_host_index(&hosts, node) : index;
-    scratch->last_logical_host = JN_SCRIPT_HOST + hosts.count - (first < hosts.count);
-    scratch->logical_host = strcmp(name, session->host) == 0 ? JN_SCRIPT_HOST
-                            : index < hosts.count            ? JN_SCRIPT_HOST + index + (index < first)
-                                                             : files->host | JN_NAMED_HOST;
+    if (index == hosts.count && node != NULL) { /* the batch system may have another name for it */
+        index = cairn_host_index(&hosts, node);
+    }
+    scratch->last_logical_host = JN_SCRIPT_HOST + hosts.count - (of_script < hosts.count);
+    if (strcmp(name, session->host) == 0) {
+        scratch->logical_host = JN_SCRIPT_HOST;
+    } else if (index < hosts.count) { /* the script's host is taken out of the order, and put first */
+        scratch->logical_host = JN_SCRIPT_HOST + index + (index < of_script);
+    } else {
+        scratch->logical_host = files->host | JN_NAMED_HOST;
+    }
     cairn_strings_free(&allocation);
     cairn_strings_free(&hosts);
     return status;
 }
 
-/* Returns a host that has had another position in an earlier allocation, or NULL. */
+/* Returns a host that has had another position in an earlier allocation, or NULL. `present` gets
+ * the hosts of the newest allocation, and owns the result. */
 static const char *find_shifted(const jn_scratch *scratch, cairn_strings *present)
 {
     const char *shifted = NULL;
@@ -89,6 +107,7 @@ static const char *find_shifted(const jn_scratch *scratch, cairn_strings *presen
     return shifted;
 }
 
+/* Whether the step's launcher was told its hosts by name, by an option or a variable. */
 static bool names_hosts(const cairn_step_request *request)
 {
     static const char *const options[] = {"w", "nodelist", "F", "nodefile", "H", "host", "machinefile", "rankfile"};
@@ -104,7 +123,8 @@ static bool names_hosts(const cairn_step_request *request)
     return names;
 }
 
-/* A name that the script has stored keeps its host if that is still present (allocations.h). */
+/* A host's name that the script has stored keeps its meaning if that host is still present
+ * (allocations.h). But the temporary files follow the position, so the two may part. */
 static void warn_of_names(const cairn_journal *journal)
 {
     const jn_scratch *scratch = &journal->temporary.scratch;
@@ -125,17 +145,24 @@ static void warn_of_names(const cairn_journal *journal)
     cairn_strings_free(&present);
 }
 
-static void add_if_local(cairn_journal *journal, cairn_pack *origin, const char *path)
+static bool is_own_directory(const char *path)
 {
     struct stat about;
 
-    if (path[0] == '/' && strlen(path) < CAIRN_PATH_BYTES && stat(path, &about) == 0 && S_ISDIR(about.st_mode) &&
-        about.st_uid == geteuid() && cairn_fs_kind_of(cairn_fs_type_at(path)) == CAIRN_FS_LOCAL &&
-        jn_is_temporary(journal, path)) {
+    return stat(path, &about) == 0 && S_ISDIR(about.st_mode) && about.st_uid == geteuid();
+}
+
+static void add_if_local(cairn_journal *journal, cairn_pack *origin, const char *path)
+{
+    if (path[0] != '/' || strlen(path) >= CAIRN_PATH_BYTES || !is_own_directory(path)) {
+        return;
+    }
+    if (cairn_fs_kind_of(cairn_fs_type_at(path)) == CAIRN_FS_LOCAL && jn_is_temporary(journal, path)) {
         cairn_pack_bytes(origin, path, strlen(path) + 1);
     }
 }
 
+/* Adds the values of the variables whose last component contains the job's id. */
 static void add_if_named(cairn_journal *journal, cairn_pack *origin, char *const *variables, const char *job)
 {
     for (; *variables != NULL; variables++) {
@@ -219,7 +246,8 @@ cairn_status jn_scratch_read_origin(cairn_journal *journal, cairn_error *error)
     return status;
 }
 
-/* One task of an array has the id of the whole array, by which all tasks may name a directory. */
+/* Finds the id by which a directory can be told to be this job's alone. One task of an array has
+ * the id of the whole array, by which all tasks may name a directory, so that task has none. */
 static void find_job(jn_scratch *scratch)
 {
     cairn_strings first = {0};
@@ -267,7 +295,7 @@ cairn_status jn_scratch_locate(cairn_journal *journal, cairn_error *error)
     cairn_script_session session;
 
     if (scratch->session != 0) {
-        return CAIRN_OK;
+        return CAIRN_OK; /* an earlier call has done it */
     }
     cairn_status status = cairn_session_read(scratch->dir, &session, error);
 
@@ -281,7 +309,7 @@ cairn_status jn_scratch_locate(cairn_journal *journal, cairn_error *error)
     if (status != CAIRN_OK) {
         return status;
     }
-    status = find_place(scratch, &session, &journal->disk.files, error);
+    status = find_logical_host(scratch, &session, &journal->disk.files, error);
     if (status != CAIRN_OK) {
         return status;
     }

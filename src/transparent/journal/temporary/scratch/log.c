@@ -1,4 +1,17 @@
-/* The lists of a place, and which of them count. */
+/* Reads and changes the *log* of a logical host: the numbered lists of temporary paths that the
+ * script and its steps have appended there (scratch.h). The parts roll back separately, so not
+ * every list holds. A list *counts* if its step has ended, or if it is not newer than the snapshot
+ * from which its part continues. Suppose that step 1 has ended, and that step 2 has committed only
+ * its snapshot 1:
+ *
+ *   list-1-1-1     step 1, cut 1     counts
+ *   list-2-2-1     step 2, cut 1     counts
+ *   list-3-1-LAST  step 1, its end   counts
+ *   list-4-2-2     step 2, cut 2     does not count, and goes when step 2 rolls back
+ *
+ * The host's files are the sum of the lists that count, in which a later item replaces an earlier
+ * one. The oldest lists are folded into the file `base` once no rollback can drop them. A process
+ * holds the lock `in-use` from jn_log_open to jn_log_close. */
 #include "foundation/base/array.h"
 #include "foundation/base/parse.h"
 #include "foundation/os/dir.h"
@@ -19,7 +32,7 @@
 #include <stdio.h>
 #include <unistd.h>
 
-#define HEAD_BYTES   12
+#define HEAD_BYTES   12    /* of a list: its version and the number of the last list in it */
 #define LOCK_SECONDS 0.005 /* between two attempts */
 
 /* ---------------------------------------------------------------- the state of the parts */
@@ -39,7 +52,7 @@ bool jn_has_result(const jn_scratch *scratch, uint64_t part)
         return false;
     }
     (void)cairn_rundir_child(path, dir_of(step, scratch, part), RUNDIR_STEP_RESULT, 0, NULL);
-    if (access(path, F_OK) != 0) {
+    if (access(path, F_OK) != 0) { /* NFS may have cached its absence */
         cairn_fs_refresh(AT_FDCWD, step);
     }
     return access(path, F_OK) == 0;
@@ -88,10 +101,13 @@ bool jn_list_counts(const jn_scratch_log *log, jn_list_name name)
 {
     const jn_scratch *scratch = &log->journal->temporary.scratch;
 
-    return (name.part != scratch->part && jn_has_result(scratch, name.part) && !jn_is_revoked(scratch, name.part)) ||
-           name.attempt <= jn_snapshot_of(scratch, name.part);
+    if (name.part != scratch->part && jn_has_result(scratch, name.part) && !jn_is_revoked(scratch, name.part)) {
+        return true;
+    }
+    return name.attempt <= jn_snapshot_of(scratch, name.part);
 }
 
+/* Whether no rollback can drop this list any more. A tied step may go back even after its end. */
 static bool is_permanent(const jn_scratch *scratch, jn_list_name name)
 {
     char step[CAIRN_PATH_BYTES];
@@ -126,7 +142,8 @@ static bool is_list(const char *at, jn_list_name *name)
            *at == '\0';
 }
 
-/* The directory in the journal's index that has an empty file for each list, and for the base. */
+/* The journal's index has a directory with an empty file for each list, and for the base. So a list
+ * that gets lost is noticed. */
 static const char *index_path(char path[static CAIRN_PATH_BYTES], const jn_scratch_log *log)
 {
     char index[CAIRN_PATH_BYTES];
@@ -136,7 +153,8 @@ static const char *index_path(char path[static CAIRN_PATH_BYTES], const jn_scrat
     return path;
 }
 
-/* The name is not synced, and may fail: it matters only if the file, which is durable, gets lost too. */
+/* The name is not synced, and may fail: it matters only if the file, which is durable, gets lost
+ * too. */
 static void add_to_index(const jn_scratch_log *log, const char *name)
 {
     char path[CAIRN_PATH_BYTES];
@@ -176,7 +194,8 @@ static cairn_status remove_others_from(const char *directory, const jn_scratch_l
     return has_removed && syncs ? cairn_sync_directory(directory, error) : CAIRN_OK;
 }
 
-/* Removes the lists that `log` no longer has. The index goes first, or it would report them as lost. */
+/* Removes the lists that `log` no longer has. The index goes first, or it would report them as
+ * lost. */
 static cairn_status remove_other_lists(const jn_scratch_log *log, bool is_durable, cairn_error *error)
 {
     char index[CAIRN_PATH_BYTES];
@@ -238,6 +257,7 @@ static int oldest_first(const void *left, const void *right)
     return -cairn_descending_u64(left, right); /* a name begins with its number */
 }
 
+/* A list that is in `base` may still be there after a kill, and is skipped. */
 static cairn_status find_lists(jn_scratch_log *log, cairn_error *error)
 {
     char path[CAIRN_PATH_BYTES];
@@ -331,7 +351,9 @@ cairn_status jn_log_read(const jn_scratch_log *log, bool all, jn_scratch_items *
     cairn_status status = read_base(log, set, error);
 
     for (size_t i = 0; status == CAIRN_OK && i < log->count; i++) {
-        status = all || jn_list_counts(log, log->lists[i]) ? jn_log_read_list(log, log->lists[i], set, error) : status;
+        if (all || jn_list_counts(log, log->lists[i])) {
+            status = jn_log_read_list(log, log->lists[i], set, error);
+        }
     }
     return status;
 }
@@ -355,6 +377,15 @@ cairn_status jn_log_append(jn_scratch_log *log, uint64_t part, uint64_t attempt,
     return status;
 }
 
+/* Whether a list stays when this part rolls back. */
+static bool survives_undo(const jn_scratch *scratch, jn_list_name name)
+{
+    if (name.part == scratch->part) {
+        return name.attempt <= scratch->attempt;
+    }
+    return !jn_is_revoked(scratch, name.part);
+}
+
 cairn_status jn_log_drop(jn_scratch_log *log, cairn_error *error)
 {
     const jn_scratch *scratch = &log->journal->temporary.scratch;
@@ -363,8 +394,7 @@ cairn_status jn_log_drop(jn_scratch_log *log, cairn_error *error)
 
     log->count = 0;
     for (size_t i = 0; i < before; i++) {
-        if (log->lists[i].part == scratch->part ? log->lists[i].attempt <= scratch->attempt
-                                                : !jn_is_revoked(scratch, log->lists[i].part)) {
+        if (survives_undo(scratch, log->lists[i])) {
             log->lists[log->count++] = log->lists[i];
         }
     }
@@ -376,6 +406,7 @@ cairn_status jn_log_drop(jn_scratch_log *log, cairn_error *error)
     return log->count < before ? remove_other_lists(log, true, error) : CAIRN_OK;
 }
 
+/* Adds the packs to which the set refers, and empties the set. */
 static cairn_status note_packs(jn_table *packs, jn_scratch_items *set, cairn_error *error)
 {
     bool ok = true;
@@ -415,7 +446,7 @@ cairn_status jn_log_collect(const jn_scratch_log *log, cairn_error *error)
     jn_table packs = {0};
     cairn_status status = find_used_packs(log, &set, &packs, error);
 
-    if (status == CAIRN_OK) {
+    if (status == CAIRN_OK) { /* a process that has lost the lock would remove another's new pack */
         status = cairn_lock_verify(log->lock, error);
     }
     if (status == CAIRN_OK) {
@@ -425,8 +456,9 @@ cairn_status jn_log_collect(const jn_scratch_log *log, cairn_error *error)
         const char *at = entry.name;
         uint64_t id = 0;
 
-        if (status == CAIRN_OK && cairn_take_text(&at, "pack-") && cairn_take_hex(&at, &id) &&
-            jn_table_get(&packs, id, 0) == 0) {
+        const bool is_pack = cairn_take_text(&at, "pack-") && cairn_take_hex(&at, &id);
+
+        if (status == CAIRN_OK && is_pack && jn_table_get(&packs, id, 0) == 0) {
             (void)unlinkat(entry.fd, entry.name, 0);
         }
     }

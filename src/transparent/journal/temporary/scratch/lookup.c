@@ -1,11 +1,21 @@
-/* What an undo, and the restore after it, ask about a path. */
+/* Answers what an undo, and the restore of the processes after it, ask about a temporary path of a
+ * job script. For example, an undo normally refuses if a file that it must roll back is gone. It
+ * need not if a log has a copy of that file (jn_scratch_has_copy).
+ *
+ * The answers come from two caches, which are loaded on demand and stay until jn_scratch_forget:
+ *
+ *   current  the sum of the lists that count in this logical host's log
+ *   paths    for the logs of all logical hosts, only which paths and which nodes they have
+ *
+ * Loading takes the lock of a log, so the caller must hold none. */
 #include "foundation/base/parse.h"
 #include "foundation/os/dir.h"
 #include "transparent/journal/state.h"
 
 #include <errno.h>
 
-enum { COMES_BACK, OMITTED_KEY, SAVED_KEY }; /* the second word of a key in `paths` */
+/* The second word of a key in `paths`. The first is the digest of a path, or the key of a node. */
+enum { COMES_BACK, OMITTED_KEY, SAVED_KEY };
 
 bool jn_scratch_add_keys(jn_scratch *scratch, const jn_scratch_items *set)
 {
@@ -19,6 +29,16 @@ bool jn_scratch_add_keys(jn_scratch *scratch, const jn_scratch_items *set)
     return true;
 }
 
+/* Whether a finished step has left this file on a logical host that the present allocation
+ * lacks. */
+static bool is_homeless(const jn_scratch *scratch, const jn_scratch_item *item, uint64_t logical_host)
+{
+    const bool is_missing = logical_host > scratch->last_logical_host && logical_host < JN_NAMED_HOST;
+
+    return is_missing && S_ISREG(item->mode) && jn_has_result(scratch, item->part);
+}
+
+/* A path comes back unless it is omitted. The directories above it come back in any case. */
 static void add_paths(jn_scratch *scratch, const jn_files *files, const jn_scratch_items *set, uint64_t logical_host)
 {
     for (const jn_scratch_item *item = set->items; item < set->items + set->count; item++) {
@@ -33,14 +53,13 @@ static void add_paths(jn_scratch *scratch, const jn_files *files, const jn_scrat
                 (void)jn_table_set(&scratch->paths, files->digest(item->path, at), COMES_BACK, 1);
             }
         }
-        if (logical_host > scratch->last_logical_host && logical_host < JN_NAMED_HOST && S_ISREG(item->mode) &&
-            scratch->homeless[0] == '\0' && jn_has_result(scratch, item->part)) {
+        if (scratch->homeless[0] == '\0' && is_homeless(scratch, item, logical_host)) {
             (void)cairn_path_format(scratch->homeless, NULL, "%s", item->path);
         }
     }
 }
 
-/* A log that cannot be read is reported when its place is rebuilt. */
+/* A log that cannot be read is skipped here. The rebuild of its logical host reports it. */
 void jn_scratch_load_paths(cairn_journal *journal)
 {
     jn_scratch *scratch = &journal->temporary.scratch;
@@ -55,8 +74,10 @@ void jn_scratch_load_paths(cairn_journal *journal)
         jn_scratch_log log = {0};
         uint64_t logical_host = 0;
 
-        if (cairn_take_hex(&at, &logical_host) && *at == '\0' && jn_log_exists(scratch, logical_host) &&
-            jn_log_open(&log, journal, logical_host, NULL) == CAIRN_OK &&
+        if (!cairn_take_hex(&at, &logical_host) || *at != '\0' || !jn_log_exists(scratch, logical_host)) {
+            continue;
+        }
+        if (jn_log_open(&log, journal, logical_host, NULL) == CAIRN_OK &&
             jn_log_read(&log, false, &set, NULL) == CAIRN_OK) {
             add_paths(scratch, &journal->disk.files, &set, logical_host);
             (void)jn_scratch_add_keys(scratch, &set);
@@ -93,6 +114,7 @@ const jn_scratch_item *jn_scratch_find(cairn_journal *journal, const char *path)
     return jn_items_find(&scratch->current, path, strlen(path));
 }
 
+/* This host's log decides if it has the path. Otherwise the file may be one of another host. */
 static bool comes_back(cairn_journal *journal, const char *path)
 {
     const jn_scratch_item *item = jn_scratch_find(journal, path);
@@ -133,9 +155,11 @@ bool jn_scratch_has_copy(cairn_journal *journal, const char *path)
 {
     const jn_scratch *scratch = &journal->temporary.scratch;
 
-    return (scratch->is_stale || scratch->has_moved) &&
-           (comes_back(journal, path) || jn_scratch_is_superseded(journal, path) ||
-            jn_scratch_is_restored(journal, path));
+    if (!scratch->is_stale && !scratch->has_moved) {
+        return false; /* nothing will be restored from the log */
+    }
+    return comes_back(journal, path) || jn_scratch_is_superseded(journal, path) ||
+           jn_scratch_is_restored(journal, path);
 }
 
 bool jn_scratch_restores(cairn_journal *journal, const char *path)
@@ -145,9 +169,13 @@ bool jn_scratch_restores(cairn_journal *journal, const char *path)
     struct statx about;
     uint64_t key = 0;
 
-    return item != NULL && item->mode != 0 && (item->flags & JN_ITEM_FOREIGN) == 0 &&
-           jn_identify(journal, path, &about, &key) == 0 &&
-           (jn_item_is_alike(item, &about) || (item->flags & JN_ITEM_SETTLED) == 0 || scratch->is_stale);
+    if (item == NULL || item->mode == 0 || (item->flags & JN_ITEM_FOREIGN) != 0) {
+        return false;
+    }
+    if (jn_identify(journal, path, &about, &key) != 0) {
+        return false;
+    }
+    return jn_item_is_alike(item, &about) || (item->flags & JN_ITEM_SETTLED) == 0 || scratch->is_stale;
 }
 
 bool cairn_journal_has_scratch_of_part(cairn_journal *journal, const char *path)
@@ -155,8 +183,10 @@ bool cairn_journal_has_scratch_of_part(cairn_journal *journal, const char *path)
     const jn_scratch *scratch = &journal->temporary.scratch;
     const jn_scratch_item *item = scratch->is_on ? jn_scratch_find(journal, path) : NULL;
 
-    return item != NULL && item->part != scratch->part && (item->flags & JN_ITEM_FOREIGN) == 0 &&
-           (scratch->is_stale || item->mode == 0);
+    if (item == NULL || item->part == scratch->part || (item->flags & JN_ITEM_FOREIGN) != 0) {
+        return false;
+    }
+    return scratch->is_stale || item->mode == 0;
 }
 
 void jn_scratch_forget(jn_scratch *scratch)

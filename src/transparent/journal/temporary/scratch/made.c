@@ -1,6 +1,12 @@
-/* A record is the digest of a fact (proof.h), and a path with a NUL. If the run makes a node,
- * that is the path of its directory, unless this process's last such record has it. Otherwise it is
- * empty. Only one host appends to the file, so appending is atomic. */
+/* Stores the facts of a job script (proof.h) in the file `made-HOST`. They describe the nodes on a
+ * real host's disks, so they are kept by real host and not by logical host. All parts on that host
+ * append to the file, and no other host does, so appending is atomic even on NFS.
+ *
+ * A record is the 8 bytes of a fact's digest, and a path with a NUL. The path is usually empty. If
+ * the run makes a node, it is the node's directory, unless this process's last such record has
+ * named that already. A digest cannot be turned back into a path, so these directories tell a
+ * rebuild where to look for nodes that the run has made after its snapshot. */
+#include "foundation/base/invariant.h"
 #include "foundation/os/durable.h"
 #include "foundation/os/file.h"
 #include "foundation/os/path.h"
@@ -25,6 +31,7 @@ void jn_scratch_store_facts(cairn_journal *journal, const void *digests, size_t 
     char path[CAIRN_PATH_BYTES];
     cairn_pack records = {0};
 
+    CAIRN_ASSERT(bytes % sizeof(uint64_t) == 0);
     if (made != NULL && strcmp(cairn_path_parent(path, made), last) != 0) {
         (void)cairn_path_parent(last, made);
         (void)cairn_path_parent(parent, made);
@@ -53,18 +60,23 @@ cairn_status jn_scratch_read_made(const cairn_journal *journal, jn_facts *facts,
 
     for (size_t at = 0; status == CAIRN_OK && ok && at + sizeof(uint64_t) < bytes;) {
         const char *parent = data + at + sizeof(uint64_t);
-        uint64_t key;
+        uint64_t digest;
 
-        memcpy(&key, data + at, sizeof key);
-        ok = (facts == NULL || jn_remember_fact(facts, key)) &&
-             (parents == NULL || parent[0] != '/' ||
-              jn_items_put(parents, &(jn_scratch_item){0}, cairn_journal_present_path(journal, parent, path), ""));
-        at += sizeof key + strlen(parent) + 1;
+        memcpy(&digest, data + at, sizeof digest);
+        ok = facts == NULL || jn_remember_fact(facts, digest);
+        if (ok && parents != NULL && parent[0] == '/') {
+            ok = jn_items_put(parents, &(jn_scratch_item){0}, cairn_journal_present_path(journal, parent, path), "");
+        }
+        at += sizeof digest + strlen(parent) + 1;
     }
     free(data);
-    return !ok ? jn_scratch_no_memory(error) : status == CAIRN_E_NOT_FOUND ? CAIRN_OK : status;
+    if (!ok) {
+        return jn_scratch_no_memory(error);
+    }
+    return status == CAIRN_E_NOT_FOUND ? CAIRN_OK : status;
 }
 
+/* Whether a directory in the records of `host` is on a disk that this host has now. */
 static bool has_nodes_here(const cairn_journal *journal, uint64_t host, const char *records, size_t bytes)
 {
     for (size_t at = sizeof(uint64_t); at < bytes; at += strlen(records + at) + 1 + sizeof(uint64_t)) {
@@ -76,7 +88,8 @@ static bool has_nodes_here(const cairn_journal *journal, uint64_t host, const ch
     return false;
 }
 
-/* A fact describes one node, so those about the other disks of that host fit nothing here. */
+/* All facts are copied. Each describes one node, so those about the other disks of that host match
+ * nothing here, and do no harm. */
 cairn_status jn_scratch_inherit_facts(const cairn_journal *journal, uint64_t host, cairn_error *error)
 {
     char own[CAIRN_PATH_BYTES];

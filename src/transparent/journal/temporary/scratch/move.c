@@ -1,27 +1,49 @@
-/* Ranks of a step that have another place than in its last launch, as after the loss of a host. The
- * files that they have written move with them. Nothing shows which others they only read, so they
- * get copies of all, except those of the step's other ranks. Both halves can be repeated. */
+/* Moves temporary files along with the ranks of a step that are on another logical host than in its
+ * last launch, as after the loss of a host. The files that these ranks have written move with them.
+ * Nothing shows which others they only read, so they get copies of all, except those that the
+ * step's other ranks have written.
+ *
+ * Suppose that a rank has moved from logical host 3 to 2. The move has two halves:
+ *
+ *   1. jn_scratch_take_over restores the files of log 3 on host 2, and lists them in log 2.
+ *   2. When all hosts have done that, jn_scratch_hand_over lists the rank's files in log 3 as
+ *      removed.
+ *
+ * So a kill leaves each file in at least one log, and both halves can be repeated. undo/scratch.c
+ * calls them, after the two checks that refuse a move before any file has changed. */
 #include "transparent/journal/state.h"
 
 #include <stdio.h>
 
-/* The present place of the rank of this step that has written the file last, or 0. */
-static uint64_t place_of_writer(const cairn_journal *journal, const jn_scratch_item *item)
+/* Whether the item is that of a node which exists and is not another job's. It may be NULL. */
+static bool is_of_run(const jn_scratch_item *item)
+{
+    return item != NULL && item->mode != 0 && (item->flags & JN_ITEM_FOREIGN) == 0;
+}
+
+/* Returns the present logical host of the rank of this step that has written the file last, or
+ * 0. */
+static uint64_t host_of_writer(const cairn_journal *journal, const jn_scratch_item *item)
 {
     const jn_scratch *scratch = &journal->temporary.scratch;
+    const bool is_of_step = item->part == scratch->part && item->rank < journal->options.ranks;
 
-    return item->part == scratch->part && item->mode != 0 && !S_ISDIR(item->mode) &&
-                   (item->flags & JN_ITEM_FOREIGN) == 0 && item->rank < journal->options.ranks
-               ? scratch->logical_hosts[item->rank]
-               : 0;
+    if (!is_of_step || !is_of_run(item) || S_ISDIR(item->mode)) {
+        return 0;
+    }
+    return scratch->logical_hosts[item->rank];
 }
 
 static bool is_same(const jn_scratch_item *a, const jn_scratch_item *b)
 {
-    return (a->mode & S_IFMT) == (b->mode & S_IFMT) && a->size == b->size && a->digest == b->digest &&
+    const bool has_same_contents = a->size == b->size && a->digest == b->digest;
+
+    return (a->mode & S_IFMT) == (b->mode & S_IFMT) && has_same_contents &&
            strcmp(jn_item_target(a), jn_item_target(b)) == 0;
 }
 
+/* Chooses the items of another log that this host gets and does not have yet. It refuses if this
+ * host has a different file under one of their names. */
 static cairn_status choose(cairn_journal *journal, const jn_scratch_items *theirs, jn_scratch_items *chosen, bool force,
                            cairn_error *error)
 {
@@ -31,13 +53,13 @@ static cairn_status choose(cairn_journal *journal, const jn_scratch_items *their
     for (const jn_scratch_item *item = theirs->items; status == CAIRN_OK && item < theirs->items + theirs->count;
          item++) {
         const jn_scratch_item *own = jn_items_find(&journal->temporary.scratch.current, item->path, strlen(item->path));
-        const uint64_t logical_host = place_of_writer(journal, item);
+        const uint64_t writer = host_of_writer(journal, item);
+        const bool goes_elsewhere = writer != 0 && writer != journal->temporary.scratch.logical_host;
 
-        if (item->mode == 0 || (item->flags & JN_ITEM_FOREIGN) != 0 ||
-            (logical_host != 0 && logical_host != journal->temporary.scratch.logical_host)) {
+        if (!is_of_run(item) || goes_elsewhere) {
             continue;
         }
-        if (own == NULL || own->mode == 0 || (own->flags & JN_ITEM_FOREIGN) != 0) {
+        if (!is_of_run(own)) {
             status =
                 jn_items_put(chosen, item, item->path, jn_item_target(item)) ? CAIRN_OK : jn_scratch_no_memory(error);
         } else if (!is_same(own, item)) {
@@ -67,7 +89,7 @@ static cairn_status find_arrivals(jn_scratch_log *log, cairn_journal *journal, u
 {
     jn_scratch_items theirs = {0};
 
-    (void)jn_scratch_find(journal, "/"); /* loads the view, before another log is locked */
+    (void)jn_scratch_find(journal, "/"); /* this loads `current`, before another log is locked */
     cairn_status status = open_and_read(log, journal, from, &theirs, error);
 
     if (status == CAIRN_OK) {
@@ -129,6 +151,7 @@ cairn_status jn_scratch_take_over(cairn_journal *journal, uint64_t from, bool fo
     return status;
 }
 
+/* Puts a removal into `gone` for each file in the log of `from` whose writer has left that host. */
 static cairn_status find_departures(jn_scratch_log *log, cairn_journal *journal, uint64_t from, jn_scratch_items *gone,
                                     cairn_error *error)
 {
@@ -137,9 +160,9 @@ static cairn_status find_departures(jn_scratch_log *log, cairn_journal *journal,
     cairn_status status = open_and_read(log, journal, from, &all, error);
 
     for (const jn_scratch_item *item = all.items; status == CAIRN_OK && item < all.items + all.count; item++) {
-        const uint64_t logical_host = place_of_writer(journal, item);
+        const uint64_t writer = host_of_writer(journal, item);
 
-        if (logical_host != 0 && logical_host != from && !jn_items_put(gone, &removed, item->path, "")) {
+        if (writer != 0 && writer != from && !jn_items_put(gone, &removed, item->path, "")) {
             status = jn_scratch_no_memory(error);
         }
     }
@@ -175,7 +198,7 @@ cairn_status jn_scratch_hand_over(cairn_journal *journal, uint64_t from, cairn_e
     jn_scratch_log log;
     cairn_status status = find_departures(&log, journal, from, &gone, error);
 
-    if (status == CAIRN_OK && from == scratch->logical_host) {
+    if (status == CAIRN_OK && from == scratch->logical_host) { /* the files are on this host's disks */
         status = jn_scratch_supply(&log, &gone, false, error);
     }
     if (status == CAIRN_OK) {

@@ -1,5 +1,10 @@
-/* Cairn itself writes the files of `srun --output` and the like, on the script's host. So they are
- * the run's, although no journal has seen that. */
+/* The files of `srun --output` and `--error` may be temporary, as with `--output=/tmp/out.%t`.
+ * Cairn itself writes them, on the script's host, so no journal sees them change, and they would be
+ * taken for another job's.
+ *
+ * So rank 0 of the step writes their paths, each with a NUL, into the file `outputs-PART` in the
+ * log of the script's host. When the step has ended, the next part that appends a list there saves
+ * those files too (record.c). */
 #include "foundation/base/array.h"
 #include "foundation/base/parse.h"
 #include "foundation/base/text.h"
@@ -13,8 +18,8 @@
 
 #define OUTPUTS "outputs-"
 
-/* Adds a path with its NUL. A pattern has "%%", and "%t" for the rank with an optional width.
- * Returns whether the ranks have different files. */
+/* Adds the path of a rank's file, with its NUL. In the pattern, "%%" stands for a percent sign, and
+ * "%t" or "%3t" for the rank. Returns whether the ranks have different files. */
 static bool expand(const char *pattern, uint32_t rank, cairn_pack *paths)
 {
     bool has_rank = false;

@@ -1,4 +1,15 @@
-/* Gives a host the files of its place, once in a session. */
+/* A *rebuild* gives a host the temporary files of its logical host (scratch.h). Between two
+ * sessions of a script, the hosts may have changed, and their disks may have been cleaned. So the
+ * first part that reaches a host in a new session sums the lists of its log that count, and has
+ * restore.c make the disks match them. It also creates the site's directories (host.c), and takes
+ * away the run's nodes that no list has.
+ *
+ * As in restore.h, a check comes before the journals roll back, and the restoration after that. The
+ * file `rebuilt` then records the session, so that later parts skip the rebuild.
+ *
+ * That file also names the lists that have counted. A rebuild must assume a snapshot for each
+ * unfinished step. If the step later goes back to an older one, as when the newest is damaged, the
+ * functions at the end of this file correct the paths on which the two differ. */
 #include "foundation/base/fail.h"
 #include "foundation/os/debug_log.h"
 #include "foundation/os/dir.h"
@@ -15,7 +26,8 @@ typedef struct rebuilt_head {
     uint64_t session, boot, host;
 } rebuilt_head;
 
-/* Sets *lists, which is to be freed, unless it is NULL. */
+/* Returns zeros if the host was never rebuilt. Unless `lists` is NULL, *lists gets the whole file,
+ * and is to be freed. */
 static rebuilt_head read_rebuilt(const jn_scratch *scratch, uint64_t logical_host, char **lists, size_t *bytes)
 {
     char path[CAIRN_PATH_BYTES];
@@ -72,13 +84,15 @@ bool jn_scratch_is_rebuilt(const jn_scratch *scratch, uint64_t logical_host)
     return read_rebuilt(scratch, logical_host, NULL, NULL).session == scratch->session;
 }
 
-/* What a killed step has left was saved only if a part has run on its host since. */
+/* Whether this is the announcement of a step that has ended without a last list. What such a step
+ * has left is saved, and the announcement removed, only when another part runs on its host. */
 static bool is_of_killed_step(const jn_scratch *scratch, const char *name, uint64_t *part)
 {
     return jn_is_announcement(name, part) && jn_has_result(scratch, *part) && !jn_is_revoked(scratch, *part);
 }
 
-/* Another host than the script's may never have had them. */
+/* A failure matters only on the script's host, since another may never have had these
+ * directories. */
 static cairn_status provide_site_directories(const jn_restoration *r, jn_pass pass)
 {
     const jn_scratch *scratch = &r->journal->temporary.scratch;
@@ -147,6 +161,7 @@ static cairn_status restore(const jn_restoration *r, const jn_scratch_log *log)
 
     CAIRN_DEBUG(DEBUG_JOURNAL, "this host gets the %zu temporary paths of %s, which were %s", r->set->count,
                 log->directory, r->was_here ? "here before" : "not here before");
+    /* With --force, the check has warned of the killed steps, and their changes are given up. */
     CAIRN_DIR_EACH(entry, log->directory) {
         if (r->force && is_of_killed_step(scratch, entry.name, &part)) {
             (void)unlinkat(entry.fd, entry.name, 0);
@@ -185,7 +200,7 @@ static cairn_status rebuild(jn_restoration r, jn_pass pass, const jn_plan *plan)
     r.store = log.directory;
     r.parents = &parents;
     r.was_here = jn_scratch_last_host(scratch) == journal->disk.files.host;
-    /* Other places' files can be here only if this host has changed its place. */
+    /* The files of other logical hosts can be here only if this host has been one of those. */
     if (scratch->part == 0 || (parents.count > 0 && !r.was_here)) {
         jn_scratch_load_paths(journal);
     }
@@ -232,8 +247,10 @@ cairn_status jn_scratch_supply(jn_scratch_log *log, jn_scratch_items *set, bool 
     return jn_restore(r);
 }
 
-/* Lists the paths for which the rebuild has assumed another snapshot of this part, as they are at
- * the right one. */
+/* ---------------------------------------------------------------- going back further */
+
+/* Finds the paths in those lists of this part that the rebuild has used and that no longer count,
+ * or the reverse. `set` gets their right items, with a removal for a path that should not exist. */
 static cairn_status list_corrections(const jn_scratch_log *log, jn_scratch_items *set, cairn_error *error)
 {
     const jn_scratch *scratch = &log->journal->temporary.scratch;

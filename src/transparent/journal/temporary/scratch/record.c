@@ -1,4 +1,11 @@
-/* Appends a list to the log of this place: at a cut, at the end of a step, and for a killed step. */
+/* Appends a list to the log of this logical host (scratch.h). A rank does so at each cut and at the
+ * end of its step, with the paths that it has changed since its last list. store/record.c examines
+ * and copies them.
+ *
+ * A step that the script kills gets a result and is never run again, but it makes no last list. So
+ * a rank of a step *announces* each path before its first change, in the file `open-PART-RANK`,
+ * which it removes after its next list. Whoever appends to the log first looks for the
+ * announcements of steps that have ended, and makes their last lists for them. */
 #include "foundation/base/fail.h"
 #include "foundation/os/dir.h"
 #include "foundation/os/file.h"
@@ -21,18 +28,21 @@ static const char *announcement_path(char path[static CAIRN_PATH_BYTES], const c
     return path;
 }
 
-/* A step that the script kills has a result, but makes no last list. */
+/* The script announces nothing, since a script that is killed rolls back. */
 void jn_scratch_announce(const cairn_journal *journal, const char *path)
 {
     char list[CAIRN_PATH_BYTES];
-    int fd = journal->temporary.scratch.part == 0
-                 ? -1
-                 : open(announcement_path(list, journal), O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC, 0600);
+
+    if (journal->temporary.scratch.part == 0) {
+        return;
+    }
+    int fd = open(announcement_path(list, journal), O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC, 0600);
 
     (void)(fd >= 0 && cairn_write_all(fd, path, strlen(path) + 1));
     cairn_close(&fd);
 }
 
+/* Copies the files at these paths, and appends their list. The log gives `name` its number. */
 static cairn_status record(jn_scratch_log *log, jn_list_name name, jn_scratch_items *paths, bool is_alone,
                            cairn_error *error)
 {
@@ -50,7 +60,7 @@ static cairn_status record(jn_scratch_log *log, jn_list_name name, jn_scratch_it
     }
     if (status == CAIRN_OK) {
         status = jn_log_append(log, name.part, name.attempt, &r.list, error);
-    } else { /* the disk may be full */
+    } else { /* remove the packs that were begun, since the disk may be full */
         (void)jn_log_collect(log, NULL);
     }
     jn_items_free(&r.known);
@@ -66,6 +76,7 @@ cairn_status jn_scratch_record(jn_scratch_log *log, jn_scratch_items *items, cai
     return record(log, (jn_list_name){.part = log->journal->temporary.scratch.part}, items, false, error);
 }
 
+/* Makes the last list of a step that has ended, from the paths in `file`, and removes that file. */
 static cairn_status record_announced(jn_scratch_log *log, const char *file, uint64_t part, cairn_error *error)
 {
     jn_scratch_items paths = {0};
@@ -74,10 +85,11 @@ static cairn_status record_announced(jn_scratch_log *log, const char *file, uint
     cairn_status status = cairn_file_read(file, SIZE_MAX, &data, &bytes, error);
 
     for (const char *at = data; status == CAIRN_OK && at < data + bytes; at += strlen(at) + 1) {
-        status =
-            at[0] != '/' || !jn_is_temporary(log->journal, at) || jn_items_put(&paths, &(jn_scratch_item){0}, at, "")
-                ? CAIRN_OK
-                : jn_scratch_no_memory(error);
+        const bool is_temporary = at[0] == '/' && jn_is_temporary(log->journal, at);
+
+        if (is_temporary && !jn_items_put(&paths, &(jn_scratch_item){0}, at, "")) {
+            status = jn_scratch_no_memory(error);
+        }
     }
     if (status == CAIRN_OK) {
         status = record(log, (jn_list_name){0, part, JN_LAST_ATTEMPT}, &paths, false, error);
@@ -97,15 +109,17 @@ static cairn_status record_ended(jn_scratch_log *log, cairn_error *error)
     uint64_t part = 0;
 
     CAIRN_DIR_EACH(entry, log->directory) {
-        if (status == CAIRN_OK && (jn_is_announcement(entry.name, &part) || jn_is_list_of_outputs(entry.name, &part)) &&
-            jn_has_result(&log->journal->temporary.scratch, part)) {
+        const bool names_paths = jn_is_announcement(entry.name, &part) || jn_is_list_of_outputs(entry.name, &part);
+
+        if (status == CAIRN_OK && names_paths && jn_has_result(&log->journal->temporary.scratch, part)) {
             status = record_announced(log, cairn_path_join(path, log->directory, entry.name), part, error);
         }
     }
     return status;
 }
 
-/* Whether no other part can be running on this host. */
+/* Whether no other part can be running on this host. Only the host's lowest rank asks. The script
+ * always runs on its own host, and any step with a request and no result may run on this one. */
 static bool is_alone(jn_scratch *scratch)
 {
     char path[CAIRN_PATH_BYTES];
@@ -152,6 +166,8 @@ static void track_mapped(cairn_journal *journal)
     }
 }
 
+/* A file that stays open may be written without a call that names its path, so it is announced at
+ * once. */
 static void begin_next_list(cairn_journal *journal)
 {
     char path[CAIRN_PATH_BYTES];
@@ -176,7 +192,8 @@ static bool is_open(const cairn_journal *journal, const char *path)
     return false;
 }
 
-/* By another rank that maps the file. That would not list the contents of a directory in its place. */
+/* Whether another rank that maps the file will list it (mappers.h). A path to which this rank has
+ * moved something is not left to that one, which would miss the contents of a directory. */
 static bool is_listed_later(const cairn_journal *journal, const jn_tracked *item)
 {
     const jn_shared_file *shared = jn_find_shared(journal, item->path);
@@ -219,7 +236,9 @@ cairn_status jn_scratch_save(cairn_journal *journal, uint64_t attempt, cairn_err
     jn_scratch_track_written(journal);
     track_mapped(journal);
     for (const jn_tracked *item = temporary->items; item < temporary->items + temporary->count; item++) {
-        if ((item->usage != JN_USAGE_APPENDS || is_open(journal, item->path)) && !is_listed_later(journal, item)) {
+        const bool is_used = item->usage != JN_USAGE_APPENDS || is_open(journal, item->path);
+
+        if (is_used && !is_listed_later(journal, item)) {
             temporary->is_incomplete |=
                 !jn_items_put(&paths, &(jn_scratch_item){.flags = jn_path_flags(item->usage)}, item->path, "");
         }
@@ -242,7 +261,8 @@ cairn_status cairn_journal_save_last(cairn_journal *journal, cairn_error *error)
     const jn_scratch *scratch = &journal->temporary.scratch;
 
     jn_free_named(&journal->open_files);
-    return scratch->is_on && scratch->part != 0 && scratch->has_undone
-               ? jn_scratch_save(journal, JN_LAST_ATTEMPT, error)
-               : CAIRN_OK;
+    if (!scratch->is_on || scratch->part == 0 || !scratch->has_undone) {
+        return CAIRN_OK;
+    }
+    return jn_scratch_save(journal, JN_LAST_ATTEMPT, error);
 }
