@@ -1,4 +1,18 @@
-/* The temporary files of all ranks at a snapshot, and those that this host gets. */
+/* Decides which temporary files this host gets at a resume outside a job script. Each rank has
+ * listed the files that it had changed (save.c), but the ranks may now be on other hosts, and in
+ * other groups than before.
+ *
+ * The *catalog* merges the lists of all ranks. A file is identified by its path and its origin,
+ * which is the host on whose own disk it was, and its last copy counts. The file follows the ranks
+ * that have listed it. Suppose that ranks 0 and 1 shared a host, and that only rank 0 wrote /tmp/x:
+ *
+ *   - The new host of rank 0 *needs* the file.
+ *   - If rank 1 is now on another host, that one is *offered* the file, since rank 1 may have read
+ *     it. An offered file yields to another job's file of that name.
+ *   - Had both ranks written the file, the resume would refuse to separate them.
+ *
+ * The journal's file `hosts-GENERATION` has the host of each rank, as an array of uint64_t.
+ * restore.c checks and restores the chosen items. */
 #include "foundation/base/array.h"
 #include "foundation/os/durable.h"
 #include "foundation/os/file.h"
@@ -50,12 +64,13 @@ cairn_status jn_temporary_begin(cairn_journal *journal, cairn_journal_position p
         return cairn_fail(error, CAIRN_E_NOMEM, "no memory for the journal");
     }
     memcpy(temporary->hosts, hosts, bytes);
-    return journal->options.rank == 0
-               ? cairn_replace_file(path_of_hosts(path, journal, generation), hosts, bytes, error)
-               : CAIRN_OK;
+    if (journal->options.rank != 0) {
+        return CAIRN_OK;
+    }
+    return cairn_replace_file(path_of_hosts(path, journal, generation), hosts, bytes, error);
 }
 
-/* Whether this host has missed an undo since the snapshot. */
+/* Whether some launch since the snapshot had no rank on this host, which then missed its undo. */
 static bool was_host_away(const cairn_journal *journal)
 {
     const jn_temporary *temporary = &journal->temporary;
@@ -79,13 +94,13 @@ typedef struct copied {
     jn_scratch_item saved;
     uint64_t origin; /* the host on whose own disk it was; 0: it is on DIR's file system */
     bool is_chosen;  /* this host gets it */
-    bool is_needed;  /* a rank that has used it is here; the others only shared its host */
+    bool is_needed;  /* a rank that has listed it is on this host now */
 } copied;
 
 typedef struct reading {
     cairn_journal *journal;
-    uint64_t *old_hosts;
-    copied *items; /* by path */
+    uint64_t *old_hosts; /* of each rank at the snapshot */
+    copied *items;       /* of all lists; `combine` sorts them */
     size_t count, capacity;
     jn_table gone; /* the index plus 1 of the last item that found a path empty, by path and origin */
 } reading;
@@ -105,13 +120,19 @@ static cairn_status read_list(reading *r, jn_name name, cairn_error *error)
         *added = (copied){.saved = set.items[i],
                           .origin = (set.items[i].flags & JN_ITEM_PRIVATE) != 0 ? r->old_hosts[name.rank] : 0};
         added->saved.rank = name.rank;
-        set.items[i].path = NULL;
+        set.items[i].path = NULL; /* `added` owns it now */
     }
     jn_items_free(&set);
     return status;
 }
 
-/* The index tells a list that is lost from one that a rank never had to write. */
+static bool is_list_at(jn_name name, cairn_journal_position position)
+{
+    return jn_is(name, "temporary") && name.generation == position.generation && name.attempt == position.attempt;
+}
+
+/* Reads the lists that the journal's directory has, and then those that only its index names. The
+ * index thus tells a list that is lost from one that a rank never had to write. */
 static cairn_status read_lists(reading *r, cairn_error *error)
 {
     const cairn_journal *journal = r->journal;
@@ -127,8 +148,7 @@ static cairn_status read_lists(reading *r, cairn_error *error)
         for (size_t i = 0; status == CAIRN_OK && i < listing.count; i++) {
             const jn_name name = listing.names[i];
 
-            if (!jn_is(name, "temporary") || name.generation != position.generation ||
-                name.attempt != position.attempt || jn_table_get(&seen, name.rank, 0) != 0) {
+            if (!is_list_at(name, position) || jn_table_get(&seen, name.rank, 0) != 0) {
                 continue;
             }
             (void)jn_table_set(&seen, name.rank, 0, 1);
@@ -151,12 +171,16 @@ static int by_path(const void *left, const void *right)
     const copied *b = right;
     const int order = strcmp(a->saved.path, b->saved.path);
 
-    if (order != 0 || a->origin != b->origin) {
-        return order != 0 ? order : a->origin < b->origin ? -1 : 1;
+    if (order != 0) {
+        return order;
+    }
+    if (a->origin != b->origin) {
+        return a->origin < b->origin ? -1 : 1;
     }
     return (a->saved.stamp < b->saved.stamp) - (a->saved.stamp > b->saved.stamp);
 }
 
+/* Whether a rank that was cut no earlier found the path removed, or a directory above it. */
 static bool is_gone(const reading *r, const copied *item)
 {
     const copied *items = r->items;
@@ -182,6 +206,7 @@ static bool mark(cairn_journal *journal, const char *path, size_t length, uint32
     return jn_table_set(paths, key, 0, jn_table_get(paths, key, 0) | flags);
 }
 
+/* Whether a rank that was on the host `origin` is on this one now. */
 static bool had_host(const reading *r, uint64_t origin)
 {
     const cairn_journal *journal = r->journal;
@@ -194,24 +219,29 @@ static bool had_host(const reading *r, uint64_t origin)
     return false;
 }
 
-/* `copies` are those of one file. Nothing shows which ranks only read it, so all that were on its
- * host get it, unless it is still being written. */
-static void place(const reading *r, copied *copies, size_t count)
+/* Decides whether this host gets a file. `copies` are its items in all lists, and the first of them
+ * gets the result. Nothing shows which ranks only read the file. So all that were on its host are
+ * offered it, unless it is still being written or has no copy. */
+static void assign(const reading *r, copied *copies, size_t count)
 {
     jn_temporary *temporary = &r->journal->temporary;
     const uint64_t here = r->journal->disk.files.host;
     const bool is_file = !S_ISDIR(copies->saved.mode);
-    const copied *near = NULL;
-    const copied *far = NULL;
+    const copied *near = NULL; /* a copy whose rank sees this host's file */
+    const copied *far = NULL;  /* one whose rank does not */
     bool is_held = false;
 
     for (const copied *copy = copies; copy < copies + count; copy++) {
-        if (copy->saved.mode != 0) {
-            *(copy->origin == 0 || temporary->hosts[copy->saved.rank] == here ? &near : &far) = copy;
-            is_held |= (copy->saved.flags & JN_ITEM_HELD) != 0;
-            copies->saved.flags |=
-                copy->saved.flags & (JN_ITEM_APPENDED | JN_ITEM_REWRITTEN); /* how any rank has used it */
+        if (copy->saved.mode == 0) {
+            continue;
         }
+        if (copy->origin == 0 || temporary->hosts[copy->saved.rank] == here) {
+            near = copy;
+        } else {
+            far = copy;
+        }
+        is_held |= (copy->saved.flags & JN_ITEM_HELD) != 0;
+        copies->saved.flags |= copy->saved.flags & (JN_ITEM_APPENDED | JN_ITEM_REWRITTEN);
     }
     if (is_file && near != NULL && far != NULL) {
         (void)cairn_fail(&temporary->catalog.conflict, CAIRN_E_BUSY,
@@ -220,15 +250,17 @@ static void place(const reading *r, copied *copies, size_t count)
                          near->saved.rank, far->saved.rank, copies->saved.path);
     }
     const bool is_offered = near == NULL && had_host(r, copies->origin);
+    const bool may_be_doubled = !is_held && (copies->saved.flags & JN_ITEM_OMITTED) == 0;
 
     if (is_offered) {
         (void)cairn_path_format(temporary->catalog.parted, NULL, "%s", copies->saved.path);
     }
     copies->is_needed = near != NULL;
-    copies->is_chosen = near != NULL || (is_offered && !is_held && (copies->saved.flags & JN_ITEM_OMITTED) == 0);
+    copies->is_chosen = near != NULL || (is_offered && may_be_doubled);
 }
 
-/* Two hosts have had this path. Their directories become one. */
+/* Two old hosts had this path, and this host has chosen both. Returns the one that stays chosen.
+ * Two directories become one, but two needed files are a conflict. */
 static copied *prefer(jn_catalog *catalog, copied *a, copied *b)
 {
     if (a->is_needed && b->is_needed && !(S_ISDIR(a->saved.mode) && S_ISDIR(b->saved.mode))) {
@@ -243,11 +275,11 @@ static copied *prefer(jn_catalog *catalog, copied *a, copied *b)
     return winner;
 }
 
-static bool choose(reading *r)
+/* Notes which paths were open or mapped for writing, and which were found removed. It goes
+ * backwards, so that the last removal of a path is the one that stays in `gone`. */
+static bool note_held_and_gone(reading *r)
 {
     cairn_journal *journal = r->journal;
-    jn_catalog *catalog = &journal->temporary.catalog;
-    copied *last = NULL;
     bool ok = true;
 
     for (size_t i = r->count; ok && i-- > 0;) {
@@ -262,9 +294,42 @@ static bool choose(reading *r)
                               item->origin, (uint32_t)i + 1);
         }
     }
+    return ok;
+}
+
+/* Enters an item and the directories above it among the catalog's paths. */
+static bool mark_listed(cairn_journal *journal, const copied *item)
+{
+    const char *path = item->saved.path;
+    const size_t length = strlen(path);
+    uint32_t flags = JN_LISTED;
+
+    if ((item->saved.flags & JN_ITEM_OMITTED) == 0) {
+        flags |= JN_COMES_BACK;
+    }
+    if (item->is_chosen) {
+        flags |= JN_IS_HERE;
+    }
+    if ((item->saved.flags & (JN_ITEM_APPENDED | JN_ITEM_REWRITTEN | JN_ITEM_OMITTED)) == JN_ITEM_APPENDED) {
+        flags |= JN_IS_APPENDED;
+    }
+    bool ok = mark(journal, path, length, flags);
+
+    for (size_t at = 1; ok && at < length; at++) {
+        ok = path[at] != '/' || mark(journal, path, at, JN_LISTED | JN_COMES_BACK);
+    }
+    return ok;
+}
+
+/* Goes through the sorted items, of which those from `i` to `end` are the copies of one file.
+ * Returns false without memory. */
+static bool choose(reading *r)
+{
+    copied *last = NULL; /* the last item that was chosen */
+    bool ok = note_held_and_gone(r);
+
     for (size_t i = 0, end = 0; ok && i < r->count; i = end) {
         copied *item = &r->items[i];
-        const size_t length = strlen(item->saved.path);
 
         while (end < r->count && strcmp(r->items[end].saved.path, item->saved.path) == 0 &&
                r->items[end].origin == item->origin) {
@@ -273,19 +338,12 @@ static bool choose(reading *r)
         if (item->saved.mode == 0 || is_gone(r, item)) {
             continue;
         }
-        place(r, item, end - i);
-        ok =
-            mark(journal, item->saved.path, length,
-                 JN_LISTED | ((item->saved.flags & JN_ITEM_OMITTED) == 0 ? JN_COMES_BACK : 0) |
-                     (item->is_chosen ? JN_IS_HERE : 0) |
-                     ((item->saved.flags & (JN_ITEM_APPENDED | JN_ITEM_REWRITTEN | JN_ITEM_OMITTED)) == JN_ITEM_APPENDED
-                          ? JN_IS_APPENDED
-                          : 0));
-        for (size_t at = 1; ok && at < length; at++) {
-            ok = item->saved.path[at] != '/' || mark(journal, item->saved.path, at, JN_LISTED | JN_COMES_BACK);
-        }
+        assign(r, item, end - i);
+        ok = mark_listed(r->journal, item);
         if (item->is_chosen) {
-            last = last != NULL && strcmp(last->saved.path, item->saved.path) == 0 ? prefer(catalog, last, item) : item;
+            const bool is_doubled = last != NULL && strcmp(last->saved.path, item->saved.path) == 0;
+
+            last = is_doubled ? prefer(&r->journal->temporary.catalog, last, item) : item;
         }
     }
     return ok;
@@ -309,7 +367,7 @@ static bool combine(reading *r)
 {
     jn_temporary *temporary = &r->journal->temporary;
 
-    if (temporary->is_dry) { /* it assumes that the ranks stay on their hosts */
+    if (temporary->is_dry) { /* a check without a launch assumes that the ranks stay on their hosts */
         memcpy(temporary->hosts, r->old_hosts, r->journal->options.ranks * sizeof *r->old_hosts);
     }
     qsort(r->items, r->count, sizeof *r->items, by_path);
@@ -405,7 +463,8 @@ cairn_status jn_catalog_restore(cairn_journal *journal, bool force, cairn_error 
     return status;
 }
 
-/* The undo leaves a closed file alone that something else has edited in place. */
+/* The undo does not notice if something else has edited a closed file in place. So a file that was
+ * not open for writing must still look like its item. */
 bool cairn_journal_restores(cairn_journal *journal, const char *path)
 {
     char present[CAIRN_PATH_BYTES];

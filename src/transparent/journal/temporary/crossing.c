@@ -1,8 +1,15 @@
-/* Renames and links between a temporary and another directory. Only a run whose DIR is on a local
- * disk has them, since otherwise a whole file system is temporary or not.
+/* Renames and links between a temporary and another directory, as in `mv $TMPDIR/x results/`. Only
+ * a run whose DIR is on a local disk has them, since otherwise a whole file system is temporary or
+ * not, and no rename leaves a file system.
  *
- * The temporary side may be cleaned or rebuilt before the undo. So all that crosses is recorded as
- * if the job removed it, and each side can then be restored without the other. */
+ * An undo would normally rename such a node back. But the temporary side may have been cleaned or
+ * rebuilt before the undo. So all that crosses is recorded as if the job removed it, with all that
+ * a directory holds. Each side can then be restored without the other.
+ *
+ * What moves in counts as made by the run, so that a resume can clear its name. It may be a file of
+ * the user's, though. So it also gets JN_FACT_BROUGHT, and is set aside and not removed if nothing
+ * else has its data. A file with links on both sides gets JN_FACT_SPANS. It is left in place, and
+ * only the names that the run has given it are the run's. */
 #include "foundation/os/dir_entry.h"
 #include "foundation/os/path.h"
 #include "transparent/journal/state.h"
@@ -39,8 +46,8 @@ static bool is_own_temporary(cairn_journal *journal, const jn_location *location
            jn_has_fact(journal, found, JN_FACT_MADE);
 }
 
-/* A resume must not take what arrives for another job's file, whatever name it gets. Returns
- * whether the node may count as the run's. */
+/* Tracks a node that arrives under the name `to`, and vouches for it, so that a resume does not
+ * take it for another job's. Returns whether the node may count as the run's. */
 static bool take_in(cairn_journal *journal, const jn_location *location, const char *to)
 {
     const jn_known *known = jn_know(&journal->recorder, NULL, &location->state, (jn_id){0}, 0);
@@ -53,7 +60,7 @@ static bool take_in(cairn_journal *journal, const jn_location *location, const c
         return false;
     }
     (void)jn_track(journal, to, JN_USAGE_CHANGES);
-    const bool is_born = known != NULL && known->is_born;
+    const bool is_born = known != NULL && known->is_born; /* the job has made it since the cut */
 
     if (!is_born && !is_own_temporary(journal, location, &found)) {
         jn_add_fact(journal, &found, JN_FACT_BROUGHT);
@@ -62,7 +69,7 @@ static bool take_in(cairn_journal *journal, const jn_location *location, const c
     return true;
 }
 
-/* Sets the state of the place. */
+/* Also reads the node's state into the location. */
 static bool is_on_device(cairn_journal *journal, jn_location *location, uint64_t device)
 {
     const int failure = journal->disk.files.look(&journal->disk, location->path, true, &location->state);
@@ -70,7 +77,8 @@ static bool is_on_device(cairn_journal *journal, jn_location *location, uint64_t
     return failure == 0 && location->state.mode != 0 && location->state.device == device;
 }
 
-/* `to` is its new path among the temporary files, or NULL if it leaves them. */
+/* Records a node that crosses, and all below it, as if the job removed them. `to` is its new path
+ * among the temporary files, or NULL if it leaves them. Returns 0 or an errno. */
 /* NOLINTNEXTLINE(misc-no-recursion): the length of a path limits it */
 static int record_tree(cairn_journal *journal, const jn_location *location, const char *to)
 {
@@ -135,9 +143,10 @@ int jn_track_new_name(cairn_journal *journal, const jn_location *from, const jn_
     if (!crosses) { /* a directory may still cross by itself, if one of its two names is `tmp` */
         const bool is_inside = jn_is_temporary(journal, to->path);
 
-        return is_inside == jn_is_temporary(journal, from->path)
-                   ? 0
-                   : record_tree(journal, from, is_inside ? to->path : NULL);
+        if (is_inside == jn_is_temporary(journal, from->path)) {
+            return 0;
+        }
+        return record_tree(journal, from, is_inside ? to->path : NULL);
     }
     if (is_link && arrives) { /* the file keeps its name on the safe side */
         (void)take_in(journal, from, to->path);
@@ -149,12 +158,15 @@ int jn_track_new_name(cairn_journal *journal, const jn_location *from, const jn_
     return record_tree(journal, from, arrives ? to->path : NULL);
 }
 
-/* Tracks the node at `present` under `path`, or else the temporary files that it holds there. */
+/* Tracks the node at `present` under `path`. If that path is not temporary, a directory may still
+ * hold temporary files, in a `tmp` below it. These are then searched for and tracked. */
 /* NOLINTNEXTLINE(misc-no-recursion): the length of a path limits it */
 static void track_tree(cairn_journal *journal, const char *present, const char *path, bool is_directory, uint32_t usage)
 {
     if (jn_track_moved(journal, present, path, usage)) {
-        if (usage == JN_USAGE_MOVES_IN && journal->temporary.scratch.is_on) { /* it only records the directory */
+        /* The next rebuild must look into the directory that gets the node. The fact 0 means
+         * nothing, and only carries that directory's path (scratch/made.c). */
+        if (usage == JN_USAGE_MOVES_IN && journal->temporary.scratch.is_on) {
             jn_scratch_store_facts(journal, &(uint64_t){0}, sizeof(uint64_t), path);
         }
         return;
@@ -200,8 +212,11 @@ int jn_track_rename(cairn_journal *journal, const jn_location *from, const jn_lo
     }
     const int failure = jn_track_new_name(journal, from, to, false);
 
+    if (failure != 0 || !exchanges) {
+        return failure;
+    }
     /* NOLINTNEXTLINE(readability-suspicious-call-argument): an exchange moves both ways */
-    return failure == 0 && exchanges ? jn_track_new_name(journal, to, from, false) : failure;
+    return jn_track_new_name(journal, to, from, false);
 }
 
 int jn_track_other_names(cairn_journal *journal, const char *path, const jn_state *state)
@@ -221,6 +236,8 @@ int jn_track_other_names(cairn_journal *journal, const char *path, const jn_stat
     int failure = name != NULL ? jn_find_links(journal, name, state) : ENOMEM;
     const bool is_first = state->links > 1 && jn_knows(&journal->recorder, state) == NULL;
 
+    /* The temporary name may be cleaned away, and the undo must still reach the file for its
+     * others. */
     if (failure == 0 && is_first && has_two_sides(journal) && jn_is_temporary(journal, name)) {
         failure = jn_note_kept(&journal->recorder, name, 0);
     }

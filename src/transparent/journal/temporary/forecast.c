@@ -1,15 +1,27 @@
-/* What a path will hold when a checked plan has been applied. So the copies of temporary files are
- * checked against the plan's result before it changes anything. */
+/* Predicts what a path will hold when a checked plan of an undo has been applied. A resume must
+ * refuse before it changes any file, but the copies of temporary files are restored only after the
+ * undo. So restore.c checks them against this forecast instead of the disk.
+ *
+ * The forecast indexes the plan's slots by the paths that they had at the snapshot. The longest of
+ * those that begins a given path decides about it. Suppose that the job has renamed /tmp/a to
+ * /tmp/b since the snapshot, and has then created /tmp/c:
+ *
+ *   /tmp/a    JN_OUTLOOK_RESTORED   the plan renames it back
+ *   /tmp/a/x  JN_OUTLOOK_UNTOUCHED  it will hold what /tmp/b/x holds now
+ *   /tmp/c    JN_OUTLOOK_EMPTY      the plan removes it */
 #include "foundation/base/invariant.h"
 #include "foundation/os/path.h"
 #include "transparent/journal/temporary/restore.h"
 
+/* The node that a slot has after the undo, or 0. */
 static uint32_t final_node(const jn_slot *slot)
 {
     return slot->is_changed ? slot->target : slot->occupant;
 }
 
-/* `paths` has the path at the snapshot of each directory that has been reached. */
+/* Indexes a slot if the plan changes its node or that node's contents. `paths` has, for each
+ * directory that has been reached so far, its path at the snapshot. Returns false without
+ * memory. */
 static bool add_slot(jn_forecast *forecast, char **paths, const char *directory, uint32_t at)
 {
     const jn_plan *plan = forecast->plan;
@@ -63,7 +75,7 @@ void jn_forecast_free(jn_forecast *forecast)
     free(forecast->files.cells);
 }
 
-/* `rest` is what follows the slot's name in the path. */
+/* The outlook of a path that leads through this slot. `rest` is what follows the slot's name. */
 static jn_outlook look_below(const jn_plan *plan, const jn_slot *slot, const char *rest,
                              char present[static CAIRN_PATH_BYTES])
 {
@@ -82,6 +94,7 @@ static jn_outlook look_below(const jn_plan *plan, const jn_slot *slot, const cha
     return is_there ? JN_OUTLOOK_UNTOUCHED : JN_OUTLOOK_EMPTY;
 }
 
+/* Tries the path itself, and then each directory above it. */
 static jn_outlook follow_names(const jn_forecast *forecast, const char *path, char present[static CAIRN_PATH_BYTES])
 {
     const jn_plan *plan = forecast->plan;
@@ -98,6 +111,7 @@ static jn_outlook follow_names(const jn_forecast *forecast, const char *path, ch
     return JN_OUTLOOK_UNTOUCHED;
 }
 
+/* The plan may also restore a file's contents through another of its names. */
 static jn_outlook follow_plan(const jn_forecast *forecast, const char *path, char present[static CAIRN_PATH_BYTES])
 {
     const jn_outlook outlook = follow_names(forecast, path, present);
@@ -109,7 +123,8 @@ static jn_outlook follow_plan(const jn_forecast *forecast, const char *path, cha
     return jn_table_get(&forecast->files, about.st_dev, about.st_ino) != 0 ? JN_OUTLOOK_RESTORED : outlook;
 }
 
-/* The claims let only one part have changes of a path that are yet to roll back. */
+/* The first plan that concerns the path decides. No other can, since the claims let only one part
+ * have changes of a path that are yet to roll back. */
 jn_outlook jn_forecast_path(const jn_forecast *forecast, const char *path, char present[static CAIRN_PATH_BYTES])
 {
     jn_outlook outlook = follow_plan(forecast, path, present);

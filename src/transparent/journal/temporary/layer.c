@@ -1,5 +1,11 @@
-/* A container's layer: the overlay at the root, which has all that is on no volume. The next
- * container begins with the files of the image again. */
+/* In a container, all files that are on no volume lie in its *layer*: the writable overlay on top
+ * of the container's image. The next container begins with the image's files again. So whatever the
+ * job writes into the layer, such as ~/.cache/x, is temporary, even if DIR is on a local disk.
+ *
+ * A resume in a new container may find the image's version of a saved file under its name. No fact
+ * connects that file with the run, but replacing it loses nothing. This file recognises such nodes
+ * by a change time that is older than the layer. It also warns of the changes to the image that a
+ * resume does not repeat: removals, and the modes of directories. */
 #include "foundation/os/dir.h"
 #include "foundation/os/file.h"
 #include "transparent/journal/state.h"
@@ -28,6 +34,7 @@ bool jn_is_in_layer(const cairn_journal *journal, const char *path)
     if (jn_kind_above(&journal->disk, path, &device) != CAIRN_FS_LOCAL || device != layer->device) {
         return false;
     }
+    /* A single file may be mounted as a volume into a directory of the layer. */
     int fd = jn_open(path, O_PATH | O_NOFOLLOW);
     const bool is_volume = fd >= 0 && cairn_fs_type(fd) != CAIRN_FS_OVERLAY;
 
@@ -35,7 +42,8 @@ bool jn_is_in_layer(const cairn_journal *journal, const char *path)
     return !is_volume;
 }
 
-/* Any change copies a file into the layer, and no program can set the time of a change back. */
+/* Any change copies a file from the image into the layer and sets its ctime, which no program can
+ * set back. */
 bool jn_is_from_image(const cairn_journal *journal, const char *path)
 {
     struct stat about;

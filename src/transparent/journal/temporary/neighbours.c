@@ -1,3 +1,17 @@
+/* Removes, sets aside or merges the nodes that are in the way of a restoration, by the rules in
+ * neighbours.h.
+ *
+ * The difficult case is a log to which several jobs append. Each job's snapshot has the whole file,
+ * with the others' lines. Suppose that the copy has the lines A, B and C. What is appended to the
+ * file that a resume finds depends on whether the two are related:
+ *
+ *   A B    related    C is appended, which continues the file.
+ *   A X C  related    B is appended, since only that line is missing.
+ *   A X    unrelated  A, B and C are appended, since its A is another line that reads the same.
+ *
+ * They are related if the run has made the file or appended to it, or if another job has put its
+ * own copy of the same original into it (jn_mark_copy). So a line may be doubled, but none is
+ * lost. */
 #include "foundation/base/fail.h"
 #include "foundation/os/debug_log.h"
 #include "foundation/os/dir.h"
@@ -18,7 +32,7 @@
 
 #define TEXT_BYTES   1000
 #define MARK_BYTES   48
-#define TURN_SECONDS 10 /* a program may hold the lock of a directory too */
+#define LOCK_SECONDS 10 /* a program may hold the lock of a directory too */
 #define POLL_SECONDS 0.01
 
 static void warn(const jn_clearing *clearing, const char *path, const char *what)
@@ -38,7 +52,8 @@ static void warn_of_surplus(const jn_clearing *clearing, const char *path)
          "snapshot may be doubled");
 }
 
-/* A user's private directory could be a trap, but one that was made for everybody is common. */
+/* Another user's directory could be a trap. It serves only if everybody may write to it, as they
+ * could to the saved one. */
 bool jn_is_usable_directory(uint32_t mode, const struct statx *about)
 {
     return S_ISDIR(mode) && S_ISDIR(about->stx_mode) &&
@@ -127,7 +142,7 @@ void jn_take_away(jn_clearing *clearing, const jn_found *found)
     } else if (jn_find_owner(journal, found) == JN_OWNER_RUN) {
         (void)files->remove(files->context, found->path);
     } else if (found->about.stx_size == 0 || jn_has_fact(journal, found, JN_FACT_APPENDED)) {
-        stays = true;
+        stays = true; /* it may be a lock file or a log that other jobs use */
         if (!clearing->is_rolled_back && found->about.stx_size > 0) {
             warn_of_surplus(clearing, found->path);
         }
@@ -171,10 +186,10 @@ void jn_sweep(jn_clearing *clearing, const char *directory)
 
 /* ---------------------------------------------------------------- another file has the name */
 
-int jn_take_turn(const char *path)
+int jn_lock_parent(const char *path)
 {
     char parent[CAIRN_PATH_BYTES];
-    const double deadline = cairn_monotonic() + TURN_SECONDS;
+    const double deadline = cairn_monotonic() + LOCK_SECONDS;
     const int fd = open(cairn_path_parent(parent, path), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
     cairn_long_wait wait = {.is_quiet = true};
 
@@ -192,11 +207,13 @@ static const char *mark_of(char name[static MARK_BYTES], uint64_t key)
     return name;
 }
 
+/* Some file systems have no extended attributes, such as /dev/shm before Linux 6.6. Each job then
+ * appends its whole copy, with a warning. */
 void jn_mark_copy(const char *path, uint64_t key)
 {
     char name[MARK_BYTES];
 
-    (void)lsetxattr(path, mark_of(name, key), "", 0, 0); /* without it lines are doubled, with a warning */
+    (void)lsetxattr(path, mark_of(name, key), "", 0, 0);
 }
 
 static bool has_mark(const char *path, uint64_t key)
@@ -206,6 +223,7 @@ static bool has_mark(const char *path, uint64_t key)
     return lgetxattr(path, mark_of(name, key), NULL, 0) >= 0;
 }
 
+/* A saved copy, and the present file that has its name. */
 typedef struct pair {
     jn_clearing *clearing;
     const jn_found *found;
@@ -216,6 +234,7 @@ typedef struct pair {
     bool is_marked;  /* a job has put a copy of the same file into it */
 } pair;
 
+/* Opens both, and measures their common beginning. `present` stays NULL if it cannot be read. */
 static cairn_status open_pair(pair *p, const char *store, const jn_scratch_item *wanted, cairn_error *error)
 {
     const cairn_status status = jn_pack_open(&p->copy, store, wanted, error);
@@ -273,7 +292,9 @@ static int append_lines(const pair *p, jn_table *counts, uint64_t *appended)
             ++*appended;
         }
     }
-    failure = failure != 0 ? failure : feof(p->copy) == 0 ? EIO : cairn_sync_descriptor(fd);
+    if (failure == 0) {
+        failure = feof(p->copy) == 0 ? EIO : cairn_sync_descriptor(fd);
+    }
     free(line);
     cairn_close(&fd);
     return failure;
@@ -288,7 +309,20 @@ static void warn_unless_undone(const pair *p)
     }
 }
 
-/* An unrelated file has none of the copy's lines, even if some read the same. */
+/* Positions the copy at the first line that may be missing, and counts the lines that the present
+ * file has already. An unrelated file has none of the copy's lines, even if some read the same. */
+static bool prepare_merge(const pair *p, bool is_related, jn_table *counts)
+{
+    if (is_related && p->is_prefix) {
+        return fseeko(p->copy, (off_t)p->common, SEEK_SET) == 0;
+    }
+    if (fseeko(p->copy, 0, SEEK_SET) != 0) {
+        return false;
+    }
+    return !is_related || (fseeko(p->present, 0, SEEK_SET) == 0 && count_lines(p, counts));
+}
+
+/* Appends the lines of the copy that the present file lacks. */
 static cairn_status merge(const pair *p, cairn_error *error)
 {
     const bool is_related = p->is_known || p->is_marked;
@@ -296,10 +330,7 @@ static cairn_status merge(const pair *p, cairn_error *error)
     char text[TEXT_BYTES];
     jn_table counts = {0};
     uint64_t appended = 0;
-    const bool is_ready =
-        fseeko(p->copy, continues ? (off_t)p->common : 0, SEEK_SET) == 0 &&
-        (!is_related || continues || (fseeko(p->present, 0, SEEK_SET) == 0 && count_lines(p, &counts)));
-    const int failure = is_ready ? append_lines(p, &counts, &appended) : EIO;
+    const int failure = prepare_merge(p, is_related, &counts) ? append_lines(p, &counts, &appended) : EIO;
 
     free(counts.cells);
     if (failure != 0) {
@@ -321,7 +352,8 @@ static cairn_status merge(const pair *p, cairn_error *error)
     return CAIRN_OK;
 }
 
-/* The present file stays, and becomes the one to which the run appends. */
+/* The present file stays, and serves as the run's from now on. `has_all` says that it begins with
+ * all bytes of the copy. */
 static cairn_status adopt(const pair *p, const jn_scratch_item *wanted, bool has_all, cairn_error *error)
 {
     cairn_journal *journal = p->clearing->journal;
@@ -330,8 +362,8 @@ static cairn_status adopt(const pair *p, const jn_scratch_item *wanted, bool has
     if ((wanted->flags & JN_ITEM_APPENDED) != 0) {
         jn_add_fact(journal, p->found, JN_FACT_APPENDED);
     }
-    if (p->is_known && (wanted->flags & JN_ITEM_APPENDED) == 0 &&
-        wanted->size > 0) { /* it may be from an earlier visit */
+    /* The file may have the mode of an earlier stay of the run on this host. */
+    if (p->is_known && (wanted->flags & JN_ITEM_APPENDED) == 0 && wanted->size > 0) {
         (void)journal->disk.files.set_mode(&journal->disk, p->found->path, wanted->mode & 07777);
     }
     if (journal->temporary.scratch.is_on && !p->is_known) {
@@ -346,6 +378,14 @@ static cairn_status adopt(const pair *p, const jn_scratch_item *wanted, bool has
     return status;
 }
 
+/* Another user's file serves only if it is open to writers besides its owner, as the saved one
+ * was. */
+static bool is_usable_file(const jn_scratch_item *wanted, const struct statx *about)
+{
+    return S_ISREG(about->stx_mode) &&
+           (about->stx_uid == geteuid() || (wanted->mode & about->stx_mode & (S_IWGRP | S_IWOTH)) != 0);
+}
+
 cairn_status jn_reconcile(jn_clearing *clearing, const char *store, const jn_scratch_item *wanted,
                           const jn_found *found, bool acts, jn_finding *finding, cairn_error *error)
 {
@@ -355,20 +395,21 @@ cairn_status jn_reconcile(jn_clearing *clearing, const char *store, const jn_scr
     const bool has_appended = jn_has_fact(journal, found, JN_FACT_APPENDED);
     /* A copy of a run needs files of its own, and not those to which the original has added. */
     const bool may_share = !is_made || !journal->is_copy;
-    const bool may_merge = may_share && (wanted->flags & JN_ITEM_REWRITTEN) == 0 &&
-                           ((wanted->flags & JN_ITEM_APPENDED) != 0 || wanted->size == 0);
+    const bool is_like_log = (wanted->flags & JN_ITEM_APPENDED) != 0 || wanted->size == 0;
+    const bool may_merge = may_share && (wanted->flags & JN_ITEM_REWRITTEN) == 0 && is_like_log;
     const bool may_have_grown = may_share && has_appended && about->stx_size > wanted->size;
+    const bool may_serve = may_merge || may_have_grown || about->stx_size == wanted->size;
     pair p = {.clearing = clearing, .found = found, .is_known = is_made || has_appended};
 
     *finding = is_made ? JN_FOUND_DOUBTFUL : JN_FOUND_FOREIGN;
-    if (!S_ISREG(about->stx_mode) ||
-        (about->stx_uid != geteuid() && (wanted->mode & about->stx_mode & (S_IWGRP | S_IWOTH)) == 0) ||
-        !(may_merge || may_have_grown || about->stx_size == wanted->size)) {
+    if (!is_usable_file(wanted, about) || !may_serve) {
         return CAIRN_OK;
     }
     p.is_marked = has_mark(found->path, wanted->key);
     cairn_status status = open_pair(&p, store, wanted, error);
-    const bool has_all = p.common == wanted->size && (p.is_known || p.is_marked || !may_merge || wanted->size == 0);
+    /* In an unrelated log, equal lines are those of another job, and do not stand for the run's. */
+    const bool is_unrelated_log = may_merge && wanted->size > 0 && !p.is_known && !p.is_marked;
+    const bool has_all = p.common == wanted->size && !is_unrelated_log;
 
     if (p.present != NULL && (has_all || may_merge)) {
         *finding = JN_FOUND_KEPT;

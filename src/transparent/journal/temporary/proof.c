@@ -1,3 +1,16 @@
+/* Stores facts about temporary nodes, and concludes from them whose a node is. proof.h says what a
+ * fact is and why it is needed.
+ *
+ * A fact is the digest of four numbers: its kind, its subject, and up to two details. To ask about
+ * a node, this file computes the digest that the fact would have for the node as it is now, and
+ * looks that up. Suppose that the job creates /tmp/a and writes 100 bytes:
+ *
+ *   at the creation  JN_FACT_MADE of the node
+ *   at the next cut  STATE of its inode, with the size 100 and its modification time
+ *
+ * If a resume finds both, the file is the run's and may be removed. If another job has appended a
+ * line meanwhile, no STATE matches, and the file may at most be set aside. If another job has
+ * replaced the file, not even JN_FACT_MADE matches. */
 #include "foundation/base/array.h"
 #include "foundation/base/text.h"
 #include "foundation/os/dir.h"
@@ -16,24 +29,27 @@
 #define SECOND            UINT64_C(1000000000)
 #define TICK_NS           20000000 /* by which the time of a file may lag behind the clock */
 
-/* The kinds of facts that follow those of jn_fact. All these numbers are part of stored digests. */
+/* Further kinds of facts, beyond those of jn_fact. All these numbers are part of stored digests. */
 enum {
+    /* These three describe a file at a moment when all its bytes were the run's. */
     STATE = 16, /* an inode had this size and time */
-    WRITING,    /* it was being written in this second, or was mapped, and had or got this size */
+    WRITING,    /* it was being written in this second (0: mapped), and had or got this size */
     LENGTH,     /* a node had this size */
     /* Of these three, the one that was stored last holds. */
     CREATING = 20,    /* the run is about to make a node with this name in this directory */
     NOT_CREATING,     /* that creation has ended */
     CREATING_NOTHING, /* all creations have ended */
-    NAMED,            /* the run has given a node this name in this directory */
-    HERITABLE,        /* the run has made or brought in the node with this key, or made its copy */
-    REMADE = 28,      /* an undo has made a node in the place of the omitted file with this key */
-    LAUNCHED          /* this part of a job script has been rolled back, and its program may run */
+    /* The rest are independent of each other. */
+    NAMED,       /* the run has given a node this name in this directory */
+    HERITABLE,   /* the run has made or brought in the node with this key, or made its copy */
+    REMADE = 28, /* an undo has made this node to replace the omitted file with this key */
+    LAUNCHED     /* this part of a job script has been rolled back, and its program may run */
 };
 
 /* ---------------------------------------------------------------- nodes */
 
-/* A handle has the generation of the inode. Returns 0 if the file system gives none. */
+/* A file handle contains the inode's generation, which changes when the inode is reused. Returns 0
+ * if the file system gives no handle. */
 static uint64_t digest_of_handle(const cairn_journal *journal, const char *path, int flags)
 {
     union {
@@ -42,9 +58,10 @@ static uint64_t digest_of_handle(const cairn_journal *journal, const char *path,
     } handle = {.head = {.handle_bytes = MAX_HANDLE_SZ}};
     int mount;
 
-    return name_to_handle_at(AT_FDCWD, path, &handle.head, &mount, flags) == 0
-               ? journal->disk.files.digest(handle.space, sizeof handle.head + handle.head.handle_bytes)
-               : 0;
+    if (name_to_handle_at(AT_FDCWD, path, &handle.head, &mount, flags) != 0) {
+        return 0;
+    }
+    return journal->disk.files.digest(handle.space, sizeof handle.head + handle.head.handle_bytes);
 }
 
 int jn_identify(const cairn_journal *journal, const char *path, struct statx *about, uint64_t *key)
@@ -52,12 +69,15 @@ int jn_identify(const cairn_journal *journal, const char *path, struct statx *ab
     if (statx(AT_FDCWD, path, AT_SYMLINK_NOFOLLOW, STATX_BASIC_STATS | STATX_BTIME, about) != 0) {
         return errno;
     }
-    /* Older forms of XFS and ext4 reuse inodes, and have no times of birth. */
-    const bool has_birth = (about->stx_mask & STATX_BTIME) != 0;
-    const uint64_t words[] = {about->stx_ino, has_birth ? (uint64_t)about->stx_btime.tv_sec : cairn_place_host(),
-                              has_birth ? about->stx_btime.tv_nsec
-                                        : digest_of_handle(journal, path, 0) ^ about->stx_dev_minor};
+    uint64_t words[3] = {about->stx_ino};
 
+    if ((about->stx_mask & STATX_BTIME) != 0) {
+        words[1] = (uint64_t)about->stx_btime.tv_sec;
+        words[2] = about->stx_btime.tv_nsec;
+    } else { /* older forms of XFS and ext4 reuse inodes, and have no times of birth */
+        words[1] = cairn_place_host();
+        words[2] = digest_of_handle(journal, path, 0) ^ about->stx_dev_minor;
+    }
     *key = journal->disk.files.digest(words, sizeof words);
     return 0;
 }
@@ -86,7 +106,7 @@ static uint64_t digest_of(const cairn_journal *journal, uint64_t kind, uint64_t 
 
 static uint64_t digest_of_fact(const cairn_journal *journal, const jn_found *found, jn_fact fact)
 {
-    if (fact >= JN_FACT_SPANS) { /* a saved item has only the key */
+    if (fact >= JN_FACT_SPANS) { /* these are asked of saved items too, which have only the key */
         return digest_of(journal, fact, found->key, 0, 0);
     }
     return digest_of(journal, fact, found->node, fact == JN_FACT_MODE ? found->about.stx_mode : 0, 0);
@@ -113,7 +133,8 @@ static const char *own_file(char path[static CAIRN_PATH_BYTES], const cairn_jour
     return path;
 }
 
-/* `made` is the path of a new node, or NULL. */
+/* Appends digests to the stored facts. `made` is the path of the new node that they are about, or
+ * NULL. A failure is ignored, since a missing fact only makes a resume more cautious. */
 static void store(cairn_journal *journal, const void *data, size_t bytes, const char *made)
 {
     char path[CAIRN_PATH_BYTES];
@@ -131,7 +152,7 @@ static void store(cairn_journal *journal, const void *data, size_t bytes, const 
     int fd = jn_open(own_file(path, journal), O_WRONLY | O_CREAT);
     const off_t end = fd < 0 ? -1 : lseek(fd, 0, SEEK_END);
 
-    if (end >= 0) {
+    if (end >= 0) { /* this overwrites a digest that a kill has left incomplete */
         (void)!pwrite(fd, data, bytes, end - (end % (off_t)sizeof(uint64_t)));
     }
     cairn_close(&fd);
@@ -160,9 +181,10 @@ static uint64_t slot_of(const cairn_journal *journal, const char *path)
     struct statx about;
     uint64_t key = 0;
 
-    return journal->temporary.scratch.is_on && jn_identify(journal, cairn_path_parent(parent, path), &about, &key) == 0
-               ? key + journal->disk.files.digest(name, strlen(name))
-               : 0;
+    if (!journal->temporary.scratch.is_on || jn_identify(journal, cairn_path_parent(parent, path), &about, &key) != 0) {
+        return 0;
+    }
+    return key + journal->disk.files.digest(name, strlen(name));
 }
 
 static void store_creation(cairn_journal *journal, const char *path, uint64_t kind)
@@ -240,6 +262,7 @@ static void load_file(cairn_journal *journal, const char *path)
     }
 }
 
+/* Does nothing if any facts are loaded. In a job script, all ranks of a host share one file. */
 static void load(cairn_journal *journal, bool of_all_ranks)
 {
     jn_facts *facts = &journal->temporary.facts;
@@ -332,15 +355,25 @@ static bool rewrites(const jn_entry *change)
     return (change->flags & (JN_APPEND | JN_UNTIMED)) == 0;
 }
 
-/* Adds the states in which a rank's last change may have left a file. `was_own`: all its bytes were
- * the run's before the rank's first change. Returns false if they may not be now. */
+static uint64_t size_after(const jn_entry *change)
+{
+    if ((change->flags & JN_RESIZE) != 0) {
+        return change->offset;
+    }
+    if ((change->flags & JN_WRITE) != 0) {
+        return jn_max(change->size, jn_range_of(change).to);
+    }
+    return change->size;
+}
+
+/* Adds the states in which a rank's last change may have left a file. `was_own` says that all its
+ * bytes were the run's before the rank's first change. Returns false, and adds nothing, if some
+ * bytes may now be another job's. */
 static bool put_states(const cairn_journal *journal, const jn_entry *last, bool was_own, cairn_pack *facts)
 {
     const uint64_t inode = last->node.inode;
     const uint64_t second = (jn_max(last->stamp, (uint64_t)last->mtime) - TICK_NS) / SECOND;
-    const uint64_t sizes[] = {last->size, (last->flags & JN_RESIZE) != 0  ? last->offset
-                                          : (last->flags & JN_WRITE) != 0 ? jn_max(last->size, jn_range_of(last).to)
-                                                                          : last->size};
+    const uint64_t sizes[] = {last->size, size_after(last)};
 
     if (!rewrites(last) && (!was_own || (last->flags & JN_RESIZED_BY_OTHER) != 0)) {
         return false;
@@ -350,17 +383,24 @@ static bool put_states(const cairn_journal *journal, const jn_entry *last, bool 
     }
     if ((last->flags & JN_SETTLED) != 0) {
         put(facts, digest_of(journal, STATE, inode, last->size, (uint64_t)last->mtime));
+        return true;
     }
-    for (size_t i = 0; (last->flags & JN_SETTLED) == 0 && i < CAIRN_COUNT_OF(sizes); i++) {
+    /* The entry was written before the call, and its result was never read. So the file has the
+     * size from before or after the call, and a time from about then. */
+    for (size_t i = 0; i < CAIRN_COUNT_OF(sizes); i++) {
         put(facts, digest_of(journal, WRITING, inode, sizes[i], second));
         put(facts, digest_of(journal, WRITING, inode, sizes[i], second + 1));
     }
     return true;
 }
 
+/* Whether the run has left the inode with this size and time. An empty file has nobody's bytes. */
 static bool has_state(cairn_journal *journal, uint64_t inode, uint64_t size, uint64_t mtime)
 {
-    return size == 0 || has(journal, digest_of(journal, STATE, inode, size, mtime)) ||
+    if (size == 0) {
+        return true;
+    }
+    return has(journal, digest_of(journal, STATE, inode, size, mtime)) ||
            has(journal, digest_of(journal, WRITING, inode, size, mtime / SECOND)) ||
            has(journal, digest_of(journal, WRITING, inode, size, 0));
 }
@@ -370,16 +410,18 @@ void jn_vouch_known(cairn_journal *journal, const jn_known *known, bool is_cut, 
     const jn_entry *last = &known->last;
     jn_found found;
     const bool is_there = jn_find_node(journal, known->path, &found) == 0 && found.about.stx_ino == known->inode;
-    bool was_own = known->floor == 0;
+    bool was_own = known->floor == 0; /* none of its bytes are older than this segment */
 
-    if (last->kind != JN_CHANGE) {
+    if (last->kind != JN_CHANGE) { /* only the mode has changed */
         if (is_there && S_ISDIR(found.about.stx_mode)) {
             put(facts, digest_of_fact(journal, &found, JN_FACT_MODE));
         }
         return;
     }
+    /* The rank has not overwritten the file, so earlier facts must account for the older bytes. All
+     * ranks come here at each cut, so each then reads only its own facts. */
     if (!was_own && !rewrites(last)) {
-        load(journal, !is_cut); /* all ranks come here at each cut */
+        load(journal, !is_cut);
         was_own = has_state(journal, known->inode, known->floor, (uint64_t)known->old_mtime) ||
                   (is_there && has(journal, digest_of(journal, LENGTH, found.node, known->floor, 0)));
     }
@@ -397,7 +439,7 @@ bool jn_has_fact(cairn_journal *journal, const jn_found *found, jn_fact fact)
     if (has(journal, digest)) {
         return true;
     }
-    return fact == JN_FACT_MADE && has(journal, found->key); /* as release 67d0f18d has stored it */
+    return fact == JN_FACT_MADE && has(journal, found->key); /* release 0.2.0-2 stored the bare key */
 }
 
 void jn_add_launch(cairn_journal *journal)
@@ -414,6 +456,7 @@ bool jn_is_restored_since_launch(cairn_journal *journal, const jn_found *found)
     return last_record(journal, digest_of_fact(journal, found, JN_FACT_RESTORED)) > launch;
 }
 
+/* Whether the run had begun to create a node of this name, and has recorded no end of that. */
 static bool is_being_created(cairn_journal *journal, const jn_found *found)
 {
     const struct statx *about = &found->about;
@@ -433,13 +476,16 @@ static bool is_own_link(cairn_journal *journal, const jn_found *found)
            has(journal, digest_of(journal, NAMED, found->node, slot, 0));
 }
 
-/* It leaves out `is_doubtful`, which is expensive. What a directory holds needs facts of its own. */
+/* Gathers all but `is_doubtful`, which is expensive. The proof for a directory says nothing about
+ * the nodes in it. */
 static jn_proof proof_of(cairn_journal *journal, const jn_found *found)
 {
     jn_proof proof = {.is_made = jn_has_fact(journal, found, JN_FACT_MADE) || is_own_link(journal, found),
                       .is_appended = jn_has_fact(journal, found, JN_FACT_APPENDED)};
 
     proof.is_announced = !proof.is_made && is_being_created(journal, found);
+    /* A file that an interrupted creation has left is empty, unless the run has appended to it. Any
+     * other may have been put there by somebody else. */
     if (proof.is_announced && S_ISREG(found->about.stx_mode) && found->about.stx_size > 0) {
         proof.has_old_data = !proof.is_appended;
     }
@@ -465,6 +511,7 @@ static bool is_last_of_brought(cairn_journal *journal, const jn_found *found)
     return jn_has_fact(journal, found, JN_FACT_BROUGHT) && !jn_scratch_is_saved(journal, found->key);
 }
 
+/* Whether removing a node that the run has made might lose the data of somebody else. */
 static bool is_doubtful(cairn_journal *journal, const jn_found *found, bool is_appended)
 {
     const struct statx *about = &found->about;
@@ -499,6 +546,8 @@ bool jn_is_in_job_directory(cairn_journal *journal, const char *path)
     char directory[CAIRN_PATH_BYTES];
     jn_found found;
 
+    /* This tries each directory above the path whose name has the id, not as part of a longer
+     * number. */
     for (const char *at = path; digits > 0 && (at = strstr(at + 1, scratch->job)) != NULL;) {
         const char *slash = strchr(at, '/');
 

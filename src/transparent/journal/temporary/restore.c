@@ -1,3 +1,18 @@
+/* Checks and restores the temporary files of one host (restore.h). Anything may have happened to
+ * their paths since the snapshot: the disk may be as the job left it, may have been cleaned, or may
+ * be that of another host, on which another job uses the same names.
+ *
+ * So `examine` looks at the path of each saved item, and its finding decides what is done:
+ *
+ *   JN_FOUND_NOTHING   The node is made from its copy.
+ *   JN_FOUND_KEPT      The node is left alone.
+ *   JN_FOUND_OWN       The node is replaced if it differs from the copy.
+ *   JN_FOUND_DOUBTFUL  A node that differs is set aside, and then replaced.
+ *   JN_FOUND_FOREIGN   The resume is refused. With --force the node is set aside.
+ *
+ * In the last two cases, jn_reconcile first reads the file. It may find that the file can stay,
+ * because it equals the copy or is a log that several jobs append to. Begin at check_item for the
+ * check, and at jn_restore for the restoration. */
 #include "foundation/base/fail.h"
 #include "foundation/base/invariant.h"
 #include "foundation/base/text.h"
@@ -14,13 +29,14 @@ typedef struct restoring {
     jn_restoration task;
     cairn_journal *journal;
     const jn_files *files;
-    /* The undo rolls back all writers of these files. A step may have done so elsewhere. */
+    /* Outside a job script, the undo rolls back all writers of these files, so a file that has
+     * stayed on this host is right afterwards. A step may have rolled back on another host. */
     bool trusts_undo;
-    bool has_separated; /* a file from its hard links */
+    bool has_separated; /* a warning has said that a file has lost its hard links */
     jn_clearing clearing;
-    jn_table twins; /* the index plus 1 of the first name of a file with several, by key */
-    jn_table made;  /* the indexes of the directories that are made anew */
-    char store[CAIRN_PATH_BYTES];
+    jn_table twins;               /* by a linked file's key: its first name's index plus 1 */
+    jn_table made;                /* the indexes of the directories that are made anew */
+    char store[CAIRN_PATH_BYTES]; /* the buffer of store_of */
 } restoring;
 
 cairn_status jn_scratch_object(const cairn_journal *journal, bool force, cairn_error *error, const char *format, ...)
@@ -44,17 +60,18 @@ int jn_make_parents(char *path)
 {
     int failure = 0;
 
-    for (char *slash = strchr(path + 1, '/'); slash != NULL; slash = strchr(slash + 1, '/')) {
+    for (char *slash = strchr(path + 1, '/'); failure == 0 && slash != NULL; slash = strchr(slash + 1, '/')) {
         *slash = '\0';
-        failure = failure != 0 || access(path, F_OK) == 0        ? failure
-                  : mkdir(path, S_IRWXU) == 0 || errno == EEXIST ? 0
-                                                                 : errno;
+        if (access(path, F_OK) != 0 && mkdir(path, S_IRWXU) != 0 && errno != EEXIST) {
+            failure = errno;
+        }
         *slash = '/';
     }
     return failure;
 }
 
-/* The user's own nodes are no obstacle, since the run may have made or locked them. */
+/* The nearest directory that exists must be writable. One of the user's own is no obstacle, since
+ * the run may have made it or taken away its permissions. */
 int jn_check_parents(const char *path)
 {
     char above[CAIRN_PATH_BYTES];
@@ -92,6 +109,7 @@ static bool is_seen_by_all(const restoring *r, const jn_scratch_item *item)
     return r->task.store == NULL && !has(item, JN_ITEM_PRIVATE);
 }
 
+/* Whether this rank must see to it that the item's node exists. */
 static bool is_due(const restoring *r, const jn_scratch_item *item)
 {
     if (item->mode == 0 || has(item, JN_ITEM_FOREIGN | JN_ITEM_DECLINED)) {
@@ -114,8 +132,8 @@ bool jn_item_spans(cairn_journal *journal, const jn_scratch_item *item)
            jn_has_fact(journal, &(jn_found){.key = item->key}, JN_FACT_SPANS);
 }
 
-/* It reads no contents, so the last two findings are not final. The undo cannot follow all links
- * of a file, and a store through a mapping need not change its time. */
+/* Says what has the item's path, and describes that node in *present. It reads no contents, so
+ * `reconcile` may still revise JN_FOUND_DOUBTFUL and JN_FOUND_FOREIGN. */
 static jn_finding examine(const restoring *r, const jn_scratch_item *item, jn_found *present)
 {
     const int failure = jn_find_node(r->journal, item->path, present);
@@ -123,23 +141,26 @@ static jn_finding examine(const restoring *r, const jn_scratch_item *item, jn_fo
     if (failure != 0) {
         return failure == EACCES && has(item, JN_ITEM_OMITTED) ? JN_FOUND_KEPT : JN_FOUND_NOTHING;
     }
-    const bool is_same =
-        present->key == item->key || (has(item, JN_ITEM_OMITTED) && jn_is_remade(r->journal, present, item->key));
+    const bool has_copy = !has(item, JN_ITEM_OMITTED);
+    const bool is_same = present->key == item->key || (!has_copy && jn_is_remade(r->journal, present, item->key));
     const bool has_stayed = is_same && (r->task.was_here || is_seen_by_all(r, item));
+    /* The undo alone makes such a file right. It cannot follow all links of a file, though, and in
+     * a copied run the original may have changed it. */
     const bool is_undone = r->trusts_undo && !has(item, JN_ITEM_LINKED) && !r->journal->is_copy;
 
-    if (!is_same && !has(item, JN_ITEM_OMITTED) && !S_ISDIR(present->about.stx_mode) &&
-        jn_remember_if_from_image(r->journal, item->path)) {
-        return JN_FOUND_OWN;
-    }
-    if (!is_same && r->task.was_here && !has(item, JN_ITEM_OMITTED) &&
-        jn_scratch_is_only_copy(r->journal, present->key)) {
-        return JN_FOUND_FOREIGN; /* nothing else has its data */
+    if (!is_same && has_copy) {
+        if (!S_ISDIR(present->about.stx_mode) && jn_remember_if_from_image(r->journal, item->path)) {
+            return JN_FOUND_OWN; /* replacing a file of a container's image loses nothing */
+        }
+        if (r->task.was_here && jn_scratch_is_only_copy(r->journal, present->key)) {
+            return JN_FOUND_FOREIGN; /* nothing else has its data */
+        }
     }
     if (has_stayed && jn_item_spans(r->journal, item)) { /* a copy would separate it from its other names */
         return JN_FOUND_KEPT;
     }
-    if (!has(item, JN_ITEM_OMITTED) && !(has_stayed && is_undone)) {
+    /* An equal size and time prove nothing, since a store to a mapping may change neither. */
+    if (has_copy && !(has_stayed && is_undone)) {
         const jn_owner owner = jn_find_owner(r->journal, present);
 
         if (owner == JN_OWNER_RUN) {
@@ -152,7 +173,8 @@ static jn_finding examine(const restoring *r, const jn_scratch_item *item, jn_fo
     return has_stayed || jn_item_is_alike(item, &present->about) ? JN_FOUND_KEPT : JN_FOUND_FOREIGN;
 }
 
-/* The original of a copied run would take a file with its old inode for its own. */
+/* The user may have copied a run, and may continue both. The original would take a file that keeps
+ * its old inode for its own. */
 static bool needs_new_inode(const restoring *r, const jn_scratch_item *item)
 {
     return r->trusts_undo && r->journal->is_copy && S_ISREG(item->mode);
@@ -176,7 +198,8 @@ static bool is_right(restoring *r, const jn_scratch_item *item, const jn_found *
            jn_pack_equals(r->journal, store_of(r, item), item);
 }
 
-/* Looks into a file without proof. With `acts`, one that is kept gets the lines that it lacks. */
+/* Reads a file that is not proven to be the run's, and revises the finding. With `acts`, a file
+ * that is kept also gets the lines that it lacks. */
 static cairn_status reconcile(restoring *r, const jn_scratch_item *item, const jn_found *present, bool acts,
                               jn_finding *found)
 {
@@ -212,8 +235,9 @@ static void debug(const jn_scratch_item *item, const jn_found *present, jn_findi
                 (unsigned)present->about.stx_mode, (uint64_t)present->about.stx_size, JN_NS(present->about.stx_mtime));
 }
 
-/* Nothing may be created in another user's directory, or behind a symbolic link that has the name
- * of the job's. So what is only offered is declined. Returns whether that was all. */
+/* Another job has the name of a directory that this host is only offered (catalog.c). Nothing may
+ * be created in another user's directory, or behind a symbolic link. So the offered items below it
+ * are declined. Returns true, and declines `top` too, if no other item below it is needed. */
 static bool decline(const restoring *r, const jn_scratch_item *top)
 {
     const jn_scratch_items *set = r->task.set;
@@ -231,8 +255,8 @@ static bool decline(const restoring *r, const jn_scratch_item *top)
     return !is_needed;
 }
 
-/* The file has no copy, or another job's node has its name. */
-static cairn_status object(const restoring *r, const jn_scratch_item *item, const jn_found *present, jn_finding found)
+/* Refuses an item that has no copy, or whose name another job's node has. */
+static cairn_status refuse(const restoring *r, const jn_scratch_item *item, const jn_found *present, jn_finding found)
 {
     char host[CAIRN_HOST_NAME_BYTES];
 
@@ -252,7 +276,7 @@ static cairn_status object(const restoring *r, const jn_scratch_item *item, cons
                              cairn_host_name(host));
 }
 
-/* `failure` is 0 or an errno. */
+/* Turns 0 or an errno into a status. CAIRN_E_AGAIN means that the name was taken meanwhile. */
 static cairn_status conclude(const restoring *r, const jn_scratch_item *item, int failure)
 {
     char host[CAIRN_HOST_NAME_BYTES];
@@ -266,7 +290,8 @@ static cairn_status conclude(const restoring *r, const jn_scratch_item *item, in
                       S_ISDIR(item->mode) ? "directory" : "file", item->path, cairn_host_name(host), strerror(failure));
 }
 
-/* The files of other hosts stay too, if this may be the only copy. */
+/* Tells jn_sweep whether a node of the run must stay. Besides those of the set, that holds for a
+ * node that the snapshot has on another host, or of which it has no copy. */
 static bool is_wanted(void *context, const jn_found *found)
 {
     const restoring *r = context;
@@ -303,6 +328,7 @@ static void end(restoring *r)
 
 /* ---------------------------------------------------------------- the check */
 
+/* Whether the restoration will make the item's directory anew, so that it will be empty. */
 static bool is_in_new_directory(const restoring *r, const jn_scratch_item *item)
 {
     const jn_scratch_item *parent =
@@ -311,17 +337,19 @@ static bool is_in_new_directory(const restoring *r, const jn_scratch_item *item)
     return parent != NULL && jn_table_get(&r->made, index_of(r, parent), 0) != 0;
 }
 
-/* `moved` is the item with the path that its node has before the undo, or NULL if there is none. */
+/* Checks that an item can be restored, and verifies its copy if that will be needed. `moved` is the
+ * item with the path that its node has before the undo, or NULL if the path will be empty. */
 static cairn_status check_item(restoring *r, const jn_scratch_item *item, const jn_scratch_item *moved)
 {
     jn_found present = {0};
     jn_finding found = moved != NULL ? examine(r, moved, &present) : JN_FOUND_NOTHING;
     cairn_status status = CAIRN_OK;
 
-    if (has(item, JN_ITEM_OMITTED)) { /* one without a key was in a directory that the job had locked */
+    if (has(item, JN_ITEM_OMITTED)) {
+        /* An item without a key was in a directory that the job had made unreadable. */
         const bool is_unknown = item->key == 0 && found == JN_FOUND_FOREIGN;
 
-        return found == JN_FOUND_KEPT || is_unknown ? CAIRN_OK : object(r, item, &present, found);
+        return found == JN_FOUND_KEPT || is_unknown ? CAIRN_OK : refuse(r, item, &present, found);
     }
     if (found != JN_FOUND_NOTHING && is_copied_along(r, item)) {
         found = JN_FOUND_DOUBTFUL;
@@ -332,7 +360,7 @@ static cairn_status check_item(restoring *r, const jn_scratch_item *item, const 
         return status;
     }
     if (found == JN_FOUND_FOREIGN) {
-        status = object(r, item, &present, found);
+        status = refuse(r, item, &present, found);
     } else if (found == JN_FOUND_NOTHING && moved != NULL) {
         status = conclude(r, item, jn_check_parents(moved->path));
     }
@@ -345,7 +373,7 @@ static cairn_status check_item(restoring *r, const jn_scratch_item *item, const 
     return jn_pack_verify(store_of(r, item), item, r->task.error);
 }
 
-static cairn_status check_after(restoring *r, const jn_forecast *forecast, const jn_scratch_item *item)
+static cairn_status check_after_undo(restoring *r, const jn_forecast *forecast, const jn_scratch_item *item)
 {
     char text[2 * CAIRN_PATH_BYTES];
     jn_scratch_item moved = *item;
@@ -357,6 +385,7 @@ static cairn_status check_after(restoring *r, const jn_forecast *forecast, const
     if (outlook == JN_OUTLOOK_EMPTY || is_in_new_directory(r, item)) {
         return check_item(r, item, NULL);
     }
+    /* The target of a symbolic link follows an item's path. */
     (void)snprintf(text + strlen(text) + 1, CAIRN_PATH_BYTES, "%s", jn_item_target(item));
     moved.path = text;
     return check_item(r, item, &moved);
@@ -374,7 +403,7 @@ cairn_status jn_check_restoration(jn_restoration task, const jn_plan *plan)
     forecast.next = task.steps;
     for (size_t i = 0; status == CAIRN_OK && i < task.set->count; i++) {
         if (is_due(&r, &task.set->items[i])) {
-            status = check_after(&r, &forecast, &task.set->items[i]);
+            status = check_after_undo(&r, &forecast, &task.set->items[i]);
         }
     }
     jn_forecast_free(&forecast);
@@ -424,13 +453,15 @@ static void warn_of_lost(const restoring *r)
     }
 }
 
+/* Whether other jobs may append to the file too, as to a common log. */
 static bool may_be_common(const jn_scratch_item *item)
 {
     return S_ISREG(item->mode) && has(item, JN_ITEM_APPENDED) && !has(item, JN_ITEM_REWRITTEN);
 }
 
-/* Gives a node of the run the time and the mode of its item. Returns 0 or an errno. */
-static int set_attributes(const restoring *r, const jn_scratch_item *item, const char *path, uint32_t more)
+/* Gives a node of the run the time and the mode of its item, and vouches for it. Returns 0 or an
+ * errno. */
+static int set_attributes(const restoring *r, const jn_scratch_item *item, const char *path, uint32_t extra_mode)
 {
     const jn_files *files = r->files;
 
@@ -440,7 +471,7 @@ static int set_attributes(const restoring *r, const jn_scratch_item *item, const
     int failure = files->set_time(files->context, path, (int64_t)item->mtime);
 
     if (failure == 0) {
-        failure = files->set_mode(files->context, path, (item->mode & 07777) | more);
+        failure = files->set_mode(files->context, path, (item->mode & 07777) | extra_mode);
     }
     if (failure == 0) {
         jn_vouch(r->journal, path);
@@ -448,6 +479,8 @@ static int set_attributes(const restoring *r, const jn_scratch_item *item, const
     return failure;
 }
 
+/* Makes the item's node under the name `spare`. A directory stays writable until finish_directory,
+ * since it is yet to get its contents. */
 static cairn_status fill(restoring *r, const jn_scratch_item *item, const char *spare)
 {
     const jn_files *files = r->files;
@@ -509,8 +542,11 @@ static cairn_status make_node(restoring *r, const jn_scratch_item *item)
     return status;
 }
 
+/* Frees the item's path. Only a node that is proven to be the run's is removed, and a directory
+ * only if it is empty. Any other is set aside. Returns 0 or an errno. */
 static int make_way(restoring *r, const jn_scratch_item *item, jn_finding found)
 {
+    CAIRN_ASSERT(found != JN_FOUND_FOREIGN || r->task.force);
     if (found == JN_FOUND_NOTHING) {
         return jn_make_parents(item->path);
     }
@@ -519,6 +555,7 @@ static int make_way(restoring *r, const jn_scratch_item *item, jn_finding found)
     return failure == ENOTEMPTY ? jn_set_aside(&r->clearing, item->path) : failure;
 }
 
+/* Corrects the time and the mode of a node that has the right contents. Returns 0 or an errno. */
 static int keep_right_node(const restoring *r, const jn_scratch_item *item, const jn_found *present)
 {
     if (S_ISDIR(item->mode) || S_ISLNK(item->mode)) {
@@ -527,9 +564,10 @@ static int keep_right_node(const restoring *r, const jn_scratch_item *item, cons
     if (!jn_item_is_alike(item, &present->about)) {
         return set_attributes(r, item, item->path, 0);
     }
-    return present->about.stx_mode == item->mode
-               ? 0
-               : r->files->set_mode(r->files->context, item->path, item->mode & 07777);
+    if (present->about.stx_mode == item->mode) {
+        return 0;
+    }
+    return r->files->set_mode(r->files->context, item->path, item->mode & 07777);
 }
 
 static void warn_of_separation(restoring *r, const jn_scratch_item *item)
@@ -546,7 +584,8 @@ static void warn_of_separation(restoring *r, const jn_scratch_item *item)
     r->has_separated = true;
 }
 
-/* `twin` is another name of the same file, or NULL. CAIRN_E_AGAIN: another job has taken the name
+/* Gives the item's path the right node. `twin` is another name of the same file, which is right
+ * already and is linked to, or NULL. CAIRN_E_AGAIN means that another job has taken the name
  * meanwhile. */
 static cairn_status create(restoring *r, const jn_scratch_item *item, const jn_scratch_item *twin)
 {
@@ -554,7 +593,8 @@ static cairn_status create(restoring *r, const jn_scratch_item *item, const jn_s
     jn_finding found = examine(r, item, &present);
     struct stat first;
 
-    if (found == JN_FOUND_OWN && S_ISDIR(present.about.stx_mode) && r->trusts_undo) { /* it may be of another stay */
+    /* The directory may hold what the run left there during another stay on this host. */
+    if (found == JN_FOUND_OWN && S_ISDIR(present.about.stx_mode) && r->trusts_undo) {
         jn_unlock_directory(r->journal, &present);
         jn_sweep(&r->clearing, item->path);
     }
@@ -571,9 +611,10 @@ static cairn_status create(restoring *r, const jn_scratch_item *item, const jn_s
         return status;
     }
     if (found == JN_FOUND_FOREIGN && !r->task.force) { /* it has appeared since the check */
-        return object(r, item, &present, found);
+        return refuse(r, item, &present, found);
     }
-    /* An undo that cannot keep a removed name by a link makes a file of its own for it. */
+    /* An undo that cannot keep a removed name by a link makes a separate file for it. If that has
+     * the right bytes, the link to its twin may replace it. */
     if (found == JN_FOUND_KEPT && is_right(r, item, &present, JN_FOUND_DOUBTFUL)) {
         found = JN_FOUND_OWN;
     }
@@ -601,17 +642,18 @@ static cairn_status restore_item(restoring *r, const jn_scratch_item *item)
     if (has(item, JN_ITEM_LINKED) && first == 0 && !jn_table_set(&r->twins, item->key, 0, index_of(r, item) + 1)) {
         return jn_scratch_no_memory(r->task.error);
     }
-    int turn = may_be_common(item) && jn_make_parents(item->path) == 0 ? jn_take_turn(item->path) : -1;
+    int lock = may_be_common(item) && jn_make_parents(item->path) == 0 ? jn_lock_parent(item->path) : -1;
     cairn_status status = create(r, item, twin);
 
     if (status == CAIRN_E_AGAIN) {
         status = create(r, item, twin);
     }
-    cairn_close(&turn);
+    cairn_close(&lock);
     return status == CAIRN_E_AGAIN ? CAIRN_E_BUSY : status;
 }
 
-/* The other temporary names of such a file are linked to the one that it still has. */
+/* Finds the files that also have a name outside the temporary directories, and still have one
+ * inside. Their other temporary names are linked to that one, since a copy would separate them. */
 static cairn_status find_spanning(restoring *r)
 {
     const jn_scratch_items *set = r->task.set;
@@ -628,6 +670,7 @@ static cairn_status find_spanning(restoring *r)
     return CAIRN_OK;
 }
 
+/* The files that were copied along with the run have new inodes, and so need new facts. */
 static void own_copies(const restoring *r)
 {
     const jn_scratch_items *set = r->task.set;
@@ -652,6 +695,7 @@ static void clear(restoring *r, const jn_scratch_items *parents)
         if (jn_find_node(r->journal, parents->items[i].path, &present) != 0) {
             continue;
         }
+        /* A temporary directory of the run is reached by the sweep of the directory above it. */
         if (!jn_is_made(r->journal, &present) || !jn_is_temporary(r->journal, present.path)) {
             jn_sweep(&r->clearing, present.path);
         }
@@ -659,6 +703,7 @@ static void clear(restoring *r, const jn_scratch_items *parents)
     if (parents != NULL && parents->count > 0) { /* the sweep has met all that earlier sessions made */
         jn_end_all_creations(r->journal);
     }
+    /* The set is sorted, so going backwards empties a directory before it is removed. */
     for (size_t i = r->task.set->count; i-- > 0;) {
         const jn_scratch_item *item = &r->task.set->items[i];
 
@@ -669,7 +714,8 @@ static void clear(restoring *r, const jn_scratch_items *parents)
     }
 }
 
-/* Another job may have set the mode of a common directory. */
+/* Gives a directory its mode and time, now that it has its contents. A mode that the run has not
+ * set stays, since another job may have set it on a common directory. */
 static void finish_directory(const restoring *r, const jn_scratch_item *item)
 {
     jn_found present;
@@ -709,6 +755,7 @@ cairn_status jn_restore(jn_restoration task)
     return status;
 }
 
+/* If the undo has made a new node at this path that matches the item, it gets the item's facts. */
 static void inherit(cairn_journal *journal, const char *path)
 {
     const jn_temporary *temporary = &journal->temporary;

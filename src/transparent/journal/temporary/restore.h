@@ -1,6 +1,8 @@
-/* Makes a host's disks match a set of temporary paths, as far as other jobs' files allow it
- * (neighbours.h). The check comes before the undo changes any file, and the restoration after it.
- * Both can be repeated. CAIRN_E_BUSY: it is not possible on this host. */
+/* A *restoration* makes a host's disks match a set of saved temporary paths, as far as other jobs'
+ * files allow it (neighbours.h). It has two passes. The check comes before the undo changes any
+ * file, so that a refusal leaves all as it was. The restoration proper comes after the undo. Both
+ * can be repeated after a kill. They fail with CAIRN_E_BUSY if the files cannot be restored on this
+ * host, and with CAIRN_E_CORRUPT if a copy is damaged. */
 #ifndef CAIRN_JOURNAL_TEMPORARY_RESTORE_H
 #define CAIRN_JOURNAL_TEMPORARY_RESTORE_H
 
@@ -8,12 +10,12 @@
 
 typedef struct jn_restoration {
     cairn_journal *journal;
-    jn_scratch_items *set;
-    const char *store;               /* NULL: each item is from the list of its rank at the snapshot */
-    const jn_scratch_items *parents; /* the run's nodes in them go if the set lacks them; may be NULL */
-    const struct jn_forecast *steps; /* of the undos of steps that follow the check, or NULL */
+    jn_scratch_items *set;           /* what the disks must have; it gets sorted */
+    const char *store;               /* of the copies; NULL: that of each item's rank */
+    const jn_scratch_items *parents; /* directories to clear of the run's other nodes, or NULL */
+    const struct jn_forecast *steps; /* for the undos of steps that follow the check, or NULL */
     bool was_here;                   /* the files have not been on another host meanwhile */
-    bool force;
+    bool force;                      /* the user has given --force */
     cairn_error *error;
 } jn_restoration;
 
@@ -23,19 +25,20 @@ cairn_status jn_restore(jn_restoration task);
 /* After jn_plan_apply: the nodes that it has made anew get the owners of the removed ones. */
 void jn_pass_on_ownership(cairn_journal *journal, const jn_plan *plan);
 
-/* Those that the run did not create may be missing too, such as the batch system's TMPDIR. These
- * two return 0 or an errno, and the second only predicts it. */
+/* Creates the missing directories above a path. Even one that the run did not create may be
+ * missing, such as the batch system's TMPDIR. These two functions return 0 or an errno, and the
+ * second only predicts the result of the first. */
 int jn_make_parents(char *path);
 int jn_check_parents(const char *path);
-/* Refuses, or with `force` warns. */
+/* Refuses the resume with this reason. With `force`, it only warns and returns CAIRN_OK. */
 cairn_status jn_scratch_object(const cairn_journal *journal, bool force, cairn_error *error, const char *format, ...)
     CAIRN_PRINTF(4, 5);
 
 /* forecast.c */
 typedef struct jn_forecast {
     const jn_plan *plan;
-    jn_table slots;                 /* those that the plan restores, by the digests of their paths at the snapshot */
-    jn_table files;                 /* those whose contents it restores, under any name, by device and inode */
+    jn_table slots;                 /* the slots that the plan restores, by their paths at the snapshot */
+    jn_table files;                 /* the files whose contents it restores, by device and inode */
     const struct jn_forecast *next; /* of another plan that is applied too, or NULL */
 } jn_forecast;
 

@@ -1,5 +1,13 @@
-/* The temporary files of a rank outside a job script. Each cut writes the directory
- * `temporary-G-A-R`, with one pack and a `list` of all paths that the rank has changed in the run. */
+/* Saves the temporary files of a rank outside a job script, and reads them back. Each cut writes
+ * the directory `temporary-GENERATION-ATTEMPT-RANK` in the journal. It has one pack with the files'
+ * contents, and a `list` of all temporary paths that the rank has changed in the run and that still
+ * exist (store/store.h). So one snapshot needs no other, and no rank needs a lock.
+ *
+ *   1. jn_temporary_save copies the files while the program is stopped.
+ *   2. jn_temporary_finish syncs the copies after the program has continued, and writes the list.
+ *   3. After a rollback, jn_temporary_resume tracks the listed paths again for the next cut.
+ *
+ * catalog.c combines the lists of all ranks for a resume. */
 #include "foundation/base/fail.h"
 #include "foundation/base/invariant.h"
 #include "foundation/os/durable.h"
@@ -52,11 +60,18 @@ int jn_temporary_finish(jn_unsynced_copies *copies)
 
 static void track_item(cairn_journal *journal, const jn_scratch_item *item)
 {
-    if (item->mode != 0) {
-        (void)jn_track(journal, item->path,
-                       JN_USAGE_CHANGES | ((item->flags & JN_ITEM_APPENDED) != 0 ? JN_USAGE_APPENDS : 0) |
-                           ((item->flags & JN_ITEM_REWRITTEN) != 0 ? JN_USAGE_REWRITES : 0));
+    uint32_t usage = JN_USAGE_CHANGES;
+
+    if (item->mode == 0) {
+        return;
     }
+    if ((item->flags & JN_ITEM_APPENDED) != 0) {
+        usage |= JN_USAGE_APPENDS;
+    }
+    if ((item->flags & JN_ITEM_REWRITTEN) != 0) {
+        usage |= JN_USAGE_REWRITES;
+    }
+    (void)jn_track(journal, item->path, usage);
 }
 
 /* Adds what catalog.c needs to combine the lists of all ranks. A path that is gone is listed once,
@@ -67,7 +82,8 @@ static bool complete_list(cairn_journal *journal, jn_scratch_items *list, uint64
     struct stat about;
     bool ok = true;
 
-    for (size_t i = 0; i < list->count; i++) { /* a directory may have brought them along */
+    /* The contents of a moved directory are listed, but not tracked yet. */
+    for (size_t i = 0; i < list->count; i++) {
         track_item(journal, &list->items[i]);
     }
     for (const jn_tracked *tracked = temporary->items; tracked < temporary->items + temporary->count; tracked++) {
@@ -82,7 +98,8 @@ static bool complete_list(cairn_journal *journal, jn_scratch_items *list, uint64
             ok &= jn_items_put(list, &(jn_scratch_item){.flags = flags, .stamp = stamp}, tracked->path, "");
         }
     }
-    /* Other ranks may be reading these; see cairn_journal_restores. */
+    /* Other ranks may be reading the files that this one maps for writing. Their restore asks
+     * cairn_journal_restores whether those have rolled back. */
     for (size_t i = 0; journal->options.ranks > 1 && i < journal->mapped_count; i++) {
         if (!jn_is_temporary(journal, journal->mapped[i].path)) {
             ok &= jn_items_put(list, &(jn_scratch_item){.flags = JN_ITEM_MAPPED}, journal->mapped[i].path, "");
@@ -91,6 +108,8 @@ static bool complete_list(cairn_journal *journal, jn_scratch_items *list, uint64
     return ok && !temporary->is_incomplete;
 }
 
+/* Keeps the paths that still exist for the next cut, without the usages that concern only this
+ * one. */
 static void forget_unlisted(jn_temporary *temporary, const jn_scratch_items *list)
 {
     for (jn_tracked *tracked = temporary->items; tracked < temporary->items + temporary->count; tracked++) {
@@ -105,8 +124,9 @@ static void forget_unlisted(jn_temporary *temporary, const jn_scratch_items *lis
     jn_track_compact(temporary, false);
 }
 
-/* Leaves copies->list empty if there is nothing to list. */
-static cairn_status record(cairn_journal *journal, jn_unsynced_copies *copies, cairn_error *error)
+/* Copies the tracked files, and encodes their list. Leaves copies->list empty if there is nothing
+ * to list. The stamp tells catalog.c which of a host's ranks was cut last. */
+static cairn_status copy_and_list(cairn_journal *journal, jn_unsynced_copies *copies, cairn_error *error)
 {
     jn_temporary *temporary = &journal->temporary;
     const uint64_t stamp = (uint64_t)(cairn_monotonic() * 1e9);
@@ -170,12 +190,12 @@ static cairn_status save_rank(cairn_journal *journal, uint64_t attempt, cairn_er
                                       .store = jn_path(copies->store, journal->directory, copies->name),
                                       .is_single = true,
                                       .fd = -1};
-    status = record(journal, copies, error);
+    status = copy_and_list(journal, copies, error);
     if (status == CAIRN_OK && copies->list.bytes > 0) {
         temporary->copies = copies;
         return CAIRN_OK;
     }
-    cairn_close(&copies->writer.fd); /* on NFS it would keep the directory */
+    cairn_close(&copies->writer.fd); /* on NFS, an open file would keep the directory */
     (void)cairn_remove_tree(copies->store, NULL);
     free_copies(copies);
     /* A rank that has not been cut yet may have replaced a file. */
@@ -213,7 +233,7 @@ cairn_status jn_temporary_read(const cairn_journal *journal, const char *directo
     char path[CAIRN_PATH_BYTES];
     struct stat about;
 
-    if (stat(jn_path(store, directory, name), &about) == 0 && S_ISREG(about.st_mode)) {
+    if (stat(jn_path(store, directory, name), &about) == 0 && S_ISREG(about.st_mode)) { /* of release 0.3.0 or older */
         return jn_read_older(journal, directory, name, set, error);
     }
     cairn_fs_refresh(AT_FDCWD, store);
@@ -245,7 +265,7 @@ cairn_status jn_temporary_resume(cairn_journal *journal, cairn_error *error)
     jn_state state = {0};
 
     if (files->look(files->context, jn_path(store, journal->directory, name), true, &state) == 0 && state.mode == 0) {
-        return CAIRN_OK;
+        return CAIRN_OK; /* the rank had no temporary files */
     }
     const cairn_status status = jn_temporary_read(journal, journal->directory, name, &set, error);
 

@@ -1,9 +1,24 @@
-/* Which files are temporary, and how a rank has used them. */
+/* Decides which paths are temporary, and notes how a rank uses them, so that a cut knows what to
+ * copy without searching the disks.
+ *
+ * If DIR is on a network file system, every path on a local one is temporary. If DIR is local, only
+ * the paths that get cleaned are: those below /dev/shm, TMPDIR or a directory named `tmp`, and
+ * those in a container's layer (layer.c). For a job that works in /tmp/case, the file /tmp/case/out
+ * is output, while /tmp/case/tmp/x and /tmp/x are temporary.
+ *
+ * The journal calls jn_track before a call changes a path. The next cut examines the tracked paths
+ * (save.c, or scratch/record.c in a job script). When a segment ends, this file also has proof.c
+ * record the states in which the rank has left its files. */
 #include "foundation/base/array.h"
 #include "foundation/os/path.h"
 #include "transparent/journal/state.h"
 
 #include <unistd.h>
+
+static bool is_general_directory(const char *path)
+{
+    return strcmp(path, "/") == 0 || strcmp(path, "/tmp") == 0 || strcmp(path, "/var/tmp") == 0;
+}
 
 void jn_temporary_open(cairn_journal *journal)
 {
@@ -13,8 +28,8 @@ void jn_temporary_open(cairn_journal *journal)
     char *work = temporary->work;
     uint32_t flags = 0;
 
-    if (getcwd(work, sizeof temporary->work) == NULL || strcmp(work, "/") == 0 || strcmp(work, "/tmp") == 0 ||
-        strcmp(work, "/var/tmp") == 0) {
+    /* A job that works in /tmp itself does not thereby make all of /tmp its output. */
+    if (getcwd(work, sizeof temporary->work) == NULL || is_general_directory(work)) {
         work[0] = '\0';
     }
     if (variable == NULL || realpath(variable, temporary->variable) == NULL) {
@@ -27,7 +42,7 @@ void jn_temporary_open(cairn_journal *journal)
     jn_scratch_open(journal);
 }
 
-/* Output does not become temporary because the working directory is. */
+/* Below the working directory, only a `tmp` or a TMPDIR that is itself below it counts. */
 bool jn_has_temporary_name(const jn_temporary *temporary, const char *path)
 {
     const bool is_in_variable = temporary->variable[0] != '\0' && cairn_path_is_within(path, temporary->variable);
@@ -39,8 +54,8 @@ bool jn_has_temporary_name(const jn_temporary *temporary, const char *path)
     return is_in_variable || strstr(path, "/tmp/") != NULL || cairn_path_is_within(path, "/dev/shm");
 }
 
-/* A run whose DIR is on a local disk keeps its other disks too, where only cleaning loses files.
- * But it outlives a container. */
+/* Judges the name `path` on the file system of `present`. A run whose DIR is on a local disk keeps
+ * its other disks too, so it loses only the files that are cleaned or are in a layer. */
 static bool is_temporary(const cairn_journal *journal, const char *present, const char *path, bool *is_private)
 {
     uint64_t device;
@@ -73,7 +88,8 @@ static jn_tracked *find(cairn_journal *journal, const char *path)
 {
     jn_temporary *temporary = &journal->temporary;
 
-    for (size_t i = temporary->by_path.count; i < temporary->count; i++) { /* after jn_track_compact */
+    /* jn_track_compact drops the table, so it may have to be filled again. */
+    for (size_t i = temporary->by_path.count; i < temporary->count; i++) {
         if (!jn_table_set(&temporary->by_path, digest_of(journal, temporary->items[i].path), 0, (uint32_t)i + 1)) {
             temporary->is_incomplete = true;
         }
@@ -83,12 +99,13 @@ static jn_tracked *find(cairn_journal *journal, const char *path)
     return known != 0 ? &temporary->items[known - 1] : NULL;
 }
 
-/* A file that is yet to be created gets this fact from jn_own. */
-static void note_appending(cairn_journal *journal, const char *path, uint32_t news)
+/* Stores JN_FACT_APPENDED at the first opening for appending. A file that is yet to be created gets
+ * that fact from jn_own. */
+static void note_appending(cairn_journal *journal, const char *path, uint32_t new_usage)
 {
     jn_found found;
 
-    if ((news & JN_USAGE_APPENDS) != 0 && jn_find_node(journal, path, &found) == 0) {
+    if ((new_usage & JN_USAGE_APPENDS) != 0 && jn_find_node(journal, path, &found) == 0) {
         jn_add_fact(journal, &found, JN_FACT_APPENDED);
     }
 }
@@ -138,16 +155,30 @@ bool jn_track_moved(cairn_journal *journal, const char *present, const char *pat
     return true;
 }
 
+static uint32_t usage_of_change(uint32_t flags)
+{
+    if ((flags & JN_APPEND) != 0) {
+        return JN_USAGE_CHANGES | JN_USAGE_APPENDS;
+    }
+    if ((flags & JN_UNTIMED) != 0) {
+        return JN_USAGE_CHANGES;
+    }
+    return JN_USAGE_CHANGES | JN_USAGE_REWRITES;
+}
+
+/* Whether this is the file's first change in the segment, or has another usage than the last. */
+static bool is_new_usage(const jn_known *known, uint32_t flags)
+{
+    return !known->is_touched || ((known->last.flags ^ flags) & (JN_APPEND | JN_UNTIMED)) != 0;
+}
+
 void jn_track_change(cairn_journal *journal, const char *path, const jn_known *known, uint32_t flags)
 {
-    const uint32_t kinds = JN_APPEND | JN_UNTIMED;
-    const uint32_t usage = (flags & JN_APPEND) != 0 ? JN_USAGE_APPENDS : (flags & kinds) == 0 ? JN_USAGE_REWRITES : 0;
-
     /* A write comes without a path once the recorder knows the file. */
-    if (path == NULL && known != NULL && (!known->is_touched || ((known->last.flags ^ flags) & kinds) != 0)) {
+    if (path == NULL && known != NULL && is_new_usage(known, flags)) {
         path = known->path;
     }
-    (void)jn_track(journal, path, JN_USAGE_CHANGES | usage);
+    (void)jn_track(journal, path, usage_of_change(flags));
 }
 
 cairn_status jn_track_shared(cairn_journal *journal, uint64_t attempt, cairn_error *error)
@@ -189,10 +220,13 @@ void jn_own(cairn_journal *journal, const char *path)
     jn_add_made(journal, path, item != NULL && (item->usage & JN_USAGE_APPENDS) != 0);
 }
 
-/* The recorder knows only one of a file's names. */
+/* The recorder knows only one of a file's names. So a file that has had several gets facts in any
+ * case, since another of them may be temporary. */
 static bool needs_facts(const cairn_journal *journal, const jn_known *known)
 {
-    if ((known->last.kind != JN_CHANGE && !known->has_new_mode) || known->is_remote || known->is_removed) {
+    const bool is_changed = known->last.kind == JN_CHANGE || known->has_new_mode;
+
+    if (!is_changed || known->is_remote || known->is_removed) {
         return false;
     }
     return jn_table_get(&journal->aliased, known->inode, 0) != 0 || jn_is_temporary(journal, known->path);
