@@ -1,10 +1,19 @@
-/* A claim is a name in one of the BUCKETS directories of RUNDIR_CLAIMS:
- *   KEY.MODE.PART.RANK.LABEL      a wish has the mode in upper case
- * It is a hard link, which takes no inode. No name ever stands for another claim, so any part may
- * remove one that is over. A client of NFS lists a directory anew when it has created a name there.
+/* The *board* is where all parts of a job script see each other's claims (core/claims.h). The parts
+ * run on different hosts and share only DIR, so a claim is a name in a directory there:
  *
- * The directory part-N has the notes to a part, as files that contain their paths:
- *   NOTE.LABEL.KEY */
+ *   RUNDIR_CLAIMS/BUCKET/KEY.MODE.PART.RANK.LABEL
+ *
+ * KEY is the digest of the claimed path, and chooses one of the buckets. MODE is a letter, in upper
+ * case for a wish. The name is a hard link of the part's *anchor*, an empty file, so it takes no
+ * inode. No name ever stands for another claim, so any part may remove one that is over.
+ *
+ * A rank lists the claims of a path, adds its own, and lists them again. Of two parts, at least one
+ * then sees the other, without any lock. That holds on NFS too, since a client lists a directory
+ * anew when it has created a name there.
+ *
+ * The directory RUNDIR_CLAIMS/part-N has the anchor of part N, and the notes that others leave for
+ * its rollback. A note is a file NOTE.LABEL.KEY that contains the path. A *cut mark* is an empty
+ * file of the same form, whose time is that of the part's cut. */
 #include "foundation/base/array.h"
 #include "foundation/base/checksum.h"
 #include "foundation/base/parse.h"
@@ -24,6 +33,7 @@
 #define BUCKETS    1024
 #define KEY_DIGITS 16
 
+/* The letters of the modes, in the order of jn_claim_mode: for claims, and for wishes. */
 static const char letters[2][JN_CLAIM_MODES + 1] = {"prawoimy", "PRAWOIMY"};
 static const char *const note_names[JN_NOTES + 1] = {"appended", "changed", "grown", "seen", "mixed", "cut"};
 
@@ -41,6 +51,12 @@ static const char *path_of(char path[static CAIRN_PATH_BYTES], const jn_sharing 
     return path;
 }
 
+/* Takes a dot and the number after it. */
+static bool take_field(const char **name, uint32_t *number)
+{
+    return cairn_take_text(name, ".") && cairn_take_u32(name, number);
+}
+
 static bool parse_claim(const char *name, jn_claim *claim)
 {
     if (!cairn_take_hex(&name, &claim->key) || !cairn_take_text(&name, ".") || *name == '\0') {
@@ -49,10 +65,14 @@ static bool parse_claim(const char *name, jn_claim *claim)
     claim->is_wish = strchr(letters[1], *name) != NULL;
     const char *letter = strchr(letters[claim->is_wish], *name++);
 
-    claim->mode = letter != NULL ? (jn_claim_mode)(letter - letters[claim->is_wish]) : JN_CLAIM_MODES;
-    return letter != NULL && cairn_take_text(&name, ".") && cairn_take_u32(&name, &claim->part) &&
-           cairn_take_text(&name, ".") && cairn_take_u32(&name, &claim->rank) && cairn_take_text(&name, ".") &&
-           cairn_take_u64(&name, &claim->label) && *name == '\0';
+    if (letter == NULL) {
+        return false;
+    }
+    claim->mode = (jn_claim_mode)(letter - letters[claim->is_wish]);
+    if (!take_field(&name, &claim->part) || !take_field(&name, &claim->rank)) {
+        return false;
+    }
+    return cairn_take_text(&name, ".") && cairn_take_u64(&name, &claim->label) && *name == '\0';
 }
 
 static int list(void *context, uint64_t key, const jn_claim **claims, size_t *count)
@@ -65,7 +85,7 @@ static int list(void *context, uint64_t key, const jn_claim **claims, size_t *co
     jn_claim claim;
 
     (void)snprintf(start, sizeof start, "%016" PRIx64, key);
-    sharing->round++;
+    sharing->round++; /* parts.c must read the other parts' states anew */
     *count = 0;
     while (failure == 0 && cairn_dir_next(&dir)) {
         if (strncmp(dir.name, start, KEY_DIGITS) != 0 || !parse_claim(dir.name, &claim)) {
@@ -79,7 +99,10 @@ static int list(void *context, uint64_t key, const jn_claim **claims, size_t *co
     }
     cairn_dir_close(&dir);
     *claims = sharing->listed;
-    return failure != 0 || dir.error == ENOENT ? failure : dir.error;
+    if (failure != 0) {
+        return failure;
+    }
+    return dir.error == ENOENT ? 0 : dir.error; /* a bucket is made by its first claim */
 }
 
 int jn_touch(const char *path)
@@ -148,7 +171,9 @@ int jn_each_claim(const jn_sharing *sharing, int (*each)(void *context, const jn
             continue;
         }
         CAIRN_DIR_EACH(entry, cairn_path_join(path, sharing->claims, bucket.name)) {
-            failure = failure == 0 && parse_claim(entry.name, &claim) ? each(context, &claim) : failure;
+            if (failure == 0 && parse_claim(entry.name, &claim)) {
+                failure = each(context, &claim);
+            }
         }
     }
     return failure;
@@ -186,8 +211,9 @@ bool jn_parse_note(const char *name, jn_note *note, uint64_t *label, uint64_t *k
     return false;
 }
 
-/* The directory is gone if that part has just ended. The text serves only a message, so a note
- * counts even if the disk has no space for that. */
+/* Leaves a note for the part that has the claim `of`. Its directory is gone if that part has just
+ * ended. The text is the end of the path and serves only a message, so a note counts even if the
+ * disk has no space for it. */
 static int put_note(void *context, const jn_claim *of, jn_note note, const char *about)
 {
     const size_t length = jn_min(strlen(about), 250);

@@ -1,11 +1,18 @@
-/* Which part owns a FIFO or a socket's address, together called an end. RUNDIR_ENDS has a directory for
- * the key of each end, and in that one for each part that owns it. A host's name and addresses have keys
- * too, which list the parts that have ends there. So a restore on another host adds only those.
+/* Records which part of a job script owns an *end*: a FIFO, or the address of a socket. When a part
+ * opens or connects to an end of another part, ../contacts.c ties the two, so that they roll back
+ * together. This file lets it find that other part.
  *
- * A rank that has listened on a TCP port is a server, and has the name PART.RANK. A file of that
- * name in the port's directory says whether it listens on all addresses. A directory of that name
- * has a file for the key of each address that the server has had, which names the last host on
- * which it had it. The file for ANY_HOST names its present host. */
+ * An end has two keys, one for its name or port and one for its host. Both are listed in
+ * RUNDIR_ENDS, and a part owns the end if it is listed under both. So a part that is restored on
+ * another host only adds the keys of that host's name and addresses.
+ *
+ *   KEY/PART             an empty directory: the part has this end, or has ends on this host
+ *   PORT_KEY/PART.RANK   "all" or "one": the addresses on which that rank listens
+ *   PART.RANK/HOST_KEY   the name of the last host on which that rank had this address
+ *   PART.RANK/ANY_HOST   the name of its present host
+ *
+ * The last three exist for a *server*, which is a rank that has listened on a TCP port. They show
+ * that a client which calls an old address means a server that has since moved to another host. */
 #include "foundation/base/parse.h"
 #include "foundation/base/text.h"
 #include "foundation/os/dir.h"
@@ -71,6 +78,7 @@ static uint64_t key_of_ipv4(const jn_sharing *sharing, uint32_t address)
     return is_here ? key_of_this_host(sharing) : sharing->board.digest(&address, sizeof address);
 }
 
+/* A loopback or wildcard address, and any that is not IP, stands for this host. */
 static uint64_t key_of_host(const jn_sharing *sharing, const struct sockaddr *address)
 {
     if (address != NULL && address->sa_family == AF_INET) {
@@ -96,9 +104,10 @@ jn_end jn_end_of_name(const jn_sharing *sharing, const char *name, size_t bytes)
 
 jn_end jn_end_of_port(const jn_sharing *sharing, uint16_t port, const struct sockaddr *host)
 {
-    return (jn_end){(uint64_t)port + 1, key_of_host(sharing, host)};
+    return (jn_end){(uint64_t)port + 1, key_of_host(sharing, host)}; /* the key 0 is ANY_HOST */
 }
 
+/* Lists this part under the name and all addresses of this host. */
 static cairn_status add_host(jn_sharing *sharing, cairn_error *error)
 {
     struct ifaddrs *list = NULL;
@@ -111,7 +120,10 @@ static cairn_status add_host(jn_sharing *sharing, cairn_error *error)
         freeifaddrs(list);
     }
     sharing->has_listed_host = true;
-    return status == CAIRN_OK ? add_own(sharing, ANY_HOST, error) : status;
+    if (status != CAIRN_OK) {
+        return status;
+    }
+    return add_own(sharing, ANY_HOST, error);
 }
 
 bool jn_end_is_own(const jn_sharing *sharing, jn_end end)
@@ -130,8 +142,10 @@ bool jn_end_find_owner(const jn_sharing *sharing, jn_end end, uint32_t *part)
         cairn_fs_refresh(AT_FDCWD, path);
     }
     CAIRN_DIR_EACH(entry, key_path(path, sharing, end.key)) {
-        if (cairn_parse_u32(entry.name, 0, UINT32_MAX, part) && *part != sharing->claimer.part &&
-            is_listed(sharing, end.host, *part) && !jn_part_has_ended(sharing, *part)) {
+        if (!cairn_parse_u32(entry.name, 0, UINT32_MAX, part) || *part == sharing->claimer.part) {
+            continue;
+        }
+        if (is_listed(sharing, end.host, *part) && !jn_part_has_ended(sharing, *part)) {
             return true;
         }
     }
@@ -142,7 +156,10 @@ cairn_status jn_end_share(jn_sharing *sharing, jn_end end, cairn_error *error)
 {
     const cairn_status status = sharing->has_listed_host ? CAIRN_OK : add_host(sharing, error);
 
-    return status == CAIRN_OK ? add_own(sharing, end.key, error) : status;
+    if (status != CAIRN_OK) {
+        return status;
+    }
+    return add_own(sharing, end.key, error);
 }
 
 cairn_status jn_end_take(jn_sharing *sharing, jn_end end, cairn_error *error)
@@ -150,6 +167,7 @@ cairn_status jn_end_take(jn_sharing *sharing, jn_end end, cairn_error *error)
     char path[CAIRN_PATH_BYTES];
     uint32_t earlier = 0;
 
+    /* This removes all earlier owners. */
     while (jn_end_find_owner(sharing, end, &earlier) && rmdir(entry_path(path, sharing, end.key, earlier)) == 0) {
     }
     return jn_end_share(sharing, end, error);
@@ -193,7 +211,10 @@ static cairn_status store_text(const char *path, const char *text, cairn_error *
     }
     const cairn_status status = cairn_make_directories(cairn_path_parent(parent, path), error);
 
-    return status == CAIRN_OK ? cairn_replace_file(path, text, strlen(text), error) : status;
+    if (status != CAIRN_OK) {
+        return status;
+    }
+    return cairn_replace_file(path, text, strlen(text), error);
 }
 
 /* Loopback addresses are left out, since a call of one must stay on the caller's host. */
@@ -217,7 +238,10 @@ static cairn_status store_own_host(const jn_sharing *sharing, cairn_error *error
         }
         freeifaddrs(list);
     }
-    return status == CAIRN_OK ? store_text(address_path(path, sharing, server, ANY_HOST), host, error) : status;
+    if (status != CAIRN_OK) {
+        return status;
+    }
+    return store_text(address_path(path, sharing, server, ANY_HOST), host, error);
 }
 
 cairn_status jn_end_serve(const jn_sharing *sharing, jn_end end, bool is_on_all_addresses, cairn_error *error)
@@ -227,7 +251,10 @@ cairn_status jn_end_serve(const jn_sharing *sharing, jn_end end, bool is_on_all_
     const cairn_status status = store_own_host(sharing, error);
 
     (void)cairn_path_format(path, NULL, "%s/%s", key_path(path, sharing, end.key), own_server_name(server, sharing));
-    return status == CAIRN_OK ? store_text(path, is_on_all_addresses ? "all" : "one", error) : status;
+    if (status != CAIRN_OK) {
+        return status;
+    }
+    return store_text(path, is_on_all_addresses ? "all" : "one", error);
 }
 
 bool jn_end_has_moved(const jn_sharing *sharing, jn_end end, uint32_t owner, jn_server_move *move)
@@ -247,7 +274,7 @@ bool jn_end_has_moved(const jn_sharing *sharing, jn_end end, uint32_t owner, jn_
             continue;
         }
         if (strcmp(found.from, found.to) == 0) {
-            return false;
+            return false; /* a rank of the owner still serves at this address */
         }
         (void)cairn_path_format(path, NULL, "%s/%s", port, entry.name);
         found.is_on_all_addresses = cairn_file_read_line(path, scope, sizeof scope) && strcmp(scope, "all") == 0;
@@ -268,5 +295,8 @@ cairn_status jn_ends_open(jn_sharing *sharing, cairn_error *error)
     const bool is_server = read_host(sharing, own_server_name(server, sharing), ANY_HOST, host);
     const cairn_status status = add_host(sharing, error);
 
-    return status == CAIRN_OK && is_server ? store_own_host(sharing, error) : status;
+    if (status != CAIRN_OK || !is_server) {
+        return status;
+    }
+    return store_own_host(sharing, error);
 }

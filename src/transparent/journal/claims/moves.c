@@ -1,5 +1,11 @@
-/* Each directory has a file in RUNDIR_CLAIMS/moves, which contains its path and is named after the
- * digest of that. They say only where to look, so it does no harm if a move fails or is undone. */
+/* Remembers the directories to which the parts of a job script have moved files (moves.h). Suppose
+ * that a step has out/log open at its snapshot, and that the script then moves it to old/log. If
+ * the step is restored alone, the move is not undone. Its restore looks for the file by its inode
+ * and its creation time, and finds it because old/ is noted here.
+ *
+ * Each directory has a file in RUNDIR_CLAIMS/moves, which contains its path and is named after the
+ * digest of that. These files say only where to look, so it does no harm if a move fails or is
+ * undone. */
 #include "transparent/journal/claims/moves.h"
 
 #include "foundation/os/dir.h"

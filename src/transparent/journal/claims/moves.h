@@ -6,8 +6,8 @@
 #include "foundation/base/string_list.h"
 #include "transparent/journal/journal.h"
 
-/* Appends the directories. One that ends with a slash has got single files. Any other was moved
- * itself, with all below it. */
+/* Appends the noted directories. One whose path ends with a slash has received single files. Any
+ * other was moved itself, with all below it. */
 void cairn_journal_list_moves(const cairn_journal *journal, cairn_strings *directories);
 
 /* Precedes a rename or a link. Returns 0 or an errno. */

@@ -1,4 +1,15 @@
-/* The rollback of a script or a step, as far as the other parts concern it. */
+/* The rollback of a script or a step, as far as it concerns the other parts, which keep running.
+ * The claims mostly ensure that none of them has built on what is undone. Where two claims may live
+ * side by side, the part that comes second leaves a *note* instead (jn_note in core/claims.h).
+ * Before its undo, a part reads the notes that were left since its snapshot:
+ *
+ *   APPENDED, CHANGED  Another part has changed a file that this one has open. The undo and the
+ *                      restore of the processes must not take that for a foreign change.
+ *   GROWN, SEEN        The rollback proceeds with a warning.
+ *   MIXED              The rollback is refused, unless the user gives --force.
+ *
+ * A step that rolls back will also read its inputs again. So it turns its claims for those reads
+ * into JN_CLAIM_REREAD, which keeps other parts from overwriting the files until it has. */
 #include "foundation/base/fail.h"
 #include "foundation/os/dir.h"
 #include "foundation/os/path.h"
@@ -25,7 +36,9 @@ static int protect_read(void *context, const jn_claim *claim)
     return jn_claimer_undo(u->claimer, claim, u->snapshot, u->expiry);
 }
 
-/* A part without an anchor has not run yet. */
+/* The reads are protected for twice the time that the rollback loses, and a minute. That time runs
+ * from the snapshot's cut mark to the last dating of the anchor (jn_date_anchor). A part without an
+ * anchor has not run yet, and gets one. */
 static int protect_reads(jn_sharing *sharing, uint64_t snapshot)
 {
     const uint32_t part = sharing->claimer.part;
@@ -85,15 +98,18 @@ cairn_status jn_sharing_check(const jn_sharing *sharing, cairn_error *error)
     jn_note note;
 
     CAIRN_DIR_EACH(entry, sharing->own) {
-        if (path[0] == '\0' && jn_parse_note(entry.name, &note, &label, &key) && label >= sharing->restored &&
-            note == JN_NOTE_MIXED) {
+        if (!jn_parse_note(entry.name, &note, &label, &key) || label < sharing->restored) {
+            continue;
+        }
+        if (note == JN_NOTE_MIXED && path[0] == '\0') {
             jn_stored_path(sharing->own, entry.name, "a file", path, sizeof path);
         }
     }
     return path[0] != '\0' ? refuse_mixed(path, error) : CAIRN_OK;
 }
 
-/* Of many files, the first stands for all. */
+/* Warns or refuses for the notes since the snapshot. Of each kind, the first file stands for all. A
+ * note that has been reported as a warning is removed. */
 static cairn_status report_notes(const jn_sharing *sharing, uint64_t snapshot, bool force, cairn_error *error)
 {
     char paths[JN_NOTES][256] = {""};
@@ -102,8 +118,10 @@ static cairn_status report_notes(const jn_sharing *sharing, uint64_t snapshot, b
     jn_note note;
 
     CAIRN_DIR_EACH(entry, sharing->own) {
-        if (!jn_parse_note(entry.name, &note, &label, &key) || label < snapshot || note < JN_NOTE_GROWN ||
-            note == JN_NOTES) {
+        if (!jn_parse_note(entry.name, &note, &label, &key) || label < snapshot) {
+            continue;
+        }
+        if (note < JN_NOTE_GROWN || note == JN_NOTES) { /* it is for read_changes, or is a cut mark */
             continue;
         }
         if (paths[note][0] == '\0') {
@@ -124,6 +142,8 @@ static cairn_status report_notes(const jn_sharing *sharing, uint64_t snapshot, b
     return CAIRN_OK;
 }
 
+/* Enters the open files that other parts have changed into sharing->changed. Any other change
+ * outranks an append. Returns false without memory. */
 static bool read_changes(jn_sharing *sharing)
 {
     bool ok = true;
@@ -169,6 +189,7 @@ bool jn_sharing_has_news(jn_sharing *sharing)
     return sharing != NULL && read_changes(sharing) && sharing->changed.count > known;
 }
 
+/* The gravest change of the path, or of a directory above it. */
 static cairn_part_change change_of(const jn_sharing *sharing, const char *path)
 {
     uint64_t change = CAIRN_PART_UNCHANGED;
@@ -198,8 +219,13 @@ cairn_part_change cairn_journal_changed_by_part(cairn_journal *journal, const ch
     return change;
 }
 
-/* The guard has the entries from its JN_ROOT on to itself (`separates_guards`). They go with it,
- * since the file may be gone and its inode be another's. */
+/* A *guard* is a JN_FILE entry for a file that was open at the cut, which only serves to notice
+ * foreign changes. The change of another part is not foreign, so the guard is taken out of the
+ * plan.
+ *
+ * In a part, each guard has entries of its own for its whole path: a JN_ROOT, and a JN_SEEN for
+ * each name below that (`separates_guards`). They go with it, since the file may be gone and its
+ * inode be another's. */
 void jn_sharing_review_guard(const jn_sharing *sharing, jn_plan *plan)
 {
     const jn_item *items = plan->items;

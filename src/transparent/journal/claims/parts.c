@@ -1,5 +1,12 @@
-/* What a part knows of the others, from their directories. It asks them for snapshots as `cairn
- * snapshot` does, but so seldom that they keep most of their time. */
+/* Tells a part of a job script how far the other parts have come, and asks them for snapshots. A
+ * call that needs a file which another part has claimed must wait until that part has committed a
+ * snapshot (core/claims.h). The parts do not talk to each other, so this file reads the other's
+ * directory: its newest snapshot, its floor, and whether it has ended.
+ *
+ * A snapshot is requested as `cairn snapshot` does it, but so seldom that the other part keeps most
+ * of its time. If a step's last snapshot took 2 s, the next is requested 18 s after it. A part that
+ * reports a lasting obstacle, or whose snapshots keep failing, is marked as unsavable. The waiting
+ * call then proceeds with a warning. */
 #include "foundation/base/array.h"
 #include "foundation/os/host/filesystem.h"
 #include "foundation/os/time.h"
@@ -21,7 +28,7 @@
 #define PAUSE_FACTOR       9    /* so that snapshots on request take a tenth of a step's time */
 #define RETRY_SECONDS      0.5  /* after a request that has brought no snapshot */
 #define REPLY_SECONDS      60.0 /* a supervisor that is killed never replies */
-#define OWN_SECONDS        10.0 /* a part's own snapshot is mostly under way when it needs one */
+#define OWN_SECONDS        10.0 /* before a part asks itself; its snapshot is mostly under way */
 #define OBSTRUCTED_SECONDS 3.0  /* an obstacle that lasts so long is not waited for */
 #define FAILURES_MAX       3
 
@@ -40,6 +47,7 @@ const char *jn_part_name(char name[static JN_PART_NAME_BYTES], uint32_t part)
     return part == JN_SCRIPT ? "the job script" : name;
 }
 
+/* Whether the directory has this entry. It bypasses the cache of NFS. */
 static bool holds(const char *directory, cairn_rundir_entry entry, uint64_t number)
 {
     char path[CAIRN_PATH_BYTES];
@@ -91,14 +99,16 @@ uint64_t jn_newest_snapshot(const jn_sharing *sharing, uint32_t part)
 
     (void)cairn_rundir_path(path, dir_of(dir, sharing, part), RUNDIR_SNAPSHOTS, NULL);
     (void)cairn_rundir_list(path, RUNDIR_SNAPSHOT, &numbers, &count, NULL);
-    for (size_t i = 0; i < count && newest == 0; i++) {
-        newest =
-            holds(snapshot_of(path, sharing, part, RUNDIR_SNAPSHOT, numbers[i]), RUNDIR_COMMIT, 0) ? numbers[i] : 0;
+    for (size_t i = 0; i < count && newest == 0; i++) { /* the newest comes first */
+        if (holds(snapshot_of(path, sharing, part, RUNDIR_SNAPSHOT, numbers[i]), RUNDIR_COMMIT, 0)) {
+            newest = numbers[i];
+        }
     }
     free(numbers);
     return newest;
 }
 
+/* Adds the part if it is new. Returns NULL without memory. */
 static jn_part *find_part(jn_sharing *sharing, uint32_t number)
 {
     const uint32_t index = jn_table_get(&sharing->by_number, number, 0);
@@ -142,6 +152,7 @@ int jn_read_standing(void *context, uint32_t number, jn_standing *standing)
     }
     jn_standing *known = &part->standing;
 
+    /* What was read is used until the claims are listed again. */
     if (!known->has_ended && part->read_in != sharing->round) {
         const uint64_t committed = jn_newest_snapshot(sharing, number);
 
@@ -167,7 +178,10 @@ int jn_raise_floor(void *context, uint32_t number, uint64_t snapshot)
     const cairn_status status = cairn_floor_raise(dir_of(path, sharing, number), snapshot, NULL);
 
     if (status != CAIRN_OK) {
-        return jn_part_has_ended(sharing, number) ? 0 : status == CAIRN_E_FULL ? ENOSPC : EIO;
+        if (jn_part_has_ended(sharing, number)) {
+            return 0; /* it will not roll back */
+        }
+        return status == CAIRN_E_FULL ? ENOSPC : EIO;
     }
     if (part != NULL) {
         part->standing.floor = jn_max(part->standing.floor, snapshot);
@@ -175,8 +189,9 @@ int jn_raise_floor(void *context, uint32_t number, uint64_t snapshot)
     return 0;
 }
 
-/* The times are those of the file system. If this host's clock differs, the pause is at worst
- * counted from now. */
+/* Puts the next request off in proportion to the time that the part's last snapshot took, from its
+ * cut to its commit. Those times are the file system's. If this host's clock differs, the pause is
+ * at worst counted from now. */
 static void pause_after_snapshot(const jn_sharing *sharing, jn_part *part, double now)
 {
     const uint64_t snapshot = part->standing.committed;
@@ -195,6 +210,7 @@ static void pause_after_snapshot(const jn_sharing *sharing, jn_part *part, doubl
     part->next_request = now + ((double)(pause - jn_min(pause, passed)) / 1e9);
 }
 
+/* Whether the part's present launch reports something that keeps it from being saved. */
 static bool is_obstructed(const char *dir)
 {
     cairn_run_record *record = NULL;
@@ -218,7 +234,11 @@ static void read_reply(jn_part *part, const char *dir, double now)
     if (is_answered || now > part->next_request + OBSTRUCTED_SECONDS) {
         const bool has_obstacle = reply.result < CAIRN_REPLY_RELAUNCHED && is_obstructed(dir);
 
-        part->obstructed_since = !has_obstacle ? 0 : part->obstructed_since > 0 ? part->obstructed_since : now;
+        if (!has_obstacle) {
+            part->obstructed_since = 0;
+        } else if (part->obstructed_since <= 0) {
+            part->obstructed_since = now;
+        }
     }
     part->failures += is_answered && reply.result == CAIRN_REPLY_FAILED;
     part->standing.is_unsavable = part->failures >= FAILURES_MAX ||
@@ -248,7 +268,9 @@ void jn_ask_part(void *context, uint32_t number)
         return;
     }
     pause_after_snapshot(sharing, part, now);
-    if (now < part->next_request || (number == sharing->claimer.part && now < part->needed_since + OWN_SECONDS)) {
+    const bool awaits_own = number == sharing->claimer.part && now < part->needed_since + OWN_SECONDS;
+
+    if (now < part->next_request || awaits_own) {
         return;
     }
     part->reply = cairn_snapshot_request_make(dir, reply, NULL) == CAIRN_OK ? jn_copy(reply) : NULL;

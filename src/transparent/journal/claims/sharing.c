@@ -1,4 +1,17 @@
-/* Claims the files that a script or a step uses: before a call, and at a cut. */
+/* Claims the files that a script or a step uses. The rules are in core/claims.c, and this file
+ * calls them at three moments:
+ *
+ *   before a call  jn_sharing_claim claims the call's path. If another part holds it, the call
+ *                  waits, and is tried again at growing intervals.
+ *   at a cut       jn_sharing_cut claims all that the program has open.
+ *   at a pruning   jn_sharing_prune removes the claims that no rollback can concern any more.
+ *
+ * Suppose that step 1 writes a file, which step 2 then opens while both run. The open waits until
+ * step 1 has committed a snapshot, and raises the floor of step 1 to it. So step 1 never undoes
+ * what step 2 has read.
+ *
+ * This file also decides which reads are worth a claim, and warns the user of long or frequent
+ * waits. */
 #include "foundation/base/array.h"
 #include "foundation/base/fail.h"
 #include "foundation/base/parse.h"
@@ -24,12 +37,14 @@
 #define TRY_SHARE         0.125 /* of the time waited so far, until the next try */
 #define IDLE_SECONDS      2.0   /* a call that was not tried for so long waits no more */
 #define LONG_WAIT_SECONDS 300.0
-#define COSTLY_HANDOVERS  4
-#define COSTLY_SECONDS    10.0
-#define COSTLY_SHARE      0.2
-#define SWEEP_FACTOR      50 /* so that sweeps take 2% of the time */
-#define GROUP_READS       32
+/* A warning comes after so many waits, if they have taken so long and such a share of the time. */
+#define COSTLY_HANDOVERS 4
+#define COSTLY_SECONDS   10.0
+#define COSTLY_SHARE     0.2
+#define SWEEP_FACTOR     50 /* so that sweeps take 2% of the time */
+#define GROUP_READS      32 /* until an extension is claimed; its directory takes 64, and so on */
 
+/* Warns that this part has stopped waiting for another, whose results that may harm. */
 static void breach(void *context, uint32_t part, jn_breach why, const char *path)
 {
     const jn_sharing *sharing = context;
@@ -57,9 +72,10 @@ static void breach(void *context, uint32_t part, jn_breach why, const char *path
     sharing->options->warn(sharing->options->context, text);
 }
 
-/* The script leaves the path of its working directory in a file, whose time is the start of the
- * run. The mark before it is missing in a run of release 67d0f18d, whose changes have not claimed
- * extensions. */
+/* At its first start, the script leaves the path of its working directory in the file `workdir`,
+ * whose time is thus the start of the run. Before that it creates the file `extensions`. A run that
+ * release 0.2.0-2 has begun lacks that one. Its changes have not claimed their extensions, so its
+ * readers may claim only directories as groups. */
 static cairn_status find_workdirs(jn_sharing *sharing, cairn_error *error)
 {
     char path[CAIRN_PATH_BYTES];
@@ -159,6 +175,8 @@ bool jn_sharing_owns(const jn_sharing *sharing, const char *path)
 
 /* ---------------------------------------------------------------- calls */
 
+/* Programs read thousands of such files, which no job changes. They are told by the text of the
+ * path alone, which needs no system call. */
 static bool is_software(const jn_sharing *sharing, const char *path)
 {
     static const char *const tops[] = {"/usr/", "/lib/", "/lib64/", "/bin/", "/etc/", "/proc/", "/sys/"};
@@ -187,12 +205,17 @@ bool jn_claims_read(const jn_sharing *sharing, const char *path)
 {
     struct stat about;
 
-    return jn_may_claim_read(sharing, path) &&
-           (cairn_path_is_within(path, sharing->workdirs[0]) || cairn_path_is_within(path, sharing->workdirs[1]) ||
-            (lstat(path, &about) == 0 && about.st_ctim.tv_sec >= sharing->run_began - 1));
+    if (!jn_may_claim_read(sharing, path)) {
+        return false;
+    }
+    if (cairn_path_is_within(path, sharing->workdirs[0]) || cairn_path_is_within(path, sharing->workdirs[1])) {
+        return true;
+    }
+    return lstat(path, &about) == 0 && about.st_ctim.tv_sec >= sharing->run_began - 1;
 }
 
-static void account(jn_sharing *sharing, const char *path, const jn_claim_result *result)
+/* For a call that waits or has waited: sets the time of the next try, and warns if that is due. */
+static void account_for_wait(jn_sharing *sharing, const char *path, const jn_claim_result *result)
 {
     const double waited = (double)result->waited / 1e9;
     const double now = cairn_monotonic();
@@ -248,7 +271,7 @@ bool jn_sharing_claim(cairn_journal *journal, const char *path, jn_claim_mode mo
         atomic_store(&journal->is_halted, true);
     }
     if (result.must_wait || result.waited > 0) {
-        account(sharing, path, &result);
+        account_for_wait(sharing, path, &result);
     }
     if (result.is_covered) {
         jn_date_anchor(sharing);
@@ -351,18 +374,27 @@ typedef struct sweep {
     jn_table ended; /* by part */
 } sweep;
 
+/* Whether a claim is this part's and older than all its snapshots, or is that of an ended step. */
+static bool is_over(const sweep *s, const jn_claim *claim)
+{
+    if (claim->part == s->sharing->claimer.part) {
+        return !claim->is_wish && claim->label < s->oldest;
+    }
+    return jn_table_get(&s->ended, claim->part, 0) != 0;
+}
+
 static int sweep_claim(void *context, const jn_claim *claim)
 {
     sweep *s = context;
 
-    if (claim->part == s->sharing->claimer.part ? !claim->is_wish && claim->label < s->oldest
-                                                : jn_table_get(&s->ended, claim->part, 0) != 0) {
+    if (is_over(s, claim)) {
         s->sharing->board.remove(s->sharing, claim);
     }
     return 0;
 }
 
-/* Each part removes its own claims, and the script those of the steps that have ended. */
+/* Each part removes its own claims and notes, and the script those of the steps that have ended.
+ * The script also forgets the moves that are older than all its snapshots, once no step is left. */
 void jn_sharing_prune(jn_sharing *sharing, uint64_t oldest_snapshot)
 {
     const double began = cairn_monotonic();
@@ -393,7 +425,7 @@ void jn_sharing_prune(jn_sharing *sharing, uint64_t oldest_snapshot)
     (void)jn_each_claim(sharing, sweep_claim, &s);
     CAIRN_DIR_EACH(entry, sharing->own) {
         if (jn_parse_note(entry.name, &note, &label, &key) && label < oldest_snapshot) {
-            if (note == JN_NOTES) {
+            if (note == JN_NOTES) { /* a cut mark */
                 earlier_cut = jn_max(earlier_cut, jn_time_of(cairn_path_join(path, sharing->own, entry.name)));
             }
             (void)unlinkat(entry.fd, entry.name, 0);

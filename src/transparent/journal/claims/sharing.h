@@ -1,13 +1,18 @@
-/* How a script or a step shares files with the other parts of its run: the driver of core/claims.h.
- * A file calls only those above it:
+/* How a script or a step shares files with the other parts of its run. Each part has a journal of
+ * its own and rolls back alone, which is right only if no other part has built on what is undone.
+ * So a part *claims* each path before it uses it, and a committed snapshot releases the claim.
+ * core/claims.h has these rules as a pure core, and this directory is its driver. A file calls only
+ * those above it:
  *
- *   board.c    the claims and the notes, as files in the script's DIR
- *   parts.c    how far another part has committed; asks it for a snapshot
- *   ends.c     the owners of FIFOs and sockets
- *   sharing.c  claims for calls and cuts
- *   notes.c    what an undo must know of the others
+ *   board.c    keeps the claims and the notes as files in the script's DIR
+ *   parts.c    finds out how far another part has committed, and asks it for a snapshot
+ *   ends.c     records the owners of FIFOs and sockets
+ *   moves.c    records the directories to which files were moved
+ *   sharing.c  claims paths for calls and cuts
+ *   notes.c    tells an undo what it must know of the other parts
  *
- * The journal of any other run has no jn_sharing, and the functions for it do nothing. */
+ * The journal of any other run has no jn_sharing. Most functions of the last three files then do
+ * nothing. docs/internals/claims.md gives an overview. */
 #ifndef CAIRN_JOURNAL_CLAIMS_SHARING_H
 #define CAIRN_JOURNAL_CLAIMS_SHARING_H
 
@@ -24,18 +29,18 @@
 typedef struct jn_part {
     uint32_t number;
     jn_standing standing;
-    uint64_t read_in;    /* the `round` in which that was read */
-    char *reply;         /* the path of the reply to a request that is under way, or NULL */
-    double asked_at;     /* the last call of jn_ask_part */
-    double needed_since; /* the first one of those that have followed each other */
-    double next_request;
+    uint64_t read_in;        /* the `round` in which `standing` was read */
+    char *reply;             /* the path of the reply to a request that is under way, or NULL */
+    double asked_at;         /* the time of the last call of jn_ask_part */
+    double needed_since;     /* the time of the first call for the snapshot that is needed now */
+    double next_request;     /* the earliest time for one; while one is under way, when it was made */
     double obstructed_since; /* 0: it reports no obstacle */
     uint64_t paused_for;     /* the snapshot that `next_request` accounts for */
-    uint32_t failures;
+    uint32_t failures;       /* of the requested snapshots */
 } jn_part;
 
 typedef struct jn_sharing {
-    char dir[CAIRN_PATH_BYTES];         /* the script's */
+    char dir[CAIRN_PATH_BYTES];         /* the script's DIR */
     char claims[CAIRN_PATH_BYTES];      /* RUNDIR_CLAIMS */
     char own[CAIRN_PATH_BYTES];         /* this part's directory in that */
     char anchor[CAIRN_PATH_BYTES];      /* an empty file, of which claims are hard links */
@@ -45,21 +50,21 @@ typedef struct jn_sharing {
     jn_board board;
     jn_claimer claimer;
 
-    jn_claim *listed;
+    jn_claim *listed; /* the result of the last listing */
     size_t listed_capacity;
     jn_part *parts;
     size_t part_count, part_capacity;
     jn_table by_number; /* the index in `parts`, plus 1 */
     uint64_t round;     /* counts the listings */
 
-    bool is_alone;        /* a script without a running step, until its next cut */
-    uint64_t ended_steps; /* all up to this number */
-    double next_try;      /* of the calls that wait */
-    double next_sweep;    /* guarded by the journal's `syncing` */
-    double began, waited; /* of this launch */
-    double cut_at;        /* or when the last undo was */
-    double next_dating;   /* of the anchor */
-    uint32_t handovers;
+    bool is_alone;        /* this is a script that had no running step at its cut; it claims nothing */
+    uint64_t ended_steps; /* all steps up to this number have ended */
+    double next_try;      /* when the calls that wait are tried again */
+    double next_sweep;    /* when claims may be pruned again; under the journal's lock `syncing` */
+    double began, waited; /* when this launch began, and how long its calls have waited */
+    double cut_at;        /* the time of the last cut or undo */
+    double next_dating;   /* see jn_date_anchor */
+    uint32_t handovers;   /* the claims that were granted after a wait */
     bool has_warned_of_cost, has_warned_of_wait;
     uint64_t restored; /* the snapshot of the last undo */
     jn_table changed;  /* by key: the cairn_part_change since then */
@@ -67,12 +72,13 @@ typedef struct jn_sharing {
     /* For ends.c and ../contacts.c. */
     bool has_listed_host;
     uint16_t bound_port;       /* by the last bind */
-    jn_table wanted_snapshots; /* by part: the one that a contact with it waits for */
+    jn_table wanted_snapshots; /* by part: the snapshot that a contact with it waits for */
 } jn_sharing;
 
 /* board.c */
 void jn_board_init(jn_sharing *sharing);
-/* Calls `each` for all claims, until it returns an errno. It uses nothing that changes. */
+/* Calls `each` for all claims, until it returns an errno. It reads no field of `sharing` that
+ * changes, so it needs no lock. */
 int jn_each_claim(const jn_sharing *sharing, int (*each)(void *context, const jn_claim *claim), void *context);
 /* The directory of a part's notes and marks. */
 const char *jn_part_notes(char path[static CAIRN_PATH_BYTES], const jn_sharing *sharing, uint32_t part);
@@ -83,11 +89,13 @@ bool jn_parse_note(const char *name, jn_note *note, uint64_t *label, uint64_t *k
 /* Reads the path that a file has as its text, or a symbolic link of an earlier release. If there is
  * none, it gives `otherwise`. */
 void jn_stored_path(const char *directory, const char *name, const char *otherwise, char *text, size_t capacity);
+/* Creates a file, or sets its time to now. Returns 0 or an errno. */
 int jn_touch(const char *path);
 /* A file's mtime in nanoseconds, or 0. Its ctime may be that of a mount, as under fsGroup. */
 uint64_t jn_time_of(const char *path);
-/* A rollback takes the time that a step has lost from its anchor. New claims and reads in a group
- * set that time so seldom that twice the lost time and a minute still cover them. */
+/* Sets the anchor's time to now, if that is due. A rollback takes from it how much time a step has
+ * lost. New claims and reads in a group call this. It is due when 20 s have passed and the time
+ * since the cut has grown by a quarter, so twice the lost time and a minute cover all reads. */
 void jn_date_anchor(jn_sharing *sharing);
 #define JN_DATING_SECONDS 20.0
 #define JN_DATING_SHARE   0.25
@@ -107,20 +115,21 @@ void jn_ask_part(void *context, uint32_t part);
 void jn_forget_requests(jn_sharing *sharing, double before);
 
 /* ends.c */
+/* A FIFO, or the address of a socket. */
 typedef struct jn_end {
-    uint64_t key, host;
+    uint64_t key, host; /* the keys of its name or port, and of its host */
 } jn_end;
 
 /* A path or an abstract address on this host. */
 jn_end jn_end_of_name(const jn_sharing *sharing, const char *name, size_t bytes);
 /* `host` is NULL for this one. */
 jn_end jn_end_of_port(const jn_sharing *sharing, uint16_t port, const struct sockaddr *host);
-/* The part's ends are on this host too from now on. */
+/* At a launch: the ends that the part has had are on this host too from now on. */
 cairn_status jn_ends_open(jn_sharing *sharing, cairn_error *error);
 bool jn_end_is_own(const jn_sharing *sharing, jn_end end);
 /* Finds another part that owns the end, and has not ended. */
 bool jn_end_find_owner(const jn_sharing *sharing, jn_end end, uint32_t *part);
-/* This part becomes an owner of the end, or its only owner. */
+/* The first makes this part an owner of the end, and the second its only owner. */
 cairn_status jn_end_share(jn_sharing *sharing, jn_end end, cairn_error *error);
 cairn_status jn_end_take(jn_sharing *sharing, jn_end end, cairn_error *error);
 
@@ -139,16 +148,19 @@ cairn_status jn_sharing_open(cairn_journal *journal, cairn_error *error);
 void jn_sharing_close(cairn_journal *journal);
 /* Whether the path is among those of the script's DIR through which the parts talk. */
 bool jn_sharing_owns(const jn_sharing *sharing, const char *path);
-/* Whether a file that is opened by this text can be one whose reads are claimed. */
+/* Whether a read by this unresolved path may need a claim. It makes no system call. */
 bool jn_may_claim_read(const jn_sharing *sharing, const char *text);
+/* Whether a read of this resolved path needs one. It does below the working directory of this part
+ * or of the script, and for any file that has changed since the run began. */
 bool jn_claims_read(const jn_sharing *sharing, const char *path);
-/* Returns false if the call must wait. Sets *is_fresh if it must be decoded again. */
+/* Returns false if the call must wait. Sets *is_fresh if another part may just have changed the
+ * path, so that the call must be decoded again. */
 bool jn_sharing_claim(cairn_journal *journal, const char *path, jn_claim_mode mode, bool *is_fresh);
 /* Whether the calls that wait should be tried again now. */
 bool jn_sharing_is_due(jn_sharing *sharing);
 /* Ends the wishes and requests of calls that wait no more. Returns whether there are others. */
 bool jn_sharing_tidy(jn_sharing *sharing);
-/* The program is gone. */
+/* Ends all wishes and requests, since the program is gone. */
 void jn_sharing_end_waits(jn_sharing *sharing);
 /* A segment begins. `label` is as in jn_claim. */
 void jn_sharing_begin(jn_sharing *sharing, uint64_t label);
@@ -165,7 +177,8 @@ cairn_status jn_sharing_check(const jn_sharing *sharing, cairn_error *error);
 cairn_status jn_sharing_undo(jn_sharing *sharing, uint64_t snapshot, bool force, cairn_error *error);
 /* Whether another part has changed a further open file since then, or since the last call. */
 bool jn_sharing_has_news(jn_sharing *sharing);
-/* After an entry was added to the plan: takes a guard back if another part has changed its file. */
+/* Follows each entry that is added to the plan. If that is the guard of an open file which another
+ * part has changed, it is taken out again. */
 void jn_sharing_review_guard(const jn_sharing *sharing, jn_plan *plan);
 
 #endif
