@@ -1,3 +1,10 @@
+/* The terms of a grant (grants.h), and the entries that it leaves.
+ *
+ * A write under a grant is not seen by the recorder, so it must not touch an old byte that is not
+ * saved. The bars are therefore the gaps between the saved ranges, up to the file's old size. If a
+ * file had 1 MiB and its first 64 KiB are saved, the one bar reaches from 64 KiB to 1 MiB. All
+ * behind the old size is free. If there are more gaps than bars, the first and the last bar cover
+ * several, which only sends more writes to the recorder. */
 #include "transparent/journal/core/grants.h"
 
 #include "foundation/base/invariant.h"
@@ -6,13 +13,14 @@ static jn_grant_kind find_kind(const jn_known *known)
 {
     const jn_entry *last = &known->last;
 
-    /* A granted write does not see the file's path, which is the id of some files. */
+    /* A granted write does not see the file's path, which with JN_BY_PATH is its id. */
     if (known->unfinished != 1 || known->is_by_path || known->last_log_offset == 0) {
         return JN_GRANT_NONE;
     }
     if (known->needs_name) { /* G2: jn_knows does not find it, so its next call would not end the grant */
         return JN_GRANT_NONE;
     }
+    /* Only a plain write can begin a grant. After JN_PROMISES, the next append must be synced. */
     if ((last->flags & (JN_WRITE | JN_OVERLAPPED | JN_MAPPED | JN_PROMISES)) != JN_WRITE ||
         last->offset > JN_RUN_OFFSET_MAX) {
         return JN_GRANT_NONE;
@@ -26,7 +34,8 @@ static jn_grant_kind find_kind(const jn_known *known)
 }
 
 /* A rank may have saved a byte that another rank had changed already. Only the stamps of their
- * first changes tell whose copy is right (pieces.c), so each of several ranks records those. */
+ * first changes tell whose copy is right (pieces.c). So with several ranks, a grant admits only the
+ * old bytes that this rank has changed before, and not all that it has saved. */
 void jn_find_terms(const jn_recorder *recorder, uint32_t file, jn_terms *terms)
 {
     CAIRN_ASSERT(file < recorder->known_count);

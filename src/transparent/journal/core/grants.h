@@ -1,5 +1,12 @@
-/* A grant lets a program write to a file without the recorder, which learns of those writes when
- * the grant ends. It begins with a write that was recorded and is yet to be made.
+/* Stopping a program at each write is slow. A *grant* lets it write to one file without the
+ * recorder, which learns of those writes when the grant ends (docs/internals/writes.md).
+ *
+ * A grant begins with a write that was recorded and is yet to be made. Its *terms* bar the ranges
+ * that the program must not write without asking again. The program notes its writes as *runs*:
+ * those that follow each other without a gap make one run, with one digest. So a thousand
+ * sequential writes of 100 bytes become a single entry of 100,000.
+ *
+ * These rules hold:
  *
  *   G1  A grant admits no write to an old byte whose copy is not durable.
  *   G2  While it is open, the rank records no other change of the file.
@@ -53,11 +60,12 @@ static inline uint32_t jn_granted_count(const jn_granted *granted)
     return granted->run_count + jn_has_pending(granted);
 }
 
-/* Returns the entry with this index. `before` is the preceding one; for index 0 it is the recorded
- * write, whose place the result takes. Until they are settled, all have the grant's time. */
+/* Returns the entry with this index. `before` is the preceding one. For index 0 it is the recorded
+ * write, which the result replaces. Until they are settled, all have the grant's time. */
 jn_entry jn_granted_entry(const jn_granted *granted, uint32_t index, const jn_entry *before);
 
-/* note_contents.c: takes the place of jn_finish. That is still due for a pending write. */
+/* Records what was written under a grant, instead of jn_finish. That is still due for a pending
+ * write. It is defined in note_contents.c. */
 void jn_note_granted(jn_recorder *recorder, uint32_t file, const jn_granted *granted);
 
 #endif

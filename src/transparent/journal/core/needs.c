@@ -1,3 +1,9 @@
+/* Derives from a call which cells it needs (needs.h), and compares the needs of two calls.
+ *
+ * A need is a range of cells, and has one of three sizes: a single cell for a name or a save, the
+ * JN_LANES aligned cells of a file, or all cells. So two ranges are either apart, or one contains
+ * the other, which keeps merging and comparing them simple. The driver (turns.c, store/cells.c)
+ * does the waiting. */
 #include "transparent/journal/core/needs.h"
 
 #include "foundation/base/invariant.h"
@@ -11,7 +17,7 @@ static bool contains(const jn_need *outer, const jn_need *inner)
     return outer->first <= inner->first && inner->first + inner->count <= outer->first + outer->count;
 }
 
-/* Two ranges of cells are either apart, or one contains the other. */
+/* Adds a need. Where one contains another, the larger remains, and is exclusive if either was. */
 static void add(jn_needs *needs, jn_need need)
 {
     size_t left = 0;
@@ -32,7 +38,7 @@ static void add(jn_needs *needs, jn_need need)
     needs->count = left + 1;
 }
 
-/* The range lies within one group. */
+/* Needs `count` cells from the one that the key chooses. They must lie within one group. */
 static void need_cells(jn_needs *needs, uint64_t key, uint32_t count, bool is_exclusive)
 {
     const uint32_t first = (uint32_t)(key % JN_CELLS);
@@ -59,6 +65,8 @@ jn_reading jn_reading_by_name(const jn_state *state, jn_effect effect)
     return JN_READING_CUTS;
 }
 
+/* A write needs no turn unless the recorder is going to read the old size or old bytes, and another
+ * rank may change those. */
 jn_reading jn_reading_by_change(jn_recorder *recorder, const jn_state *state, const jn_entry *change)
 {
     const jn_known *known = jn_know(recorder, NULL, state, (jn_id){0}, 0);
@@ -136,8 +144,9 @@ bool jn_needs_cover(const jn_needs *held, const jn_needs *wanted)
             covered += contains(y, x) && (y->is_exclusive || !x->is_exclusive);
         }
     }
-    return covered == wanted->count && (wanted->groups & ~held->groups) == 0 &&
-           (held->is_far_reaching || !wanted->is_far_reaching);
+    const bool has_groups = (wanted->groups & ~held->groups) == 0;
+
+    return covered == wanted->count && has_groups && (held->is_far_reaching || !wanted->is_far_reaching);
 }
 
 bool jn_has_effect(jn_effect effect, const jn_state *before, const jn_state *now)

@@ -1,11 +1,23 @@
-/* What the recorder writes about the contents of files. */
+/* What the recorder (recorder.h) writes about the contents of files.
+ *
+ * The undo needs a file's old size, and the old bytes that the job overwrites or cuts off. It also
+ * needs to know what the job has written, to tell that from the changes of others. For example, the
+ * first write of bytes 10 to 20 of an old file leaves these entries:
+ *
+ *   JN_FILE    the file's size, its time, and the digest of a sample
+ *   JN_BYTES   the old bytes of a whole block of 64 KiB, so that the next writes need no more
+ *   JN_CHANGE  the range 10 to 20, and the digest of the new bytes
+ *
+ * The first two must be durable before the call, and so cost a sync. A JN_CHANGE usually need not
+ * be. Its result is added to it in place, when the next change comes or when the file is *settled*:
+ * looked at while no call is running on it. Begin reading at jn_note_change. */
 #include "foundation/base/array.h"
 #include "foundation/base/invariant.h"
 #include "transparent/journal/core/grants.h"
 
 #include <errno.h>
 
-#define SPARE_SYNCS 10 /* for the first appends after pauses */
+#define SPARE_SYNCS 10 /* beyond a rank's allowance, for the first appends after pauses */
 #define SYNC_BLOCKS 16 /* a sync takes about as long as saving so many times `ahead_min` */
 #define INHERITED   (JN_OVERLAPPED | JN_RESIZED_BY_OTHER | JN_TOUCHED_BY_OTHER)
 
@@ -51,7 +63,8 @@ void jn_describe(jn_recorder *recorder, const char *access, const jn_state *stat
     jn_put(recorder, entry, NULL, 0);
 }
 
-/* Records the name of a file. One without a name gets a hard link, by which the undo finds it. */
+/* Finds or adds the record of a file, and records its name. A file without a name gets a hard link,
+ * by which the undo finds it. */
 static int identify(jn_recorder *recorder, const jn_target *target, jn_known **known)
 {
     const jn_log *log = recorder->log;
@@ -60,10 +73,14 @@ static int identify(jn_recorder *recorder, const jn_target *target, jn_known **k
     jn_id parent;
 
     *known = jn_know(recorder, NULL, &target->state, (jn_id){0}, 0);
-    if (path == NULL && *known != NULL && ((*known)->is_touched || (*known)->is_born)) {
+    const bool is_recorded = *known != NULL && ((*known)->is_touched || (*known)->is_born);
+
+    if (path == NULL && is_recorded) {
         return 0;
     }
-    path = path != NULL ? path : log->keep(log->context, target->access, target->state.inode);
+    if (path == NULL) {
+        path = log->keep(log->context, target->access, target->state.inode);
+    }
     if (path == NULL) {
         return ENOENT;
     }
@@ -95,15 +112,22 @@ static void uncache(const jn_files *files, const char *access, const jn_known *k
     }
 }
 
+/* Writes the JN_FILE that precedes the rank's first change of a file, and sets *state afresh. */
 static int touch(jn_recorder *recorder, const jn_target *target, jn_known *known, uint32_t flags, jn_state *state)
 {
     const jn_files *files = recorder->files;
-    const bool is_newborn = jn_is_newborn(recorder, &target->state);
-    const int failure = is_newborn ? 0 : files->look(files->context, target->access, true, state);
 
-    *state = is_newborn ? recorder->newborn : *state;
-    if (failure != 0 || state->inode != target->state.inode || !S_ISREG(state->mode)) {
-        return failure != 0 ? failure : ESTALE;
+    if (jn_is_newborn(recorder, &target->state)) {
+        *state = recorder->newborn;
+    } else {
+        const int failure = files->look(files->context, target->access, true, state);
+
+        if (failure != 0) {
+            return failure;
+        }
+    }
+    if (state->inode != target->state.inode || !S_ISREG(state->mode)) {
+        return ESTALE;
     }
     jn_range samples[2];
 
@@ -119,6 +143,7 @@ static int touch(jn_recorder *recorder, const jn_target *target, jn_known *known
     return 0;
 }
 
+/* Writes the JN_BYTES entries of a range. Those that are all zeros need no payload. */
 static int save_data(jn_recorder *recorder, const char *access, jn_id id, jn_range gap)
 {
     const jn_files *files = recorder->files;
@@ -170,8 +195,9 @@ static int save_gap(jn_recorder *recorder, const char *access, jn_id id, jn_rang
     return failure != 0 ? failure : save_data(recorder, access, id, gap);
 }
 
-/* Saves the old bytes of a range. The extent doubles while the program writes sequentially. Once
- * the syncs have cost as much as a copy of the whole file would, the largest blocks are saved. */
+/* Saves the old bytes of a range, unless that was done. Each save costs a sync, so it takes whole
+ * blocks, and twice as much as the last time while the program writes sequentially. Once the syncs
+ * have cost as much as a copy of the whole file would, it takes the largest blocks. */
 static int save(jn_recorder *recorder, const char *access, jn_known *known, jn_range range)
 {
     const jn_limits *limits = &recorder->limits;
@@ -184,12 +210,12 @@ static int save(jn_recorder *recorder, const char *access, jn_known *known, jn_r
         return jn_ranges_add(&known->saved, range) ? 0 : ENOMEM;
     }
     const uint64_t last = known->last_save.to - known->last_save.from;
-    const uint64_t ahead = gap.from == known->last_save.to ? jn_min(2 * last, limits->ahead_max) : 0;
+    const uint64_t extent = gap.from == known->last_save.to ? jn_min(2 * last, limits->ahead_max) : 0;
     const bool is_dense = known->saves++ > known->floor / limits->ahead_min / SYNC_BLOCKS;
     const uint64_t block = jn_max(limits->ahead_min, is_dense ? limits->ahead_max : 0);
 
     range.from = gap.from - (gap.from % block);
-    range.to = jn_max(range.to, range.from + ahead);
+    range.to = jn_max(range.to, range.from + extent);
     range.to = jn_min(range.to + ((block - (range.to % block)) % block), known->floor);
     known->last_save = range;
     recorder->must_sync = true;
@@ -197,8 +223,11 @@ static int save(jn_recorder *recorder, const char *access, jn_known *known, jn_r
         uncache(recorder->files, access, known, gap);
         const int failure = save_gap(recorder, access, known->id, gap);
 
-        if (failure != 0 || !jn_ranges_add(&known->saved, gap)) {
-            return failure != 0 ? failure : ENOMEM;
+        if (failure != 0) {
+            return failure;
+        }
+        if (!jn_ranges_add(&known->saved, gap)) {
+            return ENOMEM;
         }
     }
     return 0;
@@ -209,7 +238,9 @@ static void rewrite_last(jn_recorder *recorder, jn_known *known)
     (void)recorder->log->put(recorder->log->context, &known->last, NULL, known->last_log_offset);
 }
 
-/* Compares a file on which no call is running with what the last one should have left. */
+/* Compares a file on which no call is running with what the last one should have left. Returns
+ * JN_RESIZED_BY_OTHER and JN_TOUCHED_BY_OTHER as they apply. A write that has taken the file to its
+ * own end is marked as done. */
 static uint32_t compare(jn_known *known, const jn_state *state)
 {
     jn_entry *last = &known->last;
@@ -223,6 +254,7 @@ static uint32_t compare(jn_known *known, const jn_state *state)
            (is_timed && state->mtime != last->mtime ? JN_TOUCHED_BY_OTHER : 0U);
 }
 
+/* The smallest range that covers both. An empty one does not count. */
 static jn_range hull(jn_range a, jn_range b)
 {
     if (a.from == a.to || b.from == b.to) {
@@ -231,23 +263,26 @@ static jn_range hull(jn_range a, jn_range b)
     return (jn_range){jn_min(a.from, b.from), jn_max(a.to, b.to)};
 }
 
-/* Writes JN_CHANGE. A file that is written in millions of pieces does not get as many entries: each
- * replaces the one before, unless that one says which rank was the first to change a byte or to
- * shorten the file. */
+/* Writes a JN_CHANGE. A file that is written in millions of pieces does not get as many entries.
+ * Beyond a limit each replaces the one before, unless either of them `stays`. That is so for an
+ * entry which says, for example, which rank was the first to change a byte or to shorten the
+ * file. */
 static void put_change(jn_recorder *recorder, jn_known *known, jn_entry change, bool stays)
 {
     const jn_log *log = recorder->log;
     const jn_entry *last = &known->last;
     uint64_t log_offset = 0;
     const uint32_t limit = (change.flags & JN_APPEND) != 0 ? recorder->limits.appends : recorder->limits.changes;
+    const bool may_replace = known->last_log_offset != 0 && !known->last_stays && !stays;
 
-    if (known->changes >= limit && known->last_log_offset != 0 && !known->last_stays && !stays) {
+    if (known->changes >= limit && may_replace) {
         log_offset = known->last_log_offset;
         change.replaced = hull(last->replaced, jn_range_of(last));
         change.flags |= (last->flags & (JN_APPEND | JN_RESIZE | JN_ANY_SIZE | JN_MIXED)) != 0 ? JN_MIXED : 0;
         change.flags |= (change.flags & JN_APPEND) != 0 && !known->is_rewritten ? JN_UNBROKEN : 0;
     } else {
         known->changes++;
+        /* The log does not have the result of the last call yet. */
         if ((last->flags & JN_SETTLED) == 0 && ((last->flags & JN_DONE) != 0 || known->last_fell_short)) {
             rewrite_last(recorder, known);
         }
@@ -258,7 +293,8 @@ static void put_change(jn_recorder *recorder, jn_known *known, jn_entry change, 
     known->last_fell_short = false;
 }
 
-/* How many more appends the rank may sync now. A sync for each would slow a stream a hundredfold. */
+/* How many more appends the rank may sync now. A sync for each would slow a stream a
+ * hundredfold. */
 static int64_t syncs_left(jn_recorder *recorder)
 {
     const uint64_t now = recorder->log->stamp(recorder->log->context);
@@ -267,9 +303,10 @@ static int64_t syncs_left(jn_recorder *recorder)
     return (int64_t)recorder->limits.synced_appends - (int64_t)((recorder->appends_paid - now) / JN_APPEND_PERIOD);
 }
 
-/* Only a durable entry tells an append from another job's after the host is lost. Returns
- * JN_PROMISES if the rank can afford to sync the next one too. Each sign of another job renews its
- * allowance. */
+/* Decides whether an append is synced. Only a durable entry tells it from another job's after the
+ * host is lost. A sync is due for the first append and for a promised one. Returns JN_PROMISES if
+ * the rank can afford to sync the next one too. Each sign of another job, such as a file that
+ * `has_grown` unexpectedly, renews its allowance. */
 static uint32_t sync_append(jn_recorder *recorder, jn_known *known, bool has_grown)
 {
     const bool is_due = (known->last.flags & (JN_APPEND | JN_PROMISES)) != JN_APPEND;
@@ -287,8 +324,50 @@ static uint32_t sync_append(jn_recorder *recorder, jn_known *known, bool has_gro
     return left > 0 ? JN_PROMISES : 0;
 }
 
+/* Relates a change to the rank's earlier calls on the file. While one of them is unfinished, either
+ * may run first, and calls that share a position move each other. The entry then covers all offsets
+ * that the call can reach, and has no digest. Otherwise the file is compared with what the last
+ * call has left, and the result is that of `compare`. */
+static uint32_t relate_to_earlier(jn_known *known, jn_entry *change, const jn_state *state)
+{
+    /* A truncation has no end, but moves another call's append by at most the new size. */
+    const uint64_t shift = (change->flags & JN_RESIZE) != 0 ? change->offset : change->length;
+
+    if (known->unfinished == 0) {
+        known->unfinished_bytes = shift;
+        return known->last.kind == JN_CHANGE ? compare(known, state) : 0;
+    }
+    const uint64_t others = (change->flags & (JN_POSITION | JN_APPEND)) != 0 ? known->unfinished_bytes : 0;
+    const bool is_digested_append = (change->flags & JN_APPEND) != 0 && (change->flags & JN_DIGEST) != 0;
+
+    change->mode = is_digested_append ? (uint32_t)change->length : 0; /* so appends.c can still find it */
+    known->unfinished_bytes = jn_min(known->unfinished_bytes + shift, JN_END);
+    change->length = jn_min(change->length + others, JN_END - change->offset);
+    change->flags = (change->flags | JN_OVERLAPPED) & ~(uint32_t)JN_DIGEST;
+    return 0;
+}
+
+/* Adds a file to those that jn_settle looks at. */
+static int list_unsettled(jn_recorder *recorder, uint32_t file)
+{
+    jn_known *known = &recorder->known[file];
+
+    if (known->is_listed) {
+        return 0;
+    }
+    uint32_t *listed = CAIRN_APPEND(recorder->unsettled, recorder->unsettled_count, recorder->unsettled_capacity);
+
+    if (listed == NULL) {
+        return ENOMEM;
+    }
+    *listed = file;
+    known->is_listed = true;
+    return 0;
+}
+
 int jn_note_change(jn_recorder *recorder, const jn_target *target, jn_entry change, uint32_t *file)
 {
+    const bool appends = (change.flags & JN_APPEND) != 0;
     jn_state state = target->state;
     jn_known *known;
     int failure = identify(recorder, target, &known);
@@ -302,37 +381,32 @@ int jn_note_change(jn_recorder *recorder, const jn_target *target, jn_entry chan
     change.kind = JN_CHANGE;
     change.node = known->id;
     change.size = state.size;
-    change.offset = jn_min((change.flags & JN_APPEND) != 0 ? state.size : change.offset, JN_END);
+    change.offset = jn_min(appends ? state.size : change.offset, JN_END);
     change.length = jn_min(change.length, JN_END - change.offset);
     change.flags |= known->last.flags & (INHERITED | JN_MAPPED);
-    const bool appends = (change.flags & JN_APPEND) != 0;
-    /* A truncation has no end, but moves another call's append by at most the new size. */
-    const uint64_t shift = (change.flags & JN_RESIZE) != 0 ? change.offset : change.length;
-    uint32_t others_did = 0;
+    const uint32_t others_did = relate_to_earlier(known, &change, &state);
 
-    if (known->unfinished > 0) {
-        /* Calls that share a position may run in any order. */
-        const uint64_t others = (change.flags & (JN_POSITION | JN_APPEND)) != 0 ? known->unfinished_bytes : 0;
-
-        change.mode = appends && (change.flags & JN_DIGEST) != 0 ? (uint32_t)change.length : 0;
-        known->unfinished_bytes = jn_min(known->unfinished_bytes + shift, JN_END);
-        change.length = jn_min(change.length + others, JN_END - change.offset);
-        change.flags = (change.flags | JN_OVERLAPPED) & ~(uint32_t)JN_DIGEST;
-    } else {
-        known->unfinished_bytes = shift;
-        others_did = known->last.kind == JN_CHANGE ? compare(known, &state) : 0;
+    change.flags |= others_did;
+    if (appends) {
+        change.flags |= sync_append(recorder, known, (others_did & JN_RESIZED_BY_OTHER) != 0);
     }
-    change.flags |= others_did | (appends ? sync_append(recorder, known, (others_did & JN_RESIZED_BY_OTHER) != 0) : 0);
+
+    /* The old bytes in the range are saved before the rank first changes them. */
     const jn_range old = {change.offset, jn_min(change.offset + change.length, known->floor)};
     jn_range gap;
     const bool is_first = jn_ranges_gap(&known->changed, old, &gap);
 
     if (is_first) {
         failure = save(recorder, target->access, known, old);
-        failure = failure == 0 && !jn_ranges_add(&known->changed, old) ? ENOMEM : failure;
     }
+    if (is_first && failure == 0 && !jn_ranges_add(&known->changed, old)) {
+        failure = ENOMEM;
+    }
+
+    /* Some entries must never be replaced. The undo needs each append that is among those of
+     * others, and the first change that is no append, since such a file is not treated as
+     * shared. */
     const bool shrinks = (change.flags & (JN_RESIZE | JN_ANY_SIZE | JN_REMOVES)) != 0 && old.from < old.to;
-    /* The undo needs each append that is among others, and must learn of any other change. */
     const bool rewrites = !appends && !known->is_rewritten && (change.flags & JN_UNTIMED) == 0;
     const bool is_needed = rewrites || (appends && (change.flags & (JN_RESIZED_BY_OTHER | JN_OVERLAPPED)) != 0);
     const bool stays = is_first || (shrinks && !known->has_shrunk);
@@ -343,48 +417,48 @@ int jn_note_change(jn_recorder *recorder, const jn_target *target, jn_entry chan
     recorder->must_sync |= shrinks && !known->has_shrunk; /* other ranks find the file shorter from now on */
     known->has_shrunk |= shrinks;
     *file = (uint32_t)(known - recorder->known);
-    if (failure == 0 && !known->is_listed) {
-        uint32_t *listed = CAIRN_APPEND(recorder->unsettled, recorder->unsettled_count, recorder->unsettled_capacity);
-
-        if (listed == NULL) {
-            return ENOMEM;
-        }
-        *listed = *file;
-        known->is_listed = true;
-    }
     if (failure == 0) {
-        change.stamp = recorder->log->stamp(recorder->log->context);
-        put_change(recorder, known, change, stays || is_needed);
-        known->unfinished++;
+        failure = list_unsettled(recorder, *file);
     }
-    return failure;
+    if (failure != 0) {
+        return failure;
+    }
+    change.stamp = recorder->log->stamp(recorder->log->context);
+    put_change(recorder, known, change, stays || is_needed);
+    known->unfinished++;
+    return 0;
 }
 
+/* Adds the present size and time of a file to its last entry, if its path still leads to it. */
 static void settle(jn_recorder *recorder, jn_known *known)
 {
     const jn_files *files = recorder->files;
     jn_state state;
 
-    if (known->last.kind == JN_CHANGE && !known->is_removed &&
-        files->look(files->context, known->path, true, &state) == 0 && S_ISREG(state.mode) &&
-        state.inode == known->inode) {
-        const uint32_t others = compare(known, &state);
-
-        if ((known->last.flags & JN_APPEND) != 0 && syncs_left(recorder) > -SPARE_SYNCS) {
-            known->last.flags |= JN_PROMISES; /* a stream has ended */
-        }
-        recorder->must_sync |= known->is_shared && known->is_remote;
-        known->last.flags |= others | JN_SETTLED;
-        known->last.size = state.size;
-        known->last.mtime = state.mtime;
-        rewrite_last(recorder, known);
+    if (known->last.kind != JN_CHANGE || known->is_removed) {
+        return;
     }
+    if (files->look(files->context, known->path, true, &state) != 0 || !S_ISREG(state.mode) ||
+        state.inode != known->inode) {
+        return;
+    }
+    const uint32_t others = compare(known, &state);
+
+    if ((known->last.flags & JN_APPEND) != 0 && syncs_left(recorder) > -SPARE_SYNCS) {
+        known->last.flags |= JN_PROMISES; /* the appends have paused, so the next one can be synced */
+    }
+    recorder->must_sync |= known->is_shared && known->is_remote;
+    known->last.flags |= others | JN_SETTLED;
+    known->last.size = state.size;
+    known->last.mtime = state.mtime;
+    rewrite_last(recorder, known);
 }
 
 void jn_finish(jn_recorder *recorder, uint32_t file, jn_outcome outcome)
 {
     jn_known *known = &recorder->known[file];
 
+    /* After an overlap it is not known which call the last entry belongs to. */
     if (--known->unfinished > 0 || !known->is_touched || (known->last.flags & JN_OVERLAPPED) != 0) {
         return;
     }
@@ -401,8 +475,8 @@ void jn_finish(jn_recorder *recorder, uint32_t file, jn_outcome outcome)
     }
 }
 
-/* Returns whether the entry has the rank's first change of an old byte. Without memory, a later one
- * is taken for the first too. */
+/* Adds a change's old bytes to known->changed. Returns whether the rank changes any of them for the
+ * first time. If there is no memory, a later change is taken for the first too. */
 static bool add_changed(jn_known *known, const jn_entry *change)
 {
     const jn_range old = {change->offset, jn_min(jn_range_of(change).to, known->floor)};
@@ -419,8 +493,10 @@ void jn_note_granted(jn_recorder *recorder, uint32_t file, const jn_granted *gra
     jn_known *known = &recorder->known[file];
     const jn_range unmade = {granted->runs[0].range.to, jn_range_of(&known->last).to};
 
-    CAIRN_ASSERT(known->unfinished == 1); /* G2 */
+    CAIRN_ASSERT(known->unfinished == 1); /* G2 of grants.h */
     CAIRN_ASSERT(granted->run_count > 0);
+    /* What the recorded write has not written is unchanged. Without memory all is forgotten, which
+     * only keeps more entries from being replaced. */
     if (unmade.from < unmade.to && !jn_ranges_remove(&known->changed, unmade)) {
         free(known->changed.items);
         known->changed = (jn_ranges){0};

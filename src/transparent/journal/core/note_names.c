@@ -1,10 +1,25 @@
-/* What the recorder writes about names and modes. */
+/* What the recorder (recorder.h) writes about names and modes.
+ *
+ * Before a call changes a slot, a JN_NAME says what the slot holds. A node that loses its name is
+ * preserved first: by a hard link in the journal's directory, or else by a copy. For example, a
+ * rename of `tmp` over `state` leaves these entries:
+ *
+ *   JN_KEPT  the old `state` has a link in the journal
+ *   JN_FILE  a guard, by which the undo notices a later change of that file
+ *   JN_NAME  `state` holds the old file, and gets the inode of `tmp`
+ *   JN_NAME  `tmp` holds that inode
+ *
+ * A creation has a JN_NAME before the call, and a JN_SEEN with the new node after it. The undo
+ * empties only slots that have a JN_NAME. It never lists a directory to find the job's files, since
+ * other jobs may have created theirs there. So the first JN_NAME of a slot is synced before its
+ * call. */
 #include "transparent/journal/core/recorder.h"
 
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
 
+/* A slot, with what has just been found in it. */
 typedef struct slot {
     const char *path;
     jn_id parent, node;
@@ -14,21 +29,26 @@ typedef struct slot {
     uint32_t new_type; /* of a creation */
 } slot;
 
+/* The length of the directory's part of a path, which is 1 for "/". */
 static size_t directory_length(const char *path)
 {
     return jn_max((size_t)(jn_base(path) - path) - 1, 1);
 }
 
+/* The record of the slot's directory, if it has one under this very path. */
 static jn_known *known_directory(jn_recorder *recorder, const slot *found)
 {
     jn_known *known = jn_know(recorder, NULL, &found->directory, found->parent, 0);
     const size_t length = directory_length(found->path);
 
-    return known != NULL && strlen(known->path) == length && memcmp(known->path, found->path, length) == 0 ? known
-                                                                                                           : NULL;
+    if (known == NULL || strlen(known->path) != length) {
+        return NULL;
+    }
+    return memcmp(known->path, found->path, length) == 0 ? known : NULL;
 }
 
-/* The slots that lead to a known directory have their entries. */
+/* Finds the ids of a slot's directory and node, and records the slots that lead to the directory. A
+ * directory that is known has those entries already. */
 static int locate(jn_recorder *recorder, const jn_spot *spot, slot *found)
 {
     *found = (slot){.path = spot->path, .state = spot->state, .directory = spot->directory};
@@ -42,11 +62,16 @@ static int locate(jn_recorder *recorder, const jn_spot *spot, slot *found)
                        (known->is_in_memory ? JN_IN_MEMORY : 0U);
     }
     found->node = jn_id_in(recorder->files, found->flags, found->parent, jn_base(spot->path), &found->state);
-    /* Another rank has put another directory in its place. */
-    return failure == 0 && (found->flags & JN_BY_PATH) == 0 && found->parent.inode != spot->directory.inode ? ESTALE
-                                                                                                            : failure;
+    if (failure != 0) {
+        return failure;
+    }
+    /* Another rank may have replaced the directory since the driver has looked at it. */
+    const bool is_replaced = (found->flags & JN_BY_PATH) == 0 && found->parent.inode != spot->directory.inode;
+
+    return is_replaced ? ESTALE : 0;
 }
 
+/* Like `locate`, but looks at the path itself. */
 static int examine(jn_recorder *recorder, const char *path, slot *found)
 {
     jn_spot spot;
@@ -94,17 +119,21 @@ static int64_t time_of_lock(const jn_files *files, const slot *found, bool is_ex
     jn_state state = {0};
     bool is_lock = is_exclusive || S_ISDIR(found->state.mode);
 
-    if (!is_lock || is_by_path(found) ||
-        (!is_exclusive && files->list(files->context, found->path, stop_at_name, &is_lock) != 0)) {
+    if (!is_lock || is_by_path(found)) {
+        return 0;
+    }
+    if (!is_exclusive && files->list(files->context, found->path, stop_at_name, &is_lock) != 0) {
         return 0;
     }
     return is_lock && files->look(files->context, found->path, true, &state) == 0 ? state.mtime : 0;
 }
 
-/* Only a slot's first entry says what it held at the cut, so that one must be durable. It is also
- * the only proof that a new name is the job's. A file in memory does not outlive the host that
- * loses its entry. There the first new name in a directory is synced, so that the undo can warn if
- * only the journal's storage has failed. */
+/* Writes a JN_NAME. `incoming` is the inode that a rename or link brings into the slot, or 0.
+ *
+ * Only a slot's first entry says what it held at the cut, so that one must be durable. It is also
+ * the only proof that a new name is the job's. Files in a host's memory are exempt, since they do
+ * not outlive the host that loses their entries. There only the first new name in a directory is
+ * synced, so that the undo can warn if just the journal's storage has failed. */
 static int note_slot(jn_recorder *recorder, const slot *found, uint32_t flags, uint64_t incoming)
 {
     const char *name = jn_base(found->path);
@@ -118,8 +147,9 @@ static int note_slot(jn_recorder *recorder, const slot *found, uint32_t flags, u
         entry.mode = found->state.mode;
         entry.size = found->state.size;
     }
-    entry.mtime =
-        (flags & JN_FREES) != 0 && incoming == 0 ? time_of_lock(recorder->files, found, found->is_exclusive) : 0;
+    if ((flags & JN_FREES) != 0 && incoming == 0) {
+        entry.mtime = time_of_lock(recorder->files, found, found->is_exclusive);
+    }
     recorder->name_log_offset = jn_put(recorder, entry, name, strlen(name));
     /* What arrives within a moved directory has no `directory`, and is synced with that move. */
     jn_known *parent = found->directory.mode != 0 ? know_parent(recorder, found) : &(jn_known){0};
@@ -132,10 +162,12 @@ static int note_slot(jn_recorder *recorder, const slot *found, uint32_t flags, u
 
     recorder->must_sync |= (is_first && !goes_with_host) || (flags & JN_APPEND) != 0;
     parent->has_new_name |= found->state.mode == 0;
-    /* Others may take such a lock next, so the job's next one needs its proof again. */
+    /* Others may take a lock that the job removes, so the job's next entry for it is a first
+     * one. */
     return jn_table_set(&recorder->slots, key, found->parent.inode, entry.mtime == 0) ? 0 : ENOMEM;
 }
 
+/* Writes the JN_MODE before a removal, if `flags` is JN_REMOVES, or else before the first chmod. */
 static void note_mode(jn_recorder *recorder, jn_known *known, uint32_t mode, uint32_t flags)
 {
     if (flags == JN_REMOVES ? !known->has_mode : !known->has_new_mode) {
@@ -146,6 +178,7 @@ static void note_mode(jn_recorder *recorder, jn_known *known, uint32_t mode, uin
     }
 }
 
+/* Saves the target of a symbolic link. */
 static int copy_target(jn_recorder *recorder, const slot *found)
 {
     char target[4096];
@@ -158,23 +191,49 @@ static int copy_target(jn_recorder *recorder, const slot *found)
     return failure;
 }
 
+/* Saves what the undo needs to create a node anew. The records in recorder->known may move. */
+static int copy_node(jn_recorder *recorder, const slot *found, jn_known *known)
+{
+    note_mode(recorder, known, found->state.mode, JN_REMOVES);
+    if (S_ISLNK(found->state.mode)) {
+        return copy_target(recorder, found);
+    }
+    if (!S_ISREG(found->state.mode)) {
+        return 0;
+    }
+    if (known->is_born) {
+        if (!known->is_touched) { /* in case it is an old empty file that was moved here */
+            jn_put(recorder, jn_entry_of(JN_FILE, 0, found->node, &found->state), NULL, 0);
+        }
+        return 0;
+    }
+    const jn_target target = {.path = found->path, .access = found->path, .state = found->state};
+    uint32_t file;
+    const int failure = jn_note_change(recorder, &target, (jn_entry){.flags = JN_REMOVES, .length = JN_END}, &file);
+
+    if (failure == 0) {
+        jn_finish(recorder, file, JN_UNKNOWN);
+    }
+    return failure;
+}
+
 /* Keeps a node that is about to lose a name: by a hard link if possible, and else by a copy. Sets
- * the flags of its JN_NAME entry. `stays`: the inode only gets another path. */
+ * the flags of its JN_NAME entry. If the node `stays`, its inode does not become free. */
 static int preserve(jn_recorder *recorder, const slot *found, bool stays, uint32_t *flags)
 {
     const jn_log *log = recorder->log;
     const bool is_regular = S_ISREG(found->state.mode);
     jn_known *known = know(recorder, found);
-    int failure = 0;
 
     if (known == NULL) {
         return ENOMEM;
     }
     const size_t index = (size_t)(known - recorder->known);
-    const char *kept = is_regular && !known->is_born && !is_by_path(found)
-                           ? log->keep(log->context, found->path, found->state.inode)
-                           : NULL;
+    const char *kept = NULL;
 
+    if (is_regular && !known->is_born && !is_by_path(found)) {
+        kept = log->keep(log->context, found->path, found->state.inode);
+    }
     recorder->must_sync |= !known->is_born;
     if (kept != NULL) {
         jn_put(recorder, (jn_entry){.kind = JN_KEPT, .node = found->node}, NULL, 0);
@@ -184,20 +243,8 @@ static int preserve(jn_recorder *recorder, const slot *found, bool stays, uint32
         known->is_kept = true;
         return 0;
     }
-    note_mode(recorder, known, found->state.mode, JN_REMOVES);
-    if (is_regular && !known->is_born) {
-        const jn_target target = {.path = found->path, .access = found->path, .state = found->state};
-        uint32_t file;
+    const int failure = copy_node(recorder, found, known);
 
-        failure = jn_note_change(recorder, &target, (jn_entry){.flags = JN_REMOVES, .length = JN_END}, &file);
-        if (failure == 0) {
-            jn_finish(recorder, file, JN_UNKNOWN);
-        }
-    } else if (is_regular && !known->is_touched) { /* in case it is an old empty file that was moved here */
-        jn_put(recorder, jn_entry_of(JN_FILE, 0, found->node, &found->state), NULL, 0);
-    } else if (S_ISLNK(found->state.mode)) {
-        failure = copy_target(recorder, found);
-    }
     *flags = JN_REMOVES | (S_ISDIR(found->state.mode) || found->state.links <= 1 ? JN_FREES : 0);
     recorder->known[index].needs_name = true;
     if (is_by_path(found) && (stays || (*flags & JN_FREES) == 0)) {
@@ -213,7 +260,7 @@ static int preserve(jn_recorder *recorder, const slot *found, bool stays, uint32
     return failure;
 }
 
-/* The slot is about to lose what it holds, if anything. */
+/* Records a slot that is about to lose what it holds, if anything, and preserves that. */
 static int note_loss(jn_recorder *recorder, const slot *found, uint64_t incoming)
 {
     uint32_t flags = 0;
@@ -256,12 +303,14 @@ int jn_confirm_create(jn_recorder *recorder, const char *path, const jn_creation
 
     (void)log->put(log->context, &withdrawn, name, recorder->name_log_offset);
     (void)log->commit(log->context, true);
-    return jn_table_set(&recorder->slots, jn_slot_key(recorder, creation->parent, name), creation->parent.inode, 0)
-               ? ESTALE
-               : ENOMEM;
+    if (!jn_table_set(&recorder->slots, jn_slot_key(recorder, creation->parent, name), creation->parent.inode, 0)) {
+        return ENOMEM;
+    }
+    return ESTALE;
 }
 
-/* Another job may have created the file at the same moment, and may have written to it since. */
+/* Records a node that a creation has left. Another job may have created the file at the same
+ * moment, and may have written to it since. So it is taken to be born only if it is still empty. */
 static int note_birth(jn_recorder *recorder, const slot *found, const jn_creation *creation)
 {
     const bool is_regular = S_ISREG(found->state.mode);
@@ -296,8 +345,8 @@ int jn_created(jn_recorder *recorder, const char *path, const jn_creation *creat
     }
     const jn_entry entry = {.kind = JN_SEEN, .flags = flags, .node = found.node, .parent = found.parent};
 
-    /* This entry ends the doubt about the slot, so it must not be the only one that a crash
-     * leaves. */
+    /* This entry ends the doubt about the slot. It comes last, so that a crash cannot leave it
+     * without the description of the new file. */
     failure = found.state.mode != 0 ? note_birth(recorder, &found, creation) : 0;
     jn_put(recorder, entry, jn_base(path), strlen(jn_base(path)));
     return failure;
@@ -313,7 +362,8 @@ int jn_note_remove(jn_recorder *recorder, const jn_spot *spot)
     return failure != 0 || found.state.mode == 0 ? failure : note_loss(recorder, &found, 0);
 }
 
-/* The undo must find a node of a snapshot in its new slot. */
+/* Records the slot that a node leaves for the path `to`. The node needs no copy. But if a snapshot
+ * has it, the entries must be durable, so that the undo finds it in its new slot. */
 static int note_move(jn_recorder *recorder, const slot *found, const char *to, uint64_t incoming)
 {
     if (S_ISSOCK(found->state.mode)) { /* the undo removes it there, and makes another here */
@@ -333,11 +383,11 @@ static int note_move(jn_recorder *recorder, const slot *found, const char *to, u
  * No id follows a node to another name. So a move counts as the removal of all that is moved, which
  * the journal copies, and as the arrival of new nodes. */
 
-/* The names in a directory that is moved. */
+/* What note_child needs for the names in a directory that is moved. */
 typedef struct tree {
     jn_recorder *recorder;
     const slot *directory;
-    const slot *goal; /* NULL: they depart */
+    const slot *goal; /* where they arrive, or NULL to record their departure */
     int failure;
 } tree;
 
@@ -353,16 +403,20 @@ static int note_children(jn_recorder *recorder, const slot *found, const slot *g
     return failure != 0 ? failure : children.failure;
 }
 
+/* Records the removal of a node, and of all below it. */
 static int note_departure(jn_recorder *recorder, const slot *found)
 {
     uint32_t flags = 0;
     int failure = found->state.mode != 0 ? preserve(recorder, found, true, &flags) : 0;
 
-    failure = failure != 0 ? failure : note_slot(recorder, found, flags, 0);
+    if (failure == 0) {
+        failure = note_slot(recorder, found, flags, 0);
+    }
     return failure != 0 ? failure : note_children(recorder, found, NULL);
 }
 
-/* What `goal` holds has departed before. */
+/* Announces that the node in `found`, and all below it, will be in `goal`. The departure of what
+ * that slot holds has been recorded before. */
 static int note_arrival(jn_recorder *recorder, const slot *found, slot goal)
 {
     goal.state = found->state;
@@ -373,21 +427,33 @@ static int note_arrival(jn_recorder *recorder, const slot *found, slot goal)
     return failure != 0 ? failure : note_children(recorder, found, &goal);
 }
 
+static int note_child_at(const tree *children, const char *from, const char *to)
+{
+    const slot *goal = children->goal;
+    slot child;
+    const int failure = examine(children->recorder, from, &child);
+
+    if (failure != 0) {
+        return failure;
+    }
+    if (child.state.mode == 0 || child.state.device != children->directory->state.device) {
+        return 0; /* it is gone, or is a mount point */
+    }
+    if (goal == NULL) {
+        return note_departure(children->recorder, &child);
+    }
+    return note_arrival(children->recorder, &child, (slot){.path = to, .parent = goal->node, .flags = goal->flags});
+}
+
 static bool note_child(void *argument, const char *name)
 {
     tree *children = argument;
     const slot *goal = children->goal;
     char *from = jn_join(children->directory->path, name);
     char *to = goal != NULL ? jn_join(goal->path, name) : NULL;
-    slot child;
+    const bool has_paths = from != NULL && (goal == NULL || to != NULL);
 
-    children->failure =
-        from == NULL || (goal != NULL && to == NULL) ? ENOMEM : examine(children->recorder, from, &child);
-    if (children->failure == 0 && child.state.mode != 0 && child.state.device == children->directory->state.device) {
-        children->failure = goal == NULL ? note_departure(children->recorder, &child)
-                                         : note_arrival(children->recorder, &child,
-                                                        (slot){.path = to, .parent = goal->node, .flags = goal->flags});
-    }
+    children->failure = has_paths ? note_child_at(children, from, to) : ENOMEM;
     free(from);
     free(to);
     return children->failure == 0;
@@ -398,12 +464,32 @@ static int note_rename_by_path(jn_recorder *recorder, const slot *source, const 
     const bool is_directory = S_ISDIR(goal->state.mode);
     int failure = exchanges || is_directory ? note_departure(recorder, goal) : note_loss(recorder, goal, 0);
 
-    failure = failure != 0 ? failure : note_departure(recorder, source);
-    failure = failure != 0 ? failure : note_arrival(recorder, source, *goal);
+    if (failure != 0) {
+        return failure;
+    }
+    failure = note_departure(recorder, source);
+    if (failure != 0) {
+        return failure;
+    }
+    failure = note_arrival(recorder, source, *goal);
     return failure != 0 || !exchanges ? failure : note_arrival(recorder, goal, *source);
 }
 
 /* ---------------------------------------------------------------- renames, links and modes */
+
+/* Whether a rename is going to fail, or to do nothing. */
+static bool is_futile(const slot *source, const slot *goal, bool exchanges)
+{
+    const bool is_same_node = source->node.volume == goal->node.volume && source->node.inode == goal->node.inode;
+
+    if (is_same_node || source->parent.volume != goal->parent.volume) {
+        return true;
+    }
+    if (exchanges) {
+        return goal->state.mode == 0;
+    }
+    return goal->state.mode != 0 && S_ISDIR(goal->state.mode) != S_ISDIR(source->state.mode);
+}
 
 int jn_note_rename(jn_recorder *recorder, const jn_spot *from, const jn_spot *to, bool exchanges)
 {
@@ -415,19 +501,18 @@ int jn_note_rename(jn_recorder *recorder, const jn_spot *from, const jn_spot *to
         return failure;
     }
     failure = locate(recorder, to, &goal);
-    if (failure != 0 || (exchanges && goal.state.mode == 0) || (source.parent.volume ^ goal.parent.volume) != 0 ||
-        (source.node.volume == goal.node.volume && source.node.inode == goal.node.inode)) {
-        return failure; /* the call fails, or does nothing */
-    }
-    if (!exchanges && goal.state.mode != 0 && S_ISDIR(goal.state.mode) != S_ISDIR(source.state.mode)) {
-        return 0; /* the call fails */
+    if (failure != 0 || is_futile(&source, &goal, exchanges)) {
+        return failure;
     }
     if (is_by_path(&goal)) {
         return note_rename_by_path(recorder, &source, &goal, exchanges);
     }
     failure = exchanges ? note_move(recorder, &goal, from->path, source.node.inode)
                         : note_loss(recorder, &goal, source.node.inode);
-    return failure != 0 ? failure : note_move(recorder, &source, to->path, exchanges ? goal.node.inode : 0);
+    if (failure != 0) {
+        return failure;
+    }
+    return note_move(recorder, &source, to->path, exchanges ? goal.node.inode : 0);
 }
 
 int jn_note_link(jn_recorder *recorder, const char *from, const jn_state *state, const char *to)
@@ -440,7 +525,9 @@ int jn_note_link(jn_recorder *recorder, const char *from, const jn_state *state,
         return failure;
     }
     failure = from != NULL ? examine(recorder, from, &source) : 0;
-    if (failure == 0 && is_by_path(&goal)) { /* a write by the new name would change the old node unseen */
+    /* With JN_BY_PATH a write by the new name would change the old node unseen, so that is
+     * copied. */
+    if (failure == 0 && is_by_path(&goal)) {
         source.state = from != NULL ? source.state : *state;
         if (S_ISDIR(source.state.mode) || source.state.mode == 0) {
             return 0; /* the call fails */
@@ -451,9 +538,12 @@ int jn_note_link(jn_recorder *recorder, const char *from, const jn_state *state,
     if (from != NULL) {
         const jn_known *known = jn_know(recorder, NULL, &source.state, source.node, 0);
 
-        /* Another rank may change the file by its new name, and the undo must then know the old one. */
+        /* Another rank may change the file by its new name, and the undo must then know the old
+         * one. */
         recorder->must_sync |= !recorder->is_only_rank && (known == NULL || !known->is_born);
-        failure = failure != 0 ? failure : jn_see(recorder, source.parent, jn_base(from), source.node);
+        if (failure == 0) {
+            failure = jn_see(recorder, source.parent, jn_base(from), source.node);
+        }
     } else if (S_ISREG(state->mode)) { /* if a snapshot has the file, then as a deleted one in its image */
         const jn_entry entry = jn_entry_of(JN_CHANGE, JN_SETTLED | JN_BORN, jn_id_of(goal.parent, state), state);
 
@@ -463,7 +553,8 @@ int jn_note_link(jn_recorder *recorder, const char *from, const jn_state *state,
     return failure != 0 ? failure : note_slot(recorder, &goal, 0, source.node.inode);
 }
 
-/* With JN_BY_PATH the node has given up its id, and its JN_NAME describes it instead. */
+/* With JN_BY_PATH nothing is recorded. The node has given up its id, and the undo recognises it by
+ * the description in its JN_NAME. */
 int jn_note_unchanged(jn_recorder *recorder, const char *path, const jn_state *before)
 {
     const jn_known *known = jn_know(recorder, NULL, before, (jn_id){0}, 0);
@@ -521,13 +612,16 @@ int jn_note_kept(jn_recorder *recorder, const char *path, uint32_t flags)
     slot found;
     const int failure = examine(recorder, path, &found);
 
-    if (failure != 0 || (flags != 0 && (!S_ISREG(found.state.mode) || is_by_path(&found)))) {
+    if (failure != 0) {
         return failure;
+    }
+    if (flags != 0 && (!S_ISREG(found.state.mode) || is_by_path(&found))) { /* it cannot have a spare link */
+        return 0;
     }
     if (recorder->log->keep(recorder->log->context, path, found.state.inode) != NULL) {
         jn_put(recorder, (jn_entry){.kind = JN_KEPT, .flags = flags, .node = found.node}, NULL, 0);
     }
-    return failure;
+    return 0;
 }
 
 int jn_note_hard_link(jn_recorder *recorder, const char *path, const jn_state *state, uint32_t flags)

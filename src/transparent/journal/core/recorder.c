@@ -1,4 +1,13 @@
-/* The recorder's tables, and how it identifies nodes. */
+/* How the recorder (recorder.h) identifies nodes, and remembers those that it has recorded.
+ *
+ * The undo can find a node only by names, and directories may be renamed before it runs. So no
+ * entry has a whole path. For /home/u/out, on a file system that is mounted at /home,
+ * jn_find_parent writes a JN_ROOT for /home and a JN_SEEN for `u` in it. The entry for `out` then
+ * names the inode of `u`.
+ *
+ * Two tables keep that from being repeated for each call. `slots` has the mount points and slots
+ * that have an entry since the cut. `by_inode` leads to the jn_known of each node that was changed.
+ * note_contents.c and note_names.c record the calls themselves. */
 #include "transparent/journal/core/recorder.h"
 
 #include "foundation/base/array.h"
@@ -42,6 +51,7 @@ uint64_t jn_slot_key(const jn_recorder *recorder, jn_id parent, const char *name
 int jn_see(jn_recorder *recorder, jn_id parent, const char *name, jn_id node)
 {
     const size_t bytes = strlen(name);
+    /* The key includes the node, so a slot that holds another one now gets a new entry. */
     const uint64_t key = jn_slot_key(recorder, parent, name) ^ ~(node.inode * 0x9e3779b97f4a7c15U);
 
     if (jn_table_get(&recorder->slots, key, parent.inode) != 0) {
@@ -89,6 +99,8 @@ static int examine_root(const jn_files *files, const char *path, uint32_t *flags
     return files->note_disk(files->context, path);
 }
 
+/* Writes the JN_ROOT of a mount point, unless that was done. Its value in `slots` is 1, with the
+ * volume's flags in the bits above. */
 static int note_root(jn_recorder *recorder, const char *path, const jn_state *state, jn_id *id, uint32_t *flags)
 {
     const jn_files *files = recorder->files;
@@ -114,6 +126,7 @@ static int note_root(jn_recorder *recorder, const char *path, const jn_state *st
     return jn_table_set(&recorder->slots, key, state->inode, (*flags << 1) | 1) ? 0 : ENOMEM;
 }
 
+/* A directory on the way from the mount point to a name. */
 typedef struct level {
     size_t length; /* of the directory's path */
     jn_state state;
@@ -149,6 +162,7 @@ int jn_find_parent(jn_recorder *recorder, const char *path, bool with_slots, jn_
     char *copy = jn_copy(path);
     int failure = copy == NULL ? ENOMEM : climb(recorder->files, copy, &levels, &count);
 
+    /* From the mount point down. Each step ends `copy` behind one more component. */
     for (size_t i = count; failure == 0 && i-- > 0;) {
         copy[levels[i].length] = '\0';
         if (i == count - 1) {
@@ -196,12 +210,18 @@ bool jn_knows_id(const jn_recorder *recorder, const jn_state *state)
     const jn_known *known = find(recorder, state);
     jn_state named;
 
-    if (known == NULL || known->needs_name || !(known->is_touched || (known->is_born && !known->is_by_path))) {
+    if (known == NULL || known->needs_name) {
         return false;
     }
-    return (!known->is_by_path && (known->is_touched || jn_is_newborn(recorder, state))) ||
-           (files->look(files->context, known->path, false, &named) == 0 && named.mode != 0 &&
-            named.inode == state->inode);
+    if (!known->is_touched && (!known->is_born || known->is_by_path)) {
+        return false;
+    }
+    if (!known->is_by_path && (known->is_touched || jn_is_newborn(recorder, state))) {
+        return true;
+    }
+    /* It is the same file if the recorded path still leads to its inode. */
+    return files->look(files->context, known->path, false, &named) == 0 && named.mode != 0 &&
+           named.inode == state->inode;
 }
 
 void jn_renew(jn_known *known, jn_id id)
@@ -225,8 +245,9 @@ void jn_renew(jn_known *known, jn_id id)
 void jn_review_known(jn_recorder *recorder, const char *path, const jn_state *state)
 {
     jn_known *known = S_ISREG(state->mode) && state->links == 1 ? find(recorder, state) : NULL;
+    const bool is_comparable = known != NULL && known->unfinished == 0 && !known->is_by_path;
 
-    if (known != NULL && known->unfinished == 0 && !known->is_by_path && strcmp(known->path, path) != 0) {
+    if (is_comparable && strcmp(known->path, path) != 0) {
         if (recorder->forgets != NULL) {
             recorder->forgets(recorder->context, known);
         }
@@ -235,27 +256,43 @@ void jn_review_known(jn_recorder *recorder, const char *path, const jn_state *st
     }
 }
 
+/* Adds a record without a path. Returns NULL if there is no memory. */
+static jn_known *add_known(jn_recorder *recorder, const jn_state *state, jn_id id, uint32_t flags)
+{
+    if (!CAIRN_RESERVE(recorder->known, recorder->known_capacity, (size_t)recorder->known_count + 1)) {
+        return NULL;
+    }
+    if (!jn_table_set(&recorder->by_inode, state->device, state->inode, recorder->known_count + 1)) {
+        return NULL;
+    }
+    jn_known *known = &recorder->known[recorder->known_count++];
+
+    *known = (jn_known){.id = id,
+                        .device = state->device,
+                        .inode = state->inode,
+                        .is_remote = (flags & JN_REMOTE) != 0,
+                        .is_by_path = (flags & JN_BY_PATH) != 0,
+                        .is_in_memory = (flags & JN_IN_MEMORY) != 0};
+    return known;
+}
+
 jn_known *jn_know(jn_recorder *recorder, const char *path, const jn_state *state, jn_id id, uint32_t flags)
 {
     jn_known *known = find(recorder, state);
 
-    if (path != NULL && known != NULL && known->is_by_path && known->id.inode != id.inode) {
+    if (path == NULL) {
+        return known;
+    }
+    if (known != NULL && known->is_by_path && known->id.inode != id.inode) { /* another path is another node */
         jn_renew(known, id);
     }
-    if (path == NULL || (known != NULL && strcmp(known->path, path) == 0)) {
+    if (known != NULL && strcmp(known->path, path) == 0) {
         return known;
     }
     char *copy = jn_copy(path);
-    if (copy != NULL && known == NULL &&
-        CAIRN_RESERVE(recorder->known, recorder->known_capacity, (size_t)recorder->known_count + 1) &&
-        jn_table_set(&recorder->by_inode, state->device, state->inode, recorder->known_count + 1)) {
-        known = &recorder->known[recorder->known_count++];
-        *known = (jn_known){.id = id,
-                            .device = state->device,
-                            .inode = state->inode,
-                            .is_remote = (flags & JN_REMOTE) != 0,
-                            .is_by_path = (flags & JN_BY_PATH) != 0,
-                            .is_in_memory = (flags & JN_IN_MEMORY) != 0};
+
+    if (copy != NULL && known == NULL) {
+        known = add_known(recorder, state, id, flags);
     }
     if (copy == NULL || known == NULL) {
         free(copy);

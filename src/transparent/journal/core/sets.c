@@ -1,3 +1,9 @@
+/* The containers of sets.h.
+ *
+ * A program may write millions of scattered ranges of one file, so a set of ranges is a balanced
+ * tree and not a sorted array. Adding 10..20 to a set with 0..10 and 15..30 erases both, and
+ * inserts 0..30. The hash table uses linear probing, is at most half full, and never removes a
+ * key. */
 #include "transparent/journal/core/sets.h"
 
 #include "foundation/base/array.h"
@@ -22,6 +28,7 @@ static bool reserve(jn_ranges *set)
     return set->count < UINT32_MAX - 3 && CAIRN_RESERVE(set->items, set->capacity, set->count + 3);
 }
 
+/* Adds a range that overlaps none of the set. `reserve` has made space for it. */
 static void insert(jn_ranges *set, jn_range range, uint32_t label)
 {
     if (range.from >= range.to) {
@@ -39,7 +46,7 @@ static void insert(jn_ranges *set, jn_range range, uint32_t label)
     while (*link != 0 && all[*link].priority > all[added].priority) {
         link = range.from < all[*link].range.from ? &all[*link].left : &all[*link].right;
     }
-    /* The subtree in its place is split into its two children. */
+    /* The new branch takes over this link, and the subtree there is split into its two children. */
     uint32_t *lower = &all[added].left;
     uint32_t *higher = &all[added].right;
 
@@ -58,7 +65,8 @@ static void insert(jn_ranges *set, jn_range range, uint32_t label)
     *link = added;
 }
 
-/* A range of the set begins at `from`. */
+/* Removes the range that begins at `from`, which must be in the set, and merges its two
+ * subtrees. */
 static void erase(jn_ranges *set, uint64_t from)
 {
     jn_branch *const all = set->items;
@@ -117,7 +125,7 @@ jn_range jn_ranges_hull(const jn_ranges *set)
 
 bool jn_ranges_add(jn_ranges *set, jn_range range)
 {
-    const uint64_t before = range.from - jn_min(range.from, 1);
+    const uint64_t before = range.from - jn_min(range.from, 1); /* to meet a range that only touches it */
     jn_range met = {0};
 
     if (range.from >= range.to) {
@@ -190,6 +198,7 @@ typedef struct jn_cell {
     bool is_used;
 } jn_cell;
 
+/* Returns the cell with this key, or the free one in which it belongs. */
 static jn_cell *cell_of(const jn_table *table, uint64_t high, uint64_t low)
 {
     for (uint64_t hash = mix(high, low);; hash++) {
