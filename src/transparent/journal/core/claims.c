@@ -1,6 +1,12 @@
-/* A part lists the claims of a key, adds its own, and lists them again. Of two parts that do so at
- * once, at least one sees the other. If both do, each waits for the other's snapshot, and then the
- * older wish comes first. */
+/* Grants claims (claims.h) without a lock. A part lists the claims of a key, adds its own, and
+ * lists them again. Of two parts that do so at once, at least one sees the other. If both do, each
+ * waits for the other's snapshot, and then the older wish comes first.
+ *
+ * Nothing blocks here. A claim that must wait says so in its result, and the driver tries it again.
+ *
+ * jn_claim_path claims a path from the top down. A write to /w/out/a.dat claims /w, /w/out XX as
+ * JN_CLAIM_PATH, and then the file as JN_CLAIM_WRITE. try_key does that for one key, and `meet`
+ * deals with one claim of another part that is in the way. */
 #include "transparent/journal/core/claims.h"
 
 #include "foundation/base/array.h"
@@ -35,6 +41,7 @@ static bool is_change(jn_claim_mode mode)
     return mode == JN_CLAIM_APPEND || mode == JN_CLAIM_WRITE || mode == JN_CLAIM_MAPPED;
 }
 
+/* Whether a claim of the mode `wanted` conflicts with this one. */
 static bool must_wait_for(jn_claim_mode wanted, const jn_claim *claim)
 {
     const jn_claim_mode held = claim->mode;
@@ -54,12 +61,13 @@ static bool must_wait_for(jn_claim_mode wanted, const jn_claim *claim)
 }
 
 /* A script that watches a step's log must not make the step take snapshots, or wait for the
- * script's. So its read gives up in place of waiting, and claims nothing. */
+ * script's. So its read gives up instead of waiting, and claims nothing. */
 static bool only_peeks(const attempt *a)
 {
     return a->own.part == JN_SCRIPT && a->own.mode == JN_CLAIM_READ;
 }
 
+/* Keeps the first failure of an attempt, and returns whether there has been none. */
 static bool succeeds(attempt *a, int failure)
 {
     a->failure = a->failure != 0 ? a->failure : failure;
@@ -96,11 +104,16 @@ static jn_bid *find_bid(const jn_claimer *claimer, const jn_claim *own)
     return NULL;
 }
 
+/* Gives the attempt a bid unless it has one. Returns false after a failure. */
 static bool has_bid(attempt *a)
 {
     jn_claimer *claimer = a->claimer;
 
-    if (a->bid == NULL && (a->bid = CAIRN_APPEND(claimer->bids, claimer->bid_count, claimer->bid_capacity)) != NULL) {
+    if (a->bid != NULL) {
+        return a->failure == 0;
+    }
+    a->bid = CAIRN_APPEND(claimer->bids, claimer->bid_count, claimer->bid_capacity);
+    if (a->bid != NULL) {
         *a->bid = (jn_bid){.wish = a->own};
         a->bid->wish.label = a->now;
         a->bid->wish.is_wish = true;
@@ -121,8 +134,9 @@ static void block(attempt *a, uint32_t holder)
     a->result->holder = holder;
 }
 
-/* Each snapshot claims an open file anew. So a change waits for one snapshot only, which the part
- * may have closed the file by. */
+/* Whether the other part has claimed an open file again since this claim began to wait. Each
+ * snapshot claims an open file anew. So a change waits for only one snapshot, by which the part may
+ * have closed the file. */
 static bool stays_open(attempt *a, const jn_claim *claim)
 {
     if (!is_open(claim->mode) || !has_bid(a)) {
@@ -137,6 +151,9 @@ static bool stays_open(attempt *a, const jn_claim *claim)
     return label > jn_table_get(first, claim->part, 0);
 }
 
+/* Deals with a conflicting claim of another part. If a snapshot has committed it, that part's floor
+ * is raised. Otherwise this attempt is blocked and asks for a snapshot, unless it must not wait or
+ * none can come. */
 static void meet(attempt *a, const jn_claim *claim)
 {
     const jn_board *board = a->board;
@@ -159,7 +176,7 @@ static void meet(attempt *a, const jn_claim *claim)
     } else if (only_peeks(a)) {
         block(a, claim->part);
         (void)succeeds(a, board->note(board->context, claim, JN_NOTE_SEEN, a->path));
-    } else if (standing.is_unsavable && !is_open(claim->mode)) { /* no snapshot is that new yet */
+    } else if (standing.is_unsavable && !is_open(claim->mode)) { /* its floor goes above all its snapshots */
         board->breach(board->context, claim->part, JN_BREACH_UNSAVABLE, a->path);
         (void)succeeds(a, board->raise_floor(board->context, claim->part, claim->label + 1));
     } else if (!standing.is_unsavable && !stays_open(a, claim)) {
@@ -168,36 +185,41 @@ static void meet(attempt *a, const jn_claim *claim)
     }
 }
 
+/* Lists the claims of the key afresh, and meets those that conflict. */
 static void meet_all(attempt *a)
 {
-    if (succeeds(a, a->board->list(a->board->context, a->own.key, &a->claims, &a->count))) {
-        for (size_t i = 0; i < a->count; i++) {
-            if (is_other(a, &a->claims[i]) && must_wait_for(a->own.mode, &a->claims[i])) {
-                meet(a, &a->claims[i]);
-            }
+    if (!succeeds(a, a->board->list(a->board->context, a->own.key, &a->claims, &a->count))) {
+        return;
+    }
+    for (size_t i = 0; i < a->count; i++) {
+        if (is_other(a, &a->claims[i]) && must_wait_for(a->own.mode, &a->claims[i])) {
+            meet(a, &a->claims[i]);
         }
     }
 }
 
-static bool is_ahead(const attempt *a, const jn_claim *wish)
+/* Whether another part has an older wish, which this claim would keep waiting. */
+static bool comes_first(const attempt *a, const jn_claim *wish)
 {
     const uint64_t since = a->bid != NULL ? a->bid->wish.label : UINT64_MAX;
+    const bool is_of_other = wish->is_wish && wish->part != a->own.part;
+    const bool is_older = wish->label < since || (wish->label == since && wish->part < a->own.part);
 
-    return wish->is_wish && wish->part != a->own.part && !is_open(a->own.mode) && must_wait_for(wish->mode, &a->own) &&
-           (wish->label < since || (wish->label == since && wish->part < a->own.part));
+    return is_of_other && is_older && !is_open(a->own.mode) && must_wait_for(wish->mode, &a->own);
 }
 
 /* Lets an older wish have the key first. That is of no use if the wish must wait for this part's
  * next snapshot anyway. */
 static void yield_to(attempt *a, const jn_claim *wish)
 {
-    bool is_awaited = false;
+    bool is_awaited = false; /* the wish waits for a snapshot of this part that has been begun */
     jn_standing standing;
 
     for (size_t i = 0; i < a->count; i++) {
         const jn_claim *claim = &a->claims[i];
+        const bool is_held_here = !claim->is_wish && claim->part == a->own.part;
 
-        if (claim->is_wish || claim->part != a->own.part || is_open(claim->mode) || !must_wait_for(wish->mode, claim)) {
+        if (!is_held_here || is_open(claim->mode) || !must_wait_for(wish->mode, claim)) {
             continue;
         }
         if (claim->mode == JN_CLAIM_REREAD || claim->label >= a->own.label) {
@@ -207,20 +229,26 @@ static void yield_to(attempt *a, const jn_claim *wish)
     }
     if (only_peeks(a)) {
         block(a, wish->part);
-    } else if (has_bid(a)) {
-        a->bid->free_since = is_awaited || a->bid->free_since == 0 ? a->now : a->bid->free_since;
-        if (is_awaited) { /* the wish may be dead, and the last cut abandoned */
-            a->board->ask(a->board->context, a->own.part);
-        }
-        if (a->now - a->bid->free_since < WISH_NS) {
-            block(a, wish->part);
-        } else {
-            a->board->remove(a->board->context, wish);
-        }
+        return;
+    }
+    if (!has_bid(a)) {
+        return;
+    }
+    if (is_awaited || a->bid->free_since == 0) {
+        a->bid->free_since = a->now;
+    }
+    if (is_awaited) { /* the wish may be dead, and the last cut abandoned */
+        a->board->ask(a->board->context, a->own.part);
+    }
+    if (a->now - a->bid->free_since < WISH_NS) {
+        block(a, wish->part);
+    } else {
+        a->board->remove(a->board->context, wish);
     }
 }
 
-/* `changer` changes a file while `user` has it open, or reads it. */
+/* Leaves the notes that are due because `changer` changes a file while `user` has it open, or reads
+ * it. */
 static void relate(attempt *a, const jn_claim *changer, const jn_claim *user, bool is_user_committed)
 {
     const jn_board *board = a->board;
@@ -241,35 +269,48 @@ static void relate(attempt *a, const jn_claim *changer, const jn_claim *user, bo
     }
 }
 
+static bool is_use(jn_claim_mode mode)
+{
+    return mode == JN_CLAIM_READ || is_open(mode);
+}
+
+/* Whether the granted claim repeats the read of a file or a group that a rollback has undone. */
+static bool repeats_read(const jn_claim *own, const jn_claim *claim)
+{
+    const bool is_same_reader = claim->rank == own->rank && own->rank != JN_READER_RANKS;
+
+    return own->mode == JN_CLAIM_READ && claim->mode == JN_CLAIM_REREAD && is_same_reader;
+}
+
 /* Leaves notes about the claims that the granted one lives beside. */
-static void settle(attempt *a)
+static void leave_notes(attempt *a)
 {
     const jn_claim *own = &a->own;
     jn_standing standing;
 
     for (size_t i = 0; i < a->count; i++) {
         const jn_claim *claim = &a->claims[i];
-        const bool uses = claim->mode == JN_CLAIM_READ || is_open(claim->mode);
+        const bool changes_used = is_change(own->mode) && is_use(claim->mode);
+        const bool uses_changed = is_use(own->mode) && is_change(claim->mode);
 
         if (!is_other(a, claim)) {
-            if (own->mode == JN_CLAIM_READ && claim->mode == JN_CLAIM_REREAD && claim->rank == own->rank &&
-                own->rank != JN_READER_RANKS) {
+            if (repeats_read(own, claim)) {
                 a->board->remove(a->board->context, claim);
             }
-        } else if (is_change(own->mode) && uses && is_live(a, claim, &standing) &&
-                   !is_read_in_tie(a, claim, &standing)) {
+        } else if (changes_used && is_live(a, claim, &standing) && !is_read_in_tie(a, claim, &standing)) {
             if (claim->mode != JN_CLAIM_MAPPED || standing.committed <= claim->label) {
                 relate(a, own, claim, standing.committed > claim->label);
             }
-        } else if ((own->mode == JN_CLAIM_READ || is_open(own->mode)) && is_change(claim->mode) &&
-                   is_live(a, claim, &standing) && standing.committed <= claim->label &&
-                   !is_read_in_tie(a, claim, &standing)) {
-            relate(a, claim, own, false);
+        } else if (uses_changed && is_live(a, claim, &standing)) {
+            if (standing.committed <= claim->label && !is_read_in_tie(a, claim, &standing)) {
+                relate(a, claim, own, false);
+            }
         }
     }
 }
 
-static void wait_for_turn(attempt *a)
+/* Puts the wish of a blocked claim on the board, and tells the driver to try again. */
+static void post_wish(attempt *a)
 {
     bool is_listed = false;
 
@@ -285,6 +326,7 @@ static void wait_for_turn(attempt *a)
     a->result->must_wait = succeeds(a, is_listed ? 0 : a->board->add(a->board->context, &a->bid->wish));
 }
 
+/* Tries to get the claim a->own. `held` has a bit for each mode in which the rank has its key. */
 static void try_key(attempt *a, uint32_t held)
 {
     const uint32_t bit = 1U << a->own.mode;
@@ -295,10 +337,11 @@ static void try_key(attempt *a, uint32_t held)
         a->bid->free_since = 0;
     }
     for (size_t i = 0; !a->is_blocked && a->failure == 0 && i < a->count; i++) {
-        if (is_ahead(a, &a->claims[i])) {
+        if (comes_first(a, &a->claims[i])) {
             yield_to(a, &a->claims[i]);
         }
     }
+    /* Another part may have added its claim at the same time, so the claims are listed again. */
     if (!a->is_blocked && (held & bit) == 0 && a->failure == 0 &&
         succeeds(a, a->board->add(a->board->context, &a->own))) {
         meet_all(a);
@@ -307,9 +350,9 @@ static void try_key(attempt *a, uint32_t held)
         return;
     }
     if (a->is_blocked) {
-        wait_for_turn(a);
+        post_wish(a);
     } else {
-        settle(a);
+        leave_notes(a);
         (void)succeeds(a, jn_table_set(&a->claimer->held, a->own.key, 0, held | bit) ? 0 : ENOMEM);
     }
     if (a->bid != NULL) {
@@ -325,6 +368,7 @@ uint64_t jn_claim_key(const jn_board *board, const char *path, size_t length)
     return board->digest(path, length);
 }
 
+/* The mode in which the directories above a path are claimed. */
 static jn_claim_mode mode_above(jn_claim_mode mode)
 {
     if (mode == JN_CLAIM_MAPPED) {
@@ -333,7 +377,8 @@ static jn_claim_mode mode_above(jn_claim_mode mode)
     return is_change(mode) ? JN_CLAIM_PATH : mode;
 }
 
-/* The key of the files in the path's directory that have its extension. A number is none. */
+/* The key of the files in the path's directory that have its extension. One that begins with a
+ * digit, as in `out.17`, counts as no extension. */
 static uint64_t extension_key(const jn_board *board, const char *path)
 {
     const char *name = strrchr(path, '/');
@@ -371,6 +416,7 @@ static bool holds_group(const jn_claimer *claimer, uint64_t key)
     return (jn_table_get(&claimer->held, key, 0) & GROUP_BIT) != 0;
 }
 
+/* Whether the rank holds a group that the path belongs to. */
 static bool is_covered(const jn_claimer *claimer, const char *path)
 {
     for (const char *end = path; (end = strchr(end + 1, '/')) != NULL;) {
@@ -381,7 +427,8 @@ static bool is_covered(const jn_claimer *claimer, const char *path)
     return holds_group(claimer, extension_key(claimer->board, path));
 }
 
-/* A script that watches one file must not make a step wait to append to it. */
+/* Whether the script has read this file before since its cut. Such reads do not count towards a
+ * group, since a script that watches one file must not make a step wait to append to it. */
 static bool is_watched(jn_claimer *claimer, const char *path)
 {
     if (claimer->part != JN_SCRIPT) {
@@ -392,8 +439,9 @@ static bool is_watched(jn_claimer *claimer, const char *path)
     return jn_table_get(&claimer->reads, key, 1) != 0 || !jn_table_set(&claimer->reads, key, 1, 1);
 }
 
-/* Counts a read in a group, and returns whether the rank gets that. A larger group takes more
- * reads. The claim never waits: where it is refused, the files are claimed one by one. */
+/* Counts a read in a group, and claims the group if that is due. Returns whether the rank has got
+ * it. A larger group takes more reads. This claim never waits: where it is refused, the files are
+ * claimed one by one. */
 static bool claim_group(attempt *a, uint32_t height)
 {
     jn_claimer *claimer = a->claimer;
@@ -403,6 +451,7 @@ static bool claim_group(attempt *a, uint32_t height)
     const bool is_due = reads > height * claimer->group_reads || jn_table_get(&claimer->groups, key, 0) != 0;
 
     a->own.rank = JN_GROUP;
+    /* As in try_key, the claims are listed before and after this one is added. */
     const bool is_granted =
         is_due && !is_contested(a) && succeeds(a, a->board->add(a->board->context, &a->own)) && !is_contested(a);
     const bool is_stored = jn_table_set(&claimer->reads, key, 0, is_due ? 0 : reads) &&
@@ -412,13 +461,14 @@ static bool claim_group(attempt *a, uint32_t height)
     return succeeds(a, is_stored ? 0 : ENOMEM) && is_granted;
 }
 
-/* The claim of the path itself at height 0, of its extension at 1, and above that of the directory
- * that is its first `length` bytes. */
+/* The claim of the path itself at height 0, of its extension at height 1, and above that of the
+ * directory that is the path's first `length` bytes. */
 static jn_claim claim_at(const jn_claimer *claimer, const char *path, size_t length, uint32_t height,
                          jn_claim_mode mode)
 {
-    return (jn_claim){.key = height == 1 ? extension_key(claimer->board, path)
-                                         : jn_claim_key(claimer->board, path, length),
+    const jn_board *board = claimer->board;
+
+    return (jn_claim){.key = height == 1 ? extension_key(board, path) : jn_claim_key(board, path, length),
                       .label = claimer->label,
                       .part = claimer->part,
                       .rank = height == 0 && mode == JN_CLAIM_READ ? claimer->rank % JN_READER_RANKS : JN_READER_RANKS,
@@ -445,17 +495,19 @@ int jn_claim_path(jn_claimer *claimer, const char *path, jn_claim_mode mode, uin
         attempt a = {
             .claimer = claimer, .board = claimer->board, .path = path, .own = own, .now = now, .result = result};
 
-        if ((held & (1U << JN_CLAIM_WRITE)) != 0) {
+        if ((held & (1U << JN_CLAIM_WRITE)) != 0) { /* that covers all below it */
             return 0;
         }
-        /* Another part may have appended since the last read. */
+        /* A read of the file itself is tried each time, since another part may have appended to
+         * it. */
         if (is_needed && ((held & (1U << own.mode)) == 0 || (height == 0 && reads))) {
             try_key(&a, held);
         }
         may_group &= !a.is_blocked && a.failure == 0; /* the script's read continues without a claim */
         const bool is_group = height > 1 || (height == 1 && claimer->reads_extensions);
+        const bool has_group = may_group && is_group && claim_group(&a, height);
 
-        if ((may_group && is_group && claim_group(&a, height)) || a.failure != 0 || result->must_wait) {
+        if (has_group || a.failure != 0 || result->must_wait) {
             return a.failure;
         }
     }
@@ -466,10 +518,11 @@ int jn_claimer_undo(const jn_claimer *claimer, const jn_claim *claim, uint64_t s
 {
     const jn_board *board = claimer->board;
     jn_claim again = *claim;
+    const bool is_of_this_step = claim->part == claimer->part && claim->part != JN_SCRIPT && !claim->is_wish;
+    const bool is_undone_read = claim->mode == JN_CLAIM_READ && claim->label >= snapshot;
+    const bool expires_early = claim->mode == JN_CLAIM_REREAD && claim->label < expiry;
 
-    if (claim->part != claimer->part || claim->part == JN_SCRIPT || claim->is_wish ||
-        !(claim->mode == JN_CLAIM_REREAD ? claim->label < expiry
-                                         : claim->mode == JN_CLAIM_READ && claim->label >= snapshot)) {
+    if (!is_of_this_step || !(is_undone_read || expires_early)) {
         return 0;
     }
     again.mode = JN_CLAIM_REREAD;

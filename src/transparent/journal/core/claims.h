@@ -1,12 +1,20 @@
-/* The rules by which the parts of a job script, each with a journal of its own, share files. It is
- * two-phase locking in which a committed snapshot unlocks (docs/internals/claims.md), as a pure
- * core: the claims of all parts are reached through a board.
+/* The rules by which the *parts* of a run, a job script and its steps, share files. Each part has a
+ * journal of its own and rolls back alone. That is right only if no other part has built on what is
+ * undone.
  *
- * A group is a directory with all below it, or the files of a directory that have one extension. A
- * rank that reads many files of a group claims them together, as in the lock escalation of Gray et
- * al., "Granularity of Locks in a Shared Data Base".
+ * So a part *claims* a path before it uses it. This is two-phase locking in which a committed
+ * snapshot unlocks (docs/internals/claims.md). For example, step 1 has written `mesh`, and step 2
+ * wants to read it. Step 2 leaves a *wish*, asks step 1 for a snapshot, and waits. It then raises
+ * the *floor* of step 1 to that snapshot, so that step 1 can never go back behind it, and reads.
  *
- * Invariants, which tests/sim/claims checks:
+ * This is a pure core. It reaches the claims of all parts through a *board*, which is a directory
+ * in the product.
+ *
+ * A *group* is a directory with all below it, or the files of a directory that have one extension.
+ * A rank that reads many files of a group claims them together, as in the lock escalation of Gray
+ * et al., "Granularity of Locks in a Shared Data Base".
+ *
+ * tests/sim/claims checks these invariants:
  *   - At most one part has changes of a path that it may still undo.
  *   - No step reads such changes of another part.
  *   - No part overwrites what another may still have to read again. */
@@ -15,7 +23,7 @@
 
 #include "transparent/journal/core/sets.h"
 
-#define JN_SCRIPT       0                    /* its number as a part; a step has its own */
+#define JN_SCRIPT       0                    /* the script's number as a part; each step has another */
 #define JN_READER_RANKS 32                   /* ranks that are equal modulo this share their reads */
 #define JN_GROUP        33                   /* the rank of a read of all files of a group */
 #define JN_SECOND       UINT64_C(1000000000) /* times are nanoseconds since 1970 */
@@ -35,16 +43,18 @@ typedef enum jn_claim_mode {
 
 typedef struct jn_claim {
     uint64_t key; /* jn_claim_key */
-    /* Any snapshot of the part with a higher number commits the claim. Of a wish: when it began to
-     * wait. Of JN_CLAIM_REREAD: when it expires. */
+    /* The number of the part's last cut. Any snapshot of the part with a higher number commits the
+     * claim. A wish has the time at which it began to wait instead, and JN_CLAIM_REREAD the time at
+     * which it expires. */
     uint64_t label;
     uint32_t part, rank; /* the rank is JN_READER_RANKS except for the read of a file or a group */
     jn_claim_mode mode;
-    bool is_wish; /* it holds nothing, and only keeps later claims from getting ahead */
+    bool is_wish; /* it holds nothing, and only keeps later claims from overtaking it */
 } jn_claim;
 
+/* How far a part has got. */
 typedef struct jn_standing {
-    uint64_t floor, committed; /* snapshots; 0: none */
+    uint64_t floor, committed; /* the oldest snapshot that it may go back to, and its newest; or 0 */
     bool has_ended, is_unsavable;
     bool goes_back_too; /* it and this part are tied, so neither rolls back alone */
 } jn_standing;
@@ -72,13 +82,14 @@ typedef struct jn_board {
     void (*remove)(void *context, const jn_claim *claim);
     int (*standing)(void *context, uint32_t part, jn_standing *standing);
     int (*raise_floor)(void *context, uint32_t part, uint64_t snapshot);
-    /* Is repeated for as long as a snapshot of that part is needed. */
+    /* Asks the part for a snapshot. It is repeated for as long as that is needed. */
     void (*ask)(void *context, uint32_t part);
     int (*note)(void *context, const jn_claim *of, jn_note note, const char *path);
     void (*breach)(void *context, uint32_t part, jn_breach breach, const char *path);
 } jn_board;
 
-/* A claim that waits. It keeps its place across the part's own snapshots. */
+/* A claim that waits, as its own rank remembers it. It keeps its seniority across the part's own
+ * snapshots. */
 typedef struct jn_bid {
     jn_claim wish;
     uint64_t tried_at;
@@ -86,7 +97,7 @@ typedef struct jn_bid {
     jn_table first_open; /* by part: 1 + the label with which it had the file open at first */
 } jn_bid;
 
-/* One rank's side. Set the first five, and call jn_claimer_begin. */
+/* What one rank knows of its own claims. Set the first five fields, and call jn_claimer_begin. */
 typedef struct jn_claimer {
     const jn_board *board;
     uint32_t part, rank;
@@ -109,7 +120,7 @@ typedef struct jn_claim_result {
     uint64_t waited; /* so far, or before it was granted */
 } jn_claim_result;
 
-/* Of the first `length` bytes of an absolute path without symbolic links. */
+/* The key of the first `length` bytes of an absolute path without symbolic links. */
 uint64_t jn_claim_key(const jn_board *board, const char *path, size_t length);
 
 /* After a cut or an undo. The claims so far stay on the board. */
