@@ -1,16 +1,24 @@
-/* Decides about a file that the job has only appended to. Other jobs may append to it too, so the
- * undo shortens or removes it only if all that would go is provably the job's. Otherwise the file
- * *stays*, and the job's bytes in it are ahead (ahead.h). docs/internals/shared-files.md has the
- * reasons. */
+/* Decides about a file that the job has only appended to. Other jobs may append to it too, and
+ * nothing can take bytes out of the middle of such a file. So the undo shortens or removes it only
+ * if all that would go is provably the job's. Otherwise the file *stays*, and the job's bytes in it
+ * are *ahead* (ahead.h): when the program repeats those appends, they are left out.
+ *
+ * The *tail* of a file is all that is newer than the snapshot. The entry of an append has its
+ * length, its digest, and the size of the file just before the call. The append is searched for
+ * from that offset up to the size that its rank saw next. For example, the job has appended the
+ * lines "a1" and "a2". If the tail is "a1 a2", it is cut off. If it is "a1 b1 a2", the file stays,
+ * and "a1" and "a2" are ahead.
+ *
+ * Begin reading at `judge`. docs/internals/shared-files.md has the reasons. */
 #include "foundation/base/array.h"
+#include "foundation/base/invariant.h"
 #include "transparent/journal/core/review.h"
 
 #include <errno.h>
 
-/* Of digests that the search for one append may compute at every offset. Beyond this it tries only
- * the beginnings of lines. */
+/* A search that would digest more than this tries only the beginnings of lines, not all offsets. */
 #define SEARCH_BYTES ((uint64_t)1 << 22)
-#define PENDING_NS   INT64_C(1000000000)
+#define PENDING_NS   INT64_C(1000000000) /* a write that is under way is taken to end within this */
 #define BUDGET_BYTES ((uint64_t)1 << 30) /* that a search for copies of the job's appends may read */
 #define READ_COST    1024                /* in bytes of that budget, for each call */
 
@@ -20,9 +28,9 @@ typedef struct append {
     uint64_t length;
     uint64_t bound; /* it ends before this offset, if it was made */
     bool has_digest;
-    bool was_made; /* and has reached the storage, unless it has failed */
-    bool is_last;  /* of its rank in its source */
-    jn_range found;
+    bool was_made;  /* and has reached the storage, unless it has failed */
+    bool is_last;   /* its source has no later one */
+    jn_range found; /* where it is in the file, or zeros */
 } append;
 
 typedef struct tail {
@@ -32,21 +40,25 @@ typedef struct tail {
     jn_range range; /* all that is newer than the snapshot */
     append *appends;
     size_t count, capacity;
-    const jn_source *writer; /* the first */
-    const jn_item *first_file;
-    const jn_item *truncation; /* the creation, if the job began by emptying or overwriting the file */
-    bool is_for_appending;     /* the job's last use of it says so */
-    bool has_undo, has_distant;
-    bool may_be_cut; /* by an undo that has not said so */
-    bool is_chain;   /* one call at a time has changed it, so jn_verify has followed its size */
+    const jn_source *writer;   /* the first one */
+    const jn_item *first_file; /* the first JN_FILE */
+    const jn_item *truncation; /* the item by which the job has emptied the file or written it from its start */
+    bool is_for_appending;     /* the job's last use of the file says so */
+    bool has_undo;             /* an interrupted undo has worked on the file */
+    bool has_distant;          /* an append is from a distant source (plan.h) */
+    bool may_be_cut;           /* that undo may have shortened it, and has not recorded the result */
+    bool is_chain;             /* one call at a time has changed it, so jn_verify has followed its size */
 
     int failure; /* of a read */
 
-    /* What locate has found. */
-    jn_ranges own;
-    uint64_t unfound, unknown; /* bytes of the other appends that were made, and that may have been */
-    bool has_lost, is_overwritten, is_doubtful;
-    bool has_missed; /* an append with a digest, for which the file is long enough */
+    /* What `locate` has found. */
+    jn_ranges own;       /* the bytes that are the job's */
+    uint64_t unfound;    /* the length of the appends that were made, and were not found */
+    uint64_t unknown;    /* the length of those that were not found, and may be in the file */
+    bool has_lost;       /* an append was not found */
+    bool has_missed;     /* one with a digest was not found, although the file is long enough */
+    bool is_overwritten; /* one is missing where it must be, so the file was edited */
+    bool is_doubtful;    /* the job may double some of its lines, so the user is warned */
 } tail;
 
 /* ---------------------------------------------------------------- the entries */
@@ -69,7 +81,7 @@ static bool add_append(tail *t, const jn_item *item)
     return true;
 }
 
-/* An interrupted undo has cut these off already. */
+/* Drops the appends that this step of an interrupted undo has cut off already. */
 static void drop_undone(tail *t, const jn_entry *step)
 {
     size_t left = 0;
@@ -95,8 +107,9 @@ static bool began_at_end(const tail *t, const jn_entry *write)
     return write->offset == write->size || (is_settled(write) && write->offset == end);
 }
 
-/* Returns false if the change is none that leaves room for others. A new file may also have been
- * written from its beginning, as with a header line. */
+/* Returns false if the change is not one that a job makes to a file which it shares. Besides
+ * appends, a new file may have been emptied and written from its beginning, as with a header
+ * line. */
 static bool add_change(tail *t, const jn_item *item)
 {
     const jn_entry *entry = &item->entry;
@@ -111,20 +124,27 @@ static bool add_change(tail *t, const jn_item *item)
     }
     if (has(entry, JN_WRITE)) {
         t->is_for_appending = has(entry, JN_APPEND);
-        t->truncation = t->is_for_appending || t->truncation != NULL ? t->truncation : item;
-        return (t->is_for_appending || (is_new && entry->length > 0 && began_at_end(t, entry))) && add_append(t, item);
+        if (!t->is_for_appending && t->truncation == NULL) {
+            t->truncation = item;
+        }
+        const bool adds_to_end = t->is_for_appending || (is_new && entry->length > 0 && began_at_end(t, entry));
+
+        return adds_to_end && add_append(t, item);
     }
-    if (has(entry, JN_UNTIMED)) { /* touch */
+    if (has(entry, JN_UNTIMED)) { /* as by `touch` */
         t->is_for_appending |= is_new && t->truncation == NULL;
         return true;
     }
     if (has(entry, JN_RESIZE)) {
         t->truncation = item;
-        return is_new && t->count == 0 && entry->offset == 0 && entry->replaced.to == 0;
+        const bool is_first_change = t->count == 0 && entry->replaced.to == 0;
+
+        return is_new && is_first_change && entry->offset == 0;
     }
     return is_new && has(entry, JN_CREATES);
 }
 
+/* Returns false if the item shows that the job does not use the file as a shared one. */
 static bool add_item(tail *t, const jn_item *item)
 {
     const jn_entry *entry = &item->entry;
@@ -137,13 +157,35 @@ static bool add_item(tail *t, const jn_item *item)
     if (entry->kind == JN_FILE) {
         t->first_file = t->first_file != NULL ? t->first_file : item;
         t->is_for_appending |= has(entry, JN_APPEND) && t->truncation == NULL;
-        return !has(entry, JN_NAMELESS | JN_LINKED) &&
-               (!has(entry, JN_GUARD) || has(entry, JN_APPEND) || !jn_survives(t->node));
+        const bool is_open_to_rewrite = has(entry, JN_GUARD) && !has(entry, JN_APPEND) && jn_survives(t->node);
+
+        return !has(entry, JN_NAMELESS | JN_LINKED) && !is_open_to_rewrite;
     }
-    return entry->kind == JN_CHANGE ? add_change(t, item) : entry->kind == JN_SEEN || entry->kind == JN_MODE;
+    if (entry->kind == JN_CHANGE) {
+        return add_change(t, item);
+    }
+    return entry->kind == JN_SEEN || entry->kind == JN_MODE;
 }
 
-/* Returns whether the file may be shared. */
+/* Whether the file can keep its name. An old one must not have been moved, and a new one must be
+ * where the job has created it, under a name that the snapshot does not need. */
+static bool can_keep_name(const jn_plan *plan, const jn_node *node)
+{
+    const jn_slot *slot = &plan->slots[node->slot];
+
+    if (node->slot == 0 || jn_is_target(node) || node->match == JN_MATCH_ADOPTED) {
+        return false;
+    }
+    if (slot->creation != 0 && plan->sources[plan->items[slot->creation].source].is_undo) {
+        return false;
+    }
+    if (jn_survives(node)) {
+        return node->origin == JN_ORIGIN_FIXED;
+    }
+    return slot->target == 0 && slot->creation != 0 && node->state.links <= 1;
+}
+
+/* Lists the appends, and sets t->range. Returns whether the file may be shared. */
 static bool read_entries(tail *t)
 {
     const jn_plan *plan = t->plan;
@@ -151,10 +193,7 @@ static bool read_entries(tail *t)
     const jn_slot *slot = &plan->slots[node->slot];
     const jn_item *creation = &plan->items[slot->creation];
 
-    if (node->slot == 0 || jn_is_target(node) || node->match == JN_MATCH_ADOPTED ||
-        (slot->creation != 0 && plan->sources[creation->source].is_undo) ||
-        (jn_survives(node) ? node->origin != JN_ORIGIN_FIXED
-                           : slot->target != 0 || slot->creation == 0 || node->state.links > 1)) {
+    if (!can_keep_name(plan, node)) {
         return false;
     }
     t->is_chain = node->creation == JN_CREATION_CLEAR && (jn_survives(node) || node->is_born);
@@ -169,8 +208,12 @@ static bool read_entries(tail *t)
     }
     const uint64_t size = node->state.size;
 
-    t->range = (jn_range){!jn_survives(node) ? 0 : node->has_size ? node->size : size, size};
-    return !jn_survives(node) || t->is_for_appending;
+    if (!jn_survives(node)) {
+        t->range = (jn_range){0, size};
+        return true;
+    }
+    t->range = (jn_range){node->has_size ? node->size : size, size};
+    return t->is_for_appending;
 }
 
 /* Whether the file still begins with what the job first saw in it. */
@@ -183,16 +226,22 @@ static bool has_old_beginning(const tail *t)
     if (first == NULL || (t->node->has_size && first->size > t->range.from)) {
         return true;
     }
-    return first->size <= t->range.to &&
-           (!has(first, JN_DIGEST) ||
-            !jn_digest_sample(plan->files, t->path, first->size, plan->sample, plan->buffer, &digest) ||
-            digest == first->digest);
+    if (first->size > t->range.to) {
+        return false;
+    }
+    if (!has(first, JN_DIGEST)) {
+        return true;
+    }
+    const bool is_read = jn_digest_sample(plan->files, t->path, first->size, plan->sample, plan->buffer, &digest);
+
+    return !is_read || digest == first->digest;
 }
 
-/* Whether the rank's earlier appends end at the offset of this one. An entry with a digest, and a
- * run, has seen that size. A write that was under way in a grant has not. But if the file has
- * changed since that write began, and ends where it would, the last bytes are taken for an append
- * behind the run, which leaves no room for another job's line within the run. */
+/* Whether the rank's earlier appends end at or before the offset of this one. That is so if the
+ * rank has seen this offset as the file's size, as for an entry with a digest or a run of writes
+ * (grants.h). A write that was under way in a grant has not seen it. But if the file has changed
+ * since that write began, and ends where the write would, its last bytes are taken for that write.
+ * No line of another job then fits into the run before it. */
 static bool bounds_earlier(const tail *t, const append *a)
 {
     const jn_entry *entry = &a->item->entry;
@@ -202,7 +251,7 @@ static bool bounds_earlier(const tail *t, const append *a)
     return !has(entry, JN_OVERLAPPED) && (a->has_digest || is_run || fills_rest);
 }
 
-/* What a rank has seen after an append limits where that can be. */
+/* Sets `bound`, `was_made` and `is_last`, from what each rank has seen after an append. */
 static bool find_bounds(tail *t)
 {
     jn_table later = {0}; /* by source: the index of its next append, plus 1 */
@@ -216,9 +265,16 @@ static bool find_bounds(tail *t)
         const bool is_followed = next != NULL && bounds_earlier(t, next);
 
         a->is_last = next == NULL;
-        a->bound = is_settled(entry) ? entry->size : is_followed ? next->item->entry.offset : t->range.to;
-        a->was_made = is_settled(entry) || (next != NULL && next->was_made) ||
-                      (!a->source->is_distant && (next != NULL || has(entry, JN_DONE)));
+        if (is_settled(entry)) {
+            a->bound = entry->size;
+        } else {
+            a->bound = is_followed ? next->item->entry.offset : t->range.to;
+        }
+        /* A call that has returned has reached the file, unless its host has lost the data. */
+        const bool has_returned = next != NULL || has(entry, JN_DONE);
+        const bool is_in_file = is_settled(entry) || (next != NULL && next->was_made);
+
+        a->was_made = is_in_file || (has_returned && !a->source->is_distant);
         ok = jn_table_set(&later, a->item->source, 0, (uint32_t)i + 1);
     }
     free(later.cells);
@@ -240,65 +296,84 @@ static size_t read_from(tail *t, uint64_t offset, uint64_t bytes)
     return failure == 0 ? got : 0;
 }
 
-/* Looks for the bytes that the digest covers, at most `room` bytes after the recorded offset.
- * Others may have appended between the record and the call. */
-static bool search(tail *t, append *a, uint64_t room)
+/* Looks for the bytes that the digest covers, at most `leeway` bytes after the recorded offset,
+ * since others may have appended between the record and the call. Sets a->found if it succeeds. */
+static bool search(tail *t, append *a, uint64_t leeway)
 {
     const jn_entry *entry = &a->item->entry;
     const uint64_t covered = jn_min(a->length, t->plan->sample);
-    const size_t got = read_from(t, entry->offset, covered + room);
+    const size_t got = read_from(t, entry->offset, covered + leeway);
     const char *data = t->plan->buffer;
     const bool tries_all = got * covered <= SEARCH_BYTES;
 
     for (size_t at = 0; at + covered <= got; at++) {
-        const jn_range log_offset = {entry->offset + at, entry->offset + at + (a->was_made ? a->length : covered)};
+        const jn_range candidate = {entry->offset + at, entry->offset + at + (a->was_made ? a->length : covered)};
+        const bool is_tried = at == 0 || tries_all || data[at - 1] == '\n';
 
-        if ((at == 0 || tries_all || data[at - 1] == '\n') && log_offset.to <= t->range.to &&
-            !jn_ranges_overlap(&t->own, log_offset) && t->plan->files->digest(data + at, covered) == entry->digest) {
-            a->found = log_offset;
+        if (!is_tried || candidate.to > t->range.to || jn_ranges_overlap(&t->own, candidate)) {
+            continue;
+        }
+        if (t->plan->files->digest(data + at, covered) == entry->digest) {
+            a->found = candidate;
             return true;
         }
     }
     return false;
 }
 
+/* The bytes of the earlier appends whose entries this one has replaced, if they are the job's for
+ * certain. They have no digests, so where data may be lost this append itself must have been
+ * found. */
 static jn_range replaced_by(const tail *t, const append *a)
 {
     const jn_entry *entry = &a->item->entry;
     /* The later entries of a grant have the flag of its first one, but have replaced nothing. */
     const bool has_replaced = has(entry, JN_UNBROKEN) && entry->replaced.to != 0;
-    const bool is_own = has_replaced && (!(a->source->is_distant || t->may_be_cut) || a->found.to != 0);
+    const bool may_be_gone = a->source->is_distant || t->may_be_cut;
+    const bool is_own = has_replaced && (!may_be_gone || a->found.to != 0);
 
     return is_own ? (jn_range){jn_max(entry->replaced.from, t->range.from), jn_min(entry->offset, t->range.to)}
                   : (jn_range){0};
 }
 
+/* Notes what it means that an append was not found within `leeway` bytes of its offset. */
+static void note_missing(tail *t, const append *a, uint64_t leeway)
+{
+    const jn_entry *entry = &a->item->entry;
+    const bool is_expected = a->has_digest && has(entry, JN_DONE) && !a->source->is_distant;
+    const uint64_t behind = t->range.to - jn_min(entry->offset, t->range.to); /* it cannot lie earlier */
+    /* The search has seen all bytes that can be this append. */
+    const bool is_absent = a->has_digest && a->length + leeway <= t->plan->sample;
+    /* A lost host may leave the write that asked for a grant in two entries. */
+    const bool is_counted =
+        a->source->is_distant && jn_is_pending(entry) && jn_ranges_overlap(&t->own, jn_range_of(entry));
+    const bool must_be_at_offset = is_expected && leeway == 0 && !t->has_undo;
+    const bool was_seen_in_file = a->has_digest && is_settled(entry) && entry->offset + a->length <= t->range.to;
+
+    t->unfound += is_expected && (leeway > 0 || !t->has_undo) ? a->length : 0;
+    t->unknown += is_absent || is_counted ? 0 : jn_min(a->length, behind);
+    t->is_overwritten |= (must_be_at_offset && !jn_is_assumed(t->node)) || !has(entry, JN_APPEND);
+    t->has_lost = true;
+    t->has_missed |= a->has_digest && a->length <= behind;
+    /* Something may have moved it, as by sorting the file. */
+    t->is_doubtful |= was_seen_in_file && !t->has_undo;
+}
+
+/* Returns false if there is no memory. */
 static bool locate_one(tail *t, append *a)
 {
     const jn_entry *entry = &a->item->entry;
     const uint64_t end = entry->offset + a->length;
-    const uint64_t room = has(entry, JN_APPEND) && a->bound > end ? a->bound - end : 0;
+    const uint64_t leeway = has(entry, JN_APPEND) && a->bound > end ? a->bound - end : 0;
+    const bool can_search = a->length > 0 && a->has_digest;
+    const bool is_found = can_search && (search(t, a, 0) || (leeway > 0 && search(t, a, leeway)));
 
-    if (a->length > 0 && (!a->has_digest || !(search(t, a, 0) || (room > 0 && search(t, a, room))))) {
-        const bool is_expected = a->has_digest && has(entry, JN_DONE) && !a->source->is_distant;
-        const uint64_t behind = t->range.to - jn_min(entry->offset, t->range.to); /* it cannot lie earlier */
-        const bool is_absent = a->has_digest && a->length + room <= t->plan->sample;
-        /* A lost host may leave the write that asked for a grant in two entries. */
-        const bool is_counted =
-            a->source->is_distant && jn_is_pending(entry) && jn_ranges_overlap(&t->own, jn_range_of(entry));
-
-        t->unfound += is_expected && (room > 0 || !t->has_undo) ? a->length : 0;
-        t->unknown += is_absent || is_counted ? 0 : jn_min(a->length, behind);
-        t->is_overwritten |=
-            (is_expected && room == 0 && !t->has_undo && !jn_is_assumed(t->node)) || !has(entry, JN_APPEND);
-        t->has_lost = true;
-        t->has_missed |= a->has_digest && a->length <= behind;
-        /* Something may have moved it, as by sorting the file. */
-        t->is_doubtful |= a->has_digest && is_settled(entry) && end <= t->range.to && !t->has_undo;
-    } else {
+    if (a->length > 0 && !is_found) {
+        note_missing(t, a, leeway);
+    } else { /* of a long append, only the beginning may be proved */
         t->unknown += a->length - (a->found.to - a->found.from);
     }
-    if (entry->replaced.to != 0 && !has(entry, JN_UNBROKEN)) { /* as in earlier releases */
+    if (entry->replaced.to != 0 && !has(entry, JN_UNBROKEN)) { /* the replaced entries may explain any bytes */
         t->unknown += t->range.to;
     }
     return jn_ranges_add(&t->own, a->found) && jn_ranges_add(&t->own, replaced_by(t, a));
@@ -317,7 +392,10 @@ static int longest_first(const void *left, const void *right)
     const append *a = left;
     const append *b = right;
 
-    return a->length != b->length ? (a->length > b->length ? -1 : 1) : oldest_first(a, b);
+    if (a->length != b->length) {
+        return a->length > b->length ? -1 : 1;
+    }
+    return oldest_first(a, b);
 }
 
 static bool locate_all(tail *t)
@@ -348,6 +426,7 @@ static bool locate(tail *t)
     }
     free(t->own.items);
     *t = fresh;
+    CAIRN_ASSERT(t->appends != NULL); /* one of them was missed */
     qsort(t->appends, t->count, sizeof *t->appends, longest_first);
     const bool ok = locate_all(t);
 
@@ -355,7 +434,8 @@ static bool locate(tail *t)
     return ok;
 }
 
-/* Whether others have appended the same bytes. That is assumed once the budget is spent. */
+/* Whether the bytes of an append have a *twin*: the same bytes in a part of the tail that is not
+ * the job's. A twin is assumed once the budget is spent. */
 static bool has_twin(tail *t, const append *a, uint64_t *spent)
 {
     const size_t bytes = read_from(t, a->found.from, a->length);
@@ -375,6 +455,7 @@ static bool has_twin(tail *t, const append *a, uint64_t *spent)
             return true;
         }
         *spent += got + READ_COST;
+        /* Consecutive reads overlap, so that a twin across their border is found too. */
         rest.from = got < t->plan->sample ? gap.to : gap.from + got - bytes + 1;
     }
     return true;
@@ -397,7 +478,8 @@ static void note_unconfirmed(const tail *t, const append *a)
 }
 
 /* In a file with lines of others, an append that may never have been made is not taken for a line
- * that they write too. One without such a twin was made, and so were those of its source before it. */
+ * that they write too. One without such a twin was made, and so were those of its source before
+ * it. */
 static bool disown_twins(tail *t)
 {
     jn_table proved = {0}; /* by source */
@@ -436,6 +518,7 @@ static bool is_blank(tail *t, jn_range range)
     return true;
 }
 
+/* The number of bytes in the tail that were not found to be the job's. */
 static uint64_t count_unproved(tail *t)
 {
     uint64_t bytes = 0;
@@ -447,8 +530,9 @@ static uint64_t count_unproved(tail *t)
     return bytes;
 }
 
-/* Where a stream of appends, which has no durable entry for each, may have put bytes that were not
- * found. */
+/* A rank that appends often does not sync each entry (note_contents.c), and its appends are then
+ * called a *stream*. Returns the range around this append in which its stream may have put bytes
+ * that were not found. It is empty if there can be none. */
 static jn_range stream_after(const tail *t, const append *a)
 {
     const jn_entry *entry = &a->item->entry;
@@ -460,15 +544,17 @@ static jn_range stream_after(const tail *t, const append *a)
     const bool is_run = entry->mode != 0 && !has(entry, JN_OVERLAPPED);
     const bool was_cut = t->may_be_cut && a->bound <= entry->offset + t->plan->sample;
     const bool may_lie_later = a->was_made && a->bound > end && !was_cut;
-    /* It was never made, or was lost or cut off as a whole. */
-    const bool is_absent = a->has_digest && !is_run && a->length <= t->plan->sample && end <= t->range.to &&
-                           !may_lie_later && (has(entry, JN_PROMISES) || !a->source->is_distant);
+    const bool was_searched = a->has_digest && !is_run && a->length <= t->plan->sample && end <= t->range.to;
+    /* If it was not found then, it was never made, or was lost or cut off as a whole. */
+    const bool is_absent = was_searched && !may_lie_later && (has(entry, JN_PROMISES) || !a->source->is_distant);
 
-    if (may_be_outdated && !has(entry, JN_PROMISES)) {
+    if (may_be_outdated && !has(entry, JN_PROMISES)) { /* the entries of later appends may be lost */
         return (jn_range){from, a->is_last ? t->range.to : jn_min(a->bound, t->range.to)};
     }
-    return (is_whole || is_absent) && !has_unproved_past ? (jn_range){0}
-                                                         : (jn_range){from, jn_min(a->bound, t->range.to)};
+    if ((is_whole || is_absent) && !has_unproved_past) {
+        return (jn_range){0};
+    }
+    return (jn_range){from, jn_min(a->bound, t->range.to)};
 }
 
 /* Gives a rank the bytes of its stream that no entry explains, so that it does not double them if
@@ -489,6 +575,22 @@ static bool add_unexplained(tail *t, const append *a, const char *path)
 
 /* ---------------------------------------------------------------- the verdict */
 
+/* Puts an append ahead of its rank. Returns false if there is no memory. */
+static bool put_ahead(tail *t, const append *a)
+{
+    jn_ahead *ahead = &t->plan->ahead;
+    const uint32_t rank = a->source->rank;
+
+    if (!jn_ahead_add_lines(ahead, t->path, rank, a->found)) {
+        return false;
+    }
+    if (!jn_ahead_add_lines(ahead, t->path, rank, replaced_by(t, a))) {
+        return false;
+    }
+    return add_unexplained(t, a, t->path);
+}
+
+/* Leaves the file as it is, and puts what the job has done to it into plan->ahead. */
 static bool stay(tail *t)
 {
     jn_plan *plan = t->plan;
@@ -497,12 +599,10 @@ static bool stay(tail *t)
 
     for (size_t i = 0; ok && i < t->count; i++) {
         const append *a = &t->appends[i];
-        const uint32_t rank = a->source->rank;
 
-        ok = !has(&a->item->entry, JN_APPEND) ||
-             (jn_ahead_add_lines(&plan->ahead, t->path, rank, a->found) &&
-              jn_ahead_add_lines(&plan->ahead, t->path, rank, replaced_by(t, a)) && add_unexplained(t, a, t->path));
+        ok = !has(&a->item->entry, JN_APPEND) || put_ahead(t, a);
     }
+    /* When the program creates the file again, that must not empty it. */
     if (ok && t->truncation != NULL && t->range.to > 0) {
         const bool is_all_own = !t->is_for_appending && count_unproved(t) == 0;
 
@@ -520,8 +620,8 @@ static bool stay(tail *t)
     return ok || jn_no_memory(plan);
 }
 
-/* Whether the bytes that are no found appends are the job's all the same. The appends of several
- * ranks may lie within each other's runs, but their lengths add up. */
+/* Whether the whole tail is the job's. Bytes that were not found count if the missing appends add
+ * up to them, as when those of several ranks lie within each other's runs. */
 static bool is_explained(tail *t, bool is_verified)
 {
     const uint64_t bytes = count_unproved(t);
@@ -529,8 +629,9 @@ static bool is_explained(tail *t, bool is_verified)
     return bytes == 0 || (is_verified && t->unfound <= bytes && bytes <= t->unfound + t->unknown);
 }
 
-/* After a lost host, what follows the last entry of a file that is not appended to is the job's own
- * more likely than not. That is for jn_verify to judge. */
+/* Whether a file that the job has written from its start may have writes whose entries were lost
+ * with a host. What follows its last entry is then more likely the job's than not, so the verdict
+ * of jn_verify stands. */
 static bool may_hide_writes(const tail *t)
 {
     const append *last = t->count > 0 ? &t->appends[t->count - 1] : NULL;
@@ -538,7 +639,7 @@ static bool may_hide_writes(const tail *t)
     return t->truncation != NULL && jn_is_assumed(t->node) && (last == NULL || !has(&last->item->entry, JN_PROMISES));
 }
 
-/* A write that was under way at a kill has no digest. Only its size and time say that it was made. */
+/* A write under way at a kill has no digest. Only its size and time say that it was made. */
 static bool is_later_than_pending(const tail *t)
 {
     int64_t newest = 0;
@@ -553,7 +654,8 @@ static bool is_later_than_pending(const tail *t)
     return has_pending && t->node->state.mtime - PENDING_NS > newest;
 }
 
-/* Whether the bytes of a write are whole lines anywhere in the file. An empty line shows nothing. */
+/* Whether the bytes of a write are whole lines anywhere in the file. An empty line shows
+ * nothing. */
 static bool has_lines_of(tail *t, const jn_entry *write, uint64_t *spent)
 {
     const char *data = t->plan->buffer;
@@ -581,8 +683,8 @@ static bool has_lines_of(tail *t, const jn_entry *write, uint64_t *spent)
     return false;
 }
 
-/* Whether the file has taken the place of one that the job has created, and holds an append to that
- * one. If it stayed as another job's, the job would append those bytes a second time. */
+/* Whether the file has replaced one that the job has created, and holds an append to that one. If
+ * it stayed as another job's, the job would append those bytes a second time. */
 static bool is_copy_of_own(tail *t)
 {
     const jn_plan *plan = t->plan;
@@ -611,20 +713,24 @@ static bool is_copy_of_own(tail *t)
     return false;
 }
 
+/* *why is the result of jn_verify. A return that changes nothing leaves the file to that result. */
 static bool judge(tail *t, const char **why)
 {
     jn_plan *plan = t->plan;
     jn_node *node = t->node;
     const bool is_verified = *why == NULL && !jn_is_assumed(node) && !is_later_than_pending(t);
     const bool has_work = t->count > 0 || !jn_survives(node);
+    /* An earlier undo has left the file for other jobs, or the driver knows of one that uses it. */
     const bool is_used = has_work && (jn_ahead_find(&plan->ahead, t->path, JN_ANY_RANK) != NULL ||
                                       (plan->is_shared != NULL && plan->is_shared(plan->context, t->path)));
+    const bool is_proved_by_sizes = is_verified && t->is_chain && !t->has_distant;
 
     if (t->is_for_appending && is_copy_of_own(t)) {
         *why = "was replaced by a copy";
         return true;
     }
-    if (!is_used && (!t->is_for_appending || (is_verified && t->is_chain && !t->has_distant))) {
+    /* In the usual case nothing points to another job, and the file need not be read. */
+    if (!is_used && (!t->is_for_appending || is_proved_by_sizes)) {
         node->sharing = t->is_for_appending && t->truncation == NULL ? JN_SHARING_APPENDED : JN_SHARING_NONE;
         return true;
     }
@@ -634,14 +740,16 @@ static bool judge(tail *t, const char **why)
     if (!locate(t)) {
         return false;
     }
-    if (t->is_overwritten || (t->truncation != NULL && t->has_lost && !is_used)) {
+    const bool is_edited = t->is_overwritten || (t->truncation != NULL && t->has_lost && !is_used);
+
+    if (is_edited) {
         return true;
     }
     if (is_used || !is_explained(t, is_verified)) {
         *why = NULL;
         return stay(t);
     }
-    /* Others may have appended before the job did. Any other difference is an edit. */
+    /* Others may have appended before the job's tail. Any other difference is an edit. */
     if (t->first_file != NULL && t->first_file->entry.size < t->range.from) {
         *why = NULL;
     }
@@ -652,7 +760,7 @@ static bool judge(tail *t, const char **why)
     return true;
 }
 
-/* Without `why` the file stays in any case. */
+/* If `why` is NULL, the file stays in any case. */
 static bool decide(tail *t, const char **why)
 {
     if (why != NULL) {

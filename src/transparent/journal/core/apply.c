@@ -1,9 +1,26 @@
-/* Carries a plan out: it empties the slots that hold a wrong node, fills them from the top down,
- * removes what is left over, and restores contents and modes. */
+/* Phase 4 of an undo (plan.h): carries out a plan that has been checked. It takes these steps:
+ *
+ *   1. cut_back_all          takes appends back from the files that other jobs may append to.
+ *   2. restore_names         empties the wrong slots, fills them from the top down, and cleans up.
+ *   3. restore_all_contents  restores the sizes, bytes and times of files.
+ *   4. finish_nodes          restores modes, and syncs.
+ *   5. record_ahead          logs what stays for other jobs.
+ *
+ * A slot is *wrong* if its occupant is not its target. Names may have been permuted in any way, so
+ * an occupant that is still needed first moves to a *spare* slot beside it. If the job has
+ * exchanged `a` and `b`, both move to names like `.cairn-undo-1-7`, and from there to their old
+ * ones.
+ *
+ * The undo may be killed at any point. So it writes entries about its own steps as a rank would,
+ * and the next plan continues from whatever state it finds. */
 #include "foundation/base/array.h"
+#include "foundation/base/invariant.h"
 #include "transparent/journal/core/plan.h"
 
 #include <errno.h>
+
+#define KEPT_NAME_BYTES 200 /* of an old name in a spare one, which must fit into NAME_MAX */
+#define NUMBERS_BYTES   42  /* two numbers of 20 digits, a hyphen and a NUL */
 
 static uint64_t put(const jn_plan *plan, jn_entry entry, const char *name, uint64_t log_offset)
 {
@@ -12,6 +29,7 @@ static uint64_t put(const jn_plan *plan, jn_entry entry, const char *name, uint6
     return plan->log->put(plan->log->context, &entry, name, log_offset);
 }
 
+/* Precedes every change of a file, since it fails once a later undo has begun. */
 static bool commit(jn_plan *plan, bool sync)
 {
     return jn_end_step(plan, plan->log->commit(plan->log->context, sync), "write the journal", NULL);
@@ -36,30 +54,38 @@ typedef struct spares {
     uint32_t staging; /* its target is linked there first */
 } spares;
 
-/* Adds an empty slot beside another one, with a name that no other undo uses. Returns it, or 0. */
+/* Writes a number in decimal digits, since a pure core has no snprintf. Returns their end. */
+static char *write_number(char *text, uint64_t number)
+{
+    uint64_t unit = 1;
+
+    while (number / unit >= 10) {
+        unit *= 10;
+    }
+    for (; unit > 0; unit /= 10) {
+        *text++ = (char)('0' + (number / unit % 10));
+    }
+    return text;
+}
+
+/* Adds an empty slot beside another one, and returns it, or 0. Its name ends with the generation
+ * and a number, so no other undo uses it. A foreign node stays in its spare slot for the user, so
+ * that name begins with the old one. */
 static uint32_t add_slot_beside(jn_plan *plan, uint32_t at, bool is_foreign)
 {
     const char *middle = is_foreign ? ".cairn-aside-" : ".cairn-undo-";
-    const size_t kept = is_foreign ? jn_min(strlen(plan->slots[at].name), 200) : 0;
-    char *name = calloc(1, kept + strlen(middle) + 42);
-    const uint64_t numbers[] = {plan->generation, plan->slot_count};
+    const size_t kept = is_foreign ? jn_min(strlen(plan->slots[at].name), KEPT_NAME_BYTES) : 0;
+    char *name = calloc(1, kept + strlen(middle) + NUMBERS_BYTES);
 
     if (name == NULL) {
         return jn_no_memory(plan);
     }
     memcpy(name, plan->slots[at].name, kept);
     memcpy(name + kept, middle, strlen(middle) + 1);
-    for (size_t i = 0, end = strlen(name); i < 2; i++) {
-        uint64_t unit = 1;
+    char *end = write_number(name + strlen(name), plan->generation);
 
-        while (numbers[i] / unit >= 10) {
-            unit *= 10;
-        }
-        for (; unit > 0; unit /= 10) {
-            name[end++] = (char)('0' + (numbers[i] / unit % 10));
-        }
-        name[end++] = i == 0 ? '-' : '\0';
-    }
+    *end = '-';
+    *write_number(end + 1, plan->slot_count) = '\0';
     const uint32_t added = jn_slot_of(plan, plan->slots[at].parent, name, true);
 
     if (added == 0) {
@@ -94,7 +120,9 @@ static uint32_t missing_permissions(const jn_plan *plan, const jn_node *node)
             is_changed |= is_wrong(&plan->slots[at]);
         }
     }
-    return is_changed ? (S_ISDIR(node->state.mode) ? 0700U : 0600U) & ~node->state.mode : 0;
+    const uint32_t needed = S_ISDIR(node->state.mode) ? 0700U : 0600U;
+
+    return is_changed ? needed & ~node->state.mode : 0;
 }
 
 /* With `force`: a directory that would be removed is moved aside if something foreign stays in
@@ -109,16 +137,17 @@ static void spread_foreign(jn_plan *plan, uint32_t index)
     }
 }
 
-/* The check has accepted some nodes only for the slot that they are in, which they may leave now.
- * And a plan for an older snapshot may take a successor's entries for those of the file before it. */
+/* Logs that the check has accepted a node, in case this undo is interrupted. It has accepted some
+ * nodes only for the slot that they are in, which they may leave now. And a plan for an older
+ * snapshot may take the entries of a successor (reuse.c) for those of the file before it. */
 static void vouch_for(const jn_plan *plan, uint32_t index)
 {
     const jn_node *node = &plan->nodes[index];
     const bool is_new_successor =
         node->first_item != 0 && plan->items[node->first_item].is_successor && !jn_survives(node);
+    const bool needs_proof = jn_may_be_new(node) || node->lost_until != 0 || is_new_successor;
 
-    if (node->slot == 0 || jn_is_foreign(node) || jn_is_appended(node) ||
-        (!jn_may_be_new(node) && node->lost_until == 0 && !is_new_successor)) {
+    if (!needs_proof || node->slot == 0 || jn_is_foreign(node) || jn_is_appended(node)) {
         return;
     }
     put_slot(plan, node->slot, JN_SEEN, 0, node->id);
@@ -133,12 +162,16 @@ static void vouch_for(const jn_plan *plan, uint32_t index)
 static bool is_replaceable(const jn_plan *plan, const jn_slot *slot)
 {
     const jn_node *target = &plan->nodes[slot->target];
+    const bool is_existing_file = target->state.mode != 0 && !S_ISDIR(target->state.mode);
 
-    return slot->target != 0 && jn_survives(target) && target->state.mode != 0 && !S_ISDIR(target->state.mode) &&
-           jn_survives(&plan->nodes[slot->parent]);
+    if (slot->target == 0 || !is_existing_file) {
+        return false;
+    }
+    return jn_survives(target) && jn_survives(&plan->nodes[slot->parent]);
 }
 
-/* A move would change ids that are derived from paths. No such node is needed elsewhere. */
+/* With JN_BY_PATH, a wrong occupant is removed where it is, since a move would change the ids in
+ * it. No such node is needed elsewhere. */
 static bool is_removed_in_place(const jn_plan *plan, uint32_t at)
 {
     const jn_slot *slot = &plan->slots[at];
@@ -147,7 +180,8 @@ static bool is_removed_in_place(const jn_plan *plan, uint32_t at)
     return is_wrong(slot) && slot->occupant != 0 && jn_is_by_path(plan, node) && !jn_is_foreign(node);
 }
 
-/* It keeps its name until it is removed, since others may put files into it at any time. */
+/* A new directory keeps its name until it is removed, since others may put files into it at any
+ * time. If they have, the removal fails and the directory stays. */
 static bool holds_new_directory(const jn_plan *plan, uint32_t at)
 {
     return is_wrong(&plan->slots[at]) && plan->slots[at].occupant != 0 && jn_may_stay(plan, plan->slots[at].occupant);
@@ -168,6 +202,8 @@ bool jn_plan_adopt(jn_plan *plan, const jn_log *log)
     return commit(plan, true);
 }
 
+/* An occupant moves aside if it is needed elsewhere, is foreign, or is a directory, which may hold
+ * nodes that are needed. Any other is simply removed or replaced. */
 static bool add_spares(jn_plan *plan, uint32_t at, spares *beside)
 {
     const jn_node *node = &plan->nodes[plan->slots[at].occupant];
@@ -188,7 +224,8 @@ static bool add_spares(jn_plan *plan, uint32_t at, spares *beside)
     return true;
 }
 
-/* Writes the steps that only a durable entry makes recognisable. */
+/* Logs, with one sync, all that a later plan must know to recognise the coming steps. It then gives
+ * the undo the permissions that it lacks. `slots` is the number of slots without the spare ones. */
 static bool announce(jn_plan *plan, uint32_t slots, spares *beside)
 {
     for (uint32_t i = 1; i <= plan->node_count; i++) {
@@ -220,15 +257,15 @@ static bool announce(jn_plan *plan, uint32_t slots, spares *beside)
     return ok;
 }
 
-/* A removed file cannot be linked back if a moved run has taken the journal's link to another mount,
- * or if the directory is of another quota project. A copy can stand for the file unless that would
- * split it from other names. */
+/* A removed file cannot be linked back if a moved run has taken the journal's link to another
+ * mount, or if the directory is of another quota project. A copy can stand for the file unless that
+ * would split it from other names. */
 static bool may_copy_back(const jn_node *node)
 {
     return S_ISREG(node->state.mode) && node->state.links <= node->names;
 }
 
-/* Returns an errno. */
+/* Copies a file to `goal`, which the node then adopts. Returns 0 or an errno. */
 static int copy_back(jn_plan *plan, uint32_t index, const char *source, const char *goal)
 {
     const jn_files *files = plan->files;
@@ -238,34 +275,50 @@ static int copy_back(jn_plan *plan, uint32_t index, const char *source, const ch
 
     for (uint64_t offset = 0; failure == 0 && got > 0; offset += got) {
         failure = files->read(files->context, source, offset, plan->buffer, plan->sample, &got);
-        failure = failure != 0 ? failure : files->write(files->context, goal, offset, plan->buffer, got);
+        if (failure == 0) {
+            failure = files->write(files->context, goal, offset, plan->buffer, got);
+        }
     }
-    failure = failure != 0 ? failure : files->set_time(files->context, goal, node->state.mtime);
-    failure = failure != 0 ? failure : files->sync(files->context, goal);
-    failure = failure != 0 ? failure : files->set_mode(files->context, goal, node->state.mode & 07777);
-    failure = failure != 0 ? failure : files->look(files->context, goal, true, &node->state);
+    if (failure == 0) {
+        failure = files->set_time(files->context, goal, node->state.mtime);
+    }
+    if (failure == 0) {
+        failure = files->sync(files->context, goal);
+    }
+    if (failure == 0) {
+        failure = files->set_mode(files->context, goal, node->state.mode & 07777);
+    }
+    if (failure == 0) {
+        failure = files->look(files->context, goal, true, &node->state);
+    }
     if (failure == 0 && jn_add_adoption(plan, node->id, (jn_id){node->id.volume, node->state.inode}, 0)) {
         put_adoptions(plan);
     }
     return failure;
 }
 
-/* Gives a node the name of a slot: by a rename from the slot `from`, or else by a hard link. */
+/* Gives a node the name of the slot `to`: by a rename from the slot `from`, or by a hard link if
+ * that is 0. */
 static bool move(jn_plan *plan, uint32_t index, uint32_t from, uint32_t to)
 {
     const jn_files *files = plan->files;
 
+    CAIRN_ASSERT(index != 0 && to != 0);
     if (!commit(plan, false)) {
         return false;
     }
     char *source = from != 0 ? jn_slot_path(plan, from) : jn_node_path(plan, index);
     char *goal = jn_slot_path(plan, to);
-    int failure = source == NULL || goal == NULL ? ENOMEM : 0;
+    int failure = 0;
 
-    if (failure == 0 && plan->slots[to].occupant != 0) {
+    if (source == NULL || goal == NULL) {
+        failure = ENOMEM;
+    } else if (plan->slots[to].occupant != 0) {
         failure = files->replace(files->context, source, goal);
-    } else if (failure == 0) {
-        failure = (from != 0 ? files->rename : files->link)(files->context, source, goal);
+    } else if (from != 0) {
+        failure = files->rename(files->context, source, goal);
+    } else {
+        failure = files->link(files->context, source, goal);
     }
     if (failure == EXDEV && from == 0 && may_copy_back(&plan->nodes[index])) {
         failure = copy_back(plan, index, source, goal);
@@ -279,8 +332,10 @@ static bool move(jn_plan *plan, uint32_t index, uint32_t from, uint32_t to)
     return jn_end_step(plan, failure, "restore the name", goal);
 }
 
+/* Removes what a slot holds. A new directory in which others have files stays instead. */
 static bool empty(jn_plan *plan, uint32_t at)
 {
+    CAIRN_ASSERT(plan->slots[at].is_changed); /* no other name is the undo's to remove */
     if (!commit(plan, false)) {
         return false;
     }
@@ -300,13 +355,15 @@ static bool empty(jn_plan *plan, uint32_t at)
     return jn_end_step(plan, failure, "remove", path);
 }
 
-/* The node is created empty, and its new id is durable before anything is put into it. */
+/* Creates a node anew in its slot. It is empty at first, and its new id is durable before anything
+ * is put into it. */
 static bool recreate(jn_plan *plan, uint32_t index, uint32_t at)
 {
     const jn_files *files = plan->files;
     jn_node *node = &plan->nodes[index];
     const uint32_t type = jn_type(node->id);
 
+    CAIRN_ASSERT(jn_survives(node) && node->state.mode == 0);
     put_slot(plan, at, JN_NAME, JN_CREATES, (jn_id){0});
     if (!commit(plan, true)) {
         return false;
@@ -314,8 +371,13 @@ static bool recreate(jn_plan *plan, uint32_t index, uint32_t at)
     char *path = jn_slot_path(plan, at);
     int failure = path == NULL ? ENOMEM : files->make(files->context, path, type | 0700, node->link_text);
 
-    failure = failure != 0 ? failure : files->look(files->context, path, true, &node->state);
-    if (!jn_end_step(plan, failure == 0 && (node->state.mode & S_IFMT) != type ? ENOENT : failure, "create", path)) {
+    if (failure == 0) {
+        failure = files->look(files->context, path, true, &node->state);
+    }
+    if (failure == 0 && (node->state.mode & S_IFMT) != type) {
+        failure = ENOENT;
+    }
+    if (!jn_end_step(plan, failure, "create", path)) {
         return false;
     }
     const jn_slot *slot = &plan->slots[at];
@@ -323,10 +385,10 @@ static bool recreate(jn_plan *plan, uint32_t index, uint32_t at)
         jn_id_in(files, jn_volume_flags(plan, node), plan->nodes[slot->parent].id, slot->name, &node->state);
 
     if (!jn_is_by_path(plan, node)) { /* otherwise the next plan creates it once more */
-        (void)put(
-            plan,
-            (jn_entry){.kind = JN_ALIAS, .flags = jn_is_freed(node) ? JN_FREES : 0, .node = node->id, .parent = id},
-            plan->items[node->root_item].text, 0);
+        const jn_entry alias = {
+            .kind = JN_ALIAS, .flags = jn_is_freed(node) ? JN_FREES : 0, .node = node->id, .parent = id};
+
+        (void)put(plan, alias, plan->items[node->root_item].text, 0);
     }
     if (type == S_IFREG) {
         (void)put(plan, (jn_entry){.kind = JN_CHANGE, .flags = JN_UNTIMED, .node = id}, NULL, 0);
@@ -340,8 +402,9 @@ static bool recreate(jn_plan *plan, uint32_t index, uint32_t at)
     return commit(plan, true);
 }
 
-/* A link is made under a spare name and then renamed. So the name is never missing, also if the
- * link fails. And GlusterFS refuses to link a file to a name from which a rename has removed it. */
+/* Gives a slot the node that the snapshot has there. A link is made under the spare name `staging`
+ * and then renamed, so that the name is never missing, even if the link fails. GlusterFS needs that
+ * too, since it refuses to link a file to a name from which a rename has removed it. */
 static bool fill(jn_plan *plan, uint32_t at, uint32_t staging)
 {
     const jn_slot *slot = &plan->slots[at];
@@ -377,21 +440,29 @@ static uint32_t depth_of(const jn_plan *plan, uint32_t slot)
     return depth;
 }
 
-/* Whether a spare slot holds a spare name, or an emptied directory. */
+/* Whether a slot holds something that is to be removed last: a new directory, or in a spare slot
+ * what is neither foreign nor the only name of a survivor. */
 static bool is_left_over(const jn_plan *plan, uint32_t at)
 {
     const jn_slot *slot = &plan->slots[at];
     const jn_node *node = &plan->nodes[slot->occupant];
 
-    return holds_new_directory(plan, at) ||
-           (slot->is_aside && slot->occupant != 0 &&
-            (jn_survives(node) ? node->slot != at || node->path != NULL : !jn_is_foreign(node)));
+    if (holds_new_directory(plan, at)) {
+        return true;
+    }
+    if (!slot->is_aside || slot->occupant == 0) {
+        return false;
+    }
+    if (jn_survives(node)) {
+        return node->slot != at || node->path != NULL;
+    }
+    return !jn_is_foreign(node);
 }
 
 /* Empties the chosen slots, the deepest first. */
 static bool clean(jn_plan *plan, bool (*is_chosen)(const jn_plan *plan, uint32_t at))
 {
-    uint64_t *left = calloc((size_t)plan->slot_count + 1, sizeof *left);
+    uint64_t *left = calloc((size_t)plan->slot_count + 1, sizeof *left); /* a depth and a slot in each */
     size_t count = 0;
     bool ok = true;
 
@@ -444,7 +515,7 @@ static bool vacate(jn_plan *plan, uint32_t at, spares beside)
     return ok;
 }
 
-/* The spare slots come after the first `slots`. */
+/* The first `slots` slots are those of the entries, and the spare ones come after them. */
 static bool rearrange(jn_plan *plan, uint32_t slots, spares *beside)
 {
     if (!announce(plan, slots, beside)) {
@@ -461,12 +532,13 @@ static bool rearrange(jn_plan *plan, uint32_t slots, spares *beside)
     }
     for (uint32_t i = 0; i < plan->order_count; i++) {
         for (uint32_t at = plan->nodes[plan->order[i]].first_slot; at != 0; at = plan->slots[at].next) {
-            if (at <= slots && !fill(plan, at, beside[at].staging)) {
+            if (at > slots) {
+                continue;
+            }
+            if (!fill(plan, at, beside[at].staging)) {
                 return false;
             }
-            if (at <= slots) {
-                jn_count_step(plan);
-            }
+            jn_count_step(plan);
         }
     }
     return clean(plan, is_left_over);
@@ -481,6 +553,8 @@ static bool restore_names(jn_plan *plan)
     return ok;
 }
 
+/* Returns false if the journal has failed. An error of the file itself goes to *failure. Zeros
+ * behind the file's former end are not written, since the resize has made them. */
 static bool write_pieces(jn_plan *plan, const jn_node *node, const char *path, int *failure)
 {
     const jn_files *files = plan->files;
@@ -502,6 +576,7 @@ static bool write_pieces(jn_plan *plan, const jn_node *node, const char *path, i
     return true;
 }
 
+/* The step is logged before it begins, and that entry is replaced by the result afterwards. */
 static bool restore_contents(jn_plan *plan, uint32_t index)
 {
     const jn_files *files = plan->files;
@@ -520,7 +595,9 @@ static bool restore_contents(jn_plan *plan, uint32_t index)
     ok = ok && write_pieces(plan, node, path, &failure);
     if (ok && failure == 0) {
         failure = files->set_time(files->context, path, node->mtime);
-        failure = failure == 0 || failure == EPERM ? files->look(files->context, path, true, &state) : failure;
+        if (failure == 0 || failure == EPERM) { /* only a file's owner may set its time */
+            failure = files->look(files->context, path, true, &state);
+        }
     }
     if (ok && failure == 0) {
         (void)put(plan, jn_entry_of(JN_CHANGE, JN_SETTLED, node->id, &state), NULL, log_offset);
@@ -535,8 +612,8 @@ static bool sync_node(jn_plan *plan, uint32_t index)
     return jn_end_step(plan, path == NULL ? ENOMEM : plan->files->sync(plan->files->context, path), "sync", path);
 }
 
-/* Another job may have appended to the file since the check. A file that cannot be written yet is
- * left to the later steps. */
+/* Shortens or removes a file that other jobs may append to. If one has done so since the check, the
+ * file stays after all. A file that cannot be written yet is left to the later steps. */
 static bool cut_back(jn_plan *plan, uint32_t index)
 {
     const jn_files *files = plan->files;
@@ -550,8 +627,8 @@ static bool cut_back(jn_plan *plan, uint32_t index)
         return false;
     }
     char *path = jn_node_path(plan, index);
-    int failure =
-        path == NULL ? ENOMEM : files->cut_back(files->context, path, &node->state, jn_survives(node) ? size : JN_END);
+    const uint64_t goal = jn_survives(node) ? size : JN_END;
+    int failure = path == NULL ? ENOMEM : files->cut_back(files->context, path, &node->state, goal);
 
     if (failure == EAGAIN) {
         failure = files->look(files->context, path, true, &node->state);
@@ -560,7 +637,9 @@ static bool cut_back(jn_plan *plan, uint32_t index)
         }
         return jn_leave_appended(plan, index);
     }
-    failure = failure == 0 && jn_survives(node) ? files->look(files->context, path, true, &node->state) : failure;
+    if (failure == 0 && jn_survives(node)) {
+        failure = files->look(files->context, path, true, &node->state);
+    }
     if (failure == 0) {
         node->state.size = size; /* what others append from now on is not for the later steps to cut off */
         (void)put(plan, jn_entry_of(JN_CHANGE, JN_SETTLED, node->id, &node->state), NULL, log_offset);
@@ -579,9 +658,9 @@ static bool cut_back_all(jn_plan *plan)
     put_adoptions(plan);
     for (uint32_t i = 1; ok && i <= plan->node_count; i++) {
         const jn_node *node = &plan->nodes[i];
+        const bool has_tail = !jn_survives(node) || (node->has_size && node->state.size > node->size);
 
-        if (node->sharing == JN_SHARING_APPENDED && !jn_is_foreign(node) &&
-            (!jn_survives(node) || (node->has_size && node->state.size > node->size))) {
+        if (node->sharing == JN_SHARING_APPENDED && !jn_is_foreign(node) && has_tail) {
             ok = cut_back(plan, i);
         }
         jn_count_step(plan);
@@ -635,7 +714,8 @@ static bool restore_mode(jn_plan *plan, uint32_t index)
     return set_mode(plan, index, node->mode);
 }
 
-/* A node is synced even if it was right: the job, or an interrupted undo, may not have synced it. */
+/* Goes from the bottom up, since a directory's old mode may shut the undo out. A node is synced
+ * even if it was right: the job, or an interrupted undo, may not have synced it. */
 static bool finish_nodes(jn_plan *plan)
 {
     for (uint32_t i = plan->order_count; i-- > 0;) {

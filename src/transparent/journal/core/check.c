@@ -1,6 +1,17 @@
-/* Checks that the undo can bring back the snapshot's names without destroying anything that is not
- * the job's. When locate.c has found the nodes, this file works out which of them the snapshot has,
- * and gives each a verdict. jn_plan_check, at its end, lists all steps of the check. */
+/* Phase 3 of an undo (plan.h): checks that the snapshot can be brought back without destroying
+ * anything that is not the job's. No file is changed.
+ *
+ * When locate.c has found the nodes, find_survivors walks the snapshot's tree. The nodes in it
+ * *survive*, and the undo removes the others from the changed slots. check_node then gives each
+ * node a verdict (node.h). For a file that the job has written, these are typical:
+ *
+ *   own      The file is as the job has left it.
+ *   assumed  It lacks the last writes, but their host has failed.
+ *   foreign  The user has edited it since. Only `force` rolls it back.
+ *   lost     The user has removed it, so its unsaved bytes are gone.
+ *
+ * The check goes on after a foreign node, so that the message can say how many there are.
+ * jn_plan_check, at the end of this file, lists all steps of phases 1 to 3. */
 #include "foundation/base/array.h"
 #include "transparent/journal/core/owner.h"
 #include "transparent/journal/core/plan.h"
@@ -25,6 +36,8 @@ static jn_evidence compare_name(const jn_plan *plan, const jn_node *node)
                          slot->found};
 }
 
+/* Counts a node in one of the plan's faults, which describes only its first. Takes the path
+ * over. */
 static void report(const jn_plan *plan, jn_fault *fault, uint32_t index, const char *why, char *path)
 {
     jn_node *node = &plan->nodes[index];
@@ -61,7 +74,8 @@ void jn_blame(jn_plan *plan, uint32_t node, const char *why)
     }
 }
 
-/* The outermost directory above a node, or the node itself, of which not even the name is left. */
+/* If the node is missing because a whole directory is gone, returns the outermost such directory,
+ * which may be the node itself. Otherwise it returns 0. */
 static uint32_t gone_directory(const jn_plan *plan, uint32_t index)
 {
     for (uint32_t depth = 0; plan->nodes[index].hint != 0 && depth < plan->node_count; depth++) {
@@ -75,7 +89,8 @@ static uint32_t gone_directory(const jn_plan *plan, uint32_t index)
     return 0;
 }
 
-/* The node cannot be brought back as it was. Only a forced undo counts it apart from the others. */
+/* The node cannot be brought back as it was. Without `force` that stops the undo like any foreign
+ * change. With it, plan->lost tells the user what was left out. */
 static void give_up(jn_plan *plan, uint32_t index, const char *why)
 {
     const uint32_t gone = plan->lost.count == 0 && plan->nodes[index].state.mode == 0 ? gone_directory(plan, index) : 0;
@@ -115,11 +130,11 @@ static bool find_survivors(jn_plan *plan)
     plan->order_count = 0;
     for (uint32_t i = 1; ok && i <= plan->node_count; i++) {
         jn_node *node = &plan->nodes[i];
-
+        const bool has_own_path = node->state.mode != 0 && node->path != NULL;
         const bool needs_no_slot =
             jn_type(node->id) == S_IFDIR || (node->access == JN_ACCESS_NAMELESS && !jn_is_target(node));
 
-        node->fate = node->state.mode != 0 && node->path != NULL && needs_no_slot ? JN_FATE_SURVIVES : JN_FATE_GOES;
+        node->fate = has_own_path && needs_no_slot ? JN_FATE_SURVIVES : JN_FATE_GOES;
         ok = !jn_survives(node) || jn_enqueue(plan, i);
     }
     for (uint32_t i = 0; ok && i < plan->order_count; i++) {
@@ -127,11 +142,14 @@ static bool find_survivors(jn_plan *plan)
             const uint32_t index = plan->slots[at].is_changed ? plan->slots[at].target : plan->slots[at].occupant;
             jn_node *node = &plan->nodes[index];
 
-            if (index != 0 && jn_survives(node) && jn_type(node->id) == S_IFDIR) { /* a directory has one name */
+            if (index == 0) {
+                continue;
+            }
+            if (jn_survives(node) && jn_type(node->id) == S_IFDIR) { /* a directory has only one name */
                 jn_blame(plan, index, "was moved by something other than the job");
                 plan->slots[at].target = 0;
                 plan->slots[at].is_changed = true;
-            } else if (index != 0 && !jn_survives(node) && (node->state.mode != 0 || can_recreate(node))) {
+            } else if (!jn_survives(node) && (node->state.mode != 0 || can_recreate(node))) {
                 node->fate = JN_FATE_SURVIVES;
                 ok = jn_enqueue(plan, index);
             }
@@ -140,7 +158,8 @@ static bool find_survivors(jn_plan *plan)
     return ok;
 }
 
-/* Whether a slot of a new directory holds another job's node, or did until the job replaced that. */
+/* Whether a slot of a new directory holds another job's node, or did until the job replaced
+ * that. */
 static bool has_held_stranger(const jn_plan *plan, const jn_slot *slot)
 {
     const jn_node *target = &plan->nodes[slot->target];
@@ -182,18 +201,23 @@ static bool is_needed(const jn_plan *plan, const jn_node *node)
 {
     const bool is_shared = (jn_volume_flags(plan, node) & JN_PRIVATE) == 0;
 
-    return jn_is_target(node) || (node->origin == JN_ORIGIN_FIXED &&
-                                  (node->access != JN_ACCESS_NONE || (node->has_changed_slot && is_shared)));
+    if (node->origin != JN_ORIGIN_FIXED) {
+        return jn_is_target(node);
+    }
+    return node->access != JN_ACCESS_NONE || (node->has_changed_slot && is_shared);
 }
 
 /* Whether the file was empty when the job first saw it, or has a name that the undo leaves. */
 static bool may_discard(const jn_node *node)
 {
-    return (node->has_size ? node->size : node->state.size) == 0 || (jn_may_be_new(node) && node->state.size == 0) ||
-           node->state.links > node->names;
+    const uint64_t first_size = node->has_size ? node->size : node->state.size;
+    const bool is_empty_and_new = jn_may_be_new(node) && node->state.size == 0;
+
+    return first_size == 0 || is_empty_and_new || node->state.links > node->names;
 }
 
-/* Why a node of the snapshot cannot be brought back, as far as its names and its size tell. */
+/* Why a node of the snapshot cannot be brought back, as far as its names and its size tell. Returns
+ * NULL if it can. */
 static const char *find_loss(const jn_plan *plan, const jn_node *node, bool is_whole)
 {
     const bool is_found = node->state.mode != 0;
@@ -202,21 +226,28 @@ static const char *find_loss(const jn_plan *plan, const jn_node *node, bool is_w
         return "was removed, and the clocks of the hosts differ too much to tell its changes from a new file's";
     }
     if (node->fate == JN_FATE_GOES && is_needed(plan, node)) {
-        return is_found        ? "was put there or moved by something other than the job"
-               : node->is_kept ? LINK_CHANGED
-                               : "was removed, moved or replaced by something other than the job";
+        if (is_found) {
+            return "was put there or moved by something other than the job";
+        }
+        return node->is_kept ? LINK_CHANGED : "was removed, moved or replaced by something other than the job";
     }
     if (is_found && node->access != JN_ACCESS_NONE && jn_has_lost_name(plan, (uint32_t)(node - plan->nodes))) {
         return "has a hard link that was removed, moved or replaced by something other than the job";
     }
-    if (jn_survives(node) &&
-        (node->edit == JN_EDIT_SPLIT || (!is_found && node->edit != JN_EDIT_NONE && !jn_is_freed(node)))) {
+    if (!jn_survives(node)) {
+        return NULL;
+    }
+    const bool lives_elsewhere = !is_found && node->edit != JN_EDIT_NONE && !jn_is_freed(node);
+
+    if (node->edit == JN_EDIT_SPLIT || lives_elsewhere) {
         return "was changed and removed by the job, and has another hard link that the journal cannot find";
     }
-    return jn_survives(node) && !is_whole ? "was shortened or removed by something other than the job" : NULL;
+    return is_whole ? NULL : "was shortened or removed by something other than the job";
 }
 
-/* A link of the journal may have outlived the directory of its file. */
+/* Returns whether the loss of a node does no harm, because a saved copy or an equal file stands for
+ * it, or because it is a socket. The undo then restores nothing of it. A node also counts as gone
+ * if only the journal's link has outlived its directory. */
 static bool leave_to_copy(jn_plan *plan, uint32_t index)
 {
     jn_node *node = &plan->nodes[index];
@@ -234,7 +265,8 @@ static bool leave_to_copy(jn_plan *plan, uint32_t index)
     return node->fate == JN_FATE_REPLACED;
 }
 
-/* Others may add to the job's file, but another file must be just as the job has left its own. */
+/* Whether an adopted file (locate.c) differs from the node. Others may add to the job's own file,
+ * but one with another inode must be just as the job has left its own. */
 static bool is_other_file(const jn_plan *plan, const jn_node *node, const char *why)
 {
     return why != NULL && node->match == JN_MATCH_ADOPTED && !plan->force;
@@ -256,8 +288,9 @@ static bool cut_to_guard(jn_plan *plan, uint32_t index, const char *why)
     const bool is_begun = node->last_item != 0 && plan->sources[plan->items[node->last_item].source].is_undo;
     const jn_entry *guard = NULL;
     uint64_t digest = 0;
+    const bool is_forced = plan->force && (why != NULL || is_begun); /* an interrupted undo has begun to cut it */
 
-    if (!plan->force || (why == NULL && !is_begun) || !jn_survives(node) || node->has_size || jn_is_appended(node)) {
+    if (!is_forced || !jn_survives(node) || node->has_size || jn_is_appended(node)) {
         return false;
     }
     for (uint32_t at = node->first_item; at != 0; at = plan->items[at].next) {
@@ -268,6 +301,7 @@ static bool cut_to_guard(jn_plan *plan, uint32_t index, const char *why)
             guard = &item->entry;
         }
     }
+    /* The file is cut only if it still begins with what the guard has seen. */
     char *path = guard != NULL && guard->size < node->state.size ? jn_node_path(plan, index) : NULL;
 
     if (path != NULL && jn_digest_sample(plan->files, path, guard->size, plan->sample, plan->buffer, &digest) &&
@@ -280,7 +314,7 @@ static bool cut_to_guard(jn_plan *plan, uint32_t index, const char *why)
     return node->has_size;
 }
 
-/* `why` is what its contents have shown, or NULL. */
+/* `why` is the reason for which its contents are foreign, or NULL. */
 static jn_proof proof_of(const jn_node *node, const char *why)
 {
     return (jn_proof){.is_made = node->is_born,
@@ -290,7 +324,8 @@ static jn_proof proof_of(const jn_node *node, const char *why)
                       .is_doubtful = why != NULL};
 }
 
-/* `loss` and `why` are what its names and its contents have shown, or NULL. */
+/* `loss` is the reason for which the node cannot be brought back, and `why` the reason for which
+ * its contents are foreign. Either may be NULL. */
 static void give_verdict(jn_plan *plan, uint32_t index, const char *loss, const char *why)
 {
     jn_node *node = &plan->nodes[index];
@@ -299,9 +334,11 @@ static void give_verdict(jn_plan *plan, uint32_t index, const char *loss, const 
     const bool is_in_copy = node->state.mode != 0 && jn_is_in_copy(plan, node);
     const bool is_removed = node->state.mode != 0 && node->slot != 0 && node->fate == JN_FATE_GOES;
     const bool is_unexplained = is_removed && jn_owner_of(proof_of(node, why)) == JN_OWNER_OTHER;
-    const int64_t first_time =
-        node->has_size ? node->mtime : node->state.mtime; /* other ranks may have written since */
+    /* The time that the job first saw counts, since other ranks may have written since. */
+    const int64_t first_time = node->has_size ? node->mtime : node->state.mtime;
 
+    /* No entry explains the file. That is excused if it is old enough for its entries to be
+     * lost. */
     if (why == NULL && is_unexplained && first_time > node->lost_until) {
         why = "was created or replaced by something other than the job";
     }
@@ -311,10 +348,13 @@ static void give_verdict(jn_plan *plan, uint32_t index, const char *loss, const 
     if (why == NULL && is_in_copy && jn_has_lost_links(plan, node)) {
         why = "had another hard link, which the copy lacks (rsync keeps them with -H)";
     }
-    if (is_adopted && (loss != NULL || why != NULL || node->verdict != JN_NODE_OWN)) {
+    const bool differs = loss != NULL || why != NULL || node->verdict != JN_NODE_OWN;
+    const bool is_only_in_journal = node->is_kept && node->slot == 0;
+
+    if (is_adopted && differs) {
         node->has_size = node->has_mode = node->is_guarded = false; /* it is the user's file */
         loss = "was replaced by a file with other contents or another time";
-    } else if (why != NULL && jn_survives(node) && node->is_kept && node->slot == 0) {
+    } else if (why != NULL && jn_survives(node) && is_only_in_journal) {
         loss = LINK_CHANGED;
     }
     if (loss != NULL) {
@@ -326,6 +366,9 @@ static void give_verdict(jn_plan *plan, uint32_t index, const char *loss, const 
     }
 }
 
+/* Works out what the node had at the snapshot, and whether that can be brought back. Then it
+ * compares the contents with the entries, and lets the rules for files of several jobs excuse a
+ * difference. */
 static bool check_node(jn_plan *plan, uint32_t index)
 {
     jn_node *node = &plan->nodes[index];
@@ -369,6 +412,7 @@ typedef struct listing {
     uint32_t directory;
 } listing;
 
+/* Is called for each name in a directory, and stops at the first that the undo does not remove. */
 static bool check_name(void *argument, const char *name)
 {
     const listing *list = argument;
@@ -390,14 +434,15 @@ static bool check_name(void *argument, const char *name)
     return false;
 }
 
-/* A directory that must give way to something of the snapshot, or that has got the inode of a
- * removed one and goes to its place, must hold only what the undo takes out of it. */
+/* A directory that must give way to something of the snapshot must hold only what the undo takes
+ * out of it. So must a new directory that has the inode of a removed one, and is moved to that
+ * one's name. */
 static bool check_directory(jn_plan *plan, uint32_t index)
 {
     const jn_node *node = &plan->nodes[index];
     const jn_slot *slot = &plan->slots[node->slot];
-    const bool is_reused =
-        jn_is_freed(node) && slot->creation != 0 && plan->items[slot->creation].node == index && slot->target != index;
+    const bool was_created_here = slot->creation != 0 && plan->items[slot->creation].node == index;
+    const bool is_reused = jn_is_freed(node) && was_created_here && slot->target != index;
 
     if (!S_ISDIR(node->state.mode) || (jn_survives(node) && !is_reused) || node->names == 0) {
         return true;
@@ -443,6 +488,8 @@ static bool check_nodes(jn_plan *plan)
         if (reach != JN_ELSEWHERE && !check_node(plan, i)) {
             return false;
         }
+        /* New files on the disk of a host that takes no part cannot be removed, so they are
+         * reported. */
         const bool is_left = node->origin != JN_ORIGIN_FIXED && !jn_is_freed(node) && node->hint != 0;
         const bool is_decided = jn_is_foreign(node) || node->fate == JN_FATE_REPLACED;
 
@@ -457,6 +504,7 @@ static bool check_nodes(jn_plan *plan)
     return plan->fault.count == 0 || plan->force;
 }
 
+/* Finds the times until which entries may have been lost, and allocates the buffers. */
 static bool prepare(jn_plan *plan)
 {
     for (size_t i = 0; i < plan->source_count; i++) {

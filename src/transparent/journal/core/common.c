@@ -1,8 +1,17 @@
 /* Decides about *common* files: those that the job has written as a whole, and that another job has
- * read, or has written again with the same bytes. Neither is a conflict. A new one stays for the
- * others, and is hidden from the job until that makes it again (ahead.h). A file that anything
- * has read *lingers*: it is hidden too, but goes in the end, as the reader may be the job itself.
- * docs/internals/shared-files.md has the reasons. */
+ * read, or has written again with the same bytes. Neither is a conflict.
+ *
+ * For example, the tasks of an array all need `table.bin`, and whichever finds it missing computes
+ * it. If the rollback of that task removed the file, the others would lose their input. If it just
+ * left the file, the task would find it too early, and take another course than before.
+ *
+ * So a new file that others are known to use stays for them, and is *hidden* from the job until
+ * that makes it again (ahead.h). A file that was read by somebody unknown, who may be the job
+ * itself, *lingers*: it is hidden too, but is removed when the run ends. An old file must roll back
+ * in any case, and the user is warned if others use it.
+ *
+ * Begin reading at `judge`. same.c compares the bytes, and docs/internals/common-files.md has the
+ * reasons. */
 #include "foundation/base/invariant.h"
 #include "transparent/journal/core/review.h"
 #include "transparent/journal/core/same.h"
@@ -10,7 +19,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define NS            INT64_C(1000000000)
+#define NS_PER_S      INT64_C(1000000000)
 #define LINGERING_MAX 4096 /* each costs the undo a sync, and each listing a comparison */
 
 typedef struct common_file {
@@ -47,7 +56,8 @@ static uint32_t last_arrival(const jn_plan *plan, const jn_slot *slot)
     return 0;
 }
 
-/* appends.c has decided about a file to which the job has appended under its present name. */
+/* Whether the job has appended to the file under its present name. appends.c decides about
+ * those. */
 static bool is_log(const common_file *f)
 {
     if (f->slot->is_changed && f->slot->creation == 0) {
@@ -87,7 +97,8 @@ static bool has_other_time(const common_file *f)
     return !has(last, JN_UNTIMED) && f->node->state.mtime > latest;
 }
 
-/* A call of another rank may have ended after the last one that the journal has. */
+/* Whether a source's call has no result before another source's change. It may then have ended
+ * after the last call that the journal has, and have given the file its time. */
 static bool has_unfinished_change(const common_file *f)
 {
     const jn_item *items = f->plan->items;
@@ -110,8 +121,9 @@ static bool has_old_bytes(const common_file *f)
     return f->old != NULL && jn_has_old_bytes(f->plan, f->old, f->now);
 }
 
-/* A directory cannot be hidden, and a program that finds one takes another course. So a new one
- * stays only for a job that works in it (directories.c), and never for a reader. */
+/* Whether the file's directory will stay. A directory cannot be hidden, and a program that finds
+ * one takes another course. So a new one stays only for a job that works in it (directories.c), and
+ * never for a reader. */
 static bool has_lasting_directory(const common_file *f)
 {
     jn_plan *plan = f->plan;
@@ -123,7 +135,8 @@ static bool has_lasting_directory(const common_file *f)
     return jn_has_other_users(plan, parent);
 }
 
-/* Whether the snapshot needs neither the file nor its name, and the undo leaves its path as it is. */
+/* Whether the snapshot needs neither the file nor its name, and the undo leaves its path as it
+ * is. */
 static bool may_stay(const common_file *f)
 {
     const jn_plan *plan = f->plan;
@@ -147,7 +160,8 @@ static bool may_hide(const common_file *f)
     return f->plan->can_hide && may_stay(f) && has_lasting_directory(f);
 }
 
-/* A task that began the file together with the job may have got further. Its bytes must stay. */
+/* Whether another task of the array began the file together with the job, and has got further. Its
+ * bytes must stay. */
 static bool is_overtaken(const common_file *f)
 {
     return f->likeness == JN_CONTINUED && f->interest == JN_INTEREST_WRITES && may_stay(f);
@@ -167,6 +181,7 @@ static bool has_known_bytes(const common_file *f)
     return f->likeness == JN_EQUAL || (is_overtaken(f) && may_hide(f)) || has_old_bytes(f);
 }
 
+/* Takes the file and its name out of the undo. */
 static void stay(const common_file *f)
 {
     CAIRN_ASSERT(!jn_survives(f->node));
@@ -189,6 +204,7 @@ static bool hide(const common_file *f, bool lingers)
     return jn_ahead_hide(&plan->ahead, f->now.path, maker->rank, &f->node->state) || jn_no_memory(plan);
 }
 
+/* Counts the file in one of the plan's warnings. */
 static void add_to(jn_fault *files, const common_file *f, const char *why)
 {
     if (!jn_is_cache(f->now.path) && files->count++ == 0) {
@@ -197,7 +213,8 @@ static void add_to(jn_fault *files, const common_file *f, const char *why)
     }
 }
 
-/* The job needs the file as the snapshot has it, so the others get that too. */
+/* The job needs the file as the snapshot has it, so it rolls back although others use it. Warns of
+ * that, unless the file is hidden anyway or its bytes do not change. */
 static void withdraw(const common_file *f)
 {
     if (jn_ahead_find_hidden(&f->plan->ahead, f->now.path) != NULL || has_old_bytes(f)) {
@@ -206,7 +223,7 @@ static void withdraw(const common_file *f)
     add_to(&f->plan->withdrawn, f, "is used by something other than this job, and must be rolled back");
 }
 
-/* Another job has emptied the file, and has not filled it yet. */
+/* Whether another job has emptied the file, and has not filled it yet. */
 static bool is_being_rewritten(const common_file *f)
 {
     const jn_plan *plan = f->plan;
@@ -215,8 +232,8 @@ static bool is_being_rewritten(const common_file *f)
            plan->is_in_flux(plan->context, f->now.path, &f->node->state);
 }
 
-/* The bytes of a file that another job is writing cannot be compared yet, so none is given up. A new
- * file is that job's now. An old one rolls back, and what it holds is saved (unclaimed.c). */
+/* The bytes of a file that another job is writing cannot be compared yet, so none is given up. A
+ * new file is that job's now. An old one rolls back, and what it holds is saved (unclaimed.c). */
 static void yield_to_writer(const common_file *f, const char **why)
 {
     if (!is_overtaken(f) && !is_being_rewritten(f)) {
@@ -233,8 +250,9 @@ static void yield_to_writer(const common_file *f, const char **why)
     }
 }
 
-/* A viewer such as `tail -f` is no job. It follows a file that is being written, whereas one that
- * the job has renamed into place is meant for others. */
+/* Whether another job reads the file. A process that merely has it open may be a viewer such as
+ * `tail -f`. That follows a file which is being written, so such a process counts only if the job
+ * has renamed the file into place, which shows that it is meant for others. */
 static bool has_reader(const common_file *f)
 {
     if (f->interest == JN_INTEREST_OPEN) {
@@ -244,7 +262,8 @@ static bool has_reader(const common_file *f)
 }
 
 /* A lingering file is known by its size and time alone. So these must not change any more, and the
- * job's next version must get another time. */
+ * job's next version must get another time. A file system with whole seconds cannot promise
+ * that. */
 static bool has_telling_time(const common_file *f)
 {
     const jn_plan *plan = f->plan;
@@ -262,7 +281,7 @@ static bool has_telling_time(const common_file *f)
         }
         may_lag = source->is_distant && !source->is_ended && !is_settled(entry);
     }
-    return !may_lag && (f->node->state.was_read || f->node->state.mtime % NS != 0);
+    return !may_lag && (f->node->state.was_read || f->node->state.mtime % NS_PER_S != 0);
 }
 
 static bool should_linger(const common_file *f)
@@ -275,11 +294,11 @@ static bool should_linger(const common_file *f)
     if (!is_read || !plan->can_linger || plan->ahead.count >= LINGERING_MAX || jn_is_cache(f->now.path)) {
         return false;
     }
-    /* A later launch may not find it there. */
+    /* A later launch may run on another host, and not find the file there. */
     if ((jn_volume_flags(plan, f->node) & (JN_PRIVATE | JN_BY_PATH)) != 0) {
         return false;
     }
-    if (S_ISDIR(first->mode)) { /* paths below the name would fail with ENOTDIR */
+    if (S_ISDIR(first->mode)) { /* the job first makes a directory here, whose paths would fail with ENOTDIR */
         return false;
     }
     if (parent->has_mode && (parent->mode & S_IRWXU) != S_IRWXU) { /* it could not be removed later */
@@ -305,9 +324,9 @@ static bool is_split_link(const common_file *f)
     return false;
 }
 
-/* Whether only another job can have put the known bytes there. An unknown inode does not prove it if
- * a creation may lack its entry or its result. Nor does a file server's time while the job was still
- * running, since that server has its own clock and may write late. */
+/* Whether only another job can have put the known bytes there. An unknown inode does not prove it
+ * if a creation may lack its entry or its result. Nor does a file server's time while the job was
+ * still running, since that server has its own clock and may write late. */
 static bool is_written_by_other(const common_file *f, const char *why)
 {
     const jn_node *node = f->node;
@@ -327,6 +346,9 @@ static bool is_written_by_other(const common_file *f, const char *why)
     return !has_unfinished_change(f);
 }
 
+/* First decides whether a difference from the entries is only another job's writing of the same
+ * bytes. If the file is then as good as the job's own, decides whether it is hidden, lingers or
+ * goes. */
 static bool judge(common_file *f, const char **why)
 {
     jn_plan *plan = f->plan;
@@ -368,6 +390,7 @@ static bool judge(common_file *f, const char **why)
     return true;
 }
 
+/* Whether the rules of this file apply to the node. */
 static bool is_considered(const jn_plan *plan, const jn_node *node)
 {
     if (plan->interest_in == NULL || plan->force || jn_is_in_copy(plan, node)) {
@@ -376,7 +399,7 @@ static bool is_considered(const jn_plan *plan, const jn_node *node)
     return jn_type(node->id) == S_IFREG && node->sharing == JN_SHARING_NONE && !jn_is_foreign(node);
 }
 
-/* An old file that the job has written anew under the same name. */
+/* Whether it is an old file that the job has written anew under the same name. */
 static bool is_rewritten(const jn_plan *plan, const jn_node *node)
 {
     return node->origin != JN_ORIGIN_NONE && !node->is_guarded && jn_is_saved_whole(plan, node);
@@ -394,11 +417,15 @@ static bool is_mapped_whole(const jn_plan *plan, const jn_node *node)
     for (size_t i = 0; i < node->piece_count; i++) {
         restored += node->pieces[i].range.to - node->pieces[i].range.from;
     }
-    return is_mapped && (jn_survives(node) ? node->has_size && restored == node->size : node->is_born);
+    if (!is_mapped) {
+        return false;
+    }
+    return jn_survives(node) ? node->has_size && restored == node->size : node->is_born;
 }
 
-/* Even a reader of an SQLite database rebuilds NAME-shm. That is an index of NAME-wal, which is checked
- * by itself. So it has nobody's data once the reader has closed it. */
+/* Whether the file is NAME-shm of an SQLite database that nobody has open. Even a reader rebuilds
+ * that file. It is only an index of NAME-wal, which is checked by itself, so it holds nobody's
+ * data. */
 static bool is_idle_index(jn_plan *plan, uint32_t index)
 {
     static const char suffix[] = "-shm";

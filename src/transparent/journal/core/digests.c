@@ -1,17 +1,29 @@
-/* Compares the contents of a file with the digests in the journal. */
+/* Compares the contents of a file with the digests in the journal, for verify.c. Sizes and times
+ * miss an edit that keeps them, and a file server's times are not exact.
+ *
+ * The journal has two kinds of digest. That of a JN_CHANGE covers the bytes of a write, and can be
+ * compared if nothing has overwritten them since. That of the first JN_FILE covers a sample of the
+ * file before the job changed it (jn_sample). To compare it, the saved bytes are laid over the
+ * present ones in memory.
+ *
+ * For example, a file had "abcd", and the job has written "XY" at its start. The first two bytes
+ * must have the digest of "XY". With the saved "ab" laid over them, the file must have the digest
+ * of "abcd", which shows that nobody has changed "cd". */
+#include "foundation/base/invariant.h"
 #include "transparent/journal/core/review.h"
 
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
 
-#define VERIFIED_BYTES ((uint64_t)16 << 20) /* of the newest writes to a file */
-#define DOUBTS_MAX     64                   /* of the newest writes whose result is unknown */
+#define VERIFIED_BYTES ((uint64_t)16 << 20) /* so much of the newest writes to a file is compared */
+#define DOUBTS_MAX     64                   /* and so many of those whose result is unknown */
 
-/* Reads bytes of the file into `data`. *is_read is false if they are not there, or may not be
- * read. */
+/* Reads bytes of the file into `data`, with zeros for those beyond its end. A file that may not be
+ * read is no error, and only leaves *is_read false. */
 static bool read_range(review *r, jn_range range, char *data, bool *is_read)
 {
+    CAIRN_ASSERT(range.to - range.from <= r->plan->sample); /* `data` is in plan->buffer */
     const jn_files *files = r->plan->files;
     size_t got = 0;
     const int failure = files->read(files->context, r->path, range.from, data, range.to - range.from, &got);
@@ -21,49 +33,56 @@ static bool read_range(review *r, jn_range range, char *data, bool *is_read)
     return failure == 0 || failure == EACCES || jn_fail(r->plan, failure, "read", jn_copy(r->path));
 }
 
+/* Compares a write that has succeeded. Its digest covers at most its first `sample` bytes. */
 static bool compare_written(review *r, const jn_entry *write)
 {
     const jn_range range = {write->offset, write->offset + jn_min(write->length, r->plan->sample)};
     bool is_read = false;
+    const bool is_cut_short = range.to > r->node->state.size;
 
-    if (r->verified >= VERIFIED_BYTES || is_set(r->difference) || (r->may_be_short && range.to > r->node->state.size)) {
+    if (r->verified >= VERIFIED_BYTES || is_set(r->difference) || (r->may_be_short && is_cut_short)) {
         return true;
     }
-    r->lacks_end |= range.to > r->node->state.size;
+    r->lacks_end |= is_cut_short;
     if (!read_range(r, range, r->plan->buffer, &is_read)) {
         return false;
     }
     const uint64_t digest = r->plan->files->digest(r->plan->buffer, range.to - range.from);
 
-    if (is_read && (range.to > r->node->state.size || digest != write->digest)) {
+    if (is_read && (is_cut_short || digest != write->digest)) {
         r->difference = evidence_of(r, JN_ASPECT_DIGEST, write, write->digest, digest);
     }
     r->verified += is_read ? range.to - range.from : 0;
     return true;
 }
 
-/* Replaces `data`, the present bytes of a range, by those of the snapshot. Sets *differs if any
- * do. */
+/* Replaces `data`, the present bytes of a range, by those of the snapshot. Sets *differs if that
+ * changes any. */
 static bool overlay(review *r, jn_range range, char *data, bool *differs)
 {
     for (size_t i = 0; i < r->node->piece_count; i++) {
         const jn_piece *piece = &r->node->pieces[i];
         const jn_piece common = {{jn_max(piece->range.from, range.from), jn_min(piece->range.to, range.to)},
                                  piece->item};
-        const char *old = common.range.from < common.range.to ? jn_read_piece(r->plan, &common) : "";
+
+        if (common.range.from >= common.range.to) {
+            continue;
+        }
+        const char *old = jn_read_piece(r->plan, &common);
+        char *present = data + (common.range.from - range.from);
+        const size_t bytes = common.range.to - common.range.from;
 
         if (old == NULL) {
             return false;
         }
-        if (common.range.from < common.range.to) {
-            *differs |= memcmp(data + (common.range.from - range.from), old, common.range.to - common.range.from) != 0;
-            memcpy(data + (common.range.from - range.from), old, common.range.to - common.range.from);
-        }
+        *differs |= memcmp(present, old, bytes) != 0;
+        memcpy(present, old, bytes);
     }
     return true;
 }
 
-/* The newest change before item `i` that overlaps it, or NULL. */
+/* The newest change before item `i` that overlaps it, or NULL. If that change may be among the
+ * entries that were replaced, it returns item `i` itself. */
 static const jn_entry *change_below(const review *r, size_t i)
 {
     const jn_range range = jn_range_of(entry_at(r, i));
@@ -72,7 +91,7 @@ static const jn_entry *change_below(const review *r, size_t i)
         const jn_entry *entry = entry_at(r, k);
 
         if (entry->replaced.from < range.to && range.from < entry->replaced.to) {
-            return entry_at(r, i); /* it is not known which */
+            return entry_at(r, i);
         }
         if (k < i && entry->offset < range.to && range.from < entry->offset + entry->length) {
             return entry;
@@ -81,8 +100,18 @@ static const jn_entry *change_below(const review *r, size_t i)
     return NULL;
 }
 
+/* Whether a write goes to the very range of an earlier one that has succeeded and has a digest. */
+static bool repeats(const jn_entry *write, const jn_entry *below)
+{
+    if (below == NULL || below == write || !has(below, JN_DONE) || !has(below, JN_DIGEST)) {
+        return false;
+    }
+    return below->offset == write->offset && below->length == write->length;
+}
+
 /* A write that is not known to have succeeded must be there, or else its last sector must be as
- * before. */
+ * before, since a write ends early only between sectors. What was there before is known if the
+ * write is the first change of old bytes, or if it repeats an earlier write within one sector. */
 static bool compare_doubtful(review *r, size_t i)
 {
     const jn_entry *write = entry_at(r, i);
@@ -90,9 +119,7 @@ static bool compare_doubtful(review *r, size_t i)
     const jn_range range = jn_range_of(write);
     const jn_range tail = {jn_max(range.from, (range.to - 1) / JN_SECTOR * JN_SECTOR), range.to};
     const bool is_first = below == NULL && jn_survives(r->node) && range.to <= r->node->size;
-    const bool is_repeated = below != NULL && below != write && has(below, JN_DONE) && has(below, JN_DIGEST) &&
-                             below->offset == write->offset && below->length == write->length &&
-                             tail.from == range.from;
+    const bool is_repeated = repeats(write, below) && tail.from == range.from;
     const bool is_comparable = write->length > 0 && write->length <= r->plan->sample;
     char *data = r->plan->buffer;
     bool is_read = false;
@@ -126,14 +153,15 @@ static bool add_range(review *r, jn_ranges *set, jn_range range)
 bool jn_review_newest(review *r)
 {
     const uint64_t size = r->node->state.size;
-    jn_ranges newer = {0};
+    jn_ranges newer = {0}; /* what the changes after this one cover */
     bool is_last = true;
     bool ok = true;
 
     for (size_t i = r->count, doubts = 0; ok && i-- > r->first;) {
         const jn_entry *entry = entry_at(r, i);
-        const bool has_grown =
-            is_last && !is_settled(entry) && size > entry->size && size == entry->offset + entry->length;
+        /* A last write that has taken the file to its own end has succeeded. */
+        const bool ends_file = size > entry->size && size == entry->offset + entry->length;
+        const bool has_grown = is_last && !is_settled(entry) && ends_file;
 
         is_last = is_last && entry->kind == JN_NAME;
         if (entry->kind != JN_CHANGE) {
@@ -159,6 +187,7 @@ bool jn_review_disjoint(review *r)
     jn_ranges twice = {0};
     bool ok = true;
 
+    /* Each entry has two ranges: its own, and that of the entries which it has replaced. */
     for (size_t i = 0; ok && i < 2 * r->count; i++) {
         const jn_entry *entry = entry_at(r, i / 2);
         const jn_range range = i % 2 == 0 ? jn_range_of(entry) : entry->replaced;
@@ -189,8 +218,13 @@ bool jn_review_rest(review *r, jn_evidence *edit, bool *is_all_compared)
     bool differs = false;
     jn_range parts[2];
 
-    if (first == NULL || first->kind != JN_FILE || !has(first, JN_DIGEST) || r->is_shared || !jn_survives(node) ||
-        (node->has_size && first->size != node->size)) {
+    if (first == NULL || first->kind != JN_FILE || !has(first, JN_DIGEST)) {
+        return true;
+    }
+    /* With several ranks, the digest may have been taken after another rank's change. */
+    const bool is_of_snapshot = !r->is_shared && (!node->has_size || first->size == node->size);
+
+    if (!is_of_snapshot || !jn_survives(node)) {
         return true;
     }
     jn_sample(first->size, r->plan->sample, parts);
@@ -208,7 +242,8 @@ bool jn_review_rest(review *r, jn_evidence *edit, bool *is_all_compared)
     if (is_read && digest != first->digest) {
         *edit = evidence_of(r, JN_ASPECT_DIGEST, first, first->digest, digest);
     }
-    *is_all_compared = is_read && first->size <= r->plan->sample && node->piece_count == 0 &&
-                       first->size + r->verified == node->state.size;
+    const bool is_old_part_compared = is_read && first->size <= r->plan->sample && node->piece_count == 0;
+
+    *is_all_compared = is_old_part_compared && first->size + r->verified == node->state.size;
     return true;
 }

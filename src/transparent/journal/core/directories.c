@@ -1,10 +1,19 @@
-/* Decides about the directories and lock files that the job has made, and that other jobs may use or
- * make too. docs/internals/shared-files.md has the reasons. */
+/* Decides about the directories and lock files that the job has made, and that other jobs may use
+ * or make too.
+ *
+ * For example, each task of an array runs `mkdir -p results` and writes its own file there. The
+ * rollback of the task that came first must not remove the directory. So a new directory *stays* if
+ * others use it, and is then ahead (ahead.h): the job's repeated mkdir succeeds without being made.
+ *
+ * A lock is the opposite case. The job has made and removed it, and what has the name now is
+ * another job's, even if it has the same inode. Only its time tells that (jn_is_made_again).
+ * docs/internals/shared-files.md has the reasons. */
 #include "transparent/journal/core/plan.h"
 
 #include <stdlib.h>
 
-/* If a renamed directory stayed, the repeated rename would put the job's into it. */
+/* A directory that the job has renamed cannot stay. The repeated `mv` would move the job's
+ * directory into it. */
 bool jn_may_stay(const jn_plan *plan, uint32_t index)
 {
     const jn_node *node = &plan->nodes[index];
@@ -14,9 +23,10 @@ bool jn_may_stay(const jn_plan *plan, uint32_t index)
     }
     for (; !jn_survives(node); node = &plan->nodes[plan->slots[node->slot].parent]) {
         const jn_slot *slot = &plan->slots[node->slot];
+        const bool is_name_needed = slot->target != 0 || slot->is_aside;
+        const bool was_moved = jn_is_target(node) || node->rename != 0;
 
-        if (node->slot == 0 || jn_is_target(node) || jn_is_foreign(node) || slot->target != 0 || slot->is_aside ||
-            node->rename != 0) {
+        if (node->slot == 0 || is_name_needed || was_moved || jn_is_foreign(node)) {
             return false;
         }
     }
@@ -29,6 +39,7 @@ typedef struct census {
     bool has_stranger;
 } census;
 
+/* Is called for each name in a directory, and stops at the first that the job has not changed. */
 static bool count_name(void *argument, const char *name)
 {
     census *c = argument;
@@ -37,6 +48,7 @@ static bool count_name(void *argument, const char *name)
     return !c->has_stranger;
 }
 
+/* The answer is kept in the slot, since it is asked for each file in the directory. */
 bool jn_has_other_users(jn_plan *plan, uint32_t index)
 {
     jn_slot *slot = &plan->slots[plan->nodes[index].slot];
@@ -80,7 +92,8 @@ bool jn_adopt_remade_directory(jn_plan *plan, const jn_slot *slot, jn_id found)
     return jn_add_adoption(plan, made->id, found, 0);
 }
 
-/* A rank does not sync its second creation of a name that another rank has removed in between. */
+/* Whether the job may have created the node again, by an entry that is lost. A rank does not sync
+ * its second creation of a name that another rank has removed in between. */
 static bool may_lack_creation(const jn_plan *plan, const jn_item *removal, const jn_state *state)
 {
     const jn_source *maker = &plan->sources[plan->items[removal->birth].source];
@@ -91,13 +104,17 @@ static bool may_lack_creation(const jn_plan *plan, const jn_item *removal, const
     return maker->is_distant && !maker->is_ended && state->mtime <= jn_deadline(maker);
 }
 
-/* If the removal has failed, a later undo may have given the job's own another time. */
+/* The entry of such a removal has the time that the node had (time_of_lock in note_names.c). A node
+ * with that time is still the job's, since the removal has failed. */
 bool jn_is_made_again(const jn_plan *plan, const jn_slot *slot, const jn_state *state)
 {
     const jn_item *removal = &plan->items[slot->last_item];
+    const bool is_lock_removed = removal->entry.kind == JN_NAME && removal->entry.mtime != 0;
 
-    if (!slot->is_changed || slot->target != 0 || removal->entry.kind != JN_NAME || removal->entry.mtime == 0 ||
-        removal->entry.mtime == state->mtime || jn_type(removal->entry.node) != (state->mode & S_IFMT)) {
+    if (!slot->is_changed || slot->target != 0 || !is_lock_removed) {
+        return false;
+    }
+    if (removal->entry.mtime == state->mtime || jn_type(removal->entry.node) != (state->mode & S_IFMT)) {
         return false;
     }
     const jn_node *node = &plan->nodes[removal->node];
@@ -110,13 +127,14 @@ bool jn_is_made_again(const jn_plan *plan, const jn_slot *slot, const jn_state *
     if (jn_is_target(node) || node->last_item != slot->last_item || may_lack_creation(plan, removal, state)) {
         return false;
     }
+    /* If the removal has failed, a later undo may have given the job's own node another time. */
     for (const jn_source *source = plan->sources; source < plan->sources + plan->source_count; source++) {
         if (source->is_started && source->generation > plan->sources[removal->source].generation) {
             return false;
         }
     }
     for (uint32_t at = node->first_slot; at != 0; at = plan->slots[at].next) {
-        if (plan->slots[at].last_item > slot->last_item) { /* the removal has failed */
+        if (plan->slots[at].last_item > slot->last_item) { /* the job has used it since, so it was not removed */
             return false;
         }
     }

@@ -1,8 +1,11 @@
-/* The invariants of a plan. They hold for any entries and any files, so a violation is a bug in
- * Cairn. Every build checks them at the end of jn_plan_check, and again before jn_plan_apply takes
- * its first step. They use none of the code that has made the plan.
+/* The invariants of a plan, which are the last defence before the undo changes a user's files. They
+ * hold for any entries and any files, so a violation is a bug in Cairn. It stops the undo even with
+ * `force`. Every build checks them at the end of jn_plan_check, and again before jn_plan_apply
+ * takes its first step. They use none of the code that has made the plan.
  *
- * Messages and docs/internals/journal.md cite the numbers, so a new invariant goes last. */
+ * Each function below checks one invariant for one node, and the table `invariants` says in words
+ * what it checks. Messages and docs/internals/journal.md cite the numbers, so a new invariant goes
+ * last. tests/unit/test_journal_plan.c violates each. */
 #include "foundation/base/array.h"
 #include "transparent/journal/core/plan.h"
 
@@ -72,8 +75,9 @@ static bool changes_recorded_names(const proof *p, const jn_node *node)
         const jn_node *occupant = &plan->nodes[slot->occupant];
         const bool is_moved_back = S_ISDIR(occupant->state.mode) && jn_is_foreign(occupant) && jn_survives(occupant);
         const bool is_revived = jn_is_spare_link(&first->entry) && first->node == slot->target && slot->is_empty;
+        const bool is_recorded = first->entry.kind == JN_NAME && first->slot == at;
 
-        if (slot->is_changed && !is_moved_back && !is_revived && (first->entry.kind != JN_NAME || first->slot != at)) {
+        if (slot->is_changed && !is_recorded && !is_moved_back && !is_revived) {
             return false;
         }
     }

@@ -1,9 +1,15 @@
-/* Finds the nodes of the history in the file system as it is now.
+/* Phase 2 of an undo (plan.h): finds the nodes of the entries in the file system as it is now.
  *
- * The journal knows files by their inodes, and can reach them only by names. So the search begins at
- * the mount points, and looks at each name that the history mentions in a directory that it has
+ * The journal knows files by their inodes, and can reach them only by names. So the search begins
+ * at the mount points, and looks at each name that the entries mention in a directory that it has
  * found. At last it looks at the hard links that the journal has made to keep removed files. Each
- * node that is found gets its `state`, and its `slot` or `path`. No file is changed. */
+ * node that is found gets its `state`, and its `slot` or `path`. No file is changed.
+ *
+ * For example, the job has renamed the directory `d` to `e`. The search finds `d` empty and the
+ * directory's inode under `e`, and so looks for that directory's files in `e`.
+ *
+ * Sometimes a name holds another inode that may stand for the missing node. The plan then *adopts*
+ * it: the node gets that id, and a JN_ALIAS tells later plans. Begin reading at locate_in. */
 #include "transparent/journal/core/plan.h"
 
 #include <errno.h>
@@ -31,16 +37,18 @@ static bool counts_by_contents(const jn_plan *plan, uint32_t index)
     return !jn_is_empty_lock(plan, node) && !jn_has_copy(plan, index);
 }
 
-/* Takes what has the name of a missing node for that node, as after `git stash pop` or a restore from
- * a backup. check_node leaves a file alone unless its contents are the job's too. */
+/* Takes what has the name of a missing node for that node, as after `git stash pop` or a restore
+ * from a backup. check.c leaves such a file alone unless its contents are the job's too. */
 static bool adopt(jn_plan *plan, uint32_t index, const jn_state *state)
 {
     jn_node *node = &plan->nodes[index];
     const jn_id id = jn_id_of(node->id, state);
     const uint32_t other = jn_table_get(&plan->by_id, id.volume, id.inode);
+    const bool is_missing = index != 0 && node->state.mode == 0 && !jn_is_freed(node);
+    const bool is_alike = id.volume == node->id.volume && !S_ISLNK(state->mode); /* in volume and type */
+    const bool is_available = index != other && plan->nodes[other].state.mode == 0;
 
-    if (index == 0 || index == other || node->state.mode != 0 || jn_is_freed(node) || id.volume != node->id.volume ||
-        S_ISLNK(state->mode) || plan->nodes[other].state.mode != 0) {
+    if (!is_missing || !is_alike || !is_available) {
         return true;
     }
     if (jn_is_by_path(plan, node)) { /* whatever has its name is that node already */
@@ -53,14 +61,14 @@ static bool adopt(jn_plan *plan, uint32_t index, const jn_state *state)
     return jn_add_adoption(plan, node->id, id, 0);
 }
 
-/* Takes the path over. */
+/* Looks at a path, which is NULL if there was no memory. Takes the path over. */
 static bool look(jn_plan *plan, char *path, jn_state *state)
 {
     return jn_end_step(plan, path == NULL ? ENOMEM : plan->files->look(plan->files->context, path, true, state),
                        "examine", path);
 }
 
-/* Takes the path over. */
+/* Whether a saved copy stands for this path (replaced.c). Frees the path. */
 static bool has_copy(const jn_plan *plan, char *path)
 {
     const bool has = path != NULL && plan->has_copy != NULL && plan->has_copy(plan->context, path);
@@ -69,7 +77,8 @@ static bool has_copy(const jn_plan *plan, char *path)
     return has;
 }
 
-/* Leaves a slot to the copy that has taken its place. Its old node may have moved elsewhere. */
+/* If a saved copy already stands for what the entries say about a slot, the undo leaves the slot
+ * alone. Returns whether that is so. The slot's old node may have moved elsewhere. */
 static bool supersede(jn_plan *plan, uint32_t at)
 {
     jn_slot *slot = &plan->slots[at];
@@ -81,14 +90,18 @@ static bool supersede(jn_plan *plan, uint32_t at)
     return is_superseded;
 }
 
-/* Whether a JN_NAME with JN_BY_PATH has announced what a slot holds now. */
+/* Whether item `at`, a JN_NAME with JN_BY_PATH or 0, has announced what its slot holds now. */
 static bool is_announced(const jn_plan *plan, uint32_t at, const jn_state *state)
 {
     const jn_item *item = &plan->items[at];
 
-    return at != 0 && ((item->entry.mode ^ state->mode) & S_IFMT) == 0 &&
-           (!S_ISREG(state->mode) ||
-            (state->size == item->entry.size && state->mtime <= jn_deadline(&plan->sources[item->source])));
+    if (at == 0 || ((item->entry.mode ^ state->mode) & S_IFMT) != 0) {
+        return false;
+    }
+    if (!S_ISREG(state->mode)) {
+        return true;
+    }
+    return state->size == item->entry.size && state->mtime <= jn_deadline(&plan->sources[item->source]);
 }
 
 /* Whether the job has moved the node into a slot of a volume with JN_BY_PATH, or has failed to
@@ -106,7 +119,8 @@ static bool has_arrived(const jn_plan *plan, const jn_slot *slot, const jn_state
     return is_announced(plan, slot->left, state) || is_announced(plan, slot->arrived, state);
 }
 
-/* Whether the slot's last creation has made its occupant, and no other call can have emptied that. */
+/* Whether the slot's last creation has made its occupant, and no other call can have emptied
+ * that. */
 static bool has_clear_birth(const jn_plan *plan, const jn_slot *slot)
 {
     if (slot->creation == 0 || slot->may_truncate || plan->is_copy) {
@@ -115,7 +129,9 @@ static bool has_clear_birth(const jn_plan *plan, const jn_slot *slot)
     return plan->items[slot->creation].node == slot->occupant && plan->nodes[slot->occupant].is_born;
 }
 
-/* An undo creates only the slot's target, but one to another snapshot has had other targets. */
+/* Whether a creation whose result is unknown can have put a node with this id into the slot. An
+ * undo to this snapshot creates only the slot's target, so its creation does not count for another
+ * type. An undo to another snapshot has had other targets. */
 static bool may_be_created(const jn_plan *plan, const jn_slot *slot, jn_id id)
 {
     const jn_source *maker = &plan->sources[plan->items[slot->creation].source];
@@ -126,7 +142,9 @@ static bool may_be_created(const jn_plan *plan, const jn_slot *slot, jn_id id)
     if (is_only_call && type != 0 && type != jn_type(id)) {
         return false;
     }
-    return slot->creating > (is_by_undo && jn_type(id) != jn_type(plan->nodes[slot->target].id) ? 1 : 0);
+    const bool excludes_last = is_by_undo && jn_type(id) != jn_type(plan->nodes[slot->target].id);
+
+    return slot->creating > (excludes_last ? 1 : 0);
 }
 
 /* Whether the job has moved a directory such as TMPDIR away, and the site has made another. That
@@ -163,8 +181,8 @@ static bool assign_id(jn_plan *plan, uint32_t at, jn_id id, const jn_state *stat
     return jn_separate_stranger(plan, at, id, state);
 }
 
-/* A socket's file has no contents, and a restore binds it anew. So any one serves for the snapshot's,
- * and any other is no node. */
+/* A socket's file has no contents, and a restore binds it anew. So any socket serves for one that
+ * the snapshot has in this slot. Any other socket is no node of the plan, and is only noted. */
 static void locate_socket(jn_plan *plan, uint32_t at, const jn_state *state)
 {
     jn_slot *slot = &plan->slots[at];
@@ -179,13 +197,47 @@ static void locate_socket(jn_plan *plan, uint32_t at, const jn_state *state)
     }
 }
 
+/* Notes that the slot's occupant was found there. A directory is queued, to be searched in turn. */
+static bool note_occupant(jn_plan *plan, uint32_t at, jn_id id, const jn_state *state)
+{
+    jn_slot *slot = &plan->slots[at];
+    jn_node *node = &plan->nodes[slot->occupant];
+    const bool is_new = node->state.mode == 0;
+
+    if (!is_new && S_ISDIR(state->mode)) { /* it is mounted twice, or is being moved */
+        slot->occupant = 0;
+        if (slot->is_changed || plan->slots[node->slot].is_changed) {
+            return jn_fail(plan, ELOOP, "examine", jn_slot_path(plan, at));
+        }
+        return true;
+    }
+    node->names += slot->is_changed;
+    node->is_born |= has_arrived(plan, slot, state);
+    if ((may_be_created(plan, slot, id) && !has_clear_birth(plan, slot)) || is_provided_anew(plan, at)) {
+        node->creation = JN_CREATION_OPEN;
+    }
+    node->lost_until = jn_later(node->lost_until, slot->lost_until);
+    if (slot->left != 0 || slot->arrived != 0) { /* the writers of a moved file are not known */
+        node->lost_until = jn_later(node->lost_until, plan->any_lost_until);
+    }
+    if (is_new) {
+        node->state = *state;
+        node->slot = at;
+    }
+    if (jn_is_freed(node) && !slot->is_changed) { /* another file has the inode of a node that is gone */
+        jn_blame(plan, slot->occupant, "was created by something other than the job");
+    }
+    return !S_ISDIR(state->mode) || jn_enqueue(plan, slot->occupant);
+}
+
+/* Looks at a slot whose directory was found, and decides which node is its occupant. */
 static bool locate_in(jn_plan *plan, uint32_t at)
 {
     jn_slot *slot = &plan->slots[at];
     jn_state state = {0};
 
     if (!slot->is_changed && slot->seen != 0 && plan->nodes[slot->seen].role == JN_ROLE_WORKDIR) {
-        return true;
+        return true; /* moved.c has found it under its present path */
     }
     if (!look(plan, jn_slot_path(plan, at), &state)) {
         return false;
@@ -195,8 +247,8 @@ static bool locate_in(jn_plan *plan, uint32_t at)
     }
     const jn_node *parent = &plan->nodes[slot->parent];
     const jn_id id = jn_id_in(plan->files, jn_volume_flags(plan, parent), parent->id, slot->name, &state);
-    const bool leads_on = !slot->is_changed && S_ISDIR(state.mode) && slot->seen != 0 &&
-                          jn_table_get(&plan->by_id, id.volume, id.inode) == slot->seen;
+    const bool is_as_seen = slot->seen != 0 && jn_table_get(&plan->by_id, id.volume, id.inode) == slot->seen;
+    const bool leads_on = !slot->is_changed && S_ISDIR(state.mode) && is_as_seen;
 
     if (!jn_adopt_provided(plan, at, id)) {
         return false;
@@ -219,41 +271,19 @@ static bool locate_in(jn_plan *plan, uint32_t at)
     if (!assign_id(plan, at, id, &state)) {
         return false;
     }
+    /* An unknown file becomes a node only in a changed slot, where the undo has to deal with it. */
     slot->occupant = slot->is_changed ? jn_node_of(plan, id) : jn_table_get(&plan->by_id, id.volume, id.inode);
     /* After a disk was cleaned, a new directory may have the inode of any node that was there. */
     if (!slot->is_changed && slot->occupant != slot->seen && has_copy(plan, jn_slot_path(plan, at))) {
         slot->occupant = 0;
     }
     if (slot->occupant == 0) {
-        return !slot->is_changed;
+        return !slot->is_changed; /* in a changed slot, jn_node_of has had no memory */
     }
-    jn_node *node = &plan->nodes[slot->occupant];
-    const bool is_new = node->state.mode == 0;
-
-    if (!is_new && S_ISDIR(state.mode)) { /* it is mounted twice, or is being moved */
-        slot->occupant = 0;
-        return !(slot->is_changed || plan->slots[node->slot].is_changed) ||
-               jn_fail(plan, ELOOP, "examine", jn_slot_path(plan, at));
-    }
-    node->names += slot->is_changed;
-    node->is_born |= has_arrived(plan, slot, &state);
-    if ((may_be_created(plan, slot, id) && !has_clear_birth(plan, slot)) || is_provided_anew(plan, at)) {
-        node->creation = JN_CREATION_OPEN;
-    }
-    node->lost_until = jn_later(node->lost_until, slot->lost_until);
-    if (slot->left != 0 || slot->arrived != 0) { /* the writers of a moved file are not known */
-        node->lost_until = jn_later(node->lost_until, plan->any_lost_until);
-    }
-    if (is_new) {
-        node->state = state;
-        node->slot = at;
-    }
-    if (jn_is_freed(node) && !slot->is_changed) { /* a stranger has the inode of a node that is gone */
-        jn_blame(plan, slot->occupant, "was created by something other than the job");
-    }
-    return !S_ISDIR(state.mode) || jn_enqueue(plan, slot->occupant);
+    return note_occupant(plan, at, id, &state);
 }
 
+/* Looks at the hard link of a JN_KEPT item. Its name is the inode in hexadecimal digits. */
 static bool locate_kept(jn_plan *plan, const jn_item *item)
 {
     const char *directory = plan->sources[item->source].kept;
@@ -268,20 +298,26 @@ static bool locate_kept(jn_plan *plan, const jn_item *item)
     if (!look(plan, jn_join(directory, name), &state)) {
         return false;
     }
-    if (!(jn_is_in_copy(plan, node) ? jn_recognise_kept : adopt)(plan, item->node, &state)) {
+    const bool ok =
+        jn_is_in_copy(plan, node) ? jn_recognise_kept(plan, item->node, &state) : adopt(plan, item->node, &state);
+
+    if (!ok) {
         return false;
     }
-    if (S_ISREG(state.mode) && state.inode == node->id.inode) {
-        node->names++;
-        node->state = node->state.mode == 0 ? state : node->state;
-        if (node->path == NULL) {
-            node->path = jn_join(directory, name);
-            return node->path != NULL || jn_no_memory(plan);
-        }
+    if (!S_ISREG(state.mode) || state.inode != node->id.inode) {
+        return true;
     }
-    return true;
+    node->names++;
+    if (node->state.mode == 0) {
+        node->state = state;
+    }
+    if (node->path == NULL) {
+        node->path = jn_join(directory, name);
+    }
+    return node->path != NULL || jn_no_memory(plan);
 }
 
+/* If the node is a mount point, gives it its path and looks at it. */
 static bool locate_root(jn_plan *plan, uint32_t index)
 {
     jn_node *node = &plan->nodes[index];
@@ -305,7 +341,7 @@ bool jn_locate_roots(jn_plan *plan)
     return jn_each_node(plan, locate_root);
 }
 
-/* Follows the slots down from the roots. */
+/* Follows the slots down from the roots, with plan->order as the queue of directories. */
 bool jn_locate_names(jn_plan *plan)
 {
     for (uint32_t i = 1; i <= plan->node_count; i++) {
@@ -321,6 +357,7 @@ bool jn_locate_names(jn_plan *plan)
             jn_count_step(plan);
         }
     }
+    /* Slots in directories that are gone were not visited, but saved copies may stand for them. */
     for (uint32_t at = 1; at <= plan->slot_count; at++) {
         const jn_node *parent = &plan->nodes[plan->slots[at].parent];
 
@@ -331,7 +368,8 @@ bool jn_locate_names(jn_plan *plan)
     return true;
 }
 
-/* Whether the name is free under which a cut has found the file, and the job has not changed that. */
+/* Whether the name is free under which a cut has found the file, and the job has not changed
+ * that. */
 static bool has_free_name(const jn_plan *plan, uint32_t index)
 {
     const jn_slot *slot = &plan->slots[plan->nodes[index].hint];
@@ -339,8 +377,9 @@ static bool has_free_name(const jn_plan *plan, uint32_t index)
     return slot->is_empty && !slot->is_changed && slot->seen == index;
 }
 
-/* A file with a spare link comes back as if the job had removed it. One that has a name of which the
- * journal knows nothing was moved on purpose, and counts as missing unless the job has moved it. */
+/* Something else has removed the name of a file that has a spare link (entry.h). The file comes
+ * back as if the job had removed it. But if it has a name of which the journal knows nothing, it
+ * was moved on purpose, and counts as missing unless the job has moved it. */
 static void revive(jn_plan *plan, uint32_t index, uint32_t spare)
 {
     jn_node *node = &plan->nodes[index];
@@ -370,7 +409,7 @@ bool jn_locate_links(jn_plan *plan)
 {
     for (uint32_t i = 1; i <= plan->node_count; i++) {
         const jn_node *node = &plan->nodes[i];
-        uint32_t previous = UINT32_MAX;
+        uint32_t previous = UINT32_MAX; /* the last source whose link was looked at */
         uint32_t spare = 0;
 
         for (uint32_t at = node->first_item; at != 0; at = plan->items[at].next) {

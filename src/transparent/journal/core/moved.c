@@ -1,16 +1,21 @@
-/* Finds the nodes of a history in a working directory that was moved or copied.
+/* Finds the nodes of the entries in a working directory that was moved or copied
+ * (docs/internals/moving.md).
  *
- * The working directory itself is known by its names. In a copy no inode number means anything, and
- * one may well be that of another node. So each slot is taken to hold what its last entry has left
- * in it, and the check then compares that file as it would the original. */
+ * The working directory itself is known by the paths that it has had, plan->names. After a move
+ * within one file system, all nodes below it still have their inodes, and nothing more is needed.
+ *
+ * In a copy no inode number means anything, and one may well be that of another node. So each slot
+ * is taken to hold what its last entry has left in it, and that node gets the id of what is found
+ * there. If the job has renamed `tmp` to `state`, the file `state` of the copy is taken for the
+ * node that was `tmp`. The check then compares that file as it would the original. */
 #include "foundation/base/array.h"
 #include "transparent/journal/core/plan.h"
 
 #include <errno.h>
 
 #define NS_PER_S  1000000000
-#define NEARBY    8 /* items between the two JN_NAME entries of a rename, for each source */
-#define NO_INODES (UINT64_MAX - UINT32_MAX)
+#define NEARBY    8 /* at most so many items of each source lie between the JN_NAME entries of a rename */
+#define NO_INODES (UINT64_MAX - UINT32_MAX) /* made-up inodes begin here */
 
 bool jn_add_adoption(jn_plan *plan, jn_id from, jn_id to, uint32_t flags)
 {
@@ -33,6 +38,7 @@ static bool is_found(const jn_plan *plan, uint32_t index)
     return index != 0 && plan->nodes[index].state.mode != 0;
 }
 
+/* Takes the file with this id for the node. */
 static bool take_for(jn_plan *plan, uint32_t index, jn_id id)
 {
     JN_RAISE(plan->nodes[index].match, JN_MATCH_COPY);
@@ -59,6 +65,7 @@ static bool is_above(const char *path, const char *name)
     return strncmp(path, name, strlen(path)) == 0 && name[strlen(path)] == '/';
 }
 
+/* Finds a node that is the working directory under the last of its paths. */
 static bool anchor(jn_plan *plan, uint32_t index)
 {
     jn_node *node = &plan->nodes[index];
@@ -74,14 +81,14 @@ static bool anchor(jn_plan *plan, uint32_t index)
     node->state.mode = S_ISDIR(node->state.mode) ? node->state.mode : 0;
     const jn_id id = jn_id_of(node->id, &node->state);
 
-    return node->state.mode == 0 || !jn_is_in_copy(plan, node) || is_found(plan, holder_of(plan, id)) ||
-           take_for(plan, index, id);
+    if (node->state.mode == 0 || !jn_is_in_copy(plan, node) || is_found(plan, holder_of(plan, id))) {
+        return true;
+    }
+    return take_for(plan, index, id);
 }
 
 bool jn_find_workdir(jn_plan *plan)
 {
-    bool ok = true;
-
     for (uint32_t i = 1; plan->name_count > 0 && i <= plan->node_count; i++) {
         jn_node *node = &plan->nodes[i];
 
@@ -102,25 +109,30 @@ bool jn_find_workdir(jn_plan *plan)
         }
         free(path);
     }
-    for (uint32_t i = 1; ok && i <= plan->node_count; i++) {
+    for (uint32_t i = 1; i <= plan->node_count; i++) {
         const jn_node *node = &plan->nodes[i];
 
-        ok = node->role != JN_ROLE_WORKDIR || jn_reach_of(plan, node) != JN_HERE || anchor(plan, i);
+        if (node->role == JN_ROLE_WORKDIR && jn_reach_of(plan, node) == JN_HERE && !anchor(plan, i)) {
+            return false;
+        }
     }
-    return ok;
+    return true;
 }
 
 /* ---------------------------------------------------------------- what a slot holds */
 
-/* The partner of a rename's arrival is its departure, which is the source's next JN_NAME. That of a
- * link is the newest earlier item about its inode. */
+/* The JN_NAME of a slot into which a node arrives has only that node's inode, which may be
+ * ambiguous in a copy. So it gets a *partner*, an item about the node itself. For a rename that is
+ * the source's next JN_NAME, which is about the name that the node leaves. For a link it is the
+ * newest earlier item about the inode. */
 bool jn_find_partners(jn_plan *plan)
 {
     jn_table by_inode = {0};
     uint32_t *last_names = calloc(plan->source_count + 1, sizeof *last_names);
+    const bool is_moved = plan->is_copy || plan->name_count > 0;
     bool ok = last_names != NULL;
 
-    for (uint32_t at = 1; ok && (plan->is_copy || plan->name_count > 0) && at <= plan->item_count; at++) {
+    for (uint32_t at = 1; ok && is_moved && at <= plan->item_count; at++) {
         jn_item *item = &plan->items[at];
         const jn_entry *entry = &item->entry;
 
@@ -147,7 +159,7 @@ static uint32_t departure_of(const jn_plan *plan, uint32_t arrival)
     return plan->items[arrival].partner > arrival ? plan->items[arrival].partner : 0;
 }
 
-/* A rename has not happened if nothing has come since, and its source is still there. */
+/* A rename has not happened if its old name is still there, and has no later entry. */
 static bool has_failed(const jn_plan *plan, uint32_t arrival)
 {
     const uint32_t departure = departure_of(plan, arrival);
@@ -173,7 +185,8 @@ static uint32_t arrival_of(const jn_plan *plan, uint32_t arrival, jn_id id)
     return holder_of(plan, (jn_id){id.volume, item->entry.digest});
 }
 
-/* For a slot that is not empty. So if its last call was to empty it, that call has failed. */
+/* Returns the node that a slot should hold by its last entry, or 0. The slot is not empty, so if
+ * its last call was to empty it, that call has failed. */
 static uint32_t expected_in(const jn_plan *plan, const jn_slot *slot, jn_id id)
 {
     const jn_item *last = &plan->items[slot->last_item];
@@ -187,15 +200,18 @@ static uint32_t expected_in(const jn_plan *plan, const jn_slot *slot, jn_id id)
     return last->node;
 }
 
-/* ---------------------------------------------------------------- hard links that were lost */
+/* ---------------------------------------------------------------- hard links that were lost
+ *
+ * A copy that does not preserve hard links makes two files of two names of one node. */
 
+/* Whether the node, which was found already, has the same bytes as the file in slot `at`. */
 static bool has_same_contents(jn_plan *plan, uint32_t index, uint32_t at, const jn_state *state)
 {
     const jn_files *files = plan->files;
     char *const paths[] = {jn_node_path(plan, index), jn_slot_path(plan, at)};
     bool is_same = paths[0] != NULL && paths[1] != NULL && plan->nodes[index].state.size == state->size;
 
-    plan->payload_item = 0;
+    plan->payload_item = 0; /* plan->payload serves as the second buffer */
     for (uint64_t offset = 0; is_same && offset < state->size; offset += plan->sample) {
         size_t got[2] = {0};
 
@@ -232,19 +248,25 @@ static bool take_duplicate(jn_plan *plan, uint32_t index, uint32_t at, jn_id id)
     if (!plan->slots[first.slot].is_changed) {
         return true;
     }
-    const uint32_t duplicate = take_for(plan, index, id) ? add_duplicate(plan, first.id) : 0;
-
-    if (duplicate != 0) {
-        plan->nodes[duplicate].state = first.state;
-        plan->nodes[duplicate].slot = first.slot;
-        plan->nodes[duplicate].names = first.names;
-        plan->slots[first.slot].occupant = duplicate;
-        plan->nodes[index].state = (jn_state){0};
-        plan->nodes[index].names = 0;
+    /* The file that was found first is in a changed slot, so it becomes the duplicate. */
+    if (!take_for(plan, index, id)) {
+        return false;
     }
-    return duplicate != 0;
+    const uint32_t duplicate = add_duplicate(plan, first.id);
+
+    if (duplicate == 0) {
+        return false;
+    }
+    plan->nodes[duplicate].state = first.state;
+    plan->nodes[duplicate].slot = first.slot;
+    plan->nodes[duplicate].names = first.names;
+    plan->slots[first.slot].occupant = duplicate;
+    plan->nodes[index].state = (jn_state){0};
+    plan->nodes[index].names = 0;
+    return true;
 }
 
+/* The `mode` of the first JN_FILE is the number of names that the file had. */
 bool jn_has_lost_links(const jn_plan *plan, jn_node *node)
 {
     uint32_t at = node->first_item;
@@ -273,10 +295,12 @@ bool jn_recognise(jn_plan *plan, uint32_t at, const jn_state *state)
     if (state->mode == 0 || S_ISSOCK(state->mode) || jn_is_by_path(plan, &plan->nodes[slot->parent])) {
         return true;
     }
+    /* The directories above a moved working directory may be others now, even if it is no copy. */
     const bool is_on_way = slot->seen != 0 && plan->nodes[slot->seen].role == JN_ROLE_ABOVE_WORKDIR && holder == 0;
+    const bool is_known_by_name = is_on_way || jn_is_in_copy(plan, &plan->nodes[slot->parent]);
+    const bool is_recognised = is_found(plan, holder) && plan->nodes[holder].state.inode == state->inode;
 
-    if (!(is_on_way || jn_is_in_copy(plan, &plan->nodes[slot->parent])) ||
-        (is_found(plan, holder) && plan->nodes[holder].state.inode == state->inode)) {
+    if (!is_known_by_name || is_recognised) {
         return true;
     }
     const uint32_t index = expected_in(plan, slot, id);
@@ -297,8 +321,10 @@ bool jn_recognise_kept(jn_plan *plan, uint32_t index, const jn_state *state)
 {
     const jn_id id = jn_id_of(plan->nodes[index].id, state);
 
-    return !S_ISREG(state->mode) || is_found(plan, index) || is_found(plan, holder_of(plan, id)) ||
-           take_for(plan, index, id);
+    if (!S_ISREG(state->mode) || is_found(plan, index) || is_found(plan, holder_of(plan, id))) {
+        return true;
+    }
+    return take_for(plan, index, id);
 }
 
 /* Plain tar, and some file systems, keep only whole seconds. */

@@ -1,5 +1,13 @@
-/* What a plan knows about one file, directory or link. Each enum answers one question about it.
- * Where two answers apply, the later one counts. */
+/* What the plan of an undo (plan.h) knows about one node: a file, directory or link, whatever its
+ * names are. The plan first reads what the entries say about it, then looks for it on the disk, and
+ * then decides what to do with it. jn_node has a group of fields for each of these steps.
+ *
+ * Each enum answers one question about the node. Where two answers apply, the later one counts.
+ *
+ * For example, the job has renamed `tmp` over `state`. The old `state` has JN_ORIGIN_TARGET, since
+ * a changed slot held it at the snapshot, and JN_FATE_SURVIVES, since it comes back. The file that
+ * was `tmp` has JN_ORIGIN_NONE and JN_FATE_GOES. If nobody else has touched them, both have the
+ * verdict JN_NODE_OWN. */
 #ifndef CAIRN_JOURNAL_CORE_NODE_H
 #define CAIRN_JOURNAL_CORE_NODE_H
 
@@ -7,9 +15,9 @@
 
 /* Which slot held it at the snapshot? */
 typedef enum jn_node_origin {
-    JN_ORIGIN_NONE,
+    JN_ORIGIN_NONE,  /* none that the entries know */
     JN_ORIGIN_FIXED, /* one that the job has not changed */
-    JN_ORIGIN_TARGET /* one that the job has changed */
+    JN_ORIGIN_TARGET /* one that the job has changed, and to which the undo brings it back */
 } jn_node_origin;
 
 /* Can a creation have made or emptied it without an entry that says so? */
@@ -33,7 +41,8 @@ typedef enum jn_node_edit {
     JN_EDIT_SPLIT /* it is a copy now, and the changed original still has another name */
 } jn_node_edit;
 
-/* Has the job had it open for writing, as a JN_FILE says that is not the guard of a link? */
+/* Has the job had it open for writing? Any JN_FILE says so, except the guard of a journal's
+ * link. */
 typedef enum jn_node_access {
     JN_ACCESS_NONE,
     JN_ACCESS_NAMED,
@@ -42,8 +51,8 @@ typedef enum jn_node_access {
 
 /* Why is the file that was found taken for it? */
 typedef enum jn_node_match {
-    JN_MATCH_ID,
-    JN_MATCH_COPY,   /* it has the node's place in a copy of the run (moved.c) */
+    JN_MATCH_ID,     /* it has the node's id */
+    JN_MATCH_COPY,   /* it has the node's name in a copy of the run (moved.c) */
     JN_MATCH_ADOPTED /* another inode is under its name, and its contents decide */
 } jn_node_match;
 
@@ -54,7 +63,7 @@ typedef enum jn_node_role { JN_ROLE_NONE, JN_ROLE_ABOVE_WORKDIR, JN_ROLE_WORKDIR
 typedef enum jn_node_fate {
     JN_FATE_GOES,
     JN_FATE_SURVIVES,
-    JN_FATE_REPLACED /* it cannot go back to its place, which is left to its copy */
+    JN_FATE_REPLACED /* it cannot be brought back, and a saved copy stands for it (replaced.c) */
 } jn_node_fate;
 
 /* Is it as the job has left it? The last two stop an undo without `force`. */
@@ -75,7 +84,7 @@ typedef enum jn_node_sharing {
 /* In what a node differs from its entries. */
 typedef enum jn_aspect {
     JN_ASPECT_NONE,
-    JN_ASPECT_INODE, /* under its name; 0 is no node */
+    JN_ASPECT_INODE, /* the one under its name, or 0 for none */
     JN_ASPECT_SIZE,
     JN_ASPECT_TIME,
     JN_ASPECT_DIGEST, /* of the bytes that the entry covers */
@@ -87,7 +96,7 @@ typedef enum jn_aspect {
 /* The grounds of a verdict, for messages. No decision depends on them. */
 typedef struct jn_evidence {
     jn_aspect aspect;
-    uint32_t item; /* that says what is expected */
+    uint32_t item; /* the item that says what is expected */
     uint64_t expected, found;
 } jn_evidence;
 
@@ -100,11 +109,12 @@ typedef struct jn_piece {
 typedef struct jn_node {
     /* What the entries say. */
     jn_id id;
-    uint64_t old_inode; /* its id in a plan that has not set it apart from a new node, or 0 */
-    uint32_t first_item, last_item, first_slot;
-    uint32_t root_item; /* of its volume */
-    uint32_t hint;      /* a slot that has held it */
-    uint32_t rename;    /* a JN_NAME that has moved it */
+    uint64_t old_inode;             /* the inode that it has given up to a new node (reuse.c), or 0 */
+    uint32_t first_item, last_item; /* its entries, linked by jn_item.next */
+    uint32_t first_slot;            /* the slots in this directory, linked by jn_slot.next */
+    uint32_t root_item;             /* the JN_ROOT of its volume */
+    uint32_t hint;                  /* a slot that has held it; for a target, the one that it returns to */
+    uint32_t rename;                /* a JN_NAME that has moved it */
     jn_node_origin origin;
     jn_node_creation creation;
     jn_node_removal removal;
@@ -117,25 +127,26 @@ typedef struct jn_node {
     const char *link_text; /* of a symbolic link */
 
     /* Where it is now. */
-    jn_state state; /* `mode` is 0 if it was not found */
-    uint32_t slot;  /* if 0, `path` */
-    char *path;
+    jn_state state;      /* `mode` is 0 if it was not found */
+    uint32_t slot;       /* the slot in which it was found, or 0 */
+    char *path;          /* of a mount point, a moved working directory, or the journal's link to it */
     uint32_t duplicates; /* in a copy: its other names that have become files of their own */
-    uint32_t names;      /* changed slots and links of the journal that hold it */
+    uint32_t names;      /* the number of changed slots and links of the journal that hold it */
     jn_node_match match;
     jn_node_role role;
-    int64_t lost_until;
+    int64_t lost_until; /* entries about it may be lost, of changes before this time */
 
     /* What the check has decided. */
     jn_node_fate fate;
     jn_node_verdict verdict;
-    const char *why; /* it is foreign */
+    const char *why; /* the reason for which it is foreign */
     jn_evidence evidence;
     jn_node_sharing sharing;
     bool is_unclaimed;   /* it may not be the job's, so the driver saves it before jn_plan_apply */
     jn_ranges unclaimed; /* the bytes to save, if it survives */
 
-    /* What the undo restores: the names in it, its guard, `mode`, and `size` with all after it. */
+    /* What the undo restores. These say whether it restores names in this directory, the guard of
+     * an open file, `mode`, and the contents, which are `size` and the fields after it. */
     bool has_changed_slot, is_guarded, has_mode, has_size;
     uint32_t mode;
     uint64_t size;

@@ -1,6 +1,11 @@
-/* The one rule that says whose a node is. The undo takes its proof from the journal's entries
- * (check.c), and the restoration of temporary files from the facts that outlast those
- * (temporary/proof.c). */
+/* The one rule that says whose a node is, and so whether a rollback may remove it.
+ *
+ * Two callers ask. The undo takes its proof from the journal's entries (check.c). The restoration
+ * of temporary files takes it from records that outlast those entries (temporary/proof.c).
+ *
+ * For example, the journal has announced the creation of `out`, and the rank was killed before it
+ * could record the result. If `out` is empty, it is the run's. If it has bytes that the run has not
+ * written, another program may have created it, and it is not the run's. */
 #ifndef CAIRN_JOURNAL_CORE_OWNER_H
 #define CAIRN_JOURNAL_CORE_OWNER_H
 

@@ -1,8 +1,18 @@
-/* The size, time and bytes that a regular file had at the snapshot. */
+/* Works out the size, time and bytes that a regular file had at the snapshot. The bytes are a list
+ * of *pieces*: ranges of JN_BYTES items that the undo writes back.
+ *
+ * Several ranks may have saved the same byte, and only one copy need be right. For example, rank 0
+ * saves bytes 0 to 100 and overwrites 0 to 50. Rank 1 also saves 0 to 100, and overwrites 50 to
+ * 100. Either may have saved what the other had already written. So the first half is taken from
+ * rank 0 and the second from rank 1: each byte from the rank that was the first to change it.
+ *
+ * The items are read from the oldest on. A JN_BYTES is only remembered, and its bytes become pieces
+ * when a JN_CHANGE of the same source covers them. */
 #include "foundation/base/array.h"
 #include "transparent/journal/core/plan.h"
 
-/* The first rank to change the file found it as it was. Until it is shortened, others find more. */
+/* The first rank to change the file found it as it was. Others can only find it longer or newer,
+ * until it is shortened. So the old size is the least one before the first JN_SHRINKS. */
 static void find_size(const jn_plan *plan, jn_node *node)
 {
     bool was_timed = false;
@@ -14,9 +24,12 @@ static void find_size(const jn_plan *plan, jn_node *node)
             break;
         }
         was_timed |= (entry->flags & JN_UNTIMED) != 0;
-        if (entry->kind == JN_FILE && (entry->flags & JN_GUARD) == 0 &&
-            (!node->has_size || entry->size < node->size ||
-             (entry->size == node->size && entry->mtime < node->mtime && !was_timed))) {
+        if (entry->kind != JN_FILE || (entry->flags & JN_GUARD) != 0) {
+            continue;
+        }
+        const bool has_older_time = entry->size == node->size && entry->mtime < node->mtime && !was_timed;
+
+        if (!node->has_size || entry->size < node->size || has_older_time) {
             node->has_size = true;
             node->size = entry->size;
             node->mtime = entry->mtime;
@@ -24,7 +37,7 @@ static void find_size(const jn_plan *plan, jn_node *node)
     }
 }
 
-/* Takes a range from a JN_BYTES item, unless an older item has it. */
+/* Makes pieces of those parts of a range of a JN_BYTES item that are not `taken` yet. */
 static bool take(jn_plan *plan, jn_node *node, jn_ranges *taken, uint32_t item, jn_range range)
 {
     jn_range gap;
@@ -44,16 +57,20 @@ static bool take(jn_plan *plan, jn_node *node, jn_ranges *taken, uint32_t item, 
     return true;
 }
 
+/* In this order, each item's payload has to be read only once. */
 static int by_item(const void *left, const void *right)
 {
     const jn_piece *a = left;
     const jn_piece *b = right;
 
-    return a->item != b->item ? (a->item < b->item ? -1 : 1) : (a->range.from < b->range.from ? -1 : 1);
+    if (a->item != b->item) {
+        return a->item < b->item ? -1 : 1;
+    }
+    return a->range.from < b->range.from ? -1 : 1;
 }
 
 typedef struct search {
-    jn_ranges taken;
+    jn_ranges taken;   /* the bytes that have a piece */
     jn_ranges cut_off; /* labelled with the JN_BYTES items of the first call that has cut them off */
     /* Of each source: what it has saved and not yet changed, labelled with the JN_BYTES items. */
     jn_ranges *saved;
@@ -61,7 +78,7 @@ typedef struct search {
     jn_table by_source; /* an index of `saved`, plus 1 */
 } search;
 
-/* Returns NULL if there is no memory. */
+/* Returns the source's set in `saved`, or NULL if there is no memory. */
 static jn_ranges *saved_by(search *s, uint32_t source)
 {
     const uint32_t known = jn_table_get(&s->by_source, source, 0);
@@ -78,7 +95,8 @@ static jn_ranges *saved_by(search *s, uint32_t source)
     return jn_table_set(&s->by_source, source, 0, (uint32_t)s->count) ? added : NULL;
 }
 
-/* Labels the parts of a range that no call has cut off so far. A later copy of the others is new. */
+/* Adds to `set` those parts of a range that no call has cut off so far, labelled with the item. A
+ * copy of bytes that were cut off before is newer than the snapshot. */
 static bool label_uncut(jn_plan *plan, const search *s, jn_ranges *set, jn_range range, uint32_t item)
 {
     for (jn_range gap; jn_ranges_gap(&s->cut_off, range, &gap); range.from = gap.to) {
@@ -89,7 +107,8 @@ static bool label_uncut(jn_plan *plan, const search *s, jn_ranges *set, jn_range
     return true;
 }
 
-/* Takes a range out of a labelled set. If the call `cuts` it off, it is only put aside. */
+/* Takes a range out of `copies`, a set that is labelled with JN_BYTES items, and makes pieces of
+ * it. If the call `cuts` the range off, it goes to s->cut_off instead, which is used last. */
 static bool use_copies(jn_plan *plan, jn_node *node, search *s, jn_ranges *copies, jn_range range, bool cuts)
 {
     for (jn_range part = {.to = range.from}; part.to < range.to;) {

@@ -1,9 +1,19 @@
-/* The nodes of the snapshot that the entries cannot bring back, since their temporary directory was
- * cleaned or rebuilt. Their saved copies replace them. */
+/* Deals with nodes of the snapshot that the entries cannot bring back, because their temporary
+ * directory was cleaned or rebuilt.
+ *
+ * The journal saves only what the job changes, so it relies on the rest of a file being there. A
+ * site may empty /tmp between two launches, however. Snapshots therefore have whole copies of
+ * temporary files (docs/internals/temporary-files.md), which the driver restores. The plan asks the
+ * driver whether a copy stands for a node's path at the snapshot. If so, the node gets
+ * JN_FATE_REPLACED, and its absence is no reason to refuse the undo.
+ *
+ * A *provided* directory is one that the site or a resume makes if it is missing, such as
+ * TMPDIR. */
 #include "foundation/base/array.h"
 #include "transparent/journal/core/plan.h"
 
-/* A slot that held the node at the snapshot. */
+/* A slot that held the node at the snapshot. That is the hint of a target, and otherwise a slot
+ * that the job has not changed. */
 static uint32_t old_slot(const jn_plan *plan, const jn_node *node)
 {
     for (uint32_t at = node->first_item; at != 0 && !jn_is_target(node); at = plan->items[at].next) {
@@ -51,6 +61,7 @@ bool jn_has_copy(const jn_plan *plan, uint32_t index)
     return has_copy;
 }
 
+/* Whether a saved copy stands for this slot. */
 static bool is_left_to_copy(const jn_plan *plan, const jn_slot *slot)
 {
     char *directory = plan->has_copy != NULL ? old_path(plan, &plan->nodes[slot->parent]) : NULL;
@@ -100,8 +111,9 @@ bool jn_has_lost_name(const jn_plan *plan, uint32_t index)
         const jn_item *item = &plan->items[at];
         const jn_slot *slot = &plan->slots[item->slot];
         const bool counts = item->slot != 0 && (node->state.mode == 0 || (item->entry.flags & JN_LINKED) == 0);
+        const bool is_taken_by_other = slot->first_name == 0 && slot->occupant != index;
 
-        if (counts && slot->first_name == 0 && slot->occupant != index && !is_left_to_copy(plan, slot)) {
+        if (counts && is_taken_by_other && !is_left_to_copy(plan, slot)) {
             return true;
         }
     }
@@ -124,7 +136,9 @@ static bool is_changed_elsewhere(const jn_node *node)
     return node->path != NULL && node->edit != JN_EDIT_NONE && node->state.links > node->names;
 }
 
-/* A plain rename does not describe its file, so the check could not notice a later edit. */
+/* Whether the node is in a slot to which the job has moved it, and may be removed there. A plain
+ * rename is not enough: it does not describe its file, so the check could not notice a later
+ * edit. */
 static bool is_moved_out(const jn_plan *plan, const jn_node *node)
 {
     const bool is_described = node->is_kept || node->removal != JN_REMOVAL_NONE;
@@ -141,7 +155,10 @@ bool jn_replace_stranded(jn_plan *plan)
         if (node->removal == JN_REMOVAL_SAVED && is_cleaned_away(plan, i)) {
             node->removal = JN_REMOVAL_FREED;
         }
-        if (node->origin == JN_ORIGIN_NONE || node->state.mode == 0 || jn_survives(node) || !jn_has_copy(plan, i)) {
+        /* The snapshot has the node, and it still exists, but its old directory does not. */
+        const bool is_stranded = node->origin != JN_ORIGIN_NONE && node->state.mode != 0 && !jn_survives(node);
+
+        if (!is_stranded || !jn_has_copy(plan, i)) {
             continue;
         }
         if (is_changed_elsewhere(node)) {
@@ -154,6 +171,7 @@ bool jn_replace_stranded(jn_plan *plan)
             node->fate = JN_FATE_REPLACED;
         }
     }
+    /* Nothing is brought back into a directory that is replaced. */
     for (uint32_t at = 1; at <= plan->slot_count; at++) {
         if (plan->nodes[plan->slots[at].parent].fate == JN_FATE_REPLACED) {
             plan->slots[at].target = 0;

@@ -1,6 +1,16 @@
-/* Tells apart the nodes that have had the same inode. One rule finds another job's file: a file
- * whose names are all known gets a further one only by a rename or a link of the job. So what has
- * its inode under any other name is another file. docs/internals/shared-files.md has the details. */
+/* Tells apart the nodes that have had the same inode.
+ *
+ * The journal knows a file by its inode, and a file system gives the inode of a removed file to the
+ * next new one. Suppose that the job removes `a`, and another job then creates `b` with the same
+ * inode. If the undo took `b` for `a` under a new name, it would move the other job's file away and
+ * overwrite it. Such a new file is called a *successor*.
+ *
+ * One rule finds successors: a file whose names are all known gets a further one only by a rename
+ * or a link of the job. So what has its inode under any other name is another file. The older node
+ * is then *set apart*. It gets a made-up id, and is created anew if the snapshot has it.
+ *
+ * The three sections below repair an order that skewed clocks have confused, find successors among
+ * the entries, and find them on the disk. docs/internals/shared-files.md has the details. */
 #include "foundation/base/array.h"
 #include "foundation/base/invariant.h"
 #include "transparent/journal/core/review.h"
@@ -18,6 +28,7 @@ static bool is_by_undo(const jn_plan *plan, const jn_item *item)
     return plan->sources[item->source].is_undo;
 }
 
+/* The oldest node that has given this id up, or 0. */
 static uint32_t old_holder_of(const jn_plan *plan, jn_id id)
 {
     const uint32_t index = jn_table_get(&plan->by_old_id, id.volume, id.inode);
@@ -45,7 +56,8 @@ bool jn_set_apart(jn_plan *plan, jn_id id, uint64_t inode)
     return jn_swap_ids(plan, id, (jn_id){id.volume, inode});
 }
 
-/* A later plan lacks the entries that have set a node apart, so every alias of its old id moves it. */
+/* A later plan lacks the entries that have set a node apart, so every alias of its old id moves
+ * it. */
 bool jn_follow_old_ids(jn_plan *plan, const jn_entry *alias)
 {
     const uint32_t first = old_holder_of(plan, alias->node);
@@ -77,8 +89,9 @@ bool jn_release_id(jn_plan *plan, jn_id id)
  * its inode. If skewed clocks have put the creation first, the creator's entries move behind the
  * removal. Entries of a third rank could be about either node. */
 
-/* A rank learns late what it has created, and may by then find a node that was moved into the
- * slot. */
+/* Whether the job has moved the node into a slot in which it also seems to have created it. A rank
+ * looks at what it has created only after the call, and may by then find a node that was moved
+ * there. */
 static bool was_moved_to_birthplace(const jn_plan *plan, const jn_node *node)
 {
     for (uint32_t at = node->first_item; at != 0; at = plan->items[at].next) {
@@ -91,8 +104,8 @@ static bool was_moved_to_birthplace(const jn_plan *plan, const jn_node *node)
     return false;
 }
 
-/* The first creation of a node with this id, by the rank or (UINT32_MAX) by any. UINT32_MAX:
- * none. */
+/* The first creation of a node with this id by the rank, or by any rank if that is UINT32_MAX.
+ * Returns UINT32_MAX if there is none. */
 static uint32_t first_birth(const jn_plan *plan, const jn_node *node, uint32_t rank)
 {
     uint32_t first = UINT32_MAX;
@@ -100,9 +113,10 @@ static uint32_t first_birth(const jn_plan *plan, const jn_node *node, uint32_t r
     for (uint32_t at = node->first_item; at != 0; at = plan->items[at].next) {
         const uint32_t birth = plan->items[at].birth;
         const uint32_t created = birth != 0 ? plan->items[birth].node : 0;
+        const bool may_have_made_it = created == 0 || &plan->nodes[created] == node;
+        const bool is_by_rank = rank == UINT32_MAX || plan->sources[plan->items[birth].source].rank == rank;
 
-        if (birth != 0 && birth < first && (created == 0 || &plan->nodes[created] == node) &&
-            (rank == UINT32_MAX || plan->sources[plan->items[birth].source].rank == rank)) {
+        if (birth != 0 && birth < first && may_have_made_it && is_by_rank) {
             first = birth;
         }
     }
@@ -134,7 +148,9 @@ static uint32_t find_death(const jn_plan *plan, const jn_node *node)
     return death;
 }
 
-/* Returns whether stamps have changed. */
+/* If a creation with the node's inode precedes the node's removal, moves the creator's items behind
+ * that, and marks those of other ranks as ambiguous. Returns whether it has found such a
+ * creation. */
 static bool reorder(jn_plan *plan, uint32_t index)
 {
     jn_node *node = &plan->nodes[index];
@@ -149,10 +165,10 @@ static bool reorder(jn_plan *plan, uint32_t index)
     for (uint32_t at = birth; at < death; at++) {
         jn_item *item = &plan->items[at];
         const uint32_t rank = plan->sources[item->source].rank;
+        const bool only_describes = item->entry.kind == JN_SEEN || (item->entry.flags & JN_GUARD) != 0;
+        const uint32_t changed = item->slot != 0 ? plan->slots[item->slot].parent : item->node;
 
-        if (item->entry.kind == JN_SEEN || (item->entry.flags & JN_GUARD) != 0 ||
-            (item->slot != 0 ? plan->slots[item->slot].parent : item->node) != index ||
-            rank == plan->sources[plan->items[death].source].rank) {
+        if (only_describes || changed != index || rank == plan->sources[plan->items[death].source].rank) {
             continue;
         }
         if (!is_doubtful && first_birth(plan, node, rank) <= at) {
@@ -166,11 +182,13 @@ static bool reorder(jn_plan *plan, uint32_t index)
 
 /* ---------------------------------------------------------------- successors among the items
  *
- * The items of a file are divided where its inode turns up under a foreign name, or is created anew.
- * With several ranks a later item may still be about the old file, and then they are not. */
+ * The items of a file are divided where its inode turns up under a foreign name, or is created
+ * anew. With several ranks a later item may still be about the old file. So each item gets a
+ * *bond*, which reaches back to the oldest item that is about the same file for certain. The items
+ * are divided only at a point that no bond crosses. */
 
-/* What is known of each item. Those of undos have none, nor do their guards, whose era puts them
- * before their slots. */
+/* The items of an undo have no bond. Nor do the guards after it, whose era puts them before the
+ * entries of their slots. */
 typedef struct bond {
     uint32_t previous; /* the node's item before it */
     uint32_t oldest;   /* the oldest item that is about the same file for certain */
@@ -178,20 +196,34 @@ typedef struct bond {
     bool is_new_slot;  /* none of them has its slot */
 } bond;
 
-/* A removal or a creation describes its file before it names the slot. */
+/* Whether the entry is one with which a removal or a creation describes its file, before the call's
+ * next entry names the slot. */
 static bool precedes_name(const jn_entry *entry)
 {
-    return (entry->kind == JN_KEPT && !jn_is_spare_link(entry)) || (entry->kind == JN_FILE && has(entry, JN_LINKED)) ||
-           (entry->kind == JN_MODE && has(entry, JN_REMOVES)) ||
-           (entry->kind == JN_CHANGE && has(entry, JN_CREATES | JN_BORN));
+    switch (entry->kind) {
+    case JN_KEPT:
+        return !jn_is_spare_link(entry);
+    case JN_FILE:
+        return has(entry, JN_LINKED);
+    case JN_MODE:
+        return has(entry, JN_REMOVES);
+    case JN_CHANGE:
+        return has(entry, JN_CREATES | JN_BORN);
+    default:
+        return false;
+    }
 }
 
+/* `other` may be 0 for none. */
 static uint32_t older_of(uint32_t item, uint32_t other)
 {
     return other != 0 && other < item ? other : item;
 }
 
-/* `of_source` and `of_slot` are the node's last items with the same source and slot, or 0. */
+/* Returns the oldest item that is about the same file as item `at`. An item belongs with the last
+ * one of its source, unless it begins a call that names the file anew. It also belongs with the
+ * creation or arrival that has filled its slot, and with the last item in that slot. `of_source`
+ * and `of_slot` are the node's last items with the same source and slot, or 0. */
 static uint32_t find_oldest(const jn_plan *plan, uint32_t at, uint32_t of_source, uint32_t of_slot)
 {
     const jn_item *item = &plan->items[at];
@@ -226,6 +258,7 @@ static bool find_bonds(const jn_plan *plan, const jn_node *node, bond *bonds, ui
         }
         bonds[at] = (bond){*last, find_oldest(plan, at, of_source, of_slot), knows_names && !is_kept, of_slot == 0};
         *last = at;
+        /* A file's names are all known if the job has created it, or has seen it with only one. */
         knows_names |=
             has(&item->entry, JN_CREATES | JN_FREES) || (item->entry.kind == JN_FILE && item->entry.mode == 1);
         is_kept |= item->entry.kind == JN_KEPT;
@@ -249,8 +282,9 @@ static bool creates_log(const jn_plan *plan, uint32_t creation)
     return has(&plan->items[creation].entry, JN_APPEND);
 }
 
-/* Whether `named` shows the creation of a file whose first item is `at`, after the old one's end.
- * Under an old name, a rank may write to the new file without naming it. */
+/* Whether `named` shows the creation of a new file, whose first item is `at`, after the end of the
+ * old one. Only a new slot counts, since under an old name a rank may write to the new file without
+ * naming it. */
 static bool is_created_after(const jn_plan *plan, const bond *bonds, const jn_item *named, uint32_t at)
 {
     if (named->birth == 0 || !bonds[named - plan->items].is_new_slot) {
@@ -262,8 +296,10 @@ static bool is_created_after(const jn_plan *plan, const bond *bonds, const jn_it
     return has(&plan->items[at].entry, JN_BORN) && has(&plan->items[bonds[at].previous].entry, JN_FREES);
 }
 
-/* Returns whether it has marked any. A new file that was removed again may in truth be the older.
- * `is_skewed`: a file that the job has found and removed counts as the oldest. */
+/* Walks back from the item `last`, and marks the first item of each successor. Returns whether it
+ * has marked any. A new file that was removed again may in truth be the older of the two, so it is
+ * not marked. With `is_skewed` that also holds for a file that the job has found and then
+ * removed. */
 static bool mark_successors(jn_plan *plan, const bond *bonds, uint32_t last, bool is_skewed)
 {
     const jn_item *named = plan->items; /* the next item with a slot */
@@ -278,11 +314,13 @@ static bool mark_successors(jn_plan *plan, const bond *bonds, uint32_t last, boo
         named = item->slot != 0 ? item : named;
         oldest = older_of(oldest, bonds[at].oldest);
         is_freed |= has(&item->entry, JN_FREES);
-        if (oldest > bonds[at].previous && bonds[at].knows_names) {
-            const bool may_be_oldest = is_skewed && (is_freed || plan->slots[named->slot].is_changed);
+        const bool no_bond_crosses = oldest > bonds[at].previous;
 
-            item->is_successor = (!may_be_oldest && was_found_there(plan, named)) ||
-                                 (!is_freed && is_created_after(plan, bonds, named, at));
+        if (no_bond_crosses && bonds[at].knows_names) {
+            const bool may_be_oldest = is_skewed && (is_freed || plan->slots[named->slot].is_changed);
+            const bool is_stranger = !may_be_oldest && was_found_there(plan, named);
+
+            item->is_successor = is_stranger || (!is_freed && is_created_after(plan, bonds, named, at));
             has_marked |= item->is_successor;
             named = plan->items;
         }
@@ -299,7 +337,9 @@ static bool review_node(jn_plan *plan, uint32_t index, bond *bonds, bool *is_reo
     if (jn_is_by_path(plan, node)) {
         return true;
     }
-    const bool is_skewed = jn_is_target(node) && jn_is_freed(node) && is_remote && reorder(plan, index);
+    /* Clocks differ only between hosts, which share only network file systems. */
+    const bool may_be_skewed = jn_is_target(node) && jn_is_freed(node) && is_remote;
+    const bool is_skewed = may_be_skewed && reorder(plan, index);
 
     *is_reordered |= is_skewed;
     if (jn_type(node->id) == S_IFREG && !find_bonds(plan, node, bonds, &last)) {
@@ -313,6 +353,7 @@ bool jn_list_arrivals(jn_plan *plan)
 {
     free(plan->arrivals.cells);
     plan->arrivals = (jn_table){0};
+    /* The oldest item is entered last, and so wins. */
     for (uint32_t at = plan->item_count; at > 0; at--) {
         const jn_item *item = &plan->items[at];
 
@@ -347,7 +388,8 @@ static uint32_t last_beginning(const jn_plan *plan, const jn_node *node)
     return (uint32_t)jn_max(birth, plan->items[node->first_item].is_successor ? node->first_item : 0);
 }
 
-/* An undo moves a node to its old slot without an entry. One to another snapshot has had others. */
+/* Whether an undo may have moved the node into the slot. It moves a slot's target there without an
+ * entry, and an undo to another snapshot has had other targets. */
 static bool may_be_put_back(const jn_plan *plan, const jn_node *node, const jn_slot *slot)
 {
     const uint64_t generation = plan->sources[plan->items[node->last_item].source].generation;
@@ -374,9 +416,11 @@ static bool may_be_in(const jn_plan *plan, const jn_node *node, uint32_t at)
         return false; /* what has arrived there with this inode was an earlier file */
     }
     for (const jn_item *item = &plan->items[node->first_item]; item != plan->items; item = &plan->items[item->next]) {
+        /* A file that was opened with O_TMPFILE may have been linked into any changed slot. */
         const bool had_no_name = (item->entry.flags & (JN_BORN | JN_CREATES)) == JN_BORN && !is_by_undo(plan, item);
+        const bool was_there = item->slot == at || arrival_in(plan, at, item) != 0;
 
-        if (item->slot == at || arrival_in(plan, at, item) != 0 || (had_no_name && slot->is_changed)) {
+        if (was_there || (had_no_name && slot->is_changed)) {
             return true;
         }
     }
@@ -406,8 +450,8 @@ jn_entry jn_separation_of(const jn_node *node)
                       .offset = 1};
 }
 
-/* Whether the directory in the slot has a name that the job has used in the old one, but not in
- * `holder`. */
+/* Whether the directory in the slot has a name that the job has used in the removed directory
+ * `old`, but not in `holder`, the later one with the same inode. */
 static bool has_old_name(jn_plan *plan, uint32_t at, const jn_node *old, const jn_node *holder)
 {
     char *directory = jn_slot_path(plan, at);
@@ -442,8 +486,9 @@ static bool has_returned(jn_plan *plan, const jn_item *removal, jn_id id)
         removal->entry.node.inode != id.inode) {
         return false;
     }
-    if (holder == old || old->state.mode != 0 || holder->state.mode != 0 ||
-        (jn_volume_flags(plan, old) & (JN_REMOTE | JN_BY_PATH)) != 0) {
+    const bool is_either_found = old->state.mode != 0 || holder->state.mode != 0;
+
+    if (holder == old || is_either_found || (jn_volume_flags(plan, old) & (JN_REMOTE | JN_BY_PATH)) != 0) {
         return false;
     }
     bool may_be_new = slot->creating > 0 || arrival_in(plan, at, removal) != 0;
@@ -479,9 +524,9 @@ bool jn_adopt_returned(jn_plan *plan, uint32_t slot, jn_id id)
 static bool is_impossible_birth(const jn_plan *plan, const jn_node *node, uint32_t at)
 {
     const jn_item *item = &plan->items[at];
+    const bool is_result_of_creation = item->birth != 0 && has(&item->entry, JN_CREATES);
 
-    if (node->origin == JN_ORIGIN_NONE || is_by_undo(plan, item) || item->birth == 0 ||
-        !has(&item->entry, JN_CREATES)) {
+    if (node->origin == JN_ORIGIN_NONE || is_by_undo(plan, item) || !is_result_of_creation) {
         return false;
     }
     if (jn_is_target(node) && jn_is_freed(node)) { /* its inode is free after its removal */
@@ -493,7 +538,7 @@ static bool is_impossible_birth(const jn_plan *plan, const jn_node *node, uint32
 void jn_review_reuse(const jn_plan *plan, jn_node *node, const char **why)
 {
     const jn_slot *slot = &plan->slots[node->slot];
-    bool has_birth = false; /* that `reorder` has not moved */
+    bool has_birth = false; /* the job has created a file with this inode */
 
     if (jn_is_by_path(plan, node) || jn_stays(node) || was_moved_to_birthplace(plan, node)) {
         return;
@@ -506,7 +551,8 @@ void jn_review_reuse(const jn_plan *plan, jn_node *node, const char **why)
             *why = "has the inode of a file that the job has created, and cannot be told from that";
             return;
         }
-        /* Lines of other jobs are saved. */
+        /* A new log has the inode of a removed file. It may have lines of other jobs, which are
+         * saved if it is assumed (unclaimed.c). */
         if (creates_log(plan, slot->creation) && has(&item->entry, JN_FREES) && !jn_is_in_copy(plan, node)) {
             jn_set_assumed(node, true);
         }

@@ -1,5 +1,15 @@
+/* Compares a whole file with what the journal knows (same.h). There are two proofs.
+ *
+ * The journal does not keep what the job writes, but it has a digest of each write.
+ * jn_compare_written goes through the writes since the file was last empty. If they cover the file
+ * from its start without a gap, and each digest matches, the file has the job's bytes. For example,
+ * the writes 0..100 and 100..150 prove a file of 150 bytes. A file of 100 has only begun.
+ *
+ * jn_has_old_bytes compares with the snapshot's bytes themselves. The journal has all of those only
+ * if the job has replaced the file as a whole. */
 #include "transparent/journal/core/same.h"
 
+#include "foundation/base/invariant.h"
 #include "transparent/journal/core/review.h"
 
 #include <string.h>
@@ -11,7 +21,7 @@ static bool read_exactly(const jn_files *files, const char *path, uint64_t offse
     return files->read(files->context, path, offset, data, bytes, &got) == 0 && got == bytes;
 }
 
-/* Up to `sample` bytes have the digest that a write of them has. */
+/* The digest of a single part is its plain digest, so it can be compared with that of a write. */
 void jn_digest_more(jn_digested *all, const jn_files *files, const char *data, size_t bytes)
 {
     const uint64_t pair[] = {all->digest, files->digest(data, bytes)};
@@ -57,7 +67,7 @@ static bool empties(const jn_entry *change)
     return has(change, JN_CREATES | JN_RESIZE) && change->offset == 0;
 }
 
-/* Returns 0 if there is none. */
+/* The item of the job's first change of the node, or 0. */
 static uint32_t first_change(const jn_plan *plan, const jn_node *node)
 {
     uint32_t at = node->first_item;
@@ -80,7 +90,8 @@ static jn_digested digested_by(const jn_plan *plan, const jn_entry *change)
     return (jn_digested){jn_min(change->length, plan->sample), change->digest};
 }
 
-/* The job's O_TRUNC has no entry if another job has just emptied the file. */
+/* A first write that covers the whole file counts too, since the job's O_TRUNC has no entry if
+ * another job has just emptied the file. */
 bool jn_is_saved_whole(const jn_plan *plan, const jn_node *node)
 {
     const uint32_t first = first_change(plan, node);
@@ -118,8 +129,8 @@ static uint32_t next_birth(const jn_plan *plan, const jn_node *node, uint32_t it
     return at;
 }
 
-/* The item with which the job has last begun to fill the file, or 0. If the job was ended just after
- * a truncation, a file that is not empty is compared with what the job wrote before. */
+/* The item with which the job has last begun to fill the file, or 0. If the job was ended just
+ * after a truncation, a file that is not empty is compared with what the job wrote before. */
 static uint32_t last_beginning(const jn_plan *plan, const jn_node *own, uint32_t end, jn_present file)
 {
     const uint32_t first = first_change(plan, own);
@@ -165,7 +176,7 @@ jn_likeness jn_compare_written(jn_plan *plan, const jn_node *own, uint32_t item,
         if (range.from > proved) {
             return JN_UNPROVED;
         }
-        /* In the place of a write that was never made, others may have appended. */
+        /* Where a write was never made, others may have appended. */
         if (expected.length > file.size - range.from) {
             const bool was_made = has(change, JN_DONE | JN_SETTLED) || plan->items[at].next != end;
 
@@ -185,12 +196,14 @@ jn_likeness jn_compare_written(jn_plan *plan, const jn_node *own, uint32_t item,
     return proved == file.size && has_writes == (file.size > 0) ? JN_EQUAL : JN_CONTINUED;
 }
 
-/* `data` has at most `sample` bytes. */
+/* Whether the file has `data` at this offset. */
 static bool file_has(const jn_plan *plan, jn_present file, uint64_t offset, const char *data, size_t bytes)
 {
+    CAIRN_ASSERT(bytes <= plan->sample); /* they are read into plan->buffer */
     return read_exactly(plan->files, file.path, offset, plan->buffer, bytes) && memcmp(plan->buffer, data, bytes) == 0;
 }
 
+/* Whether the file has the bytes of this JN_BYTES item. */
 static bool has_saved_item(jn_plan *plan, uint32_t item, jn_present file)
 {
     const jn_range saved = jn_range_of(&plan->items[item].entry);
@@ -206,7 +219,8 @@ static bool has_saved_item(jn_plan *plan, uint32_t item, jn_present file)
     return true;
 }
 
-/* For a file that the job has replaced, and that a link of the journal keeps. */
+/* Compares the file with an old one that the job has replaced, and that a link of the journal
+ * keeps. */
 static bool has_kept_bytes(jn_plan *plan, const jn_node *old, jn_present file)
 {
     const jn_range all = {0, file.size};

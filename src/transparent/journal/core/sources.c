@@ -1,19 +1,39 @@
-/* Chooses the sources of an undo, and turns their entries into nodes and slots. */
+/* Phase 1 of an undo (plan.h): chooses the sources, and turns their entries into nodes and slots.
+ * This file also has the small functions that all phases share.
+ *
+ * The entries of all ranks are sorted by era, and within an era by stamp. An *era* is a stretch of
+ * the run within which stamps can be compared. Each generation has three: its undo, the guards that
+ * are taken after that, and the launch of the program.
+ *
+ * The entries are then read from the oldest on. Each records the state before a call, so the oldest
+ * one about anything tells what the snapshot had. For example, the job removes `a`, creates it
+ * again, and renames it to `b`. The slot `a` has three JN_NAME entries, and the first names its
+ * target, the old file. The only JN_NAME of `b` names no node, so the undo will leave `b` empty.
+ *
+ * A node's id may change on the way, because an earlier undo has created the node anew (JN_ALIAS),
+ * or because a new node has got its inode (see also reuse.c). */
 #include "foundation/base/array.h"
 #include "transparent/journal/core/plan.h"
 
 #include <errno.h>
 
+/* A finished undo has dealt with all earlier sources after its snapshot. Of such an undo's log only
+ * the aliases are still needed, since the sources before that snapshot use the old ids. */
 jn_use jn_use_of(const jn_source *source, uint64_t attempt, const jn_source *undos, size_t count)
 {
     bool is_undone = false;
 
     for (size_t i = 0; i < count; i++) {
-        is_undone |= undos[i].is_done && undos[i].attempt <= source->attempt &&
-                     undos[i].generation + source->is_undo > source->generation;
+        /* Undo N covers its own log, but not the segments of generation N, which follow it. */
+        const bool is_later = undos[i].generation + source->is_undo > source->generation;
+
+        is_undone |= undos[i].is_done && undos[i].attempt <= source->attempt && is_later;
+    }
+    if (source->is_undo && !source->is_started) {
+        return JN_USE_NOTHING;
     }
     if (source->is_undo) {
-        return !source->is_started ? JN_USE_NOTHING : is_undone ? JN_USE_ALIASES : JN_USE_ALL;
+        return is_undone ? JN_USE_ALIASES : JN_USE_ALL;
     }
     return !is_undone && source->attempt >= attempt ? JN_USE_ALL : JN_USE_NOTHING;
 }
@@ -27,6 +47,8 @@ bool jn_is_abandoned(uint64_t generation, uint64_t attempt, const jn_source *und
     }
     return false;
 }
+
+/* ---------------------------------------------------------------- what all phases share */
 
 bool jn_fail(jn_plan *plan, int error, const char *why, char *path)
 {
@@ -89,6 +111,8 @@ bool jn_plan_add(jn_plan *plan, uint32_t source, const jn_entry *entry, const ch
     if (plan->item_count == UINT32_MAX - 1 || !CAIRN_RESERVE(plan->items, plan->item_capacity, plan->item_count + 2)) {
         return jn_no_memory(plan);
     }
+    /* Names and paths stay in memory. The saved bytes of files are read again when they are
+     * needed. */
     if (entry->payload_bytes > 0 && (entry->kind != JN_BYTES || jn_type(entry->node) == S_IFLNK)) {
         text = calloc(1, (size_t)entry->payload_bytes + 1);
         if (text == NULL) {
@@ -128,6 +152,7 @@ uint32_t jn_slot_of(jn_plan *plan, uint32_t parent, const char *name, bool adds)
     uint64_t key = plan->files->digest(name, strlen(name));
     uint32_t found = jn_table_get(&plan->by_name, key, parent);
 
+    /* Names with the same digest have consecutive keys. */
     while (found != 0 && strcmp(plan->slots[found].name, name) != 0) {
         found = jn_table_get(&plan->by_name, ++key, parent);
     }
@@ -189,7 +214,8 @@ char *jn_node_path(const jn_plan *plan, uint32_t node)
     uint32_t depth = 0;
     size_t end = 0;
 
-    /* The slots of nodes that were not found may form a cycle, which Brent's method detects. */
+    /* The first loop measures the path, and the second writes it from its end. The slots of nodes
+     * that were not found may form a cycle, which Brent's method detects. */
     for (uint32_t mark = UINT32_MAX; slot_above(plan, top) != NULL && top != mark; depth++) {
         mark = (depth & (depth + 1)) == 0 ? top : mark;
         end += 1 + strlen(slot_above(plan, top)->name);
@@ -224,6 +250,8 @@ char *jn_slot_path(const jn_plan *plan, uint32_t slot)
     return path;
 }
 
+/* ---------------------------------------------------------------- nodes and slots */
+
 static int oldest_first(const void *left, const void *right)
 {
     const jn_item *a = left;
@@ -239,8 +267,10 @@ static int oldest_first(const void *left, const void *right)
     return 0;
 }
 
-/* A rank learns late what it has created. With skewed clocks, that may seem to follow a later
- * creation by another rank. `newest` has each rank's last one in each slot. */
+/* Links an item about the node `index` to the JN_NAME that has announced the creation in its slot.
+ * A rank records the result of a creation only after the call. With skewed clocks, that result may
+ * seem to follow a later creation by another rank. So it is linked to the rank's own last creation
+ * in the slot, which `newest` has. */
 static bool link_to_birth(jn_plan *plan, jn_item *item, uint32_t index, jn_table *newest)
 {
     const uint64_t key = (UINT64_C(1) << 32) | item->slot;
@@ -260,6 +290,18 @@ static bool link_to_birth(jn_plan *plan, jn_item *item, uint32_t index, jn_table
     return slot->creation != at || jn_table_set(newest, key, rank, at) || jn_no_memory(plan);
 }
 
+/* A creation has two entries: a JN_NAME before the call, and a JN_SEEN with the result. */
+static void count_creation(jn_slot *slot, jn_node *node, const jn_entry *entry)
+{
+    slot->is_contended = slot->creating > 0 && (slot->is_contended || entry->kind == JN_NAME);
+    slot->may_truncate |= (entry->flags & JN_RESIZE) != 0;
+    slot->creating += entry->kind == JN_NAME ? 1 : -1;
+    if (slot->is_contended && (entry->flags & JN_RESIZE) != 0) {
+        node->creation = JN_CREATION_CONTENDED;
+    }
+}
+
+/* Adds a JN_SEEN or JN_NAME to its slot. `index` is the node in the slot, or 0 if that is empty. */
 static bool add_to_slot(jn_plan *plan, jn_item *item, uint32_t index, jn_table *newest)
 {
     const jn_entry *entry = &item->entry;
@@ -274,10 +316,13 @@ static bool add_to_slot(jn_plan *plan, jn_item *item, uint32_t index, jn_table *
     jn_node *node = &plan->nodes[index];
 
     slot->last_item = (uint32_t)(item - plan->items);
-    slot->seen = slot->seen == 0 && entry->kind == JN_SEEN ? index : slot->seen;
-    if (entry->kind == JN_NAME && (entry->flags & JN_BY_PATH) != 0) {
-        *(index != 0 ? &slot->left : &slot->arrived) = (uint32_t)(item - plan->items);
+    if (slot->seen == 0 && entry->kind == JN_SEEN) {
+        slot->seen = index;
     }
+    if (entry->kind == JN_NAME && (entry->flags & JN_BY_PATH) != 0) {
+        *(index != 0 ? &slot->left : &slot->arrived) = slot->last_item;
+    }
+    /* The first change of a slot says what it held at the snapshot. */
     if (entry->kind == JN_NAME && !slot->is_changed) {
         slot->is_changed = plan->nodes[parent].has_changed_slot = true;
         slot->target = index;
@@ -286,12 +331,7 @@ static bool add_to_slot(jn_plan *plan, jn_item *item, uint32_t index, jn_table *
         node->hint = item->slot;
     }
     if ((entry->flags & JN_CREATES) != 0) {
-        slot->is_contended = slot->creating > 0 && (slot->is_contended || entry->kind == JN_NAME);
-        slot->may_truncate |= (entry->flags & JN_RESIZE) != 0;
-        slot->creating += entry->kind == JN_NAME ? 1 : -1;
-        if (slot->is_contended && (entry->flags & JN_RESIZE) != 0) {
-            node->creation = JN_CREATION_CONTENDED;
-        }
+        count_creation(slot, node, entry);
     }
     if (entry->kind == JN_NAME && source->is_distant && jn_deadline(source) > slot->lost_until) {
         slot->lost_until = jn_deadline(source);
@@ -303,6 +343,7 @@ static bool add_to_slot(jn_plan *plan, jn_item *item, uint32_t index, jn_table *
     return true;
 }
 
+/* Whether the entry changes the contents or the mode, and does not only save them for a removal. */
 static bool is_edit(const jn_entry *entry)
 {
     const bool only_saves = (entry->flags & JN_REMOVES) != 0 && entry->replaced.to == 0;
@@ -316,9 +357,12 @@ static bool add_item(jn_plan *plan, uint32_t at, jn_table *births)
     jn_item *item = &plan->items[at];
     const jn_entry *entry = &item->entry;
     const uint32_t index = entry->node.volume == 0 ? 0 : jn_node_of(plan, entry->node);
+    const bool has_slot = entry->kind == JN_SEEN || entry->kind == JN_NAME;
 
-    if ((index == 0 && entry->node.volume != 0) ||
-        ((entry->kind == JN_SEEN || entry->kind == JN_NAME) && !add_to_slot(plan, item, index, births))) {
+    if (index == 0 && entry->node.volume != 0) { /* there is no memory */
+        return false;
+    }
+    if (has_slot && !add_to_slot(plan, item, index, births)) {
         return false;
     }
     plan->nodes[item->slot != 0 ? plan->slots[item->slot].parent : index].is_ambiguous |= item->is_ambiguous;
@@ -354,7 +398,8 @@ static bool add_item(jn_plan *plan, uint32_t at, jn_table *births)
     return true;
 }
 
-/* From a slot that has held the node. Its creation there may be among the lost entries. */
+/* Gives a node what follows from a slot that has held it. If entries about the slot may be lost,
+ * the node's creation there may be among them. */
 static void inherit(jn_node *node, const jn_slot *slot)
 {
     if (!slot->is_changed) {
@@ -365,6 +410,7 @@ static void inherit(jn_node *node, const jn_slot *slot)
     }
 }
 
+/* An earlier undo has given a node another id, by which all later entries know it. */
 static bool add_alias(jn_plan *plan, const jn_entry *entry)
 {
     jn_node *node = &plan->nodes[jn_table_get(&plan->by_id, entry->node.volume, entry->node.inode)];
@@ -391,14 +437,18 @@ static bool add_alias(jn_plan *plan, const jn_entry *entry)
     return jn_swap_ids(plan, entry->node, entry->parent);
 }
 
-/* A file that leaves its path gives up the id of that path. So the undo never takes the present
- * file for it, which may share its inode with another name. A directory is restored in place. */
+/* On a volume with JN_BY_PATH, a file that leaves its path gives up the id of that path. So the
+ * undo never takes the present file for it, which may share its inode with another name. A
+ * directory keeps its id, and is restored in place. */
 static bool retire(jn_plan *plan, uint32_t at)
 {
     const jn_entry *entry = &plan->items[at].entry;
+    const bool leaves_path = entry->kind == JN_NAME && (entry->flags & JN_BY_PATH) != 0 && entry->node.volume != 0;
 
-    return entry->kind != JN_NAME || (entry->flags & JN_BY_PATH) == 0 || entry->node.volume == 0 ||
-           jn_type(entry->node) == S_IFDIR || jn_swap_ids(plan, entry->node, (jn_id){entry->node.volume, at});
+    if (!leaves_path || jn_type(entry->node) == S_IFDIR) {
+        return true;
+    }
+    return jn_swap_ids(plan, entry->node, (jn_id){entry->node.volume, at});
 }
 
 bool jn_is_empty_lock(const jn_plan *plan, const jn_node *node)
@@ -407,9 +457,11 @@ bool jn_is_empty_lock(const jn_plan *plan, const jn_node *node)
 
     for (uint32_t at = node->first_item; at != 0; at = plan->items[at].next) {
         const jn_entry *entry = &plan->items[at].entry;
-        const bool is_guard = entry->kind == JN_FILE && (~entry->flags & (JN_GUARD | JN_APPEND)) == 0;
+        const uint32_t both = JN_GUARD | JN_APPEND;
+        const bool is_guard = entry->kind == JN_FILE && (entry->flags & both) == both;
+        const bool is_empty_guard = is_guard && entry->size == 0;
 
-        if (entry->kind != JN_SEEN && !jn_is_spare_link(entry) && !(is_guard && entry->size == 0)) {
+        if (entry->kind != JN_SEEN && !jn_is_spare_link(entry) && !is_empty_guard) {
             return false;
         }
         is_open |= is_guard;
@@ -417,7 +469,8 @@ bool jn_is_empty_lock(const jn_plan *plan, const jn_node *node)
     return is_open;
 }
 
-/* Another job may have replaced a new file or a lock, and the next one may have got its inode. */
+/* The job creates a file with the inode of one of its new files or locks, and has not removed that
+ * one. Another job has replaced it then, so the earlier node gets a made-up id. */
 static bool separate_rebirth(jn_plan *plan, uint32_t at)
 {
     const jn_entry *entry = &plan->items[at].entry;
@@ -436,7 +489,8 @@ static bool separate_rebirth(jn_plan *plan, uint32_t at)
     return jn_swap_ids(plan, entry->node, (jn_id){entry->node.volume, ~entry->stamp & JN_END});
 }
 
-/* The entry that says where the node of this one is. A removal or a rename keeps a node first. */
+/* Returns the item that says in which slot the node of item `at` is, or NULL. A removal or a rename
+ * writes a JN_MODE or JN_KEPT first, and names the slot in one of the source's next entries. */
 static const jn_item *find_sighting(const jn_plan *plan, uint32_t at)
 {
     const jn_item *first = &plan->items[at];
@@ -458,25 +512,25 @@ static const jn_item *find_sighting(const jn_plan *plan, uint32_t at)
     return NULL;
 }
 
-/* A removed node gives up its id when that turns up anew, since other jobs may be using the new
- * node. It gets one that is the same in every plan. With several ranks this is not done, as a late
- * entry may still be about the old node. */
+/* A node that the job has removed gives up its id when that turns up anew, since other jobs may be
+ * using the new node. It gets a made-up id that is the same in every plan. With several ranks this
+ * is not done, as a late entry may still be about the old node. */
 static bool separate_reuse(jn_plan *plan, uint32_t at)
 {
     const jn_item *item = &plan->items[at];
     const jn_entry *entry = &item->entry;
     const jn_node *node = &plan->nodes[jn_table_get(&plan->by_id, entry->node.volume, entry->node.inode)];
     const jn_item *removal = &plan->items[node->last_item];
+    const bool was_freed = node != plan->nodes && node->last_item != 0 && (removal->entry.flags & JN_FREES) != 0;
 
-    if (node == plan->nodes || node->last_item == 0 || (removal->entry.flags & JN_FREES) == 0 ||
-        plan->sources[item->source].is_undo || jn_is_by_path(plan, node)) {
+    if (!was_freed || plan->sources[item->source].is_undo || jn_is_by_path(plan, node)) {
         return separate_rebirth(plan, at);
     }
     const jn_item *seen = find_sighting(plan, at);
     const bool is_elsewhere = seen != NULL && (seen->entry.parent.inode != removal->entry.parent.inode ||
                                                strcmp(seen->text, removal->text) != 0);
 
-    if (!is_elsewhere && (entry->flags & JN_CREATES) == 0) {
+    if (!is_elsewhere && (entry->flags & JN_CREATES) == 0) { /* the removal may have failed */
         return true;
     }
     return jn_set_apart(plan, entry->node, ~removal->entry.stamp & JN_END);
@@ -492,6 +546,7 @@ static bool has_one_rank(const jn_plan *plan)
     return true;
 }
 
+/* Each source repeats the JN_ROOT of a volume. The driver is asked again only if it differs. */
 static bool add_root(jn_plan *plan, uint32_t at)
 {
     const jn_entry *entry = &plan->items[at].entry;
@@ -508,6 +563,7 @@ static bool add_root(jn_plan *plan, uint32_t at)
     return jn_table_set(&plan->by_volume, entry->node.volume >> 4, 0, at) || jn_no_memory(plan);
 }
 
+/* `is_ordered` says that one rank has written all entries, so that their order is certain. */
 static bool add_in_order(jn_plan *plan, uint32_t at, bool is_ordered, jn_table *births)
 {
     if (plan->items[at].entry.kind == JN_ALIAS) {
@@ -564,6 +620,8 @@ static bool build_again(jn_plan *plan)
     return build(plan);
 }
 
+/* reuse.c needs nodes and slots to find reused inodes. If it changes items, they are built
+ * again. */
 bool jn_build_from_sources(jn_plan *plan)
 {
     bool is_reordered = false;

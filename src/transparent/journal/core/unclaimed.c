@@ -1,5 +1,15 @@
-/* Finds what the undo takes away of a file that is not as the job has left it, and cannot prove to
- * be the job's. Bytes are proved by the digest of a write. The driver keeps the others. */
+/* Finds the *unclaimed* bytes of a file: those that the undo takes away, and cannot prove to be the
+ * job's. The driver saves them before the undo begins (undo/unclaimed.c), and warns.
+ *
+ * This concerns files that are not as the job has left them, and are rolled back all the same,
+ * because a failed host may explain the difference or because of `force`. A byte is proved if the
+ * digest of one of the job's writes matches there. The others are unclaimed if the undo removes
+ * their file, cuts them off, or overwrites them with something else.
+ *
+ * For example, a file had 100 bytes at the snapshot, and has 300 after a power cut. The entries
+ * that were durable have a write of bytes 100 to 200. If its digest matches, only bytes 200 to 300
+ * are unclaimed. They are probably the job's too, but may be another program's. */
+#include "foundation/base/invariant.h"
 #include "transparent/journal/core/plan.h"
 
 #include <stdlib.h>
@@ -8,7 +18,7 @@ typedef struct inquiry {
     jn_plan *plan;
     jn_node *node;
     char *path;
-    jn_ranges explained; /* what is not examined */
+    jn_ranges explained; /* the bytes that need not be saved */
 } inquiry;
 
 /* Whether the file has the bytes of a write's digest. */
@@ -17,13 +27,17 @@ static bool is_proved(const inquiry *q, const jn_entry *write, size_t bytes)
     const jn_files *files = q->plan->files;
     size_t got = 0;
 
-    return write->offset + bytes <= q->node->state.size &&
-           files->read(files->context, q->path, write->offset, q->plan->buffer, bytes, &got) == 0 && got == bytes &&
-           files->digest(q->plan->buffer, bytes) == write->digest;
+    if (write->offset + bytes > q->node->state.size) {
+        return false;
+    }
+    if (files->read(files->context, q->path, write->offset, q->plan->buffer, bytes, &got) != 0 || got != bytes) {
+        return false;
+    }
+    return files->digest(q->plan->buffer, bytes) == write->digest;
 }
 
-/* Holes have nobody's data. They are found in one pass, since a search for the end of the data takes
- * time in proportion to its length. */
+/* Holes have nobody's data. They are found in one pass, since a search for the end of the data
+ * takes time in proportion to its length. */
 static bool explain_holes(inquiry *q)
 {
     const jn_files *files = q->plan->files;
@@ -43,8 +57,8 @@ static bool explain_holes(inquiry *q)
     return true;
 }
 
-/* Collects the holes, and the ranges that digests prove. `trusts`: also those that the job has
- * written without a digest, as through a mapping. */
+/* Collects the holes, and the ranges that digests prove. If it `trusts` the job, it adds the ranges
+ * that the job has written without a digest, as through a mapping. */
 static bool explain(inquiry *q, bool trusts)
 {
     q->explained.count = 0;
@@ -74,6 +88,7 @@ static bool explain(inquiry *q, bool trusts)
 /* Narrows a part of a piece to the first and the last byte that the piece would change. */
 static bool narrow(const inquiry *q, const jn_piece *piece, jn_range *range)
 {
+    CAIRN_ASSERT(range->to - range->from <= q->plan->sample); /* it is read into plan->buffer */
     jn_plan *plan = q->plan;
     const char *old = jn_read_piece(plan, &(jn_piece){*range, piece->item});
     size_t first = 0;
@@ -95,14 +110,17 @@ static bool narrow(const inquiry *q, const jn_piece *piece, jn_range *range)
     return failure == 0 || jn_fail(plan, failure, "read", jn_copy(q->path));
 }
 
-/* Adds the data in a range that is not explained. `piece` overwrites it, or is NULL if it goes. */
+/* Adds the unexplained bytes of a range to the unclaimed ones. `piece` is what overwrites the
+ * range, or NULL if the range is cut off or removed. */
 static bool add_unexplained(const inquiry *q, jn_range range, const jn_piece *piece)
 {
     jn_range gap;
 
     range.to = jn_min(range.to, q->node->state.size);
     while (jn_ranges_gap(&q->explained, range, &gap)) {
-        gap.to = piece != NULL ? jn_min(gap.to, gap.from + q->plan->sample) : gap.to;
+        if (piece != NULL) { /* `narrow` reads it into plan->buffer */
+            gap.to = jn_min(gap.to, gap.from + q->plan->sample);
+        }
         range.from = gap.to;
         if (piece != NULL && !narrow(q, piece, &gap)) {
             return false;
@@ -141,7 +159,9 @@ static bool inquire(inquiry *q)
 {
     jn_node *node = q->node;
 
-    /* After a loss, jn_verify may have neither a time nor a finished write that shows a change. */
+    /* The node is examined only because a writer's entries may be lost. jn_verify may then have had
+     * neither a time nor a finished write that shows a change. The node becomes assumed if the undo
+     * would change a byte that the job has not announced. */
     if (node->verdict == JN_NODE_OWN) {
         if (!add_overwritten(q, true)) {
             return false;
@@ -160,8 +180,10 @@ static bool inquire(inquiry *q)
     node->is_unclaimed = node->unclaimed.count > 0;
 
     /* What has the inode of a file that the job has removed is another file, and is kept whole. */
-    return !node->is_unclaimed || !jn_is_freed(node) ||
-           jn_ranges_add(&node->unclaimed, (jn_range){0, node->state.size}) || jn_no_memory(q->plan);
+    if (node->is_unclaimed && jn_is_freed(node)) {
+        return jn_ranges_add(&node->unclaimed, (jn_range){0, node->state.size}) || jn_no_memory(q->plan);
+    }
+    return true;
 }
 
 bool jn_find_unclaimed(jn_plan *plan, uint32_t index)
@@ -170,9 +192,11 @@ bool jn_find_unclaimed(jn_plan *plan, uint32_t index)
     const bool is_removed = !jn_survives(node) && !jn_is_foreign(node) && plan->slots[node->slot].is_changed;
     const bool is_rewritten = jn_survives(node) && node->has_size;
     const bool may_differ = jn_is_assumed(node) || jn_is_foreign(node) || has_lost_writer(plan, node);
+    const bool loses_bytes = S_ISREG(node->state.mode) && (is_removed || is_rewritten);
 
+    /* check.c has marked the nodes that no entry explains. Those are saved whole. */
     node->is_unclaimed &= is_removed && (S_ISREG(node->state.mode) || S_ISLNK(node->state.mode));
-    if (node->is_unclaimed || !S_ISREG(node->state.mode) || !(is_removed || is_rewritten) || !may_differ) {
+    if (node->is_unclaimed || !loses_bytes || !may_differ) {
         return true;
     }
     inquiry q = {.plan = plan, .node = node, .path = jn_node_path(plan, index)};

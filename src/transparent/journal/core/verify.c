@@ -1,10 +1,24 @@
-/* Tells whether something other than the job has changed a regular file. It compares the file's
- * size, the digests of what the job has written, the digest of the rest, and the modification
- * time. */
+/* Tells whether something other than the job has changed a regular file, so that the undo does not
+ * destroy that change. It compares the file's size and modification time with the entries, and
+ * digests.c compares the contents.
+ *
+ * How much can be compared depends on who has changed the file:
+ *
+ *   review_undo     An interrupted undo: the file must fit that undo's last step.
+ *   review_chain    One call at a time, of one rank: each entry must follow from the one before.
+ *   review_writers  Several ranks or threads: the file must fit some entry, or at least a bound.
+ *
+ * For example, the last entry announces 10 bytes at the end of a file of 100. If it is *settled*,
+ * the recorder has looked at the file after the call, and size and time must be exactly as it saw
+ * them. Otherwise the job may have been killed first, so the size may be 100 or 110.
+ *
+ * judge_difference then asks whether a failed host or storage explains a difference. If so, the
+ * node is only assumed, and otherwise it is foreign. */
 #include "foundation/base/array.h"
+#include "foundation/base/invariant.h"
 #include "transparent/journal/core/review.h"
 
-#define NS_PER_BYTE 1000 /* the slowest write */
+#define NS_PER_BYTE 1000 /* no write is taken to be slower */
 
 #define RESIZED  "has another size than the job left, so something else has changed it"
 #define EDITED   "has other contents than the job left, so something else has changed it"
@@ -16,9 +30,10 @@ static bool announces_change(const jn_entry *entry)
     return entry->kind == JN_CHANGE || has(entry, JN_FREES) || (entry->kind == JN_FILE && !has(entry, JN_GUARD));
 }
 
+/* Notes who has changed the file, and until when that change may have gone on. */
 static void add_writer(review *r, const jn_entry *entry, const jn_source *source)
 {
-    /* A copy asks for far more bytes than its source has. */
+    /* A call such as copy_file_range may ask for far more bytes than its source has. */
     const uint64_t length = is_settled(entry) ? jn_min(entry->length, entry->size) : entry->length;
     const uint64_t duration = has(entry, JN_WRITE) ? jn_min(length, INT32_MAX) * NS_PER_BYTE : 0;
 
@@ -35,9 +50,26 @@ static void add_writer(review *r, const jn_entry *entry, const jn_source *source
     r->flags |= entry->flags;
 }
 
-/* A rank's guard may have been taken while another rank was writing again, so only the writer's
- * count. Guards and results of creations are taken late, and so may be of an earlier file with the
- * same path. */
+/* Whether the file must still be as a guard has seen it. A rank's guard may have been taken while
+ * another rank was writing again, so only those of the one writer count. The guard of a journal's
+ * link counts only if nothing has written the file. */
+static bool guard_counts(const review *r, const jn_item *item)
+{
+    if (has(&item->entry, JN_STILL)) {
+        return true;
+    }
+    if (!has(&item->entry, JN_GUARD)) {
+        return false;
+    }
+    if (has(&item->entry, JN_LINKED)) {
+        return !r->has_rank && r->undo == NULL && r->node->fate != JN_FATE_GOES;
+    }
+    return !r->has_rank || (!r->is_shared && r->plan->sources[item->source].rank == r->rank);
+}
+
+/* Finds the writers, and then lists the changes and guards that count. Guards and the results of
+ * creations are recorded late. With JN_BY_PATH they may thus be of an earlier file with the same
+ * path, and are left out for a file that does not survive. */
 static bool collect(review *r)
 {
     const jn_plan *plan = r->plan;
@@ -54,13 +86,9 @@ static bool collect(review *r)
     }
     for (uint32_t at = r->node->first_item; at != 0; at = plan->items[at].next) {
         const jn_entry *entry = &plan->items[at].entry;
-        const bool is_own =
-            has(entry, JN_LINKED)
-                ? !r->has_rank && r->undo == NULL && r->node->fate != JN_FATE_GOES
-                : !r->has_rank || (!r->is_shared && plan->sources[plan->items[at].source].rank == r->rank);
+        const bool is_change = announces_change(entry) && !has(entry, late);
 
-        if ((announces_change(entry) && !has(entry, late)) ||
-            (has_guards && ((has(entry, JN_GUARD) && is_own) || has(entry, JN_STILL)))) {
+        if (is_change || (has_guards && guard_counts(r, &plan->items[at]))) {
             if (!CAIRN_RESERVE(r->items, r->capacity, r->count + 1)) {
                 return jn_no_memory(r->plan);
             }
@@ -102,7 +130,8 @@ static bool is_too_long(const review *r)
     return r->node->state.size > r->longest;
 }
 
-/* A mapping ends with its launch, so it does not excuse a time after a later launch's change. */
+/* Whether a store through a mapping may have changed the time after this entry. A mapping ends with
+ * its launch, so it does not excuse a time after a later launch's change. */
 static bool may_be_mapped(const review *r, const jn_entry *last)
 {
     const jn_item *item = (const jn_item *)last;
@@ -110,11 +139,13 @@ static bool may_be_mapped(const review *r, const jn_entry *last)
     return (r->flags & JN_MAPPED) != 0 && (r->undo != NULL || last->kind != JN_CHANGE || item->era <= r->mapped_era);
 }
 
+/* A file server may set the time late, and so may a mapping. */
 static bool has_exact_time(const review *r, const jn_entry *last)
 {
     return is_settled(last) && !r->is_remote && (!may_be_mapped(r, last) || has(last, JN_UNMAPPED));
 }
 
+/* Without an exact time, the file must only not be newer than the last call can have made it. */
 static void compare_final_time(review *r, const jn_entry *last)
 {
     const int64_t mtime = r->node->state.mtime;
@@ -122,8 +153,12 @@ static void compare_final_time(review *r, const jn_entry *last)
 
     if (has_exact_time(r, last)) {
         differs = mtime != last->mtime;
-    } else if ((r->flags & JN_MAPPED) == 0 && mtime > JN_SLACK) {
-        differs = is_settled(last) ? mtime - JN_SLACK > last->mtime : mtime > r->deadline && !has(last, JN_UNTIMED);
+    } else if ((r->flags & JN_MAPPED) != 0 || mtime <= JN_SLACK) {
+        return;
+    } else if (is_settled(last)) {
+        differs = mtime - JN_SLACK > last->mtime;
+    } else {
+        differs = mtime > r->deadline && !has(last, JN_UNTIMED);
     }
     if (differs) {
         note_time(r, last, mtime);
@@ -147,7 +182,8 @@ static bool review_chain(review *r)
     const uint64_t size = r->node->state.size;
     const jn_entry *last = NULL;
     bool was_freed = false;
-    /* Without a JN_FILE, the writer has compared the file with an earlier one that had its path. */
+    /* With JN_BY_PATH, what the writer has noticed before the first JN_FILE is about an earlier
+     * file that had the same path. */
     bool has_start = !jn_is_by_path(r->plan, r->node);
 
     for (size_t i = 0; i < r->count; i++) {
@@ -158,7 +194,7 @@ static bool review_chain(review *r)
             continue;
         }
         if (was_freed || has(entry, JN_BORN)) {
-            r->first = i;
+            r->first = i; /* the chain begins anew, for another file with this id */
         } else if (entry->kind == JN_FILE && last != NULL) {
             compare_size(r, last, entry->size);
             if (has_exact_time(r, last) && entry->mtime != last->mtime) {
@@ -180,6 +216,8 @@ static bool review_chain(review *r)
     return (r->flags & JN_MAPPED) != 0 || jn_review_newest(r);
 }
 
+/* Sets r->longest. If all writes were at known offsets, only their ranges count. The sizes that the
+ * entries have seen are then left out, since they may include a foreign change. */
 static void find_longest(review *r, uint64_t unfinished_appends)
 {
     /* With ids by path, a failed removal takes the JN_FILE entries of the writers away. */
@@ -189,14 +227,13 @@ static void find_longest(review *r, uint64_t unfinished_appends)
 
     for (size_t i = 0; i < r->count; i++) {
         const jn_entry *entry = entry_at(r, i);
+        const bool size_counts = !is_positional || (r->flags & JN_ANY_SIZE) != 0 || has(entry, JN_BORN | JN_CREATES);
 
         most = jn_max(most, has(entry, JN_WRITE) ? entry->offset + entry->length : 0);
         most = jn_max(most, has(entry, JN_MIXED) ? 0 : entry->replaced.to);
         most = jn_max(most, has(entry, JN_RESIZE) ? entry->offset : 0);
         most = jn_max(most, has(entry, JN_ANY_SIZE) && !is_settled(entry) ? JN_END : 0);
-        most = jn_max(most, is_positional && (r->flags & JN_ANY_SIZE) == 0 && !has(entry, JN_BORN | JN_CREATES)
-                                ? 0
-                                : entry->size);
+        most = jn_max(most, size_counts ? entry->size : 0);
     }
     r->longest = most + unfinished_appends;
 }
@@ -206,23 +243,25 @@ static void find_longest(review *r, uint64_t unfinished_appends)
 static bool is_barely_explained(const review *r, uint64_t unfinished_appends)
 {
     const jn_state *state = &r->node->state;
+    const bool may_lack_entries = !jn_survives(r->node) && state->mtime <= r->open_until;
 
-    return (r->flags & JN_OVERLAPPED) != 0 && !jn_survives(r->node) && state->mtime <= r->open_until &&
-           state->size > r->longest - unfinished_appends;
+    return (r->flags & JN_OVERLAPPED) != 0 && may_lack_entries && state->size > r->longest - unfinished_appends;
 }
 
 /* Several ranks or threads have changed the file, in an order that is known only in part. When all
- * their calls have returned, the last of them has seen the file as it must be now. */
+ * their calls have returned, the last of them has seen the file as it must be now. Otherwise its
+ * size and time only have bounds. If the changes form a chain, this only sets r->longest. */
 static bool review_writers(review *r, bool is_chain)
 {
+    CAIRN_ASSERT(r->count > 0);
     const jn_state *state = &r->node->state;
-    jn_table seen = {0};
-    uint64_t appends = 0;
-    uint64_t era = 0; /* of the last change; calls of earlier launches have returned */
+    jn_table seen = {0};  /* the ranks whose last change has been met */
+    uint64_t appends = 0; /* the bytes of those changes that are unfinished appends */
+    uint64_t era = 0;     /* of the last change; calls of earlier launches have returned */
     /* A creation without a result can only have emptied the file, which review_file allows. In a
      * copy, however, the entries may be about another file with this name. */
     bool all_settled = !r->plan->is_copy || !jn_may_be_new(r->node);
-    bool has_size = false;
+    bool has_size = false; /* a settled entry has the present size */
     bool has_time = false;
     bool ok = true;
 
@@ -258,19 +297,22 @@ static bool review_writers(review *r, bool is_chain)
     if (!may_be_mapped(r, last) && (is_exact ? !has_time : is_late)) {
         note_time(r, last, state->mtime);
     }
+    /* The digest of a write can be compared only if nothing has moved or removed its bytes. */
     const bool is_ordered = (r->flags & (JN_APPEND | JN_MIXED | JN_FREES | JN_RESIZE | JN_MAPPED)) == 0 &&
                             r->node->creation == JN_CREATION_CLEAR;
 
     return ok && (!is_ordered || jn_review_disjoint(r));
 }
 
+/* A step that is not settled takes the file from `size` to the size `offset`. A file that grows may
+ * have any size in between. */
 static void review_undo(review *r)
 {
     const jn_entry *step = r->undo;
     const uint64_t size = r->node->state.size;
+    const bool is_on_way = size == step->offset || (size > step->size && size < step->offset);
 
-    if (is_settled(step) ? size != step->size
-                         : size != step->size && size != step->offset && (size < step->size || size > step->offset)) {
+    if (size != step->size && (is_settled(step) || !is_on_way)) {
         note_size(r, step, size);
     }
     compare_final_time(r, step);
@@ -281,31 +323,39 @@ static void review_undo(review *r)
  * *is_behind if it has an earlier time than the job saw, or lacks only the end of its writes. */
 static bool review_lag(review *r, bool is_chain, bool *is_behind)
 {
+    CAIRN_ASSERT(r->count > 0);
     const jn_state *state = &r->node->state;
     const jn_entry *last = entry_at(r, r->count - 1);
     int64_t seen = INT64_MIN;   /* the latest time that the job has given it */
-    int64_t called = INT64_MIN; /* or may have */
+    int64_t called = INT64_MIN; /* the latest time that one of its calls may have given it */
 
     for (size_t i = 0; i < r->count; i++) {
         const jn_entry *entry = entry_at(r, i);
 
         if (entry->kind == JN_CHANGE) {
             const bool is_exact = is_settled(entry) && !has(entry, JN_RESIZED_BY_OTHER | JN_TOUCHED_BY_OTHER);
-            const uint64_t began = jn_max(entry->stamp, is_settled(entry) ? 0 : (uint64_t)entry->mtime); /* a run */
+            /* The entry of a run has the stamp of its first write, and the time of its last. */
+            const uint64_t began = jn_max(entry->stamp, is_settled(entry) ? 0 : (uint64_t)entry->mtime);
 
             seen = is_exact ? jn_later(seen, entry->mtime) : seen;
             called = jn_later(called, (int64_t)jn_min(began, JN_END / 2) + (r->is_remote ? JN_SLACK : 0));
         }
     }
-    if ((r->flags & JN_UNTIMED) != 0 || may_be_mapped(r, last) || is_too_long(r) ||
-        state->mtime < entry_at(r, 0)->mtime || state->mtime > jn_later(seen, called)) {
+    const bool has_telling_time = (r->flags & JN_UNTIMED) == 0 && !may_be_mapped(r, last);
+    const bool is_time_of_job = state->mtime >= entry_at(r, 0)->mtime && state->mtime <= jn_later(seen, called);
+
+    if (!has_telling_time || !is_time_of_job || is_too_long(r)) {
         return true;
     }
+    const bool lacks_last_write =
+        has(last, JN_WRITE) && has(last, JN_DONE) && state->size < last->offset + last->length;
+    const bool is_short = r->lacks_end || state->size < last->size || lacks_last_write;
+
     *is_behind = state->mtime < seen;
-    if (*is_behind || !(r->lacks_end || state->size < last->size ||
-                        (has(last, JN_WRITE) && has(last, JN_DONE) && state->size < last->offset + last->length))) {
+    if (*is_behind || !is_short) {
         return true;
     }
+    /* The writes that lie within the file must be right, so they are compared once more. */
     r->difference = (jn_evidence){0};
     r->verified = 0;
     r->may_be_short = true;
@@ -321,7 +371,10 @@ static bool forms_chain(const review *r)
     if (r->undo != NULL || r->count == 0) {
         return false;
     }
-    return !r->has_rank || (!r->is_shared && (r->flags & JN_OVERLAPPED) == 0 && r->node->creation == JN_CREATION_CLEAR);
+    if (!r->has_rank) { /* it has only guards */
+        return true;
+    }
+    return !r->is_shared && (r->flags & JN_OVERLAPPED) == 0 && r->node->creation == JN_CREATION_CLEAR;
 }
 
 static bool review_changes(review *r)
@@ -336,7 +389,8 @@ static bool review_changes(review *r)
     return !forms_chain(r) || review_chain(r);
 }
 
-/* Entries lose their sizes when they are replaced, or are settled after another rank's truncation. */
+/* Whether r->longest may be too small. Entries lose their sizes when they are replaced, or are
+ * settled after another rank's truncation. */
 static bool may_have_been_longer(const review *r)
 {
     const uint32_t both = JN_APPEND | JN_RESIZE;
@@ -360,16 +414,19 @@ static bool judge_difference(review *r, jn_node *node, const char **why)
     if (may_lag && !review_lag(r, forms_chain(r), &is_behind)) {
         return false;
     }
-    const bool is_lost = is_behind || node->state.mtime <= r->open_until ||
-                         (node->state.mtime <= r->lost_until && (!is_too_long(r) || may_have_been_longer(r)));
+    /* Lost entries explain any difference. Lost data cannot make a file longer than it ever was. */
+    const bool may_lack_entries = node->state.mtime <= r->open_until;
+    const bool may_lack_data = node->state.mtime <= r->lost_until && (!is_too_long(r) || may_have_been_longer(r));
+    const bool is_lost = is_behind || may_lack_entries || may_lack_data;
 
     jn_set_assumed(node, is_lost);
     *why = is_lost ? NULL : found;
     return true;
 }
 
-/* Another inode is a sign of a change. So where not all bytes were compared, the file must have a
- * time that the job has seen, and not just one that its last call may have given it. */
+/* An adopted file (locate.c) has another inode, which is a sign of a change. So where not all bytes
+ * were compared, it must have a time that the job has seen, and not just one that the job's last
+ * call may have given it. */
 static bool is_unproved_copy(const review *r)
 {
     bool is_unproved = r->node->match == JN_MATCH_ADOPTED && !r->plan->force && r->undo == NULL;
