@@ -1,5 +1,6 @@
 /* Decodes the system calls that the filter stops. */
 #include "foundation/arch/compat.h"
+#include "foundation/arch/lookups.h"
 #include "foundation/base/fail.h"
 #include "foundation/os/host/features.h"
 #include "transparent/journal/hidden.h"
@@ -22,8 +23,6 @@
 #define WRITE_APPEND    0x10 /* RWF_APPEND */
 #define WRITE_NO_APPEND 0x20 /* RWF_NOAPPEND */
 #define RESOLVE_IN_ROOT 0x10
-
-#define PLACE(name) __attribute__((cleanup(jn_location_free))) jn_location name = {0}
 
 static bool fetch(jn_request *request, uint64_t address, void *data, size_t bytes)
 {
@@ -112,257 +111,6 @@ static void clone_blocks(jn_request *request, int fd, uint32_t command, uint64_t
     }
 }
 
-static bool only_reads(uint64_t flags)
-{
-    return (flags & (O_WRONLY | O_RDWR | O_CREAT | O_TRUNC | O_PATH | O_DIRECTORY)) == 0;
-}
-
-/* For a call with one path, whose `address` is 0 if it has only a descriptor. */
-static bool is_in_turn(jn_request *request, uint64_t address, const jn_location *location, jn_effect effect)
-{
-    const jn_scope scope = address == 0 ? JN_SCOPE_DESCRIPTOR : JN_SCOPE_NAMES;
-
-    /* The file may have lost its name during the look, and then the path leads to another. */
-    if (address != 0 && location->path == NULL && S_ISREG(location->state.mode)) {
-        return jn_ask_for_turn(request, &(jn_intent){.scope = JN_SCOPE_UNKNOWN});
-    }
-    return jn_is_in_turn(request, &(jn_intent){scope, {location}, {effect}});
-}
-
-static jn_effect replaces_if(bool may_succeed)
-{
-    return may_succeed ? JN_EFFECT_REPLACES : JN_EFFECT_NONE;
-}
-
-static jn_effect effect_of_open(const jn_state *state, uint64_t flags)
-{
-    if (state->mode == 0) {
-        return replaces_if((flags & O_CREAT) != 0);
-    }
-    const bool truncates = (flags & (O_TRUNC | O_EXCL)) == O_TRUNC;
-
-    return truncates && S_ISREG(state->mode) ? JN_EFFECT_RESIZES : JN_EFFECT_NONE;
-}
-
-static void open_file(jn_request *request, int directory, uint64_t address, uint64_t flags)
-{
-    const bool follows = (flags & O_NOFOLLOW) == 0 && (flags & (O_CREAT | O_EXCL)) != (O_CREAT | O_EXCL);
-    const bool may_change = (flags & (O_CREAT | O_TRUNC)) != 0;
-    PLACE(location);
-
-    if ((flags & (O_WRONLY | O_RDWR | O_CREAT | O_TRUNC)) == 0 || (flags & (O_PATH | O_DIRECTORY)) != 0) {
-        return;
-    }
-    if (!jn_find_location(request, directory, address, follows ? 0 : AT_SYMLINK_NOFOLLOW, &location)) {
-        request->is_unresolved &= may_change || request->failure != 0;
-        if ((flags & O_CREAT) != 0) {
-            jn_warn_of_lost_directory(request, directory, address);
-        }
-        return;
-    }
-    const bool may_block = S_ISFIFO(location.state.mode) || S_ISCHR(location.state.mode);
-
-    jn_before_fifo(request, &location);
-    if (!may_change || may_block || is_in_turn(request, address, &location, effect_of_open(&location.state, flags))) {
-        jn_open_location(request, &location, flags);
-    }
-}
-
-static void open_file_how(jn_request *request, int directory, uint64_t address, uint64_t how_address)
-{
-    uint64_t how[3]; /* flags, mode, resolve */
-
-    if (!fetch(request, how_address, how, sizeof how)) {
-        return;
-    }
-    if (only_reads(how[0])) {
-        jn_read_path(request, directory, address);
-        jn_hide_ahead(request, directory, address, how[0]);
-    } else if ((how[2] & RESOLVE_IN_ROOT) != 0 && (how[0] & (O_CREAT | O_TRUNC)) != 0) {
-        leave_undecoded(request, "openat2 with RESOLVE_IN_ROOT");
-    } else {
-        open_file(request, directory, address, how[0]);
-    }
-}
-
-typedef enum action { CREATE, MAKE_SYMLINK, MAKE_DIRECTORY, REMOVE, REMOVE_DIRECTORY, SET_MODE, SET_TIME } action;
-
-static jn_effect effect_of(action what, const jn_state *state)
-{
-    if (what == REMOVE || what == REMOVE_DIRECTORY) { /* remove(3) tries both */
-        return replaces_if(state->mode != 0 && S_ISDIR(state->mode) == (what == REMOVE_DIRECTORY));
-    }
-    if (what == SET_MODE || what == SET_TIME) {
-        return state->mode != 0 ? JN_EFFECT_MARKS : JN_EFFECT_NONE;
-    }
-    return replaces_if(state->mode == 0);
-}
-
-static void act(jn_request *request, action what, int directory, uint64_t address, uint64_t flags)
-{
-    PLACE(location);
-
-    if (!jn_find_location(request, directory, address, (int)flags, &location)) {
-        return;
-    }
-    const jn_effect effect = effect_of(what, &location.state);
-
-    if (!is_in_turn(request, address, &location, effect)) {
-        return;
-    }
-    if (what == CREATE) {
-        jn_before_new_end(request, &location);
-    }
-    if (what == CREATE || what == MAKE_SYMLINK) {
-        jn_create_location(request, &location, (jn_creation){.type = what == MAKE_SYMLINK ? S_IFLNK : 0});
-    } else if (what == MAKE_DIRECTORY) {
-        jn_mkdir_location(request, &location);
-    } else if (what == REMOVE || what == REMOVE_DIRECTORY) {
-        if (effect == JN_EFFECT_REPLACES) {
-            jn_end_use(request->journal, &location);
-            jn_remove_location(request, &location);
-        }
-    } else if (what == SET_MODE) {
-        jn_chmod_location(request, &location);
-    } else {
-        jn_change_location(request, &location, (jn_entry){.flags = JN_UNTIMED});
-    }
-}
-
-/* The path in an address need not be terminated. */
-static void bind_socket(jn_request *request, uint64_t address, uint32_t bytes)
-{
-    struct {
-        struct sockaddr_un address;
-        char end;
-    } name = {0};
-    const char *path = name.address.sun_path;
-    PLACE(location);
-
-    if (bytes > sizeof name.address || !fetch(request, address, &name, bytes)) {
-        return;
-    }
-    if (name.address.sun_family != AF_UNIX || path[0] == '\0') {
-        return;
-    }
-    const int failure = jn_resolve(&request->journal->disk, request->call->thread, AT_FDCWD, path, false, &location);
-
-    if (!jn_succeeds(request, failure)) {
-        return;
-    }
-    if (is_in_turn(request, address, &location, effect_of(CREATE, &location.state))) {
-        jn_before_new_end(request, &location);
-        jn_create_location(request, &location, (jn_creation){0});
-    }
-}
-
-/* An access list includes the mode, and `cp -p` sets the mode in this way. */
-static void set_attribute(jn_request *request, uint64_t name_address, int directory, uint64_t address, uint64_t flags)
-{
-    static const char access_list[] = "system.posix_acl_access";
-    char name[sizeof access_list];
-
-    if (fetch(request, name_address, name, sizeof name) && memcmp(name, access_list, sizeof name) == 0) {
-        act(request, SET_MODE, directory, address, flags);
-    }
-}
-
-static void truncate_file(jn_request *request, uint64_t address, uint64_t size)
-{
-    PLACE(location);
-
-    if (!jn_find_location(request, AT_FDCWD, address, 0, &location)) {
-        return;
-    }
-    if (is_in_turn(request, address, &location, S_ISREG(location.state.mode) ? JN_EFFECT_RESIZES : JN_EFFECT_NONE)) {
-        jn_change_location(request, &location, resize_to(size));
-    }
-}
-
-static jn_intent intent_to_link(const jn_location *from, const jn_location *to)
-{
-    const jn_effect effect = replaces_if(from->state.mode != 0 && to->state.mode == 0);
-
-    return (jn_intent){JN_SCOPE_NAMES, {from, to}, {JN_EFFECT_NONE, effect}};
-}
-
-static jn_intent intent_to_rename(const jn_location *from, const jn_location *to, uint64_t flags)
-{
-    const bool is_taken = (flags & RENAME_NOREPLACE) != 0 && to->state.mode != 0;
-    const bool may_succeed = from->state.mode != 0 && !is_taken;
-    const bool has_directory = S_ISDIR(from->state.mode) || S_ISDIR(to->state.mode);
-    const jn_effect effect = replaces_if(may_succeed);
-
-    return (jn_intent){may_succeed && has_directory ? JN_SCOPE_TREE : JN_SCOPE_NAMES, {from, to}, {effect, effect}};
-}
-
-/* `a` has the two directories and paths, as renameat and linkat take them. */
-static void rename_or_link(jn_request *request, bool links, const uint64_t a[static 4], uint64_t flags)
-{
-    const int from_flags =
-        !links ? AT_SYMLINK_NOFOLLOW
-               : ((int)flags & AT_EMPTY_PATH) | ((flags & AT_SYMLINK_FOLLOW) != 0 ? 0 : AT_SYMLINK_NOFOLLOW);
-    PLACE(from);
-    PLACE(to);
-
-    if (!jn_find_location(request, (int)a[0], a[1], from_flags, &from)) {
-        return;
-    }
-    if (!jn_find_location(request, (int)a[2], a[3], AT_SYMLINK_NOFOLLOW, &to)) {
-        jn_warn_of_lost_directory(request, (int)a[2], a[3]);
-        return;
-    }
-    const jn_intent intent = links ? intent_to_link(&from, &to) : intent_to_rename(&from, &to, flags);
-
-    if (!jn_is_in_turn(request, &intent)) {
-        return;
-    }
-    jn_before_second_name(request, &from, &to);
-    if (links) {
-        jn_link_location(request, &from, &to);
-    } else {
-        jn_rename_location(request, &from, &to, flags);
-    }
-}
-
-/* The agent and actions.c give handlers SA_RESTART. So this is for static programs, raw system
- * calls, children of a rank with --undo-files, and images of earlier releases. */
-static void install_handler(jn_request *request, int signal, uint64_t address)
-{
-    cairn_journal *journal = request->journal;
-    const pid_t thread = request->call->thread;
-    jn_channel *channel = &journal->channel;
-    jn_action handler = {.handler = UINT64_MAX}; /* the worst case, if it cannot be read */
-    char text[300];
-    const int unread = address != 0 ? jn_peek(channel, thread, address, &handler, sizeof handler) : EFAULT;
-
-    if ((unread != 0 && unread != EPERM) || !jn_action_interrupts(signal, &handler) || channel->listener < 0) {
-        return;
-    }
-    const int failure = unread != 0 ? unread : jn_channel_restart_calls(channel, thread);
-
-    if (failure == 0 || !jn_channel_is_waiting(channel, request->call)) {
-        return;
-    }
-    const unsigned scope = cairn_yama_scope();
-
-    if (unread == 0 && scope > 1) {
-        (void)cairn_fail(&channel->obstacle, CAIRN_E_STATE,
-                         "process %d handles signal %d without SA_RESTART, so its writes could fail, and "
-                         "kernel.yama.ptrace_scope is %u: install the handler with SA_RESTART, or use scope 1",
-                         (int)jn_process_of(thread), signal, scope);
-    }
-    if (!channel->has_warned && (unread == 0 || scope > 0)) {
-        channel->has_warned = true;
-        (void)snprintf(text, sizeof text,
-                       "process %d %s signal %d without SA_RESTART, and cannot be traced (%s). If that signal "
-                       "comes, a write to a file may fail with EINTR: install the handler with SA_RESTART",
-                       (int)jn_process_of(thread), unread == 0 ? "handles" : "may handle", signal,
-                       scope > 1 ? "Yama's ptrace_scope" : strerror(failure));
-        journal->options.warn(journal->options.context, text);
-    }
-}
-
 static bool decode_contents(jn_request *request, long number, const uint64_t *a)
 {
     const int fd = (int)a[0];
@@ -407,67 +155,277 @@ static bool decode_contents(jn_request *request, long number, const uint64_t *a)
     return true;
 }
 
-static void decode_names(jn_request *request, long number, const uint64_t *a)
-{
-    const int fd = (int)a[0];
+/* ---------------------------------------------------------------- changes of names */
 
-    switch (number) {
-    case SYS_openat:
-        open_file(request, fd, a[1], (uint32_t)a[2]);
-        break;
-    case CAIRN_SYS_OPENAT2:
-        open_file_how(request, fd, a[1], a[2]);
-        break;
-    case SYS_truncate:
-        truncate_file(request, a[0], a[1]);
-        break;
-    case SYS_mkdirat:
-        act(request, MAKE_DIRECTORY, fd, a[1], AT_SYMLINK_NOFOLLOW);
-        break;
-    case SYS_mknodat:
-        act(request, CREATE, fd, a[1], AT_SYMLINK_NOFOLLOW);
-        break;
-    case SYS_symlinkat:
-        act(request, MAKE_SYMLINK, (int)a[1], a[2], AT_SYMLINK_NOFOLLOW);
-        break;
-    case SYS_bind:
-        jn_before_bind(request, (int)a[0], a[1], (uint32_t)a[2]);
-        bind_socket(request, a[1], (uint32_t)a[2]);
-        break;
-    case SYS_unlinkat:
-        act(request, (a[2] & AT_REMOVEDIR) != 0 ? REMOVE_DIRECTORY : REMOVE, fd, a[1], AT_SYMLINK_NOFOLLOW);
-        break;
-    case SYS_renameat:
-    case SYS_renameat2:
-    case SYS_linkat:
-        rename_or_link(request, number == SYS_linkat, a, number == SYS_renameat ? 0 : a[4]);
-        break;
-    case SYS_fchmod:
-        act(request, SET_MODE, fd, 0, AT_EMPTY_PATH);
-        break;
-    case SYS_fchmodat:
-    case CAIRN_SYS_FCHMODAT2:
-        act(request, SET_MODE, fd, a[1], number == SYS_fchmodat ? 0 : a[3]);
-        break;
-    case SYS_setxattr:
-    case SYS_lsetxattr:
-        set_attribute(request, a[1], AT_FDCWD, a[0], number == SYS_setxattr ? 0 : AT_SYMLINK_NOFOLLOW);
-        break;
-    case SYS_fsetxattr:
-        set_attribute(request, a[1], fd, 0, AT_EMPTY_PATH);
-        break;
-    case CAIRN_SYS_SETXATTRAT:
-        set_attribute(request, a[3], fd, a[1], a[2]);
-        break;
-    case SYS_utimensat:
-        if (a[1] == 0) { /* a file that has just been written needs no search for its path */
-            jn_change_descriptor(request, fd, (jn_entry){.flags = JN_UNTIMED}, NULL);
-        } else {
-            act(request, SET_TIME, fd, a[1], a[3]);
+static bool only_reads(uint64_t flags)
+{
+    return (flags & (O_WRONLY | O_RDWR | O_CREAT | O_TRUNC | O_PATH | O_DIRECTORY)) == 0;
+}
+
+/* For a call with one path, whose `address` is 0 if it has only a descriptor. */
+static bool is_in_turn(jn_request *request, uint64_t address, const jn_location *location, jn_effect effect)
+{
+    const jn_scope scope = address == 0 ? JN_SCOPE_DESCRIPTOR : JN_SCOPE_NAMES;
+
+    /* The file may have lost its name during the look, and then the path leads to another. */
+    if (address != 0 && location->path == NULL && S_ISREG(location->state.mode)) {
+        return jn_ask_for_turn(request, &(jn_intent){.scope = JN_SCOPE_UNKNOWN});
+    }
+    return jn_is_in_turn(request, &(jn_intent){scope, {location}, {effect}});
+}
+
+static jn_effect replaces_if(bool may_succeed)
+{
+    return may_succeed ? JN_EFFECT_REPLACES : JN_EFFECT_NONE;
+}
+
+static jn_effect effect_of_open(const jn_state *state, uint64_t flags)
+{
+    if (state->mode == 0) {
+        return replaces_if((flags & O_CREAT) != 0);
+    }
+    const bool truncates = (flags & (O_TRUNC | O_EXCL)) == O_TRUNC;
+
+    return truncates && S_ISREG(state->mode) ? JN_EFFECT_RESIZES : JN_EFFECT_NONE;
+}
+
+static void read_file(jn_request *request, const jn_operation *open)
+{
+    jn_read_path(request, &open->path);
+    jn_hide_ahead(request, &open->path, open->flags);
+}
+
+static void open_for_writing(jn_request *request, const jn_given_path *path, uint64_t flags)
+{
+    const bool may_change = (flags & (O_CREAT | O_TRUNC)) != 0;
+    JN_SCOPED_LOCATION(location);
+
+    if (!jn_find_location(request, path, &location)) {
+        request->is_unresolved &= may_change || request->failure != 0;
+        if ((flags & O_CREAT) != 0) {
+            jn_warn_of_lost_directory(request, path->directory, path->address);
         }
-        break;
-    default:
-        break;
+        return;
+    }
+    const bool may_block = S_ISFIFO(location.state.mode) || S_ISCHR(location.state.mode);
+    const bool needs_turn = may_change && !may_block;
+
+    jn_before_fifo(request, &location);
+    if (!needs_turn || is_in_turn(request, path->address, &location, effect_of_open(&location.state, flags))) {
+        jn_open_location(request, &location, flags);
+    }
+}
+
+static void open_file(jn_request *request, const jn_operation *open)
+{
+    if (!jn_succeeds(request, open->read_failure)) {
+        return;
+    }
+    if (only_reads(open->flags)) { /* by openat2 */
+        read_file(request, open);
+    } else if (open->is_in_root && (open->flags & (O_CREAT | O_TRUNC)) != 0) {
+        leave_undecoded(request, "openat2 with RESOLVE_IN_ROOT");
+    } else if ((open->flags & (O_PATH | O_DIRECTORY)) == 0) {
+        open_for_writing(request, &open->path, open->flags);
+    }
+}
+
+static jn_effect effect_of(jn_operation_kind kind, const jn_state *state)
+{
+    if (kind == JN_OP_UNLINK || kind == JN_OP_RMDIR) { /* remove(3) tries both */
+        return replaces_if(state->mode != 0 && S_ISDIR(state->mode) == (kind == JN_OP_RMDIR));
+    }
+    if (kind == JN_OP_SET_MODE || kind == JN_OP_SET_TIME) {
+        return state->mode != 0 ? JN_EFFECT_MARKS : JN_EFFECT_NONE;
+    }
+    return replaces_if(state->mode == 0);
+}
+
+/* Records an operation that makes or removes one name, or sets its mode or time. */
+static void change_name(jn_request *request, jn_operation_kind kind, const jn_given_path *path)
+{
+    JN_SCOPED_LOCATION(location);
+
+    if (!jn_find_location(request, path, &location)) {
+        return;
+    }
+    const jn_effect effect = effect_of(kind, &location.state);
+
+    if (!is_in_turn(request, path->address, &location, effect)) {
+        return;
+    }
+    if (kind == JN_OP_MKNOD) {
+        jn_before_new_end(request, &location);
+        jn_create_location(request, &location, (jn_creation){0});
+    } else if (kind == JN_OP_SYMLINK) {
+        jn_create_location(request, &location, (jn_creation){.type = S_IFLNK});
+    } else if (kind == JN_OP_MKDIR) {
+        jn_mkdir_location(request, &location);
+    } else if (kind == JN_OP_SET_MODE) {
+        jn_chmod_location(request, &location);
+    } else if (kind == JN_OP_SET_TIME) {
+        jn_change_location(request, &location, (jn_entry){.flags = JN_UNTIMED});
+    } else if (effect == JN_EFFECT_REPLACES) { /* a removal that can succeed */
+        jn_end_use(request->journal, &location);
+        jn_remove_location(request, &location);
+    }
+}
+
+/* The path in an address need not be terminated. */
+static void bind_socket(jn_request *request, uint64_t address, uint32_t bytes)
+{
+    struct {
+        struct sockaddr_un address;
+        char end;
+    } name = {0};
+    const char *path = name.address.sun_path;
+    JN_SCOPED_LOCATION(location);
+
+    if (bytes > sizeof name.address || !fetch(request, address, &name, bytes)) {
+        return;
+    }
+    if (name.address.sun_family != AF_UNIX || path[0] == '\0') {
+        return;
+    }
+    const int failure = jn_resolve(&request->journal->disk, request->call->thread, AT_FDCWD, path, false, &location);
+
+    if (!jn_succeeds(request, failure)) {
+        return;
+    }
+    if (is_in_turn(request, address, &location, effect_of(JN_OP_BIND, &location.state))) {
+        jn_before_new_end(request, &location);
+        jn_create_location(request, &location, (jn_creation){0});
+    }
+}
+
+/* An access list includes the mode, and `cp -p` sets the mode in this way. */
+static void set_attribute(jn_request *request, uint64_t name_address, const jn_given_path *path)
+{
+    static const char access_list[] = "system.posix_acl_access";
+    char name[sizeof access_list];
+
+    if (fetch(request, name_address, name, sizeof name) && memcmp(name, access_list, sizeof name) == 0) {
+        change_name(request, JN_OP_SET_MODE, path);
+    }
+}
+
+static void truncate_file(jn_request *request, const jn_given_path *path, uint64_t size)
+{
+    JN_SCOPED_LOCATION(location);
+
+    if (!jn_find_location(request, path, &location)) {
+        return;
+    }
+    const jn_effect effect = S_ISREG(location.state.mode) ? JN_EFFECT_RESIZES : JN_EFFECT_NONE;
+
+    if (is_in_turn(request, path->address, &location, effect)) {
+        jn_change_location(request, &location, resize_to(size));
+    }
+}
+
+static jn_intent intent_to_link(const jn_location *from, const jn_location *to)
+{
+    const jn_effect effect = replaces_if(from->state.mode != 0 && to->state.mode == 0);
+
+    return (jn_intent){JN_SCOPE_NAMES, {from, to}, {JN_EFFECT_NONE, effect}};
+}
+
+static jn_intent intent_to_rename(const jn_location *from, const jn_location *to, uint64_t flags)
+{
+    const bool is_taken = (flags & RENAME_NOREPLACE) != 0 && to->state.mode != 0;
+    const bool may_succeed = from->state.mode != 0 && !is_taken;
+    const bool has_directory = S_ISDIR(from->state.mode) || S_ISDIR(to->state.mode);
+    const jn_effect effect = replaces_if(may_succeed);
+
+    return (jn_intent){may_succeed && has_directory ? JN_SCOPE_TREE : JN_SCOPE_NAMES, {from, to}, {effect, effect}};
+}
+
+static void rename_or_link(jn_request *request, const jn_operation *operation)
+{
+    const bool links = operation->kind == JN_OP_LINK;
+    JN_SCOPED_LOCATION(from);
+    JN_SCOPED_LOCATION(to);
+
+    if (!jn_find_location(request, &operation->path, &from)) {
+        return;
+    }
+    if (!jn_find_location(request, &operation->new_path, &to)) {
+        jn_warn_of_lost_directory(request, operation->new_path.directory, operation->new_path.address);
+        return;
+    }
+    const jn_intent intent = links ? intent_to_link(&from, &to) : intent_to_rename(&from, &to, operation->flags);
+
+    if (!jn_is_in_turn(request, &intent)) {
+        return;
+    }
+    jn_before_second_name(request, &from, &to);
+    if (links) {
+        jn_link_location(request, &from, &to);
+    } else {
+        jn_rename_location(request, &from, &to, operation->flags);
+    }
+}
+
+static void record_names(jn_request *request, const jn_operation *operation)
+{
+    const jn_given_path *path = &operation->path;
+
+    if (operation->kind == JN_OP_OPEN) {
+        open_file(request, operation);
+    } else if (operation->kind == JN_OP_TRUNCATE) {
+        truncate_file(request, path, operation->size);
+    } else if (operation->kind == JN_OP_BIND) {
+        jn_before_bind(request, operation->fd, operation->address, operation->bytes);
+        bind_socket(request, operation->address, operation->bytes);
+    } else if (operation->kind == JN_OP_RENAME || operation->kind == JN_OP_LINK) {
+        rename_or_link(request, operation);
+    } else if (operation->kind == JN_OP_SET_ATTRIBUTE) {
+        set_attribute(request, operation->address, path);
+    } else if (operation->kind == JN_OP_SET_TIME && path->address == 0) {
+        /* A file that has just been written needs no search for its path. */
+        jn_change_descriptor(request, path->directory, (jn_entry){.flags = JN_UNTIMED}, NULL);
+    } else if (operation->kind != JN_OP_OTHER) {
+        change_name(request, operation->kind, path);
+    }
+}
+
+/* ---------------------------------------------------------------- calls that change no file */
+
+/* The agent and actions.c give handlers SA_RESTART. So this is for static programs, raw system
+ * calls, children of a rank with --undo-files, and images of earlier releases. */
+static void install_handler(jn_request *request, int signal, uint64_t address)
+{
+    cairn_journal *journal = request->journal;
+    const pid_t thread = request->call->thread;
+    jn_channel *channel = &journal->channel;
+    jn_action handler = {.handler = UINT64_MAX}; /* the worst case, if it cannot be read */
+    char text[300];
+    const int unread = address != 0 ? jn_peek(channel, thread, address, &handler, sizeof handler) : EFAULT;
+
+    if ((unread != 0 && unread != EPERM) || !jn_action_interrupts(signal, &handler) || channel->listener < 0) {
+        return;
+    }
+    const int failure = unread != 0 ? unread : jn_channel_restart_calls(channel, thread);
+
+    if (failure == 0 || !jn_channel_is_waiting(channel, request->call)) {
+        return;
+    }
+    const unsigned scope = cairn_yama_scope();
+
+    if (unread == 0 && scope > 1) {
+        (void)cairn_fail(&channel->obstacle, CAIRN_E_STATE,
+                         "process %d handles signal %d without SA_RESTART, so its writes could fail, and "
+                         "kernel.yama.ptrace_scope is %u: install the handler with SA_RESTART, or use scope 1",
+                         (int)jn_process_of(thread), signal, scope);
+    }
+    if (!channel->has_warned && (unread == 0 || scope > 0)) {
+        channel->has_warned = true;
+        (void)snprintf(text, sizeof text,
+                       "process %d %s signal %d without SA_RESTART, and cannot be traced (%s). If that signal "
+                       "comes, a write to a file may fail with EINTR: install the handler with SA_RESTART",
+                       (int)jn_process_of(thread), unread == 0 ? "handles" : "may handle", signal,
+                       scope > 1 ? "Yama's ptrace_scope" : strerror(failure));
+        journal->options.warn(journal->options.context, text);
     }
 }
 
@@ -476,7 +434,7 @@ static void announce_watch(jn_request *request, uint64_t address, uint32_t mask)
     cairn_journal *journal = request->journal;
     const pid_t thread = request->call->thread;
     char text[CAIRN_PATH_BYTES];
-    PLACE(location);
+    JN_SCOPED_LOCATION(location);
 
     if (journal->options.before_watch == NULL) {
         return;
@@ -518,47 +476,144 @@ static void announce_kill(jn_request *request, pid_t target, int signal)
     }
 }
 
-/* These calls end no grant, and bring no descriptor that can be written to. */
-static bool decode_read(jn_request *request, long number, const uint64_t *a)
+/* Returns false if the operation may change a file. The others end no grant, and bring no
+ * descriptor that can be written to. */
+static bool announce_if_harmless(jn_request *request, const jn_operation *operation)
 {
-    if (number == SYS_openat && only_reads((uint32_t)a[2])) {
-        jn_read_path(request, (int)a[0], a[1]);
-        jn_hide_ahead(request, (int)a[0], a[1], (uint32_t)a[2]);
-    } else if (number == SYS_execve) {
-        jn_read_path(request, AT_FDCWD, a[0]);
-        announce_exec(request, a[0]);
-    } else if (number == SYS_kill) {
-        announce_kill(request, (pid_t)a[0], (int)a[1]);
-    } else if (number == SYS_listen) {
-        jn_before_listen(request, (int)a[0], (int)a[1]);
-    } else if (number == SYS_connect) {
-        jn_before_connect(request, (int)a[0], a[1], (uint32_t)a[2]);
-    } else if (number == SYS_inotify_add_watch || number == SYS_inotify_rm_watch) {
-        announce_watch(request, number == SYS_inotify_add_watch ? a[1] : 0, (uint32_t)a[2]);
+    if (operation->kind == JN_OP_READ) {
+        read_file(request, operation);
+    } else if (operation->kind == JN_OP_EXECUTE) {
+        jn_read_path(request, &operation->path);
+        announce_exec(request, operation->path.address);
+    } else if (operation->kind == JN_OP_KILL) {
+        announce_kill(request, operation->target, operation->signal);
+    } else if (operation->kind == JN_OP_LISTEN) {
+        jn_before_listen(request, operation->fd, operation->backlog);
+    } else if (operation->kind == JN_OP_CONNECT) {
+        jn_before_connect(request, operation->fd, operation->address, operation->bytes);
+    } else if (operation->kind == JN_OP_WATCH) {
+        announce_watch(request, operation->path.address, (uint32_t)operation->flags);
     } else {
-        return false;
+        return operation->kind == JN_OP_LOOK_UP || operation->kind == JN_OP_LIST;
     }
     return true;
 }
 
-static void decode_file_call(jn_request *request, cairn_arch_call call)
+/* ---------------------------------------------------------------- from a call to an operation */
+
+static jn_operation decode_open(jn_operation_kind kind, int directory, uint64_t address, uint64_t flags)
+{
+    const bool follows = (flags & O_NOFOLLOW) == 0 && (flags & (O_CREAT | O_EXCL)) != (O_CREAT | O_EXCL);
+
+    return (jn_operation){kind, .path = {directory, address, follows ? 0 : AT_SYMLINK_NOFOLLOW}, .flags = flags};
+}
+
+static jn_operation decode_openat2(const jn_request *request, int directory, uint64_t address, uint64_t how_address)
+{
+    struct {
+        uint64_t flags, mode, resolve;
+    } how;
+    const int failure = jn_peek(&request->journal->channel, request->call->thread, how_address, &how, sizeof how);
+
+    if (failure != 0) {
+        return (jn_operation){JN_OP_OPEN, .read_failure = failure};
+    }
+    jn_operation open = decode_open(JN_OP_OPEN, directory, address, how.flags);
+
+    open.is_in_root = (how.resolve & RESOLVE_IN_ROOT) != 0;
+    return open;
+}
+
+/* The call has its common form (foundation/arch): `open` has become `openat`, for example, and every
+ * lookup `newfstatat`. So these cases serve all processors. */
+static jn_operation decode_operation(const jn_request *request, cairn_arch_call call)
 {
     const uint64_t *a = (const uint64_t *)call.arguments;
+    const int fd = (int)a[0];
+    /* Most calls begin with a directory and a path, and mean the name itself. */
+    const jn_given_path name = {fd, a[1], AT_SYMLINK_NOFOLLOW};
+    const jn_given_path new_name = {(int)a[2], a[3], AT_SYMLINK_NOFOLLOW};
 
-    if (decode_contents(request, call.number, a)) {
+    switch (call.number) {
+    case SYS_openat:
+        return decode_open(only_reads((uint32_t)a[2]) ? JN_OP_READ : JN_OP_OPEN, fd, a[1], (uint32_t)a[2]);
+    case CAIRN_SYS_OPENAT2:
+        return decode_openat2(request, fd, a[1], a[2]);
+    case SYS_newfstatat:
+        return (jn_operation){JN_OP_LOOK_UP, .path = {fd, a[1], (int)a[3]}};
+    case SYS_getdents64:
+        return (jn_operation){JN_OP_LIST, .fd = fd, .address = a[1], .bytes = (uint32_t)a[2],
+                              .name_offset = (uint32_t)a[3]};
+    case SYS_execve:
+        return (jn_operation){JN_OP_EXECUTE, .path = {AT_FDCWD, a[0], 0}};
+    case SYS_inotify_add_watch:
+        return (jn_operation){JN_OP_WATCH, .flags = (uint32_t)a[2],
+                              .path = {AT_FDCWD, a[1], (a[2] & IN_DONT_FOLLOW) != 0 ? AT_SYMLINK_NOFOLLOW : 0}};
+    case SYS_inotify_rm_watch:
+        return (jn_operation){.kind = JN_OP_WATCH};
+    case SYS_kill:
+        return (jn_operation){JN_OP_KILL, .target = (pid_t)a[0], .signal = (int)a[1]};
+    case SYS_listen:
+        return (jn_operation){JN_OP_LISTEN, .fd = fd, .backlog = (int)a[1]};
+    case SYS_connect:
+        return (jn_operation){JN_OP_CONNECT, .fd = fd, .address = a[1], .bytes = (uint32_t)a[2]};
+    case SYS_bind:
+        return (jn_operation){JN_OP_BIND, .fd = fd, .address = a[1], .bytes = (uint32_t)a[2]};
+    case SYS_mknodat:
+        return (jn_operation){JN_OP_MKNOD, .path = name};
+    case SYS_mkdirat:
+        return (jn_operation){JN_OP_MKDIR, .path = name};
+    case SYS_symlinkat:
+        return (jn_operation){JN_OP_SYMLINK, .path = {(int)a[1], a[2], AT_SYMLINK_NOFOLLOW}};
+    case SYS_unlinkat:
+        return (jn_operation){(a[2] & AT_REMOVEDIR) != 0 ? JN_OP_RMDIR : JN_OP_UNLINK, .path = name};
+    case SYS_renameat:
+        return (jn_operation){JN_OP_RENAME, .path = name, .new_path = new_name};
+    case SYS_renameat2:
+        return (jn_operation){JN_OP_RENAME, .path = name, .new_path = new_name, .flags = a[4]};
+    case SYS_linkat: {
+        const int at_flags = ((int)a[4] & AT_EMPTY_PATH) | ((a[4] & AT_SYMLINK_FOLLOW) != 0 ? 0 : AT_SYMLINK_NOFOLLOW);
+
+        return (jn_operation){JN_OP_LINK, .path = {fd, a[1], at_flags}, .new_path = new_name};
+    }
+    case SYS_truncate:
+        return (jn_operation){JN_OP_TRUNCATE, .path = {AT_FDCWD, a[0], 0}, .size = a[1]};
+    case SYS_fchmod:
+        return (jn_operation){JN_OP_SET_MODE, .path = {fd, 0, AT_EMPTY_PATH}, .mode = a[1]};
+    case SYS_fchmodat:
+        return (jn_operation){JN_OP_SET_MODE, .path = {fd, a[1], 0}, .mode = a[2]};
+    case CAIRN_SYS_FCHMODAT2:
+        return (jn_operation){JN_OP_SET_MODE, .path = {fd, a[1], (int)a[3]}, .mode = a[2]};
+    case SYS_utimensat:
+        return (jn_operation){JN_OP_SET_TIME, .path = {fd, a[1], (int)a[3]}};
+    case SYS_setxattr:
+        return (jn_operation){JN_OP_SET_ATTRIBUTE, .path = {AT_FDCWD, a[0], 0}, .address = a[1]};
+    case SYS_lsetxattr:
+        return (jn_operation){JN_OP_SET_ATTRIBUTE, .path = {AT_FDCWD, a[0], AT_SYMLINK_NOFOLLOW}, .address = a[1]};
+    case SYS_fsetxattr:
+        return (jn_operation){JN_OP_SET_ATTRIBUTE, .path = {fd, 0, AT_EMPTY_PATH}, .address = a[1]};
+    case CAIRN_SYS_SETXATTRAT:
+        return (jn_operation){JN_OP_SET_ATTRIBUTE, .path = {fd, a[1], (int)a[2]}, .address = a[3]};
+    default:
+        return (jn_operation){.kind = JN_OP_OTHER};
+    }
+}
+
+static void decode_file_call(jn_request *request, cairn_arch_call call)
+{
+    if (decode_contents(request, call.number, (const uint64_t *)call.arguments)) {
         return;
     }
-    if (jn_hide_files(request, call)) {
+    const jn_operation operation = decode_operation(request, cairn_arch_common_lookup(call));
+
+    if (jn_hide_files(request, &operation) || announce_if_harmless(request, &operation)) {
         return;
     }
-    if (decode_read(request, call.number, a)) {
-        return;
-    }
-    if (call.number == SYS_openat || call.number == CAIRN_SYS_OPENAT2) {
+    if (operation.kind == JN_OP_OPEN) {
         jn_add_arrival(request->journal, request->call);
     }
     jn_close_grants(request->journal, NULL); /* a path may lead to any of their files */
-    decode_names(request, call.number, a);
+    record_names(request, &operation);
     if (request->is_unresolved) {
         (void)jn_ask_for_turn(request, &(jn_intent){.scope = JN_SCOPE_UNKNOWN});
     }

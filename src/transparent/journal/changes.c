@@ -457,20 +457,26 @@ static bool is_transient(int failure)
     return failure != 0 && failure != EACCES && failure != EPERM && failure != ESRCH;
 }
 
-bool jn_find_location(jn_request *request, int directory, uint64_t address, int at_flags, jn_location *location)
+bool jn_find_location(jn_request *request, const jn_given_path *given, jn_location *location)
 {
+    const int directory = given->directory;
     const pid_t thread = request->call->thread;
     char text[CAIRN_PATH_BYTES] = "";
 
     *location = (jn_location){0};
-    if (!is_active(request) ||
-        (address != 0 && !jn_succeeds(request, jn_peek_string(&request->journal->channel, thread, address, text))) ||
-        (text[0] == '\0' && (at_flags & AT_EMPTY_PATH) == 0)) {
+    if (!is_active(request)) {
+        return false;
+    }
+    if (given->address != 0 &&
+        !jn_succeeds(request, jn_peek_string(&request->journal->channel, thread, given->address, text))) {
+        return false;
+    }
+    if (text[0] == '\0' && (given->at_flags & AT_EMPTY_PATH) == 0) {
         return false;
     }
     (void)snprintf(request->subject, sizeof request->subject, "%.200s", text);
-    const int failure =
-        jn_resolve(&request->journal->disk, thread, directory, text, (at_flags & AT_SYMLINK_NOFOLLOW) == 0, location);
+    const bool follows = (given->at_flags & AT_SYMLINK_NOFOLLOW) == 0;
+    const int failure = jn_resolve(&request->journal->disk, thread, directory, text, follows, location);
 
     /* Only the caller's link leads to its mount namespace, in which a hard link must be made. */
     if (failure == 0 && text[0] == '\0' && directory >= 0) {
@@ -546,14 +552,14 @@ static void announce_read(const jn_request *request, int directory, const char *
 }
 
 /* A read that cannot be examined costs no snapshot. */
-void jn_read_path(jn_request *request, int directory, uint64_t address)
+void jn_read_path(jn_request *request, const jn_given_path *given)
 {
     cairn_journal *journal = request->journal;
     const pid_t thread = request->call->thread;
     char text[CAIRN_PATH_BYTES];
     jn_location location = {0};
 
-    if (journal->sharing == NULL || jn_peek_string(&journal->channel, thread, address, text) != 0) {
+    if (journal->sharing == NULL || jn_peek_string(&journal->channel, thread, given->address, text) != 0) {
         return;
     }
     const bool is_data = jn_may_claim_read(journal->sharing, text);
@@ -562,11 +568,12 @@ void jn_read_path(jn_request *request, int directory, uint64_t address)
         journal->options.before_open(journal->options.context, text);
     }
     if (journal->options.before_read != NULL && is_data) {
-        announce_read(request, directory, text);
+        announce_read(request, given->directory, text);
     }
     if (!journal->sharing->is_alone && is_active(request) && is_data &&
-        jn_resolve(&journal->disk, thread, directory, text, true, &location) == 0 && S_ISREG(location.state.mode) &&
-        is_named(request, &location) && jn_claims_read(journal->sharing, location.path)) {
+        jn_resolve(&journal->disk, thread, given->directory, text, true, &location) == 0 &&
+        S_ISREG(location.state.mode) && is_named(request, &location) &&
+        jn_claims_read(journal->sharing, location.path)) {
         (void)claims(request, location.path, JN_CLAIM_READ);
     }
     jn_before_fifo(request, &location);

@@ -19,8 +19,8 @@ int jn_remove_lingering(cairn_journal *journal, jn_ahead_node *node);
 /* The same for all below a directory, with a note. Those that cannot be removed stay hidden. */
 void jn_end_lingering(cairn_journal *journal, const char *directory);
 
-/* lookups.c: precedes the decoding of a call that names files. Returns true if that is not needed:
- * the call is answered, must wait, or only looks a name up. */
-bool jn_hide_files(jn_request *request, cairn_arch_call call);
+/* lookups.c: precedes the recording of an operation. Returns true if that is not needed, because
+ * the call is answered, must wait, or cannot be recorded. */
+bool jn_hide_files(jn_request *request, const jn_operation *operation);
 
 #endif

@@ -1,5 +1,4 @@
 /* Answers the calls that would find a hidden file, or that make it again. */
-#include "foundation/arch/lookups.h"
 #include "foundation/base/invariant.h"
 #include "foundation/os/dir.h"
 #include "foundation/os/file.h"
@@ -11,12 +10,10 @@
 
 #include <dirent.h>
 #include <errno.h>
+#include <fcntl.h>
 #include <stdio.h>
-#include <sys/inotify.h>
 #include <sys/uio.h>
 #include <unistd.h>
-
-#define PLACE(name) __attribute__((cleanup(jn_location_free))) jn_location name = {0}
 
 /* ---------------------------------------------------------------- listings */
 
@@ -41,21 +38,21 @@ static size_t drop_hidden_entries(cairn_journal *journal, const char *directory,
 }
 
 /* Makes the call on a copy of the caller's descriptor, which has the same position. */
-static bool list_for_caller(jn_request *request, int fd, const char *directory, const uint64_t *a)
+static bool list_for_caller(jn_request *request, int fd, const char *directory, const jn_operation *list)
 {
     cairn_journal *journal = request->journal;
     const jn_call *call = request->call;
     size_t left = 0;
 
     for (long got = 1; got > 0 && left == 0;) {
-        got = syscall(call->number, fd, journal->data, jn_min((uint32_t)a[2], JN_PAYLOAD_BYTES));
+        got = syscall(call->number, fd, journal->data, jn_min(list->bytes, JN_PAYLOAD_BYTES));
         if (got < 0) {
             return false;
         }
-        left = drop_hidden_entries(journal, directory, (size_t)got, a[3]);
+        left = drop_hidden_entries(journal, directory, (size_t)got, list->name_offset);
     }
     const struct iovec from = {journal->data, left};
-    const struct iovec to = {(void *)a[1], left};
+    const struct iovec to = {(void *)list->address, left};
 
     if (!jn_channel_is_waiting(&journal->channel, call)) {
         return false;
@@ -78,14 +75,14 @@ static void warn_of_listing(const cairn_journal *journal, jn_ahead_node *node)
     node->was_seen = true;
 }
 
-static void hide_in_listing(jn_request *request, const uint64_t *a)
+static void hide_in_listing(jn_request *request, const jn_operation *list)
 {
     cairn_journal *journal = request->journal;
     const pid_t thread = request->call->thread;
     cairn_pid_handle process;
-    PLACE(location);
+    JN_SCOPED_LOCATION(location);
 
-    if (jn_resolve(&journal->disk, thread, (int)a[0], "", true, &location) != 0 || location.path == NULL) {
+    if (jn_resolve(&journal->disk, thread, list->fd, "", true, &location) != 0 || location.path == NULL) {
         return;
     }
     jn_ahead_node *node = jn_find_hidden_below(journal, location.path);
@@ -93,10 +90,10 @@ static void hide_in_listing(jn_request *request, const uint64_t *a)
     if (node == NULL || !cairn_pid_open(&process, jn_process_of(thread))) {
         return;
     }
-    int fd = cairn_pid_get_fd(&process, (int)a[0]);
+    int fd = cairn_pid_get_fd(&process, list->fd);
     const off_t position = fd >= 0 ? lseek(fd, 0, SEEK_CUR) : -1;
 
-    request->is_answered = position >= 0 && list_for_caller(request, fd, location.path, a);
+    request->is_answered = position >= 0 && list_for_caller(request, fd, location.path, list);
     if (!request->is_answered && position >= 0) {
         (void)lseek(fd, position, SEEK_SET);
     }
@@ -109,18 +106,19 @@ static void hide_in_listing(jn_request *request, const uint64_t *a)
 
 /* ---------------------------------------------------------------- calls on one name */
 
-/* `name` has a directory's descriptor and the address of a path. A path that cannot be examined is
- * left to the decoding. */
-static bool resolve(const jn_request *request, const uint64_t name[static 2], uint64_t flags, jn_location *location)
+/* Returns false if the call has no path, or one that cannot be examined. The recording meets that
+ * failure again, and deals with it. */
+static bool resolve(const jn_request *request, const jn_given_path *given, jn_location *location)
 {
     cairn_journal *journal = request->journal;
     const pid_t thread = request->call->thread;
+    const bool follows = (given->at_flags & AT_SYMLINK_NOFOLLOW) == 0;
     char text[CAIRN_PATH_BYTES];
 
-    if (name[1] == 0 || jn_peek_string(&journal->channel, thread, name[1], text) != 0 || text[0] == '\0') {
+    if (given->address == 0 || jn_peek_string(&journal->channel, thread, given->address, text) != 0) {
         return false;
     }
-    return jn_resolve(&journal->disk, thread, (int)name[0], text, (flags & AT_SYMLINK_NOFOLLOW) == 0, location) == 0;
+    return text[0] != '\0' && jn_resolve(&journal->disk, thread, given->directory, text, follows, location) == 0;
 }
 
 static void answer(jn_request *request, int failure)
@@ -130,11 +128,11 @@ static void answer(jn_request *request, int failure)
 }
 
 /* The call needs the name to exist. */
-static void deny(jn_request *request, const uint64_t name[static 2], uint64_t flags)
+static void deny(jn_request *request, const jn_given_path *given)
 {
-    PLACE(location);
+    JN_SCOPED_LOCATION(location);
 
-    if (resolve(request, name, flags, &location) && jn_find_hidden(request->journal, location.path) != NULL) {
+    if (resolve(request, given, &location) && jn_find_hidden(request->journal, location.path) != NULL) {
         answer(request, ENOENT);
     }
 }
@@ -147,10 +145,9 @@ static bool commit(jn_request *request)
 }
 
 /* Returns the hidden file that has the name, or NULL. */
-static jn_ahead_node *find_file(jn_request *request, const uint64_t name[static 2], uint64_t flags,
-                                jn_location *location)
+static jn_ahead_node *find_file(jn_request *request, const jn_given_path *given, jn_location *location)
 {
-    if (request->is_answered || !resolve(request, name, flags, location)) {
+    if (request->is_answered || !resolve(request, given, location)) {
         return NULL;
     }
     return jn_find_hidden(request->journal, location->path);
@@ -176,10 +173,10 @@ static bool remove_hidden(jn_request *request, const jn_location *location)
 }
 
 /* The call creates the name, so the hidden file goes now. */
-static void make_way(jn_request *request, const uint64_t name[static 2], uint64_t flags)
+static void make_way(jn_request *request, const jn_given_path *given)
 {
-    PLACE(location);
-    jn_ahead_node *node = find_file(request, name, flags, &location);
+    JN_SCOPED_LOCATION(location);
+    jn_ahead_node *node = find_file(request, given, &location);
 
     if (node == NULL || !jn_is_in_turn(request, &(jn_intent){JN_SCOPE_NAMES, {&location}, {JN_EFFECT_REPLACES}})) {
         return;
@@ -234,12 +231,12 @@ static void remove_all_below(jn_request *request, const char *directory)
 
 /* A step has another journal, which hides nothing. So all hidden files go before the script makes a
  * step's directory. The cut would not do, since a step may start without one. */
-static void clear_for_step(jn_request *request, const uint64_t name[static 2])
+static void clear_for_step(jn_request *request, const jn_given_path *given)
 {
     const jn_sharing *sharing = request->journal->sharing;
-    PLACE(location);
+    JN_SCOPED_LOCATION(location);
 
-    if (sharing == NULL || !resolve(request, name, AT_SYMLINK_NOFOLLOW, &location) || location.path == NULL) {
+    if (sharing == NULL || !resolve(request, given, &location) || location.path == NULL) {
         return;
     }
     if (!jn_sharing_owns(sharing, location.path) || !cairn_rundir_match(jn_base(location.path), RUNDIR_STEP, NULL)) {
@@ -255,12 +252,12 @@ typedef enum departure { IS_MOVED, IS_REMOVED_IF_EMPTY } departure;
 
 /* If the name is a directory's, other jobs lose the paths of the hidden files below it. So nothing is
  * gained by keeping those, and they go first. */
-static void clear_out(jn_request *request, const uint64_t name[static 2], departure how)
+static void clear_out(jn_request *request, const jn_given_path *given, departure how)
 {
     cairn_journal *journal = request->journal;
-    PLACE(location);
+    JN_SCOPED_LOCATION(location);
 
-    if (is_decided(request) || !resolve(request, name, AT_SYMLINK_NOFOLLOW, &location)) {
+    if (is_decided(request) || !resolve(request, given, &location)) {
         return;
     }
     if (!S_ISDIR(location.state.mode) || location.path == NULL) {
@@ -277,17 +274,17 @@ static void clear_out(jn_request *request, const uint64_t name[static 2], depart
 }
 
 /* Lingering files go before a new mode of a directory above them forbids that. */
-static void clear_for_mode(jn_request *request, const uint64_t name[static 2], uint64_t flags, uint64_t mode)
+static void clear_for_mode(jn_request *request, const jn_given_path *given, uint64_t mode)
 {
     cairn_journal *journal = request->journal;
-    PLACE(location);
+    JN_SCOPED_LOCATION(location);
 
     if (is_decided(request) || (mode & S_IRWXU) == S_IRWXU) {
         return;
     }
-    const bool is_found =
-        name[1] != 0 ? resolve(request, name, flags, &location)
-                     : jn_resolve(&journal->disk, request->call->thread, (int)name[0], "", true, &location) == 0;
+    const bool is_found = given->address != 0 ? resolve(request, given, &location)
+                                              : jn_resolve(&journal->disk, request->call->thread, given->directory, "",
+                                                           true, &location) == 0;
 
     if (!is_found || !S_ISDIR(location.state.mode) || location.path == NULL) {
         return;
@@ -300,18 +297,18 @@ static void clear_for_mode(jn_request *request, const uint64_t name[static 2], u
 
 /* The journal makes this rename, since RENAME_NOREPLACE, which `mv` sets, must not keep it from
  * replacing the hidden file. So other jobs never find the name missing. */
-static void replace(jn_request *request, const uint64_t *a)
+static void replace(jn_request *request, const jn_operation *rename)
 {
     cairn_journal *journal = request->journal;
-    PLACE(from);
-    PLACE(to);
-    jn_ahead_node *node = find_file(request, a + 2, AT_SYMLINK_NOFOLLOW, &to);
+    JN_SCOPED_LOCATION(from);
+    JN_SCOPED_LOCATION(to);
+    jn_ahead_node *node = find_file(request, &rename->new_path, &to);
 
-    if (node == NULL || !resolve(request, a, AT_SYMLINK_NOFOLLOW, &from) || from.path == NULL) {
+    if (node == NULL || !resolve(request, &rename->path, &from) || from.path == NULL) {
         return;
     }
     if (S_ISDIR(from.state.mode)) { /* it cannot replace a file */
-        make_way(request, a + 2, AT_SYMLINK_NOFOLLOW);
+        make_way(request, &rename->new_path);
         return;
     }
     if (!jn_is_in_turn(request, &(jn_intent){JN_SCOPE_NAMES, {&from, &to}, {JN_EFFECT_REPLACES, JN_EFFECT_REPLACES}})) {
@@ -342,110 +339,57 @@ static void replace(jn_request *request, const uint64_t *a)
     answer(request, failure);
 }
 
-static void hide_from_rename(jn_request *request, const uint64_t *a, uint64_t flags)
+static void hide_from_rename(jn_request *request, const jn_operation *rename)
 {
-    const bool exchanges = (flags & RENAME_EXCHANGE) != 0;
+    const bool exchanges = (rename->flags & RENAME_EXCHANGE) != 0;
 
-    deny(request, a, AT_SYMLINK_NOFOLLOW);
+    deny(request, &rename->path);
     if (!exchanges) {
-        replace(request, a);
+        replace(request, rename);
     } else if (!request->is_answered) {
-        deny(request, a + 2, AT_SYMLINK_NOFOLLOW);
+        deny(request, &rename->new_path);
     }
-    clear_out(request, a, IS_MOVED);
-    if ((flags & RENAME_NOREPLACE) == 0) {
-        clear_out(request, a + 2, exchanges ? IS_MOVED : IS_REMOVED_IF_EMPTY);
-    }
-}
-
-static void hide_from_open(jn_request *request, const uint64_t *a, uint64_t flags)
-{
-    const bool follows = (flags & O_NOFOLLOW) == 0 && (flags & (O_CREAT | O_EXCL)) != (O_CREAT | O_EXCL);
-
-    if ((flags & (O_CREAT | O_PATH)) == O_CREAT) {
-        make_way(request, a, follows ? 0 : AT_SYMLINK_NOFOLLOW);
-    } else {
-        deny(request, a, follows ? 0 : AT_SYMLINK_NOFOLLOW);
+    clear_out(request, &rename->path, IS_MOVED);
+    if ((rename->flags & RENAME_NOREPLACE) == 0) {
+        clear_out(request, &rename->new_path, exchanges ? IS_MOVED : IS_REMOVED_IF_EMPTY);
     }
 }
 
-static void hide_from_call(jn_request *request, long number, const uint64_t *a)
-{
-    uint64_t flags = 0;
+/* ---------------------------------------------------------------- the operations */
 
-    switch (number) {
-    case SYS_getdents64:
-        hide_in_listing(request, a);
-        break;
-    case SYS_newfstatat:
-    case SYS_utimensat:
-        deny(request, a, a[3]);
-        break;
-    case SYS_fchmodat:
-    case CAIRN_SYS_FCHMODAT2:
-        flags = number == SYS_fchmodat ? 0 : a[3];
-        deny(request, a, flags);
-        clear_for_mode(request, a, flags, a[2]);
-        break;
-    case SYS_fchmod:
-        clear_for_mode(request, (uint64_t[]){a[0], 0}, 0, a[1]);
-        break;
-    case CAIRN_SYS_SETXATTRAT:
-        deny(request, a, a[2]);
-        break;
-    case SYS_unlinkat:
-        deny(request, a, AT_SYMLINK_NOFOLLOW);
-        if ((a[2] & AT_REMOVEDIR) != 0) {
-            clear_out(request, a, IS_REMOVED_IF_EMPTY);
+static bool creates_name(const jn_operation *operation)
+{
+    if (operation->kind == JN_OP_OPEN) {
+        return (operation->flags & (O_CREAT | O_PATH)) == O_CREAT;
+    }
+    return operation->kind == JN_OP_MKNOD || operation->kind == JN_OP_SYMLINK || operation->kind == JN_OP_MKDIR;
+}
+
+bool jn_hide_files(jn_request *request, const jn_operation *operation)
+{
+    const jn_given_path *path = &operation->path;
+
+    if (!jn_has_hidden(request->journal)) {
+        return false;
+    }
+    if (operation->kind == JN_OP_LIST) {
+        hide_in_listing(request, operation);
+    } else if (operation->kind == JN_OP_RENAME) {
+        hide_from_rename(request, operation);
+    } else if (creates_name(operation)) {
+        if (operation->kind == JN_OP_MKDIR) {
+            clear_for_step(request, path);
         }
-        break;
-    case SYS_execve:
-    case SYS_truncate:
-    case SYS_setxattr:
-    case SYS_lsetxattr:
-        deny(request, (uint64_t[]){(uint64_t)AT_FDCWD, a[0]}, number == SYS_lsetxattr ? AT_SYMLINK_NOFOLLOW : 0);
-        break;
-    case SYS_inotify_add_watch:
-        deny(request, (uint64_t[]){(uint64_t)AT_FDCWD, a[1]}, (a[2] & IN_DONT_FOLLOW) != 0 ? AT_SYMLINK_NOFOLLOW : 0);
-        break;
-    case SYS_openat:
-        hide_from_open(request, a, (uint32_t)a[2]);
-        break;
-    case CAIRN_SYS_OPENAT2:
-        if (jn_peek(&request->journal->channel, request->call->thread, a[2], &flags, sizeof flags) == 0) {
-            hide_from_open(request, a, flags);
+        make_way(request, path);
+    } else { /* any other operation needs its path to exist, if it has one */
+        deny(request, path);
+        if (operation->kind == JN_OP_LINK) {
+            make_way(request, &operation->new_path);
+        } else if (operation->kind == JN_OP_RMDIR) {
+            clear_out(request, path, IS_REMOVED_IF_EMPTY);
+        } else if (operation->kind == JN_OP_SET_MODE) {
+            clear_for_mode(request, path, operation->mode);
         }
-        break;
-    case SYS_mkdirat:
-        clear_for_step(request, a);
-        make_way(request, a, AT_SYMLINK_NOFOLLOW);
-        break;
-    case SYS_mknodat:
-        make_way(request, a, AT_SYMLINK_NOFOLLOW);
-        break;
-    case SYS_symlinkat:
-        make_way(request, a + 1, AT_SYMLINK_NOFOLLOW);
-        break;
-    case SYS_linkat:
-        deny(request, a, (a[4] & AT_SYMLINK_FOLLOW) != 0 ? 0 : AT_SYMLINK_NOFOLLOW);
-        make_way(request, a + 2, AT_SYMLINK_NOFOLLOW);
-        break;
-    case SYS_renameat:
-    case SYS_renameat2:
-        hide_from_rename(request, a, number == SYS_renameat ? 0 : a[4]);
-        break;
-    default:
-        break;
     }
-}
-
-bool jn_hide_files(jn_request *request, cairn_arch_call call)
-{
-    const cairn_arch_call common = cairn_arch_common_lookup(call);
-    const bool is_lookup = common.number == SYS_newfstatat || common.number == SYS_getdents64;
-
-    if (jn_has_hidden(request->journal)) {
-        hide_from_call(request, common.number, (const uint64_t *)common.arguments);
-    }
-    return is_lookup || is_decided(request);
+    return is_decided(request);
 }

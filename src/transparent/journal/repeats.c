@@ -242,7 +242,7 @@ static bool has_bytes_ahead(const jn_ahead *ahead)
 }
 
 /* A job that finds its own "done" in a summary would skip work whose results were rolled back. */
-void jn_hide_ahead(jn_request *request, int directory, uint64_t address, uint64_t flags)
+void jn_hide_ahead(jn_request *request, const jn_given_path *given, uint64_t flags)
 {
     cairn_journal *journal = request->journal;
     const pid_t thread = request->call->thread;
@@ -251,10 +251,11 @@ void jn_hide_ahead(jn_request *request, int directory, uint64_t address, uint64_
     jn_state state = {0};
 
     if (request->must_wait || request->failure != 0 || !has_bytes_ahead(&journal->ahead) ||
-        jn_peek_string(&journal->channel, thread, address, text) != 0) {
+        jn_peek_string(&journal->channel, thread, given->address, text) != 0) {
         return;
     }
-    const int failure = jn_resolve(&journal->disk, thread, directory, text, (flags & O_NOFOLLOW) == 0, &location);
+    const int failure =
+        jn_resolve(&journal->disk, thread, given->directory, text, (flags & O_NOFOLLOW) == 0, &location);
     jn_ahead_node *node = failure == 0 && S_ISREG(location.state.mode) ? find(journal, location.path) : NULL;
 
     jn_location_free(&location);

@@ -41,6 +41,7 @@
 #include "transparent/journal/intercept/channel.h"
 #include "transparent/journal/journal.h"
 #include "transparent/journal/mappers.h"
+#include "transparent/journal/operation.h"
 #include "transparent/journal/space.h"
 #include "transparent/journal/store/grants.h"
 #include "transparent/journal/store/segment.h"
@@ -329,7 +330,7 @@ cairn_status jn_load_ahead(cairn_journal *journal, jn_name log, cairn_error *err
 cairn_status jn_record_ahead(cairn_journal *journal, cairn_error *error);
 /* A file is about to be opened for reading. If bytes of it are ahead, answers with a copy that lacks
  * them. */
-void jn_hide_ahead(jn_request *request, int directory, uint64_t address, uint64_t flags);
+void jn_hide_ahead(jn_request *request, const jn_given_path *given, uint64_t flags);
 /* These return true if the call is not to be recorded: it is answered, or must wait. */
 bool jn_repeat_append(jn_request *request, jn_target *target, const char *path, const jn_data *data, size_t length);
 bool jn_repeat_mkdir(jn_request *request, const jn_location *location);
@@ -359,11 +360,11 @@ void jn_change_descriptor(jn_request *request, int fd, jn_entry change, const jn
 /* Sets the request's failure, unless the call itself fails for this reason. Returns `failure ==
  * 0`. */
 bool jn_succeeds(jn_request *request, int failure);
-bool jn_find_location(jn_request *request, int directory, uint64_t address, int at_flags, jn_location *location);
+bool jn_find_location(jn_request *request, const jn_given_path *given, jn_location *location);
 /* Precedes the jn_*_place below. Returns false if the call must wait for its turn, or will fail. */
 bool jn_is_in_turn(jn_request *request, const jn_intent *intent);
 /* The file is about to be opened or executed. Only scripts and steps stop such calls. */
-void jn_read_path(jn_request *request, int directory, uint64_t address);
+void jn_read_path(jn_request *request, const jn_given_path *given);
 void jn_change_location(jn_request *request, const jn_location *location, jn_entry change);
 void jn_open_location(jn_request *request, const jn_location *location, uint64_t flags);
 void jn_create_location(jn_request *request, const jn_location *location, jn_creation creation);

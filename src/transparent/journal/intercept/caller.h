@@ -64,4 +64,7 @@ int jn_resolve(jn_disk *disk, pid_t thread, int directory, const char *text, boo
 int jn_resolve_link(const jn_files *files, const char *link, jn_location *location);
 void jn_location_free(jn_location *location);
 
+/* Declares an empty location that is freed at the end of its scope. */
+#define JN_SCOPED_LOCATION(name) __attribute__((cleanup(jn_location_free))) jn_location name = {0}
+
 #endif
