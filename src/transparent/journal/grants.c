@@ -201,7 +201,7 @@ void jn_end_grants(cairn_journal *journal)
 static bool has_anything_ahead(const jn_ahead *ahead)
 {
     for (size_t i = 0; i < ahead->count; i++) {
-        if (!ahead->items[i].lingers || jn_ahead_is_due(&ahead->items[i])) {
+        if (ahead->items[i].left != JN_LEFT_LINGERED) {
             return true;
         }
     }

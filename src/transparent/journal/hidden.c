@@ -35,14 +35,14 @@ void jn_give_up_hidden(const cairn_journal *journal, jn_ahead_node *node)
     if (!jn_is_cache(node->path)) {
         journal->options.warn(journal->options.context, text);
     }
-    node->flags = 0;
+    jn_ahead_catch_up(node);
 }
 
 /* Whether a file that has changed may live on with its old bytes, here or under another name. Among
  * several ranks, a missing file is one that another rank is making again. */
 static bool has_escaped(const cairn_journal *journal, const jn_ahead_node *node, const jn_state *state)
 {
-    if (node->lingers || node->inode == 0 || node->rank == JN_ANY_RANK) {
+    if (node->left == JN_LEFT_LINGERING || node->inode == 0 || node->rank == JN_ANY_RANK) {
         return false;
     }
     if (state->mode == 0) {
@@ -55,13 +55,13 @@ static bool is_still_hidden(cairn_journal *journal, jn_ahead_node *node)
 {
     jn_state state = {0};
 
-    if (node == NULL || node->flags != JN_REMOVES) {
+    if (node == NULL || !jn_ahead_is_hidden(node)) {
         return false;
     }
     if (journal->disk.files.look(&journal->disk, node->path, true, &state) != 0) {
         return false; /* the program's call meets that error too */
     }
-    const int64_t ctime = node->lingers ? 0 : ctime_of(journal, node->path);
+    const int64_t ctime = node->left == JN_LEFT_LINGERING ? 0 : ctime_of(journal, node->path);
 
     if (jn_ahead_describes(node, &state) && (node->ctime == 0 || node->ctime == ctime)) {
         node->ctime = ctime;
@@ -75,7 +75,7 @@ static bool is_still_hidden(cairn_journal *journal, jn_ahead_node *node)
     if (has_escaped(journal, node, &state)) {
         jn_give_up_hidden(journal, node);
     }
-    node->flags = 0;
+    jn_ahead_catch_up(node);
     return false;
 }
 
@@ -109,7 +109,7 @@ bool jn_has_hidden(cairn_journal *journal)
 {
     jn_ahead *ahead = &journal->ahead;
 
-    while (ahead->visible < ahead->count && ahead->items[ahead->visible].flags != JN_REMOVES) {
+    while (ahead->visible < ahead->count && !jn_ahead_is_hidden(&ahead->items[ahead->visible])) {
         ahead->visible++;
     }
     return ahead->visible < ahead->count;
@@ -160,7 +160,7 @@ int jn_remove_lingering(cairn_journal *journal, jn_ahead_node *node)
     if (failure != 0 && failure != ENOENT) {
         return failure;
     }
-    node->flags = 0;
+    jn_ahead_catch_up(node);
     return jn_sync_path(cairn_path_parent(directory, node->path));
 }
 
@@ -173,7 +173,8 @@ void jn_end_lingering(cairn_journal *journal, const char *directory)
     for (size_t i = 0; i < journal->ahead.count; i++) {
         jn_ahead_node *node = &journal->ahead.items[i];
 
-        if (!node->lingers || !cairn_path_is_within(node->path, directory) || !is_still_hidden(journal, node)) {
+        if (node->left != JN_LEFT_LINGERING || !cairn_path_is_within(node->path, directory) ||
+            !is_still_hidden(journal, node)) {
             continue;
         }
         if (jn_remove_lingering(journal, node) == 0) {

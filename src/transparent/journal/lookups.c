@@ -181,14 +181,14 @@ static void make_way(jn_request *request, const jn_given_path *given)
     if (node == NULL || !jn_is_in_turn(request, &(jn_intent){JN_SCOPE_NAMES, {&location}, {JN_EFFECT_REPLACES}})) {
         return;
     }
-    if (node->lingers) {
+    if (node->left == JN_LEFT_LINGERING) {
         const int failure = jn_remove_lingering(request->journal, node);
 
         if (failure != 0) {
             answer(request, failure);
         }
     } else if (remove_hidden(request, &location)) {
-        node->flags = 0;
+        jn_ahead_catch_up(node);
     }
 }
 
@@ -314,7 +314,7 @@ static void replace(jn_request *request, const jn_operation *rename)
     if (!jn_is_in_turn(request, &(jn_intent){JN_SCOPE_NAMES, {&from, &to}, {JN_EFFECT_REPLACES, JN_EFFECT_REPLACES}})) {
         return;
     }
-    if (node->lingers) {
+    if (node->left == JN_LEFT_LINGERING) {
         if (jn_find_hidden(journal, to.path) == NULL) { /* another rank has had its turn first */
             return;
         }
@@ -332,10 +332,11 @@ static void replace(jn_request *request, const jn_operation *rename)
     jn_use_turn(request);
     const int failure = journal->disk.files.replace(&journal->disk, from.path, to.path);
 
-    if (failure != 0 && node->lingers) { /* or the call's result would record it */
+    if (failure == 0) {
+        jn_ahead_catch_up(node);
+    } else if (node->left == JN_LEFT_LINGERING) { /* it would otherwise be recorded as the result */
         (void)jn_remove_lingering(journal, node);
     }
-    node->flags = failure == 0 ? 0 : node->flags;
     answer(request, failure);
 }
 

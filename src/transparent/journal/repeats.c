@@ -26,7 +26,7 @@ static cairn_status load_entry(void *context, const jn_entry *entry, const char 
     const bool is_own = entry->mode % journal->options.ranks == journal->options.rank;
 
     (void)location;
-    if (entry->kind != JN_AHEAD || (!is_own && entry->flags != JN_REMOVES)) { /* all ranks hide a file */
+    if (entry->kind != JN_AHEAD || (!is_own && !jn_ahead_entry_is_hidden(entry))) { /* all ranks hide a file */
         return CAIRN_OK;
     }
     (void)snprintf(path, sizeof path, "%.*s", (int)entry->payload_bytes, payload);
@@ -189,7 +189,7 @@ bool jn_repeat_append(jn_request *request, jn_target *target, const char *path, 
     char *buffer = malloc(SEARCH_BYTES);
     const jn_append append = {target->access, target->state.size, all, length, buffer, SEARCH_BYTES};
 
-    node->flags = 0; /* the program has found the file there, and does not create it again */
+    jn_ahead_catch_up(node); /* the program has found the file there, and does not create it again */
     if (node->cursor == 0 && node->misses == 0 && node->bytes.count > 0) {
         files->uncache(files->context, target->access,
                        (jn_range){jn_ranges_hull(&node->bytes).from, target->state.size});
@@ -282,7 +282,7 @@ bool jn_repeat_mkdir(jn_request *request, const jn_location *location)
     cairn_journal *journal = request->journal;
     jn_ahead_node *node = find(journal, location->path);
 
-    if (node == NULL || node->flags != JN_CREATES) {
+    if (node == NULL || node->left != JN_LEFT_DIRECTORY) {
         return false;
     }
     if (journal->is_holding) {
@@ -292,7 +292,7 @@ bool jn_repeat_mkdir(jn_request *request, const jn_location *location)
     (void)jn_track(journal, location->path, JN_USAGE_CHANGES);
     request->is_answered = S_ISDIR(location->state.mode);
     if (!request->is_answered || jn_channel_complete(&journal->channel, request->call, 0)) {
-        node->flags = 0;
+        jn_ahead_catch_up(node);
     }
     return request->is_answered;
 }
@@ -302,11 +302,11 @@ bool jn_refuse_truncation(jn_request *request, const jn_location *location)
     cairn_journal *journal = request->journal;
     jn_ahead_node *node = find(journal, location->path);
 
-    if (node == NULL || node->flags != JN_RESIZE) {
+    if (node == NULL || node->left != JN_LEFT_CREATED) {
         return false;
     }
     if (location->state.size <= node->size) {
-        node->flags = 0;
+        jn_ahead_catch_up(node);
         node->bytes.count = 0;
         return false;
     }
@@ -323,7 +323,7 @@ bool jn_refuse_truncation(jn_request *request, const jn_location *location)
 static void warn_of_node(const cairn_journal *journal, const jn_ahead_node *node)
 {
     char text[600];
-    const bool is_whole_file = node->flags == JN_REMOVES || (node->flags == JN_RESIZE && node->size > 0);
+    const bool is_whole_file = jn_ahead_is_hidden(node) || (node->left == JN_LEFT_CREATED && node->size > 0);
     uint64_t bytes = 0;
     jn_state state = {0};
 
@@ -331,7 +331,7 @@ static void warn_of_node(const cairn_journal *journal, const jn_ahead_node *node
     for (jn_range range = {0}; jn_ranges_next(&node->bytes, range.to, &range) && range.from < state.size;) {
         bytes += range.to - range.from;
     }
-    if (node->flags == JN_CREATES && S_ISDIR(state.mode)) {
+    if (node->left == JN_LEFT_DIRECTORY && S_ISDIR(state.mode)) {
         (void)snprintf(text, sizeof text,
                        "%.300s was not rolled back, since others use it too, and the job has not made it again; if "
                        "the job skips work when that directory exists, its results may be incomplete",

@@ -12,7 +12,19 @@ bool jn_ahead_is_abandoned(const jn_ahead_node *node)
 
 bool jn_ahead_is_due(const jn_ahead_node *node)
 {
-    return node->flags != 0 || node->bytes.count > 0;
+    return (node->left != JN_LEFT_LINES && node->left != JN_LEFT_LINGERED) || node->bytes.count > 0;
+}
+
+bool jn_ahead_is_hidden(const jn_ahead_node *node)
+{
+    return node->left == JN_LEFT_HIDDEN || node->left == JN_LEFT_LINGERING;
+}
+
+void jn_ahead_catch_up(jn_ahead_node *node)
+{
+    const bool has_lingered = node->left == JN_LEFT_LINGERING || node->left == JN_LEFT_LINGERED;
+
+    node->left = has_lingered ? JN_LEFT_LINGERED : JN_LEFT_LINES;
 }
 
 /* FNV-1a */
@@ -43,7 +55,7 @@ static jn_ahead_node *find(const jn_ahead *ahead, const char *path, uint32_t ran
 {
     for (uint32_t at = ahead->count > 0 ? jn_table_get(&ahead->newest, hash_of(path), rank) : 0; at != 0;) {
         jn_ahead_node *node = &ahead->items[at - 1];
-        const bool is_of_kind = jn_ahead_is_due(node) && (node->flags == JN_REMOVES) == is_hidden;
+        const bool is_of_kind = jn_ahead_is_due(node) && jn_ahead_is_hidden(node) == is_hidden;
 
         if (is_of_kind && (rank == JN_ANY_RANK || rank == node->rank) && strcmp(node->path, path) == 0) {
             return node;
@@ -76,32 +88,36 @@ static jn_ahead_node *add_node(jn_ahead *ahead, const char *path, uint32_t rank)
     return index_last(ahead) ? node : NULL;
 }
 
-static bool add(jn_ahead *ahead, const char *path, uint32_t rank, uint32_t flags, jn_range bytes)
+static bool add(jn_ahead *ahead, const char *path, uint32_t rank, jn_left left, jn_range bytes)
 {
     jn_ahead_node *node = jn_ahead_find(ahead, path, rank);
 
-    if (flags == 0 && bytes.from >= bytes.to) {
+    if (left == JN_LEFT_LINES && bytes.from >= bytes.to) {
         return true;
     }
     node = node != NULL ? node : add_node(ahead, path, rank);
     if (node == NULL) {
         return false;
     }
-    node->flags |= flags;
+    if (node->left == JN_LEFT_LINES) {
+        node->left = left;
+    } else if (left != JN_LEFT_LINES && left != node->left) {
+        node->left = JN_LEFT_MIXED;
+    }
     return jn_ranges_add(&node->bytes, bytes);
 }
 
 bool jn_ahead_add_lines(jn_ahead *ahead, const char *path, uint32_t rank, jn_range bytes)
 {
-    return add(ahead, path, rank, 0, bytes);
+    return add(ahead, path, rank, JN_LEFT_LINES, bytes);
 }
 
 bool jn_ahead_add_directory(jn_ahead *ahead, const char *path, uint32_t rank)
 {
-    return add(ahead, path, rank, JN_CREATES, (jn_range){0});
+    return add(ahead, path, rank, JN_LEFT_DIRECTORY, (jn_range){0});
 }
 
-bool jn_ahead_hide(jn_ahead *ahead, const char *path, uint32_t rank, const jn_state *state)
+static bool add_hidden(jn_ahead *ahead, const char *path, uint32_t rank, jn_left left, const jn_state *state)
 {
     jn_ahead_node *node = jn_ahead_find_hidden(ahead, path);
 
@@ -110,30 +126,25 @@ bool jn_ahead_hide(jn_ahead *ahead, const char *path, uint32_t rank, const jn_st
         return false;
     }
     node->rank = rank;
-    node->flags = JN_REMOVES;
-    node->lingers = false;
+    node->left = left;
     node->size = state->size;
     node->mtime = state->mtime;
     return true;
 }
 
-bool jn_ahead_linger(jn_ahead *ahead, const char *path, uint32_t rank, const jn_state *state)
+bool jn_ahead_hide(jn_ahead *ahead, const char *path, uint32_t rank, const jn_state *state)
 {
-    if (!jn_ahead_hide(ahead, path, rank, state)) {
-        return false;
-    }
-    jn_ahead_find_hidden(ahead, path)->lingers = true;
-    return true;
+    return add_hidden(ahead, path, rank, JN_LEFT_HIDDEN, state);
 }
 
-bool jn_ahead_entry_lingers(const jn_entry *entry)
+bool jn_ahead_linger(jn_ahead *ahead, const char *path, uint32_t rank, const jn_state *state)
 {
-    return entry->kind == JN_AHEAD && entry->flags == JN_REMOVES && entry->digest != 0;
+    return add_hidden(ahead, path, rank, JN_LEFT_LINGERING, state);
 }
 
 bool jn_ahead_add_creation(jn_ahead *ahead, const char *path, uint32_t rank, uint64_t size)
 {
-    if (!add(ahead, path, rank, JN_RESIZE, (jn_range){0})) {
+    if (!add(ahead, path, rank, JN_LEFT_CREATED, (jn_range){0})) {
         return false;
     }
     jn_ahead_find(ahead, path, rank)->size = size;
@@ -152,21 +163,74 @@ bool jn_ahead_describes(const jn_ahead_node *hidden, const jn_state *state)
     return S_ISREG(state->mode) && state->size == hidden->size && state->mtime == hidden->mtime;
 }
 
-bool jn_ahead_load(jn_ahead *ahead, const char *path, uint32_t rank, const jn_entry *entry)
+void jn_ahead_free(jn_ahead *ahead)
 {
-    if (jn_ahead_entry_lingers(entry)) {
-        return jn_ahead_linger(ahead, path, rank, &(jn_state){.size = entry->size, .mtime = entry->mtime});
+    for (size_t i = 0; i < ahead->count; i++) {
+        free(ahead->items[i].path);
+        free(ahead->items[i].bytes.items);
     }
-    if (entry->flags == JN_REMOVES) {
-        return jn_ahead_hide(ahead, path, rank, &(jn_state){.size = entry->size, .mtime = entry->mtime});
-    }
-    if (entry->flags == JN_RESIZE) {
-        return jn_ahead_add_creation(ahead, path, rank, entry->size);
-    }
-    return add(ahead, path, rank, entry->flags, jn_range_of(entry));
+    free(ahead->items);
+    free(ahead->newest.cells);
+    *ahead = (jn_ahead){0};
 }
 
-static void put_range(const jn_log *log, const jn_ahead_node *node, uint32_t flags, jn_range bytes)
+/* ---------------------------------------------------------------- the stored entries
+ *
+ * A node is stored as one JN_AHEAD entry for its directory or file, and one without flags for each
+ * range of bytes. `mode` is the rank, and `digest` is 1 for a lingering file. */
+
+static const uint32_t STORED_FLAGS[] = {
+    [JN_LEFT_LINES] = 0,
+    [JN_LEFT_CREATED] = JN_RESIZE,
+    [JN_LEFT_HIDDEN] = JN_REMOVES,
+    [JN_LEFT_LINGERING] = JN_REMOVES,
+    [JN_LEFT_DIRECTORY] = JN_CREATES,
+    [JN_LEFT_MIXED] = JN_CREATES | JN_RESIZE,
+    [JN_LEFT_LINGERED] = 0,
+};
+
+_Static_assert((uint32_t)JN_LEFT_DIRECTORY == JN_CREATES, "tests read `left` as `flags`");
+
+static jn_left left_of(const jn_entry *entry)
+{
+    switch (entry->flags) {
+    case 0:
+        return JN_LEFT_LINES;
+    case JN_RESIZE:
+        return JN_LEFT_CREATED;
+    case JN_REMOVES:
+        return entry->digest != 0 ? JN_LEFT_LINGERING : JN_LEFT_HIDDEN;
+    case JN_CREATES:
+        return JN_LEFT_DIRECTORY;
+    default:
+        return JN_LEFT_MIXED;
+    }
+}
+
+bool jn_ahead_entry_is_hidden(const jn_entry *entry)
+{
+    return entry->kind == JN_AHEAD && entry->flags == JN_REMOVES;
+}
+
+bool jn_ahead_entry_lingers(const jn_entry *entry)
+{
+    return entry->kind == JN_AHEAD && left_of(entry) == JN_LEFT_LINGERING;
+}
+
+bool jn_ahead_load(jn_ahead *ahead, const char *path, uint32_t rank, const jn_entry *entry)
+{
+    const jn_left left = left_of(entry);
+
+    if (left == JN_LEFT_HIDDEN || left == JN_LEFT_LINGERING) {
+        return add_hidden(ahead, path, rank, left, &(jn_state){.size = entry->size, .mtime = entry->mtime});
+    }
+    if (left == JN_LEFT_CREATED) {
+        return jn_ahead_add_creation(ahead, path, rank, entry->size);
+    }
+    return add(ahead, path, rank, left, jn_range_of(entry));
+}
+
+static void put_entry(const jn_log *log, const jn_ahead_node *node, uint32_t flags, jn_range bytes)
 {
     const jn_entry entry = {.kind = JN_AHEAD,
                             .flags = flags,
@@ -175,7 +239,7 @@ static void put_range(const jn_log *log, const jn_ahead_node *node, uint32_t fla
                             .length = bytes.to - bytes.from,
                             .size = node->size,
                             .mtime = node->mtime,
-                            .digest = node->lingers,
+                            .digest = node->left == JN_LEFT_LINGERING,
                             .mode = node->rank,
                             .payload_bytes = (uint32_t)strlen(node->path)};
 
@@ -192,26 +256,15 @@ bool jn_ahead_put(const jn_ahead *ahead, const jn_log *log)
         if (node->rank == JN_ANY_RANK) {
             continue;
         }
-        if (node->flags != 0) {
-            put_range(log, node, node->flags, (jn_range){0});
+        if (STORED_FLAGS[node->left] != 0) {
+            put_entry(log, node, STORED_FLAGS[node->left], (jn_range){0});
         }
         for (jn_range range = {0}; jn_ranges_next(&node->bytes, range.to, &range);) {
-            put_range(log, node, 0, range);
+            put_entry(log, node, 0, range);
         }
         has_entries |= jn_ahead_is_due(node);
     }
     return has_entries;
-}
-
-void jn_ahead_free(jn_ahead *ahead)
-{
-    for (size_t i = 0; i < ahead->count; i++) {
-        free(ahead->items[i].path);
-        free(ahead->items[i].bytes.items);
-    }
-    free(ahead->items);
-    free(ahead->newest.cells);
-    *ahead = (jn_ahead){0};
 }
 
 /* ---------------------------------------------------------------- repeated appends */

@@ -8,15 +8,27 @@
 
 #include "transparent/journal/core/sets.h"
 
+/* What a rollback has left at a path, beside any bytes that are ahead there. */
+typedef enum jn_left {
+    JN_LEFT_LINES,     /* nothing but those bytes, if any: others have appended behind them */
+    JN_LEFT_CREATED,   /* a file that the job has created, by a call that would empty it now */
+    JN_LEFT_HIDDEN,    /* a whole file that a known reader needs */
+    JN_LEFT_LINGERING, /* a hidden file that somebody has read; it goes when the run ends */
+    JN_LEFT_DIRECTORY, /* a directory that others use */
+    JN_LEFT_MIXED,     /* two rollbacks have left a directory and a created file; neither rule applies */
+    JN_LEFT_LINGERED   /* nothing any more, after a lingering file */
+} jn_left;
+
 /* What one rank has left at one path. */
 typedef struct jn_ahead_node {
     char *path;
     uint32_t rank;
-    /* JN_CREATES: a directory. JN_RESIZE: the job has created the file by a call that would empty
-     * it now. JN_REMOVES: a hidden file. */
-    uint32_t flags;
-    /* A file is hidden only while it has this size and time. With JN_RESIZE, what lies beyond this
-     * size may have been appended by others. */
+    union {
+        jn_left left;
+        uint32_t flags; /* for tests that clear it, or compare it with JN_CREATES */
+    };
+    /* A file is hidden only while it has this size and time. In a created file, what lies beyond
+     * this size may have been appended by others. */
     uint64_t size;
     int64_t mtime;
     int64_t ctime; /* these two are as this rank has found them after the undo, or 0 */
@@ -26,7 +38,6 @@ typedef struct jn_ahead_node {
     uint32_t misses; /* appends since then */
     jn_range line;   /* the repeated pieces of a line that has not ended */
     bool is_reported, was_seen;
-    bool lingers;                         /* the removal of this hidden file is only put off */
     uint32_t older_of_rank, older_of_any; /* the nodes that it has displaced in `newest` */
 } jn_ahead_node;
 
@@ -46,15 +57,22 @@ bool jn_ahead_add_directory(jn_ahead *ahead, const char *path, uint32_t rank);
 bool jn_ahead_hide(jn_ahead *ahead, const char *path, uint32_t rank, const jn_state *state);
 bool jn_ahead_linger(jn_ahead *ahead, const char *path, uint32_t rank, const jn_state *state);
 bool jn_ahead_add_creation(jn_ahead *ahead, const char *path, uint32_t rank, uint64_t size);
-/* One of these four, for a JN_AHEAD entry. */
+/* Adds what a JN_AHEAD entry describes. */
 bool jn_ahead_load(jn_ahead *ahead, const char *path, uint32_t rank, const jn_entry *entry);
+bool jn_ahead_entry_is_hidden(const jn_entry *entry);
 bool jn_ahead_entry_lingers(const jn_entry *entry);
 jn_ahead_node *jn_ahead_find_hidden(const jn_ahead *ahead, const char *path);
 /* Whether this is the hidden file as it was left. */
 bool jn_ahead_describes(const jn_ahead_node *hidden, const jn_state *state);
 /* Returns NULL if nothing is ahead at this path any more, or only a hidden file. */
 jn_ahead_node *jn_ahead_find(const jn_ahead *ahead, const char *path, uint32_t rank);
+/* Whether anything of the node is still ahead. */
 bool jn_ahead_is_due(const jn_ahead_node *node);
+/* A lingering file is hidden too. */
+bool jn_ahead_is_hidden(const jn_ahead_node *node);
+/* The node's directory or file is no longer ahead, as when the program has made it again. Its bytes
+ * stay ahead. */
+void jn_ahead_catch_up(jn_ahead_node *node);
 /* Whether the program has taken another course, and is not expected to repeat these bytes. */
 bool jn_ahead_is_abandoned(const jn_ahead_node *node);
 /* Writes the JN_AHEAD entries of the list, except for nodes with JN_ANY_RANK, which another rank
