@@ -1,4 +1,16 @@
-/* Decodes the system calls that the filter stops. */
+/* Finds out what a system call that the filter has stopped is about to do, while its thread waits.
+ * Begin at jn_decode, at the end of this file.
+ *
+ * A call on the contents of an open file, such as write or ftruncate, becomes the entry that
+ * describes its range, and goes straight to changes.c. Any other call on files becomes an operation
+ * (operation.h). lookups.c may answer that, if it meets a hidden file. Otherwise its paths are
+ * resolved, it waits for the turn of their names (turns.h), and names.c records it.
+ *
+ * For example, open("log", O_WRONLY | O_TRUNC) becomes JN_OP_OPEN. If "log" is a file, the call
+ * takes a turn to resize it, and the old bytes are saved. serve.c then lets the kernel make the
+ * call.
+ *
+ * The results are in the request. A call that has to wait is decoded again from the start. */
 #include "foundation/arch/compat.h"
 #include "foundation/arch/lookups.h"
 #include "foundation/base/fail.h"
@@ -29,12 +41,15 @@ static bool fetch(jn_request *request, uint64_t address, void *data, size_t byte
     return jn_succeeds(request, jn_peek(&request->journal->channel, request->call->thread, address, data, bytes));
 }
 
-/* The call costs the way back to earlier snapshots, but does not prevent later ones. */
+/* The call will run without a record. The files then cannot roll back to earlier snapshots, but
+ * later ones can still be taken. */
 static void leave_undecoded(jn_request *request, const char *kind)
 {
     request->failure = ENOTSUP;
     request->undecoded = kind;
 }
+
+/* ---------------------------------------------------------------- changes of contents */
 
 /* A negative offset stands for the file position. */
 static jn_entry write_at(uint64_t offset)
@@ -65,14 +80,17 @@ static void copy_data(jn_request *request, int fd, uint64_t offset_address, uint
     }
 }
 
+/* io_submit takes a list of pointers to requests, of which only the writes matter. */
 static void submit(jn_request *request, int64_t count, uint64_t list)
 {
     struct iocb block;
     uint64_t address;
 
-    for (int64_t i = 0; i < count && fetch(request, list + ((uint64_t)i * sizeof address), &address, sizeof address) &&
-                        fetch(request, address, &block, sizeof block);
-         i++) {
+    for (int64_t i = 0; i < count; i++) {
+        if (!fetch(request, list + ((uint64_t)i * sizeof address), &address, sizeof address) ||
+            !fetch(request, address, &block, sizeof block)) {
+            return;
+        }
         if (block.aio_lio_opcode == IOCB_CMD_PWRITE || block.aio_lio_opcode == IOCB_CMD_PWRITEV) {
             const jn_data data = {block.aio_buf, block.aio_nbytes, block.aio_lio_opcode == IOCB_CMD_PWRITEV, false};
 
@@ -86,6 +104,7 @@ static jn_entry resize_to(uint64_t size)
     return (jn_entry){.flags = size > JN_END ? 0 : JN_RESIZE, .offset = size, .length = JN_END};
 }
 
+/* Describes a call of fallocate. The plain one changes no bytes, and at most the size. */
 static jn_entry allocation(uint64_t mode, uint64_t offset, uint64_t length)
 {
     const uint32_t grows = (mode & FALLOC_FL_KEEP_SIZE) == 0 ? JN_WRITE : 0;
@@ -111,6 +130,7 @@ static void clone_blocks(jn_request *request, int fd, uint32_t command, uint64_t
     }
 }
 
+/* Returns false if the call is of another kind. `a` has its arguments. */
 static bool decode_contents(jn_request *request, long number, const uint64_t *a)
 {
     const int fd = (int)a[0];
@@ -271,7 +291,8 @@ static void change_name(jn_request *request, jn_operation_kind kind, const jn_gi
     }
 }
 
-/* The path in an address need not be terminated. */
+/* Binding a Unix socket to a path creates that name. The path in an address need not be
+ * terminated. */
 static void bind_socket(jn_request *request, uint64_t address, uint32_t bytes)
 {
     struct {
@@ -391,7 +412,10 @@ static void record_names(jn_request *request, const jn_operation *operation)
 
 /* ---------------------------------------------------------------- calls that change no file */
 
-/* The agent and actions.c give handlers SA_RESTART. So this is for static programs, raw system
+/* A signal whose handler lacks SA_RESTART would make a call that waits for the journal fail with
+ * EINTR. So the tracer attaches to a process that installs one, and restarts such calls.
+ *
+ * The agent and actions.c add that flag themselves. So this is only for static programs, raw system
  * calls, children of a rank with --undo-files, and images of earlier releases. */
 static void install_handler(jn_request *request, int signal, uint64_t address)
 {
@@ -401,8 +425,9 @@ static void install_handler(jn_request *request, int signal, uint64_t address)
     jn_action handler = {.handler = UINT64_MAX}; /* the worst case, if it cannot be read */
     char text[300];
     const int unread = address != 0 ? jn_peek(channel, thread, address, &handler, sizeof handler) : EFAULT;
+    const bool is_bad_address = unread != 0 && unread != EPERM;
 
-    if ((unread != 0 && unread != EPERM) || !jn_action_interrupts(signal, &handler) || channel->listener < 0) {
+    if (is_bad_address || !jn_action_interrupts(signal, &handler) || channel->listener < 0) {
         return;
     }
     const int failure = unread != 0 ? unread : jn_channel_restart_calls(channel, thread);
@@ -429,6 +454,8 @@ static void install_handler(jn_request *request, int signal, uint64_t address)
     }
 }
 
+/* Tells the companion of an inotify watch that is added, or with address 0 of one that is
+ * removed. */
 static void announce_watch(jn_request *request, uint64_t address, uint32_t mask)
 {
     cairn_journal *journal = request->journal;
@@ -441,9 +468,14 @@ static void announce_watch(jn_request *request, uint64_t address, uint32_t mask)
     }
     if (address == 0) {
         journal->options.before_watch(NULL, 0);
-    } else if (jn_peek_string(&journal->channel, thread, address, text) == 0 &&
-               jn_resolve(&journal->disk, thread, AT_FDCWD, text, (mask & IN_DONT_FOLLOW) == 0, &location) == 0 &&
-               location.path != NULL) {
+        return;
+    }
+    if (jn_peek_string(&journal->channel, thread, address, text) != 0) {
+        return;
+    }
+    const bool follows = (mask & IN_DONT_FOLLOW) == 0;
+
+    if (jn_resolve(&journal->disk, thread, AT_FDCWD, text, follows, &location) == 0 && location.path != NULL) {
         journal->options.before_watch(location.path, mask);
     }
 }
@@ -460,7 +492,8 @@ static void announce_exec(const jn_request *request, uint64_t address)
 }
 
 /* Signal 0 asks whether a process exists. The kernel would deny that of an emulated id, so the
- * journal asks in the caller's place. It sends no real signal, which would have the wrong sender. */
+ * journal asks on the caller's behalf. It sends no real signal, which would have the wrong
+ * sender. */
 static void announce_kill(jn_request *request, pid_t target, int signal)
 {
     cairn_journal *journal = request->journal;
@@ -524,8 +557,8 @@ static jn_operation decode_openat2(const jn_request *request, int directory, uin
     return open;
 }
 
-/* The call has its common form (foundation/arch): `open` has become `openat`, for example, and every
- * lookup `newfstatat`. So these cases serve all processors. */
+/* The call has its common form (foundation/arch): `open` has become `openat`, for example, and
+ * every lookup `newfstatat`. So these cases serve all processors. */
 static jn_operation decode_operation(const jn_request *request, cairn_arch_call call)
 {
     const uint64_t *a = (const uint64_t *)call.arguments;
@@ -614,7 +647,7 @@ static void decode_file_call(jn_request *request, cairn_arch_call call)
     }
     jn_close_grants(request->journal, NULL); /* a path may lead to any of their files */
     record_names(request, &operation);
-    if (request->is_unresolved) {
+    if (request->is_unresolved) { /* another call may be about to make its path valid */
         (void)jn_ask_for_turn(request, &(jn_intent){.scope = JN_SCOPE_UNKNOWN});
     }
 }

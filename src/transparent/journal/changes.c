@@ -1,16 +1,24 @@
-/* Decides whether a call concerns a file that rolls back, and describes it to the recorder. */
+/* Decides whether a call concerns a file that rolls back, and describes a change of its contents to
+ * the recorder (core/recorder.h), which makes the entries. names.c does that for changes of names.
+ *
+ * A call such as write(3, data, 100) does not say what it will change. So this file asks /proc for
+ * the file, the position and the flags of descriptor 3, and reads the data for a digest. It needs
+ * the file's path only if the recorder does not know the file yet. The change then has to pass the
+ * steps of changes.h, and counts as running until the call has returned (running.c).
+ *
+ * The *owner* is the code that has opened the journal, usually the companion. It hears of each
+ * change through the callbacks in cairn_journal_options. A *stream* is a file that gets the job's
+ * output. It does not roll back here, so its changes are only passed on to the owner. */
+#include "transparent/journal/changes.h"
+
 #include "foundation/base/text.h"
 #include "foundation/os/detour.h"
 #include "foundation/os/host/mount_table.h"
 #include "foundation/os/path.h"
 #include "foundation/os/proc.h"
-#include "foundation/rundir/originals.h"
 #include "transparent/image/container/holder.h"
-#include "transparent/journal/claims/moves.h"
 #include "transparent/journal/copies.h"
 #include "transparent/journal/intercept/memory.h"
-#include "transparent/journal/open_moves.h"
-#include "transparent/journal/state.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -19,25 +27,29 @@
 #include <sys/uio.h>
 #include <unistd.h>
 
-#define WRITE_MAX      (INT32_MAX & -CAIRN_PAGE_BYTES) /* the kernel writes no more at once */
-#define SPOT(location) (&(jn_spot){(location)->path, (location)->state, (location)->directory})
+#define WRITE_MAX (INT32_MAX & -CAIRN_PAGE_BYTES) /* the kernel writes no more at once */
 
 static bool is_active(const jn_request *request)
 {
     return request->failure == 0 && !request->must_wait;
 }
 
+/* ---------------------------------------------------------------- before a record */
+
 bool jn_succeeds(jn_request *request, int failure)
 {
     const bool fails_too = failure == ENOENT || failure == ENOTDIR || failure == EACCES || failure == ELOOP ||
                            failure == EFAULT || failure == ESRCH;
 
-    request->failure = request->failure != 0 || fails_too ? request->failure : failure;
+    if (request->failure == 0 && !fails_too) {
+        request->failure = failure;
+    }
     return failure == 0;
 }
 
-/* Precedes every use of the recorder. */
-static bool may_note(jn_request *request, const char *path)
+/* The first call of each thread in a segment also records its process, which an undo must end
+ * before it changes any file (writers.c). */
+bool jn_may_note(jn_request *request, const char *path)
 {
     cairn_journal *journal = request->journal;
     const pid_t thread = request->call->thread;
@@ -61,24 +73,13 @@ static bool may_note(jn_request *request, const char *path)
     return is_active(request);
 }
 
-static void announce(const jn_request *request, const char *path, cairn_change_kind kind, uint64_t end)
+void jn_announce_change(const jn_request *request, const char *path, cairn_change_kind kind, uint64_t end)
 {
     const cairn_journal_options *options = &request->journal->options;
 
     if (options->before_change != NULL && path != NULL) {
         options->before_change(options->context, path, kind, end);
     }
-}
-
-static void announce_rename(const jn_request *request, const jn_location *from, const jn_location *to, bool exchanges)
-{
-    if (S_ISDIR(from->state.mode) || (exchanges && S_ISDIR(to->state.mode))) {
-        announce(request, from->path, CAIRN_CHANGE_MOVES_TREE, 0);
-        announce(request, to->path, CAIRN_CHANGE_MOVES_TREE, 0);
-        return;
-    }
-    announce(request, from->path, exchanges ? CAIRN_CHANGE_WRITES : CAIRN_CHANGE_REMOVES, 0);
-    announce(request, to->path, to->state.mode != 0 ? CAIRN_CHANGE_WRITES : CAIRN_CHANGE_CREATES, 0);
 }
 
 static bool is_refused(const cairn_journal *journal, const char *path, cairn_error *error)
@@ -90,7 +91,7 @@ static bool is_refused(const cairn_journal *journal, const char *path, cairn_err
 
 /* A call runs only if the owner of the journal allows it, and in a rehearsal only if the originals
  * of its paths are saved. */
-static bool may_change(jn_request *request, const char *path, cairn_path_change change)
+bool jn_may_change(jn_request *request, const char *path, cairn_path_change change)
 {
     cairn_journal *journal = request->journal;
     cairn_error error;
@@ -98,32 +99,32 @@ static bool may_change(jn_request *request, const char *path, cairn_path_change 
     if (path == NULL) {
         return is_active(request);
     }
-    if ((change != CAIRN_PATH_APPEND && is_refused(journal, path, &error)) ||
-        jn_check_debugged_path(journal, path, &error) != CAIRN_OK ||
-        cairn_originals_save(journal->directory, path, change, &error) != CAIRN_OK) {
+    const bool is_forbidden = (change != CAIRN_PATH_APPEND && is_refused(journal, path, &error)) ||
+                              jn_check_debugged_path(journal, path, &error) != CAIRN_OK;
+
+    if (is_forbidden || cairn_originals_save(journal->directory, path, change, &error) != CAIRN_OK) {
         journal->channel.obstacle = error;
         request->failure = EPERM;
     }
     return is_active(request);
 }
 
-static bool may_rename(jn_request *request, const jn_location *from, const jn_location *to)
+bool jn_may_rename(jn_request *request, const jn_location *from, const jn_location *to)
 {
     cairn_journal *journal = request->journal;
     cairn_error error;
+    const bool is_forbidden = is_refused(journal, from->path, &error) || is_refused(journal, to->path, &error) ||
+                              jn_check_debugged_path(journal, from->path, &error) != CAIRN_OK ||
+                              jn_check_debugged_path(journal, to->path, &error) != CAIRN_OK;
 
-    if (is_refused(journal, from->path, &error) || is_refused(journal, to->path, &error) ||
-        jn_check_debugged_path(journal, from->path, &error) != CAIRN_OK ||
-        jn_check_debugged_path(journal, to->path, &error) != CAIRN_OK ||
-        cairn_originals_save_rename(journal->directory, from->path, to->path, &error) != CAIRN_OK) {
+    if (is_forbidden || cairn_originals_save_rename(journal->directory, from->path, to->path, &error) != CAIRN_OK) {
         journal->channel.obstacle = error;
         request->failure = EPERM;
     }
     return is_active(request);
 }
 
-/* In a script or a step, this precedes may_note. */
-static bool claims(jn_request *request, const char *path, jn_claim_mode mode)
+bool jn_claims(jn_request *request, const char *path, jn_claim_mode mode)
 {
     cairn_journal *journal = request->journal;
     bool is_fresh = false;
@@ -134,10 +135,13 @@ static bool claims(jn_request *request, const char *path, jn_claim_mode mode)
     request->must_wait |= journal->is_holding;
     if (is_active(request)) {
         request->must_wait = !jn_sharing_claim(journal, path, mode, &is_fresh);
-        request->failure = is_fresh && !request->must_wait ? ESTALE : 0; /* the call is decoded again */
+        /* Until a fresh claim, another part may have changed the file. ESTALE repeats the look. */
+        request->failure = is_fresh && !request->must_wait ? ESTALE : 0;
     }
     return is_active(request);
 }
+
+/* ---------------------------------------------------------------- what rolls back */
 
 bool jn_is_owners_stream(const cairn_journal *journal, const jn_state *state)
 {
@@ -146,7 +150,7 @@ bool jn_is_owners_stream(const cairn_journal *journal, const jn_state *state)
     return options->is_stream != NULL && options->is_stream(options->context, state->device, state->inode);
 }
 
-/* To its owner, a file that is made longer gets an append. */
+/* A call that only makes a stream longer is reported as an append of the new bytes. */
 static void announce_to_stream(const jn_request *request, const jn_state *state, const jn_entry *change)
 {
     const cairn_journal_options *options = &request->journal->options;
@@ -167,7 +171,8 @@ static void announce_to_stream(const jn_request *request, const jn_state *state,
     }
 }
 
-static bool is_stream(const cairn_journal *journal, const jn_state *state)
+/* Whether the file is the standard output or error of the journal's process. */
+static bool is_own_output(const cairn_journal *journal, const jn_state *state)
 {
     for (size_t i = 0; i < 2; i++) {
         if (S_ISREG(journal->streams[i].mode) && journal->streams[i].device == state->device &&
@@ -189,36 +194,57 @@ static char *parent_of(const char *path)
     return parent;
 }
 
-/* NFS gives such a name to a removed file until it is closed. */
+/* NFS renames a file that is removed while it is open to ".nfs" and 24 digits. */
 static bool is_stand_in(const char *path)
 {
     return cairn_starts_with(jn_base(path), ".nfs") && strlen(jn_base(path)) == 28;
+}
+
+/* Whether the path lies in a session directory of Open MPI. */
+static bool is_in_session(const char *path)
+{
+    for (const char *at = path; at != NULL; at = strchr(at + 1, '/')) {
+        if (jn_is_session(at + 1, strcspn(at + 1, "/"))) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* Whether the path belongs to Cairn itself, or the owner has exempted it. */
+static bool is_exempt(const cairn_journal *journal, const char *path)
+{
+    const cairn_journal_options *options = &journal->options;
+
+    if (cairn_path_is_within(path, journal->directory) || jn_sharing_owns(journal->sharing, path)) {
+        return true;
+    }
+    return options->is_exempt != NULL && options->is_exempt(options->context, path);
 }
 
 bool jn_rolls_back(const cairn_journal *journal, const jn_location *location)
 {
     const char *path = location->path;
 
-    if (cairn_detour_is_taken() || is_stream(journal, &location->state) ||
+    if (cairn_detour_is_taken() || is_own_output(journal, &location->state) ||
         jn_is_owners_stream(journal, &location->state)) {
         return false;
     }
     if (path == NULL) {
         return S_ISREG(location->state.mode) && location->state.links > 0;
     }
-    for (const char *at = path; at != NULL; at = strchr(at + 1, '/')) {
-        if (jn_is_session(at + 1, strcspn(at + 1, "/"))) {
-            return false;
-        }
+    if (is_in_session(path) || path[1] == '\0' || is_exempt(journal, path)) {
+        return false;
     }
-    if (path[1] == '\0' || cairn_path_is_within(path, journal->directory) || jn_sharing_owns(journal->sharing, path) ||
-        (journal->options.is_exempt != NULL && journal->options.is_exempt(journal->options.context, path)) ||
-        (is_stand_in(path) && location->state.links == 1)) {
+    if (is_stand_in(path) && location->state.links == 1) {
         return false;
     }
     return jn_kind_above(&journal->disk, path, &(uint64_t){0}) != CAIRN_FS_VIRTUAL;
 }
 
+/* ---------------------------------------------------------------- changes of contents */
+
+/* /proc cannot name a file whose path is longer than a page, so names.c remembers such paths. */
 int jn_find_open_file(cairn_journal *journal, const char *link, jn_location *location)
 {
     const jn_files *files = &journal->disk.files;
@@ -228,8 +254,7 @@ int jn_find_open_file(cairn_journal *journal, const char *link, jn_location *loc
         const char *path = journal->long_paths.items[i].path;
         jn_state state;
 
-        if (files->look(files->context, path, false, &state) == 0 && state.mode != 0 &&
-            state.device == location->state.device && state.inode == location->state.inode) {
+        if (files->look(files->context, path, false, &state) == 0 && jn_is_at_location(&state, location)) {
             location->path = jn_copy(path);
             break;
         }
@@ -237,14 +262,16 @@ int jn_find_open_file(cairn_journal *journal, const char *link, jn_location *loc
     return failure == ENAMETOOLONG ? 0 : failure; /* if it has no path, a hard link can stand for it */
 }
 
-static int remember_if_long(cairn_journal *journal, const jn_location *location)
+/* Returns what the recorder knows of the file, or NULL. */
+static const jn_known *find_known(cairn_journal *journal, const jn_state *state)
 {
-    bool is_new = location->path != NULL && strlen(location->path) >= CAIRN_PATH_BYTES - 1;
+    return jn_know(&journal->recorder, NULL, state, (jn_id){0}, 0);
+}
 
-    for (size_t i = 0; is_new && i < journal->long_paths.count; i++) {
-        is_new = strcmp(journal->long_paths.items[i].path, location->path) != 0;
-    }
-    return !is_new || jn_add_named(&journal->long_paths, location->path, &location->state, false) ? 0 : ENOMEM;
+/* The path of a descriptor is not looked up if the recorder has one. */
+static const char *path_of(const jn_target *target, const jn_known *known)
+{
+    return target->path != NULL || known == NULL ? target->path : known->path;
 }
 
 static bool claims_change(jn_request *request, const jn_target *target, const jn_entry *change)
@@ -252,12 +279,61 @@ static bool claims_change(jn_request *request, const jn_target *target, const jn
     if (request->journal->sharing == NULL) {
         return true;
     }
-    const jn_known *known = jn_know(&request->journal->recorder, NULL, &target->state, (jn_id){0}, 0);
+    const jn_known *known = find_known(request->journal, &target->state);
     const bool appends =
         (change->flags & JN_WRITE) != 0 && ((change->flags & JN_APPEND) != 0 || change->offset >= target->state.size);
 
-    return claims(request, target->path != NULL || known == NULL ? target->path : known->path,
-                  appends ? JN_CLAIM_APPEND : JN_CLAIM_WRITE);
+    return jn_claims(request, path_of(target, known), appends ? JN_CLAIM_APPEND : JN_CLAIM_WRITE);
+}
+
+static void announce_contents(const jn_request *request, const char *path, const jn_state *state,
+                              const jn_entry *change)
+{
+    const cairn_change_kind kind = (change->flags & JN_APPEND) != 0 ? CAIRN_CHANGE_APPENDS : CAIRN_CHANGE_WRITES;
+
+    if ((change->flags & JN_UNTIMED) != 0) { /* the call sets only the time */
+        return;
+    }
+    if (state->links > 1) {
+        jn_announce_change(request, path, CAIRN_CHANGE_ALIASES, state->inode);
+    }
+    jn_announce_change(request, path, kind, state->size + change->length);
+}
+
+/* jn_may_note may just have found that other calls on the file have returned, so the first look may
+ * be outdated. The recorder compares the time only after a pause of the program, when its last
+ * entry is settled. Returns 0 or an errno. */
+static int look_again(cairn_journal *journal, jn_target *target)
+{
+    const jn_known *known = find_known(journal, &target->state);
+    const uint64_t inode = target->state.inode;
+
+    if (known == NULL || !known->is_touched) {
+        return 0;
+    }
+    if (target->path == NULL && (known->last.flags & JN_SETTLED) == 0) {
+        return 0;
+    }
+    const bool with_time = !known->is_remote;
+    const int failure = journal->disk.files.look(&journal->disk, target->access, with_time, &target->state);
+
+    return failure == 0 && target->state.inode != inode ? ESTALE : failure;
+}
+
+/* Makes the entry, and lists the call as running. Returns 0 or an errno. */
+static int record_change(cairn_journal *journal, jn_target *target, jn_entry change, jn_running *running)
+{
+    const bool maps = (change.flags & JN_MAPPED) != 0;
+    const int failure = maps ? jn_note_mapping(journal, target, change, true, &running->file)
+                             : jn_note_change(&journal->recorder, target, change, &running->file);
+
+    if (failure != 0) {
+        return failure;
+    }
+    if (!jn_add_running(journal, *running)) {
+        return ENOMEM;
+    }
+    return !maps || jn_table_set(&journal->writable, target->state.inode, 0, 1) ? 0 : ENOMEM;
 }
 
 /* `fd` is -1 if the call names its file by a path. */
@@ -265,60 +341,40 @@ static void note_change(jn_request *request, jn_target *target, jn_entry change,
 {
     cairn_journal *journal = request->journal;
     const jn_call *call = request->call;
-    const bool is_counted = (change.flags & JN_DIGEST) != 0;
+    const bool appends = (change.flags & JN_APPEND) != 0;
+    const bool has_digest = (change.flags & JN_DIGEST) != 0;
     jn_running running = {.thread = call->number == SYS_io_submit ? 0 : call->thread,
                           .number = call->number,
                           .bytes = change.length,
-                          .fd = (change.flags & (JN_POSITION | JN_APPEND)) == JN_POSITION ? fd : -1,
+                          .fd = (change.flags & JN_POSITION) != 0 && !appends ? fd : -1,
                           .position = change.offset};
 
-    if (!claims_change(request, target, &change) || !may_note(request, target->path)) {
+    if (!claims_change(request, target, &change) || !jn_may_note(request, target->path)) {
         return;
     }
-    const jn_known *named = jn_know(&journal->recorder, NULL, &target->state, (jn_id){0}, 0);
-    const char *const path = target->path != NULL || named == NULL ? target->path : named->path;
+    const jn_known *known = find_known(journal, &target->state);
+    const char *const path = path_of(target, known);
 
-    if (!may_change(request, path, (change.flags & JN_APPEND) != 0 ? CAIRN_PATH_APPEND : CAIRN_PATH_WRITE)) {
+    if (!jn_may_change(request, path, appends ? CAIRN_PATH_APPEND : CAIRN_PATH_WRITE)) {
         return;
     }
-    if ((change.flags & JN_UNTIMED) == 0) {
-        if (target->state.links > 1) {
-            announce(request, path, CAIRN_CHANGE_ALIASES, target->state.inode);
-        }
-        announce(request, path, (change.flags & JN_APPEND) != 0 ? CAIRN_CHANGE_APPENDS : CAIRN_CHANGE_WRITES,
-                 target->state.size + change.length);
-    }
+    announce_contents(request, path, &target->state, &change);
     if ((change.flags & JN_WRITE) != 0) {
-        jn_make_space(journal, &target->state, (change.flags & JN_APPEND) != 0 ? target->state.size : change.offset,
+        jn_make_space(journal, &target->state, appends ? target->state.size : change.offset,
                       jn_min(change.length, jn_copied_bytes(request)));
     }
-    jn_track_change(journal, target->path, named, change.flags);
-    request->failure = jn_track_other_names(journal, path, &target->state);
+    jn_track_change(journal, target->path, known, change.flags);
+    request->failure = jn_track_other_names(journal, path, &target->state); /* this may move *known */
     if (request->failure != 0) {
         return;
     }
-    named = jn_know(&journal->recorder, NULL, &target->state, (jn_id){0}, 0); /* that may have moved it */
-    /* Other calls may just have been found to have returned. The time is needed only after a
-     * pause. */
-    if (named != NULL && named->is_touched && (target->path != NULL || (named->last.flags & JN_SETTLED) != 0)) {
-        const bool with_time = !named->is_remote;
-        const uint64_t inode = target->state.inode;
-
-        request->failure = journal->disk.files.look(&journal->disk, target->access, with_time, &target->state);
-        request->failure = request->failure == 0 && target->state.inode != inode ? ESTALE : request->failure;
-    }
+    request->failure = look_again(journal, target);
+    /* The thread's counters will show whether the write has succeeded entirely. */
     running.before = journal->counters;
-    running.is_counted = is_counted && (journal->waiting == call->thread ||
+    running.is_counted = has_digest && (journal->waiting == call->thread ||
                                         jn_read_counters(&journal->caller, call->thread, &running.before));
     if (request->failure == 0) {
-        request->failure = (change.flags & JN_MAPPED) != 0
-                               ? jn_note_mapping(journal, target, change, true, &running.file)
-                               : jn_note_change(&journal->recorder, target, change, &running.file);
-    }
-    if (request->failure == 0 &&
-        (!jn_add_running(journal, running) ||
-         ((change.flags & JN_MAPPED) != 0 && !jn_table_set(&journal->writable, target->state.inode, 0, 1)))) {
-        request->failure = ENOMEM;
+        request->failure = record_change(journal, target, change, &running);
     }
 }
 
@@ -328,7 +384,8 @@ static void read_data(jn_request *request, const jn_data *data, jn_entry *change
     cairn_journal *journal = request->journal;
     const pid_t thread = request->call->thread;
     struct iovec parts[IOV_MAX];
-    const size_t count = !data->is_vector ? 1 : data->count <= IOV_MAX ? data->count : 0;
+    const size_t vectors = data->count <= IOV_MAX ? data->count : 0; /* the kernel refuses more */
+    const size_t count = data->is_vector ? vectors : 1;
     size_t used = 0;
     bool is_read = true;
 
@@ -340,8 +397,9 @@ static void read_data(jn_request *request, const jn_data *data, jn_entry *change
     for (size_t i = 0; i < count; i++) {
         const size_t bytes = jn_min(parts[i].iov_len, JN_PAYLOAD_BYTES - used);
 
-        is_read = is_read && (bytes == 0 || jn_peek(&journal->channel, thread, (uint64_t)parts[i].iov_base,
-                                                    journal->data + used, bytes) == 0);
+        if (is_read && bytes > 0) {
+            is_read = jn_peek(&journal->channel, thread, (uint64_t)parts[i].iov_base, journal->data + used, bytes) == 0;
+        }
         used += bytes;
         change->length = jn_min(change->length + jn_min(parts[i].iov_len, WRITE_MAX), WRITE_MAX);
     }
@@ -352,18 +410,20 @@ static void read_data(jn_request *request, const jn_data *data, jn_entry *change
     }
 }
 
+/* Returns true if the write is an append that a rollback has left in the file, and needs no
+ * record. */
 static bool is_repeated(jn_request *request, jn_target *target, const jn_entry *change, const jn_data *data)
 {
     if (request->journal->ahead.count == 0 || (change->flags & JN_APPEND) == 0 || !is_active(request)) {
         return false;
     }
-    const jn_known *known = jn_know(&request->journal->recorder, NULL, &target->state, (jn_id){0}, 0);
+    const jn_known *known = find_known(request->journal, &target->state);
 
-    return jn_repeat_append(request, target, target->path != NULL || known == NULL ? target->path : known->path, data,
-                            change->length);
+    return jn_repeat_append(request, target, path_of(target, known), data, change->length);
 }
 
-/* Returns whether the file rolls back. Another call may have removed its name since it was opened. */
+/* Returns whether the file rolls back. Another call may have removed its name since it was
+ * opened. */
 static bool find_written_file(jn_request *request, const char *link, jn_location *location)
 {
     cairn_journal *journal = request->journal;
@@ -391,65 +451,85 @@ static bool is_change_in_turn(jn_request *request, const jn_location *location, 
     if ((location->path == NULL && reading == JN_READING_NONE) || request->call->number == SYS_io_submit) {
         return true;
     }
-    const jn_known *known = jn_know(recorder, NULL, &file.state, (jn_id){0}, 0);
-
-    if (file.path == NULL && known != NULL) {
-        file.path = known->path;
-    }
+    file.path = path_of(&file, find_known(request->journal, &file.state));
     return jn_ask_for_file(request, location, &file, reading);
+}
+
+/* Examines the file of a descriptor once the rank's earlier writes to it are finished, as far as
+ * they have returned. Its size and its position must be read after that. Returns 0 or an errno. */
+static int look_after_writes(cairn_journal *journal, const char *link, jn_state *state)
+{
+    const int failure = jn_look_through(link, false, state);
+    const jn_known *known = failure == 0 ? jn_knows(&journal->recorder, state) : NULL;
+
+    if (known == NULL || known->unfinished == 0) {
+        return failure;
+    }
+    jn_close_grants(journal, known);
+    jn_finish_calls(journal, false);
+    return jn_look_through(link, false, state);
+}
+
+/* Whether the kernel refuses the change on a descriptor that was opened with these flags. */
+static bool is_bound_to_fail(const jn_entry *change, const jn_data *data, uint64_t flags)
+{
+    const bool is_copy = data == NULL && (change->flags & JN_POSITION) != 0;
+
+    if ((flags & O_ACCMODE) == O_RDONLY && (change->flags & JN_UNTIMED) == 0) {
+        return true;
+    }
+    return is_copy && (flags & O_APPEND) != 0; /* cat tries that first */
 }
 
 void jn_change_descriptor(jn_request *request, int fd, jn_entry change, const jn_data *data)
 {
     cairn_journal *journal = request->journal;
     char link[JN_LINK_BYTES];
-    jn_location location = {0};
     jn_target target = {.access = jn_link_of(link, request->call->thread, fd)};
     uint64_t position;
     uint64_t flags;
-    int failure = fd < 0 ? ENOENT : jn_look_through(link, false, &target.state);
-    const jn_known *known = failure == 0 ? jn_knows(&journal->recorder, &target.state) : NULL;
-
-    if (known != NULL && known->unfinished > 0) { /* the size and the position must be read after this */
-        jn_close_grants(journal, known);
-        jn_finish_calls(journal, false);
-        failure = jn_look_through(link, false, &target.state);
-    }
-    const bool is_of_stream = failure == 0 && jn_is_owners_stream(journal, &target.state);
+    const int failure = fd < 0 ? ENOENT : look_after_writes(journal, link, &target.state);
+    const bool is_stream = failure == 0 && jn_is_owners_stream(journal, &target.state);
 
     if (failure == ESTALE) { /* another host has removed the file */
         return;
     }
-    if (!jn_succeeds(request, failure == EACCES ? EPERM : failure) || !S_ISREG(target.state.mode) ||
-        (target.state.links == 0 && !is_of_stream) ||
-        !jn_succeeds(request, jn_read_position(&journal->caller, request->call->thread, fd, &position, &flags)) ||
-        ((flags & O_ACCMODE) == O_RDONLY && (change.flags & JN_UNTIMED) == 0)) {
+    /* EACCES means that /proc hides the caller, and not that its call will fail. */
+    if (!jn_succeeds(request, failure == EACCES ? EPERM : failure)) {
         return;
     }
-    if ((flags & O_APPEND) != 0 && data == NULL && (change.flags & JN_POSITION) != 0) {
-        return; /* the kernel copies into no such file; cat tries that first */
+    if (!S_ISREG(target.state.mode) || (target.state.links == 0 && !is_stream)) {
+        return;
     }
-    if (is_of_stream || jn_knows_id(&journal->recorder, &target.state) || find_written_file(request, link, &location)) {
-        target.path = location.path;
-        change.offset = (change.flags & JN_POSITION) != 0 ? position : change.offset;
-        if (data != NULL) {
-            change.flags |= (flags & O_APPEND) != 0 && !data->ignores_append ? JN_APPEND : 0;
-            read_data(request, data, &change);
-        } else {
-            jn_describe_copy(request, &change);
-        }
-        if (is_of_stream) {
-            announce_to_stream(request, &target.state, &change);
-            return;
-        }
-        const bool is_new = data == NULL || (change.length > 0 && !is_repeated(request, &target, &change, data));
+    if (!jn_succeeds(request, jn_read_position(&journal->caller, request->call->thread, fd, &position, &flags)) ||
+        is_bound_to_fail(&change, data, flags)) {
+        return;
+    }
+    JN_SCOPED_LOCATION(location);
 
-        if (is_new && is_change_in_turn(request, &location, target, &change)) {
-            note_change(request, &target, change, fd);
-        }
+    if (!is_stream && !jn_knows_id(&journal->recorder, &target.state) && !find_written_file(request, link, &location)) {
+        return;
     }
-    jn_location_free(&location);
+    target.path = location.path;
+    change.offset = (change.flags & JN_POSITION) != 0 ? position : change.offset;
+    if (data != NULL) {
+        change.flags |= (flags & O_APPEND) != 0 && !data->ignores_append ? JN_APPEND : 0;
+        read_data(request, data, &change);
+    } else {
+        jn_describe_copy(request, &change);
+    }
+    if (is_stream) {
+        announce_to_stream(request, &target.state, &change);
+        return;
+    }
+    const bool is_new = data == NULL || (change.length > 0 && !is_repeated(request, &target, &change, data));
+
+    if (is_new && is_change_in_turn(request, &location, target, &change)) {
+        note_change(request, &target, change, fd);
+    }
 }
+
+/* ---------------------------------------------------------------- calls with a path */
 
 /* Whether a path may have failed to resolve because another call is changing one of its names. */
 static bool is_transient(int failure)
@@ -491,7 +571,7 @@ bool jn_find_location(jn_request *request, const jn_given_path *given, jn_locati
     return jn_succeeds(request, failure);
 }
 
-static bool is_named(const jn_request *request, const jn_location *location)
+bool jn_name_rolls_back(const jn_request *request, const jn_location *location)
 {
     return location->path != NULL && jn_rolls_back(request->journal, location);
 }
@@ -505,7 +585,7 @@ static bool is_writable(const char *path)
 
 static bool may_create(cairn_journal *journal, const jn_location *location)
 {
-    if (jn_know(&journal->recorder, NULL, &location->directory, (jn_id){0}, 0) != NULL) {
+    if (find_known(journal, &location->directory) != NULL) {
         return true;
     }
     char *parent = parent_of(location->path);
@@ -515,12 +595,13 @@ static bool may_create(cairn_journal *journal, const jn_location *location)
     return may;
 }
 
+/* One name that rolls back is enough for the call to need its turn. */
 bool jn_is_in_turn(jn_request *request, const jn_intent *intent)
 {
     for (size_t i = 0; i < JN_NAMES_MAX; i++) {
         const jn_location *location = intent->locations[i];
 
-        if (location == NULL || !is_named(request, location)) {
+        if (location == NULL || !jn_name_rolls_back(request, location)) {
             continue;
         }
         if (location->state.mode == 0 && !may_create(request->journal, location)) {
@@ -531,6 +612,7 @@ bool jn_is_in_turn(jn_request *request, const jn_intent *intent)
     return true;
 }
 
+/* Tells the owner the path as the host knows it, even if the caller is in a container. */
 static void announce_read(const jn_request *request, int directory, const char *text)
 {
     const cairn_journal_options *options = &request->journal->options;
@@ -551,7 +633,7 @@ static void announce_read(const jn_request *request, int directory, const char *
     }
 }
 
-/* A read that cannot be examined costs no snapshot. */
+/* A read needs no entry, so a path that cannot be examined is no failure of the request. */
 void jn_read_path(jn_request *request, const jn_given_path *given)
 {
     cairn_journal *journal = request->journal;
@@ -570,11 +652,13 @@ void jn_read_path(jn_request *request, const jn_given_path *given)
     if (journal->options.before_read != NULL && is_data) {
         announce_read(request, given->directory, text);
     }
-    if (!journal->sharing->is_alone && is_active(request) && is_data &&
-        jn_resolve(&journal->disk, thread, given->directory, text, true, &location) == 0 &&
-        S_ISREG(location.state.mode) && is_named(request, &location) &&
-        jn_claims_read(journal->sharing, location.path)) {
-        (void)claims(request, location.path, JN_CLAIM_READ);
+    const bool may_claim = !journal->sharing->is_alone && is_active(request) && is_data;
+    const bool is_file = may_claim &&
+                         jn_resolve(&journal->disk, thread, given->directory, text, true, &location) == 0 &&
+                         S_ISREG(location.state.mode);
+
+    if (is_file && jn_name_rolls_back(request, &location) && jn_claims_read(journal->sharing, location.path)) {
+        (void)jn_claims(request, location.path, JN_CLAIM_READ);
     }
     jn_before_fifo(request, &location);
     jn_location_free(&location);
@@ -587,205 +671,10 @@ void jn_change_location(jn_request *request, const jn_location *location, jn_ent
     if (jn_is_owners_stream(request->journal, &location->state)) {
         announce_to_stream(request, &location->state, &change);
     }
-    if (S_ISREG(location->state.mode) && jn_rolls_back(request->journal, location) &&
-        ((change.flags & JN_UNTIMED) != 0 || is_writable(location->path))) {
+    if (!S_ISREG(location->state.mode) || !jn_rolls_back(request->journal, location)) {
+        return;
+    }
+    if ((change.flags & JN_UNTIMED) != 0 || is_writable(location->path)) {
         note_change(request, &target, change, -1);
-    }
-}
-
-static bool may_write_name(jn_request *request, const char *path, cairn_path_change change)
-{
-    if (!claims(request, path, JN_CLAIM_WRITE)) {
-        return false;
-    }
-    if (!may_note(request, path)) {
-        return false;
-    }
-    return may_change(request, path, change);
-}
-
-void jn_create_location(jn_request *request, const jn_location *location, jn_creation creation)
-{
-    if (location->state.mode != 0 || !request->has_turn) {
-        return;
-    }
-    cairn_journal *journal = request->journal;
-
-    if (!may_write_name(request, location->path, CAIRN_PATH_WRITE)) {
-        return;
-    }
-    request->failure = jn_note_create(&journal->recorder, SPOT(location), &creation);
-    if (request->failure == 0) {
-        request->failure = jn_confirm_create(&journal->recorder, location->path, &creation);
-    }
-    if (request->failure == ESTALE) {
-        return;
-    }
-    announce(request, location->path, CAIRN_CHANGE_CREATES, 0);
-    const bool is_temporary =
-        jn_track(journal, location->path, JN_USAGE_CHANGES | (creation.truncates ? JN_USAGE_REWRITES : 0));
-
-    if (request->failure != 0) {
-        return;
-    }
-    jn_expect_creation(request, &creation, is_temporary);
-    if (is_temporary) {
-        jn_begin_creation(journal, location->path);
-    }
-}
-
-void jn_mkdir_location(jn_request *request, const jn_location *location)
-{
-    if (jn_repeat_mkdir(request, location)) {
-        return;
-    }
-    if (S_ISDIR(location->state.mode) && location->path != NULL) {
-        jn_announce_use(request->journal, location->path);
-    }
-    jn_create_location(request, location, (jn_creation){.type = S_IFDIR});
-}
-
-void jn_open_location(jn_request *request, const jn_location *location, uint64_t flags)
-{
-    if (request->journal->options.before_open != NULL && location->path != NULL) {
-        request->journal->options.before_open(request->journal->options.context, location->path);
-    }
-    (void)jn_succeeds(request, remember_if_long(request->journal, location));
-    /* The descriptor would lead to a removed file if another part undid its creation. */
-    if (request->journal->sharing != NULL && S_ISREG(location->state.mode) && (flags & O_TRUNC) == 0 &&
-        is_named(request, location) && claims(request, location->path, JN_CLAIM_PATH) &&
-        (flags & O_ACCMODE) != O_WRONLY) {
-        (void)claims(request, location->path, JN_CLAIM_READ);
-    }
-    if ((flags & O_APPEND) != 0 && (location->state.mode == 0 || S_ISREG(location->state.mode)) &&
-        is_named(request, location)) {
-        (void)jn_track(request->journal, location->path, JN_USAGE_APPENDS);
-    }
-    const bool is_exclusive = (flags & (O_CREAT | O_EXCL)) == (O_CREAT | O_EXCL);
-    const bool appends = (flags & O_APPEND) != 0 && !is_exclusive;
-
-    if (S_ISREG(location->state.mode) && location->path != NULL) {
-        jn_review_known(&request->journal->recorder, location->path, &location->state);
-        jn_announce_open(request->journal, location, flags);
-    }
-    if ((flags & O_CREAT) != 0) {
-        jn_create_location(request, location,
-                           (jn_creation){.type = S_IFREG,
-                                         .truncates = (flags & O_TRUNC) != 0,
-                                         .appends = appends,
-                                         .is_exclusive = is_exclusive});
-    }
-    if ((flags & O_TRUNC) != 0 && !is_exclusive && !jn_refuse_truncation(request, location)) {
-        jn_change_location(request, location, (jn_entry){.flags = JN_RESIZE, .length = JN_END});
-    }
-}
-
-void jn_remove_location(jn_request *request, const jn_location *location)
-{
-    if (location->state.mode != 0 && location->link[0] == '\0' && is_named(request, location) &&
-        may_write_name(request, location->path, CAIRN_PATH_REMOVE)) {
-        announce(request, location->path, S_ISDIR(location->state.mode) ? CAIRN_CHANGE_PRUNES : CAIRN_CHANGE_REMOVES,
-                 0);
-        jn_count_names(request->journal, &location->state, false);
-        (void)jn_track(request->journal, location->path, JN_USAGE_REMOVES);
-        request->failure = jn_note_remove(&request->journal->recorder, SPOT(location));
-        if (request->failure == 0) {
-            jn_follow_removal(request->journal, &location->state);
-        }
-    }
-}
-
-static void follow_rename(cairn_journal *journal, const jn_location *from, const jn_location *to, bool exchanges)
-{
-    if (to->state.mode != 0 && (to->state.device != from->state.device || to->state.inode == from->state.inode)) {
-        return; /* the call fails, or does nothing */
-    }
-    if (to->state.mode != 0 && exchanges) {
-        jn_follow_name(journal, &to->state, NULL, from->path);
-    } else if (to->state.mode != 0) {
-        jn_follow_removal(journal, &to->state);
-    }
-    jn_end_use(journal, from);
-    jn_follow_name(journal, &from->state, from->path, to->path);
-}
-
-/* Another part may have the node open, or a file below it. */
-static bool announce_move(jn_request *request, const jn_location *from, const jn_location *to)
-{
-    if (from->path != NULL) {
-        request->failure = jn_note_move(request->journal, from->path, to->path, S_ISDIR(from->state.mode));
-    }
-    return request->failure == 0;
-}
-
-void jn_rename_location(jn_request *request, const jn_location *from, const jn_location *to, uint64_t flags)
-{
-    if (from->state.mode == 0 || from->link[0] != '\0' || to->link[0] != '\0' ||
-        ((flags & RENAME_NOREPLACE) != 0 && to->state.mode != 0) ||
-        !(is_named(request, from) || is_named(request, to))) {
-        return;
-    }
-    if (jn_succeeds(request, remember_if_long(request->journal, to)) && claims(request, from->path, JN_CLAIM_WRITE) &&
-        claims(request, to->path, JN_CLAIM_WRITE) && may_note(request, from->path) && may_rename(request, from, to) &&
-        announce_move(request, from, to) &&
-        ((flags & RENAME_EXCHANGE) == 0 || (may_rename(request, to, from) && announce_move(request, to, from)))) {
-        announce_rename(request, from, to, (flags & RENAME_EXCHANGE) != 0);
-        request->failure = jn_track_rename(request->journal, from, to, (flags & RENAME_EXCHANGE) != 0);
-        if (request->failure != 0) {
-            return;
-        }
-        if ((flags & RENAME_EXCHANGE) == 0) {
-            jn_count_names(request->journal, &to->state, false);
-        }
-        request->failure =
-            jn_note_rename(&request->journal->recorder, SPOT(from), SPOT(to), (flags & RENAME_EXCHANGE) != 0);
-        if (request->failure == 0) {
-            follow_rename(request->journal, from, to, (flags & RENAME_EXCHANGE) != 0);
-            jn_make_movable(request, from, to);
-        }
-    }
-}
-
-void jn_link_location(jn_request *request, const jn_location *from, const jn_location *to)
-{
-    if (from->state.mode != 0 && to->state.mode == 0 && is_named(request, to) &&
-        claims(request, from->path, JN_CLAIM_READ) && claims(request, to->path, JN_CLAIM_WRITE) &&
-        may_note(request, to->path) && may_change(request, from->path, CAIRN_PATH_WRITE) &&
-        may_change(request, to->path, CAIRN_PATH_WRITE) && announce_move(request, from, to)) {
-        jn_state state = from->state;
-
-        if (from->path != NULL || jn_succeeds(request, jn_look_through(from->link, true, &state))) {
-            announce(request, from->path, CAIRN_CHANGE_LINKS, 0);
-            announce(request, to->path, CAIRN_CHANGE_CREATES, 0);
-            (void)jn_track(request->journal, to->path, JN_USAGE_CHANGES);
-            if (from->path != NULL && jn_is_from_image(request->journal, from->path)) { /* a restore must link both */
-                (void)jn_track(request->journal, from->path, JN_USAGE_CHANGES);
-            }
-            jn_count_names(request->journal, &state, true);
-            if (state.links == 0) { /* it may have been mapped unseen */
-                (void)jn_table_set(&request->journal->writable, state.inode, 0, 1);
-            }
-            request->failure = jn_track_new_name(request->journal, from, to, true);
-            if (request->failure == 0) {
-                request->failure = jn_note_link(&request->journal->recorder, from->path, &state, to->path);
-            }
-            jn_follow_name(request->journal, &state, NULL, to->path);
-        }
-    }
-}
-
-void jn_chmod_location(jn_request *request, const jn_location *location)
-{
-    if (location->state.mode != 0 && !S_ISLNK(location->state.mode) && is_named(request, location) &&
-        may_write_name(request, location->path, CAIRN_PATH_WRITE)) {
-        announce(request, location->path, CAIRN_CHANGE_SETS_MODE, 0);
-        if (S_ISDIR(location->state.mode)) {
-            jn_warn_of_directory_mode(request->journal, location->path);
-        }
-        (void)jn_track(request->journal, location->path, JN_USAGE_CHANGES);
-        request->failure = jn_track_other_names(request->journal, location->path, &location->state);
-        if (request->failure == 0) {
-            request->failure = jn_note_mode(&request->journal->recorder, location->path);
-        }
     }
 }

@@ -1,6 +1,11 @@
-/* The journal's side of the writes that pass its filter (image/grants.h). A grant belongs to the
- * entry of the write that has asked for it. To the recorder that write is unfinished while the
- * grant is open (core/grants.h). */
+/* Stopping a write costs ten times as much as making it. So the journal records one write to a
+ * file, and answers it with a *grant*: the agent may make that write and the following ones by
+ * itself, and notes them in a table that both have mapped (image/grants.h). When the journal closes
+ * the grant, it turns those notes into entries. For example, a thousand short writes in a row cost
+ * one stop and one entry.
+ *
+ * To the recorder, the write that has asked for the grant is unfinished while the grant is open.
+ * core/grants.h decides what a grant admits, and docs/internals/writes.md explains the whole. */
 #include "foundation/base/array.h"
 #include "foundation/base/invariant.h"
 #include "foundation/os/path.h"
@@ -11,14 +16,18 @@
 #include <stdio.h>
 #include <sys/mman.h>
 
-#define ARRIVALS_MIN 16 /* of them are listed before /proc is asked */
+#define ARRIVALS_MIN 16 /* so many may be listed before /proc is asked which have returned */
 
 _Static_assert(CAIRN_GRANT_BARS == JN_GRANT_BARS, "the table takes all bars");
 
-/* ---------------------------------------------------------------- the epoch */
+/* ---------------------------------------------------------------- the epoch
+ *
+ * An agent remembers which file a descriptor has, for as long as the table's epoch stays the same
+ * and is odd. An *arrival* is a call that may change that, such as `open` or `dup2`. The epoch
+ * rises to an even number before an arrival is resumed, and to an odd one once all are known to
+ * have returned. */
 
-/* It changes before a call is resumed, and again when that is known to have returned. */
-static void advance(jn_grants *grants)
+static void raise_epoch(jn_grants *grants)
 {
     const bool is_stable = grants->arrival_count == 0 && !grants->has_unlisted;
 
@@ -30,9 +39,11 @@ static void advance(jn_grants *grants)
 static void remove_arrival(jn_grants *grants, size_t index)
 {
     grants->arrivals[index] = grants->arrivals[--grants->arrival_count];
-    advance(grants);
+    raise_epoch(grants);
 }
 
+/* Removes the arrivals that have returned. With `needs_all` it gives up at the first that has
+ * not. */
 static void review_arrivals(jn_grants *grants, bool needs_all)
 {
     for (size_t i = grants->arrival_count; i-- > 0;) {
@@ -58,7 +69,7 @@ void jn_add_arrival(cairn_journal *journal, const jn_call *call)
         *added = (jn_arrival){call->thread, call->number};
     }
     grants->has_unlisted |= added == NULL;
-    advance(grants);
+    raise_epoch(grants);
 }
 
 void jn_end_arrival(cairn_journal *journal, pid_t thread)
@@ -74,13 +85,15 @@ void jn_end_arrival(cairn_journal *journal, pid_t thread)
 
 /* ---------------------------------------------------------------- closing */
 
-/* `is_over`: the program is stopped or gone. */
+/* Frees a grant that was closed during a write, once that write has ended. With `is_over` the
+ * program is stopped or gone, so the write will get no further. */
 static void finish_pending(cairn_journal *journal, unsigned index, bool is_over)
 {
     jn_grant *own = &journal->grants.items[index];
     const uint64_t state = journal->grants.table.shared->items[index].state;
+    const bool is_still_writing = (state & CAIRN_GRANT_BUSY) != 0 && !is_over;
 
-    if (own->use != JN_GRANT_PENDING || ((state & CAIRN_GRANT_BUSY) != 0 && !is_over)) {
+    if (own->use != JN_GRANT_PENDING || is_still_writing) {
         return;
     }
     if ((state & (CAIRN_GRANT_BUSY | CAIRN_GRANT_SHORT)) != 0) {
@@ -185,7 +198,7 @@ void jn_end_grants(cairn_journal *journal)
         }
         grants->has_unlisted = true; /* for a process that has outlived the journal */
         grants->table.shared->admits_reads = 0;
-        advance(grants);
+        raise_epoch(grants);
         if (journal->writer->failure == 0) {
             jn_remove_grant_table(&grants->table, journal->directory, journal->writer->name);
         } else {
@@ -198,6 +211,8 @@ void jn_end_grants(cairn_journal *journal)
 
 /* ---------------------------------------------------------------- opening */
 
+/* Every node counts, even one that the program has caught up with, but for lingering files that
+ * have gone. */
 static bool has_anything_ahead(const jn_ahead *ahead)
 {
     for (size_t i = 0; i < ahead->count; i++) {
@@ -224,32 +239,35 @@ static void create_table(cairn_journal *journal)
 
         (void)snprintf(table->watched[i], sizeof table->watched[i], "%s", path != NULL ? cairn_path_base(path) : "");
     }
-    advance(&journal->grants);
-    /* Neither of these conditions can end before the segment does. */
+    raise_epoch(&journal->grants);
+    /* An open for reading may pass if it needs no claim and nothing is hidden from it. Neither of
+     * these conditions can end before the segment does. */
     table->admits_reads =
         journal->sharing != NULL && journal->sharing->is_alone && !has_anything_ahead(&journal->ahead);
 }
 
+/* The answer has the three numbers in the name of the table's file, which the agent then maps. */
 bool jn_answer_grants(cairn_journal *journal, const jn_call *call)
 {
     const jn_name *name = &journal->writer->name;
     const unsigned bits = CAIRN_GRANTS_NAME_BITS;
 
-    if (call->number != SYS_fchmod || (int)call->arguments[0] != CAIRN_GRANTS_REQUEST ||
-        journal->channel.listener < 0) {
+    if (!jn_is_request(call, CAIRN_GRANTS_REQUEST) || journal->channel.listener < 0) {
         return false;
     }
-    const bool is_possible = call->arguments[1] == CAIRN_GRANTS_VERSION && !journal->options.watches_itself &&
-                             (name->generation | name->attempt | name->rank) >> bits == 0;
+    const bool name_fits = (name->generation | name->attempt | name->rank) >> bits == 0;
+    const bool is_possible =
+        call->arguments[1] == CAIRN_GRANTS_VERSION && !journal->options.watches_itself && name_fits;
+    int64_t answer = -ENOTSUP;
 
     if (is_possible && journal->grants.table.shared == NULL) {
         create_table(journal);
     }
     review_arrivals(&journal->grants, true);
-    (void)jn_channel_complete(&journal->channel, call,
-                              is_possible && journal->grants.table.shared != NULL
-                                  ? (int64_t)((((name->generation << bits) | name->attempt) << bits) | name->rank)
-                                  : -ENOTSUP);
+    if (is_possible && journal->grants.table.shared != NULL) {
+        answer = (int64_t)((((name->generation << bits) | name->attempt) << bits) | name->rank);
+    }
+    (void)jn_channel_complete(&journal->channel, call, answer);
     return true;
 }
 
@@ -262,7 +280,7 @@ static bool is_free(const jn_grants *grants, unsigned index)
 
 /* A file keeps its grant as long as it can, since agents remember that. Returns CAIRN_GRANTS if
  * none is free. */
-static unsigned choose(cairn_journal *journal, const jn_known *file)
+static unsigned choose_grant(cairn_journal *journal, const jn_known *file)
 {
     jn_grants *grants = &journal->grants;
 
@@ -285,16 +303,22 @@ static unsigned choose(cairn_journal *journal, const jn_known *file)
     return CAIRN_GRANTS;
 }
 
-/* The last call of the thread has been finished, so a running one is this. */
+/* Returns the record of the call, if that is a write which asks for a grant, and otherwise NULL.
+ * The thread's previous call has been finished, so a running one of that thread is this call. */
 static jn_running *find_write(cairn_journal *journal, const jn_call *call)
 {
-    jn_running *last = journal->running_count > 0 ? &journal->running[journal->running_count - 1] : NULL;
-    const bool asks = call->arguments[0] >> 32U == CAIRN_MARK_ASK &&
-                      (call->number == SYS_write || call->number == SYS_writev || call->number == SYS_pwrite64);
+    const bool is_write = call->number == SYS_write || call->number == SYS_writev || call->number == SYS_pwrite64;
 
-    return asks && last != NULL && last->thread == call->thread && !last->is_cancelled ? last : NULL;
+    if (!is_write || call->arguments[0] >> 32U != CAIRN_MARK_ASK || journal->running_count == 0) {
+        return NULL;
+    }
+    jn_running *last = &journal->running[journal->running_count - 1];
+
+    return last->thread == call->thread && !last->is_cancelled ? last : NULL;
 }
 
+/* Fills in the shared grant, and opens it by the last store. It expires when the journal must next
+ * check that no undo has taken over, so a program cannot write on while its companion is frozen. */
 static void publish(cairn_grant *grant, const jn_writer *writer, const jn_known *file, const jn_terms *terms)
 {
     const double seconds = writer->checked_at + JN_FENCE_SECONDS - cairn_monotonic();
@@ -319,8 +343,9 @@ static void publish(cairn_grant *grant, const jn_writer *writer, const jn_known 
     grant->state = CAIRN_GRANT_OPEN;
 }
 
-/* Only its record tells an append from another job's, so that must not stay behind on a host. Nor
- * may an append pass that could repeat what a rollback has left in the file. */
+/* Only its record tells an append from another job's. So appends get no grant if the table is in a
+ * host's memory, and would be lost with that host. Nor may an append pass that could repeat what a
+ * rollback has left in the file. */
 static bool may_grant_appends(const cairn_journal *journal, const jn_known *file)
 {
     const jn_ahead_node *ahead = jn_ahead_find(&journal->ahead, file->path, JN_ANY_RANK);
@@ -335,7 +360,10 @@ bool jn_open_grant(cairn_journal *journal, const jn_call *call)
     const jn_running *write = find_write(journal, call);
     jn_terms terms;
 
-    if (write == NULL || table == NULL || journal->writer->is_broken || jn_is_space_short(journal)) {
+    if (write == NULL || table == NULL) {
+        return false;
+    }
+    if (journal->writer->is_broken || jn_is_space_short(journal)) {
         return false;
     }
     const jn_known *file = &journal->recorder.known[write->file];
@@ -344,20 +372,22 @@ bool jn_open_grant(cairn_journal *journal, const jn_call *call)
     if (terms.kind == JN_GRANT_NONE || (terms.kind == JN_GRANT_APPENDS && !may_grant_appends(journal, file))) {
         return false;
     }
-    const unsigned index = choose(journal, file);
+    const unsigned index = choose_grant(journal, file);
 
-    if (index == CAIRN_GRANTS || !is_free(grants, index) || journal->writer->failure != 0 ||
-        !jn_channel_is_waiting(&journal->channel, call)) {
+    if (index == CAIRN_GRANTS || !is_free(grants, index)) {
+        return false;
+    }
+    if (journal->writer->failure != 0 || !jn_channel_is_waiting(&journal->channel, call)) {
         return false;
     }
     if (table->files[index].inode != file->inode || table->files[index].device != file->device) {
         table->files[index].inode = file->inode;
         table->files[index].device = file->device;
-        advance(grants);
+        raise_epoch(grants);
     }
     publish(&table->items[index], journal->writer, file, &terms);
     grants->items[index] = (jn_grant){.use = JN_GRANT_OPEN, .file = write->file, .seen_from = file->last.offset};
-    journal->running_count--;
+    journal->running_count--; /* the agent makes this write too, under the grant */
     (void)jn_channel_complete(&journal->channel, call, CAIRN_GRANT_OPENED);
     return true;
 }

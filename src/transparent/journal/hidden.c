@@ -1,3 +1,9 @@
+/* Knows which of the files that a rollback has left are still hidden (hidden.h).
+ *
+ * Another rank or another job may replace such a file at any time, and this rank hears nothing of
+ * that. So each answer comes from a new look at the disk: a file is hidden only while it has the
+ * size and the time with which the rollback left it. Once it differs, it is visible for good. If
+ * its old bytes may then still be within the program's reach, the user gets a warning. */
 #include "transparent/journal/hidden.h"
 
 #include "foundation/os/debug_log.h"
@@ -13,7 +19,8 @@
 #include <sys/uio.h>
 #include <unistd.h>
 
-/* Another rank may make the file again with the same size and time, as `cp -p` does. */
+/* Another rank may make the file again with the same size and modification time, as `cp -p` does.
+ * Only the change time shows that. Returns 0 if it is not needed, or unknown. */
 static int64_t ctime_of(const cairn_journal *journal, const char *path)
 {
     struct stat about;
@@ -51,6 +58,7 @@ static bool has_escaped(const cairn_journal *journal, const jn_ahead_node *node,
     return state->inode == node->inode && jn_ahead_describes(node, state);
 }
 
+/* Looks at the file, and stops hiding it if it has changed. `node` may be NULL. */
 static bool is_still_hidden(cairn_journal *journal, jn_ahead_node *node)
 {
     jn_state state = {0};
@@ -125,6 +133,7 @@ bool cairn_journal_is_hidden(cairn_journal *journal, const char *path)
     return is_hidden;
 }
 
+/* To answer a listing, the journal must copy the caller's descriptor and write to its memory. */
 bool cairn_journal_can_hide(void)
 {
     const struct iovec byte = {&(char){0}, 1};

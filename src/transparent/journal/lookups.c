@@ -1,4 +1,16 @@
-/* Answers the calls that would find a hidden file, or that make it again. */
+/* Keeps the program from finding a hidden file (hidden.h). The file is on the disk for other jobs,
+ * but to the program its name must look free, as it was at the snapshot. So each operation
+ * (operation.h) passes through jn_hide_files before it is recorded:
+ *
+ *   - One that needs the name, such as stat or unlink, gets ENOENT.
+ *   - One that lists the directory gets the other entries.
+ *   - One that creates the name finds it free, since the journal removes the file first.
+ *   - A rename to the name is made by the journal.
+ *   - One that moves or removes a directory above the file runs after the file is removed.
+ *
+ * For example, `[ -e mesh ] || generate >mesh` does not find the mesh from before the rollback, and
+ * the `>` then replaces it. The recording resolves the paths anew, since a file may be gone by
+ * then. */
 #include "foundation/base/invariant.h"
 #include "foundation/os/dir.h"
 #include "foundation/os/file.h"
@@ -17,7 +29,7 @@
 
 /* ---------------------------------------------------------------- listings */
 
-/* Returns the bytes that are left of the entries in journal->data. */
+/* Removes the hidden files from the directory entries in journal->data. Returns the bytes left. */
 static size_t drop_hidden_entries(cairn_journal *journal, const char *directory, size_t bytes, size_t name_at)
 {
     char path[CAIRN_PATH_BYTES];
@@ -37,7 +49,8 @@ static size_t drop_hidden_entries(cairn_journal *journal, const char *directory,
     return left;
 }
 
-/* Makes the call on a copy of the caller's descriptor, which has the same position. */
+/* Makes the call on a copy of the caller's descriptor, which shares its position. An empty result
+ * would mean the end of the directory, so it reads on if all entries were hidden. */
 static bool list_for_caller(jn_request *request, int fd, const char *directory, const jn_operation *list)
 {
     cairn_journal *journal = request->journal;
@@ -127,7 +140,7 @@ static void answer(jn_request *request, int failure)
     request->is_answered = true;
 }
 
-/* The call needs the name to exist. */
+/* For a call that needs the name to exist: answers it with ENOENT if that is hidden. */
 static void deny(jn_request *request, const jn_given_path *given)
 {
     JN_SCOPED_LOCATION(location);
@@ -137,11 +150,13 @@ static void deny(jn_request *request, const jn_given_path *given)
     }
 }
 
-/* Whether the change that has just been described may be made now. */
+/* The journal is about to make a change itself. Commits its entries, and returns whether the change
+ * may be made now. */
 static bool commit(jn_request *request)
 {
-    return request->is_noted && request->failure == 0 && !request->must_wait &&
-           jn_commit(&request->journal->recorder) == 0;
+    const bool is_recorded = request->is_noted && request->failure == 0 && !request->must_wait;
+
+    return is_recorded && jn_commit(&request->journal->recorder) == 0;
 }
 
 /* Returns the hidden file that has the name, or NULL. */
@@ -153,8 +168,8 @@ static jn_ahead_node *find_file(jn_request *request, const jn_given_path *given,
     return jn_find_hidden(request->journal, location->path);
 }
 
-/* Those who have the file open keep its bytes. The removal is recorded like one of the program's, so
- * another rollback brings the file back. */
+/* Those who have the file open keep its bytes. The removal is recorded like one of the program's,
+ * so another rollback brings the file back. */
 static bool remove_hidden(jn_request *request, const jn_location *location)
 {
     jn_disk *disk = &request->journal->disk;
@@ -192,6 +207,7 @@ static void make_way(jn_request *request, const jn_given_path *given)
     }
 }
 
+/* Whether the directory has only hidden files. */
 static bool looks_empty(cairn_journal *journal, const char *directory)
 {
     char path[CAIRN_PATH_BYTES];
@@ -209,6 +225,7 @@ static bool is_decided(const jn_request *request)
     return request->is_answered || request->must_wait || request->failure != 0;
 }
 
+/* Removes the hidden files below a directory, although the program has not made them again. */
 static void remove_all_below(jn_request *request, const char *directory)
 {
     cairn_journal *journal = request->journal;
@@ -229,8 +246,9 @@ static void remove_all_below(jn_request *request, const char *directory)
     }
 }
 
-/* A step has another journal, which hides nothing. So all hidden files go before the script makes a
- * step's directory. The cut would not do, since a step may start without one. */
+/* A step of a job script has another journal, which hides nothing. So all hidden files go when the
+ * script makes the step's directory in DIR. They cannot wait for a cut, since a step may start
+ * without one. */
 static void clear_for_step(jn_request *request, const jn_given_path *given)
 {
     const jn_sharing *sharing = request->journal->sharing;
@@ -250,8 +268,8 @@ static void clear_for_step(jn_request *request, const jn_given_path *given)
 
 typedef enum departure { IS_MOVED, IS_REMOVED_IF_EMPTY } departure;
 
-/* If the name is a directory's, other jobs lose the paths of the hidden files below it. So nothing is
- * gained by keeping those, and they go first. */
+/* If the name is a directory's, other jobs lose the paths of the hidden files below it. So nothing
+ * is gained by keeping those, and they go first. */
 static void clear_out(jn_request *request, const jn_given_path *given, departure how)
 {
     cairn_journal *journal = request->journal;
@@ -273,7 +291,8 @@ static void clear_out(jn_request *request, const jn_given_path *given, departure
     }
 }
 
-/* Lingering files go before a new mode of a directory above them forbids that. */
+/* A directory is about to get a mode that may forbid removals in it, so the lingering files below
+ * it go now. */
 static void clear_for_mode(jn_request *request, const jn_given_path *given, uint64_t mode)
 {
     cairn_journal *journal = request->journal;
@@ -297,7 +316,7 @@ static void clear_for_mode(jn_request *request, const jn_given_path *given, uint
 
 /* The journal makes this rename, since RENAME_NOREPLACE, which `mv` sets, must not keep it from
  * replacing the hidden file. So other jobs never find the name missing. */
-static void replace(jn_request *request, const jn_operation *rename)
+static void rename_onto_hidden(jn_request *request, const jn_operation *rename)
 {
     cairn_journal *journal = request->journal;
     JN_SCOPED_LOCATION(from);
@@ -346,7 +365,7 @@ static void hide_from_rename(jn_request *request, const jn_operation *rename)
 
     deny(request, &rename->path);
     if (!exchanges) {
-        replace(request, rename);
+        rename_onto_hidden(request, rename);
     } else if (!request->is_answered) {
         deny(request, &rename->new_path);
     }

@@ -23,7 +23,8 @@ typedef enum jn_operation_kind {
     /* These change no file. */
     JN_OP_LOOK_UP, JN_OP_LIST, JN_OP_READ, JN_OP_EXECUTE, JN_OP_WATCH, JN_OP_KILL, JN_OP_LISTEN, JN_OP_CONNECT,
     /* These may change names. */
-    JN_OP_OPEN, JN_OP_MKNOD, JN_OP_SYMLINK, JN_OP_MKDIR, JN_OP_BIND, JN_OP_UNLINK, JN_OP_RMDIR, JN_OP_RENAME, JN_OP_LINK,
+    JN_OP_OPEN, JN_OP_MKNOD, JN_OP_SYMLINK, JN_OP_MKDIR, JN_OP_BIND, JN_OP_UNLINK, JN_OP_RMDIR,
+    JN_OP_RENAME, JN_OP_LINK,
     /* These change what a name leads to. */
     JN_OP_TRUNCATE, JN_OP_SET_MODE, JN_OP_SET_TIME, JN_OP_SET_ATTRIBUTE
 } jn_operation_kind;

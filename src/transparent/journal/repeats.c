@@ -1,4 +1,17 @@
-/* Answers the calls whose effect a rollback has left in place (core/ahead.h). */
+/* After a rollback the program repeats its calls, but the effects of some are still there, because
+ * other jobs use them too. They are *ahead* of the program (core/ahead.h). This file answers such
+ * calls, so that the program sees what it saw the first time, and nothing is doubled:
+ *
+ *   - An append whose bytes are ahead succeeds without being made.
+ *   - An open for reading gets a copy of the file that lacks those bytes.
+ *   - A mkdir of a directory that is ahead succeeds.
+ *   - An open that would empty the file again halts the run, if others have appended to it.
+ *
+ * For example, a job appends "7 done" to a summary, another job appends "8 done", and the first
+ * rolls back. Both lines stay, and its second `echo 7 done >>summary` writes nothing.
+ *
+ * Each rank loads its list from the log of the undo, and stores the rest of it again at each cut.
+ * What is still ahead when the run ends gets a warning. */
 #include "foundation/base/fail.h"
 #include "foundation/os/file.h"
 #include "transparent/journal/hidden.h"
@@ -18,22 +31,23 @@
 #define COPY_BYTES   ((uint64_t)64 << 20) /* at most, of a file that is copied for a reader */
 #define SEARCH_BYTES ((size_t)256 << 10)
 
-static cairn_status load_entry(void *context, const jn_entry *entry, const char *payload, uint64_t location,
+static cairn_status load_entry(void *context, const jn_entry *entry, const char *payload, uint64_t log_offset,
                                cairn_error *error)
 {
     cairn_journal *journal = context;
     char path[CAIRN_PATH_BYTES];
     const bool is_own = entry->mode % journal->options.ranks == journal->options.rank;
 
-    (void)location;
+    (void)log_offset;
     if (entry->kind != JN_AHEAD || (!is_own && !jn_ahead_entry_is_hidden(entry))) { /* all ranks hide a file */
         return CAIRN_OK;
     }
     (void)snprintf(path, sizeof path, "%.*s", (int)entry->payload_bytes, payload);
     jn_use_present_path(journal, path);
-    return jn_ahead_load(&journal->ahead, path, is_own ? journal->options.rank : JN_ANY_RANK, entry)
-               ? CAIRN_OK
-               : cairn_fail(error, CAIRN_E_NOMEM, "no memory for the journal");
+    if (!jn_ahead_load(&journal->ahead, path, is_own ? journal->options.rank : JN_ANY_RANK, entry)) {
+        return cairn_fail(error, CAIRN_E_NOMEM, "no memory for the journal");
+    }
+    return CAIRN_OK;
 }
 
 cairn_status jn_load_ahead(cairn_journal *journal, jn_name log, cairn_error *error)
@@ -65,10 +79,12 @@ static jn_ahead_node *find(const cairn_journal *journal, const char *path)
     return path != NULL ? jn_ahead_find(&journal->ahead, path, JN_ANY_RANK) : NULL;
 }
 
+/* ---------------------------------------------------------------- appends */
+
 int jn_peek_vectors(const jn_request *request, uint64_t address, struct iovec *parts, size_t count)
 {
     jn_channel *channel = &request->journal->channel;
-    uint32_t narrow[IOV_MAX][2];
+    uint32_t narrow[IOV_MAX][2]; /* the iovecs of a 32-bit program */
 
     if (request->call->architecture == CAIRN_ARCH_AUDIT) {
         return jn_peek(channel, request->call->thread, address, parts, count * sizeof *parts);
@@ -121,12 +137,15 @@ static int append_rest(cairn_journal *journal, int fd, const jn_target *target, 
     }
     journal->has_new_calls = true;
     failure = jn_commit(&journal->recorder);
-    failure = failure == 0 && !cairn_write_all(fd, data, bytes) ? errno : failure;
+    if (failure == 0 && !cairn_write_all(fd, data, bytes)) {
+        failure = errno;
+    }
     jn_finish(&journal->recorder, file, failure == 0 ? JN_SUCCEEDED : JN_FELL_SHORT);
     return failure;
 }
 
-/* A signal may have ended the call's wait. It then comes again, and nothing has been taken. */
+/* Tells the program that its append has succeeded, and only then notes that. If a signal has ended
+ * the call's wait, the call comes again, and must find its bytes still ahead. */
 static void answer_append(jn_request *request, jn_ahead_node *node, const jn_target *target, const jn_append *append,
                           jn_repeat repeat)
 {
@@ -143,7 +162,9 @@ static void answer_append(jn_request *request, jn_ahead_node *node, const jn_tar
         failure = rest > 0 ? append_rest(journal, fd, &own, append->data + repeat.length, rest) : 0;
         failure = jn_ahead_take(node, repeat) ? failure : ENOMEM;
     }
-    failure = fd >= 0 && close(fd) != 0 && failure == 0 ? errno : failure;
+    if (fd >= 0 && close(fd) != 0 && failure == 0) {
+        failure = errno;
+    }
     if (failure != 0) {
         (void)cairn_fail_errno(&cause, failure, node->path, "append");
         jn_halt_for_loss(journal, &cause, "`cairn resume` repeats the work since the last snapshot");
@@ -190,7 +211,9 @@ bool jn_repeat_append(jn_request *request, jn_target *target, const char *path, 
     const jn_append append = {target->access, target->state.size, all, length, buffer, SEARCH_BYTES};
 
     jn_ahead_catch_up(node); /* the program has found the file there, and does not create it again */
-    if (node->cursor == 0 && node->misses == 0 && node->bytes.count > 0) {
+    const bool is_first_append = node->cursor == 0 && node->misses == 0;
+
+    if (is_first_append && node->bytes.count > 0) { /* this host may have cached an older state */
         files->uncache(files->context, target->access,
                        (jn_range){jn_ranges_hull(&node->bytes).from, target->state.size});
     }
@@ -206,7 +229,10 @@ bool jn_repeat_append(jn_request *request, jn_target *target, const char *path, 
     return request->is_answered;
 }
 
-/* Returns a descriptor for reading, or -1. */
+/* ---------------------------------------------------------------- reads */
+
+/* Copies the file into memory, without the bytes that are ahead. Returns a descriptor for reading,
+ * or -1. */
 static int copy_without(cairn_journal *journal, const jn_ahead_node *node, uint64_t size)
 {
     const jn_files *files = &journal->disk.files;
@@ -250,8 +276,10 @@ void jn_hide_ahead(jn_request *request, const jn_given_path *given, uint64_t fla
     jn_location location = {0};
     jn_state state = {0};
 
-    if (request->must_wait || request->failure != 0 || !has_bytes_ahead(&journal->ahead) ||
-        jn_peek_string(&journal->channel, thread, given->address, text) != 0) {
+    if (request->must_wait || request->failure != 0 || !has_bytes_ahead(&journal->ahead)) {
+        return;
+    }
+    if (jn_peek_string(&journal->channel, thread, given->address, text) != 0) {
         return;
     }
     const int failure =
@@ -259,8 +287,10 @@ void jn_hide_ahead(jn_request *request, const jn_given_path *given, uint64_t fla
     jn_ahead_node *node = failure == 0 && S_ISREG(location.state.mode) ? find(journal, location.path) : NULL;
 
     jn_location_free(&location);
-    if (node == NULL || node->bytes.count == 0 || jn_ahead_is_abandoned(node) ||
-        journal->disk.files.look(&journal->disk, node->path, true, &state) != 0) {
+    if (node == NULL || node->bytes.count == 0 || jn_ahead_is_abandoned(node)) {
+        return;
+    }
+    if (journal->disk.files.look(&journal->disk, node->path, true, &state) != 0) {
         return;
     }
     int fd = copy_without(journal, node, state.size);
@@ -276,6 +306,8 @@ void jn_hide_ahead(jn_request *request, const jn_given_path *given, uint64_t fla
         node->was_seen = true;
     }
 }
+
+/* ---------------------------------------------------------------- creations */
 
 bool jn_repeat_mkdir(jn_request *request, const jn_location *location)
 {
@@ -305,7 +337,7 @@ bool jn_refuse_truncation(jn_request *request, const jn_location *location)
     if (node == NULL || node->left != JN_LEFT_CREATED) {
         return false;
     }
-    if (location->state.size <= node->size) {
+    if (location->state.size <= node->size) { /* all bytes are the job's, so it may erase them */
         jn_ahead_catch_up(node);
         node->bytes.count = 0;
         return false;
@@ -317,8 +349,11 @@ bool jn_refuse_truncation(jn_request *request, const jn_location *location)
                          location->path);
         atomic_store(&journal->is_halted, true);
     }
-    return request->is_answered = true; /* as with a full journal, the call waits for ever */
+    request->is_answered = true; /* as with a full journal, the call waits for ever */
+    return true;
 }
+
+/* ---------------------------------------------------------------- the end of the run */
 
 static void warn_of_node(const cairn_journal *journal, const jn_ahead_node *node)
 {

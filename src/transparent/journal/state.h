@@ -1,4 +1,12 @@
-/* The journal of a rank, for the files of this directory. A file calls only those above it:
+/* The state of one rank's journal, and what the files of this directory offer each other. The rest
+ * of Cairn uses journal.h.
+ *
+ * When the program is about to change a file, the filter stops its call. The journal's thread
+ * (serve.c) makes a jn_request of that, calls.c decodes it, and changes.c or names.c describe it to
+ * the recorder, whose entries say how to undo it. Only then is the call resumed. The entries
+ * between two cuts form a *segment*, which is one file.
+ *
+ * A file calls only those above it:
  *
  *   moved.c     the working directory of a run that was moved
  *   inodes.c    finds the files that have other numbers than at a snapshot
@@ -16,7 +24,8 @@
  *   hidden.c    knows the files that a rollback has left for them
  *   copies.c    digests the sources of copies
  *   repeats.c   answers the calls whose effect a rollback has left in place
- *   changes.c   turns a change of a file or a name into entries
+ *   changes.c   turns a change of a file into entries
+ *   names.c     does that for a change of a name
  *   mapped.c    saves the files that are mapped for writing at a cut
  *   lookups.c   keeps the program from finding a hidden file
  *   calls.c     decodes system calls into such changes
@@ -63,7 +72,7 @@ typedef struct jn_running {
     bool is_cancelled; /* it waits for its restart */
 } jn_running;
 
-/* A path of a node. */
+/* A path of a node, which is a file, a directory or a link. */
 typedef struct jn_named {
     char *path;
     uint64_t device, inode;
@@ -85,34 +94,39 @@ typedef struct jn_mapped {
     pid_t process;
 } jn_mapped;
 
+/* A file without a name that is open or mapped at a cut. */
 typedef struct jn_deleted {
     char *shown; /* its path in /proc */
     uint64_t inode;
     bool writes;
 } jn_deleted;
 
-/* A call that may give a descriptor another file or other flags, and that may still be running. */
+/* An *arrival* is a call that may give a descriptor another file or other flags, such as `open` or
+ * `dup2`, and that may still be running. */
 typedef struct jn_arrival {
     pid_t thread;
     int number;
 } jn_arrival;
 
+/* The journal's own record of a grant, beside the one that it shares with the agents. */
 typedef struct jn_grant {
-    enum { JN_GRANT_FREE, JN_GRANT_OPEN, JN_GRANT_PENDING } use; /* the last: closed during a write */
+    enum { JN_GRANT_FREE, JN_GRANT_OPEN, JN_GRANT_PENDING } use; /* PENDING: closed during a write */
     uint32_t file;
     uint64_t seen_from, seen_runs; /* its newest write at the last look */
 } jn_grant;
 
-/* Of the present segment. */
+/* The grants of the present segment (grants.c). */
 typedef struct jn_grants {
     jn_grant_table table; /* is created when an agent asks for it */
     jn_grant items[CAIRN_GRANTS];
-    unsigned next;
+    unsigned next; /* where the search for a free grant begins */
     jn_arrival *arrivals;
-    size_t arrival_count, arrival_capacity, arrivals_left; /* the last: by the last review */
-    bool has_unlisted;
+    size_t arrival_count, arrival_capacity;
+    size_t arrivals_left; /* how many were still running at the last review */
+    bool has_unlisted;    /* an arrival may be missing from the list */
 } jn_grants;
 
+/* The calls that a signal has cancelled, and that the kernel will restart (restarts.c). */
 typedef struct jn_restarts {
     struct jn_cancelled *items; /* a thread has at most one */
     size_t count, capacity;
@@ -120,11 +134,12 @@ typedef struct jn_restarts {
     uint64_t files;    /* those that the call which is being decoded refers to */
 } jn_restarts;
 
+/* What the rank knows of other jobs, and has told them (neighbours.c). */
 typedef struct jn_neighbours {
     char dir[CAIRN_PATH_BYTES];   /* DIR of the whole run, or "" */
     char links[CAIRN_PATH_BYTES]; /* the directory that the tasks of its array share, or "" */
     jn_table announced, used;     /* digests of paths */
-    jn_table found;               /* the same, of directories that a `mkdir` has found in place */
+    jn_table found;               /* digests of the directories that a `mkdir` has found existing */
     bool has_listed;
     int64_t submitted; /* the time of the array, in seconds */
 } jn_neighbours;
@@ -135,7 +150,7 @@ struct cairn_journal {
     jn_state streams[2]; /* this process's output, which does not roll back if it is a file */
     cairn_workdir workdir;
     cairn_debugging debugging;
-    jn_state view;         /* what is mounted at the old path of that; `mode` is 0 if nothing is */
+    jn_state view;         /* the mount view at the old path of `workdir`; `mode` is 0 without one */
     bool is_copy;          /* the last undo was the first in a copy of the journal */
     bool has_undone;       /* in this process */
     jn_listing alias_logs; /* after an undo: the logs since its snapshot that give nodes other inodes */
@@ -149,7 +164,7 @@ struct cairn_journal {
     jn_named_list unsynced;      /* what was changed before the last cut */
     jn_named_list open_files;    /* for writing, at the last cut */
     jn_named_list read_files;    /* only for reading; those that a script or a step claims */
-    jn_named_list directories;   /* the same: open ones, and working directories */
+    jn_named_list directories;   /* open ones and working directories, as far as they are claimed */
     jn_named_list long_paths;    /* of files that /proc cannot name */
     jn_table writable;           /* inodes that are or were mapped for writing since the last cut */
     jn_table names_left;         /* by inode, of files that have lost one of several names */
@@ -189,7 +204,7 @@ struct cairn_journal {
     jn_caller_cache caller;
     pid_t waiting; /* the thread whose call is being recorded, if these are its counters */
     jn_counters counters;
-    jn_call *held;
+    jn_call *held; /* the calls that must wait */
     size_t held_count, held_capacity;
     jn_turns turns;
     jn_running *running;
@@ -200,12 +215,13 @@ struct cairn_journal {
     char *data;              /* JN_PAYLOAD_BYTES, for the digest of a write */
 };
 
-/* A call that is being decoded. The functions that take it do nothing once it has failed or must
- * wait. */
+/* A call that is being decoded and recorded. The functions that take it do nothing once it has
+ * failed or must wait. A call that has waited is decoded again, with a new request. */
 typedef struct jn_request {
     cairn_journal *journal;
     const jn_call *call;
-    bool is_noted, must_wait;
+    bool is_noted;         /* it may have entries, which must be committed before it runs */
+    bool must_wait;        /* for its turn, for a snapshot, or for another part */
     bool has_turn;         /* so it concerns a name that rolls back */
     bool waits_for_turn;   /* that is why it must wait */
     bool is_unresolved;    /* one of its paths has led to no name */
@@ -220,11 +236,11 @@ void jn_free_named(jn_named_list *list);
 
 /* moved.c */
 cairn_status jn_workdir_open(cairn_journal *journal, cairn_error *error);
-/* Kills this process if the working directory has lost its old path. */
+/* Kills this process if the mount view is gone, so that the old path leads elsewhere. */
 void jn_check_view(const cairn_journal *journal);
 /* After a failure: whether the run has lost DIR, so that nothing needs a record (rundir/lost.h). */
 bool jn_has_lost_dir(const cairn_journal *journal);
-/* cairn_journal_present_path in place. */
+/* Replaces the path by its cairn_journal_present_path. */
 void jn_use_present_path(const cairn_journal *journal, char path[static CAIRN_PATH_BYTES]);
 bool jn_is_in_workdir(const cairn_journal *journal, const char *path);
 /* Fails if this is the copy of `cairn debug`, and a change of the path would show outside it. */
@@ -273,7 +289,8 @@ void jn_add_arrival(cairn_journal *journal, const jn_call *call);
 void jn_end_arrival(cairn_journal *journal, pid_t thread);
 
 /* sync.c: the caller holds `lock`. */
-/* A node is about to get the name `to`. A directory takes along what is in it, unless `from` is NULL. */
+/* A node is about to get the name `to`. A directory takes along what is in it, unless `from` is
+ * NULL. */
 void jn_follow_name(cairn_journal *journal, const jn_state *state, const char *from, const char *to);
 /* The recorder has just noted that the node loses a name. */
 void jn_follow_removal(cairn_journal *journal, const jn_state *state);
@@ -303,7 +320,7 @@ void jn_neighbours_open(cairn_journal *journal);
 void jn_neighbours_close(jn_neighbours *neighbours);
 /* The program relies on a directory that another job may have made. */
 void jn_announce_use(cairn_journal *journal, const char *path);
-/* It removes or renames what is at this place. */
+/* It removes or renames what is at this location. */
 void jn_end_use(cairn_journal *journal, const jn_location *location);
 /* It cannot create a file at this path. Warns if that is because such a directory is gone. */
 void jn_warn_of_lost_directory(jn_request *request, int directory, uint64_t address);
@@ -328,18 +345,19 @@ int jn_peek_vectors(const jn_request *request, uint64_t address, struct iovec *p
 cairn_status jn_load_ahead(cairn_journal *journal, jn_name log, cairn_error *error);
 /* At a cut: makes what is still ahead durable in the new segment. */
 cairn_status jn_record_ahead(cairn_journal *journal, cairn_error *error);
-/* A file is about to be opened for reading. If bytes of it are ahead, answers with a copy that lacks
- * them. */
+/* A file is about to be opened for reading. If bytes of it are ahead, answers with a copy that
+ * lacks them. */
 void jn_hide_ahead(jn_request *request, const jn_given_path *given, uint64_t flags);
-/* These return true if the call is not to be recorded: it is answered, or must wait. */
+/* Each of these deals with a call that may repeat what is ahead. It returns true if the call is not
+ * to be recorded, because it is answered or must wait. */
 bool jn_repeat_append(jn_request *request, jn_target *target, const char *path, const jn_data *data, size_t length);
 bool jn_repeat_mkdir(jn_request *request, const jn_location *location);
 bool jn_refuse_truncation(jn_request *request, const jn_location *location);
 
 /* contacts.c: these do nothing outside a job script's run. */
-/* A FIFO or a socket is about to be made at this place. */
+/* A FIFO or a socket is about to be made at this location. */
 void jn_before_new_end(jn_request *request, const jn_location *location);
-/* What is at this place is about to be opened. */
+/* What is at this location is about to be opened. */
 void jn_before_fifo(jn_request *request, const jn_location *location);
 /* At a cut: the journal does not see what a script without steps opens for reading. */
 void jn_note_open_fifo(cairn_journal *journal, const jn_location *location);
@@ -352,20 +370,25 @@ void jn_before_connect(jn_request *request, int fd, uint64_t pointer, uint32_t b
 bool jn_rolls_back(const cairn_journal *journal, const jn_location *location);
 /* Asks cairn_journal_options.is_stream. */
 bool jn_is_owners_stream(const cairn_journal *journal, const jn_state *state);
-/* Finds the file of a descriptor of the program. */
+/* Finds the file of a descriptor of the program, by its link in /proc. Returns 0 or an errno. */
 int jn_find_open_file(cairn_journal *journal, const char *link, jn_location *location);
-/* With JN_POSITION the offset is the descriptor's. `data` may be NULL, and else gives the
- * length. */
+/* Records a change of an open file. With JN_POSITION the offset is the descriptor's. `data` is that
+ * of a write, and gives the length; it is NULL for any other call. */
 void jn_change_descriptor(jn_request *request, int fd, jn_entry change, const jn_data *data);
-/* Sets the request's failure, unless the call itself fails for this reason. Returns `failure ==
- * 0`. */
-bool jn_succeeds(jn_request *request, int failure);
-bool jn_find_location(jn_request *request, const jn_given_path *given, jn_location *location);
-/* Precedes the jn_*_place below. Returns false if the call must wait for its turn, or will fail. */
-bool jn_is_in_turn(jn_request *request, const jn_intent *intent);
-/* The file is about to be opened or executed. Only scripts and steps stop such calls. */
-void jn_read_path(jn_request *request, const jn_given_path *given);
+/* Records the change of a file that the call names by a path. */
 void jn_change_location(jn_request *request, const jn_location *location, jn_entry change);
+/* Returns whether `failure` is 0. Otherwise it becomes the request's failure, unless the program's
+ * call will fail for the same reason, and so needs no record. */
+bool jn_succeeds(jn_request *request, int failure);
+/* Reads and resolves a path of the caller. Free the location whatever the result is. */
+bool jn_find_location(jn_request *request, const jn_given_path *given, jn_location *location);
+/* Precedes the functions of names.c. Returns false if the call must wait for its turn, or will
+ * fail. */
+bool jn_is_in_turn(jn_request *request, const jn_intent *intent);
+/* The file is about to be read or executed. Only scripts and steps need to know that. */
+void jn_read_path(jn_request *request, const jn_given_path *given);
+
+/* names.c: each records the call that it is named after. `flags` are those of that call. */
 void jn_open_location(jn_request *request, const jn_location *location, uint64_t flags);
 void jn_create_location(jn_request *request, const jn_location *location, jn_creation creation);
 void jn_mkdir_location(jn_request *request, const jn_location *location);
@@ -422,7 +445,8 @@ typedef struct jn_sources {
     uint32_t last_rank; /* of those that the ranks of revoked steps get; 0: there are none */
 } jn_sources;
 
-/* Takes all sources for distant. CAIRN_E_MISMATCH: the journal does not reach back to the position. */
+/* Marks all sources as distant, which means that they may have lost what was not synced.
+ * CAIRN_E_MISMATCH: the journal does not reach back to the position. */
 cairn_status jn_find_sources(jn_sources *sources, cairn_error *error);
 cairn_status jn_read_pruned(const char *directory, uint64_t *oldest, cairn_error *error);
 /* As cairn_journal_reachable. */

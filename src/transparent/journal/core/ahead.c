@@ -1,8 +1,15 @@
+/* The list of what is ahead of the program (ahead.h), its stored form, and the test whether an
+ * append repeats bytes that are ahead.
+ *
+ * The list has only the ranges of those bytes, so an append is compared with the file itself. It
+ * matches if it continues the last match, or if it is whole lines nearby. Suppose that a file has
+ * "a\nX\nb\n", and X is another job's line. The ranges 0-2 and 4-6 are then ahead. An append of
+ * "a\nb\n" matches both, and so do two appends of "b\n" and "a\n". */
 #include "transparent/journal/core/ahead.h"
 
 #include "foundation/base/array.h"
 
-#define MISSES_MAX 1000
+#define MISSES_MAX 1000 /* after so many appends without a match, the search is given up */
 #define LINE_BYTES 4096 /* anything longer is no line */
 
 bool jn_ahead_is_abandoned(const jn_ahead_node *node)
@@ -38,6 +45,8 @@ static uint64_t hash_of(const char *path)
     return hash;
 }
 
+/* Puts the last node at the head of two chains: that of its path and rank, and that of its path for
+ * any rank. Paths with the same hash share their chains. */
 static bool index_last(jn_ahead *ahead)
 {
     jn_ahead_node *node = &ahead->items[ahead->count - 1];
@@ -53,11 +62,14 @@ static bool index_last(jn_ahead *ahead)
 
 static jn_ahead_node *find(const jn_ahead *ahead, const char *path, uint32_t rank, bool is_hidden)
 {
-    for (uint32_t at = ahead->count > 0 ? jn_table_get(&ahead->newest, hash_of(path), rank) : 0; at != 0;) {
+    uint32_t at = ahead->count > 0 ? jn_table_get(&ahead->newest, hash_of(path), rank) : 0;
+
+    while (at != 0) {
         jn_ahead_node *node = &ahead->items[at - 1];
         const bool is_of_kind = jn_ahead_is_due(node) && jn_ahead_is_hidden(node) == is_hidden;
+        const bool is_of_rank = rank == JN_ANY_RANK || rank == node->rank;
 
-        if (is_of_kind && (rank == JN_ANY_RANK || rank == node->rank) && strcmp(node->path, path) == 0) {
+        if (is_of_kind && is_of_rank && strcmp(node->path, path) == 0) {
             return node;
         }
         at = rank == JN_ANY_RANK ? node->older_of_any : node->older_of_rank;
@@ -274,15 +286,18 @@ static bool file_has(const jn_files *files, const jn_append *append, jn_range ra
     for (size_t got = 0; range.from < range.to; range.from += got, data += got) {
         const size_t wanted = jn_min(range.to - range.from, append->buffer_bytes);
 
-        if (files->read(files->context, append->access, range.from, append->buffer, wanted, &got) != 0 ||
-            got != wanted || memcmp(append->buffer, data, got) != 0) {
+        if (files->read(files->context, append->access, range.from, append->buffer, wanted, &got) != 0) {
+            return false;
+        }
+        if (got != wanted || memcmp(append->buffer, data, got) != 0) {
             return false;
         }
     }
     return true;
 }
 
-/* Most programs repeat their appends in order, though not always in the same portions. */
+/* Compares the append with the bytes that follow the last match. Most programs repeat their appends
+ * in order, though not always in the same portions. */
 static jn_repeat match_next(const jn_ahead_node *node, const jn_files *files, const jn_append *append)
 {
     jn_range next = {.to = node->cursor};
@@ -295,8 +310,13 @@ static jn_repeat match_next(const jn_ahead_node *node, const jn_files *files, co
         if (!file_has(files, append, (jn_range){from, to}, append->data + repeat.length)) {
             return (jn_repeat){0};
         }
-        repeat = (jn_repeat){{repeat.length > 0 ? repeat.range.from : from, to}, repeat.length + (to - from), false};
+        if (repeat.length == 0) {
+            repeat.range.from = from;
+        }
+        repeat.range.to = to;
+        repeat.length += to - from;
     }
+    /* The rest of the append can be added only behind a whole line, or at the end of the file. */
     const bool can_continue =
         repeat.length > 0 && (append->data[repeat.length - 1] == '\n' || repeat.range.to == append->file_size);
 
@@ -320,8 +340,8 @@ static size_t find_lines(const char *text, size_t bytes, const jn_append *append
     return bytes;
 }
 
-/* Processes that run at the same time may change their order, and single lines may come out
- * differently. */
+/* Searches one buffer's worth of the file around the last match. Processes that run at the same
+ * time may change their order, and single lines may come out differently. */
 static jn_repeat match_nearby(const jn_ahead_node *node, const jn_files *files, const jn_append *append)
 {
     const jn_ranges *set = &node->bytes;
@@ -362,6 +382,8 @@ jn_repeat jn_ahead_match(jn_ahead_node *node, const jn_files *files, const jn_ap
     return repeat;
 }
 
+/* A line may be written in pieces, and its end may come out differently. So `line` keeps the pieces
+ * that have matched, which repeats.c then writes again. */
 bool jn_ahead_take(jn_ahead_node *node, jn_repeat repeat)
 {
     const jn_range line = {node->line.to == repeat.range.from ? node->line.from : repeat.range.from, repeat.range.to};

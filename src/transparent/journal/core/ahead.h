@@ -1,8 +1,10 @@
-/* What a rollback has left in place although it is newer than the snapshot, because other jobs use
- * it too: bytes that the job has appended to a file, and directories that it has made. They are
- * *ahead* of the program. When the program repeats such a call, the call succeeds without being
- * made. A whole file that is ahead is *hidden* from the program until that makes it again.
- * docs/internals/shared-files.md has the rules. */
+/* A rollback cannot take back everything that is newer than the snapshot, because other jobs may
+ * use it too: lines that the job has appended to a shared file, a directory that it has made, or a
+ * whole file. What it leaves in place is *ahead* of the program, and is kept in a list.
+ *
+ * When the program repeats such an append or mkdir, the call succeeds without being made
+ * (repeats.c), and the list shrinks. A whole file is *hidden* from the program until that makes it
+ * again (hidden.h). docs/internals/shared-files.md has the rules. */
 #ifndef CAIRN_JOURNAL_CORE_AHEAD_H
 #define CAIRN_JOURNAL_CORE_AHEAD_H
 
@@ -31,13 +33,14 @@ typedef struct jn_ahead_node {
      * this size may have been appended by others. */
     uint64_t size;
     int64_t mtime;
-    int64_t ctime; /* these two are as this rank has found them after the undo, or 0 */
+    int64_t ctime; /* this and `inode` are as this rank has found them after the undo, or 0 */
     uint64_t inode;
-    jn_ranges bytes;
-    uint64_t cursor; /* the end of the last bytes that were repeated */
-    uint32_t misses; /* appends since then */
-    jn_range line;   /* the repeated pieces of a line that has not ended */
-    bool is_reported, was_seen;
+    jn_ranges bytes;                      /* the appended bytes that are still ahead */
+    uint64_t cursor;                      /* the end of the last bytes that were repeated */
+    uint32_t misses;                      /* the appends since then, which have matched nothing */
+    jn_range line;                        /* the repeated pieces of a line that has not ended */
+    bool is_reported;                     /* at the end of the run */
+    bool was_seen;                        /* a warning has said that the program could see it */
     uint32_t older_of_rank, older_of_any; /* the nodes that it has displaced in `newest` */
 } jn_ahead_node;
 
@@ -51,7 +54,7 @@ typedef struct jn_ahead {
 
 #define JN_ANY_RANK UINT32_MAX
 
-/* Returns false if there is no memory. */
+/* These add to the list, and return false if there is no memory. */
 bool jn_ahead_add_lines(jn_ahead *ahead, const char *path, uint32_t rank, jn_range bytes);
 bool jn_ahead_add_directory(jn_ahead *ahead, const char *path, uint32_t rank);
 bool jn_ahead_hide(jn_ahead *ahead, const char *path, uint32_t rank, const jn_state *state);

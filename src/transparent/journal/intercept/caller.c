@@ -1,3 +1,12 @@
+/* A stopped call shows only its number and its arguments, and the journal never sees its result.
+ * This file reads the rest from /proc (caller.h):
+ *
+ *   fdinfo/FD   the position and the flags of a descriptor, which say where a write will go
+ *   io          how many writes the thread has completed, and with how many bytes
+ *   syscall     whether the thread is still in its call
+ *
+ * For example, a write of 100 bytes has succeeded if the counters have since grown by one call and
+ * 100 bytes. The first two files are read for nearly every write, so they stay open. */
 #include "transparent/journal/intercept/caller.h"
 
 #include "foundation/arch/core.h"
@@ -35,6 +44,7 @@ static bool read_again(int *fd, bool is_open, const char *path, char *text, size
     return got > 0;
 }
 
+/* Returns the text after a label and its spaces, or NULL. */
 static const char *field(const char *text, const char *name)
 {
     const char *at = text == NULL ? NULL : strstr(text, name);
@@ -71,10 +81,14 @@ int jn_read_position(jn_caller_cache *cache, pid_t thread, int fd, uint64_t *pos
     const char *offset = field(text, "pos:");
     const char *octal = field(text, "flags:");
 
-    for (*flags = 0; octal != NULL && *octal >= '0' && *octal <= '7'; octal++) {
+    *flags = 0;
+    if (octal == NULL) {
+        return EIO;
+    }
+    for (; *octal >= '0' && *octal <= '7'; octal++) {
         *flags = (*flags * 8) + (uint64_t)(*octal - '0');
     }
-    return octal != NULL && cairn_take_u64(&offset, position) ? 0 : EIO;
+    return cairn_take_u64(&offset, position) ? 0 : EIO;
 }
 
 /* Compares the call in which a thread waits by its number and its first `count` arguments. */
@@ -131,6 +145,7 @@ jn_whereabouts jn_find_thread(pid_t thread, int number, const uint64_t arguments
         return found;
     }
     (void)snprintf(path, sizeof path, JN_PROC "/%d/task/%d/stat", thread, thread);
+    /* The fields follow the command's name, which may itself contain spaces and parentheses. */
     const char *at = cairn_file_read_start(path, text, sizeof text) > 0 ? strrchr(text, ')') : NULL;
 
     for (int i = STATE; at != NULL && i <= USER_TICKS; i++) {

@@ -1,3 +1,15 @@
+/* Connects a program to the journal, and carries its stopped calls and their answers (channel.h).
+ *
+ * Only the program's process can install its filter, and only the journal can serve it. So the two
+ * exchange *greetings* over a socket, before the program runs:
+ *
+ *   HAS_LISTENER   The process has installed the filter, and sends its listener. That is all.
+ *   NEEDS_TRACER   It has no listener. The journal starts cairn-tracer, and replies with its pid.
+ *   ALLOWS_TRACER  The tracer attaches, and the process then installs a filter that stops for it.
+ *   HAS_NO_FILTER  Neither way works, so the changes of files cannot be recorded.
+ *
+ * The tracer may also run beside a listener, only to restart calls that a signal would make
+ * fail. */
 #include "transparent/journal/intercept/channel.h"
 
 #include "foundation/base/fail.h"
@@ -43,12 +55,11 @@ typedef struct addition {
 #define ERESTARTNOINTR  513 /* the kernel's: with a pending signal it repeats the call */
 #define SYNC_WAKE_UP    1   /* the two threads hand the processor to each other */
 
-/* The messages of the attaching process. The reply is a negative errno, or else 0; or to the
- * second, the tracer's pid. */
-typedef enum step { HAS_LISTENER, NEEDS_TRACER, ALLOWS_TRACER, HAS_NO_FILTER } step;
+/* The reply to a greeting is a negative errno, the pid of the tracer, or 0. */
+typedef enum greeting_kind { HAS_LISTENER, NEEDS_TRACER, ALLOWS_TRACER, HAS_NO_FILTER } greeting_kind;
 
 typedef struct greeting {
-    int32_t step, pid, error;
+    int32_t kind, pid, error;
 } greeting;
 
 cairn_status jn_channel_open(jn_channel *channel, const char *tools, cairn_error *error)
@@ -94,7 +105,8 @@ void jn_channel_close(jn_channel *channel)
     channel->peeks = (jn_peeks){0};
 }
 
-static int greet(int socket, step which, int error, int fd)
+/* Sends a greeting, with `fd` unless that is -1, and returns the reply. */
+static int greet(int socket, greeting_kind which, int error, int fd)
 {
     greeting message = {(int32_t)which, (int32_t)syscall(SYS_getpid), error};
     struct msghdr header = CAIRN_PASS_MESSAGE(&message, sizeof message, CAIRN_PASS_FDS(1));
@@ -108,8 +120,8 @@ static int greet(int socket, step which, int error, int fd)
     return answer;
 }
 
-/* For Yama. Call it only after a denial: it replaces Open MPI's permission for all processes, by
- * which ranks copy from each other. */
+/* Tells Yama that the tracer may attach. Call it only after a denial: it replaces Open MPI's
+ * permission for all processes, by which ranks copy from each other. */
 static bool allow_tracer(pid_t tracer)
 {
     return prctl(PR_SET_PTRACER, (unsigned long)tracer, 0, 0, 0) == 0;
@@ -186,7 +198,9 @@ static int start_tracer(jn_channel *channel)
     cairn_close(&memory[1]);
     channel->tracer = calls[0];
     channel->tracer_memory = memory[0];
-    failure = failure == 0 && !channel->is_tracer_child ? detach_tracer(channel) : failure;
+    if (failure == 0 && !channel->is_tracer_child) {
+        failure = detach_tracer(channel);
+    }
     if (failure != 0) {
         end_tracer(channel);
     }
@@ -198,10 +212,10 @@ static int ask_tracer(const jn_channel *channel, uint32_t request, pid_t process
 {
     jn_call message = {.thread = process, .flags = request, .arguments = {(uint64_t)channel->opener}};
 
-    return send(channel->tracer, &message, sizeof message, MSG_NOSIGNAL) == sizeof message &&
-                   recv(channel->tracer, &message, sizeof message, 0) == sizeof message
-               ? message.number
-               : EPIPE;
+    if (send(channel->tracer, &message, sizeof message, MSG_NOSIGNAL) != sizeof message) {
+        return EPIPE;
+    }
+    return recv(channel->tracer, &message, sizeof message, 0) == sizeof message ? message.number : EPIPE;
 }
 
 void jn_channel_reply(const jn_channel *channel, int32_t answer)
@@ -211,7 +225,7 @@ void jn_channel_reply(const jn_channel *channel, int32_t answer)
 
 cairn_status jn_channel_greet(jn_channel *channel, int32_t *reply, cairn_error *error)
 {
-    greeting message = {.step = HAS_NO_FILTER};
+    greeting message = {.kind = HAS_NO_FILTER};
     struct msghdr header = CAIRN_PASS_MESSAGE(&message, sizeof message, CAIRN_PASS_FDS(1));
     int listener = -1;
     int32_t answer = 0;
@@ -220,20 +234,20 @@ cairn_status jn_channel_greet(jn_channel *channel, int32_t *reply, cairn_error *
         message.error = errno;
     }
     channel->first = message.pid;
-    if (message.step == HAS_LISTENER && cairn_pass_take(&header, &listener, 1) == 1) {
+    if (message.kind == HAS_LISTENER && cairn_pass_take(&header, &listener, 1) == 1) {
         cairn_close(&channel->listener);
         channel->listener = listener;
         (void)ioctl(channel->listener, NOTIF_SET_FLAGS, SYNC_WAKE_UP); /* Linux 6.6 */
-    } else if (message.step == HAS_LISTENER) {
+    } else if (message.kind == HAS_LISTENER) {
         answer = -EMFILE;
-    } else if (message.step == NEEDS_TRACER) {
+    } else if (message.kind == NEEDS_TRACER) {
         answer = -start_tracer(channel);
         answer = answer == 0 ? channel->tracer_pid : answer;
-    } else if (message.step == ALLOWS_TRACER) {
+    } else if (message.kind == ALLOWS_TRACER) {
         answer = -ask_tracer(channel, JN_TRACE, message.pid);
     }
     *reply = answer;
-    if (message.step == HAS_NO_FILTER) {
+    if (message.kind == HAS_NO_FILTER) {
         return cairn_fail(error, CAIRN_E_STATE,
                           "this host offers neither a seccomp listener nor ptrace (%s) to see how the program "
                           "changes files",
@@ -241,6 +255,8 @@ cairn_status jn_channel_greet(jn_channel *channel, int32_t *reply, cairn_error *
     }
     return CAIRN_OK;
 }
+
+/* ---------------------------------------------------------------- calls and their answers */
 
 int jn_channel_descriptor(const jn_channel *channel)
 {
@@ -278,6 +294,7 @@ bool jn_channel_resume(const jn_channel *channel, const jn_call *call)
            0;
 }
 
+/* Returns a hexadecimal field of /proc/PID/status, or 0. */
 static uint64_t read_field(const char *status, const char *label)
 {
     const char *at = status != NULL ? strstr(status, label) : NULL;
@@ -286,7 +303,8 @@ static uint64_t read_field(const char *status, const char *label)
     return at != NULL && cairn_take_text(&at, label) && cairn_take_hex(&at, &value) ? value : 0;
 }
 
-/* Without a signal that only this thread can take, the program would get the errno. */
+/* The kernel turns ERESTARTNOINTR into a restart only while it delivers a signal, and the program
+ * would otherwise get that errno. So a signal must be pending that no other thread can take. */
 bool jn_channel_interrupt(const jn_channel *channel, const jn_call *call)
 {
     char *status = cairn_proc_read(call->thread, "status", NULL);
@@ -328,7 +346,9 @@ int jn_channel_restart_calls(jn_channel *channel, pid_t thread)
     }
     int failure = start_tracer(channel);
 
-    failure = failure != 0 ? failure : ask_tracer(channel, JN_RESTART_CALLS, thread);
+    if (failure == 0) {
+        failure = ask_tracer(channel, JN_RESTART_CALLS, thread);
+    }
     if (failure == EPIPE) {
         end_tracer(channel);
     }

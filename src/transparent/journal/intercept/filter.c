@@ -1,3 +1,15 @@
+/* Builds and installs the seccomp filter (filter.h). That is a program in classic BPF, which the
+ * kernel runs at each system call. It sees the call's number and arguments, but no memory.
+ *
+ * The program is a list of rules, with the most frequent calls first. IS(value, y, n) and HAS(bits,
+ * y, n) test the word that was loaded last, and skip y instructions if the test holds, and
+ * otherwise n. For example, this rule stops an ioctl only if it is FICLONE:
+ *
+ *     IS(SYS_ioctl, 0, 4), LOAD(args[1]), IS(JN_FICLONE, 0, 1), STOP, ALLOW
+ *
+ * IF(false, call) yields a number that never matches, and so turns a rule off without changing any
+ * distance. A *mark* is a constant in the upper half of an argument, which the kernel ignores. By a
+ * mark the agent lets one of its own calls pass (image/grants.h). */
 #include "transparent/journal/intercept/filter.h"
 
 #include "foundation/arch/lookups.h"
@@ -14,7 +26,7 @@
 #include <sys/prctl.h>
 #include <unistd.h>
 
-/* Of newer kernels than the oldest headers. */
+/* The oldest supported headers lack these. */
 #define FLAG_SPEC_ALLOW    (1U << 2) /* the filter is no sandbox, so it need not slow the processor down */
 #define FLAG_NEW_LISTENER  (1U << 3)
 #define FLAG_WAIT_KILLABLE (1U << 5)
@@ -23,7 +35,7 @@
 #define LOAD(field)     BPF_STMT(BPF_LD | BPF_W | BPF_ABS, offsetof(struct seccomp_data, field))
 #define IS(value, y, n) BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, value, y, n)
 #define HAS(bits, y, n) BPF_JUMP(BPF_JMP | BPF_JSET | BPF_K, bits, y, n)
-#define STOP            BPF_STMT(BPF_JMP | BPF_JA, 0) /* to the last rules */
+#define STOP            BPF_STMT(BPF_JMP | BPF_JA, 0) /* jumps to the last rules; `install` sets the distance */
 #define ALLOW           BPF_STMT(BPF_RET | BPF_K, SECCOMP_RET_ALLOW)
 #define ABSENT          BPF_STMT(BPF_RET | BPF_K, SECCOMP_RET_ERRNO | ENOSYS)
 #define ALWAYS(call)    IS(call, 0, 1), STOP
@@ -34,6 +46,8 @@
 #define LOOKUP(call)    ALWAYS(IF(stops_lookups, call)),
 #define WRITES          (O_WRONLY | O_RDWR | O_CREAT | O_TRUNC)
 
+/* `action` is what a stop means. `stops_queries` includes the calls of rt_sigaction that only
+ * read. */
 static int install(uint32_t action, unsigned flags, bool stops_queries, bool stops_vforks, jn_reads reads)
 {
     const bool stops_arrivals = action == RETURN_USER_NOTIF && !stops_queries;
@@ -42,38 +56,48 @@ static int install(uint32_t action, unsigned flags, bool stops_queries, bool sto
     const uint32_t passing_opens = stops_lookups ? O_DIRECTORY : O_PATH | O_DIRECTORY;
     /* clang-format off */
     struct sock_filter rules[] = {
+        /* All calls of another architecture, such as those of a 32-bit program. */
         LOAD(arch), IS(CAIRN_ARCH_AUDIT, 1, 0), STOP,
         LOAD(nr), IS(UINT32_MAX, 2, 0), HAS(CAIRN_ARCH_NO_CALL, 0, 1), STOP,
+        /* Writes, unless the agent has marked them. */
         IS(SYS_write, 2, 0), IS(SYS_writev, 1, 0), IS(SYS_pwrite64, 0, 4),
             LOAD_MARK(0), IS(CAIRN_MARK_PASS, 1, 0), STOP, ALLOW,
         ALWAYS(SYS_pwritev2), ALWAYS(SYS_sendfile),
+        /* Opens for writing, and on request those for reading. */
         IS(SYS_openat, 0, 9), LOAD(args[2]), HAS(WRITES, 3, stops_reads ? 0 : 6), HAS(passing_opens, 5, 0),
             LOAD_MARK(0), IS(CAIRN_MARK_PASS, 3, 0),
             LOAD_MARK(0), IS(CAIRN_MARK_AGENT, 1, 0), STOP, ALLOW,
         IS(CAIRN_ARCH_SYS_OPEN, 0, 5), LOAD(args[1]), HAS(WRITES, 1, stops_reads ? 0 : 2),
             HAS(passing_opens, 1, 0), STOP, ALLOW,
+        /* The commands that duplicate a descriptor, or may change its O_APPEND. */
         IS(IF(stops_arrivals, SYS_fcntl), 0, 8), LOAD_MARK(0), IS(CAIRN_MARK_PASS, 5, 0),
             LOAD(args[1]), IS(F_DUPFD, 2, 0), IS(F_DUPFD_CLOEXEC, 1, 0), IS(F_SETFL, 0, 1), STOP, ALLOW,
+        /* The calls by which one part of a job script may reach another. */
         ALWAYS(IF(stops_reads, SYS_execve)), ALWAYS(IF(stops_reads, SYS_listen)),
         ALWAYS(IF(stops_reads, SYS_connect)),
         IS(IF(stops_reads, SYS_kill), 0, 4), LOAD_MARK(1), IS(CAIRN_MARK_AGENT, 1, 0), STOP, ALLOW,
+        /* Shared mappings of files, and clones of their blocks. */
         IS(SYS_mmap, 0, 7), LOAD(args[3]), HAS(MAP_ANONYMOUS, 4, 0), HAS(MAP_SHARED, 0, 3),
             LOAD_MARK(4), IS(CAIRN_MARK_AGENT, 1, 0), STOP, ALLOW,
         IS(SYS_ioctl, 0, 5), LOAD(args[1]), IS(JN_FICLONE, 1, 0), IS(JN_FICLONERANGE, 0, 1), STOP, ALLOW,
+        /* New signal handlers (actions.h), and new children (forks.h). */
         IS(SYS_rt_sigaction, 0, 6),
             LOAD_MARK(0), IS(CAIRN_MARK_AGENT, 3, 0), LOAD(args[1]), IS(0, !stops_queries, 0), STOP, ALLOW,
         ALWAYS(IF(stops_vforks, CAIRN_ARCH_SYS_VFORK)), ALWAYS(IF(stops_vforks, CAIRN_SYS_CLONE3)),
         IS(IF(stops_vforks, SYS_clone), 0, 4), LOAD(args[0]), HAS(CLONE_VFORK, 0, 1), STOP, ALLOW,
-        /* A ring changes files without system calls. Libraries do without, as on an older
+        /* io_uring changes files without system calls. Libraries do without, as on an old
          * kernel. */
         IS(CAIRN_SYS_IO_URING_SETUP, 0, 1), ABSENT,
         ALWAYS(SYS_splice), JN_FILE_CALLS(RULE)
         IS(IF(stops_arrivals, SYS_recvmsg), 0, 4), LOAD_MARK(0), IS(CAIRN_MARK_AGENT, 1, 0), STOP, ALLOW,
+        /* Lookups, while files are hidden. With AT_EMPTY_PATH the C library examines a
+         * descriptor. */
         IS(IF(stops_lookups, SYS_newfstatat), 0, 4), LOAD(args[3]), HAS(AT_EMPTY_PATH, 1, 0), STOP, ALLOW,
         IS(IF(stops_lookups, SYS_statx), 0, 4), LOAD(args[2]), HAS(AT_EMPTY_PATH, 1, 0), STOP, ALLOW,
         CAIRN_LOOKUPS(LOOKUP)
         ARRIVAL(SYS_recvmmsg) ARRIVAL(SYS_accept) ARRIVAL(SYS_accept4) JN_DESCRIPTOR_CALLS(ARRIVAL)
         ALLOW,
+        /* The last rules: each STOP leads here, and only the calls of a guest still pass. */
         LOAD_MARK(5), IS(CAIRN_MARK_GUEST, 0, 1), ALLOW, BPF_STMT(BPF_RET | BPF_K, action),
     };
     /* clang-format on */
@@ -101,9 +125,10 @@ int jn_filter_with_listener(bool is_own, bool stops_vforks, jn_reads reads)
     const int listener = install(RETURN_USER_NOTIF, FLAG_NEW_LISTENER | FLAG_SPEC_ALLOW | FLAG_WAIT_KILLABLE, is_own,
                                  stops_vforks, reads);
 
-    return listener < 0 && errno == EINVAL
-               ? install(RETURN_USER_NOTIF, FLAG_NEW_LISTENER | FLAG_SPEC_ALLOW, is_own, stops_vforks, reads)
-               : listener;
+    if (listener < 0 && errno == EINVAL) { /* Linux before 5.19 lacks FLAG_WAIT_KILLABLE */
+        return install(RETURN_USER_NOTIF, FLAG_NEW_LISTENER | FLAG_SPEC_ALLOW, is_own, stops_vforks, reads);
+    }
+    return listener;
 }
 
 int jn_filter_with_tracer(jn_reads reads)

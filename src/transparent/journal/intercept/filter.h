@@ -1,4 +1,6 @@
-/* The seccomp filter that stops every call which may change a file. */
+/* The seccomp filter stops every system call that may change a file, until the journal has recorded
+ * it. A process installs the filter once, and all its descendants inherit it. This header lists
+ * those calls, and defines the form in which they reach the journal (channel.h). */
 #ifndef CAIRN_JOURNAL_INTERCEPT_FILTER_H
 #define CAIRN_JOURNAL_INTERCEPT_FILTER_H
 
@@ -28,7 +30,7 @@
     X(SYS_pipe2) X(SYS_socket) X(SYS_socketpair) X(SYS_eventfd2) CAIRN_ARCH_DESCRIPTOR_CALLS(X)
 /* clang-format on */
 
-/* Of a call that the filter has stopped. */
+/* Whether the filter has stopped this call only because it may make or change a descriptor. */
 bool jn_brings_descriptor(int number);
 
 /* A call that waits for the journal, laid out as the kernel's seccomp_notif. The messages between
@@ -43,8 +45,8 @@ typedef struct jn_call {
     uint64_t arguments[6];
 } jn_call;
 
-/* `flags` of a message to the tracer. It returns all but the first three when they are done, with an
- * errno in `number`. */
+/* The `flags` of a message to the tracer. It answers the last three when they are done, with 0 or
+ * an errno in `number`. */
 enum {
     JN_RESUME = 1,    /* let the thread make its call */
     JN_REPEAT,        /* let it take its signals, and then begin the call again */
@@ -53,6 +55,13 @@ enum {
     JN_RESTART_CALLS, /* keep signals from failing the calls of this process that wait for the listener */
     JN_FOLLOW_FORK    /* the same for the next child of this thread of process arguments[0], and its descendants */
 };
+
+/* A process sends the journal a request by calling fchmod with a negative descriptor, which names
+ * the request. The filter stops that call like any other fchmod. */
+static inline bool jn_is_request(const jn_call *call, int request)
+{
+    return call->number == SYS_fchmod && (int)call->arguments[0] == request;
+}
 
 #define JN_TRACER_NAME "cairn-tracer"
 /* Its arguments. */

@@ -1,3 +1,8 @@
+/* Lets the tracer follow the forks of a process that watches itself; forks.h says why.
+ *
+ * The filter stops vfork, and the clones that may be one. A plain fork is announced by a handler of
+ * pthread_atfork instead. In both cases the journal has the tracer attach to the calling thread,
+ * and then resumes it, so that the child is traced from its start. */
 #include "transparent/journal/intercept/forks.h"
 
 #include "foundation/os/host/features.h"
@@ -27,12 +32,12 @@ bool jn_forks_watch(void)
 bool jn_forks_answer(jn_channel *channel, const jn_call *call)
 {
     uint64_t flags = 0;
+    const bool is_clone = call->number == SYS_clone || call->number == CAIRN_SYS_CLONE3;
 
-    if (call->number != CAIRN_ARCH_SYS_VFORK && call->number != SYS_clone && call->number != CAIRN_SYS_CLONE3 &&
-        (call->number != SYS_fchmod || (int)call->arguments[0] != BEFORE_FORK)) {
+    if (!is_clone && call->number != CAIRN_ARCH_SYS_VFORK && !jn_is_request(call, BEFORE_FORK)) {
         return false;
     }
-    if (syscall(SYS_tgkill, channel->opener, call->thread, 0) == 0) {
+    if (syscall(SYS_tgkill, channel->opener, call->thread, 0) == 0) { /* a thread of this process */
         if (call->number == CAIRN_SYS_CLONE3) {
             (void)cairn_peek(call->thread, call->arguments[0], &flags, sizeof flags);
         }

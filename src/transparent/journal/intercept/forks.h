@@ -1,6 +1,8 @@
-/* Under Yama's ptrace_scope 1 the tracer cannot attach to the children of a process that watches
- * itself: it is not their ancestor, and they have no agent that could allow it. So it traces a
- * thread of that process for the moment of each fork, and with that all descendants. */
+/* A process *watches itself* if the journal is one of its threads, as with --undo-files. Its
+ * children may need the tracer, to restart their calls or to read their memory. But under Yama's
+ * ptrace_scope 1 the tracer cannot attach to them: it is not their ancestor, and they have no agent
+ * that could allow it. So it traces the forking thread for the moment of each fork, and so gets all
+ * descendants. */
 #ifndef CAIRN_JOURNAL_INTERCEPT_FORKS_H
 #define CAIRN_JOURNAL_INTERCEPT_FORKS_H
 

@@ -1,3 +1,6 @@
+/* Warns if a rank's host lacks features of the kernel that the command's host has (host.h). The
+ * command passes on what it has found missing in CONFIG_HOST_LACKS. The same probes run here, and
+ * only what is worse gets a warning, so that the user hears of nothing twice. */
 #include "transparent/journal/intercept/host.h"
 
 #include "foundation/base/parse.h"
@@ -14,7 +17,8 @@
 
 #define PROBE_SECONDS 30.0
 
-/* The probes fork, which a rank with registered memory should not do. */
+/* Returns the features that this host lacks. cairn-tracer runs the probes, because they fork, which
+ * a rank should not do once MPI has registered its memory with a network card. */
 static uint32_t ask_tracer(const char *tools)
 {
     char path[CAIRN_PATH_BYTES];

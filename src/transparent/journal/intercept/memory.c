@@ -1,3 +1,14 @@
+/* The paths and the data of a stopped call are in the caller's memory, which the journal must read.
+ * Yama may forbid that, so read_memory tries these ways in turn:
+ *
+ *   1. The process has *lent* its memory: it has opened /proc/self/mem, and has sent the descriptor
+ *      to a socket of the journal. The journal asks for that when the process introduces itself
+ *      (image/introduce.h).
+ *   2. The journal reads the memory directly, which is the usual way.
+ *   3. The tracer, which is attached to the process, opens the memory for the journal.
+ *
+ * A read may also leave a digest in channel->peeks. By those, restarts.c tells whether a restarted
+ * call still has the same arguments. */
 #include "transparent/journal/intercept/memory.h"
 
 #include "foundation/arch/core.h"
@@ -16,7 +27,8 @@
 
 /* ---------------------------------------------------------------- lent memory */
 
-/* Returns the socket's name as a number, or 0. */
+/* Opens the socket to which processes send their memory. The kernel chooses an abstract name for
+ * it. Returns that name as a number, or 0. */
 static uint64_t open_lending(jn_channel *channel)
 {
     struct sockaddr_un address = {.sun_family = AF_UNIX};
@@ -41,7 +53,10 @@ static int read_file(int fd, uint64_t address, void *data, size_t bytes)
 {
     const ssize_t got = cairn_pread_all(fd, data, bytes, address);
 
-    return got == (ssize_t)bytes ? 0 : got == 0 ? ESRCH : EFAULT;
+    if (got == (ssize_t)bytes) {
+        return 0;
+    }
+    return got == 0 ? ESRCH : EFAULT;
 }
 
 static void forget(jn_channel *channel, size_t index)
@@ -50,7 +65,8 @@ static void forget(jn_channel *channel, size_t index)
     channel->lent[index] = channel->lent[--channel->lent_count];
 }
 
-static void add(jn_channel *channel, pid_t process, int fd)
+/* Also forgets the earlier memory of this process, and that of the processes which have ended. */
+static void add_lent(jn_channel *channel, pid_t process, int fd)
 {
     for (size_t i = channel->lent_count; i-- > 0;) {
         if (channel->lent[i].process == process || read_file(channel->lent[i].fd, 0, &(char){0}, 1) == ESRCH) {
@@ -66,7 +82,7 @@ static void add(jn_channel *channel, pid_t process, int fd)
     }
 }
 
-/* Any user can reach an abstract socket. */
+/* Any user can reach an abstract socket, so the sender's user is checked. */
 void jn_memory_receive(jn_channel *channel)
 {
     while (channel->lending >= 0) {
@@ -79,14 +95,15 @@ void jn_memory_receive(jn_channel *channel)
         }
         (void)cairn_pass_part(&message, SCM_CREDENTIALS, &sender, sizeof sender);
         if (cairn_pass_take(&message, &fd, 1) == 1 && sender.uid == getuid()) {
-            add(channel, sender.pid, fd);
+            add_lent(channel, sender.pid, fd);
         } else {
             cairn_close(&fd);
         }
     }
 }
 
-/* Also a child of vfork does, which is no thread of the process. */
+/* Whether the thread has the memory of the process: as one of its threads, or as its child by
+ * vfork. */
 static bool shares_memory(pid_t process, pid_t thread)
 {
     return syscall(SYS_tgkill, process, thread, 0) == 0 || syscall(SYS_kcmp, process, thread, KCMP_VM, 0, 0) == 0;
@@ -103,14 +120,18 @@ static size_t find_lent(const jn_channel *channel, pid_t thread)
     return i;
 }
 
-/* A process with another id than the journal sees is in a restore's PID namespace. It cannot name
- * the journal's process, whose capabilities there satisfy Yama. Each denied attempt is a line in
- * the kernel's log, so only the first process is tried. */
+/* The answer to an introduction says where to lend the memory, and whom to allow to trace.
+ *
+ * Each denied read is a line in the kernel's log. So after the first denial, all processes are
+ * asked to lend without a test.
+ *
+ * A process with another id than the journal sees is in a restore's PID namespace. It cannot name
+ * the journal's process, and need not, since the journal's capabilities there satisfy Yama. */
 bool jn_memory_answer(jn_channel *channel, const jn_call *call)
 {
     const uint64_t address = call->arguments[2];
 
-    if (call->number != SYS_fchmod || (int)call->arguments[0] != CAIRN_INTRODUCTION || channel->listener < 0) {
+    if (!jn_is_request(call, CAIRN_INTRODUCTION) || channel->listener < 0) {
         return false;
     }
     const bool lends =
@@ -144,12 +165,13 @@ static int borrow_from_tracer(jn_channel *channel, pid_t thread)
 static int read_memory(jn_channel *channel, pid_t thread, uint64_t address, void *data, size_t bytes)
 {
     jn_memory_receive(channel);
-    for (size_t i; (i = find_lent(channel, thread)) < channel->lent_count; forget(channel, i)) {
+    for (size_t i = find_lent(channel, thread); i < channel->lent_count; i = find_lent(channel, thread)) {
         const int failure = read_file(channel->lent[i].fd, address, data, bytes);
 
         if (failure != ESRCH) {
             return failure;
         }
+        forget(channel, i);
     }
     int failure = cairn_peek(thread, address, data, bytes);
     int fd = -1;
@@ -163,6 +185,7 @@ static int read_memory(jn_channel *channel, pid_t thread, uint64_t address, void
     return failure;
 }
 
+/* No read crosses the end of a page, since the string may end before a page that is not mapped. */
 static int read_string(jn_channel *channel, pid_t thread, uint64_t address, char text[static CAIRN_PATH_BYTES])
 {
     for (size_t done = 0; done < CAIRN_PATH_BYTES;) {
@@ -185,7 +208,7 @@ typedef struct jn_peeked {
     uint64_t address, bytes, digest;
 } jn_peeked;
 
-/* Returns `failure`, which is that of the read. */
+/* Notes the digest of a read. Returns `failure`, which is the result of that read. */
 static int add_peek(jn_peeks *peeks, uint64_t address, const void *data, size_t bytes, int failure)
 {
     jn_peeked *added =

@@ -1,13 +1,15 @@
 /* Reads the memory of a calling thread, also where Yama forbids that. Under ptrace_scope 2 and 3
- * the processes of a tree lend their memory (image/introduce.h). Under scope 1 only an orphan of a
- * rank that watches itself is out of reach, and the tracer opens its memory. */
+ * the processes of a program lend their memory to the journal (image/introduce.h). Under scope 1
+ * the journal can read all its descendants. Only an orphan of a rank with --undo-files is then out
+ * of reach, and the tracer opens its memory. */
 #ifndef CAIRN_JOURNAL_INTERCEPT_MEMORY_H
 #define CAIRN_JOURNAL_INTERCEPT_MEMORY_H
 
 #include "foundation/base/limits.h"
 #include "transparent/journal/intercept/channel.h"
 
-/* These return 0 or an errno. With EPERM they set channel->was_denied. They add to channel->peeks. */
+/* These return 0 or an errno. With EPERM they set channel->was_denied. They add to
+ * channel->peeks. */
 int jn_peek(jn_channel *channel, pid_t thread, uint64_t address, void *data, size_t bytes);
 int jn_peek_string(jn_channel *channel, pid_t thread, uint64_t address, char text[static CAIRN_PATH_BYTES]);
 /* Whether the thread's memory still holds what was read. */

@@ -1,3 +1,9 @@
+/* A caller in a container may know a file as /data/x which the journal knows as /scratch/me/x. The
+ * entries need the journal's path, since the undo runs outside the container.
+ *
+ * So this file derives the journal's path from the two tables of mounts, and accepts it if it leads
+ * to the same inode. A file without such a path needs no entry if no change of it can outlast the
+ * container. A change of any other cannot be recorded. */
 #include "transparent/journal/intercept/mounts.h"
 
 #include "foundation/os/host/filesystem.h"
@@ -15,7 +21,8 @@
 
 #define DEVICE_BYTES 32
 
-/* A caller knows its files by paths from its root directory, which chroot may have moved. */
+/* Sets location->path to this process's path for what /proc shows as `shown`, or returns false. The
+ * caller's table of mounts has paths from its root directory, which chroot may have moved. */
 static bool translate(const jn_files *files, pid_t thread, const char *shown, jn_location *location)
 {
     char path[CAIRN_PATH_BYTES];
@@ -27,12 +34,13 @@ static bool translate(const jn_files *files, pid_t thread, const char *shown, jn
     }
     const size_t length = strcmp(root, "/") == 0 ? 0 : strlen(root);
 
-    if ((length > 0 && !cairn_path_is_within(shown, root)) ||
-        !cairn_mount_find_outside(thread, shown[length] != '\0' ? shown + length : "/", path)) {
+    if (length > 0 && !cairn_path_is_within(shown, root)) {
         return false;
     }
-    if (files->look(files->context, path, false, &named) == 0 && named.mode != 0 &&
-        named.device == location->state.device && named.inode == location->state.inode) {
+    if (!cairn_mount_find_outside(thread, shown[length] != '\0' ? shown + length : "/", path)) {
+        return false;
+    }
+    if (files->look(files->context, path, false, &named) == 0 && jn_is_at_location(&named, location)) {
         location->path = jn_copy(path);
     }
     return location->path != NULL;
@@ -56,6 +64,7 @@ static const char *name_device(char name[static DEVICE_BYTES], dev_t device)
     return name;
 }
 
+/* Whether this process has mounted the device too. That is assumed if its table cannot be read. */
 static bool is_own_device(const char *device)
 {
     cairn_mount_table own = {0};

@@ -1,5 +1,15 @@
-/* Resolves the paths of another process. It goes one component at a time, because /proc/self, and
- * so /dev/stdout and /dev/fd, would otherwise lead to this process. */
+/* Finds the location to which a path of another process leads, as the kernel will when it makes
+ * that process's call (caller.h).
+ *
+ * The journal cannot simply open the path. The caller has its own working directory and may have
+ * its own root, and /proc/self, and so /dev/stdout and /dev/fd, would lead to the journal's
+ * process. So a *walk* begins at /proc/PID/cwd or /proc/PID/root, and opens one component at a
+ * time. It follows symbolic links itself, and replaces "self" by the caller's id. /proc then tells
+ * the absolute path of the directory that it has reached, and the last component is added to that.
+ *
+ * A walk takes several system calls for each component, and programs use few directories. So after
+ * "out/a" the journal remembers where "out/" has led. For "out/b" it only checks that this still
+ * holds (resolve_again). */
 #include "foundation/base/parse.h"
 #include "foundation/os/dir.h"
 #include "foundation/os/file.h"
@@ -22,6 +32,8 @@ static const char *own_link(char link[static JN_LINK_BYTES], int fd)
     (void)snprintf(link, JN_LINK_BYTES, JN_PROC "/thread-self/fd/%d", fd);
     return link;
 }
+
+/* ---------------------------------------------------------------- the path of a descriptor */
 
 /* Puts a component, or a path, before *rest. */
 static int prepend(const char *text, char **rest)
@@ -52,8 +64,8 @@ static int climb(int *fd, char **path)
     return EXDEV;
 }
 
-/* The kernel names no file whose path is longer than a page; a directory is then found from
- * below. */
+/* Reads the path of a link in /proc. The kernel tells none that is longer than a page. For a
+ * directory this function then climbs towards the root, until the kernel can tell the rest. */
 static int read_path(const char *link, bool is_directory, char **path)
 {
     char text[CAIRN_PATH_BYTES + 1];
@@ -78,7 +90,8 @@ static int read_path(const char *link, bool is_directory, char **path)
     return failure;
 }
 
-/* The working directory of a run that was moved has several paths, of which entries have one. */
+/* The working directory of a run that was moved has several paths. Entries always use the same
+ * one. */
 static int use_present_name(const jn_disk *disk, char **path)
 {
     char buffer[CAIRN_PATH_BYTES];
@@ -91,19 +104,29 @@ static int use_present_name(const jn_disk *disk, char **path)
     return *path == NULL ? ENOMEM : 0;
 }
 
+/* Whether the location's path leads to its node for this process. */
+static bool is_path_valid(const jn_files *files, const jn_location *location)
+{
+    jn_state named = {0};
+
+    if (location->path[0] != '/' || files->look(files->context, location->path, false, &named) != 0) {
+        return false;
+    }
+    return jn_is_at_location(&named, location);
+}
+
+/* Leaves the path NULL if the node has no name, or none that this process can find. */
 static int resolve_link(const jn_files *files, pid_t thread, const char *link, jn_location *location)
 {
     int failure = jn_look_through(link, false, &location->state);
 
-    /* The name may be changing. */
+    /* Another call may rename the node between the two looks. */
     for (int tries = 0; failure == 0 && location->state.links > 0 && tries < 3; tries++) {
-        jn_state named = {0};
-
         failure = read_path(link, S_ISDIR(location->state.mode), &location->path);
-        failure = failure != 0 ? failure : use_present_name(files->context, &location->path);
-        if (failure == 0 && location->path[0] == '/' &&
-            files->look(files->context, location->path, false, &named) == 0 && named.mode != 0 &&
-            named.device == location->state.device && named.inode == location->state.inode) {
+        if (failure == 0) {
+            failure = use_present_name(files->context, &location->path);
+        }
+        if (failure == 0 && is_path_valid(files, location)) {
             return 0;
         }
         free(location->path);
@@ -127,20 +150,25 @@ int jn_resolve_link(const jn_files *files, const char *link, jn_location *locati
     return resolve_link(files, (pid_t)cairn_leading_u64(link + strlen(JN_PROC "/"), 0), link, location);
 }
 
+/* ---------------------------------------------------------------- the walk */
+
 typedef struct walk {
     pid_t thread;
-    int fd;     /* what the components so far lead to */
-    char *text; /* holds `rest` */
-    char *rest;
-    int links;
-    bool has_left_text; /* by a link of any kind */
+    int fd;             /* what the components so far lead to */
+    char *text;         /* holds `rest` */
+    char *rest;         /* the components that are still to come */
+    int links;          /* how many texts it has followed, with the path itself */
+    bool has_left_text; /* it has followed a link of any kind */
 } walk;
 
 static int begin_at(walk *w, const char *link)
 {
     cairn_close(&w->fd);
     w->fd = open(link, O_PATH | O_CLOEXEC);
-    return w->fd >= 0 ? 0 : errno == EACCES ? EPERM : errno;
+    if (w->fd >= 0) {
+        return 0;
+    }
+    return errno == EACCES ? EPERM : errno; /* /proc hides the caller, whose call may well succeed */
 }
 
 /* Continues with `text`, and then with what was left. */
@@ -152,7 +180,13 @@ static int redirect(walk *w, const char *text)
     free(w->text);
     w->text = w->rest = joined;
     (void)snprintf(link, sizeof link, JN_PROC "/%d/root", w->thread);
-    return joined == NULL ? ENOMEM : ++w->links > LINKS_MAX + 1 ? ELOOP : text[0] == '/' ? begin_at(w, link) : 0;
+    if (joined == NULL) {
+        return ENOMEM;
+    }
+    if (++w->links > LINKS_MAX + 1) {
+        return ELOOP;
+    }
+    return text[0] == '/' ? begin_at(w, link) : 0;
 }
 
 static int enter(walk *w, const char *name)
@@ -167,7 +201,8 @@ static int enter(walk *w, const char *name)
     return 0;
 }
 
-/* In the /proc of the caller's PID namespace these links lead nowhere for this process. */
+/* Whether the component is /proc/self or /proc/thread-self. They are known by their names, since in
+ * the /proc of the caller's PID namespace this process cannot read them. */
 static bool names_caller(const walk *w, const char *component)
 {
     char link[JN_LINK_BYTES];
@@ -190,13 +225,14 @@ static int walk_path(walk *w, bool follows, const char **name)
         component[length] = '\0';
         const bool is_last = *w->rest == '\0';
         const bool is_dots = strcmp(component, ".") == 0 || strcmp(component, "..") == 0;
-        const ssize_t bytes = is_last && !follows ? -1 : readlinkat(w->fd, component, target, sizeof target - 1);
-        const bool is_link = bytes >= 0 || (errno == ENAMETOOLONG && (follows || !is_last));
+        const bool may_follow = follows || !is_last;
+        const ssize_t bytes = may_follow ? readlinkat(w->fd, component, target, sizeof target - 1) : -1;
+        const bool is_link = bytes >= 0 || (may_follow && errno == ENAMETOOLONG);
         const uint32_t link_type = is_link ? cairn_fs_type(w->fd) : 0;
 
         target[bytes > 0 ? bytes : 0] = '\0';
         w->has_left_text |= is_link;
-        if ((follows || !is_last) && names_caller(w, component)) {
+        if (may_follow && names_caller(w, component)) {
             w->has_left_text = true;
             (void)snprintf(target, sizeof target, JN_PROC "/%d", w->thread);
             failure = begin_at(w, target);
@@ -204,16 +240,21 @@ static int walk_path(walk *w, bool follows, const char **name)
             *name = component;
         } else if (link_type != 0 && link_type != CAIRN_FS_PROC) {
             failure = bytes < 0 ? ENOENT : redirect(w, target);
-        } else {
+        } else { /* a directory, or a link in /proc, which only the kernel can follow */
             failure = enter(w, component);
         }
     }
     return failure;
 }
 
+/* ---------------------------------------------------------------- remembered directories */
+
 static bool is_same_node(const jn_state *a, const jn_state *b)
 {
-    return a->mode != 0 && b->mode != 0 && a->device == b->device && a->inode == b->inode;
+    if (a->mode == 0 || b->mode == 0) {
+        return false;
+    }
+    return a->device == b->device && a->inode == b->inode;
 }
 
 /* The bytes before the last component. */
@@ -269,23 +310,32 @@ static bool is_same_for_caller(pid_t thread, int directory, const char *text, co
            (look_as_caller(thread, directory, text, strlen(text), &reached) && is_same_node(&reached, state));
 }
 
+static bool look_in_directory(jn_disk *disk, const jn_directory *known, const char *name, jn_location *location)
+{
+    location->path = jn_join(known->path, name);
+    location->directory = known->state;
+    return location->path != NULL && disk->files.look(disk, location->path, true, &location->state) == 0;
+}
+
+/* Resolves a path without a walk, or returns false. */
 static bool resolve_again(jn_disk *disk, pid_t thread, int directory, const char *text, bool follows,
                           jn_location *location)
 {
     const char *name = text + directory_length(text);
     const bool is_name = name[0] != '\0' && strcmp(name, ".") != 0 && strcmp(name, "..") != 0;
     const jn_directory *known = is_name ? reach_again(disk, thread, directory, text) : NULL;
+    bool is_found = known != NULL && look_in_directory(disk, known, name, location);
 
-    if (known != NULL && (location->path = jn_join(known->path, name)) != NULL &&
-        disk->files.look(disk, location->path, true, &location->state) == 0 &&
-        (!follows ||
-         (!S_ISLNK(location->state.mode) && is_same_for_caller(thread, directory, text, &location->state)))) {
-        location->directory = known->state;
-        return true;
+    if (is_found && follows) {
+        is_found = !S_ISLNK(location->state.mode) && is_same_for_caller(thread, directory, text, &location->state);
     }
-    jn_location_free(location);
-    return false;
+    if (!is_found) {
+        jn_location_free(location);
+    }
+    return is_found;
 }
+
+/* ---------------------------------------------------------------- the end of a walk */
 
 /* Describes the end of a walk: `name` in the directory w->fd, or with NULL w->fd itself. */
 static int arrive(jn_disk *disk, walk *w, const char *text, const char *name, jn_location *location)
@@ -326,8 +376,25 @@ static bool has_mounted_file(const walk *w, const char *name, const jn_location 
     jn_state found;
 
     (void)snprintf(path, sizeof path, "%s/%s", own_link(link, w->fd), name);
-    return location->state.mode != 0 && jn_look_through(path, false, &found) == 0 && S_ISREG(found.mode) &&
-           !is_same_node(&found, &location->state);
+    if (location->state.mode == 0 || jn_look_through(path, false, &found) != 0) {
+        return false;
+    }
+    return S_ISREG(found.mode) && !is_same_node(&found, &location->state);
+}
+
+/* Describes the mounted file, and not the one that it covers. */
+static int arrive_at_mounted_file(jn_disk *disk, walk *w, const char *text, const char *name, jn_location *location)
+{
+    jn_location_free(location);
+    int failure = enter(w, name);
+
+    if (failure == 0) {
+        failure = arrive(disk, w, text, NULL, location);
+    }
+    if (failure != 0) {
+        return failure;
+    }
+    return location->path == NULL && location->state.links > 0 ? EXDEV : 0;
 }
 
 /* FUSE lets no process in from outside the user namespace that has mounted it. */
@@ -346,16 +413,21 @@ static int resolve_anew(jn_disk *disk, pid_t thread, int directory, const char *
     const char *name = NULL;
     int failure = text[0] == '/' ? 0 : begin_at(&w, jn_link_of(link, thread, directory));
 
-    failure = failure != 0 ? failure : redirect(&w, text);
-    failure = failure != 0 ? failure : walk_path(&w, follows, &name);
-    failure = failure != 0 ? failure : arrive(disk, &w, text, name, location);
-    if (follows && name != NULL && has_mounted_file(&w, name, location)) {
-        jn_location_free(location);
-        failure = enter(&w, name);
-        failure = failure != 0 ? failure : arrive(disk, &w, text, NULL, location);
-        failure = failure == 0 && location->path == NULL && location->state.links > 0 ? EXDEV : failure;
+    if (failure == 0) {
+        failure = redirect(&w, text);
     }
-    failure = failure == EACCES && is_shut_out(&w) ? EXDEV : failure;
+    if (failure == 0) {
+        failure = walk_path(&w, follows, &name);
+    }
+    if (failure == 0) {
+        failure = arrive(disk, &w, text, name, location);
+    }
+    if (follows && name != NULL && has_mounted_file(&w, name, location)) {
+        failure = arrive_at_mounted_file(disk, &w, text, name, location);
+    }
+    if (failure == EACCES && is_shut_out(&w)) {
+        failure = EXDEV;
+    }
     cairn_close(&w.fd);
     free(w.text);
     return failure;
@@ -364,9 +436,10 @@ static int resolve_anew(jn_disk *disk, pid_t thread, int directory, const char *
 int jn_resolve(jn_disk *disk, pid_t thread, int directory, const char *text, bool follows, jn_location *location)
 {
     *location = (jn_location){0};
-    return resolve_again(disk, thread, directory, text, follows, location)
-               ? 0
-               : resolve_anew(disk, thread, directory, text, follows, location);
+    if (resolve_again(disk, thread, directory, text, follows, location)) {
+        return 0;
+    }
+    return resolve_anew(disk, thread, directory, text, follows, location);
 }
 
 void jn_location_free(jn_location *location)

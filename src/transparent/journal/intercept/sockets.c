@@ -1,3 +1,9 @@
+/* A part of a job script may connect to another part at the address of a host that the job had
+ * before it was resumed. contacts.c then wants the connection to reach the present host
+ * (sockets.h).
+ *
+ * The journal cannot change the address in a stopped call. Instead it copies the caller's
+ * descriptor with pidfd_getfd, and connects that copy, which is the same socket. */
 #include "transparent/journal/intercept/sockets.h"
 
 #include "foundation/os/file.h"
@@ -27,7 +33,7 @@ static bool is_ipv4(const struct sockaddr *address)
 }
 
 /* Finds an address of the host with the port and the IP version of `wanted`. An IPv4 address fits
- * into `found` too, and has its port in the same place. Returns the size, or 0. */
+ * into `found` too, and has its port at the same offset. Returns the size, or 0. */
 static socklen_t resolve(const char *host, const struct sockaddr *wanted, struct sockaddr_in6 *found)
 {
     const struct addrinfo hints = {
