@@ -7,6 +7,7 @@
 #include "transparent/journal/store/disk.h"
 #include "transparent/journal/store/segment.h"
 
+#include <sys/inotify.h>
 #include <sys/mman.h>
 #include <sys/resource.h>
 #include <sys/xattr.h>
@@ -362,6 +363,75 @@ static void lingering(void)
     }
 }
 
+#define MUST_MISS(call) MUST((call) < 0 && errno == ENOENT)
+
+/* An open_how has the flags, the mode, and the rules for resolving the path. */
+static long open_by_how(const char *path, uint64_t flags)
+{
+    const uint64_t how[3] = {flags, (flags & O_CREAT) != 0 ? 0600 : 0};
+
+    return syscall(CAIRN_SYS_OPENAT2, AT_FDCWD, path, how, sizeof how);
+}
+
+static void look_for_hidden(void)
+{
+    struct stat about;
+
+    MUST_MISS(stat("a", &about));
+    MUST_MISS(access("a", F_OK));
+    MUST_MISS(open("a", O_RDONLY));
+    MUST_MISS(open("a", O_WRONLY));
+    MUST_MISS(open("a", O_PATH | O_CREAT, 0600));
+    MUST_MISS(open_by_how("a", O_RDONLY));
+    MUST_MISS(execl("a", "a", NULL));
+    MUST_MISS(inotify_add_watch(inotify_init(), "a", IN_MODIFY));
+    MUST_MISS(truncate("a", 0));
+    MUST_MISS(chmod("a", 0600));
+    MUST_MISS(utimensat(AT_FDCWD, "a", NULL, 0));
+    MUST_MISS(setxattr("a", "user.test", "x", 1, 0));
+    MUST_MISS(unlink("a"));
+    MUST_MISS(rmdir("a"));
+    MUST_MISS(link("a", "new"));
+    MUST_MISS(rename("a", "new"));
+    MUST_MISS(renameat2(AT_FDCWD, "old", AT_FDCWD, "a", RENAME_EXCHANGE));
+    MUST_MISS(stat("soft", &about));
+    MUST(lstat("soft", &about) == 0);
+}
+
+static void make_hidden_again(void)
+{
+    MUST(open("a", O_WRONLY | O_CREAT | O_EXCL, 0600) >= 0);
+    MUST(open_by_how("b", O_WRONLY | O_CREAT | O_EXCL) >= 0);
+    MUST(mkdir("c", 0700) == 0);
+    MUST(mkfifo("d", 0600) == 0);
+    MUST(symlink("old", "e") == 0);
+    MUST(link("old", "f") == 0);
+    MUST(renameat2(AT_FDCWD, "a", AT_FDCWD, "g", RENAME_NOREPLACE) == 0);
+}
+
+/* Each call that needs the name of a hidden file misses it, and each that makes the name finds it
+ * free. */
+static void calls_on_hidden_files(void)
+{
+    if (!cairn_journal_can_hide()) {
+        return;
+    }
+    bed_begin(0, "echo old >old; ln -s a soft");
+    bed_close();
+    bed.options.lets_files_linger = true;
+    bed_open();
+    bed_resume(START);
+    SHELL("echo 1 | tee a b c d e f >g");
+    USER("touch -a -d '+1 min' a b c d e f g");
+    bed_resume(START);
+    CALL(look_for_hidden);
+    USER("test \"$(cat a b c d e f g | xargs)\" = '1 1 1 1 1 1 1'");
+    CALL(make_hidden_again);
+    bed_resume(START);
+    SHELL("test \"$(echo *)\" = 'old soft'");
+    bed_end();
+}
+
 static void removed_by_both(void)
 {
     char path[CAIRN_PATH_BYTES];
@@ -431,4 +501,4 @@ UNIT_MAIN("journal_names", {"new directories", new_directories}, {"a series", se
           {"a mode after a failed removal", mode_after_failed_removal}, {"many files", many_files},
           {"files that linger", lingering}, {"a sync after a failed removal", sync_after_failed_removal},
           {"the lock file of another job", lock_of_another_job}, {"a kill in the sync of an append", killed_in_sync},
-          {"a file that two jobs remove", removed_by_both})
+          {"a file that two jobs remove", removed_by_both}, {"calls on hidden files", calls_on_hidden_files})
