@@ -230,7 +230,7 @@ static void what_is_ahead(void)
     const jn_ahead_node *directory = jn_ahead_find(&ahead, "/tmp/sample/results", 0);
     const jn_ahead_node *file = jn_ahead_find(&ahead, "/tmp/sample/results/summary", 0);
 
-    CU_ASSERT_TRUE(directory != NULL && directory->flags == JN_CREATES);
+    CU_ASSERT_TRUE(directory != NULL && directory->left == JN_LEFT_DIRECTORY);
     CU_ASSERT_TRUE(file != NULL && file->bytes.count == 1 && jn_ranges_hull(&file->bytes).to == 4);
     jn_ahead_free(&ahead);
     MUST(chdir("/") == 0);

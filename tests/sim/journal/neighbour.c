@@ -321,7 +321,7 @@ static bool make_directory(task *t)
 
     grant_close(&t->grant, &t->recorder);
     if (left != NULL) {
-        left->flags = 0;
+        jn_ahead_catch_up(left);
     } else if (fs_find("/w/d") != 0 && !second.is_maker) {
         fail("mkdir", "the directory exists");
     }
@@ -415,7 +415,7 @@ static void make_common(task *t)
         (void)fs_rename(WORK, "n", WORK, jn_base(COMMON), false);
     }
     if (left != NULL) {
-        left->flags = 0;
+        jn_ahead_catch_up(left);
     }
     /* The second job comes when the host has written the file and its entries back. */
     jn_settle(&t->recorder, true);

@@ -201,8 +201,6 @@ static const uint32_t STORED_FLAGS[] = {
     [JN_LEFT_LINGERED] = 0,
 };
 
-_Static_assert((uint32_t)JN_LEFT_DIRECTORY == JN_CREATES, "tests read `left` as `flags`");
-
 static jn_left left_of(const jn_entry *entry)
 {
     switch (entry->flags) {

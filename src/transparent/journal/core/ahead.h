@@ -25,10 +25,7 @@ typedef enum jn_left {
 typedef struct jn_ahead_node {
     char *path;
     uint32_t rank;
-    union {
-        jn_left left;
-        uint32_t flags; /* for tests that clear it, or compare it with JN_CREATES */
-    };
+    jn_left left;
     /* A file is hidden only while it has this size and time. In a created file, what lies beyond
      * this size may have been appended by others. */
     uint64_t size;
