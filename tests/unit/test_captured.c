@@ -1,6 +1,7 @@
-/* Parts with captured state: what is written is read back, in any size, and damage never is. */
+/* Parts of format 2: what is written is read back, in any size, and damage never is. */
 #include "foundation/rundir/paths.h"
 #include "protocols/snapshot/part/read/opened.h"
+#include "support/format_2.h"
 #include "support/own_file.h"
 #include "support/snapshots.h"
 #include "support/unit.h"
@@ -55,7 +56,7 @@ static cairn_status write_part(const void *data, size_t bytes, const atomic_bool
          .data = data,
          .bytes = bytes}};
 
-    return cairn_part_write(dir, &head, states, 3, NULL, 0, &seal, &error);
+    return format_2_write(dir, &head, states, 3, &seal, &error);
 }
 
 /* As a restart reads it. *same: the state has these bytes. */

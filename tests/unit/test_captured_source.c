@@ -5,6 +5,7 @@
 #include "foundation/rundir/paths.h"
 #include "protocols/snapshot/part/read/captured_source.h"
 #include "protocols/snapshot/part/read/opened.h"
+#include "support/format_2.h"
 #include "support/part_files.h"
 #include "support/unit.h"
 
@@ -34,7 +35,7 @@ static const char *write_part(enum layout layout, size_t bytes)
         memset(data + at, (int)(at / MIB), MIB - 100);
     }
     if (layout == FORMAT_2) {
-        CU_ASSERT_EQUAL(cairn_part_write(dir, &rank.head, rank.states, 1, NULL, 0, &file.outcome.seal, NULL), CAIRN_OK);
+        CU_ASSERT_EQUAL(format_2_write(dir, &rank.head, rank.states, 1, &file.outcome.seal, NULL), CAIRN_OK);
         CU_ASSERT_EQUAL(cairn_rundir_child(file.path, dir, RUNDIR_PART, 0, NULL), CAIRN_OK);
         return data;
     }

@@ -10,7 +10,7 @@
 #define KIB ((size_t)1 << 10)
 #define MIB ((size_t)1 << 20)
 
-typedef enum writer_kind { FORMAT_1, FORMAT_2, FORMAT_3, INCREMENTAL, WRITER_KINDS } writer_kind;
+typedef enum writer_kind { FORMAT_1, FORMAT_3, INCREMENTAL, WRITER_KINDS } writer_kind;
 
 typedef struct watched {
     cairn_byte_source source;
@@ -261,7 +261,7 @@ static void bytes_that_change_meanwhile(void)
         begin(kind);
         CU_ASSERT_EQUAL_FATAL(write_part(kind), CAIRN_OK);
         watch();
-        sources[1].changes = kind != FORMAT_2;
+        sources[1].changes = true;
         sources[5].changes = true;
         if (kind == FORMAT_1) {
             CU_ASSERT_EQUAL(write_part(kind), CAIRN_E_STATE);
@@ -300,7 +300,7 @@ static void the_page_cache_is_spared(void)
 {
     char copy[CAIRN_PATH_BYTES];
 
-    for (writer_kind kind = FORMAT_1; kind <= FORMAT_3; kind += 2) {
+    for (writer_kind kind = FORMAT_1; kind <= FORMAT_3; kind++) {
         sample_folder(dir);
         const bool is_memory = cairn_fs_type_at(dir) == CAIRN_FS_TMPFS;
 

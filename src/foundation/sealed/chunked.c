@@ -1,21 +1,16 @@
+/* Reads the compressed process image in a part of format 2 (chunked.h has the layout). The file may
+ * be damaged, so its table of chunks is checked before any size in it is used. A restore reads the
+ * chunks in any order and some of them twice, while the image's one checksum needs them in order.
+ * So a chunk is hashed when its turn has come, and a chunk that is read again must be unchanged. */
 #include "foundation/sealed/chunked.h"
 
 #include "foundation/base/xxh3.h"
 
-#include <errno.h>
-#include <fcntl.h>
 #include <stdio.h>
 #include <stdlib.h>
-#include <string.h>
-#include <unistd.h>
 #include <zstd.h>
 
-#define ZSTD_FILTER     32015
-#define LEVEL           1
-#define CHUNK_BYTES_MIN ((uint64_t)256 << 10)
 #define CHUNK_BYTES_MAX ((uint64_t)1 << 30)
-#define CHUNKS_WANTED   1024 /* HDF5 walks its whole index to find a chunk's address */
-#define COMPARED_BYTES  64
 
 static uint64_t smaller(uint64_t a, uint64_t b)
 {
@@ -33,177 +28,6 @@ static cairn_digest digest_of(const XXH3_state_t *hash)
 
     return (cairn_digest){value.high64, value.low64};
 }
-
-/* ---------------------------------------------------------------- writing */
-
-typedef struct compressor {
-    cairn_sealed_writer *writer;
-    const char *name;
-    hid_t dataset;
-    size_t chunk_bytes;
-    char *plain, *frame;
-    ZSTD_CCtx *zstd;
-    XXH3_state_t *hash;
-} compressor;
-
-static size_t choose_chunk_bytes(uint64_t bytes)
-{
-    uint64_t chunk = CHUNK_BYTES_MIN;
-
-    while (chunk < CHUNK_BYTES_MAX && bytes / chunk >= CHUNKS_WANTED) {
-        chunk *= 2;
-    }
-    return (size_t)smaller(chunk, bytes == 0 ? 1 : bytes);
-}
-
-static cairn_status create_dataset(compressor *c, hid_t parent, uint64_t bytes, cairn_error *error)
-{
-    const hsize_t size = bytes;
-    const hsize_t chunk = c->chunk_bytes;
-    const unsigned level = LEVEL;
-    const hid_t space = H5Screate_simple(1, &size, NULL);
-    const hid_t list = H5Pcreate(H5P_DATASET_CREATE);
-
-    if (space >= 0 && list >= 0 && H5Pset_chunk(list, 1, &chunk) >= 0 &&
-        H5Pset_filter(list, ZSTD_FILTER, H5Z_FLAG_OPTIONAL, 1, &level) >= 0 &&
-        H5Pset_fill_time(list, H5D_FILL_TIME_NEVER) >= 0 && H5Pset_obj_track_times(list, false) >= 0) {
-        c->dataset = H5Dcreate2(parent, c->name, H5T_STD_U8LE, space, H5P_DEFAULT, list, H5P_DEFAULT);
-    }
-    const cairn_status status =
-        c->dataset >= 0 ? CAIRN_OK : cairn_h5_fail(error, CAIRN_E_IO, c->writer->temporary, c->name);
-
-    (void)H5Pclose(list);
-    (void)H5Sclose(space);
-    return status;
-}
-
-static size_t compress_chunk(const compressor *c, size_t bytes)
-{
-    const unsigned held = cairn_quiet_pause();
-
-    memset(c->plain + bytes, 0, c->chunk_bytes - bytes);
-    (void)XXH3_128bits_update(c->hash, c->plain, bytes);
-    const size_t stored =
-        ZSTD_compressCCtx(c->zstd, c->frame, ZSTD_compressBound(c->chunk_bytes), c->plain, c->chunk_bytes, LEVEL);
-
-    cairn_quiet_resume(held);
-    return stored;
-}
-
-static bool frame_lies_at(const compressor *c, uint64_t offset, size_t stored)
-{
-    char found[COMPARED_BYTES];
-    const size_t bytes = (size_t)smaller(stored, sizeof found);
-
-    return cairn_read_at(c->writer->metadata, found, bytes, offset, c->name, NULL) == CAIRN_OK &&
-           memcmp(found, c->frame, bytes) == 0;
-}
-
-/* HDF5 allocates a chunk only by writing it, which goes to memory like its metadata. That copy is
- * dropped again. Versions of HDF5 differ in whether a chunk's address includes the user block. */
-static cairn_status place_chunk(const compressor *c, hsize_t at, size_t stored, uint64_t *offset, cairn_error *error)
-{
-    const char *path = c->writer->temporary;
-    haddr_t address = HADDR_UNDEF;
-    hsize_t size = 0;
-    unsigned filters = 0;
-
-    if (H5Dwrite_chunk(c->dataset, H5P_DEFAULT, 0, &at, stored, c->frame) < 0 ||
-        H5Dget_chunk_info_by_coord(c->dataset, &at, &filters, &address, &size) < 0) {
-        return cairn_h5_fail(error, CAIRN_E_IO, path, c->name);
-    }
-    *offset = frame_lies_at(c, address, stored) ? address : address + CAIRN_SEAL_BYTES;
-    if (address == HADDR_UNDEF || size != stored || !frame_lies_at(c, *offset, stored)) {
-        return cairn_fail(error, CAIRN_E_IO, "%s: %s: HDF5 reports a wrong address for a chunk", path, c->name);
-    }
-    if (fallocate(c->writer->metadata, FALLOC_FL_PUNCH_HOLE | FALLOC_FL_KEEP_SIZE, (off_t)*offset, (off_t)stored) !=
-        0) {
-        return cairn_fail_errno(error, errno, path, "release the memory of a chunk");
-    }
-    return CAIRN_OK;
-}
-
-static cairn_status put_chunks(const compressor *c, cairn_pieces *pieces, uint64_t *table, cairn_error *error)
-{
-    cairn_status status = CAIRN_OK;
-
-    (void)XXH3_128bits_reset(c->hash);
-    for (uint64_t at = 0; at < pieces->bytes && status == CAIRN_OK; at += c->chunk_bytes, table += 2) {
-        const size_t bytes = (size_t)smaller(c->chunk_bytes, pieces->bytes - at);
-
-        status = cairn_pieces_copy(pieces, at, bytes, c->plain, error);
-        status = status == CAIRN_OK ? cairn_pieces_release(pieces, at + bytes, error) : status;
-        if (status != CAIRN_OK) {
-            return status;
-        }
-        const size_t stored = compress_chunk(c, bytes);
-
-        if (ZSTD_isError(stored)) {
-            return cairn_fail(error, CAIRN_E_NOMEM, "%s: %s: cannot compress: %s", c->writer->temporary, c->name,
-                              ZSTD_getErrorName(stored));
-        }
-        table[1] = stored;
-        status = cairn_sealed_check_size(c->writer, stored, error);
-        if (status == CAIRN_OK) {
-            status = place_chunk(c, at, stored, &table[0], error);
-        }
-        if (status == CAIRN_OK) {
-            status = cairn_sealed_put_bytes(c->writer, (cairn_extent){table[0], stored, c->frame}, error);
-        }
-    }
-    return status;
-}
-
-static cairn_status put_attributes(const compressor *c, cairn_error *error)
-{
-    char text[CAIRN_DIGEST_TEXT_BYTES];
-
-    cairn_digest_print(digest_of(c->hash), text);
-    const cairn_status status = cairn_put_text(c->writer, c->dataset, "xxh3", text, error);
-
-    return status == CAIRN_OK ? cairn_put_u64(c->writer, c->dataset, "chunk_bytes", c->chunk_bytes, error) : status;
-}
-
-cairn_status cairn_put_chunked(cairn_sealed_writer *writer, hid_t parent, hid_t tables, const char *name,
-                               cairn_pieces pieces, cairn_error *error)
-{
-    const uint64_t bytes = pieces.bytes;
-    const size_t chunk_bytes = choose_chunk_bytes(bytes);
-    const uint64_t shape[2] = {count_chunks(bytes, chunk_bytes), 2};
-    uint64_t *table = calloc((size_t)shape[0] + 1, 2 * sizeof *table);
-    compressor c = {.writer = writer,
-                    .name = name,
-                    .dataset = H5I_INVALID_HID,
-                    .chunk_bytes = chunk_bytes,
-                    .plain = malloc(chunk_bytes),
-                    .frame = malloc(ZSTD_compressBound(chunk_bytes)),
-                    .zstd = ZSTD_createCCtx(),
-                    .hash = XXH3_createState()};
-    cairn_status status = cairn_sealed_check_size(writer, 0, error);
-
-    if (table == NULL || c.plain == NULL || c.frame == NULL || c.zstd == NULL || c.hash == NULL) {
-        status = cairn_fail(error, CAIRN_E_NOMEM, "%s: %s: no memory to compress it", writer->temporary, name);
-    } else if (status == CAIRN_OK) {
-        status = create_dataset(&c, parent, bytes, error);
-        status = status == CAIRN_OK ? put_chunks(&c, &pieces, table, error) : status;
-        status = status == CAIRN_OK ? put_attributes(&c, error) : status;
-    }
-    if (c.dataset >= 0 && H5Dclose(c.dataset) < 0 && status == CAIRN_OK) {
-        status = cairn_h5_fail(error, CAIRN_E_IO, writer->temporary, name);
-    }
-    if (status == CAIRN_OK) {
-        status = cairn_put_transient(writer, tables, name, H5T_STD_U64LE, 2, shape, table, shape[0] * 2 * sizeof *table,
-                                     error);
-    }
-    (void)XXH3_freeState(c.hash);
-    (void)ZSTD_freeCCtx(c.zstd);
-    free(c.frame);
-    free(c.plain);
-    free(table);
-    return status;
-}
-
-/* ---------------------------------------------------------------- reading */
 
 static cairn_status damaged(const cairn_sealed_reader *reader, const cairn_chunked *dataset, const char *what,
                             cairn_error *error)

@@ -1,7 +1,7 @@
 /* A compressed dataset of a sealed file: u8[bytes] in chunks of equal size, each one zstd frame.
  * That is HDF5's registered filter 32015, so tools read it if they have that plugin. Cairn needs
- * none: it compresses by itself, and finds the chunks by a table of its own, u64[chunks][2] with
- * the offset in the file and the stored size of each.
+ * none: it finds the chunks by a table of its own, u64[chunks][2] with the offset in the file and
+ * the stored size of each. Only parts of format 2 have such a dataset, and Cairn only reads them.
  *
  * The dataset's attributes are xxh3, of the uncompressed bytes, and chunk_bytes. The last chunk is
  * padded with zeros. */
@@ -9,11 +9,6 @@
 #define CAIRN_SEALED_CHUNKED_H
 
 #include "foundation/sealed/sealed.h"
-
-/* Writes the dataset `name` into `parent`, and its table under the same name into `tables`. It
- * takes memory for three chunks, each of at most 256 KiB or 1/512 of the data. */
-cairn_status cairn_put_chunked(cairn_sealed_writer *writer, hid_t parent, hid_t tables, const char *name,
-                               cairn_pieces pieces, cairn_error *error);
 
 typedef struct cairn_chunked {
     char name[160]; /* for errors */

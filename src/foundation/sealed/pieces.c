@@ -2,7 +2,6 @@
 
 #include <stdbool.h>
 #include <stdlib.h>
-#include <string.h>
 
 #define RELEASE_BYTES ((uint64_t)1 << 20)
 
@@ -38,17 +37,6 @@ cairn_status cairn_pieces_view(cairn_pieces *pieces, uint64_t offset, size_t byt
         }
     }
     return view(pieces, offset, bytes, pieces->buffer, piece, error);
-}
-
-cairn_status cairn_pieces_copy(const cairn_pieces *pieces, uint64_t offset, size_t bytes, char *to, cairn_error *error)
-{
-    const char *piece = NULL;
-    const cairn_status status = view(pieces, offset, bytes, to, &piece, error);
-
-    if (piece != NULL && piece != to) {
-        memcpy(to, piece, bytes);
-    }
-    return status;
 }
 
 cairn_status cairn_pieces_release(cairn_pieces *pieces, uint64_t end, cairn_error *error)

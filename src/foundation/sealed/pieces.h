@@ -20,8 +20,6 @@ typedef struct cairn_pieces {
 /* *piece is valid until the next view. If it changes before that, its release fails. */
 cairn_status cairn_pieces_view(cairn_pieces *pieces, uint64_t offset, size_t bytes, const char **piece,
                                cairn_error *error);
-/* The same into the caller's buffer. */
-cairn_status cairn_pieces_copy(const cairn_pieces *pieces, uint64_t offset, size_t bytes, char *to, cairn_error *error);
 /* On the last pass: the bytes before `end` are not needed again. The source is told once a MiB, and
  * at its end. Only after that has succeeded do the bytes count. */
 cairn_status cairn_pieces_release(cairn_pieces *pieces, uint64_t end, cairn_error *error);

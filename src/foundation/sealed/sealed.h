@@ -84,8 +84,6 @@ cairn_status cairn_sealed_begin(cairn_sealed_writer *writer, const char *path, c
 /* The same, and the root knows in which order its links were made, but not when: the same contents
  * make the same bytes. */
 cairn_status cairn_sealed_begin_ordered(cairn_sealed_writer *writer, const char *path, cairn_error *error);
-/* The same as cairn_sealed_begin, for a file that has mode 0600 from its creation. */
-cairn_status cairn_sealed_begin_private(cairn_sealed_writer *writer, const char *path, cairn_error *error);
 /* Seal it, make it durable and rename it to path. On error nothing is left under either name. */
 cairn_status cairn_sealed_finish(cairn_sealed_writer *writer, cairn_sealed_kind kind, cairn_part_seal *seal,
                                  cairn_error *error);
@@ -150,8 +148,6 @@ cairn_status cairn_put_transient(cairn_sealed_writer *writer, hid_t parent, cons
 
 /* Fails if the limit on file sizes does not allow one more object of this size. */
 cairn_status cairn_sealed_check_size(const cairn_sealed_writer *writer, uint64_t bytes, cairn_error *error);
-/* Writes bytes at a place that HDF5 has allocated for them. They may be freed afterwards. */
-cairn_status cairn_sealed_put_bytes(cairn_sealed_writer *writer, cairn_extent extent, cairn_error *error);
 
 /* Reading. */
 typedef struct cairn_sealed_reader {

@@ -160,10 +160,9 @@ static cairn_status begin_hdf5(cairn_sealed_writer *writer, file_style style, ca
     return status == CAIRN_OK ? open_file(writer, style, error) : status;
 }
 
-static cairn_status begin(cairn_sealed_writer *writer, const char *path, file_style style, bool is_private,
-                          cairn_error *error)
+static cairn_status begin(cairn_sealed_writer *writer, const char *path, file_style style, cairn_error *error)
 {
-    cairn_status status = cairn_sealed_create(writer, path, is_private, error);
+    cairn_status status = cairn_sealed_create(writer, path, false, error);
 
     if (status == CAIRN_OK) {
         status = begin_hdf5(writer, style, error);
@@ -176,17 +175,12 @@ static cairn_status begin(cairn_sealed_writer *writer, const char *path, file_st
 
 cairn_status cairn_sealed_begin(cairn_sealed_writer *writer, const char *path, cairn_error *error)
 {
-    return begin(writer, path, STYLE_PLAIN, false, error);
+    return begin(writer, path, STYLE_PLAIN, error);
 }
 
 cairn_status cairn_sealed_begin_ordered(cairn_sealed_writer *writer, const char *path, cairn_error *error)
 {
-    return begin(writer, path, STYLE_ORDERED, false, error);
-}
-
-cairn_status cairn_sealed_begin_private(cairn_sealed_writer *writer, const char *path, cairn_error *error)
-{
-    return begin(writer, path, STYLE_PLAIN, true, error);
+    return begin(writer, path, STYLE_ORDERED, error);
 }
 
 cairn_status cairn_sealed_begin_late(cairn_sealed_writer *writer, cairn_error *error)

@@ -217,16 +217,6 @@ cairn_status cairn_sealed_write(cairn_sealed_writer *writer, cairn_extent extent
     return write_elements(writer, &output, extent.data, (size_t)extent.bytes, error);
 }
 
-cairn_status cairn_sealed_put_bytes(cairn_sealed_writer *writer, cairn_extent extent, cairn_error *error)
-{
-    const unsigned held = cairn_quiet_pause();
-    const cairn_status status = cairn_sealed_write(writer, extent, error);
-
-    cairn_quiet_resume(held);
-    extent.data = NULL;
-    return status == CAIRN_OK ? remember(writer, &writer->elements, &writer->element_count, extent, error) : status;
-}
-
 static cairn_status keep(cairn_sealed_writer *writer, cairn_lasting lasting, cairn_error *error)
 {
     if (!CAIRN_RESERVE(writer->lasting, writer->lasting_capacity, writer->lasting_count + 1)) {

@@ -15,8 +15,8 @@
  *   Every dataset has an attribute xxh3: 32 hex digits, XXH3-128 of its elements as they lie in the file.
  *
  * A part with captured state has format 2 and mode 0600, and two more groups: /captured/NAME is the
- * state, compressed, and /chunks/NAME the table of its chunks (sealed/chunked.h). Runs no longer
- * write it, but tests of its reader do.
+ * state, compressed, and /chunks/NAME the table of its chunks (sealed/chunked.h). Release 0.2.0
+ * wrote it. Cairn only reads it, and tests/support/format_2.c writes it for the tests.
  *
  * Format 3, for several parts in a file and for incremental ones, is written by part_file.h and
  * read by the functions here.
@@ -109,7 +109,8 @@ typedef struct cairn_part_head {
 
 /* Write dir/process-NNNNNN.h5 durably: temporary name, fsync, seal, fsync, rename, fsync of dir (which is made, with
  * its parents, if missing). messages are in channel order for each sender. On error nothing is left under either
- * name, and the error names the file. CAIRN_E_FULL, CAIRN_E_ACCESS, CAIRN_E_IO, CAIRN_E_NOMEM. Thread-safe. */
+ * name, and the error names the file. CAIRN_E_FULL, CAIRN_E_ACCESS, CAIRN_E_IO, CAIRN_E_NOMEM. Thread-safe.
+ * No state may be a captured one, which needs format 3 (part_file.h). */
 cairn_status cairn_part_write(const char *dir, const cairn_part_head *head, const cairn_state *states,
                               size_t state_count, const cairn_in_flight *messages, size_t message_count,
                               cairn_part_seal *seal, cairn_error *error);

@@ -1,6 +1,6 @@
 /* Writing a process's part: part.h has the format. */
+#include "foundation/base/invariant.h"
 #include "foundation/rundir/paths.h"
-#include "foundation/sealed/chunked.h"
 #include "protocols/snapshot/part/attributes.h"
 #include "protocols/snapshot/part/blocks.h"
 
@@ -12,13 +12,12 @@
 
 #define GATHER_BYTES ((size_t)1 << 20)
 
-static cairn_status put_head(cairn_sealed_writer *writer, const cairn_part_head *head, uint32_t format,
-                             cairn_error *error)
+static cairn_status put_head(cairn_sealed_writer *writer, const cairn_part_head *head, cairn_error *error)
 {
     hid_t root = writer->file;
     cairn_status status;
 
-    if ((status = cairn_put_snapshot_attributes(writer, root, head, format, error)) != CAIRN_OK ||
+    if ((status = cairn_put_snapshot_attributes(writer, root, head, CAIRN_FORMAT, error)) != CAIRN_OK ||
         (status = cairn_put_process_attributes(writer, root, head, error)) != CAIRN_OK) {
         return status;
     }
@@ -49,30 +48,6 @@ static cairn_status put_state(cairn_sealed_writer *writer, hid_t group, const ca
     return cairn_output_end(writer, &output, status, error);
 }
 
-static cairn_status put_captured(cairn_sealed_writer *writer, const cairn_state *state, cairn_error *error)
-{
-    const hid_t group = H5Gcreate2(writer->file, "captured", H5P_DEFAULT, H5P_DEFAULT, H5P_DEFAULT);
-    const hid_t tables =
-        group < 0 ? H5I_INVALID_HID : H5Gcreate2(writer->file, "chunks", H5P_DEFAULT, H5P_DEFAULT, H5P_DEFAULT);
-    const cairn_status status =
-        tables < 0 ? cairn_h5_fail(error, CAIRN_E_IO, writer->temporary, "captured")
-                   : cairn_put_chunked(writer, group, tables, state->name, cairn_pieces_of(state), error);
-
-    (void)H5Gclose(tables);
-    (void)H5Gclose(group);
-    return status;
-}
-
-static bool has_captured(const cairn_state *states, size_t count)
-{
-    for (size_t i = 0; i < count; i++) {
-        if (states[i].kind == CAIRN_STATE_CAPTURED) {
-            return true;
-        }
-    }
-    return false;
-}
-
 static cairn_status put_states(cairn_sealed_writer *writer, const cairn_state *states, size_t count, cairn_error *error)
 {
     hid_t group = H5Gcreate2(writer->file, "state", H5P_DEFAULT, H5P_DEFAULT, H5P_DEFAULT);
@@ -82,8 +57,8 @@ static cairn_status put_states(cairn_sealed_writer *writer, const cairn_state *s
         return cairn_h5_fail(error, CAIRN_E_IO, writer->temporary, "state");
     }
     for (size_t i = 0; i < count && status == CAIRN_OK; i++) {
-        status = states[i].kind == CAIRN_STATE_CAPTURED ? put_captured(writer, &states[i], error)
-                                                        : put_state(writer, group, &states[i], error);
+        CAIRN_ASSERT(states[i].kind != CAIRN_STATE_CAPTURED);
+        status = put_state(writer, group, &states[i], error);
     }
     (void)H5Gclose(group);
     return status;
@@ -261,7 +236,7 @@ static cairn_status put_in_flight(cairn_sealed_writer *writer, hid_t channels, c
     return status;
 }
 
-/* Formats 1 and 2 have a row for every process. */
+/* Format 1 has a row for every process. */
 static cairn_status put_counts(cairn_sealed_writer *writer, hid_t group, const cairn_part_head *head, bool sent,
                                cairn_error *error)
 {
@@ -307,8 +282,7 @@ static cairn_status put_part(cairn_sealed_writer *writer, const cairn_part_head 
                              size_t state_count, const cairn_in_flight *messages, size_t message_count,
                              cairn_error *error)
 {
-    cairn_status status =
-        put_head(writer, head, has_captured(states, state_count) ? CAIRN_FORMAT_CAPTURED : CAIRN_FORMAT, error);
+    cairn_status status = put_head(writer, head, error);
 
     if (status == CAIRN_OK) {
         status = put_states(writer, states, state_count, error);
@@ -326,8 +300,6 @@ cairn_status cairn_part_write(const char *dir, const cairn_part_head *head, cons
     char path[CAIRN_PATH_BYTES];
     cairn_sealed_writer *writer = malloc(sizeof *writer);
     unsigned made = 0;
-    const bool is_captured = has_captured(states, state_count);
-    const cairn_sealed_kind kind = is_captured ? CAIRN_SEALED_CAPTURED_PART : CAIRN_SEALED_PART;
     cairn_quiet quiet = cairn_quiet_begin();
     cairn_status status = cairn_rundir_child(path, dir, RUNDIR_PART, head->process, error);
 
@@ -340,8 +312,7 @@ cairn_status cairn_part_write(const char *dir, const cairn_part_head *head, cons
     }
     status = cairn_make_directories_unsynced(dir, &made, error);
     if (status == CAIRN_OK) {
-        status =
-            is_captured ? cairn_sealed_begin_private(writer, path, error) : cairn_sealed_begin(writer, path, error);
+        status = cairn_sealed_begin(writer, path, error);
     }
     if (status != CAIRN_OK) {
         goto out;
@@ -355,7 +326,7 @@ cairn_status cairn_part_write(const char *dir, const cairn_part_head *head, cons
         cairn_sealed_abandon(writer);
         goto out;
     }
-    status = cairn_sealed_finish(writer, head->waits != NULL ? CAIRN_SEALED_DEADLOCK : kind, seal, error);
+    status = cairn_sealed_finish(writer, head->waits != NULL ? CAIRN_SEALED_DEADLOCK : CAIRN_SEALED_PART, seal, error);
     if (status == CAIRN_OK) {
         unsigned held = cairn_quiet_pause();
 
