@@ -597,7 +597,7 @@ bool cairn_tree_holds_locks(const cairn_tree *tree)
  * others of their groups, which may be about to map it or have no agent. */
 static void kill_strays(const cairn_tree *tree)
 {
-    const cairn_tree_inode control = cairn_inode_of(tree->control_fd);
+    const cairn_inode control = cairn_inode_of(tree->control_fd);
 
     for (bool has_found = true; has_found;) {
         has_found = false;

@@ -4,11 +4,18 @@
 #define CAIRN_IMAGE_TREE_PARTS_H
 
 #include "foundation/base/pack.h"
+#include "foundation/os/uses/maps.h"
 #include "transparent/image/bare/bare.h"
-#include "transparent/image/maps.h"
+#include "transparent/image/kernel_vdso.h"
 #include "transparent/image/tree.h"
 
 #define CAIRN_TREE_NONE UINT32_MAX
+
+/* The argument of mmap for a mapping of smaps, with the processor's own bits. */
+static inline uint32_t cairn_full_protection(const cairn_maps_entry *entry)
+{
+    return entry->protection | (cairn_maps_has_flag(entry, "bt") ? CAIRN_ARCH_PROT_LANDING_PADS : 0);
+}
 
 typedef struct cairn_tree_process {
     pid_t pid;
@@ -63,7 +70,7 @@ struct cairn_tree {
     size_t thread_count, thread_capacity;
 
     /* Shared memory without a name of which it is known that no other process has it mapped. */
-    cairn_tree_inode *unshared;
+    cairn_inode *unshared;
     size_t unshared_count, unshared_capacity;
 
     /* Of the newest capture. */

@@ -56,7 +56,7 @@ static const char *obstacle(const cairn_maps_entry *entry)
     if (cairn_maps_has_flag(entry, "mt")) {
         return "memory with tags (MTE; GLIBC_TUNABLES=glibc.mem.tagging=0 turns them off for malloc)";
     }
-    if (entry->has_key && entry->protection != PROT_EXEC) {
+    if (entry->has_key && cairn_full_protection(entry) != PROT_EXEC) {
         return "memory with a protection key (let it use mprotect instead of pkey_mprotect)";
     }
     if (entry->end > CAIRN_USER_END) {
@@ -341,7 +341,7 @@ static cairn_status add_all(process_capture *from, char *at, cairn_image_process
         cairn_image_mapping mapping = {.start = entry.start,
                                        .end = entry.end,
                                        .offset = entry.offset,
-                                       .protection = entry.protection,
+                                       .protection = cairn_full_protection(&entry),
                                        .advice = advice_of(&entry)};
 
         process->vdso = strcmp(entry.path, "[vdso]") == 0 ? entry.start : process->vdso;
@@ -373,7 +373,7 @@ cairn_status cairn_capture_mappings(cairn_image_capture *capture, size_t index, 
         .index = index,
         .pid = member->pid,
         .pages = {open(cairn_proc_path(path, member->live, "pagemap"), O_RDONLY | O_CLOEXEC), true, true, index}};
-    char *text = from.pages.fd >= 0 ? cairn_proc_read(member->live, "smaps", NULL) : NULL;
+    char *text = from.pages.fd >= 0 ? cairn_smaps_read(member->live) : NULL;
     const cairn_status status =
         text != NULL ? add_all(&from, text, process) : cairn_capture_fail_reading(capture, index, "mappings");
 

@@ -3,7 +3,6 @@
  * asks mincore(2). */
 #include "foundation/os/host/filesystem.h"
 #include "foundation/os/path.h"
-#include "foundation/os/proc.h"
 #include "transparent/image/capture/parts.h"
 
 #include <sys/stat.h>
@@ -33,7 +32,7 @@ static bool may_be_swapped(const cairn_tree_process *process, uint64_t start)
     if (sysinfo(&host) == 0 && host.freeswap == host.totalswap) {
         return false;
     }
-    char *text = cairn_proc_read(process->live, "smaps", NULL);
+    char *text = cairn_smaps_read(process->live);
     for (char *at = text; text != NULL && cairn_maps_next(&at, &entry) && entry.start <= start;) {
         may = entry.start != start || entry.has_swapped_pages;
     }

@@ -14,13 +14,13 @@
 #include <sys/uio.h>
 
 typedef struct cairn_capture_external {
-    cairn_tree_inode inode;
+    cairn_inode inode;
     uint64_t id;
 } cairn_capture_external;
 
 /* A range of shared memory whose contents the image has. */
 typedef struct cairn_capture_share {
-    cairn_tree_inode inode;
+    cairn_inode inode;
     uint64_t object, offset, bytes;
 } cairn_capture_share;
 
@@ -61,7 +61,7 @@ typedef struct cairn_image_capture {
     cairn_pack sections[CAIRN_SECTIONS]; /* those of the bulk have their pieces */
     cairn_descriptors *descriptors;
     cairn_tree_files *files;
-    cairn_tree_inode control;
+    cairn_inode control;
     cairn_capture_external *externals;
     size_t external_count;
     cairn_capture_share *shares;

@@ -9,8 +9,8 @@
 #ifndef CAIRN_IMAGE_IPC_IPC_H
 #define CAIRN_IMAGE_IPC_IPC_H
 
+#include "foundation/os/uses/maps.h"
 #include "transparent/image/format.h"
-#include "transparent/image/maps.h"
 
 struct cairn_image_capture;
 struct cairn_image_restore;

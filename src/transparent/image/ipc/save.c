@@ -136,7 +136,7 @@ static cairn_status find_uses(cairn_image_capture *capture, segment_use uses[CAI
 {
     for (size_t i = 0; i < capture->tree->process_count; i++) {
         const cairn_tree_process *process = &capture->tree->processes[i];
-        char *text = process->is_zombie ? NULL : cairn_proc_read(process->live, "maps", NULL);
+        char *text = process->is_zombie ? NULL : cairn_maps_read(process->live);
 
         if (text == NULL && !process->is_zombie) {
             return cairn_capture_fail_reading(capture, i, "mappings");

@@ -5,8 +5,7 @@
 #include "foundation/base/fail.h"
 #include "foundation/os/file.h"
 #include "foundation/os/path.h"
-#include "foundation/os/proc.h"
-#include "transparent/image/maps.h"
+#include "foundation/os/uses/maps.h"
 #include "transparent/image/restore/parts.h"
 
 #include <errno.h>
@@ -89,8 +88,8 @@ static void start_copy(cairn_image_restore *restore, const cairn_maps_entry *own
             cairn_batch_add(batch, "cannot map " CAIRN_LOADER_NAME,
                             (cairn_order){CAIRN_ORDER_MAP,
                                           0,
-                                          {entry->start + distance, entry->end - entry->start, entry->protection,
-                                           MAP_FIXED | MAP_PRIVATE, fd, entry->offset}});
+                                          {entry->start + distance, entry->end - entry->start,
+                                           cairn_full_protection(entry), MAP_FIXED | MAP_PRIVATE, fd, entry->offset}});
         }
     }
     (void)cairn_batch_execute(batch); /* the copy would not close the descriptors of this batch */
@@ -103,7 +102,7 @@ void cairn_restore_place_loader(cairn_image_restore *restore)
     cairn_batch *batch = &restore->batch;
     cairn_maps_entry own[OWN_MAPPINGS_MAX];
     char path[CAIRN_PATH_BYTES];
-    char *maps = cairn_proc_read(restore->first_loader.pid, "smaps", NULL);
+    char *maps = cairn_smaps_read(restore->first_loader.pid);
     size_t count = 0;
 
     for (char *at = maps; at != NULL && count < CAIRN_COUNT_OF(own) && cairn_maps_next(&at, &own[count]);) {

@@ -1,15 +1,29 @@
-#include "transparent/image/maps.h"
+/* The only parser of /proc/PID/maps and smaps outside the agent, which cannot allocate. Both files
+ * have this line for each mapping, with its addresses, permissions, offset, device, inode and path:
+ *
+ *   7f00-7f10 r-xp 00001000 fe:00 1234      /usr/lib/libc.so.6
+ *
+ * In smaps, lines such as "Rss: 64 kB" follow it, which all begin with a capital letter. */
+#include "foundation/os/uses/maps.h"
 
-#include "foundation/base/array.h"
 #include "foundation/base/parse.h"
-#include "foundation/base/text.h"
 #include "foundation/os/proc.h"
-#include "transparent/image/vdso.h"
 
+#include <stdlib.h>
+#include <string.h>
 #include <sys/mman.h>
 #include <sys/stat.h>
 #include <sys/sysmacros.h>
-#include <unistd.h>
+
+char *cairn_maps_read(pid_t pid)
+{
+    return cairn_proc_read(pid, "maps", NULL);
+}
+
+char *cairn_smaps_read(pid_t pid)
+{
+    return cairn_proc_read(pid, "smaps", NULL);
+}
 
 static const char *cut_line(char **at)
 {
@@ -21,7 +35,6 @@ static const char *cut_line(char **at)
     return line;
 }
 
-/* "7f00-7f10 r-xp 00001000 fe:00 1234      /usr/lib/libc.so.6" */
 static bool parse_head(const char *at, cairn_maps_entry *entry)
 {
     uint64_t major = 0;
@@ -74,7 +87,6 @@ bool cairn_maps_next(char **at, cairn_maps_entry *entry)
             entry->has_key = cairn_leading_u64(line, 0) != 0;
         } else if (cairn_take_text(&line, "VmFlags:")) {
             entry->flags = line;
-            entry->protection |= cairn_maps_has_flag(entry, "bt") ? CAIRN_ARCH_PROT_LANDING_PADS : 0;
         }
     }
     return true;
@@ -86,17 +98,16 @@ bool cairn_maps_has_flag(const cairn_maps_entry *entry, const char *name)
     return strstr(entry->flags, name) != NULL;
 }
 
-cairn_tree_inode cairn_inode_of(int fd)
+cairn_inode cairn_inode_of(int fd)
 {
     struct stat status;
 
-    return fstat(fd, &status) == 0 ? (cairn_tree_inode){status.st_dev, status.st_ino}
-                                   : (cairn_tree_inode){0, UINT64_MAX};
+    return fstat(fd, &status) == 0 ? (cairn_inode){status.st_dev, status.st_ino} : (cairn_inode){0, UINT64_MAX};
 }
 
-bool cairn_maps_shares(pid_t pid, cairn_tree_inode inode)
+bool cairn_maps_shares(pid_t pid, cairn_inode inode)
 {
-    char *text = cairn_proc_read(pid, "maps", NULL);
+    char *text = cairn_maps_read(pid);
     cairn_maps_entry entry;
     bool shares = false;
 
@@ -105,34 +116,4 @@ bool cairn_maps_shares(pid_t pid, cairn_tree_inode inode)
     }
     free(text);
     return shares;
-}
-
-cairn_status cairn_kernel_vdso_read(cairn_kernel_vdso *vdso, cairn_error *error)
-{
-    char *text = cairn_proc_read(getpid(), "maps", NULL);
-    cairn_maps_entry entry;
-    uint64_t first = 0;
-
-    memset(vdso, 0, sizeof *vdso);
-    if (text == NULL) {
-        return cairn_fail(error, CAIRN_E_IO, "cannot read the mappings of this process");
-    }
-    for (char *at = text; cairn_maps_next(&at, &entry) && vdso->part_count < CAIRN_COUNT_OF(vdso->parts);) {
-        const bool is_code = strcmp(entry.path, "[vdso]") == 0;
-
-        if (is_code || cairn_starts_with(entry.path, "[vvar")) {
-            first = first != 0 ? first : entry.start;
-            vdso->parts[vdso->part_count].offset = entry.start - first;
-            vdso->parts[vdso->part_count++].bytes = entry.end - entry.start;
-        }
-        if (is_code) {
-            vdso->code_offset = entry.start - first;
-            vdso->code_bytes = entry.end - entry.start;
-            vdso->digest = cairn_digest_of((const void *)entry.start, vdso->code_bytes);
-            (void)cairn_vdso_find((const char *)entry.start, vdso->functions);
-        }
-    }
-    free(text);
-    vdso->digest = cairn_digest_of(vdso, sizeof *vdso);
-    return CAIRN_OK;
 }
