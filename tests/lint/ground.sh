@@ -29,6 +29,7 @@ memory;os/host;os/host/peek.h;process_vm_readv(pid, &a, 1, &b, 1, 0);$(call proc
 descendants;os/host;os/host/descendants.h;f("task/%d/children");/children"
 passing;os/host;os/host/passing.h;part->cmsg_type = SCM_RIGHTS;SCM_RIGHTS|CMSG_(DATA|FIRSTHDR)
 proc;os;os/proc.h;f("/proc/%d/stat");"/proc(/%|")
+maps;os/uses;os/uses/uses.h or os/uses/maps.h;cairn_proc_read(pid, "smaps", NULL);["/]s?maps"
 slurm;scheduler;scheduler/scheduler.h or command/scheduler/job.h;getenv("SLURM_JOB_ID");"(SLURMD?_|SRUN_|#?SBATCH)|\
 "s(queue|control|info|batch|cancel|acct|alloc)"|\bs(queue|control|info|cancel) (-|show|update)
 arrays;base;base/array.h or base/pack.h;p = realloc(p, n);$(call 'realloc|reallocarray')
@@ -80,6 +81,8 @@ proc src/transparent/journal/store/disk.h the journal opens the descriptors and 
 proc src/transparent/journal/tracer/main.c examines the descriptor of an interrupted write
 proc src/transparent/image/descriptors/named.c recognises the files of /proc that a program has open
 proc src/foundation/rundir/input_files/notes.c takes no file of /proc for an input
+maps src/transparent/image/agent/ids/linker.c reads its own mappings without the library
+maps src/foundation/os/proc.c only searches the text for a name, and parses nothing
 children src/transparent/image/agent/ids/children.c wraps the C library's fork and posix_spawn
 children src/transparent/image/agent/exec.c wraps the C library's exec functions
 children src/transparent/image/agent/shell.c replaces the C library's system and popen

@@ -1,25 +1,23 @@
 #include "foundation/os/links.h"
 
-#include "foundation/base/parse.h"
 #include "foundation/base/text.h"
 #include "foundation/os/file.h"
 #include "foundation/os/path.h"
 #include "foundation/os/proc.h"
 #include "foundation/os/thread.h"
+#include "foundation/os/uses/uses.h"
 
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 #include <sys/mman.h>
 #include <sys/socket.h>
 #include <sys/stat.h>
 #include <sys/un.h>
 
-#define DELETED             " (deleted)"
-#define FIELDS_BEFORE_INODE 4 /* in a line of /proc/PID/maps */
+#define DELETED " (deleted)"
 
 bool cairn_link_is_nfs_remnant(const char *shown)
 {
@@ -79,23 +77,12 @@ bool cairn_link_find(const char *shown, uint64_t inode, char path[static CAIRN_P
 /* Returns 0 if no mapping of this process begins there. */
 static uint64_t inode_mapped_at(uintptr_t address)
 {
-    char *const maps = cairn_proc_read(cairn_thread_id(), "maps", NULL);
-    uint64_t inode = 0;
-
-    for (char *rest = maps; rest != NULL && inode == 0;) {
-        char *line = strsep(&rest, "\n");
-        uint64_t start = 0;
-
-        if (!cairn_take_hex(&(const char *){line}, &start) || start != address) {
-            continue;
+    CAIRN_USES_EACH(use, cairn_thread_id(), CAIRN_USES_MAPPINGS) {
+        if (use.mapping.start == address) {
+            return use.mapping.inode.number;
         }
-        for (int i = 0; i < FIELDS_BEFORE_INODE; i++) {
-            (void)strsep(&line, " ");
-        }
-        inode = cairn_leading_u64(line, 0);
     }
-    free(maps);
-    return inode;
+    return 0;
 }
 
 bool cairn_link_is_mapped_as(int fd, uint64_t inode)

@@ -7,6 +7,7 @@
 #include "foundation/os/durable.h"
 #include "foundation/os/host/filesystem.h"
 #include "foundation/os/proc.h"
+#include "foundation/os/uses/uses.h"
 #include "foundation/rundir/paths.h"
 #include "foundation/rundir/workdir.h"
 #include "transparent/companion/task.h"
@@ -37,24 +38,18 @@ static uint64_t find_entry(pid_t pid)
 static void find_program(const companion *c, pid_t pid, char out[CAIRN_PATH_BYTES])
 {
     const uint64_t entry = find_entry(pid);
-    char *const maps = cairn_proc_read(pid, "maps", NULL);
     char buffer[CAIRN_PATH_BYTES];
     cairn_workdir workdir;
 
     (void)cairn_workdir_read(c->process->dir, &workdir, NULL);
-    for (char *rest = maps; rest != NULL;) {
-        const char *at = strsep(&rest, "\n");
-        const char *const path = strchr(at, '/');
-        uint64_t start = 0;
-        uint64_t end = 0;
+    CAIRN_USES_EACH(use, pid, CAIRN_USES_MAPPINGS) {
+        const bool has_entry = use.mapping.start <= entry && entry < use.mapping.end;
 
-        if (cairn_take_hex(&at, &start) && cairn_take_text(&at, "-") && cairn_take_hex(&at, &end) && start <= entry &&
-            entry < end && path != NULL && access(path, R_OK) == 0) {
-            (void)cairn_path_format(out, NULL, "%s", cairn_workdir_outside(&workdir, path, buffer));
+        if (has_entry && use.path[0] == '/' && access(use.path, R_OK) == 0) {
+            (void)cairn_path_format(out, NULL, "%s", cairn_workdir_outside(&workdir, use.path, buffer));
         }
     }
     cairn_workdir_free(&workdir);
-    free(maps);
 }
 
 /* Behind a wrapper script, it is the process that uses MPI. */

@@ -2,63 +2,38 @@
  * change is saved beforehand: at mmap, and after each cut while the program is still stopped. */
 #include "foundation/base/array.h"
 #include "foundation/base/fail.h"
-#include "foundation/base/parse.h"
 #include "foundation/os/file.h"
 #include "foundation/os/host/mount_table.h"
 #include "foundation/os/links.h"
 #include "foundation/os/proc.h"
 #include "foundation/os/thread.h"
+#include "foundation/os/uses/uses.h"
 #include "transparent/journal/state.h"
 
 #include <errno.h>
 #include <fcntl.h>
 #include <stdio.h>
+#include <sys/mman.h>
 #include <unistd.h>
 
 #define COSTLY_BYTES ((uint64_t)1 << 30)
 
-typedef struct mapping {
-    bool is_writable;
-    uint64_t offset, device, inode;
-    const char *path;
-} mapping;
-
-/* Reads the next shared mapping of a file. A line of maps has the addresses, permissions, offset,
- * device, inode and path. */
-static bool next_mapping(char **rest, mapping *found)
+static bool is_shared_file(const cairn_maps_entry *mapping)
 {
-    for (char *line; (line = strsep(rest, "\n")) != NULL;) {
-        const char *fields[5];
-        uint64_t major;
-        uint64_t minor;
-
-        for (size_t i = 0; i < CAIRN_COUNT_OF(fields); i++) {
-            fields[i] = strsep(&line, " ");
-        }
-        if (line != NULL && strchr(fields[1], 's') != NULL && cairn_take_hex(&fields[2], &found->offset) &&
-            cairn_take_hex(&fields[3], &major) && cairn_take_text(&fields[3], ":") &&
-            cairn_take_hex(&fields[3], &minor) && cairn_take_u64(&fields[4], &found->inode) &&
-            !cairn_link_is_memory(line + strspn(line, " "))) {
-            found->is_writable = strchr(fields[1], 'w') != NULL;
-            found->device = (major << 32) | minor;
-            found->path = line + strspn(line, " ");
-            return true;
-        }
-    }
-    return false;
+    return mapping->is_shared && !cairn_link_is_memory(mapping->path);
 }
 
-static jn_mapped *find_mapped(const cairn_journal *journal, const mapping *seen)
+static jn_mapped *find_mapped(const cairn_journal *journal, const cairn_maps_entry *seen)
 {
     for (size_t i = 0; i < journal->mapped_count; i++) {
-        if (journal->mapped[i].inode == seen->inode && journal->mapped[i].device == seen->device) {
+        if (journal->mapped[i].inode == seen->inode.number && journal->mapped[i].device == seen->inode.device) {
             return &journal->mapped[i];
         }
     }
     return NULL;
 }
 
-static cairn_status add_mapped(cairn_journal *journal, pid_t process, const mapping *seen, char *path,
+static cairn_status add_mapped(cairn_journal *journal, pid_t process, const cairn_maps_entry *seen, char *path,
                                cairn_error *error)
 {
     const jn_files *files = &journal->disk.files;
@@ -75,8 +50,8 @@ static cairn_status add_mapped(cairn_journal *journal, pid_t process, const mapp
     }
     jn_mapped file = {.path = jn_copy(path),
                       .fd = jn_open(path, O_RDONLY | O_NOFOLLOW),
-                      .device = seen->device,
-                      .inode = seen->inode,
+                      .device = seen->inode.device,
+                      .inode = seen->inode.number,
                       .offset = seen->offset,
                       .process = process};
     uint32_t flags = 0;
@@ -101,87 +76,103 @@ static cairn_status add_mapped(cairn_journal *journal, pid_t process, const mapp
     }
     journal->mapped[journal->mapped_count++] = file;
     /* Something else may remove this last name, as a logout does in /dev/shm. */
-    if (location.state.links == 1 && jn_table_get(&journal->names_left, seen->inode, 0) != 0) {
-        (void)jn_table_set(&journal->names_left, seen->inode, 0, 0);
+    if (location.state.links == 1 && jn_table_get(&journal->names_left, seen->inode.number, 0) != 0) {
+        (void)jn_table_set(&journal->names_left, seen->inode.number, 0, 0);
     }
     return CAIRN_OK;
 }
 
-/* Whether the process is in a container, which shows the file under another path than the host. */
-static bool is_elsewhere(pid_t process, const mapping *seen, char outside[static CAIRN_PATH_BYTES])
+/* A container may show the file under another path than the host does. Finds the host's path then. */
+static bool find_outside_container(pid_t process, const cairn_maps_entry *seen, char outside[static CAIRN_PATH_BYTES])
 {
     struct stat about;
 
     return cairn_mount_find_outside(process, seen->path, outside) && strcmp(outside, seen->path) != 0 &&
-           stat(outside, &about) == 0 && about.st_ino == seen->inode;
+           stat(outside, &about) == 0 && about.st_ino == seen->inode.number;
+}
+
+static cairn_status inspect_mapping(cairn_journal *journal, pid_t process, cairn_maps_entry seen, cairn_error *error)
+{
+    char path[CAIRN_PATH_BYTES];
+
+    seen.inode.number = cairn_link_inode_of_mapping(seen.path, seen.inode.number);
+    /* A journal that watches its own process also sees MPI's shared memory, which does not roll
+     * back. mprotect can make a mapping writable if its descriptor was, which `writable` tells. */
+    const bool is_writable_now = (seen.protection & PROT_WRITE) != 0 && !journal->options.watches_itself;
+    const bool writes = is_writable_now || jn_table_get(&journal->writable, seen.inode.number, 0) != 0;
+    jn_mapped *known = find_mapped(journal, &seen);
+
+    /* The subvolumes of btrfs have one device in maps, and the same inode numbers. */
+    if (known != NULL && strcmp(known->path, seen.path) == 0) {
+        known->offset = jn_min(known->offset, seen.offset);
+        return CAIRN_OK;
+    }
+    if (writes &&
+        (find_outside_container(process, &seen, path) || cairn_link_find(seen.path, seen.inode.number, path))) {
+        return add_mapped(journal, process, &seen, path, error);
+    }
+    if (cairn_link_is_removed(seen.path)) {
+        return jn_add_deleted_mapping(journal, seen.path, seen.inode.number, writes, error);
+    }
+    return CAIRN_OK;
 }
 
 cairn_status jn_inspect_mappings(cairn_journal *journal, pid_t process, cairn_error *error)
 {
-    char *maps = cairn_proc_read(process, "maps", NULL);
-    cairn_status status = CAIRN_OK;
-    char path[CAIRN_PATH_BYTES];
-    char outside[CAIRN_PATH_BYTES];
-    mapping seen;
+    CAIRN_USES_EACH(use, process, CAIRN_USES_MAPPINGS) {
+        const cairn_status status =
+            is_shared_file(&use.mapping) ? inspect_mapping(journal, process, use.mapping, error) : CAIRN_OK;
 
-    for (char *rest = maps; status == CAIRN_OK && next_mapping(&rest, &seen);) {
-        seen.inode = cairn_link_inode_of_mapping(seen.path, seen.inode);
-        /* mprotect can make a mapping writable if its descriptor was. The journal's own process has
-         * the shared memory of MPI, which does not roll back. */
-        const bool writes = (seen.is_writable && !journal->options.watches_itself) ||
-                            jn_table_get(&journal->writable, seen.inode, 0) != 0;
-        jn_mapped *known = find_mapped(journal, &seen);
-
-        /* The subvolumes of btrfs have one device there, and the same inode numbers. */
-        if (known != NULL && strcmp(known->path, seen.path) == 0) {
-            known->offset = jn_min(known->offset, seen.offset);
-        } else if (writes && is_elsewhere(process, &seen, outside)) {
-            status = add_mapped(journal, process, &seen, outside, error);
-        } else if (writes && cairn_link_find(seen.path, seen.inode, path)) {
-            status = add_mapped(journal, process, &seen, path, error);
-        } else if (cairn_link_is_removed(seen.path)) {
-            status = jn_add_deleted_mapping(journal, seen.path, seen.inode, writes, error);
+        if (status != CAIRN_OK) {
+            return status;
         }
     }
-    free(maps);
-    return status;
+    return CAIRN_OK;
+}
+
+/* ---------------------------------------------------------------- writers outside the job */
+
+/* Returns the listed file to which another process can write through this mapping, or NULL. The
+ * inode is corrected only for a listed path, since other files may be on a server that hangs. */
+static const jn_mapped *find_written_by_mapping(const cairn_journal *journal, cairn_maps_entry seen)
+{
+    if (!is_shared_file(&seen) || (seen.protection & PROT_WRITE) == 0) {
+        return NULL;
+    }
+    for (size_t i = 0; i < journal->mapped_count; i++) {
+        if (strcmp(journal->mapped[i].path, seen.path) == 0) {
+            seen.inode.number = cairn_link_inode_of_mapping(seen.path, seen.inode.number);
+        }
+    }
+    return find_mapped(journal, &seen);
+}
+
+static const jn_mapped *find_written_by_descriptor(const cairn_journal *journal, const cairn_file_use *use)
+{
+    struct stat about;
+
+    for (size_t i = 0; i < journal->mapped_count; i++) {
+        const jn_mapped *file = &journal->mapped[i];
+        const bool writes_to_path = strcmp(use->path, file->path) == 0 && cairn_use_is_open_for(use, S_IWUSR);
+
+        if (writes_to_path && cairn_use_follow(use, &about) && about.st_ino == file->inode) {
+            return file;
+        }
+    }
+    return NULL;
 }
 
 static const jn_mapped *find_written_by(const cairn_journal *journal, pid_t process)
 {
-    char path[CAIRN_PATH_BYTES];
-    char link[CAIRN_PATH_BYTES];
-    char *maps = cairn_proc_read(process, "maps", NULL);
-    const jn_mapped *file = NULL;
-    struct stat about;
-    mapping seen;
+    CAIRN_USES_EACH(use, process, CAIRN_USES_ALL) {
+        const jn_mapped *file =
+            use.is_mapping ? find_written_by_mapping(journal, use.mapping) : find_written_by_descriptor(journal, &use);
 
-    if (maps == NULL) {
-        return NULL;
-    }
-    for (char *rest = maps; file == NULL && next_mapping(&rest, &seen);) {
-        for (size_t i = 0; i < journal->mapped_count; i++) { /* other files may be on a server that hangs */
-            if (strcmp(journal->mapped[i].path, seen.path) == 0) {
-                seen.inode = cairn_link_inode_of_mapping(seen.path, seen.inode);
-            }
-        }
-        file = seen.is_writable ? find_mapped(journal, &seen) : NULL;
-    }
-    free(maps);
-    CAIRN_DIR_EACH(entry, cairn_proc_path(path, process, "fd")) {
-        const ssize_t length = readlinkat(entry.fd, entry.name, link, sizeof link - 1);
-
-        link[length > 0 ? length : 0] = '\0';
-        for (size_t i = 0; file == NULL && i < journal->mapped_count; i++) {
-            /* The mode of the link is that of the descriptor. */
-            if (strcmp(link, journal->mapped[i].path) == 0 &&
-                fstatat(entry.fd, entry.name, &about, AT_SYMLINK_NOFOLLOW) == 0 && (about.st_mode & S_IWUSR) != 0 &&
-                fstatat(entry.fd, entry.name, &about, 0) == 0 && about.st_ino == journal->mapped[i].inode) {
-                file = &journal->mapped[i];
-            }
+        if (file != NULL) {
+            return file;
         }
     }
-    return file;
+    return NULL;
 }
 
 cairn_status jn_check_mapped(const cairn_journal *journal, cairn_error *error)

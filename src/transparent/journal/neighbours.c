@@ -2,11 +2,11 @@
  * this host /proc shows it. The tasks of an array also tell each other, by links in the array's
  * directory: the first task that finds a path there already leaves a link with the path's digest as
  * its name and the task's number as its target, and a second task leaves another. */
-#include "foundation/os/dir.h"
 #include "foundation/os/file.h"
 #include "foundation/os/path.h"
 #include "foundation/os/proc.h"
 #include "foundation/os/time.h"
+#include "foundation/os/uses/uses.h"
 #include "foundation/rundir/config.h"
 #include "foundation/rundir/paths.h"
 #include "transparent/journal/intercept/memory.h"
@@ -314,33 +314,19 @@ static membership membership_of(const jn_neighbours *neighbours, pid_t process)
 
 static void add_use(cairn_journal *journal, const char *path, need what)
 {
-    (void)jn_table_set(&journal->neighbours.used, key_of(journal, path, what), 0, 1);
-}
-
-static void add_mappings(cairn_journal *journal, pid_t process)
-{
-    char *maps = cairn_proc_read(process, "maps", NULL);
-
-    for (char *rest = maps; rest != NULL;) {
-        const char *path = strchr(strsep(&rest, "\n"), '/');
-
-        if (path != NULL) {
-            add_use(journal, path, NEEDS_CONTENTS);
-        }
+    if (path[0] == '/') {
+        (void)jn_table_set(&journal->neighbours.used, key_of(journal, path, what), 0, 1);
     }
-    free(maps);
 }
 
-/* It reads only links, so that no other job's file server can make it wait. */
-static void add_link(cairn_journal *journal, int directory, const char *name, need what)
+static void add_working_directory(cairn_journal *journal, pid_t process)
 {
+    char link[CAIRN_PATH_BYTES];
     char path[CAIRN_PATH_BYTES];
-    const ssize_t length = readlinkat(directory, name, path, sizeof path - 1);
+    const ssize_t length = readlink(cairn_proc_path(link, process, "cwd"), path, sizeof path - 1);
 
-    if (length > 0 && path[0] == '/') {
-        path[length] = '\0';
-        add_use(journal, path, what);
-    }
+    path[length > 0 ? length : 0] = '\0';
+    add_use(journal, path, NEEDS_NODE);
 }
 
 /* A user who only looks at the results is no job. */
@@ -357,7 +343,6 @@ static bool is_interactive_shell(pid_t process)
 static void list_used(cairn_journal *journal)
 {
     char path[CAIRN_PATH_BYTES];
-    struct stat about;
 
     CAIRN_PROC_EACH(process) {
         if (readlink(cairn_proc_path(path, process, "exe"), &(char){0}, 1) <= 0) {
@@ -370,15 +355,15 @@ static void list_used(cairn_journal *journal)
             continue;
         }
         if (!is_interactive_shell(process)) {
-            add_link(journal, AT_FDCWD, cairn_proc_path(path, process, "cwd"), NEEDS_NODE);
+            add_working_directory(journal, process);
         }
-        CAIRN_DIR_EACH(entry, cairn_proc_path(path, process, "fd")) {
-            /* The mode of the link is that of the descriptor. */
-            if (fstatat(entry.fd, entry.name, &about, AT_SYMLINK_NOFOLLOW) == 0) {
-                add_link(journal, entry.fd, entry.name, (about.st_mode & S_IWUSR) != 0 ? NEEDS_NODE : of_reader);
+        CAIRN_USES_EACH(use, process, CAIRN_USES_ALL) {
+            if (use.is_mapping) {
+                add_use(journal, use.path, NEEDS_CONTENTS);
+            } else {
+                add_use(journal, use.path, cairn_use_is_open_for(&use, S_IWUSR) ? NEEDS_NODE : of_reader);
             }
         }
-        add_mappings(journal, process);
     }
 }
 

@@ -6,6 +6,7 @@
 #include "foundation/os/dir.h"
 #include "foundation/os/proc.h"
 #include "foundation/os/time.h"
+#include "foundation/os/uses/uses.h"
 #include "foundation/rundir/config.h"
 #include "foundation/rundir/stdin/arrival.h"
 #include "transparent/image/control.h"
@@ -93,10 +94,9 @@ cairn_status request_describe(cairn_step_request *request, char **argv, cairn_er
     return request->launcher != NULL ? CAIRN_OK : cairn_fail(error, CAIRN_E_NOMEM, "out of memory");
 }
 
-/* Whether a process has this pipe open with that access, which is the mode of its link in /proc. */
+/* Whether a process has this pipe open with that access: S_IRUSR or S_IWUSR. */
 static bool has_pipe(pid_t process, int pipe, mode_t access)
 {
-    char path[CAIRN_PATH_BYTES];
     char name[CAIRN_PATH_BYTES];
     struct stat about;
 
@@ -104,11 +104,8 @@ static bool has_pipe(pid_t process, int pipe, mode_t access)
         return false;
     }
     (void)cairn_path_format(name, NULL, "pipe:[%llu]", (unsigned long long)about.st_ino);
-    CAIRN_DIR_EACH(entry, cairn_proc_path(path, process, "fd")) {
-        char target[64] = "";
-
-        if (readlinkat(entry.fd, entry.name, target, sizeof target - 1) > 0 && strcmp(target, name) == 0 &&
-            fstatat(entry.fd, entry.name, &about, AT_SYMLINK_NOFOLLOW) == 0 && (about.st_mode & access) != 0) {
+    CAIRN_USES_EACH(use, process, CAIRN_USES_DESCRIPTORS) {
+        if (strcmp(use.path, name) == 0 && cairn_use_is_open_for(&use, access)) {
             return true;
         }
     }

@@ -7,11 +7,13 @@
 #include "foundation/os/host/reserve.h"
 #include "foundation/os/path.h"
 #include "foundation/os/proc.h"
+#include "foundation/os/uses/uses.h"
 #include "foundation/rundir/config.h"
 
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/mman.h>
 #include <sys/stat.h>
 
 #define SETTLE_SECONDS 2.0 /* for the program to load, and so that a short command is spared all this */
@@ -19,23 +21,19 @@
 #define GROWTH_SHARES  8 /* the free space is read again when the memory has grown by an eighth */
 #define MIB            (UINT64_C(1) << 20)
 
-/* The size of the files from which a process runs code. Each has one mapping like this:
- * 7f2a1c028000-7f2a1c1bd000 r-xp 00028000 08:01 1835 /usr/lib/libc.so.6 */
+/* The size of the files from which a process runs code. Each has one executable mapping. */
 static uint64_t code_bytes_of(pid_t pid)
 {
-    char *const maps = cairn_proc_read(pid, "maps", NULL);
-    char *rest = maps;
     uint64_t bytes = 0;
     struct stat about;
 
-    for (const char *line; (line = strsep(&rest, "\n")) != NULL;) {
-        const char *const path = strchr(line, '/');
+    CAIRN_USES_EACH(use, pid, CAIRN_USES_MAPPINGS) {
+        const bool is_code = !use.mapping.is_shared && use.mapping.protection == (PROT_READ | PROT_EXEC);
 
-        if (path != NULL && strstr(line, " r-xp ") != NULL && stat(path, &about) == 0) {
+        if (is_code && use.path[0] == '/' && stat(use.path, &about) == 0) {
             bytes += (uint64_t)about.st_size;
         }
     }
-    free(maps);
     return bytes;
 }
 

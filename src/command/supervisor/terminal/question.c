@@ -3,6 +3,7 @@
 #include "command/supervisor/terminal/modes.h"
 #include "foundation/os/host/descendants.h"
 #include "foundation/os/proc.h"
+#include "foundation/os/uses/uses.h"
 #include "foundation/rundir/terminal.h"
 
 #include <fcntl.h>
@@ -14,25 +15,15 @@
 
 #define NAME_BYTES 32
 
-/* The mode of a link in /proc shows how its file was opened. Shells keep the terminal open for
- * reading and writing without any question, so such a descriptor counts only after a prompt. A
- * restored descriptor has the name of the pseudo-terminal. */
+/* Shells keep the terminal open for reading and writing without any question, so such a descriptor
+ * counts only after a prompt. A restored descriptor has the name of the pseudo-terminal. */
 static bool has_opened_to_read(pid_t pid, const char *name, bool has_prompted)
 {
-    char path[CAIRN_PATH_BYTES];
+    CAIRN_USES_EACH(use, pid, CAIRN_USES_DESCRIPTORS) {
+        const bool is_terminal = strcmp(use.path, "/dev/tty") == 0 || strcmp(use.path, name) == 0;
 
-    CAIRN_DIR_EACH(entry, cairn_proc_path(path, pid, "fd")) {
-        char target[NAME_BYTES] = "";
-        struct stat link;
-
-        (void)!readlinkat(entry.fd, entry.name, target, sizeof target - 1);
-        if (strcmp(target, "/dev/tty") != 0 && strcmp(target, name) != 0) {
-            continue;
-        }
-        if (fstatat(entry.fd, entry.name, &link, AT_SYMLINK_NOFOLLOW) != 0 || (link.st_mode & S_IRUSR) == 0) {
-            continue;
-        }
-        if (has_prompted || (link.st_mode & S_IWUSR) == 0) {
+        if (is_terminal && cairn_use_is_open_for(&use, S_IRUSR) &&
+            (has_prompted || !cairn_use_is_open_for(&use, S_IWUSR))) {
             return true;
         }
     }

@@ -6,10 +6,12 @@
 #include "foundation/base/parse.h"
 #include "foundation/os/proc.h"
 #include "foundation/os/thread.h"
+#include "foundation/os/uses/uses.h"
 
 #include <linux/futex.h>
 #include <signal.h>
 #include <stdio.h>
+#include <sys/mman.h>
 #include <sys/syscall.h>
 #include <sys/time.h>
 #include <unistd.h>
@@ -99,18 +101,12 @@ static bool read_status(pid_t thread, thread_status *status)
 /* Whether no other process can map this address. */
 static bool is_private(uint64_t address)
 {
-    char *maps = cairn_proc_read(getpid(), "maps", NULL);
-    bool found = false;
-
-    for (const char *at = maps; at != NULL && !found; at = field(at, "\n")) {
-        uint64_t from;
-        uint64_t to;
-
-        found = cairn_take_hex(&at, &from) && *at++ == '-' && cairn_take_hex(&at, &to) && from <= address &&
-                address < to && strncmp(at, " rw-p", 5) == 0;
+    CAIRN_USES_EACH(use, getpid(), CAIRN_USES_MAPPINGS) {
+        if (use.mapping.start <= address && address < use.mapping.end) {
+            return !use.mapping.is_shared && use.mapping.protection == (PROT_READ | PROT_WRITE);
+        }
     }
-    free(maps);
-    return found;
+    return false;
 }
 
 /* The file has the number of the system call and its arguments: "202 0x7f.. 0x80 0x2 0x0 ...". */

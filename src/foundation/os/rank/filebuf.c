@@ -1,15 +1,16 @@
 #include "foundation/os/rank/filebuf.h"
 
 #include "foundation/base/array.h"
-#include "foundation/base/parse.h"
+#include "foundation/base/text.h"
 #include "foundation/os/file.h"
 #include "foundation/os/host/peek.h"
-#include "foundation/os/proc.h"
+#include "foundation/os/uses/uses.h"
 
 #include <pthread.h>
 #include <stdint.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/mman.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -73,10 +74,12 @@ static uintptr_t search_region(int memory, region in, const FILE *stream, uintpt
     return 0;
 }
 
-/* Reading the memory of a network card may have effects. */
-static bool is_device(const char *mapping)
+/* Devices are left out, since reading the memory of a network card may have effects. */
+static bool is_ordinary_memory(const cairn_maps_entry *mapping)
 {
-    return strstr(mapping, " /dev/") != NULL && strstr(mapping, " /dev/shm/") == NULL;
+    const bool is_device = cairn_starts_with(mapping->path, "/dev/") && !cairn_starts_with(mapping->path, "/dev/shm/");
+
+    return !mapping->is_shared && mapping->protection == (PROT_READ | PROT_WRITE) && !is_device;
 }
 
 static int smallest_first(const void *left, const void *right)
@@ -90,22 +93,18 @@ static int smallest_first(const void *left, const void *right)
 /* Streams are on the stack, in static data or in the heap, and seldom among the large arrays. */
 static uintptr_t search(int memory, const FILE *stream)
 {
-    char *maps = cairn_proc_read(getpid(), "maps", NULL);
-    uintptr_t *chunk = calloc(CHUNK_WORDS, sizeof *chunk);
     region *regions = NULL;
     size_t count = 0;
     size_t capacity = 0;
     uintptr_t found = 0;
 
-    for (char *rest = maps, *line; (line = strsep(&rest, "\n")) != NULL;) {
-        const char *at = line;
-        region next;
-
-        if (cairn_take_hex(&at, &next.from) && cairn_take_text(&at, "-") && cairn_take_hex(&at, &next.to) &&
-            cairn_take_text(&at, " rw-p") && !is_device(at) && CAIRN_RESERVE(regions, capacity, count + 1)) {
-            regions[count++] = next;
+    CAIRN_USES_EACH(use, getpid(), CAIRN_USES_MAPPINGS) {
+        if (is_ordinary_memory(&use.mapping) && CAIRN_RESERVE(regions, capacity, count + 1)) {
+            regions[count++] = (region){use.mapping.start, use.mapping.end};
         }
     }
+    uintptr_t *chunk = calloc(CHUNK_WORDS, sizeof *chunk);
+
     if (chunk != NULL && regions != NULL) {
         qsort(regions, count, sizeof *regions, smallest_first);
         for (size_t i = 0; i < count && found == 0; i++) {
@@ -115,7 +114,6 @@ static uintptr_t search(int memory, const FILE *stream)
     }
     free(regions);
     free(chunk);
-    free(maps);
     return found;
 }
 

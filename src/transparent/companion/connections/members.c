@@ -6,6 +6,7 @@
 #include "foundation/os/file.h"
 #include "foundation/os/host/filesystem.h"
 #include "foundation/os/proc.h"
+#include "foundation/os/uses/uses.h"
 #include "foundation/rundir/config.h"
 #include "foundation/rundir/paths.h"
 #include "foundation/rundir/steps/step.h"
@@ -81,10 +82,8 @@ bool members_have_host(const char *dir, const struct in6_addr *host)
 
 static bool has_socket(pid_t pid, uint64_t inode)
 {
-    char path[CAIRN_PATH_BYTES];
-
-    CAIRN_DIR_EACH(entry, cairn_proc_path(path, pid, "fd")) {
-        if (readers_socket_at(entry.fd, entry.name) == inode) {
+    CAIRN_USES_EACH(use, pid, CAIRN_USES_DESCRIPTORS) {
+        if (readers_socket_of(use.path) == inode) {
             return true;
         }
     }

@@ -21,7 +21,7 @@ typedef struct awaited_sockets {
 
 /* Replaces the list by the sockets from which a thread below `keeper` waits to read. */
 void readers_find(awaited_sockets *list, pid_t keeper);
-/* The inode of the socket to which a link of /proc/PID/fd leads, or 0. */
-uint64_t readers_socket_at(int directory, const char *link);
+/* The inode of the socket that a link of /proc/PID/fd names by this text, or 0. */
+uint64_t readers_socket_of(const char *target);
 
 #endif

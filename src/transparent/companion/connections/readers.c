@@ -17,20 +17,20 @@
 #include <sys/select.h>
 #include <unistd.h>
 
-uint64_t readers_socket_at(int directory, const char *link)
+uint64_t readers_socket_of(const char *target)
 {
-    char target[40] = "";
-    const char *at = target;
     uint64_t inode = 0;
 
-    (void)!readlinkat(directory, link, target, sizeof target - 1);
-    return cairn_take_text(&at, "socket:[") && cairn_take_u64(&at, &inode) ? inode : 0;
+    return cairn_take_text(&target, "socket:[") && cairn_take_u64(&target, &inode) ? inode : 0;
 }
 
 static void add(awaited_sockets *list, pid_t thread, int fd)
 {
     char path[CAIRN_PATH_BYTES];
-    const uint64_t inode = readers_socket_at(AT_FDCWD, cairn_proc_path(path, thread, "fd/%d", fd));
+    char target[40] = "";
+
+    (void)!readlink(cairn_proc_path(path, thread, "fd/%d", fd), target, sizeof target - 1);
+    const uint64_t inode = readers_socket_of(target);
 
     if (inode != 0 && CAIRN_RESERVE(list->inodes, list->capacity, list->count + 1)) {
         list->inodes[list->count++] = inode;

@@ -1,40 +1,33 @@
 /* Tells from /proc which agent serves a process. */
-#include "foundation/base/text.h"
 #include "foundation/os/proc.h"
+#include "foundation/os/uses/uses.h"
 #include "transparent/image/bare/bare.h"
 #include "transparent/image/shield.h"
 
-#include <inttypes.h>
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
-static bool lists_bare_agent(const char *maps)
-{
-    char start[32];
-
-    (void)snprintf(start, sizeof start, "\n%" PRIx64 "-", CAIRN_ARCH_BARE_START);
-    return maps != NULL && (strstr(maps, start) != NULL || cairn_starts_with(maps, start + 1));
-}
-
 bool cairn_bare_is_mapped(pid_t thread)
 {
-    char *maps = cairn_proc_read(thread, "maps", NULL);
-    const bool is_mapped = lists_bare_agent(maps);
-
-    free(maps);
-    return is_mapped;
+    CAIRN_USES_EACH(use, thread, CAIRN_USES_MAPPINGS) {
+        if (use.mapping.start == CAIRN_ARCH_BARE_START) {
+            return true;
+        }
+    }
+    return false;
 }
 
 /* The executable comes last, since that of a restored process may be the loader. */
 cairn_agent_kind cairn_agent_kind_of(pid_t thread)
 {
     char path[CAIRN_PATH_BYTES];
-    char *maps = cairn_proc_read(thread, "maps", NULL);
-    const bool has_control = maps != NULL && strstr(maps, "/memfd:" CAIRN_CONTROL_NAME) != NULL;
-    const bool has_bare_agent = lists_bare_agent(maps);
+    bool has_control = false;
+    bool has_bare_agent = false;
 
-    free(maps);
+    CAIRN_USES_EACH(use, thread, CAIRN_USES_MAPPINGS) {
+        has_control |= strstr(use.path, "/memfd:" CAIRN_CONTROL_NAME) != NULL;
+        has_bare_agent |= use.mapping.start == CAIRN_ARCH_BARE_START;
+    }
     if (has_control) {
         return has_bare_agent ? CAIRN_AGENT_BARE : CAIRN_AGENT_PRELOADED;
     }

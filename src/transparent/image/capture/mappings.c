@@ -1,4 +1,13 @@
-/* Decides how each mapping of a process is saved, or refuses it. */
+/* Decides how each mapping of a stopped process is saved, or refuses it. `classify` takes a line of
+ * /proc/PID/smaps, and chooses where a restore will get the mapping's contents from:
+ *
+ *   anonymous memory              its pages are in the image
+ *   a private mapping of a file   the file, and the pages that the process has changed
+ *   a shared mapping of a file    the file, which the journal rolls back
+ *   shared memory without a name  an object, whose pages are in the image once for all processes
+ *
+ * Memory that no restore could bring back is refused with advice for the user, such as that of a
+ * device, or memory without a name that a process outside the tree shares. */
 #include "foundation/base/array.h"
 #include "foundation/base/text.h"
 #include "foundation/os/file.h"

@@ -1,8 +1,8 @@
 /* Pipes and FIFOs whose ends are in the tree, or closed. */
 #include "foundation/base/fail.h"
-#include "foundation/os/dir.h"
 #include "foundation/os/file.h"
 #include "foundation/os/proc.h"
+#include "foundation/os/uses/uses.h"
 #include "transparent/image/descriptors/kinds.h"
 #include "transparent/image/descriptors/sockets/sockets.h"
 
@@ -54,15 +54,9 @@ static other_end find_other_end(const fd_scan *scan, const fd_entry *entries, si
 /* Two ranks that read the same FIFO would both save its data. */
 static cairn_status check_only_reader(const fd_scan *scan, const fd_entry *entry, cairn_error *error)
 {
-    char path[CAIRN_PATH_BYTES];
-    char link[CAIRN_PATH_BYTES];
-
     CAIRN_PROC_EACH(pid) {
-        CAIRN_DIR_EACH(fd, cairn_proc_path(path, pid, "fd")) {
-            const ssize_t length = readlinkat(fd.fd, fd.name, link, sizeof link - 1);
-
-            link[length > 0 ? length : 0] = '\0';
-            if (strcmp(link, entry->link) == 0 && cairn_fd_is_outside(scan, pid)) {
+        CAIRN_USES_EACH(use, pid, CAIRN_USES_DESCRIPTORS) {
+            if (strcmp(use.path, entry->link) == 0 && cairn_fd_is_outside(scan, pid)) {
                 return cairn_fd_defer(entry, error,
                                       "the FIFO %s with data that process %d may read too; open it in one rank only",
                                       entry->link, (int)pid);

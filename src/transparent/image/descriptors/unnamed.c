@@ -1,11 +1,17 @@
-/* Deleted files, those of O_TMPFILE, and memfds. The image has their contents, without the
- * holes. */
+/* Saves and restores open files that have no name: deleted files, those of O_TMPFILE, and memfds.
+ * A restore cannot open such a file again, so the image has its contents, without the holes, and
+ * the restore fills a new unnamed file with them. That is only correct if no process outside the
+ * tree shares a file that the tree writes, so a snapshot is put off while one does.
+ *
+ * A file that still has another name is saved under that one. A file that something else has
+ * removed while the program was writing it may get its name back (cairn_lost_names). */
 #include "foundation/base/fail.h"
 #include "foundation/base/text.h"
 #include "foundation/os/durable.h"
 #include "foundation/os/file.h"
 #include "foundation/os/links.h"
 #include "foundation/os/proc.h"
+#include "foundation/os/uses/uses.h"
 #include "transparent/image/descriptors/files.h"
 #include "transparent/image/descriptors/kinds.h"
 #include "transparent/image/format.h"
@@ -159,23 +165,20 @@ bool cairn_fd_is_outside(const fd_scan *scan, pid_t pid)
     return pid != getpid();
 }
 
-/* Compares paths first, because stat(2) could wait for some other file system. */
+/* Returns a deleted file of the tree that this process has open too, if it is outside the tree. */
 static const fd_entry *find_shared(const fd_scan *scan, pid_t pid)
 {
-    char path[CAIRN_PATH_BYTES];
-    char link[CAIRN_PATH_BYTES];
     struct stat about;
 
-    CAIRN_DIR_EACH(fd, cairn_proc_path(path, pid, "fd")) {
-        const ssize_t length = readlinkat(fd.fd, fd.name, link, sizeof link - 1);
-
-        link[length > 0 ? length : 0] = '\0';
-        if (!cairn_link_is_removed(link)) {
+    CAIRN_USES_EACH(use, pid, CAIRN_USES_DESCRIPTORS) {
+        if (!cairn_link_is_removed(use.path)) {
             continue;
         }
         for (const fd_entry *entry = scan->entries; entry < scan->entries + scan->count; entry++) {
-            if (strcmp(entry->link, link) == 0 && may_be_shared(scan, entry) && cairn_fd_is_outside(scan, pid) &&
-                fstatat(fd.fd, fd.name, &about, 0) == 0 && about.st_ino == entry->inode) {
+            const bool is_candidate =
+                strcmp(entry->link, use.path) == 0 && may_be_shared(scan, entry) && cairn_fd_is_outside(scan, pid);
+
+            if (is_candidate && cairn_use_follow(&use, &about) && about.st_ino == entry->inode) {
                 return entry;
             }
         }
