@@ -13,6 +13,7 @@
 #include "foundation/rundir/claim/owner.h"
 #include "foundation/rundir/config.h"
 #include "foundation/rundir/lost.h"
+#include "foundation/rundir/members.h"
 #include "foundation/rundir/paths.h"
 #include "foundation/rundir/preloads.h"
 #include "foundation/rundir/requests/stop_request.h"
@@ -88,18 +89,14 @@ static void warn(void *context, const char *text)
     obstacles_warn(context, CAIRN_WARNING, text);
 }
 
-/* A program may have any environment, so its ancestors are examined too. A process that has ended
- * meanwhile is no obstacle. */
+/* A process that has ended meanwhile is no obstacle. */
 static bool is_of_job(void *context, pid_t process)
 {
     char run[CAIRN_PATH_BYTES] = "";
 
     (void)context;
     (void)cairn_proc_getenv(getpid(), cairn_config_name(CONFIG_RUN), run, sizeof run);
-    while (process > 0 && !cairn_proc_has_env(process, cairn_config_name(CONFIG_RUN), run)) {
-        process = cairn_proc_parent(process);
-    }
-    return process != 0;
+    return cairn_membership_of(process, (cairn_members){.run = run}) != CAIRN_IN_NO_RUN;
 }
 
 static cairn_sharing sharing_of(void *context, const char *path)

@@ -1,5 +1,9 @@
-/* Whether the other end of a connection belongs to the job. On this host its process is looked for.
- * Those of other hosts cannot be seen, so everything on a host of the job counts as a part of it. */
+/* Tells whether the other end of a connection belongs to the job, which is a run with all its steps.
+ * Only a connection that leads out of the job may be saved as closed.
+ *
+ * If that end is on this host, /proc is searched for a process of the job that has its socket. The
+ * processes of other hosts cannot be seen, so everything on a host of the job counts as a part of
+ * it. To make its host known, each companion creates a file in the job's DIR for each address. */
 #include "transparent/companion/connections/parts.h"
 
 #include "foundation/base/checksum.h"
@@ -7,7 +11,7 @@
 #include "foundation/os/host/filesystem.h"
 #include "foundation/os/proc.h"
 #include "foundation/os/uses/uses.h"
-#include "foundation/rundir/config.h"
+#include "foundation/rundir/members.h"
 #include "foundation/rundir/paths.h"
 #include "foundation/rundir/steps/step.h"
 #include "transparent/image/addresses.h"
@@ -17,7 +21,6 @@
 #include <ifaddrs.h>
 #include <net/if.h>
 #include <string.h>
-#include <sys/stat.h>
 #include <unistd.h>
 
 #define REMEMBERED 64 /* sockets outside the job, for which /proc need not be searched again */
@@ -90,32 +93,14 @@ static bool has_socket(pid_t pid, uint64_t inode)
     return false;
 }
 
-/* Whether the process has the variables of a rank of this job, or of one that cannot be told. */
-static bool is_rank_of(pid_t pid, const char *dir)
-{
-    char value[CAIRN_PATH_BYTES];
-    char relative[CAIRN_PATH_BYTES];
-    char path[CAIRN_PATH_BYTES];
-    struct stat own;
-    struct stat other;
-
-    if (!cairn_proc_has_env(pid, cairn_config_name(CONFIG_RUN), NULL) ||
-        !cairn_proc_getenv(pid, cairn_config_name(CONFIG_DIR), value, sizeof value)) {
-        return false;
-    }
-    const char *const its_dir = value[0] == '/' ? value : cairn_proc_path(relative, pid, "cwd/%s", value);
-
-    return stat(job_dir(path, dir), &own) != 0 || stat(job_dir(path, its_dir), &other) != 0 ||
-           (own.st_dev == other.st_dev && own.st_ino == other.st_ino);
-}
-
-/* A program may have any environment, but its companion is among its ancestors. */
+/* A rank whose DIR cannot be examined counts, since a connection within the job must not be closed. */
 static bool is_member(pid_t pid, const char *dir)
 {
-    while (pid > 0 && !is_rank_of(pid, dir)) {
-        pid = cairn_proc_parent(pid);
-    }
-    return pid > 0;
+    char path[CAIRN_PATH_BYTES];
+    const cairn_membership found =
+        cairn_membership_of(pid, (cairn_members){.dir = job_dir(path, dir), .needs_run = true});
+
+    return found == CAIRN_IN_THIS_RUN || found == CAIRN_IN_UNKNOWN_RUN;
 }
 
 bool members_have_socket(const char *dir, uint64_t inode)
