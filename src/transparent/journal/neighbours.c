@@ -7,7 +7,7 @@
 #include "foundation/os/proc.h"
 #include "foundation/os/time.h"
 #include "foundation/os/uses/uses.h"
-#include "foundation/rundir/config.h"
+#include "foundation/rundir/members.h"
 #include "foundation/rundir/paths.h"
 #include "transparent/journal/intercept/memory.h"
 #include "transparent/journal/state.h"
@@ -283,33 +283,19 @@ void jn_warn_of_lost_directory(jn_request *request, int directory, uint64_t addr
 
 /* ---------------------------------------------------------------- the processes of this host */
 
-typedef enum membership {
-    IN_NO_RUN,
-    IN_OTHER_RUN,
-    IN_THIS_RUN /* it has started this process, or descends from a rank of any part of the run */
-} membership;
-
-static membership membership_of(const jn_neighbours *neighbours, pid_t process)
+/* The processes that have started this one count as the run's, although they may lack its
+ * variables. The ranks of a plain mpirun have only CAIRN_DIR, so the run's id is not asked for. */
+static cairn_membership membership_of(const jn_neighbours *neighbours, pid_t process)
 {
-    char text[CAIRN_PATH_BYTES];
-    char dir[CAIRN_PATH_BYTES];
-    membership found = IN_NO_RUN;
-
     for (pid_t above = getpid(); above > 0; above = cairn_proc_parent(above)) {
         if (above == process) {
-            return IN_THIS_RUN;
+            return CAIRN_IN_THIS_RUN;
         }
     }
-    for (; process > 0 && neighbours->dir[0] != '\0'; process = cairn_proc_parent(process)) {
-        if (!cairn_proc_getenv(process, cairn_config_name(CONFIG_DIR), text, sizeof text)) {
-            continue;
-        }
-        if (realpath(text, dir) != NULL && cairn_path_is_within(dir, neighbours->dir)) {
-            return IN_THIS_RUN;
-        }
-        found = IN_OTHER_RUN;
+    if (neighbours->dir[0] == '\0') {
+        return CAIRN_IN_NO_RUN;
     }
-    return found;
+    return cairn_membership_of(process, (cairn_members){.dir = neighbours->dir});
 }
 
 static void add_use(cairn_journal *journal, const char *path, need what)
@@ -348,10 +334,11 @@ static void list_used(cairn_journal *journal)
         if (readlink(cairn_proc_path(path, process, "exe"), &(char){0}, 1) <= 0) {
             continue;
         }
-        const membership member = membership_of(&journal->neighbours, process);
-        const need of_reader = member == IN_OTHER_RUN ? NEEDS_CONTENTS : NEEDS_INODE;
+        const cairn_membership member = membership_of(&journal->neighbours, process);
+        const bool is_job = member == CAIRN_IN_OTHER_RUN || member == CAIRN_IN_UNKNOWN_RUN;
+        const need of_reader = is_job ? NEEDS_CONTENTS : NEEDS_INODE;
 
-        if (member == IN_THIS_RUN) {
+        if (member == CAIRN_IN_THIS_RUN) {
             continue;
         }
         if (!is_interactive_shell(process)) {
