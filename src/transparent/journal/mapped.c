@@ -1,5 +1,16 @@
-/* Files that are mapped shared and writable. A store makes no system call, so all that it could
- * change is saved beforehand: at mmap, and after each cut while the program is still stopped. */
+/* Lets the files that a program has mapped shared and writable roll back. The journal usually saves
+ * old bytes when it holds the system call that would change them, but a store into a mapping makes
+ * no call. So all that a store could change is saved beforehand: at mmap, and again after each cut
+ * while the program is still stopped. This file does the latter, in three steps:
+ *
+ *   1. jn_inspect_mappings        At the cut, it lists these files in journal->mapped.
+ *   2. jn_check_mapped            It refuses the cut if a process outside the job can write to one,
+ *                                 since a rollback would undo that process's changes too.
+ *   3. cairn_journal_save_mapped  It copies each file into the journal, from the lowest mapped
+ *                                 offset to its end. Only then may the program continue.
+ *
+ * A program that has mapped a file of 1 GiB thus has 1 GiB copied after each snapshot, however
+ * little it changes. The ranks of a host share that work (mappers.h). */
 #include "foundation/base/array.h"
 #include "foundation/base/fail.h"
 #include "foundation/os/file.h"
@@ -16,7 +27,10 @@
 #include <sys/mman.h>
 #include <unistd.h>
 
-#define COSTLY_BYTES ((uint64_t)1 << 30)
+#define COSTLY_BYTES ((uint64_t)1 << 30) /* the user is warned of a file whose copy takes so much */
+#define TRIES_MAX    8                   /* to save a file that other ranks are renaming */
+
+/* ---------------------------------------------------------------- listing the files */
 
 static bool is_shared_file(const cairn_maps_entry *mapping)
 {
@@ -33,6 +47,17 @@ static jn_mapped *find_mapped(const cairn_journal *journal, const cairn_maps_ent
     return NULL;
 }
 
+/* Whether ranks on other hosts may save this file too. They must find this host's stores in it. */
+static bool is_shared_with_other_hosts(const cairn_journal *journal, const char *path)
+{
+    const jn_files *files = &journal->disk.files;
+    uint32_t flags = 0;
+
+    return journal->options.ranks > 1 && files->classify(files->context, path, &flags) == 0 && (flags & JN_REMOTE) != 0;
+}
+
+/* Lists a file, or refuses the cut if the file cannot roll back. The file is opened now, so that it
+ * can be found later under any name. */
 static cairn_status add_mapped(cairn_journal *journal, pid_t process, const cairn_maps_entry *seen, char *path,
                                cairn_error *error)
 {
@@ -54,11 +79,8 @@ static cairn_status add_mapped(cairn_journal *journal, pid_t process, const cair
                       .inode = seen->inode.number,
                       .offset = seen->offset,
                       .process = process};
-    uint32_t flags = 0;
 
-    /* Ranks on other hosts must find this host's stores when they save the file. */
-    if (file.fd >= 0 && journal->options.ranks > 1 && files->classify(files->context, path, &flags) == 0 &&
-        (flags & JN_REMOTE) != 0 && fdatasync(file.fd) != 0) {
+    if (file.fd >= 0 && is_shared_with_other_hosts(journal, path) && fdatasync(file.fd) != 0) {
         cairn_error cause;
 
         (void)jn_fail_sync(journal, errno, path, &cause);
@@ -66,7 +88,9 @@ static cairn_status add_mapped(cairn_journal *journal, pid_t process, const cair
         free(file.path);
         return cairn_fail(error, CAIRN_E_STATE, "%s", cause.text);
     }
-    if (file.fd < 0 || file.path == NULL || !jn_add_named(&journal->open_files, path, &location.state, false) ||
+    const bool is_open = file.fd >= 0 && file.path != NULL;
+
+    if (!is_open || !jn_add_named(&journal->open_files, path, &location.state, false) ||
         !CAIRN_RESERVE(journal->mapped, journal->mapped_capacity, journal->mapped_count + 1)) {
         (void)cairn_fail(error, CAIRN_E_STATE, "%s, which the program has mapped for writing, cannot be read: %s", path,
                          strerror(errno));
@@ -75,7 +99,8 @@ static cairn_status add_mapped(cairn_journal *journal, pid_t process, const cair
         return CAIRN_E_STATE;
     }
     journal->mapped[journal->mapped_count++] = file;
-    /* Something else may remove this last name, as a logout does in /dev/shm. */
+    /* The file is no longer counted as one that has other names left. Something else may remove this
+     * last one, as a logout does in /dev/shm. */
     if (location.state.links == 1 && jn_table_get(&journal->names_left, seen->inode.number, 0) != 0) {
         (void)jn_table_set(&journal->names_left, seen->inode.number, 0, 0);
     }
@@ -206,30 +231,50 @@ void jn_forget_mapped(cairn_journal *journal)
     journal->mapped_count = 0;
 }
 
-/* Some file systems set the time only when they write the pages. */
+/* ---------------------------------------------------------------- after the program's end */
+
+static bool was_mapped_on_local_disk(const jn_known *known)
+{
+    return (known->last.flags & JN_MAPPED) != 0 && !known->is_remote;
+}
+
+static bool is_at_its_path(const jn_files *files, const jn_known *known)
+{
+    jn_state state;
+
+    if (known->is_removed || known->is_kept || files->look(files->context, known->path, false, &state) != 0) {
+        return false;
+    }
+    return state.mode != 0 && state.inode == known->inode;
+}
+
+/* While a file is mapped, a new modification time may be the program's doing. Once the program is
+ * gone, each such file gets a guard: an entry that records its state, so that an undo notices later
+ * changes by others. It is synced first, since some file systems set the time only when they write
+ * the pages. */
 void jn_guard_unmapped(cairn_journal *journal)
 {
     const jn_files *files = &journal->disk.files;
     jn_recorder *recorder = &journal->recorder;
-    jn_state state;
 
     for (uint32_t i = 0; !journal->options.watches_itself && i < recorder->known_count; i++) {
         const jn_known *known = &recorder->known[i];
 
-        if ((known->last.flags & JN_MAPPED) != 0 && !known->is_remote && !known->is_removed && !known->is_kept &&
-            files->look(files->context, known->path, false, &state) == 0 && state.mode != 0 &&
-            state.inode == known->inode) {
-            const int failure = files->sync(files->context, known->path);
+        if (!was_mapped_on_local_disk(known) || !is_at_its_path(files, known)) {
+            continue;
+        }
+        const int failure = files->sync(files->context, known->path);
 
-            if (failure == 0) {
-                (void)jn_note_guard(recorder, known->path, JN_UNMAPPED);
-            } else {
-                (void)jn_fail_sync(journal, failure, known->path, NULL);
-            }
+        if (failure == 0) {
+            (void)jn_note_guard(recorder, known->path, JN_UNMAPPED);
+        } else {
+            (void)jn_fail_sync(journal, failure, known->path, NULL);
         }
     }
     jn_disk_forget(&journal->disk);
 }
+
+/* ---------------------------------------------------------------- saving the files */
 
 bool cairn_journal_has_mapped(cairn_journal *journal)
 {
@@ -239,7 +284,8 @@ bool cairn_journal_has_mapped(cairn_journal *journal)
     return has_mapped;
 }
 
-/* Another rank may have renamed the file since the cut. If it has removed it, it has saved it. */
+/* Another rank may have renamed the file since the cut, so its name is taken from the descriptor. A
+ * rank that has removed the file has saved it too. Returns 0 or an errno. */
 static int save_file(cairn_journal *journal, const jn_mapped *file, bool waits)
 {
     char link[JN_LINK_BYTES];
@@ -276,8 +322,8 @@ static void warn_of_cost(cairn_journal *journal, const char *path, uint64_t byte
     }
 }
 
-/* The first round passes over the files that other ranks are saving, so that all work at once. Those
- * that are done are closed. */
+/* Saves the listed files that are still open, and closes those that are done. Unless `waits` is set,
+ * it passes over a file that another rank is saving. */
 static int save_files(cairn_journal *journal, bool waits)
 {
     int failure = 0;
@@ -292,7 +338,7 @@ static int save_files(cairn_journal *journal, bool waits)
         }
         do {
             failure = save_file(journal, file, waits);
-        } while ((failure == ENOENT || failure == ESTALE) && ++tries < 8);
+        } while ((failure == ENOENT || failure == ESTALE) && ++tries < TRIES_MAX);
         if (failure == EINPROGRESS) {
             failure = 0;
             continue;
@@ -307,6 +353,8 @@ static int save_files(cairn_journal *journal, bool waits)
     return failure;
 }
 
+/* The first round waits for nobody, so that all ranks work at once. After a failure the program must
+ * not continue, since its stores could not be undone. */
 bool cairn_journal_save_mapped(cairn_journal *journal)
 {
     (void)pthread_mutex_lock(&journal->lock);

@@ -1,7 +1,16 @@
-/* Finds out whether another job uses a file or a directory that holds nothing of that job yet. On
- * this host /proc shows it. The tasks of an array also tell each other, by links in the array's
- * directory: the first task that finds a path there already leaves a link with the path's digest as
- * its name and the task's number as its target, and a second task leaves another. */
+/* Finds out whether another job uses a file or a directory, so that a rollback does not take it
+ * away. That is hard while it holds nothing of that job yet. Suppose that two jobs run
+ * `mkdir -p results`, and that the first one then rolls back. Its journal says that it has made the
+ * directory, which is still empty. Yet the second job is about to write there.
+ *
+ * There are two sources of evidence:
+ *
+ *   - On this host, /proc shows what other processes have open or mapped, and where they work. It
+ *     is read at the first question, and the answers are kept until jn_neighbours_forget.
+ *   - The tasks of a job array may be on any hosts, so they announce the existing paths that they
+ *     need. A task leaves a symbolic link in the array's directory, whose name is made of the path's
+ *     digest and whose target is the task's number. Only the first two tasks do so for a path. That
+ *     is enough, since at least one of the two is not the task that asks. */
 #include "foundation/os/file.h"
 #include "foundation/os/path.h"
 #include "foundation/os/proc.h"
@@ -21,8 +30,8 @@
 #define STATE_BYTES_MAX ((size_t)1 << 20)
 #define LINKS_MAX       4096 /* a rank that has left so many announces no more reads */
 #define SLACK_SECONDS   60   /* between the clocks of two file servers */
-#define FLUX_SECONDS    2    /* for so long after a change, another one is waited for */
-#define LOOK_SECONDS    0.01
+#define FLUX_SECONDS    2    /* after a change of a file, another is expected for so long */
+#define POLL_SECONDS    0.01
 
 /* What another job needs of a path. */
 typedef enum need {
@@ -32,6 +41,7 @@ typedef enum need {
     NEEDS_INODE     /* it is not known to be a job, and has the file open for reading */
 } need;
 
+/* The same path has another key for each need. */
 static uint64_t key_of(const cairn_journal *journal, const char *path, need what)
 {
     return journal->disk.files.digest(path, strlen(path)) + what;
@@ -42,7 +52,8 @@ static const char *dir_of_run(const cairn_journal *journal)
     return journal->sharing != NULL ? journal->sharing->dir : journal->options.run_dir;
 }
 
-/* The environment does not tell: a script's companion has none of Slurm's variables. */
+/* A task's DIR is named by its number, which the stored state of `cairn sbatch` has too. The
+ * environment would not tell, since a script's companion has none of Slurm's variables. */
 static bool is_task_of_array(const char *dir)
 {
     char path[CAIRN_PATH_BYTES];
@@ -69,7 +80,7 @@ static int64_t time_of_submission(const char *array)
     return stat(path, &about) == 0 ? about.st_mtime : 0;
 }
 
-/* Another job may have opened the file since the undo's check. */
+/* Reads /proc anew, since another job may have opened the file after the undo's check. */
 static bool has_other_writer(void *owner, const char *path)
 {
     cairn_journal *journal = owner;
@@ -121,7 +132,8 @@ static bool names_another_task(const jn_neighbours *neighbours, const char *link
     return readlink(link, task, sizeof task - 1) > 0 && strcmp(task, cairn_path_base(neighbours->dir)) != 0;
 }
 
-/* Without a link, the file or directory is protected once it holds something of this task. */
+/* Tells the array's other tasks that this one needs the path. A failure is ignored: without the
+ * link, the file or directory is still protected once it holds something of this task. */
 static void announce(cairn_journal *journal, const char *path, need what)
 {
     jn_neighbours *neighbours = &journal->neighbours;
@@ -153,6 +165,8 @@ static bool is_newer_than_array(const jn_neighbours *neighbours, const char *pat
     return S_ISREG(about.st_mode) && about.st_ctime >= neighbours->submitted - SLACK_SECONDS;
 }
 
+/* Announces that this task needs the contents of a file, unless the file is its own: one in its DIR,
+ * a temporary one, or one that it has created since the last snapshot. */
 static void announce_interest(cairn_journal *journal, const char *path)
 {
     const jn_neighbours *neighbours = &journal->neighbours;
@@ -177,12 +191,15 @@ static void announce_interest(cairn_journal *journal, const char *path)
 
 void jn_announce_open(cairn_journal *journal, const jn_location *location, uint64_t flags)
 {
-    const bool fails = (flags & (O_CREAT | O_EXCL)) == (O_CREAT | O_EXCL);
+    const bool is_exclusive = (flags & (O_CREAT | O_EXCL)) == (O_CREAT | O_EXCL);
+    const bool appends = (flags & O_APPEND) != 0;
+    const bool truncates = (flags & O_TRUNC) != 0;
 
-    if (fails || ((flags & O_APPEND) == 0 && location->state.size > 0)) {
+    /* The file exists, so an exclusive open fails, and the program relies on what it has found. */
+    if (is_exclusive || (!appends && location->state.size > 0)) {
         announce_interest(journal, location->path);
     } else {
-        announce(journal, location->path, (flags & (O_APPEND | O_TRUNC)) == O_TRUNC ? NEEDS_START : NEEDS_NODE);
+        announce(journal, location->path, truncates && !appends ? NEEDS_START : NEEDS_NODE);
     }
 }
 
@@ -198,6 +215,7 @@ void cairn_journal_announce_read(cairn_journal *journal, const char *path)
     (void)pthread_mutex_unlock(&journal->lock);
 }
 
+/* Whether a task other than this one has announced the key. */
 static bool is_announced(cairn_journal *journal, uint64_t key)
 {
     const jn_neighbours *neighbours = &journal->neighbours;
@@ -248,7 +266,12 @@ static void warn_if_relied_on(cairn_journal *journal, const char *path)
     const char *dir = journal->neighbours.dir;
     char text[600];
 
-    if (!forget_directory(journal, path) || jn_is_cache(path) || (dir[0] != '\0' && cairn_path_is_within(path, dir))) {
+    if (!forget_directory(journal, path)) {
+        return;
+    }
+    const bool is_in_dir = dir[0] != '\0' && cairn_path_is_within(path, dir);
+
+    if (jn_is_cache(path) || is_in_dir) {
         return;
     }
     (void)snprintf(text, sizeof text,
@@ -259,6 +282,8 @@ static void warn_if_relied_on(cairn_journal *journal, const char *path)
     journal->options.warn(journal->options.context, text);
 }
 
+/* `address` is that of the path in the program's memory. The path is shortened name by name, until
+ * the first missing directory is its last name. */
 void jn_warn_of_lost_directory(jn_request *request, int directory, uint64_t address)
 {
     cairn_journal *journal = request->journal;
@@ -298,6 +323,7 @@ static cairn_membership membership_of(const jn_neighbours *neighbours, pid_t pro
     return cairn_membership_of(process, (cairn_members){.dir = neighbours->dir});
 }
 
+/* Pipes, sockets and anonymous memory have no path. */
 static void add_use(cairn_journal *journal, const char *path, need what)
 {
     if (path[0] == '/') {
@@ -315,7 +341,7 @@ static void add_working_directory(cairn_journal *journal, pid_t process)
     add_use(journal, path, NEEDS_NODE);
 }
 
-/* A user who only looks at the results is no job. */
+/* A user who only looks at the results is no job. Such a shell leads a session on a terminal. */
 static bool is_interactive_shell(pid_t process)
 {
     char path[CAIRN_PATH_BYTES];
@@ -326,35 +352,49 @@ static bool is_interactive_shell(pid_t process)
            strcmp(input, "/dev/pts/") == 0;
 }
 
-static void list_used(cairn_journal *journal)
+static void add_uses_of(cairn_journal *journal, pid_t process, cairn_membership membership)
 {
-    char path[CAIRN_PATH_BYTES];
+    const bool is_job = membership == CAIRN_IN_OTHER_RUN || membership == CAIRN_IN_UNKNOWN_RUN;
+    const need of_reader = is_job ? NEEDS_CONTENTS : NEEDS_INODE;
 
-    CAIRN_PROC_EACH(process) {
-        if (readlink(cairn_proc_path(path, process, "exe"), &(char){0}, 1) <= 0) {
-            continue;
-        }
-        const cairn_membership member = membership_of(&journal->neighbours, process);
-        const bool is_job = member == CAIRN_IN_OTHER_RUN || member == CAIRN_IN_UNKNOWN_RUN;
-        const need of_reader = is_job ? NEEDS_CONTENTS : NEEDS_INODE;
-
-        if (member == CAIRN_IN_THIS_RUN) {
-            continue;
-        }
-        if (!is_interactive_shell(process)) {
-            add_working_directory(journal, process);
-        }
-        CAIRN_USES_EACH(use, process, CAIRN_USES_ALL) {
-            if (use.is_mapping) {
-                add_use(journal, use.path, NEEDS_CONTENTS);
-            } else {
-                add_use(journal, use.path, cairn_use_is_open_for(&use, S_IWUSR) ? NEEDS_NODE : of_reader);
-            }
+    if (!is_interactive_shell(process)) {
+        add_working_directory(journal, process);
+    }
+    CAIRN_USES_EACH(use, process, CAIRN_USES_ALL) {
+        if (use.is_mapping) {
+            add_use(journal, use.path, NEEDS_CONTENTS);
+        } else {
+            add_use(journal, use.path, cairn_use_is_open_for(&use, S_IWUSR) ? NEEDS_NODE : of_reader);
         }
     }
 }
 
-static bool is_needed_here(cairn_journal *journal, const char *path, need what)
+/* The kernel's threads, zombies and the processes of other users show no program, and no files. */
+static bool can_be_examined(pid_t process)
+{
+    char path[CAIRN_PATH_BYTES];
+
+    return readlink(cairn_proc_path(path, process, "exe"), &(char){0}, 1) > 0;
+}
+
+/* Notes what all processes outside this run use. */
+static void list_used(cairn_journal *journal)
+{
+    CAIRN_PROC_EACH(process) {
+        if (!can_be_examined(process)) {
+            continue;
+        }
+        const cairn_membership membership = membership_of(&journal->neighbours, process);
+
+        if (membership != CAIRN_IN_THIS_RUN) {
+            add_uses_of(journal, process, membership);
+        }
+    }
+}
+
+/* ---------------------------------------------------------------- the questions of an undo */
+
+static bool is_needed_on_host(cairn_journal *journal, const char *path, need what)
 {
     jn_neighbours *neighbours = &journal->neighbours;
 
@@ -367,9 +407,10 @@ static bool is_needed_here(cairn_journal *journal, const char *path, need what)
 
 static bool is_needed(cairn_journal *journal, const char *path, need what)
 {
-    return is_needed_here(journal, path, what) || is_announced(journal, key_of(journal, path, what));
+    return is_needed_on_host(journal, path, what) || is_announced(journal, key_of(journal, path, what));
 }
 
+/* Whether the file or directory itself must stay, whatever it holds. */
 bool jn_is_used_by_others(cairn_journal *journal, const char *path)
 {
     jn_state state = {0};
@@ -384,6 +425,7 @@ bool jn_is_used_by_others(cairn_journal *journal, const char *path)
     return journal->disk.files.look(&journal->disk, path, true, &state) != 0 || state.size == 0;
 }
 
+/* Returns the strongest evidence that another job relies on the file's contents. */
 jn_interest jn_interest_of_others(cairn_journal *journal, const char *path)
 {
     if (strlen(path) >= CAIRN_PATH_BYTES || jn_is_temporary(journal, path)) {
@@ -395,15 +437,16 @@ jn_interest jn_interest_of_others(cairn_journal *journal, const char *path)
     if (is_needed(journal, path, NEEDS_CONTENTS)) {
         return JN_INTEREST_SHOWN;
     }
-    return is_needed_here(journal, path, NEEDS_INODE) ? JN_INTEREST_OPEN : JN_INTEREST_UNKNOWN;
+    return is_needed_on_host(journal, path, NEEDS_INODE) ? JN_INTEREST_OPEN : JN_INTEREST_UNKNOWN;
 }
 
-/* /proc shows neither a writer on another host, nor one whose `open` is still emptying the file. */
+/* /proc shows neither a writer on another host, nor one whose `open` is still emptying the file. So
+ * a file that had just changed when it was `seen` is watched until that change is FLUX_SECONDS old. */
 bool jn_is_being_written(cairn_journal *journal, const char *path, const jn_state *seen)
 {
     jn_state now = {0};
 
-    if (is_needed_here(journal, path, NEEDS_NODE)) {
+    if (is_needed_on_host(journal, path, NEEDS_NODE)) {
         return true;
     }
     while (journal->disk.files.look(&journal->disk, path, true, &now) == 0) {
@@ -415,7 +458,7 @@ bool jn_is_being_written(cairn_journal *journal, const char *path, const jn_stat
         if (age > FLUX_SECONDS || age < -FLUX_SECONDS) {
             break;
         }
-        cairn_sleep(LOOK_SECONDS);
+        cairn_sleep(POLL_SECONDS);
     }
     return false;
 }
