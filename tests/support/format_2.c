@@ -1,6 +1,7 @@
 /* A part of format 2 is one of format 1 with two more groups: /captured has the process image in
- * chunks that are compressed one by one, and /chunks the table of those (foundation/sealed/chunked.h).
- * HDF5 only allocates the chunks. As in every sealed file, the writer stores their bytes itself. */
+ * chunks that are compressed one by one, and /chunks the table of those
+ * (foundation/sealed/chunked.h). HDF5 only allocates the chunks. As in every sealed file, the
+ * writer stores their bytes itself. */
 #include "support/format_2.h"
 
 #include "foundation/base/array.h"

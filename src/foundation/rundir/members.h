@@ -1,5 +1,5 @@
-/* Whether a process of this host belongs to a run. The supervisor starts each rank with the run's id
- * in CAIRN_RUN and its DIR in CAIRN_DIR. A program may have any environment, so a process is a
+/* Whether a process of this host belongs to a run. The supervisor starts each rank with the run's
+ * id in CAIRN_RUN and its DIR in CAIRN_DIR. A program may have any environment, so a process is a
  * member if it, or one of its ancestors, began with the run's variables. */
 #ifndef CAIRN_RUNDIR_MEMBERS_H
 #define CAIRN_RUNDIR_MEMBERS_H
@@ -9,8 +9,8 @@
 
 /* What those variables must be. */
 typedef struct cairn_members {
-    const char *run; /* the id, or NULL for any; a job script and each of its steps have their own */
-    const char *dir; /* NULL: any, and no file system is asked. The steps of its script count too. */
+    const char *run; /* the id, or NULL for any; each step of a script has its own */
+    const char *dir; /* NULL: any, and no file system is asked. The steps of a script count too. */
     bool needs_run;  /* CAIRN_RUN must be set, which it is not under a plain mpirun */
 } cairn_members;
 

@@ -99,15 +99,16 @@ static cairn_status add_mapped(cairn_journal *journal, pid_t process, const cair
         return CAIRN_E_STATE;
     }
     journal->mapped[journal->mapped_count++] = file;
-    /* The file is no longer counted as one that has other names left. Something else may remove this
-     * last one, as a logout does in /dev/shm. */
+    /* The file is no longer counted as one that has other names left. Something else may remove
+     * this last one, as a logout does in /dev/shm. */
     if (location.state.links == 1 && jn_table_get(&journal->names_left, seen->inode.number, 0) != 0) {
         (void)jn_table_set(&journal->names_left, seen->inode.number, 0, 0);
     }
     return CAIRN_OK;
 }
 
-/* A container may show the file under another path than the host does. Finds the host's path then. */
+/* A container may show the file under another path than the host does. Finds the host's path
+ * then. */
 static bool find_outside_container(pid_t process, const cairn_maps_entry *seen, char outside[static CAIRN_PATH_BYTES])
 {
     struct stat about;
@@ -322,8 +323,8 @@ static void warn_of_cost(cairn_journal *journal, const char *path, uint64_t byte
     }
 }
 
-/* Saves the listed files that are still open, and closes those that are done. Unless `waits` is set,
- * it passes over a file that another rank is saving. */
+/* Saves the listed files that are still open, and closes those that are done. Unless `waits` is
+ * set, it passes over a file that another rank is saving. */
 static int save_files(cairn_journal *journal, bool waits)
 {
     int failure = 0;
@@ -353,8 +354,8 @@ static int save_files(cairn_journal *journal, bool waits)
     return failure;
 }
 
-/* The first round waits for nobody, so that all ranks work at once. After a failure the program must
- * not continue, since its stores could not be undone. */
+/* The first round waits for nobody, so that all ranks work at once. After a failure the program
+ * must not continue, since its stores could not be undone. */
 bool cairn_journal_save_mapped(cairn_journal *journal)
 {
     (void)pthread_mutex_lock(&journal->lock);

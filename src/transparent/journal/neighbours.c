@@ -8,9 +8,9 @@
  *   - On this host, /proc shows what other processes have open or mapped, and where they work. It
  *     is read at the first question, and the answers are kept until jn_neighbours_forget.
  *   - The tasks of a job array may be on any hosts, so they announce the existing paths that they
- *     need. A task leaves a symbolic link in the array's directory, whose name is made of the path's
- *     digest and whose target is the task's number. Only the first two tasks do so for a path. That
- *     is enough, since at least one of the two is not the task that asks. */
+ *     need. A task leaves a symbolic link in the array's directory, whose name is made of the
+ *     path's digest and whose target is the task's number. Only the first two tasks do so for a
+ *     path. That is enough, since at least one of the two is not the task that asks. */
 #include "foundation/os/file.h"
 #include "foundation/os/path.h"
 #include "foundation/os/proc.h"
@@ -165,8 +165,8 @@ static bool is_newer_than_array(const jn_neighbours *neighbours, const char *pat
     return S_ISREG(about.st_mode) && about.st_ctime >= neighbours->submitted - SLACK_SECONDS;
 }
 
-/* Announces that this task needs the contents of a file, unless the file is its own: one in its DIR,
- * a temporary one, or one that it has created since the last snapshot. */
+/* Announces that this task needs the contents of a file, unless the file is its own: one in its
+ * DIR, a temporary one, or one that it has created since the last snapshot. */
 static void announce_interest(cairn_journal *journal, const char *path)
 {
     const jn_neighbours *neighbours = &journal->neighbours;
@@ -441,7 +441,8 @@ jn_interest jn_interest_of_others(cairn_journal *journal, const char *path)
 }
 
 /* /proc shows neither a writer on another host, nor one whose `open` is still emptying the file. So
- * a file that had just changed when it was `seen` is watched until that change is FLUX_SECONDS old. */
+ * a file that had just changed when it was `seen` is watched until that change is FLUX_SECONDS
+ * old. */
 bool jn_is_being_written(cairn_journal *journal, const char *path, const jn_state *seen)
 {
     jn_state now = {0};

@@ -1,5 +1,6 @@
-/* Lists the lines of /proc/PID/maps, and then the links in /proc/PID/fd (uses.h). The kernel answers
- * readlink(2) and lstat(2) for such a link by itself, and the link's mode is that of the descriptor. */
+/* Lists the lines of /proc/PID/maps, and then the links in /proc/PID/fd (uses.h). The kernel
+ * answers readlink(2) and lstat(2) for such a link by itself, and the link's mode is that of the
+ * descriptor. */
 #include "foundation/os/uses/uses.h"
 
 #include <fcntl.h>

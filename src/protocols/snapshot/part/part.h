@@ -109,8 +109,8 @@ typedef struct cairn_part_head {
 
 /* Write dir/process-NNNNNN.h5 durably: temporary name, fsync, seal, fsync, rename, fsync of dir (which is made, with
  * its parents, if missing). messages are in channel order for each sender. On error nothing is left under either
- * name, and the error names the file. CAIRN_E_FULL, CAIRN_E_ACCESS, CAIRN_E_IO, CAIRN_E_NOMEM. Thread-safe.
- * No state may be a captured one, which needs format 3 (part_file.h). */
+ * name, and the error names the file. CAIRN_E_FULL, CAIRN_E_ACCESS, CAIRN_E_IO, CAIRN_E_NOMEM.
+ * Thread-safe. No state may be a captured one, which needs format 3 (part_file.h). */
 cairn_status cairn_part_write(const char *dir, const cairn_part_head *head, const cairn_state *states,
                               size_t state_count, const cairn_in_flight *messages, size_t message_count,
                               cairn_part_seal *seal, cairn_error *error);

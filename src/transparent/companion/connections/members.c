@@ -1,5 +1,5 @@
-/* Tells whether the other end of a connection belongs to the job, which is a run with all its steps.
- * Only a connection that leads out of the job may be saved as closed.
+/* Tells whether the other end of a connection belongs to the job, which is a run with all its
+ * steps. Only a connection that leads out of the job may be saved as closed.
  *
  * If that end is on this host, /proc is searched for a process of the job that has its socket. The
  * processes of other hosts cannot be seen, so everything on a host of the job counts as a part of
@@ -93,7 +93,8 @@ static bool has_socket(pid_t pid, uint64_t inode)
     return false;
 }
 
-/* A rank whose DIR cannot be examined counts, since a connection within the job must not be closed. */
+/* A rank whose DIR cannot be examined counts, since a connection within the job must not be
+ * closed. */
 static bool is_member(pid_t pid, const char *dir)
 {
     char path[CAIRN_PATH_BYTES];
