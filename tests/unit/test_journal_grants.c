@@ -79,7 +79,7 @@ static void write_scattered(bool is_only_rank)
         jn_find_terms(&the.recorder, the.file, &terms);
         for (uint32_t k = 0; k <= terms.bar_count; k++) {
             admitted.from = k > 0 ? terms.bars[k - 1].to : 0;
-            admitted.to = k < terms.bar_count ? terms.bars[k].from : known->floor;
+            admitted.to = k < terms.bar_count ? terms.bars[k].from : known->old_size;
             CU_ASSERT_FALSE_FATAL(jn_ranges_gap(open, admitted, &(jn_range){0}));
             admits_first |= admitted.from <= known->last.offset && known->last.offset + BLOCK <= admitted.to;
         }

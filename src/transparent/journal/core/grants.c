@@ -41,18 +41,18 @@ void jn_find_terms(const jn_recorder *recorder, uint32_t file, jn_terms *terms)
     CAIRN_ASSERT(file < recorder->known_count);
     const jn_known *known = &recorder->known[file];
     const jn_ranges *open = recorder->is_only_rank ? &known->saved : &known->changed;
-    jn_range rest = {0, known->floor};
+    jn_range rest = {0, known->old_size};
     jn_range gap;
 
     terms->kind = recorder->must_sync ? JN_GRANT_NONE : find_kind(known); /* G1 */
     terms->bar_count = 0;
     if (open->count >= JN_GRANT_BARS - 1) { /* there is only space for the gaps that follow */
-        rest.from = jn_min(known->last.offset, known->floor);
+        rest.from = jn_min(known->last.offset, known->old_size);
         terms->bars[terms->bar_count++] = (jn_range){0, rest.from};
     }
     for (; jn_ranges_gap(open, rest, &gap); rest.from = gap.to) {
         if (terms->bar_count == JN_GRANT_BARS - 1) {
-            gap.to = known->floor;
+            gap.to = known->old_size;
         }
         terms->bars[terms->bar_count++] = gap;
     }

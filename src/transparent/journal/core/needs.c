@@ -1,7 +1,7 @@
 /* Derives from a call which cells it needs (needs.h), and compares the needs of two calls.
  *
  * A need is a range of cells, and has one of three sizes: a single cell for a name or a save, the
- * JN_LANES aligned cells of a file, or all cells. So two ranges are either apart, or one contains
+ * JN_FILE_CELLS aligned cells of a file, or all cells. So two ranges are either apart, or one contains
  * the other, which keeps merging and comparing them simple. The driver (turns.c, store/cells.c)
  * does the waiting. */
 #include "transparent/journal/core/needs.h"
@@ -10,7 +10,7 @@
 
 #include <string.h>
 
-_Static_assert(JN_GROUPS == 32 && JN_CELLS / JN_GROUPS % JN_LANES == 0, "a group has a bit, and whole files");
+_Static_assert(JN_GROUPS == 32 && JN_CELLS / JN_GROUPS % JN_FILE_CELLS == 0, "a group has a bit, and whole files");
 
 static bool contains(const jn_need *outer, const jn_need *inner)
 {
@@ -78,10 +78,10 @@ jn_reading jn_reading_by_change(jn_recorder *recorder, const jn_state *state, co
     if (known == NULL || !known->is_touched) {
         return reading;
     }
-    const uint64_t from = jn_min((change->flags & JN_APPEND) != 0 ? state->size : change->offset, known->floor);
+    const uint64_t from = jn_min((change->flags & JN_APPEND) != 0 ? state->size : change->offset, known->old_size);
     /* The recorder lengthens a write by the unfinished ones that may share its position. */
     const uint64_t length = jn_min(change->length, JN_END) + (known->unfinished > 0 ? known->unfinished_bytes : 0);
-    const jn_range old = {from, from + jn_min(length, known->floor - from)};
+    const jn_range old = {from, from + jn_min(length, known->old_size - from)};
 
     if (reading == JN_READING_CUTS) {
         return old.from < old.to ? reading : JN_READING_NONE;
@@ -92,12 +92,12 @@ jn_reading jn_reading_by_change(jn_recorder *recorder, const jn_state *state, co
 void jn_need_file(jn_needs *needs, uint64_t key, uint32_t rank, jn_reading reading)
 {
     const uint32_t mixed = (uint32_t)((key * UINT64_C(0x9e3779b97f4a7c15)) >> 32);
-    const uint32_t first = mixed % (JN_CELLS / JN_LANES) * JN_LANES;
+    const uint32_t first = mixed % (JN_CELLS / JN_FILE_CELLS) * JN_FILE_CELLS;
 
     if (reading == JN_READING_CUTS) {
-        need_cells(needs, first, JN_LANES, true);
+        need_cells(needs, first, JN_FILE_CELLS, true);
     } else if (reading == JN_READING_SAVES) {
-        need_cells(needs, first + (rank % JN_LANES), 1, true);
+        need_cells(needs, first + (rank % JN_FILE_CELLS), 1, true);
     }
 }
 

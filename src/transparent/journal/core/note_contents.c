@@ -137,7 +137,7 @@ static int touch(jn_recorder *recorder, const jn_target *target, jn_known *known
     flags |= target->path == NULL && !known->is_born ? JN_NAMELESS : 0;
     jn_describe(recorder, target->access, state, known->id, flags);
     known->is_touched = true;
-    known->floor = state->size;
+    known->old_size = state->size;
     known->old_mtime = state->mtime;
     recorder->must_sync |= !known->is_born;
     return 0;
@@ -211,12 +211,12 @@ static int save(jn_recorder *recorder, const char *access, jn_known *known, jn_r
     }
     const uint64_t last = known->last_save.to - known->last_save.from;
     const uint64_t extent = gap.from == known->last_save.to ? jn_min(2 * last, limits->ahead_max) : 0;
-    const bool is_dense = known->saves++ > known->floor / limits->ahead_min / SYNC_BLOCKS;
+    const bool is_dense = known->saves++ > known->old_size / limits->ahead_min / SYNC_BLOCKS;
     const uint64_t block = jn_max(limits->ahead_min, is_dense ? limits->ahead_max : 0);
 
     range.from = gap.from - (gap.from % block);
     range.to = jn_max(range.to, range.from + extent);
-    range.to = jn_min(range.to + ((block - (range.to % block)) % block), known->floor);
+    range.to = jn_min(range.to + ((block - (range.to % block)) % block), known->old_size);
     known->last_save = range;
     recorder->must_sync = true;
     while (jn_ranges_gap(&known->saved, range, &gap)) {
@@ -392,7 +392,7 @@ int jn_note_change(jn_recorder *recorder, const jn_target *target, jn_entry chan
     }
 
     /* The old bytes in the range are saved before the rank first changes them. */
-    const jn_range old = {change.offset, jn_min(change.offset + change.length, known->floor)};
+    const jn_range old = {change.offset, jn_min(change.offset + change.length, known->old_size)};
     jn_range gap;
     const bool is_first = jn_ranges_gap(&known->changed, old, &gap);
 
@@ -479,7 +479,7 @@ void jn_finish(jn_recorder *recorder, uint32_t file, jn_outcome outcome)
  * first time. If there is no memory, a later change is taken for the first too. */
 static bool add_changed(jn_known *known, const jn_entry *change)
 {
-    const jn_range old = {change->offset, jn_min(jn_range_of(change).to, known->floor)};
+    const jn_range old = {change->offset, jn_min(jn_range_of(change).to, known->old_size)};
     const bool is_first = jn_ranges_gap(&known->changed, old, &(jn_range){0});
 
     if (is_first) {

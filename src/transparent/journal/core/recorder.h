@@ -49,7 +49,7 @@ typedef struct jn_known {
     bool has_links;     /* its hard links were searched for */
     bool is_touched;    /* it has its JN_FILE entry */
     bool is_listed;     /* in the recorder's `unsettled` */
-    uint64_t floor;     /* its size in its JN_FILE; bytes from here on need not be saved */
+    uint64_t old_size;  /* its size in its JN_FILE; bytes from here on need not be saved */
     int64_t old_mtime;  /* its time then */
     jn_ranges saved;    /* the old bytes that JN_BYTES entries have */
     jn_ranges changed;  /* the old bytes in JN_CHANGE entries that are never replaced */

@@ -410,7 +410,7 @@ void jn_vouch_known(cairn_journal *journal, const jn_known *known, bool is_cut, 
     const jn_entry *last = &known->last;
     jn_found found;
     const bool is_there = jn_find_node(journal, known->path, &found) == 0 && found.about.stx_ino == known->inode;
-    bool was_own = known->floor == 0; /* none of its bytes are older than this segment */
+    bool was_own = known->old_size == 0; /* none of its bytes are older than this segment */
 
     if (last->kind != JN_CHANGE) { /* only the mode has changed */
         if (is_there && S_ISDIR(found.about.stx_mode)) {
@@ -422,8 +422,8 @@ void jn_vouch_known(cairn_journal *journal, const jn_known *known, bool is_cut, 
      * ranks come here at each cut, so each then reads only its own facts. */
     if (!was_own && !rewrites(last)) {
         load(journal, !is_cut);
-        was_own = has_state(journal, known->inode, known->floor, (uint64_t)known->old_mtime) ||
-                  (is_there && has(journal, digest_of(journal, LENGTH, found.node, known->floor, 0)));
+        was_own = has_state(journal, known->inode, known->old_size, (uint64_t)known->old_mtime) ||
+                  (is_there && has(journal, digest_of(journal, LENGTH, found.node, known->old_size, 0)));
     }
     if (put_states(journal, last, was_own, facts) && is_there && (last->flags & JN_SETTLED) != 0) {
         put(facts, digest_of(journal, LENGTH, found.node, last->size, 0));
