@@ -166,6 +166,8 @@ double cairn_pace_committed(cairn_process *p, const cut *c)
 
     own->suspended = 0.0;
     if (cairn_level_of(p, c->head.number) == CAIRN_LEVEL_SHARED) {
+        /* The faster of the last two snapshots counts, so that a single stall of the file system
+         * does not leave the job unprotected for a long time. */
         own->measured = own->newest > 0.0 ? fmin(seconds, own->newest + estimate_gain(p)) : seconds;
         own->newest = seconds;
         own->measured_bytes = saved_bytes(p);

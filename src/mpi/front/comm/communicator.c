@@ -194,6 +194,7 @@ void communicator_started(void)
     }
 }
 
+/* The numbers of collective calls go back to those at cairn_restore, as a replacement's do. */
 void communicator_undone(void)
 {
     newest = world;

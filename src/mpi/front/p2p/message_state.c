@@ -3,7 +3,8 @@
  *  - a message that came before its receive;
  *  - one that a nonblocking receive has got, while the program has not heard of it from MPI_Wait or
  *    the like. The program makes that receive again when it starts again.
- * Before them stands the number that the next synchronous send gets. */
+ * Before them stands the number that the next synchronous send gets. A snapshot may contain the
+ * acknowledgement of an earlier one, so that number must not be used again. */
 #include "foundation/os/notify.h"
 #include "mpi/front/p2p/audit.h"
 #include "mpi/front/p2p/message_parts.h"
