@@ -7,13 +7,18 @@
 
 #include "foundation/os/host/features.h"
 #include "foundation/os/host/peek.h"
+#include "transparent/image/grants.h"
+#include "transparent/image/introduce.h"
 
 #include <errno.h>
 #include <pthread.h>
 #include <sched.h>
 #include <unistd.h>
 
-#define BEFORE_FORK (-0xca2) /* as the descriptor of fchmod */
+#define BEFORE_FORK (-0xca3) /* as the descriptor of fchmod */
+
+_Static_assert(BEFORE_FORK != CAIRN_INTRODUCTION && BEFORE_FORK != CAIRN_GRANTS_REQUEST,
+               "each request to the journal has a number of its own");
 
 /* fork holds the locks of malloc in its system call, which therefore must not wait for a thread. */
 static void announce_fork(void)
