@@ -3,7 +3,25 @@
  * the port's files.
  *
  * Except for those of outside/, the functions are async-signal-safe and do not use errno. A failure
- * is a negative errno. A `context` is that of a signal handler. */
+ * is a negative errno. A `context` is that of a signal handler.
+ *
+ * These are the constants of a port, here without their prefix CAIRN_ARCH_:
+ *
+ * - ELF_MACHINE, AUDIT and PLATFORM name the processor in executables, in seccomp filters and in
+ *   the auxiliary vector.
+ * - GLIBC... and VERSIONED give glibc's symbol versions, and RSEQ_SIGNATURE its signature for rseq.
+ * - VDSO_FUNCTIONS lists the vDSO's functions, with getrandom as the sixth and last.
+ * - FILE_CALLS, DESCRIPTOR_CALLS and SYS_... are older system calls, which the journal's filter has
+ *   to stop by their own numbers. A port without them has empty lists, and defines SYS_... as
+ *   NO_CALL.
+ * - PROCESS_SETTINGS and THREAD_SETTINGS list what a restore brings back, or a snapshot refuses.
+ * - LIBRARY_FLAGS are the flags that glibc adds to every signal action. Without CONTEXT_FLAGS a
+ *   handler gets no context.
+ * - PROT_LANDING_PADS is the protection of code whose indirect branches are checked.
+ * - The names that end in _BYTES are the sizes of the code that a port writes at run time.
+ *
+ * CAIRN_USER_END is only an upper bound of user space, whose true end a restore finds out.
+ * CAIRN_SYS_... are numbers of system calls that old headers lack. */
 #ifndef CAIRN_ARCH_ARCH_H
 #define CAIRN_ARCH_ARCH_H
 

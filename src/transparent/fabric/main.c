@@ -1,5 +1,8 @@
 /* cairn-fabric: the guest that gives a transparent program an endpoint of libfabric. As a process
- * of its own, it prints which provider and device this host offers (serve.h). */
+ * of its own, it prints which provider and device this host offers (serve.h).
+ *
+ * Debian's libfabric is linked with the libraries of PSM, whose constructors slow each start down.
+ * They calibrate the cycle counter against the real clock, so shorter sleeps would not help. */
 #include "foundation/base/parse.h"
 #include "transparent/fabric/endpoint.h"
 #include "transparent/fabric/serve.h"

@@ -1,6 +1,8 @@
 /* The signal filter is a handler, which a new program lacks until its agent has started. So the
  * filtered signals are blocked from just before an exec until then: by the keeper for the first
- * program, and by the agent for the others. */
+ * program, and by the agent for the others.
+ *
+ * The keeper itself, the loader and the tracer are executed with all signals blocked. */
 #ifndef CAIRN_IMAGE_SHIELD_H
 #define CAIRN_IMAGE_SHIELD_H
 

@@ -1,5 +1,8 @@
 /* Shared memory for the front. The process may be saved and restored between any two instructions
- * here; window_memory.h has the rules that make this safe. */
+ * here; window_memory.h has the rules that make this safe.
+ *
+ * process_vm_readv could also reach the windows of MPI_Win_create. But it costs a system call,
+ * needs the target's id in the origin's PID namespace, and is subject to Yama. */
 #include "foundation/os/file.h"
 #include "mpi/back.h"
 #include "transparent/image/agent/agent.h"

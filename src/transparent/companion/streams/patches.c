@@ -6,7 +6,9 @@
  * after the opposite patches have been stored for a later rollback. To the supervisor that looks like
  * a rollback after which the output has differed, so it passes the patches of a proxy on.
  *
- * A list of patches is the place of the file's end, followed by places with their bytes. */
+ * A list of patches is the place of the file's end, followed by places with their bytes.
+ *
+ * A mapped file may change anywhere, so it is compared as a whole. The list is held in memory. */
 #include "transparent/companion/streams/parts.h"
 
 #include "foundation/os/durable.h"

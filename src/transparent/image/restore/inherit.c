@@ -3,7 +3,10 @@
  * The first loader maps areas that cover all mappings with inherited runs. Before a loader forks a
  * process, it gets that process's preloads. When all exist, each keeps what is its own of this and
  * drops the rest. What each loader holds is tracked, so a plan that does not suit the forks costs
- * memory, and never gives a process a wrong page. */
+ * memory, and never gives a process a wrong page.
+ *
+ * A private mapping of a memfd could share pages without a fork, but MADV_DONTNEED would then bring
+ * back the saved contents instead of zeros. */
 #include "transparent/image/restore/parts.h"
 
 #include <sys/mman.h>

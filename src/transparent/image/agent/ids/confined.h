@@ -1,5 +1,7 @@
 /* A container with --pid has no PID namespace under Cairn (transparent/container/init.c). But its
- * processes find only each other, so that `pkill` and `kill -1` do not hit the user's other jobs. */
+ * processes find only each other, so that `pkill` and `kill -1` do not hit the user's other jobs.
+ *
+ * A listing of /proc by scandir bypasses readdir, and still shows all processes. */
 #ifndef CAIRN_IMAGE_AGENT_IDS_CONFINED_H
 #define CAIRN_IMAGE_AGENT_IDS_CONFINED_H
 

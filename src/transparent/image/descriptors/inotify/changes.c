@@ -1,6 +1,8 @@
 /* A step, or another job, goes on changing files after a snapshot. A restored watcher gets the
  * events that lead from the files of its snapshot to the present ones. A rollback keeps sizes and
- * modification times, but a copy of a run has other inodes, so only the former show a change. */
+ * modification times, but a copy of a run has other inodes, so only the former show a change.
+ *
+ * Only the outcome is known, so several changes of one file count as one. */
 #include "transparent/image/descriptors/inotify/parts.h"
 
 #include "foundation/os/dir.h"
