@@ -1,3 +1,12 @@
+/* Runs `cairn mpirun ...` without a script, as launcher_run.h describes. These are its rules:
+ *
+ * - The record has the command as it was typed, so that the same line finds its run again.
+ * - The request is stored under the run's id, so a new run never finds that of an earlier one.
+ * - A new run is recorded before its survey, since srun may wait for long, and `cairn stop` must
+ *   reach it meanwhile.
+ * - A resume surveys the stored request again. The hosts may be others, but not the environment.
+ * - A run with neither a snapshot nor a journal begins anew, since a corrected hostfile may give it
+ *   other ranks. */
 #include "command/supervisor/launcher_run.h"
 
 #include "command/supervisor/companion.h"

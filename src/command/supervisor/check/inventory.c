@@ -8,8 +8,11 @@
  * A checksum covers the bytes from FROM to SIZE. The script has read those before FROM, so the
  * output of a step is mostly not read at all. The inventory holds until the next launch.
  *
- * A supervisor that is killed leaves no inventory. The files are then compared with what their writers
- * have noted on the way: their checksums (rundir/sums.h), and their names in the journal's index. */
+ * A supervisor that is killed leaves no inventory. The files are then compared with what their
+ * writers have noted on the way: their checksums (rundir/sums.h), and their names in the journal's
+ * index. Those checksums lack the batch of output that was being written, and what a launcher has
+ * printed itself since the last batch. The loss of a step's `begun` or `signal-N`, or of the newest
+ * `allocation-N`, is seen only with an inventory. */
 #include "command/supervisor/check/parts.h"
 
 #include "foundation/base/array.h"

@@ -1,3 +1,15 @@
+/* Decides whether libcairnmpi is preloaded into an unmodified program. That is done only for --mpi
+ * or for an option that needs the library, since it has risks:
+ *
+ * - The symbols of a program and its libraries show which MPI functions it may call, but not what
+ *   its plugins do. C++ code refers to MPI_Comm_spawn in unused copies of MPI's C++ bindings, so
+ *   there only an actual call counts.
+ * - On a host that lacks the library, ld.so ignores LD_PRELOAD, and the ranks would wait for ever.
+ *   The supervisor sees the warning of ld.so, and launches again without the library.
+ * - The library copies with the CPU, which cannot read the memory of a GPU.
+ * - Floating-point sums may differ in their last digits. Open MPI chooses the order of addition by
+ *   its version, the site's parameters, the size of the data and the placement of the ranks. Its
+ *   own reductions cannot be used, since they neither report failures nor appear in traces. */
 #include "command/supervisor/launcher/preload.h"
 
 #include "command/supervisor/companion.h"

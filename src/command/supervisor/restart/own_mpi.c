@@ -1,3 +1,11 @@
+/* Takes a script back to before one of its commands loaded Cairn's MPI (own_mpi.h).
+ *
+ * At the first cut after a command has loaded a front, the companion writes that attempt's number
+ * to RUNDIR_FIRST_WITH_MPI. The newest snapshot below that number is then not pruned, and neither
+ * is its journal. If the command turns out to need its own MPI, the companion writes the mark with
+ * its reason. The supervisor checks the floor and the journal, goes back as for --from, and only
+ * then empties the mark. Later launches tell the commands of that mark through the control block,
+ * since a variable would not reach the commands of a restored shell. */
 #include "command/supervisor/restart/own_mpi.h"
 
 #include "command/supervisor/restart/back.h"

@@ -19,7 +19,8 @@ void cairn_openmpi_start_lightly(const cairn_launch_plan *plan, cairn_command *c
 
     /* In every process hwloc would load X11 and OpenCL, read each PCI device, and move to each CPU
      * in turn. The programs of scripts and steps have an environment of their own, and still see
-     * those devices. */
+     * those devices. A synthetic topology would be quicker still, but a site's file of parameters
+     * may refer to the real one. */
     if (options->kind.is_part) {
         cairn_command_default_env(command, "HWLOC_PLUGINS_PATH", "");
         cairn_command_default_env(command, "HWLOC_COMPONENTS", "-linux:pci,-linux:io,-x86");
@@ -31,7 +32,8 @@ void cairn_openmpi_start_lightly(const cairn_launch_plan *plan, cairn_command *c
         skip_components(plan->traits->openmpi, command);
     }
     /* PMIx's store in shared files takes longer to create than a few ranks take to ask mpirun for
-     * their keys. Spawned ranks keep it. A companion hides PMIx's variables from its program. */
+     * their keys. With 32 ranks it is the faster way, and spawned ranks keep it too. A companion
+     * hides PMIx's variables from its program. */
     if (options->kind.saves_processes && is_small) {
         cairn_command_default_env(command, "PMIX_MCA_gds", "hash");
     }

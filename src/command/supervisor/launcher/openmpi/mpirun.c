@@ -432,7 +432,9 @@ static void build(const cairn_launch_plan *plan, const cairn_scratch *scratch, c
     add_default(&b, openmpi->raw_output[0], openmpi->raw_output);
     /* The ranks of a failed job have nothing to clean up, but get 2 s for it by default. */
     add_launcher_parameter(&b, openmpi->kill_timeout, "0");
-    /* A daemon that forks from threads can miss the exit of a rank, and then never ends. */
+    /* A daemon that forks from threads can miss the exit of a rank, and then never ends: the main
+     * thread discards the status of a child whose pid is not recorded yet. A higher
+     * odls_base_cutoff would not suffice, since PRRTE's remote daemons always use threads. */
     add_launcher_parameter(&b, "odls_base_max_threads", "0");
     if (cairn_run_tolerates_failures(plan->options)) {
         add_failure_tolerance(&b);
