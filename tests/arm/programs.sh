@@ -10,9 +10,7 @@
 what=$1
 
 # To start a program takes a guest about 50 ms, so the usual polling would take most of its time.
-nap() {
-    read -rt 0.5 -u "$never" || true
-}
+fixed_nap=0.5
 
 # compile_nbody [MPICC]: with signed return addresses. Fewer stars suit an emulator.
 compile_nbody() {

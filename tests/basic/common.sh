@@ -35,13 +35,6 @@ start() {
     started+=("$pid")
 }
 
-# stop_run: `cairn stop` saves the run and ends it.
-stop_run() {
-    must cairn stop
-    finish
-    expect_code 85 "$what"
-}
-
 # --- The rest is for solver.c and train.py, which write the file $results. ---
 
 # compile_solver OPTION...

@@ -98,11 +98,11 @@ try_form() {
     user_directory "$work"
     echo "- $what"
     submit 3 2
-    judge "$work/log"
+    check_placement "$work/log"
     for ((round = 0; round < ${ROUNDS:-3}; round++)); do
         pick between_jobs during_job
         "$picked"
-        judge "$work/log"
+        check_placement "$work/log"
     done
     what="$form, the end"
     ask end

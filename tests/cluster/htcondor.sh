@@ -55,10 +55,8 @@ condor() {
     as_cluster_user "$work" "condor_$1" "${@:2}"
 }
 
-await() {
-    until_true "$patience" "${@:2}" && return
+describe_hang() {
     tail -n 20 "$work"/job.{log,err} "$room"/condor-*/execute/*/_condor_stderr
-    give_up "waited in vain for $1"
 }
 
 has_reached() {
@@ -72,12 +70,12 @@ has_checkpoint() {
 
 # move_from GATE HOST [OPTION]: the earlier gates are shut, so the job ends only if it keeps its work.
 move_from() {
-    await "a checkpoint at $1" has_checkpoint "$1"
+    await_within "$patience" "a checkpoint at $1" has_checkpoint "$1"
     touch "$room/now" # Its files may be ahead of the snapshot of a step that was just starting.
-    await "the next checkpoint" test "$checkpoint" -nt "$room/now"
+    await_within "$patience" "the next checkpoint" test "$checkpoint" -nt "$room/now"
     rm "$gates"/*
     condor qedit 1 Requirements "Machine == \"$2\"" && condor vacate_job "${@:3}" 1
-    await "the job on $2" has_reached "$2" "$1"
+    await_within "$patience" "the job on $2" has_reached "$2" "$1"
 }
 
 pass 1 2 3 4 5
@@ -91,7 +89,7 @@ move_from 2 moss
 pass 2 3
 move_from 4 stone -fast
 pass 4 5
-await "the job's end" grep -q 'Job terminated' "$work/job.log"
+await_within "$patience" "the job's end" grep -q 'Job terminated' "$work/job.log"
 expect_text "$work/job.log" 'return value 0' "the status"
 diff -r "$room/plain/results" "$work/results" || fail "the files differ"
 diff "$room/plain/job.out" "$work/job.out" || fail "the output differs"

@@ -24,8 +24,9 @@ work=997 # microseconds; LINGER would also stretch any other pause of this lengt
 job=("$jobs/heat" --size "$ranks" --steps 1000 --work "$work")
 limit=100
 
-await() {
-    until_true 60 "${@:2}" || give_up "in vain: $1"
+# await_stage WHAT COMMAND...: also prints when it has come.
+await_stage() {
+    await_within 60 "$@"
     echo "- $SECONDS s: $1"
 }
 
@@ -37,12 +38,12 @@ has_newer_snapshot() {
     [ "$(committed "$dir")" != "$1" ]
 }
 
-# take_snapshot HOSTS: above 64 ranks, each of them writes one file.
-take_snapshot() {
+# snapshot_on_hosts HOSTS: above 64 ranks, each of them writes one file.
+snapshot_on_hosts() {
     local before files
     before=$(committed "$dir")
     kill -USR1 "$supervisor"
-    await "a snapshot" has_newer_snapshot "$before"
+    await_stage "a snapshot" has_newer_snapshot "$before"
     files=$(find "$dir/snapshots/$(committed "$dir")" -name '*.h5' ! -name snapshot.h5 | wc -l)
     ((files == (ranks > 64 ? $1 : ranks))) || fail "a snapshot of $1 hosts has $files part files"
 }
@@ -120,23 +121,23 @@ echo "- $SECONDS s: the hosts are up"
 
 begin nsenter --net --uts --mount --pid --target "${host_of[head]}" --wd="$room" -- \
     "$cairn" run -n "$ranks" --spares "$slots" --hostfile "$room/hostfile" --dir "$dir" --interval off -- "${job[@]}"
-await "all ranks run" ranks_show "$dir" "$ranks" 'phase running'
+await_stage "all ranks run" ranks_show "$dir" "$ranks" 'phase running'
 supervisor=$(pgrep -P "$pid")
-take_snapshot ${#nodes[@]}
+snapshot_on_hosts ${#nodes[@]}
 print_costs check_opens
 check_sockets
 echo "- $SECONDS s: the counts are taken"
 
 lose_host node2
-await "the ranks of node2 are replaced" has_printed 'recovered in place|; restart '
+await_stage "the ranks of node2 are replaced" has_printed 'recovered in place|; restart '
 grep 'recovered in place' "$err"
-take_snapshot ${#nodes[@]}
+snapshot_on_hosts ${#nodes[@]}
 [ "$(got_over)" -eq 1 ] || fail "the loss of node2 was not one recovery"
 ranks_show "$dir" "$slots" ' host spare ' || fail "the spares do not carry $slots ranks"
 
 lose_host node1
-await "the job is relaunched" has_printed 'restarted from snapshot'
-take_snapshot $((${#nodes[@]} - 1))
+await_stage "the job is relaunched" has_printed 'restarted from snapshot'
+snapshot_on_hosts $((${#nodes[@]} - 1))
 kill -TERM "$supervisor"
 finish
 echo "- $SECONDS s: the job has stopped"

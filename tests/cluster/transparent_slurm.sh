@@ -20,7 +20,7 @@ clean_up_more() {
     end_hosts
 }
 # shellcheck source=slurm/common.sh
-. "$(dirname "$0")/slurm/common.sh" # with an `await` of its own
+. "$(dirname "$0")/slurm/common.sh"
 # shellcheck source=array/slurm.sh
 . "$(dirname "$0")/array/slurm.sh"
 
@@ -41,25 +41,21 @@ submit_melt() {
         fail "$what: sbatch"
         return 1
     }
-    await 60 "$what" is_at_gate
+    await_slurm 60 "$what" is_at_gate
 }
 
 advance() {
     open_next_gate
-    await 60 "$what" is_at_gate
+    await_slurm 60 "$what" is_at_gate
 }
 
 expect_survival() {
     open_all_gates
-    await 90 "$what" is_over
+    await_slurm 90 "$what" is_over
     [ "$(state_of "$id")" = COMPLETED ] || fail "$what: it ended as $(state_of "$id")"
     expect_text "$log" 'restarted from snapshot' "$what"
     expect_undisturbed "$what" "$answer"
     took "$what"
-}
-
-rank_hosts() {
-    heartbeats "$dir" | sed -n 's/.* host \([a-z]*\) .*/\1/p'
 }
 
 # The limit is shortened, so that Slurm sends its signal at its next check. There is no snapshot
@@ -67,29 +63,29 @@ rank_hosts() {
 time_limit() {
     CAIRN_RUN_OPTIONS="--interval off" submit_melt time-limit && advance || return
     on head scontrol update JobId="$id" TimeLimit=2
-    await 100 "$what" says 'stopped after a last snapshot; requeueing' || return
-    await 60 "$what" on head scontrol update JobId="$id" TimeLimit=60
-    await 100 "$what" says 'start 1 on' && expect_survival
+    await_slurm 100 "$what" says 'stopped after a last snapshot; requeueing' || return
+    await_slurm 60 "$what" on head scontrol update JobId="$id" TimeLimit=60
+    await_slurm 100 "$what" says 'start 1 on' && expect_survival
 }
 
 requeue() {
     CAIRN_RUN_OPTIONS="--interval off" submit_melt requeue --partition=rough --nodes=2 --ntasks=3 --ntasks-per-node=2 \
         --exclude="${rough[2]}" && advance || return
     on head scontrol requeuehold "$id"
-    await 60 "$what" on head scontrol update JobId="$id" Partition=main
-    await 60 "$what" on head scontrol release "$id"
-    await 100 "$what" says 'start 1 on' && advance || return
-    ! rank_hosts | grep -qx -e "${rough[0]}" -e "${rough[1]}" || fail "$what: the ranks are on $(rank_hosts | xargs)"
+    await_slurm 60 "$what" on head scontrol update JobId="$id" Partition=main
+    await_slurm 60 "$what" on head scontrol release "$id"
+    await_slurm 100 "$what" says 'start 1 on' && advance || return
+    ! rank_hosts | grep -qw -e "${rough[0]}" -e "${rough[1]}" || fail "$what: the ranks are on $(rank_hosts)"
     expect_survival
 }
 
 # Two jobs lose the same node, which is not that of their batch scripts.
 lost_node() {
     CAIRN_RUN_OPTIONS="--interval 2" submit_melt lost-node --partition=rough && advance || return
-    await 60 "$what" has_snapshot_above "$(newest_snapshot)" && advance || return
+    await_slurm 60 "$what" has_snapshot_above "$(newest_snapshot)" && advance || return
     : >"$room/ready-$id"
-    await 200 "$what" says "host ${rough[2]} (was lost|is not in the allocation)" && advance || return
-    ! rank_hosts | grep -qx "${rough[2]}" || fail "$what: a rank is still on the lost node"
+    await_slurm 200 "$what" says "host ${rough[2]} (was lost|is not in the allocation)" && advance || return
+    ! rank_hosts | grep -qw "${rough[2]}" || fail "$what: a rank is still on the lost node"
     expect_survival
 }
 
@@ -98,7 +94,7 @@ both_are_ready() {
 }
 
 lose_node() {
-    await 100 "a lost node" both_are_ready && cut_off "${rough[2]}"
+    await_slurm 100 "a lost node" both_are_ready && cut_off "${rough[2]}"
 }
 
 # They mostly wait, so all run at once. Only the jobs that are to lose a node use the last one.

@@ -35,12 +35,12 @@ through_limits() {
     show=$work.said
     user "CASE=$work" "${@:2}" &>"$show" &
     tool=$!
-    await 90 "$what" or_ended test -s "$work/word" || return
+    await_slurm 90 "$what" or_ended test -s "$work/word" || return
     word=$(cat "$work/word") dir=$(find "$work" -path '*/.cairn/[0-9]*' -prune)
     id=${dir##*/}
-    await 240 "$what" or_ended has_met_three_limits || return
-    open_gate
-    await 90 "$what" is_dead "$tool" || return
+    await_slurm 240 "$what" or_ended has_met_three_limits || return
+    let_job_pass
+    await_slurm 90 "$what" is_dead "$tool" || return
     wait "$tool" || { fail "$what: status $?" && return; }
     count=$(($(wc -l <"$work/result") - 1))
     { seq "$count" && echo "$word after $count"; } | cmp - "$work/result" || fail "$what: another result"

@@ -85,14 +85,16 @@ test_setting OMPI_MCA_mpi_yield_when_idle=1
 
 # Nobody writes into this pipe, and it does not end: to wait a moment without a process for it.
 exec {never}<> <(:)
+# An emulated host takes long to start a program, so its tests set $fixed_nap to poll less often.
 nap() {
-    read -rt "$1" -u "$never" || true
+    read -rt "${fixed_nap:-$1}" -u "$never" || true
 }
 failures=0
 raw=() # for a plain mpirun, whose output is looked at: that of Open MPI 5 mixes streams without
 case $(mpirun --version 2>/dev/null) in *'(Open MPI) 5.'*) raw=(--output :RAW) ;; esac
 started=() # process ids that a test put into the background
 running=   # and the one that it waits for
+as_user=() # precedes a command that the user of the run types
 
 # Jobs that `cairn serve` has started in DIR $1 go on without it, also when a check has failed.
 end_jobs_in() {
@@ -217,8 +219,14 @@ run() {
     [ "$code" -ne 124 ] || fail "no end within $((limit * slowness)) s: $*"
 }
 
-# The same in the background; its id is $pid. Wait for it with finish. When `cairn run` is told to stop its job has time for a last
-# snapshot.
+# must_run COMMAND...: as `run`, for a preparation without which the test cannot go on.
+must_run() {
+    run "$@"
+    [ "$code" -eq 0 ] || give_up "$*"
+}
+
+# As `run`, but in the background; its id is $pid. Wait for it with finish. When `cairn run` is told
+# to stop its job has time for a last snapshot.
 begin() {
     check_environment
     [[ "$1 ${2-}" != *cairn\ run ]] || set -- "$1" run "${long_grace[@]}" "${@:3}"
@@ -318,6 +326,99 @@ until_true() {
     done
 }
 
+# --- waiting: each of these gives the test up if it waits in vain ---
+
+# A test may define describe_hang, which prints what is needed to understand the failure.
+give_up_waiting() {
+    if declare -F describe_hang >/dev/null; then
+        describe_hang
+    fi
+    give_up "${what:+$what: }waited in vain for $1"
+}
+
+# await_within SECONDS WHAT COMMAND...: waits until the command succeeds, also if no run lives.
+await_within() {
+    until_true "$1" "${@:3}" || give_up_waiting "$2"
+}
+
+# Sets $has_held if the condition holds.
+holds_or_ended() {
+    "$@" && has_held=yes || ! still_lives "$pid"
+}
+
+# await WHAT COMMAND...: waits for $limit seconds until the command succeeds, but not beyond the end
+# of the run $pid. A condition that has held once is not tested again, since it may pass.
+await() {
+    local has_held=
+    until_true "$limit" holds_or_ended "${@:2}"
+    [ -n "$has_held" ] || "${@:2}" >/dev/null 2>&1 || give_up_waiting "$1"
+}
+
+# has_lines FILE PATTERN COUNT: at least so many.
+has_lines() {
+    [ "$(grep -Ec -- "$2" "$1")" -ge "$3" ]
+}
+
+# await_text FILE PATTERN [COUNT]
+await_text() {
+    await "'$2' in ${1##*/}" has_lines "$1" "$2" "${3:-1}"
+}
+
+# await_text_midway FILE PATTERN: as await_text, and the run must not have ended by then.
+await_text_midway() {
+    await_text "$@"
+    still_lives "$pid" || give_up "${what:+$what: }the run has ended after '$2'"
+}
+
+# await_message PATTERN: waits for a line on standard error that should come soon.
+await_message() {
+    await_within 30 "the message '$1'" grep -Eq -- "$1" "$err"
+}
+
+# reach PHASE: leads a program that prints "phase N:" and then waits for the file $gates/N. It opens
+# the gates before that phase, and waits until its line is shown.
+reach() {
+    local phase
+    for ((phase = 1; phase < $1; phase++)); do
+        : >"$gates/$phase"
+    done
+    await_text "$out" "^phase $1:"
+}
+
+# --- snapshots and stops of the run $pid ---
+
+# ask_for_snapshot [DIR]: `cairn snapshot` takes one. Sets $snapshot to its number.
+ask_for_snapshot() {
+    snapshot=$(timeout "$patience" "$cairn" snapshot "$@" 2>"$room/said") ||
+        show=$room/said give_up "${what:+$what: }no snapshot"
+}
+
+# ask_to_stop [DIR]: `cairn stop` succeeds. What it has printed is in $room/said.
+ask_to_stop() {
+    timeout --foreground -k 5 "$((limit * slowness))" "${as_user[@]}" "$cairn" stop "$@" \
+        >"$room/said" 2>&1 </dev/null || show=$room/said give_up "${what:+$what: }cairn stop $*"
+}
+
+# finish_stopped [WHAT]: the run ends with the status of one that can be resumed.
+finish_stopped() {
+    finish
+    expect_code 85 "${1:-${what:+$what: }a stop}"
+}
+
+# stop_run [DIR]: `cairn stop` saves the run and ends it.
+stop_run() {
+    ask_to_stop "$@"
+    finish_stopped
+}
+
+# stop_by SIGNAL [WHAT]: that signal saves the run and ends it.
+stop_by() {
+    kill "-$1" "$pid"
+    finish_stopped "${2-}"
+}
+
+# --- checks ---
+
 expect_code() {
     [ "$code" -eq "$1" ] || fail "$2: exit status $code instead of $1"
 }
@@ -345,6 +446,10 @@ expect_count() {
 # With all of its threads: until the last one has ended, its sockets and locks live on.
 is_dead() {
     ! [ -d "/proc/$1" ] || [ "$(grep -cE '^(State:.[XZ]|Threads:.[01]$)' "/proc/$1/status" 2>/dev/null)" = 2 ]
+}
+
+is_stopped() {
+    grep -qs '^State:.T' "/proc/$1/status"
 }
 
 # must_kill PID...: all of them live, are killed at once, and are dead when this returns.
@@ -413,6 +518,16 @@ heartbeats() {
 # rank_pid DIR RANK
 rank_pid() {
     heartbeats "$1" "$2" | sed -n 's/.* pid \([0-9]*\) .*/\1/p'
+}
+
+# pid_of RANK: the same in $dir.
+pid_of() {
+    rank_pid "$dir" "$1"
+}
+
+# Prints the hosts of the ranks of $dir, on one line.
+rank_hosts() {
+    heartbeats "$dir" | sed -n 's/.* host \([a-z]*\) .*/\1/p' | xargs
 }
 
 # rank_shows DIR RANK PATTERN

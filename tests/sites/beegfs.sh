@@ -30,15 +30,6 @@ cwd=$mnt
 store=$room/store
 job=("$cairn" run -n 1 --dir D --interval off --restarts 0 --transparent -- sh "$room/job" "$room")
 
-is_at_gate_or_dead() {
-    grep -q "^gate $1" "$err" || is_dead "$pid"
-}
-
-await_gate() {
-    until_true 60 is_at_gate_or_dead "$1"
-    grep -q "^gate $1" "$err" || give_up "no gate $1"
-}
-
 # hold HOST FILE: a process with a companion's name has the file open until a move of it is refused.
 hold() {
     on "$1" "$room/cairn-companion" -c "exec 3<$2; : >$room/open
@@ -46,7 +37,7 @@ hold() {
     until_true 20 rm "$room/open" || give_up "$2 is not opened"
 }
 
-reach a
+go_via a
 run "${via[@]}" env TMPDIR="$mnt" "$build/bin/unit_paxos_disk"
 show=$out expect_code 0 "the files of a consensus log"
 
@@ -72,7 +63,7 @@ rm "$room/2"
 # BeeGFS keeps the files of a lost host open for half an hour. The rollback must move one of them.
 exec {lost}<"$store/done/own"
 flock --shared "$lost"
-reach b
+go_via b
 run "${via[@]}" "${job[@]}"
 expect_code 0 "the resume on another host"
 [ "$(cd "$store" && echo done/* own* "$(<lines)")" = 'done/far done/held done/near own line' ] ||

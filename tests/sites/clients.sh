@@ -57,18 +57,9 @@ launch() {
     printf '%s slots=1\n%s slots=%s\n' "$first" "$second" $((spares > 0 ? spares + 2 : 1)) \
         >"$room/hostfile"
     [ $spares -eq 0 ] || recovery=(--spares "$spares")
-    reach "$first"
+    go_via "$first"
     begin "${via[@]}" "$cairn" run -n 2 --dir D --interval off --hostfile "$room/hostfile" \
         --restarts $restarts "${recovery[@]}" "${options[@]}" -- "${job[@]}"
-}
-
-shows_or_has_ended() {
-    grep -Eq "$1" "$err" || is_dead "$pid"
-}
-
-await() {
-    until_true 60 shows_or_has_ended "$1"
-    grep -Eq "$1" "$err" || give_up "$case: no '$1'"
 }
 
 is_computing() {
@@ -79,14 +70,14 @@ is_computing() {
 advance() {
     local gate=$((8 * $1 + 3))
     if [ "$mode" = named ]; then
-        [ "$1" -eq 0 ] || await 'restarted from|recovered in place' # the last launch's heartbeats are gone
+        [ "$1" -eq 0 ] || await_text "$err" 'restarted from|recovered in place' # the last launch's heartbeats are gone
         until_true 60 is_computing
     else
-        await "^gate $gate\$"
+        await_text "$err" "^gate $gate\$"
     fi
     on "$first" timeout "$patience" "$cairn" snapshot D >/dev/null || give_up "$case: no snapshot"
     rm "$gates/$gate"
-    [ "$mode" = named ] || await "^gate $((gate + 5))\$"
+    [ "$mode" = named ] || await_text "$err" "^gate $((gate + 5))\$"
 }
 
 has_recovered() {
@@ -135,7 +126,7 @@ disturb() {
 }
 
 for case; do
-    mode=${case%:*} first=a second=b
+    what=$case mode=${case%:*} first=a second=b
     IFS=, read -ra faults <<<"${case#*:}"
     choose_job
     rm -rf "$room"/{plain,gates,let-go,printed}

@@ -5,7 +5,7 @@
 #
 #   start_hosts glusterfs|moosefs|sshfs|beegfs     the last is the mock fuse/beegfs.c
 #   on HOST COMMAND...    runs it there, in $cwd
-#   "${via[@]}"           after `reach HOST`: the same as a prefix, for `run` and `begin`
+#   "${via[@]}"           after `go_via HOST`: the same as a prefix, for `run` and `begin`
 #   crash HOST            its client loses what it had cached
 #   power_on HOST
 # shellcheck source=common.sh
@@ -18,14 +18,14 @@ ports=0
 declare -A outer_pid first_pid
 declare -A host_number=([server]=1 [a]=2 [b]=3)
 
-reach() {
+go_via() {
     via=(nsenter --net --uts --mount --pid --target "${first_pid[$1]}" --
         env -C "$cwd" TMPDIR=/dev/shm/tmp)
 }
 
 on() {
     local via
-    reach "$1"
+    go_via "$1"
     "${via[@]}" "${@:2}"
 }
 

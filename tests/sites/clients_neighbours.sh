@@ -23,7 +23,7 @@ for turn in 1 2 3 4; do
     rm -f "$room/gate"
     cwd=$mnt on a sh -c "mkdir $turn && echo old >$turn/summary.txt"
     cwd=$mnt/$turn
-    reach a
+    go_via a
     begin "${via[@]}" "$cairn" run --transparent --script --interval off --dir D -- "$room/job.sh"
     until_true 30 grep -q '^waiting' "$err" || give_up "the job does not start"
     companion=$(on a "$top/tests/heartbeats" D 0 | sed -n 's/.* pid \([0-9]*\) host .*/\1/p')

@@ -38,10 +38,6 @@ echo end >&3
 EOF
 chmod +x "$room"/{step,job}.sh
 
-await_gate() {
-    until_true 30 grep -q "^at $1\$" "$err" || give_up "gate $1 is not reached"
-}
-
 has_relaunched() {
     [ "$(on a grep -c '"event":"computing"' "$1/log/events.jsonl")" -ge 2 ]
 }
@@ -52,13 +48,13 @@ kill_part() {
         until_true 30 has_relaunched "$2" || give_up "$2 is not relaunched"
 }
 
-reach a
+go_via a
 begin "${via[@]}" "$cairn" run --transparent --script --interval off --dir D -- "$room/job.sh"
-await_gate 1
-touch "$room/gate-0" && await_gate 2
+await_message '^at 1$'
+touch "$room/gate-0" && await_message '^at 2$'
 kill_part a D
-await_gate 2 # again: the script has yet to repeat its append, which must precede that of the step
-touch "$room/gate-1" && await_gate 3
+await_message '^at 2$' # again: the script has yet to repeat its append, which must precede that of the step
+touch "$room/gate-1" && await_message '^at 3$'
 kill_part b D/steps/000001
 touch "$room"/gate-{2,3}
 finish

@@ -16,3 +16,8 @@ needs_commands() {
         command -v "$command" >/dev/null || skip "$command is not installed (.ci/install sites)"
     done
 }
+
+# await_gate NUMBER: the job prints "gate NUMBER" on its standard error, and waits there.
+await_gate() {
+    await_text "$err" "^gate $1"
+}

@@ -36,7 +36,7 @@ snapshot_confined() {
 }
 
 # Each writer's file has each line once.
-expect_lines() {
+expect_writers_files() {
     local writer rank
     for writer in "${writers[@]}"; do
         for ((rank = 0; rank < ranks; rank++)); do
@@ -58,6 +58,6 @@ survives() {
     expect_code 0 "$what"
     expect_text "$notes" 'restarted from snapshot|recovered in place' "$what"
     expect_unsaid 'cannot be (saved|recorded)' "$what"
-    expect_lines
+    expect_writers_files
     expect_none_left "$what"
 }

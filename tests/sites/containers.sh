@@ -36,7 +36,7 @@ await_text "$err" 'restarted from snapshot'
 grep -qz '^TEST_CONTAINED=' "/proc/$(rank_pid "$dir" 0)/environ" || fail "$what: the rank is outside"
 open_gates && finish
 expect_code 0 "$what"
-expect_lines
+expect_writers_files
 
 outer=("${container[@]}")
 survives "cairn mpirun inside" mpirun rank

@@ -17,7 +17,7 @@ done
 JOB
 job=("$cairn" run -n 1 --dir D --interval off --transparent -- sh "$room/job" "$room")
 
-await_gate() {
+await_gate_on_host() {
     until_true 60 grep -q "^gate $1" "$err" || give_up "no gate $1"
 }
 
@@ -25,10 +25,10 @@ await_gate() {
 cut_after() {
     touch "$room/$1" "$room/$2"
     boot "${job[@]}"
-    await_gate "$1"
+    await_gate_on_host "$1"
     timeout "$patience" "$cairn" snapshot "$mnt/D" >/dev/null || give_up "no snapshot"
     rm "$room/$1"
-    await_gate "$2"
+    await_gate_on_host "$2"
     sync "$mnt"/D/transparent/*/journal/segment-* # the kernel may write any file back first
     storage_cut
     rm "$room/$2"

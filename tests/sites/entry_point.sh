@@ -86,8 +86,8 @@ chain() {
     local link phase=0
     for link; do
         host=${link%:*} start "$entry_point" "${command[@]}"
-        reach $((phase += 1)) && take_snapshot
-        reach $((phase += 1)) && end_by "${link#*:}"
+        reach_inside $((phase += 1)) && snapshot_inside
+        reach_inside $((phase += 1)) && end_by "${link#*:}"
         expect_no_text "$err" 'takes no part' "$what"
     done
     host=last run_to_end "$entry_point" "${command[@]}"

@@ -101,15 +101,15 @@ has_reached_or_ended() {
     grep -qx "at $1" "$out" || is_dead "$pid"
 }
 
-# reach N
-reach() {
+# reach_inside N: leads the job to that phase, and finds the first process of its container.
+reach_inside() {
     open_gates "$1"
     until_true 60 has_reached_or_ended "$1"
     grep -qx "at $1" "$out" || give_up "$what: the job does not reach phase $1"
     first_process=$(pgrep -P "$pid")
 }
 
-take_snapshot() {
+snapshot_inside() {
     timeout "$patience" nsenter --target "$first_process" --mount --pid --net --ipc --uts \
         "${inside[@]}" cairn snapshot >/dev/null || give_up "$what: no snapshot"
 }

@@ -19,7 +19,7 @@ build_image
 start_job() {
     job=(cairn --interval off bash /app/phases "$@")
     start "${job[@]}"
-    reach 1
+    reach_inside 1
 }
 
 expect_table() {
@@ -28,7 +28,7 @@ expect_table() {
 
 kill_after_first_row() {
     host=first start_job true 'echo row >>/results/table'
-    take_snapshot && reach 2 && end_by KILL
+    snapshot_inside && reach_inside 2 && end_by KILL
     records=$(echo "$room/work"/cairn-*/transparent/*/journal/disks)
 }
 
@@ -64,7 +64,7 @@ expect_text "$err" '/results/input has changed' "$what"
 afresh "a temporary log on a volume is made anew by one rollback, and shortened by the next" 65534
 start_job 'mkdir /results/tmp && echo 1 >>/results/tmp/log' 'echo 2 >>/results/tmp/log' \
     'cp /results/tmp/log /results/table && rm /results/tmp/log'
-take_snapshot && reach 3 && end_by KILL
+snapshot_inside && reach_inside 3 && end_by KILL
 rm "$room/gates/2"
 start "${job[@]}"
 until_true 60 grep -q 2 "$room/results/tmp/log" || give_up "$what: the log does not come back"
@@ -79,7 +79,7 @@ expect_text "$err" 'warning: .*removes or moves /home/job/early' "$what"
 
 afresh "the job removes a file of the image that an earlier container has changed" 65534
 start_job 'echo more >>~/early' 'rm ~/early' && end_by TERM
-start "${job[@]}" && reach 2 && end_by TERM
+start "${job[@]}" && reach_inside 2 && end_by TERM
 expect_text "$err" 'warning: .*removes or moves /home/job/early' "$what"
 
 afresh "the job changes the mode of a directory of the image, and a file through a link" 0
@@ -102,7 +102,7 @@ options=()
 afresh "a file in the layer is too large for a copy" 65534
 job=(env CAIRN_TEMPORARY_SIZE=1 cairn --interval off bash /app/phases
     'head -c 2M /dev/urandom | tee /results/large >~/large')
-start "${job[@]}" && reach 1 && end_by TERM
+start "${job[@]}" && reach_inside 1 && end_by TERM
 expect_text "$err" 'warning: .*snapshots lack /home/job/large:' "$what"
 run_to_end "${job[@]}"
 expect_code 66 "$what"

@@ -50,7 +50,7 @@ without_syncs_of_directories() {
     choose "$mode" mover "$gates"
     touch "$SYNCS/no-dirs"
     run_to_gate_2
-    take_snapshot
+    ask_for_snapshot "$dir"
     rm "$gates/2"
     finish
     sync -f "$mnt"

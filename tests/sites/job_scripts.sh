@@ -33,9 +33,9 @@ export OMP_NUM_THREADS=1
 began=$SECONDS
 cluster "${names[@]}" "${rough[@]}" || report
 
-# submit_script SUBJECT ROUNDS COMMAND...: prints the job's id. The plain job gets the same path as
+# submit_subject SUBJECT ROUNDS COMMAND...: prints the job's id. The plain job gets the same path as
 # the other, since programs write it into their files.
-submit_script() {
+submit_subject() {
     local home=$room/$1
     mkdir -p "$home/case" && cp -r "$top"/tests/sites/job_scripts/* "$home/case" &&
         cp "$top/tests/mpi/transparent/inputs/gmx/water.top" "$home/case/water" && give "$home"
@@ -74,19 +74,19 @@ is_not_over() {
 
 # All jobs have run for a random time, which leaves enough of their minute.
 await_random_moment() {
-    await 60 "all jobs run" for_all is_running && nap "$((RANDOM % 20)).$((RANDOM % 10))" &&
+    await_slurm 60 "all jobs run" for_all is_running && nap "$((RANDOM % 20)).$((RANDOM % 10))" &&
         for_all is_not_over && for_all note_restarts || report
 }
 
 time_limits() {
     for_all note_restarts
-    await $((40 * limits)) "$limits time limits" for_all has_restarted "$limits" || report
+    await_slurm $((40 * limits)) "$limits time limits" for_all has_restarted "$limits" || report
 }
 
 preemption() {
     await_random_moment
     on head sbatch --partition=urgent --nodes=3 --exclusive --output=/dev/null --wrap true >/dev/null
-    await 60 "a preemption" for_all has_restarted 1 || report
+    await_slurm 60 "a preemption" for_all has_restarted 1 || report
 }
 
 hosts_of() {
@@ -110,7 +110,7 @@ lost_node() {
         done
         power_off "$host"
         id=${job_of[$subject]}
-        await 60 "a lost node" has_restarted 1 || report
+        await_slurm 60 "a lost node" has_restarted 1 || report
         power_on "$host"
     done
 }
@@ -137,7 +137,7 @@ compare() {
 }
 
 for subject in "${subjects[@]}"; do
-    job_of[$subject]=$(submit_script "$subject" 1000 cairn sbatch) || give_up "$subject: cairn sbatch"
+    job_of[$subject]=$(submit_subject "$subject" 1000 cairn sbatch) || give_up "$subject: cairn sbatch"
 done
 for event in $(shuf -e time_limits preemption lost_node); do
     "$event"
@@ -147,7 +147,7 @@ for_all is_not_over
 for subject in "${subjects[@]}"; do
     touch "$room/$subject/enough"
 done
-await 150 "the end of all jobs" for_all is_over || report
+await_slurm 150 "the end of all jobs" for_all is_over || report
 
 for subject in "${subjects[@]}"; do
     home=$room/$subject id=${job_of[$subject]} show=$room/$subject/case/job.log
@@ -155,8 +155,8 @@ for subject in "${subjects[@]}"; do
     rounds=$(grep -c '^round [0-9]* is done$' "$home/case/job.log") || give_up "$subject: no round is done"
     echo "  $subject: $rounds rounds, $(restarts_of "$id") restarts"
     mv "$home/case" "$home/disturbed" && rm "$home/enough"
-    job_of[$subject]=$(submit_script "$subject" "$rounds" sbatch --time=60)
+    job_of[$subject]=$(submit_subject "$subject" "$rounds" sbatch --time=60)
 done
-await 300 "the plain jobs" for_all is_over || report
+await_slurm 300 "the plain jobs" for_all is_over || report
 for_all compare
 report

@@ -13,14 +13,6 @@ limit=300
 gates=$shared/gates
 writers=(rank child)
 
-has_line() {
-    grep -q "^phase $1:" "$out" || ! still_lives "$pid"
-}
-
-reach() {
-    until_true "$limit" has_line "$1" && still_lives "$pid" || give_up "$what: no phase $1"
-}
-
 # survives WHAT COMMAND: the rank is killed a step after the snapshot.
 survives() {
     local writer lines
@@ -29,10 +21,10 @@ survives() {
     rm -rf "$gates" && mkdir -m 755 "$gates"
     vm_on a 'rm -rf /disk/local/*; mkdir /disk/local/files'
     vm_begin a "cd /disk/local/files; $2 $gates 3 ${writers[*]}"
-    reach 1
+    await_text_midway "$out" '^phase 1:'
     vm_on a 'cairn snapshot /disk/local/run' >/dev/null || give_up "$what: no snapshot"
     : >"$gates/1"
-    reach 2
+    await_text_midway "$out" '^phase 2:'
     vm_on a "kill -KILL \$(grep -lx 'site_confined.*' /proc/[0-9]*/comm | cut -d/ -f3)"
     touch "$gates"/{2,3}
     finish

@@ -25,7 +25,7 @@ start() {
     rm -f "$gate" "$gate.grow"
     begin "${limited[@]}" env "${environment[@]}" "$cairn" run -n ${#sizes[@]} --dir "$dir" --grace "$patience" \
         "${mode[@]}" "$@" -- "${wrapper[@]}" "$tools/$program" "$gate" "$later" "${sizes[@]}"
-    await '^computing'
+    await_text "$err" '^computing'
 }
 
 conclude() {
@@ -42,7 +42,7 @@ find_promised() {
     new_group 4096
     rm -f "$gate"
     begin "${limited[@]}" mpirun --oversubscribe -n ${#sizes[@]} "$tools/site_hungry" "$gate" 0 "${sizes[@]}"
-    await '^computing'
+    await_text "$err" '^computing'
     needed=$(used_mib) measured=${sizes[*]}
     promised=$((needed * 105 / 100 + 64 * ${#sizes[@]}))
     conclude
@@ -57,10 +57,10 @@ fills() {
     start --interval off "${@:2}"
     local idle
     idle=$(used_mib)
-    take_snapshot
+    snapshot_in_group
     must_kill "$(largest "$program")"
-    await "$([[ $* = *--spares* ]] && echo 'recovered in place' || echo 'restarted from snapshot')"
-    take_snapshot
+    await_text "$err" "$([[ $* = *--spares* ]] && echo 'recovered in place' || echo 'restarted from snapshot')"
+    snapshot_in_group
     conclude
     expect_deaths 1 "$what"
     expect_kills 0
@@ -177,9 +177,9 @@ grows() {
         hold_writer
         [ "$copied" -gt 100 ] || fail "$what: only $copied MiB are copied, although all would fit"
         : >"$gate.grow"
-        await 'has grown'
+        await_text "$err" 'has grown'
         release_writer
-        take_snapshot
+        snapshot_in_group
         conclude
         expect_kills 0
     done
@@ -194,8 +194,8 @@ outgrows() {
     start --interval off "${@:2}"
     expect_copy yes "before the kill"
     kill -URG "$(largest "$program")"
-    await "$reported .* 400.0 MiB.*from now on snapshots make no copies"
-    await 'restarted from snapshot|recovered in place'
+    await_text "$err" "$reported .* 400.0 MiB.*from now on snapshots make no copies"
+    await_text "$err" 'restarted from snapshot|recovered in place'
     expect_copy no "after the kill"
 }
 
@@ -228,10 +228,10 @@ small_kill() {
     what="killed for memory, with the limit $2" sizes=(4) later=$1
     use named
     start --interval off
-    take_snapshot
+    snapshot_in_group
     kill -URG "$(rank_pid "$dir" 0)"
-    await "$reported .*there: $2.*from now on snapshots make no copies"
-    await 'restarted from snapshot'
+    await_text "$err" "$reported .*there: $2.*from now on snapshots make no copies"
+    await_text "$err" 'restarted from snapshot'
     conclude
     expect_deaths 1 "$what"
 }
@@ -258,10 +258,10 @@ grows_freely() {
         use "$kind"
         new_group 400
         start --interval 0.1 --restarts 2
-        take_snapshot
+        snapshot_in_group
         : >"$gate.grow"
-        await 'has grown'
-        take_snapshot
+        await_text "$err" 'has grown'
+        snapshot_in_group
         conclude
         [ "$(kills)" -eq 0 ] || expect_text "$err" "$reported" "$what"
         [ "$(got_over)" -le 1 ] || fail "$what: it was killed again"
@@ -275,9 +275,9 @@ tmpfs() {
     new_group 280
     if small_disk 1G; then
         start --interval off
-        take_snapshot
+        snapshot_in_group
         ! "$cairn" snapshot "$dir" >"$room/answer" 2>&1 || fail "$what: a second snapshot fits"
-        await "not written: .* the job's memory has"
+        await_text "$err" "not written: .* the job's memory has"
         conclude
         expect_kills 0
     fi
@@ -292,13 +292,13 @@ grows_into_partner_copies() {
         use named
         new_group 560
         start --interval off --restarts 0 --spares 1 --copies "$kind"
-        take_snapshot
+        snapshot_in_group
         until_true "$limit" ranks_show "$dir" 2 ' held 1 ' || give_up "$what: no copies are held"
         : >"$gate.grow"
-        await 'has grown'
+        await_text "$err" 'has grown'
         must_kill "$(rank_pid "$dir" 1)"
-        await 'recovered in place'
-        await 'not enough memory for --copies'
+        await_text "$err" 'recovered in place'
+        await_text "$err" 'not enough memory for --copies'
         conclude
         expect_kills 0
     done
@@ -310,10 +310,10 @@ data_limit() {
     use named
     new_group 4096
     start --interval 0.1 --restarts 0
-    take_snapshot && take_snapshot && take_snapshot
+    snapshot_in_group && snapshot_in_group && snapshot_in_group
     : >"$gate.grow"
-    await 'has grown'
-    take_snapshot
+    await_text "$err" 'has grown'
+    snapshot_in_group
     conclude
     wrapper=()
 }

@@ -14,11 +14,7 @@ export OMPI_ALLOW_RUN_AS_ROOT=1 OMPI_ALLOW_RUN_AS_ROOT_CONFIRM=1
 needs_root "make control groups"
 
 # On an emulated host, frequent polling would take most of the processor.
-if [ -n "${MEMORY_NAP-}" ]; then
-    nap() {
-        read -rt "$MEMORY_NAP" -u "$never" || true
-    }
-fi
+fixed_nap=${MEMORY_NAP-}
 
 own_group=$(sed -n 's/^[0-9]*:memory://p' /proc/self/cgroup)
 if [ -n "$own_group" ]; then
@@ -76,20 +72,11 @@ expect_kills() {
     [ "$(kills)" -eq "$1" ] || fail "$what: $(kills) kills for lack of memory instead of $1"
 }
 
-# await PATTERN [COUNT]: so many lines of the job's standard error match.
-await() {
-    until_true "$limit" has_lines_or_ended "$@" && has_lines "$@" || give_up "$what: no '$1'; $(kills) kills"
+describe_hang() {
+    echo "$(kills) processes were killed for lack of memory."
 }
 
-has_lines() {
-    [ "$(grep -cE -- "$1" "$err")" -ge "${2-1}" ]
-}
-
-has_lines_or_ended() {
-    has_lines "$@" || ! still_lives "$pid"
-}
-
-take_snapshot() {
+snapshot_in_group() {
     "$cairn" snapshot "$dir" >"$room/answer" 2>&1 || give_up "$what: $(cat "$room/answer"); $(kills) kills"
 }
 

@@ -46,7 +46,7 @@ what="under mpirun"
 new_group 4096
 : >gate-1
 begin "${limited[@]}" mpirun --oversubscribe -n 2 "${melt[@]}"
-await 'reached 2'
+await_text "$err" 'reached 2'
 needed=$(used_mib)
 : >gate-2
 finish
@@ -60,12 +60,12 @@ for spares in '' --spares=1; do
     new_group $((needed * 10 / 9))
     begin "${limited[@]}" "$cairn" run -n 2 --dir "$dir" --interval off --transparent ${spares:+--spares 1} \
         -- "${melt[@]}"
-    await 'reached 1'
+    await_text "$err" 'reached 1'
     : >gate-1
-    take_snapshot
+    snapshot_in_group
     must_kill "$(largest lmp)"
-    await 'restarted from snapshot|recovered in place'
-    take_snapshot
+    await_text "$err" 'restarted from snapshot|recovered in place'
+    snapshot_in_group
     : >gate-2
     finish
     expect_code 0 "$what"

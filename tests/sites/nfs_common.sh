@@ -101,18 +101,8 @@ clean_up_more() {
     vm_end
 }
 
-holds_or_has_ended() {
-    "$@" || ! still_lives "$pid"
-}
-
-# await COMMAND...
-await() {
-    until_true "$limit" holds_or_has_ended "$@"
-    "$@" || give_up "$case, fault $((turn + 1)): in vain: $*"
-}
-
-has_said() {
-    grep -Eq "$1" "$err"
+describe_hang() {
+    echo "This is fault $((${turn-0} + 1)) of ${case-the test}."
 }
 
 # --- churn: before fault N it waits at gate 8 N + 3 for a snapshot, and at 8 N + 8 for the fault ---
@@ -143,7 +133,7 @@ prepare_churn() {
 }
 
 churn_works() {
-    await has_said "^gate $((8 * turn + 3))\$"
+    await_text "$err" "^gate $((8 * turn + 3))\$"
 }
 
 advance_churn() {
@@ -152,11 +142,11 @@ advance_churn() {
     find_rank "$victim"
     rm "$gates/$((8 * turn + 3))"
     if [ -n "$is_busy" ]; then
-        await has_said "^step $((8 * turn + 3 + RANDOM % 2))\$"
+        await_text "$err" "^step $((8 * turn + 3 + RANDOM % 2))\$"
         vm_on "${used[0]}" "$request --timeout 0" >/dev/null
         nap "0.$((RANDOM % 10))"
     else
-        await has_said "^gate $((8 * turn + 8))\$"
+        await_text "$err" "^gate $((8 * turn + 8))\$"
     fi
 }
 
@@ -206,7 +196,7 @@ has_keys() {
 store_works() {
     [ "$turn" -eq 0 ] || stop_client
     start_client
-    await has_keys $(($(wc -l <"$shared/acknowledged") + 3))
+    await "three more keys" has_keys $(($(wc -l <"$shared/acknowledged") + 3))
 }
 
 advance_store() {
@@ -253,13 +243,13 @@ meet_fault() {
     [[ $fault != @(head|cut|swap) ]] || power_on "${others[@]}"
     strike
     case $fault in
-    kill | host) await has_got_over "$deaths" ;;
+    kill | host) await "the recovery" has_got_over "$deaths" ;;
     head | cut) launch "${others[@]}" ;;
     swap) launch "${others[@]}" "$head" ;;
     server) vm_serve ;;
     esac
     # Until then, ranks that the fault has spared may still answer for the store.
-    [ "$pid" = "$old" ] || await has_said 'resuming the unfinished run'
+    [ "$pid" = "$old" ] || await_text "$err" 'resuming the unfinished run'
     turn=$((turn + 1))
     "${kind}_works"
     case $fault in

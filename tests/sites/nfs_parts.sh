@@ -47,18 +47,19 @@ kill_part() {
     local id
     read -r id < <(on_server "$shared/heartbeats $2 0" | sed -n 's/.* pid \([0-9]*\) host .*/\1/p')
     vm_on "$1" "kill -KILL $id" || give_up "$case: $2 has no rank"
-    await on_server "[ \$(grep -c '\"event\":\"computing\"' $2/log/events.jsonl) -ge 2 ]"
+    await "the recovery of $2" on_server "[ \$(grep -c '\"event\":\"computing\"' $2/log/events.jsonl) -ge 2 ]"
 }
 
 vm_on a "mkdir /nfs/$runs"
 vm_begin a "cd /nfs/$runs && exec cairn run --transparent --script --interval off --dir D \
     --hostfile $shared/hosts -- $shared/job.sh"
 messages+=("$err")
-await has_said '^at 1$'
-touch "$gates/0" && await has_said '^at 2$'
+await_text "$err" '^at 1$'
+touch "$gates/0" && await_text "$err" '^at 2$'
 kill_part a D
-await on_server "grep -qx script results" # it repeats that append, which must precede that of the step
-touch "$gates/1" && await has_said '^at 3$'
+# The script repeats its append, which must precede that of the step.
+await "the script's line" on_server "grep -qx script results"
+touch "$gates/1" && await_text "$err" '^at 3$'
 kill_part b D/steps/000001
 touch "$gates"/{2,3}
 finish

@@ -12,7 +12,7 @@
 after_snapshot() {
     choose "$mode" mover "$gates" "$@"
     run_to_gate_2
-    take_snapshot
+    ask_for_snapshot "$dir"
     [ $# -gt 0 ] || [ ! -e "$SYNCS/syncfs" ] || fail "$what: the whole file system was synced"
     power_cut
     rm "$gates/2"
@@ -48,7 +48,7 @@ in_rollback() {
     power_cut "$RANDOM"
     rm "$SYNCS/hold"
     boot "${job[@]}"
-    await 'restarted from snapshot'
+    await_on_host 'restarted from snapshot'
     until_true 60 ranks_show "$dir" 2 running
     power_cut
     rm "$gates"/*
@@ -68,8 +68,8 @@ after_snapshot_and_end() {
     choose named churn 4 0 0 "$gates"
     touch "$gates/2"
     boot "${job[@]}"
-    await 'gate 2'
-    take_snapshot
+    await_on_host 'gate 2'
+    ask_for_snapshot "$dir"
     power_cut
     rm "$gates/2"
     on_host "${appending[@]}" "${job[@]}"

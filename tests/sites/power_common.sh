@@ -34,8 +34,8 @@ has_reported() {
     grep -q -- "$1" "$err" || ! is_up
 }
 
-# await TEXT: on the standard error of the host's command.
-await() {
+# await_on_host TEXT: on the standard error of the host's command.
+await_on_host() {
     until_true 60 has_reported "$1"
     grep -q -- "$1" "$err" || give_up "$what: no '$1'"
 }
@@ -44,16 +44,10 @@ await() {
 run_to_gate_2() {
     touch "$gates"/{1,2}
     boot "${appending[@]}" "${job[@]}"
-    await 'gate 1'
-    take_snapshot
+    await_on_host 'gate 1'
+    ask_for_snapshot "$dir"
     rm "$gates/1"
-    await 'gate 2'
-}
-
-# Sets $snapshot to its number.
-take_snapshot() {
-    snapshot=$(timeout "$patience" "$cairn" snapshot "$dir" 2>"$room/asked") ||
-        show=$room/asked give_up "$what: no snapshot"
+    await_on_host 'gate 2'
 }
 
 # The run has ended with $code, and the power fails at once.

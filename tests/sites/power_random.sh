@@ -39,7 +39,7 @@ churn_between_cuts() {
     touch "$gates/$steps"
     while [ "$cuts" -lt "$1" ]; do
         boot "${job[@]}"
-        await '^step \|^gate '
+        await_on_host '^step \|^gate '
         [ $((RANDOM % 4)) -eq 0 ] || until_true 60 has_committed_after "$newest" || give_up "$what: no snapshot"
         previous=$newest
         newest=$(committed "$dir")

@@ -20,15 +20,6 @@ gate 2
 JOB
 job=("$cairn" run -n 1 --dir D --interval off --restarts 0 --transparent -- sh "$room/job" "$room")
 
-is_at_gate_or_dead() {
-    grep -q "^gate $1" "$err" || is_dead "$pid"
-}
-
-await_gate() {
-    until_true 60 is_at_gate_or_dead "$1"
-    grep -q "^gate $1" "$err" || give_up "no gate $1"
-}
-
 kill_after_removal() {
     await_gate 2
     kill -KILL "$pid"

@@ -52,15 +52,6 @@ launch() {
         exec cairn run --dir $dir --hostfile /nfs/hosts --interval off ${*:2}"
 }
 
-has_said_or_ended() {
-    [ "$(grep -cE -- "$1" "$2")" -ge "$3" ] || ! still_lives "$pid"
-}
-
-# await PATTERN FILE [COUNT]
-await() {
-    until_true "$limit" has_said_or_ended "$1" "$2" "${3:-1}" && still_lives "$pid" || give_up "$what: no '$1'"
-}
-
 snapshot() {
     vm_on a "cairn snapshot $dir" >"$room/snapshot" 2>&1 || give_up "$what: $(<"$room/snapshot")"
 }
@@ -110,7 +101,7 @@ kill_during_send() {
     : >"$shared/step.cut"
     until_true "$limit" test -s "$vm_job.status" && vm_wait b "$vm_job" || give_up "$what: no retry, or no kill"
     vm_heal b
-    await 'recovered in place|restart' "$err"
+    await_text_midway "$err" 'recovered in place|restart'
     expect_no_text "$err" 'restart' "$what: the cut"
     vm_on a "$(exceeds retry_exceeded_err "$given_up")" || give_up "$what: no connection has broken"
 }
@@ -120,7 +111,7 @@ survives() {
     local view=0 packets
     packets=$(counter b rcvd_pkts)
     launch "$1" -n 2 "${@:2}" "$gate"
-    await '^3 ' "$out"
+    await_text_midway "$out" '^3 '
     snapshot
     if [[ $* == *--spares* ]]; then
         kill_during_send
@@ -129,7 +120,7 @@ survives() {
         expect_no_text "$err" 'restart' "$what: a broken connection"
     fi
     kill_on_b "$(pid_of_rank_1 "$view")"
-    await 'restarted from snapshot' "$err"
+    await_text_midway "$err" 'restarted from snapshot'
     conclude $((view + 1))
     # Each step moves 256 KiB, in packets of at most 4 KiB.
     packets=$(($(counter b rcvd_pkts) - packets))
@@ -178,9 +169,9 @@ defaults() {
 own_verbs() {
     site :
     launch "a program that uses verbs" -n 1 --transparent -- site_verbs "$gate"
-    await 'the device is open' "$err"
+    await_text_midway "$err" 'the device is open'
     vm_on a "cairn snapshot $dir" >"$room/snapshot" 2>&1 && fail "$what: it was saved"
-    await 'RDMA device /dev/infiniband/uverbs0' "$err"
+    await_text_midway "$err" 'RDMA device /dev/infiniband/uverbs0'
     vm_on a ": >$gate"
     finish
     expect_code 0 "$what"
@@ -205,11 +196,11 @@ limit_memory() {
 # outgrows WHAT HOST ARGUMENT...
 outgrows() {
     launch "$1" -n 2 "${@:3}" -- site_exchange_named "$gate" 300
-    await '^3 ' "$out"
+    await_text_midway "$out" '^3 '
     snapshot
     expect_no_text "$err" 'lack of memory' "$what: an earlier run's kill"
     vm_on "$2" ": >$gate.grow"
-    await 'restarted from snapshot|recovered in place' "$err"
+    await_text_midway "$err" 'restarted from snapshot|recovered in place'
     conclude 1
     [ "$(grep -c "host $2 has killed a process for lack of memory .* 200.0 MiB" "$err")" -eq 1 ] ||
         fail "$what: the cause is not reported once"
@@ -227,9 +218,9 @@ image_limit() {
     limit_memory
     launch "an image beyond the memory limit" -n 1 --transparent -- \
         "perl -e '\$| = 1; \$x = q(x); \$x x= 110e6; print qq(full\\n); sleep 1 until -e q($gate)'"
-    await full "$out"
+    await_text_midway "$out" full
     vm_on a "cairn snapshot $dir" >"$room/snapshot" 2>&1 || fail "$what: $(cat "$room/snapshot")"
-    await 'had no memory for a whole copy' "$err"
+    await_text_midway "$err" 'had no memory for a whole copy'
     vm_on a ": >$gate"
     finish
     expect_code 0 "$what"

@@ -24,7 +24,7 @@ list_requests() {
 count() {
     local launcher=(mpirun "${raw[@]}" -n 1) cwd=$mnt/$1-$2-$3/project/case
     [ "$1" = plain ] || launcher=("$cairn" run --quiet -n 1 --interval off --transparent --)
-    reach a
+    go_via a
     cwd=$room on a mkdir -p "$mnt/$1-$2-$3/project/case/old"
     touch "$room/gate"
     list_requests >/dev/null

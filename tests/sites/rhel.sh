@@ -51,7 +51,7 @@ for release in 8 9; do
     writers=(rank child)
     stop_and_resume child.1 1 sh -c \
         "echo begun >>log; ${typed_launcher[*]} -n $ranks $plain $gates $phases ${writers[*]} && echo ended >>log"
-    expect_lines
+    expect_writers_files
 
     can_save_static || { left_out "static programs cannot be saved here" && continue; }
     afresh "RHEL $release, a static program is stopped and resumed"

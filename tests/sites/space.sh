@@ -33,14 +33,6 @@ start() {
     await_status "$dir" '"phase":"computing"'
 }
 
-await() {
-    until_true 30 "$@" || give_up "$what: never true: $*"
-}
-
-await_message() {
-    await grep -Eq -- "$1" "$err"
-}
-
 # ask STATUS COMMAND...: a subcommand of cairn, for DIR.
 ask() {
     "$cairn" "${@:2}" "$dir" >"$room/answer" 2>&1
@@ -73,12 +65,12 @@ too_small() {
     start --interval 0.05 --keep 1 "$@"
     await_message "snapshot [0-9]+ not written: No space left in $dir: it $shortage; free some space"
     await_status "$dir" "\"warning\":\"the run is not protected: [^\"]*the disk is full \(the last one $shortage"
-    await grep -Eq "\"warning\":.*$shortage" "$dir/log/events.jsonl"
+    await_within 30 "the warning in the log" grep -Eq "\"warning\":.*$shortage" "$dir/log/events.jsonl"
     ask 73 snapshot
     show=$room/answer expect_text "$room/answer" "$shortage" "$what"
     [ "$(ls "$dir/snapshots")" = "$only" ] || fail "$what: DIR has $(ls "$dir/snapshots") instead of $only"
     rm "$mnt/filler"
-    await has_snapshot_after "$only"
+    await_within 30 "a new snapshot" has_snapshot_after "$only"
     await_status "$dir" '"warning":null'
     end 7000
 }
@@ -128,7 +120,7 @@ shared_blocks() {
     fresh ext4 900M
     job=("$tools/site_tight" 12 54 "$gate")
     start --interval off --transparent --keep 1
-    await ls lines-{0,1} # The ranks have filled their memory.
+    await_within 30 "the lines" ls lines-{0,1} # The ranks have filled their memory.
     ask 0 snapshot
     ask 0 snapshot
     has_links || fail "$what: a snapshot with plenty of space is whole"
@@ -165,7 +157,7 @@ local_and_flush() {
     start --local "$room/local" --interval local=0.05,flush=0.05
     await_message "not copied: No space left in $dir: it $shortage"
     rm "$mnt/filler"
-    await has_committed "$dir"
+    await_within 30 "a snapshot" has_committed "$dir"
     end 7000
 }
 
@@ -176,7 +168,7 @@ taken_meanwhile() {
     : >"$room/gate"
     CAIRN_DISK_RESERVE=6 GATE=$room/gate GATE_AT='*/process-000001.h5.tmp' LD_PRELOAD=$tools/preload_gate.so \
         start --interval 0.05
-    await compgen -G "$dir/snapshots/*/process-000000.h5"
+    await_within 30 "the part of rank 0" compgen -G "$dir/snapshots/*/process-000000.h5"
     fallocate -l 6M "$mnt/more"
     open_gate
     await_message 'process-000001.h5.tmp: No space left: writing more needs'
@@ -223,7 +215,7 @@ hidden_quota() {
     LD_PRELOAD=$tools/preload_hidden_quota.so start --interval 0.05
     await_message 'the next try is in'
     mount -o remount,size=64m "$room/small"
-    await has_snapshot_after 000001
+    await_within 30 "a new snapshot" has_snapshot_after 000001
     end 0
     umount "$room/small"
 }

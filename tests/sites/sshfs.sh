@@ -32,10 +32,6 @@ cwd=$mnt
 store=$room/store
 job=("$cairn" run -n 1 --dir D --interval off --restarts 0 --transparent -- sh "$room/job" "$room")
 
-await_gate() {
-    until_true 60 grep -q "^gate $1" "$err" || give_up "no gate $1"
-}
-
 # refuses FILE PATTERN: the user overwrites the beginning of a file.
 refuses() {
     cp -p "$store/out/$1" "$room/saved"
@@ -49,7 +45,7 @@ refuses() {
 mkdir "$room/plain"
 env -C "$room/plain" sh "$room/job" "$room"
 touch "$room/1" "$room/2"
-reach a
+go_via a
 begin "${via[@]}" "${job[@]}"
 await_gate 1
 on b ls D/snapshots # which its client then remembers
@@ -65,7 +61,7 @@ rm "$room/2"
 refuses lines 'has other contents'
 refuses state.old 'was created or replaced'
 
-reach b
+go_via b
 run "${via[@]}" "${job[@]}"
 expect_code 0 "the resume on another host"
 diff -r "$room/plain/out" "$store/out" >"$room/difference" || show=$room/difference fail "the files differ"

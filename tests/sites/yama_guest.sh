@@ -24,15 +24,7 @@ start() {
     vm_begin a "$command"
 }
 
-has_line() {
-    grep -q "^phase $1:" "$out" || ! still_lives "$pid"
-}
-
-reach() {
-    until_true "$limit" has_line "$1" && still_lives "$pid" || give_up "$what: no phase $1"
-}
-
-expect_lines() {
+expect_guest_files() {
     local writer lines
     for writer in "${writers[@]}"; do
         lines=$(vm_on a "uniq -c /tmp/files/$writer.0" | xargs)
@@ -43,17 +35,17 @@ expect_lines() {
 survives() {
     what=
     start "$@"
-    reach 1
+    await_text_midway "$out" '^phase 1:'
     vm_on a 'cairn snapshot /tmp/run' >/dev/null || give_up "$what: no snapshot"
     : >"$gates/1"
-    reach 2
+    await_text_midway "$out" '^phase 2:'
     vm_on a "kill -KILL \$(grep -lx 'site_confined.*' /proc/[0-9]*/comm | cut -d/ -f3)"
     touch "$gates"/{2,3}
     finish
     expect_code 0 "$what"
     expect_text "$err" 'restarted from snapshot' "$what"
     expect_no_text "$err" 'cannot be (saved|recorded|traced)' "$what"
-    expect_lines
+    expect_guest_files
 }
 
 is_refused() {

@@ -11,7 +11,7 @@ in_array() {
 }
 
 await_array() {
-    await 90 "$what" "$@"
+    await_slurm 90 "$what" "$@"
 }
 
 snapshot_task() {
@@ -120,7 +120,7 @@ EOF
     # A snapshot can be taken only after the rollback.
     await_array has_launched 1 1 && kill_task 1 "${names[1]}" "${task_pid[1]}" && await_array has_launched 1 2 &&
         snapshot_task 1 || fail "$what: task 1 is not rolled back"
-    open_gate
+    let_job_pass
     expect_task 1 waiting
     expect_task 2 waiting
     [ "$(in_array 'sort summary.txt && cat results/{1,2}' | xargs)" = "task 1 task 2 task 1 task 2" ] ||

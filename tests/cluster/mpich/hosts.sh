@@ -1,10 +1,6 @@
 # shellcheck shell=bash disable=SC2016,SC2034,SC2154 # inner shells; the variables are ../mpich.sh's
 # Cairn on MPICH across hosts: those of a hostfile, and those of a real Slurm (../hosts.sh).
 
-rank_hosts() {
-    heartbeats "$dir" | sed -n 's/.* host \([a-z]*\) .*/\1/p' | xargs
-}
-
 expect_hosts() {
     [ "$(rank_hosts)" = "$1" ] || fail "$what: the ranks are on $(rank_hosts) instead of $1"
 }

@@ -19,7 +19,7 @@ folder=${CAIRN_DEBIAN13_ROOT:-${CAIRN_BUILD:-$top/build}/debian13}
 root=$folder/root
 suite=trixie
 
-skip() {
+skip_test() {
     echo
     echo "SKIPPED: OPEN MPI 5 IS NOT TESTED ON THIS MACHINE: $*"
     exit 77
@@ -38,16 +38,17 @@ find_mirror() {
 
 outside() {
     local tool mirror
-    [ "$(id -u)" -eq 0 ] || skip "only root can make another Debian"
+    [ "$(id -u)" -eq 0 ] || skip_test "only root can make another Debian"
     for tool in debootstrap chroot unshare setpriv flock; do
-        command -v $tool >/dev/null || skip "there is no $tool"
+        command -v $tool >/dev/null || skip_test "there is no $tool"
     done
-    unshare --mount --pid --ipc --fork --mount-proc true 2>/dev/null || skip "namespaces and mounts are not allowed"
+    unshare --mount --pid --ipc --fork --mount-proc true 2>/dev/null || skip_test "namespaces and mounts are not allowed"
     mirror=${CAIRN_DEBIAN_MIRROR:-$(find_mirror)}
-    [ -n "$mirror" ] || [ -f "$root/ready" ] || skip "apt knows no mirror of Debian here (CAIRN_DEBIAN_MIRROR names one)"
+    [ -n "$mirror" ] || [ -f "$root/ready" ] ||
+        skip_test "apt knows no mirror of Debian here (CAIRN_DEBIAN_MIRROR names one)"
     mkdir -p "$folder" "$top/build" || exit 1
     exec 9>"$folder/lock"
-    flock -w 3600 9 || skip "another run holds $folder"
+    flock -w 3600 9 || skip_test "another run holds $folder"
 
     # The first process in the namespaces dies with unshare, unshare with us, and all the others with the first.
     CAIRN_DEBIAN_MIRROR=$mirror setpriv --pdeathsig KILL \
@@ -78,7 +79,7 @@ make_root() {
         >"$log" 2>&1; then
         tail -n 5 "$log"
         rm -rf --one-file-system "$new"
-        skip "debootstrap failed, see above"
+        skip_test "debootstrap failed, see above"
     fi
     copy_apt_settings "$new"
     echo force-unsafe-io >"$new/etc/dpkg/dpkg.cfg.d/unsafe-io" # it can be made again
@@ -102,7 +103,7 @@ space() {
         mount --rbind /sys "$root/sys" && mount -t tmpfs tmp "$root/tmp" &&
         mount --bind "$top" "$root/source" && mount -o remount,bind,ro "$root/source" &&
         mount --bind "$root/cairn-build" "$root/source/build"; }; then
-        skip "mounts are not allowed"
+        skip_test "mounts are not allowed"
     fi
     chroot "$root" /usr/bin/env -i PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin HOME=/root LANG=C.UTF-8 \
         ${http_proxy+http_proxy="$http_proxy"} ${https_proxy+https_proxy="$https_proxy"} \
@@ -139,7 +140,7 @@ inside() {
     if ! timeout -k 5 1200 ./dev build cairn_command cairnmpi job_{bank,coord,heat,scan,stations} units transparent \
         plain_{calls,files,whereabouts,windows} preload_{placement,trip} >$log 2>&1; then
         tail -n 40 $log
-        command -v mpicc ninja h5dump >/dev/null || skip "the packages could not be installed, see above"
+        command -v mpicc ninja h5dump >/dev/null || skip_test "the packages could not be installed, see above"
         echo "FAILED: Cairn cannot be built"
         exit 1
     fi

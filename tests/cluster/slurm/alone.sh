@@ -9,9 +9,9 @@ victim=$(batch_host) # it takes no Slurm to find who is on it
 number=$(process_of "$victim")
 end_controller
 on "$victim" kill -KILL "$number"
-await 30 "slurmctld" says 'was killed'
+await_slurm 30 "slurmctld" says 'was killed'
 start_controller
-await 60 "slurmctld" says 'restart 1 of'
+await_slurm 60 "slurmctld" says 'restart 1 of'
 ends_well "slurmctld"
 expect_text "$log" 'restarted from snapshot' "slurmctld"
 

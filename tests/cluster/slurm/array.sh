@@ -22,15 +22,15 @@ cairn_batch bank "$@"
 SCRIPT
     hand_in --array=1-3 --nodes=3 "$room/array.sbatch" "${slow[@]}"
     array=$id
-    await 60 "$what" tasks_run
+    await_slurm 60 "$what" tasks_run
     on head scancel "${array}_2"
-    await 60 "$what" task_is 2 CANCELLED
+    await_slurm 60 "$what" task_is 2 CANCELLED
     on head scancel --batch --signal=TERM "${array}_3" # as when the time limit is near
     log=$room/array-3.log show=$log
-    await 60 "$what" says 'start 1 on'
+    await_slurm 60 "$what" says 'start 1 on'
     release
     for id in "${array}_1" "${array}_3"; do
-        await 60 "$what" is_over
+        await_slurm 60 "$what" is_over
         cmp -s "$room/array-${id#*_}.out" "$room/bank" || fail "$what: task ${id#*_} has another answer"
     done
     expect_no_text "$room/array-1.log" 'start 1 on' "$what"

@@ -23,10 +23,10 @@ echo "second \$?" >>two.said
 SCRIPT
     hand_in "$room/two.sbatch"
     dir=$room/bank-$id-3.cairn answer=$dir.out log=$room/two.log show=$log
-    await 60 "$what" has_committed "$dir"
-    await 60 "$what" comment_is_told
+    await_slurm 60 "$what" has_committed "$dir"
+    await_slurm 60 "$what" comment_is_told
     on head scancel --batch --signal=TERM "$id"
-    await 60 "$what" says 'start 1 on'
+    await_slurm 60 "$what" says 'start 1 on'
     ends_well "$what"
     cmp -s "$room/bank-$id-2.cairn.out" "$room/bank" || fail "$what: the first has another answer"
     [ "$(grep -c '^first 0$' "$room/two.said")" -eq 2 ] || show=$room/two.said fail "$what: the first"

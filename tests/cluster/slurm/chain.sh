@@ -8,7 +8,7 @@ dependent() {
 
 # saw_end NAME COUNT: that job has run, and so many scripts had ended by then.
 saw_end() {
-    await 60 "$what" test -e "$work/$1" || return
+    await_slurm 60 "$what" test -e "$work/$1" || return
     [ "$(grep -c '^after$' "$work/$1")" -eq "$2" ] || fail "$what: the job '$1' has run too early"
 }
 
@@ -18,14 +18,14 @@ chained() {
     write_gated_script '#SBATCH -N1 --no-requeue --hold --wait -J chained'
     user cairn sbatch --parsable job.sh >"$room/chained-id" &
     waiter=$!
-    await 30 "$what" test -s "$room/chained-id" || return
+    await_slurm 30 "$what" test -s "$room/chained-id" || return
     first=$(cat "$room/chained-id")
     id=$first dir=$work/.cairn/$first log=$work/slurm-$first.out show=$dir/log/slurm.log
     dependent ok "afterok:$first" >/dev/null
     dependent single singleton -J chained >/dev/null
     failure=$(dependent failure "afternotok:$first")
     on head scontrol release "$first"
-    await 60 "$what" says waiting || return
+    await_slurm 60 "$what" says waiting || return
     dependent any "afterany:$first" >/dev/null
     near_time_limit
     await_start 1 || return
@@ -34,7 +34,7 @@ chained() {
     near_time_limit
     await_start 2 || return
     as_cluster_user / cairn snapshot "$id" >/dev/null || fail "$what: snapshot by the id of a later link"
-    open_gate
+    let_job_pass
     wait "$waiter" || fail "$what: --wait has ended with $?"
     expect_log before waiting "step done" after
     expect_end COMPLETED
@@ -53,14 +53,14 @@ requeue_is_forbidden() {
     submit_script job.sh
     log=$work/log-$id%
     dependent ok "afterok:$id" >/dev/null
-    await 60 "$what" says waiting || return
+    await_slurm 60 "$what" says waiting || return
     on head scontrol update JobId="$id" Requeue=0
     near_time_limit
     await_start 1 || return
-    open_gate
+    let_job_pass
     expect_end COMPLETED
     expect_log before waiting "step done" after
-    await 60 "$what" test -e "$work/ok"
+    await_slurm 60 "$what" test -e "$work/ok"
     took "$what"
 }
 
@@ -76,12 +76,12 @@ chain_is_ended() {
     dependent failure "afternotok:$id" >/dev/null
     await_start 0 || return
     on head scancel "$id"
-    await 60 "$what" has_no_job ended
+    await_slurm 60 "$what" has_no_job ended
     saw_end failure 0
     id=$(user cairn sbatch --parsable --hold --resume "$first")
     user cairn stop "$id" >/dev/null || fail "$what: a pending job cannot be stopped"
     on head scontrol release "$id"
-    await 60 "$what" has_no_job ended
+    await_slurm 60 "$what" has_no_job ended
     [ "$(job_field ExitCode)" = 85:0 ] || fail "$what: the stopped job has the status $(job_field ExitCode)"
     expect_text "$log" 'stopped by `cairn stop`. To resume' "$what"
     took "$what"
@@ -100,18 +100,18 @@ chained_array() {
     on head scontrol release "$array"
     for task in 1 2; do
         dir=$work/.cairn/$array/$task log=$work/slurm-${array}_$task.out show=$dir/log/slurm.log
-        await_start 0 && await 60 "$what" says waiting && near_time_limit && await_start 1 || return
+        await_start 0 && await_slurm 60 "$what" says waiting && near_time_limit && await_start 1 || return
     done
     # The job that stands for the array has woken up, and has been replaced.
-    await 60 "$what" is_gate_replaced "$array"
+    await_slurm 60 "$what" is_gate_replaced "$array"
     [ "$(user cairn status "$array" | grep -c running)" -eq 2 ] || fail "$what: the status of all tasks"
     user cairn stop "$array" 2>&1 | grep -q 'name one task' || fail "$what: stop takes the whole array"
-    open_gate
+    let_job_pass
     saw_end ok 2
     for task in 1 2; do
         log=$work/slurm-${array}_$task.out
         expect_log before waiting "step done" after
-        await 60 "$what" cmp "$log" "$work/task$task"
+        await_slurm 60 "$what" cmp "$log" "$work/task$task"
     done
     took "$what"
 }

@@ -11,7 +11,7 @@ checks() {
     # The library of hand_in and the agent of --transparent would call each other without end.
     hand_in --nodes=2 --ntasks-per-node=2 --mem=60 --output="$dir.log" \
         --wrap "unset LD_PRELOAD; cairn check --launcher $* --memory 1M --timeout $patience $dir; echo \$? >$dir.status"
-    await 90 "$what" is_over
+    await_slurm 90 "$what" is_over
     code=$(<"$dir.status")
     read_report "$dir.log"
     expect_line ok launcher "$1 has started a probe on 2 hosts"

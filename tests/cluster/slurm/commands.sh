@@ -14,10 +14,10 @@ squeue -h -n "after-\$SLURM_JOB_ID" | wc -l
 scancel -n "after-\$SLURM_JOB_ID"
 EOF
     submit_script job.sh
-    await 60 "$what" says submitted || return
+    await_slurm 60 "$what" says submitted || return
     on head scontrol requeue "$id"
     await_start 1 || return
-    open_gate
+    let_job_pass
     expect_end COMPLETED
     [ "$(job_field Restarts)" = 1 ] || fail "$what: $(job_field Restarts) restarts"
     sed -i '/CANCELLED AT/d' "$log"

@@ -58,9 +58,10 @@ says() {
     grep -Eq -- "$1" "$log"
 }
 
-# await SECONDS WHAT COMMAND... The seconds are a limit for a good machine. What takes longer is asked
-# for less often: a question to Slurm costs 20 ms of processor time, and many wait at once.
-await() {
+# await_slurm SECONDS WHAT COMMAND...: if it waits in vain, it fails the test and returns 1, so that
+# other cases go on. The seconds are a limit for a good machine. What takes longer is asked for less
+# often: a question to Slurm costs 20 ms of processor time, and many wait at once.
+await_slurm() {
     local seconds=$(($1 * slowness)) what=$2
     shift 2
     local deadline=$((SECONDS + seconds)) asked=0
@@ -78,7 +79,7 @@ await() {
 # ends_well WHAT [FILE]: the job ends as if nothing had been, with the answer that is in FILE.
 ends_well() {
     release
-    await 90 "$1" is_over
+    await_slurm 90 "$1" is_over
     [ "$(state_of "$id")" = COMPLETED ] || fail "$1: it ended as $(state_of "$id")"
     cmp -s "$answer" "${2-$room/bank}" || fail "$1: another answer: $(head -n 3 "$answer")"
     took "$1"
@@ -114,7 +115,7 @@ other_host() {
 # The first snapshot of a job that is to be disturbed is there.
 snapshot_of() {
     submit "$@"
-    await 40 "$*" has_committed "$dir"
+    await_slurm 40 "$*" has_committed "$dir"
 }
 
 # All have done something: before, a process that is told to stop may not have come to cairn_restore.
@@ -125,7 +126,7 @@ all_run() {
 # A job that takes no snapshot unless it is told to: what it goes on from is its last one.
 without_snapshots() {
     CAIRN_RUN_OPTIONS="--interval off" submit "$@"
-    await 40 "$*" all_run
+    await_slurm 40 "$*" all_run
     has_committed "$dir" && fail "$*: there is a snapshot already"
 }
 
@@ -193,7 +194,7 @@ write_gated_script() {
         'echo after' >"$work/job.sh"
 }
 
-open_gate() {
+let_job_pass() {
     ln -s open "$work.gate"
 }
 
@@ -216,9 +217,9 @@ is_computing() {
 
 # await_start N: the script runs in that start, counted from 0. $id becomes that of its job.
 await_start() {
-    await 90 "$what" noted "start $1 on" || return
+    await_slurm 90 "$what" noted "start $1 on" || return
     id=$(sed -n "s/.* job \([0-9_]*\): start $1 on.*/\1/p" "$dir/log/slurm.log" | tail -n 1)
-    await 60 "$what" is_computing
+    await_slurm 60 "$what" is_computing
 }
 
 # The job does what it would before its time limit. But Slurm appends a notice to the log, which
@@ -228,7 +229,7 @@ near_time_limit() {
 }
 
 expect_end() {
-    await 90 "$what" is_over
+    await_slurm 90 "$what" is_over
     [ "$(state_of "$id")" = "$1" ] || fail "$what: job $id has ended as $(state_of "$id")"
 }
 

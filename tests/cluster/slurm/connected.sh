@@ -36,7 +36,7 @@ talks() {
     write_driver
     ln -s open "$work.1"
     submit_script --nodes="$2" job.sh
-    await_start 0 && await 60 "$what" test -s "$work/totals" || return
+    await_start 0 && await_slurm 60 "$what" test -s "$work/totals" || return
     [ "$2" -gt 1 ] || rm "$work.1"
     near_time_limit
     await_start 1 || return
@@ -51,10 +51,10 @@ is_requeued_and_held() {
 move_script() {
     ln -s open "$work.1"
     submit_script --nodes=2 job.sh "$@"
-    await_start 0 && await 60 "$what" test -s "$work/totals" || return
+    await_start 0 && await_slurm 60 "$what" test -s "$work/totals" || return
     first=$(batch_host)
     on head scontrol requeuehold "$id"
-    await 60 "$what" is_requeued_and_held || return
+    await_slurm 60 "$what" is_requeued_and_held || return
     on head scontrol update JobId="$id" ExcNodeList="$first"
     on head scontrol release "$id"
 }

@@ -16,12 +16,12 @@ comes_back() {
     snapshot_of bank --partition=rough --nodes=2 -- "${quick[@]}" --work 4001
     victim=$(batch_host)
     cut_off "$victim"
-    await 90 "$what" grep -q 'the node of the batch script, is lost; requeueing' "$dir.guard"
+    await_slurm 90 "$what" grep -q 'the node of the batch script, is lost; requeueing' "$dir.guard"
     heal "$victim"
-    await 120 "$what" says 'start 1 on'
+    await_slurm 120 "$what" says 'start 1 on'
     [ "$(batch_host)" != "$victim" ] || fail "$what: the job is there again"
     ends_well "$what" "$room/bank-2"
-    await 60 "$what" node_is "$victim" idle
+    await_slurm 60 "$what" node_is "$victim" idle
 }
 beside comes_back
 
@@ -31,7 +31,7 @@ one=$id
 by_srun snapshot_of bank -- "${slow[@]}"
 other=$id
 submit scan --nodes=2 --exclude="$(batch_host)" -- --read-rate 35K "${flights[@]}"
-await 30 "batch host" has_committed "$dir"
+await_slurm 30 "batch host" has_committed "$dir"
 third=$id victim=$(batch_host)
 for id in "$one" "$other"; do
     [ "$(batch_host)" != "$victim" ] || fail "the batch script's own host was cut off"
@@ -39,20 +39,20 @@ done
 cut_off "$victim"
 # Its daemon ends the process of the first, and a new one takes its place.
 use bank "$one"
-await 60 "a host is cut off, by mpirun" says "host $victim was lost; restart 1 of"
+await_slurm 60 "a host is cut off, by mpirun" says "host $victim was lost; restart 1 of"
 # Here nobody ends it as long as Slurm does not reach it: it sees in DIR that another launch has
 # begun, and ends itself. Until then it holds its log, and the next launch waits.
 use bank "$other"
-await 60 "a host is cut off, by srun" says "host $victim was lost; restart [0-9]+ of"
-await 30 "the processes on the host that is cut off" no_process_on "$victim"
+await_slurm 60 "a host is cut off, by srun" says "host $victim was lost; restart [0-9]+ of"
+await_slurm 30 "the processes on the host that is cut off" no_process_on "$victim"
 # Another host of the job hands it in again, while it goes on there as well.
 use scan "$third"
-await 60 "batch host" grep -q 'the node of the batch script, is lost; requeueing' "$dir.guard"
+await_slurm 60 "batch host" grep -q 'the node of the batch script, is lost; requeueing' "$dir.guard"
 # It needs two of the three hosts, and one was excluded when it was handed in. So the lost one must
 # not be excluded too: the job could never start.
-await 60 "batch host" grep -q "it may come back to $victim: there are not enough other nodes" "$dir.guard"
-await 60 "batch host" on head scontrol update JobId="$id" ExcNodeList=
-await 120 "batch host" says "start 1 on"
+await_slurm 60 "batch host" grep -q "it may come back to $victim: there are not enough other nodes" "$dir.guard"
+await_slurm 60 "batch host" on head scontrol update JobId="$id" ExcNodeList=
+await_slurm 120 "batch host" says "start 1 on"
 use bank "$one"
 ends_well "a host is cut off, by mpirun"
 use bank "$other"

@@ -12,10 +12,10 @@ debug_srun() {
     install -m 666 /dev/null "$log"
     id=$(user sbatch --parsable --output="$log" "${allocation[@]}" --wrap 'cairn srun -o out-%t ./solver') ||
         fail "$what: sbatch"
-    await 90 "$what" grep -q waits "$work/out-0" && await 60 "$what" grep -q waits "$work/out-1" || return
+    await_slurm 90 "$what" grep -q waits "$work/out-0" && await_slurm 60 "$what" grep -q waits "$work/out-1" || return
     user cairn snapshot "$dir" >/dev/null || fail "$what: the snapshot"
     touch "$work/gate"
-    await 90 "$what" is_over || return
+    await_slurm 90 "$what" is_over || return
     expect_text "$log" 'cairn debug --rank 1 ' "$what"
     fingerprint "$work" >"$work.before"
 
@@ -40,9 +40,9 @@ debug_srun() {
     rm -r "$work/gate" "$dir" && mkdir "$work.out" && user_directory "$work.out"
     id=$(user sbatch --parsable --output="$log" "${allocation[@]}" --wrap "cairn srun -o $work.out/%t ./solver") ||
         fail "$what: sbatch"
-    await 90 "$what" grep -q waits "$work.out/1" || return
+    await_slurm 90 "$what" grep -q waits "$work.out/1" || return
     user cairn stop "$dir" >/dev/null 2>&1
-    await 90 "$what" is_over || return
+    await_slurm 90 "$what" is_over || return
     fingerprint "$work" "$work.out" >"$work.before"
     user salloc "${allocation[@]}" cairn debug -- -batch >"$log" 2>&1 </dev/null && fail "$what: it has succeeded"
     expect_text "$log" '[.]out/0 is outside the working directory' "$what"
@@ -62,11 +62,11 @@ srun ./solver >solver.log
 echo done
 TEXT
     submit_script job.sh
-    await 90 "$what" grep -q 'rank 0 waits' "$work/solver.log" || return
-    await 60 "$what" grep -q 'rank 1 waits' "$work/solver.log" || return
+    await_slurm 90 "$what" grep -q 'rank 0 waits' "$work/solver.log" || return
+    await_slurm 60 "$what" grep -q 'rank 1 waits' "$work/solver.log" || return
     user cairn snapshot "$dir" >/dev/null || fail "$what: the snapshot"
     touch "$work/gate"
-    await 90 "$what" is_over || return
+    await_slurm 90 "$what" is_over || return
     expect_text "$log" 'cairn debug --step 1 --rank 1 ' "$what"
     fingerprint "$work" >"$work.before"
 

@@ -26,7 +26,7 @@ SCRIPT
     done
     LD_PRELOAD=$room/of_mpich.so submit_script job.sh "$work.gate"
     await_start 0
-    await 90 "$what" says '^ready'
+    await_slurm 90 "$what" says '^ready'
     expect_secret_kept "$what" "$dir"
     ! grep -l "$room/of_mpich.so" /proc/[0-9]*/maps 2>/dev/null | cut -d/ -f3 | xargs -r ps -o comm= -p |
         grep -q -e ^cairn -e ^exe || fail "$what: Cairn has the profiler"

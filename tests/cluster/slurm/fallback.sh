@@ -30,13 +30,13 @@ begins_again() {
     user cairn sbatch --test-only --gres=gpu:1 job.sh 2>&1 | grep -q 'warning: .* GPU .* it begins again' ||
         fail "$what: no warning at the submission"
     submit_script job.sh
-    await_start 0 && await 60 "$what" has_warned 1 || return
+    await_start 0 && await_slurm 60 "$what" has_warned 1 || return
     local stamp
     stamp=$(<"$work/stamp")
     near_time_limit
-    await_start 1 && await 60 "$what" has_warned 2 || return
+    await_start 1 && await_slurm 60 "$what" has_warned 2 || return
     ln -s open "$work.step"
-    await 60 "$what" says 'repeats what came after' || return
+    await_slurm 60 "$what" says 'repeats what came after' || return
     rm "$work.step" # the step would hang if it ran again
     on head scontrol requeue "$id"
     await_start 2 || return
@@ -56,9 +56,9 @@ never_fits() {
     submit_script --no-requeue job.sh
     local start
     for start in 0 1 2 3 4; do
-        await_start "$start" && await 60 "$what" has_warned $((start + 1)) && near_time_limit || return
+        await_start "$start" && await_slurm 60 "$what" has_warned $((start + 1)) && near_time_limit || return
     done
-    await 60 "$what" says 'step 1: rank 0 cannot be saved: .* has not ended within one allocation'
+    await_slurm 60 "$what" says 'step 1: rank 0 cannot be saved: .* has not ended within one allocation'
     took "$what"
 }
 
@@ -80,9 +80,9 @@ srun -N1 -n1 --wait=600 ./unsaved far
 srun -n2 echo saved
 EOF
     submit_script job.sh
-    await_start 0 && await 120 "$what" says 'far begins' || return
+    await_start 0 && await_slurm 120 "$what" says 'far begins' || return
     near_time_limit
-    await 120 "$what" says 'srun has started processes.*--force' || return
+    await_slurm 120 "$what" says 'srun has started processes.*--force' || return
     expect_end FAILED
     [ "$(xargs <"$work/results")" = "outer spawn far" ] || show=$work/results fail "$what: the results differ"
     [ "$(cat "$work"/each.* | xargs)" = "before after before after" ] ||
@@ -115,9 +115,9 @@ is_requeued_natively() {
     printf '%s\n' '#!/bin/bash' '#SBATCH -N1' "CAIRN_NATIVE=1 $1 \"\$SLURMD_NODENAME\" -n 1 ./unsaved step" \
         'echo "status $?"' >"$work/job.sh"
     submit_script job.sh
-    await_start 0 && await 60 "$what" test -s "$work/results" || return
+    await_start 0 && await_slurm 60 "$what" test -s "$work/results" || return
     on head scontrol requeue "$id"
-    await 90 "$what" noted "start 1 on" || return
+    await_slurm 90 "$what" noted "start 1 on" || return
     ln -s open "$work.step"
     expect_end "$2"
     [ "$(grep '^st' "$log" | xargs)" = "$3" ] || show=$log fail "$what: the log differs"

@@ -13,10 +13,11 @@ guard_is_lost() {
     begin_case "a guard's node is lost together with the batch node"
     printf '%s\n' '#!/bin/bash' 'echo waiting' 'until [ -L gate ]; do sleep 0.5; done' 'echo after' >"$work/job.sh"
     submit_script -p all -N3 --ntasks-per-node=1 --no-kill job.sh
-    await 60 "$what" says waiting && await 60 "$what" has_guards || return
+    await_slurm 60 "$what" says waiting && await_slurm 60 "$what" has_guards || return
     user cairn snapshot "$id" >/dev/null || fail "$what: cairn snapshot"
     touch "$work.guarded"
-    await 120 "$what" noted "${rough[0]}, the node of the batch script, is lost; requeueing" && await_start 1 || return
+    await_slurm 120 "$what" noted "${rough[0]}, the node of the batch script, is lost; requeueing" &&
+        await_start 1 || return
     [ "$(grep -c 'is lost; requeueing' "$dir/log/slurm.log")" = 1 ] || fail "$what: several guards have acted"
     ln -s open "$work/gate"
     expect_end COMPLETED
@@ -43,10 +44,10 @@ done
 wait
 SCRIPT
     submit_script -p mixed -N3 --ntasks-per-node=1 --no-kill job.sh
-    await 80 "$what" has_begun 3 || return
+    await_slurm 80 "$what" has_begun 3 || return
     user cairn snapshot "$id" >/dev/null || fail "$what: cairn snapshot"
     touch "$work.guarded"
-    await 90 "$what" has_two_nodes || return
+    await_slurm 90 "$what" has_two_nodes || return
     ln -s open "$work/gate"
     expect_end COMPLETED
     is_restarted 0 || fail "$what: the job was requeued"
@@ -60,9 +61,9 @@ step_waits_its_turn() {
     printf '%s\n' '#!/bin/bash' 'echo waiting' 'until [ -L taken ]; do sleep 0.5; done' 'srun test -L freed' \
         >"$work/job.sh"
     CAIRN_LOG=steps submit_script -w "${names[0]},${names[1]}" -N2 --ntasks-per-node=1 job.sh
-    await 60 "$what" says waiting || return
+    await_slurm 60 "$what" says waiting || return
     user srun --jobid="$id" -N2 -n2 sh -c 'ln -sfn open taken; until [ -L freed ]; do sleep 0.5; done' &
-    await 90 "$what" has_asked_about_idleness
+    await_slurm 90 "$what" has_asked_about_idleness
     ln -s open "$work/freed"
     expect_end COMPLETED
     expect_no_text "$log" 'cairn' "$what"
@@ -84,7 +85,7 @@ on head scontrol update NodeName="$(IFS=, && echo "${names[*]}")" Weight=2 # the
 beside guard_is_lost
 beside steps_wait
 beside step_waits_its_turn
-await 100 "$what" are_guarded
+await_slurm 100 "$what" are_guarded
 power_off "${rough[0]}"
 power_off "${rough[2]}"
 together
@@ -93,5 +94,5 @@ on head scontrol delete PartitionName=all
 on head scontrol update NodeName="$(IFS=, && echo "${names[*]}")" Weight=1
 for name in "${rough[0]}" "${rough[2]}"; do
     power_on "$name"
-    await 20 "$what" node_is "$name" idle || { on head sinfo -R; on head sinfo -N; on head squeue; }
+    await_slurm 20 "$what" node_is "$name" idle || { on head sinfo -R; on head sinfo -N; on head squeue; }
 done

@@ -24,12 +24,12 @@ echo "$(cat "$file") on $(uname -n)"
 RANK
     user_directory "$work"
     submit_line stone,cairn "$line"
-    await 60 "$what" have_begun
+    await_slurm 60 "$what" have_begun
     as_cluster_user "$work" cairn stop run >/dev/null || fail "$what: cairn stop"
-    await 60 "$what" is_over
+    await_slurm 60 "$what" is_over
     touch "$work/open"
     submit_line cairn,moss "$line"
-    await 90 "$what" is_over
+    await_slurm 90 "$what" is_over
     [ "$(state_of "$id")" = COMPLETED ] || fail "$what: it ended as $(state_of "$id")"
     [ "$(cat "$work"/{log,out-*} 2>/dev/null | grep -E '^(begins|kept)' | sort | xargs)" = \
         'begins begins kept on cairn kept on moss' ] || fail "$what: its output"

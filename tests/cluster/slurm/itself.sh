@@ -27,16 +27,16 @@ EOF
     submit_script job.sh
     await_start 1 || return
     log=$(echo "$work"/log-*)
-    await 60 "$what" says 'leg 1' || return
+    await_slurm 60 "$what" says 'leg 1' || return
     local first
     first=$(batch_host)
     on head scontrol requeuehold "$id"
-    await 60 "$what" is_held 2 || return
+    await_slurm 60 "$what" is_held 2 || return
     on head scontrol update JobId="$id" ExcNodeList="$first"
     on head scontrol release "$id"
     await_start 2 || return
-    open_gate
-    await 60 "$what" is_held 3 || return
+    let_job_pass
+    await_slurm 60 "$what" is_held 3 || return
     on head scontrol release "$id"
     expect_end COMPLETED
     expect_log "leg none" "leg 1" "step 1" ended "leg 2"
@@ -85,15 +85,15 @@ EOF
     [[ $shown == "$work/case/job.sh"* ]] || fail "$what: plain sbatch gives $shown"
     submit_script --no-requeue case/job.sh a 'b c'
     [ "$(on head squeue -ho %o -j "$id")" = "$shown" ] || fail "$what: Command is $(job_field Command)"
-    await 60 "$what" says waiting || return
+    await_slurm 60 "$what" says waiting || return
     near_time_limit
     await_start 1 || return
     [ "$(on head squeue -ho %o -j "$id")" = "$shown" ] || fail "$what: the successor has $(job_field Command)"
-    open_gate
+    let_job_pass
     expect_end COMPLETED
     expect_log waiting
     [ "$(job_field JobName)" = renamed ] || fail "$what: the script has not reached its present job"
-    await 60 "$what" has_line follows follower
+    await_slurm 60 "$what" has_line follows follower
     id=$(<"$work/inner")
     [ "$(on head squeue -ho %o -j "$id")" = "$shown" ] || fail "$what: from a script, it is $(job_field Command)"
     on head scontrol write batch_script "$id" - | grep -q 'slurm-job run' || fail "$what: from a script, no wrapper"
@@ -131,12 +131,12 @@ echo end >&3
 EOF
     echo old >"$work/state" && user_directory "$work"
     submit_script job.sh
-    await 60 "$what" has_line began notes || return
-    await 60 "$what" test -e "$dir/steps/000001/batch/awaited" || return
+    await_slurm 60 "$what" has_line began notes || return
+    await_slurm 60 "$what" test -e "$dir/steps/000001/batch/awaited" || return
     on head scontrol requeuehold "$id"
-    await 60 "$what" is_held 1 || return
-    open_gate
-    await 60 "$what" grep -qx status=7 "$dir/steps/000001/batch/awaited" # by the helper job
+    await_slurm 60 "$what" is_held 1 || return
+    let_job_pass
+    await_slurm 60 "$what" grep -qx status=7 "$dir/steps/000001/batch/awaited" # by the helper job
     on head scontrol release "$id"
     expect_end COMPLETED
     expect_log old "status 7" new new "status 4"
@@ -159,15 +159,15 @@ case \$1 in
 esac
 EOF
     submit_script --cairn-keep=5 job.sh 1
-    await 120 "$what" test -s "$work/last" || return
+    await_slurm 120 "$what" test -s "$work/last" || return
     id=$(<"$work/last")
     log=$work/slurm-$id.out
-    await 60 "$what" says waiting || return
+    await_slurm 60 "$what" says waiting || return
     dir=$(dirname "$(dirname "$(grep -lx "job=$id" "$work"/runs/*/batch/state)")")
     expect_text "$dir/batch/submission" '^option=keep=5$' "$what"
     near_time_limit
     await_start 1 || return
-    open_gate
+    let_job_pass
     expect_end COMPLETED
     expect_log waiting "done"
     log=$work/rounds expect_log "round "{1,2,3}

@@ -7,7 +7,7 @@
 run_both() {
     user sbatch --quiet --wait --output=plain --error=/dev/null "$@" job.sh "$room/dev"
     submit_script --error=errors "$@" job.sh "$room/dev"
-    await 120 "$what" is_over
+    await_slurm 120 "$what" is_over
     diff "$work/plain" "$log" >"$work/differences" || show=$work/differences fail "$what: the output differs"
 }
 
@@ -58,14 +58,14 @@ srun bash -c 'printf -v text %50000000s; echo waiting
     until [ -L $work.gate ]; do sleep 0.5; done; echo done'
 SCRIPT
     submit_script --cairn-interval=off --nodes=1 --ntasks=1 job.sh
-    await 60 "$what" says waiting || return
-    await 60 "$what" is_booked 0
+    await_slurm 60 "$what" says waiting || return
+    await_slurm 60 "$what" is_booked 0
     on head scancel "$id.0"
-    await 60 "$what" is_booked 1
+    await_slurm 60 "$what" is_booked 1
     on head scontrol requeue "$id"
     await_start 1
     has_committed "$dir/steps/000001" || fail "$what: the step has had no last snapshot"
-    open_gate
+    let_job_pass
     expect_end COMPLETED
     expect_no_text "$log" 'warning' "$what"
     took "$what"

@@ -11,7 +11,7 @@ killed() {
         start_daemon "$victim"
     fi
     on "$victim" kill -KILL "$(process_of "$victim")"
-    await 60 "$what" says 'rank [0-2] was killed \(signal 9\); restart [0-9]+ of'
+    await_slurm 60 "$what" says 'rank [0-2] was killed \(signal 9\); restart [0-9]+ of'
     ends_well "$what"
     expect_text "$log" 'restarted from snapshot' "$what"
 }
@@ -23,7 +23,7 @@ daemon_killed() {
     victim=$(other_host)
     # shellcheck disable=SC2016
     on "$victim" bash -c 'kill -KILL "$(ps -o ppid= -p "$1")"' kill "$(process_of "$victim")"
-    await 60 "a daemon is killed" says "host $victim was lost; restart 1 of"
+    await_slurm 60 "a daemon is killed" says "host $victim was lost; restart 1 of"
     ends_well "a daemon is killed"
     expect_no_text "$dir/log/hosts-left" "$victim" "a daemon is killed"
 }

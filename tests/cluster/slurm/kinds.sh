@@ -11,10 +11,10 @@ set_nodes() {
 
 # land_on_older NODE...: the next start gets none of these nodes. Afterwards they are open again.
 land_on_older() {
-    await 60 "$what" says waiting || return
+    await_slurm 60 "$what" says waiting || return
     set_nodes DRAIN "$@"
     near_time_limit
-    await 90 "$what" noted 'the next start excludes|the run ends'
+    await_slurm 90 "$what" noted 'the next start excludes|the run ends'
     set_nodes RESUME "$@"
 }
 
@@ -28,7 +28,7 @@ comes_back() {
 }
 
 ends_as_usual() {
-    open_gate
+    let_job_pass
     expect_end COMPLETED
     sed -i '/warning: check of the kernel/d' "$log" # the mounts of an older node prevent PID namespaces
     expect_log before waiting "step done" after
@@ -40,7 +40,7 @@ kinds_requeue() {
     write_gated_script '#SBATCH -N1 -p kinds'
     set_nodes DRAIN "${older[@]}"
     submit_script job.sh
-    await 60 "$what" says waiting || return
+    await_slurm 60 "$what" says waiting || return
     set_nodes RESUME "${older[@]}"
     land_on_older "${names[@]}" || return
     comes_back "chalk flint" || return
@@ -53,7 +53,7 @@ kinds_chain() {
     sed -i 's/-n 1 /-n 2 /; s,echo waiting,[ $OMPI_COMM_WORLD_RANK = 0 ] || exec >/dev/null; &,' "$work/job.sh"
     set_nodes DRAIN "${older[@]}"
     submit_script job.sh
-    await 60 "$what" says waiting || return
+    await_slurm 60 "$what" says waiting || return
     set_nodes RESUME "${older[@]}"
     land_on_older stone || return
     comes_back "chalk flint moss" || return
@@ -67,7 +67,7 @@ kinds_none() {
     begin_case "no node of the job can resume the run"
     write_gated_script '#SBATCH -N1 -p kinds -C new'
     submit_script job.sh
-    await 60 "$what" says waiting || return
+    await_slurm 60 "$what" says waiting || return
     user cairn stop "$id" >/dev/null || fail "$what: it does not stop"
     expect_end FAILED
     local first=$id
@@ -76,7 +76,7 @@ kinds_none() {
     [ "$(job_field ExitCode)" = 66:0 ] || fail "$what: the status is $(job_field ExitCode)"
     expect_text "$log" 'cannot resume the run, which has last worked on .* rdtscp' "$what"
     expect_text "$log" 'no nodes that can resume the run.*--constraint.*cairn sbatch --resume' "$what"
-    open_gate
+    let_job_pass
     id=$(user cairn sbatch --parsable --resume "$first" -C new --exclude=flint)
     expect_end COMPLETED
     expect_text "$log" '^after$' "$what"

@@ -21,7 +21,7 @@ launch() {
 checkpointed="cairn run --transparent --script --dir run --interval off --grace $patience"
 
 completes() {
-    await 90 "$1" is_over
+    await_slurm 90 "$1" is_over
     [ "$(state_of "$id")" = COMPLETED ] || fail "$1: it ended as $(state_of "$id")"
     took "$1"
 }
@@ -95,9 +95,9 @@ try mpiexec.mpich -ppn 1 ./where --until open
 JOB
     mpicc.mpich -D_GNU_SOURCE "$top/tests/mpi/transparent/plain_whereabouts.c" -o "$work/where" || fail "$what: mpicc"
     launch '--nodes=2 --ntasks-per-node=2' "./job.sh plain >plain && $checkpointed -- ./job.sh"
-    await 120 "$what" grep -qs waiting "$dir/steps/000006/stdout"
+    await_slurm 120 "$what" grep -qs waiting "$dir/steps/000006/stdout"
     as_cluster_user "$work" cairn stop run >/dev/null || fail "$what: cairn stop"
-    await 60 "$what" is_over
+    await_slurm 60 "$what" is_over
     touch "$work/open"
     launch '--nodes=2 --ntasks-per-node=2' "cairn resume run"
     completes "$what"
@@ -124,11 +124,11 @@ srun ./where SLURM_JOB_NODELIST
 JOB
     launch '--nodelist=stone,cairn --nodes=2 --ntasks-per-node=1' "$checkpointed -- ./job.sh"
     first=$id
-    await 60 "$what" says waiting
+    await_slurm 60 "$what" says waiting
     touch "$work/queue"
-    await 60 "$what" has_queued "$dir/steps/000002"
+    await_slurm 60 "$what" has_queued "$dir/steps/000002"
     as_cluster_user "$work" cairn stop run >/dev/null || fail "$what: cairn stop"
-    await 60 "$what" is_over
+    await_slurm 60 "$what" is_over
     touch "$work/open"
     launch '--nodelist=cairn,moss --nodes=2 --ntasks-per-node=1' "cairn resume run"
     completes "$what"
@@ -154,11 +154,11 @@ echo "status $?"
 wait
 JOB
     launch '--nodes=1 --ntasks=1' "exec $checkpointed -- ./job.sh"
-    await 60 "$what" says waiting
+    await_slurm 60 "$what" says waiting
     touch "$work/queue"
-    await 60 "$what" has_queued "$dir/steps/000002"
+    await_slurm 60 "$what" has_queued "$dir/steps/000002"
     on head scontrol requeue "$id"
-    await 120 "$what" is_restarted 1
+    await_slurm 120 "$what" is_restarted 1
     touch "$work/open"
     completes "$what"
     has_said 1 '^it has run$' "$what"
@@ -188,7 +188,7 @@ kill_daemon() {
 
 put_down() {
     on head scontrol update NodeName="$1" State=DOWN Reason=test
-    await 60 "a node is set down" node_is "$1" idle
+    await_slurm 60 "a node is set down" node_is "$1" idle
 }
 
 # without_a_host LOSS PARTITION OPTIONS: the steps' options name the lost host, or need it.
@@ -202,9 +202,9 @@ mpirun -N 1 ./where || exit
 srun ./where
 JOB
     launch "--no-kill --partition=$2 --nodes=2 --ntasks-per-node=1" "$checkpointed $3 -- ./job.sh"
-    await 60 "$what" says waiting
+    await_slurm 60 "$what" says waiting
     "$1" "$(dir=$dir/steps/000001 other_host)"
-    await 60 "$what" grep -Eq 'placement relaxed: 1 rank runs unbound|recovered in place' \
+    await_slurm 60 "$what" grep -Eq 'placement relaxed: 1 rank runs unbound|recovered in place' \
         "$dir/steps/000001/log/mpirun.log"
     touch "$work/open"
     completes "$what"

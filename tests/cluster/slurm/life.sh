@@ -31,7 +31,7 @@ life() {
     CAIRN_GUARD=1m1s CAIRN_GRACE=1m30s CAIRN_RUN_OPTIONS="-n 3 --interval 1h --keep 1 --final-snapshot" \
         submit heat -- "${held[@]}"
     run_dir=$dir
-    await 40 "$what" all_run || return
+    await_slurm 40 "$what" all_run || return
     first=$(at_login snapshot) || fail "$what: no snapshot"
     at_login keep "$first" >/dev/null || fail "$what: it cannot be kept"
     status_has '"state": "running"'
@@ -39,10 +39,10 @@ life() {
     what="a killed rank, and a stop"
     host=$(other_host)
     on "$host" kill -KILL "$(process_of "$host")"
-    await 40 "$what" says "restarted from snapshot $first " || return
+    await_slurm 40 "$what" says "restarted from snapshot $first " || return
     at_login stop >/dev/null || fail "$what: it does not stop"
-    await 20 "$what" is_over
-    await 5 "$what" is_stop_past
+    await_slurm 20 "$what" is_over
+    await_slurm 5 "$what" is_stop_past
     status_has '"state": "stopped"'
     status_has '"cause": ".*signal 9'
     at_login resume 2>"$room/refusal"
@@ -50,9 +50,9 @@ life() {
 
     what="going back in a smaller allocation, with a requeue"
     resume 2 --from "$first"
-    await 40 "$what" says "restarted from snapshot $first .* of 3 ranks on 2" || return
+    await_slurm 40 "$what" says "restarted from snapshot $first .* of 3 ranks on 2" || return
     on head scancel --batch --signal=TERM "$id" # as when the time limit is near
-    await 60 "$what" says 'start 1 on '
+    await_slurm 60 "$what" says 'start 1 on '
     ends_well "$what" "$room/heat"
     [ "$(grep -c "restarted from snapshot $first " "$log")" = 1 ] || fail "$what: it has gone back twice"
     status_has '"state": "finished"'

@@ -42,15 +42,15 @@ local_snapshots() {
     echo "- $what of a job that is killed go, and those of another one on the same hosts stay"
     export CAIRN_RUN_OPTIONS="--interval shared=1000,local=0.3 --local /dev/shm"
     submit bank -- "${slow[@]}"
-    await 60 "$what" all_have
+    await_slurm 60 "$what" all_have
     killed=$id gone=$dir
     submit bank -- "${slow[@]}"
-    await 60 "$what" all_have
+    await_slurm 60 "$what" all_have
     on head scancel --signal=KILL --full "$killed"
-    await 60 "$what" nothing_of "$gone"
+    await_slurm 60 "$what" nothing_of "$gone"
     all_have || fail "$what: those of the other job are gone, too"
     ends_well "$what"
-    await 60 "$what" nothing_of "$dir"
+    await_slurm 60 "$what" nothing_of "$dir"
     CAIRN_RUN_OPTIONS="--interval 0.5"
 }
 

@@ -19,9 +19,9 @@ RANK
     user_directory "$work"
     id=$(as_cluster_user "$work" sbatch --parsable --output=log --nodes=2 --ntasks-per-node=1 \
         --wrap 'cairn rehearse srun -o out-%t -e errors-%n sh rank.sh') || fail "$what: sbatch"
-    await 120 "$what" is_resumed_twice
+    await_slurm 120 "$what" is_resumed_twice
     touch "$work/open"
-    await 90 "$what" is_over
+    await_slurm 90 "$what" is_over
     [ "$(state_of "$id")" = COMPLETED ] || fail "$what: it ended as $(state_of "$id")"
     expect_text "$log" 'killed and resumed twice' "$what"
     expect_text "$log" 'equal: .*out-0, out-1, result-0, result-1$' "$what"

@@ -14,13 +14,13 @@ allocate() {
         user salloc -N2 --ntasks-per-node=1 --time="$2" "${line[@]}" </dev/null >"$work/output" 2>"$log"
         echo $? >"$work/status"
     ) &
-    await 60 "$what" test -s "$work/rank-0" -a -s "$work/rank-1" || return
+    await_slurm 60 "$what" test -s "$work/rank-0" -a -s "$work/rank-1" || return
     id=$(sed -n 's/^salloc: Granted job allocation //p' "$log")
 }
 
 # expect_stop MESSAGE PART: that part of the run has stopped with a snapshot, and resumes from it.
 expect_stop() {
-    await 90 "$what" test -s "$work/status" || return
+    await_slurm 90 "$what" test -s "$work/status" || return
     [ "$(<"$work/status")" = 85 ] || fail "$what: status $(<"$work/status")"
     expect_text <(cat "$log" "$dir/log/mpirun.log") "$1" "$what"
     expect_no_text <(cat "$log" "$2/log/mpirun.log") 'was lost|not in the allocation|restart [0-9]' "$what"
@@ -41,7 +41,7 @@ salloc_is_cancelled() {
     allocate "salloc is cancelled, with $1" 600 "${@:2}" || return
     local part=$dir
     [ "$1" != "a script" ] || part=$dir/steps/000001
-    await 60 "$what" ranks_show "$part" 2 'phase running' || return
+    await_slurm 60 "$what" ranks_show "$part" 2 'phase running' || return
     on head scancel "$id"
     expect_stop 'the allocation has ended' "$part"
 }
@@ -49,13 +49,13 @@ salloc_is_cancelled() {
 # The supervisor learns of the end only from the failure of its ranks.
 salloc_is_killed() {
     allocate "the ranks of salloc are killed with their allocation" 600 srun sh rank.sh || return
-    await 60 "$what" ranks_show "$dir" 2 'phase running' || return
+    await_slurm 60 "$what" ranks_show "$dir" 2 'phase running' || return
     user cairn snapshot run >/dev/null || fail "$what: cairn snapshot"
     local supervisor
     supervisor=$(on head pgrep -f "^cairn --dir $dir ")
     on head kill -STOP "$supervisor"
     on head scancel "$id"
-    await 90 "$what" is_over
+    await_slurm 90 "$what" is_over
     on head kill -CONT "$supervisor"
     expect_stop 'the allocation has ended' "$dir"
 }
@@ -69,10 +69,10 @@ salloc_ends_between_steps() {
     dir=$work/run log=$work/errors show=$work/errors
     user salloc -N2 --ntasks-per-node=1 cairn --dir run ./job.sh </dev/null >"$work/output" 2>"$log" &
     local salloc=$!
-    await 60 "$what" test -s "$work/id" || return
+    await_slurm 60 "$what" test -s "$work/id" || return
     id=$(<"$work/id")
     on head scancel "$id"
-    await 60 "$what" is_over
+    await_slurm 60 "$what" is_over
     ln -s open "$work/gate"
     wait "$salloc"
     [ $? = 85 ] || fail "$what: its status is not 85"

@@ -56,7 +56,7 @@ requeued_script() {
     submit_script --hold --time=60 --open-mode=truncate job.sh
     user cairn status "$id" | grep -q "job $id is PENDING" || fail "$what: the status of a pending job"
     on head scontrol release "$id"
-    await 60 "$what" says waiting || return
+    await_slurm 60 "$what" says waiting || return
     [ "$(job_field JobName)" = job.sh ] || fail "$what: its name is $(job_field JobName)"
     echo 'exit 1' >"$work/job.sh"
     near_time_limit
@@ -64,13 +64,13 @@ requeued_script() {
     on head scontrol requeue "$id"
     await_start 2 || return
     on head scancel "$id"
-    await 60 "$what" is_over
+    await_slurm 60 "$what" is_over
     [ "$(state_of "$id")" = CANCELLED ] || fail "$what: it is $(state_of "$id")"
     expect_text "$log" "cairn sbatch --resume $id" "$what"
     local first=$id
     id=$(user cairn sbatch --parsable --resume "$first") || fail "$what: --resume"
     user cairn sbatch --resume "$first" 2>&1 | grep -q "job $id of this run is still" || fail "$what: resumed twice"
-    open_gate
+    let_job_pass
     expect_end COMPLETED
     sed -i '/cancelled. To resume/d; /CANCELLED AT [^ ]* \*\*\*/d' "$log"
     expect_log starting waiting "step done" "the orbit has 2 points"
@@ -83,10 +83,10 @@ short_limit() {
     write_gated_script '#SBATCH -N1 -n2 --time=1 --signal=B:USR1@20' 'trap "echo trapped" USR1'
     sed -i 's/^mpirun.*/& \& until wait $!; do :; done/' "$work/job.sh"
     submit_script job.sh
-    await 100 "$what" noted 'start 1 on' || return
+    await_slurm 100 "$what" noted 'start 1 on' || return
     noted 'the time limit is near' || fail "$what: it has not stopped by itself"
     job_field Comment | grep -q '^cairn:' || fail "$what: the queue shows no comment"
-    open_gate
+    let_job_pass
     expect_end COMPLETED
     expect_log before waiting "step done" after
     took "$what"
@@ -100,7 +100,7 @@ signal_to_steps() {
     submit_script job.sh
     expect_end COMPLETED
     expect_log signalled after
-    await 60 "$what" grep -q 'submitted by the script' "$work/follower"
+    await_slurm 60 "$what" grep -q 'submitted by the script' "$work/follower"
     took "$what"
 }
 
@@ -130,7 +130,7 @@ no_progress() {
     for start in 0 1 2 3 4; do
         await_start "$start" && near_time_limit || return
     done
-    await 60 "$what" says 'the last 5 starts have saved no work'
+    await_slurm 60 "$what" says 'the last 5 starts have saved no work'
     took "$what"
 }
 

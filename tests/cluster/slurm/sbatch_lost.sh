@@ -10,14 +10,14 @@ disturbed() {
     write_gated_script
     submit_script --ntasks-per-node=1 "${@:2}" job.sh
     local first=$id
-    await 60 "$what" says waiting || return
+    await_slurm 60 "$what" says waiting || return
     user sbatch --output=copy.log --dependency="afterok:$first" --wrap 'cp slurm-*.out copy' >/dev/null
     touch "$work.ready"
     await_start 1 || return
-    open_gate
+    let_job_pass
     expect_end COMPLETED
     expect_log before waiting "step done" after
-    await 60 "$what" cmp "$log" "$work/copy" || { ls -l "$work" && cat "$work/copy.log"; }
+    await_slurm 60 "$what" cmp "$log" "$work/copy" || { ls -l "$work" && cat "$work/copy.log"; }
     took "$what"
 }
 
@@ -33,7 +33,7 @@ until [ -L $room/lost ]; do sleep 0.5; done
 srun bash -c 'cat /tmp/parts-${work##*-}/*' | sort
 EOF
     submit_script -p mixed -N2 --ntasks-per-node=1 "${@:2}" job.sh
-    await 60 "$what" says waiting || return
+    await_slurm 60 "$what" says waiting || return
     touch "$work.ready"
     expect_end COMPLETED
     expect_log waiting "part 0" "part 1"
@@ -51,9 +51,9 @@ until [ -L $work/blocked ]; do sleep 0.5; done
 srun true
 EOF
     submit_script -p mixed -N2 --ntasks-per-node=1 --no-kill job.sh
-    await 60 "$what" says waiting || return
+    await_slurm 60 "$what" says waiting || return
     touch "$work.ready"
-    await 160 "$what" has_only_first_node || return
+    await_slurm 160 "$what" has_only_first_node || return
     user srun --jobid="$id" -N1 -n1 sh -c 'ln -s open blocked; exec sleep infinity' >/dev/null 2>&1 &
     expect_end COMPLETED
     took "$what"
@@ -81,7 +81,7 @@ beside staged "a node with temporary files is lost"
 beside staged "a node with temporary files is lost, with --no-kill" --no-kill
 beside stale_step
 what="lost allocations"
-await 100 "$what" are_ready 9
+await_slurm 100 "$what" are_ready 9
 on head sbatch --output=/dev/null --partition=urgent --exclusive -w "${names[0]}" --wrap true >/dev/null
 power_off "${rough[0]}"
 ln -s open "$room/lost"
@@ -89,4 +89,4 @@ together
 on head scontrol delete PartitionName=mixed
 on head scontrol update NodeName="${rough[1]},${rough[2]}" Weight=1
 power_on "${rough[0]}"
-await 60 "$what" node_is "${rough[0]}" idle
+await_slurm 60 "$what" node_is "${rough[0]}" idle

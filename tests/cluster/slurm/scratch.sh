@@ -23,9 +23,9 @@ EOF
 
 # stop_in PHASE
 stop_in() {
-    await 90 "$what" says "^phase $1" || return
+    await_slurm 90 "$what" says "^phase $1" || return
     user cairn stop run >/dev/null || fail "$what: cairn stop"
-    await 60 "$what" is_over
+    await_slurm 60 "$what" is_over
     ln -s open "$work.gate-$1"
 }
 

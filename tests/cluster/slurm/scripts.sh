@@ -16,9 +16,9 @@ undisturbed() {
 limited() {
     echo "- the time limit"
     submit bank --time=3 --signal=B:TERM@60 -- "${slow[@]}"
-    await 200 "time limit" says 'requeueing, restart 1 of at most 100'
-    await 60 "time limit" on head scontrol update JobId="$id" TimeLimit=60
-    await 100 "time limit" says 'start 1 on'
+    await_slurm 200 "time limit" says 'requeueing, restart 1 of at most 100'
+    await_slurm 60 "time limit" on head scontrol update JobId="$id" TimeLimit=60
+    await_slurm 100 "time limit" says 'start 1 on'
     ends_well "time limit"
     expect_text "$log" 'asked to stop: taking a last snapshot' "time limit"
     expect_text "$log" 'stopped after a last snapshot; requeueing, restart 1 of at most 100' "time limit"

@@ -11,12 +11,12 @@ set_down() {
     jobs+=("$id")
     victim=$(other_host)
     on head scontrol update NodeName="$victim" State=DOWN Reason=test
-    await 60 "$what" node_is "$victim" idle
+    await_slurm 60 "$what" node_is "$victim" idle
     use bank "${jobs[0]}"
-    await 90 "$what" says 'restart 1 of'
+    await_slurm 90 "$what" says 'restart 1 of'
     # The spare suffices if it is elsewhere, and Slurm has ended only that node's tasks by then.
     use bank "${jobs[1]}"
-    await 90 "$what" says 'restart 1 of|recovered in place'
+    await_slurm 90 "$what" says 'restart 1 of|recovered in place'
     for id in "${jobs[@]}"; do
         use bank "$id"
         ends_well "$what"

@@ -21,10 +21,10 @@ site_processors() {
     log=$work/log show=$log
     printf '#!/bin/sh\necho waiting\nuntil [ -L %s ]; do sleep 0.5; done\necho after\n' "$work.gate" >"$work/job.sh"
     id=$(user sbatch --parsable -p kinds -C new -o log --wrap 'cairn --dir run sh job.sh')
-    await 60 "$what" says waiting || return
+    await_slurm 60 "$what" says waiting || return
     user cairn stop run >/dev/null || fail "$what: it does not stop"
-    await 60 "$what" is_over
-    open_gate
+    await_slurm 60 "$what" is_over
+    let_job_pass
     user sbatch --quiet --wait -p kinds -C old -o log --wrap 'cairn --dir run sh job.sh'
     expect_text "$log" 'lacks features that the program may use: rdtscp;' "$what"
     took "$what"

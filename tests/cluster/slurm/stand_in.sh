@@ -18,10 +18,10 @@ SCRIPT
     id=$(user sbatch --parsable --cairn-interval=7m outer.sh)
     dir=$work/.cairn/$id log=$work/slurm-$id.out show=$log
     [ "$(job_field Command)" = "$work/outer.sh" ] || fail "$what: its Command is $(job_field Command)"
-    await 90 "$what" grep -q waiting "$work/inner.log" || return
+    await_slurm 90 "$what" grep -q waiting "$work/inner.log" || return
     on head scontrol requeue "$id"
     await_start 1 || return
-    open_gate
+    let_job_pass
     expect_end COMPLETED
     expect_log "status 3" "status 0"
     id=$(cat "$work/own")
@@ -41,12 +41,12 @@ stand_in_chain() {
     write_gated_script 'env | grep ^cairn_'
     id=$(user sbatch --parsable job.sh)
     dir=$work/.cairn/$id log=$work/slurm-$id.out show=$dir/log/slurm.log
-    await 60 "$what" says waiting || return
+    await_slurm 60 "$what" says waiting || return
     near_time_limit
     await_start 1 || return
     [ "$id" != "${dir##*/}" ] || fail "$what: it is no chain"
     [ "$(job_field Command)" = "$work/job.sh" ] || fail "$what: its Command is $(job_field Command)"
-    open_gate
+    let_job_pass
     expect_end COMPLETED
     expect_log before waiting "step done" after
     took "$what"

@@ -15,11 +15,11 @@ strict_loop() {
     echo "n=\$(cat in); until [ \$n != 2 ] || [ -L $work.gate ]; do sleep 0.5; done; echo \$n" >"$work/program"
     strict_script '' 'for n in 1 2 3; do echo $n >in; cairn_batch --transparent sh program; done'
     dir=$work/run-2
-    await 60 "$what" is_computing || return
+    await_slurm 60 "$what" is_computing || return
     [ "$(as_cluster_user / cairn status "$id" | grep -c "$dir")" -gt 0 ] || fail "$what: status by the job's id"
     near_time_limit
-    await 60 "$what" says 'start 1 on' || return
-    open_gate
+    await_slurm 60 "$what" says 'start 1 on' || return
+    let_job_pass
     expect_end COMPLETED
     [ "$(xargs <"$work/run.out")" = "1 2 3" ] || fail "$what: the calls have printed $(xargs <"$work/run.out")"
     took "$what"
@@ -29,7 +29,7 @@ serial_step() {
     begin_case "the time limit between two calls of cairn_batch"
     strict_script --time=1 'cairn_batch --transparent echo first' \
         '[ -n "${SLURM_RESTART_COUNT-}" ] || sleep 1000' 'cairn_batch --transparent echo second'
-    await 150 "$what" says 'start 1 on' || return
+    await_slurm 150 "$what" says 'start 1 on' || return
     expect_end COMPLETED
     [ "$(xargs <"$work/run.out")" = "first second" ] || fail "$what: the calls have printed $(xargs <"$work/run.out")"
     took "$what"

@@ -26,7 +26,7 @@ SCRIPT
     hand_in "$room/unchanged.sbatch"
     log=$room/unchanged.log show=$log
     release
-    await 90 "$what" is_over
+    await_slurm 90 "$what" is_over
     [ "$(grep -c ' 3 processes: 630$' "$log")" -eq 4 ] || fail "$what: another answer"
     [ "$(grep -c 'restarting without libcairnmpi$' "$log")" -eq 2 ] || fail "$what: a host lacks libcairnmpi"
     expect_no_text "$log" 'ld\.so' "$what"

@@ -40,10 +40,6 @@ begin_on_hosts() {
     begin_transparent -n 3 --hostfile "$room/hostfile" "${@:2}"
 }
 
-rank_hosts() {
-    heartbeats "$dir" | sed -n 's/.* host \([a-z]*\) .*/\1/p' | xargs
-}
-
 expect_hosts() {
     [ "$(rank_hosts)" = "$1" ] || fail "$what: the ranks are on $(rank_hosts) instead of $1"
 }

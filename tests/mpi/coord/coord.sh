@@ -37,11 +37,6 @@ stopped() {
     show=$room/server
 }
 
-# The process id of a process of the job.
-pid_of() {
-    rank_pid "$dir" "$1"
-}
-
 # json FILE NAME: the value of a name in the first line of compact JSON that has it.
 json() {
     grep -o "\"$2\":\(\"[^\"]*\"\|[^,}]*\)" "$1" | head -n 1 | sed 's/^"[^"]*"://; s/^"//; s/"$//'

@@ -4,11 +4,10 @@
 # table has lost what it says, and no more.
 in_memory=yes
 . "$(dirname "$0")/../common.sh"
+# shellcheck source=tests/mpi/coord/tables.bash
+. "$(dirname "$0")/tables.bash"
 
 export CAIRN_DIR=$room/D
-kv() {
-    "$cairn" kv --timeout $((10 * slowness)) "$@"
-}
 # is TEXT COMMAND...: it prints that.
 is() {
     local want=$1 got
@@ -125,8 +124,9 @@ until_true 10 agrees accounts 3 || fail "the copies differ"
 
 # --- what a mode permits shows in a record, and only that ---
 
-# judge RECORD LINEARIZABLE SESSION PREFIX SERIALIZABLE: the statuses of kv check; 0 kept, 65 broken, 1 unknown
-judge() {
+# expect_models RECORD LINEARIZABLE SESSION PREFIX SERIALIZABLE: the statuses of `kv check`, which
+# are 0 for kept, 65 for broken and 1 for unknown.
+expect_models() {
     local record=$1 model got=
     shift
     for model in linearizable session prefix serializable; do
@@ -155,14 +155,14 @@ recorded registers get x >"$room/number"
 recorded registers del x >"$room/number"
 recorded registers get x >"$room/number" && fail "x is deleted, and there"
 recorded registers put y 3 >"$room/number"
-judge registers 0 0 1 0
+expect_models registers 0 0 1 0
 kv table create prices --lazy --any || fail "a table with siblings"
 recorded prices put EUR 1
 context=$(kv --table prices get EUR --level session --session "$room/seen" --json | sed 's/.*"context":"\([^"]*\)".*/\1/')
 recorded prices put EUR 2 --context "$context"
 recorded prices put EUR 3 --context "$context"
 recorded prices get EUR --level session >"$room/number"
-judge prices 65 0 1 65
+expect_models prices 65 0 1 65
 kv table create latest --lazy --any --merge last || fail "a table where the last one wins"
 count=0
 for table in metrics latest; do

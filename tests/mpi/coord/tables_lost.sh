@@ -4,27 +4,19 @@
 # A table has nothing of a dropped one of its name.
 in_memory=yes
 . "$(dirname "$0")/../common.sh"
+# shellcheck source=tests/mpi/coord/tables.bash
+. "$(dirname "$0")/tables.bash"
 
 export CAIRN_DIR=$room/D
-kv() {
-    "$cairn" kv --timeout $((10 * slowness)) "$@"
-}
 start() { # PROCESSES
     begin "$cairn" run --survive --quiet -n "$1" --dir "$CAIRN_DIR" -- "$jobs/coord" --quiet
     until_true 30 "$cairn" kv --timeout 1 put ready 1 || give_up "the job does not begin"
-}
-stop() {
-    kv put coord/stop now >"$room/number"
-    finish
 }
 kill_process() {
     local rank
     for rank in $(ranks_of "$pid"); do
         ! grep -qzx "OMPI_COMM_WORLD_RANK=$1" "/proc/$rank/environ" || must_kill "$rank"
     done
-}
-has_copies() { # TABLE COUNT
-    [ "$(kv table status "$1" | grep -cP '^\d\t(primary|copy)\t')" -eq "$2" ]
 }
 # whole TABLE OPTION...: all are in its first view. One that joins later would wait for CAIRN_SHIP.
 whole() {

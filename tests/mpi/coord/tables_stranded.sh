@@ -4,21 +4,13 @@
 in_memory=yes
 # shellcheck source-path=SCRIPTDIR source=../common.sh
 . "$(dirname "$0")/../common.sh"
+# shellcheck source=tests/mpi/coord/tables.bash
+. "$(dirname "$0")/tables.bash"
 
 declare -A modes=([ep]='--eager --primary' [lp]='--lazy --primary' [ea]='--eager --any' [la]='--lazy --any')
-kv() {
-    "$cairn" kv --timeout $((10 * slowness)) "$@"
-}
 start() { # PROCESSES
     begin "$cairn" run --survive --quiet -n "$1" --dir "$CAIRN_DIR" -- "$jobs/coord" --quiet
     until_true 30 "$cairn" kv --timeout 1 put ready 1 || give_up "the job does not begin"
-}
-stop() {
-    kv put coord/stop now >"$room/number"
-    finish
-}
-has_copies() { # TABLE COUNT
-    [ "$(kv table status "$1" | grep -cP '^\d\t(primary|copy)\t')" -eq "$2" ]
 }
 make_tables() { # COPIES TABLE...
     local table

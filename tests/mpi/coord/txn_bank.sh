@@ -27,10 +27,6 @@ audit() {
     esac
 }
 
-is_stopped() {
-    grep -q '^State:.T' "/proc/$1/status" 2>/dev/null
-}
-
 is_stopped_or_over() {
     is_stopped "$1" || is_dead "$1"
 }

@@ -51,7 +51,7 @@ begin_case() {
     begin_transparent --script --interval off -- "$job"
 }
 
-open_gate() {
+let_pass() {
     ln -s open "$room/gate-$1"
 }
 

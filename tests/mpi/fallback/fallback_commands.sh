@@ -18,11 +18,11 @@ await_text "$err" "a command cannot be saved: .*$device.* The work before that i
 interrupt stop
 expect_text "$room/stop.err" "no last snapshot was taken: a command cannot be saved: .*$device" "$what"
 await_again first
-open_gate first
+let_pass first
 await_command second
 interrupt power
 await_again second
-open_gate second
+let_pass second
 end_case first second
 expect_no_text "$err" 'all work is lost' "$what"
 
@@ -34,7 +34,7 @@ await_command first
 await_text "$err" 'rank 0 cannot be saved: .* this step begins again, .* The work before it is kept$'
 interrupt stop
 await_again first
-open_gate first
+let_pass first
 end_case first
 expect_no_text "$err" 'all work is lost' "$what"
 
@@ -50,7 +50,7 @@ EOF
     await_command first
     interrupt kill
     await_again first
-    open_gate first
+    let_pass first
     end_case first
 
     begin_case "a static program as a step" first <<'EOF'
@@ -59,7 +59,7 @@ EOF
     await_command first
     interrupt power
     await_again first
-    open_gate first
+    let_pass first
     end_case first
 else
     left_out "a static program: no static C library"
@@ -80,12 +80,12 @@ begin_case "one obstacle follows another" first second <<'EOF'
 EOF
 await_command first
 await_text "$err" 'a command cannot be saved: .*netlink'
-open_gate first
+let_pass first
 await_command second
 rm "$room/gate-first" # it would hang if it ran again
 interrupt stop
 await_again second
-open_gate second
+let_pass second
 end_case first second
 
 what="a change below a directory that cannot be searched"
@@ -115,7 +115,7 @@ EOF
     await_command first
     interrupt stop
     await_again first
-    open_gate first
+    let_pass first
     end_case first
     expect_lines "$work/real" "$what: a mounted file" "kept and more"
     expect_lines "$work/cover" "$what: the file below it" covered

@@ -30,11 +30,11 @@ mpirun -n 2 sh -c '[ "$OMPI_COMM_WORLD_RANK" = 0 ] || { echo step >>"$TMPDIR/not
 mv "$TMPDIR/notes" .
 kill $!
 EOF
-    open_gate zero && open_gate first && open_gate second
+    let_pass zero && let_pass first && let_pass second
     await_command third
     interrupt "$way"
     await_again third
-    open_gate third
+    let_pass third
     end_case zero first second third
     expect_lines "$work/notes" "$what: a temporary file" script step
     expect_lines "$work/monitor.log" "$what: the monitor's file" watching
@@ -48,11 +48,11 @@ kill $!
 wait
 mpirun -n 1 "$change" second
 EOF
-open_gate first
+let_pass first
 await_command second
 await "the first step's journal to go" test ! -e "$(step_dir 1)/transparent"
 interrupt stop
-open_gate second
+let_pass second
 end_case first second
 [ "$(count_steps)" -eq 2 ] || fail "$what: a step has run twice"
 

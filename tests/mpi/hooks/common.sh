@@ -40,12 +40,6 @@ mend() {
     rm -f "$room"/faults/*
 }
 
-stop_run() {
-    "${as_user[@]}" "$cairn" stop "$dir" >"$room/said" 2>&1
-    finish
-    expect_code 85 "$what"
-}
-
 resume_run() {
     "${as_user[@]}" "$cairn" resume "$dir" >>"$out" 2>>"$err" </dev/null &
     pid=$!

@@ -36,7 +36,7 @@ mend && open_gates 1 && await_gate 2
 fault hook-continue 'exit 4' && take_snapshot
 await_text "$err" 'continue. has failed \(exit status 4\)'
 refused 'continue. has failed'
-mend && stop_run
+mend && stop_run "$dir"
 fault hook-restore 'echo no licence; exit 5' && resume_run && finish
 expect_text "$err" 'cannot be resumed .*restore. has failed \(exit status 5\): no licence. It is kept' "$what"
 expect_code 66 "$what"
@@ -50,7 +50,7 @@ begin_held "an obstacle that appears after the call" --interval off --hook "$hoo
 open_gates 0 && await_gate 1
 # shellcheck disable=SC2016 # for the hook
 fault hook-save 'rm "$room/faults/hook-save"; exit 0'
-stop_run
+stop_run "$dir"
 show=$room/said expect_no_text "$room/said" 'no last snapshot' "$what"
 open_gates 1 2 3 && resume_run
 end_case continued "${results[@]}"

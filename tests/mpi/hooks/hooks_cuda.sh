@@ -28,7 +28,7 @@ await "the second process" grep -qx 'gate 1' "$work/log1"
 expect_text "$err" 'warning: .*has never run on a GPU' "$what"
 kill -USR1 "$pid" && await_text "$err" 'acts only at the last snapshot of a stop'
 [ ! -s "$room/calls" ] || fail "$what: the hook has acted before the stop"
-stop_run
+stop_run "$dir"
 mv "$room/bin" "$room/away" && resume_run && finish # a missing tool must not cost the snapshot
 expect_text "$err" 'cuda-checkpoint is not in PATH. It is kept' "$what"
 mv "$room/away" "$room/bin" && resume_run
@@ -40,7 +40,7 @@ expect_no_text "$err" 'connections' "$what"
 
 for how in error hang; do
     begin_gpu "a restore ends in: $how" --hook-timeout 5 -- "$holder" device "$gpu"
-    stop_run && fault restore "$how" && resume_run
+    stop_run "$dir" && fault restore "$how" && resume_run
     await_text "$err" 'so it returns to snapshot [0-9]+, and will not be saved in that way again'
     open_gates 1 2 3
     end_case continued "${results[@]}"
@@ -50,14 +50,14 @@ done
 for how in crash hang; do
     begin_gpu "a lock ends in: $how" --hook-timeout 5 -- "$holder" device "$gpu"
     saved=$(newest_snapshot)
-    fault lock "$how" && stop_run
+    fault lock "$how" && stop_run "$dir"
     [ "$(newest_snapshot)" = "$saved" ] || fail "$what: a snapshot was taken"
     open_gates 1 2 3 && resume_run
     end_case continued "${results[@]}"
 done
 
 begin_gpu "a forked child keeps the device" -- "$holder" device "$gpu" fork
-stop_run
+stop_run "$dir"
 show=$room/said expect_text "$room/said" 'no last snapshot was taken: .*nvidia0' "$what"
 
 # A rehearsal needs a job that takes some time by itself.

@@ -17,7 +17,7 @@ killed() {
     run "$cairn" run --quiet -n "$1" --spares "$2" --dir "$room/dir" --interval 0.02 -- \
         "$tools/layer_recover" 40 500 "${@:5}"
     expect_code 0 "$what"
-    [ "$4" -ne 0 ] || expect_lines "$1"
+    [ "$4" -ne 0 ] || expect_answer_once "$1"
     expect_text "$out" "^$1 processes: the right answer$" "$what"
     [ "$(grep -c 'recovered in place' "$err")" -eq "$3" ] || fail "$what: not $3 recoveries in place"
     [ "$(grep -c '; restart ' "$err")" -eq "$4" ] || fail "$what: not $4 restarts"
@@ -25,7 +25,7 @@ killed() {
 }
 
 # A place that is taken is not heard: as if nobody had died.
-expect_lines() {
+expect_answer_once() {
     printf '%s\n' "$1 processes begin" "$1 processes: the right answer" | cmp -s - "$out" ||
         show=$out fail "$what: another output"
 }

@@ -8,15 +8,11 @@ dir=$room/dir
 program=$tools/layer_signals
 export CAIRN_TERM=$patience # as in a Slurm allocation: SIGTERM to a rank is a request to stop
 
-has_lines() { # COUNT TEXT
-    [ "$(grep -c "^$2\$" "$err")" -ge "$1" ]
-}
-
 # start WHEN END [OPTION...]
 start() {
     rm -rf "$dir" "$room"/{hold,go}
     begin "$cairn" run --dir "$dir" -n 2 --interval off "${@:3}" -- "$program" "$1" "$2" "$room"
-    until_true 30 has_lines 2 '\(computing\|waiting\)' || give_up "$what: it does not run"
+    until_true 30 has_lines "$err" '^(computing|waiting)$' 2 || give_up "$what: it does not run"
 }
 
 snapshot() {
@@ -26,7 +22,7 @@ snapshot() {
 
 hold() {
     touch "$room/hold"
-    until_true 20 has_lines 2 waiting || give_up "$what: it does not leave its loop"
+    until_true 20 has_lines "$err" '^waiting$' 2 || give_up "$what: it does not leave its loop"
 }
 
 # As Slurm does it.
@@ -44,7 +40,7 @@ for when in before after; do
     first=$(committed "$dir")
     expect_no_text "$err" '^got' "$what"
     kill -USR1 "$(mpirun_of "$pid")"
-    until_true 20 has_lines 2 'got USR1' || fail "$what: SIGUSR1 to mpirun does not reach them"
+    until_true 20 has_lines "$err" '^got USR1$' 2 || fail "$what: SIGUSR1 to mpirun does not reach them"
     "$cairn" stop --timeout 0 "$dir" >/dev/null 2>&1
     finish
     expect_code 85 "$what"
@@ -56,7 +52,7 @@ what="a spare keeps its handlers"
 echo "- $what"
 start before finalize --spares 1
 kill -USR1 "$(mpirun_of "$pid")"
-until_true 20 has_lines 3 'got USR1' || fail "$what"
+until_true 20 has_lines "$err" '^got USR1$' 3 || fail "$what"
 touch "$room"/{hold,go}
 finish
 expect_code 0 "$what"
@@ -105,7 +101,7 @@ program=$room/plain
 mpicc -DPLAIN -o "$program" "$top/tests/mpi/libcairnmpi/layer_signals.c" || give_up "it cannot be compiled"
 start before finalize
 kill -USR1 "$pid"
-until_true 20 has_lines 2 'got USR1' || fail "$what: no SIGUSR1"
+until_true 20 has_lines "$err" '^got USR1$' 2 || fail "$what: no SIGUSR1"
 terminate_all
 finish
 expect_code 85 "$what"

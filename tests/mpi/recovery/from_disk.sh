@@ -38,10 +38,6 @@ snapshot() {
     until_true 30 test -f "$dir/snapshots/00000$1/snapshot.h5" || give_up "$what: snapshot $1 has no record"
 }
 
-await_message() {
-    until_true 30 grep -Eq -- "$1" "$err" || give_up "$what: '$1' was not said"
-}
-
 peak_of() {
     awk '$1 == "VmHWM:" { print $2 }' "/proc/$(rank_pid "$dir" "$1")/status"
 }

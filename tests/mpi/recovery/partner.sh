@@ -6,6 +6,7 @@
 # kill; what is damaged or gone with its holder is read from the file, and a line says so. Each time the same answer as undisturbed.
 in_memory=yes
 . "$(dirname "$0")/../common.sh"
+. "$(dirname "$0")/copies.bash"
 
 trials=${1:-6}
 seed=${CAIRN_SEED:-$RANDOM}
@@ -47,29 +48,10 @@ answered() {
     ! grep -Ev '^(cairn|heat|bank): ' "$err" || fail "$what: noise on stderr"
 }
 
-pid_of() {
-    rank_pid "$dir" "$1"
-}
-
-running() {
-    ranks_show "$dir" "$1" 'phase running activity [1-9]'
-}
-
-# $1 processes say that the same snapshot is committed, and that their partners have their parts.
-held() {
-    [ "$(heartbeats "$dir" | sed -n 's/.* attempt \([1-9][0-9]*\) .* held \([0-9]*\) .*/\1 \2/p' | sort | uniq -c |
-        awk '$2 == $3 { print $1 }' | head -n 1)" = "$1" ]
-}
-
 # A snapshot, and its copies. mpirun hands the signal to all, so there may be another one soon.
 snapshot() {
     until_true 30 running "$1" || give_up "$what: never ran"
     until_true 30 wished "$1" || fail "$what: no copies of a snapshot"
-}
-
-wished() {
-    kill -USR1 "$pid"
-    until_true 2 held "$1"
 }
 
 lose_parts() {

@@ -5,6 +5,7 @@
 # Copies in memory on two hosts: every process has its partner on the other one, so that all processes of a host can be killed at once, their
 # files gone, and each gets its part from memory; with groups, too, which have no two processes of a host. The hosts are this machine under two names (hosts.sh); only root can make them.
 . "$(dirname "$0")/../common.sh"
+. "$(dirname "$0")/copies.bash"
 
 use_named_hosts
 export CAIRN_SPAWNS=0
@@ -22,34 +23,16 @@ host_of() {
     heartbeats "$dir" "$1" | sed -n 's/.* host \([^ ]*\) .*/\1/p'
 }
 
-pid_of() {
-    rank_pid "$dir" "$1"
-}
-
-running() {
-    ranks_show "$dir" 4 'phase running activity [1-9]'
-}
-
-held() {
-    [ "$(heartbeats "$dir" | sed -n 's/.* attempt \([1-9][0-9]*\) .* held \([0-9]*\) .*/\1 \2/p' | sort | uniq -c |
-        awk '$2 == $3 { print $1 }' | head -n 1)" = 4 ]
-}
-
-wished() {
-    kill -USR1 "$pid"
-    until_true 2 held
-}
-
 for one in 'off partner' 'shared=off,memory=0.3 partner' 'off xor' 'shared=off,memory=0.3 xor'; do
     read -r interval kind <<<"$one"
     echo "- all processes of a host at once, --interval $interval --copies $kind"
     begin_lasting 1000 "${start[@]}" --copies "$kind" --interval "$interval" -- "${job[@]}"
-    until_true 30 running || give_up "never ran"
+    until_true 30 running 4 || give_up "never ran"
     if [ "$interval" = off ]; then
-        until_true 30 wished || fail "no copies of a snapshot"
+        until_true 30 wished 4 || fail "no copies of a snapshot"
         rm -f "$dir"/snapshots/*/process-*.h5
     else
-        until_true 30 held || fail "no snapshot in memory"
+        until_true 30 held 4 || fail "no snapshot in memory"
     fi
     [ "$(host_of 0) $(host_of 1) $(host_of 2) $(host_of 3)" = 'stone cairn stone cairn' ] || fail "processes are not where they should be"
     must_kill "$(pid_of 1)" "$(pid_of 3)"

@@ -6,6 +6,7 @@
 # the newest in DIR, and so do all when somebody's part of one in memory is lost. Each time the same answer as undisturbed.
 in_memory=yes
 . "$(dirname "$0")/../common.sh"
+. "$(dirname "$0")/copies.bash"
 
 trials=${1:-4}
 seed=${CAIRN_SEED:-$RANDOM}
@@ -44,14 +45,6 @@ answered() {
     [ "$1" = - ] || [ "$(grep -c 'recovered in place' "$err")" -eq "$1" ] || fail "$what: not $1 recoveries in place"
     [ "$2" = - ] || [ "$(grep -c '; restart ' "$err")" -eq "$2" ] || fail "$what: not $2 restarts"
     ! grep -Ev '^(cairn|heat|bank): ' "$err" || fail "$what: noise on stderr"
-}
-
-pid_of() {
-    rank_pid "$dir" "$1"
-}
-
-running() {
-    ranks_show "$dir" "$1" 'phase running activity [1-9]'
 }
 
 newest() {

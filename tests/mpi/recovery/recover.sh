@@ -57,10 +57,6 @@ killed() {
     answered "$1" 0
 }
 
-pid_of() {
-    rank_pid "$dir" "$1"
-}
-
 running() {
     has_committed "$dir" && ranks_show "$dir" "$1" 'phase running'
 }

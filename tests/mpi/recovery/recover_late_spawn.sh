@@ -13,10 +13,6 @@ expect_code 0 "undisturbed"
 cp "$out" "$room/expected"
 rm -rf "$dir"
 
-pid_of() {
-    rank_pid "$dir" "$1"
-}
-
 # Both processes run, and PROCESS has another pid than OLD.
 replaced() {
     local now

@@ -33,10 +33,6 @@ running() {
     has_committed "$dir" && ranks_show "$dir" "$n" 'phase running'
 }
 
-pid_of() {
-    rank_pid "$dir" "$1"
-}
-
 # All processes are at work, as DIR says, and live.
 at_work() {
     local i now

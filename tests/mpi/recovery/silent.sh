@@ -17,11 +17,6 @@ expect_code 0 "computing"
 [ "$(grep -c '^compute: process [0-9]*, 0 failures' "$out")" -eq 6 ] || fail "computing: not all came to their end"
 expect_no_text "$err" 'lost' "computing"
 
-# The process id of process $1, from its sign of life.
-pid_of() {
-    rank_pid "$room/run" "$1"
-}
-
 all_compute() {
     [ "$(grep -c '^compute: process [1-3] begins' "$err")" -eq 3 ] && ranks_show "$room/run" 4 'phase running'
 }
@@ -32,7 +27,7 @@ for signal in KILL STOP; do
         "$room/enough"
     until_true 30 all_compute || fail "SIG$signal: the job does not run"
     begun=$EPOCHREALTIME
-    victim=$(pid_of 2)
+    victim=$(rank_pid "$room/run" 2)
     kill -"$signal" "$victim"
     until_true 10 grep -q 'rank 2 is lost' "$err" || fail "SIG$signal: not noticed"
     took=$(awk -v a="$begun" -v b="$EPOCHREALTIME" 'BEGIN { printf "%.2f", b - a }')

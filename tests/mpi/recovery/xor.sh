@@ -6,6 +6,7 @@
 # the kill; two of one group at once, and what is damaged, are read from the file, and a line says so. Each time the same answer as undisturbed.
 in_memory=yes
 . "$(dirname "$0")/../common.sh"
+. "$(dirname "$0")/copies.bash"
 
 trials=${1:-3}
 seed=${CAIRN_SEED:-$RANDOM}
@@ -45,20 +46,6 @@ answered() {
     ! grep -Ev '^(cairn|heat|bank): ' "$err" || fail "$what: noise on stderr"
 }
 
-pid_of() {
-    rank_pid "$dir" "$1"
-}
-
-running() {
-    ranks_show "$dir" "$1" 'phase running activity [1-9]'
-}
-
-# $1 processes say that the same snapshot is committed, and that all of their group have what they need.
-held() {
-    [ "$(heartbeats "$dir" | sed -n 's/.* attempt \([1-9][0-9]*\) .* held \([0-9]*\) .*/\1 \2/p' | sort | uniq -c |
-        awk '$2 == $3 { print $1 }' | head -n 1)" = "$1" ]
-}
-
 recovered() {
     [ "$(grep -c 'recovered in place' "$err")" -ge "$1" ]
 }
@@ -66,11 +53,6 @@ recovered() {
 snapshot() {
     until_true 30 running "$1" || give_up "$what: never ran"
     until_true 30 wished "$1" || fail "$what: no parities of a snapshot"
-}
-
-wished() {
-    kill -USR1 "$pid"
-    until_true 2 held "$1"
 }
 
 lose_parts() {

@@ -60,8 +60,8 @@ find_ranks() {
     done
 }
 
-# judge MESSAGES: the file has what the present supervisor has told the user.
-judge() {
+# check_placement MESSAGES: the file has what the present supervisor has told the user.
+check_placement() {
     local host free='' overfilled=''
     local -A load=()
     find_ranks

@@ -142,12 +142,12 @@ try_form() {
     write_rank && write_hosts
     echo "- $what"
     begin env -C "$work" "$cairn" "${line[@]}"
-    judge "$err"
+    check_placement "$err"
     for ((round = 0; round < ${ROUNDS:-4}; round++)); do
         pick lose lose bring_back replace && change=$picked
         pick between_launches during_launch
         "$picked" "$change"
-        judge "$err"
+        check_placement "$err"
     done
     what="$form, the end"
     ask end

@@ -49,12 +49,6 @@ request_snapshot() {
     kill -USR1 "$(sed -n 's/^process \([0-9]*\) on .*/\1/p' "$dir/lock")"
 }
 
-stop_run() {
-    "${as_user[@]}" "$cairn" stop "$dir" >/dev/null
-    finish
-    expect_code 85 "$what"
-}
-
 what="the next snapshot"
 on_terminal run --dir "$dir" -n 2 --interval 1h --grace "$patience" -- "$heat" --size 1400 --steps 100000 --work 200000
 await_status "$dir" '"next_snapshot":\{"time":"20[^"]*Z","seconds":3[0-9]{3}\.[0-9]*,"why":"as --interval says"'
@@ -74,7 +68,7 @@ expect_no_text "$screen" protected "$what"
 rm "$room/ration"
 await_text "$screen" "$protected"
 await_status "$dir" '"transfer":null'
-stop_run
+stop_run "$dir"
 expect_tidy
 expect_count "$room/left" "^cairn: run: $protected$" 1
 
@@ -89,7 +83,7 @@ rm "$room/ration"
 await_status "$dir" '"phase":"computing".*"transfer":null'
 request_snapshot
 await_status "$dir" '"snapshot":\{"number":3'
-stop_run
+stop_run "$dir"
 expect_tidy
 expect_no_text "$screen" protected "$what"
 
@@ -99,7 +93,7 @@ fresh
 begin_transparent -n 1 --interval off -- sh -c 'text=$(head -c 6M /dev/urandom | base64); echo ready
     until [ -e end ]; do sleep 0.1; done; echo "${#text}"'
 await_text "$out" ready
-stop_run
+stop_run "$dir"
 ration 2000000 '*/snapshots/*' # the image is read only once, while it is checked
 on_terminal resume "$dir"
 await_bar "checking snapshot [0-9]+: $size of $size, [0-9]+ s left"
@@ -170,7 +164,7 @@ await_text "$screen" '^one'
 expect_count "$screen" 'is protected' 0
 "${as_user[@]}" "$cairn" snapshot "$dir" >/dev/null
 await_text "$screen" "$protected"
-stop_run
+stop_run "$dir"
 touch "$work/end"
 on_terminal resume "$dir"
 finish

@@ -18,10 +18,6 @@ family_of() {
     echo "$1"
 }
 
-is_stopped() {
-    grep -q '^State:.T' "/proc/$1/status"
-}
-
 count_snapshots() {
     local records=("$dir"/snapshots/*/snapshot.h5)
     snapshots=${#records[@]}

@@ -20,13 +20,6 @@ advice() {
     sed -n "s/.*$1//p" "$2" | tr -d '\r'
 }
 
-# stop_run [DIR]
-stop_run() {
-    "${as_user[@]}" cairn stop "$@" >/dev/null 2>&1 || fail "$what: cairn stop $*"
-    finish
-    expect_code 85 "$what"
-}
-
 expect_freed() {
     local left
     left=$(find "$dir" -name '*.h5' -o -name mapped -o -name consensus -o -name journal -o -path '*/copies/*')

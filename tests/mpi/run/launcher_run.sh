@@ -4,16 +4,6 @@ in_memory=yes
 # shellcheck source=tests/mpi/script/common.sh
 . "$(dirname "$0")/../script/common.sh"
 
-typed() {
-    run "${as_user[@]}" "$cairn" "$@"
-}
-
-stop_run() {
-    "${as_user[@]}" "$cairn" stop "$dir" >/dev/null 2>&1 || fail "$what: cairn stop"
-    finish
-    expect_code 85 "$what"
-}
-
 what="two programs with variables, labels, a host file, a pipe and temporary files"
 echo "- $what resume in another directory"
 mkdir "$work/old"
@@ -30,17 +20,17 @@ begin "${as_user[@]}" sh -c 'cd old && echo input | "$@"' - "$cairn" --grace "$p
 await_text "$out" 'a.sh begins' 2
 [ ! -e "$dir/steps" ] && [ "$(job_processes | xargs ps -o comm= -p | grep -cx cairn)" = 1 ] ||
     fail "$what: it has steps"
-stop_run
+stop_run "$dir"
 table=$(echo "$dir"/transparent/*/call/tasks/table)
 mv "$table" "$room/table"
 for command in verify resume; do
-    typed "$command" "$dir"
+    run_cairn "$command" "$dir"
     [ "$code" != 0 ] && grep -q tasks/table "$out" "$err" || fail "$what: cairn $command does not miss its table"
 done
 mv "$room/table" "$table"
 mv "$work/old" "$work/new"
 open_ranks
-typed resume new/cairn-a.sh
+run_cairn resume new/cairn-a.sh
 expect_code 0 "$what"
 expect_text "$out" '^\[1,0\]<stdout>: ?one a b $' "$what"
 expect_text "$out" '^\[1,1\]<stdout>: ?two a c input$' "$what"
@@ -64,11 +54,11 @@ expect_lines "$out" "$what" ran ran
 what="a launcher that starts nothing"
 echo "- $what; a value that is also the name of a program"
 fresh
-typed mpirun --version
+run_cairn mpirun --version
 expect_code 0 "$what"
 mpirun --version | cmp -s - "$out" || fail "$what: another version"
 cp /bin/true "$work/node"
-typed mpirun --map-by node --bind-to none -n 1 uname
+run_cairn mpirun --map-by node --bind-to none -n 1 uname
 [ -d "$work/cairn-uname" ] || fail "--map-by node has named DIR: $(ls "$work")"
 
 what="a stop while the launcher waits"
@@ -78,8 +68,8 @@ printf '#!/bin/sh\n: >asked\nexec tail -f /dev/null --pid=$PPID\n' >"$work/shell
 dir=$work/cairn-true
 begin "${as_user[@]}" {OMPI_MCA_plm_rsh,PRTE_MCA_plm_ssh}_agent="$work/shell" "$cairn" mpirun --host 127.0.0.9 true
 await "the remote shell" test -e "$work/asked"
-stop_run
-typed status
+stop_run "$dir"
+run_cairn status
 expect_text "$out" ': stopped' "$what"
 
 what="a launcher behind a wrapper"
@@ -94,7 +84,7 @@ open_ranks
 finish
 expect_code 7 "$what"
 : >"$room/cured"
-typed "${line[@]}"
+run_cairn "${line[@]}"
 expect_code 0 "$what"
 [ "$(wc -l <"$work/starts")" = 1 ] || fail "$what: it has begun again"
 
@@ -102,7 +92,7 @@ if command -v mpiexec.hydra >/dev/null; then
     what="Hydra"
     echo "- $what combines the statuses of its ranks"
     fresh
-    typed mpiexec.hydra -l -n 2 sh -c 'echo ran; exit $((PMI_RANK + 1))'
+    run_cairn mpiexec.hydra -l -n 2 sh -c 'echo ran; exit $((PMI_RANK + 1))'
     expect_code 3 "$what"
     expect_lines "$out" "$what" '[0] ran' '[1] ran'
 else

@@ -19,11 +19,6 @@ status_has() {
     done
 }
 
-# Sets $number.
-take_snapshot() {
-    number=$(timeout "$patience" "$cairn" snapshot) || give_up "$what: no snapshot"
-}
-
 stop() {
     "$cairn" stop --timeout "$patience" >/dev/null || fail "$what: it does not stop"
     finish
@@ -47,15 +42,15 @@ done
 what="start"
 LINGER_TIMES=300 begin_lasting 500 "$cairn" run -n 2 --interval 1h --keep 1 --final-snapshot -- "${job[@]}" --steps 400
 until_true 30 rank_shows "$dir" 0 ' done [1-9]' || give_up "$what: it does not compute"
-take_snapshot
-first=$number
+ask_for_snapshot
+first=$snapshot
 "$cairn" keep "$dir" "$first" >/dev/null || fail "$what: it cannot be kept"
 status_has '"state": "running"' '"ranks": 2' '"failures": \[\]'
 
 what="a killed rank"
 must_kill "$(rank_pid "$dir" 1)"
 until_true 30 grep -q "restarted from snapshot $first " "$err" || give_up "$what: no restart"
-take_snapshot
+ask_for_snapshot
 status_has '"state": "running"' '"cause": ".*signal 9'
 "$cairn" resume 2>refusal
 code=$?

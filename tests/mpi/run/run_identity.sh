@@ -24,15 +24,9 @@ begin_with() {
     until_true 30 grep -q '^computing$' "$err" || give_up "it does not run"
 }
 
-stop() {
-    kill -TERM "$pid"
-    finish
-    expect_code 85 "$1"
-}
-
 echo "- other input is refused, and nothing is changed"
 begin_with "$room/one"
-stop "the first launch"
+stop_by TERM "the first launch"
 touch "$room"/{hold,go}
 cp "$dir/run.json" "$room/run.json"
 for input in "$room/two" /dev/null; do
@@ -60,7 +54,7 @@ echo "- --other-input"
 begin_with "$room/two" --other-input
 expect_text "$err" 'restarted from snapshot' "--other-input"
 expect_no_text "$err" 'rebuilt' "the program has not changed again"
-stop "--other-input"
+stop_by TERM "--other-input"
 
 # The record names the build that `cairn --version` names.
 expect_this_build() {
@@ -92,9 +86,9 @@ with "$room/one" --unless-done 0
 expect_text "$err" 'not started again' "--unless-done"
 begin_with "$room/two" --keep 1 --unless-done 0 --quiet
 expect_text "$err" "was finished; a new run starts from the beginning. Snapshot $((10#$last)) is kept" "a second run"
-stop "a second run"
+stop_by TERM "a second run"
 begin_with "$room/two" --keep 1
-stop "a second run, resumed"
+stop_by TERM "a second run, resumed"
 kept=("$dir"/snapshots/*/snapshot.h5)
 [[ ${#kept[@]} = 2 && ${kept[0]} = */$last/* ]] || fail "not the finished run's snapshot and one more: ${kept[*]}"
 
@@ -120,7 +114,7 @@ echo 1 | tee "$room"/{parameters,result} >/dev/null
 job=(env IN="$room/parameters" OUT="$room/result" "${job[@]}")
 begin_with "$room/one"
 echo 2 >"$room/result"
-stop "named files"
+stop_by TERM "named files"
 echo 2 >"$room/parameters"
 with "$room/one"
 expect_code 2 "an edited argument"
@@ -129,7 +123,7 @@ echo 1 >"$room/parameters"
 begin_with "$room/one"
 expect_text "$err" 'warning: the argument .*/result has changed, perhaps through the job' "the job's own file"
 expect_no_text "$err" 'input file' "the same contents"
-stop "the job's own file"
+stop_by TERM "the job's own file"
 
 echo "- the advice of a refusal works, also for standard input"
 echo 2 >"$room/parameters"

@@ -36,7 +36,7 @@ running() {
 # The same, and stops that case. The rest of the line goes on.
 stopped() {
     running "$@"
-    "${as_user[@]}" cairn stop >"$room/said" 2>&1 || show=$room/said give_up "$what: cairn stop"
+    ask_to_stop
     finish
     rm "$work/hold-$1"
 }

@@ -38,15 +38,11 @@ print_next() {
     await "line $printed" has_printed
 }
 
-stop_run() {
-    "${as_user[@]}" cairn stop >"$room/said" 2>&1 || show=$room/said give_up "$what: cairn stop"
-}
-
 # leg LINE: the run prints one more line, and is stopped.
 leg() {
     begin_line "$1"
     print_next
-    stop_run
+    ask_to_stop
     finish
 }
 
@@ -58,15 +54,16 @@ last_leg() {
     expect_code 0 "$what: $1"
 }
 
-# expect_lines FILE [FIRST]: it has each line from that one on once, apart from Cairn's messages.
-expect_lines() {
+# expect_numbered_lines FILE [FIRST]: it has each line from that one on once, apart from Cairn's
+# messages.
+expect_numbered_lines() {
     diff <(seq -f 'line %g' "${2:-1}" "$printed") <(gzip -dcf "$work/$1" | grep -v '^cairn: ') >"$room/difference" ||
         show=$room/difference fail "$what: $1 differs after line $printed"
 }
 
 # expect_quiet FILE [FIRST]: the same, without a warning.
 expect_quiet() {
-    expect_lines "$@"
+    expect_numbered_lines "$@"
     expect_no_text "$err" 'cannot tell|tee -a' "$what: $1"
 }
 
@@ -121,7 +118,7 @@ note='this terminal gets only the new lines .* all lines are in .*/rank-000000'
 begin_line "script -qec 'cairn $job; until [ -e $room/state/again ]; do sleep 0.05; done; cairn $job' log"
 for _ in 1 2; do
     print_next
-    stop_run
+    ask_to_stop
     touch "$room/state/again" # A run that begins while `cairn stop` waits is stopped too.
 done
 finish
@@ -145,12 +142,12 @@ expect_quiet log
 leg 'cairn $job 2>&1 | tee -a new'
 expect_quiet new
 leg 'cairn resume | cat >rest'
-expect_lines rest "$printed"
+expect_numbered_lines rest "$printed"
 
 new_run "a loop into one pipe gives it each line once"
 begin_line 'until cairn $job; do :; done | gzip >out.gz'
 print_next
-stop_run
+ask_to_stop
 print_next
 touch "$room/state/end"
 finish
@@ -178,12 +175,12 @@ leg 'cairn $job | gzip >out.gz'
 leg "python3 $room/sockets.py pair cairn \$job >all"
 expect_quiet all
 leg "python3 $room/sockets.py server cairn \$job >rest"
-expect_lines rest "$printed"
+expect_numbered_lines rest "$printed"
 expect_count "$err" "$doubt" 1
 # Like sshd, this reader hides its descriptors: 4 is PR_SET_DUMPABLE.
 hidden='import ctypes, sys; ctypes.CDLL(None).prctl(4, 0, 0, 0, 0); sys.stdout.write(sys.stdin.read())'
 leg "cairn \$job | python3 -c '$hidden' >rest"
-expect_lines rest "$printed"
+expect_numbered_lines rest "$printed"
 expect_count "$err" "$doubt" 1
 if "${as_user[@]}" unshare --map-root-user --mount mount -t tmpfs tmpfs /run 2>/dev/null; then
     leg "unshare --map-root-user --mount sh -c 'mount -t tmpfs tmpfs /run && mkdir -p /run/systemd/journal &&
@@ -197,7 +194,7 @@ last_leg 'cairn $job | gzip >>out.gz'
 [ "$(gzip -dc "$work/out.gz")" = "line 1"$'\n'"line $printed" ] || fail "$what: out.gz has got earlier lines"
 expect_count "$err" "$doubt" 2
 cp "$(sed -n 's/.*all lines are in //p' "$err" | tail -n 1)" "$work/named"
-expect_lines named
+expect_numbered_lines named
 
 new_run "the lines of an earlier run are not taken for this one's"
 echo 'line 1' >"$work/log" && give "$work/log"
@@ -225,11 +222,11 @@ typed "cairn --dir cairn-count $job"
 expect_code 2 "$what, with --dir"
 expect_text "$err" 'the reader of its output has left.*cairn resume' "$what, with --dir"
 last_leg 'cairn $job | cat >all'
-expect_lines all
+expect_numbered_lines all
 expect_text "$err" 'the reader of its output has left and is kept; this is a new run' "$what"
 typed 'cairn resume cairn-count >all'
 expect_code 0 "$what"
-expect_lines all
+expect_numbered_lines all
 
 expect_none_left "the end"
 report

@@ -111,9 +111,6 @@ expect_no_text "$err" 'killed before' "SIGUSR2"
 [ ! -e "$dir/stop" ] || fail "SIGUSR2 left a request"
 
 echo "- SIGTERM to a process, where it is a request: a last snapshot; and the end of one that does not react"
-pid_of() {
-    rank_pid "$dir" "$1"
-}
 all_run() {
     ranks_show "$dir" 2 'phase running'
 }

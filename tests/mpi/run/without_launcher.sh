@@ -12,13 +12,6 @@ echo "rank \${OMPI_COMM_WORLD_RANK-\${PMI_RANK-none}}"
 sh -c "\$gated" job
 EOF
 
-start_anew() {
-    what=$1
-    echo "- $what"
-    fresh
-    rm -f "$room/open"
-}
-
 ends_undisturbed() {
     open_ranks
     finish

@@ -5,14 +5,11 @@ in_memory=yes
 export HWLOC_SYNTHETIC='core:2 pu:1' HWLOC_THISSYSTEM=1
 heat=$(reachable "$jobs/heat")
 
-start_anew() {
+# start_case WHAT: unlike start_anew, it leaves the ranks' gate as it is.
+start_case() {
     what=$1
     echo "- $what"
     fresh
-}
-
-typed() {
-    run "${as_user[@]}" "$cairn" "$@"
 }
 
 expect_named() {
@@ -22,13 +19,7 @@ expect_named() {
     [ "$(echo "$work"/cairn-*)" = "$dir" ] || fail "$what: it has left $(ls "$work")"
 }
 
-stop_run() {
-    "${as_user[@]}" "$cairn" stop >/dev/null || fail "$what: cairn stop"
-    finish
-    expect_code 85 "$what"
-}
-
-start_anew "a serial command runs once, is saved, and resumes"
+start_case "a serial command runs once, is saved, and resumes"
 write_job <<<"echo once >>file; echo \$\$ >>pids; $gated"
 dir=$work/cairn-job.sh
 begin "${as_user[@]}" "$cairn" run --grace "$patience" sh "$job"
@@ -36,18 +27,18 @@ await_text "$out" begins
 stop_run
 first=$(cat "$work/pids")
 open_ranks
-typed run sh "$job"
+run_cairn run sh "$job"
 expect_code 0 "$what"
 expect_lines "$work/file" "$what" once
 expect_lines "$work/pids" "$what" "$first"
 
-start_anew "a launcher runs once"
-typed run mpirun -n 2 echo rank
+start_case "a launcher runs once"
+run_cairn run mpirun -n 2 echo rank
 expect_code 0 "$what"
 expect_lines "$out" "$what" rank rank
 
-start_anew "a wrapper whose argument has named state"
-typed run -- setarch "$(uname -m)" "$heat" --size 16 --steps 5
+start_case "a wrapper whose argument has named state"
+run_cairn run -- setarch "$(uname -m)" "$heat" --size 16 --steps 5
 dir=$work/cairn-setarch expect_named
 expect_no_text "$err" 'starting again' "$what"
 
@@ -59,14 +50,14 @@ EOF
 dir=$work/cairn-sh
 echo line >"$room/input"
 for feed in 'echo line |' "<$room/input"; do
-    start_anew "a wrapper that hides its program starts again with ranks, and with its input: $feed"
+    start_case "a wrapper that hides its program starts again with ranks, and with its input: $feed"
     run "${as_user[@]}" sh -c "$feed '$cairn' run --interval 0 sh '$job' --steps 5"
     expect_named
     expect_text "$work/starts" '^rank:line$' "$what"
     expect_no_text "$work/starts" '^:' "$what"
 done
 
-start_anew "its stopped run resumes without a guess"
+start_case "its stopped run resumes without a guess"
 dir=$work/given
 endless=("${as_user[@]}" "$cairn" run --dir "$dir" --grace "$patience" sh "$job" --steps 1000000000 --work 1000)
 begin "${endless[@]}"
@@ -79,13 +70,13 @@ kill "$pid" && finish
 expect_code 85 "$what"
 expect_no_text "$err" 'starting again' "$what"
 
-start_anew "its rehearsal is that of named state"
-typed rehearse -- sh "$job" --steps 2
+start_case "its rehearsal is that of named state"
+run_cairn rehearse -- sh "$job" --steps 2
 expect_code 0 "$what"
 expect_text "$err" 'restart from step 1' "$what"
 expect_no_text "$work/starts" '^:' "$what"
 
-start_anew "a wrapper that reaches its program after several snapshots"
+start_case "a wrapper that reaches its program after several snapshots"
 write_job <<EOF
 echo "\${CAIRN_RUN:+rank}:" >>starts
 $gated
@@ -104,9 +95,9 @@ finish
 expect_named
 expect_no_text "$work/starts" '^:' "$what"
 
-start_anew "the rehearsal of a serial command puts its files back"
+start_case "the rehearsal of a serial command puts its files back"
 echo precious >"$work/result" && give "$work"
-typed rehearse -- sh -c 'echo new >result; exit 3'
+run_cairn rehearse -- sh -c 'echo new >result; exit 3'
 expect_code 5 "$what"
 expect_lines "$work/result" "$what" precious
 expect_none_left "the end"

@@ -85,10 +85,6 @@ pick() {
     done
 }
 
-pid_of() {
-    rank_pid "$dir" "$1"
-}
-
 others_go_on() {
     local what=$1
     shift

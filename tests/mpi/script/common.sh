@@ -58,6 +58,14 @@ open_ranks() {
     : >"$room/open"
 }
 
+# start_anew WHAT: begins a case without files, in which the ranks wait again.
+start_anew() {
+    what=$1
+    echo "- $what"
+    fresh
+    rm -f "$room/open"
+}
+
 # kill_step NUMBER [RANK]: kills the rank's program, and waits until the step computes again.
 kill_step() {
     local life

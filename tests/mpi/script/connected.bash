@@ -60,8 +60,8 @@ begins() {
     begin_transparent --interval off -- "$job"
 }
 
-# reach NUMBER: the engine has added it.
-reach() {
+# await_sum NUMBER: the engine has added it.
+await_sum() {
     touch "$gates/$1"
     await_text "$work/log" total "$1"
 }
@@ -91,10 +91,10 @@ ends_as_without_cairn() {
 # continues_after_kill_and_stop ENGINE
 # The first gates are shut again, so the job ends only if it keeps its work.
 continues_after_kill_and_stop() {
-    reach 2 && take_snapshot && rm "$gates/2"
-    reach 3 && kill_named "$1"
-    reach 4 && rm "$gates"/{3,4} && stop_and_resume
-    reach 5
+    await_sum 2 && take_snapshot && rm "$gates/2"
+    await_sum 3 && kill_named "$1"
+    await_sum 4 && rm "$gates"/{3,4} && stop_and_resume
+    await_sum 5
     ends_as_without_cairn
     expect_no_text "$err" warning "$what"
 }

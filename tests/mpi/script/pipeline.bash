@@ -41,8 +41,8 @@ afresh() {
     : >"$room/all.out" && : >"$room/all.err"
 }
 
-# reach LETTER PHASE: that step waits at this gate.
-reach() {
+# await_phase LETTER PHASE: that step waits at this gate.
+await_phase() {
     await "phase $2 of step $1" grep -qs "^$2 19 " "$work/$1/log.0"
 }
 

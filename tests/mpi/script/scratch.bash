@@ -71,15 +71,6 @@ afresh() {
     : >"$room/shown"
 }
 
-# reach PHASE: opens the gates before it, and waits until its line is shown.
-reach() {
-    local phase
-    for ((phase = 1; phase < $1; phase++)); do
-        : >"$gates/$phase"
-    done
-    await_text "$out" "^phase $1:"
-}
-
 stop_job() {
     kill -TERM "$pid"
     finish

@@ -6,13 +6,6 @@ readme_form=yes
 # shellcheck source=tests/mpi/script/common.sh
 . "$(dirname "$0")/common.sh"
 
-start_anew() {
-    what=$1
-    echo "- $what"
-    fresh
-    rm -f "$room/open"
-}
-
 # Checks the status of the command that has returned. From then on, `await` follows the supervisor.
 expect_background() {
     expect_code "$1" "$what"

@@ -11,12 +11,6 @@ has_reached() {
     [ "$(date +%s)" -ge "$1" ]
 }
 
-stop_run() {
-    "${as_user[@]}" "$cairn" stop "$dir" >/dev/null
-    finish
-    expect_code 85 "a stop"
-}
-
 # Cairn rounds a gap, and hides at least two of these seconds.
 wait_in_queue() {
     until_true "$limit" has_reached $(($(date +%s) + 4))
@@ -52,7 +46,7 @@ what="the option is first given at a resume"
 echo "- $what"
 begin_transparent --script --interval off -- "$job"
 await_step 1
-stop_run
+stop_run "$dir"
 wait_in_queue
 touch "$work/edited"
 life=$(in_step 1 next_life)
@@ -76,7 +70,7 @@ resume
 await_text "$out" remembered
 [ "$(lag_of remembered)" -ge $((first + 2)) ] || show=$out fail "$what: the two waits do not add up"
 await_text "$err" 'warning: .*--pause-clock may not reach bash'
-stop_run
+stop_run "$dir"
 
 what="without it the clock is true, and the resume names the jump"
 echo "- $what"

@@ -52,17 +52,13 @@ as_plain() {
     expect_output "$plain"
 }
 
-reach() {
-    await "gate $1" test -e "$work/at-$1"
-}
-
 # kill_line LINE [snapshot]: the job is killed at gate b, and may have been saved at gate a.
 kill_line() {
     begin_line "$1"
-    reach a
+    await_arrival a
     [ $# -eq 1 ] || "${as_user[@]}" "$cairn" snapshot "$dir" >/dev/null || fail "$what: no snapshot"
     touch "$room/open-a"
-    reach b
+    await_arrival b
     kill_program 0
     touch "$room/open-b"
     finish
@@ -70,7 +66,7 @@ kill_line() {
 
 stop_line() {
     begin_line "$1"
-    reach a
+    await_arrival a
     "${as_user[@]}" "$cairn" stop --strict "$dir" >/dev/null || fail "$what: no stop"
     touch "$room"/open-{a,b}
     finish

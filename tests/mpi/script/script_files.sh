@@ -41,7 +41,7 @@ start() {
     show=$err
 }
 
-reach() {
+await_gate() {
     await "gate $1" waits_at "$1"
 }
 
@@ -60,12 +60,6 @@ save_script() {
     before=$(newest_snapshot)
     : >"$dir/snapshot-requests/request-1"
     await "a snapshot of the script" has_snapshot_above "$before"
-}
-
-stop_run() {
-    kill -TERM "$pid"
-    finish
-    expect_code 85 "$what: the stop"
 }
 
 # expect_file NAME WORD...
@@ -105,9 +99,9 @@ gate written
 echo third >&3
 EOF
     start
-    reach changed && kill_step 1 && reach changed && kill_step 0
-    open_gates changed && reach written && kill_step 0 && reach written
-    stop_run && start
+    await_gate changed && kill_step 1 && await_gate changed && kill_step 0
+    open_gates changed && await_gate written && kill_step 0 && await_gate written
+    stop_by TERM && start
     open_gates written && expect_end
     expect_file appended first step second third
     expect_file renamed.1 first second
@@ -138,8 +132,8 @@ wait
 echo two >&3
 EOF
     start
-    reach written && kill_step 0 && open_gates move && reach moved
-    kill_step 1 && open_gates written && reach again && kill_step 1
+    await_gate written && kill_step 0 && open_gates move && await_gate moved
+    kill_step 1 && open_gates written && await_gate again && kill_step 1
     open_gates again moved && expect_end
     expect_file done/case1/deep/result one two
     expect_file done/box/single one two
@@ -155,13 +149,13 @@ gate later
 echo script >&3
 EOF
     start
-    reach changed && kill_job
+    await_gate changed && kill_job
     echo user >>"$work/own"
     start && finish
     expect_code 66 "$what: beside a step's change"
     expect_text "$err" 'own has another size' "$what"
     : >"$work/own" && start
-    open_gates changed && reach later && stop_run
+    open_gates changed && await_gate later && stop_by TERM
     echo user >>"$work/shared"
     start && finish
     expect_code 66 "$what: after a step's change"
@@ -176,7 +170,7 @@ step use
 EOF
     seq 9 >"$work/first" && give "$work/first"
     start
-    reach removed && save_script && open_gates removed && expect_end
+    await_gate removed && save_script && open_gates removed && expect_end
     [ -e "$work/second.gz" ] || fail "$what: gzip has seen another link"
     expect_silence
 fi
@@ -196,14 +190,14 @@ gate end
 wait
 EOF
     start
-    reach a1 && open_gates second && reach b1
-    open_gates a1 && reach a2
-    open_gates b1 && reach b2
+    await_gate a1 && open_gates second && await_gate b1
+    open_gates a1 && await_gate a2
+    open_gates b1 && await_gate b2
     in_step 1 has_snapshot_above 0 || fail "$what: the first step has taken no snapshot"
-    kill_step 1 && kill_step 2 && reach b2
-    open_gates a2 && reach a && open_gates script && reach end
+    kill_step 1 && kill_step 2 && await_gate b2
+    open_gates a2 && await_gate a && open_gates script && await_gate end
     kill_job && start
-    open_gates b2 && reach b && stop_run && start
+    open_gates b2 && await_gate b && stop_by TERM && start
     open_gates a b end && expect_end
     expect_file results a1 b1 a2 script b2
     expect_silence
@@ -219,7 +213,7 @@ step cross b a &
 wait
 EOF
     start
-    reach a && reach b && open_gates a b && reach enda && reach endb
+    await_gate a && await_gate b && open_gates a b && await_gate enda && await_gate endb
     kill_step 1 && kill_step 2
     open_gates enda endb && expect_end
     expect_file a a b
@@ -240,11 +234,11 @@ step compute 2
 wait
 EOF
     start
-    open_gates before1 && reach after1
-    rm "$gates/before1" && kill_step 1 && reach before1
+    open_gates before1 && await_gate after1
+    rm "$gates/before1" && kill_step 1 && await_gate before1
     open_gates next && await_claim 0 W
     "${as_user[@]}" "$cairn" snapshot "$(step_dir 1)" >/dev/null || fail "$what: cairn snapshot"
-    open_gates before1 && reach before2 && kill_step 1
+    open_gates before1 && await_gate before2 && kill_step 1
     open_gates after1 before2 after2 && expect_end
     expect_file out.1 one
     expect_file out.2 two
@@ -276,13 +270,13 @@ EOF
     mkdir -p "$work/data/"{0..9} && touch "$work/data/"{0..9}/{0..199} "$work/"{1..1000}.in
     echo old >"$work/data/9/99" && give "$work/data/9/99"
     start
-    reach epoch1 && open_gates note && reach overwrite
+    await_gate epoch1 && open_gates note && await_gate overwrite
     expect_few_claims
     ! in_step 1 has_snapshot_above 0 || fail "$what: a file beside the input has cost the step a snapshot"
     "${as_user[@]}" "$cairn" snapshot "$(step_dir 1)" >/dev/null || fail "$what: cairn snapshot"
-    open_gates epoch1 && reach epoch2
+    open_gates epoch1 && await_gate epoch2
     expect_few_claims
-    open_gates overwrite && reach overwritten && kill_step 1
+    open_gates overwrite && await_gate overwritten && kill_step 1
     open_gates epoch2 overwritten && expect_end
     expect_file log epoch 1: old epoch 2: old
     expect_silence
@@ -298,14 +292,14 @@ wait
 EOF
     mkdir "$work/data" && touch "$work/data/"{0..999} && echo old >"$work/data/99" && give "$work/data/99"
     start
-    open_gates before && reach after && kill_job
-    rm "$gates/before" "$dir/steps/claims/extensions" && start && reach before
-    open_gates before && reach after && expect_few_claims
+    open_gates before && await_gate after && kill_job
+    rm "$gates/before" "$dir/steps/claims/extensions" && start && await_gate before
+    open_gates before && await_gate after && expect_few_claims
     [ ! -e "$dir/steps/claims/extensions" ] || fail "$what: a resume has made the mark"
-    rm "$gates/before" && kill_step 1 && reach before
+    rm "$gates/before" && kill_step 1 && await_gate before
     "${as_user[@]}" "$cairn" snapshot "$(step_dir 1)" >/dev/null || fail "$what: cairn snapshot"
     open_gates overwrite && await_claim 0 P
-    open_gates before && reach after && expect_silence
+    open_gates before && await_gate after && expect_silence
     for claim in "$dir"/steps/claims/*/*.y.1.33.*; do mv -f "$claim" "${claim%.*}.1"; done # they expire
     await_text "$err" 'the job script changes .*/data/99, among many files that step 1 had read'
     open_gates after && expect_end
@@ -322,7 +316,7 @@ step consume
 wait
 EOF
     start
-    open_gates start && reach made && open_gates second consume && reach consumed
+    open_gates start && await_gate made && open_gates second consume && await_gate consumed
     kill_step 1
     open_gates made consumed && expect_end
     cmp -s "$work/box/value" "$work/copy" || fail "$what: the copy is of a value that was undone"
@@ -340,7 +334,7 @@ wait
 cat <&3 >seen
 EOF
     start
-    reach one && reach watching && save_script && open_gates watching one && reach watched
+    await_gate one && await_gate watching && save_script && open_gates watching one && await_gate watched
     kill_step 0
     ! in_step 1 has_snapshot_above 0 || fail "$what: the step had to take a snapshot"
     expect_silence
@@ -356,7 +350,7 @@ gate read
 wait
 EOF
     start
-    reach one && reach read && kill_step 1
+    await_gate one && await_gate read && kill_step 1
     open_gates one read && expect_end
     expect_text "$err" 'step 1 repeats its last changes of .*/log' "$what"
 fi
@@ -370,7 +364,7 @@ gate appended
 wait
 EOF
     start
-    reach held && open_gates append && reach appended
+    await_gate held && open_gates append && await_gate appended
     await_text "$err" 'the job script uses .*/results after step 1, which cannot be saved'
     in_step 1 kill_program 0 && finish
     expect_code 66 "$what"

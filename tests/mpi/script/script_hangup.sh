@@ -6,11 +6,8 @@ readme_form=yes
 # shellcheck source=tests/mpi/script/common.sh
 . "$(dirname "$0")/common.sh"
 
-start_anew() {
-    what=$1
-    echo "- $what"
-    fresh
-    rm -f "$room/open"
+start_logged() {
+    start_anew "$1"
     notes=$dir/log/mpirun.log
 }
 
@@ -22,7 +19,7 @@ expect_survival() {
 }
 
 for wrapper in nohup 'nice env timeout 900 nohup' 'nohup mpirun -n 1'; do
-    start_anew "$wrapper, with a hang-up during the start"
+    start_logged "$wrapper, with a hang-up during the start"
     read -ra words <<<"$wrapper"
     begin_transparent -- "${words[@]}" sh -c "$gated" job
     await "the supervisor" supervisor_of 0
@@ -33,7 +30,7 @@ for wrapper in nohup 'nice env timeout 900 nohup' 'nohup mpirun -n 1'; do
     expect_lines "$out" "$what" 'job '{begins,ends}
 done
 
-start_anew "a program that does not ignore it is saved"
+start_logged "a program that does not ignore it is saved"
 begin_transparent --interval off -- sh -c "$gated" job
 await_text "$out" begins
 kill -HUP "$pid"
@@ -41,11 +38,11 @@ finish
 expect_code 85 "$what"
 has_snapshot_above 0 || fail "$what: there is no snapshot"
 
-start_anew "the program inherits the effect of nohup"
+start_logged "the program inherits the effect of nohup"
 run "${as_user[@]}" nohup "$cairn" sh -c 'kill -HUP $$; echo alive'
 expect_lines "$out" "$what" alive
 
-start_anew "a signal to the group counts once, however late the command passes it on"
+start_logged "a signal to the group counts once, however late the command passes it on"
 set -m
 begin_transparent --interval off -- sh -c "$gated" job
 set +m
@@ -67,7 +64,7 @@ on_terminal() {
     begin "${as_user[@]}" SHELL=/bin/sh script -qec "exec $cairn --dir $dir $job" /dev/null
 }
 
-start_anew "a program goes on printing to a terminal that is closed"
+start_logged "a program goes on printing to a terminal that is closed"
 write_job <<<'trap "" HUP; sh -c "$gated" job; true'
 on_terminal
 await_text "$out" begins
@@ -75,7 +72,7 @@ must_kill "$pid" && finish 2>/dev/null
 pid=$(supervisor_of 0)
 expect_survival
 
-start_anew "a shell with job control sends no signal to what a script has left"
+start_logged "a shell with job control sends no signal to what a script has left"
 write_job <<<'sh -c "$gated" job &'
 begin "${as_user[@]}" SHELL=/bin/sh script -qec "set -m; $cairn --dir $dir $job; echo returned; sleep 1000" /dev/null
 await_text "$out" returned
@@ -85,7 +82,7 @@ expect_none_left "$what"
 expect_text "$dir/run.json" '"finished": true' "$what"
 
 for wrapper in nohup setsid; do
-    start_anew "a logout after the script has left a job under $wrapper"
+    start_logged "a logout after the script has left a job under $wrapper"
     write_job <<<"$wrapper"' sh -c "$gated" job >log 2>&1 & until grep -qs begins log; do sleep 0.1; done'
     on_terminal && finish
     pid=$(supervisor_of 0)
@@ -93,7 +90,7 @@ for wrapper in nohup setsid; do
     expect_text "$work/log" 'job ends' "$what"
 done
 
-start_anew "a logout stops any other job"
+start_logged "a logout stops any other job"
 write_job <<<'sh -c "$gated" job >log &'
 on_terminal && finish
 expect_none_left "$what"

@@ -8,7 +8,7 @@ readme_form=yes
 
 export open=$room/open
 write_job <<'EOF'
-await() { until grep -qs "$1" "$2"; do sleep 0.2; done; }
+wait_for_text() { until grep -qs "$1" "$2"; do sleep 0.2; done; }
 rank='trap "echo usr1" USR1; echo ready; while :; do sleep 0.2; done'
 
 # A job's own wrapper, which forwards a signal.
@@ -20,28 +20,28 @@ rank='trap "echo usr1" USR1; echo ready; while :; do sleep 0.2; done'
     echo "forwarded $status"
 ) &
 wrapper=$!
-await ready first
+wait_for_text ready first
 echo started
-await "" "$open"
+wait_for_text "" "$open"
 kill -USR2 $wrapper
-await usr1 first
+wait_for_text usr1 first
 echo signalled
-await again "$open"
+wait_for_text again "$open"
 kill $wrapper
 wait
 
 timeout 900 mpirun -n 1 sh -c "$rank" >second 2>/dev/null &
-await ready second
+wait_for_text ready second
 kill -ALRM $!
 wait $!
 echo "timeout $?"
 
 mpirun -n 1 sh -c "$rank" >third &
-await ready third
+wait_for_text ready third
 pkill -KILL -P $$ -x mpirun
 wait $! 2>/dev/null
 echo "killed $?"
-await end "$open"
+wait_for_text end "$open"
 EOF
 begin_transparent --script --interval off -- "$job"
 await_text "$out" started

@@ -8,13 +8,13 @@ readme_form=yes
 
 afresh "a failure disturbs only its own part"
 start --interval off
-open_gates a && reach b 1 && reach c 1
+open_gates a && await_phase b 1 && await_phase c 1
 "${as_user[@]}" "$cairn" snapshot "$dir" >/dev/null || fail "$what: cairn snapshot"
 for number in 2 3; do
     in_step $number has_snapshot_above 0 || fail "$what: cairn snapshot has left out step $number"
 done
 script=$(program_of 0) sibling=$(in_step 3 program_of 0) own=$(in_step 2 program_of 0)
-open_gates b 1 && reach b 2
+open_gates b 1 && await_phase b 2
 in_step 2 kill_program 1 && await_step 2 2
 is_dead "$own" || fail "$what: the step was not rolled back"
 supervisor=$(supervisor_of 2)
@@ -29,7 +29,7 @@ expect_result
 
 afresh "spares"
 start --spares 1 --interval 0.3
-open_gates a 1 && reach a 2 && in_step 1 await_snapshot
+open_gates a 1 && await_phase a 2 && in_step 1 await_snapshot
 in_step 1 kill_program 1 && await_text "$(step_dir 1)/log/mpirun.log" 'recovered in place'
 expect_result
 [ "$(step_events 1 launch)" = 1 ] || fail "$what: the step was relaunched"

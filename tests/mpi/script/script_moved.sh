@@ -45,7 +45,7 @@ user 'mkdir case; echo >case/late'
 at case
 begin_transparent --script --interval off -- "$job" "$gates"
 await "step 1" has_begun 1
-stop_run
+stop_and_keep_output
 user 'mkdir copy; tar --format=gnu -C case -c . | tar -x -C copy'
 describe "$cases/case" >"$room/before"
 at copy
@@ -69,7 +69,7 @@ expect_code 66 "$what"
 expect_text "$err" 'another copy of this run is running on this host, and both need the temporary file' "$what"
 pid=$copy out=$room/out err=$room/err
 at copy
-stop_run
+stop_and_keep_output
 
 what="a second move, with a link under the first name, and a deleted log"
 echo "- $what"
@@ -82,7 +82,7 @@ begin_resume --force
 : >"$gates/2"
 await "step 3" has_begun 3
 expect_text "$err" 'warning: .*progress is gone; the program has it open, so it is made anew' "$what"
-stop_run
+stop_and_keep_output
 
 what="a third move, without the link, by the repeated command"
 echo "- $what"

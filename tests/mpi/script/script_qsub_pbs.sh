@@ -37,8 +37,8 @@ has_started() {
 is_queue_empty() {
     [ -z "$(typed qselect -u "$(id -un)" -s BEHQR)" ]
 }
-# expect_lines FILE LINE...
-expect_lines() {
+# expect_file_is FILE LINE...
+expect_file_is() {
     printf '%s\n' "${@:2}" | cmp -s - "$work/$1" || show=$work/$1 fail "$what: $1 has other lines"
 }
 # submit_dependent COMMAND... : a job that copies the results, as they are when it runs.
@@ -69,8 +69,8 @@ until_true 30 has_started "${id%.*}" 1 || give_up "$what: no second start"
 submit_dependent cairn qsub -W "depend=afterok:$id"
 ln -s open "$work/gate"
 until_true 30 is_queue_empty || give_up "$what: the jobs do not end"
-expect_lines "job.sh.o${id%.*}" 'begin ' 'step '
-expect_lines "job.sh.e${id%.*}" complaint
+expect_file_is "job.sh.o${id%.*}" 'begin ' 'step '
+expect_file_is "job.sh.e${id%.*}" complaint
 [ "$(cat "$work"/seen.* | xargs)" = 'done done done' ] || fail "$what: a dependent job was early, or was deleted"
 [ "$(find "$work" -name 'job.sh.*' | wc -l)" -eq 2 ] || fail "$what: there are other logs"
 run env -C / "$cairn" status "$id"
@@ -86,8 +86,8 @@ for task in 2 3; do
 done
 ln -s open "$work/gate"
 until_true 30 is_queue_empty || give_up "$what: the jobs do not end"
-expect_lines "job.sh.o$number.2" 'begin 2' complaint "step ${id}2"
-expect_lines "job.sh.o$number.3" 'begin 3' complaint "step ${id}3"
+expect_file_is "job.sh.o$number.2" 'begin 2' complaint "step ${id}2"
+expect_file_is "job.sh.o$number.3" 'begin 3' complaint "step ${id}3"
 [ "$(cat "$work"/seen.* | xargs)" = 'done done' ] || fail "$what: the dependent job was early, or was deleted"
 helper=$(grep -l cairn-array "$room"/pbs/ended/*/Job_Name | tail -n 1)
 [ "$(cat "${helper%/*}"/Resource_List.* | xargs)" = 'a+b low 30:00' ] || fail "$what: the helper job's resources"
@@ -111,8 +111,8 @@ ln -s open "$work/gate"
 typed timeout "$patience" cairn qsub -W block=true --resume run >/dev/null
 [ $? -eq 3 ] || fail "$what: block=true has not returned the script's status"
 grep -v 'cairn: ' "$work/$log" >"$work/printed"
-expect_lines printed "$first" last
-expect_lines first "$first"
+expect_file_is printed "$first" last
+expect_file_is first "$first"
 
 begin_case "a run outlasts cput, and ends at the limit of its memory" exceeded && write_script
 id=$(typed cairn qsub -joe -l walltime=3600 job.sh) || give_up "$what: cairn qsub"
@@ -126,7 +126,7 @@ expect_text "$work/job.sh.o$number" 'cairn: .*mem 2048kb exceeded limit 1024kb.*
 ln -s open "$work/gate"
 typed timeout "$patience" cairn qsub -W block=true -l mem=1gb --resume "$id" >/dev/null || fail "$what: --resume"
 grep -v 'cairn: ' "$work/job.sh.o$number" >"$work/printed"
-expect_lines printed 'begin ' complaint 'step '
+expect_file_is printed 'begin ' complaint 'step '
 
 begin_case "an interrupted block=true deletes the job once" interrupted && write_script
 env -C "$work" cairn qsub -joe -W block=true -l walltime=3600 -o "head:$work/log" job.sh >"$work/id" &

@@ -16,12 +16,6 @@ start_task() {
     started+=("$pid")
 }
 
-stop_task() {
-    kill -USR2 "$pid"
-    finish
-    expect_code 85 "a stop"
-}
-
 has_copies() {
     has_lines "$work/all.txt" "^$1\$" "$2"
 }
@@ -38,7 +32,7 @@ for n in 1 2 3; do echo "line \$n"; until [ -e $gates/\$1-\$n ]; do sleep 0.05; 
 END
 start_task 1 -n 1 -- "$job" 1
 await "task 1" has_copies 'line 1' 1
-stop_task
+stop_by USR2
 start_task 2 -n 1 -- "$job" 2
 await "task 2" has_copies 'line 1' 2
 take_snapshot
@@ -75,7 +69,7 @@ tail -n 1 <&4
 END
 start_task 1 --script -- "$job"
 await "the script" has_copies ready 1
-stop_task
+stop_by USR2
 printf '\nmore\n' | tee -a "$work"/{read,large} >/dev/null
 printf 'other\nown\n' >"$work/appended"
 run "${as_user[@]}" "$cairn" verify "$dir"
@@ -89,7 +83,7 @@ expect_code 2 "a line that is added to the input of a job that is no task"
 start_task 1 --script --unless-done 0 --grace 1h -- "$job" {lock}<&- # a stop does not wait for the lock
 await "the wait" grep -rqs 'counter is locked by another process' "$dir/log"
 expect_text "$err" 'warning: the input file read has grown' "a job that is no task"
-stop_task
+stop_by USR2
 expect_no_text "$err" 'is lost' "a stop during the wait"
 touch "$gates/go"
 SLURM_ARRAY_TASK_ID=1 start_task 1 --script -- "$job" {lock}<&-

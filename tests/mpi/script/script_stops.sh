@@ -18,12 +18,12 @@ command_of_cairn() {
 
 afresh "stops"
 start --interval off --keep 9
-reach a 1
+await_phase a 1
 command_of_cairn stop --strict "$dir" && expect_code 0 "$what: cairn stop" && finish
 expect_code 85 "$what: cairn stop"
 in_step 1 has_snapshot_above 0 || fail "$what: step 1 has no last snapshot"
 start --interval off --keep 9
-open_gates a && reach b 1 && reach c 1
+open_gates a && await_phase b 1 && await_phase c 1
 kill -USR1 "$pid" && in_step 2 await "SIGUSR1" has_snapshot_above 0 && in_step 3 await "SIGUSR1" has_snapshot_above 0
 # Slurm's SIGTERM reaches the steps' supervisors after the script's has told them to stop.
 children=("$(supervisor_of 2)" "$(supervisor_of 3)")
@@ -61,7 +61,7 @@ command_of_cairn prune --keep 1 "$dir" && expect_text "$said" 'of step 2' "cairn
 
 what="a stop that loses work"
 start --interval off
-open_gates b 1 && reach b 2
+open_gates b 1 && await_phase b 2
 step=$(supervisor_of 2) && kill -STOP "$step"
 stops=$(step_events 0 stop)
 "${as_user[@]}" "$cairn" stop --strict "$dir" >"$said" 2>&1 &

@@ -22,14 +22,8 @@ begin_logged() {
     show=$log
 }
 
-stop_run() {
-    kill -USR2 "$pid"
-    finish
-    expect_code 85 "a stop"
-}
-
-# expect_lines FILE WHAT LINE...
-expect_lines() {
+# expect_lines_in_order FILE WHAT LINE...
+expect_lines_in_order() {
     diff <(printf '%s\n' "${@:3}") "$1" >"$room/difference" || show=$room/difference fail "$2: ${1##*/} differs"
 }
 
@@ -70,8 +64,8 @@ await_step 1 2
 touch "$work/4"
 finish
 expect_code 0 "apart"
-expect_lines "$out" "apart" three three 'no terminal' five
-expect_lines "$err" "apart" one two four 'at 3' 'at 4' six
+expect_lines_in_order "$out" "apart" three three 'no terminal' five
+expect_lines_in_order "$err" "apart" one two four 'at 3' 'at 4' six
 
 echo "- one log: the order of the two streams, a stop within a line, and a script that reads its log"
 fresh
@@ -94,12 +88,12 @@ EOF
 begin_logged
 await_text "$work/errors" 'at 1'
 await_text "$log" '^half'
-stop_run
+stop_by USR2
 echo 'slurmstepd: first' >>"$log"
 touch "$work/1"
 begin_logged
 await_text "$log" '1 of 2'
-stop_run
+stop_by USR2
 echo 'slurmstepd: second' >>"$log"
 touch "$work/2"
 begin_logged
@@ -112,8 +106,8 @@ finish
 expect_code 0 "one log"
 lines=('+ echo out' out "+ mpirun -n 1 $program text=half gate=1 text=rest" 'halfslurmstepd: first'
     'rest and 1 of 2slurmstepd: second' ', 2 of 2' a b c d)
-expect_lines "$work/copy" "the script's copy" "${lines[@]}"
-expect_lines "$log" "one log" "${lines[@]}" 'by its name' more
+expect_lines_in_order "$work/copy" "the script's copy" "${lines[@]}"
+expect_lines_in_order "$log" "one log" "${lines[@]}" 'by its name' more
 
 echo "- steps that print at once, and a script that rolls back: killed alone, and with its host"
 fresh
@@ -141,7 +135,7 @@ begin_logged
 finish
 expect_code 0 "several steps"
 sort "$log" >"$room/sorted"
-expect_lines "$room/sorted" "several steps" "step "{1,2}{1,2,3,4}
+expect_lines_in_order "$room/sorted" "several steps" "step "{1,2}{1,2,3,4}
 
 echo "- input that grows: a dialogue through a rollback, and an endless writer; binary output"
 fresh
@@ -171,7 +165,7 @@ await_step 3 2
 touch "$work/3"
 finish
 expect_code 0 "input"
-expect_lines "$out" "input" 'first one' 'second two' y y
+expect_lines_in_order "$out" "input" 'first one' 'second two' y y
 [ ! -s "$err" ] || fail "input: there are messages"
 [ "$(stat -c %s "$(step_dir 2)/stdin" 2>/dev/null || echo 0)" -lt 20000000 ] || fail "endless input is not bounded"
 "${as_user[@]}" mpirun "${raw[@]}" -n 1 "$program" binary=1600000 </dev/null | cmp -s - <(gzip -d <"$work/data.gz") ||
@@ -190,7 +184,7 @@ in_step 1 kill_program 0
 await_step 1 2
 touch "$work/1"
 finish
-expect_lines "$out" "other data" 'status 74'
+expect_lines_in_order "$out" "other data" 'status 74'
 expect_text "$err" 'binary data on standard output is wrong.*exact-stdout$' "other data"
 [ "$(stat -c %s "$(step_dir 1)/exact-stdout")" = 50000 ] || fail "the exact output is not kept"
 

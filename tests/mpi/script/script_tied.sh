@@ -12,7 +12,7 @@ has_engine_begun_again() {
 
 # interrupt COMMAND...: after the second number.
 interrupt() {
-    reach 2 && rm "$gates/2"
+    await_sum 2 && rm "$gates/2"
     "$@"
     await "the new beginning" has_engine_begun_again
 }
@@ -49,7 +49,7 @@ until [ -e result ]; do sleep 0.1; done
 cat result
 wait
 END
-    reach 2
+    await_sum 2
     kill -STOP "$(supervisor_of 0)"
     must_kill "$(find_named driver.py)"
     until_true "$limit" step_has_ended 1 || fail "$what: the step does not end"
@@ -65,7 +65,7 @@ CAIRN_JOIN=0 mpirun -n 1 sh -c 'while read -r name; do cat "$name" >>log; done <
 while read -r number; do echo "total $number" >"in$number" && echo "in$number"; done <channel >names
 wait
 END
-    reach 2 && stop_and_resume
+    await_sum 2 && stop_and_resume
     ends_as_without_cairn
     expect_no_text "$err" 'may be wrong|cannot be resumed' "$what"
 fi
@@ -82,7 +82,7 @@ until [ -e "$gates/1" ]; do sleep 0.1; done
 cat greeting && kill -$signal \$! && flock lock echo ended
 wait
 END
-    reach 2 && touch "$gates/1" && await_text "$out" ended
+    await_sum 2 && touch "$gates/1" && await_text "$out" ended
     stop_and_resume
     ends_as_without_cairn
 done

@@ -19,7 +19,8 @@ ask() {
 shows() {
     ask GET "$1" >"$room/response" && grep -Eq "$2" "$room/response"
 }
-await() {
+# await_response PATH PATTERN
+await_response() {
     until_true 30 shows "$1" "$2" || show=$room/response give_up "$1 never has $2"
 }
 
@@ -32,7 +33,7 @@ cp "$jobs/heat" heat
 begin "$cairn" run -n 2 --interval 0.2 --restarts 1 -- ./heat --size 24 --steps 100000 --work 10000
 until_true 30 has_committed "$dir" 1 || give_up "no snapshot"
 serve_for_browser
-await jobs/current '"state":"running".*"directory":"cairn-heat"'
+await_response jobs/current '"state":"running".*"directory":"cairn-heat"'
 [ "$(key=wrong ask GET jobs -o /dev/null -w '%{http_code}')" = 401 ] || fail "a wrong token signs in"
 ! grep -qFf <(awk '!/^#/ { print $2 }' "$dir/serve.tokens") "$room/address" "$room/server.err" ||
     fail "a token is printed"
@@ -43,12 +44,12 @@ fi
 
 echo "- a failure, and a stop"
 must_kill "$(rank_pid "$dir" 1)"
-await jobs/current/timeline '"kind":"recovery".*"kind":"failure","text":"[^"]*rank 1 was killed'
-await jobs/current/output 'restart 1 of 1'
+await_response jobs/current/timeline '"kind":"recovery".*"kind":"failure","text":"[^"]*rank 1 was killed'
+await_response jobs/current/output 'restart 1 of 1'
 ask DELETE jobs/current >/dev/null
 finish
-await jobs/current '"state":"stopped".*"percent":.*"exit":85'
-await jobs/current/processes '"state":"stopped".*"state":"stopped"'
+await_response jobs/current '"state":"stopped".*"percent":.*"exit":85'
+await_response jobs/current/processes '"state":"stopped".*"state":"stopped"'
 "$cairn" status --json | tr -d ' \n' >"$room/status"
 ask GET jobs/current/summary | tr -d ' ' >"$room/summary"
 for member in '"state":"[a-z]*"' '"progress":{[^}]*}' '"failures":\[[^]]*\]' '"availability":[0-9.]*'; do
@@ -62,11 +63,11 @@ key=$(awk '$1 == "write" { print $2 }' "$dir/serve.tokens") ask POST jobs/curren
     fail "the role write resumes"
 mv heat moved
 ask POST jobs/current >/dev/null
-await operations/start-current '"status":"Failed".*"state":"stopped".*heat: No such file'
+await_response operations/start-current '"status":"Failed".*"state":"stopped".*heat: No such file'
 mv moved heat
 ask POST jobs/current >/dev/null
-await operations/start-current '"status":"Succeeded"'
-await jobs/current/timeline '"kind":"computing".*"kind":"start".*"state":"stopped"'
+await_response operations/start-current '"status":"Succeeded"'
+await_response jobs/current/timeline '"kind":"computing".*"kind":"start".*"state":"stopped"'
 [ "$(stat -c %a "$dir"/{log,serve.resume}/output | xargs)" = "600 600" ] || fail "the output is not private"
 ask POST jobs/current | grep -q 'already running' || fail "a running job is resumed"
 
@@ -81,13 +82,13 @@ expect_text "$room/server.err" '^http://127.0.0.1:[0-9]+/#token=' "with CAIRN_DI
 first=$server
 serve_for_browser "$dir"
 expect_text "$room/server.err" 'another server listens there.*continuing without it' "a second server"
-await jobs/current '"state":"running"'
+await_response jobs/current '"state":"running"'
 ask DELETE jobs/current >/dev/null
-await operations/stop-current '"status":"Succeeded".*"state":"stopped"'
+await_response operations/stop-current '"status":"Succeeded".*"state":"stopped"'
 
 echo "- a run of a Slurm job is not resumed outside of it"
 sed -i 's/"event":"start"/&,"job":4711/' "$dir/log/events.jsonl"
-await jobs/current '"cannot_resume":"the run was in Slurm job 4711'
+await_response jobs/current '"cannot_resume":"the run was in Slurm job 4711'
 ask POST jobs/current | grep -q '"status":409.*sbatch' || fail "it is resumed on this host"
 
 echo "- offsets in the output count the bytes that were dropped"
@@ -110,7 +111,7 @@ for form in "" "run -n 1 --"; do
     rm hold
     serve_for_browser "$room/cairn-sh"
     ask POST jobs/current >/dev/null
-    await jobs/current '"state":"finished"'
+    await_response jobs/current '"state":"finished"'
     until_true 30 test -e cairn-sh/serve.resume/exit
     [ "$(uniq "$out" | xargs)" = "first last" ] || show=$out fail "cairn $form: the file is not whole"
     end_server "$server"

@@ -81,7 +81,7 @@ one() {
         # When the next launch died while it gave the same record its name it never came to the point of going on from it.
         if ! grep -q "^$launch died .*/$died/" "$said"; then
             line=$((line + 1))
-            judge "$point" "$(restarted_from "$line")"
+            check_restart "$point" "$(restarted_from "$line")"
         fi
     done
     run "$cairn" verify "$dir"
@@ -92,8 +92,9 @@ one() {
     fi
 }
 
-# judge POINT FROM: a launch died at that point of committing $died; the next one went on from FROM.
-judge() {
+# check_restart POINT FROM: a launch died at that point of committing $died; the next one went on
+# from FROM.
+check_restart() {
     case $1 in
     *-proposed:*)
         [ "$2" = "$before" ] || fail "$what: $died was not chosen, and the next launch begins at '$2', not '$before'"

@@ -39,10 +39,6 @@ running() {
     ranks_show "$dir" 3 'phase running activity [1-9]'
 }
 
-pid_of() {
-    rank_pid "$dir" "$1"
-}
-
 # All know of a committed snapshot that is newer than any in DIR. DIR is read last, since a request
 # that meets an attempt puts two snapshots there, one after the other.
 newer() {

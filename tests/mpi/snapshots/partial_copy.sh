@@ -30,16 +30,7 @@ start() {
     rm -rf "$dir" "$end"
     begin env "${environment[@]}" "${prefix[@]}" "$cairn" run -n 2 --dir "$dir" --interval off "${mode[@]}" "${@:2}" \
         -- "$tools/$program" "$end" 1 16
-    await computing "$out"
-}
-
-# await PATTERN [FILE]
-await() {
-    until_true "$limit" grep -qE "$1" "${2:-$err}" || give_up "$what: no '$1'"
-}
-
-take_snapshot() {
-    "$cairn" snapshot "$dir" >"$room/answer" 2>&1 || give_up "$what: $(cat "$room/answer")"
+    await_text "$out" computing
 }
 
 is_writer_held() {
@@ -87,13 +78,13 @@ conclude() {
 # The kill meets a rank that waits for the writer. Rank 0 has copied all, and does not wait.
 some() {
     start "$some" --
-    take_snapshot
-    await 'snapshot 1 had no memory for a whole copy: ranks waited up to [0-9.e-]+ s while it was written$'
+    ask_for_snapshot "$dir"
+    await_text "$err" 'snapshot 1 had no memory for a whole copy: ranks waited up to [0-9.e-]+ s while it was written$'
     hold_writer
     must_kill "$(program_pid)"
     release_writer
-    await 'restarted from snapshot 1'
-    take_snapshot
+    await_text "$err" 'restarted from snapshot 1'
+    ask_for_snapshot "$dir"
     conclude
     expect_text "$err" 'snapshots without a whole copy: 1;' "$what"
 }
@@ -114,9 +105,9 @@ none() {
     [ "$kind" = transparent ] || return 0
     start -- --no-copy --spares 1 --incremental --files host --interval 0.01
     until_true "$limit" has_committed "$dir" || give_up "$what: no snapshot"
-    take_snapshot
+    ask_for_snapshot "$dir"
     must_kill "$(program_pid)"
-    await 'recovered in place'
+    await_text "$err" 'recovered in place'
     conclude
     expect_text "$err" 'the last one: ranks waited up to' "$what"
 }
@@ -130,10 +121,10 @@ lost() {
     release_writer || fail "$what: $(cat "$room/answer")"
     expect_text "$err" 'rank 1: snapshot 1 not written: .*the kernel needed the memory of its copy' "$what"
     [ "$(committed "$dir")" = 000002 ] || fail "$what: snapshot 2 is not the first"
-    take_snapshot
+    ask_for_snapshot "$dir"
     reclaim 1
     must_kill "$(rank_pid "$dir" 0)"
-    await 'recovered in place'
+    await_text "$err" 'recovered in place'
     conclude
     expect_deaths 1 "$what"
 }
@@ -141,10 +132,10 @@ lost() {
 memory_level() {
     [ "$kind" = named ] || return 0
     start "$some" -- --spares 1 --copies partner --interval shared=off,memory=0.05
-    await 'is written to DIR instead of memory'
+    await_text "$err" 'is written to DIR instead of memory'
     until_true "$limit" has_committed "$dir" || give_up "$what: no snapshot"
     must_kill "$(program_pid)"
-    await 'recovered in place.* snapshot [1-9]'
+    await_text "$err" 'recovered in place.* snapshot [1-9]'
     conclude
 }
 

@@ -17,17 +17,6 @@ start() {
     begin "$cairn" run --quiet --dir "$dir" -n "$1" --interval "$2" -- "$program" "${@:3}"
 }
 
-# await WHAT COMMAND...
-await() {
-    until_true 15 "${@:2}" || fail "$1: never true: ${*:2}"
-}
-
-stop() {
-    kill -TERM "$pid"
-    finish
-    expect_code 85 "$1"
-}
-
 newest_step() {
     "$cairn" show "$dir" | sed -n 's/^processes .*, step //p'
 }
@@ -37,11 +26,11 @@ changed_state() {
     for change in 'resize:values has another type or shape' 'add:more was protected after' \
         'drop:values was dropped after' 'renew:'; do
         start 1 0 "${change%%:*}"
-        await "$change" has_committed "$dir"
+        await_within 15 "a snapshot ($change)" has_committed "$dir"
         if [ "$change" != renew: ]; then
             expect_text "$err" "rank 0: snapshot 1 .*state ${change#*:}" "$change"
         fi
-        stop "$change"
+        stop_by TERM "$change"
         [ "$(grep -c 'cannot be loaded' "$err")" -eq "$([ "$change" = renew: ] && echo 0 || echo 1)" ] ||
             fail "$change: wrong number of warnings"
     done
@@ -53,7 +42,8 @@ absent_rank() {
     for case in absent-1:1 absent-0:0 absent-alone:1 absent-later:1; do
         rm -rf "$dir"
         CAIRN_DIR=$dir CAIRN_INTERVAL=0.05 begin mpirun --oversubscribe -n 2 "$program" "${case%:*}"
-        await "$case" grep -q "^cairn: warning: rank ${case#*:}: .*safe point.*not protected" "$err"
+        await_within 15 "the warning ($case)" \
+            grep -q "^cairn: warning: rank ${case#*:}: .*safe point.*not protected" "$err"
         kill -TERM "$pid"
         finish
     done
@@ -64,15 +54,15 @@ last_snapshot() {
     local case
     for case in 1:off 1:0 3:off 3:0; do
         start "${case%:*}" "${case#*:}" long-step
-        await "$case" grep -q 'first step' "$out"
-        stop "long step, $case"
+        await_within 15 "the first step ($case)" grep -q 'first step' "$out"
+        stop_by TERM "long step, $case"
         [ "$(newest_step)" = 1 ] || fail "long step, $case: the last snapshot is of step $(newest_step), not 1"
         expect_no_text "$out" 'another step' "long step, $case"
     done
 }
 
-# expect_lines FILE WHAT: it has the lines of all steps before the newest snapshot.
-expect_lines() {
+# expect_saved_steps FILE WHAT: it has the lines of all steps before the newest snapshot.
+expect_saved_steps() {
     local steps
     steps=$(newest_step)
     if [ "${steps:-0}" -eq 0 ] || [ "$(head -n "$steps" "$1")" != "$(seq 0 $((steps - 1)))" ]; then
@@ -84,10 +74,10 @@ buffered_output() {
     local where
     rm -rf "$dir"
     CAIRN_DIR=$dir CAIRN_INTERVAL=0.05 begin mpirun -n 1 "$program" lines "$room/lines"
-    await stdio has_committed "$dir"
+    await_within 15 "a snapshot (stdio)" has_committed "$dir"
     must_kill "$(pgrep -P "$pid")"
     finish
-    expect_lines "$room/lines" stdio
+    expect_saved_steps "$room/lines" stdio
 
     run mpif90 "$top/tests/mpi/libcairnmpi/buffered.F90" -o "$room/buffered" -L"$build/src" -Wl,-rpath,"$build/src" \
         -lcairnmpi
@@ -96,8 +86,8 @@ buffered_output() {
         rm -rf "$dir" "$room/fixed" "$room/new"
         CAIRN_DIR=$dir CAIRN_INTERVAL=0.05 run mpirun -n 1 --wdir "$room" "$room/buffered" ${where:+"$where"}
         expect_code 9 "Fortran $where"
-        expect_lines "$room/fixed" "Fortran $where, unit 11"
-        expect_lines "$room/new" "Fortran $where, NEWUNIT"
+        expect_saved_steps "$room/fixed" "Fortran $where, unit 11"
+        expect_saved_steps "$room/new" "Fortran $where, NEWUNIT"
     done
 }
 
@@ -113,10 +103,10 @@ memory() {
     rm -rf "$dir"
     begin_gated '*/000001/process-000000.h5.tmp' "$cairn" run --quiet --dir "$dir" -n 2 --interval 0.05 -- \
         "$program" large-refused
-    await "slow disk" grep -q '^copies' "$out"
+    await_within 15 "the copies (slow disk)" grep -q '^copies' "$out"
     expect_text "$out" '^copies 1$' "slow disk: $(tail -n 1 "$out")"
     open_gate
-    stop "slow disk"
+    stop_by TERM "slow disk"
     run "$cairn" verify "$dir"
     expect_code 0 "slow disk: verify"
 }
@@ -127,8 +117,8 @@ many_arrays() {
     for launch in first second; do
         begin "$cairn" run --quiet --dir "$dir" -n 1 --interval off --restarts 0 -- \
             prlimit --cpu=$((5 * slowness)) "$program" many
-        await "many arrays" grep -q 'first step' "$out"
-        stop "many arrays, $launch launch"
+        await_within 15 "the first step (many arrays)" grep -q 'first step' "$out"
+        stop_by TERM "many arrays, $launch launch"
     done
     expect_text "$err" 'restarted from snapshot' "many arrays"
 }
@@ -156,20 +146,20 @@ small_quota() {
     local dir=$room/small/dir
     small_disk 24m || return
     LD_PRELOAD=$tools/preload_slow_unlink.so start 2 0.01 megabytes
-    await "space for two" has_snapshot_above 5
-    await "space for two" is_writing
-    stop "space for two"
+    await_within 15 "six snapshots (space for two)" has_snapshot_above 5
+    await_within 15 "a write (space for two)" is_writing
+    stop_by TERM "space for two"
     expect_text "$err" 'removed snapshot 1 .*--keep' "space for two"
     [ "$(grep -c 'not written' "$err")" -eq 1 ] || fail "space for two: the disk was filled more than once"
 
     mount -o remount,size=15m "$room/small"
     rm -rf "$dir"
     begin "$cairn" run --quiet --dir "$dir" -n 2 --interval 0.01 -- "$program" megabytes
-    await "space for one" grep -q 'snapshot 1 is the only one' "$err"
+    await_within 15 "the message (space for one)" grep -q 'snapshot 1 is the only one' "$err"
     run "$cairn" verify "$dir" 1
     expect_text "$out" '000001  whole' "space for one"
     mount -o remount,size=40m "$room/small"
-    stop "space again"
+    stop_by TERM "space again"
 }
 
 [ $# -gt 0 ] || set -- changed_state absent_rank last_snapshot buffered_output memory many_arrays file_size_limit \

@@ -19,10 +19,6 @@ kv() {
     "$cairn" kv --dir "$dir" --timeout "$patience" "$@"
 }
 
-pid_of() {
-    rank_pid "$dir" "$1"
-}
-
 none_of() {
     local id
     for id in $1; do

@@ -109,6 +109,11 @@ run_transparent() {
     finish
 }
 
+# run_cairn ARG...: as `run`, for any command `cairn ARG...` of the user.
+run_cairn() {
+    run "${as_user[@]}" "$cairn" "$@"
+}
+
 # as_service FUNCTION ARG...: its `cairn` is the main process of a service of systemd.
 as_service() {
     # shellcheck disable=SC2016 # for the inner shell
@@ -143,11 +148,6 @@ fallback='messages between [a-z0-9 ]* go through the companions'
 
 # --- waiting: each of these gives the test up if the run ends first ---
 
-# Sets $has_held if the condition holds.
-holds_or_ended() {
-    "$@" && has_held=yes || ! still_lives "$pid"
-}
-
 # Prints what is needed to understand a hang that may never happen again.
 describe_hang() {
     local events
@@ -158,23 +158,9 @@ describe_hang() {
     done < <(find "$dir" -name events.jsonl 2>/dev/null | sort)
 }
 
-# await WHAT command...: a condition that has held once is not tested again, since it may pass.
-await() {
-    local has_held=
-    until_true "$limit" holds_or_ended "${@:2}"
-    [ -n "$has_held" ] || "${@:2}" >/dev/null 2>&1 && return
-    describe_hang
-    give_up "waited in vain for $1"
-}
-
-# has_lines FILE PATTERN COUNT: at least so many.
-has_lines() {
-    [ "$(grep -Ec -- "$2" "$1")" -ge "$3" ]
-}
-
-# await_text FILE PATTERN [COUNT]
-await_text() {
-    await "'$2' in ${1##*/}" has_lines "$1" "$2" "${3:-1}"
+# await_arrival GATE: the program creates the file at-GATE when it has come that far.
+await_arrival() {
+    await "gate $1" test -e "$work/at-$1"
 }
 
 # The number of the newest committed snapshot, or 0.

@@ -30,10 +30,8 @@ expect_verified() {
     "${ordinary[@]}" env -C / "$cairn" verify "$dir" >"$room/verdict" 2>&1 || show=$room/verdict fail "$what: cairn verify"
 }
 
-stop_run() {
-    kill -TERM "$pid"
-    finish
-    expect_code 85 "$what: a stop"
+stop_and_keep_output() {
+    stop_by TERM
     cp "$out" "$room/shown"
 }
 

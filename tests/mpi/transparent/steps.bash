@@ -16,15 +16,6 @@ afresh() {
     : >"$room/shown"
 }
 
-# reach PHASE: opens the gates before it, and waits until its line is shown.
-reach() {
-    local phase
-    for ((phase = 1; phase < $1; phase++)); do
-        : >"$gates/$phase"
-    done
-    await_text "$out" "^phase $1:"
-}
-
 open_gates() {
     local phase
     for ((phase = 1; phase <= phases; phase++)); do

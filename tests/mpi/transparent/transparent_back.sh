@@ -5,10 +5,6 @@
 # shellcheck source=tests/mpi/transparent/steps.bash
 . "$(dirname "$0")/steps.bash"
 
-as_cairn() {
-    run "${as_user[@]}" "$cairn" "$@"
-}
-
 make_reference 2
 
 afresh "a kept snapshot holds the journal, beyond the end of the run"
@@ -22,7 +18,7 @@ expect_completion
 
 what="a changed file keeps the run as it was"
 cp -p "$work/log.0" "$room/log" && printf X | dd of="$work/log.0" conv=notrunc status=none
-as_cairn resume "$dir" --from 1
+run_cairn resume "$dir" --from 1
 expect_code 66 "$what"
 expect_text "$err" 'the run has not gone back' "$what"
 expect_text "$dir/run.json" '"finished": true' "$what"
@@ -40,16 +36,16 @@ diff -rq "$room/reference" "$work" || fail "$what: the files differ"
 
 what="they cannot go forward, and the run cannot be branched"
 cp "$dir/run.json" "$room/before"
-as_cairn resume "$dir" --from 3
+run_cairn resume "$dir" --from 3
 expect_code 66 "$what"
 expect_text "$err" 'rolled back to an older snapshot before. Nothing was changed' "$what"
 cmp "$dir/run.json" "$room/before" || fail "$what: run.json has changed"
-as_cairn keep "$dir" 3
+run_cairn keep "$dir" 3
 expect_text "$err" 'warning: the run cannot go back to it' "$what"
-as_cairn run --dir "$room/state/new" --from "$dir" -- "${steps[@]}"
+run_cairn run --dir "$room/state/new" --from "$dir" -- "${steps[@]}"
 expect_code 2 "$what"
 expect_text "$err" 'protects no state' "$what"
-as_cairn run --dir "$room/state/new" --from "$dir" -- "$jobs/heat"
+run_cairn run --dir "$room/state/new" --from "$dir" -- "$jobs/heat"
 expect_code 2 "$what"
 expect_text "$err" 'a run with --transparent cannot be branched' "$what"
 report

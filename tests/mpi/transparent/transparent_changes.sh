@@ -34,12 +34,6 @@ let_exit() {
     touch "$room/state/$1" && ln -sfn "$room/state/$1" "$work/go"
 }
 
-stop() {
-    kill -TERM "$pid"
-    finish
-    expect_code 85 "a stop"
-}
-
 contents() {
     find "$work" -type f ! -path "$dir/log/*" ! -path "$dir/status/*" ! -name 'lock*' -exec cksum {} + | sort
 }
@@ -118,7 +112,7 @@ run "${as_user[@]}" "$cairn" run --transparent --dir "$dir" --take-over "$patien
 expect_code 2 "--take-over"
 expect_text "$err" 'model.py has changed' "--take-over"
 still_lives "$running_pid" || fail "a refused command has stopped the run"
-stop
+stop_by TERM
 refuses 1 'input file model.py has changed'
 cp -a "$work/read-write" "$room/saved" && rm "$work/read-write" && mv "$room/saved" "$work/read-write"
 
@@ -170,7 +164,7 @@ input=$work/second
 command=(--script --interval off -- ./job.sh)
 begin_transparent "${command[@]}"
 await_text "$out" '^ready 1'
-stop
+stop_by TERM
 refuses_edit first
 refuses_edit fourth
 refuses_edit static
@@ -187,7 +181,7 @@ touch "$work/continue"
 begin_transparent "${command[@]}"
 await_text "$out" '^later 1'
 expect_text "$err" 'resuming the unfinished run' "a script without a terminal"
-stop
+stop_by TERM
 refuses_edit later
 sed 's/the old end/a new end/; 2i # a comment' "$job" >"$room/saved" && cat "$room/saved" >"$job"
 refuses 1 'input file job.sh has changed'
@@ -218,7 +212,7 @@ printf 'K=3\nN=0\n' >"$work/case" && give "$work/case"
 command=(-n 1 --interval off -- sh -c 'sed -i s/N=0/N=1/ case; . ./case; echo ready; until [ -e go ]; do sleep 0.1; done')
 begin_transparent "${command[@]}"
 await_text "$out" ready
-stop
+stop_by TERM
 refuses_edit case
 touch "$work/go"
 run_transparent "${command[@]}"
@@ -232,7 +226,7 @@ command=(-n 2 --interval off -- bash -c 'await() { until [ -e "$1" ]; do sleep 0
     await more; echo two >&3; echo more; await go; echo three >&3')
 begin_transparent "${command[@]}"
 await_text "$out" ready
-rm "$work/target" && stop
+rm "$work/target" && stop_by TERM
 [ ! -e "$work/target" ] || fail "make would take the target for complete"
 echo mine >"$work/target"
 run_transparent "${command[@]}"
@@ -247,7 +241,7 @@ kill_job
 begin_transparent "${command[@]}"
 await "the next rollback" grep -q 'which the program is writing' "$err"
 take_snapshot
-rm "$work/target" && stop
+rm "$work/target" && stop_by TERM
 touch "$work/go"
 run_transparent "${command[@]}"
 expect_code 0 "a removed target"
@@ -260,7 +254,7 @@ command=(-n 1 --interval off -- sh -c 'echo one >>target; mkdir old; echo one | 
     mkdir old; echo ready; until [ -e go ]; do sleep 0.05; done')
 begin_transparent "${command[@]}"
 await_text "$out" ready
-rm "$work/target" && stop
+rm "$work/target" && stop_by TERM
 touch "$work/go"
 refuses 1 'output file target is gone'
 
@@ -271,7 +265,7 @@ command=(-n 1 --interval off -- bash -c 'top=$PWD; mkdir open current; exec 3<op
 begin_transparent "${command[@]}"
 await_text "$out" ready
 take_snapshot
-stop
+stop_by TERM
 touch "$work/go"
 run_transparent "${command[@]}"
 expect_code 0 "removed directories"

@@ -33,12 +33,6 @@ expect_saved() {
     [ $((bytes >> 20)) -eq "$1" ] || fail "$what: snapshot $2 has $((bytes >> 20)) MiB instead of $1"
 }
 
-stop_run() {
-    "${as_user[@]}" "$cairn" stop "$dir" >/dev/null 2>&1
-    finish
-    expect_code 85 "$what"
-}
-
 resume_and_end() {
     touch "$gates"/{1,2}
     run_transparent "${command[@]}"
@@ -51,14 +45,14 @@ resume_and_end() {
 export CAIRN_TEMPORARY_SIZE=$((mib + 1))
 begin_case "the ranks of mpirun" -n 3 -- "${program[@]}"
 expect_saved 0 0 # each segment was empty when its first rank mapped it
-stop_run
+stop_run "$dir"
 expect_saved $((3 * mib)) 1
 begin_transparent "${command[@]}"
 await "the ranks" has_computed 2
 kill_program 1 && await "the ranks" has_computed 3
 take_snapshot
 kill_program 2 && await "the ranks" has_computed 4
-stop_run
+stop_run "$dir"
 expect_no_text "$err" warning "$what"
 rm "/dev/shm/$shm"-*
 resume_and_end
@@ -68,21 +62,21 @@ expect_saved 0 0
 take_snapshot
 expect_saved $((3 * mib)) 1
 kill_program 1 && await "the ranks" has_computed 2
-stop_run
+stop_run "$dir"
 rm "/dev/shm/$shm"-*
 resume_and_end
 
 write_job <<<"mpirun -n 3 ${program[*]}"
 unset CAIRN_TEMPORARY_SIZE
 begin_case "a step" --script -- "$job"
-stop_run
+stop_run "$dir"
 expect_saved $((3 * mib)) 1
 rm "/dev/shm/$shm"-*
 resume_and_end
 
 export CAIRN_TEMPORARY_SIZE=$((mib - 1))
 begin_case "beyond the sum of the limits" -n 3 -- "${program[@]}"
-stop_run
+stop_run "$dir"
 expect_count "$err" "snapshots lack /dev/shm/$shm-.: " 1
 resume_and_end
 report

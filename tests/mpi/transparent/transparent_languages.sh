@@ -14,21 +14,15 @@ readme_form=yes
 sources=$top/tests/mpi/transparent
 with_stop
 
-# compile COMMAND...
-compile() {
-    run "$@"
-    [ "$code" -eq 0 ] || give_up "$*"
-}
-
 for way_of_use in 1:mpif.h 2:mpi 3:mpi_f08; do
-    compile mpif90 -O1 -fopenmp -fallow-argument-mismatch -DWAY="${way_of_use%:*}" \
+    must_run mpif90 -O1 -fopenmp -fallow-argument-mismatch -DWAY="${way_of_use%:*}" \
         "$sources/plain_relax.F90" -o "$room/relax"
     program "${way_of_use#*:}" 2 "$room/relax" 1000
     under_mpirun
     survives "${KILLS:-3}"
 done
 
-compile mpicxx -O1 -fopenmp -DOMPI_SKIP_MPICXX "$sources/plain_tasks.cpp" -o "$room/tasks"
+must_run mpicxx -O1 -fopenmp -DOMPI_SKIP_MPICXX "$sources/plain_tasks.cpp" -o "$room/tasks"
 program c++ 2 "$room/tasks" 500
 under_mpirun
 survives "${KILLS:-4}"

@@ -15,12 +15,6 @@ names() {
         fail "$1: $(cat "$out" "$err")"
 }
 
-stop() {
-    kill -TERM "$pid"
-    finish
-    expect_code 85 "a stop"
-}
-
 echo "- one rank makes files, and the other changes them after the snapshot"
 code_file=$room/state/library.sh
 echo 'gate() { echo "at $1"; until [ -e "../gate-$1" ]; do sleep 0.05; done; }' >"$code_file"
@@ -86,11 +80,11 @@ begin_transparent "${command[@]}"
 await_text "$notes" 'restarted from snapshot'
 touch "$room/gate-1"
 await "the repeated changes" grep -q 2 "$work/linked"
-stop
+stop_by TERM
 rm "$room/gate-1"
 begin_transparent --from "$first" "${command[@]}"
 await_text "$notes" 'restarted from snapshot'
-stop
+stop_by TERM
 names "an older snapshot"
 rm "$work/rewritten"
 names "a file that was rolled back" 'output file rewritten is gone'
@@ -163,11 +157,11 @@ command=(-n 1 --interval off -- "$system/shell" -c "exec 3<$system/modules; echo
     until [ -e go ]; do sleep 0.05; done; head -n 1 <&3")
 begin_transparent "${command[@]}"
 await_text "$out" waits
-stop
+stop_by TERM
 echo new | tee "$system/modules" >>"$system/shell"
 begin_transparent "${command[@]}"
 await_text "$notes" 'restarted from snapshot'
-stop
+stop_by TERM
 mv "$dir" "$dir+" && dir+=+
 touch "$work/go"
 run_transparent "${command[@]}"

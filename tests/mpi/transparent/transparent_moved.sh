@@ -23,7 +23,7 @@ user 'mkdir -p top/case'
 at top/case
 begin_transparent "${options[@]}" --spares 1 -- "${steps[@]}"
 reach 1
-stop_run
+stop_and_keep_output
 user 'mv top/case first; mkdir top/case; echo other >top/case/log.0'
 describe "$cases/top/case" >"$room/before"
 at first
@@ -53,7 +53,7 @@ at second
 expect_verified
 begin_transparent "${options[@]}" -- "${steps[@]}"
 reach 5
-stop_run
+stop_and_keep_output
 expect_no_text "$err" 'warning' "$what"
 [ "$(ls "$cases")" = second ] || fail "$what: the run has left $(ls "$cases")"
 
@@ -69,7 +69,7 @@ cure=$(sed -n 's/.*allows no user namespace.*by a link: //p' "$err")
 user "${cure:-false}"
 begin_resume
 reach 6
-stop_run
+stop_and_keep_output
 
 what="a copy and its original at once, where the old paths cannot be created"
 echo "- $what"
@@ -95,7 +95,7 @@ user 'mkdir windows; touch windows/wait.middle'
 at windows
 begin_transparent "${options[@]}" -- "$(reachable "$tools/plain_windows")" 4 2
 await_text "$out" '^round 2$'
-stop_run
+stop_and_keep_output
 user 'cd windows; mkdir inner; mv D inner'
 at windows/inner
 begin_resume && finish
@@ -107,7 +107,7 @@ at shares
 export CAIRN_TEMPORARY_SIZE=0 # the file would be a temporary one, of which each gets its own
 begin_transparent -n 1 --interval off -- sh -c "exec >>../common; echo begins; until [ -e $gates/1 ]; do sleep 0.1; done"
 await_text "$cases/common" begins
-stop_run
+stop_and_keep_output
 user 'cp -a shares sharer; cp -a shares/D shares/other'
 run "${as_user[@]}" "$cairn" resume other
 expect_code 66 "a copy of DIR alone"

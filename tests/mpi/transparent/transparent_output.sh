@@ -14,12 +14,6 @@ start() {
     started+=("$pid")
 }
 
-stop_run() {
-    kill -USR2 "$pid"
-    finish
-    expect_code 85 "a stop"
-}
-
 # write_program NAME: a script in which `gate NAME` waits for $room/state/NAME, which no rollback
 # removes.
 write_program() {
@@ -80,16 +74,16 @@ EOF
 command="run --transparent -n 1 --dir $dir --interval off -- ./lines"
 start "$command >first"
 await_text "$work/first" 'line 1'
-stop_run
+stop_by USR2
 touch "$room/state/1"
 start "$command >first"
 await_text "$work/first" 'line 2'
-stop_run
+stop_by USR2
 expect_file first "the same command" 'line '{1,2}
 touch "$room/state/2"
 start "resume $dir >second"
 await_text "$work/second" 'line 3'
-stop_run
+stop_by USR2
 expect_text "$err" 'first, where standard output went before, is not continued' "another file"
 touch "$room/state/3"
 : >"$room/terminal"
@@ -114,7 +108,7 @@ for reader in 'tee -a log' 'cat 3>>log'; do
     write_program lines <<<'echo one; gate go; echo two'
     start "--dir $dir ./lines >log"
     await_text "$work/log" one
-    stop_run
+    stop_by USR2
     touch "$room/state/go"
     start "resume $dir | $reader >/dev/null"
     finish
@@ -194,7 +188,7 @@ write_program wrapper <<<"echo setup; exec $heat --steps 1000000000 --size 16"
 for redirection in '>' '>>' '>'; do
     start "run -n 1 --dir $dir --interval 0.1 -- ./wrapper $redirection result"
     await_snapshot
-    stop_run
+    stop_by USR2
     cat "$err" >>"$room/all"
 done
 [ "$(grep -c 'warning: result was emptied' "$room/all")" -eq 1 ] || fail "named state: not just one warning"
@@ -217,7 +211,7 @@ expect_code 85 "a stop without a reader"
 expect_text "$err" 'stopped at snapshot 1' "a stop without a reader"
 start "resume $dir > >(cat >/dev/null)"
 await_text "$err" 'restarted from'
-stop_run
+stop_by USR2
 expect_text "$err" 'The pipe gets only new lines.*/output$' "a resume into a pipe"
 
 echo "- a file that is emptied during the run gets a warning"

@@ -8,10 +8,6 @@ printf '%s\n' 'one slots=1' 'two slots=2' >"$room/hosts"
 mkfifo "$room/pipe"
 out=$room/out err=$room/err show=$room/err
 
-is_stopped() {
-    grep -q '^State:.T' "/proc/$1/status"
-}
-
 set -m # SIGTSTP has no effect on a process group without a parent in its session
 "$cairn" run --transparent --dir "$dir" -n 2 --spares 1 --hostfile "$room/hosts" -- \
     "$tools/plain_streams" lines=1 copy=1 >"$out" 2>"$err" <"$room/pipe" &

@@ -16,12 +16,6 @@ sources=$top/tests/mpi/transparent
 without_undo
 with_stop
 
-# compile COMMAND...
-compile() {
-    run "$@"
-    [ "$code" -eq 0 ] || give_up "$*"
-}
-
 is_always_saved() {
     under_mpirun
     survives "${KILLS:-3}"
@@ -43,7 +37,7 @@ fi
 
 # With cgo, which the package net uses, the program is linked dynamically.
 if command -v go >/dev/null; then
-    compile env GOCACHE="${GOCACHE:-$room/go}" CGO_ENABLED=1 go build -o "$room/service" "$sources/plain_service.go"
+    must_run env GOCACHE="${GOCACHE:-$room/go}" CGO_ENABLED=1 go build -o "$room/service" "$sources/plain_service.go"
     program go 1 "$room/service"
     is_always_saved
 else
@@ -52,7 +46,7 @@ fi
 
 if command -v javac >/dev/null; then
     program java 1 java PlainService
-    compile javac -d "$room/inputs/java" "$sources/PlainService.java"
+    must_run javac -d "$room/inputs/java" "$sources/PlainService.java"
     is_always_saved
 else
     left_out "there is no javac"

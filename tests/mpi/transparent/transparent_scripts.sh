@@ -106,7 +106,6 @@ begin_transparent "${command[@]}"
 reach 3
 before=$(newest_snapshot)
 kill -USR1 "$(mpirun_of "$pid")" && await "a snapshot" has_snapshot_above "$before"
-is_stopped() { grep -q '^State:.T' "/proc/$1/status"; }
 kill -TSTP "$(mpirun_of "$pid")" && await "a suspended program" is_stopped "$(program_of 1)"
 kill -CONT "$(mpirun_of "$pid")"
 expect_completion

@@ -20,12 +20,6 @@ expect_links() {
     [ "$links" -eq "$1" ] || fail "$what, $2: $links files are linked instead of $1"
 }
 
-stop_run() {
-    "${as_user[@]}" "$cairn" stop "$dir" >/dev/null 2>&1
-    finish
-    expect_code 85 "$what: a stop"
-}
-
 # begin_resume OPTION...
 begin_resume() {
     : >"$out" && : >"$err"
@@ -47,7 +41,7 @@ expect_links 1 "little has changed"
 reach 3 && take_snapshot
 expect_links 0 "most has changed"
 kill_program 1 && await_recoveries 1
-reach 4 && stop_run
+reach 4 && stop_run "$dir"
 expect_links 1 "on a spare"
 
 what="damage to a shared block"
@@ -85,13 +79,13 @@ await_step() {
 afresh "a step, with one file for both ranks"
 printf '#!/bin/sh\nmpirun --oversubscribe -n 2 %s\n' "${steps[*]}" >"$room/job.sh" && chmod a+rx "$room/job.sh"
 begin_transparent --script --files host --interval off -- "$room/job.sh"
-reach 1 && stop_run
-begin_resume && await_step 2 && stop_run
+reach 1 && stop_run "$dir"
+begin_resume && await_step 2 && stop_run "$dir"
 dir=$dir/steps/000001 expect_links 1 "by default"
-begin_resume --incremental --no-incremental && await_step 3 && stop_run
+begin_resume --incremental --no-incremental && await_step 3 && stop_run "$dir"
 dir=$dir/steps/000001 expect_links 0 "--no-incremental"
 for launch in 4 5; do
-    begin_resume && await_step "$launch" && stop_run
+    begin_resume && await_step "$launch" && stop_run "$dir"
 done
 dir=$dir/steps/000001 expect_links 0 "it is remembered"
 report

@@ -34,15 +34,11 @@ start_again() {
     started+=("$pid")
 }
 
-reach() {
-    await "the gate $1" test -e "$work/at-$1"
-}
-
 # kill_after_snapshot: the job has the gates `half` and `end`.
 kill_after_snapshot() {
-    reach half && take_snapshot
+    await_arrival half && take_snapshot
     touch "$work/half"
-    reach end && kill_job
+    await_arrival end && kill_job
     touch "$work/end"
 }
 
@@ -88,7 +84,7 @@ forced() {
 
 emptied_meanwhile() {
     start 'cat ../data; gate end'
-    reach end && await "the output" cmp -s "$small/out" "$data"
+    await_arrival end && await "the output" cmp -s "$small/out" "$data"
     : >"$small/out" && touch "$work/end" && finish
     expect_code 74 "$what"
 }
@@ -96,7 +92,7 @@ emptied_meanwhile() {
 # The file gets its lines only at the end, so they are not dropped.
 owed_file() {
     start '{ head -c 36M; gate half; cat; } <../data'
-    reach half && kill -TERM "$pid" && finish
+    await_arrival half && kill -TERM "$pid" && finish
     expect_text "$err" 'its only copy, so resume with >>' "$what"
     touch "$work/half" && mount -o remount,size=80m "$small"
     cairn_line=("$cairn" resume "$dir")
@@ -124,7 +120,7 @@ emptied_log() {
 
 emptied_without_snapshot() {
     start 'cat ../data; gate end'
-    reach end && kill_job
+    await_arrival end && kill_job
     touch "$work/end" && : >"$small/out"
     start_again && expect_data
 }
@@ -132,7 +128,7 @@ emptied_without_snapshot() {
 # The lines since the snapshot cannot be taken back, and must not come twice.
 own_failure() {
     start '{ head -c 1M; gate half; cat; } <../data; [ -e end ]'
-    reach half && take_snapshot
+    await_arrival half && take_snapshot
     touch "$work/half" && finish
     expect_code 1 "$what"
     touch "$work/end"
@@ -170,7 +166,7 @@ own_file_resumed() {
     local script='{ head -c 1k; gate half; head -c 99M; } <../data'
     mount -o remount,size=52m "$small"
     start_serial "$script"
-    reach half && kill -TERM "$pid" && finish
+    await_arrival half && kill -TERM "$pid" && finish
     touch "$work/half" && start_serial "$script" && expect_data
 }
 
@@ -179,7 +175,7 @@ own_file_elsewhere() {
     mount -o remount,size=32m "$small"
     ln -sf "$work/out" "$small/out"
     start_serial '{ head -c 1M; gate half; head -c 99M; } <../data'
-    reach half && take_snapshot && kill_program 0
+    await_arrival half && take_snapshot && kill_program 0
     touch "$work/half" && expect_data
 }
 
@@ -189,7 +185,7 @@ own_file_is_full() {
     for command in 'head -c 99M' cat; do
         rm -f "$work"/*half && : >"$small/out" && mount -o remount,size=8m "$small"
         start_serial "{ head -c 1M; gate half; $command; :; } <../data 2>/dev/null"
-        reach half && take_snapshot
+        await_arrival half && take_snapshot
         touch "$work/half" && finish
         expect_code 74 "$what"
         expect_text "$err" 'standard output: No space' "$what"
@@ -201,7 +197,7 @@ own_file_is_full() {
 piped_input() {
     feed="cat"
     start 'head -c 30M; gate half; cat'
-    reach half && take_snapshot && kill_job
+    await_arrival half && take_snapshot && kill_job
     expect_text "$err" 'keeps no copy of standard input' "$what"
     touch "$work/half"
     feed='sed 200000s/./?/' start_again && finish
@@ -213,7 +209,7 @@ piped_input() {
 stopped_reader() {
     feed="cat"
     start 'head -c 10M; : >at-half; until [ -e half ]; do head -c 256K; sleep 0.01; done; cat'
-    reach half && kill -TERM "$pid" && finish
+    await_arrival half && kill -TERM "$pid" && finish
     expect_code 85 "$what"
     touch "$work/half"
     start_again && expect_data
@@ -240,7 +236,7 @@ changed_input_file() {
     input=$work/input
     cp "$data" "$input"
     start 'head -c 1M; gate half; cat'
-    reach half && take_snapshot
+    await_arrival half && take_snapshot
     echo other | dd of="$input" bs=1M seek=30 conv=notrunc status=none
     touch "$work/half" && finish
     expect_code 66 "$what"
@@ -271,7 +267,7 @@ END
     chmod a+rx "$work/job.sh"
     compose "${long_grace[@]}" --script --interval off -- ./job.sh
     start_again
-    reach half && kill_job
+    await_arrival half && kill_job
     touch "$work/half"
     start_again && expect_data
 }
@@ -281,10 +277,10 @@ start_substitution() {
     echo "$gate { head -c 20000001; gate half; cat; gate end; } <../data >&3" >"$work/job"
     cairn_line=(bash -c '"$0" "${@:2}" --interval off sh -e job 3> >(cat >"$1"); s=$?; wait $!; exit $s'
         "$cairn" "$small/out" --dir "$dir" "${long_grace[@]}")
-    start_again "$room/log" && reach half
+    start_again "$room/log" && await_arrival half
     "${as_user[@]}" "$cairn" snapshot "$dir" >/dev/null || fail "$what: no snapshot"
     touch "$work/half"
-    reach end
+    await_arrival end
 }
 
 substitution() {

@@ -45,12 +45,6 @@ await_text "$err" 'cannot be saved: static .* is statically linked'
 kill_program 0
 end_case
 
-stop_run() {
-    "${as_user[@]}" "$cairn" stop "$dir" >/dev/null 2>&1
-    finish
-    expect_code 85 "$what"
-}
-
 what="a program with raw calls that gets an emulated id is named"
 fresh
 cc -x c -o "$room/waiter" - <<<'const char crate[] = "rustix"; int main(void) { return 0; }' || give_up "$what"
@@ -105,7 +99,7 @@ touch "$work/1" && await_text "$work/log" 2
 kill_program 0
 await_text "$notes" 'restarted.* from snapshot'
 await_text "$work/log" 2
-stop_run
+stop_run "$dir"
 rm "$work/1" # it would never end if it began again
 CAIRN_PID_NAMESPACE=0 run "${as_user[@]}" "$cairn" resume "$dir"
 expect_code 66 "$what"
@@ -121,7 +115,7 @@ export CAIRN_TERM=$patience
 begin_case "no snapshot keeps a batch system's SIGTERM" -n 1
 take_snapshot
 kill -TERM "$(keeper_of 0)" "$(program_of 0)"
-stop_run
+stop_run "$dir"
 expect_text "$err" "may have obeyed the batch system's signal" "$what"
 begin_transparent --interval off -n 1 -- "$room/static"
 end_case

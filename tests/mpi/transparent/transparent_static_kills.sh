@@ -36,11 +36,6 @@ kill_stopped() {
     expect_resume restarted
 }
 
-compile() {
-    run "$@"
-    [ "$code" -eq 0 ] || give_up "$*"
-}
-
 is_always_saved() {
     under_mpirun
     survives "${KILLS:-4}"
@@ -48,13 +43,13 @@ is_always_saved() {
 }
 
 case_c() {
-    compile cc -O2 -static -pthread -o "$room/threads" "$sources/static/threads.c"
+    must_run cc -O2 -static -pthread -o "$room/threads" "$sources/static/threads.c"
     program c 1 "$room/threads"
     is_always_saved
 }
 
 case_traced() {
-    compile cc -O2 -static-pie -pthread -o "$room/threads" "$sources/static/threads.c"
+    must_run cc -O2 -static-pie -pthread -o "$room/threads" "$sources/static/threads.c"
     program traced 1 sh -c "$room/threads traced && echo end"
     is_always_saved
 }
@@ -67,7 +62,7 @@ case_no_listener() {
 case_fortran() {
     command -v gfortran >/dev/null || { left_out "there is no gfortran" && return; }
     # libgfortran has only weak references to these, so the linker would leave them out.
-    compile gfortran -O2 -static -fopenmp -o "$room/heat" "$sources/static/heat.f90" \
+    must_run gfortran -O2 -static -fopenmp -o "$room/heat" "$sources/static/heat.f90" \
         -Wl,-u,pthread_{mutex_{init,destroy,trylock},cond_{init,destroy,wait,broadcast}}
     program fortran 1 "$room/heat"
     is_always_saved
@@ -77,7 +72,7 @@ case_go() {
     local mode
     command -v go >/dev/null || { left_out "there is no go" && return; }
     for mode in default pie; do
-        compile env GOCACHE="${GOCACHE:-$room/go}" CGO_ENABLED=0 go build -buildmode="$mode" -o "$room/service" \
+        must_run env GOCACHE="${GOCACHE:-$room/go}" CGO_ENABLED=0 go build -buildmode="$mode" -o "$room/service" \
             "$sources/plain_service.go"
         program "go_$mode" 1 "$room/service"
         is_always_saved

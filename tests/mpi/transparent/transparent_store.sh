@@ -43,11 +43,8 @@ tool() {
     "${as_user[@]}" "$cairn" "$@" >"$room/tool" 2>&1 </dev/null
     code=$? show=$room/tool
 }
-stop_run() {
-    tool stop "$dir"
-    finish
-    show=$err
-    expect_code 85 "$what"
+stop_and_keep_output() {
+    stop_run "$dir"
     cp "$out" "$room/shown"
 }
 part() {
@@ -86,7 +83,7 @@ for _ in 1 2 3; do
     take_snapshot
     advance
 done
-stop_run
+stop_and_keep_output
 last=$(newest_snapshot)
 [ "$last" -ge 4 ] || fail "$what: no last snapshot"
 expect_private "$dir"
@@ -129,7 +126,7 @@ for _ in 1 2 3; do
     take_snapshot
     advance
 done
-stop_run
+stop_and_keep_output
 flip "$(part "$(newest_snapshot)" 0)"
 begin_transparent -n 2 --interval off -- "${steps[@]}"
 end_run

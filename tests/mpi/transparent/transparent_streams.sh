@@ -12,18 +12,12 @@ at_gate() {
     await_text "$err" "^at $1\$" "${2:-1}"
 }
 
-# expect_lines FILE RANKS LINES WHAT: each rank's lines are whole, in order, and there once.
-expect_lines() {
+# expect_rank_lines FILE RANKS LINES WHAT: each rank's lines are whole, in order, and there once.
+expect_rank_lines() {
     awk -v ranks="$2" -v lines="$3" '
         !/^rank [0-9]+ line [0-9]+ took +[0-9]+ ns$/ || $4 != ++seen[$2] { print "line " NR ": " $0; exit 1 }
         END { for (r = 0; r < ranks; r++) if (seen[r] != lines) { print "rank " r " has " seen[r] " lines"; exit 1 } }
     ' "$1" >"$room/wrong" || fail "$4: $(head -n 1 "$room/wrong")"
-}
-
-stop_run() {
-    kill -USR2 "$pid"
-    finish
-    expect_code 85 "a stop"
 }
 
 echo "- the program sees the kinds of files that mpirun gives it"
@@ -59,7 +53,7 @@ touch "$work/3"
 run_transparent "${command[@]}"
 expect_code 0 "the resumed run"
 expect_text "$err" '^at 2$' "the resumed run repeats work"
-expect_lines "$out" 3 1200 "what was shown"
+expect_rank_lines "$out" 3 1200 "what was shown"
 expect_no_text "$err" 'exact output' "the resumed run"
 sort "$dir"/transparent/*/output/rank-* | cmp -s - <(sort "$out") || fail "the times are not those of the last execution"
 
@@ -72,7 +66,7 @@ touch "$work"/{1,2}
 rm "$work"/{1,2}
 begin_transparent "${command[@]}"
 at_gate 1
-stop_run
+stop_by USR2
 touch "$work/1"
 begin_transparent "${command[@]}"
 at_gate 2
@@ -116,7 +110,7 @@ touch "$work/1"
 "${as_user[@]}" "$cairn" run --transparent --dir "$dir" "${command[@]}" 2>"$err" </dev/null | cat >>"$joined"
 code=${PIPESTATUS[0]}
 expect_code 0 "the run after a reader that is gone"
-expect_lines "$joined" 2 5010 "a reader that is gone"
+expect_rank_lines "$joined" 2 5010 "a reader that is gone"
 
 echo "- input keeps its position; a resumed run needs the same input or none"
 fresh
@@ -129,7 +123,7 @@ touch "$work/1"
 at_gate 2
 kill_program 0
 at_gate 2 2
-stop_run
+stop_by USR2
 seq 5 >"$room/other"
 input=$room/other run_transparent "${command[@]}"
 expect_code 2 "other input"
@@ -140,7 +134,7 @@ expect_code 66 "a damaged copy of the input"
 expect_text "$err" '/input, the copy .* is missing or damaged' "a damaged copy of the input"
 input=<(cat "$room/input") begin_transparent "${command[@]}" # as after a pipe of an earlier release
 await_text "$err" 'restarted from snapshot'
-stop_run
+stop_by USR2
 touch "$work/2"
 run_transparent "${command[@]}"
 expect_code 0 "a resumed run without input"

@@ -39,12 +39,12 @@ else
         -x FI_TCP_PORT_LOW_RANGE=20000 -x FI_TCP_PORT_HIGH_RANGE=20099 -n 2 ./steps gates 3
     output=$out
 fi
-await() {
-    until_true 15 "$@" || { tail -n 20 errors run/log/mpirun.log "$log"; give_up "waited in vain for: $*"; }
+describe_hang() {
+    tail -n 20 errors run/log/mpirun.log "$log"
 }
 : >gates/1
-await grep -q '^phase 2:' "$output"
-await has_committed "$ranks"
+await_within 15 "phase 2" grep -q '^phase 2:' "$output"
+await_within 15 "a snapshot" has_committed "$ranks"
 if [ "$2" = ssh ]; then
     informed=0
     for process in /proc/[0-9]*; do
@@ -60,7 +60,7 @@ for process in /proc/[0-9]*; do
         must_kill "${process#/proc/}"
     fi
 done
-await grep -q 'restarted from snapshot' "$log"
+await_within 15 "the restart" grep -q 'restarted from snapshot' "$log"
 touch gates/{2,3}
 finish
 expect_code 0 "$2"

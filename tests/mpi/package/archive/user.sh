@@ -15,30 +15,16 @@ mkdir -m 777 "$room/home" && cd "$room/home" || exit
 user=("${ordinary[@]}" env "HOME=$PWD")
 "${user[@]}" tar -xzf - <"$archive" || give_up "the archive cannot be unpacked"
 mv cairn-* moved
-prefix=$PWD/moved
+prefix=$PWD/moved gates=$PWD/gates
 PATH=$prefix/bin:$PATH
 run "$mpicc" -O1 "$top/tests/mpi/transparent/plain_steps.c" -o steps
 [ "$code" -eq 0 ] || give_up "$mpicc does not work"
 echo "$(cairn --version); $(ldd --version | head -n 1); $("${mpirun[0]}" --version | grep -m 1 '[0-9]')"
 
-holds_or_ended() {
-    "$@" || ! still_lives "$pid"
-}
-
-await() {
-    until_true "$limit" holds_or_ended "$@" && "$@" || give_up "waited in vain for: $*"
-}
-
 # start DIRECTORY COMMAND...: runs the program there, with all gates shut.
 start() {
     "${user[@]}" mkdir -p "$1"
-    begin "${user[@]}" env -C "$1" "${@:2}" "${mpirun[@]}" -n 3 "$PWD/steps" "$PWD/gates" 4
-}
-
-# reach PHASE
-reach() {
-    : >"gates/$(($1 - 1))"
-    await grep -q "^phase $1:" "$out"
+    begin "${user[@]}" env -C "$1" "${@:2}" "${mpirun[@]}" -n 3 "$PWD/steps" "$gates" 4
 }
 
 # The directory in /proc of the program's rank 1.
@@ -72,9 +58,9 @@ rm gates/*
 protected=(CAIRN_SHARED_MEMORY=0 cairn --spares 1 --interval 0.5 --grace "$patience" --dir "$PWD/run")
 start protected "${protected[@]}"
 reach 1 && observe protected
-reach 2 && await has_committed run
+reach 2 && await "a snapshot" has_committed run
 process=$(rank_1) && must_kill "${process#/proc/}"
-await grep -q 'rank 1 recovered in place' run/log/mpirun.log
+await_text run/log/mpirun.log 'rank 1 recovered in place'
 reach 3
 "${user[@]}" cairn stop run >stopped 2>&1 || show=stopped fail "cairn stop"
 finish

@@ -11,7 +11,7 @@ enter() {
 
 # --- gates ---
 
-reach() {
+await_gate() {
     await "gate $1" test -e "$gates/$1.reached"
 }
 

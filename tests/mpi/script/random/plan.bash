@@ -59,7 +59,7 @@ plan_end() {
 # Most disturbances meet the script at its gate. The others come a moment after that has opened, and
 # meet whatever follows: the start or end of a step, a snapshot, a change of a file.
 plan_gate() {
-    plan+=("reach $1")
+    plan+=("await_gate $1")
     ! one_in 3 || add_action snapshot
     if one_in 4; then
         draw 100

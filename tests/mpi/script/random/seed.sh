@@ -118,5 +118,6 @@ expect_same "the output" "$room/plain.output" <(describe_output)
 expect_same "standard error" "$room/plain.errors" <(describe_errors)
 expect_old_places_untouched
 expect_none_left "seed $seed"
-echo "seed $seed: $(printf '%s\n' "${history[@]}" | grep -Ev '^(reach|release|linger) ' | paste -sd, | sed 's/,/, /g')"
+echo "seed $seed: $(printf '%s\n' "${history[@]}" | grep -Ev '^(await_gate|release|linger) ' |
+    paste -sd, | sed 's/,/, /g')"
 report
