@@ -20,6 +20,7 @@ cairn_lint(client_silent ${CAIRN_NM} $<TARGET_OBJECTS:cairn_command_client>
            $<TARGET_OBJECTS:cairn_extras_tables_client>)
 cairn_lint(ground ${PROJECT_SOURCE_DIR})
 cairn_lint(relaxed ${PROJECT_SOURCE_DIR})
+cairn_lint(helpers ${PROJECT_SOURCE_DIR})
 
 set(modules ${CAIRN_NM} ${PROJECT_BINARY_DIR}/modules.txt ${PROJECT_SOURCE_DIR}/src)
 cairn_lint(layers ${modules})
