@@ -13,8 +13,8 @@ hooks='clean_up_more describe_hang'
 # program at other moments.
 replacements='tests/cluster/mpich_hosts.sh:companion_of tests/cluster/mpich_hosts.sh:keeper_of
     tests/cluster/mpich_hosts.sh:job_processes tests/cluster/torchrun.sh:keeper_of
-    tests/mpi/transparent/transparent_static_kills.sh:start_for
-    tests/mpi/transparent/transparent_static_kills.sh:kill_stopped'
+    tests/mpi/transparent/images/transparent_static_kills.sh:start_for
+    tests/mpi/transparent/images/transparent_static_kills.sh:kill_stopped'
 
 # Prints a line for each function of this tree's scripts that is defined a second time.
 find_redefinitions() {

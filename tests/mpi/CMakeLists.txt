@@ -1,7 +1,7 @@
-# Real runs. Every SUBJECT/NAME.sh is the test mpi.NAME. Each takes two of the places of tests/run,
-# whose odd number leaves one for a cluster or a unit. programs/NAME.c becomes
-# build/tests/program_NAME, and preload/NAME.c the library build/tests/preload_NAME.so, to be
-# preloaded into a job.
+# Real runs. Every SUBJECT/NAME.sh and transparent/SUBJECT/NAME.sh is the test mpi.NAME. Each takes
+# two of the places of tests/run, whose odd number leaves one for a cluster or a unit.
+# programs/NAME.c becomes build/tests/program_NAME, and preload/NAME.c the library
+# build/tests/preload_NAME.so, to be preloaded into a job.
 if(NOT CAIRN_MPI)
   return()
 endif()
@@ -62,8 +62,8 @@ if(cairn_mpich_include)
   target_link_libraries(count_sources PRIVATE cairn_flags)
 endif()
 
-# Those for --transparent: transparent/plain_NAME.c becomes build/tests/plain_NAME.
-file(GLOB programs CONFIGURE_DEPENDS transparent/plain_*.c)
+# Those for --transparent: each plain_NAME.c below transparent/ becomes build/tests/plain_NAME.
+file(GLOB programs CONFIGURE_DEPENDS transparent/plain_*.c transparent/*/plain_*.c)
 if(NOT CAIRN_TRANSPARENT)
   list(FILTER programs EXCLUDE REGEX plain_clock)
 endif()
@@ -163,7 +163,7 @@ foreach(file ${preloads})
   set_target_properties(${name} PROPERTIES PREFIX "" LIBRARY_OUTPUT_DIRECTORY ${PROJECT_BINARY_DIR}/tests)
 endforeach()
 
-file(GLOB scripts CONFIGURE_DEPENDS */*.sh)
+file(GLOB scripts CONFIGURE_DEPENDS */*.sh transparent/*/*.sh)
 list(FILTER scripts EXCLUDE REGEX "/common[.]sh$")
 foreach(file ${scripts})
   cairn_script_tests(${file} mpi PROCESSORS 2)

@@ -42,7 +42,8 @@ outside() {
     for tool in debootstrap chroot unshare setpriv flock; do
         command -v $tool >/dev/null || skip_test "there is no $tool"
     done
-    unshare --mount --pid --ipc --fork --mount-proc true 2>/dev/null || skip_test "namespaces and mounts are not allowed"
+    unshare --mount --pid --ipc --fork --mount-proc true 2>/dev/null ||
+        skip_test "namespaces and mounts are not allowed"
     mirror=${CAIRN_DEBIAN_MIRROR:-$(find_mirror)}
     [ -n "$mirror" ] || [ -f "$root/ready" ] ||
         skip_test "apt knows no mirror of Debian here (CAIRN_DEBIAN_MIRROR names one)"

@@ -117,7 +117,7 @@ transparent() {
     echo "- --transparent: all calls, files and shared windows, killed in all five ways"
     has_ordinary_user "$(command -v mpirun)" || return
     for name in calls windows; do
-        limit=300 KILLS=5 FORM=run run bash "$top/tests/mpi/transparent/transparent_$name.sh"
+        limit=300 KILLS=5 FORM=run run bash "$top/tests/mpi/transparent/messages/transparent_$name.sh"
         [ "$code" -eq 0 ] || [ "$code" -eq 77 ] || show=$out fail "--transparent: $name"
         grep -E '^(SKIPPED|SEED|  [0-9]+ kills)' "$out"
     done

@@ -1,6 +1,9 @@
 # shellcheck shell=bash disable=SC2034,SC2154 # the variables are shared with ../common.sh and the tests
 # Read by the tests of --transparent, instead of ../common.sh. Their runs are an ordinary user's,
 # with $work as the working directory and $dir as DIR. With as_caller=yes, root stays root.
+#
+# The tests are divided by what they save and restore: images/ has processes and the course of a
+# run, and files/, messages/ and streams/ have the rest. This directory has what several share.
 # shellcheck source=tests/mpi/common.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../common.sh"
 
