@@ -9,7 +9,7 @@ function(cairn_lint name)
   set_tests_properties(lint.${name} PROPERTIES TIMEOUT 3600 LABELS lint)
 endfunction()
 
-foreach(name cores report dev release suites)
+foreach(name cores report dev release suites cached)
   add_test(NAME lint.${name} COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/${name}_test.sh)
   set_tests_properties(lint.${name} PROPERTIES LABELS lint)
 endforeach()

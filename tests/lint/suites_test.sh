@@ -4,10 +4,11 @@ set -eu
 top=$(cd "$(dirname "$0")/../.." && pwd)
 work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
-unset GIT_DIR GIT_WORK_TREE GIT_INDEX_FILE CAIRN_BUILD CAIRN_CI_BASE
+unset GIT_DIR GIT_WORK_TREE GIT_INDEX_FILE CAIRN_BUILD CAIRN_CI_BASE XDG_CACHE_HOME
 export HOME=$work GIT_CONFIG_NOSYSTEM=1 GIT_{AUTHOR,COMMITTER}_{NAME=test,EMAIL=test@example.org}
 mkdir -p "$work"/tree/{build/{tests,asan},src/{one,one_more,core},tests/{mpi/a,sites,sim/toy}} "$work/bin"
-(cd "$top" && cp --parents .gitignore .ci/{changes,cores,skips} tests/{plan,plan.awk,run,report} "$work/tree")
+(cd "$top" && cp --parents .gitignore .ci/{changes,cores,skips} tests/{plan,plan.awk,run,report,sim/cached.sh} \
+    "$work/tree")
 cd "$work/tree"
 
 fail() {
@@ -64,7 +65,7 @@ add mpi.slow 'mpi;wide' 300 bash "$PWD/tests/mpi/a/slow.sh"
 add main.slow 'mpi;main' 30 bash "$PWD/tests/mpi/a/slow.sh" short
 add sites.disk sites 50 bash "$PWD/tests/sites/disk.sh"
 add sites.disk.all 'sites;long' 900 bash "$PWD/tests/sites/disk.sh" all
-add sim.toy_mutants 'sim;wide' 20 "$PWD/build/sim_toy"
+add sim.toy_mutants 'sim;wide' 20 bash "$PWD/tests/sim/cached.sh" sim.toy_mutants "$PWD/build/sim_toy"
 git init -q && git add -A && git commit -qm first
 git rev-parse HEAD >.ci/passed
 git add -A && git commit -qm second
@@ -102,6 +103,7 @@ grep -qx 'linted --changed' build/results/changed/summary || fail "the linters' 
 for victim in tests/mpi/a/quick.sh build/sim_toy tests/sites/disk.sh "$work/bin/cmake" .ci/lint; do
     cp "$victim" "$work/saved"
     program "$victim" 'exit 1'
+    rm -rf "$work/.cache"
     ! tests/run all >"$work/out" 2>&1 || fail "$victim has failed, but the run has not"
     grep -q '^== FAILED: ' "$work/out" || fail "the failure of $victim is not shown"
     [ "$(cut -d' ' -f1 build/results/all/verdicts | sort | uniq -c | xargs)" = '1 failed 7 passed' ] ||
@@ -111,4 +113,12 @@ for victim in tests/mpi/a/quick.sh build/sim_toy tests/sites/disk.sh "$work/bin/
 done
 
 tests/plan record build/results/all/verdicts
-grep -qE '^mpi.slow [0-9]{1,2}$' tests/times && grep -qx 'main.slow 30' tests/times || fail "the recorded times"
+grep -qE '^mpi.slow [0-9]{1,2}$' tests/times || fail "a time is not recorded"
+grep -qx 'main.slow 30' tests/times || fail "a test that did not run has lost its time"
+
+# The simulator has passed in the last of these runs.
+git checkout -q tests/times
+tests/run wide >"$work/out" 2>&1 || fail "a run with a cached verdict"
+grep -A 1 'from the cache' build/results/wide/summary | grep -q sim.toy_mutants || fail "the cache is used in silence"
+tests/plan record build/results/wide/verdicts
+grep -qx 'sim.toy_mutants 20' tests/times || fail "a cached time is recorded"

@@ -10,9 +10,18 @@ if(CAIRN_SANITIZE)
 endif()
 
 # The time limits are long: ./dev test gives these tests what the others leave of the cores.
-function(sim_test name)
+function(sim_test_uncached name)
   add_test(NAME sim.${name} COMMAND ${ARGN})
   set_tests_properties(sim.${name} PROPERTIES TIMEOUT 3600 LABELS sim)
+endfunction()
+
+# sim_test(NAME COMMAND...): cached.sh remembers a pass, so the command must be deterministic, and
+# must name each file that it reads. The tests NAME_determinism check the former, and always run.
+function(sim_test name program)
+  if(TARGET ${program})
+    set(program $<TARGET_FILE:${program}>)
+  endif()
+  sim_test_uncached(${name} bash ${CMAKE_CURRENT_SOURCE_DIR}/cached.sh sim.${name} ${program} ${ARGN})
 endfunction()
 
 add_library(sim_common OBJECT agenda.c seeds.c)
@@ -39,14 +48,15 @@ function(sim_seeds name few twice)
     set(twice 50)
   endif()
   sim_test(${name} ${ARGN} --seeds ${seeds})
-  sim_test(${name}_determinism ${ARGN} --seeds ${twice} --first 20001 --twice)
+  sim_test_uncached(${name}_determinism ${ARGN} --seeds ${twice} --first 20001 --twice)
 endfunction()
 
 # sim_mutants(NAME LIST SEEDS ARGUMENT...): see mutants.sh.
 function(sim_mutants name list seeds)
   if(NOT CAIRN_SANITIZE)
-    sim_test(${name}_mutants sh ${CMAKE_CURRENT_SOURCE_DIR}/mutants.sh ${CMAKE_C_COMPILER} ${PROJECT_SOURCE_DIR}
-             ${CMAKE_CURRENT_SOURCE_DIR}/${list} ${CMAKE_CURRENT_BINARY_DIR}/mutants_${name} ${seeds} ${ARGN})
+    set(inputs ${CMAKE_C_COMPILER} ${PROJECT_SOURCE_DIR} ${CMAKE_CURRENT_SOURCE_DIR}/${list})
+    sim_test(${name}_mutants --mutants ${inputs} sh ${CMAKE_CURRENT_SOURCE_DIR}/mutants.sh ${inputs}
+             ${CMAKE_CURRENT_BINARY_DIR}/mutants_${name} ${seeds} ${ARGN})
   endif()
 endfunction()
 
@@ -78,7 +88,7 @@ simulator(flow 500 2000 $<TARGET_OBJECTS:cairn_protocols_flow> $<TARGET_OBJECTS:
 cairn_objects(relay protocols_heartbeat "/(summary|beat_relay)")
 sim_program(heartbeat heartbeat/main.c ${relay} $<TARGET_OBJECTS:cairn_protocols_spanning>)
 sim_test(heartbeat sim_heartbeat --seeds $<IF:${sanitized},200,2000>)
-sim_test(heartbeat_determinism sim_heartbeat --seeds 50 --first 20001 --twice)
+sim_test_uncached(heartbeat_determinism sim_heartbeat --seeds 50 --first 20001 --twice)
 sim_mutants(heartbeat heartbeat/mutants.txt 1000 heartbeat=$<TARGET_FILE:sim_heartbeat_world>)
 cairn_objects(supervisor_cores command_supervisor /supervisor/cores/)
 cairn_objects(job_course command_cli /job/course)
@@ -99,7 +109,8 @@ if(CAIRN_TRANSPARENT)
   sim_test(journal_page sim_journal --page ${PROJECT_SOURCE_DIR}/docs/internals/journal.md)
   cairn_objects(claims_core transparent_journal "/core/(claims|sets)")
   simulator(claims 500 2000 ${claims_core})
-  # This one runs the whole journal on real files. temporary/faults.c has the diverted calls.
+  # This one runs the whole journal on real files, so it is not deterministic.
+  # temporary/faults.c has the diverted calls.
   file(GLOB sources CONFIGURE_DEPENDS temporary/*.c)
   add_executable(sim_temporary ${sources} seeds.c)
   target_include_directories(sim_temporary PRIVATE ${PROJECT_SOURCE_DIR}/tests)
@@ -110,20 +121,20 @@ if(CAIRN_TRANSPARENT)
     target_link_options(sim_temporary PRIVATE LINKER:--wrap=${call})
   endforeach()
   add_dependencies(sim_temporary cairn_tracer)
-  sim_test(temporary sim_temporary --seeds $<IF:${sanitized},10,70>)
-  sim_test(temporary_undecided sim_temporary --undecided --seeds $<IF:${sanitized},10,30>)
-  sim_test(temporary_crossing sim_temporary --crossing --seeds $<IF:${sanitized},10,40>)
+  sim_test_uncached(temporary sim_temporary --seeds $<IF:${sanitized},10,70>)
+  sim_test_uncached(temporary_undecided sim_temporary --undecided --seeds $<IF:${sanitized},10,30>)
+  sim_test_uncached(temporary_crossing sim_temporary --crossing --seeds $<IF:${sanitized},10,40>)
   foreach(seed 46 73 123 190 316 366 539 615 629 1229 1562 1831 2023 2203 2473 2558 2891 2897 31093)
-    sim_test(temporary_crossing_${seed} sim_temporary --crossing --seed ${seed})
+    sim_test_uncached(temporary_crossing_${seed} sim_temporary --crossing --seed ${seed})
   endforeach()
-  sim_test(temporary_crossing_disk_1965 sim_temporary --crossing --disk --seed 1965)
-  sim_test(temporary_links_disk_1357 sim_temporary --crossing --links --disk --seed 1357)
-  sim_test(temporary_undecided_301 sim_temporary --crossing --undecided --seed 301)
-  sim_test(temporary_undecided_2171 sim_temporary --crossing --undecided --links --disk --seed 2171)
-  sim_test(temporary_links_196 sim_temporary --crossing --links --seed 196)
-  sim_test(temporary_links_30925 sim_temporary --crossing --links --seed 30925)
+  sim_test_uncached(temporary_crossing_disk_1965 sim_temporary --crossing --disk --seed 1965)
+  sim_test_uncached(temporary_links_disk_1357 sim_temporary --crossing --links --disk --seed 1357)
+  sim_test_uncached(temporary_undecided_301 sim_temporary --crossing --undecided --seed 301)
+  sim_test_uncached(temporary_undecided_2171 sim_temporary --crossing --undecided --links --disk --seed 2171)
+  sim_test_uncached(temporary_links_196 sim_temporary --crossing --links --seed 196)
+  sim_test_uncached(temporary_links_30925 sim_temporary --crossing --links --seed 30925)
   foreach(seed 198 229 823 1041 1215 1218 1533 20541) # each has found a fault
-    sim_test(temporary_${seed} sim_temporary --seed ${seed})
+    sim_test_uncached(temporary_${seed} sim_temporary --seed ${seed})
   endforeach()
 endif()
 
@@ -131,7 +142,7 @@ endif()
 cairn_objects(suspicion protocols_detector "/(accrual|suspicion/)")
 sim_program(suspicion suspicion/main.c suspicion/world.c ${suspicion} ${paxos_core})
 sim_test(suspicion sim_suspicion --seeds $<IF:${sanitized},12,96>)
-sim_test(suspicion_determinism sim_suspicion --seeds $<IF:${sanitized},2,12> --first 20001 --twice)
+sim_test_uncached(suspicion_determinism sim_suspicion --seeds $<IF:${sanitized},2,12> --first 20001 --twice)
 if(NOT CAIRN_SANITIZE)
   sim_test(suspicion_large sim_suspicion --count 2048 --seed 4) # a host loses power
 endif()
@@ -141,7 +152,7 @@ sim_mutants(suspicion suspicion/mutants.txt 240 suspicion=$<TARGET_FILE:sim_susp
 file(GLOB sources CONFIGURE_DEPENDS scale/*.c)
 sim_program(scale ${sources} ${chandy_lamport} ${suspicion} ${paxos_core} $<TARGET_OBJECTS:cairn_protocols_recovery>)
 sim_test(scale sim_scale --seeds 9)
-sim_test(scale_determinism sim_scale --seeds 4 --twice)
+sim_test_uncached(scale_determinism sim_scale --seeds 4 --twice)
 if(NOT CAIRN_SANITIZE AND CMAKE_BUILD_TYPE MATCHES "^Rel")
   sim_test(scale_large sim_scale --count 65536 --seed 2) # the leader's host loses power
   set_tests_properties(sim.scale_large PROPERTIES ENVIRONMENT GLIBC_TUNABLES=glibc.malloc.hugetlb=1) # for speed
@@ -151,7 +162,7 @@ sim_mutants(scale scale/mutants.txt 9 scale=$<TARGET_FILE:sim_scale_world>)
 # Snapshots during which a process dies.
 sim_test(lost sim_snapshot --lose --seeds $<IF:${sanitized},1000,10000> --first 30001)
 # Without locks, the check of sums must fail.
-sim_test(commit_unlocked sim_commit --seeds 200 --unlocked)
+sim_test_uncached(commit_unlocked sim_commit --seeds 200 --unlocked)
 set_tests_properties(sim.commit_unlocked PROPERTIES PASS_REGULAR_EXPRESSION "FAILED seed [0-9]+ .*: sum: ")
 
 # Consensus: the bare core, and whole replicas over fake disks.
@@ -222,9 +233,10 @@ else()
   sim_test(explore_multi_disk_lost ${one_term} --fused --lose refused --losses 0,0,1)
   sim_test(explore_multi_admitted sim_explore_multi --reign --heartbeats 1,0,0 --fused --lose refused --losses 0,0,1)
   foreach(core single multi)
-    sim_test(mutants_${core} sh ${CMAKE_CURRENT_SOURCE_DIR}/explore/mutants_explored.sh ${CMAKE_C_COMPILER}
-             ${PROJECT_SOURCE_DIR} $<TARGET_FILE:sim_explore_${core}_world> ${CMAKE_CURRENT_BINARY_DIR}/mutants_${core}
-             ${CMAKE_CURRENT_SOURCE_DIR}/explore/mutants_${core}.txt)
+    set(list ${CMAKE_CURRENT_SOURCE_DIR}/explore/mutants_${core}.txt)
+    sim_test(mutants_${core} --mutants ${CMAKE_C_COMPILER} ${PROJECT_SOURCE_DIR} ${list}
+             sh ${CMAKE_CURRENT_SOURCE_DIR}/explore/mutants_explored.sh ${CMAKE_C_COMPILER} ${PROJECT_SOURCE_DIR}
+             $<TARGET_FILE:sim_explore_${core}_world> ${CMAKE_CURRENT_BINARY_DIR}/mutants_${core} ${list})
   endforeach()
 endif()
 
