@@ -388,12 +388,14 @@ reach() {
 # --- snapshots and stops of the run $pid ---
 
 # ask_for_snapshot [DIR]: `cairn snapshot` takes one. Sets $snapshot to its number.
+# shellcheck disable=SC2120 # DIR is optional
 ask_for_snapshot() {
     snapshot=$(timeout "$patience" "$cairn" snapshot "$@" 2>"$room/said") ||
         show=$room/said give_up "${what:+$what: }no snapshot"
 }
 
 # ask_to_stop [DIR]: `cairn stop` succeeds. What it has printed is in $room/said.
+# shellcheck disable=SC2120 # DIR is optional
 ask_to_stop() {
     timeout --foreground -k 5 "$((limit * slowness))" "${as_user[@]}" "$cairn" stop "$@" \
         >"$room/said" 2>&1 </dev/null || show=$room/said give_up "${what:+$what: }cairn stop $*"
@@ -406,6 +408,7 @@ finish_stopped() {
 }
 
 # stop_run [DIR]: `cairn stop` saves the run and ends it.
+# shellcheck disable=SC2120 # DIR is optional
 stop_run() {
     ask_to_stop "$@"
     finish_stopped
