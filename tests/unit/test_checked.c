@@ -94,11 +94,12 @@ static outcome read_workdir(void)
 
 static outcome read_submission(void)
 {
-    cairn_strings fields = {0};
-    const cairn_status status = fields_read(dir, RUNDIR_SBATCH_SUBMISSION, &fields, NULL);
-    const bool is_right = fields_equal(&fields, "job", "41") && fields_equal(&fields, "script", "mpirun solver");
+    batch_submission submission = {0};
+    const cairn_status status = FIELDS_READ(dir, &submission, NULL);
+    const bool is_right = fields_equal(cairn_strings_find(&submission.common.unknown, "job"), "job=41") &&
+                          submission.script.count == 1 && strcmp(submission.script.items[0], "mpirun solver") == 0;
 
-    cairn_strings_free(&fields);
+    FIELDS_FREE(&submission);
     return judge(status, is_right);
 }
 

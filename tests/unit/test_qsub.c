@@ -134,7 +134,7 @@ static bool wants_gpus(const cairn_scheduler_submitter *system, const char *reso
     batch_request request = {0};
 
     (void)qsub_read_words(&request, system->syntax, CAIRN_ARGV("-l", resources));
-    const bool wants = fields_get(&request.seen, "gpus") != NULL;
+    const bool wants = request_has(&request.seen, "gpus");
 
     request_discard(&request);
     return wants;
@@ -151,15 +151,15 @@ static void only_a_request_for_gpus_counts(void)
 static bool needs_rerun(const char *parameters)
 {
     cairn_strings seen = {0};
-    cairn_strings submission = {0};
+    batch_submission submission = {0};
 
     (void)setenv("parameters", parameters, 1);
-    fields_set(&seen, "rerun", "no");
-    fields_set(&submission, "name", "job");
+    request_set(&seen, "rerun", "no");
+    submission.name = "job";
     const bool is_refused = GRID_ENGINE->complete(&seen, &submission) != NULL;
 
     cairn_strings_free(&seen);
-    cairn_strings_free(&submission);
+    FIELDS_FREE(&submission);
     return is_refused;
 }
 
@@ -219,12 +219,13 @@ static void dependencies_of_pbs_are_rewritten(void)
 
 static void the_stored_sample_is_read(void)
 {
-    cairn_strings submission = {0};
+    batch_submission submission = {0};
 
     CU_ASSERT_EQUAL(submission_unwrap(CAIRN_SAMPLES "/queued.qsub", &submission, NULL), CAIRN_OK);
-    CU_ASSERT_PTR_EQUAL(submitter_of(&submission), GRID_ENGINE);
-    CU_ASSERT_TRUE(fields_equal(&submission, "shell", "/bin/bash") && fields_equal(&submission, "tasks", "2"));
-    cairn_strings_free(&submission);
+    CU_ASSERT_PTR_EQUAL(submitter_of(submission.system), GRID_ENGINE);
+    CU_ASSERT_TRUE(fields_equal(submission.shell, "/bin/bash") && submission.tasks.value == 2 &&
+                   submission.is_login_shell);
+    FIELDS_FREE(&submission);
 }
 
 UNIT_MAIN("qsub", {"options of Grid Engine are sorted", options_of_grid_engine_are_sorted},

@@ -96,30 +96,53 @@ static void scripts_and_signals_are_checked(void)
 
 static void fields_survive_in_a_script(void)
 {
-    cairn_strings fields = {0};
+    batch_submission submission = {.name = "a", .cairn = "/a b/cairn"};
     cairn_pack text = {0};
 
-    fields_set(&fields, "name", "a");
-    fields_set(&fields, "cairn", "/a b/cairn");
-    fields_set(&fields, "argument", "x\\n\n\r=\xff");
-    submission_wrap(&fields, &text);
-    cairn_strings_free(&fields);
-    CU_ASSERT_EQUAL(fields_parse(cairn_pack_string(&text), "#cairn ", "script", &fields, NULL), CAIRN_OK);
-    expect_list(&fields, "name=a|cairn=/a b/cairn|argument=x\\n\n\r=\xff|");
-    CU_ASSERT_EQUAL(fields_parse("format=2\n", "", "state", &fields, NULL), CAIRN_E_VERSION);
-    CU_ASSERT_EQUAL(fields_parse("job=1\n", "", "state", &fields, NULL), CAIRN_E_CORRUPT);
-    cairn_strings_free(&fields);
+    cairn_strings_add(&submission.arguments, "x\\n\n\r=\xff");
+    submission_wrap(&submission, &text);
+    FIELDS_FREE(&submission);
+    CU_ASSERT_EQUAL(fields_parse(FIELDS_OF(&submission), cairn_pack_string(&text), "#cairn ", "script", NULL),
+                    CAIRN_OK);
+    CU_ASSERT_TRUE(fields_equal(submission.name, "a") && fields_equal(submission.cairn, "/a b/cairn"));
+    expect_list(&submission.arguments, "x\\n\n\r=\xff|");
+    CU_ASSERT_EQUAL(fields_parse(FIELDS_OF(&submission), "format=2\n", "", "file", NULL), CAIRN_E_VERSION);
+    CU_ASSERT_EQUAL(fields_parse(FIELDS_OF(&submission), "job=1\n", "", "file", NULL), CAIRN_E_CORRUPT);
+    FIELDS_FREE(&submission);
     free(text.data);
+}
+
+/* `expected` has the lines that are written for a state that was read from `text`. */
+static void expect_state(const char *text, const char *expected)
+{
+    batch_state state = {0};
+    cairn_strings lines = {0};
+
+    CU_ASSERT_EQUAL(fields_parse(FIELDS_OF(&state), text, "", "state", NULL), CAIRN_OK);
+    fields_list(FIELDS_OF(&state), 0, &lines);
+    expect_list(&lines, expected);
+    cairn_strings_free(&lines);
+    FIELDS_FREE(&state);
+}
+
+static void a_state_keeps_its_meaning(void)
+{
+    expect_state("format=1\n", "restarts=0|idle=0|lead=0|used=0|longest=0|");
+    expect_state("format=1\nstatus=0\nprogress=\n", "restarts=0|status=0|idle=0|progress=|lead=0|used=0|longest=0|");
+    expect_state("format=1\nlater=b\nlink=2\njobs=x\nlink=1\nlater=a\njob=3\njob=4\n",
+                 "job=3|restarts=0|idle=0|link=2|link=1|lead=0|used=0|longest=0|later=b|jobs=x|later=a|");
 }
 
 static void the_stored_sample_is_read(void)
 {
-    cairn_strings submission = {0};
+    batch_submission submission = {0};
 
     CU_ASSERT_EQUAL(submission_unwrap(CAIRN_SAMPLES "/queued.sbatch", &submission, NULL), CAIRN_OK);
-    CU_ASSERT_TRUE(fields_equal(&submission, "script", "#!/bin/sh") && fields_equal(&submission, "argument", "a\nb"));
+    expect_list(&submission.script, "#!/bin/sh|#SBATCH -N2|mpirun ./solver \"$1\"|");
+    expect_list(&submission.arguments, "a\nb|");
+    expect_list(&submission.common.unknown, "");
     CU_ASSERT_EQUAL(submission_lead(&submission), 120);
-    cairn_strings_free(&submission);
+    FIELDS_FREE(&submission);
 }
 
 static void replace_12(dependency *term, void *context)
@@ -228,6 +251,7 @@ UNIT_MAIN("sbatch", {"options end at the script", options_end_at_the_script},
           {"variables are options", variables_are_options},
           {"scripts and signals are checked", scripts_and_signals_are_checked},
           {"fields survive in a script", fields_survive_in_a_script},
+          {"a state keeps its meaning", a_state_keeps_its_meaning},
           {"the stored sample is read", the_stored_sample_is_read},
           {"dependencies are rewritten", dependencies_are_rewritten}, {"Slurm is understood", slurm_is_understood},
           {"short jobs have time to compute", short_jobs_have_time_to_compute},

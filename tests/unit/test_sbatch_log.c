@@ -47,23 +47,23 @@ static bool log_has(const char *expected)
 static void start_task(uint64_t submitted)
 {
     char dir[CAIRN_PATH_BYTES];
-    cairn_strings submission = {0};
+    batch_submission submission = {0};
     int output = dup(STDOUT_FILENO);
 
-    fields_set(&submission, "open-mode", "truncate");
-    fields_set(&submission, "token", "t");
-    fields_set(&submission, "time", "%" PRIu64, submitted);
+    submission.open_mode = "truncate";
+    submission.token = "t";
+    submission.time_ns = submitted;
     CU_ASSERT(dup2(STDERR_FILENO, STDOUT_FILENO) >= 0);
     job_log_truncate(&submission, cairn_path_join(dir, directory, "2"));
     CU_ASSERT(dup2(output, STDOUT_FILENO) >= 0);
     cairn_close(&output);
-    cairn_strings_free(&submission);
+    FIELDS_FREE(&submission);
 }
 
 static void only_what_precedes_the_submission_is_removed(void)
 {
     char dir[CAIRN_PATH_BYTES];
-    cairn_strings state = {0};
+    batch_state state = {0};
 
     begin("old\n");
     start_task(cairn_wall_ns() + HOUR_NS);
@@ -72,12 +72,12 @@ static void only_what_precedes_the_submission_is_removed(void)
     CU_ASSERT(log_has("task 1\n"));
 
     /* The file server's clock lags. */
-    fields_set(&state, "token", "t");
+    state.token = "t";
     job_log_note_paths(&state);
-    CU_ASSERT_EQUAL(fields_write(cairn_path_join(dir, directory, "1"), RUNDIR_SBATCH_STATE, &state, NULL), CAIRN_OK);
+    CU_ASSERT_EQUAL(FIELDS_WRITE(cairn_path_join(dir, directory, "1"), &state, NULL), CAIRN_OK);
     start_task(cairn_wall_ns() + HOUR_NS);
     CU_ASSERT(log_has("task 1\n"));
-    cairn_strings_free(&state);
+    FIELDS_FREE(&state);
     end();
 }
 

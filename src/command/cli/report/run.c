@@ -131,36 +131,30 @@ static cairn_run_record *print_record(report_document *document, const char *dir
     return record;
 }
 
-static void print_fields(report_document *document, const char *label, const cairn_strings *fields,
-                         const char *const *names)
+static void print_fields(report_document *document, const char *label, const fields_table *table, const void *record)
 {
-    for (; *names != NULL; names++) {
-        FIELDS_EACH(value, fields, *names) {
-            REPORT_PRINT(document, "%s: %s %s\n", label, *names, value);
-        }
+    cairn_strings lines = {0};
+
+    fields_list(table, record, FIELD_SHOWN, &lines);
+    FIELDS_EACH(line, lines) {
+        REPORT_PRINT(document, "%s: %.*s %s\n", label, (int)strcspn(line, "="), line, strchr(line, '=') + 1);
     }
+    cairn_strings_free(&lines);
 }
 
-static void print_submission(report_document *document, const cairn_strings *submission)
+static void print_submission(report_document *document, const batch_submission *submission)
 {
-    cairn_strings words = {0};
     cairn_strings shown = {0};
 
-    print_fields(document, "submission", submission,
-                 CAIRN_ARGV("time", "cairn", "cwd", "dir", "parent", "signal", "guard", "requeues", "open-mode",
-                            "own-log", "continues", "follows"));
-    FIELDS_EACH(option, submission, "option") {
+    print_fields(document, "submission", FIELDS_OF(submission));
+    FIELDS_EACH(option, submission->options) {
         print_option(document, option);
     }
-    FIELDS_EACH(word, submission, "sbatch") {
-        cairn_strings_add(&words, "%s", word);
-    }
-    if (words.items != NULL) {
-        report_redact_launcher(&shown, (const char *const *)words.items, NULL);
+    if (submission->words.items != NULL) {
+        report_redact_launcher(&shown, (const char *const *)submission->words.items, NULL);
     }
     print_words(document, "options of sbatch", &shown);
-    cairn_strings_free(&words);
-    FIELDS_EACH(line, submission, "header") {
+    FIELDS_EACH(line, submission->header) {
         if (cairn_starts_with(line, "#SBATCH")) {
             REPORT_PRINT(document, "#SBATCH");
             report_redact_launcher_text(&document->section, line + strlen("#SBATCH"), NULL);
@@ -171,21 +165,23 @@ static void print_submission(report_document *document, const cairn_strings *sub
 
 static void print_batch(report_document *document, const char *dir)
 {
-    cairn_strings fields = {0};
+    batch_submission submission = {0};
+    batch_queued queued = {0};
+    batch_state state = {0};
     cairn_error error;
 
-    if (check_read(document, fields_read(dir, RUNDIR_SBATCH_SUBMISSION, &fields, &error), &error)) {
-        print_submission(document, &fields);
+    if (check_read(document, FIELDS_READ(dir, &submission, &error), &error)) {
+        print_submission(document, &submission);
     }
-    if (check_read(document, fields_read(dir, RUNDIR_SBATCH_QUEUED, &fields, &error), &error)) {
-        print_fields(document, "queued", &fields, CAIRN_ARGV("job", "array"));
+    if (check_read(document, FIELDS_READ(dir, &queued, &error), &error)) {
+        print_fields(document, "queued", FIELDS_OF(&queued));
     }
-    if (check_read(document, fields_read(dir, RUNDIR_SBATCH_STATE, &fields, &error), &error)) {
-        print_fields(document, "state", &fields,
-                     CAIRN_ARGV("job", "restarts", "array", "task", "tasks", "next", "continues", "status", "starts",
-                                "idle", "progress", "input", "output", "error", "link"));
+    if (check_read(document, FIELDS_READ(dir, &state, &error), &error)) {
+        print_fields(document, "state", FIELDS_OF(&state));
     }
-    cairn_strings_free(&fields);
+    FIELDS_FREE(&submission);
+    FIELDS_FREE(&queued);
+    FIELDS_FREE(&state);
 }
 
 /* ---------------------------------------------------------------- how it is doing */

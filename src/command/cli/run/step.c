@@ -105,17 +105,17 @@ static cairn_job_kind job_kind(const char *step)
 {
     char dir[CAIRN_PATH_BYTES];
     const cairn_scheduler_start start = submitter_this_start();
-    cairn_strings state = {0};
-    cairn_strings submission = {0};
+    batch_state state = {0};
+    batch_submission submission = {0};
     cairn_job_kind kind = CAIRN_JOB_OTHER;
 
     if (start.id[0] != '\0' && cairn_step_locate(step, dir, &(uint64_t){0}) &&
-        fields_read(dir, RUNDIR_SBATCH_STATE, &state, NULL) == CAIRN_OK && fields_equal(&state, "job", start.id)) {
-        (void)fields_read(dir, RUNDIR_SBATCH_SUBMISSION, &submission, NULL);
-        kind = fields_get(&submission, "guard") != NULL ? CAIRN_JOB_NO_KILL : CAIRN_JOB_ENDS_WITH_HOST;
+        FIELDS_READ(dir, &state, NULL) == CAIRN_OK && fields_equal(state.job, start.id)) {
+        (void)FIELDS_READ(dir, &submission, NULL);
+        kind = submission.guard_period != NULL ? CAIRN_JOB_NO_KILL : CAIRN_JOB_ENDS_WITH_HOST;
     }
-    cairn_strings_free(&state);
-    cairn_strings_free(&submission);
+    FIELDS_FREE(&state);
+    FIELDS_FREE(&submission);
     return kind;
 }
 

@@ -14,18 +14,17 @@
 
 #define BLOCK_BYTES 512 /* the unit of st_blocks */
 
-static bool has_fields(const char *dir, cairn_rundir_entry entry)
-{
-    cairn_strings fields = {0};
-    const bool has = fields_read(dir, entry, &fields, NULL) == CAIRN_OK && fields_get(&fields, "token") != NULL;
-
-    cairn_strings_free(&fields);
-    return has;
-}
-
 bool runs_is_dir(const char *dir)
 {
-    return cairn_rundir_was_used(dir) || has_fields(dir, RUNDIR_SBATCH_QUEUED) || has_fields(dir, RUNDIR_SBATCH_STATE);
+    batch_queued queued = {0};
+    batch_state state = {0};
+    const bool is = cairn_rundir_was_used(dir) ||
+                    (FIELDS_READ(dir, &queued, NULL) == CAIRN_OK && queued.token != NULL) ||
+                    (FIELDS_READ(dir, &state, NULL) == CAIRN_OK && state.token != NULL);
+
+    FIELDS_FREE(&queued);
+    FIELDS_FREE(&state);
+    return is;
 }
 
 /* ---------------------------------------------------------------- one run */
@@ -49,28 +48,25 @@ static void take_status(runs_entry *entry, const cairn_run_status *status)
 static void take_submitted_command(runs_entry *entry)
 {
     char parent[CAIRN_PATH_BYTES];
-    cairn_strings queued = {0};
+    batch_queued queued = {0};
+    const bool is_task = !cairn_rundir_has(entry->dir, RUNDIR_SBATCH_QUEUED);
 
-    (void)fields_read(cairn_rundir_has(entry->dir, RUNDIR_SBATCH_QUEUED) ? entry->dir
-                                                                         : cairn_path_join(parent, entry->dir, ".."),
-                      RUNDIR_SBATCH_QUEUED, &queued, NULL);
-    if (fields_get(&queued, "word") != NULL) {
+    (void)FIELDS_READ(is_task ? cairn_path_join(parent, entry->dir, "..") : entry->dir, &queued, NULL);
+    if (queued.words.count > 0) {
         cairn_strings_free(&entry->command);
     }
-    FIELDS_EACH(word, &queued, "word") {
-        cairn_strings_add(&entry->command, "%s", word);
-    }
-    cairn_strings_free(&queued);
+    fields_add_all(&entry->command, &queued.words);
+    FIELDS_FREE(&queued);
 }
 
 /* Whether the job has recorded its end, so that the batch system need not be asked. */
 static bool has_job_ended(const runs_entry *entry)
 {
-    cairn_strings state = {0};
-    const bool has = fields_read(entry->dir, RUNDIR_SBATCH_STATE, &state, NULL) == CAIRN_OK &&
-                     fields_equal(&state, "job", entry->job) && fields_get(&state, "status") != NULL;
+    batch_state state = {0};
+    const bool has =
+        FIELDS_READ(entry->dir, &state, NULL) == CAIRN_OK && fields_equal(state.job, entry->job) && state.status.is_set;
 
-    cairn_strings_free(&state);
+    FIELDS_FREE(&state);
     return has;
 }
 

@@ -24,45 +24,40 @@ static const char *log_of(char path[CAIRN_PATH_BYTES], const char *dir)
     return path;
 }
 
-bool chain_extend(const char *dir, const cairn_strings *submission, cairn_strings *state)
+bool chain_extend(const char *dir, const batch_submission *submission, batch_state *state)
 {
     const submitter_chains *const chains = submitter()->chains;
 
     if (chains == NULL) {
         return false;
     }
-    const char *const job = fields_get(state, "job");
-    const char *const task = chains->has_single_tasks ? fields_get(state, "task") : NULL;
+    const char *const task = chains->has_single_tasks ? state->task : NULL;
     char path[CAIRN_PATH_BYTES];
     char id[CAIRN_JOB_ID_BYTES];
     char cluster[CAIRN_JOB_WORD_BYTES];
-    cairn_strings successor = {.has_failed = submission->has_failed};
+    batch_submission successor = *submission; /* it shares the memory, and is not freed */
     cairn_strings words = {0};
     char *output = NULL;
     int errors = open(log_of(path, dir), O_WRONLY | O_APPEND | O_CLOEXEC);
 
-    for (size_t i = 0; i < submission->count; i++) {
-        cairn_strings_add(&successor, "%s", submission->items[i]);
-    }
-    fields_set(&successor, "dir", "%s", dir);
-    fields_set(&successor, "continues", "1");
-    fields_set(&successor, "follows", "%s", job);
+    successor.dir = dir;
+    successor.continues = true;
+    successor.follows = state->job;
     chains->add_predecessor(state, &words);
     submitter()->continue_job(state, &successor, &words);
     const bool is_submitted = submission_send(&successor, &words, errors, &output) == 0 && output != NULL &&
                               submitter()->parse_submitted(output, id, cluster);
     if (is_submitted) {
-        fields_set(state, "next", "%s%s%s", id, task != NULL ? "_" : "", task != NULL ? task : "");
-        index_add(fields_get(submission, "index"), fields_get(state, "next"), dir);
-        if (fields_get(submission, "parent") != NULL) {
-            index_link(fields_get(submission, "parent"), fields_get(state, "next"), dir);
+        FIELDS_SET(state, next, "%s%s%s", id, task != NULL ? "_" : "", task != NULL ? task : "");
+        index_add(submission->index, state->next, dir);
+        if (submission->parent != NULL) {
+            index_link(submission->parent, state->next, dir);
         }
-        slurm_log(path, job, "job %s will continue the run", fields_get(state, "next"));
+        slurm_log(path, state->job, "job %s will continue the run", state->next);
     }
     cairn_close(&errors);
     free(output);
     cairn_strings_free(&words);
-    cairn_strings_free(&successor);
     return is_submitted;
 }
 
@@ -70,58 +65,54 @@ bool chain_extend(const char *dir, const cairn_strings *submission, cairn_string
 
 typedef struct handover {
     const char *dir;
-    const cairn_strings *state; /* its links are replaced; NULL: only `from` is */
+    const batch_state *state; /* its links are replaced; NULL: only `from` is */
     const char *from, *to;
     const char *log, *job;
     bool is_same_name, is_own_task; /* of the dependent job at hand */
     bool has_seen_correlated, has_failed;
 } handover;
 
-static bool is_link(const cairn_strings *state, const char *id)
+bool chain_has_link(const batch_state *state, const char *id)
 {
-    FIELDS_EACH(link, state, "link") {
-        if (strcmp(link, id) == 0) {
-            return true;
-        }
-    }
-    return false;
+    return fields_equal(cairn_strings_find(&state->links, id), id);
 }
 
 static bool submit_gate(const char *array_dir, const char *array, const char *after, char id[CAIRN_JOB_ID_BYTES])
 {
     char name[2 * CAIRN_JOB_ID_BYTES];
-    cairn_strings gate = {0};
+    batch_gate gate = {0};
 
     (void)snprintf(name, sizeof name, GATE_NAME "%s", array);
     const bool is_submitted = submitter()->chains->submit_gate(name, array_dir, array, after, id);
 
     if (is_submitted) {
-        fields_set(&gate, array, "%s", id);
-        (void)fields_write(array_dir, RUNDIR_SBATCH_GATE, &gate, NULL);
+        cairn_strings_add(&gate.common.unknown, "%s=%s", array, id);
+        (void)FIELDS_WRITE(array_dir, &gate, NULL);
     }
-    cairn_strings_free(&gate);
+    FIELDS_FREE(&gate);
     return is_submitted;
 }
 
 /* Leaves `id` as it is unless the array has a gate in the queue. */
 static bool find_gate(const char *array_dir, char id[CAIRN_JOB_ID_BYTES])
 {
-    cairn_strings gate = {0};
+    batch_gate gate = {0};
     cairn_scheduler_job job;
-    const bool exists = fields_read(array_dir, RUNDIR_SBATCH_GATE, &gate, NULL) == CAIRN_OK &&
-                        fields_get(&gate, id) != NULL && cairn_scheduler_read_job(fields_get(&gate, id), &job) &&
-                        job.state[0] != '\0';
+
+    (void)FIELDS_READ(array_dir, &gate, NULL);
+    const char *const gate_id = request_value(&gate.common.unknown, id);
+    const bool exists = gate_id != NULL && cairn_scheduler_read_job(gate_id, &job) && job.state[0] != '\0';
 
     if (exists) {
-        (void)snprintf(id, CAIRN_JOB_ID_BYTES, "%s", fields_get(&gate, id));
+        (void)snprintf(id, CAIRN_JOB_ID_BYTES, "%s", gate_id);
     }
-    cairn_strings_free(&gate);
+    FIELDS_FREE(&gate);
     return exists;
 }
 
 static void change_array_term(dependency *term, handover *h)
 {
-    const char *const array = fields_get(h->state, "array");
+    const char *const array = h->state->array;
     char array_dir[CAIRN_PATH_BYTES];
 
     if (strcmp(term->type, "aftercorr") != 0) {
@@ -139,10 +130,10 @@ static void change_term(dependency *term, void *context)
 {
     handover *const h = context;
 
-    if (h->state != NULL && term->is_array && fields_equal(h->state, "array", term->id)) {
+    if (h->state != NULL && term->is_array && fields_equal(h->state->array, term->id)) {
         change_array_term(term, h);
     } else if (h->state == NULL ? strcmp(term->id, h->from) == 0
-                                : is_link(h->state, term->id) || (term->id[0] == '\0' && h->is_same_name)) {
+                                : chain_has_link(h->state, term->id) || (term->id[0] == '\0' && h->is_same_name)) {
         (void)snprintf(term->id, sizeof term->id, "%s", h->to);
     }
 }
@@ -159,7 +150,7 @@ static void update_dependent(handover *h, char *line)
 
     if (line == NULL || !cairn_scheduler_plain_id(id, plain) || strcmp(plain, h->to) == 0 ||
         cairn_starts_with(line, GATE_NAME) ||
-        (h->state != NULL && task != NULL && fields_get(h->state, "task") != NULL &&
+        (h->state != NULL && task != NULL && h->state->task != NULL &&
          strncmp(id, h->to, (size_t)(task - id) + 1) == 0)) {
         return;
     }
@@ -167,7 +158,7 @@ static void update_dependent(handover *h, char *line)
         memcpy(throttle, "]", 2);
     }
     h->is_same_name = name != NULL && strcmp(line, name) == 0;
-    h->is_own_task = h->state != NULL && task != NULL && fields_equal(h->state, "task", task + 1);
+    h->is_own_task = h->state != NULL && task != NULL && fields_equal(h->state->task, task + 1);
     if (submitter()->chains->rewrite(list, change_term, h, &changed)) {
         const bool is_updated = submitter()->chains->set_dependencies(id, (const char *)changed.data);
 
@@ -215,15 +206,12 @@ static bool move_dependents(handover h)
     return !h.has_failed;
 }
 
-void chain_hand_over(const char *dir, const cairn_strings *state)
+void chain_hand_over(const char *dir, const batch_state *state)
 {
     char path[CAIRN_PATH_BYTES];
 
-    (void)move_dependents((handover){.dir = dir,
-                                     .state = state,
-                                     .to = fields_get(state, "next"),
-                                     .log = log_of(path, dir),
-                                     .job = fields_get(state, "job")});
+    (void)move_dependents(
+        (handover){.dir = dir, .state = state, .to = state->next, .log = log_of(path, dir), .job = state->job});
 }
 
 int chain_status_of_link(void)
@@ -234,42 +222,39 @@ int chain_status_of_link(void)
 }
 
 /* If the dependents cannot be moved, the successor stays. It only exits with the run's status. */
-void chain_end(const char *dir, const cairn_strings *state)
+void chain_end(const char *dir, const batch_state *state)
 {
-    const char *const job = fields_get(state, "job");
-    const char *const next = fields_get(state, "next");
     char path[CAIRN_PATH_BYTES];
+    const handover back = {.from = state->next, .to = state->job, .log = log_of(path, dir), .job = state->job};
 
-    if (next != NULL && move_dependents((handover){.from = next, .to = job, .log = log_of(path, dir), .job = job})) {
-        submitter()->cancel(next);
+    if (state->next != NULL && move_dependents(back)) {
+        submitter()->cancel(state->next);
     }
 }
 
 bool chain_current_job(const char *dir, char id[CAIRN_JOB_ID_BYTES])
 {
-    cairn_strings state = {0};
-    cairn_strings queued = {0};
+    batch_state state = {0};
+    batch_queued queued = {0};
 
-    (void)fields_read(dir, RUNDIR_SBATCH_STATE, &state, NULL);
-    const bool is_queued = fields_read(dir, RUNDIR_SBATCH_QUEUED, &queued, NULL) == CAIRN_OK &&
-                           !fields_equal(&state, "token", fields_get(&queued, "token"));
-    const char *const job = is_queued ? fields_get(&queued, "job")
-                                      : fields_get(&state, fields_get(&state, "continues") != NULL ? "next" : "job");
+    (void)FIELDS_READ(dir, &state, NULL);
+    const bool is_queued = FIELDS_READ(dir, &queued, NULL) == CAIRN_OK && !fields_equal(state.token, queued.token);
+    const char *const started = state.continues ? state.next : state.job;
+    const char *const job = is_queued ? queued.job : started;
 
     (void)snprintf(id, CAIRN_JOB_ID_BYTES, "%s", job != NULL ? job : "");
-    cairn_strings_free(&state);
-    cairn_strings_free(&queued);
+    FIELDS_FREE(&state);
+    FIELDS_FREE(&queued);
     return id[0] != '\0';
 }
 
 bool chain_is_array(const char *dir)
 {
-    cairn_strings queued = {0};
-    const bool is = !cairn_rundir_has(dir, RUNDIR_SBATCH_STATE) &&
-                    fields_read(dir, RUNDIR_SBATCH_QUEUED, &queued, NULL) == CAIRN_OK &&
-                    fields_get(&queued, "array") != NULL;
+    batch_queued queued = {0};
+    const bool is =
+        !cairn_rundir_has(dir, RUNDIR_SBATCH_STATE) && FIELDS_READ(dir, &queued, NULL) == CAIRN_OK && queued.is_array;
 
-    cairn_strings_free(&queued);
+    FIELDS_FREE(&queued);
     return is;
 }
 
@@ -295,7 +280,7 @@ static void translate_term(dependency *term, void *context)
 {
     char dir[CAIRN_PATH_BYTES];
     char id[CAIRN_JOB_ID_BYTES];
-    cairn_strings state = {0};
+    batch_state state = {0};
     cairn_scheduler_job job;
 
     (void)context;
@@ -304,18 +289,16 @@ static void translate_term(dependency *term, void *context)
     }
     if (chain_is_array(dir)) {
         (void)find_gate(dir, term->id);
-    } else if (fields_read(dir, RUNDIR_SBATCH_STATE, &state, NULL) == CAIRN_OK &&
-               (is_link(&state, term->id) || fields_equal(&state, "next", term->id)) && chain_current_job(dir, id)) {
-        const bool was_lost = fields_equal(&state, "job", id) && fields_get(&state, "status") == NULL &&
-                              fields_get(&state, "next") != NULL && cairn_scheduler_read_job(id, &job) &&
-                              !job.has_processes;
+    } else if (FIELDS_READ(dir, &state, NULL) == CAIRN_OK &&
+               (chain_has_link(&state, term->id) || fields_equal(state.next, term->id)) && chain_current_job(dir, id)) {
+        const bool was_lost = fields_equal(state.job, id) && !state.status.is_set && state.next != NULL &&
+                              cairn_scheduler_read_job(id, &job) && !job.has_processes;
+        const bool has_succeeded = state.status.is_set && state.status.value == 0;
+        const char *const current = was_lost ? state.next : id;
 
-        (void)snprintf(term->id, sizeof term->id, "%s",
-                       fields_equal(&state, "status", "0") ? fields_get(&state, "job")
-                       : was_lost                          ? fields_get(&state, "next")
-                                                           : id);
+        (void)snprintf(term->id, sizeof term->id, "%s", has_succeeded ? state.job : current);
     }
-    cairn_strings_free(&state);
+    FIELDS_FREE(&state);
 }
 
 bool chain_translate(const char *list, cairn_pack *result)
@@ -352,23 +335,23 @@ static void note_if_active(outcome *o, const char *id)
 /* A job that was killed, or cancelled in the queue, has left no status. */
 static void note_run(outcome *o, const char *dir, const char *id)
 {
-    cairn_strings state = {0};
+    batch_state state = {0};
     bool is_own = false;
 
-    (void)fields_read(dir, RUNDIR_SBATCH_STATE, &state, NULL);
-    FIELDS_EACH(link, &state, "link") {
+    (void)FIELDS_READ(dir, &state, NULL);
+    FIELDS_EACH(link, state.links) {
         is_own = is_own || (cairn_take_text(&link, id) && strchr("_", *link) != NULL);
     }
     if (is_own) {
-        const int status = (int)cairn_leading_u64(fields_get(&state, "status"), CAIRN_EXIT_FAILURE);
+        const int status = state.status.is_set ? (int)state.status.value : CAIRN_EXIT_FAILURE;
 
-        note_if_active(o, fields_get(&state, "job"));
-        note_if_active(o, fields_get(&state, "next"));
+        note_if_active(o, state.job);
+        note_if_active(o, state.next);
         o->runs++;
-        o->tasks = fields_equal(&state, "array", id) ? fields_number(&state, "tasks") : 1;
+        o->tasks = fields_equal(state.array, id) ? state.tasks : 1;
         o->status = status > o->status ? status : o->status;
     }
-    cairn_strings_free(&state);
+    FIELDS_FREE(&state);
 }
 
 /* The queue is read first. A link that starts after that was in it, as the successor. */

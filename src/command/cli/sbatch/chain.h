@@ -1,36 +1,21 @@
 /* A run whose job cannot be requeued is a chain of jobs. Each link submits its successor when it
  * starts, so that the run continues even if the link's nodes are lost, and the user's dependent
- * jobs wait for that successor. The last link takes them back, and cancels it.
- *
- * RUNDIR_SBATCH_STATE has these fields (fields.h), also for a job that is requeued. Only the
- * running job writes them.
- *
- *   token      of the submission
- *   job        the id of the newest job that has started, its `restarts`, and its wrapper's `pid`
- *   link       each id that the run has had; array: that of the first array; task, of so many tasks
- *   next       the successor; continues: this job has ended, and the successor is to run
- *   status     the exit status, once the run has ended or was stopped
- *   input, output, error   the paths of the job's standard streams
- *   requeued   how often the script has begun again after a requeue of its own
- *   starts     their number; idle: of those in a row that saved no work, which `progress` shows
- *   used       seconds of the total time, before the start that `began` then and has the `lead` of
- *              job/clock.h; longest: the longest time limit of all starts
- *
- * RUNDIR_SBATCH_QUEUED has the `token`, the `system` and the `job` of the newest submission, and
- * `array` if that is one. Each `word` is one of the command that `cairn ls` shows. */
+ * jobs wait for that successor. The last link takes them back, and cancels it. */
 #ifndef CAIRN_CLI_SBATCH_CHAIN_H
 #define CAIRN_CLI_SBATCH_CHAIN_H
 
 #include "command/cli/sbatch/submission.h"
 
 /* Submits the successor, and sets `next` in the state. Its errors go to DIR's log. */
-bool chain_extend(const char *dir, const cairn_strings *submission, cairn_strings *state);
+bool chain_extend(const char *dir, const batch_submission *submission, batch_state *state);
+/* Whether the run has had this id. */
+bool chain_has_link(const batch_state *state, const char *id);
 /* Makes the user's jobs that depend on any link wait for `next`. */
-void chain_hand_over(const char *dir, const cairn_strings *state);
+void chain_hand_over(const char *dir, const batch_state *state);
 /* The exit status of a job that has left the run to another. */
 int chain_status_of_link(void);
 /* Makes them wait for `job` again, and cancels `next`. */
-void chain_end(const char *dir, const cairn_strings *state);
+void chain_end(const char *dir, const batch_state *state);
 
 /* The newest job of the run in DIR, which may not have started. Returns false if there is none. */
 bool chain_current_job(const char *dir, char id[CAIRN_JOB_ID_BYTES]);

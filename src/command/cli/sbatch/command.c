@@ -40,7 +40,8 @@ typedef struct call {
     const char *const *operands; /* the script and its arguments */
     batch_request line, variables, directives;
     cairn_strings seen; /* of all three, by sbatch's precedence */
-    cairn_strings submission;
+    batch_submission submission;
+    batch_state state;   /* of the run that is resumed */
     cairn_strings words; /* for the command, in this job only */
     bool resumes;
     bool stands_in; /* for sbatch itself (stand_in.h) */
@@ -50,14 +51,6 @@ static int fail(const char *subject, const char *why)
 {
     fprintf(stderr, "cairn: %s: %s%s%s\n", submitter()->command, subject, subject[0] != '\0' ? ": " : "", why);
     return CAIRN_EXIT_FAILURE;
-}
-
-static void add_all(cairn_strings *fields, const char *name, const cairn_strings *values)
-{
-    for (size_t i = 0; i < values->count; i++) {
-        cairn_strings_add(fields, "%s=%s", name, values->items[i]);
-    }
-    fields->has_failed |= values->has_failed;
 }
 
 static const char *variable(cairn_config name)
@@ -86,18 +79,18 @@ static int take_script(call *c, const char *name, const char *text, size_t bytes
         return fault != NULL ? fail(name, fault) : fail("the working directory", strerror(errno));
     }
     if (c->syntax != NULL) {
-        qsub_read_script(&c->directives, c->syntax, fields_get(&c->line.seen, "prefix"), text);
+        qsub_read_script(&c->directives, c->syntax, request_value(&c->line.seen, "prefix"), text);
     } else {
         request_read_script(&c->directives, text);
     }
-    fields_set(&c->submission, "name", "%s", cairn_path_base(name));
-    fields_set(&c->submission, "cwd", "%s", cwd);
-    add_all(&c->submission, "header", &c->directives.passed);
+    FIELDS_SET(&c->submission, name, "%s", cairn_path_base(name));
+    FIELDS_SET(&c->submission, cwd, "%s", cwd);
+    fields_add_all(&c->submission.header, &c->directives.passed);
     for (; *text != '\0'; text += strcspn(text, "\n"), text += *text == '\n') {
-        cairn_strings_add(&c->submission, "script=%.*s", (int)strcspn(text, "\n"), text);
+        cairn_strings_add(&c->submission.script, "%.*s", (int)strcspn(text, "\n"), text);
     }
     for (size_t i = 1; c->operands[0] != NULL && c->operands[i] != NULL; i++) {
-        cairn_strings_add(&c->submission, "argument=%s", c->operands[i]);
+        cairn_strings_add(&c->submission.arguments, "%s", c->operands[i]);
     }
     return CONTINUE;
 }
@@ -119,7 +112,7 @@ static const char *find_script(const char *name, char found[CAIRN_PATH_BYTES])
 /* `qsub -b y COMMAND` gives the words to a shell as they are, and `qsub -- COMMAND` to none. */
 static int wrap_operands(call *c)
 {
-    const bool is_quoted = c->syntax->is_posix || fields_equal(&c->line.seen, "uses-shell", "no");
+    const bool is_quoted = c->syntax->is_posix || fields_equal(request_value(&c->line.seen, "uses-shell"), "no");
     const char *const *const words = c->operands;
     static const char *const none[] = {NULL};
     cairn_pack text = {0};
@@ -145,7 +138,7 @@ static int wrap_operands(call *c)
 /* The names of a wrapped command and of standard input are those that sbatch gives their jobs. */
 static int read_script(call *c)
 {
-    const char *const command = fields_get(&c->line.seen, "wrap");
+    const char *const command = request_value(&c->line.seen, "wrap");
     char found[CAIRN_PATH_BYTES];
     const char *const path = c->syntax == NULL ? find_script(c->operands[0], found)
                              : c->operands[0] != NULL && strcmp(c->operands[0], "-") != 0 ? c->operands[0]
@@ -190,19 +183,16 @@ static int check_resumable(const char *dir)
 }
 
 /* The job of a run that was moved starts in the new place, and has its log there. */
-static cairn_status follow_move(const char *dir, cairn_strings *submission, cairn_strings *state, cairn_error *error)
+static cairn_status follow_move(call *c, const char *dir, cairn_error *error)
 {
     cairn_workdir workdir;
     const cairn_status status = cairn_move_foresee(dir, &workdir, error);
 
-    for (size_t i = 0; status == CAIRN_OK && i < submission->count; i++) {
-        const char *const field = submission->items[i];
-
-        if (!cairn_starts_with(field, "script=") && !cairn_starts_with(field, "argument=")) {
-            submission->has_failed |= !cairn_workdir_replace_word(&workdir, &submission->items[i]);
-        }
+    if (status == CAIRN_OK) {
+        fields_follow_move(FIELDS_OF(&c->submission), &workdir);
+        fields_follow_move(FIELDS_OF(&c->state), &workdir);
+        c->submission.common.texts.has_failed |= c->state.common.texts.has_failed;
     }
-    submission->has_failed |= status == CAIRN_OK && !cairn_workdir_replace_words(&workdir, state);
     cairn_workdir_free(&workdir);
     return status;
 }
@@ -212,14 +202,13 @@ static int recall_script(call *c)
     char only[CAIRN_PATH_BYTES];
     char given[CAIRN_PATH_BYTES];
     char dir[CAIRN_PATH_BYTES];
-    cairn_strings state = {0};
     cairn_strings options = {0};
     cairn_error error;
 
-    if (c->operands[0] != NULL || fields_get(&c->line.seen, "wrap") || fields_get(&c->line.seen, "array")) {
+    if (c->operands[0] != NULL || request_has(&c->line.seen, "wrap") || request_has(&c->line.seen, "array")) {
         return REFUSE("--resume takes no script%s", c->syntax != NULL ? " and no array" : ", --wrap or --array");
     }
-    const char *const named = fields_get(&c->line.seen, "resume");
+    const char *const named = request_value(&c->line.seen, "resume");
     const char *const resumed = named[0] != '\0' ? named : only;
 
     if (resumed == only && !cairn_cli_resumable_dir(submitter()->command, only)) {
@@ -233,54 +222,54 @@ static int recall_script(call *c)
     }
     cairn_status status = cairn_rundir_check_owner(dir, &error);
 
-    status = status == CAIRN_OK ? fields_read(dir, RUNDIR_SBATCH_SUBMISSION, &c->submission, &error) : status;
+    status = status == CAIRN_OK ? FIELDS_READ(dir, &c->submission, &error) : status;
     if (status != CAIRN_OK) {
         return status == CAIRN_E_NOT_FOUND ? fail(dir, c->syntax != NULL ? "no job of `cairn qsub` has started here"
                                                                          : "no job of `cairn sbatch` has started here")
                                            : fail("", error.text);
     }
-    if (submitter_of(&c->submission) != submitter()) {
+    if (submitter_of(c->submission.system) != submitter()) {
         return REFUSE("%s: the run was submitted to %s, with `cairn %s`", dir,
-                      submitter_of(&c->submission)->system->name, submitter_of(&c->submission)->command);
+                      submitter_of(c->submission.system)->system->name, submitter_of(c->submission.system)->command);
     }
-    cairn_strings_remove(&c->submission, "tasks");
-    cairn_strings_remove(&c->submission, "warning");
-    FIELDS_EACH(option, &c->submission, "option") {
+    c->submission.tasks = (optional_number){0};
+    cairn_strings_free(&c->submission.warnings);
+    FIELDS_EACH(option, c->submission.options) {
         if (run_find_option(option) == NULL || !run_is_one_time(run_find_option(option))) {
             cairn_strings_add(&options, "%s", option);
         }
     }
-    cairn_strings_remove(&c->submission, "option");
-    add_all(&c->submission, "option", &options);
-    fields_set(&c->submission, "dir", "%s", dir);
-    fields_set(&c->submission, "continues", "1");
-    (void)fields_read(dir, RUNDIR_SBATCH_STATE, &state, NULL);
-    const cairn_status followed = follow_move(dir, &c->submission, &state, &error);
+    cairn_strings_free(&c->submission.options);
+    c->submission.options = options;
+    FIELDS_SET(&c->submission, dir, "%s", dir);
+    c->submission.continues = true;
+    (void)FIELDS_READ(dir, &c->state, NULL);
+    const cairn_status followed = follow_move(c, dir, &error);
 
-    for (const char *const *name = CAIRN_ARGV("input", "output", "error"); *name != NULL; name++) {
-        const bool follows_output = strcmp(*name, "error") == 0 && fields_get(&state, "output") == NULL &&
-                                    fields_get(&c->line.seen, "output") != NULL;
-
-        if (fields_get(&c->line.seen, *name) != NULL || follows_output) {
-            cairn_strings_remove(&state, *name);
-        }
+    /* The user's streams replace those of the earlier job. Errors follow a new output. */
+    if (request_has(&c->line.seen, "input")) {
+        c->state.input = NULL;
     }
-    submitter()->continue_job(&state, &c->submission, &c->words);
-    cairn_strings_free(&state);
-    cairn_strings_free(&options);
+    if (request_has(&c->line.seen, "output")) {
+        c->state.output = NULL;
+    }
+    if (request_has(&c->line.seen, "output") || request_has(&c->line.seen, "error")) {
+        c->state.error = NULL;
+    }
+    submitter()->continue_job(&c->state, &c->submission, &c->words);
     return followed == CAIRN_OK ? check_resumable(dir) : fail("", error.text);
 }
 
 static int get_script(call *c)
 {
-    c->resumes = fields_get(&c->line.seen, "resume") != NULL;
+    c->resumes = request_has(&c->line.seen, "resume");
     if (c->line.is_heterogeneous || c->line.refusal[0] != '\0') {
         return CONTINUE; /* to its refusal */
     }
     if (c->resumes) {
         return recall_script(c);
     }
-    if (fields_equal(&c->line.seen, "binary", "yes")) {
+    if (fields_equal(request_value(&c->line.seen, "binary"), "yes")) {
         return wrap_operands(c);
     }
     if (c->syntax != NULL && c->syntax->is_posix && c->operands[0] != NULL && c->operands[1] != NULL) {
@@ -303,7 +292,7 @@ static int merge_requests(call *c)
         if (requests[i]->refusal[0] != '\0') {
             return REFUSE("%s", requests[i]->refusal);
         }
-        if (fields_get(&requests[i]->seen, "requeue") != NULL) {
+        if (request_has(&requests[i]->seen, "requeue")) {
             cairn_strings_remove(&c->seen, "no-requeue");
         }
         for (size_t k = 0; k < requests[i]->seen.count; k++) {
@@ -311,8 +300,8 @@ static int merge_requests(call *c)
             cairn_strings_add(&c->seen, "%s", requests[i]->seen.items[k]);
         }
     }
-    add_all(&c->submission, "variable", &c->variables.passed);
-    add_all(&c->submission, "sbatch", &c->line.passed);
+    fields_add_all(&c->submission.variables, &c->variables.passed);
+    fields_add_all(&c->submission.words, &c->line.passed);
     return CONTINUE;
 }
 
@@ -321,10 +310,10 @@ static int merge_requests(call *c)
 static int choose_requeue(call *c)
 {
     if (c->stands_in) {
-        fields_set(&c->submission, "requeue", "yes");
+        c->submission.requeue = "yes";
         cairn_strings_remove(&c->seen, "no-requeue");
-    } else if (fields_get(&c->seen, "requeue") != NULL || fields_get(&c->seen, "no-requeue") != NULL) {
-        cairn_strings_remove(&c->submission, "requeue"); /* a resumed run may have it */
+    } else if (request_has(&c->seen, "requeue") || request_has(&c->seen, "no-requeue")) {
+        c->submission.requeue = NULL; /* a resumed run may have it */
     }
     return CONTINUE;
 }
@@ -340,9 +329,9 @@ static int take_own_options(call *c, const char *source, char *const *words)
         const char *value = *words;
 
         if (cairn_take_text(&value, "--total-time=")) { /* the one option that is not for `cairn run` */
-            fields_set(&c->submission, "total-time", "%s", value);
+            FIELDS_SET(&c->submission, total_time, "%s", value);
         } else if (strcmp(value, "--total-time") == 0) {
-            fields_set(&c->submission, "total-time", "%s", words[1] != NULL ? *++words : "");
+            FIELDS_SET(&c->submission, total_time, "%s", words[1] != NULL ? *++words : "");
         } else {
             cairn_strings_add(&argv, "%s", *words);
         }
@@ -359,11 +348,11 @@ static int take_own_options(call *c, const char *source, char *const *words)
         } else if (strcmp(option, "verbose") == 0) {
             continue; /* it has set CAIRN_LOG, which read_own_options stores */
         } else if (!cairn_take_text(&option, "dir=")) {
-            cairn_strings_add(&c->submission, "option=%s", option);
+            cairn_strings_add(&c->submission.options, "%s", option);
         } else if (*option == '\0' || cairn_path_absolute(path, option, NULL) != CAIRN_OK) {
             status = REFUSE("%s: --dir '%s': not a usable name", source, option);
         } else if (!c->resumes) {
-            fields_set(&c->submission, "dir", "%s", path);
+            FIELDS_SET(&c->submission, dir, "%s", path);
         }
     }
     cairn_strings_free(&settings.given);
@@ -378,7 +367,7 @@ static int read_own_options(call *c)
     cairn_strings implied = {0};
 
     if (!c->resumes) {
-        cairn_strings_add(&c->submission, "option=base-grace=" GRACE_DEFAULT);
+        cairn_strings_add(&c->submission.options, "base-grace=" GRACE_DEFAULT);
     }
     if (variable(CONFIG_GRACE) != NULL) {
         cairn_strings_add(&implied, "--grace=%s", variable(CONFIG_GRACE));
@@ -392,7 +381,7 @@ static int read_own_options(call *c)
     status = status == CONTINUE ? take_own_options(c, "the variable CAIRN_RUN_OPTIONS", words) : status;
     status = status == CONTINUE ? take_own_options(c, "the command line", c->line.own.items) : status;
     if (cairn_config_is_set(CONFIG_LOG)) { /* the job may not get the variable, as with --export=NONE */
-        fields_set(&c->submission, "log", "%s", cairn_config_text(CONFIG_LOG));
+        FIELDS_SET(&c->submission, log, "%s", cairn_config_text(CONFIG_LOG));
     }
     cairn_strings_free(&implied);
     free((void *)words);
@@ -402,7 +391,7 @@ static int read_own_options(call *c)
 /* The job would refuse them only after its time in the queue. */
 static int check_own_options(call *c)
 {
-    const char *const total = fields_get(&c->submission, "total-time");
+    const char *const total = c->submission.total_time;
 
     if (total != NULL && !submission_parse_total_time(total, &(double){0})) {
         return REFUSE("--cairn-total-time '%s': must be a time with units such as 3d12h, [DAYS-]HH:MM:SS or unlimited",
@@ -412,7 +401,7 @@ static int check_own_options(call *c)
     cairn_strings argv = {0};
 
     cairn_strings_add(&argv, "%s", submitter()->command);
-    FIELDS_EACH(option, &c->submission, "option") {
+    FIELDS_EACH(option, c->submission.options) {
         cairn_strings_add(&argv, "--%s", option);
     }
     int status = run_read_options(&settings, (int)argv.count, argv.items, NULL);
@@ -439,12 +428,12 @@ static bool is_unique(const char *pattern, bool is_array)
 
 static int read_withheld(call *c)
 {
-    const char *const signal = fields_get(&c->seen, "signal");
-    const char *const mode = c->syntax != NULL ? "append" : fields_get(&c->seen, "open-mode");
-    const char *const no_kill = fields_get(&c->seen, "no-kill");
+    const char *const signal = request_value(&c->seen, "signal");
+    const char *const mode = c->syntax != NULL ? "append" : request_value(&c->seen, "open-mode");
+    const char *const no_kill = request_value(&c->seen, "no-kill");
     const char *const period = variable(CONFIG_GUARD) != NULL ? variable(CONFIG_GUARD) : GUARD_SECONDS;
     const char *const requeues = variable(CONFIG_REQUEUES);
-    const bool is_array = fields_get(&c->seen, "array") != NULL;
+    const bool is_array = request_has(&c->seen, "array");
 
     if (signal != NULL && !request_parse_signal(signal, &(batch_signal){0})) {
         return fail("--signal", "must be [R][B]:SIGNAL[@SECONDS]");
@@ -456,28 +445,25 @@ static int read_withheld(call *c)
         (requeues != NULL && !cairn_parse_u32(requeues, 0, UINT32_MAX, &(uint32_t){0}))) {
         return REFUSE("the variable CAIRN_GUARD must be a time, and CAIRN_REQUEUES a number");
     }
-    const bool has_own_log = !c->resumes && c->syntax == NULL && is_unique(fields_get(&c->seen, "output"), is_array) &&
-                             is_unique(fields_get(&c->seen, "error"), is_array);
+    batch_submission *const submission = &c->submission;
     const bool has_guard = no_kill != NULL && strcmp(no_kill, "off") != 0 && strcmp(no_kill, "no") != 0;
-    const char *const values[][2] = {{"signal", signal},
-                                     {"open-mode", mode},
-                                     {"guard", has_guard ? period : NULL},
-                                     {"requeues", requeues},
-                                     {"own-log", has_own_log ? "1" : NULL},
-                                     {"path", getenv("PATH")}};
+    const bool has_unique_logs =
+        is_unique(request_value(&c->seen, "output"), is_array) && is_unique(request_value(&c->seen, "error"), is_array);
 
-    for (size_t i = 0; i < CAIRN_COUNT_OF(values); i++) {
-        if (values[i][1] != NULL) {
-            fields_set(&c->submission, values[i][0], "%s", values[i][1]);
-        }
-    }
+    /* A resumed run keeps what is not given again. */
+    submission->signal = signal != NULL ? signal : submission->signal;
+    submission->open_mode = mode != NULL ? mode : submission->open_mode;
+    submission->guard_period = has_guard ? period : submission->guard_period;
+    submission->requeues = requeues != NULL ? requeues : submission->requeues;
+    submission->path = getenv("PATH") != NULL ? getenv("PATH") : submission->path;
+    submission->has_own_log |= !c->resumes && c->syntax == NULL && has_unique_logs;
     return CONTINUE;
 }
 
 static int add_words_of_qsub(call *c)
 {
     const cairn_strings *const lists[] = {&c->directives.first, &c->line.first};
-    const char *const array = fields_get(&c->seen, "array");
+    const char *const array = request_value(&c->seen, "array");
 
     for (size_t i = 0; i < CAIRN_COUNT_OF(lists); i++) {
         for (size_t k = 0; k < lists[i]->count; k++) {
@@ -495,12 +481,12 @@ static int add_words_of_qsub(call *c)
         c->words.has_failed |= lists[i]->has_failed;
     }
     if (array != NULL) {
-        fields_set(&c->submission, "tasks", "%" PRIu64, qsub_count_tasks(array));
+        c->submission.tasks = (optional_number){true, qsub_count_tasks(array)};
     }
     if (c->resumes) {
-        return fields_get(&c->seen, "shell") == NULL ? CONTINUE : REFUSE("-S: a run that is resumed keeps its shell");
+        return request_has(&c->seen, "shell") ? REFUSE("-S: a run that is resumed keeps its shell") : CONTINUE;
     }
-    fields_set(&c->submission, "system", "%s", submitter()->system->key);
+    c->submission.system = submitter()->system->key;
     const char *const refusal = submitter()->complete(&c->seen, &c->submission);
 
     return refusal == NULL ? CONTINUE : REFUSE("%s", refusal);
@@ -513,7 +499,7 @@ static int add_first_words(call *c)
     }
     for (const char *const *name = CAIRN_ARGV("array", "begin", "dependency", "hold", "parsable", "test-only");
          *name != NULL; name++) {
-        const char *value = fields_get(&c->seen, *name);
+        const char *value = request_value(&c->seen, *name);
         cairn_pack translated = {0};
 
         if (value != NULL && strcmp(*name, "dependency") == 0 && chain_translate(value, &translated)) {
@@ -530,46 +516,42 @@ static int add_first_words(call *c)
 /* A tool that calls sbatch may parse its standard error too, and seldom shows it. */
 static void warn(call *c)
 {
-    cairn_strings warnings = {0};
-
-    warnings_collect(&c->submission, &c->seen, &warnings);
-    for (size_t i = 0; i < warnings.count; i++) {
-        if (c->stands_in) {
-            cairn_strings_add(&c->submission, "warning=%s", warnings.items[i]);
-        } else {
-            fprintf(stderr, "cairn: %s: warning: %s\n", submitter()->command, warnings.items[i]);
+    warnings_collect(&c->submission, &c->seen, &c->submission.warnings);
+    if (!c->stands_in) {
+        FIELDS_EACH(warning, c->submission.warnings) {
+            fprintf(stderr, "cairn: %s: warning: %s\n", submitter()->command, warning);
         }
+        cairn_strings_free(&c->submission.warnings);
     }
-    cairn_strings_free(&warnings);
 }
 
 static int complete(call *c)
 {
-    const char *const workdir = fields_get(&c->seen, "chdir");
-    const char *const dir = fields_get(&c->submission, "dir");
+    const char *const workdir = request_value(&c->seen, "chdir");
+    const char *const dir = c->submission.dir;
     char path[CAIRN_PATH_BYTES];
     cairn_error error;
     uint64_t token;
 
     if (cairn_random(&token, sizeof token, &error) != CAIRN_OK ||
-        cairn_path_absolute(path, workdir != NULL ? workdir : fields_get(&c->submission, "cwd"), &error) != CAIRN_OK ||
+        cairn_path_absolute(path, workdir != NULL ? workdir : c->submission.cwd, &error) != CAIRN_OK ||
         (dir != NULL && !c->resumes &&
-         (contents_check_dir(dir, fields_get(&c->seen, "array") != NULL, &error) != CAIRN_OK ||
+         (contents_check_dir(dir, request_has(&c->seen, "array"), &error) != CAIRN_OK ||
           contents_check_free(dir, &c->submission, &error) != CAIRN_OK))) {
         return fail("", error.text);
     }
     if (dir == NULL) {
-        fields_set(&c->submission, "parent", "%s", index_parent(path, path, fields_get(&c->seen, "test-only") == NULL));
+        FIELDS_SET(&c->submission, parent, "%s", index_parent(path, path, !request_has(&c->seen, "test-only")));
     }
     if (index_root(path)) {
-        fields_set(&c->submission, "index", "%s", path);
+        FIELDS_SET(&c->submission, index, "%s", path);
     }
     if (!cairn_proc_program(0, path)) {
         return fail("the path of this command", strerror(errno));
     }
-    fields_set(&c->submission, "cairn", "%s", path);
-    fields_set(&c->submission, "token", "%016" PRIx64, token);
-    fields_set(&c->submission, "time", "%" PRIu64, cairn_wall_ns());
+    FIELDS_SET(&c->submission, cairn, "%s", path);
+    FIELDS_SET(&c->submission, token, "%016" PRIx64, token);
+    c->submission.time_ns = cairn_wall_ns();
     if (!c->resumes) {
         warn(c);
     }
@@ -581,35 +563,26 @@ static int complete(call *c)
 /* From now on the job's id leads to DIR. A working directory that is missing is not created. */
 static void note_job(const call *c, const char *id, char dir[CAIRN_PATH_BYTES])
 {
-    const char *const given = fields_get(&c->submission, "dir");
-    const char *const parent = fields_get(&c->submission, "parent");
     char workdir[CAIRN_PATH_BYTES];
-    cairn_strings queued = {0};
+    batch_queued queued = {.token = c->submission.token,
+                           .job = id,
+                           .system = c->submission.system,
+                           .is_array = request_has(&c->seen, "array")};
 
-    (void)(given != NULL ? cairn_path_format(dir, NULL, "%s", given)
-                         : cairn_path_format(dir, NULL, "%s/%s", parent, id));
-    fields_set(&queued, "token", "%s", fields_get(&c->submission, "token"));
-    fields_set(&queued, "job", "%s", id);
-    if (c->syntax != NULL) {
-        fields_set(&queued, "system", "%s", submitter()->system->key);
+    (void)(c->submission.dir != NULL ? cairn_path_format(dir, NULL, "%s", c->submission.dir)
+                                     : cairn_path_format(dir, NULL, "%s/%s", c->submission.parent, id));
+    cairn_strings_add(&queued.words, "%s", submitter()->command);
+    if (c->submission.name != NULL) {
+        cairn_strings_add(&queued.words, "%s", c->submission.name);
     }
-    if (fields_get(&c->seen, "array") != NULL) {
-        fields_set(&queued, "array", "1");
-    }
-    cairn_strings_add(&queued, "word=%s", submitter()->command);
-    if (fields_get(&c->submission, "name") != NULL) {
-        cairn_strings_add(&queued, "word=%s", fields_get(&c->submission, "name"));
-    }
-    FIELDS_EACH(argument, &c->submission, "argument") {
-        cairn_strings_add(&queued, "word=%s", argument);
-    }
-    if ((given != NULL || access(cairn_path_parent(workdir, parent), F_OK) == 0) &&
+    fields_add_all(&queued.words, &c->submission.arguments);
+    if ((c->submission.dir != NULL || access(cairn_path_parent(workdir, c->submission.parent), F_OK) == 0) &&
         cairn_rundir_make(dir, NULL) == CAIRN_OK) {
-        (void)fields_write(dir, RUNDIR_SBATCH_QUEUED, &queued, &(cairn_error){0});
+        (void)FIELDS_WRITE(dir, &queued, &(cairn_error){0});
         runs_directory_publish(dir);
     }
-    index_add(fields_get(&c->submission, "index"), id, dir);
-    cairn_strings_free(&queued);
+    index_add(c->submission.index, id, dir);
+    FIELDS_FREE(&queued);
 }
 
 static bool would_accept(call *c, const char *requeue)
@@ -617,11 +590,9 @@ static bool would_accept(call *c, const char *requeue)
     cairn_strings words = {0};
     char *output = NULL;
 
-    for (size_t i = 0; i < c->words.count; i++) {
-        cairn_strings_add(&words, "%s", c->words.items[i]);
-    }
+    fields_add_all(&words, &c->words);
     cairn_strings_add(&words, "--test-only");
-    fields_set(&c->submission, "requeue", "%s", requeue);
+    c->submission.requeue = requeue;
     const int status = submission_send(&c->submission, &words, CAIRN_CHILD_NULL, &output);
 
     free(output);
@@ -634,11 +605,11 @@ static bool would_accept(call *c, const char *requeue)
  * back between them does not look like it. */
 static int send_as_allowed(call *c, char **output)
 {
-    const bool was_chain = fields_equal(&c->submission, "requeue", "no");
+    const bool was_chain = fields_equal(c->submission.requeue, "no");
     const int status = submission_send(&c->submission, &c->words, STDERR_FILENO, output);
 
-    if (status == 0 || c->syntax != NULL || fields_get(&c->seen, "requeue") != NULL ||
-        fields_get(&c->seen, "no-requeue") != NULL || was_chain || !would_accept(c, "no") || would_accept(c, "yes")) {
+    if (status == 0 || c->syntax != NULL || request_has(&c->seen, "requeue") || request_has(&c->seen, "no-requeue") ||
+        was_chain || !would_accept(c, "no") || would_accept(c, "yes")) {
         return status;
     }
     fprintf(stderr,
@@ -646,21 +617,21 @@ static int send_as_allowed(call *c, char **output)
             "After each time limit the run continues under a new job id%s\n",
             c->stands_in ? ", which a workflow tool may take for a failure" : "");
     free(*output);
-    fields_set(&c->submission, "requeue", "no");
+    c->submission.requeue = "no";
     return submission_send(&c->submission, &c->words, STDERR_FILENO, output);
 }
 
 static int submit(call *c)
 {
-    const bool is_test = fields_get(&c->seen, "test-only") != NULL;
-    const char *const wait = fields_get(&c->seen, "wait");
+    const bool is_test = request_has(&c->seen, "test-only");
+    const char *const wait = request_value(&c->seen, "wait");
     char id[CAIRN_JOB_ID_BYTES];
     char cluster[CAIRN_JOB_WORD_BYTES];
     char dir[CAIRN_PATH_BYTES];
     char *output = NULL;
 
-    if (!is_test && fields_get(&c->submission, "dir") != NULL) {
-        (void)cairn_stop_clear(fields_get(&c->submission, "dir"));
+    if (!is_test && c->submission.dir != NULL) {
+        (void)cairn_stop_clear(c->submission.dir);
     }
     const int status = send_as_allowed(c, &output);
     const bool is_submitted =
@@ -671,7 +642,7 @@ static int submit(call *c)
         note_job(c, id, dir);
         script_path_check(&c->submission, id);
     }
-    if (output != NULL && (fields_get(&c->seen, "quiet") == NULL || fields_get(&c->seen, "parsable") != NULL)) {
+    if (output != NULL && (!request_has(&c->seen, "quiet") || request_has(&c->seen, "parsable"))) {
         (void)fputs(output, stdout);
         (void)fflush(stdout);
     }
@@ -688,16 +659,16 @@ static int show_help(call *c)
     pid_t pid;
     cairn_error error;
 
-    if (fields_get(&c->line.seen, "help") != NULL && !c->stands_in) {
-        const char *const form = fields_get(&c->line.seen, "help");
+    if (request_has(&c->line.seen, "help") && !c->stands_in) {
+        const char *const form = request_value(&c->line.seen, "help");
 
         return cairn_usage_help(c->usage, form[0] != '\0' ? form : NULL);
     }
     for (const char *const *option = CAIRN_ARGV("--help", "--version", "--usage"); *option != NULL; option++) {
-        if (fields_get(&c->line.seen, *option + 2) != NULL && c->syntax == NULL) {
+        if (request_has(&c->line.seen, *option + 2) && c->syntax == NULL) {
             return stand_in_pass_on(CAIRN_ARGV(*option));
         }
-        if (fields_get(&c->line.seen, *option + 2) != NULL) {
+        if (request_has(&c->line.seen, *option + 2)) {
             return cairn_child_start(&(cairn_child){.argv = CAIRN_ARGV(submitter()->command, *option)}, &pid, &error) ==
                            CAIRN_OK
                        ? cairn_child_wait_reported(pid, submitter()->command)
@@ -724,7 +695,8 @@ static int run_steps(const cairn_usage *usage, const char *const *words, bool st
     request_discard(&c.variables);
     request_discard(&c.directives);
     cairn_strings_free(&c.seen);
-    cairn_strings_free(&c.submission);
+    FIELDS_FREE(&c.submission);
+    FIELDS_FREE(&c.state);
     cairn_strings_free(&c.words);
     return status;
 }

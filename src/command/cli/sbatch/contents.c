@@ -1,6 +1,5 @@
 #include "command/cli/sbatch/contents.h"
 
-#include "command/cli/sbatch/fields.h"
 #include "command/supervisor/record.h"
 #include "foundation/base/array.h"
 #include "foundation/base/parse.h"
@@ -285,14 +284,11 @@ cairn_status contents_check_dir(const char *dir, bool is_array, cairn_error *err
     return CAIRN_OK;
 }
 
-cairn_status contents_check_free(const char *dir, const cairn_strings *submission, cairn_error *error)
+cairn_status contents_check_free(const char *dir, const batch_submission *submission, cairn_error *error)
 {
     const bool is_own = cairn_rundir_has(dir, RUNDIR_SBATCH_STATE);
-    bool starts_over = false;
+    const bool starts_over = cairn_strings_find(&submission->options, "start-over") != NULL;
 
-    FIELDS_EACH(option, submission, "option") {
-        starts_over = starts_over || strcmp(option, "start-over") == 0;
-    }
     if (cairn_rundir_is_held(dir, true, NULL)) {
         return cairn_fail(error, CAIRN_E_STATE, "%s is in use by another run: choose another with --cairn-dir", dir);
     }

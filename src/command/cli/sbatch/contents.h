@@ -2,7 +2,7 @@
 #ifndef CAIRN_CLI_SBATCH_CONTENTS_H
 #define CAIRN_CLI_SBATCH_CONTENTS_H
 
-#include "foundation/base/string_list.h"
+#include "command/cli/sbatch/fields.h"
 
 bool contents_is_finished(const char *dir);
 uint32_t contents_launches(const char *dir);
@@ -33,6 +33,6 @@ void contents_remove_snapshots(const char *dir);
 cairn_status contents_check_dir(const char *dir, bool is_array, cairn_error *error);
 /* Checks that a new submission can have DIR: it holds no run, or a finished one of `cairn
  * sbatch`. */
-cairn_status contents_check_free(const char *dir, const cairn_strings *submission, cairn_error *error);
+cairn_status contents_check_free(const char *dir, const batch_submission *submission, cairn_error *error);
 
 #endif

@@ -1,6 +1,5 @@
 #include "command/cli/sbatch/qsub.h"
 
-#include "command/cli/sbatch/fields.h"
 #include "foundation/base/parse.h"
 #include "foundation/base/text.h"
 
@@ -130,7 +129,7 @@ static qsub_use note(reader *r, const char *word, const char *value)
         if (row->use == QSUB_REFUSED) {
             refuse(r->request, row->part != NULL ? value : word, row->meaning);
         } else if (row->meaning != NULL) {
-            fields_set(&r->request->seen, row->meaning, "%s", noted);
+            request_set(&r->request->seen, row->meaning, noted);
         }
     }
     return first != NULL ? first->use : QSUB_EACH_JOB;
@@ -342,12 +341,12 @@ void qsub_read_script(batch_request *request, const qsub_syntax *syntax, const c
 
 /* ---------------------------------------------------------------- for the submitters */
 
-void qsub_add_default(cairn_strings *submission, const cairn_strings *seen, const char *meaning, const char *word,
+void qsub_add_default(batch_submission *submission, const cairn_strings *seen, const char *meaning, const char *word,
                       const char *value)
 {
-    if (fields_get(seen, meaning) == NULL) {
-        cairn_strings_add(submission, "sbatch=%s", word);
-        cairn_strings_add(submission, "sbatch=%s", value);
+    if (!request_has(seen, meaning)) {
+        cairn_strings_add(&submission->words, "%s", word);
+        cairn_strings_add(&submission->words, "%s", value);
     }
 }
 

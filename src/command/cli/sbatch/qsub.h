@@ -2,6 +2,7 @@
 #ifndef CAIRN_CLI_SBATCH_QSUB_H
 #define CAIRN_CLI_SBATCH_QSUB_H
 
+#include "command/cli/sbatch/fields.h"
 #include "command/cli/sbatch/request.h"
 
 #define QSUB_PREFIX_VARIABLE "PBS_DPREFIX" /* in POSIX, the default of -C */
@@ -48,7 +49,7 @@ size_t qsub_read_words(batch_request *request, const qsub_syntax *syntax, const 
  * `passed` gets the lines for qsub, which have only the options for each job. */
 void qsub_read_script(batch_request *request, const qsub_syntax *syntax, const char *prefix, const char *script);
 /* Adds an option for each job to a submission, unless `seen` has `meaning`. */
-void qsub_add_default(cairn_strings *submission, const cairn_strings *seen, const char *meaning, const char *word,
+void qsub_add_default(batch_submission *submission, const cairn_strings *seen, const char *meaning, const char *word,
                       const char *value);
 /* The number of tasks in "FIRST[-LAST[:STEP]]". */
 uint64_t qsub_count_tasks(const char *range);

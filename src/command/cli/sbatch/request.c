@@ -1,7 +1,6 @@
 #include "command/cli/sbatch/request.h"
 
 #include "command/cli/run/remember.h"
-#include "command/cli/sbatch/fields.h"
 #include "foundation/base/array.h"
 #include "foundation/base/parse.h"
 #include "foundation/base/text.h"
@@ -73,6 +72,19 @@ static bool is_listed(const char *list, const char *name)
     return strstr(list, word) != NULL;
 }
 
+const char *request_value(const cairn_strings *seen, const char *name)
+{
+    const char *const item = cairn_strings_find(seen, name);
+
+    return item != NULL ? strchr(item, '=') + 1 : NULL;
+}
+
+void request_set(cairn_strings *seen, const char *name, const char *value)
+{
+    cairn_strings_remove(seen, name);
+    cairn_strings_add(seen, "%s=%s", name, value);
+}
+
 /* Returns whether sbatch is to get the option. It reports a missing value itself. */
 static bool note(batch_request *request, const known_option *known, const char *value)
 {
@@ -82,7 +94,7 @@ static bool note(batch_request *request, const known_option *known, const char *
     if (strcmp(known->name, "requeue") == 0) {
         cairn_strings_remove(&request->seen, "no-requeue");
     }
-    fields_set(&request->seen, known->name, "%s", value != NULL ? value : "");
+    request_set(&request->seen, known->name, value != NULL ? value : "");
     return !is_listed(withheld, known->name);
 }
 
@@ -291,7 +303,7 @@ void request_read_environment(batch_request *request, char *const *variables)
             const bool is_read = strstr(" array open-mode signal wait ", known) != NULL && is_listed(withheld, known);
 
             if (is_read || !is_listed(withheld, known)) {
-                fields_set(&request->seen, known, "%s", equals + 1);
+                request_set(&request->seen, known, equals + 1);
             }
             if (is_read) {
                 continue;

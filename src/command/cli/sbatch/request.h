@@ -9,7 +9,7 @@
 
 /* It starts as all zeros. */
 typedef struct batch_request {
-    cairn_strings seen;   /* sbatch's options as fields, by their long names; a flag has the value "" */
+    cairn_strings seen;   /* sbatch's options as "NAME=VALUE", by their long names; a flag has "" */
     cairn_strings passed; /* the words that are not withheld */
     cairn_strings own;    /* options of `cairn run`, as its words */
     bool is_heterogeneous;
@@ -25,6 +25,11 @@ void request_read_script(batch_request *request, const char *script);
 /* Reads a list of "NAME=VALUE". `passed` gets the variables of Slurm. */
 void request_read_environment(batch_request *request, char *const *variables);
 void request_discard(batch_request *request);
+
+/* The value of an option in a list like `seen`, or NULL; and whether the list has the option. */
+const char *request_value(const cairn_strings *seen, const char *name);
+#define request_has(seen, name) (request_value(seen, name) != NULL)
+void request_set(cairn_strings *seen, const char *name, const char *value);
 
 /* For qsub.c. Reads an option of Cairn's own, and returns the number of its words, or 0. */
 size_t request_read_own(batch_request *request, const char *const *words);

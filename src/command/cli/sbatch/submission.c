@@ -21,11 +21,11 @@
 #define BYTES_MAX       ((size_t)64 << 20)
 #define REQUEUE_SECONDS 30 /* for the processes to end, and the job to be requeued */
 
-double submission_lead(const cairn_strings *submission)
+double submission_lead(const batch_submission *submission)
 {
     double grace = 0;
 
-    FIELDS_EACH(option, submission, "option") {
+    FIELDS_EACH(option, submission->options) {
         (void)cairn_take_text(&option, "base-"); /* it comes first, so the user's own overrides it */
         (void)(cairn_take_text(&option, "grace=") && cairn_take_duration(&option, &grace));
     }
@@ -46,32 +46,39 @@ bool submission_parse_total_time(const char *text, double *seconds)
     return strpbrk(text, "dhms") != NULL && cairn_parse_duration(text, 1, 1e9, seconds);
 }
 
-double submission_total_time(const cairn_strings *submission, double standard)
+double submission_total_time(const batch_submission *submission, double standard)
 {
-    const char *const text = fields_get(submission, "total-time");
     double seconds = 0;
 
-    return text != NULL && submission_parse_total_time(text, &seconds) ? seconds : standard;
+    return submission->total_time != NULL && submission_parse_total_time(submission->total_time, &seconds) ? seconds
+                                                                                                           : standard;
+}
+
+void submission_print_script(const batch_submission *submission, cairn_pack *text)
+{
+    FIELDS_EACH(line, submission->script) {
+        cairn_pack_printf(text, "%s\n", line);
+    }
 }
 
 /* The user's own lines and options override the first ones. With -p, bash reads no BASH_ENV, and
  * unlike dash it passes on exported functions such as `module`. Grid Engine may give the wrapper to
  * any shell, also to csh. */
-void submission_wrap(const cairn_strings *submission, cairn_pack *text)
+void submission_wrap(const batch_submission *submission, cairn_pack *text)
 {
     cairn_pack_printf(text, "#!/bin/bash -p\n");
-    if (submitter_of(submission)->syntax == NULL) {
-        cairn_pack_printf(text, "#SBATCH%s --job-name", fields_equal(submission, "requeue", "no") ? "" : " --requeue");
-        request_quote(text, fields_get(submission, "name"));
+    if (submitter_of(submission->system)->syntax == NULL) {
+        cairn_pack_printf(text, "#SBATCH%s --job-name", fields_equal(submission->requeue, "no") ? "" : " --requeue");
+        request_quote(text, submission->name);
         cairn_pack_printf(text, "\n");
     }
-    FIELDS_EACH(line, submission, "header") {
+    FIELDS_EACH(line, submission->header) {
         cairn_pack_printf(text, "%s\n", line);
     }
     cairn_pack_printf(text, "exec ");
-    cairn_shell_join(text, CAIRN_ARGV(fields_get(submission, "cairn")));
+    cairn_shell_join(text, CAIRN_ARGV(submission->cairn));
     cairn_pack_printf(text, RUN_WORDS);
-    fields_print(submission, PREFIX, text);
+    fields_print(FIELDS_OF(submission), PREFIX, text);
 }
 
 bool submission_is_wrapper(const char *text)
@@ -79,12 +86,12 @@ bool submission_is_wrapper(const char *text)
     return strstr(text, RUN_WORDS PREFIX) != NULL;
 }
 
-cairn_status submission_unwrap(const char *path, cairn_strings *submission, cairn_error *error)
+cairn_status submission_unwrap(const char *path, batch_submission *submission, cairn_error *error)
 {
     char *text = NULL;
     cairn_status status = cairn_file_read(path, BYTES_MAX, &text, NULL, error);
 
-    status = status == CAIRN_OK ? fields_parse(text, PREFIX, path, submission, error) : status;
+    status = status == CAIRN_OK ? fields_parse(FIELDS_OF(submission), text, PREFIX, path, error) : status;
     free(text);
     return status;
 }
@@ -94,7 +101,7 @@ static int enter(void *directory)
     return chdir(directory) == 0 ? 0 : errno;
 }
 
-static int call_command(const cairn_strings *submission, const cairn_strings *argv, cairn_strings *environment,
+static int call_command(const batch_submission *submission, const cairn_strings *argv, cairn_strings *environment,
                         int input, int errors, char **output, cairn_error *error)
 {
     const char *const *const words = (const char *const *)argv->items;
@@ -109,13 +116,13 @@ static int call_command(const cairn_strings *submission, const cairn_strings *ar
                                                  .env = (const char *const *)environment->items,
                                                  .fds = {{STDIN_FILENO, input}, {STDERR_FILENO, errors}},
                                                  .before_exec = enter,
-                                                 .context = (void *)fields_get(submission, "cwd")},
+                                                 .context = (void *)submission->cwd},
                                        .has_user_arguments = true};
 
     return cairn_scheduler_run(&call, output, error);
 }
 
-int submission_send(const cairn_strings *submission, const cairn_strings *words, int errors, char **output)
+int submission_send(const batch_submission *submission, const cairn_strings *words, int errors, char **output)
 {
     cairn_strings argv = {0};
     cairn_strings environment = {0};
@@ -125,16 +132,12 @@ int submission_send(const cairn_strings *submission, const cairn_strings *words,
 
     cairn_strings_add(&argv, "%s", submitter()->command);
     submitter()->prepare_call(submission, &argv, &environment);
-    FIELDS_EACH(word, submission, "sbatch") {
-        cairn_strings_add(&argv, "%s", word);
+    fields_add_all(&argv, &submission->words);
+    if (submission->requeue != NULL) {
+        cairn_strings_add(&argv, "--%srequeue", strcmp(submission->requeue, "no") == 0 ? "no-" : "");
     }
-    FIELDS_EACH(choice, submission, "requeue") {
-        cairn_strings_add(&argv, "--%srequeue", strcmp(choice, "no") == 0 ? "no-" : "");
-    }
-    for (size_t i = 0; i < words->count; i++) {
-        cairn_strings_add(&argv, "%s", words->items[i]);
-    }
-    FIELDS_EACH(variable, submission, "variable") {
+    fields_add_all(&argv, words);
+    FIELDS_EACH(variable, submission->variables) {
         cairn_strings_remove(&environment, variable);
         cairn_strings_add(&environment, "%s", variable);
     }
@@ -143,9 +146,8 @@ int submission_send(const cairn_strings *submission, const cairn_strings *words,
     int input = memfd_create("script", MFD_CLOEXEC);
 
     *output = NULL;
-    if (submission->has_failed || words->has_failed || argv.has_failed || environment.has_failed ||
-        !cairn_pack_ok(&script) || input < 0 || !cairn_write_all(input, script.data, script.bytes) ||
-        lseek(input, 0, SEEK_SET) != 0) {
+    if (argv.has_failed || environment.has_failed || !cairn_pack_ok(&script) || input < 0 ||
+        !cairn_write_all(input, script.data, script.bytes) || lseek(input, 0, SEEK_SET) != 0) {
         (void)cairn_fail(&error, CAIRN_E_NOMEM, "no memory for the script");
     } else {
         status = call_command(submission, &argv, &environment, input, errors, output, &error);

@@ -1,7 +1,5 @@
 #include "command/cli/sbatch/submitter.h"
 
-#include "command/cli/sbatch/fields.h"
-
 static const cairn_scheduler_submitter *chosen;
 
 static bool has_this_job(const cairn_scheduler_submitter *one)
@@ -48,11 +46,11 @@ const cairn_scheduler_submitter *submitter_choose(const char *command)
     return found;
 }
 
-const cairn_scheduler_submitter *submitter_of(const cairn_strings *submission)
+const cairn_scheduler_submitter *submitter_of(const char *system)
 {
     const cairn_scheduler_submitter *const *at = cairn_scheduler_submitters;
 
-    while (*at != NULL && !fields_equal(submission, "system", (*at)->system->key)) {
+    while (*at != NULL && !fields_equal(system, (*at)->system->key)) {
         at++;
     }
     return *at != NULL ? *at : cairn_scheduler_submitters[0];
@@ -60,23 +58,23 @@ const cairn_scheduler_submitter *submitter_of(const cairn_strings *submission)
 
 const char *submitter_command_of(const char *dir)
 {
-    cairn_strings submission = {0};
+    batch_submission submission = {0};
 
-    (void)fields_read(dir, RUNDIR_SBATCH_SUBMISSION, &submission, NULL);
-    const char *const command = submitter_of(&submission)->command;
+    (void)FIELDS_READ(dir, &submission, NULL);
+    const char *const command = submitter_of(submission.system)->command;
 
-    cairn_strings_free(&submission);
+    FIELDS_FREE(&submission);
     return command;
 }
 
 const char *submitter_read_job(const char *dir, const char *id, cairn_scheduler_job *job)
 {
-    cairn_strings queued = {0};
+    batch_queued queued = {0};
 
-    (void)fields_read(dir, RUNDIR_SBATCH_QUEUED, &queued, NULL);
-    const cairn_scheduler *const system = submitter_of(&queued)->system;
+    (void)FIELDS_READ(dir, &queued, NULL);
+    const cairn_scheduler *const system = submitter_of(queued.system)->system;
 
-    cairn_strings_free(&queued);
+    FIELDS_FREE(&queued);
     cairn_scheduler_choose(system);
     const bool has_responded = cairn_scheduler_read_job(id, job);
 

@@ -20,7 +20,7 @@ typedef struct submitter_chains {
     bool is_only_way;      /* no job is requeued */
     bool has_single_tasks; /* the successor of a task is an array that has only this task */
     /* Adds the options of a job that starts when the one in `state` has ended. */
-    void (*add_predecessor)(const cairn_strings *state, cairn_strings *words);
+    void (*add_predecessor)(const batch_state *state, cairn_strings *words);
     /* A line "ID DEPENDENCIES NAME" for each of the user's jobs that has any, to be freed; or
      * NULL. */
     char *(*list_dependents)(bool has_each_task);
@@ -47,11 +47,12 @@ typedef struct cairn_scheduler_submitter {
     const qsub_syntax *syntax; /* NULL: that of sbatch (request.h) */
     /* Adds to a new submission what follows from the options in `seen`, and prints warnings.
      * Returns why it is refused, or NULL. Only a system with a `syntax` has it. */
-    const char *(*complete)(const cairn_strings *seen, cairn_strings *submission);
+    const char *(*complete)(const cairn_strings *seen, batch_submission *submission);
     /* Adds the first options of each call of the command, and the changes of its environment. */
-    void (*prepare_call)(const cairn_strings *submission, cairn_strings *argv, cairn_strings *environment);
-    /* Makes a new job continue the one in `state`, with its task and its logs. */
-    void (*continue_job)(const cairn_strings *state, cairn_strings *submission, cairn_strings *words);
+    void (*prepare_call)(const batch_submission *submission, cairn_strings *argv, cairn_strings *environment);
+    /* Makes a new job continue the one in `state`, with its task and its logs. It may only
+     * point texts of the submission at those of the state. */
+    void (*continue_job)(const batch_state *state, batch_submission *submission, cairn_strings *words);
     /* Finds the id in the command's output, and the cluster if that names one. */
     bool (*parse_submitted)(const char *output, char id[CAIRN_JOB_ID_BYTES], char cluster[CAIRN_JOB_WORD_BYTES]);
     /* The ids of the user's jobs, one a line, to be freed; or NULL. An array may stand for its
@@ -61,13 +62,13 @@ typedef struct cairn_scheduler_submitter {
     const submitter_chains *chains; /* NULL: a run has only one job */
 
     /* The rest is for the job itself. Any function may be NULL. */
-    void (*enter_job)(cairn_strings *submission); /* later jobs get what it adds */
+    void (*enter_job)(batch_submission *submission); /* later jobs get what it adds */
     /* Why a signal has come, if the job's state does not show that. FATE_INTERRUPTED: its time is
      * used up. FATE_CANCELLED: it has exceeded a limit that another start would exceed too, which
      * `cause` then names. FATE_RUNNING: the reason is unknown. */
     cairn_scheduler_fate (*explain_signal)(char cause[SUBMITTER_CAUSE_BYTES]);
     /* Adds the shell that runs the script, unless the system would follow its line #!. */
-    bool (*add_shell)(const cairn_strings *submission, bool names_interpreter, cairn_strings *argv);
+    bool (*add_shell)(const batch_submission *submission, bool names_interpreter, cairn_strings *argv);
     /* Where the system spools a log: the file that it replaces at the job's end, as "HOST:PATH". */
     bool (*find_log)(int fd, char path[CAIRN_PATH_BYTES]);
     uint32_t stop_signals; /* those that precede the job's end, as bits 1 << SIGNAL */
@@ -84,8 +85,8 @@ bool submitter_may_be(const cairn_scheduler_submitter *one);
 /* Chooses the system that has this command, also for command/scheduler/job.h. Returns NULL if there
  * are several and none is installed. */
 const cairn_scheduler_submitter *submitter_choose(const char *command);
-/* The system for which a submission was made. */
-const cairn_scheduler_submitter *submitter_of(const cairn_strings *submission);
+/* The system that a submission names by this key, which may be NULL. */
+const cairn_scheduler_submitter *submitter_of(const char *system);
 /* The command with which the run in DIR was submitted. */
 const char *submitter_command_of(const char *dir);
 /* Asks the system to which DIR was last submitted about a job. Returns its name, or NULL if it does

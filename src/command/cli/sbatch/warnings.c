@@ -1,7 +1,6 @@
 #include "command/cli/sbatch/warnings.h"
 
 #include "command/cli/sbatch/containers.h"
-#include "command/cli/sbatch/fields.h"
 #include "command/cli/sbatch/submitter.h"
 #include "command/supervisor/translation/preview.h"
 #include "foundation/base/array.h"
@@ -21,17 +20,7 @@ static const char time_limits[] =
     "timer[[:space:]]+timeout|parallel[[:space:]][^#]*--timeout|set(Session)?TimeLimit|optimize[(][^#]*timeout|"
     "[$]?[{]?SECONDS[}\"]*[[:space:]]+-[lg][te]|[(][(][^#)]*\\<SECONDS[^#)]*[<>])";
 
-static bool pauses_clock(const cairn_strings *submission)
-{
-    FIELDS_EACH(option, submission, "option") {
-        if (strcmp(option, "pause-clock") == 0) {
-            return true;
-        }
-    }
-    return false;
-}
-
-static void check_script(const cairn_strings *submission, bool is_chain, cairn_strings *warnings)
+static void check_script(const batch_submission *submission, bool is_chain, cairn_strings *warnings)
 {
     const struct {
         const char *pattern, *text; /* NULL: the rule does not apply */
@@ -47,7 +36,7 @@ static void check_script(const cairn_strings *submission, bool is_chain, cairn_s
          "after a rerun the script continues, and does not begin again"},
         {"^[^#]*(srun|mpirun|mpiexec)[[:space:]][^;&|]*scontrol[[:space:]]+requeue",
          "after a requeue from within a step the script continues, and does not begin again"},
-        {pauses_clock(submission) ? NULL : time_limits,
+        {cairn_strings_find(&submission->options, "pause-clock") != NULL ? NULL : time_limits,
          "this time limit may count the wait in the queue between two starts, and end the work early. Remove it, or "
          "give --pause-clock"},
         {"^[^#]*inotifywait.*close_write", "a step that resumes or rolls back closes its unfinished files too"},
@@ -56,25 +45,24 @@ static void check_script(const cairn_strings *submission, bool is_chain, cairn_s
     };
 
     for (size_t i = 0; i < CAIRN_COUNT_OF(rules); i++) {
-        size_t number = 1;
-        size_t at = 0;
-        const char *line;
         regex_t pattern;
 
         if (rules[i].pattern == NULL || regcomp(&pattern, rules[i].pattern, REG_EXTENDED | REG_NOSUB) != 0) {
             continue;
         }
-        while ((line = fields_next(submission, "script", &at)) != NULL && regexec(&pattern, line, 0, NULL, 0) != 0) {
-            number++;
-        }
-        if (line != NULL) {
-            WARN("line %zu (%.40s): %s", number, line + strspn(line, " \t"), rules[i].text);
+        for (size_t k = 0; k < submission->script.count; k++) {
+            const char *const line = submission->script.items[k];
+
+            if (regexec(&pattern, line, 0, NULL, 0) == 0) {
+                WARN("line %zu (%.40s): %s", k + 1, line + strspn(line, " \t"), rules[i].text);
+                break;
+            }
         }
         regfree(&pattern);
     }
 }
 
-static void check_launchers(const cairn_strings *submission, cairn_strings *warnings)
+static void check_launchers(const batch_submission *submission, cairn_strings *warnings)
 {
     cairn_pack joined = {0};
     cairn_strings images = {0};
@@ -82,7 +70,7 @@ static void check_launchers(const cairn_strings *submission, cairn_strings *warn
     size_t number = 0;
     size_t first = 0;
 
-    FIELDS_EACH(line, submission, "script") {
+    FIELDS_EACH(line, submission->script) {
         const size_t length = strlen(line);
         const bool continues = length > 0 && line[length - 1] == '\\';
 
@@ -120,12 +108,11 @@ static void check_dir(const char *dir, cairn_strings *warnings)
     }
 }
 
-void warnings_collect(const cairn_strings *submission, const cairn_strings *seen, cairn_strings *warnings)
+void warnings_collect(const batch_submission *submission, const cairn_strings *seen, cairn_strings *warnings)
 {
-    const char *const dir = fields_get(submission, "dir");
-    const char *const resources = fields_get(seen, "gres");
-    const char *const array = fields_get(seen, "array");
-    const bool is_chain = fields_get(seen, "no-requeue") != NULL;
+    const char *const resources = request_value(seen, "gres");
+    const char *const array = request_value(seen, "array");
+    const bool is_chain = request_has(seen, "no-requeue");
     bool has_gpus = resources != NULL && strstr(resources, "gpu") != NULL;
 
     for (size_t i = 0; i < seen->count; i++) {
@@ -137,15 +124,15 @@ void warnings_collect(const cairn_strings *submission, const cairn_strings *seen
     } rules[] = {
         {has_gpus, "a command that uses a GPU cannot be saved, so it must fit in one allocation. After an interruption "
                    "it begins again, with the files and the log as they were before it; the work before it is kept"},
-        {fields_get(seen, "signal") != NULL && fields_get(submission, "total-time") == NULL,
+        {request_has(seen, "signal") && submission->total_time == NULL,
          "--signal is not sent, since the run continues after each time limit. If the script needs it to end, give "
          "--cairn-total-time"},
-        {fields_get(seen, "container") != NULL, "--container: it must have Cairn, Slurm and DIR at the same paths"},
-        {is_chain && fields_get(seen, "mail-type") != NULL,
+        {request_has(seen, "container"), "--container: it must have Cairn, Slurm and DIR at the same paths"},
+        {is_chain && request_has(seen, "mail-type"),
          "--mail-type: with --no-requeue, all jobs of the chain but the last are reported as failed"},
         {is_chain && array != NULL && strchr(array, '%') != NULL,
          "--array: with --no-requeue, the limit of simultaneous tasks counts only the first job of each"},
-        {is_chain && fields_get(seen, "export-file") != NULL,
+        {is_chain && request_has(seen, "export-file"),
          "--export-file: with --no-requeue, it must be a file that lasts as long as the run"},
     };
     for (size_t i = 0; i < CAIRN_COUNT_OF(rules); i++) {
@@ -153,7 +140,7 @@ void warnings_collect(const cairn_strings *submission, const cairn_strings *seen
             WARN("%s", rules[i].text);
         }
     }
-    check_dir(dir != NULL ? dir : fields_get(submission, "parent"), warnings);
+    check_dir(submission->dir != NULL ? submission->dir : submission->parent, warnings);
     check_script(submission, is_chain, warnings);
     check_launchers(submission, warnings);
 }

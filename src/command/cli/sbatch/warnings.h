@@ -2,9 +2,9 @@
 #ifndef CAIRN_CLI_SBATCH_WARNINGS_H
 #define CAIRN_CLI_SBATCH_WARNINGS_H
 
-#include "foundation/base/string_list.h"
+#include "command/cli/sbatch/fields.h"
 
 /* `seen` has sbatch's options (request.h). */
-void warnings_collect(const cairn_strings *submission, const cairn_strings *seen, cairn_strings *warnings);
+void warnings_collect(const batch_submission *submission, const cairn_strings *seen, cairn_strings *warnings);
 
 #endif

@@ -1,7 +1,7 @@
 /* cairn verify: reads every byte of snapshots, and reports what a resume will do. */
 #include "command/cli/cli.h"
 #include "command/cli/common.h"
-#include "command/cli/sbatch/fields.h"
+#include "command/cli/sbatch/submission.h"
 #include "command/supervisor/check/check.h"
 #include "foundation/os/file.h"
 #include "protocols/snapshot/store/aside.h"
@@ -118,15 +118,13 @@ static void add_snapshot(void *context, uint64_t step, const cairn_snapshot_find
 /* ---------------------------------------------------------------- the resume */
 
 /* A restored shell goes on reading its script. */
-static void check_batch_script(cairn_check *check, const cairn_strings *submission)
+static void check_batch_script(cairn_check *check, const batch_submission *submission)
 {
     char path[CAIRN_PATH_BYTES];
     cairn_pack submitted = {0};
     char *text = NULL;
 
-    FIELDS_EACH(line, submission, "script") {
-        cairn_pack_printf(&submitted, "%s\n", line);
-    }
+    submission_print_script(submission, &submitted);
     (void)cairn_rundir_path(path, check->dir, RUNDIR_SBATCH_SCRIPT, NULL);
     if (cairn_pack_string(&submitted) != NULL &&
         (cairn_file_read(path, SIZE_MAX, &text, NULL, NULL) != CAIRN_OK || strcmp(text, (char *)submitted.data) != 0)) {
@@ -143,22 +141,24 @@ static void check_batch_script(cairn_check *check, const cairn_strings *submissi
  * another user are not read. */
 static void check_batch(cairn_check *check)
 {
-    cairn_strings fields = {0};
+    batch_state state = {0};
+    batch_submission submission = {0};
     cairn_error error;
-    cairn_status status = fields_read(check->dir, RUNDIR_SBATCH_STATE, &fields, &error);
+    cairn_status status = FIELDS_READ(check->dir, &state, &error);
     const bool was_submitted = status != CAIRN_E_NOT_FOUND;
 
     if (status != CAIRN_OK && status != CAIRN_E_NOT_FOUND && status != CAIRN_E_ACCESS) {
         cairn_check_refuse(check, status, "%s. Remove it, and run `cairn sbatch --resume`", error.text);
     }
-    status = fields_read(check->dir, RUNDIR_SBATCH_SUBMISSION, &fields, &error);
+    status = FIELDS_READ(check->dir, &submission, &error);
     if (status == CAIRN_OK) {
-        check_batch_script(check, &fields);
+        check_batch_script(check, &submission);
     } else if (status != CAIRN_E_ACCESS && (status != CAIRN_E_NOT_FOUND || was_submitted)) {
         cairn_check_refuse(check, status, "%s. Restore it from a copy, or run `cairn resume` in a job of your own",
                            error.text);
     }
-    cairn_strings_free(&fields);
+    FIELDS_FREE(&state);
+    FIELDS_FREE(&submission);
 }
 
 static void print_point(const cairn_resume_point *point)

@@ -19,7 +19,7 @@ static cairn_requeued read_request(const job *j)
     cairn_requeued requeued;
 
     (void)cairn_requeued_read(j->dir, &requeued, NULL);
-    requeued.is_pending = requeued.is_pending && requeued.count > fields_number(&j->state, "requeued");
+    requeued.is_pending = requeued.is_pending && requeued.count > j->state.requeued;
     return requeued;
 }
 
@@ -42,8 +42,8 @@ bool job_again_begin(job *j)
     if (requeued.is_pending) {
         NOTE("the script has requeued its job, and begins again");
         job_log_begin_again(&j->submission);
-        cairn_strings_remove(&j->state, "began"); /* each beginning has the whole total time */
-        fields_set(&j->state, "requeued", "%u", requeued.count);
+        j->state.began = 0; /* each beginning has the whole total time */
+        j->state.requeued = requeued.count;
     }
     return requeued.is_pending;
 }

@@ -23,10 +23,10 @@ static void choose_default_dir(job *j)
     const int length = (int)strcspn(j->start.id, "_");
     char parent[CAIRN_PATH_BYTES];
 
-    (void)cairn_path_format(j->dir, NULL, "%s/%.*s", fields_get(&j->submission, "parent"), length, j->start.id);
+    (void)cairn_path_format(j->dir, NULL, "%s/%.*s", j->submission.parent, length, j->start.id);
     if (access(j->dir, F_OK) != 0) {
-        (void)index_parent(parent, cairn_path_parent(parent, fields_get(&j->submission, "parent")), true);
-        fields_set(&j->submission, "parent", "%s", parent);
+        (void)index_parent(parent, cairn_path_parent(parent, j->submission.parent), true);
+        FIELDS_SET(&j->submission, parent, "%s", parent);
         (void)cairn_path_format(j->dir, NULL, "%s/%.*s", parent, length, j->start.id);
     }
 }
@@ -36,34 +36,33 @@ static void follow_rerun_status(job *j)
 {
     const int status = submitter()->rerun_status;
 
-    if (status != 0 && !j->is_first_start && fields_number(&j->state, "status") == (uint64_t)status) {
+    if (status != 0 && !j->is_first_start && j->state.status.value == (uint64_t)status) {
         j->is_first_start = true;
-        cairn_strings_remove(&j->submission, "continues");
-        cairn_strings_add(&j->submission, "option=start-over");
+        j->submission.continues = false;
+        cairn_strings_add(&j->submission.options, "start-over");
     }
 }
 
 /* Nothing is written to a DIR that is refused. */
 cairn_status job_enter_dir(job *j, cairn_error *error)
 {
-    const char *const given = fields_get(&j->submission, "dir");
     const char *const task = strchr(j->start.id, '_');
     char path[CAIRN_PATH_BYTES];
 
-    if (given != NULL) {
-        (void)cairn_path_format(j->dir, NULL, "%s", given);
+    if (j->submission.dir != NULL) {
+        (void)cairn_path_format(j->dir, NULL, "%s", j->submission.dir);
     } else {
         choose_default_dir(j);
     }
-    const bool is_new_run = fields_get(&j->submission, "continues") == NULL;
+    const bool is_new_run = !j->submission.continues;
 
     if (task != NULL && is_new_run) {
         (void)cairn_rundir_make(j->dir, NULL);
         (void)cairn_path_format(j->dir, NULL, "%s/%s", j->dir, task + 1);
     }
-    const cairn_status reading = fields_read(j->dir, RUNDIR_SBATCH_STATE, &j->state, error);
+    const cairn_status reading = FIELDS_READ(j->dir, &j->state, error);
 
-    j->is_first_start = !fields_equal(&j->state, "token", fields_get(&j->submission, "token"));
+    j->is_first_start = !fields_equal(j->state.token, j->submission.token);
     const cairn_status status = j->is_first_start && is_new_run ? contents_check_dir(j->dir, false, error)
                                                                 : cairn_rundir_check_owner(j->dir, error);
     if (status != CAIRN_OK || (reading != CAIRN_OK && reading != CAIRN_E_NOT_FOUND)) {
@@ -81,7 +80,7 @@ cairn_status job_enter_dir(job *j, cairn_error *error)
 
 cairn_status job_store_submission(job *j, cairn_error *error)
 {
-    const bool is_new_run = fields_get(&j->submission, "continues") == NULL;
+    const bool is_new_run = !j->submission.continues;
     cairn_status status = is_new_run ? contents_check_free(j->dir, &j->submission, error) : CAIRN_OK;
     cairn_pack script = {0};
     cairn_error warning;
@@ -89,7 +88,7 @@ cairn_status job_store_submission(job *j, cairn_error *error)
 
     if (status == CAIRN_OK && is_new_run) {
         job_log_truncate(&j->submission, j->dir);
-        FIELDS_EACH(text, &j->submission, "warning") {
+        FIELDS_EACH(text, j->submission.warnings) {
             NOTE("warning: %s", text);
         }
         if (cairn_rundir_keep_other(j->dir, RUNDIR_RECORD, &warning)) {
@@ -103,27 +102,22 @@ cairn_status job_store_submission(job *j, cairn_error *error)
         }
         (void)cairn_rundir_path(path, j->dir, RUNDIR_REQUEUED, NULL);
         (void)unlink(path);
-        cairn_strings_free(&j->state);
-        FIELDS_EACH(line, &j->submission, "script") {
-            cairn_pack_printf(&script, "%s\n", line);
-        }
+        FIELDS_FREE(&j->state);
+        submission_print_script(&j->submission, &script);
         status = fields_write_text(j->dir, RUNDIR_SBATCH_SCRIPT, &script, error);
     }
     free(script.data);
-    for (const char *const *name = CAIRN_ARGV("starts", "idle", "progress", "array", "task", "unfit-start", "excluded");
-         *name != NULL; name++) {
-        cairn_strings_remove(&j->state, *name);
-    }
+    j->state.starts = j->state.idle_starts = j->state.unfit_start = 0;
+    j->state.progress = j->state.array = j->state.task = j->state.excluded = NULL;
     if (cairn_scheduler_getenv(SCHEDULER_ARRAY_TASK) != NULL) {
-        const char *const count = fields_get(&j->submission, "tasks");
+        const optional_number count = j->submission.tasks;
 
-        fields_set(&j->state, "task", "%s", cairn_scheduler_getenv(SCHEDULER_ARRAY_TASK));
-        fields_set(&j->state, "tasks", "%" PRIu64,
-                   cairn_leading_u64(count != NULL ? count : getenv("SLURM_ARRAY_TASK_COUNT"), 1));
-        fields_set(&j->state, "array", "%.*s", (int)strcspn(j->start.id, "_"), j->start.id);
+        FIELDS_SET(&j->state, task, "%s", cairn_scheduler_getenv(SCHEDULER_ARRAY_TASK));
+        j->state.tasks = count.is_set ? count.value : cairn_leading_u64(getenv("SLURM_ARRAY_TASK_COUNT"), 1);
+        FIELDS_SET(&j->state, array, "%.*s", (int)strcspn(j->start.id, "_"), j->start.id);
     }
-    fields_set(&j->state, "token", "%s", fields_get(&j->submission, "token"));
-    return status == CAIRN_OK ? fields_write(j->dir, RUNDIR_SBATCH_SUBMISSION, &j->submission, error) : status;
+    j->state.token = j->submission.token;
+    return status == CAIRN_OK ? FIELDS_WRITE(j->dir, &j->submission, error) : status;
 }
 
 /* A task of an array also has an id of its own, unless it has taken that of the array. */
@@ -131,12 +125,11 @@ static void add_ids(job *j)
 {
     const char *const own = getenv("SLURM_JOB_ID");
     const char *const array = getenv("SLURM_ARRAY_JOB_ID");
-    const bool has_two =
-        own != NULL && array != NULL && (strcmp(own, array) != 0 || fields_get(&j->submission, "continues") != NULL);
+    const bool has_two = own != NULL && array != NULL && (strcmp(own, array) != 0 || j->submission.continues);
 
     for (const char *const *id = CAIRN_ARGV(j->start.id, has_two ? own : NULL); *id != NULL; id++) {
-        cairn_strings_add(&j->state, "link=%s", *id);
-        index_add(fields_get(&j->submission, "index"), *id, j->dir);
+        cairn_strings_add(&j->state.links, "%s", *id);
+        index_add(j->submission.index, *id, j->dir);
     }
 }
 
@@ -144,34 +137,33 @@ void job_note_start(job *j)
 {
     const char *const nodes = cairn_scheduler_getenv(SCHEDULER_HOSTS);
     char host[CAIRN_HOST_NAME_BYTES];
-    const uint64_t starts = fields_number(&j->state, "starts");
+    const uint64_t starts = j->state.starts;
     cairn_pack progress = {0};
 
-    if (!fields_equal(&j->state, "job", j->start.id)) {
+    if (!fields_equal(j->state.job, j->start.id)) {
         add_ids(j);
     }
-    job_log_remove_notice(fields_get(&j->state, "own-id"));
+    job_log_remove_notice(j->state.own_id);
     const bool begins_again = job_again_begin(j);
 
     job_log_note_paths(&j->state);
     contents_progress(j->dir, &progress);
     job_count_time(j);
     const bool is_idle =
-        contents_take_idleness(j->dir, fields_get(&j->state, "progress"), cairn_pack_string(&progress)) &&
-        !begins_again;
+        contents_take_idleness(j->dir, j->state.progress, cairn_pack_string(&progress)) && !begins_again;
     if (!job_follows_unfit_start(j)) {
-        fields_set(&j->state, "idle", "%" PRIu64, is_idle ? fields_number(&j->state, "idle") + 1 : 0);
+        j->state.idle_starts = is_idle ? j->state.idle_starts + 1 : 0;
     }
     job_note_nodes(j);
-    fields_set(&j->state, "progress", "%s", cairn_shell_text(&progress));
-    fields_set(&j->state, "job", "%s", j->start.id);
-    fields_set(&j->state, "own-id", "%s", cairn_scheduler_getenv(SCHEDULER_JOB_ID));
-    fields_set(&j->state, "pid", "%d", (int)getpid());
-    fields_set(&j->state, "restarts", "%" PRIu64, j->start.restarts);
-    fields_set(&j->state, "starts", "%" PRIu64, starts + 1);
-    for (const char *const *name = CAIRN_ARGV("next", "continues", "status"); *name != NULL; name++) {
-        cairn_strings_remove(&j->state, *name);
-    }
+    FIELDS_SET(&j->state, progress, "%s", cairn_shell_text(&progress));
+    j->state.job = j->start.id;
+    FIELDS_SET(&j->state, own_id, "%s", cairn_scheduler_getenv(SCHEDULER_JOB_ID));
+    j->state.pid = (uint64_t)getpid();
+    j->state.restarts = j->start.restarts;
+    j->state.starts = starts + 1;
+    j->state.next = NULL;
+    j->state.continues = false;
+    j->state.status = (optional_number){0};
     NOTE("start %" PRIu64 " on %s", starts, nodes != NULL ? nodes : cairn_host_name(host));
     free(progress.data);
 }

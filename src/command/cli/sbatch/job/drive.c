@@ -15,7 +15,7 @@
 
 static cairn_status save(job *j, cairn_error *error)
 {
-    return fields_write(j->dir, RUNDIR_SBATCH_STATE, &j->state, error);
+    return FIELDS_WRITE(j->dir, &j->state, error);
 }
 
 /* Returns the exit status of a start that cannot do without `write`. */
@@ -40,13 +40,12 @@ static cairn_stop_kind read_stop(const job *j)
 /* On a node that was cut off, this start may outlive the beginning of the next one. */
 static bool is_superseded(const job *j)
 {
-    cairn_strings stored = {0};
-    const bool is = fields_read(j->dir, RUNDIR_SBATCH_STATE, &stored, NULL) == CAIRN_OK &&
-                    (!fields_equal(&stored, "job", j->start.id) || fields_get(&stored, "continues") != NULL ||
-                     fields_number(&stored, "restarts") != j->start.restarts ||
-                     fields_number(&stored, "starts") != fields_number(&j->state, "starts"));
+    batch_state stored = {0};
+    const bool is = FIELDS_READ(j->dir, &stored, NULL) == CAIRN_OK &&
+                    (!fields_equal(stored.job, j->start.id) || stored.continues ||
+                     stored.restarts != j->start.restarts || stored.starts != j->state.starts);
 
-    cairn_strings_free(&stored);
+    FIELDS_FREE(&stored);
     return is;
 }
 
@@ -104,14 +103,14 @@ static int ask(job *j)
 
     switch (j->course.action) {
     case JOB_ASK_PREDECESSOR:
-        return cairn_scheduler_read_job(fields_get(&j->submission, "follows"), &said) &&
-               slurm_job_is(&said, "CANCELLED") && !said.is_interrupted;
+        return cairn_scheduler_read_job(j->submission.follows, &said) && slurm_job_is(&said, "CANCELLED") &&
+               !said.is_interrupted;
     case JOB_ASK_IF_CHAINED:
         return cairn_scheduler_read_job(j->start.id, &said) && said.forbids_requeue;
     case JOB_ASK_FATE:
         return (int)ask_fate(j);
     case JOB_ASK_SUCCESSOR:
-        return cairn_scheduler_read_job(fields_get(&j->state, "next"), &said) && !said.is_active;
+        return cairn_scheduler_read_job(j->state.next, &said) && !said.is_active;
     case JOB_REQUEUE:
         if (submitter()->chains == NULL || !submitter()->chains->is_only_way) {
             NOTE("%s; requeueing", j->course.why);
@@ -149,7 +148,7 @@ static void name_obstacle(const job *j)
 {
     char obstacle[600];
 
-    if (fields_number(&j->state, "idle") > 0 && j->course.exit_status == CAIRN_EXIT_GAVE_UP &&
+    if (j->state.idle_starts > 0 && j->course.exit_status == CAIRN_EXIT_GAVE_UP &&
         contents_find_obstacle(j->dir, obstacle, sizeof obstacle)) {
         slurm_log(NULL, j->start.id, "%s. It has not ended within one allocation: resume with a longer time limit",
                   obstacle);
@@ -171,10 +170,10 @@ static int act(job *j)
         slurm_log(NULL, j->start.id, "not started: %s was removed, or another job has resumed its run", j->dir);
         return 0;
     case JOB_REFUSE_ENDED:
-        NOTE("not started: the run has ended with status %s", fields_get(&j->state, "status"));
+        NOTE("not started: the run has ended with status %d", (int)j->state.status.value);
         return 0;
     case JOB_FORGET_SUCCESSOR:
-        cairn_strings_remove(&j->state, "next");
+        j->state.next = NULL;
         return 0;
     case JOB_ASK_TO_YIELD: /* a supervisor waits for that of another job, which is on a node that was cut off */
         if (cairn_rundir_is_held(j->dir, false, NULL) && read_stop(j) == CAIRN_STOP_NONE) {
@@ -200,8 +199,8 @@ static int act(job *j)
     case JOB_CHECK_HELD:
         return cairn_rundir_is_held(j->dir, false, NULL);
     case JOB_RECORD_CONTINUES:
-        NOTE("%s; job %s continues", why, fields_get(&j->state, "next"));
-        fields_set(&j->state, "continues", "1");
+        NOTE("%s; job %s continues", why, j->state.next);
+        j->state.continues = true;
         (void)save(j, NULL);
         return 0;
     case JOB_RECORD_UNFIT:
@@ -217,8 +216,8 @@ static int act(job *j)
                   submitter()->command, j->start.id);
         return 0;
     case JOB_RECORD_END:
-        fields_set(&j->state, "status", "%d", j->course.exit_status);
-        cairn_strings_remove(&j->state, "continues");
+        j->state.status = (optional_number){true, (uint64_t)j->course.exit_status};
+        j->state.continues = false;
         (void)save(j, NULL);
         return 0;
     case JOB_REMOVE_BULK:
@@ -231,19 +230,18 @@ static int act(job *j)
 
 static job_facts facts_of(const job *j)
 {
-    const char *const before = fields_get(&j->submission, "follows");
-    const char *const most = fields_get(&j->submission, "requeues");
-    const char *const status = fields_get(&j->state, "status");
+    const char *const before = j->submission.follows;
+    const char *const most = j->submission.requeues;
 
     return (job_facts){.is_first_start = j->is_first_start,
-                       .is_new_link = before != NULL && !fields_equal(&j->state, "job", j->start.id),
-                       .names_predecessor = before != NULL && fields_equal(&j->state, "job", before),
-                       .is_told_to_continue = fields_get(&j->state, "continues") != NULL,
-                       .has_successor = fields_get(&j->state, "next") != NULL,
-                       .status = status != NULL ? (int)cairn_leading_u64(status, CAIRN_EXIT_FAILURE) : JOB_UNDECIDED,
-                       .starts = fields_number(&j->state, "starts"),
-                       .idle_starts = fields_number(&j->state, "idle"),
-                       .unfit_starts = fields_number(&j->state, "unfit-starts"),
+                       .is_new_link = before != NULL && !fields_equal(j->state.job, j->start.id),
+                       .names_predecessor = before != NULL && fields_equal(j->state.job, before),
+                       .is_told_to_continue = j->state.continues,
+                       .has_successor = j->state.next != NULL,
+                       .status = j->state.status.is_set ? (int)j->state.status.value : JOB_UNDECIDED,
+                       .starts = j->state.starts,
+                       .idle_starts = j->state.idle_starts,
+                       .unfit_starts = j->state.unfit_starts,
                        .has_unfit_nodes = j->unfit.count > 0,
                        .requeues_max = most != NULL ? cairn_leading_u64(most, 0) : UINT64_MAX,
                        .is_out_of_time = job_is_out_of_time(j),

@@ -228,19 +228,19 @@ static cairn_scheduler_fate requeue(char *const *words, const cairn_scheduler_st
     return fate;
 }
 
-static bool submit_successor(const char *dir, cairn_strings *state)
+static bool submit_successor(const char *dir, batch_state *state)
 {
-    cairn_strings submission = {0};
-    const bool is_read = fields_read(dir, RUNDIR_SBATCH_SUBMISSION, &submission, NULL) == CAIRN_OK;
+    batch_submission submission = {0};
+    const bool is_read = FIELDS_READ(dir, &submission, NULL) == CAIRN_OK;
     const bool is_submitted = is_read && chain_extend(dir, &submission, state);
 
-    cairn_strings_free(&submission);
+    FIELDS_FREE(&submission);
     return is_submitted;
 }
 
 /* Carries out an action of course.h, and returns its answer. `dir` is "" for slurm/cairn.sh. */
 static int act(const job_course *course, char *const *words, const cairn_scheduler_start *start,
-               const cairn_scheduler_job *job, cairn_strings *state)
+               const cairn_scheduler_job *job, batch_state *state)
 {
     const char *const dir = words[DIR];
 
@@ -248,13 +248,12 @@ static int act(const job_course *course, char *const *words, const cairn_schedul
     case JOB_REQUEUE:
         return (int)requeue(words, start, job);
     case JOB_READ_STATE:
-        return dir[0] != '\0' && fields_read(dir, RUNDIR_SBATCH_STATE, state, NULL) == CAIRN_OK &&
-               fields_equal(state, "job", start->id);
+        return dir[0] != '\0' && FIELDS_READ(dir, state, NULL) == CAIRN_OK && fields_equal(state->job, start->id);
     case JOB_SUBMIT_SUCCESSOR:
         return submit_successor(dir, state);
     case JOB_RECORD_CONTINUES:
-        fields_set(state, "continues", "1");
-        return fields_write(dir, RUNDIR_SBATCH_STATE, state, NULL) == CAIRN_OK;
+        state->continues = true;
+        return FIELDS_WRITE(dir, state, NULL) == CAIRN_OK;
     case JOB_HAND_OVER:
         chain_hand_over(dir, state);
         return 0;
@@ -273,17 +272,17 @@ static bool act_on_loss(char *const *words, const cairn_scheduler_start *start, 
 {
     job_course course = {.exit_status = JOB_UNDECIDED};
     job_facts facts = {.forbids_requeue = job->forbids_requeue};
-    cairn_strings state = {0};
+    batch_state state = {0};
 
     job_course_begin(&course, &facts, JOB_ON_NODE_LOST);
     while (course.action != JOB_NOTHING) {
         const int answer = act(&course, words, start, job, &state);
 
         CAIRN_DEBUG(DEBUG_BATCH, "%s: %s (answer %d)", course.why, job_action_text(course.action), answer);
-        facts.has_successor = fields_get(&state, "next") != NULL;
+        facts.has_successor = state.next != NULL;
         job_course_step(&course, &facts, answer);
     }
-    cairn_strings_free(&state);
+    FIELDS_FREE(&state);
     return !course.must_repeat;
 }
 

@@ -30,17 +30,17 @@ static void add_interpreter(const char *line, cairn_strings *argv)
 
 static cairn_status launch(job *j, cairn_error *error)
 {
-    const bool is_first_to_resume = fields_number(&j->state, "unfit-starts") + 1 == fields_number(&j->state, "starts");
+    const bool is_first_to_resume = j->state.unfit_starts + 1 == j->state.starts;
     char script[CAIRN_PATH_BYTES];
     cairn_strings argv = {0};
     sigset_t held;
 
-    for (const char *const *word = CAIRN_ARGV(fields_get(&j->submission, "cairn"), "run", "--transparent", "--script",
-                                              "--dir", j->dir, "--take-over=120", "--obey-stop");
+    for (const char *const *word = CAIRN_ARGV(j->submission.cairn, "run", "--transparent", "--script", "--dir", j->dir,
+                                              "--take-over=120", "--obey-stop");
          *word != NULL; word++) {
         cairn_strings_add(&argv, "%s", *word);
     }
-    FIELDS_EACH(option, &j->submission, "option") {
+    FIELDS_EACH(option, j->submission.options) {
         const cairn_usage_row *const row = run_find_option(option);
 
         if (j->is_first_start || row == NULL || !run_is_one_time(row) || strcmp(option, "ignore-cpu-features") == 0 ||
@@ -52,7 +52,7 @@ static cairn_status launch(job *j, cairn_error *error)
         cairn_strings_add(&argv, "--unless-done=0");
     }
     cairn_strings_add(&argv, "--");
-    const char *const line = fields_get(&j->submission, "script");
+    const char *const line = j->submission.script.items[0];
 
     if (submitter()->add_shell == NULL ||
         !submitter()->add_shell(&j->submission, request_names_interpreter(line), &argv)) {
@@ -60,9 +60,7 @@ static cairn_status launch(job *j, cairn_error *error)
     }
     (void)cairn_rundir_path(script, j->dir, RUNDIR_SBATCH_SCRIPT, NULL);
     cairn_strings_add(&argv, "%s", script);
-    FIELDS_EACH(argument, &j->submission, "argument") {
-        cairn_strings_add(&argv, "%s", argument);
-    }
+    fields_add_all(&argv, &j->submission.arguments);
     (void)sigemptyset(&held);
     (void)sigaddset(&held, SIGUSR2);
     (void)sigaddset(&held, SIGRTMIN);
@@ -86,18 +84,18 @@ static void block_signals(job *j)
     (void)sigprocmask(SIG_BLOCK, &j->signals, NULL);
 }
 
-static void prepare_environment(cairn_strings *submission)
+static void prepare_environment(batch_submission *submission)
 {
-    if (fields_get(submission, "path") != NULL) {
-        (void)setenv("PATH", fields_get(submission, "path"), 0); /* --export=NAME leaves none */
+    if (submission->path != NULL) {
+        (void)setenv("PATH", submission->path, 0); /* --export=NAME leaves none */
     }
-    cairn_config_set(CONFIG_SUBMISSION, fields_get(submission, "token"));
+    cairn_config_set(CONFIG_SUBMISSION, submission->token);
     if (submitter()->enter_job != NULL) {
         submitter()->enter_job(submission);
     }
     cairn_config_set(CONFIG_DIR, NULL); /* a job that the script submits has its own */
-    if (fields_get(submission, "log") != NULL) {
-        cairn_config_set(CONFIG_LOG, fields_get(submission, "log"));
+    if (submission->log != NULL) {
+        cairn_config_set(CONFIG_LOG, submission->log);
     }
     (void)cairn_rundir_debug_start("batch-job", NULL); /* the supervisor reports an unknown topic */
 }
@@ -108,9 +106,12 @@ static cairn_status run_this_start(job *j, const char *wrapper, cairn_error *err
     if (status != CAIRN_OK) {
         return status;
     }
-    if (!cairn_scheduler_has_job() || cairn_scheduler_current() != submitter_of(&j->submission)->system) {
+    if (j->submission.script.count == 0) {
+        return cairn_fail(error, CAIRN_E_CORRUPT, "%s: the user's script is missing", wrapper);
+    }
+    if (!cairn_scheduler_has_job() || cairn_scheduler_current() != submitter_of(j->submission.system)->system) {
         return cairn_fail(error, CAIRN_E_STATE, "%s runs only as a %s job", wrapper,
-                          submitter_of(&j->submission)->system->name);
+                          submitter_of(j->submission.system)->system->name);
     }
     prepare_environment(&j->submission);
     job_start_clock(j);
@@ -134,9 +135,8 @@ static cairn_status run_this_start(job *j, const char *wrapper, cairn_error *err
     if (status != CAIRN_OK) {
         return status;
     }
-    const char *const period = fields_get(&j->submission, "guard");
-    if (period != NULL && cairn_fork(SIGKILL) == 0) {
-        guard_keep(j->log, j->dir, period);
+    if (j->submission.guard_period != NULL && cairn_fork(SIGKILL) == 0) {
+        guard_keep(j->log, j->dir, j->submission.guard_period);
         _exit(CAIRN_EXIT_OK);
     }
     j->run_status = job_watch(j);
@@ -149,7 +149,7 @@ static cairn_status run_this_start(job *j, const char *wrapper, cairn_error *err
     if (j->run_status == CAIRN_EXIT_STOPPED) {
         job_leave_comment(j);
     }
-    if (fields_get(&j->state, "continues") != NULL) {
+    if (j->state.continues) {
         j->course.exit_status = chain_status_of_link();
     }
     return CAIRN_OK;
@@ -167,11 +167,11 @@ int job_run(const char *wrapper)
     if (status != CAIRN_OK) {
         slurm_log(NULL, j.start.id, "%s", error.text);
     }
-    if (fields_get(&j.submission, "continues") != NULL && !j.has_whole_log) {
+    if (j.submission.continues && !j.has_whole_log) {
         job_log_keep_earlier();
     }
-    cairn_strings_free(&j.submission);
-    cairn_strings_free(&j.state);
+    FIELDS_FREE(&j.submission);
+    FIELDS_FREE(&j.state);
     cairn_strings_free(&j.unfit);
     return status != CAIRN_OK ? cairn_exit_code(status) : cairn_scheduler_exit_status(j.course.exit_status);
 }

@@ -16,20 +16,18 @@
 #define COPY_BYTES         65536
 #define MESSAGES_BYTES_MAX ((size_t)1 << 20)
 
-static bool asks_to_append(const cairn_strings *submission)
+static bool asks_to_append(const batch_submission *submission)
 {
-    const char *const mode = fields_get(submission, "open-mode");
 
-    return mode != NULL && strchr("aA", mode[0]) != NULL;
+    return submission->open_mode != NULL && strchr("aA", submission->open_mode[0]) != NULL;
 }
 
-static bool has_own_log(const cairn_strings *submission)
+static bool has_own_log(const batch_submission *submission)
 {
-    return fields_get(submission, "own-log") != NULL ||
-           (getenv("SLURM_ARRAY_TASK_ID") == NULL && !asks_to_append(submission));
+    return submission->has_own_log || (getenv("SLURM_ARRAY_TASK_ID") == NULL && !asks_to_append(submission));
 }
 
-void job_log_declare(const cairn_strings *submission)
+void job_log_declare(const batch_submission *submission)
 {
     const bool is_own = has_own_log(submission);
 
@@ -42,22 +40,22 @@ void job_log_declare(const cairn_strings *submission)
 /* ---------------------------------------------------------------- the first start */
 
 /* What was written since the submission is another job's, or that of a site's prolog. */
-static bool is_stale(int fd, const cairn_strings *submission)
+static bool is_stale(int fd, const batch_submission *submission)
 {
     struct statx file;
 
     return statx(fd, "", AT_EMPTY_PATH | AT_STATX_FORCE_SYNC, STATX_BASIC_STATS, &file) == 0 &&
            S_ISREG(file.stx_mode) && file.stx_size > 0 &&
-           ((uint64_t)file.stx_mtime.tv_sec * 1000000000) + file.stx_mtime.tv_nsec < fields_number(submission, "time");
+           ((uint64_t)file.stx_mtime.tv_sec * 1000000000) + file.stx_mtime.tv_nsec < submission->time_ns;
 }
 
 /* A file server's clock may lag. But a task records its logs before it prints, so one other task
  * of the array tells whether this log is common to them. */
-static bool is_used_by_task(int fd, const cairn_strings *submission, const char *dir)
+static bool is_used_by_task(int fd, const batch_submission *submission, const char *dir)
 {
     char parent[CAIRN_PATH_BYTES];
     char path[CAIRN_PATH_BYTES];
-    cairn_strings state = {0};
+    batch_state state = {0};
     bool is_used = false;
 
     if (getenv("SLURM_ARRAY_TASK_ID") == NULL) {
@@ -65,27 +63,26 @@ static bool is_used_by_task(int fd, const cairn_strings *submission, const char 
     }
     cairn_fs_refresh(AT_FDCWD, cairn_path_parent(parent, dir));
     CAIRN_DIR_EACH(entry, parent) {
-        if (fields_read(cairn_path_join(path, parent, entry.name), RUNDIR_SBATCH_STATE, &state, NULL) == CAIRN_OK &&
-            fields_equal(&state, "token", fields_get(submission, "token"))) {
-            is_used = cairn_proc_fd_path(fd, path) &&
-                      (fields_equal(&state, "output", path) || fields_equal(&state, "error", path));
+        if (FIELDS_READ(cairn_path_join(path, parent, entry.name), &state, NULL) == CAIRN_OK &&
+            fields_equal(state.token, submission->token)) {
+            is_used =
+                cairn_proc_fd_path(fd, path) && (fields_equal(state.output, path) || fields_equal(state.error, path));
             break;
         }
     }
-    cairn_strings_free(&state);
+    FIELDS_FREE(&state);
     return is_used;
 }
 
-static bool truncates(const cairn_strings *submission)
+static bool truncates(const batch_submission *submission)
 {
     char appends[CAIRN_JOB_WORD_BYTES];
 
-    return fields_get(submission, "open-mode") != NULL
-               ? !asks_to_append(submission)
-               : slurm_setting("JobFileAppend", appends) && strchr("0nN", appends[0]) != NULL;
+    return submission->open_mode != NULL ? !asks_to_append(submission)
+                                         : slurm_setting("JobFileAppend", appends) && strchr("0nN", appends[0]) != NULL;
 }
 
-void job_log_truncate(const cairn_strings *submission, const char *dir)
+void job_log_truncate(const batch_submission *submission, const char *dir)
 {
     for (int fd = STDOUT_FILENO; fd <= STDERR_FILENO; fd++) {
         if (is_stale(fd, submission) && truncates(submission) && cairn_append_lock(fd, CAIRN_APPEND_LOCK_SECONDS)) {
@@ -98,12 +95,12 @@ void job_log_truncate(const cairn_strings *submission, const char *dir)
 /* ---------------------------------------------------------------- later starts */
 
 /* Only a name with the job's id shows that no other job has opened the new file. */
-void job_log_continue(const cairn_strings *submission, const cairn_strings *state)
+void job_log_continue(const batch_submission *submission, const batch_state *state)
 {
     char path[CAIRN_PATH_BYTES];
 
     for (int fd = STDOUT_FILENO; fd <= STDERR_FILENO; fd++) {
-        const char *const first = fields_get(state, fd == STDOUT_FILENO ? "output" : "error");
+        const char *const first = fd == STDOUT_FILENO ? state->output : state->error;
 
         if (first == NULL || !cairn_output_fd_is_file(fd) || !cairn_proc_fd_path(fd, path) ||
             strcmp(path, first) == 0) {
@@ -112,7 +109,7 @@ void job_log_continue(const cairn_strings *submission, const cairn_strings *stat
         int log = open(first, O_WRONLY | O_APPEND | O_CREAT | O_CLOEXEC, 0666);
 
         if (log >= 0 && !cairn_output_fds_are_one(fd, log)) {
-            const bool is_unused = fields_get(submission, "own-log") != NULL && cairn_output_fd_size(fd) == 0;
+            const bool is_unused = submission->has_own_log && cairn_output_fd_size(fd) == 0;
 
             if (dup2(log, fd) == fd && is_unused) {
                 (void)unlink(path);
@@ -122,7 +119,7 @@ void job_log_continue(const cairn_strings *submission, const cairn_strings *stat
     }
 }
 
-void job_log_begin_again(const cairn_strings *submission)
+void job_log_begin_again(const batch_submission *submission)
 {
     const bool empties = has_own_log(submission) && truncates(submission);
 
@@ -136,16 +133,16 @@ void job_log_remove_notice(const char *id)
     cairn_notices_remove(STDERR_FILENO, id, false, 0);
 }
 
-void job_log_note_paths(cairn_strings *state)
+void job_log_note_paths(batch_state *state)
 {
-    static const char *const names[] = {"input", "output", "error"};
+    const char **const paths[] = {&state->input, &state->output, &state->error};
     char path[CAIRN_PATH_BYTES];
 
     for (int fd = STDIN_FILENO; fd <= STDERR_FILENO; fd++) {
         const bool is_found = submitter()->find_log != NULL ? fd != STDIN_FILENO && submitter()->find_log(fd, path)
                                                             : cairn_proc_fd_path(fd, path) && path[0] == '/';
         if (is_found) {
-            fields_set(state, names[fd], "%s", path);
+            *paths[fd] = fields_keep(&state->common, "%s", path);
         }
     }
 }

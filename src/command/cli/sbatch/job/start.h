@@ -9,7 +9,8 @@
 #define NOTE(...) slurm_log(j->log, j->start.id, __VA_ARGS__)
 
 typedef struct job {
-    cairn_strings submission, state;
+    batch_submission submission;
+    batch_state state;
     cairn_scheduler_start start;
     char dir[CAIRN_PATH_BYTES], log[CAIRN_PATH_BYTES];
     bool is_first_start; /* of this submission */

@@ -6,9 +6,9 @@
 
 #include <math.h>
 
-static double seconds_of(const cairn_strings *fields, const char *name)
+static uint64_t whole_seconds(double seconds)
 {
-    return (double)fields_number(fields, name);
+    return isfinite(seconds) && seconds > 0 ? (uint64_t)llrint(seconds) : 0;
 }
 
 void job_start_clock(job *j)
@@ -26,27 +26,27 @@ void job_start_clock(job *j)
 void job_set_total_end(job *j)
 {
     job_clock *const clock = &j->clock;
-    const double longest = fmax(seconds_of(&j->state, "longest"), isfinite(clock->length) ? clock->length : 0);
+    const double longest = fmax((double)j->state.longest, isfinite(clock->length) ? clock->length : 0);
     const double standard = SUBMISSION_TOTAL_LIMITS * fmax(longest, clock->length);
 
-    clock->total_end = clock->began + submission_total_time(&j->submission, standard) - seconds_of(&j->state, "used");
-    fields_set(&j->state, "longest", "%.0f", longest);
+    clock->total_end = clock->began + submission_total_time(&j->submission, standard) - (double)j->state.used;
+    j->state.longest = whole_seconds(longest);
 }
 
 /* A start that was killed has recorded nothing, so each one is counted by the next, from its
  * beginning to the supervisor's last heartbeat. The time reserved for its stop counts too. */
 void job_count_time(job *j)
 {
-    cairn_strings *const state = &j->state;
-    const bool is_first = fields_number(state, "starts") == 0 || fields_get(state, "began") == NULL;
-    const double ran = is_first ? 0 : contents_last_alive(j->dir) - seconds_of(state, "began");
-    const double previous = ran > 0 ? ran + seconds_of(state, "lead") : 0;
+    batch_state *const state = &j->state;
+    const bool is_first = state->starts == 0 || state->began == 0;
+    const double ran = is_first ? 0 : contents_last_alive(j->dir) - (double)state->began;
+    const double previous = ran > 0 ? ran + (double)state->lead : 0;
 
-    fields_set(state, "used", "%.0f", is_first ? 0 : seconds_of(state, "used") + previous);
-    fields_set(state, "longest", "%.0f", is_first ? 0 : fmax(seconds_of(state, "longest"), ran));
+    state->used = whole_seconds(is_first ? 0 : (double)state->used + previous);
+    state->longest = whole_seconds(is_first ? 0 : fmax((double)state->longest, ran));
     job_set_total_end(j);
-    fields_set(state, "began", "%.0f", cairn_clock_seconds(CLOCK_REALTIME) - (cairn_monotonic() - j->clock.began));
-    fields_set(state, "lead", "%.0f", job_clock_lead(&j->clock));
+    state->began = whole_seconds(cairn_clock_seconds(CLOCK_REALTIME) - (cairn_monotonic() - j->clock.began));
+    state->lead = whole_seconds(job_clock_lead(&j->clock));
 }
 
 bool job_is_out_of_time(const job *j)

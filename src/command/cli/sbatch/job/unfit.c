@@ -10,16 +10,13 @@
 #include "foundation/base/text.h"
 #include "foundation/os/time.h"
 
-#include <inttypes.h>
-
 #define UPDATE_SECONDS 15.0 /* well within KillWait */
 
 /* ---------------------------------------------------------------- the start */
 
 bool job_follows_unfit_start(const job *j)
 {
-    return fields_get(&j->state, "unfit-start") != NULL &&
-           fields_number(&j->state, "unfit-start") == fields_number(&j->state, "starts");
+    return j->state.unfit_start != 0 && j->state.unfit_start == j->state.starts;
 }
 
 void job_note_nodes(job *j)
@@ -27,26 +24,26 @@ void job_note_nodes(job *j)
     const char *const nodes = getenv("SLURM_JOB_NODELIST");
 
     if (!job_follows_unfit_start(j)) {
-        cairn_strings_remove(&j->state, "unfit-starts");
+        j->state.unfit_starts = 0;
     }
-    if (fields_get(&j->state, "nodes") != NULL) {
-        fields_set(&j->state, "fit-nodes", "%s", fields_get(&j->state, "nodes"));
+    if (j->state.nodes != NULL) {
+        j->state.fit_nodes = j->state.nodes;
     }
     if (nodes != NULL) {
-        fields_set(&j->state, "nodes", "%s", nodes);
+        FIELDS_SET(&j->state, nodes, "%s", nodes);
     }
 }
 
 void job_note_unfit(job *j)
 {
-    cairn_strings_remove(&j->state, "nodes");
-    fields_set(&j->state, "unfit-starts", "%" PRIu64, fields_number(&j->state, "unfit-starts") + 1);
-    fields_set(&j->state, "unfit-start", "%" PRIu64, fields_number(&j->state, "starts"));
+    j->state.nodes = NULL;
+    j->state.unfit_starts++;
+    j->state.unfit_start = j->state.starts;
 }
 
 void job_explain_unfit(const job *j, const char *log)
 {
-    const char *const fit = fields_get(&j->state, "fit-nodes");
+    const char *const fit = j->state.fit_nodes;
 
     if (j->unfit.count > 0) {
         const char *const first = j->unfit.items[0];
@@ -204,7 +201,7 @@ static void free_choice(choice *c)
 
 bool job_choose_nodes(job *j)
 {
-    const char *const fit = fields_get(&j->state, "fit-nodes");
+    const char *const fit = j->state.fit_nodes;
     cairn_scheduler_job said;
     cairn_nodelist allocated = {0};
     choice c = {0};
@@ -227,7 +224,7 @@ bool job_choose_nodes(job *j)
                            choose(&c, partition, said.excluded, false);
 
     if (has_nodes && c.list.bytes > 0 && cairn_pack_string(&c.list) != NULL) {
-        fields_set(&j->state, "excluded", "%s", (const char *)c.list.data);
+        FIELDS_SET(&j->state, excluded, "%s", (const char *)c.list.data);
     }
     free_choice(&c);
     cairn_nodelist_free(&allocated);
@@ -239,21 +236,19 @@ bool job_choose_nodes(job *j)
  * before this process has ended. */
 void job_exclude_nodes(const job *j)
 {
-    const char *const next = fields_get(&j->state, "next");
-    const char *const excluded = fields_get(&j->state, "excluded");
     const double until = cairn_monotonic() + UPDATE_SECONDS;
     cairn_strings words = {0};
     bool is_updated = false;
 
-    if (excluded == NULL) {
+    if (j->state.excluded == NULL) {
         return;
     }
-    cairn_strings_add(&words, "JobId=%s", next != NULL ? next : j->start.id);
-    cairn_strings_add(&words, "ExcNodeList=%s", excluded);
+    cairn_strings_add(&words, "JobId=%s", j->state.next != NULL ? j->state.next : j->start.id);
+    cairn_strings_add(&words, "ExcNodeList=%s", j->state.excluded);
     while (!words.has_failed && !is_updated && cairn_monotonic() < until) {
         is_updated = slurm_call(CAIRN_ARGV("scontrol", "update", words.items[0], words.items[1]), NULL);
         cairn_sleep(is_updated ? 0 : 1);
     }
-    NOTE("the next start %s %s", is_updated ? "excludes" : "could not be made to exclude", excluded);
+    NOTE("the next start %s %s", is_updated ? "excludes" : "could not be made to exclude", j->state.excluded);
     cairn_strings_free(&words);
 }

@@ -95,7 +95,7 @@ static void read_end(job *j, watch *w)
         job_set_total_end(j);
     }
     /* Jobs that were submitted since must not take the loss of this one for the run's end. */
-    if (fields_get(&j->state, "next") != NULL && job_clock_stop(clock) - cairn_monotonic() > REREAD_MIN) {
+    if (j->state.next != NULL && job_clock_stop(clock) - cairn_monotonic() > REREAD_MIN) {
         chain_hand_over(j->dir, &j->state);
     }
 }
@@ -158,7 +158,7 @@ static double keep_time(job *j, watch *w)
 static void describe(const job *j, char text[COMMENT_BYTES])
 {
     text[0] = '\0';
-    (void)cairn_text_append(text, COMMENT_BYTES, "round %" PRIu64 ", ", fields_number(&j->state, "starts"));
+    (void)cairn_text_append(text, COMMENT_BYTES, "round %" PRIu64 ", ", j->state.starts);
     contents_describe_newest(j->dir, text, COMMENT_BYTES);
 }
 
@@ -206,14 +206,13 @@ static bool has_supervisor_ended(const job *j, int *status)
 
 int job_watch(job *j)
 {
-    const char *const signal = fields_get(&j->submission, "signal");
     watch w = {.preempted_end = HUGE_VAL, .comment_at = j->clock.began + REREAD_MIN};
     int status = 0;
 
     /* A script may take the signal for its end, so the default of the total time must not send
      * it. */
-    if (signal != NULL && fields_get(&j->submission, "total-time") != NULL) {
-        (void)request_parse_signal(signal, &w.user);
+    if (j->submission.signal != NULL && j->submission.total_time != NULL) {
+        (void)request_parse_signal(j->submission.signal, &w.user);
     }
     j->clock.signal_seconds = w.user.seconds;
     plan_reread(j, &w);

@@ -14,11 +14,8 @@ static void renew_ids(const script_call *call, cairn_strings *arguments)
         const char *const id = equals != NULL ? equals + 1 : *word;
         const char *const before = word > call->request->arguments.items ? word[-1] : "";
         const bool is_value = strcmp(before, "-s") == 0 || strcmp(before, "--signal") == 0;
-        bool is_earlier = false;
+        const bool is_earlier = chain_has_link(&call->state, id) && !fields_equal(call->state.own_id, id);
 
-        FIELDS_EACH(link, &call->state, "link") {
-            is_earlier = is_earlier || (strcmp(link, id) == 0 && !fields_equal(&call->state, "own-id", id));
-        }
         cairn_strings_add(arguments, "%.*s%s", (int)(id - *word), *word, is_earlier && !is_value ? call->start.id : id);
     }
 }
@@ -51,11 +48,11 @@ cairn_status script_call_execute(const char *step, const cairn_step_request *req
         return cairn_fail(error, CAIRN_E_ACCESS, "the script calls %s, which a rehearsal could not take back", name);
     }
     (void)cairn_step_locate(step, call.dir, &(uint64_t){0});
-    (void)fields_read(call.dir, RUNDIR_SBATCH_STATE, &call.state, NULL);
-    if (fields_equal(&call.state, "job", call.start.id)) {
-        (void)fields_read(call.dir, RUNDIR_SBATCH_SUBMISSION, &call.submission, NULL);
+    (void)FIELDS_READ(call.dir, &call.state, NULL);
+    if (fields_equal(call.state.job, call.start.id)) {
+        call.has_submission = FIELDS_READ(call.dir, &call.submission, NULL) == CAIRN_OK;
     } else {
-        cairn_strings_free(&call.state);
+        FIELDS_FREE(&call.state);
     }
     if (strcmp(name, "scontrol") == 0 || strcmp(name, "scancel") == 0) {
         status = control(call, strcmp(name, "scontrol") == 0, result, error);
@@ -64,7 +61,7 @@ cairn_status script_call_execute(const char *step, const cairn_step_request *req
     } else {
         status = cairn_step_execute(step, request, NULL, result, error);
     }
-    cairn_strings_free(&call.state);
-    cairn_strings_free(&call.submission);
+    FIELDS_FREE(&call.state);
+    FIELDS_FREE(&call.submission);
     return status;
 }

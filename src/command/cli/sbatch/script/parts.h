@@ -10,7 +10,9 @@ typedef struct script_call {
     const cairn_step_request *request;
     char dir[CAIRN_PATH_BYTES]; /* of the script */
     cairn_scheduler_start start;
-    cairn_strings state, submission; /* empty unless the present job is one of `cairn sbatch` */
+    bool has_submission; /* the job is one of `cairn sbatch`; otherwise these two are empty */
+    batch_state state;
+    batch_submission submission;
 } script_call;
 
 cairn_status script_scontrol(const script_call *call, int *result, cairn_error *error);

@@ -1,7 +1,6 @@
 #include "command/cli/sbatch/script/path.h"
 
 #include "command/cli/sbatch/control.h"
-#include "command/cli/sbatch/fields.h"
 #include "command/supervisor/companion.h"
 #include "foundation/base/parse.h"
 #include "foundation/base/text.h"
@@ -11,16 +10,16 @@
 
 #define ARGUMENTS_MAX 65536 /* half of the kernel's limit for a variable */
 
-void script_path_note(cairn_strings *submission, const char *path)
+void script_path_note(batch_submission *submission, const char *path)
 {
     char absolute[CAIRN_PATH_BYTES];
 
     if (path != NULL && cairn_path_absolute(absolute, path, NULL) == CAIRN_OK) {
-        fields_set(submission, "command", "%s", path[0] == '.' ? path : absolute);
+        FIELDS_SET(submission, command, "%s", path[0] == '.' ? path : absolute);
     }
 }
 
-void script_path_pass(const cairn_strings *submission, cairn_strings *environment)
+void script_path_pass(const batch_submission *submission, cairn_strings *environment)
 {
     const char *const preloads = getenv("LD_PRELOAD");
     char companion[CAIRN_PATH_BYTES];
@@ -28,14 +27,14 @@ void script_path_pass(const cairn_strings *submission, cairn_strings *environmen
     char library[CAIRN_PATH_BYTES];
     cairn_pack arguments = {0};
 
-    if (fields_get(submission, "command") == NULL || cairn_companion_find(companion, NULL) != CAIRN_OK ||
+    if (submission->command == NULL || cairn_companion_find(companion, NULL) != CAIRN_OK ||
         access(cairn_path_join(library, cairn_path_parent(tools, companion), CAIRN_SUBMIT_NAME), R_OK) != 0) {
         return;
     }
     cairn_strings_add(environment, "LD_PRELOAD=%s%s%s", preloads != NULL ? preloads : "", preloads != NULL ? ":" : "",
                       library);
-    cairn_strings_add(environment, CAIRN_SUBMIT_PATH "=%s", fields_get(submission, "command"));
-    FIELDS_EACH(argument, submission, "argument") {
+    cairn_strings_add(environment, CAIRN_SUBMIT_PATH "=%s", submission->command);
+    FIELDS_EACH(argument, submission->arguments) {
         cairn_pack_printf(&arguments, " %s", argument);
     }
     if (arguments.bytes > 0 && cairn_pack_string(&arguments) != NULL) {
@@ -44,9 +43,9 @@ void script_path_pass(const cairn_strings *submission, cairn_strings *environmen
     free(arguments.data);
 }
 
-static bool mentions(const cairn_strings *submission, const char *word)
+static bool mentions(const batch_submission *submission, const char *word)
 {
-    FIELDS_EACH(line, submission, "script") {
+    FIELDS_EACH(line, submission->script) {
         if (line[strspn(line, " \t")] != '#' && strstr(line, word) != NULL) {
             return true;
         }
@@ -54,15 +53,14 @@ static bool mentions(const cairn_strings *submission, const char *word)
     return false;
 }
 
-void script_path_check(const cairn_strings *submission, const char *id)
+void script_path_check(const batch_submission *submission, const char *id)
 {
     const bool asks = (mentions(submission, "scontrol") && mentions(submission, "Command")) ||
                       (mentions(submission, "squeue") && mentions(submission, "%o"));
     char *job = NULL;
 
-    if (asks && fields_get(submission, "command") != NULL &&
-        slurm_call(CAIRN_ARGV("scontrol", "show", "job", id), &job) && job != NULL &&
-        strstr(job, " Command=(null)") != NULL) {
+    if (asks && submission->command != NULL && slurm_call(CAIRN_ARGV("scontrol", "show", "job", id), &job) &&
+        job != NULL && strstr(job, " Command=(null)") != NULL) {
         fprintf(stderr,
                 "cairn: sbatch: warning: the script asks Slurm for its Command, but this site's sbatch has "
                 "left job %s without one. Cancel the job, and use SLURM_SUBMIT_DIR in the script\n",
@@ -71,9 +69,9 @@ void script_path_check(const cairn_strings *submission, const char *id)
     free(job);
 }
 
-static bool has_text(const cairn_strings *submission, const char *text)
+static bool has_text(const batch_submission *submission, const char *text)
 {
-    FIELDS_EACH(line, submission, "script") {
+    FIELDS_EACH(line, submission->script) {
         if (!cairn_take_text(&text, line) || (*text != '\0' && *text++ != '\n')) {
             return false;
         }
@@ -81,9 +79,9 @@ static bool has_text(const cairn_strings *submission, const char *text)
     return *text == '\0';
 }
 
-bool script_path_is_own(const cairn_strings *submission, const char *path, const char *text)
+bool script_path_is_own(const batch_submission *submission, const char *path, const char *text)
 {
-    const char *const command = fields_get(submission, "command");
+    const char *const command = submission->command;
     char given[CAIRN_PATH_BYTES];
     char own[CAIRN_PATH_BYTES];
     char other[CAIRN_PATH_BYTES];
@@ -94,7 +92,6 @@ bool script_path_is_own(const cairn_strings *submission, const char *path, const
     if (command == NULL || realpath(path, other) == NULL) {
         return false;
     }
-    return realpath(command[0] == '/' ? command : cairn_path_join(given, fields_get(submission, "cwd"), command),
-                    own) != NULL &&
+    return realpath(command[0] == '/' ? command : cairn_path_join(given, submission->cwd, command), own) != NULL &&
            strcmp(own, other) == 0;
 }

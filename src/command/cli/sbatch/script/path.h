@@ -3,15 +3,15 @@
 #ifndef CAIRN_CLI_SBATCH_SCRIPT_PATH_H
 #define CAIRN_CLI_SBATCH_SCRIPT_PATH_H
 
-#include "foundation/base/string_list.h"
+#include "command/cli/sbatch/fields.h"
 
 /* Stores it as sbatch would: absolute, unless it begins with a dot. NULL: there is none. */
-void script_path_note(cairn_strings *submission, const char *path);
+void script_path_note(batch_submission *submission, const char *path);
 /* Adds the changes of sbatch's environment with which Slurm learns it. */
-void script_path_pass(const cairn_strings *submission, cairn_strings *environment);
+void script_path_pass(const batch_submission *submission, cairn_strings *environment);
 /* After the submission of job `id`: warns if its script asks for a Command that Slurm lacks. */
-void script_path_check(const cairn_strings *submission, const char *id);
+void script_path_check(const batch_submission *submission, const char *id);
 /* Whether a file is the submitted script: it has that path, or the same text. */
-bool script_path_is_own(const cairn_strings *submission, const char *path, const char *text);
+bool script_path_is_own(const batch_submission *submission, const char *path, const char *text);
 
 #endif

@@ -24,11 +24,6 @@ typedef struct submitting {
     char *text; /* of that script; NULL: there is no such file */
 } submitting;
 
-static bool has_option(const submitting *s, const char *name)
-{
-    return fields_get(&s->line.seen, name) != NULL;
-}
-
 /* The command line overrides the environment, which overrides the script. `text` may be NULL. */
 static bool waits(const submitting *s, const char *text)
 {
@@ -36,11 +31,11 @@ static bool waits(const submitting *s, const char *text)
 
     request_read_script(&others, text != NULL ? text : "");
     request_read_environment(&others, s->call->request->environment.items);
-    const char *const value = fields_get(&others.seen, "wait");
+    const char *const value = request_value(&others.seen, "wait");
     const bool is_set = value != NULL && strcmp(value, "0") != 0 && strcmp(value, "no") != 0;
 
     request_discard(&others);
-    return is_set || has_option(s, "wait");
+    return is_set || request_has(&s->line.seen, "wait");
 }
 
 /* A script on standard input is known only once sbatch has asked for it. */
@@ -65,22 +60,22 @@ static void add_cairn(const script_call *call, cairn_strings *words)
 {
     char parent[CAIRN_PATH_BYTES];
 
-    cairn_strings_add(words, "%s", fields_get(&call->submission, "cairn"));
+    cairn_strings_add(words, "%s", call->submission.cairn);
     cairn_strings_add(words, "sbatch");
     if (stand_in_is(call->request->launcher)) {
         cairn_strings_add(words, STAND_IN_OPTION);
     }
-    FIELDS_EACH(option, &call->submission, "option") {
+    FIELDS_EACH(option, call->submission.options) {
         const cairn_usage_row *const row = run_find_option(option);
 
         if (row != NULL && !run_is_one_time(row) && !cairn_starts_with(option, "base-")) {
             cairn_strings_add(words, "--cairn-%s", option);
         }
     }
-    FIELDS_EACH(total, &call->submission, "total-time") {
-        cairn_strings_add(words, "--cairn-total-time=%s", total);
+    if (call->submission.total_time != NULL) {
+        cairn_strings_add(words, "--cairn-total-time=%s", call->submission.total_time);
     }
-    if (fields_get(&call->submission, "parent") == NULL) {
+    if (call->submission.parent == NULL) {
         (void)cairn_path_parent(parent, call->dir);
         cairn_strings_add(words, "--cairn-dir=%s/after-%s-%" PRIx64, parent, call->start.id, cairn_wall_ns());
     }
@@ -89,24 +84,22 @@ static void add_cairn(const script_call *call, cairn_strings *words)
 /* The options that request.h withholds follow the others. */
 static void add_options(const submitting *s, bool drops_quiet, const char *after, cairn_strings *words)
 {
-    for (size_t i = 0; i < s->line.passed.count; i++) {
-        cairn_strings_add(words, "%s", s->line.passed.items[i]);
-    }
+    fields_add_all(words, &s->line.passed);
     for (const char *const *name = CAIRN_ARGV("hold", "parsable", "quiet", "test-only", "wait"); *name != NULL;
          name++) {
-        if (has_option(s, *name) && !(drops_quiet && strcmp(*name, "quiet") == 0)) {
+        if (request_has(&s->line.seen, *name) && !(drops_quiet && strcmp(*name, "quiet") == 0)) {
             cairn_strings_add(words, "--%s", *name);
         }
     }
     for (const char *const *name = CAIRN_ARGV("array", "begin", "open-mode", "signal", "wrap"); *name != NULL; name++) {
-        if (has_option(s, *name)) {
-            cairn_strings_add(words, "--%s=%s", *name, fields_get(&s->line.seen, *name));
+        if (request_has(&s->line.seen, *name)) {
+            cairn_strings_add(words, "--%s=%s", *name, request_value(&s->line.seen, *name));
         }
     }
     if (after != NULL) {
         cairn_strings_add(words, "--dependency=%s", after);
     }
-    words->has_failed |= s->line.passed.has_failed || s->line.seen.has_failed;
+    words->has_failed |= s->line.seen.has_failed;
 }
 
 static void add_words(char *const *words, cairn_strings *list)
@@ -120,14 +113,15 @@ static void add_words(char *const *words, cairn_strings *list)
 static cairn_status submit(submitting *s, int *result, cairn_error *error)
 {
     const script_call *const call = s->call;
-    const char *const after = fields_get(&s->line.seen, "dependency");
-    const bool is_unread = s->text == NULL && !has_option(s, "wrap");
-    const bool is_own = s->text != NULL && call->submission.count > 0 && !s->line.is_heterogeneous &&
+    const char *const after = request_value(&s->line.seen, "dependency");
+    const bool is_unread = s->text == NULL && !request_has(&s->line.seen, "wrap");
+    const bool is_own = s->text != NULL && call->has_submission && !s->line.is_heterogeneous &&
                         script_path_is_own(&call->submission, s->path, s->text);
     const bool may_wait = is_unread || waits(s, s->text);
     const cairn_step_watch watch = {.record = record_job,
                                     .context = s,
-                                    .is_quiet = may_wait && has_option(s, "quiet") && !s->line.is_heterogeneous,
+                                    .is_quiet =
+                                        may_wait && request_has(&s->line.seen, "quiet") && !s->line.is_heterogeneous,
                                     .omitted = "cairn: sbatch: warning: "}; /* the user has had them */
     cairn_pack translated = {0};
     const bool is_translated = after != NULL && !s->line.is_heterogeneous && chain_translate(after, &translated);

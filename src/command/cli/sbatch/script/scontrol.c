@@ -71,7 +71,7 @@ static bool is_left_to_job(const script_call *call, targets named)
 {
     cairn_scheduler_job job;
 
-    if (named.has_array || named.has_other || fields_number(&call->state, "pid") == 0) {
+    if (named.has_array || named.has_other || call->state.pid == 0) {
         return false;
     }
     (void)cairn_scheduler_read_job(call->start.id, &job);
@@ -92,7 +92,7 @@ static cairn_status requeue(const script_call *call, targets named, bool holds, 
         return status;
     }
     if (is_left) {
-        (void)kill((pid_t)fields_number(&call->state, "pid"), SUBMISSION_WAKE_SIGNAL);
+        (void)kill((pid_t)call->state.pid, SUBMISSION_WAKE_SIGNAL);
         *result = CAIRN_EXIT_OK;
         return CAIRN_OK;
     }
@@ -123,7 +123,7 @@ static cairn_status write_script(const script_call *call, const char *id, const 
     int fd = is_output ? dup(STDOUT_FILENO) : open(path, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0666);
     bool is_written = fd >= 0 && (!is_output || ftruncate(fd, 0) == 0); /* after a crash it is written again */
 
-    FIELDS_EACH(line, &call->submission, "script") {
+    FIELDS_EACH(line, call->submission.script) {
         is_written = is_written && dprintf(fd, "%s\n", line) >= 0;
     }
     const int failure = is_written ? cairn_sync_descriptor(fd) : errno;
@@ -153,7 +153,7 @@ cairn_status script_scontrol(const script_call *call, int *result, cairn_error *
         }
     } else if (abbreviates(words[0], "write", 1) && abbreviates(words[1], "batch_script", 1) && words[2] != NULL) {
         add_targets(call, words[2], &named);
-        if (!named.has_other && call->submission.count > 0) {
+        if (!named.has_other && call->has_submission) {
             return write_script(call, words[2], words[3], result, error);
         }
     }

@@ -25,19 +25,13 @@ bool script_wait_record(const char *step, const char *output)
 {
     char id[CAIRN_JOB_ID_BYTES];
     char cluster[CAIRN_JOB_WORD_BYTES];
-    cairn_strings awaited = {0};
+    const batch_awaited awaited = {.job = id, .cluster = cluster};
 
     if (!slurm_parse_submitted(output, id, cluster) || output[strlen(output) - 1] != '\n') {
         return false;
     }
-    fields_set(&awaited, "job", "%s", id);
-    fields_set(&awaited, "cluster", "%s", cluster);
     /* The line with the id is not printed again. */
-    const bool is_recorded = cairn_sync_descriptor(STDOUT_FILENO) == 0 &&
-                             fields_write(step, RUNDIR_SBATCH_AWAITED, &awaited, NULL) == CAIRN_OK;
-
-    cairn_strings_free(&awaited);
-    return is_recorded;
+    return cairn_sync_descriptor(STDOUT_FILENO) == 0 && FIELDS_WRITE(step, &awaited, NULL) == CAIRN_OK;
 }
 
 /* ---------------------------------------------------------------- asking Slurm */
@@ -112,7 +106,7 @@ static bool has_accounting(void)
  * the accounting has yet to tell. */
 static bool complete(const char *step, const char *id, bool may_retry, outcome *o)
 {
-    cairn_strings awaited = {0};
+    batch_awaited awaited = {0};
 
     if (o->is_known && !o->is_array) {
         return true;
@@ -126,13 +120,13 @@ static bool complete(const char *step, const char *id, bool may_retry, outcome *
         }
         return !may_retry;
     }
-    (void)fields_read(step, RUNDIR_SBATCH_AWAITED, &awaited, NULL);
-    if (fields_get(&awaited, "status") != NULL) {
+    (void)FIELDS_READ(step, &awaited, NULL);
+    if (awaited.status.is_set) {
         o->is_known = true;
-        o->is_array = fields_get(&awaited, "array") != NULL;
-        o->status = (int)fmax(o->status, (double)fields_number(&awaited, "status"));
+        o->is_array = awaited.is_array;
+        o->status = (int)fmax(o->status, (double)awaited.status.value);
     }
-    cairn_strings_free(&awaited);
+    FIELDS_FREE(&awaited);
     return true;
 }
 
@@ -178,15 +172,14 @@ static cairn_status await_job(const char *step, const char *id, int *result)
 
 cairn_status script_wait_continue(const char *step, int *result, cairn_error *error)
 {
-    cairn_strings awaited = {0};
-    cairn_status status = fields_read(step, RUNDIR_SBATCH_AWAITED, &awaited, error);
-    const char *const cluster = fields_get(&awaited, "cluster");
+    batch_awaited awaited = {0};
+    cairn_status status = FIELDS_READ(step, &awaited, error);
 
-    if (cluster != NULL && cluster[0] != '\0') {
-        (void)setenv("SLURM_CLUSTERS", cluster, 1);
+    if (awaited.cluster != NULL && awaited.cluster[0] != '\0') {
+        (void)setenv("SLURM_CLUSTERS", awaited.cluster, 1);
     }
-    status = status == CAIRN_OK ? await_job(step, fields_get(&awaited, "job"), result) : status;
-    cairn_strings_free(&awaited);
+    status = status == CAIRN_OK ? await_job(step, awaited.job, result) : status;
+    FIELDS_FREE(&awaited);
     return status;
 }
 
@@ -198,39 +191,35 @@ void script_wait_leave(const char *step)
     char option[2 * CAIRN_JOB_ID_BYTES];
     char helper[CAIRN_JOB_ID_BYTES];
     char path[CAIRN_PATH_BYTES];
-    cairn_strings awaited = {0};
+    batch_awaited awaited = {0};
     cairn_scheduler_job job;
 
-    (void)fields_read(step, RUNDIR_SBATCH_AWAITED, &awaited, NULL);
-    const char *const id = fields_get(&awaited, "job");
-
-    if (id != NULL && fields_get(&awaited, "helper") == NULL && !has_accounting() &&
-        cairn_scheduler_read_job(id, &job) && realpath(step, path) != NULL) {
-        (void)snprintf(name, sizeof name, "cairn-wait-%s", id);
-        (void)snprintf(option, sizeof option, "--dependency=afterany:%s", id);
-        fields_set(&awaited, "helper", "1");
-        if (fields_write(step, RUNDIR_SBATCH_AWAITED, &awaited, NULL) == CAIRN_OK) {
-            (void)slurm_submit_helper(&job, name, option, CAIRN_ARGV("note-end", path, id), helper);
+    (void)FIELDS_READ(step, &awaited, NULL);
+    if (awaited.job != NULL && !awaited.has_helper && !has_accounting() &&
+        cairn_scheduler_read_job(awaited.job, &job) && realpath(step, path) != NULL) {
+        (void)snprintf(name, sizeof name, "cairn-wait-%s", awaited.job);
+        (void)snprintf(option, sizeof option, "--dependency=afterany:%s", awaited.job);
+        awaited.has_helper = true;
+        if (FIELDS_WRITE(step, &awaited, NULL) == CAIRN_OK) {
+            (void)slurm_submit_helper(&job, name, option, CAIRN_ARGV("note-end", path, awaited.job), helper);
         }
     }
-    cairn_strings_free(&awaited);
+    FIELDS_FREE(&awaited);
 }
 
 /* A new run may have the step's directory by now. */
 int script_wait_note_end(const char *step, const char *id)
 {
     const outcome o = ask_controller(id);
-    cairn_strings awaited = {0};
+    batch_awaited awaited = {0};
     cairn_status status = CAIRN_OK;
 
-    (void)fields_read(step, RUNDIR_SBATCH_AWAITED, &awaited, NULL);
-    if (o.is_known && fields_equal(&awaited, "job", id)) {
-        fields_set(&awaited, "status", "%d", o.status);
-        if (o.is_array) {
-            fields_set(&awaited, "array", "1");
-        }
-        status = fields_write(step, RUNDIR_SBATCH_AWAITED, &awaited, NULL);
+    (void)FIELDS_READ(step, &awaited, NULL);
+    if (o.is_known && fields_equal(awaited.job, id)) {
+        awaited.status = (optional_number){true, (uint64_t)o.status};
+        awaited.is_array |= o.is_array;
+        status = FIELDS_WRITE(step, &awaited, NULL);
     }
-    cairn_strings_free(&awaited);
+    FIELDS_FREE(&awaited);
     return cairn_exit_code(status);
 }

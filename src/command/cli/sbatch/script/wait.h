@@ -1,11 +1,6 @@
-/* The job for which a script's `sbatch --wait` waits. The real sbatch waits until it is
- * interrupted. In later starts of the step, Cairn asks Slurm for the job's end instead.
- *
- * RUNDIR_SBATCH_AWAITED is in the step's directory, and has these fields (../fields.h):
- *
- *   job, cluster   as sbatch has printed them
- *   helper         a job was submitted to record its end, on a cluster without accounting
- *   status, array  what that has found: the exit status, and whether it is an array */
+/* The job for which a script's `sbatch --wait` waits (batch_awaited in ../fields.def). The real
+ * sbatch waits until it is interrupted. In later starts of the step, Cairn asks Slurm for the job's
+ * end instead. */
 #ifndef CAIRN_CLI_SBATCH_SCRIPT_WAIT_H
 #define CAIRN_CLI_SBATCH_SCRIPT_WAIT_H
 

@@ -108,29 +108,29 @@ static bool is_own_log(const char *pattern, bool is_array)
 
 /* The shell of -S runs only the script, so that its profile is read once, and under Cairn. env
  * starts the wrapper. Shells for single hosts are left to Grid Engine. */
-static void take_shell(const char *shell, const char *configuration, cairn_strings *submission)
+static void take_shell(const char *shell, const char *configuration, batch_submission *submission)
 {
     const bool is_plain = strpbrk(shell, ":,$") == NULL;
 
-    cairn_strings_add(submission, "sbatch=-S");
-    cairn_strings_add(submission, "sbatch=%s", is_plain ? "/usr/bin/env" : shell);
+    cairn_strings_add(&submission->words, "-S");
+    cairn_strings_add(&submission->words, "%s", is_plain ? "/usr/bin/env" : shell);
     if (is_plain) {
-        fields_set(submission, "shell", "%s", shell);
-        fields_set(submission, "login", "%d", is_configured(configuration, "login_shells", cairn_path_base(shell)));
+        FIELDS_SET(submission, shell, "%s", shell);
+        submission->is_login_shell = is_configured(configuration, "login_shells", cairn_path_base(shell));
     }
 }
 
-static void take_signal(const cairn_strings *seen, cairn_strings *submission)
+static void take_signal(const cairn_strings *seen, batch_submission *submission)
 {
-    const bool has_soft_limit = fields_get(seen, "soft-limit") != NULL;
+    const bool has_soft_limit = request_has(seen, "soft-limit");
 
-    if (!has_soft_limit && fields_get(seen, "notify") == NULL) {
+    if (!has_soft_limit && !request_has(seen, "notify")) {
         return;
     }
-    fields_set(submission, "signal", "B:%s", has_soft_limit ? "USR1" : "USR2");
-    FIELDS_EACH(line, submission, "script") {
+    FIELDS_SET(submission, signal, "B:%s", has_soft_limit ? "USR1" : "USR2");
+    FIELDS_EACH(line, submission->script) {
         if (cairn_starts_with(line + strspn(line, " \t"), "trap ") && strstr(line, "USR") != NULL &&
-            fields_get(submission, "total-time") == NULL) {
+            submission->total_time == NULL) {
             fprintf(stderr,
                     WARNING "the signal of %s is not sent, since the run continues after each time limit. If "
                             "the script needs it to end, give --cairn-total-time\n",
@@ -140,23 +140,22 @@ static void take_signal(const cairn_strings *seen, cairn_strings *submission)
     }
 }
 
-static const char *complete(const cairn_strings *seen, cairn_strings *submission)
+static const char *complete(const cairn_strings *seen, batch_submission *submission)
 {
     char *const configuration = cairn_scheduler_query(CAIRN_ARGV("qconf", "-sconf"));
     const bool forbids_exit = is_configured(configuration, "qmaster_params", "FORBID_RESCHEDULE");
-    const bool is_array = fields_get(seen, "array") != NULL;
+    const bool is_array = request_has(seen, "array");
 
-    if (fields_get(seen, "shell") != NULL) {
-        take_shell(fields_get(seen, "shell"), configuration, submission);
+    if (request_has(seen, "shell")) {
+        take_shell(request_value(seen, "shell"), configuration, submission);
     }
     free(configuration);
-    qsub_add_default(submission, seen, "job-name", "-N", fields_get(submission, "name"));
+    qsub_add_default(submission, seen, "job-name", "-N", submission->name);
     qsub_add_default(submission, seen, "rerun", "-r", "y");
     take_signal(seen, submission);
-    if (is_own_log(fields_get(seen, "output"), is_array) && is_own_log(fields_get(seen, "error"), is_array)) {
-        fields_set(submission, "own-log", "1");
-    }
-    if (!fields_equal(seen, "rerun", "no")) {
+    submission->has_own_log =
+        is_own_log(request_value(seen, "output"), is_array) && is_own_log(request_value(seen, "error"), is_array);
+    if (!fields_equal(request_value(seen, "rerun"), "no")) {
         return NULL;
     }
     if (forbids_exit) {
@@ -167,7 +166,7 @@ static const char *complete(const cairn_strings *seen, cairn_strings *submission
 }
 
 /* Without -notify, qdel kills the job at once. */
-static void prepare_call(const cairn_strings *submission, cairn_strings *argv, cairn_strings *environment)
+static void prepare_call(const batch_submission *submission, cairn_strings *argv, cairn_strings *environment)
 {
     (void)submission;
     (void)environment;
@@ -175,15 +174,16 @@ static void prepare_call(const cairn_strings *submission, cairn_strings *argv, c
 }
 
 /* The colon before a path says that it names no host. */
-static void continue_job(const cairn_strings *state, cairn_strings *submission, cairn_strings *words)
+static void continue_job(const batch_state *state, batch_submission *submission, cairn_strings *words)
 {
-    (void)submission;
-    for (const char *const *name = CAIRN_ARGV("input", "output", "error", "task"); *name != NULL; name++) {
-        const char *const value = fields_get(state, *name);
+    const char *const given[][2] = {
+        {"-i", state->input}, {"-o", state->output}, {"-e", state->error}, {"-t", state->task}};
 
-        if (value != NULL) {
-            cairn_strings_add(words, "-%c", **name);
-            cairn_strings_add(words, "%s%s", value[0] == '/' ? ":" : "", value);
+    (void)submission;
+    for (size_t i = 0; i < sizeof given / sizeof *given; i++) {
+        if (given[i][1] != NULL) {
+            cairn_strings_add(words, "%s", given[i][0]);
+            cairn_strings_add(words, "%s%s", given[i][1][0] == '/' ? ":" : "", given[i][1]);
         }
     }
 }
@@ -214,16 +214,16 @@ static void cancel(const char *id)
 /* ---------------------------------------------------------------- in the job */
 
 /* The C shells take -l only as their one option. */
-static bool add_shell(const cairn_strings *submission, bool names_interpreter, cairn_strings *argv)
+static bool add_shell(const batch_submission *submission, bool names_interpreter, cairn_strings *argv)
 {
     char value[CAIRN_PATH_BYTES];
-    const char *shell = fields_get(submission, "shell");
-    const bool is_login = shell != NULL ? fields_equal(submission, "login", "1")
-                                        : strcmp(grid_engine_setting("use_login_shell", value), "1") == 0;
+    const char *shell = submission->shell;
+    const bool is_login =
+        shell != NULL ? submission->is_login_shell : strcmp(grid_engine_setting("use_login_shell", value), "1") == 0;
     const bool is_executed = strcmp(grid_engine_setting("shell_start_mode", value), "unix_behavior") == 0;
 
     shell = shell != NULL ? shell : grid_engine_setting("shell_path", value);
-    if (fields_get(submission, "shell") != NULL) {
+    if (submission->shell != NULL) {
         (void)setenv("SHELL", shell, 1);
     }
     if (names_interpreter && (is_executed || shell[0] == '\0')) {

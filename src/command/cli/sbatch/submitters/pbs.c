@@ -85,69 +85,69 @@ static bool read_cluster(char name[CAIRN_JOB_WORD_BYTES])
 /* ---------------------------------------------------------------- submitting */
 
 /* Later jobs are submitted in another environment, and must get the same directives. */
-static void keep_prefix(cairn_strings *submission)
+static void keep_prefix(batch_submission *submission)
 {
     const char *const prefix = getenv(QSUB_PREFIX_VARIABLE);
 
     if (prefix != NULL) {
-        cairn_strings_add(submission, "variable=" QSUB_PREFIX_VARIABLE "=%s", prefix);
+        cairn_strings_add(&submission->variables, QSUB_PREFIX_VARIABLE "=%s", prefix);
     } else {
-        cairn_strings_add(submission, "variable=" QSUB_PREFIX_VARIABLE);
+        cairn_strings_add(&submission->variables, QSUB_PREFIX_VARIABLE);
     }
 }
 
-static const char *complete(const cairn_strings *seen, cairn_strings *submission)
+static const char *complete(const cairn_strings *seen, batch_submission *submission)
 {
-    const char *const keep = fields_get(seen, "keep");
-    const char *const mail = fields_get(seen, "mail");
-    const char *const array = fields_get(seen, "array");
-    const char *const dependencies = fields_get(seen, "dependency");
+    const char *const keep = request_value(seen, "keep");
+    const char *const mail = request_value(seen, "mail");
+    const char *const array = request_value(seen, "array");
+    const char *const dependencies = request_value(seen, "dependency");
     const bool writes_directly = keep != NULL && strchr(keep, 'd') != NULL;
 
-    qsub_add_default(submission, seen, "job-name", "-N", fields_get(submission, "name"));
+    qsub_add_default(submission, seen, "job-name", "-N", submission->name);
     keep_prefix(submission);
-    if (!writes_directly) {
-        fields_set(submission, "own-log", "1");
-    }
+    submission->has_own_log = !writes_directly;
     if (keep != NULL && !writes_directly && strpbrk(keep, "oe") != NULL) {
         fprintf(stderr, WARNING "-k: each job of the run keeps a log under its own id, and the last has all lines\n");
     }
     if (mail != NULL && strpbrk(mail, "be") != NULL) {
         fprintf(stderr, WARNING "-m: each job of the run sends mail, and only the last has the script's status\n");
     }
-    if (fields_equal(seen, "rerun", "no")) {
+    if (fields_equal(request_value(seen, "rerun"), "no")) {
         fprintf(stderr, WARNING "-r n: after the loss of a node, the run waits for `cairn qsub --resume`\n");
     }
     if (dependencies != NULL && strstr(dependencies, "afternotok") != NULL) {
         fprintf(stderr, WARNING "afternotok: PBS deletes this job if it awaits a run of `cairn qsub` that another job "
                                 "awaits with afterok, and that reaches its time limit\n");
     }
-    if (array != NULL && (strchr(array, '%') != NULL || fields_get(seen, "throttle") != NULL)) {
+    if (array != NULL && (strchr(array, '%') != NULL || request_has(seen, "throttle"))) {
         fprintf(stderr, WARNING "-J: the limit of simultaneous tasks counts only the first job of each\n");
     }
     return NULL;
 }
 
 /* Without -f, qsub leaves a process behind. It takes PBS_O_WORKDIR from PWD. */
-static void prepare_call(const cairn_strings *submission, cairn_strings *argv, cairn_strings *environment)
+static void prepare_call(const batch_submission *submission, cairn_strings *argv, cairn_strings *environment)
 {
     cairn_strings_add(argv, "-f");
-    if (fields_get(submission, "continues") != NULL) {
-        cairn_strings_add(environment, "PWD=%s", fields_get(submission, "cwd"));
+    if (submission->continues) {
+        cairn_strings_add(environment, "PWD=%s", submission->cwd);
     }
 }
 
 /* An array must have two tasks, so a plain job continues a task. */
-static void continue_job(const cairn_strings *state, cairn_strings *submission, cairn_strings *words)
+static void continue_job(const batch_state *state, batch_submission *submission, cairn_strings *words)
 {
-    for (const char *const *name = CAIRN_ARGV("output", "error"); *name != NULL; name++) {
-        if (fields_get(state, *name) != NULL) {
-            cairn_strings_add(words, "-%c", **name);
-            cairn_strings_add(words, "%s", fields_get(state, *name));
+    const char *const logs[][2] = {{"-o", state->output}, {"-e", state->error}};
+
+    for (size_t i = 0; i < sizeof logs / sizeof *logs; i++) {
+        if (logs[i][1] != NULL) {
+            cairn_strings_add(words, "%s", logs[i][0]);
+            cairn_strings_add(words, "%s", logs[i][1]);
         }
     }
-    if (fields_get(state, "task") != NULL) {
-        fields_set(submission, "task", "%s", fields_get(state, "task"));
+    if (state->task != NULL) {
+        submission->task = state->task;
     }
 }
 
@@ -207,31 +207,31 @@ static void cancel(const char *id)
 /* ---------------------------------------------------------------- in the job */
 
 /* The plain jobs that continue a task get its variables. */
-static void keep_task(cairn_strings *submission)
+static void keep_task(batch_submission *submission)
 {
     const char *const array = getenv("PBS_ARRAY_ID");
 
     if (array != NULL && strchr(cairn_scheduler_this_start().id, '[') != NULL) {
-        fields_set(submission, "array-id", "%s", array);
-    } else if (fields_get(submission, "array-id") != NULL) {
-        (void)setenv("PBS_ARRAY_ID", fields_get(submission, "array-id"), 1);
+        FIELDS_SET(submission, array_id, "%s", array);
+    } else if (submission->array_id != NULL) {
+        (void)setenv("PBS_ARRAY_ID", submission->array_id, 1);
     }
-    if (fields_get(submission, "task") != NULL) {
-        (void)setenv("PBS_ARRAY_INDEX", fields_get(submission, "task"), 1);
+    if (submission->task != NULL) {
+        (void)setenv("PBS_ARRAY_INDEX", submission->task, 1);
     }
 }
 
 /* The job needs PBS's commands, which the submitter's PATH has. No job can depend on a task, so its
  * successor waits here until the task's log has been copied. */
-static void enter_job(cairn_strings *submission)
+static void enter_job(batch_submission *submission)
 {
-    const char *const before = fields_get(submission, "follows");
+    const char *const before = submission->follows;
     const double until = cairn_monotonic() + PREDECESSOR_SECONDS;
     char path[CAIRN_PATH_BYTES];
     cairn_scheduler_job job;
 
-    if (!cairn_find_in_path("qstat", path) && getenv("PATH") != NULL && fields_get(submission, "path") != NULL &&
-        cairn_path_format(path, NULL, "%s:%s", getenv("PATH"), fields_get(submission, "path")) == CAIRN_OK) {
+    if (!cairn_find_in_path("qstat", path) && getenv("PATH") != NULL && submission->path != NULL &&
+        cairn_path_format(path, NULL, "%s:%s", getenv("PATH"), submission->path) == CAIRN_OK) {
         (void)setenv("PATH", path, 1);
     }
     keep_task(submission);
@@ -242,7 +242,7 @@ static void enter_job(cairn_strings *submission)
 }
 
 /* The login shell, which has started the wrapper, would have run such a script itself. */
-static bool add_shell(const cairn_strings *submission, bool names_interpreter, cairn_strings *argv)
+static bool add_shell(const batch_submission *submission, bool names_interpreter, cairn_strings *argv)
 {
     (void)submission;
     if (!names_interpreter) {
@@ -309,13 +309,12 @@ static cairn_scheduler_fate explain_signal(char cause[SUBMITTER_CAUSE_BYTES])
 
 /* ---------------------------------------------------------------- chains */
 
-static void add_predecessor(const cairn_strings *state, cairn_strings *words)
+static void add_predecessor(const batch_state *state, cairn_strings *words)
 {
-    const char *const id = fields_get(state, "job");
 
-    if (strchr(id, '_') == NULL) {
+    if (strchr(state->job, '_') == NULL) {
         cairn_strings_add(words, "-W");
-        cairn_strings_add(words, "depend=afterany:%s", id);
+        cairn_strings_add(words, "depend=afterany:%s", state->job);
     }
 }
 
@@ -455,29 +454,26 @@ static int status_of_link(void)
 }
 
 /* All tasks of an array have the same options. */
-static void read_any_task(const char *dir, cairn_strings *submission)
+static void read_any_task(const char *dir, batch_submission *submission)
 {
     char path[CAIRN_PATH_BYTES];
 
     CAIRN_DIR_EACH(entry, dir) {
-        if (fields_read(cairn_path_join(path, dir, entry.name), RUNDIR_SBATCH_SUBMISSION, submission, NULL) ==
-            CAIRN_OK) {
+        if (FIELDS_READ(cairn_path_join(path, dir, entry.name), submission, NULL) == CAIRN_OK) {
             return;
         }
     }
 }
 
 /* The server and its hooks add resources that a user may not request. */
-static bool is_requested(const cairn_strings *submission, const char *name)
+static bool is_requested(const cairn_strings *texts, const char *name)
 {
     char request[CAIRN_JOB_WORD_BYTES + 1];
 
     (void)snprintf(request, sizeof request, "%s=", name);
-    for (const char *const *field = CAIRN_ARGV("header", "sbatch"); *field != NULL; field++) {
-        FIELDS_EACH(text, submission, *field) {
-            if (strstr(text, request) != NULL) {
-                return true;
-            }
+    FIELDS_EACH(text, *texts) {
+        if (strstr(text, request) != NULL) {
+            return true;
         }
     }
     return false;
@@ -498,7 +494,7 @@ static bool is_for_work(const char *name, const char *value)
 /* Sites choose a job's file systems by resources of their own, such as storage=scratch/a. */
 static void add_site_resources(const char *job, const char *dir, cairn_strings *words)
 {
-    cairn_strings submission = {0};
+    batch_submission submission = {0};
     char attribute[CAIRN_JOB_WORD_BYTES];
     char value[CAIRN_PATH_BYTES];
     const char *const name = attribute + strlen(RESOURCE);
@@ -506,13 +502,15 @@ static void add_site_resources(const char *job, const char *dir, cairn_strings *
     read_any_task(dir, &submission);
     for (const char *at = job; at != NULL && (at = strstr(at, RESOURCE)) != NULL; at++) {
         (void)snprintf(attribute, sizeof attribute, "%.*s", (int)strcspn(at, " "), at);
-        if (pbs_attribute(job, attribute, value) && is_requested(&submission, name) && !is_for_work(name, value)) {
+        const bool is_users = is_requested(&submission.header, name) || is_requested(&submission.words, name);
+
+        if (pbs_attribute(job, attribute, value) && is_users && !is_for_work(name, value)) {
             const char *const quote = strchr(value, ',') != NULL && strpbrk(value, "'\"") == NULL ? "\"" : "";
 
             cairn_strings_add(words, "-l%s=%s%s%s", name, quote, value, quote);
         }
     }
-    cairn_strings_free(&submission);
+    FIELDS_FREE(&submission);
 }
 
 /* The job's own queue may take jobs only from the routing queue to which it was submitted. A

@@ -21,12 +21,11 @@ static bool read_cluster(char name[CAIRN_JOB_WORD_BYTES])
 
 /* ---------------------------------------------------------------- submitting */
 
-static void prepare_call(const cairn_strings *submission, cairn_strings *argv, cairn_strings *environment)
+static void prepare_call(const batch_submission *submission, cairn_strings *argv, cairn_strings *environment)
 {
-    const char *const text = fields_get(submission, "signal");
     batch_signal user = {0};
 
-    (void)(text != NULL && request_parse_signal(text, &user));
+    (void)(submission->signal != NULL && request_parse_signal(submission->signal, &user));
     const double seconds = fmin(submission_lead(submission) + user.seconds + CHECK_SECONDS, UINT16_MAX);
 
     cairn_strings_add(argv, "--open-mode=append");
@@ -36,22 +35,28 @@ static void prepare_call(const cairn_strings *submission, cairn_strings *argv, c
     slurm_leave_job(environment);
 }
 
-static void continue_job(const cairn_strings *state, cairn_strings *submission, cairn_strings *words)
+/* sbatch would take a single % for a pattern. */
+static void add_option(cairn_strings *words, const char *name, const char *value)
+{
+    cairn_pack word = {0};
+
+    if (value == NULL) {
+        return;
+    }
+    cairn_pack_printf(&word, "--%s=", name);
+    for (const char *at = value; *at != '\0'; at++) {
+        cairn_pack_printf(&word, "%c%s", *at, *at == '%' ? "%" : "");
+    }
+    cairn_strings_take(words, &word);
+}
+
+static void continue_job(const batch_state *state, batch_submission *submission, cairn_strings *words)
 {
     (void)submission;
-    for (const char *const *name = CAIRN_ARGV("input", "output", "error", "array"); *name != NULL; name++) {
-        const char *const value = fields_get(state, strcmp(*name, "array") == 0 ? "task" : *name);
-        cairn_pack word = {0};
-
-        if (value == NULL) {
-            continue;
-        }
-        cairn_pack_printf(&word, "--%s=", *name);
-        for (const char *at = value; *at != '\0'; at++) {
-            cairn_pack_printf(&word, "%c%s", *at, *at == '%' ? "%" : "");
-        }
-        cairn_strings_take(words, &word);
-    }
+    add_option(words, "input", state->input);
+    add_option(words, "output", state->output);
+    add_option(words, "error", state->error);
+    add_option(words, "array", state->task);
 }
 
 static char *list_queue(const char *format, bool has_each_task)
@@ -78,9 +83,9 @@ static void cancel(const char *id)
     (void)slurm_call(CAIRN_ARGV("scancel", id), NULL);
 }
 
-static void enter_job(cairn_strings *submission)
+static void enter_job(batch_submission *submission)
 {
-    const char *const mode = fields_get(submission, "open-mode");
+    const char *const mode = submission->open_mode;
 
     /* sbatch hands its --open-mode down to srun. */
     (void)(mode != NULL ? setenv("SLURM_OPEN_MODE", (char[]){mode[0], '\0'}, 1) : unsetenv("SLURM_OPEN_MODE"));
@@ -90,12 +95,12 @@ static void enter_job(cairn_strings *submission)
 
 /* ---------------------------------------------------------------- chains */
 
-static void add_predecessor(const cairn_strings *state, cairn_strings *words)
+static void add_predecessor(const batch_state *state, cairn_strings *words)
 {
     cairn_strings_add(words, "--parsable");
-    cairn_strings_add(words, "--dependency=afterany:%s", fields_get(state, "job"));
-    if (fields_get(state, "excluded") != NULL) { /* job/unfit.c */
-        cairn_strings_add(words, "--exclude=%s", fields_get(state, "excluded"));
+    cairn_strings_add(words, "--dependency=afterany:%s", state->job);
+    if (state->excluded != NULL) { /* job/unfit.c */
+        cairn_strings_add(words, "--exclude=%s", state->excluded);
     }
 }
 
