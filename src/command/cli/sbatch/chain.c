@@ -1,3 +1,12 @@
+/* Other jobs, and commands like `sbatch --wait`, know a run by one job id, while a chain (chain.h)
+ * gives it a new id after each time limit. This file keeps them pointed at the job that will really
+ * end the run. If job 20 has the dependency afterok:10, and job 10 submits its successor 11, then
+ * 20 is changed to afterok:11. If the script ends in job 10 after all, 20 is changed back, and 11
+ * is cancelled.
+ *
+ * An array of chains has no such single job. What depends on it waits for a gate instead: a small
+ * job that starts after the array's present jobs, and either exits with the highest status of the
+ * runs or is replaced by a later gate. */
 #include "command/cli/sbatch/chain.h"
 
 #include "command/cli/sbatch/dependency.h"
@@ -63,6 +72,7 @@ bool chain_extend(const char *dir, const batch_submission *submission, batch_sta
 
 /* ---------------------------------------------------------------- dependent jobs */
 
+/* Makes the jobs that wait for a run wait for job `to`. */
 typedef struct handover {
     const char *dir;
     const batch_state *state; /* its links are replaced; NULL: only `from` is */
@@ -138,6 +148,7 @@ static void change_term(dependency *term, void *context)
     }
 }
 
+/* `line` is "ID DEPENDENCIES NAME". */
 static void update_dependent(handover *h, char *line)
 {
     const char *const name = getenv("SLURM_JOB_NAME");
@@ -148,10 +159,14 @@ static void update_dependent(handover *h, char *line)
     char plain[CAIRN_JOB_ID_BYTES];
     cairn_pack changed = {0};
 
-    if (line == NULL || !cairn_scheduler_plain_id(id, plain) || strcmp(plain, h->to) == 0 ||
-        cairn_starts_with(line, GATE_NAME) ||
-        (h->state != NULL && task != NULL && h->state->task != NULL &&
-         strncmp(id, h->to, (size_t)(task - id) + 1) == 0)) {
+    if (line == NULL || !cairn_scheduler_plain_id(id, plain)) {
+        return;
+    }
+    /* The successor, other tasks of its array, and gates keep their dependencies. */
+    const bool is_chain_of_task = h->state != NULL && h->state->task != NULL;
+    const bool is_sibling = is_chain_of_task && task != NULL && strncmp(id, h->to, (size_t)(task - id) + 1) == 0;
+
+    if (strcmp(plain, h->to) == 0 || is_sibling || cairn_starts_with(line, GATE_NAME)) {
         return;
     }
     if (throttle != NULL) {

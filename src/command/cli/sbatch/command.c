@@ -1,5 +1,11 @@
-/* `cairn sbatch` and `cairn qsub`: make a submission of the user's script and options, and call the
- * batch system's command. */
+/* `cairn sbatch` and `cairn qsub` make a submission (submission.h) of the user's script and
+ * options, and call the batch system's command. run_steps, near the end, lists the steps. Each
+ * returns CONTINUE or the command's exit status.
+ *
+ * Options come from the script's directives, the environment and the command line, and are merged
+ * in that order. Those that every job of the run needs go into the submission. Those for the first
+ * job only, such as --dependency, go into `words`. With --resume, the submission that DIR has
+ * stored takes the place of the script. */
 #include "command/cli/cli.h"
 #include "command/cli/common.h"
 #include "command/cli/run/remember.h"
@@ -135,14 +141,22 @@ static int wrap_operands(call *c)
     return status;
 }
 
+/* Returns NULL if the script comes from standard input. */
+static const char *path_of_script(const call *c, char found[CAIRN_PATH_BYTES])
+{
+    if (c->syntax == NULL) {
+        return find_script(c->operands[0], found);
+    }
+    return fields_equal(c->operands[0], "-") ? NULL : c->operands[0];
+}
+
 /* The names of a wrapped command and of standard input are those that sbatch gives their jobs. */
 static int read_script(call *c)
 {
     const char *const command = request_value(&c->line.seen, "wrap");
     char found[CAIRN_PATH_BYTES];
-    const char *const path = c->syntax == NULL ? find_script(c->operands[0], found)
-                             : c->operands[0] != NULL && strcmp(c->operands[0], "-") != 0 ? c->operands[0]
-                                                                                          : NULL;
+    const char *const path = path_of_script(c, found);
+    const char *const unnamed = c->syntax != NULL ? "STDIN" : "sbatch";
     cairn_pack wrapped = {0};
     cairn_error error;
     char *text = NULL;
@@ -159,7 +173,7 @@ static int read_script(call *c)
                                                   &error)) != CAIRN_OK) {
         status = fail("", error.text);
     } else {
-        status = take_script(c, path != NULL ? path : c->syntax != NULL ? "STDIN" : "sbatch", text, bytes);
+        status = take_script(c, path != NULL ? path : unnamed, text, bytes);
         script_path_note(&c->submission, c->syntax == NULL ? path : NULL);
     }
     free(text);
@@ -197,6 +211,7 @@ static cairn_status follow_move(call *c, const char *dir, cairn_error *error)
     return status;
 }
 
+/* For --resume: takes the submission from DIR, without what was meant only for its first job. */
 static int recall_script(call *c)
 {
     char only[CAIRN_PATH_BYTES];
@@ -318,6 +333,7 @@ static int choose_requeue(call *c)
     return CONTINUE;
 }
 
+/* Takes Cairn's own options from one source, which messages name. */
 static int take_own_options(call *c, const char *source, char *const *words)
 {
     run_settings settings = run_default_settings(&cairn_run_usage);
@@ -426,6 +442,7 @@ static bool is_unique(const char *pattern, bool is_array)
     return pattern == NULL || (has_job && has_task);
 }
 
+/* Takes the options that Cairn carries out itself, and so withholds from the batch system. */
 static int read_withheld(call *c)
 {
     const char *const signal = request_value(&c->seen, "signal");
@@ -607,9 +624,10 @@ static int send_as_allowed(call *c, char **output)
 {
     const bool was_chain = fields_equal(c->submission.requeue, "no");
     const int status = submission_send(&c->submission, &c->words, STDERR_FILENO, output);
+    const bool is_chosen = was_chain || request_has(&c->seen, "requeue") || request_has(&c->seen, "no-requeue");
+    const bool may_be_rejected = status != 0 && c->syntax == NULL && !is_chosen;
 
-    if (status == 0 || c->syntax != NULL || request_has(&c->seen, "requeue") || request_has(&c->seen, "no-requeue") ||
-        was_chain || !would_accept(c, "no") || would_accept(c, "yes")) {
+    if (!may_be_rejected || !would_accept(c, "no") || would_accept(c, "yes")) {
         return status;
     }
     fprintf(stderr,
@@ -647,7 +665,9 @@ static int submit(call *c)
         (void)fflush(stdout);
     }
     free(output);
-    if (status != 0 || is_test || wait == NULL || strcmp(wait, "0") == 0 || strcmp(wait, "no") == 0) {
+    const bool waits = wait != NULL && strcmp(wait, "0") != 0 && strcmp(wait, "no") != 0;
+
+    if (status != 0 || is_test || !waits) {
         return status;
     }
     return is_submitted ? chain_wait(dir, id, c->syntax != NULL)

@@ -1,3 +1,14 @@
+/* Writes the wrapper, reads it back, and gives it to sbatch or qsub on standard input. It carries
+ * the whole submission as comments, so a queued job needs nothing in DIR:
+ *
+ *     #!/bin/bash -p
+ *     #SBATCH --requeue --job-name job.sh
+ *     #SBATCH -N2                                   from the user's script
+ *     exec /usr/bin/cairn slurm-job run "$0"
+ *     #cairn format=1
+ *     #cairn script=mpirun ./solver                 and all other fields (fields.c)
+ *
+ * The job may start after Cairn has been upgraded, so later releases must read this form. */
 #include "command/cli/sbatch/submission.h"
 
 #include "command/cli/sbatch/request.h"

@@ -1,3 +1,6 @@
+/* Finds the submitter (submitter.h) of this process or of a DIR. `cairn sbatch` always means Slurm.
+ * Several systems have a qsub, so `cairn qsub` takes the one in whose job it runs, or else the
+ * first that is installed. */
 #include "command/cli/sbatch/submitter.h"
 
 static const cairn_scheduler_submitter *chosen;

@@ -1,3 +1,6 @@
+/* A job may wait for hours before it shows that Cairn cannot save its script. So the options, DIR
+ * and the script's lines are searched at the submission for what is known not to work. The patterns
+ * only guess what a shell would do, and therefore lead to warnings and never to a refusal. */
 #include "command/cli/sbatch/warnings.h"
 
 #include "command/cli/sbatch/containers.h"

@@ -1,4 +1,8 @@
-/* Carries out what course.h decides about a start. */
+/* Carries out what course.h decides about a start. That core does no I/O: job_drive gives it the
+ * facts from the state, carries out the one action that it names, and returns the answer, until it
+ * names none. `act` has the actions on DIR, and `ask` those that need the batch system. Before a
+ * time limit, for example, the core has the job's fate asked for, the stop request read, and the
+ * job requeued. */
 #include "command/cli/sbatch/job/start.h"
 
 #include "command/cli/sbatch/contents.h"
@@ -37,7 +41,8 @@ static cairn_stop_kind read_stop(const job *j)
     return cairn_stop_read(j->dir, by, sizeof by);
 }
 
-/* On a node that was cut off, this start may outlive the beginning of the next one. */
+/* On a node that was cut off, this start may outlive the beginning of the next one. So may any
+ * after `qmod -rj` on Grid Engine, which counts no restarts. The state's count tells it there. */
 static bool is_superseded(const job *j)
 {
     batch_state stored = {0};

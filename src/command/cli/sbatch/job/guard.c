@@ -1,3 +1,7 @@
+/* Notices the loss of the batch node, on which the job's script runs (guard.h). guard_keep, on that
+ * node, starts a guard on each other node with srun. Each guard asks Slurm at intervals whether the
+ * job still has the batch node (guard_watch). If not, the guard on the last node that is left
+ * requeues the job, or hands the run to a successor and cancels the job, as course.c decides. */
 #include "command/cli/sbatch/job/guard.h"
 
 #include "command/cli/sbatch/chain.h"

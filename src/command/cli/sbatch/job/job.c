@@ -1,3 +1,9 @@
+/* The wrapper's process, from the job's start to its exit. It takes the submission from the
+ * wrapper, finds DIR (begin.c), and asks course.c whether this start may run. It then starts the
+ * supervisor, `cairn run --script`, which runs or restores the user's script, and watches the time
+ * meanwhile (watch.c). When the supervisor has exited, course.c decides whether the run ends, is
+ * requeued or goes to a successor. All recovery from failures within the job is left to the
+ * supervisor. */
 #include "command/cli/sbatch/job/job.h"
 
 #include "command/cli/run/remember.h"
@@ -28,9 +34,22 @@ static void add_interpreter(const char *line, cairn_strings *argv)
     }
 }
 
+/* An option like --start-over must not act again in a later start. But one that permits the resume
+ * is still needed if all starts so far were on nodes that could not resume the run. */
+static bool applies_to_start(const job *j, const char *option)
+{
+    const cairn_usage_row *const row = run_find_option(option);
+    const bool is_first_to_resume = j->state.unfit_starts + 1 == j->state.starts;
+    const bool permits_resume = strcmp(option, "force") == 0 || strcmp(option, "other-input") == 0;
+
+    if (j->is_first_start || row == NULL || !run_is_one_time(row)) {
+        return true;
+    }
+    return strcmp(option, "ignore-cpu-features") == 0 || (is_first_to_resume && permits_resume);
+}
+
 static cairn_status launch(job *j, cairn_error *error)
 {
-    const bool is_first_to_resume = j->state.unfit_starts + 1 == j->state.starts;
     char script[CAIRN_PATH_BYTES];
     cairn_strings argv = {0};
     sigset_t held;
@@ -41,10 +60,7 @@ static cairn_status launch(job *j, cairn_error *error)
         cairn_strings_add(&argv, "%s", *word);
     }
     FIELDS_EACH(option, j->submission.options) {
-        const cairn_usage_row *const row = run_find_option(option);
-
-        if (j->is_first_start || row == NULL || !run_is_one_time(row) || strcmp(option, "ignore-cpu-features") == 0 ||
-            (is_first_to_resume && (strcmp(option, "force") == 0 || strcmp(option, "other-input") == 0))) {
+        if (applies_to_start(j, option)) {
             cairn_strings_add(&argv, "--%s", option);
         }
     }

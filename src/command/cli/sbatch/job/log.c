@@ -1,3 +1,8 @@
+/* The user is to see one log, as if the job had run without interruption. So Cairn has the batch
+ * system open the log for appending in every start, and does here what plain sbatch would have
+ * done: it empties the log once, at the first start. Later starts return to the first one's file if
+ * the name has changed. PBS instead spools each job's log, and replaces the user's file by it at
+ * the job's end. */
 #include "command/cli/sbatch/job/log.h"
 
 #include "command/cli/sbatch/submission.h"

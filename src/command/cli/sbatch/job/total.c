@@ -1,4 +1,7 @@
-/* The total time of a submission, which its starts use up one after another. */
+/* A script that never ends would be requeued for ever, so all starts of a submission share a total
+ * time. The user gives it, or it is SUBMISSION_TOTAL_LIMITS times the longest time limit. The state
+ * has the seconds that earlier starts have used, and the rest gives this start's clock its
+ * `total_end`. */
 #include "command/cli/sbatch/job/start.h"
 
 #include "command/cli/sbatch/contents.h"

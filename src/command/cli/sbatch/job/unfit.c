@@ -1,5 +1,5 @@
-/* A start whose nodes cannot resume the run (rundir/unfit.h) excludes them from the next one, and
- * with them all nodes that Slurm shows to be of their kind.
+/* A node is unfit if it cannot resume the run (rundir/unfit.h). A start that meets one excludes it
+ * from the next start, and with it all nodes that Slurm shows to be of its kind.
  *
  * A node's traits are each of its features, their whole list, and its numbers of sockets, cores and
  * threads. A node is taken to be of an unfit one's kind if the two share a trait that no node has

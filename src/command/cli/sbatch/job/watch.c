@@ -1,4 +1,10 @@
-/* While the script runs: the time, the signals that the job gets, and its comment in the queue. */
+/* While the script runs, the wrapper's process waits in one loop for a signal or for the next thing
+ * that is due. It stops the supervisor early enough for a last snapshot (clock.h), passes other
+ * signals on to the script, and shows the newest snapshot in the job's comment in the queue.
+ *
+ * The time limit may change, so it is asked for again at intervals, and when Slurm sends
+ * SUBMISSION_WAKE_SIGNAL. After SIGTERM the snapshot is requested before the cause is asked for,
+ * since SIGKILL may come before the snapshot is done. */
 #include "command/cli/sbatch/job/start.h"
 
 #include "command/cli/sbatch/contents.h"

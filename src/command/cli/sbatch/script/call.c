@@ -1,3 +1,6 @@
+/* Carries out a command with which a job script addresses the batch system (call.h). A script that
+ * was restored still has the SLURM_JOB_ID of the job in which it began, so in `scancel` and
+ * `scontrol` an earlier id of the run is replaced by the present one. */
 #include "command/cli/sbatch/script/call.h"
 
 #include "command/cli/sbatch/script/parts.h"

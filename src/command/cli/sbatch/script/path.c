@@ -1,3 +1,7 @@
+/* A script may find its own directory by the Command that `scontrol show job` prints. Slurm stores
+ * there the path from which sbatch has read the script, and no option changes it. So sbatch gets a
+ * preloaded library (src/transparent/submit), which makes it read the wrapper under the path of the
+ * user's script. */
 #include "command/cli/sbatch/script/path.h"
 
 #include "command/cli/sbatch/control.h"

@@ -1,4 +1,7 @@
-/* The calls of scontrol in which a script names its own job. */
+/* The calls of scontrol in which a script names its own job. After `scontrol requeue` the script
+ * expects to begin again, whereas Cairn would continue it from a snapshot, so the request is
+ * recorded in DIR. `scontrol write batch_script` would yield the wrapper, so the user's script is
+ * written instead. All other calls go to the real scontrol. */
 #include "command/cli/sbatch/script/parts.h"
 
 #include "foundation/base/parse.h"

@@ -1,3 +1,9 @@
+/* A script's `sbatch --wait` may be interrupted by the end of the script's own job, and must not
+ * submit its job again after the resume. So the step records the id that sbatch prints. A later
+ * start of the step polls Slurm until that job has ended, and exits as sbatch would have.
+ *
+ * slurmctld soon forgets a job that has ended, and then the accounting is asked. On a cluster
+ * without accounting, a small helper job waits for the end and records the status. */
 #include "command/cli/sbatch/script/wait.h"
 
 #include "command/cli/sbatch/control.h"

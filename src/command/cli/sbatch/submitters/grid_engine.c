@@ -1,5 +1,7 @@
-/* `cairn qsub` on Grid Engine. A job that is requeued keeps its id and its logs, and what depends
- * on it goes on waiting, so a run needs no chain. */
+/* `cairn qsub` on Grid Engine (../submitter.h). A job that is requeued keeps its id and its logs,
+ * and what depends on it goes on waiting, so a run needs no chain. A requeue is an exit with status
+ * 99, or `qmod -rj` under FORBID_RESCHEDULE or after h_rt. Cairn adds -notify, and -r y unless the
+ * user gives -r. */
 #include "command/scheduler/grid_engine.h"
 #include "command/cli/sbatch/submission.h"
 #include "command/scheduler/call.h"

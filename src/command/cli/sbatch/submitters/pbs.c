@@ -1,5 +1,6 @@
-/* `cairn qsub` on OpenPBS and PBS Professional. Only operators may requeue a job there, so a run is
- * a chain of jobs. */
+/* `cairn qsub` on OpenPBS and PBS Professional (../submitter.h). Only operators may requeue a job
+ * there, so a run is a chain of jobs (../chain.h). A successor is submitted only at the end of a
+ * job, since PBS itself reruns a job whose node is lost. */
 #include "command/scheduler/pbs.h"
 #include "command/cli/sbatch/dependency.h"
 #include "command/cli/sbatch/submission.h"
@@ -342,11 +343,15 @@ static char *list_dependents(bool has_each_task)
 {
     char *const held = select_jobs("HW");
     char **const ids = held != NULL ? cairn_shell_split(held) : NULL;
-    char *const text = ids == NULL ? NULL : ids[0] != NULL ? pbs_describe((const char *const *)ids) : strdup("");
-    const bool has_responded = text != NULL;
+    char *text = NULL;
     cairn_pack lines = {0};
 
     (void)has_each_task;
+    if (ids != NULL) {
+        text = ids[0] != NULL ? pbs_describe((const char *const *)ids) : strdup("");
+    }
+    const bool has_responded = text != NULL;
+
     for (const char *at = text; at != NULL && (at = strstr(at, PBS_JOB_HEADING)) != NULL;) {
         at += strlen(PBS_JOB_HEADING);
         add_dependent(at, &lines);

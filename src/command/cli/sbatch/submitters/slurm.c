@@ -1,4 +1,6 @@
-/* `cairn sbatch`. */
+/* What `cairn sbatch` needs of Slurm (../submitter.h). A run normally keeps its job, which is
+ * requeued before each time limit. Where the user or the site forbids that, it becomes a chain
+ * (../chain.h). */
 #include "command/cli/sbatch/dependency.h"
 #include "command/cli/sbatch/submission.h"
 #include "foundation/base/text.h"
