@@ -18,7 +18,11 @@ static cairn_membership compare_dirs(pid_t pid, const char *value, const char *d
     char of_script[CAIRN_PATH_BYTES];
     struct stat own;
     struct stat its;
-    const bool is_relative = value[0] != '/' && value[0] != '\0';
+
+    if (value[0] == '\0') {
+        return CAIRN_IN_OTHER_RUN;
+    }
+    const bool is_relative = value[0] != '/';
     const char *const named = is_relative ? cairn_proc_path(in_cwd, pid, "cwd/%s", value) : value;
     const bool is_resolved = realpath(named, real) != NULL;
 
