@@ -1,8 +1,8 @@
 #!/usr/bin/env bash
 # Runs a deterministic simulator, unless it has passed with the same inputs before. A pass is an
-# empty file in ~/.cache/cairn/sim, whose name is the checksum of the inputs. These are the command's
-# words, the files that they name, the program's shared libraries and a few variables. For mutants
-# they are also the compiler, and the sources that the list alters, with their headers.
+# empty file in ~/.cache/cairn/sim, whose name is the checksum of the inputs. These are the
+# command's words, the files that they name, the program's shared libraries and a few variables. For
+# mutants they are also the compiler, and the sources that the list alters, with their headers.
 #
 #   cached.sh NAME [--mutants COMPILER SOURCE_DIR LIST] COMMAND...
 #

@@ -36,7 +36,8 @@ cairn_status cairn_ending_clear(const char *dir, cairn_error *error);
 cairn_status cairn_ending_write(const char *dir, uint32_t launch, const cairn_ending *ending, cairn_error *error);
 /* Returns false if this launch has none. */
 bool cairn_ending_read(const char *dir, uint32_t launch, cairn_ending *ending);
-/* Whether the last of so many launches has ended with a crash that had recurred, and of which rank. */
+/* Whether the last of so many launches has ended with a crash that had recurred, and of which
+ * rank. */
 bool cairn_ending_is_crash(const char *dir, uint32_t launches, uint32_t *rank);
 
 typedef struct cairn_leftovers {

@@ -1,3 +1,9 @@
+/* Stores the ranks' summary of their heartbeats for the supervisor, which may be on another host.
+ *
+ * The file is overwritten in place, so a reader may see it torn, and takes only the sections whose
+ * checksums fit. Each release has appended its new fields as a further section, so that an older
+ * reader still understands the first ones. That is why `pieces` has another order than the struct.
+ * A new field needs a new section at the end. file.h describes the sections. */
 #include "protocols/heartbeat/file.h"
 
 #include "foundation/base/array.h"

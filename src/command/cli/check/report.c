@@ -170,7 +170,8 @@ static void print_wrapped(const char *text)
     }
 }
 
-/* JSON keeps the released names of topics and modes. The text replaces those that the guide lacks. */
+/* JSON keeps the released names of topics and modes. The text replaces those that the guide
+ * lacks. */
 static const char *label_of(const char *name)
 {
     if (strcmp(name, "fronts") == 0) {

@@ -1,3 +1,9 @@
+/* Decides whether a command without --script runs once, as a job script, or as the ranks of a job.
+ *
+ * A start that continues a run in DIR keeps that run's mode, since its snapshots fit no other. For
+ * a new run, detect.c examines the command. If that shows neither a launcher nor a sign of ranks,
+ * the command runs as a script on a *guess* (rundir/steps/guess.h). When the mode proves wrong, the
+ * ranks roll the files back and refuse, and the command starts again in the other mode. */
 #include "command/cli/run/script.h"
 
 #include "command/cli/run/detect.h"

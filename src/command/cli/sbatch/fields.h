@@ -47,7 +47,8 @@ typedef struct fields_table fields_table;
 /* clang-format off */
 #define FIELDS_OF(record) \
     _Generic(*(record), batch_submission: batch_submission_table, batch_state: batch_state_table, \
-             batch_queued: batch_queued_table, batch_awaited: batch_awaited_table, batch_gate: batch_gate_table)(), (record)
+             batch_queued: batch_queued_table, batch_awaited: batch_awaited_table, \
+             batch_gate: batch_gate_table)(), (record)
 /* clang-format on */
 #define FIELDS_READ(dir, record, error)  fields_read(FIELDS_OF(record), dir, error)
 #define FIELDS_WRITE(dir, record, error) fields_write(FIELDS_OF(record), dir, error)

@@ -1,5 +1,10 @@
-/* What the rows of a manifest say about one name. docs/internals/inputs.md has the rules.
- * Nothing here looks at the disk. */
+/* What the rows of a manifest say about one name. The ranks append a row when the job reads,
+ * changes or closes a file (notes.h), and a resume asks here which files it has to compare.
+ *
+ * A *writer* is one rank between two rollbacks. It writes a *mark* before it first changes a file,
+ * and a row with the file's size and digest when it has finished. Until then the mark is *open*. A
+ * rollback *retires* the earlier writers, and takes their open marks over.
+ * docs/internals/inputs.md has the rules. Nothing here looks at the disk. */
 #ifndef CAIRN_RUNDIR_INPUT_FILES_MANIFEST_H
 #define CAIRN_RUNDIR_INPUT_FILES_MANIFEST_H
 

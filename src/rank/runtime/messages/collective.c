@@ -1,4 +1,9 @@
-/* Barriers, broadcasts and gathers. */
+/* Barriers, broadcasts and gathers for programs that name their state. They use only the edges of
+ * the spanning tree, so that a rank talks to few others however large the job is.
+ *
+ * The first releases sent the messages of a broadcast or a gather on other ways, which this file
+ * calls *direct*. A snapshot of theirs may have such a message in flight, and only the old
+ * algorithm would receive it. So a launch that has restored one keeps the direct algorithms. */
 #include "rank/runtime/messages/collective.h"
 
 /* Up the tree and down again. Rank 0 releases its last child as soon as all others have arrived, so

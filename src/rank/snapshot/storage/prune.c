@@ -13,7 +13,6 @@
 typedef struct prune_task {
     cairn_task base;   /* first */
     uint32_t keep;     /* 0: no snapshot is removed */
-    uint64_t newest;   /* of this launch; higher numbers may be a later one's */
     uint64_t *removed; /* the snapshots that went, malloc'ed */
     size_t removed_count;
     uint64_t oldest; /* with captured state: that is left in DIR; 0: not known */

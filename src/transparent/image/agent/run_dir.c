@@ -1,5 +1,10 @@
-/* DIR follows from the path of the journal, which is DIR/transparent/RUN/journal, or
- * DIR/steps/NUMBER/transparent/RUN/journal in a step. A restore may change that path. */
+/* Without Cairn, a program that lists its working directory would find no DIR there, and `rm -r *`
+ * would not reach it. So the agent leaves the entry that leads to DIR out of listings, if it has
+ * one of Cairn's default names. This file recognises that *hidden entry*.
+ *
+ * A script's control block names DIR. Otherwise DIR follows from the path of the journal, which is
+ * DIR/transparent/RUN/journal, or DIR/steps/NUMBER/transparent/RUN/journal in a step, whose number
+ * is padded with zeros. A restore may change that path. */
 #include "transparent/image/agent/run_dir.h"
 
 #include "transparent/image/agent/parts.h"

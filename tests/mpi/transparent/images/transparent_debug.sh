@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # shellcheck disable=SC2016 # for gdb, and for inner shells
-# covers: src/command/cli/debug src/transparent/companion/debugger.c src/foundation/rundir/debugging.c
+# covers: src/command/cli/debug src/transparent/companion/debugger.c
+# covers: src/foundation/rundir/debugging.c
 # `cairn debug` with a real gdb, as an ordinary user and with Cairn's defaults.
 plain_environment=yes
 # shellcheck source-path=SCRIPTDIR source=../common.sh
