@@ -59,7 +59,8 @@ static bool has_other_log(const jn_scratch *scratch, bool only_pending)
         if (!cairn_take_hex(&at, &logical_host) || *at != '\0' || logical_host == JN_SCRIPT_HOST) {
             continue;
         }
-        /* This allocation may have fewer hosts than an earlier one. */
+        /* This allocation may have fewer hosts than an earlier one. From JN_NAMED_HOST on, a number
+         * stands for a host outside any allocation. */
         const bool may_be_present = logical_host <= scratch->last_logical_host || logical_host >= JN_NAMED_HOST;
 
         if (!may_be_present || (only_pending && jn_scratch_is_rebuilt(scratch, logical_host))) {

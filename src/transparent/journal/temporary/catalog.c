@@ -12,7 +12,12 @@
  *   - Had both ranks written the file, the resume would refuse to separate them.
  *
  * The journal's file `hosts-GENERATION` has the host of each rank, as an array of uint64_t.
- * restore.c checks and restores the chosen items. */
+ * restore.c checks and restores the chosen items.
+ *
+ * An item (store/store.h) with the mode 0 says that its path was removed, and its `stamp` is the
+ * time of its rank's cut. JN_ITEM_HELD marks a file that was open or mapped for writing, and
+ * JN_ITEM_OMITTED one without a copy. temporary.h explains JN_LISTED and the other bits of a
+ * path. */
 #include "foundation/base/array.h"
 #include "foundation/os/durable.h"
 #include "foundation/os/file.h"
@@ -102,7 +107,7 @@ typedef struct reading {
     uint64_t *old_hosts; /* of each rank at the snapshot */
     copied *items;       /* of all lists; `combine` sorts them */
     size_t count, capacity;
-    jn_table gone; /* the index plus 1 of the last item that found a path empty, by path and origin */
+    jn_table gone; /* by path and origin: 1 + the index of the last item of a removal */
 } reading;
 
 static cairn_status read_list(reading *r, jn_name name, cairn_error *error)
@@ -132,7 +137,8 @@ static bool is_list_at(jn_name name, cairn_journal_position position)
 }
 
 /* Reads the lists that the journal's directory has, and then those that only its index names. The
- * index thus tells a list that is lost from one that a rank never had to write. */
+ * index is a second directory with the names of the journal's files. It thus tells a list that is
+ * lost from one that a rank never had to write. */
 static cairn_status read_lists(reading *r, cairn_error *error)
 {
     const cairn_journal *journal = r->journal;
@@ -198,6 +204,7 @@ static bool is_gone(const reading *r, const copied *item)
     return false;
 }
 
+/* Adds flags to the catalog's entry for the first `length` bytes of a path. */
 static bool mark(cairn_journal *journal, const char *path, size_t length, uint32_t flags)
 {
     jn_table *paths = &journal->temporary.catalog.paths;
@@ -367,7 +374,8 @@ static bool combine(reading *r)
 {
     jn_temporary *temporary = &r->journal->temporary;
 
-    if (temporary->is_dry) { /* a check without a launch assumes that the ranks stay on their hosts */
+    /* A check without a launch assumes that the ranks stay on their hosts. */
+    if (temporary->is_dry) {
         memcpy(temporary->hosts, r->old_hosts, r->journal->options.ranks * sizeof *r->old_hosts);
     }
     qsort(r->items, r->count, sizeof *r->items, by_path);
@@ -463,8 +471,9 @@ cairn_status jn_catalog_restore(cairn_journal *journal, bool force, cairn_error 
     return status;
 }
 
-/* The undo does not notice if something else has edited a closed file in place. So a file that was
- * not open for writing must still look like its item. */
+/* Tells the restore of the processes whether this host has the file as it was at the snapshot
+ * (journal.h). The undo does not notice if something else has edited a closed file in place. So a
+ * file that was not open for writing must still look like its item. */
 bool cairn_journal_restores(cairn_journal *journal, const char *path)
 {
     char present[CAIRN_PATH_BYTES];

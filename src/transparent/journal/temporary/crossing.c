@@ -9,7 +9,10 @@
  * What moves in counts as made by the run, so that a resume can clear its name. It may be a file of
  * the user's, though. So it also gets JN_FACT_BROUGHT, and is set aside and not removed if nothing
  * else has its data. A file with links on both sides gets JN_FACT_SPANS. It is left in place, and
- * only the names that the run has given it are the run's. */
+ * only the names that the run has given it are the run's.
+ *
+ * To *track* a path is to have the next cut copy it (track.c). To *vouch* for a file is to record
+ * that all its present bytes are the run's (proof.h). */
 #include "foundation/os/dir_entry.h"
 #include "foundation/os/path.h"
 #include "transparent/journal/state.h"
@@ -121,6 +124,8 @@ static int record_tree(cairn_journal *journal, const jn_location *location, cons
     return failure;
 }
 
+/* Precedes a rename or a link. It records whatever crosses, and which names the run gives to
+ * temporary nodes. Before a file gets its second name, jn_find_links records the first. */
 int jn_track_new_name(cairn_journal *journal, const jn_location *from, const jn_location *to, bool is_link)
 {
     const jn_state *state = &from->state;
@@ -219,6 +224,9 @@ int jn_track_rename(cairn_journal *journal, const jn_location *from, const jn_lo
     return jn_track_new_name(journal, to, from, false);
 }
 
+/* Precedes a change of a file that has had several names in this launch (`aliased`). It has the
+ * journal search for them, and notes the file in `linked`, so that a job script's next list copies
+ * it under its temporary names too. */
 int jn_track_other_names(cairn_journal *journal, const char *path, const jn_state *state)
 {
     const bool is_aliased = state->links > 1 || jn_table_get(&journal->aliased, state->inode, 0) != 0;

@@ -13,14 +13,15 @@
 #include "foundation/os/path.h"
 #include "transparent/journal/temporary/restore.h"
 
-/* The node that a slot has after the undo, or 0. */
+/* The node that a slot has after the undo, or 0. `target` is the one that it had at the snapshot,
+ * and `occupant` the one that it has now. */
 static uint32_t final_node(const jn_slot *slot)
 {
     return slot->is_changed ? slot->target : slot->occupant;
 }
 
-/* Indexes a slot if the plan changes its node or that node's contents. `paths` has, for each
- * directory that has been reached so far, its path at the snapshot. Returns false without
+/* Indexes a slot if the plan changes its node or that node's contents (has_size). `paths` has, for
+ * each directory that has been reached so far, its path at the snapshot. Returns false without
  * memory. */
 static bool add_slot(jn_forecast *forecast, char **paths, const char *directory, uint32_t at)
 {
@@ -51,6 +52,8 @@ bool jn_forecast_begin(jn_forecast *forecast, const jn_plan *plan)
     char **paths = (char **)calloc((size_t)plan->node_count + 1, sizeof *paths);
     bool ok = paths != NULL;
 
+    /* `order` has the nodes that survive the undo, each directory before what it holds. Only a
+     * mount point or a moved working directory has its own `path` among the directories. */
     for (uint32_t i = 0; ok && i < plan->order_count; i++) {
         const jn_node *node = &plan->nodes[plan->order[i]];
         const char *directory = node->path != NULL ? node->path : paths[plan->order[i]];
@@ -124,7 +127,7 @@ static jn_outlook follow_plan(const jn_forecast *forecast, const char *path, cha
 }
 
 /* The first plan that concerns the path decides. No other can, since the claims let only one part
- * have changes of a path that are yet to roll back. */
+ * of a job script have changes of a path that are yet to roll back. */
 jn_outlook jn_forecast_path(const jn_forecast *forecast, const char *path, char present[static CAIRN_PATH_BYTES])
 {
     jn_outlook outlook = follow_plan(forecast, path, present);

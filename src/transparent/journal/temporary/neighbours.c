@@ -11,7 +11,11 @@
  *
  * They are related if the run has made the file or appended to it, or if another job has put its
  * own copy of the same original into it (jn_mark_copy). So a line may be doubled, but none is
- * lost. */
+ * lost.
+ *
+ * The `wanted` item describes the saved file. JN_ITEM_APPENDED says that the run has opened it for
+ * appending, and JN_ITEM_REWRITTEN that it has overwritten or replaced it, so that it is no common
+ * log. `is_rolled_back` says that an undo takes back the run's own later lines on this host. */
 #include "foundation/base/fail.h"
 #include "foundation/os/debug_log.h"
 #include "foundation/os/dir.h"
@@ -131,6 +135,8 @@ int jn_set_aside(jn_clearing *clearing, const char *path)
 
 /* ---------------------------------------------------------------- what the snapshot lacks */
 
+/* Takes away a node that the run has made and the snapshot lacks. It is removed only if nobody
+ * else's data can be lost. Otherwise it stays, or is set aside. */
 void jn_take_away(jn_clearing *clearing, const jn_found *found)
 {
     cairn_journal *journal = clearing->journal;
@@ -386,6 +392,9 @@ static bool is_usable_file(const jn_scratch_item *wanted, const struct statx *ab
            (about->stx_uid == geteuid() || (wanted->mode & about->stx_mode & (S_IWGRP | S_IWOTH)) != 0);
 }
 
+/* Decides whether a file that is not proven to be the run's can stay (JN_FOUND_KEPT). It can if it
+ * has the copy's bytes, or is a log that can get the missing lines. Only with `acts` is it
+ * changed. */
 cairn_status jn_reconcile(jn_clearing *clearing, const char *store, const jn_scratch_item *wanted,
                           const jn_found *found, bool acts, jn_finding *finding, cairn_error *error)
 {

@@ -16,7 +16,7 @@
 typedef struct jn_clearing {
     cairn_journal *journal;
     bool is_rolled_back; /* the run has not left this host, so its journals undo its own appends */
-    bool (*is_wanted)(void *context, const jn_found *found); /* whether jn_sweep must leave a node */
+    bool (*is_wanted)(void *context, const jn_found *found); /* tells jn_sweep what must stay */
     void *context;
 
     char top[CAIRN_PATH_BYTES], aside[CAIRN_PATH_BYTES]; /* what was in `top` is now in `aside` */
@@ -36,7 +36,8 @@ typedef enum jn_finding {
 /* Whether an existing directory may serve as the one that the snapshot has with this mode. */
 bool jn_is_usable_directory(uint32_t mode, const struct statx *about);
 /* Compares a node that is not proven to be the run's with the wanted file whose name it has, and
- * sets *finding. With `acts`, a file that stays also gets the lines that it lacks. */
+ * sets *finding. `store` is the directory of the saved copy. With `acts`, a file that stays also
+ * gets the lines that it lacks. */
 cairn_status jn_reconcile(jn_clearing *clearing, const char *store, const jn_scratch_item *wanted,
                           const jn_found *found, bool acts, jn_finding *finding, cairn_error *error);
 /* Jobs that have lost one host may restore their copies of a common file at the same time. This

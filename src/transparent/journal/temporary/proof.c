@@ -10,7 +10,11 @@
  *
  * If a resume finds both, the file is the run's and may be removed. If another job has appended a
  * line meanwhile, no STATE matches, and the file may at most be set aside. If another job has
- * replaced the file, not even JN_FACT_MADE matches. */
+ * replaced the file, not even JN_FACT_MADE matches.
+ *
+ * A node has two identities. Its `key` is a digest of its inode and its time of birth, and lists
+ * store it. `node` adds the file handle, which also tells apart nodes that were born in one clock
+ * tick. */
 #include "foundation/base/array.h"
 #include "foundation/base/text.h"
 #include "foundation/os/dir.h"
@@ -348,8 +352,8 @@ void jn_vouch(cairn_journal *journal, const char *path)
     }
 }
 
-/* A rank that overwrites a file treats it as the job's. Appending to it, or setting its time, does
- * not say whose the other bytes are. */
+/* A rank that overwrites a file treats it as the job's. Appending to it, or setting its time
+ * (JN_UNTIMED), does not say whose the other bytes are. */
 static bool rewrites(const jn_entry *change)
 {
     return (change->flags & (JN_APPEND | JN_UNTIMED)) == 0;
@@ -368,7 +372,7 @@ static uint64_t size_after(const jn_entry *change)
 
 /* Adds the states in which a rank's last change may have left a file. `was_own` says that all its
  * bytes were the run's before the rank's first change. Returns false, and adds nothing, if some
- * bytes may now be another job's. */
+ * bytes may now be another job's. An entry with JN_SETTLED has the size and time after its call. */
 static bool put_states(const cairn_journal *journal, const jn_entry *last, bool was_own, cairn_pack *facts)
 {
     const uint64_t inode = last->node.inode;
@@ -405,6 +409,8 @@ static bool has_state(cairn_journal *journal, uint64_t inode, uint64_t size, uin
            has(journal, digest_of(journal, WRITING, inode, size, 0));
 }
 
+/* Adds to `facts` what this segment proves about a node that the rank has changed. `known` is the
+ * recorder's record of it, with its last entry, and its size and time before the first change. */
 void jn_vouch_known(cairn_journal *journal, const jn_known *known, bool is_cut, cairn_pack *facts)
 {
     const jn_entry *last = &known->last;
@@ -439,7 +445,8 @@ bool jn_has_fact(cairn_journal *journal, const jn_found *found, jn_fact fact)
     if (has(journal, digest)) {
         return true;
     }
-    return fact == JN_FACT_MADE && has(journal, found->key); /* release 0.2.0-2 stored the bare key */
+    /* Release 0.2.0-2 stored the bare key. */
+    return fact == JN_FACT_MADE && has(journal, found->key);
 }
 
 void jn_add_launch(cairn_journal *journal)
@@ -476,8 +483,9 @@ static bool is_own_link(cairn_journal *journal, const jn_found *found)
            has(journal, digest_of(journal, NAMED, found->node, slot, 0));
 }
 
-/* Gathers all but `is_doubtful`, which is expensive. The proof for a directory says nothing about
- * the nodes in it. */
+/* Gathers the input for the rule in core/owner.h, except `is_doubtful`, which is expensive. If it
+ * finds that a creation was interrupted, it stores the missing facts. The proof for a directory
+ * says nothing about the nodes in it. */
 static jn_proof proof_of(cairn_journal *journal, const jn_found *found)
 {
     jn_proof proof = {.is_made = jn_has_fact(journal, found, JN_FACT_MADE) || is_own_link(journal, found),

@@ -83,9 +83,9 @@ void jn_store_facts(cairn_journal *journal, const cairn_pack *facts);
 
 /* Use jn_is_made instead of asking for JN_FACT_MADE, since other facts can stand for that one. */
 bool jn_has_fact(cairn_journal *journal, const jn_found *found, jn_fact fact);
-/* These two apply the rule in core/owner.h. jn_is_made asks only who has created the node, and not
- * who has written to it since. Both store the missing facts of a creation that a kill has
- * interrupted. */
+/* These two apply the rule in core/owner.h, by which only a node with JN_OWNER_RUN may be removed.
+ * jn_is_made asks only who has created the node, and not who has written to it since. Both store
+ * the missing facts of a creation that a kill has interrupted. */
 jn_owner jn_find_owner(cairn_journal *journal, const jn_found *found);
 bool jn_is_made(cairn_journal *journal, const jn_found *found);
 

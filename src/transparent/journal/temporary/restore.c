@@ -12,7 +12,11 @@
  *
  * In the last two cases, jn_reconcile first reads the file. It may find that the file can stay,
  * because it equals the copy or is a log that several jobs append to. Begin at check_item for the
- * check, and at jn_restore for the restoration. */
+ * check, and at jn_restore for the restoration.
+ *
+ * An item (store/store.h) with the mode 0 is a removed path. An OMITTED one has no copy, a FOREIGN
+ * one was not written by the run, and a LINKED one has several names. A *key* identifies a node
+ * (proof.h). `was_here` says that the files have not been on another host meanwhile. */
 #include "foundation/base/fail.h"
 #include "foundation/base/invariant.h"
 #include "foundation/base/text.h"
@@ -156,7 +160,7 @@ static jn_finding examine(const restoring *r, const jn_scratch_item *item, jn_fo
             return JN_FOUND_FOREIGN; /* nothing else has its data */
         }
     }
-    if (has_stayed && jn_item_spans(r->journal, item)) { /* a copy would separate it from its other names */
+    if (has_stayed && jn_item_spans(r->journal, item)) { /* a copy would break its links */
         return JN_FOUND_KEPT;
     }
     /* An equal size and time prove nothing, since a store to a mapping may change neither. */
@@ -584,9 +588,8 @@ static void warn_of_separation(restoring *r, const jn_scratch_item *item)
     r->has_separated = true;
 }
 
-/* Gives the item's path the right node. `twin` is another name of the same file, which is right
- * already and is linked to, or NULL. CAIRN_E_AGAIN means that another job has taken the name
- * meanwhile. */
+/* Gives the item's path the right node. `twin` is a name of the same file that is right already and
+ * is linked to, or NULL. CAIRN_E_AGAIN means that another job has taken the name meanwhile. */
 static cairn_status create(restoring *r, const jn_scratch_item *item, const jn_scratch_item *twin)
 {
     jn_found present;
@@ -700,7 +703,7 @@ static void clear(restoring *r, const jn_scratch_items *parents)
             jn_sweep(&r->clearing, present.path);
         }
     }
-    if (parents != NULL && parents->count > 0) { /* the sweep has met all that earlier sessions made */
+    if (parents != NULL && parents->count > 0) { /* the sweep has met all earlier creations */
         jn_end_all_creations(r->journal);
     }
     /* The set is sorted, so going backwards empties a directory before it is removed. */

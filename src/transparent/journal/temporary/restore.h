@@ -34,10 +34,10 @@ int jn_check_parents(const char *path);
 cairn_status jn_scratch_object(const cairn_journal *journal, bool force, cairn_error *error, const char *format, ...)
     CAIRN_PRINTF(4, 5);
 
-/* forecast.c */
+/* forecast.c predicts what a path will hold when a checked plan has been applied. */
 typedef struct jn_forecast {
     const jn_plan *plan;
-    jn_table slots;                 /* the slots that the plan restores, by their paths at the snapshot */
+    jn_table slots;                 /* the slots that it restores, by their paths at the snapshot */
     jn_table files;                 /* the files whose contents it restores, by device and inode */
     const struct jn_forecast *next; /* of another plan that is applied too, or NULL */
 } jn_forecast;

@@ -58,6 +58,7 @@ int jn_temporary_finish(jn_unsynced_copies *copies)
     return failure;
 }
 
+/* Tracks a listed path, so that the next cut lists it again. The mode 0 means a removed path. */
 static void track_item(cairn_journal *journal, const jn_scratch_item *item)
 {
     uint32_t usage = JN_USAGE_CHANGES;
@@ -74,8 +75,9 @@ static void track_item(cairn_journal *journal, const jn_scratch_item *item)
     (void)jn_track(journal, item->path, usage);
 }
 
-/* Adds what catalog.c needs to combine the lists of all ranks. A path that is gone is listed once,
- * since another rank may have copied it before. */
+/* Adds what catalog.c needs to combine the lists of all ranks: which files are on the host's own
+ * disk (JN_ITEM_PRIVATE), and which are open or mapped for writing (JN_ITEM_HELD). A path that is
+ * gone is listed once, since another rank may have copied it before. */
 static bool complete_list(cairn_journal *journal, jn_scratch_items *list, uint64_t stamp)
 {
     const jn_temporary *temporary = &journal->temporary;
@@ -164,6 +166,7 @@ static cairn_status copy_and_list(cairn_journal *journal, jn_unsynced_copies *co
     return status;
 }
 
+/* Makes this rank's copies, and leaves them in temporary->copies for jn_temporary_finish. */
 static cairn_status save_rank(cairn_journal *journal, uint64_t attempt, cairn_error *error)
 {
     jn_temporary *temporary = &journal->temporary;
@@ -233,7 +236,8 @@ cairn_status jn_temporary_read(const cairn_journal *journal, const char *directo
     char path[CAIRN_PATH_BYTES];
     struct stat about;
 
-    if (stat(jn_path(store, directory, name), &about) == 0 && S_ISREG(about.st_mode)) { /* of release 0.3.0 or older */
+    /* Release 0.3.0 and older ones wrote a single file. */
+    if (stat(jn_path(store, directory, name), &about) == 0 && S_ISREG(about.st_mode)) {
         return jn_read_older(journal, directory, name, set, error);
     }
     cairn_fs_refresh(AT_FDCWD, store);
@@ -271,6 +275,7 @@ cairn_status jn_temporary_resume(cairn_journal *journal, cairn_error *error)
 
     for (size_t i = 0; i < set.count; i++) {
         track_item(journal, &set.items[i]);
+        /* The new segment may refer to a large copy instead of saving the same old bytes again. */
         jn_pack_offer(&journal->writer->loans, store, &set.items[i]);
     }
     jn_items_free(&set);

@@ -36,7 +36,7 @@ typedef enum jn_usage {
     JN_USAGE_MOVES_IN = 3, /* it renames a node to this path, with all that a directory holds */
     JN_USAGE_HOLDS = 5,    /* it has the file open or mapped for writing at this cut */
     JN_USAGE_APPENDS = 8,  /* it opens the file with O_APPEND, which is no change yet */
-    JN_USAGE_REWRITES = 16 /* it overwrites, empties, removes or replaces it, as only an owner would */
+    JN_USAGE_REWRITES = 16 /* it overwrites, empties, removes or replaces it, as owners do */
 } jn_usage;
 
 /* A temporary path that the rank has used, and that its next cut must examine. */
@@ -60,10 +60,11 @@ typedef struct jn_catalog {
 
 /* What the catalog knows about a path. */
 enum {
-    JN_LISTED = 1,      /* the snapshot has this path, or one below it */
-    JN_COMES_BACK = 2,  /* and can supply it */
-    JN_IS_HERE = 4,     /* this host gets it, or it is no temporary file but a mapped one */
-    JN_IS_GUARDED = 8,  /* it was open or mapped for writing, so the undo has looked for foreign changes */
+    JN_LISTED = 1,     /* the snapshot has this path, or one below it */
+    JN_COMES_BACK = 2, /* and can supply it */
+    JN_IS_HERE = 4,    /* this host gets it, or it is no temporary file but a mapped one */
+    /* It was open or mapped for writing, so the undo has looked for foreign changes. */
+    JN_IS_GUARDED = 8,
     JN_IS_APPENDED = 16 /* the job has only appended to it */
 };
 
@@ -71,17 +72,18 @@ enum {
 typedef struct jn_layer {
     uint64_t device;     /* 0: there is no layer, or DIR is in it too */
     uint64_t born_ns;    /* 0: unknown */
-    jn_table from_image; /* the digests of the paths at which this launch has found a node of the image */
+    jn_table from_image; /* the digests of the paths where this launch has found the image's node */
     bool has_warned;
 } jn_layer;
 
 /* A journal's state for temporary files. */
 typedef struct jn_temporary {
-    char work[CAIRN_PATH_BYTES], variable[CAIRN_PATH_BYTES]; /* the working directory and TMPDIR, or "" */
-    bool is_directory_local;                                 /* the journal is on a local disk */
-    bool is_dry;        /* only a check runs: no fact is stored, and no log is locked */
-    bool has_warned;    /* of files that exceed the limit */
-    bool is_incomplete; /* a path was lost for lack of memory */
+    /* The working directory and TMPDIR, or "". */
+    char work[CAIRN_PATH_BYTES], variable[CAIRN_PATH_BYTES];
+    bool is_directory_local; /* the journal is on a local disk */
+    bool is_dry;             /* only a check runs: no fact is stored, and no log is locked */
+    bool has_warned;         /* of files that exceed the limit */
+    bool is_incomplete;      /* a path was lost for lack of memory */
     jn_layer layer;
 
     /* The tracked paths (track.c). */
@@ -121,8 +123,8 @@ void jn_warn_of_directory_mode(cairn_journal *journal, const char *path);
 /* track.c */
 void jn_temporary_open(cairn_journal *journal);
 bool jn_is_temporary(const cairn_journal *journal, const char *path);
-/* Is the part of that rule which looks only at the path's text. It applies if DIR is local and the
- * path is in no layer. The path need not exist. */
+/* The part of jn_is_temporary's rule that looks only at the path's text. It applies if DIR is local
+ * and the path is in no layer. The path need not exist. */
 bool jn_has_temporary_name(const jn_temporary *temporary, const char *path);
 /* Notes that the rank uses a path, if that is temporary, and returns whether it is. `usage`
  * combines values of jn_usage. The path may be NULL. */

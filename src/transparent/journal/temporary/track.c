@@ -37,6 +37,7 @@ void jn_temporary_open(cairn_journal *journal)
     }
     jn_use_present_path(journal, work);
     jn_use_present_path(journal, temporary->variable);
+    /* The flags are 0 for a file system that is neither on the network nor one host's own disk. */
     temporary->is_directory_local = files->classify(files->context, journal->directory, &flags) == 0 && flags == 0;
     jn_find_layer(journal);
     jn_scratch_open(journal);
@@ -55,7 +56,8 @@ bool jn_has_temporary_name(const jn_temporary *temporary, const char *path)
 }
 
 /* Judges the name `path` on the file system of `present`. A run whose DIR is on a local disk keeps
- * its other disks too, so it loses only the files that are cleaned or are in a layer. */
+ * its other disks too, so it loses only the files that are cleaned or are in a layer. *is_private
+ * tells whether a temporary path is on another file system than DIR. */
 static bool is_temporary(const cairn_journal *journal, const char *present, const char *path, bool *is_private)
 {
     uint64_t device;
@@ -115,6 +117,7 @@ bool jn_track(cairn_journal *journal, const char *path, uint32_t usage)
     return jn_track_moved(journal, path, path, usage);
 }
 
+/* Tracks `path`, whose node is still at `present`, and returns whether it is temporary. */
 bool jn_track_moved(cairn_journal *journal, const char *present, const char *path, uint32_t usage)
 {
     jn_temporary *temporary = &journal->temporary;
@@ -155,6 +158,8 @@ bool jn_track_moved(cairn_journal *journal, const char *present, const char *pat
     return true;
 }
 
+/* `flags` are those of a JN_CHANGE entry. JN_UNTIMED stands for a call that sets the file's
+ * time. */
 static uint32_t usage_of_change(uint32_t flags)
 {
     if ((flags & JN_APPEND) != 0) {
@@ -181,6 +186,7 @@ void jn_track_change(cairn_journal *journal, const char *path, const jn_known *k
     (void)jn_track(journal, path, usage_of_change(flags));
 }
 
+/* Of the ranks that map a file, the last one to be cut copies it for all (mappers.h). */
 cairn_status jn_track_shared(cairn_journal *journal, uint64_t attempt, cairn_error *error)
 {
     const cairn_status status = jn_mappers_cut(journal, attempt, error);
@@ -213,6 +219,7 @@ void jn_track_compact(jn_temporary *temporary, bool drops_all)
     temporary->by_path = temporary->linked = temporary->departed = (jn_table){0};
 }
 
+/* Records that the job has just made the node at this path. */
 void jn_own(cairn_journal *journal, const char *path)
 {
     const jn_tracked *item = find(journal, path);
@@ -232,6 +239,8 @@ static bool needs_facts(const cairn_journal *journal, const jn_known *known)
     return jn_table_get(&journal->aliased, known->inode, 0) != 0 || jn_is_temporary(journal, known->path);
 }
 
+/* To *vouch* for a file is to store the fact that its present bytes are the run's (proof.h). This
+ * does so for a file that the recorder is about to forget, and the next function for all others. */
 void jn_vouch_forgotten(void *context, const jn_known *known)
 {
     cairn_journal *journal = context;

@@ -13,7 +13,10 @@
  *
  * Its standard input is a socket to the journal, with the messages of intercept/filter.h, and it
  * ends when that is closed. On its standard output, another socket, it gets the id of a thread and
- * returns a descriptor of that thread's memory (intercept/memory.h). */
+ * returns a descriptor of that thread's memory (intercept/memory.h).
+ *
+ * With the argument `detach`, it continues as an orphan, and first sends its id. With `features`,
+ * it only prints which features this host lacks. */
 #include "foundation/arch/lookups.h"
 #include "foundation/base/parse.h"
 #include "foundation/os/child.h"
@@ -111,8 +114,8 @@ static bool is_nonblocking(pid_t thread, int fd)
     return is_read && (flags & 0x4000U) != 0;
 }
 
-/* Whether an open may block, as that of a FIFO does. One with O_CREAT or O_TRUNC is taken to be of
- * a regular file. */
+/* Whether an open may block, as that of a FIFO does. One with O_CREAT, O_TRUNC or O_RDWR is taken
+ * not to. */
 static bool open_may_wait(pid_t thread, int directory, uint64_t address, uint64_t flags)
 {
     char text[CAIRN_PATH_BYTES];
@@ -175,6 +178,7 @@ static bool is_uninterruptible(pid_t thread, cairn_arch_call call)
     }
 }
 
+/* Before a signal is delivered: lets the interrupted call begin again instead of failing. */
 static void restart_call(pid_t thread)
 {
     cairn_arch_traced traced;
@@ -276,7 +280,9 @@ static bool pass_memory(void)
     return true;
 }
 
-/* Carries out a message of the journal. A request to trace gets an answer, with 0 or an errno. */
+/* Carries out a message of the journal. A stopped call is made (JN_RESUME), begins again after the
+ * thread's signals (JN_REPEAT), or returns a given result without being made (JN_COMPLETE). The
+ * other messages are requests to trace, and get an answer with 0 or an errno. */
 static void obey(jn_call *message)
 {
     const long everything =

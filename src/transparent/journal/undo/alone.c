@@ -12,8 +12,10 @@
 #include <errno.h>
 #include <unistd.h>
 
-/* Prepares the journal of a job script or a step, as a resume would with the script on this
- * host. */
+/* Prepares the journal of a job script or a step, as a resume would with the script on this host.
+ * Part 0 is the script, and `is_stale` says that a new session has begun, so that lost temporary
+ * files count as restorable. `sharing` has the notes by which parts tell each other what they have
+ * changed (claims/sharing.h). */
 static void join_script(cairn_journal *journal, jn_sharing *sharing, const cairn_dry_run *run)
 {
     jn_scratch *const scratch = &journal->temporary.scratch;
@@ -36,6 +38,7 @@ static void join_script(cairn_journal *journal, jn_sharing *sharing, const cairn
     journal->sharing = sharing;
 }
 
+/* The supervisor passes --force on as the file `force` in the journal. */
 static void prepare_undo(jn_alone *alone, const cairn_dry_run *run, cairn_error *error)
 {
     cairn_journal *const journal = &alone->journal;

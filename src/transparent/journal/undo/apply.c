@@ -49,8 +49,8 @@ static void note_shortened(const jn_undo *u)
 }
 
 /* Before it creates a temporary file, a job script records that whatever appears under that name is
- * the run's. If the call has no result, that record must end now, since the undo may give the name
- * back to a file of the user's. */
+ * the run's (temporary/proof.h). If the journal lacks the call's result (slot->creating), that
+ * record must end now, since the undo may give the name back to a file of the user's. */
 static void end_creations(const jn_undo *u)
 {
     for (uint32_t at = 1; at <= u->plan.slot_count; at++) {
@@ -75,6 +75,7 @@ static cairn_status start_log(jn_undo *u)
     if (u->log == NULL) {
         return jn_log_failure(u, ENOMEM);
     }
+    /* Other hosts roll the same step back meanwhile, and their fences must not stop this one. */
     u->log->ignores_fence = u->scope == JN_UNDO_PRIVATE;
     jn_writer_add_process(u->log, getpid());
     cairn_status status = jn_save_unclaimed(u);

@@ -8,7 +8,11 @@
  * has_copy says that the snapshot has a copy of it.
  *
  * A source is *distant* if its host or storage may have lost what was not synced. The core then
- * accepts that the files differ a little from its last entries. Begin reading at `check`. */
+ * accepts that the files differ a little from its last entries. Begin reading at `check`.
+ *
+ * The core's *items* are the entries. A JN_ROOT entry stands for a file system, and has JN_PRIVATE
+ * if that is a host's own disk, or JN_REMOTE if it is on the network (core/entry.h). The *catalog*
+ * has the temporary files of the snapshot; a job script has `scratch` instead. */
 #include "foundation/base/fail.h"
 #include "foundation/os/host/filesystem.h"
 #include "foundation/os/long_wait.h"
@@ -30,6 +34,7 @@ static jn_reach reach(void *context, const jn_entry *root)
     const jn_undo *u = context;
     const bool is_private = (root->flags & JN_PRIVATE) != 0;
 
+    /* An undo with a narrower scope has a single rank, and leaves all else to the step's ranks. */
     if (u->scope != JN_UNDO_ALL) {
         const bool is_own = is_private && root->digest == u->hosts[0];
 
@@ -53,7 +58,8 @@ static int read_payload(void *context, const jn_item *item, void *data)
                            item->log_offset, &item->entry, data);
 }
 
-/* Whether the undo would only take the job's own bytes out of the file. */
+/* Whether the undo would only take the job's own bytes out of the file. A change to an empty file
+ * overwrites nothing, and neither does an append or a new time (JN_UNTIMED). */
 static bool has_only_grown(const jn_plan *plan, const jn_node *node)
 {
     bool is_changed = false;
@@ -95,6 +101,7 @@ static void list_grown(jn_undo *u)
     }
 }
 
+/* Returns GROWN, LOCK or 0. */
 static uint32_t find_grown(jn_undo *u, const char *path)
 {
     if (u->grown_in != u->plan.phase) {
@@ -213,8 +220,8 @@ static bool is_provided(void *context, const char *path)
     return leads_there && lstat(path, &about) == 0 && about.st_uid == geteuid();
 }
 
-/* Whether the entries about this path are out of date, because a container's image or a restored
- * copy has put another file there. */
+/* Whether the entries about this path are out of date, because a container's image, a restored copy
+ * or another job has put another file there. */
 static bool is_superseded(void *context, const char *path)
 {
     const jn_undo *u = context;
@@ -250,6 +257,7 @@ static void progress(void *context, jn_phase phase, double fraction)
     }
 }
 
+/* Says whether other jobs rely on the file, which the undo may then leave in place. */
 static jn_interest interest_in(void *context, const char *path)
 {
     const jn_undo *u = context;
@@ -295,8 +303,9 @@ static void add_root(jn_undo *u, const jn_entry *root, const char *payload)
 
 /* Whether an append was recorded, but has certainly not run. An append with JN_PROMISES runs only
  * after its entry was synced, and the header (from version 3 on) says how far the source is synced.
- * A kill often falls into that sync. The header is read again, since its writer may have ended only
- * just now. */
+ * A kill often falls into that sync. An entry that has a result, has overlapped another call or has
+ * replaced earlier entries is never dropped. The header is read again, since its writer may have
+ * ended only just now. */
 static bool was_never_made(const jn_undo *u, const jn_entry *entry, uint64_t log_offset)
 {
     const uint32_t flags = entry->flags & (JN_APPEND | JN_PROMISES | JN_DONE | JN_SETTLED | JN_OVERLAPPED);
@@ -335,6 +344,8 @@ static cairn_status add_entry(void *context, const jn_entry *entry, const char *
     if (entry->kind == JN_ROOT) {
         add_root(u, entry, payload);
     }
+    /* Of an undo that is complete, only the new inodes and what it has left in place still
+     * matter. */
     if (u->sources.uses[u->source] == JN_USE_ALIASES && entry->kind != JN_ALIAS && entry->kind != JN_AHEAD) {
         return CAIRN_OK;
     }
@@ -415,6 +426,7 @@ static cairn_status find_sources(jn_undo *u)
     return jn_stop_writers(&u->sources, u->boots[0], u->error);
 }
 
+/* Reads the sources and the catalog, and gives the plan the entries that are yet to be undone. */
 static cairn_status load(jn_undo *u)
 {
     cairn_status status = find_sources(u);
@@ -426,8 +438,8 @@ static cairn_status load(jn_undo *u)
     u->plan.sources = u->sources.items;
     u->plan.source_count = u->sources.count;
     /* Hiding a file needs a new seccomp filter for the whole job. A rank that watches itself has
-     * its filter already, and so have the other parts of a job script. A revoked step, whose
-     * sources raise `last_rank`, gets another journal. */
+     * its filter already, and so have the other parts of a job script. A revoked step (see
+     * check_revoked) is started anew, with another journal that would not know what is hidden. */
     u->plan.can_hide = !u->journal->options.watches_itself && u->sources.last_rank == 0 &&
                        (u->journal->sharing == NULL || u->journal->sharing->is_alone);
     /* Ranks on several hosts may lack the locks that keep one from removing another's new file. */
@@ -451,8 +463,10 @@ static cairn_status load(jn_undo *u)
 /* ---------------------------------------------------------------- the check */
 
 /* Refuses if a change of a revoked step must stay, because other jobs use it. Only the rank that
- * has made such a change knows to skip it when the program repeats it. But a revoked step is
- * started anew, with other ranks (foundation/rundir/steps/provisional.h). */
+ * has made such a change knows to skip it when the program repeats it. But a step is *revoked* if
+ * its script returns to a snapshot that does not know it, and is then started anew, with other
+ * ranks (foundation/rundir/steps/provisional.h). Its sources are in the script's plan, with the
+ * ranks 1 to `last_rank`. */
 static cairn_status check_revoked(const jn_undo *u)
 {
     for (size_t i = 0; u->sources.last_rank > 0 && !u->force && i < u->plan.ahead.count; i++) {
@@ -504,7 +518,8 @@ static bool warn_if_locked_out(const jn_undo *u)
     return true;
 }
 
-/* Whether the absent disks are only an earlier container's layer and memory. */
+/* Whether the only disks that no host can reach are an earlier container's writable layer and its
+ * file systems in memory. */
 static bool lacks_only_container(const jn_undo *u)
 {
     for (uint32_t at = 1; at <= u->plan.item_count; at++) {
@@ -577,6 +592,8 @@ static bool would_harm_other_copy(const jn_undo *u)
     return jn_check_debugged(u) != CAIRN_OK || (u->rank == 0 && jn_check_copy(u) != CAIRN_OK);
 }
 
+/* Makes the plan and checks it, once. Meanwhile the disk makes unreadable directories readable
+ * (`lends`), and does not show the lingering files (`unseen`). */
 static cairn_status check(jn_undo *u)
 {
     cairn_journal *journal = u->journal;
@@ -618,7 +635,8 @@ static cairn_status check(jn_undo *u)
 }
 
 /* The other parts of a job script run meanwhile, and may change a file that this part has open.
- * They leave a note when they do, so a refused check is repeated as long as new notes appear. */
+ * They leave a note that explains such a change (claims/sharing.h), so a refused check is repeated
+ * as long as new notes appear. */
 cairn_status jn_check_undo(jn_undo *u)
 {
     cairn_status status = check(u);

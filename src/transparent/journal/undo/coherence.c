@@ -121,7 +121,9 @@ static void choose_samples(expected *record, const jn_node *node)
     record->samples[3] = tail;
 }
 
-/* Describes a slot, if the undo has dealt with it and knows what it holds now. */
+/* Describes a slot, if the undo has dealt with it and knows what it holds now. The node's has_size
+ * and has_mode say that its contents or its mode were restored, and is_guarded that it is open at
+ * the snapshot. A slot with is_aside is a name that the undo has made to move a node away. */
 static bool add_name(jn_description *description, const jn_plan *plan, uint32_t at, uint64_t host, jn_disk *disk)
 {
     const jn_slot *slot = &plan->slots[at];
@@ -159,6 +161,7 @@ bool jn_describe_undo(jn_description *description, const jn_plan *plan, const jn
     uint64_t *host_of_node = host_of_slot + plan->slot_count + 1;
     bool ok = true;
 
+    /* Find out which hosts have entries about each slot and each node. */
     for (uint32_t i = 1; i <= plan->item_count; i++) {
         const jn_item *item = &plan->items[i];
         const char *name = sources->headers[item->source].host;
@@ -193,7 +196,7 @@ typedef struct comparison {
     jn_disk *disk;
     uint64_t stride;       /* one in so many of the records of other hosts is compared */
     const expected *stale; /* the first record that differs */
-    const char *how;       /* it differs, as part of a message */
+    const char *how;       /* in what it differs, as part of a message */
 } comparison;
 
 static comparison begin_comparison(const jn_description *description, jn_disk *disk)

@@ -64,6 +64,8 @@ static cairn_status check_origin(const jn_undo *u)
 
     (void)cairn_file_read_start(cairn_path_join(path, directory, "origin"), origin, sizeof origin);
     (void)snprintf(text, sizeof text, "this journal is a copy of %.200s, and describes the files of that run", origin);
+    /* `original` is set only if the working directory was copied too, from one that still
+     * exists. */
     const bool is_dir_alone = u->journal->workdir.original[0] == '\0' && has_original(u->journal, origin);
 
     if (is_dir_alone &&
@@ -107,8 +109,8 @@ cairn_status jn_check_identity(jn_undo *u)
 }
 
 /* In a copy, this first logs the new inode of each node, so that the next undo finds the nodes by
- * their inodes again. Entries before the snapshot get no such translation, and so the journal no
- * longer reaches back to them. */
+ * their inodes again. Entries before the snapshot get no such translation, and so the journal is
+ * marked as not reaching back to them (jn_set_pruning). */
 cairn_status jn_write_identity(jn_undo *u)
 {
     const cairn_journal *journal = u->journal;
@@ -128,7 +130,7 @@ cairn_status jn_write_identity(jn_undo *u)
     return cairn_replace_file(cairn_path_join(path, journal->directory, "identity"), text, (size_t)bytes, u->error);
 }
 
-/* The identity that this writes is that of no directory. */
+/* The identity that this writes is that of no directory, so the next undo finds a copy again. */
 cairn_status jn_remain_copy(const jn_undo *u, uint64_t oldest)
 {
     const char *directory = u->journal->directory;
@@ -147,7 +149,8 @@ cairn_status jn_remain_copy(const jn_undo *u, uint64_t oldest)
 
 /* ---------------------------------------------------------------- files outside */
 
-/* Whether the node is a regular file whose contents or name the undo restores or guards. */
+/* Whether the node is a regular file, found under a name, whose contents or name the undo restores,
+ * or which is open at the snapshot (is_guarded). */
 static bool is_affected_file(const jn_plan *plan, const jn_node *node)
 {
     if (!S_ISREG(node->state.mode) || node->slot == 0) {
@@ -195,7 +198,8 @@ static const jn_scratch_items *list_temporary(cairn_journal *journal)
     return &temporary->scratch.current;
 }
 
-/* Returns the first of the run's temporary files outside the working directory, or NULL. */
+/* Returns the first of the run's temporary files outside the working directory, or NULL. An item
+ * with the mode 0 is a removed path, and one with JN_ITEM_FOREIGN was not written by the run. */
 static const char *find_temporary(cairn_journal *journal)
 {
     const jn_scratch_items *set = list_temporary(journal);
@@ -220,6 +224,8 @@ static cairn_status check_debugged(const jn_undo *u, char *path)
     return status;
 }
 
+/* `cairn debug` works on a copy of the run, which must change no path outside itself. This checks
+ * the names, the nodes and the temporary files that the undo would restore. */
 cairn_status jn_check_debugged(const jn_undo *u)
 {
     if (!u->journal->debugging.is_on) {
@@ -265,6 +271,8 @@ static bool has_interrupted_undo(const jn_plan *plan)
     return false;
 }
 
+/* Refuses if this run and a copy of it need the same file, or if the copy was made during an
+ * undo. */
 cairn_status jn_check_copy(const jn_undo *u)
 {
     const cairn_workdir *workdir = &u->journal->workdir;

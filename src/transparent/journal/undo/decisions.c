@@ -4,7 +4,11 @@
  * the plan's slots and nodes, and changes nothing. Its lines look like these:
  *
  *   /work/tmp: removing it: the job has created it after the snapshot
- *   /work/log: truncating it from 150 to 100 bytes */
+ *   /work/log: truncating it from 150 to 100 bytes
+ *
+ * A slot's *target* is the node that it had at the snapshot, and its *occupant* the one that it has
+ * now. A node *survives* if the restored files include it. Its has_size says that its contents are
+ * restored, to `size` bytes, and `state` describes it as it is now (core/node.h). */
 #include "foundation/os/debug_log.h"
 #include "transparent/journal/print.h"
 #include "transparent/journal/undo/undo.h"
@@ -59,6 +63,7 @@ static void describe_item(file_lines *lines, const jn_undo *u, uint32_t at)
     }
 }
 
+/* Says why a node is not as the job has left it, and shows the entry from which it differs. */
 static void describe_verdict(file_lines *lines, const jn_undo *u, uint32_t index, const char *consequence)
 {
     const jn_node *node = &u->plan.nodes[index];
@@ -165,6 +170,7 @@ void jn_debug_plan(const jn_undo *u)
     end_lines(&lines);
 }
 
+/* Lists the nodes that the undo has left alone for other jobs. */
 void jn_debug_kept(const jn_undo *u)
 {
     file_lines lines = {.plan = &u->plan};
@@ -177,6 +183,8 @@ void jn_debug_kept(const jn_undo *u)
     end_lines(&lines);
 }
 
+/* Shows the entries of the node that violates an invariant, or the foreign changes that were
+ * found. */
 void jn_debug_refused(const jn_undo *u)
 {
     file_lines lines = {.plan = &u->plan};

@@ -9,7 +9,10 @@
  *     warning (jn_make_deleted).
  *
  * The new file gets a guard: an entry with its state, by which the next undo notices foreign
- * changes. */
+ * changes.
+ *
+ * A node that is gone has the mode 0 in its `state`, and its `hint` is a slot that has held it.
+ * JN_STILL marks a guard that was taken while no program ran. */
 #include "foundation/base/fail.h"
 #include "foundation/os/durable.h"
 #include "transparent/journal/undo/undo.h"
@@ -93,8 +96,8 @@ bool jn_is_renewable_lock(const jn_plan *plan, const jn_node *node)
     return is_gone && jn_survives(directory) && jn_is_empty_lock(plan, node);
 }
 
-/* Whether the segment after the snapshot has the file. The program may have opened it only later,
- * and then creates it again by itself. */
+/* Whether a segment that begins at the snapshot describes the file. If none does, the program has
+ * opened it only later, and will create it again by itself. */
 static bool is_open_at_snapshot(const jn_plan *plan, const jn_node *node)
 {
     for (uint32_t at = node->first_item; at != 0; at = plan->items[at].next) {
@@ -105,6 +108,7 @@ static bool is_open_at_snapshot(const jn_plan *plan, const jn_node *node)
     return false;
 }
 
+/* JN_APPEND says that the file is open for appending, by which the next undo knows a lock file. */
 static cairn_status renew_lock(const jn_undo *u, const char *path)
 {
     const jn_files *files = &u->journal->disk.files;

@@ -73,6 +73,8 @@ static cairn_status check_logical_hosts(cairn_journal *journal, cairn_error *err
 
 /* ---------------------------------------------------------------- the check */
 
+/* `sharing` exists only in a job script. Its check refuses if another part of the script has made
+ * the rollback impossible. Step 0 is the script itself. */
 static cairn_status check(jn_undo *u, const cairn_dry_run *run)
 {
     cairn_status status = jn_check_identity(u);

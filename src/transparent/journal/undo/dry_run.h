@@ -10,7 +10,8 @@ typedef struct cairn_dry_run {
     const char *directory; /* of the journal */
     cairn_journal_position position;
     uint32_t ranks;
-    const cairn_workdir *workdir; /* its last name must lead to the working directory */
+    /* The paths that the working directory has had. The last must lead to it. */
+    const cairn_workdir *workdir;
     /* For a job script and its steps: the script's DIR and journal. Otherwise they are NULL. */
     const char *script_dir, *script_journal;
     uint32_t step;     /* its number, or 0 */

@@ -22,19 +22,22 @@
  *   (volume >> 4, VOLUME)  one file system; the four bits that are dropped are a node's type */
 enum { OWN_DISKS, DISK_OF_DIR, VOLUME };
 
+/* A JN_ROOT entry stands for a file system. That is a host's own disk (JN_PRIVATE), is on the
+ * network (JN_REMOTE), or else is the local disk of DIR. */
 bool jn_is_disk_of_dir(const jn_entry *root)
 {
     return (root->flags & (JN_PRIVATE | JN_REMOTE)) == 0;
 }
 
+/* JN_UNDO_LOCAL covers the local disk of DIR besides the host's own disks. */
 cairn_status jn_finish_scope(const jn_undo *u)
 {
     const jn_plan *plan = &u->plan;
     const int failure = jn_writer_mark(u->log, JN_HOST_FINISHED | (u->scope == JN_UNDO_LOCAL ? JN_DIR_FINISHED : 0));
     char path[CAIRN_PATH_BYTES];
 
-    /* The journal's hard links go, since the restored files must not have more links than they had
-     * at the snapshot. */
+    /* The hard links by which the journal has kept removed files (JN_KEPT) go, since the restored
+     * files must not have more links than they had at the snapshot. */
     for (uint32_t at = 1; failure == 0 && at <= plan->item_count; at++) {
         const jn_item *item = &plan->items[at];
 
@@ -110,6 +113,8 @@ static bool find_logs(const jn_undo *u, jn_table *logs)
     return ok;
 }
 
+/* Whether a finished undo has already taken this item back. Entries about new inodes (JN_ALIAS) and
+ * about what was left for other jobs (JN_AHEAD) are still needed after that. */
 static bool is_finished(const jn_plan *plan, const jn_table *logs, const jn_item *item)
 {
     const jn_entry *entry = &item->entry;

@@ -6,8 +6,9 @@
  * own, which it keeps in u->status until the next agreement.
  *
  * The ranks of earlier launches cannot be reached, and may still run on a host that was cut off.
- * They are stopped by a *fence*: the file `fence-G`, by which an undo begins generation G. Every
- * writer of the journal looks for the next fence before it lets a file change (store/writer.c). */
+ * They are stopped by a *fence*: the file `fence-G`, by which an undo begins generation G. A writer
+ * of the journal looks for the next fence before it lets a file change, unless it has looked within
+ * the last JN_FENCE_SECONDS (store/writer.c). */
 #include "foundation/base/array.h"
 #include "transparent/journal/undo/coherence.h"
 #include "transparent/journal/undo/undo.h"
@@ -57,8 +58,8 @@ cairn_status jn_agree(jn_undo *u, uint64_t *values, size_t count)
     return u->error->status = (cairn_status)values[0];
 }
 
-/* Finds a generation above all that have been used. The snapshot and the journal's index count too,
- * since they may have outlived the files of the journal. */
+/* Finds a generation above all that have been used. The snapshot and the journal's index (a second
+ * directory with the names of its files) count too, since they may have outlived those files. */
 static cairn_status find_next_generation(const jn_undo *u, uint64_t *generation)
 {
     cairn_status status = CAIRN_OK;
@@ -92,7 +93,8 @@ cairn_status jn_fence(jn_undo *u, uint64_t *generation)
     int fd = -1;
 
     for (;; ++*generation) {
-        /* A step removes its target (target.h) before it makes its own fence. So as long as the
+        /* With this scope, a host rolls a step back before the step's ranks do (steps.c). They
+         * remove the step's target (target.h) before they make their own fence. So as long as the
          * target exists, this fence stops no running step. */
         if (u->scope == JN_UNDO_PRIVATE && !jn_read_target(directory, &(cairn_journal_target){0})) {
             return CAIRN_E_STOPPED;
@@ -106,8 +108,8 @@ cairn_status jn_fence(jn_undo *u, uint64_t *generation)
     return jn_log_failure(u, fd < 0 || close(fd) != 0 ? errno : 0);
 }
 
-/* These are the logs of undos that have given files new inodes. As a rule there is none, so each is
- * sent in a round of its own. Generation 0 ends the list. */
+/* Tells all ranks the names of the logs of undos that have given files new inodes. As a rule there
+ * is none, so each is sent in a round of its own. Generation 0 ends the list. */
 cairn_status jn_share_alias_logs(jn_undo *u)
 {
     jn_listing *logs = &u->journal->alias_logs;

@@ -14,6 +14,8 @@
 #include <errno.h>
 #include <stdio.h>
 
+/* A JN_ROOT entry stands for a file system, and its text is the mount point. The first loop finds
+ * the inherited ones among them, and the second translates the ids in all entries. */
 cairn_status jn_inherit_disks(jn_undo *u)
 {
     const jn_disk *disk = &u->journal->disk;
@@ -40,7 +42,9 @@ cairn_status jn_inherit_disks(jn_undo *u)
     return jn_log_failure(u, failure);
 }
 
-/* Whether the file has the node's inode, and was last written while the job was changing that. */
+/* Whether the file has the node's inode, and was last written while the job may have been changing
+ * that node: from JN_LEASE before one of its entries until that entry's writer must have
+ * stopped. */
 static bool resembles(const jn_plan *plan, const jn_node *node, const char *path)
 {
     jn_state state = {0};
@@ -68,6 +72,7 @@ static bool is_doubtful(const jn_undo *u, const jn_node *node, const char *path)
            cairn_disk_compare(u->journal->disk.run_journal, root->entry.digest, root->text) == CAIRN_DISK_DOUBTFUL;
 }
 
+/* JN_NOWHERE means that a node is on the own disk of a host that has no rank now. */
 cairn_status jn_check_doubtful_disks(const jn_undo *u)
 {
     const jn_plan *plan = &u->plan;

@@ -109,6 +109,7 @@ static void describe(const jn_undo *u, const jn_fault *fault, char *text, size_t
     }
 }
 
+/* fault->source is set if the file is on an absent host, and is_gone if a directory is missing. */
 static const char *advice_for(const jn_undo *u, const jn_fault *fault, char *text, size_t capacity)
 {
     if (fault->is_gone) {
@@ -204,8 +205,8 @@ static void warn_of_mappings(const jn_undo *u)
     }
 }
 
-/* Whether the source of this JN_NAME item may have lost later entries about that directory, while
- * their files are still there. If so, *reason says why. */
+/* Whether the source of this JN_NAME item, the change of a name, may have lost later entries about
+ * that directory, while their files are still there. If so, *reason says why. */
 static bool may_lack_names(const jn_undo *u, const jn_item *item, const char **reason)
 {
     const jn_source *source = &u->sources.items[item->source];
@@ -251,7 +252,9 @@ static void warn_of_lost_names(const jn_undo *u)
     }
 }
 
-/* Whether the job's changes of a file may remain under a name that links.c has not found. */
+/* Whether the job's changes of a file may remain under a name that links.c has not found. The file
+ * is gone, was there at the snapshot, and was changed. In `search`, JN_LINKED says that its hard
+ * links were searched for, and JN_DONE that all were found. */
 static bool may_stay_changed(const jn_plan *plan, const jn_node *node)
 {
     const bool is_missing = node->state.mode == 0 && !jn_is_freed(node) && jn_reach_of(plan, node) == JN_HERE;
@@ -278,6 +281,7 @@ static void warn_of_unknown_links(const jn_undo *u)
     free(files.path);
 }
 
+/* A lost host or lost writes explain the `assumed` nodes, while the `forced` ones need --force. */
 void jn_warn_of_unclaimed(const jn_undo *u, const char *top)
 {
     char text[sizeof u->error->text];
@@ -312,6 +316,7 @@ void jn_report_taken_back(const jn_undo *u)
     }
 }
 
+/* Both faults are about files to which other jobs append too. */
 void jn_warn_of_doubts(const jn_undo *u)
 {
     char text[sizeof u->error->text];
@@ -326,6 +331,8 @@ void jn_warn_of_doubts(const jn_undo *u)
     }
 }
 
+/* A checked plan has `fault` and `lost` only with --force; they are the foreign changes.
+ * core/plan.h says what the other faults collect. */
 void jn_warn_of_plan(const jn_undo *u)
 {
     char text[sizeof u->error->text];

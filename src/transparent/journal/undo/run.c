@@ -11,7 +11,11 @@
  *   6. The temporary files that a host has lost are restored from their copies.
  *
  * So a refusal touches no file, and an undo that is killed before step 5 is simply made again. If
- * no other host is involved, rank 0 takes steps 1 to 5 alone, in `lead`. */
+ * no other host is involved, rank 0 takes steps 1 to 5 alone, in `lead`.
+ *
+ * jn_agree is the ranks' only means of communication. All call it together, and each gets the
+ * maximum of every value and any rank's failure. A rank keeps its own failure in u->status until
+ * then, since it must still make the same calls as the others. */
 #include "foundation/base/invariant.h"
 #include "foundation/os/debug_log.h"
 #include "foundation/os/host/filesystem.h"
@@ -46,7 +50,8 @@ static cairn_status finish(jn_undo *u)
     return CAIRN_OK;
 }
 
-/* Each rank enters the new generation, and begins the segment for the program's next changes. */
+/* Each rank enters the new generation, and begins the segment for the program's next changes. In a
+ * job script it fails if another part has made the rollback impossible. */
 static cairn_status begin_generation(jn_undo *u, uint64_t generation)
 {
     const cairn_status status = jn_sharing_undo(u->journal->sharing, u->sources.position.attempt, u->force, u->error);
@@ -61,8 +66,9 @@ static cairn_status begin_generation(jn_undo *u, uint64_t generation)
     return jn_temporary_begin(u->journal, u->sources.position, generation, u->hosts, u->error);
 }
 
-/* This must wait until the entries are removed, since a new file may get an inode that they name. A
- * job script has its own way (scratch.c). */
+/* The leaders restore the temporary files, and all ranks then track theirs again. This must wait
+ * until the entries are removed, since a new file may get an inode that they name. A job script has
+ * its own way (scratch.c). */
 static cairn_status restore_temporary_files(jn_undo *u)
 {
     uint64_t value = 0;
@@ -79,8 +85,10 @@ static cairn_status restore_temporary_files(jn_undo *u)
     return jn_agree(u, &value, 1);
 }
 
-/* The indexes of the values that rank 0 tells the others after its check. HAS_COPIES means that
- * temporary files may have to be restored, and VALUES is their number. */
+/* The indexes of the values that rank 0 tells the others after its check. NEEDS_OTHERS means that
+ * other hosts have files of their own to undo, HAS_REMOTE that they must see restored files on a
+ * network file system, and HAS_COPIES that temporary files may have to be restored. IS_COPY means
+ * that the run was copied (copied.c). VALUES is their number. */
 enum { STATUS, GENERATION, NEEDS_OTHERS, HAS_REMOTE, FORCE, IS_COPY, HAS_COPIES, VALUES };
 
 /* Whether other hosts have files of their own to check, or caches to refresh. */
@@ -220,6 +228,7 @@ static cairn_status run(jn_undo *u)
     return values[HAS_COPIES] != 0 && !u->journal->temporary.scratch.is_on ? restore_temporary_files(u) : u->status;
 }
 
+/* For a job script or a step, whose temporary files need work before and after (scratch.c). */
 static cairn_status run_in_script(jn_undo *u)
 {
     cairn_status status = jn_scratch_before(u);

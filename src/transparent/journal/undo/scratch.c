@@ -10,7 +10,14 @@
  *
  * To notice both, the file `places` in the part's journal describes the last launch, in 64-bit
  * words: the session, the attempt at which files have last moved, and the logical host of each
- * rank. */
+ * rank.
+ *
+ * In jn_scratch, `is_stale` notes the first case and `has_moved` the second. Its `part` is 0 for
+ * the script itself, and otherwise the number of a step. `is_leader` marks the part's lowest rank
+ * on a logical host. The saved files of a logical host are described by the lists in its *log*.
+ *
+ * jn_agree is a collective call. It gives all ranks the maximum of each word, and the failure that
+ * any of them has in u->status. */
 #include "foundation/base/fail.h"
 #include "foundation/os/durable.h"
 #include "foundation/os/file.h"
@@ -18,8 +25,9 @@
 
 #include <unistd.h>
 
-/* The indexes in u->scratch_words. From SESSION on, the words are those of the file `places`. The
- * present logical host of each rank follows the old ones. */
+/* The indexes in u->scratch_words. STATUS belongs to jn_agree, and FORCE says that the user has
+ * given --force. From SESSION on, the words are those of the file `places`. The present logical
+ * host of each rank follows the old ones. */
 enum { STATUS, FORCE, SESSION, MOVED_AT, OLD_HOSTS };
 
 static size_t launch_bytes(const jn_undo *u)
@@ -67,8 +75,8 @@ static uint32_t first_rank_on(const jn_undo *u, const uint64_t *logical_hosts, u
     return rank;
 }
 
-/* Calls `serve` once for each logical host of the part, on its lowest rank. Rank 0 stands in on
- * those that the part has left. All ranks then agree on the result. */
+/* Calls `serve` once for each logical host of the part, on its lowest rank. Rank 0 also calls it
+ * for those on which the part no longer has a rank. All ranks then agree on the result. */
 static cairn_status for_each_logical_host(jn_undo *u, cairn_status (*serve)(const jn_undo *u, uint64_t logical_host))
 {
     const jn_scratch *scratch = &u->journal->temporary.scratch;
@@ -90,6 +98,7 @@ static cairn_status for_each_logical_host(jn_undo *u, cairn_status (*serve)(cons
     return jn_agree(u, &value, 1);
 }
 
+/* Refuses if a step has left files on the script's host, and has no rank there any more. */
 static cairn_status check_departure(const jn_undo *u, uint64_t logical_host)
 {
     return jn_scratch_check_departure(u->journal, logical_host, u->error);
@@ -112,6 +121,10 @@ static bool takes_over(const jn_undo *u, uint32_t rank)
     return is_first && jn_log_exists(scratch, old[rank]);
 }
 
+/* Checks that this host's temporary files can be restored once the plan is applied, and changes no
+ * file. Every run comes here. Outside a job script (`is_on` is false) the snapshot's lists decide.
+ * The script checks the rebuild of its host. A step's host was rebuilt in jn_scratch_before, so it
+ * checks only the files that will arrive with moved ranks. */
 cairn_status jn_check_copies(jn_undo *u)
 {
     jn_scratch *scratch = &u->journal->temporary.scratch;
@@ -151,6 +164,9 @@ static cairn_status prepare_host(const jn_undo *u, bool force)
     return jn_scratch_remove_surplus(u->journal, u->error);
 }
 
+/* Precedes the undo. The ranks find their logical hosts, and compare them and the session with the
+ * last launch. A step then rebuilds its hosts if that is due. It refuses if the files cannot follow
+ * their ranks. Otherwise its own ranks are from now on the only ones to roll it back. */
 cairn_status jn_scratch_before(jn_undo *u)
 {
     jn_scratch *scratch = &u->journal->temporary.scratch;
@@ -166,10 +182,13 @@ cairn_status jn_scratch_before(jn_undo *u)
     scratch->attempt = u->sources.position.attempt;
     scratch->logical_hosts = words + OLD_HOSTS + u->ranks;
     u->status = jn_scratch_locate(u->journal, u->error);
+    /* The script may have its old disk under a new host name, and then needs the old host's
+     * facts. */
     if (u->status == CAIRN_OK && scratch->part == 0) {
         u->status = jn_scratch_inherit_facts(u->journal, jn_scratch_last_host(scratch), u->error);
     }
     scratch->logical_hosts[u->rank] = scratch->logical_host;
+    /* Only rank 0 fills in the last launch. The others have zeros, and get it by jn_agree. */
     if (u->rank == 0) {
         read_last_launch(u, words);
     }
@@ -222,6 +241,8 @@ static cairn_status roll_back(const jn_undo *u, uint64_t logical_host)
     return status;
 }
 
+/* Lists as removed the files that have left this logical host, and removes them if it is this
+ * one. */
 static cairn_status hand_over(const jn_undo *u, uint64_t logical_host)
 {
     return jn_log_exists(&u->journal->temporary.scratch, logical_host)
@@ -254,6 +275,8 @@ static cairn_status move_files(jn_undo *u)
     return for_each_logical_host(u, hand_over);
 }
 
+/* Applies the rebuild of the script's host, rolls the logs back, moves files to their ranks' new
+ * hosts, and records this launch in `places`. */
 static cairn_status restore_logical_hosts(jn_undo *u)
 {
     const jn_scratch *scratch = &u->journal->temporary.scratch;
@@ -275,6 +298,8 @@ static cairn_status restore_logical_hosts(jn_undo *u)
     return jn_agree(u, &value, 1);
 }
 
+/* Follows the undo. jn_add_launch records that the part's next entries are newer than all nodes
+ * that have been restored so far (temporary/proof.h). */
 cairn_status jn_scratch_after(jn_undo *u)
 {
     jn_scratch *scratch = &u->journal->temporary.scratch;

@@ -40,7 +40,7 @@ static void stay_silent(void *context, const char *text)
     (void)context, (void)text;
 }
 
-/* Turns a dry run into an undo. */
+/* Turns a dry run into an undo. `host` is the journal of the part that rebuilds this host. */
 static void allow_changes(jn_alone *alone, const cairn_journal *host)
 {
     cairn_journal *journal = &alone->journal;
@@ -89,6 +89,7 @@ static cairn_status add_step(jn_rebuild *rebuild, uint64_t number, const char *d
     const cairn_status status = jn_open_alone(&step->alone, &run, error);
 
     step->alone.undo.error = &step->error;
+    /* Part 0 is the script. Only it also undoes the disk of DIR, if that is local. */
     step->alone.undo.scope = scratch->part == 0 ? JN_UNDO_LOCAL : JN_UNDO_PRIVATE;
     step->alone.journal.temporary.scratch.logical_host = scratch->logical_host;
     if (status == CAIRN_OK && !host->temporary.is_dry) {
@@ -108,9 +109,9 @@ static bool find_target(const cairn_journal *host, uint64_t number, const char *
     return access(directory, F_OK) == 0;
 }
 
-/* Adds a step if it is unfinished. A provisional step is left out, since the script's own plan
- * covers it (foundation/rundir/steps/provisional.h). The calling step has chosen the snapshot
- * `own`. */
+/* Adds a step if it is unfinished. A *provisional* step, which began when the script could not be
+ * saved, is left out, since the script's own plan covers it
+ * (foundation/rundir/steps/provisional.h). The calling step has chosen the snapshot `own`. */
 static cairn_status find_step(jn_rebuild *rebuild, uint64_t number, const cairn_journal_position *own,
                               cairn_error *error)
 {
@@ -158,8 +159,9 @@ static cairn_status find_steps(jn_rebuild *rebuild, const cairn_journal_position
 
 /* ---------------------------------------------------------------- one step */
 
-/* In a copy of the run, the journal's identity is left for the step's ranks to write, since they
- * have yet to recognise its other files (copied.c). */
+/* Fences a step's journal and checks its plan, as run.c would. In a copy of the run, the journal's
+ * identity is left for the step's ranks to write, since they have yet to recognise its other files
+ * (copied.c). */
 static cairn_status check_step(jn_undo *u)
 {
     cairn_status status = u->scope == JN_UNDO_LOCAL ? jn_check_identity(u) : CAIRN_OK;
@@ -218,6 +220,7 @@ static void mark_if_changed(const jn_undo *u)
     }
 }
 
+/* Once the target is gone, no host begins to roll the step back for it. */
 void jn_take_over_undo(const cairn_journal *step)
 {
     char path[CAIRN_PATH_BYTES];
@@ -314,6 +317,7 @@ static cairn_status check_all(jn_rebuild *rebuild, const jn_plan *plan, bool for
     return jn_scratch_check_rebuild(rebuild->journal, plan, forecasts, force, error);
 }
 
+/* Leaves rebuild->journal NULL if the host has been rebuilt in this session. */
 static cairn_status begin_rebuild(jn_rebuild *rebuild, cairn_journal *journal, const cairn_journal_position *own,
                                   cairn_error *error)
 {
@@ -374,6 +378,7 @@ void jn_free_rebuild(jn_rebuild *rebuild)
     *rebuild = (jn_rebuild){0};
 }
 
+/* Several steps may arrive on a host at once, so a lock lets only one of them rebuild it. */
 cairn_status jn_rebuild_host(cairn_journal *journal, const cairn_journal_position *own, bool force, cairn_error *error)
 {
     const jn_scratch *scratch = &journal->temporary.scratch;

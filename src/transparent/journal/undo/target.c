@@ -41,6 +41,8 @@ static uint64_t last_finished(const char *directory)
     return generation;
 }
 
+/* Supplies an unknown generation. If an undo has gone further back since this snapshot, the files
+ * cannot return to it, and the result has that undo's attempt. */
 cairn_journal_position jn_complete_position(const char *directory, cairn_journal_position position)
 {
     if (position.generation == 0 && position.attempt > 0) {

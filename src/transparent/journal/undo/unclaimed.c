@@ -10,7 +10,10 @@
  *
  * Each undo makes a new directory for that, which nothing prunes. Only the run's owner can enter
  * it, since a file may have been private through a directory above it. A file that `force` accepts
- * although it was edited is also copied whole, beside the original. */
+ * although it was edited is also copied whole, beside the original.
+ *
+ * A node *survives* if the restored files include it. Of such a file only the ranges in `unclaimed`
+ * are saved, and of any other node everything. */
 #include "foundation/base/fail.h"
 #include "foundation/os/dir.h"
 #include "foundation/os/durable.h"
@@ -158,7 +161,8 @@ static int copy_link(const jn_files *files, const char *from, const char *to)
 }
 
 /* A file that the undo removes is kept by a hard link if possible. That needs no space, and also
- * keeps what a process that has the file open writes later. */
+ * keeps what a process that has the file open writes later. A file system whose inode numbers
+ * cannot be trusted (jn_is_by_path) always gets a copy. */
 static int keep_node(const jn_plan *plan, const jn_node *node, const char *from, const char *to)
 {
     const jn_files *files = plan->files;
@@ -252,6 +256,7 @@ static cairn_status save_in_dir(jn_undo *u)
     char parent[CAIRN_PATH_BYTES];
     char top[CAIRN_PATH_BYTES];
 
+    /* These two count the nodes with `is_unclaimed`. */
     if (u->plan.assumed.count + u->plan.forced.count == 0) {
         return CAIRN_OK;
     }

@@ -60,7 +60,7 @@ typedef struct jn_undo {
     uint64_t *memories; /* jn_grants_domain, which is equal for ranks with the same /dev/shm */
 
     jn_undo_scope scope;
-    bool force;
+    bool force;         /* the user has given --force */
     bool is_dry;        /* only the check runs, on this host, and it writes nothing */
     bool is_fenced;     /* this rank has made the fence, and so must end the earlier writers */
     bool is_discarded;  /* `force` has passed over a damaged journal */
@@ -78,8 +78,9 @@ typedef struct jn_undo {
     jn_phase grown_in;          /* the phase of the plan in which that table was made */
 
     /* The files that linger (lingering.c). */
-    jn_ahead lingering;                        /* those that earlier undos have left */
-    bool goes_further_back;                    /* than an undo that has left one of them */
+    jn_ahead lingering; /* those that earlier undos have left */
+    /* This undo goes further back than one that has left such a file. */
+    bool goes_further_back;
     uint64_t lingering_bytes, lingering_files; /* the totals of those that this undo leaves */
 
     jn_plan plan;
@@ -131,7 +132,8 @@ void jn_debug_refused(const jn_undo *u);
 /* target.c */
 bool jn_read_target(const char *directory, cairn_journal_target *target);
 void jn_remove_target(const char *directory);
-/* Supplies an unknown generation, and goes back as far as earlier undos have. */
+/* Supplies the generation if it is 0. If the files have been rolled back to an older snapshot since
+ * this one, the result has that snapshot's attempt. */
 cairn_journal_position jn_complete_position(const char *directory, cairn_journal_position position);
 
 /* inherited.c */
@@ -141,6 +143,7 @@ cairn_status jn_inherit_disks(jn_undo *u);
 /* Refuses a checked plan that leaves a file to an absent host, although it may be here. */
 cairn_status jn_check_doubtful_disks(const jn_undo *u);
 
+/* finished.c */
 /* Whether this JN_ROOT entry is that of a local disk which holds DIR. */
 bool jn_is_disk_of_dir(const jn_entry *root);
 /* After jn_apply_undo: records that the scope is finished, which must not be JN_UNDO_ALL. */
@@ -153,13 +156,14 @@ cairn_status jn_drop_finished(jn_undo *u);
 uint32_t jn_leader_of(const jn_undo *u, uint64_t host);
 /* The lowest rank that is not on the host of rank 0, or `ranks`. */
 uint32_t jn_second_leader(const jn_undo *u);
-/* All ranks call this together. It replaces each value by its maximum over the ranks, and returns
- * the status on which they agree. It uses values[0] for u->status. */
+/* All ranks call this together. It replaces each value by its maximum over the ranks. values[0] is
+ * overwritten with u->status, so all ranks return the same failure if any of them has one. */
 cairn_status jn_agree(jn_undo *u, uint64_t *values, size_t count);
 /* Begins a new generation, which tells the ranks of all earlier launches to stop writing.
  * CAIRN_E_STOPPED: the scope is JN_UNDO_PRIVATE, and the step was launched without this host. */
 cairn_status jn_fence(jn_undo *u, uint64_t *generation);
-/* Fills the journal's `alias_logs`, once all logs are closed. Only rank 0 lists the directory. */
+/* Fills the journal's `alias_logs` with the logs of the undos that have given files new inodes. All
+ * logs must be closed. Only rank 0 lists the directory. */
 cairn_status jn_share_alias_logs(jn_undo *u);
 /* Returns when every host sees what rank 0 has restored. The undo is marked as finished only then,
  * so that the next one begins anew if a host sees something else. */
@@ -192,9 +196,10 @@ void jn_free_undo(jn_undo *u);
 /* unclaimed.c: precedes the first change of a file. */
 cairn_status jn_save_unclaimed(jn_undo *u);
 
-/* apply.c: the journal's recorder gets the guards. */
+/* apply.c: changes the files, and guards the open ones through the journal's recorder. */
 cairn_status jn_apply_undo(jn_undo *u);
 
+/* alone.c */
 /* An undo, with all that a rank would otherwise provide for it. */
 typedef struct jn_alone {
     jn_undo undo;

@@ -34,6 +34,7 @@
 #define BUDGET_MIB 4096 /* for each host */
 #define WARNINGS   "warnings-"
 
+/* Sets `is_on` in a job script or a step. `part` stays 0 in the script, and is a step's number. */
 void jn_scratch_open(cairn_journal *journal)
 {
     jn_scratch *scratch = &journal->temporary.scratch;
@@ -65,7 +66,8 @@ static cairn_status find_logical_host(jn_scratch *scratch, const cairn_script_se
         count > 0 ? cairn_allocations_read(scratch->dir, count - 1, &allocation, error) : CAIRN_OK;
 
     cairn_task_list(&allocation, TASK_NODE, &hosts);
-    const size_t of_script = cairn_host_index(&hosts, session->host); /* hosts.count if it is not there */
+    /* This is hosts.count if the script's host is not in the allocation. */
+    const size_t of_script = cairn_host_index(&hosts, session->host);
     size_t index = cairn_host_index(&hosts, cairn_host_name(name));
 
     if (index == hosts.count && node != NULL) { /* the batch system may have another name for it */
@@ -74,7 +76,7 @@ static cairn_status find_logical_host(jn_scratch *scratch, const cairn_script_se
     scratch->last_logical_host = JN_SCRIPT_HOST + hosts.count - (of_script < hosts.count);
     if (strcmp(name, session->host) == 0) {
         scratch->logical_host = JN_SCRIPT_HOST;
-    } else if (index < hosts.count) { /* the script's host is taken out of the order, and put first */
+    } else if (index < hosts.count) { /* the script's host is moved to the front */
         scratch->logical_host = JN_SCRIPT_HOST + index + (index < of_script);
     } else {
         scratch->logical_host = files->host | JN_NAMED_HOST;
@@ -289,6 +291,7 @@ void jn_scratch_pass_on_warnings(const cairn_journal *journal)
     }
 }
 
+/* Finds the session, the directory `scratch` and the logical host, once for each process. */
 cairn_status jn_scratch_locate(cairn_journal *journal, cairn_error *error)
 {
     jn_scratch *scratch = &journal->temporary.scratch;

@@ -11,7 +11,11 @@
  *
  * The host's files are the sum of the lists that count, in which a later item replaces an earlier
  * one. The oldest lists are folded into the file `base` once no rollback can drop them. A process
- * holds the lock `in-use` from jn_log_open to jn_log_close. */
+ * holds the lock `in-use` from jn_log_open to jn_log_close.
+ *
+ * Part 0 is the script. A step has ended if it has a *result*. It is *provisional* if it began when
+ * the script could not be saved, and is *revoked* if the script then returns to a snapshot that
+ * does not know it (foundation/rundir/steps/provisional.h). */
 #include "foundation/base/array.h"
 #include "foundation/base/parse.h"
 #include "foundation/os/dir.h"
@@ -87,6 +91,7 @@ static jn_range committed(const jn_scratch *scratch, uint64_t part)
     return found;
 }
 
+/* The snapshot from which a part continues. A rebuild that is under way names it in `targets`. */
 uint64_t jn_snapshot_of(const jn_scratch *scratch, uint64_t part)
 {
     for (size_t i = 0; i < scratch->target_count; i++) {
@@ -122,7 +127,8 @@ static bool is_permanent(const jn_scratch *scratch, jn_list_name name)
     }
     const uint64_t oldest = committed(scratch, name.part).from;
 
-    /* The part may have to go back to its start if even that snapshot has closed connections. */
+    /* The program may be unable to continue from a snapshot that has closed its connections
+     * (foundation/rundir/closed.h). If even the oldest is such a one, the part may start anew. */
     return name.attempt <= oldest && !cairn_closed_is_marked(dir_of(step, scratch, name.part), NULL, oldest);
 }
 
@@ -142,8 +148,8 @@ static bool is_list(const char *at, jn_list_name *name)
            *at == '\0';
 }
 
-/* The journal's index has a directory with an empty file for each list, and for the base. So a list
- * that gets lost is noticed. */
+/* The journal's index is a second directory with the names of its files. For each log it has an
+ * empty file for each list, and one for the base. So a list that gets lost is noticed. */
 static const char *index_path(char path[static CAIRN_PATH_BYTES], const jn_scratch_log *log)
 {
     char index[CAIRN_PATH_BYTES];
@@ -247,6 +253,7 @@ bool jn_log_exists(const jn_scratch *scratch, uint64_t logical_host)
     return false;
 }
 
+/* An *announcement* has the paths that a step's rank has changed since its last list (record.c). */
 bool jn_is_announcement(const char *name, uint64_t *part)
 {
     return cairn_take_text(&name, "open-") && cairn_take_u64(&name, part);
@@ -386,6 +393,8 @@ static bool survives_undo(const jn_scratch *scratch, jn_list_name name)
     return !jn_is_revoked(scratch, name.part);
 }
 
+/* Removes what this part's rollback makes void: its newer lists, its announcements, and the lists
+ * of revoked steps. */
 cairn_status jn_log_drop(jn_scratch_log *log, cairn_error *error)
 {
     const jn_scratch *scratch = &log->journal->temporary.scratch;
@@ -440,6 +449,7 @@ static cairn_status find_used_packs(const jn_scratch_log *log, jn_scratch_items 
     return note_packs(packs, set, error);
 }
 
+/* Removes the packs, the files with saved contents, to which no list refers any more. */
 cairn_status jn_log_collect(const jn_scratch_log *log, cairn_error *error)
 {
     jn_scratch_items set = {0};
@@ -467,6 +477,7 @@ cairn_status jn_log_collect(const jn_scratch_log *log, cairn_error *error)
     return status;
 }
 
+/* Folds the oldest lists into `base`, as far as they are permanent. */
 cairn_status jn_log_shorten(jn_scratch_log *log, cairn_error *error)
 {
     char path[CAIRN_PATH_BYTES];

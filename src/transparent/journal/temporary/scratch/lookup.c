@@ -7,7 +7,12 @@
  *   current  the sum of the lists that count in this logical host's log
  *   paths    for the logs of all logical hosts, only which paths and which nodes they have
  *
- * Loading takes the lock of a log, so the caller must hold none. */
+ * Loading takes the lock of a log, so the caller must hold none.
+ *
+ * An item with JN_ITEM_OMITTED has no copy, one with JN_ITEM_FOREIGN was not written by the run,
+ * and one with the mode 0 is a removed path. A *key* identifies a node (proof.h). `is_stale` says
+ * that the part was last launched in an earlier session, and `has_moved` that its ranks were on
+ * other logical hosts then. */
 #include "foundation/base/parse.h"
 #include "foundation/os/dir.h"
 #include "transparent/journal/state.h"
@@ -87,6 +92,7 @@ void jn_scratch_load_paths(cairn_journal *journal)
     }
 }
 
+/* Whether a list has the node with this key but no copy of it, so that its data is nowhere else. */
 bool jn_scratch_is_only_copy(const cairn_journal *journal, uint64_t key)
 {
     return jn_table_get(&journal->temporary.scratch.paths, key, OMITTED_KEY) != 0;
@@ -127,6 +133,8 @@ static bool comes_back(cairn_journal *journal, const char *path)
                         COMES_BACK) != 0;
 }
 
+/* Whether the run has only appended to the path's file, and another job's file has that name
+ * now. */
 bool jn_scratch_is_superseded(cairn_journal *journal, const char *path)
 {
     const jn_scratch_item *item = journal->temporary.scratch.is_stale ? jn_scratch_find(journal, path) : NULL;
@@ -138,9 +146,11 @@ bool jn_scratch_is_superseded(cairn_journal *journal, const char *path)
     if (!jn_is_temporary(journal, path) || jn_find_node(journal, path, &found) != 0) {
         return false;
     }
-    return found.key != item->key && jn_is_stranger(journal, &found); /* it may have the same inode */
+    /* The other job's file may have the same inode. */
+    return found.key != item->key && jn_is_stranger(journal, &found);
 }
 
+/* Whether a restoration has made the path's node since this part was last launched. */
 bool jn_scratch_is_restored(cairn_journal *journal, const char *path)
 {
     jn_found found;
@@ -162,6 +172,9 @@ bool jn_scratch_has_copy(cairn_journal *journal, const char *path)
            jn_scratch_is_restored(journal, path);
 }
 
+/* Whether this host has the file as it was at the snapshot. A closed file that differs from its
+ * item may have been edited. One without JN_ITEM_SETTLED was open, or had only just been
+ * written. */
 bool jn_scratch_restores(cairn_journal *journal, const char *path)
 {
     const jn_scratch *scratch = &journal->temporary.scratch;
@@ -178,6 +191,8 @@ bool jn_scratch_restores(cairn_journal *journal, const char *path)
     return jn_item_is_alike(item, &about) || (item->flags & JN_ITEM_SETTLED) == 0 || scratch->is_stale;
 }
 
+/* Whether another part was the last to change this file, and has removed it or has done so before
+ * the run was resumed. */
 bool cairn_journal_has_scratch_of_part(cairn_journal *journal, const char *path)
 {
     const jn_scratch *scratch = &journal->temporary.scratch;

@@ -10,7 +10,7 @@
  *      removed.
  *
  * So a kill leaves each file in at least one log, and both halves can be repeated. undo/scratch.c
- * calls them, after the two checks that refuse a move before any file has changed. */
+ * calls them, after the two checks that can refuse a move before any file has moved. */
 #include "transparent/journal/state.h"
 
 #include <stdio.h>
@@ -84,6 +84,7 @@ static cairn_status open_and_read(jn_scratch_log *log, cairn_journal *journal, u
     return jn_log_read(log, false, set, error);
 }
 
+/* Opens the log of `from`, and chooses what this host gets of it. Close the log in any case. */
 static cairn_status find_arrivals(jn_scratch_log *log, cairn_journal *journal, uint64_t from, jn_scratch_items *chosen,
                                   bool force, cairn_error *error)
 {
@@ -99,6 +100,9 @@ static cairn_status find_arrivals(jn_scratch_log *log, cairn_journal *journal, u
     return status;
 }
 
+/* Refuses what jn_scratch_take_over would refuse after `plan`, and changes no file. The files are
+ * added to `current`, this host's set in memory, so that the next check sees conflicts with
+ * them. */
 cairn_status jn_scratch_check_arrival(cairn_journal *journal, uint64_t from, const jn_plan *plan, cairn_error *error)
 {
     jn_scratch_items chosen = {0};
@@ -170,6 +174,7 @@ static cairn_status find_departures(jn_scratch_log *log, cairn_journal *journal,
     return status;
 }
 
+/* Refuses to take files away from the script's host if the step has no rank left there. */
 cairn_status jn_scratch_check_departure(cairn_journal *journal, uint64_t from, cairn_error *error)
 {
     jn_scratch_items gone = {0};
@@ -198,10 +203,12 @@ cairn_status jn_scratch_hand_over(cairn_journal *journal, uint64_t from, cairn_e
     jn_scratch_log log;
     cairn_status status = find_departures(&log, journal, from, &gone, error);
 
-    if (status == CAIRN_OK && from == scratch->logical_host) { /* the files are on this host's disks */
+    /* The files are on this host's disks, and supplying their removals takes them away. */
+    if (status == CAIRN_OK && from == scratch->logical_host) {
         status = jn_scratch_supply(&log, &gone, false, error);
     }
     if (status == CAIRN_OK) {
+        /* No rollback drops a list of attempt 0. */
         status = jn_log_append(&log, scratch->part, 0, &gone, error);
     }
     jn_log_close(&log);

@@ -53,6 +53,7 @@ uint64_t jn_scratch_last_host(const jn_scratch *scratch)
     return read_rebuilt(scratch, scratch->logical_host, NULL, NULL).host;
 }
 
+/* A rebuild is due in each new session, and after a reboot. */
 bool jn_scratch_awaits_rebuild(const cairn_journal *journal)
 {
     const jn_scratch *scratch = &journal->temporary.scratch;
@@ -84,8 +85,9 @@ bool jn_scratch_is_rebuilt(const jn_scratch *scratch, uint64_t logical_host)
     return read_rebuilt(scratch, logical_host, NULL, NULL).session == scratch->session;
 }
 
-/* Whether this is the announcement of a step that has ended without a last list. What such a step
- * has left is saved, and the announcement removed, only when another part runs on its host. */
+/* Whether this is the announcement (record.c) of a step that has ended without a last list. What
+ * such a step has left is saved, and the announcement removed, only when another part runs on its
+ * host. */
 static bool is_of_killed_step(const jn_scratch *scratch, const char *name, uint64_t *part)
 {
     return jn_is_announcement(name, part) && jn_has_result(scratch, *part) && !jn_is_revoked(scratch, *part);
@@ -119,6 +121,8 @@ static cairn_status provide_site_directories(const jn_restoration *r, jn_pass pa
     return status;
 }
 
+/* jn_scratch_object refuses, or with --force only warns. Part 0 is the script, which also refuses
+ * if a step has left a file on a logical host that this allocation lacks (`homeless`). */
 static cairn_status check(const jn_restoration *r, const jn_plan *plan)
 {
     const jn_scratch *scratch = &r->journal->temporary.scratch;
@@ -187,6 +191,8 @@ static cairn_status restore(const jn_restoration *r, const jn_scratch_log *log)
     return status;
 }
 
+/* Makes one pass. `parents` are the directories in which the run has made nodes on this real
+ * host. */
 static cairn_status rebuild(jn_restoration r, jn_pass pass, const jn_plan *plan)
 {
     cairn_journal *journal = r.journal;
@@ -235,6 +241,7 @@ cairn_status jn_scratch_rebuild(cairn_journal *journal, bool force, cairn_error 
     return rebuild((jn_restoration){.journal = journal, .force = force, .error = error}, JN_PASS_RESTORE, NULL);
 }
 
+/* Checks and restores only the paths in `set`, on a host that has been rebuilt. */
 cairn_status jn_scratch_supply(jn_scratch_log *log, jn_scratch_items *set, bool force, cairn_error *error)
 {
     const jn_restoration r = {
@@ -284,6 +291,7 @@ static cairn_status list_corrections(const jn_scratch_log *log, jn_scratch_items
     return status;
 }
 
+/* Precedes the step's undo, and removes the restored copies that its snapshot lacks. */
 cairn_status jn_scratch_remove_surplus(cairn_journal *journal, cairn_error *error)
 {
     jn_scratch_items set = {0};
@@ -313,6 +321,8 @@ cairn_status jn_scratch_remove_surplus(cairn_journal *journal, cairn_error *erro
     return status;
 }
 
+/* Follows the step's undo, and restores the paths on which its snapshot differs from the
+ * rebuild. */
 cairn_status jn_scratch_correct(jn_scratch_log *log, bool force, cairn_error *error)
 {
     jn_scratch_items set = {0};

@@ -28,7 +28,7 @@ static const char *announcement_path(char path[static CAIRN_PATH_BYTES], const c
     return path;
 }
 
-/* The script announces nothing, since a script that is killed rolls back. */
+/* The script, which is part 0, announces nothing, since a script that is killed rolls back. */
 void jn_scratch_announce(const cairn_journal *journal, const char *path)
 {
     char list[CAIRN_PATH_BYTES];
@@ -68,6 +68,8 @@ static cairn_status record(jn_scratch_log *log, jn_list_name name, jn_scratch_it
     return status;
 }
 
+/* Lists items that have come from another logical host (move.c). They keep their part and rank. The
+ * list has the attempt 0, so no rollback drops it. */
 cairn_status jn_scratch_record(jn_scratch_log *log, jn_scratch_items *items, cairn_error *error)
 {
     for (size_t i = 0; i < items->count; i++) {
@@ -102,6 +104,7 @@ static cairn_status record_announced(jn_scratch_log *log, const char *file, uint
     return unlink(file) == 0 ? CAIRN_OK : cairn_fail_errno(error, errno, file, "remove");
 }
 
+/* Makes the last lists of the steps that have ended, from their announcements and outputs.c. */
 static cairn_status record_ended(jn_scratch_log *log, cairn_error *error)
 {
     char path[CAIRN_PATH_BYTES];
@@ -118,8 +121,9 @@ static cairn_status record_ended(jn_scratch_log *log, cairn_error *error)
     return status;
 }
 
-/* Whether no other part can be running on this host. Only the host's lowest rank asks. The script
- * always runs on its own host, and any step with a request and no result may run on this one. */
+/* Whether no other part can be running on this host. Only the part's lowest rank there asks. The
+ * script always runs on its own host, and any step that it has requested and that has no result may
+ * run on this one. `first_live` saves looking again at the steps that have ended. */
 static bool is_alone(jn_scratch *scratch)
 {
     char path[CAIRN_PATH_BYTES];
@@ -143,6 +147,8 @@ static bool is_alone(jn_scratch *scratch)
     }
 }
 
+/* Tracks the local files that the recorder has seen changed. Those that have had several names
+ * (`aliased`) are noted in `linked`, so that the list has their other names too. */
 void jn_scratch_track_written(cairn_journal *journal)
 {
     for (uint32_t i = 0; journal->temporary.scratch.is_on && i < journal->recorder.known_count; i++) {
@@ -236,6 +242,7 @@ cairn_status jn_scratch_save(cairn_journal *journal, uint64_t attempt, cairn_err
     jn_scratch_track_written(journal);
     track_mapped(journal);
     for (const jn_tracked *item = temporary->items; item < temporary->items + temporary->count; item++) {
+        /* A file that was only opened for appending, and is closed again, is unchanged. */
         const bool is_used = item->usage != JN_USAGE_APPENDS || is_open(journal, item->path);
 
         if (is_used && !is_listed_later(journal, item)) {
@@ -256,6 +263,7 @@ cairn_status jn_scratch_save(cairn_journal *journal, uint64_t attempt, cairn_err
     return status;
 }
 
+/* Appends the rank's last list at the end of a step, unless its undo has not succeeded. */
 cairn_status cairn_journal_save_last(cairn_journal *journal, cairn_error *error)
 {
     const jn_scratch *scratch = &journal->temporary.scratch;

@@ -50,9 +50,10 @@
 
 #include <sys/stat.h>
 
-#define JN_LAST_ATTEMPT UINT64_MAX          /* of the list at the end of a step */
-#define JN_SCRIPT_HOST  1                   /* the allocation's other hosts follow in their order */
-#define JN_NAMED_HOST   (UINT64_C(1) << 63) /* with the digest of a host's name, outside an allocation */
+#define JN_LAST_ATTEMPT UINT64_MAX /* of the list at the end of a step */
+#define JN_SCRIPT_HOST  1          /* the allocation's other hosts follow in their order */
+/* Outside an allocation, a logical host is the digest of the host's name with this bit. */
+#define JN_NAMED_HOST (UINT64_C(1) << 63)
 
 /* The numbers in the file name of a list. */
 typedef struct jn_list_name {
@@ -79,8 +80,9 @@ typedef struct jn_scratch {
     char root[CAIRN_PATH_BYTES];              /* the directory `scratch` */
     char last_parent[CAIRN_PATH_BYTES];       /* the directory that made.c has stored last */
     cairn_strings site_directories;           /* those that were made for the first job (host.c) */
-    char job[24];                             /* that job's id, unless it is a whole array's too; or "" */
-    uint64_t first_live;                      /* all steps before it have ended */
+    /* That job's id. It is "" if there is none, or if a whole array has it too. */
+    char job[24];
+    uint64_t first_live; /* all steps before it have ended */
 
     /* These describe the last undo. */
     uint64_t attempt;        /* the snapshot to which it went back */
@@ -96,9 +98,10 @@ typedef struct jn_scratch {
 
     /* What lookup.c has loaded. */
     bool has_current, has_paths;
-    jn_scratch_items current;        /* the files of this logical host, at the part's snapshot */
-    jn_table paths;                  /* the paths and keys of all logical hosts */
-    char homeless[CAIRN_PATH_BYTES]; /* a finished step's file whose logical host is missing, or "" */
+    jn_scratch_items current; /* the files of this logical host, at the part's snapshot */
+    jn_table paths;           /* the paths and keys of all logical hosts */
+    /* A finished step's file whose logical host is missing, or "". */
+    char homeless[CAIRN_PATH_BYTES];
 } jn_scratch;
 
 /* made.c */
@@ -114,7 +117,8 @@ cairn_status jn_scratch_inherit_facts(const cairn_journal *journal, uint64_t hos
 const char *jn_logical_host_path(char path[static CAIRN_PATH_BYTES], const jn_scratch *scratch, uint64_t logical_host);
 /* Whether the part is a step that has ended. */
 bool jn_has_result(const jn_scratch *scratch, uint64_t part);
-/* A revoked step has a result, but none of its lists counts (rundir/steps/provisional.h). */
+/* A step is revoked if the script returns to a snapshot that does not know it. It then has a
+ * result, but none of its lists counts (rundir/steps/provisional.h). */
 bool jn_is_revoked(const jn_scratch *scratch, uint64_t part);
 /* The snapshot from which an unfinished part continues, or 0. */
 uint64_t jn_snapshot_of(const jn_scratch *scratch, uint64_t part);
@@ -126,7 +130,7 @@ cairn_status jn_lock_logical_host(cairn_lock **lock, const jn_scratch *scratch, 
 /* Waits for the lock. Close the log after a failure too. */
 cairn_status jn_log_open(jn_scratch_log *log, cairn_journal *journal, uint64_t logical_host, cairn_error *error);
 void jn_log_close(jn_scratch_log *log);
-/* The lists of this part count up to the snapshot of its last undo. */
+/* Whether a list counts (see above). This part's own do up to the snapshot of its last undo. */
 bool jn_list_counts(const jn_scratch_log *log, jn_list_name name);
 cairn_status jn_log_read_list(const jn_scratch_log *log, jn_list_name name, jn_scratch_items *set, cairn_error *error);
 /* Sums the lists that count, or all. */
@@ -139,7 +143,7 @@ cairn_status jn_log_drop(jn_scratch_log *log, cairn_error *error);
 cairn_status jn_log_shorten(jn_scratch_log *log, cairn_error *error);
 /* Removes the packs to which no list refers. */
 cairn_status jn_log_collect(const jn_scratch_log *log, cairn_error *error);
-/* Whether this is a file `open-PART-R`, and then its part. */
+/* Whether this is an *announcement*, a file `open-PART-R`, and then its part. */
 bool jn_is_announcement(const char *name, uint64_t *part);
 
 /* outputs.c */
@@ -175,7 +179,8 @@ cairn_status jn_scratch_record(jn_scratch_log *log, jn_scratch_items *items, cai
 void jn_scratch_load_paths(cairn_journal *journal);
 /* Returns false without memory. The caller may hold a log. */
 bool jn_scratch_add_keys(jn_scratch *scratch, const jn_scratch_items *set);
-/* After one of these two: whether a list has omitted the node with this key, or has saved it. */
+/* After either of the last two functions: whether a list has the node with this key without a copy,
+ * so that its data is nowhere else, or with one. */
 bool jn_scratch_is_only_copy(const cairn_journal *journal, uint64_t key);
 bool jn_scratch_is_saved(const cairn_journal *journal, uint64_t key);
 /* Returns NULL if the log of this logical host does not have the path. */

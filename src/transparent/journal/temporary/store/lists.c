@@ -19,7 +19,8 @@ void jn_list_encode(cairn_pack *pack, uint64_t folded, const jn_scratch_items *s
     cairn_pack_u32(pack, VERSION);
     cairn_pack_u64(pack, folded);
     for (const jn_scratch_item *item = set->items; item < set->items + set->count; item++) {
-        if (item->mode != 0 || folded == 0) { /* a sum has no earlier list that a removal could override */
+        /* The mode 0 is a removal, which a sum does not need, since no list precedes it. */
+        if (item->mode != 0 || folded == 0) {
             for (size_t i = 0; i < CAIRN_COUNT_OF(item->words); i++) {
                 cairn_pack_u64(pack, item->words[i]);
             }

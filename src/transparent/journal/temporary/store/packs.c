@@ -93,8 +93,8 @@ static cairn_status write_chunks(jn_pack_writer *writer, jn_scratch_item *item, 
     char path[CAIRN_PATH_BYTES];
     jn_range data = {0};
     jn_chunk c = {0};
-    /* The reserve is asked for the whole file first, and then for each chunk, as others write
-     * too. */
+    /* The *reserve* is the disk space that snapshots leave to the program. It is checked for the
+     * whole file first, and then for each chunk, as others write too. */
     cairn_status status =
         cairn_reserve_take(writer->fd, jn_pack_path(path, writer->store, writer->id), item->stored, error);
 
@@ -120,6 +120,7 @@ static cairn_status write_chunks(jn_pack_writer *writer, jn_scratch_item *item, 
     return status;
 }
 
+/* item->stored is an estimate on entry, and the true length in the pack afterwards. */
 cairn_status jn_pack_add(jn_pack_writer *writer, jn_scratch_item *item, cairn_error *error)
 {
     cairn_status status = choose_pack(writer, item->stored, error);
@@ -140,6 +141,8 @@ cairn_status jn_pack_add(jn_pack_writer *writer, jn_scratch_item *item, cairn_er
     return status;
 }
 
+/* Lets a segment refer to this copy instead of saving the same old bytes again
+ * (journal/store/loans.h). Only a large file without holes is offered. */
 void jn_pack_offer(jn_loans **loans, const char *store, const jn_scratch_item *item)
 {
     _Static_assert(sizeof(jn_chunk) == JN_CHUNK_HEAD_BYTES, "the stored layout");

@@ -11,7 +11,11 @@
  *
  * An unseen change may be that of scp, or of another job. So it is saved only in a directory that
  * belongs to this job alone. Elsewhere it is listed as foreign, for a warning if the file gets
- * lost. */
+ * lost.
+ *
+ * `r->paths` has the paths that are to be examined, with the JN_PATH_ flags of store.h. `r->known`
+ * is the sum of the earlier lists, which only a job script has. An item with the mode 0 is a
+ * removal, and a *key* identifies a node (proof.h). */
 #include "foundation/base/text.h"
 #include "foundation/os/debug_log.h"
 #include "foundation/os/host/reserve.h"
@@ -53,7 +57,8 @@ static void add(jn_recording *r, const char *path, uint64_t flags)
     }
 }
 
-static bool rolls_back(const jn_recording *r, char *path) /* NOLINT(readability-non-const-parameter): jn_location */
+/* NOLINTNEXTLINE(readability-non-const-parameter): jn_location */
+static bool rolls_back(const jn_recording *r, char *path)
 {
     return jn_rolls_back(r->journal, &(jn_location){.path = path, .state = {.links = 1}});
 }
@@ -147,8 +152,9 @@ static bool is_changed_by_link(const jn_recording *r, const jn_table *linked, co
     if (jn_identify(r->journal, item->path, &about, &key) != 0) {
         return false;
     }
-    /* A restored copy is still listed with the key of its original, which an output may have kept.
-     * When that returns, the copy needs its own key, or a resume would link the two. */
+    /* A restored copy is still listed with the key of its original. The job may have moved that
+     * original out of the temporary directories, and may now bring it back. The copy then needs its
+     * own key, or a resume would link the two. */
     const bool has_taken_key = jn_table_get(linked, item->key, 0) != 0 && jn_item_is_alike(item, &about);
     const bool is_written = jn_table_get(inodes, makedev(about.stx_dev_major, about.stx_dev_minor), about.stx_ino) != 0;
     const bool is_foreign = (item->flags & JN_ITEM_FOREIGN) != 0;
@@ -385,7 +391,9 @@ static void omit_largest(jn_recording *r)
         (void)cairn_text_append(names, sizeof names, " and %zu more", omitted - NAMED_FILES);
     }
     if (omitted > 0 && !temporary->has_warned) {
-        temporary->has_warned = !temporary->scratch.is_on; /* a rank has no earlier lists to tell what is new */
+        /* A rank has no earlier lists to tell which files are newly omitted, so it warns only
+         * once. */
+        temporary->has_warned = !temporary->scratch.is_on;
         (void)snprintf(text, sizeof text,
                        "snapshots lack %s: %s has %.1f MiB of temporary files on %s, and up to %g MiB of readable "
                        "ones are saved. Until they are removed, the run can resume only where they are. Keep them on "
@@ -456,6 +464,7 @@ cairn_status jn_record_files(jn_recording *r, cairn_error *error)
     for (size_t i = 0; i < r->paths->count; i++) {
         examine(r, &r->paths->items[i]);
     }
+    /* The snapshot also notes the inode numbers of these files (journal/inodes.c). */
     r->has_failed |= !jn_follow_inodes(r->journal, &r->list);
     r->has_failed |= r->journal->temporary.scratch.is_leader && !jn_follow_inodes(r->journal, &r->known);
     jn_forget_facts(&r->journal->temporary.facts);

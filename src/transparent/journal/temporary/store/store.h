@@ -38,7 +38,7 @@ enum {
 
     /* These are never stored. */
     JN_ITEM_OLDER = 1 << 16,   /* its contents are records of a segment (older.c) */
-    JN_ITEM_OFFERED = 1 << 17, /* no rank on this host has written it, so it yields to another job's */
+    JN_ITEM_OFFERED = 1 << 17, /* no rank here has written it, so it yields to another job's */
     JN_ITEM_DECLINED = 1 << 18 /* it was offered, and has yielded */
 };
 
@@ -48,13 +48,16 @@ typedef struct jn_scratch_item {
         struct {
             uint64_t mode; /* 0: the path was removed */
             uint64_t flags, size, mtime, ctime;
-            uint64_t key; /* jn_identify */
+            uint64_t key; /* identifies the node (jn_identify in proof.h) */
             union {
-                uint64_t part;  /* in the list of a job script: the part that has written it */
-                uint64_t stamp; /* in the list of a rank: the host's monotonic time at the cut, or 0 (mappers.h) */
+                uint64_t part; /* in the list of a job script: the part that has written it */
+                /* In the list of a rank: the host's monotonic time at the cut, or 0 if another rank
+                 * copies the file (mappers.h). */
+                uint64_t stamp;
             };
-            uint64_t rank;                         /* that has written it */
-            uint64_t pack, offset, stored, digest; /* the contents take `stored` bytes of the pack */
+            uint64_t rank; /* that has written it */
+            /* The contents take `stored` bytes of the pack with this id, from `offset` on. */
+            uint64_t pack, offset, stored, digest;
         };
         uint64_t words[12];
     };
@@ -94,7 +97,7 @@ typedef struct jn_chunk {
 typedef struct jn_pack_writer {
     cairn_journal *journal;
     const char *store;
-    bool is_single; /* all files go into one pack, so that nothing is synced before jn_pack_finish */
+    bool is_single; /* one pack takes all files, so only jn_pack_finish syncs */
     int fd;         /* -1 at first */
     uint64_t id, end;
 } jn_pack_writer;
@@ -107,7 +110,8 @@ const char *jn_pack_path(char path[static CAIRN_PATH_BYTES], const char *store, 
 cairn_status jn_pack_add(jn_pack_writer *writer, jn_scratch_item *item, cairn_error *error);
 /* Syncs and closes the open pack, unless `status` is a failure. Returns the result of both. */
 cairn_status jn_pack_finish(jn_pack_writer *writer, cairn_status status, cairn_error *error);
-/* Lets a segment borrow from the copy of a large file (store/loans.h). */
+/* Lets a segment refer to the copy of a large file, instead of saving the same old bytes again
+ * (journal/store/loans.h). */
 void jn_pack_offer(struct jn_loans **loans, const char *store, const jn_scratch_item *item);
 /* Whether the item's present file has the saved contents and holes. It does not read the pack. */
 bool jn_pack_matches(cairn_journal *journal, const jn_scratch_item *item);
@@ -133,7 +137,7 @@ enum {
     JN_PATH_ARRIVAL = 4,       /* it comes from another logical host, and keeps its part and rank */
     JN_PATH_USAGES = JN_ITEM_APPENDED | JN_ITEM_REWRITTEN,
     JN_PATH_UNSEEN = JN_ITEM_FOREIGN, /* no journal has seen a change of it */
-    JN_PATH_UNCHANGED = 64            /* the rank has only removed it, or has it open for appending */
+    JN_PATH_UNCHANGED = 64            /* the rank has only removed it, or opened it to append */
 };
 
 /* The making of one list. Set the fields above the blank line. After jn_record_files, finish the
@@ -144,8 +148,10 @@ typedef struct jn_recording {
     jn_scratch_items *paths; /* to be examined, with JN_PATH_ flags */
     jn_scratch_items known;  /* the sum of the earlier lists in the directory */
     uint64_t part, budget;   /* for the items' `part` or `stamp`; the limit in bytes */
-    bool is_alone;           /* no other part runs on this host, so changes that no journal has seen are sought */
-    bool is_last;            /* the list cannot be made later, so it omits the files for which DIR has no space */
+    /* No other part runs on this host, so changes that no journal has seen are sought. */
+    bool is_alone;
+    /* The list cannot be made later, so it omits the files for which DIR has no space. */
+    bool is_last;
 
     jn_scratch_items list;
     bool has_failed; /* for lack of memory */
