@@ -13,7 +13,10 @@
  *
  * The directory RUNDIR_CLAIMS/part-N has the anchor of part N, and the notes that others leave for
  * its rollback. A note is a file NOTE.LABEL.KEY that contains the path. A *cut mark* is an empty
- * file of the same form, whose time is that of the part's cut. */
+ * file of the same form, whose time is that of the part's cut.
+ *
+ * Part 0 is the script. LABEL is the number of the part's last cut before the claim. A *wish* is a
+ * claim that still waits, and has the time at which it began as its label. */
 #include "foundation/base/array.h"
 #include "foundation/base/checksum.h"
 #include "foundation/base/parse.h"
@@ -124,6 +127,7 @@ uint64_t jn_time_of(const char *path)
     return ((uint64_t)about.stx_mtime.tv_sec * JN_SECOND) + about.stx_mtime.tv_nsec;
 }
 
+/* The anchor's time tells a rollback until when the part has read files (sharing.h). */
 void jn_date_anchor(jn_sharing *sharing)
 {
     const double now = cairn_monotonic();

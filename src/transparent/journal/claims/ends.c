@@ -257,6 +257,7 @@ cairn_status jn_end_serve(const jn_sharing *sharing, jn_end end, bool is_on_all_
     return store_text(path, is_on_all_addresses ? "all" : "one", error);
 }
 
+/* Whether the owner has served the port at this address, and now does so only on another host. */
 bool jn_end_has_moved(const jn_sharing *sharing, jn_end end, uint32_t owner, jn_server_move *move)
 {
     char port[CAIRN_PATH_BYTES];
@@ -284,6 +285,7 @@ bool jn_end_has_moved(const jn_sharing *sharing, jn_end end, uint32_t owner, jn_
     return has_moved;
 }
 
+/* At a launch: a part that has had ends is listed under this host too, and a server records it. */
 cairn_status jn_ends_open(jn_sharing *sharing, cairn_error *error)
 {
     char server[SERVER_NAME_BYTES];

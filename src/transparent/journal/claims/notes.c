@@ -9,7 +9,10 @@
  *   MIXED              The rollback is refused, unless the user gives --force.
  *
  * A step that rolls back will also read its inputs again. So it turns its claims for those reads
- * into JN_CLAIM_REREAD, which keeps other parts from overwriting the files until it has. */
+ * into JN_CLAIM_REREAD, which keeps other parts from overwriting the files until it has.
+ *
+ * A note's `label` is that of the claim which it is about: the number of this part's last cut
+ * before that claim. So the note concerns a rollback to any snapshot up to that number. */
 #include "foundation/base/fail.h"
 #include "foundation/os/dir.h"
 #include "foundation/os/path.h"
@@ -36,9 +39,11 @@ static int protect_read(void *context, const jn_claim *claim)
     return jn_claimer_undo(u->claimer, claim, u->snapshot, u->expiry);
 }
 
-/* The reads are protected for twice the time that the rollback loses, and a minute. That time runs
- * from the snapshot's cut mark to the last dating of the anchor (jn_date_anchor). A part without an
- * anchor has not run yet, and gets one. */
+/* Keeps other parts from overwriting what this step has read since the snapshot. The step needs
+ * about the time that the rollback loses to repeat those reads, so the protection lasts twice as
+ * long, plus REREAD_NS. The lost time runs from the snapshot's cut to the time of the part's
+ * anchor, a file that the part touches while it reads (jn_date_anchor). A part without an anchor
+ * has not run yet, and gets one. */
 static int protect_reads(jn_sharing *sharing, uint64_t snapshot)
 {
     const uint32_t part = sharing->claimer.part;
@@ -121,7 +126,8 @@ static cairn_status report_notes(const jn_sharing *sharing, uint64_t snapshot, b
         if (!jn_parse_note(entry.name, &note, &label, &key) || label < snapshot) {
             continue;
         }
-        if (note < JN_NOTE_GROWN || note == JN_NOTES) { /* it is for read_changes, or is a cut mark */
+        /* The first two kinds are for read_changes, and JN_NOTES is a cut mark. */
+        if (note < JN_NOTE_GROWN || note == JN_NOTES) {
             continue;
         }
         if (paths[note][0] == '\0') {
@@ -162,6 +168,7 @@ static bool read_changes(jn_sharing *sharing)
     return ok;
 }
 
+/* Precedes the undo of each rank. Rank 0 reports the notes and protects the reads for all. */
 cairn_status jn_sharing_undo(jn_sharing *sharing, uint64_t snapshot, bool force, cairn_error *error)
 {
     if (sharing == NULL) {

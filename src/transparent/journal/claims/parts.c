@@ -6,7 +6,8 @@
  * A snapshot is requested as `cairn snapshot` does it, but so seldom that the other part keeps most
  * of its time. If a step's last snapshot took 2 s, the next is requested 18 s after it. A part that
  * reports a lasting obstacle, or whose snapshots keep failing, is marked as unsavable. The waiting
- * call then proceeds with a warning. */
+ * call then proceeds with a warning. What is known of a part is called its *standing*. Parts are
+ * numbered, and JN_SCRIPT is the script. */
 #include "foundation/base/array.h"
 #include "foundation/os/host/filesystem.h"
 #include "foundation/os/time.h"
@@ -202,7 +203,8 @@ static void pause_after_snapshot(const jn_sharing *sharing, jn_part *part, doubl
     }
     const uint64_t cut = jn_time_of(jn_cut_mark(path, sharing, part->number, snapshot));
     const uint64_t commit = jn_time_of(snapshot_of(path, sharing, part->number, RUNDIR_COMMIT, snapshot));
-    const uint64_t factor = part->number == JN_SCRIPT ? 1 : PAUSE_FACTOR; /* a script mostly waits */
+    /* A script mostly waits, so its snapshots may take more of its time. */
+    const uint64_t factor = part->number == JN_SCRIPT ? 1 : PAUSE_FACTOR;
     const uint64_t pause = cut != 0 && commit > cut ? factor * (commit - cut) : 0;
     const uint64_t passed = jn_max(cairn_wall_ns(), commit) - commit;
 
@@ -223,8 +225,9 @@ static bool is_obstructed(const char *dir)
     return text[0] != '\0';
 }
 
-/* A part that is queued, is being relaunched or has been stopped will take a snapshot later. So
- * only an obstacle of a part that runs, or failed writes, end the waiting. */
+/* Looks for the reply to the request under way, and decides whether the part is unsavable. A part
+ * that is queued, is being relaunched or has been stopped will take a snapshot later. So only an
+ * obstacle of a part that runs, or failed writes, end the waiting. */
 static void read_reply(jn_part *part, const char *dir, double now)
 {
     cairn_snapshot_reply reply = {0};
@@ -249,6 +252,8 @@ static void read_reply(jn_part *part, const char *dir, double now)
     }
 }
 
+/* Is called at each try of a claim that waits for this part. It follows the request that is under
+ * way, or makes one if that is due. */
 void jn_ask_part(void *context, uint32_t number)
 {
     jn_sharing *sharing = context;

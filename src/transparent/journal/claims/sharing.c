@@ -97,6 +97,7 @@ static cairn_status find_workdirs(jn_sharing *sharing, cairn_error *error)
     return status;
 }
 
+/* Gives the journal of a script or a step its jn_sharing. For any other run it does nothing. */
 cairn_status jn_sharing_open(cairn_journal *journal, cairn_error *error)
 {
     const cairn_journal_options *options = &journal->options;
@@ -158,6 +159,8 @@ void jn_sharing_close(cairn_journal *journal)
     journal->sharing = NULL;
 }
 
+/* Whether the path is among those of the script's DIR through which the parts talk. The rest of DIR
+ * may have the script's own files. */
 bool jn_sharing_owns(const jn_sharing *sharing, const char *path)
 {
     static const cairn_rundir_entry entries[] = {RUNDIR_STEPS, RUNDIR_FLOOR, RUNDIR_SNAPSHOT_REQUESTS};
@@ -167,7 +170,7 @@ bool jn_sharing_owns(const jn_sharing *sharing, const char *path)
     if (sharing == NULL || !cairn_path_is_within(path, sharing->dir)) {
         return false;
     }
-    for (size_t i = 0; i < CAIRN_COUNT_OF(entries) && !is_own; i++) { /* DIR may have the script's files too */
+    for (size_t i = 0; i < CAIRN_COUNT_OF(entries) && !is_own; i++) {
         is_own = cairn_rundir_path(own, sharing->dir, entries[i], NULL) == CAIRN_OK && cairn_path_is_within(path, own);
     }
     return is_own;
@@ -201,6 +204,9 @@ bool jn_may_claim_read(const jn_sharing *sharing, const char *text)
     return sharing != NULL && !is_software(sharing, text);
 }
 
+/* Whether a read of this path needs a claim. Except for software, it does below the working
+ * directory of this part or of the script, and for any file that has changed since the run
+ * began. */
 bool jn_claims_read(const jn_sharing *sharing, const char *path)
 {
     struct stat about;
@@ -305,8 +311,11 @@ void jn_sharing_end_waits(jn_sharing *sharing)
 
 /* ---------------------------------------------------------------- cuts */
 
-/* A step's directory is made before the snapshot of the script that lets it start. So a script
- * that finds none without a result is alone until its next cut. */
+/* Follows a cut or an undo. New claims get this `label`, and any snapshot with a higher number
+ * commits them.
+ *
+ * A step's directory is made before the snapshot of the script that lets it start. So a script that
+ * finds none without a result is alone until its next cut, and claims nothing. */
 void jn_sharing_begin(jn_sharing *sharing, uint64_t label)
 {
     char path[CAIRN_PATH_BYTES];

@@ -12,7 +12,20 @@
  *   notes.c    tells an undo what it must know of the other parts
  *
  * The journal of any other run has no jn_sharing. Most functions of the last three files then do
- * nothing. docs/internals/claims.md gives an overview. */
+ * nothing. docs/internals/claims.md gives an overview.
+ *
+ * These words are used below:
+ *
+ *   part      The script, which has the number 0, or one of its steps.
+ *   key       The digest of a path, under which that is claimed.
+ *   label     The number of a part's last cut. A snapshot with a higher one commits its claims.
+ *   standing  How far a part has got: its newest snapshot, its floor, and whether it has ended.
+ *   wish      A claim that waits. It holds nothing, but keeps later claims from overtaking it.
+ *   note      A file that tells a part's rollback what another part has done to one of its files.
+ *   mark      A file among the notes, whose time is that of a cut.
+ *   group     A directory, or its files with one extension, whose reads are claimed together.
+ *
+ * A claim is a hard link of the part's *anchor*, an empty file. */
 #ifndef CAIRN_JOURNAL_CLAIMS_SHARING_H
 #define CAIRN_JOURNAL_CLAIMS_SHARING_H
 
@@ -33,15 +46,15 @@ typedef struct jn_part {
     char *reply;             /* the path of the reply to a request that is under way, or NULL */
     double asked_at;         /* the time of the last call of jn_ask_part */
     double needed_since;     /* the time of the first call for the snapshot that is needed now */
-    double next_request;     /* the earliest time for one; while one is under way, when it was made */
-    double obstructed_since; /* 0: it reports no obstacle */
+    double next_request;     /* the earliest time for one, or when the present one was made */
+    double obstructed_since; /* since when it reports that it cannot be saved, or 0 */
     uint64_t paused_for;     /* the snapshot that `next_request` accounts for */
     uint32_t failures;       /* of the requested snapshots */
 } jn_part;
 
 typedef struct jn_sharing {
     char dir[CAIRN_PATH_BYTES];         /* the script's DIR */
-    char claims[CAIRN_PATH_BYTES];      /* RUNDIR_CLAIMS */
+    char claims[CAIRN_PATH_BYTES];      /* the directory RUNDIR_CLAIMS in it */
     char own[CAIRN_PATH_BYTES];         /* this part's directory in that */
     char anchor[CAIRN_PATH_BYTES];      /* an empty file, of which claims are hard links */
     char workdirs[2][CAIRN_PATH_BYTES]; /* this part's and the script's */
@@ -55,9 +68,9 @@ typedef struct jn_sharing {
     jn_part *parts;
     size_t part_count, part_capacity;
     jn_table by_number; /* the index in `parts`, plus 1 */
-    uint64_t round;     /* counts the listings */
+    uint64_t round;     /* counts the listings of claims */
 
-    bool is_alone;        /* this is a script that had no running step at its cut; it claims nothing */
+    bool is_alone;        /* a script that had no running step at its cut claims nothing */
     uint64_t ended_steps; /* all steps up to this number have ended */
     double next_try;      /* when the calls that wait are tried again */
     double next_sweep;    /* when claims may be pruned again; under the journal's lock `syncing` */
@@ -67,7 +80,7 @@ typedef struct jn_sharing {
     uint32_t handovers;   /* the claims that were granted after a wait */
     bool has_warned_of_cost, has_warned_of_wait;
     uint64_t restored; /* the snapshot of the last undo */
-    jn_table changed;  /* by key: the cairn_part_change since then */
+    jn_table changed;  /* by key: how others have changed open files since that snapshot */
 
     /* For ends.c and ../contacts.c. */
     bool has_listed_host;
@@ -93,9 +106,10 @@ void jn_stored_path(const char *directory, const char *name, const char *otherwi
 int jn_touch(const char *path);
 /* A file's mtime in nanoseconds, or 0. Its ctime may be that of a mount, as under fsGroup. */
 uint64_t jn_time_of(const char *path);
-/* Sets the anchor's time to now, if that is due. A rollback takes from it how much time a step has
- * lost. New claims and reads in a group call this. It is due when 20 s have passed and the time
- * since the cut has grown by a quarter, so twice the lost time and a minute cover all reads. */
+/* Sets the anchor's time to now, if that is due. It is called for each new claim, and for each read
+ * that a group covers. A step that rolls back protects its undone reads for twice the time from its
+ * cut to the anchor's time, plus a minute (notes.c). That is long enough, since the anchor lags
+ * behind the last such call by at most 20 s or a quarter of the time since the cut. */
 void jn_date_anchor(jn_sharing *sharing);
 #define JN_DATING_SECONDS 20.0
 #define JN_DATING_SHARE   0.25
@@ -105,9 +119,11 @@ const char *jn_part_name(char name[static JN_PART_NAME_BYTES], uint32_t part);
 bool jn_part_has_ended(const jn_sharing *sharing, uint32_t part);
 /* The script counts as tied while it waits for a tied step. */
 bool jn_part_is_tied(const jn_sharing *sharing, uint32_t part);
+/* Whether the step has a directory. An error counts as yes. */
 bool jn_step_exists(const jn_sharing *sharing, uint64_t step);
+/* The number of the part's newest committed snapshot, or 0. */
 uint64_t jn_newest_snapshot(const jn_sharing *sharing, uint32_t part);
-/* These three are functions of the board. */
+/* These three are the board's `standing`, `raise_floor` and `ask`. The last requests a snapshot. */
 int jn_read_standing(void *context, uint32_t part, jn_standing *standing);
 int jn_raise_floor(void *context, uint32_t part, uint64_t snapshot);
 void jn_ask_part(void *context, uint32_t part);
@@ -162,7 +178,7 @@ bool jn_sharing_is_due(jn_sharing *sharing);
 bool jn_sharing_tidy(jn_sharing *sharing);
 /* Ends all wishes and requests, since the program is gone. */
 void jn_sharing_end_waits(jn_sharing *sharing);
-/* A segment begins. `label` is as in jn_claim. */
+/* Follows a cut or an undo. New claims get this label. */
 void jn_sharing_begin(jn_sharing *sharing, uint64_t label);
 /* After the cut has begun its segment: claims the files that the program has open. A failure
  * halts the journal, and the snapshot is not committed. */
@@ -175,7 +191,7 @@ void jn_sharing_prune(jn_sharing *sharing, uint64_t oldest_snapshot);
 cairn_status jn_sharing_check(const jn_sharing *sharing, cairn_error *error);
 /* Before an undo to this snapshot. CAIRN_E_MISMATCH: another part has made it impossible. */
 cairn_status jn_sharing_undo(jn_sharing *sharing, uint64_t snapshot, bool force, cairn_error *error);
-/* Whether another part has changed a further open file since then, or since the last call. */
+/* Reads the notes again. Returns whether that has added a file to `changed`. */
 bool jn_sharing_has_news(jn_sharing *sharing);
 /* Follows each entry that is added to the plan. If that is the guard of an open file which another
  * part has changed, it is taken out again. */

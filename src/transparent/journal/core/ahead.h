@@ -17,7 +17,7 @@ typedef enum jn_left {
     JN_LEFT_HIDDEN,    /* a whole file that a known reader needs */
     JN_LEFT_LINGERING, /* a hidden file that somebody has read; it goes when the run ends */
     JN_LEFT_DIRECTORY, /* a directory that others use */
-    JN_LEFT_MIXED,     /* two rollbacks have left a directory and a created file; neither rule applies */
+    JN_LEFT_MIXED,     /* both a directory and a created file, of two rollbacks; no rule applies */
     JN_LEFT_LINGERED   /* nothing any more, after a lingering file */
 } jn_left;
 
@@ -34,9 +34,9 @@ typedef struct jn_ahead_node {
     uint64_t inode;
     jn_ranges bytes;                      /* the appended bytes that are still ahead */
     uint64_t cursor;                      /* the end of the last bytes that were repeated */
-    uint32_t misses;                      /* the appends since then, which have matched nothing */
+    uint32_t misses;                      /* the appends in a row that have matched nothing */
     jn_range line;                        /* the repeated pieces of a line that has not ended */
-    bool is_reported;                     /* at the end of the run */
+    bool is_reported;                     /* any warning at the end of the run has been given */
     bool was_seen;                        /* a warning has said that the program could see it */
     uint32_t older_of_rank, older_of_any; /* the nodes that it has displaced in `newest` */
 } jn_ahead_node;

@@ -1,13 +1,16 @@
 /* Decides about a file that the job has only appended to. Other jobs may append to it too, and
- * nothing can take bytes out of the middle of such a file. So the undo shortens or removes it only
- * if all that would go is provably the job's. Otherwise the file *stays*, and the job's bytes in it
- * are *ahead* (ahead.h): when the program repeats those appends, they are left out.
+ * nothing can take bytes out of its middle. So the undo shortens or removes it only if all that
+ * would go is provably the job's. Otherwise the file *stays*, and the job's bytes in it are *ahead*
+ * (ahead.h): when the program repeats those appends, they are left out.
  *
  * The *tail* of a file is all that is newer than the snapshot. The entry of an append has its
- * length, its digest, and the size of the file just before the call. The append is searched for
- * from that offset up to the size that its rank saw next. For example, the job has appended the
- * lines "a1" and "a2". If the tail is "a1 a2", it is cut off. If it is "a1 b1 a2", the file stays,
- * and "a1" and "a2" are ahead.
+ * length, its digest, and the file's size just before the call. The append is searched for from
+ * that offset up to the size that its rank saw next. Suppose that the job has appended the lines
+ * "a1" and "a2". The tail "a1 a2" is cut off. With "a1 b1 a2" the file stays, and both are ahead.
+ *
+ * An entry with a `mode` is a *run* of writes under a grant (grants.h), unless it has
+ * JN_OVERLAPPED: then `mode` is the append's true length. JN_PROMISES says that the next append is
+ * recorded durably before it is made. A node that *survives* is one that the snapshot has.
  *
  * Begin reading at `judge`. docs/internals/shared-files.md has the reasons. */
 #include "foundation/base/array.h"
@@ -19,7 +22,7 @@
 /* A search that would digest more than this tries only the beginnings of lines, not all offsets. */
 #define SEARCH_BYTES ((uint64_t)1 << 22)
 #define PENDING_NS   INT64_C(1000000000) /* a write that is under way is taken to end within this */
-#define BUDGET_BYTES ((uint64_t)1 << 30) /* that a search for copies of the job's appends may read */
+#define BUDGET_BYTES ((uint64_t)1 << 30) /* the most that a search for copies may read */
 #define READ_COST    1024                /* in bytes of that budget, for each call */
 
 typedef struct append {
@@ -42,12 +45,12 @@ typedef struct tail {
     size_t count, capacity;
     const jn_source *writer;   /* the first one */
     const jn_item *first_file; /* the first JN_FILE */
-    const jn_item *truncation; /* the item by which the job has emptied the file or written it from its start */
+    const jn_item *truncation; /* by which the job has emptied it, or written it from its start */
     bool is_for_appending;     /* the job's last use of the file says so */
     bool has_undo;             /* an interrupted undo has worked on the file */
     bool has_distant;          /* an append is from a distant source (plan.h) */
-    bool may_be_cut;           /* that undo may have shortened it, and has not recorded the result */
-    bool is_chain;             /* one call at a time has changed it, so jn_verify has followed its size */
+    bool may_be_cut;           /* an earlier undo may have shortened it, and has logged no result */
+    bool is_chain;             /* one call at a time has changed it, so sizes are verified */
 
     int failure; /* of a read */
 
@@ -107,9 +110,8 @@ static bool began_at_end(const tail *t, const jn_entry *write)
     return write->offset == write->size || (is_settled(write) && write->offset == end);
 }
 
-/* Returns false if the change is not one that a job makes to a file which it shares. Besides
- * appends, a new file may have been emptied and written from its beginning, as with a header
- * line. */
+/* Returns false if the change is not one that a job makes to a shared file. Besides appends, a new
+ * file may have been emptied and written from its start, as with a header line. */
 static bool add_change(tail *t, const jn_item *item)
 {
     const jn_entry *entry = &item->entry;
@@ -321,8 +323,8 @@ static bool search(tail *t, append *a, uint64_t leeway)
     return false;
 }
 
-/* The bytes of the earlier appends whose entries this one has replaced, if they are the job's for
- * certain. They have no digests, so where data may be lost this append itself must have been
+/* The bytes of the earlier appends whose entries this one has replaced, if no other job's lie among
+ * them (JN_UNBROKEN). They have no digests, so if data may be lost, this one must have been
  * found. */
 static jn_range replaced_by(const tail *t, const append *a)
 {
@@ -341,7 +343,7 @@ static void note_missing(tail *t, const append *a, uint64_t leeway)
 {
     const jn_entry *entry = &a->item->entry;
     const bool is_expected = a->has_digest && has(entry, JN_DONE) && !a->source->is_distant;
-    const uint64_t behind = t->range.to - jn_min(entry->offset, t->range.to); /* it cannot lie earlier */
+    const uint64_t behind = t->range.to - jn_min(entry->offset, t->range.to); /* the space for it */
     /* The search has seen all bytes that can be this append. */
     const bool is_absent = a->has_digest && a->length + leeway <= t->plan->sample;
     /* A lost host may leave the write that asked for a grant in two entries. */
@@ -373,7 +375,7 @@ static bool locate_one(tail *t, append *a)
     } else { /* of a long append, only the beginning may be proved */
         t->unknown += a->length - (a->found.to - a->found.from);
     }
-    if (entry->replaced.to != 0 && !has(entry, JN_UNBROKEN)) { /* the replaced entries may explain any bytes */
+    if (entry->replaced.to != 0 && !has(entry, JN_UNBROKEN)) { /* those may explain any bytes */
         t->unknown += t->range.to;
     }
     return jn_ranges_add(&t->own, a->found) && jn_ranges_add(&t->own, replaced_by(t, a));
@@ -461,8 +463,8 @@ static bool has_twin(tail *t, const append *a, uint64_t *spent)
     return true;
 }
 
-/* The call may never have been made, and the only line with its text may be another job's. A lost
- * host leaves nearly every last append without a result, so there only another offset counts. */
+/* Warns of an append that may never have been made, so that its line may be another job's. A lost
+ * host leaves most last appends without a result, so there it warns only if the offset differs. */
 static void note_unconfirmed(const tail *t, const append *a)
 {
     jn_fault *files = &t->plan->unconfirmed;
@@ -477,9 +479,8 @@ static void note_unconfirmed(const tail *t, const append *a)
     }
 }
 
-/* In a file with lines of others, an append that may never have been made is not taken for a line
- * that they write too. One without such a twin was made, and so were those of its source before
- * it. */
+/* Takes an append that may never have been made out of t->own if it has a twin, since it may be
+ * another job's line. One without a twin was made, and so were the earlier ones of its source. */
 static bool disown_twins(tail *t)
 {
     jn_table proved = {0}; /* by source */
@@ -506,7 +507,7 @@ static bool disown_twins(tail *t)
     return ok;
 }
 
-/* A crash may leave zeros in place of the last bytes. */
+/* Whether the range is all zeros, which a crash may leave in place of the last bytes. */
 static bool is_blank(tail *t, jn_range range)
 {
     for (size_t got = 0; range.from < range.to; range.from += got) {
@@ -548,7 +549,7 @@ static jn_range stream_after(const tail *t, const append *a)
     /* If it was not found then, it was never made, or was lost or cut off as a whole. */
     const bool is_absent = was_searched && !may_lie_later && (has(entry, JN_PROMISES) || !a->source->is_distant);
 
-    if (may_be_outdated && !has(entry, JN_PROMISES)) { /* the entries of later appends may be lost */
+    if (may_be_outdated && !has(entry, JN_PROMISES)) { /* later entries may be lost */
         return (jn_range){from, a->is_last ? t->range.to : jn_min(a->bound, t->range.to)};
     }
     if ((is_whole || is_absent) && !has_unproved_past) {
@@ -639,7 +640,7 @@ static bool may_hide_writes(const tail *t)
     return t->truncation != NULL && jn_is_assumed(t->node) && (last == NULL || !has(&last->item->entry, JN_PROMISES));
 }
 
-/* A write under way at a kill has no digest. Only its size and time say that it was made. */
+/* Whether the file's time is too late to be that of a write which was under way at a kill. */
 static bool is_later_than_pending(const tail *t)
 {
     int64_t newest = 0;
@@ -654,8 +655,7 @@ static bool is_later_than_pending(const tail *t)
     return has_pending && t->node->state.mtime - PENDING_NS > newest;
 }
 
-/* Whether the bytes of a write are whole lines anywhere in the file. An empty line shows
- * nothing. */
+/* Whether the bytes of a write are whole lines anywhere in the file, other than one empty line. */
 static bool has_lines_of(tail *t, const jn_entry *write, uint64_t *spent)
 {
     const char *data = t->plan->buffer;
@@ -713,7 +713,7 @@ static bool is_copy_of_own(tail *t)
     return false;
 }
 
-/* *why is the result of jn_verify. A return that changes nothing leaves the file to that result. */
+/* Decides whether the file stays. *why is the result of jn_verify, which stands unless changed. */
 static bool judge(tail *t, const char **why)
 {
     jn_plan *plan = t->plan;

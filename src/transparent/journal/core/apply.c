@@ -6,10 +6,11 @@
  *   4. finish_nodes          restores modes, and syncs.
  *   5. record_ahead          logs what stays for other jobs.
  *
- * A slot is *wrong* if its occupant is not its target. Names may have been permuted in any way, so
- * an occupant that is still needed first moves to a *spare* slot beside it. If the job has
+ * A slot's *target* is the node that it held at the snapshot, and its *occupant* the one that it
+ * holds now. It is *wrong* if they differ. Names may have been permuted in any way, so an occupant
+ * that is still needed first moves to a *spare* slot (`is_aside`) beside it. If the job has
  * exchanged `a` and `b`, both move to names like `.cairn-undo-1-7`, and from there to their old
- * ones.
+ * ones. A node *survives* if the restored tree has it. Its `state.mode` is 0 if it was not found.
  *
  * The undo may be killed at any point. So it writes entries about its own steps as a rank would,
  * and the next plan continues from whatever state it finds. */
@@ -108,8 +109,7 @@ static bool set_mode(jn_plan *plan, uint32_t index, uint32_t mode)
                        "restore the mode", path);
 }
 
-/* The job may have made read-only what it has written. Returns the permissions that the undo
- * lacks. */
+/* Returns the permissions that the undo lacks, since the job may have made its work read-only. */
 static uint32_t missing_permissions(const jn_plan *plan, const jn_node *node)
 {
     bool is_changed = S_ISREG(node->state.mode) && jn_survives(node) && node->has_size;
@@ -125,8 +125,7 @@ static uint32_t missing_permissions(const jn_plan *plan, const jn_node *node)
     return is_changed ? needed & ~node->state.mode : 0;
 }
 
-/* With `force`: a directory that would be removed is moved aside if something foreign stays in
- * it. */
+/* With `force`: makes the new directories above a foreign node foreign, so they move aside. */
 static void spread_foreign(jn_plan *plan, uint32_t index)
 {
     while (jn_is_foreign(&plan->nodes[index]) && !jn_survives(&plan->nodes[index]) && plan->nodes[index].slot != 0) {
@@ -139,7 +138,7 @@ static void spread_foreign(jn_plan *plan, uint32_t index)
 
 /* Logs that the check has accepted a node, in case this undo is interrupted. It has accepted some
  * nodes only for the slot that they are in, which they may leave now. And a plan for an older
- * snapshot may take the entries of a successor (reuse.c) for those of the file before it. */
+ * snapshot may take a file with a reused inode (reuse.c) for the file that had it before. */
 static void vouch_for(const jn_plan *plan, uint32_t index)
 {
     const jn_node *node = &plan->nodes[index];
@@ -170,8 +169,8 @@ static bool is_replaceable(const jn_plan *plan, const jn_slot *slot)
     return jn_survives(target) && jn_survives(&plan->nodes[slot->parent]);
 }
 
-/* With JN_BY_PATH, a wrong occupant is removed where it is, since a move would change the ids in
- * it. No such node is needed elsewhere. */
+/* Where ids are made from paths (JN_BY_PATH), a wrong occupant is removed where it is, since a move
+ * would change the ids in it. No such node is needed elsewhere. */
 static bool is_removed_in_place(const jn_plan *plan, uint32_t at)
 {
     const jn_slot *slot = &plan->slots[at];
@@ -187,6 +186,7 @@ static bool holds_new_directory(const jn_plan *plan, uint32_t at)
     return is_wrong(&plan->slots[at]) && plan->slots[at].occupant != 0 && jn_may_stay(plan, plan->slots[at].occupant);
 }
 
+/* Logs the JN_ALIAS entries of the nodes that this plan has given other ids. */
 static void put_adoptions(jn_plan *plan)
 {
     for (size_t i = 0; i < plan->adoption_count; i++) {
@@ -462,7 +462,7 @@ static bool is_left_over(const jn_plan *plan, uint32_t at)
 /* Empties the chosen slots, the deepest first. */
 static bool clean(jn_plan *plan, bool (*is_chosen)(const jn_plan *plan, uint32_t at))
 {
-    uint64_t *left = calloc((size_t)plan->slot_count + 1, sizeof *left); /* a depth and a slot in each */
+    uint64_t *left = calloc((size_t)plan->slot_count + 1, sizeof *left); /* depths and slots */
     size_t count = 0;
     bool ok = true;
 
@@ -641,7 +641,8 @@ static bool cut_back(jn_plan *plan, uint32_t index)
         failure = files->look(files->context, path, true, &node->state);
     }
     if (failure == 0) {
-        node->state.size = size; /* what others append from now on is not for the later steps to cut off */
+        /* What others append from now on is not for the later steps to cut off. */
+        node->state.size = size;
         (void)put(plan, jn_entry_of(JN_CHANGE, JN_SETTLED, node->id, &node->state), NULL, log_offset);
     }
     if (failure == 0 && !jn_survives(node)) {
@@ -668,7 +669,7 @@ static bool cut_back_all(jn_plan *plan)
     return ok;
 }
 
-/* What is ahead must not be lost in a crash, since the program will not write it again. */
+/* Syncs and logs what stays for other jobs (ahead.h), since the program will not write it again. */
 static bool record_ahead(jn_plan *plan)
 {
     bool ok = true;
@@ -734,7 +735,7 @@ static bool finish_nodes(jn_plan *plan)
     return true;
 }
 
-/* Counts the calls of jn_count_step in this file. */
+/* Begins the phase, with the number of calls of jn_count_step in this file as its length. */
 static bool begin(jn_plan *plan)
 {
     uint64_t steps = plan->node_count + (2 * (uint64_t)plan->slot_count);

@@ -11,7 +11,12 @@
  *   lost     The user has removed it, so its unsaved bytes are gone.
  *
  * The check goes on after a foreign node, so that the message can say how many there are.
- * jn_plan_check, at the end of this file, lists all steps of phases 1 to 3. */
+ * jn_plan_check, at the end of this file, lists all steps of phases 1 to 3.
+ *
+ * A file that the job has created is *born*, and one that a hard link of the journal holds is
+ * *kept*. A slot's `target` is its node at the snapshot, and its `occupant` the present one. A
+ * `state.mode` of 0 means that the node was not found. `lost_until` is the time before which
+ * changes may have lost their entries in a crash. */
 #include "foundation/base/array.h"
 #include "transparent/journal/core/owner.h"
 #include "transparent/journal/core/plan.h"
@@ -115,6 +120,7 @@ bool jn_enqueue(jn_plan *plan, uint32_t node)
     return true;
 }
 
+/* Whether the job has removed the node, and the journal has saved enough to create it anew. */
 static bool can_recreate(const jn_node *node)
 {
     return node->removal != JN_REMOVAL_NONE && node->has_mode &&
@@ -145,7 +151,7 @@ static bool find_survivors(jn_plan *plan)
             if (index == 0) {
                 continue;
             }
-            if (jn_survives(node) && jn_type(node->id) == S_IFDIR) { /* a directory has only one name */
+            if (jn_survives(node) && jn_type(node->id) == S_IFDIR) { /* it cannot have two names */
                 jn_blame(plan, index, "was moved by something other than the job");
                 plan->slots[at].target = 0;
                 plan->slots[at].is_changed = true;
@@ -253,7 +259,8 @@ static bool leave_to_copy(jn_plan *plan, uint32_t index)
     jn_node *node = &plan->nodes[index];
     const bool is_gone = node->state.mode == 0 || (node->slot == 0 && !jn_survives(node));
 
-    if ((node->search & (JN_OMITTED | JN_DONE)) == JN_OMITTED) { /* an output may still have the changes */
+    /* The search for its hard links was incomplete, so an output may still have the changes. */
+    if ((node->search & (JN_OMITTED | JN_DONE)) == JN_OMITTED) {
         return false;
     }
     const bool is_dispensable = jn_type(node->id) == S_IFSOCK;
@@ -272,6 +279,7 @@ static bool is_other_file(const jn_plan *plan, const jn_node *node, const char *
     return why != NULL && node->match == JN_MATCH_ADOPTED && !plan->force;
 }
 
+/* Compares a regular file with its entries, and lets appends.c excuse the appends of other jobs. */
 static bool check_contents(jn_plan *plan, uint32_t index, const char **why)
 {
     if (!jn_verify(plan, index, why)) {
@@ -288,7 +296,8 @@ static bool cut_to_guard(jn_plan *plan, uint32_t index, const char *why)
     const bool is_begun = node->last_item != 0 && plan->sources[plan->items[node->last_item].source].is_undo;
     const jn_entry *guard = NULL;
     uint64_t digest = 0;
-    const bool is_forced = plan->force && (why != NULL || is_begun); /* an interrupted undo has begun to cut it */
+    /* `is_begun` means that an interrupted undo has begun to shorten the file. */
+    const bool is_forced = plan->force && (why != NULL || is_begun);
 
     if (!is_forced || !jn_survives(node) || node->has_size || jn_is_appended(node)) {
         return false;
@@ -314,7 +323,8 @@ static bool cut_to_guard(jn_plan *plan, uint32_t index, const char *why)
     return node->has_size;
 }
 
-/* `why` is the reason for which its contents are foreign, or NULL. */
+/* What the entries prove about the node's owner. `why` is the reason for which its contents are
+ * foreign, or NULL. */
 static jn_proof proof_of(const jn_node *node, const char *why)
 {
     return (jn_proof){.is_made = node->is_born,
@@ -324,8 +334,9 @@ static jn_proof proof_of(const jn_node *node, const char *why)
                       .is_doubtful = why != NULL};
 }
 
-/* `loss` is the reason for which the node cannot be brought back, and `why` the reason for which
- * its contents are foreign. Either may be NULL. */
+/* Decides whether the node is lost, foreign, or may be rolled back. `loss` is the reason for which
+ * it cannot be brought back, and `why` the reason for which its contents are foreign. Either may be
+ * NULL. */
 static void give_verdict(jn_plan *plan, uint32_t index, const char *loss, const char *why)
 {
     jn_node *node = &plan->nodes[index];
@@ -462,6 +473,7 @@ static bool check_directory(jn_plan *plan, uint32_t index)
     return jn_end_step(plan, failure, "list", path);
 }
 
+/* Finds the bytes that must be saved for the user (unclaimed.c), and counts them for a warning. */
 static bool find_unclaimed(jn_plan *plan)
 {
     for (uint32_t i = 1; i <= plan->node_count; i++) {
@@ -478,6 +490,8 @@ static bool find_unclaimed(jn_plan *plan)
     return true;
 }
 
+/* Gives the nodes their verdicts, except those that another process undoes (JN_ELSEWHERE). Fails if
+ * one is foreign, unless the undo is forced. */
 static bool check_nodes(jn_plan *plan)
 {
     jn_begin_phase(plan, JN_CHECKING, plan->node_count);

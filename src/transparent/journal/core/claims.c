@@ -2,11 +2,18 @@
  * lists them again. Of two parts that do so at once, at least one sees the other. If both do, each
  * waits for the other's snapshot, and then the older wish comes first.
  *
+ * A *key* is the digest of a path. A claim's `label` is the number of its part's last cut, so any
+ * snapshot with a higher number commits it. A part's *standing* says which snapshot it has
+ * committed, and its floor. A claim that must wait leaves a *wish* on the board, which keeps later
+ * claims from overtaking it. Its *bid* is what its rank remembers of that wait. A *note* tells a
+ * part's rollback about a claim that was granted beside its own.
+ *
  * Nothing blocks here. A claim that must wait says so in its result, and the driver tries it again.
  *
- * jn_claim_path claims a path from the top down. A write to /w/out/a.dat claims /w, /w/out XX as
- * JN_CLAIM_PATH, and then the file as JN_CLAIM_WRITE. try_key does that for one key, and `meet`
- * deals with one claim of another part that is in the way. */
+ * jn_claim_path claims a path from the top down. A write to /w/out/a.dat claims /w, /w/out and the
+ * extension .dat in /w/out as JN_CLAIM_PATH, and then the file as JN_CLAIM_WRITE. try_key does that
+ * for one key, and `meet` deals with one claim of another part that is in the way. A rank that
+ * reads many files of one directory or extension claims that *group* instead (claim_group). */
 #include "transparent/journal/core/claims.h"
 
 #include "foundation/base/array.h"
@@ -31,6 +38,7 @@ typedef struct attempt {
     int failure;
 } attempt;
 
+/* Whether this is a mode in which a cut claims what the program has open. */
 static bool is_open(jn_claim_mode mode)
 {
     return mode == JN_CLAIM_OPEN || mode == JN_CLAIM_OPEN_READ || mode == JN_CLAIM_MAPPED;
@@ -153,7 +161,8 @@ static bool stays_open(attempt *a, const jn_claim *claim)
 
 /* Deals with a conflicting claim of another part. If a snapshot has committed it, that part's floor
  * is raised. Otherwise this attempt is blocked and asks for a snapshot, unless it must not wait or
- * none can come. */
+ * none can come. A read that a rollback has undone (JN_CLAIM_REREAD) blocks until the time in its
+ * label. `breach` warns the user that this part proceeds although that may harm the other. */
 static void meet(attempt *a, const jn_claim *claim)
 {
     const jn_board *board = a->board;
@@ -176,7 +185,8 @@ static void meet(attempt *a, const jn_claim *claim)
     } else if (only_peeks(a)) {
         block(a, claim->part);
         (void)succeeds(a, board->note(board->context, claim, JN_NOTE_SEEN, a->path));
-    } else if (standing.is_unsavable && !is_open(claim->mode)) { /* its floor goes above all its snapshots */
+    } else if (standing.is_unsavable && !is_open(claim->mode)) {
+        /* No snapshot will come, so the part's floor goes above all that it has. */
         board->breach(board->context, claim->part, JN_BREACH_UNSAVABLE, a->path);
         (void)succeeds(a, board->raise_floor(board->context, claim->part, claim->label + 1));
     } else if (!standing.is_unsavable && !stays_open(a, claim)) {
@@ -503,7 +513,8 @@ int jn_claim_path(jn_claimer *claimer, const char *path, jn_claim_mode mode, uin
         if (is_needed && ((held & (1U << own.mode)) == 0 || (height == 0 && reads))) {
             try_key(&a, held);
         }
-        may_group &= !a.is_blocked && a.failure == 0; /* the script's read continues without a claim */
+        /* A blocked read of the script continues without a claim, and so must claim no group. */
+        may_group &= !a.is_blocked && a.failure == 0;
         const bool is_group = height > 1 || (height == 1 && claimer->reads_extensions);
         const bool has_group = may_group && is_group && claim_group(&a, height);
 

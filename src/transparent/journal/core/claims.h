@@ -23,8 +23,8 @@
 
 #include "transparent/journal/core/sets.h"
 
-#define JN_SCRIPT       0                    /* the script's number as a part; each step has another */
-#define JN_READER_RANKS 32                   /* ranks that are equal modulo this share their reads */
+#define JN_SCRIPT       0                    /* the script's part number; each step has another */
+#define JN_READER_RANKS 32                   /* ranks that are equal modulo this share reads */
 #define JN_GROUP        33                   /* the rank of a read of all files of a group */
 #define JN_SECOND       UINT64_C(1000000000) /* times are nanoseconds since 1970 */
 
@@ -54,7 +54,7 @@ typedef struct jn_claim {
 
 /* How far a part has got. */
 typedef struct jn_standing {
-    uint64_t floor, committed; /* the oldest snapshot that it may go back to, and its newest; or 0 */
+    uint64_t floor, committed; /* its oldest snapshot to go back to, and its newest; or 0 */
     bool has_ended, is_unsavable;
     bool goes_back_too; /* it and this part are tied, so neither rolls back alone */
 } jn_standing;
@@ -93,7 +93,7 @@ typedef struct jn_board {
 typedef struct jn_bid {
     jn_claim wish;
     uint64_t tried_at;
-    uint64_t free_since; /* from when on only the wishes of others were in its way; 0: it is not so */
+    uint64_t free_since; /* since when only the wishes of others are in its way, or 0 */
     jn_table first_open; /* by part: 1 + the label with which it had the file open at first */
 } jn_bid;
 
@@ -105,8 +105,10 @@ typedef struct jn_claimer {
     bool reads_extensions; /* all changes on the board have claimed theirs */
 
     uint64_t label;
-    jn_table held;   /* by key: a bit for each mode, and one for the group */
-    jn_table reads;  /* by group, since the cut or the last try; and which files a script has read */
+    jn_table held; /* by key: a bit for each mode, and one for the group */
+    /* Counts the reads in each group since the cut or the last try to claim that group. It also
+     * marks the files that a script has read. */
+    jn_table reads;
     jn_table groups; /* by key: 1 if the last try was granted; it outlasts cuts */
     jn_bid *bids;
     size_t bid_count, bid_capacity;

@@ -11,7 +11,12 @@
  * in any case, and the user is warned if others use it.
  *
  * Begin reading at `judge`. same.c compares the bytes, and docs/internals/common-files.md has the
- * reasons. */
+ * reasons.
+ *
+ * `interest` is what the driver knows of other jobs that use the file (jn_interest in plan.h).
+ * `likeness` says whether the file has all, some or none of the job's writes (same.h). A node is
+ * *assumed* if it differs from its entries in a way that a crash explains. *why is the reason for
+ * which the check takes the file for foreign, or NULL. */
 #include "foundation/base/invariant.h"
 #include "transparent/journal/core/review.h"
 #include "transparent/journal/core/same.h"
@@ -192,6 +197,7 @@ static void stay(const common_file *f)
     f->slot->is_changed = false;
 }
 
+/* Leaves the file in place, and has it hidden from the job. */
 static bool hide(const common_file *f, bool lingers)
 {
     jn_plan *plan = f->plan;
@@ -284,6 +290,7 @@ static bool has_telling_time(const common_file *f)
     return !may_lag && (f->node->state.was_read || f->node->state.mtime % NS_PER_S != 0);
 }
 
+/* Whether somebody has read this new file, and it can safely be hidden now and removed later. */
 static bool should_linger(const common_file *f)
 {
     const jn_plan *plan = f->plan;
@@ -298,10 +305,12 @@ static bool should_linger(const common_file *f)
     if ((jn_volume_flags(plan, f->node) & (JN_PRIVATE | JN_BY_PATH)) != 0) {
         return false;
     }
-    if (S_ISDIR(first->mode)) { /* the job first makes a directory here, whose paths would fail with ENOTDIR */
+    /* The job first makes a directory here, whose paths would fail with ENOTDIR. */
+    if (S_ISDIR(first->mode)) {
         return false;
     }
-    if (parent->has_mode && (parent->mode & S_IRWXU) != S_IRWXU) { /* it could not be removed later */
+    /* The file could not be removed later from a directory with such a mode. */
+    if (parent->has_mode && (parent->mode & S_IRWXU) != S_IRWXU) {
         return false;
     }
     if (!f->node->is_born || !has_telling_time(f) || !may_hide(f)) {

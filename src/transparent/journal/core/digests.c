@@ -8,7 +8,10 @@
  *
  * For example, a file had "abcd", and the job has written "XY" at its start. The first two bytes
  * must have the digest of "XY". With the saved "ab" laid over them, the file must have the digest
- * of "abcd", which shows that nobody has changed "cd". */
+ * of "abcd", which shows that nobody has changed "cd".
+ *
+ * JN_DONE marks a write that has succeeded. When a file has very many entries, a new one takes the
+ * place of the last, and only its range `replaced` still covers the writes that were dropped. */
 #include "foundation/base/invariant.h"
 #include "transparent/journal/core/review.h"
 

@@ -7,12 +7,17 @@
  *
  * A lock is the opposite case. The job has made and removed it, and what has the name now is
  * another job's, even if it has the same inode. Only its time tells that (jn_is_made_again).
- * docs/internals/shared-files.md has the reasons. */
+ * docs/internals/shared-files.md has the reasons.
+ *
+ * A slot's `target` is the node that it held at the snapshot, and `creation` is its last JN_NAME if
+ * that creates a node. A node *survives* if the restored tree has it. Index 0 means none. */
 #include "transparent/journal/core/plan.h"
 
 #include <stdlib.h>
 
-/* A directory that the job has renamed cannot stay. The repeated `mv` would move the job's
+/* Whether the directory is new, and the snapshot needs neither its name nor that of a new directory
+ * above it. A name that this undo has made to move something away (`is_aside`) must go too. A
+ * directory that the job has renamed cannot stay, since the repeated `mv` would move the job's
  * directory into it. */
 bool jn_may_stay(const jn_plan *plan, uint32_t index)
 {
@@ -48,7 +53,8 @@ static bool count_name(void *argument, const char *name)
     return !c->has_stranger;
 }
 
-/* The answer is kept in the slot, since it is asked for each file in the directory. */
+/* Whether another job works in a new directory, or has put something into it. The answer is kept in
+ * the slot, since it is asked for each file in the directory. */
 bool jn_has_other_users(jn_plan *plan, uint32_t index)
 {
     jn_slot *slot = &plan->slots[plan->nodes[index].slot];
@@ -57,13 +63,15 @@ bool jn_has_other_users(jn_plan *plan, uint32_t index)
     if (path != NULL) {
         census c = {plan, index, plan->is_shared != NULL && plan->is_shared(plan->context, path)};
 
-        (void)plan->files->list(plan->files->context, path, count_name, &c); /* a failure shows nobody */
+        /* A directory that cannot be listed shows no other user. */
+        (void)plan->files->list(plan->files->context, path, count_name, &c);
         slot->users = c.has_stranger ? JN_USERS_OTHER : JN_USERS_OWN;
     }
     free(path);
     return slot->users == JN_USERS_OTHER;
 }
 
+/* Lets a new directory stay, and puts it ahead of the rank that has made it. */
 bool jn_leave_directory(jn_plan *plan, uint32_t index)
 {
     jn_node *node = &plan->nodes[index];
@@ -78,6 +86,10 @@ bool jn_leave_directory(jn_plan *plan, uint32_t index)
     return ok || jn_no_memory(plan);
 }
 
+/* The job has made a directory in this slot, and an unknown one with the id `found` is there now.
+ * Another job may have made it again after the disk was cleaned. So the job's node takes over that
+ * id, and the contents decide whether the directory stays. In any other case this does nothing. It
+ * returns false only if there is no memory. */
 bool jn_adopt_remade_directory(jn_plan *plan, const jn_slot *slot, jn_id found)
 {
     const uint32_t index = slot->creation != 0 ? plan->items[slot->creation].node : 0;
@@ -104,8 +116,10 @@ static bool may_lack_creation(const jn_plan *plan, const jn_item *removal, const
     return maker->is_distant && !maker->is_ended && state->mtime <= jn_deadline(maker);
 }
 
-/* The entry of such a removal has the time that the node had (time_of_lock in note_names.c). A node
- * with that time is still the job's, since the removal has failed. */
+/* Whether the job has made and removed a lock in this slot, and `state` is that of another job's
+ * lock. A lock is an empty directory, or a file that was created with O_EXCL. The entry of its
+ * removal has the time that it had then (time_of_lock in note_names.c). A node with that time is
+ * still the job's, since the removal has failed. */
 bool jn_is_made_again(const jn_plan *plan, const jn_slot *slot, const jn_state *state)
 {
     const jn_item *removal = &plan->items[slot->last_item];
@@ -134,7 +148,8 @@ bool jn_is_made_again(const jn_plan *plan, const jn_slot *slot, const jn_state *
         }
     }
     for (uint32_t at = node->first_slot; at != 0; at = plan->slots[at].next) {
-        if (plan->slots[at].last_item > slot->last_item) { /* the job has used it since, so it was not removed */
+        /* The job has used a name in the directory after the removal, so that has failed. */
+        if (plan->slots[at].last_item > slot->last_item) {
             return false;
         }
     }

@@ -112,7 +112,7 @@ bool jn_entry_is_valid(const jn_entry *entry, const char *payload)
     case JN_FILE:
     case JN_CHANGE:
         return is_regular && bytes == 0;
-    case JN_ALIAS: /* the alias of a node that was created anew has its mount point as the payload */
+    case JN_ALIAS: /* for a node that was created anew, the payload is its mount point */
         return jn_type(entry->node) != 0 && entry->node.volume == entry->parent.volume &&
                (bytes == 0 || payload[0] == '/');
     case JN_MODE:

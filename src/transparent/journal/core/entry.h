@@ -21,9 +21,11 @@
 #include <stdint.h>
 #include <sys/stat.h>
 
-#define JN_END           ((uint64_t)INT64_MAX) /* beyond every offset */
-#define JN_SECTOR        512                   /* a signal or a full disk ends a write at a multiple of this */
-#define JN_PAYLOAD_BYTES ((size_t)1 << 20)     /* the most that an entry holds, or a digest covers */
+#define JN_END ((uint64_t)INT64_MAX) /* beyond every offset */
+/* A signal or a full disk ends a write at a multiple of this. */
+#define JN_SECTOR 512
+/* The most bytes that an entry holds, or that a digest covers. */
+#define JN_PAYLOAD_BYTES ((size_t)1 << 20)
 
 /* Identifies a node. Unlike a device number it is the same on all hosts. All zeros means no node. A
  * file system may give the id of a removed node to a new one (reuse.c). On a volume with
@@ -36,16 +38,18 @@ typedef struct jn_id {
 /* What an entry says. The names in backquotes are fields of jn_entry, and the payload is the data
  * that follows an entry. */
 typedef enum jn_kind {
-    JN_ROOT = 1, /* `node` is the mount point in the payload; `digest`: its host; `size`: its mount */
+    JN_ROOT = 1, /* `node` is the mount point in the payload; `digest`: host; `size`: mount id */
     JN_SEEN,     /* the slot (`parent`, payload) holds `node` */
-    JN_NAME,     /* the same, and that is about to change; `digest`: the inode that is moved there */
+    JN_NAME,     /* the same, but it is about to change; `digest`: the inode that moves there */
     JN_KEPT,     /* a hard link in the journal's directory keeps `node` */
     JN_MODE,     /* `node` has `mode`, and that is about to change */
     JN_FILE,     /* `node` has `size`, `mtime`, a sample with `digest`, and `mode` names or 0 */
     JN_BYTES,    /* `node` has the payload at `offset`; a symbolic link has it as its target */
     JN_CHANGE,   /* `length` bytes at `offset` are about to change, in a file of `size` */
-    JN_ALIAS,    /* `node` has the id `parent` now: it was created anew or, if `offset` is 1, set apart */
-    JN_PROCESS,  /* the process `offset`, started at `length`, may be changing files */
+    /* `node` has the id `parent` now. It was created anew or, if `offset` is 1, has given its inode
+     * up to a new node (reuse.c). */
+    JN_ALIAS,
+    JN_PROCESS, /* the process `offset`, started at `length`, may be changing files */
     /* Describes a temporary file in a saved copy, and is in no source of an undo. The payload is a
      * path, a NUL, and the target of a symbolic link. `mode` is 0 if nothing is there, `digest` is
      * the key of jn_identify, and `stamp` the host's monotonic time. The flags have meanings of
@@ -55,7 +59,7 @@ typedef enum jn_kind {
      *   JN_LINKED   It has several names.
      *   JN_MAPPED   It is no temporary file, but one that is mapped for writing. */
     JN_TEMPORARY,
-    JN_RESERVED, /* is ignored: a JN_NAME that was withdrawn, or a reservation of earlier releases */
+    JN_RESERVED, /* is ignored: a withdrawn JN_NAME, or a reservation of earlier releases */
     JN_AHEAD,    /* the rank `mode` has left this range at the path in the payload (ahead.h) */
     JN_KINDS
 } jn_kind;
@@ -88,8 +92,8 @@ enum {
     JN_OVERLAPPED = 1 << 21,       /* another thread's call was unfinished */
     JN_RESIZED_BY_OTHER = 1 << 22, /* the size was not what the rank's last call had left */
     JN_TOUCHED_BY_OTHER = 1 << 23, /* the modification time was not what that call had left */
-    JN_MIXED = 1 << 24,            /* it has replaced entries that were more than writes at offsets */
-    JN_LINKED = 1 << 25,           /* a guard of what JN_KEPT keeps; void if the job changes the file */
+    JN_MIXED = 1 << 24,            /* it has replaced entries of appends or changes of size */
+    JN_LINKED = 1 << 25,           /* a guard of what JN_KEPT keeps; void once the job edits it */
     JN_ADOPTED = 1 << 26,          /* an undo has found the new node under the old one's name */
     JN_HOLE = 1 << 27,             /* the zeros take no space, and may have any length */
     JN_OMITTED = 1 << 28,          /* the contents of a temporary file do not follow */

@@ -4,11 +4,15 @@
  * saved. The bars are therefore the gaps between the saved ranges, up to the file's old size. If a
  * file had 1 MiB and its first 64 KiB are saved, the one bar reaches from 64 KiB to 1 MiB. All
  * behind the old size is free. If there are more gaps than bars, the first and the last bar cover
- * several, which only sends more writes to the recorder. */
+ * several, which only sends more writes to the recorder.
+ *
+ * G1 and G2 are rules in grants.h: no write to an old byte whose copy is not durable, and no other
+ * recorded change of the file while the grant is open. */
 #include "transparent/journal/core/grants.h"
 
 #include "foundation/base/invariant.h"
 
+/* Which kind of grant may begin with the file's newest change. */
 static jn_grant_kind find_kind(const jn_known *known)
 {
     const jn_entry *last = &known->last;
@@ -17,7 +21,8 @@ static jn_grant_kind find_kind(const jn_known *known)
     if (known->unfinished != 1 || known->is_by_path || known->last_log_offset == 0) {
         return JN_GRANT_NONE;
     }
-    if (known->needs_name) { /* G2: jn_knows does not find it, so its next call would not end the grant */
+    /* jn_knows does not find such a file, so its next call would not end the grant (G2). */
+    if (known->needs_name) {
         return JN_GRANT_NONE;
     }
     /* Only a plain write can begin a grant. After JN_PROMISES, the next append must be synced. */

@@ -111,7 +111,8 @@ static bool is_removable(const proof *p, const jn_node *node)
     if (!has_data || jn_survives(node) || !p->plan->slots[node->slot].is_changed) {
         return true;
     }
-    if (jn_is_foreign(node) || node->is_unclaimed || node->fate == JN_FATE_REPLACED) { /* it is moved aside, or saved */
+    if (jn_is_foreign(node) || node->is_unclaimed || node->fate == JN_FATE_REPLACED) {
+        /* It is moved aside, or saved. */
         return true;
     }
     if (node->is_born || jn_is_appended(node)) {

@@ -9,7 +9,11 @@
  * directory's inode under `e`, and so looks for that directory's files in `e`.
  *
  * Sometimes a name holds another inode that may stand for the missing node. The plan then *adopts*
- * it: the node gets that id, and a JN_ALIAS tells later plans. Begin reading at locate_in. */
+ * it: the node gets that id, and a JN_ALIAS tells later plans. Begin reading at locate_in.
+ *
+ * A slot `is_changed` if it has a JN_NAME. Its `target` is then the node that it held at the
+ * snapshot. `seen` is the node that the job first saw in it, and `occupant` the one found now. On a
+ * volume with JN_BY_PATH inodes mean nothing, and a node's id is made from its path. */
 #include "transparent/journal/core/plan.h"
 
 #include <errno.h>
@@ -45,7 +49,8 @@ static bool adopt(jn_plan *plan, uint32_t index, const jn_state *state)
     const jn_id id = jn_id_of(node->id, state);
     const uint32_t other = jn_table_get(&plan->by_id, id.volume, id.inode);
     const bool is_missing = index != 0 && node->state.mode == 0 && !jn_is_freed(node);
-    const bool is_alike = id.volume == node->id.volume && !S_ISLNK(state->mode); /* in volume and type */
+    /* The `volume` of an id includes the file type. */
+    const bool is_alike = id.volume == node->id.volume && !S_ISLNK(state->mode);
     const bool is_available = index != other && plan->nodes[other].state.mode == 0;
 
     if (!is_missing || !is_alike || !is_available) {
@@ -224,7 +229,8 @@ static bool note_occupant(jn_plan *plan, uint32_t at, jn_id id, const jn_state *
         node->state = *state;
         node->slot = at;
     }
-    if (jn_is_freed(node) && !slot->is_changed) { /* another file has the inode of a node that is gone */
+    /* Another file has the inode of a node that is gone. */
+    if (jn_is_freed(node) && !slot->is_changed) {
         jn_blame(plan, slot->occupant, "was created by something other than the job");
     }
     return !S_ISDIR(state->mode) || jn_enqueue(plan, slot->occupant);

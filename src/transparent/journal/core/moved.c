@@ -13,8 +13,9 @@
 
 #include <errno.h>
 
-#define NS_PER_S  1000000000
-#define NEARBY    8 /* at most so many items of each source lie between the JN_NAME entries of a rename */
+#define NS_PER_S 1000000000
+/* At most so many items of each source lie between the two JN_NAME entries of a rename. */
+#define NEARBY    8
 #define NO_INODES (UINT64_MAX - UINT32_MAX) /* made-up inodes begin here */
 
 bool jn_add_adoption(jn_plan *plan, jn_id from, jn_id to, uint32_t flags)
@@ -87,6 +88,7 @@ static bool anchor(jn_plan *plan, uint32_t index)
     return take_for(plan, index, id);
 }
 
+/* Gives the directories their `role` in a run that was moved, and finds the working directory. */
 bool jn_find_workdir(jn_plan *plan)
 {
     for (uint32_t i = 1; plan->name_count > 0 && i <= plan->node_count; i++) {
@@ -266,7 +268,8 @@ static bool take_duplicate(jn_plan *plan, uint32_t index, uint32_t at, jn_id id)
     return true;
 }
 
-/* The `mode` of the first JN_FILE is the number of names that the file had. */
+/* Whether the job writes to a file that has fewer names in the copy than it had. The `mode` of the
+ * first JN_FILE is the number of names that the file had. */
 bool jn_has_lost_links(const jn_plan *plan, jn_node *node)
 {
     uint32_t at = node->first_item;
@@ -286,6 +289,8 @@ bool jn_has_lost_links(const jn_plan *plan, jn_node *node)
 
 /* ---------------------------------------------------------------- recognising */
 
+/* In a copy, or above a moved working directory: gives the id of what was found in a slot to the
+ * node that the slot should hold. Like the next function, it returns false only without memory. */
 bool jn_recognise(jn_plan *plan, uint32_t at, const jn_state *state)
 {
     const jn_slot *slot = &plan->slots[at];
@@ -317,6 +322,8 @@ bool jn_recognise(jn_plan *plan, uint32_t at, const jn_state *state)
     return !is_duplicate || take_duplicate(plan, index, at, id);
 }
 
+/* In a copy: takes what was found under the journal's hard link for the node that the link
+ * keeps. */
 bool jn_recognise_kept(jn_plan *plan, uint32_t index, const jn_state *state)
 {
     const jn_id id = jn_id_of(plan->nodes[index].id, state);
@@ -327,7 +334,8 @@ bool jn_recognise_kept(jn_plan *plan, uint32_t index, const jn_state *state)
     return take_for(plan, index, id);
 }
 
-/* Plain tar, and some file systems, keep only whole seconds. */
+/* Gives a copy's time the fraction of a second that the entries have. Plain tar, and some file
+ * systems, keep only whole seconds. */
 void jn_refine_time(const jn_plan *plan, jn_node *node)
 {
     const int64_t found = node->state.mtime;

@@ -1,9 +1,18 @@
-/* Derives from a call which cells it needs (needs.h), and compares the needs of two calls.
+/* Derives from a call which locks it needs (needs.h), and compares the needs of two calls. The
+ * journal looks at a name, records what it holds, and only then lets the call run. If another
+ * thread or rank changed the name in between, the record would be false. Likewise a rank must not
+ * save a file's old bytes while another truncates it. So calls whose needs conflict take turns.
  *
- * A need is a range of cells, and has one of three sizes: a single cell for a name or a save, the
- * JN_FILE_CELLS aligned cells of a file, or all cells. So two ranges are either apart, or one contains
- * the other, which keeps merging and comparing them simple. The driver (turns.c, store/cells.c)
- * does the waiting. */
+ * The locks are a fixed table of *cells*, and the digest of a name chooses its cell. A file has
+ * JN_FILE_CELLS aligned cells. A rank that saves bytes from it needs one (JN_READING_SAVES), and a
+ * call that may cut bytes off, or removes or marks the file, needs all (JN_READING_CUTS). So a need
+ * is one cell, those of a file, or the whole table. Two needs are thus either apart, or one
+ * contains the other.
+ *
+ * A cell also passes the Lamport clock of its last change on to later calls. A call reads the
+ * clocks of the *groups* of neighbouring cells in `groups`. A change that calls on other names may
+ * depend on, such as a removal that frees an inode, `is_far_reaching`: all calls read its clock.
+ * The driver (turns.c, store/cells.c) does the waiting, and keeps the clocks. */
 #include "transparent/journal/core/needs.h"
 
 #include "foundation/base/invariant.h"
@@ -101,6 +110,7 @@ void jn_need_file(jn_needs *needs, uint64_t key, uint32_t rank, jn_reading readi
     }
 }
 
+/* A call needs its name, exclusively if it changes anything there, and shares its directory. */
 void jn_need_name(jn_needs *needs, const jn_files *files, uint64_t host, const jn_spot *spot, jn_effect effect)
 {
     const size_t directory_bytes = (size_t)(jn_base(spot->path) - spot->path) - 1;
@@ -111,11 +121,13 @@ void jn_need_name(jn_needs *needs, const jn_files *files, uint64_t host, const j
     if (effect != JN_EFFECT_NONE && spot->state.mode != 0) {
         needs->is_far_reaching |= effect == JN_EFFECT_REPLACES || !S_ISREG(spot->state.mode);
     }
-    if (effect == JN_EFFECT_REPLACES && S_ISLNK(spot->state.mode)) { /* any path may lead through it */
+    /* Any path may lead through a symbolic link. */
+    if (effect == JN_EFFECT_REPLACES && S_ISLNK(spot->state.mode)) {
         jn_need_all(needs, true);
     }
 }
 
+/* Calls on other names may depend on any new node but a regular file. */
 void jn_need_creation(jn_needs *needs, uint32_t type)
 {
     needs->is_far_reaching |= type != S_IFREG;
@@ -135,6 +147,7 @@ bool jn_needs_conflict(const jn_needs *a, const jn_needs *b)
     return false;
 }
 
+/* Whether a turn that was given for `held` also serves a call that needs `wanted`. */
 bool jn_needs_cover(const jn_needs *held, const jn_needs *wanted)
 {
     size_t covered = 0;
@@ -149,6 +162,7 @@ bool jn_needs_cover(const jn_needs *held, const jn_needs *wanted)
     return covered == wanted->count && has_groups && (held->is_far_reaching || !wanted->is_far_reaching);
 }
 
+/* Whether two looks at a name show that the call has been made. */
 bool jn_has_effect(jn_effect effect, const jn_state *before, const jn_state *now)
 {
     if (effect == JN_EFFECT_MARKS) {

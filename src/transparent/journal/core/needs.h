@@ -13,10 +13,11 @@
 #include "transparent/journal/core/recorder.h"
 
 #define JN_CELLS      4096
-#define JN_GROUPS     32                 /* neighbouring cells form a group, which has a Lamport clock */
-#define JN_FILE_CELLS 32                 /* a file has so many cells, so that ranks can save from it at once */
-#define JN_NAMES_MAX  2                  /* of one call */
-#define JN_NEEDS_MAX  (3 * JN_NAMES_MAX) /* for each name: itself, its directory and its node */
+#define JN_GROUPS     32 /* neighbouring cells form a group, whose clocks are read together */
+#define JN_FILE_CELLS 32 /* a file has so many cells, so that ranks can save from it at once */
+#define JN_NAMES_MAX  2  /* of one call */
+/* For each name: itself, its directory and its node. */
+#define JN_NEEDS_MAX (3 * JN_NAMES_MAX)
 
 /* What a call does to one of its names if it succeeds. */
 typedef enum jn_effect {

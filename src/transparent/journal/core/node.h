@@ -109,18 +109,18 @@ typedef struct jn_piece {
 typedef struct jn_node {
     /* What the entries say. */
     jn_id id;
-    uint64_t old_inode;             /* the inode that it has given up to a new node (reuse.c), or 0 */
+    uint64_t old_inode;             /* the inode that it has ceded to a new node (reuse.c), or 0 */
     uint32_t first_item, last_item; /* its entries, linked by jn_item.next */
     uint32_t first_slot;            /* the slots in this directory, linked by jn_slot.next */
     uint32_t root_item;             /* the JN_ROOT of its volume */
-    uint32_t hint;                  /* a slot that has held it; for a target, the one that it returns to */
+    uint32_t hint;                  /* a slot that has held it; a target returns to that one */
     uint32_t rename;                /* a JN_NAME that has moved it */
     jn_node_origin origin;
     jn_node_creation creation;
     jn_node_removal removal;
     jn_node_edit edit;
     jn_node_access access;
-    bool is_born;          /* the job has created a node with this id, which an older one may have had */
+    bool is_born;          /* the job has made a node with this id; an older one may have had it */
     bool is_ambiguous;     /* an item may be about either of those two */
     bool is_kept;          /* by a hard link of the journal */
     uint32_t search;       /* the flags of its JN_SEEN entries with JN_LINKED */
@@ -129,7 +129,7 @@ typedef struct jn_node {
     /* Where it is now. */
     jn_state state;      /* `mode` is 0 if it was not found */
     uint32_t slot;       /* the slot in which it was found, or 0 */
-    char *path;          /* of a mount point, a moved working directory, or the journal's link to it */
+    char *path;          /* of a mount point, a moved working directory, or the journal's link */
     uint32_t duplicates; /* in a copy: its other names that have become files of their own */
     uint32_t names;      /* the number of changed slots and links of the journal that hold it */
     jn_node_match match;

@@ -10,7 +10,11 @@
  *
  * The first two must be durable before the call, and so cost a sync. A JN_CHANGE usually need not
  * be. Its result is added to it in place, when the next change comes or when the file is *settled*:
- * looked at while no call is running on it. Begin reading at jn_note_change. */
+ * looked at while no call is running on it. Begin reading at jn_note_change.
+ *
+ * A file is *born* if this rank has created it since the cut, and *touched* once it has its
+ * JN_FILE. Setting `must_sync` makes the driver's jn_commit sync the entries before the call
+ * runs. */
 #include "foundation/base/array.h"
 #include "foundation/base/invariant.h"
 #include "transparent/journal/core/grants.h"
@@ -340,7 +344,8 @@ static uint32_t relate_to_earlier(jn_known *known, jn_entry *change, const jn_st
     const uint64_t others = (change->flags & (JN_POSITION | JN_APPEND)) != 0 ? known->unfinished_bytes : 0;
     const bool is_digested_append = (change->flags & JN_APPEND) != 0 && (change->flags & JN_DIGEST) != 0;
 
-    change->mode = is_digested_append ? (uint32_t)change->length : 0; /* so appends.c can still find it */
+    /* `mode` keeps the append's own length, so that appends.c can still find it. */
+    change->mode = is_digested_append ? (uint32_t)change->length : 0;
     known->unfinished_bytes = jn_min(known->unfinished_bytes + shift, JN_END);
     change->length = jn_min(change->length + others, JN_END - change->offset);
     change->flags = (change->flags | JN_OVERLAPPED) & ~(uint32_t)JN_DIGEST;
@@ -414,7 +419,8 @@ int jn_note_change(jn_recorder *recorder, const jn_target *target, jn_entry chan
     recorder->must_sync |= rewrites && (known->last.kind == JN_CHANGE || known->was_made_appending);
     known->is_rewritten |= rewrites;
     change.flags |= shrinks ? JN_SHRINKS : 0;
-    recorder->must_sync |= shrinks && !known->has_shrunk; /* other ranks find the file shorter from now on */
+    /* Other ranks find the file shorter from now on, so the first such entry must be durable. */
+    recorder->must_sync |= shrinks && !known->has_shrunk;
     known->has_shrunk |= shrinks;
     *file = (uint32_t)(known - recorder->known);
     if (failure == 0) {
@@ -445,7 +451,8 @@ static void settle(jn_recorder *recorder, jn_known *known)
     const uint32_t others = compare(known, &state);
 
     if ((known->last.flags & JN_APPEND) != 0 && syncs_left(recorder) > -SPARE_SYNCS) {
-        known->last.flags |= JN_PROMISES; /* the appends have paused, so the next one can be synced */
+        /* The appends have paused, so the next one can be synced. */
+        known->last.flags |= JN_PROMISES;
     }
     recorder->must_sync |= known->is_shared && known->is_remote;
     known->last.flags |= others | JN_SETTLED;
@@ -488,6 +495,7 @@ static bool add_changed(jn_known *known, const jn_entry *change)
     return is_first;
 }
 
+/* Records the writes that the program has made by itself under a grant (grants.h). */
 void jn_note_granted(jn_recorder *recorder, uint32_t file, const jn_granted *granted)
 {
     jn_known *known = &recorder->known[file];
@@ -534,6 +542,9 @@ void jn_settle(jn_recorder *recorder, bool remote)
     recorder->unsettled_count = left;
 }
 
+/* Describes a file that is not about to change, so that the undo notices a foreign change. With
+ * `separates_guards` its whole path is recorded anew, so that its entries can be dropped
+ * together. */
 int jn_note_guard(jn_recorder *recorder, const char *path, uint32_t flags)
 {
     const jn_files *files = recorder->files;

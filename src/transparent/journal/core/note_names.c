@@ -12,7 +12,11 @@
  * A creation has a JN_NAME before the call, and a JN_SEEN with the new node after it. The undo
  * empties only slots that have a JN_NAME. It never lists a directory to find the job's files, since
  * other jobs may have created theirs there. So the first JN_NAME of a slot is synced before its
- * call. */
+ * call.
+ *
+ * A file is *born* if this rank has created it since the cut, so that no snapshot has it.
+ * JN_REMOVES marks the loss of a name for which the node was copied, and JN_FREES says that it was
+ * the last. On a volume with JN_BY_PATH inodes mean nothing, and ids are made from paths. */
 #include "transparent/journal/core/recorder.h"
 
 #include <errno.h>
@@ -284,7 +288,8 @@ int jn_note_create(jn_recorder *recorder, const jn_spot *spot, jn_creation *crea
     return failure != 0 ? failure : note_slot(recorder, &found, flags_of(creation), 0);
 }
 
-/* A failure of the log lasts, so the driver's jn_commit meets it again. */
+/* Syncs the entry of a creation, and withdraws it with ESTALE if the slot was filled meanwhile. A
+ * failure of the log is not returned. It lasts, so the driver's jn_commit meets it again. */
 int jn_confirm_create(jn_recorder *recorder, const char *path, const jn_creation *creation)
 {
     const jn_files *files = recorder->files;
@@ -334,13 +339,15 @@ static int note_birth(jn_recorder *recorder, const slot *found, const jn_creatio
     return 0;
 }
 
+/* Records what the slot holds after a creation has returned. */
 int jn_created(jn_recorder *recorder, const char *path, const jn_creation *creation)
 {
     const uint32_t flags = flags_of(creation);
     slot found;
     int failure = examine(recorder, path, &found);
 
-    if (failure != 0 || found.parent.inode != creation->parent.inode) { /* another rank has renamed the directory */
+    /* If the parent is another inode now, another rank has renamed the directory. */
+    if (failure != 0 || found.parent.inode != creation->parent.inode) {
         return failure;
     }
     const jn_entry entry = {.kind = JN_SEEN, .flags = flags, .node = found.node, .parent = found.parent};
@@ -544,7 +551,8 @@ int jn_note_link(jn_recorder *recorder, const char *from, const jn_state *state,
         if (failure == 0) {
             failure = jn_see(recorder, source.parent, jn_base(from), source.node);
         }
-    } else if (S_ISREG(state->mode)) { /* if a snapshot has the file, then as a deleted one in its image */
+    } else if (S_ISREG(state->mode)) {
+        /* The file has no name. If a snapshot has it, then as a deleted one in its image. */
         const jn_entry entry = jn_entry_of(JN_CHANGE, JN_SETTLED | JN_BORN, jn_id_of(goal.parent, state), state);
 
         jn_put(recorder, entry, NULL, 0);
@@ -553,8 +561,9 @@ int jn_note_link(jn_recorder *recorder, const char *from, const jn_state *state,
     return failure != 0 ? failure : note_slot(recorder, &goal, 0, source.node.inode);
 }
 
-/* With JN_BY_PATH nothing is recorded. The node has given up its id, and the undo recognises it by
- * the description in its JN_NAME. */
+/* Records that a removal, rename or link has failed, so that the name still holds `before`. With
+ * JN_BY_PATH nothing is recorded. The node has given up its id, and the undo recognises it by the
+ * description in its JN_NAME. */
 int jn_note_unchanged(jn_recorder *recorder, const char *path, const jn_state *before)
 {
     const jn_known *known = jn_know(recorder, NULL, before, (jn_id){0}, 0);
@@ -586,6 +595,7 @@ int jn_note_unchanged(jn_recorder *recorder, const char *path, const jn_state *b
     return 0;
 }
 
+/* Saves a node that may get lost without a call of the job, by the entries of a failed removal. */
 int jn_note_exposed(jn_recorder *recorder, const char *path)
 {
     uint32_t flags = 0;
@@ -607,6 +617,7 @@ int jn_note_exposed(jn_recorder *recorder, const char *path)
     return failure != 0 ? failure : jn_note_unchanged(recorder, path, &found.state);
 }
 
+/* Links a file into the journal's directory if possible. `flags` is 0 or JN_SPARE (entry.h). */
 int jn_note_kept(jn_recorder *recorder, const char *path, uint32_t flags)
 {
     slot found;
@@ -615,7 +626,8 @@ int jn_note_kept(jn_recorder *recorder, const char *path, uint32_t flags)
     if (failure != 0) {
         return failure;
     }
-    if (flags != 0 && (!S_ISREG(found.state.mode) || is_by_path(&found))) { /* it cannot have a spare link */
+    if (flags != 0 && (!S_ISREG(found.state.mode) || is_by_path(&found))) {
+        /* It cannot have a spare link. */
         return 0;
     }
     if (recorder->log->keep(recorder->log->context, path, found.state.inode) != NULL) {
@@ -624,6 +636,7 @@ int jn_note_kept(jn_recorder *recorder, const char *path, uint32_t flags)
     return 0;
 }
 
+/* Records a name that a search for the hard links of a file has found. */
 int jn_note_hard_link(jn_recorder *recorder, const char *path, const jn_state *state, uint32_t flags)
 {
     slot found;

@@ -14,7 +14,7 @@
 typedef struct jn_proof {
     bool is_made;      /* a record says that the run has made this very node */
     bool is_announced; /* a record has the node or its name, but not the result of a creation */
-    bool has_old_data; /* its removal would lose bytes that it had before the run first wrote to it */
+    bool has_old_data; /* its removal would lose bytes from before the run first wrote to it */
     bool is_appended;  /* the run uses it as jobs use a common log */
     bool is_doubtful;  /* it is not as the run has left it, or others are using it */
 } jn_proof;

@@ -11,8 +11,9 @@
 #include "foundation/base/array.h"
 #include "transparent/journal/core/plan.h"
 
-/* The first rank to change the file found it as it was. Others can only find it longer or newer,
- * until it is shortened. So the old size is the least one before the first JN_SHRINKS. */
+/* Finds the size and time at the snapshot. The first rank to change the file found it as it was.
+ * Others can only find it longer or newer, until it is shortened. So the old size is the least one
+ * before the first entry that may cut old bytes off (JN_SHRINKS). */
 static void find_size(const jn_plan *plan, jn_node *node)
 {
     bool was_timed = false;
@@ -71,7 +72,7 @@ static int by_item(const void *left, const void *right)
 
 typedef struct search {
     jn_ranges taken;   /* the bytes that have a piece */
-    jn_ranges cut_off; /* labelled with the JN_BYTES items of the first call that has cut them off */
+    jn_ranges cut_off; /* labelled with the JN_BYTES items of the first call to cut them off */
     /* Of each source: what it has saved and not yet changed, labelled with the JN_BYTES items. */
     jn_ranges *saved;
     size_t count, capacity;

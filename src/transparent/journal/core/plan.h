@@ -60,14 +60,14 @@ typedef struct jn_item {
     char *text;          /* the name or path of its payload */
     uint32_t source;
     uint32_t next;     /* the next item of its node */
-    uint32_t partner;  /* of a JN_NAME in a moved run: an item about the node that arrives (moved.c) */
+    uint32_t partner;  /* of a JN_NAME in a moved run: an item about the arriving node (moved.c) */
     jn_reach reach;    /* of a JN_ROOT */
     uint32_t slot;     /* of a JN_SEEN or JN_NAME */
     uint32_t node;     /* of its entry; for a JN_NAME that creates, the one that has resulted */
     uint32_t birth;    /* the JN_NAME by which the node seems to have been created in this slot */
     bool is_ambiguous; /* it may be about either of two nodes with one id */
     bool is_successor; /* it is the first about a new file with the inode of an earlier one */
-    uint64_t era;      /* orders items before their stamps do (sources.c) */
+    uint64_t era;      /* the undo or launch that it is of; it sorts before the stamp */
 } jn_item;
 
 /* A name in a directory. The undo's task is to give each changed slot its target again. */
@@ -76,7 +76,7 @@ typedef struct jn_slot {
     char *own_name;            /* `name`, if no item has it */
     uint32_t parent;           /* the directory's node */
     uint32_t next;             /* the next slot in that directory */
-    uint32_t target, occupant; /* the node that it held at the snapshot, and the one that it holds now */
+    uint32_t target, occupant; /* the node that it held at the snapshot, and the one it holds now */
     uint32_t seen;             /* the node of its oldest JN_SEEN */
     uint32_t first_name;       /* its oldest JN_NAME, or the spare link that fills it */
     uint32_t creation;         /* its newest JN_NAME, if that creates a node */
@@ -100,7 +100,7 @@ typedef struct jn_fault {
     int error;          /* an errno, or 0 for a change that is not the job's */
     const char *why;    /* what was tried, or what is wrong; NULL if there is no fault */
     char *path;         /* may be NULL */
-    uint32_t source;    /* for JN_NOWHERE: the index of a source that the missing host wrote, plus 1 */
+    uint32_t source;    /* for JN_NOWHERE: 1 + the index of a source that the missing host wrote */
     bool is_gone;       /* the path is that of a directory, which is no longer there */
     size_t count;       /* of paths; only the first is described */
     uint32_t node;      /* whose evidence belongs to the path, or 0 */
@@ -124,7 +124,8 @@ typedef struct jn_plan {
     const jn_files *files;
     uint64_t sample; /* as in the recorder's limits */
     uint64_t generation, attempt;
-    bool force;   /* files that others have changed are rolled back too, or renamed if they are in the way */
+    /* Files that others have changed are rolled back too, or renamed if they are in the way. */
+    bool force;
     bool is_copy; /* of the journal and the files, so their inode numbers mean nothing */
     /* The paths that the working directory has had, if it was moved. It is found under the last. */
     char *const *names;
@@ -160,7 +161,7 @@ typedef struct jn_plan {
     jn_fault fault;             /* why a call has failed */
     jn_fault lost;              /* foreign changes that not even `force` rolls back */
     jn_fault skipped;           /* files that the job has created on hosts that take no part */
-    jn_fault assumed;           /* nodes with `is_unclaimed` that a lost host or dropped writes explain */
+    jn_fault assumed;           /* unclaimed nodes that a lost host or dropped writes explain */
     jn_fault forced;            /* the other ones, which `force` rolls back */
     jn_fault doubtful;          /* files that stay, and in which lines of the job may be doubled */
     jn_fault unconfirmed;       /* those in which another job's line may pass for the last append */
@@ -177,10 +178,10 @@ typedef struct jn_plan {
     uint32_t item_count, item_capacity, slot_count, slot_capacity, node_count, node_capacity;
     jn_table by_id, by_name, by_volume;
     jn_table by_old_id; /* the oldest node with each `old_inode` */
-    jn_table arrivals;  /* by slot and inode: the first JN_NAME that moves or links that inode there */
+    jn_table arrivals;  /* by slot and inode: the first JN_NAME that brings that inode there */
     uint32_t *order;    /* the nodes that survive, each directory before what it holds */
     uint32_t order_count, order_capacity;
-    int64_t lost_until;     /* entries of an earlier undo may be lost, of changes before this time */
+    int64_t lost_until;     /* changes by an undo before this time may have lost their entries */
     int64_t any_lost_until; /* the same for any source, and for the data that it has written */
     char *buffer, *payload;
     uint32_t payload_item; /* whose bytes `payload` holds */

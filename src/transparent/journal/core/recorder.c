@@ -89,6 +89,7 @@ int jn_look_at_spot(const jn_files *files, const char *path, jn_spot *spot)
     return failure != 0 ? failure : jn_look_above(files, path, &spot->directory);
 }
 
+/* Finds the flags of a volume, and lets the driver note a disk that is the host's own. */
 static int examine_root(const jn_files *files, const char *path, uint32_t *flags)
 {
     const int failure = files->classify(files->context, path, flags);
@@ -202,8 +203,10 @@ bool jn_is_newborn(const jn_recorder *recorder, const jn_state *state)
     return newborn->mode != 0 && newborn->device == state->device && newborn->inode == state->inode && state->size == 0;
 }
 
-/* Another rank may have renamed the file, which changes an id that is derived from the path. It may
- * also have removed a file that this rank has only created, and given its inode to another one. */
+/* Whether a change of the file can be recorded without its path. Another rank may have renamed the
+ * file, which changes an id that is derived from the path. It may also have removed a file that
+ * this rank has only created (`is_born`, but not `is_touched`), and given its inode to another
+ * one. */
 bool jn_knows_id(const jn_recorder *recorder, const jn_state *state)
 {
     const jn_files *files = recorder->files;
@@ -224,6 +227,8 @@ bool jn_knows_id(const jn_recorder *recorder, const jn_state *state)
            named.inode == state->inode;
 }
 
+/* Clears a record, because its inode is another node from now on. What is known of the volume, of
+ * mappings and of unfinished calls remains, and so does `is_born`. */
 void jn_renew(jn_known *known, jn_id id)
 {
     free(known->saved.items);
@@ -242,6 +247,8 @@ void jn_renew(jn_known *known, jn_id id)
                         .unfinished_bytes = known->unfinished_bytes};
 }
 
+/* A file with one name that the rank knows under another path may be a new one with a reused inode.
+ * Its record is cleared, so that its next change counts as a first one. */
 void jn_review_known(jn_recorder *recorder, const char *path, const jn_state *state)
 {
     jn_known *known = S_ISREG(state->mode) && state->links == 1 ? find(recorder, state) : NULL;
@@ -276,6 +283,7 @@ static jn_known *add_known(jn_recorder *recorder, const jn_state *state, jn_id i
     return known;
 }
 
+/* Finds or adds the record of a node, and gives it this path. Without a path it only finds one. */
 jn_known *jn_know(jn_recorder *recorder, const char *path, const jn_state *state, jn_id id, uint32_t flags)
 {
     jn_known *known = find(recorder, state);
@@ -283,7 +291,8 @@ jn_known *jn_know(jn_recorder *recorder, const char *path, const jn_state *state
     if (path == NULL) {
         return known;
     }
-    if (known != NULL && known->is_by_path && known->id.inode != id.inode) { /* another path is another node */
+    /* Where ids are made from paths, another path is another node. */
+    if (known != NULL && known->is_by_path && known->id.inode != id.inode) {
         jn_renew(known, id);
     }
     if (known != NULL && strcmp(known->path, path) == 0) {

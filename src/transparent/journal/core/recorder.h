@@ -24,8 +24,8 @@ typedef struct jn_limits {
     uint64_t ahead_min, ahead_max; /* more old bytes are saved than a write needs, to spare syncs */
     uint64_t sample;               /* the limit of jn_sample; at most JN_PAYLOAD_BYTES */
     uint32_t changes;              /* a file's JN_CHANGE entries beyond these replace each other */
-    uint32_t appends;              /* the same for appends, whose entries prove whose the bytes are */
-    uint32_t synced_appends;       /* so many are synced in a row, and then one in each JN_APPEND_PERIOD */
+    uint32_t appends;              /* the same for appends, whose entries prove who wrote what */
+    uint32_t synced_appends;       /* so many are synced in a row, then one per JN_APPEND_PERIOD */
 } jn_limits;
 
 #define JN_APPEND_PERIOD INT64_C(200000000) /* nanoseconds */
@@ -64,7 +64,7 @@ typedef struct jn_known {
     bool is_rewritten;                     /* it has a JN_CHANGE that is no append */
     uint32_t changes;                      /* the number of its JN_CHANGE entries */
     uint32_t unfinished;                   /* the number of calls on it that have not returned */
-    uint64_t unfinished_bytes;             /* by how much those can move a position that they share */
+    uint64_t unfinished_bytes;             /* how far those can move a position that they share */
 } jn_known;
 
 /* Set the first group, and leave the rest zero. */
@@ -72,7 +72,7 @@ typedef struct jn_recorder {
     const jn_files *files;
     const jn_log *log;
     jn_limits limits;
-    bool separates_guards; /* each guard gets a JN_ROOT and slots of its own, so it can be dropped */
+    bool separates_guards; /* each guard gets its own JN_ROOT and slots, so it can be dropped */
     bool is_only_rank;     /* so whatever else appends to its files is another job */
     /* If set, it gets a record that jn_review_known is about to clear. */
     void (*forgets)(void *context, const jn_known *known);
@@ -87,11 +87,12 @@ typedef struct jn_recorder {
     /* What jn_created has just found, so that the first write needs no look. The driver clears it
      * when the next call arrives, and before it reports that the last one has returned. */
     jn_state newborn;
-    bool is_saved_by_other; /* the driver knows that another rank has committed the old bytes of this change */
+    /* The driver knows that another rank has committed the old bytes of this change. */
+    bool is_saved_by_other;
     char *buffer;
     bool must_sync;           /* the next jn_commit does */
     uint64_t name_log_offset; /* of the newest JN_NAME */
-    uint64_t appends_paid;    /* when each synced append will have had its JN_APPEND_PERIOD, as a stamp */
+    uint64_t appends_paid;    /* the stamp until which synced appends have used their allowance */
     uint64_t search_cost;     /* what the driver has spent on finding hard links */
 } jn_recorder;
 

@@ -81,6 +81,8 @@ static uint32_t removed_from(const jn_plan *plan, const jn_node *node)
     return node->state.mode == 0 && (last->entry.flags & JN_FREES) != 0 ? last->slot : 0;
 }
 
+/* Takes a provided directory in this slot for the one that the job has removed from it, if that
+ * applies. Returns false only if there is no memory. */
 bool jn_adopt_provided(jn_plan *plan, uint32_t at, jn_id found)
 {
     const jn_node *target = &plan->nodes[plan->slots[at].target];
@@ -103,6 +105,9 @@ bool jn_adopt_provided(jn_plan *plan, uint32_t at, jn_id found)
     return !is_provided || jn_add_adoption(plan, target->id, found, 0);
 }
 
+/* Whether something else has taken a name from a file whose hard links the recorder has searched
+ * for (`search`). While the file is found, the names that only that search has seen (JN_LINKED) do
+ * not count. */
 bool jn_has_lost_name(const jn_plan *plan, uint32_t index)
 {
     const jn_node *node = &plan->nodes[index];
@@ -147,6 +152,8 @@ static bool is_moved_out(const jn_plan *plan, const jn_node *node)
     return plan->slots[node->slot].is_changed && (is_described || is_superseded);
 }
 
+/* Decides about the nodes that have a saved copy and still exist, although their old directory is
+ * gone. Such a node is rolled back if it has a further name, or else may be left to its copy. */
 bool jn_replace_stranded(jn_plan *plan)
 {
     for (uint32_t i = 1; i <= plan->node_count; i++) {

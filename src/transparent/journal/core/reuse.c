@@ -10,7 +10,11 @@
  * is then *set apart*. It gets a made-up id, and is created anew if the snapshot has it.
  *
  * The three sections below repair an order that skewed clocks have confused, find successors among
- * the entries, and find them on the disk. docs/internals/shared-files.md has the details. */
+ * the entries, and find them on the disk. docs/internals/shared-files.md has the details.
+ *
+ * JN_FREES marks the removal of a node's last name. An item's `birth` is the JN_NAME by which its
+ * node seems to have been created in its slot. Its `era` is the undo or launch that it belongs to
+ * (sources.c). */
 #include "foundation/base/array.h"
 #include "foundation/base/invariant.h"
 #include "transparent/journal/core/review.h"
@@ -56,8 +60,8 @@ bool jn_set_apart(jn_plan *plan, jn_id id, uint64_t inode)
     return jn_swap_ids(plan, id, (jn_id){id.volume, inode});
 }
 
-/* A later plan lacks the entries that have set a node apart, so every alias of its old id moves
- * it. */
+/* Applies a JN_ALIAS to the `old_inode` of the nodes that were set apart. A later plan lacks the
+ * entries that have set a node apart, so every alias of its old id moves it. */
 bool jn_follow_old_ids(jn_plan *plan, const jn_entry *alias)
 {
     const uint32_t first = old_holder_of(plan, alias->node);
@@ -69,7 +73,7 @@ bool jn_follow_old_ids(jn_plan *plan, const jn_entry *alias)
     return set_old_id(plan, second, alias->node);
 }
 
-/* The node's new id is the same in every plan. */
+/* Sets the node with this id apart, if there is one. Its new id is the same in every plan. */
 bool jn_release_id(jn_plan *plan, jn_id id)
 {
     const uint32_t index = jn_table_get(&plan->by_id, id.volume, id.inode);
@@ -187,8 +191,8 @@ static bool reorder(jn_plan *plan, uint32_t index)
  * *bond*, which reaches back to the oldest item that is about the same file for certain. The items
  * are divided only at a point that no bond crosses. */
 
-/* The items of an undo have no bond. Nor do the guards after it, whose era puts them before the
- * entries of their slots. */
+/* The items of an undo have no bond. Nor do the guards after it (JN_STILL), whose era puts them
+ * before the entries of their slots. */
 typedef struct bond {
     uint32_t previous; /* the node's item before it */
     uint32_t oldest;   /* the oldest item that is about the same file for certain */
@@ -277,6 +281,7 @@ static bool was_found_there(const jn_plan *plan, const jn_item *item)
     return item->slot != 0 && (!slot->is_changed || slot->target == item->node) && item->birth == 0;
 }
 
+/* Whether this JN_NAME creates a file with O_APPEND, which other jobs may append to as well. */
 static bool creates_log(const jn_plan *plan, uint32_t creation)
 {
     return has(&plan->items[creation].entry, JN_APPEND);
@@ -328,6 +333,7 @@ static bool mark_successors(jn_plan *plan, const bond *bonds, uint32_t last, boo
     return has_marked;
 }
 
+/* Repairs the order of one node's items, and marks its successors. Returns false without memory. */
 static bool review_node(jn_plan *plan, uint32_t index, bond *bonds, bool *is_reordered)
 {
     const jn_node *node = &plan->nodes[index];
@@ -427,6 +433,7 @@ static bool may_be_in(const jn_plan *plan, const jn_node *node, uint32_t at)
     return false;
 }
 
+/* Sets the node with this id apart if the file that was found in the slot cannot be that node. */
 bool jn_separate_stranger(jn_plan *plan, uint32_t slot, jn_id id, const jn_state *state)
 {
     const jn_node *node = &plan->nodes[jn_table_get(&plan->by_id, id.volume, id.inode)];
@@ -440,7 +447,8 @@ bool jn_separate_stranger(jn_plan *plan, uint32_t slot, jn_id id, const jn_state
     return may_be_in(plan, node, slot) || jn_release_id(plan, id);
 }
 
-/* Older snapshots know the node by the id that it has given up. */
+/* The JN_ALIAS for a node that was set apart. Older snapshots know it by the id that it has given
+ * up. */
 jn_entry jn_separation_of(const jn_node *node)
 {
     return (jn_entry){.kind = JN_ALIAS,
@@ -499,6 +507,7 @@ static bool has_returned(jn_plan *plan, const jn_item *removal, jn_id id)
     return !may_be_new || has_old_name(plan, at, old, holder);
 }
 
+/* Gives a removed directory its id again if a power cut has brought it back into its slot. */
 bool jn_adopt_returned(jn_plan *plan, uint32_t slot, jn_id id)
 {
     const jn_item *first = &plan->items[plan->slots[slot].first_name];
@@ -535,6 +544,8 @@ static bool is_impossible_birth(const jn_plan *plan, const jn_node *node, uint32
     return plan->slots[item->slot].is_changed;
 }
 
+/* If the node may still stand for two files, sets *why, which makes it foreign, or marks it as
+ * assumed, so that its unproved bytes are saved. */
 void jn_review_reuse(const jn_plan *plan, jn_node *node, const char **why)
 {
     const jn_slot *slot = &plan->slots[node->slot];

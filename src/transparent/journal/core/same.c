@@ -90,8 +90,9 @@ static jn_digested digested_by(const jn_plan *plan, const jn_entry *change)
     return (jn_digested){jn_min(change->length, plan->sample), change->digest};
 }
 
-/* A first write that covers the whole file counts too, since the job's O_TRUNC has no entry if
- * another job has just emptied the file. */
+/* Whether the job's first change of an old file has emptied, removed or overwritten all of it. A
+ * write counts too, since the job's O_TRUNC has no entry if another job has just emptied the
+ * file. */
 bool jn_is_saved_whole(const jn_plan *plan, const jn_node *node)
 {
     const uint32_t first = first_change(plan, node);
@@ -112,7 +113,8 @@ bool jn_is_saved_whole(const jn_plan *plan, const jn_node *node)
     return !has(change, JN_APPEND) && change->offset == 0 && digested_by(plan, change).length >= old_size;
 }
 
-/* reuse.c may have moved an item behind later ones of its source. */
+/* Whether `item` was written later. Within one source the log offset decides, since reuse.c may
+ * have moved an item behind later ones. */
 static bool is_after(const jn_item *item, const jn_item *other)
 {
     return item->source == other->source ? item->log_offset > other->log_offset : item > other;

@@ -125,7 +125,8 @@ jn_range jn_ranges_hull(const jn_ranges *set)
 
 bool jn_ranges_add(jn_ranges *set, jn_range range)
 {
-    const uint64_t before = range.from - jn_min(range.from, 1); /* to meet a range that only touches it */
+    /* The search begins one byte earlier, to meet a range that only touches this one. */
+    const uint64_t before = range.from - jn_min(range.from, 1);
     jn_range met = {0};
 
     if (range.from >= range.to) {

@@ -17,8 +17,9 @@
 
 #include <errno.h>
 
-/* A finished undo has dealt with all earlier sources after its snapshot. Of such an undo's log only
- * the aliases are still needed, since the sources before that snapshot use the old ids. */
+/* What an undo to the snapshot `attempt` needs of a source. `undos` are the logs of all earlier
+ * undos. A finished undo has dealt with all earlier sources after its snapshot. Of such an undo's
+ * log only the aliases are still needed, since the sources before that snapshot use the old ids. */
 jn_use jn_use_of(const jn_source *source, uint64_t attempt, const jn_source *undos, size_t count)
 {
     bool is_undone = false;
@@ -38,6 +39,7 @@ jn_use jn_use_of(const jn_source *source, uint64_t attempt, const jn_source *und
     return !is_undone && source->attempt >= attempt ? JN_USE_ALL : JN_USE_NOTHING;
 }
 
+/* Whether a later undo has gone back behind this snapshot, whose files are thus lost. */
 bool jn_is_abandoned(uint64_t generation, uint64_t attempt, const jn_source *undos, size_t count)
 {
     for (size_t i = 0; i < count; i++) {
@@ -96,6 +98,8 @@ bool jn_each_node(jn_plan *plan, bool (*step)(jn_plan *plan, uint32_t index))
     return true;
 }
 
+/* The time until which the source's writer may have changed files. It stops at most JN_LEASE after
+ * its last durable entry, and JN_SLACK allows for delayed writing and a file server's clock. */
 int64_t jn_deadline(const jn_source *source)
 {
     return (int64_t)jn_min(source->mtime > 0 ? (uint64_t)source->mtime : 0, JN_END / 2) + JN_LEASE + JN_SLACK;
@@ -351,7 +355,8 @@ static bool is_edit(const jn_entry *entry)
     return (entry->kind == JN_MODE || entry->kind == JN_CHANGE) && !only_saves;
 }
 
-/* `births` is the table of link_to_birth. */
+/* Adds an item to its node and its slot, and notes there what its entry says. `births` is the table
+ * of link_to_birth. */
 static bool add_item(jn_plan *plan, uint32_t at, jn_table *births)
 {
     jn_item *item = &plan->items[at];
@@ -451,6 +456,7 @@ static bool retire(jn_plan *plan, uint32_t at)
     return jn_swap_ids(plan, entry->node, (jn_id){entry->node.volume, at});
 }
 
+/* Whether a cut has found this empty file open for appending, and the job has not changed it. */
 bool jn_is_empty_lock(const jn_plan *plan, const jn_node *node)
 {
     bool is_open = false;
@@ -483,7 +489,8 @@ static bool separate_rebirth(jn_plan *plan, uint32_t at)
     if (!node->is_born && !jn_is_empty_lock(plan, node)) {
         return true;
     }
-    if ((plan->items[node->last_item].entry.flags & JN_CREATES) != 0) { /* two calls have created it at once */
+    /* Two calls have created the file at once, so it is the same one. */
+    if ((plan->items[node->last_item].entry.flags & JN_CREATES) != 0) {
         return true;
     }
     return jn_swap_ids(plan, entry->node, (jn_id){entry->node.volume, ~entry->stamp & JN_END});
@@ -581,6 +588,7 @@ static bool add_in_order(jn_plan *plan, uint32_t at, bool is_ordered, jn_table *
     return retire(plan, at);
 }
 
+/* Sorts the items, and makes the nodes and slots of them. */
 static bool build(jn_plan *plan)
 {
     const bool is_ordered = has_one_rank(plan);
@@ -635,8 +643,9 @@ bool jn_build_from_sources(jn_plan *plan)
     return !is_reordered || build_again(plan);
 }
 
-/* A snapshot's cut repeats what was ahead then. The log of an undo has all that is ahead of its
- * snapshot, and so of the older ones, until another undo has gone back as far. */
+/* Whether the JN_AHEAD entries of this source count for the plan's snapshot (ahead.h). A snapshot's
+ * cut repeats what was ahead then. The log of an undo has all that is ahead of its snapshot, and so
+ * of the older ones, until another undo has gone back as far. */
 bool jn_has_current_ahead(const jn_plan *plan, const jn_source *source)
 {
     for (size_t i = 0; source->is_undo && i < plan->source_count; i++) {

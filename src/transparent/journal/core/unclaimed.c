@@ -132,6 +132,7 @@ static bool add_unexplained(const inquiry *q, jn_range range, const jn_piece *pi
     return true;
 }
 
+/* Adds the unexplained bytes that the undo would change by writing the saved ones back. */
 static bool add_overwritten(inquiry *q, bool trusts)
 {
     bool ok = explain(q, trusts);
@@ -155,6 +156,7 @@ static bool has_lost_writer(const jn_plan *plan, const jn_node *node)
     return false;
 }
 
+/* Fills node->unclaimed. A node is *assumed* if it differs from its entries as a crash explains. */
 static bool inquire(inquiry *q)
 {
     jn_node *node = q->node;

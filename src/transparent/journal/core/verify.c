@@ -13,7 +13,29 @@
  * them. Otherwise the job may have been killed first, so the size may be 100 or 110.
  *
  * judge_difference then asks whether a failed host or storage explains a difference. If so, the
- * node is only assumed, and otherwise it is foreign. */
+ * node is only assumed, and otherwise it is foreign.
+ *
+ * That depends on three times, with which the file's modification time is compared:
+ *
+ *   deadline    After it, no call of the job can have changed the file.
+ *   lost_until  Until then, written data may have been lost with a host or its storage.
+ *   open_until  Until then, entries may have been lost too, since their source was not closed.
+ *
+ * A guard (JN_GUARD) describes the file although no change follows. These flags matter too:
+ *
+ *   JN_STILL       The guard was taken after an undo, while no program ran.
+ *   JN_LINKED      The guard is of a removed file, which a hard link of the journal keeps.
+ *   JN_MAPPED      The file may change through a mapping, without further entries.
+ *   JN_UNMAPPED    The guard was taken when those mappings were gone.
+ *   JN_UNTIMED     The call may give the file any time. JN_ANY_SIZE says so of the size.
+ *   JN_OVERLAPPED  Another thread's call on the file was unfinished.
+ *   JN_MIXED       The entry has taken the place of earlier ones that appended or set the size.
+ *   JN_FREES       The call removes the file's last name.
+ *   JN_BORN        The job has created the file.
+ *   JN_BY_PATH     On this volume inodes mean nothing, and a file's id is made from its path.
+ *
+ * An item's `era` tells which undo or launch it belongs to, and grows with them. A node *survives*
+ * if the snapshot has it. */
 #include "foundation/base/array.h"
 #include "foundation/base/invariant.h"
 #include "transparent/journal/core/review.h"
@@ -220,7 +242,8 @@ static bool review_chain(review *r)
  * entries have seen are then left out, since they may include a foreign change. */
 static void find_longest(review *r, uint64_t unfinished_appends)
 {
-    /* With ids by path, a failed removal takes the JN_FILE entries of the writers away. */
+    /* With JN_BY_PATH, even a failed removal gives the path a new node, which lacks the earlier
+     * JN_FILE entries. Without an old size, the sizes that the entries have seen must count. */
     const bool is_positional =
         (r->flags & (JN_APPEND | JN_MIXED | JN_FREES)) == 0 && (r->node->has_size || !jn_is_by_path(r->plan, r->node));
     uint64_t most = r->node->size;
@@ -238,8 +261,10 @@ static void find_longest(review *r, uint64_t unfinished_appends)
     r->longest = most + unfinished_appends;
 }
 
-/* The lengths of overlapping appends are only bounds. After a lost host, a file that needs them to
- * explain its size may as well be a new one with the same inode, so it is saved. */
+/* Whether only the unfinished appends explain the size of a new file, whose entries may have been
+ * lost with a host. The lengths of overlapping appends are only upper bounds, so the file may as
+ * well be another one with the same inode. Counting that as a difference makes the node assumed, so
+ * that its bytes are saved (unclaimed.c). */
 static bool is_barely_explained(const review *r, uint64_t unfinished_appends)
 {
     const jn_state *state = &r->node->state;
@@ -272,7 +297,8 @@ static bool review_writers(review *r, bool is_chain)
 
         era = era == 0 && entry->kind == JN_CHANGE ? item->era : era;
         if (entry->kind == JN_CHANGE && item->era == era && jn_table_get(&seen, source->rank, 0) == 0) {
-            /* A pending write has not seen the size, so the run before it counts too. */
+            /* A write that was under way in a grant (grants.h) has not seen the size, so the rank's
+             * entry before it counts too. */
             ok = jn_is_pending(entry) || jn_table_set(&seen, source->rank, 0, 1) || jn_no_memory(r->plan);
             all_settled = all_settled && is_settled(entry);
             appends = jn_min(appends + (has(entry, JN_APPEND) && !is_settled(entry) ? entry->length : 0), JN_END);
@@ -304,8 +330,8 @@ static bool review_writers(review *r, bool is_chain)
     return ok && (!is_ordered || jn_review_disjoint(r));
 }
 
-/* A step that is not settled takes the file from `size` to the size `offset`. A file that grows may
- * have any size in between. */
+/* Compares the file with the last step of an interrupted undo. A step that is not settled takes the
+ * file from `size` to the size `offset`. A file that grows may have any size in between. */
 static void review_undo(review *r)
 {
     const jn_entry *step = r->undo;
@@ -334,7 +360,8 @@ static bool review_lag(review *r, bool is_chain, bool *is_behind)
 
         if (entry->kind == JN_CHANGE) {
             const bool is_exact = is_settled(entry) && !has(entry, JN_RESIZED_BY_OTHER | JN_TOUCHED_BY_OTHER);
-            /* The entry of a run has the stamp of its first write, and the time of its last. */
+            /* An entry for several writes under a grant has the stamp of the first, and the time of
+             * the last. */
             const uint64_t began = jn_max(entry->stamp, is_settled(entry) ? 0 : (uint64_t)entry->mtime);
 
             seen = is_exact ? jn_later(seen, entry->mtime) : seen;
@@ -389,7 +416,8 @@ static bool review_changes(review *r)
     return !forms_chain(r) || review_chain(r);
 }
 
-/* Whether r->longest may be too small. Entries lose their sizes when they are replaced, or are
+/* Whether the job may have made the file longer than r->longest. The sizes in the entries that one
+ * with JN_MIXED has replaced are lost. So is the size that an append has found, if its entry is
  * settled after another rank's truncation. */
 static bool may_have_been_longer(const review *r)
 {
@@ -437,6 +465,8 @@ static bool is_unproved_copy(const review *r)
     return is_unproved;
 }
 
+/* Sets *why if the file has a foreign change. Like the other functions that compare, it returns
+ * false only after an error. */
 static bool review_file(review *r, jn_node *node, const char **why)
 {
     jn_evidence edit = {0};
