@@ -3,9 +3,10 @@
  * again (docs/internals/fallback.md). Its changes to files must then be undone together with the
  * script's.
  *
- * So the step's whole journal directory is renamed into the script's, as "step-G-A-N". The script's
- * next undo reads the segments in it as if they were its own (sources.c). If that would not work, a
- * file "broken-G-A-0" with the reason is left instead, which makes that undo refuse. */
+ * So the step's whole journal directory is renamed into the script's, as "step-G-A-N". G is the
+ * script's generation, A is adoption->attempt, and N the step. The script's next undo reads the
+ * segments in it as if they were its own (sources.c). If that would not work, a file "broken-G-A-0"
+ * with the reason is left instead, which makes that undo refuse. */
 #include "foundation/base/fail.h"
 #include "foundation/os/durable.h"
 #include "transparent/journal/state.h"

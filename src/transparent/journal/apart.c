@@ -24,13 +24,14 @@
 cairn_status cairn_journal_set_apart(cairn_journal *journal, cairn_error *error)
 {
     const int *greeting = journal->channel.greeting;
-    /* The thread that attaches needs its end of the socket too, so both tables get it. */
+    /* `greeting` is the socket over which the program's thread will hand its filter to the journal.
+     * It is made before the tables part, so that both have it. */
     const cairn_status status = jn_channel_open(&journal->channel, journal->tools, error);
 
     if (status != CAIRN_OK) {
         return status;
     }
-    journal->keeps_channel = true;
+    journal->keeps_channel = true; /* so cairn_journal_watch opens no new one */
     if (syscall(CAIRN_SYS_CLOSE_RANGE, UINT32_MAX, UINT32_MAX, CLOSE_UNSHARE) != 0 && unshare(CLONE_FILES) != 0) {
         return cairn_fail(error, CAIRN_E_STATE, "this host does not let a thread have its own descriptors (%s)",
                           strerror(errno));

@@ -6,10 +6,10 @@
 
 #include "transparent/journal/journal.h"
 
-/* With `watches_itself`, before the first undo. The calling thread, and those that it starts, get a
- * table that has only the standard streams and the journal's descriptors. Only these threads may
- * then undo, watch, cut, release or sync. CAIRN_E_STATE: the host forbids that; the journal works
- * all the same, but releases locks. */
+/* Call this before the first undo, if the option `watches_itself` is set. The calling thread, and
+ * those that it starts, get a table that has only the standard streams and the journal's
+ * descriptors. Only these threads may then undo, watch, cut, release or sync. CAIRN_E_STATE: the
+ * host forbids that; the journal works all the same, but releases the program's locks. */
 cairn_status cairn_journal_set_apart(cairn_journal *journal, cairn_error *error);
 
 #endif

@@ -24,12 +24,13 @@ typedef struct audit {
     jn_disk disk;
     char *buffer;
     const jn_source *source; /* that is being read */
-    bool is_undone;          /* so its links may be gone */
+    bool is_undone;          /* the source was rolled back, so its links may be gone */
     jn_table suspects;       /* for each node whose kept file differs, one of these: */
 } audit;
 
 enum { SUSPECT = 1, CHANGED_BY_JOB };
 
+/* A JN_FILE entry has a file's size, time and digest. With JN_LINKED it describes a kept file. */
 static bool is_guard_of_kept(const jn_entry *entry)
 {
     return entry->kind == JN_FILE && (entry->flags & JN_LINKED) != 0;
@@ -94,6 +95,7 @@ static cairn_status excuse_suspects(void *context, const jn_entry *entry, const 
                                     cairn_error *error)
 {
     audit *a = context;
+    /* A JN_FILE that is no guard precedes the job's first change of the file. */
     const bool is_change = entry->kind == JN_CHANGE || (entry->kind == JN_FILE && (entry->flags & JN_GUARD) == 0);
 
     (void)payload, (void)log_offset;
@@ -161,6 +163,7 @@ static cairn_status read_temporary(const char *directory, cairn_journal_position
     return status;
 }
 
+/* Lists the journal's sources again, and calls `each` for all their entries. */
 static cairn_status read_anew(audit *a, jn_sources *sources, jn_each each, cairn_error *error)
 {
     jn_free_sources(sources);

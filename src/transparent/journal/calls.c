@@ -10,7 +10,9 @@
  * takes a turn to resize it, and the old bytes are saved. serve.c then lets the kernel make the
  * call.
  *
- * The results are in the request. A call that has to wait is decoded again from the start. */
+ * The results are in the *request*, the state of one decoding (state.h). Its `failure` says why the
+ * call cannot be recorded, and is not the call's own result. A call that has to wait is decoded
+ * again from the start. */
 #include "foundation/arch/compat.h"
 #include "foundation/arch/lookups.h"
 #include "foundation/base/fail.h"
@@ -36,6 +38,7 @@
 #define WRITE_NO_APPEND 0x20 /* RWF_NOAPPEND */
 #define RESOLVE_IN_ROOT 0x10
 
+/* Reads the caller's memory, and returns whether it could. */
 static bool fetch(jn_request *request, uint64_t address, void *data, size_t bytes)
 {
     return jn_succeeds(request, jn_peek(&request->journal->channel, request->call->thread, address, data, bytes));
@@ -49,7 +52,17 @@ static void leave_undecoded(jn_request *request, const char *kind)
     request->undecoded = kind;
 }
 
-/* ---------------------------------------------------------------- changes of contents */
+/* ---------------------------------------------------------------- changes of contents
+ *
+ * A change is described as an entry, with the range that it may touch and these flags:
+ *
+ *   JN_WRITE     The file grows to the end of the range.
+ *   JN_POSITION  The range begins at the descriptor's position, or with JN_APPEND at the end.
+ *   JN_RESIZE    The size becomes `offset`. With JN_ANY_SIZE instead, nothing is known of it.
+ *   JN_MAPPED    The range may change at any time until the next cut.
+ *   JN_UNTIMED   The call sets the modification time.
+ *
+ * JN_END lies beyond every offset, so as a length it means all that follows. */
 
 /* A negative offset stands for the file position. */
 static jn_entry write_at(uint64_t offset)
@@ -104,7 +117,8 @@ static jn_entry resize_to(uint64_t size)
     return (jn_entry){.flags = size > JN_END ? 0 : JN_RESIZE, .offset = size, .length = JN_END};
 }
 
-/* Describes a call of fallocate. The plain one changes no bytes, and at most the size. */
+/* Describes a call of fallocate. The plain one changes no bytes, and at most the size. One that
+ * inserts or removes a range shifts all that follows. */
 static jn_entry allocation(uint64_t mode, uint64_t offset, uint64_t length)
 {
     const uint32_t grows = (mode & FALLOC_FL_KEEP_SIZE) == 0 ? JN_WRITE : 0;
@@ -116,12 +130,14 @@ static jn_entry allocation(uint64_t mode, uint64_t offset, uint64_t length)
     if (kind == FALLOC_FL_PUNCH_HOLE || kind == FALLOC_FL_ZERO_RANGE) {
         return (jn_entry){.flags = grows, .offset = offset, .length = length};
     }
-    return (jn_entry){.flags = JN_ANY_SIZE, .offset = offset, .length = JN_END}; /* the rest may shift */
+    return (jn_entry){.flags = JN_ANY_SIZE, .offset = offset, .length = JN_END};
 }
 
+/* The ioctls FICLONE and FICLONERANGE give a file the blocks of another. */
 static void clone_blocks(jn_request *request, int fd, uint32_t command, uint64_t address)
 {
-    uint64_t range[4] = {0}; /* the source, its offset, the length or 0 for all, the destination's offset */
+    /* The source, its offset, the length or 0 for all, and the destination's offset. */
+    uint64_t range[4] = {0};
 
     if (command == JN_FICLONE || fetch(request, address, range, sizeof range)) {
         const jn_entry change = {.flags = JN_WRITE, .offset = range[3], .length = range[2] == 0 ? JN_END : range[2]};
@@ -182,7 +198,8 @@ static bool only_reads(uint64_t flags)
     return (flags & (O_WRONLY | O_RDWR | O_CREAT | O_TRUNC | O_PATH | O_DIRECTORY)) == 0;
 }
 
-/* For a call with one path, whose `address` is 0 if it has only a descriptor. */
+/* Asks for the turn of a call with one path, whose `address` is 0 if it has only a descriptor.
+ * Returns whether the call may be recorded now. */
 static bool is_in_turn(jn_request *request, uint64_t address, const jn_location *location, jn_effect effect)
 {
     const jn_scope scope = address == 0 ? JN_SCOPE_DESCRIPTOR : JN_SCOPE_NAMES;
@@ -194,6 +211,9 @@ static bool is_in_turn(jn_request *request, uint64_t address, const jn_location 
     return jn_is_in_turn(request, &(jn_intent){scope, {location}, {effect}});
 }
 
+/* An *effect* is what a call does to a name if it succeeds: it gives the name another node or none
+ * (REPLACES), truncates the file (RESIZES), or sets its mode or time (MARKS). An *intent* has the
+ * locations of a call with their effects. */
 static jn_effect replaces_if(bool may_succeed)
 {
     return may_succeed ? JN_EFFECT_REPLACES : JN_EFFECT_NONE;
@@ -209,6 +229,7 @@ static jn_effect effect_of_open(const jn_state *state, uint64_t flags)
     return truncates && S_ISREG(state->mode) ? JN_EFFECT_RESIZES : JN_EFFECT_NONE;
 }
 
+/* A read needs no entry. But it may need a claim, and must not see bytes that are ahead. */
 static void read_file(jn_request *request, const jn_operation *open)
 {
     jn_read_path(request, &open->path);
@@ -227,6 +248,7 @@ static void open_for_writing(jn_request *request, const jn_given_path *path, uin
         }
         return;
     }
+    /* The open of a FIFO or a device may block, and must not hold a turn meanwhile. */
     const bool may_block = S_ISFIFO(location.state.mode) || S_ISCHR(location.state.mode);
     const bool needs_turn = may_change && !may_block;
 
@@ -387,6 +409,7 @@ static void rename_or_link(jn_request *request, const jn_operation *operation)
     }
 }
 
+/* The functions jn_before_* notice when two parts of a run begin to talk (contacts.c). */
 static void record_names(jn_request *request, const jn_operation *operation)
 {
     const jn_given_path *path = &operation->path;
@@ -492,8 +515,8 @@ static void announce_exec(const jn_request *request, uint64_t address)
 }
 
 /* Signal 0 asks whether a process exists. The kernel would deny that of an emulated id, so the
- * journal asks on the caller's behalf. It sends no real signal, which would have the wrong
- * sender. */
+ * journal asks on the caller's behalf. It sends no real signal, which would have the wrong sender.
+ * An id is *emulated* if a restored program still uses one that the kernel no longer knows. */
 static void announce_kill(jn_request *request, pid_t target, int signal)
 {
     cairn_journal *journal = request->journal;
@@ -509,8 +532,8 @@ static void announce_kill(jn_request *request, pid_t target, int signal)
     }
 }
 
-/* Returns false if the operation may change a file. The others end no grant, and bring no
- * descriptor that can be written to. */
+/* Deals with an operation that changes no file and brings no descriptor that can be written to.
+ * Returns false for any other. */
 static bool announce_if_harmless(jn_request *request, const jn_operation *operation)
 {
     if (operation->kind == JN_OP_READ) {
@@ -642,6 +665,7 @@ static void decode_file_call(jn_request *request, cairn_arch_call call)
     if (jn_hide_files(request, &operation) || announce_if_harmless(request, &operation)) {
         return;
     }
+    /* An *arrival* may give a descriptor another file, which the agents must know (grants.c). */
     if (operation.kind == JN_OP_OPEN) {
         jn_add_arrival(request->journal, request->call);
     }
@@ -672,7 +696,8 @@ void jn_decode(jn_request *request)
 
     if (call->architecture != CAIRN_ARCH_AUDIT || (call->number & CAIRN_ARCH_NO_CALL) != 0) {
         decode_compat_call(request);
-    } else if (call->number == CAIRN_SYS_IO_URING_ENTER) { /* on a ring that is older than the filter */
+    } else if (call->number == CAIRN_SYS_IO_URING_ENTER) {
+        /* The filter refuses new rings, so this one is older than the filter. */
         (void)cairn_fail(
             &request->journal->cannot_record, CAIRN_E_STATE,
             "the program uses io_uring, which changes files without system calls; let it use plain reads and "

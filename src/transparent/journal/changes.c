@@ -8,7 +8,8 @@
  *
  * The *owner* is the code that has opened the journal, usually the companion. It hears of each
  * change through the callbacks in cairn_journal_options. A *stream* is a file that gets the job's
- * output. It does not roll back here, so its changes are only passed on to the owner. */
+ * output. It does not roll back here, so its changes are only passed on to the owner.
+ * journal->sharing is NULL except in a job script and its steps. */
 #include "transparent/journal/changes.h"
 
 #include "foundation/base/text.h"
@@ -29,6 +30,7 @@
 
 #define WRITE_MAX (INT32_MAX & -CAIRN_PAGE_BYTES) /* the kernel writes no more at once */
 
+/* Whether the recording of the call goes on. */
 static bool is_active(const jn_request *request)
 {
     return request->failure == 0 && !request->must_wait;
@@ -36,6 +38,7 @@ static bool is_active(const jn_request *request)
 
 /* ---------------------------------------------------------------- before a record */
 
+/* The errors in `fails_too` will also fail the program's call, which then needs no record. */
 bool jn_succeeds(jn_request *request, int failure)
 {
     const bool fails_too = failure == ENOENT || failure == ENOTDIR || failure == EACCES || failure == ELOOP ||
@@ -47,8 +50,9 @@ bool jn_succeeds(jn_request *request, int failure)
     return failure == 0;
 }
 
-/* The first call of each thread in a segment also records its process, which an undo must end
- * before it changes any file (writers.c). */
+/* The journal is *holding* from a cut until its release, and the call must wait then. The first
+ * call of each thread in a segment also records its process, which an undo must end before it
+ * changes any file (writers.c). */
 bool jn_may_note(jn_request *request, const char *path)
 {
     cairn_journal *journal = request->journal;
@@ -89,8 +93,9 @@ static bool is_refused(const cairn_journal *journal, const char *path, cairn_err
     return options->check_change != NULL && options->check_change(options->context, path, error) != CAIRN_OK;
 }
 
-/* A call runs only if the owner of the journal allows it, and in a rehearsal only if the originals
- * of its paths are saved. */
+/* A call runs only if the owner of the journal allows it, and if it stays within the copy that
+ * `cairn debug` runs. `cairn rehearse` must first have saved what is at the path. Otherwise the
+ * reason becomes the channel's `obstacle`, and serve.c halts the journal. */
 bool jn_may_change(jn_request *request, const char *path, cairn_path_change change)
 {
     cairn_journal *journal = request->journal;
@@ -135,7 +140,8 @@ bool jn_claims(jn_request *request, const char *path, jn_claim_mode mode)
     request->must_wait |= journal->is_holding;
     if (is_active(request)) {
         request->must_wait = !jn_sharing_claim(journal, path, mode, &is_fresh);
-        /* Until a fresh claim, another part may have changed the file. ESTALE repeats the look. */
+        /* If the claim is new, another part may have changed the file since the journal's look.
+         * ESTALE has the call decoded again. */
         request->failure = is_fresh && !request->must_wait ? ESTALE : 0;
     }
     return is_active(request);
@@ -222,6 +228,7 @@ static bool is_exempt(const cairn_journal *journal, const char *path)
     return options->is_exempt != NULL && options->is_exempt(options->context, path);
 }
 
+/* Nothing rolls back once the run has lost DIR, and has taken the *detour* to a substitute. */
 bool jn_rolls_back(const cairn_journal *journal, const jn_location *location)
 {
     const char *path = location->path;
@@ -259,7 +266,8 @@ int jn_find_open_file(cairn_journal *journal, const char *link, jn_location *loc
             break;
         }
     }
-    return failure == ENAMETOOLONG ? 0 : failure; /* if it has no path, a hard link can stand for it */
+    /* A file without a path can still be recorded, since a hard link can stand for it. */
+    return failure == ENAMETOOLONG ? 0 : failure;
 }
 
 /* Returns what the recorder knows of the file, or NULL. */
@@ -274,6 +282,7 @@ static const char *path_of(const jn_target *target, const jn_known *known)
     return target->path != NULL || known == NULL ? target->path : known->path;
 }
 
+/* Step 1 of changes.h. Any write at the file's end is claimed as an append. */
 static bool claims_change(jn_request *request, const jn_target *target, const jn_entry *change)
 {
     if (request->journal->sharing == NULL) {
@@ -300,9 +309,10 @@ static void announce_contents(const jn_request *request, const char *path, const
     jn_announce_change(request, path, kind, state->size + change->length);
 }
 
-/* jn_may_note may just have found that other calls on the file have returned, so the first look may
- * be outdated. The recorder compares the time only after a pause of the program, when its last
- * entry is settled. Returns 0 or an errno. */
+/* Renews target->state, since jn_may_note may just have found that other calls on the file have
+ * returned. A file that the rank has not changed since the cut (`is_touched`) is passed over. So is
+ * one that is named by its descriptor, unless its last entry is settled: only then does the
+ * recorder compare the time. Returns 0 or an errno. */
 static int look_again(cairn_journal *journal, jn_target *target)
 {
     const jn_known *known = find_known(journal, &target->state);
@@ -336,7 +346,8 @@ static int record_change(cairn_journal *journal, jn_target *target, jn_entry cha
     return !maps || jn_table_set(&journal->writable, target->state.inode, 0, 1) ? 0 : ENOMEM;
 }
 
-/* `fd` is -1 if the call names its file by a path. */
+/* Takes the steps of changes.h, and records the change. jn_track_* tell temporary/ which files the
+ * next snapshot must copy. `fd` is -1 if the call names its file by a path. */
 static void note_change(jn_request *request, jn_target *target, jn_entry change, int fd)
 {
     cairn_journal *journal = request->journal;
@@ -364,7 +375,8 @@ static void note_change(jn_request *request, jn_target *target, jn_entry change,
                       jn_min(change.length, jn_copied_bytes(request)));
     }
     jn_track_change(journal, target->path, known, change.flags);
-    request->failure = jn_track_other_names(journal, path, &target->state); /* this may move *known */
+    /* `known` is not valid after this. */
+    request->failure = jn_track_other_names(journal, path, &target->state);
     if (request->failure != 0) {
         return;
     }
@@ -422,8 +434,8 @@ static bool is_repeated(jn_request *request, jn_target *target, const jn_entry *
     return jn_repeat_append(request, target, path_of(target, known), data, change->length);
 }
 
-/* Returns whether the file rolls back. Another call may have removed its name since it was
- * opened. */
+/* Finds the location of a descriptor, and returns whether its file rolls back. The path stays NULL
+ * if another call has removed the name since the file was opened. */
 static bool find_written_file(jn_request *request, const char *link, jn_location *location)
 {
     cairn_journal *journal = request->journal;
@@ -442,7 +454,8 @@ static bool find_written_file(jn_request *request, const char *link, jn_location
 }
 
 /* A change needs a turn if its record has the file's path, or its old size or bytes. One io_submit
- * may name any number of files. */
+ * may name any number of files. It therefore takes none. JN_READING_NONE means that the record
+ * reads neither size nor bytes. */
 static bool is_change_in_turn(jn_request *request, const jn_location *location, jn_target file, const jn_entry *change)
 {
     jn_recorder *recorder = &request->journal->recorder;
@@ -576,8 +589,8 @@ bool jn_name_rolls_back(const jn_request *request, const jn_location *location)
     return location->path != NULL && jn_rolls_back(request->journal, location);
 }
 
-/* Spares the entries and syncs of calls that fail, as when Python tries to cache a module in
- * /usr. */
+/* Spares the entries and syncs of calls that fail, as when Python tries to cache a module in /usr.
+ * The result is false only if the permissions or the mount forbid the change. */
 static bool is_writable(const char *path)
 {
     return path == NULL || access(path, W_OK) == 0 || (errno != EACCES && errno != EROFS);
@@ -652,6 +665,7 @@ void jn_read_path(jn_request *request, const jn_given_path *given)
     if (journal->options.before_read != NULL && is_data) {
         announce_read(request, given->directory, text);
     }
+    /* A script that had no running step at its last cut *is alone*, and claims nothing. */
     const bool may_claim = !journal->sharing->is_alone && is_active(request) && is_data;
     const bool is_file = may_claim &&
                          jn_resolve(&journal->disk, thread, given->directory, text, true, &location) == 0 &&

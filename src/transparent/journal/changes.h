@@ -19,6 +19,7 @@ bool jn_may_note(jn_request *request, const char *path);
 bool jn_may_change(jn_request *request, const char *path, cairn_path_change change);
 /* Step 3 for a rename. */
 bool jn_may_rename(jn_request *request, const jn_location *from, const jn_location *to);
+/* `end` is where an append will end. With CAIRN_CHANGE_ALIASES it is the inode. */
 void jn_announce_change(const jn_request *request, const char *path, cairn_change_kind kind, uint64_t end);
 
 /* As jn_rolls_back, but false for a location without a path. */

@@ -12,7 +12,10 @@
  *   3. Both steps are tied, and the call is made.
  *
  * The script also offers its own ends, so that a new step can run inside the script and needs no
- * tie (rundir/steps/offers.h). */
+ * tie (rundir/steps/offers.h).
+ *
+ * journal->sharing is what this part knows of the others. Its `claimer.part` is this part's number,
+ * which is that of the step, or JN_SCRIPT. */
 #include "foundation/base/fail.h"
 #include "foundation/base/text.h"
 #include "foundation/os/file.h"
@@ -64,9 +67,9 @@ static void halt(jn_request *request, const cairn_error *cause)
 static bool awaits_snapshot(jn_sharing *sharing, uint32_t owner)
 {
     const uint32_t wanted = jn_table_get(&sharing->wanted_snapshots, owner, 0);
-    jn_standing standing;
+    jn_standing standing; /* its newest snapshot, and whether it can take any */
 
-    sharing->round++;
+    sharing->round++; /* so the standing is read anew, and not from the cache */
     if (jn_read_standing(sharing, owner, &standing) != 0 || standing.is_unsavable) {
         return false;
     }
@@ -100,6 +103,7 @@ static uint32_t make_contact(jn_request *request, jn_end end)
     jn_sharing *sharing = request->journal->sharing;
     uint32_t owner = 0;
 
+    /* A script is alone if it had no running step at its last cut. */
     if (sharing->is_alone || !jn_end_find_owner(sharing, end, &owner)) {
         return NO_CONTACT;
     }
@@ -313,7 +317,8 @@ void jn_before_listen(jn_request *request, int fd, int backlog)
 }
 
 /* make_contact for a connect. A script that calls its own socket, as Dask and Ray do, is probably
- * not waiting for a step there, and so its sockets are no longer offered. */
+ * not waiting for a step there, and so its sockets are no longer offered. The call of a joined
+ * step's rank, which has CONFIG_JOINED_PORT, does not count as the script's. */
 static uint32_t connect_to(jn_request *request, jn_end end)
 {
     const jn_sharing *sharing = request->journal->sharing;
@@ -327,9 +332,9 @@ static uint32_t connect_to(jn_request *request, jn_end end)
 }
 
 /* A restored client remembers on which host its server was, but the server may have been restored
- * on another. The call is then redirected. The agent's aliases cannot do that, since they reach
- * only the caller's own host. If it is impossible the journal halts, since the server would wait
- * for its client for ever. */
+ * on another. The call is then redirected. The agent cannot do that, since it replaces an old
+ * address only by that of the caller's own host. If it is impossible the journal halts, since the
+ * server would wait for its client for ever. */
 static void connect_to_port(jn_request *request, int fd, const socket_address *address)
 {
     const jn_sharing *sharing = request->journal->sharing;

@@ -59,7 +59,8 @@ void jn_describe_copy(const jn_request *request, jn_entry *change)
     char link[JN_LINK_BYTES];
     jn_state state;
     uint64_t offset = 0;
-    /* In the rank's own process, closing the source would release the program's locks on it. */
+    /* If the journal runs in the program's process (`watches_itself`), closing the source would
+     * release the program's locks on it. */
     const int fd = journal->options.watches_itself ? -1 : find_source(request, &offset);
 
     if (fd < 0 || jn_look_through(jn_link_of(link, request->call->thread, fd), false, &state) != 0) {

@@ -14,7 +14,8 @@
 void jn_describe_copy(const jn_request *request, jn_entry *change);
 /* The most that such a copy can write, whatever it asks for. JN_END for any other call. */
 uint64_t jn_copied_bytes(const jn_request *request);
-/* Adds the digest of a long write at the position of its file. `parts` have its length. */
+/* Adds the digest of a long write, if that goes to the file's position and is no append. `parts`
+ * are its buffers in the caller's memory. */
 void jn_describe_long_write(const jn_request *request, const struct iovec *parts, jn_entry *change);
 
 #endif

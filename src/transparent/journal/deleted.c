@@ -1,6 +1,6 @@
 /* Checks at a cut the files that the program has open or mapped although their names were removed.
  * A restore cannot open such a file again, so the process image has a private copy of it. That is
- * right for a scratch file, but wrong if writes to it can still be seen elsewhere. The cut is
+ * right for a private file, but wrong if writes to it can still be seen elsewhere. The cut is
  * therefore refused in two cases:
  *
  *   - The file is written, and has another hard link that the image cannot find. The links by which
@@ -8,7 +8,8 @@
  *   - Ranks on two hosts have the file, and one writes to it. Each host would get its own copy.
  *
  * The first case shows in the number of links. For the second, each rank lists its deleted files
- * and registers them in the journal's directory, where it finds those of other hosts. */
+ * and registers them in the journal's directory, where it finds those of other hosts. With
+ * `watches_itself` (--undo-files) there is no image, and so no check. */
 #include "foundation/base/array.h"
 #include "foundation/base/parse.h"
 #include "foundation/base/text.h"
@@ -24,7 +25,8 @@
 #include <unistd.h>
 
 /* Keeps `names_left` up to date: for a file that has lost a name, how many it still has. The
- * journal's own links raise st_nlink, so a count that is known already takes precedence. */
+ * journal's own links raise st_nlink, so a count that is known already takes precedence. It also
+ * notes in `aliased` that the inode has had several names, for the copies of temporary files. */
 void jn_count_names(cairn_journal *journal, const jn_state *state, bool gains)
 {
     const uint32_t known = jn_table_get(&journal->names_left, state->inode, 0);
@@ -63,6 +65,7 @@ static uint32_t count_kept_in(const char *journal, uint64_t inode)
     return count;
 }
 
+/* The same for all journals in the DIR of a script or a step. */
 static uint32_t count_kept_by_part(const char *dir, uint64_t inode)
 {
     char path[CAIRN_PATH_BYTES];
@@ -83,6 +86,7 @@ static uint32_t count_kept(const cairn_journal *journal, const jn_state *state)
     char path[CAIRN_PATH_BYTES];
     uint32_t count = 0;
 
+    /* No link can be made to a file on another device than the journal's. */
     if (state->device != journal->disk.shared_device) {
         return 0;
     }
@@ -169,13 +173,15 @@ cairn_status jn_inspect_deleted(cairn_journal *journal, const char *link, bool w
     if (state.links == 0) {
         return list_deleted(journal, shown, state.inode, writes, error);
     }
-    if (cairn_link_find(shown, state.inode, path)) { /* a link in the same directory; the image uses that */
+    /* If the file has another name in the same directory, the image uses that. */
+    if (cairn_link_find(shown, state.inode, path)) {
         if (writes && !jn_add_named(&journal->open_files, path, &state, false)) {
             return cairn_fail(error, CAIRN_E_NOMEM, "no memory for the journal");
         }
         return CAIRN_OK;
     }
     const uint32_t harmless_links = count_kept(journal, &state) + cairn_link_is_nfs_remnant(shown);
+    /* The recorder knows the files that the rank has changed since the last cut. */
     const bool is_written = writes || jn_knows(&journal->recorder, &state) != NULL;
 
     /* A file that nobody writes to is as good as its copy. Rank 0 may be pruning the journal's

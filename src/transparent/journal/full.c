@@ -62,6 +62,7 @@ void jn_check_short_write(cairn_journal *journal, const jn_known *file)
 
     if (failure == ENOSPC || failure == EDQUOT) {
         (void)cairn_fail_errno(&cause, failure, file->path, "write");
+        /* A *broken* segment was given up, so no undo can reach the last snapshot. */
         jn_halt_for_loss(journal, &cause, journal->writer->is_broken ? CURE_BY_FORCE : CURE);
     }
 }

@@ -5,7 +5,11 @@
  * one stop and one entry.
  *
  * To the recorder, the write that has asked for the grant is unfinished while the grant is open.
- * core/grants.h decides what a grant admits, and docs/internals/writes.md explains the whole. */
+ * core/grants.h decides what a grant admits, and docs/internals/writes.md explains the whole.
+ *
+ * The agent notes writes without a gap between them as one *run*, and one that has begun and not
+ * ended as *pending*. A shared grant's `state` has these bits: OPEN, a write may begin; BUSY, a
+ * thread holds the grant; SHORT, a write has failed or fallen short. */
 #include "foundation/base/array.h"
 #include "foundation/base/invariant.h"
 #include "foundation/os/path.h"
@@ -103,7 +107,8 @@ static void finish_pending(cairn_journal *journal, unsigned index, bool is_over)
     own->use = JN_GRANT_FREE;
 }
 
-/* The manifest describes a file up to the end of the rank's last append. */
+/* Tells the journal's owner where the grant's appends have ended, since the manifest describes a
+ * file up to there. */
 static void announce_appends(const cairn_journal *journal, const jn_known *file, const jn_granted *granted)
 {
     const cairn_journal_options *options = &journal->options;
@@ -113,6 +118,7 @@ static void announce_appends(const cairn_journal *journal, const jn_known *file,
     }
 }
 
+/* Lets no further write begin, and records those that were made. `is_over` is as above. */
 static void close_grant(cairn_journal *journal, unsigned index, bool is_over)
 {
     jn_grant *own = &journal->grants.items[index];
@@ -161,7 +167,7 @@ bool jn_close_idle_grants(cairn_journal *journal)
         const uint64_t state = grant->state;
         const bool is_used = grant->pending_from != own->seen_from || cairn_grant_earlier(state) != own->seen_runs;
 
-        /* A write that is pending at the close would pass for another thread's. */
+        /* A grant is not closed during a write, which would then pass for another thread's. */
         if (own->use == JN_GRANT_OPEN && (is_used || (state & CAIRN_GRANT_BUSY) != 0)) {
             is_any_used |= is_used;
             own->seen_from = grant->pending_from;
@@ -173,7 +179,8 @@ bool jn_close_idle_grants(cairn_journal *journal)
     return is_any_used;
 }
 
-/* A thread that was stopped in a write has lost the table, and so can never give its grant back. */
+/* Frees the grants of threads that a snapshot has stopped in a write. Such a thread has lost the
+ * table, and so can never give its grant back. */
 void cairn_journal_note_stop(cairn_journal *journal)
 {
     (void)pthread_mutex_lock(&journal->lock);
@@ -188,6 +195,7 @@ void cairn_journal_note_stop(cairn_journal *journal)
     (void)pthread_mutex_unlock(&journal->lock);
 }
 
+/* After a failure of the segment the table's file stays, since an undo needs its writes. */
 void jn_end_grants(cairn_journal *journal)
 {
     jn_grants *grants = &journal->grants;
@@ -196,7 +204,7 @@ void jn_end_grants(cairn_journal *journal)
         for (unsigned i = 0; i < CAIRN_GRANTS; i++) {
             close_grant(journal, i, true);
         }
-        grants->has_unlisted = true; /* for a process that has outlived the journal */
+        grants->has_unlisted = true; /* the epoch stays even, for a process that lives on */
         grants->table.shared->admits_reads = 0;
         raise_epoch(grants);
         if (journal->writer->failure == 0) {
@@ -211,8 +219,8 @@ void jn_end_grants(cairn_journal *journal)
 
 /* ---------------------------------------------------------------- opening */
 
-/* Every node counts, even one that the program has caught up with, but for lingering files that
- * have gone. */
+/* Whether the last rollback has left anything in place. That counts even if the program has made it
+ * again. Only lingering files that are gone (JN_LEFT_LINGERED) do not. */
 static bool has_anything_ahead(const jn_ahead *ahead)
 {
     for (size_t i = 0; i < ahead->count; i++) {
@@ -223,6 +231,8 @@ static bool has_anything_ahead(const jn_ahead *ahead)
     return false;
 }
 
+/* Leaves table.shared NULL after a failure. `watched` has the base names of the files whose opens
+ * the agents must not let pass. */
 static void create_table(cairn_journal *journal)
 {
     if (!jn_has_space(journal, sizeof(cairn_grants))) {
@@ -240,8 +250,9 @@ static void create_table(cairn_journal *journal)
         (void)snprintf(table->watched[i], sizeof table->watched[i], "%s", path != NULL ? cairn_path_base(path) : "");
     }
     raise_epoch(&journal->grants);
-    /* An open for reading may pass if it needs no claim and nothing is hidden from it. Neither of
-     * these conditions can end before the segment does. */
+    /* An open for reading may pass if it needs no claim, as in a script without running steps
+     * (`is_alone`), and if nothing is hidden from it. Neither of these conditions can end before
+     * the segment does. */
     table->admits_reads =
         journal->sharing != NULL && journal->sharing->is_alone && !has_anything_ahead(&journal->ahead);
 }
@@ -318,7 +329,8 @@ static jn_running *find_write(cairn_journal *journal, const jn_call *call)
 }
 
 /* Fills in the shared grant, and opens it by the last store. It expires when the journal must next
- * check that no undo has taken over, so a program cannot write on while its companion is frozen. */
+ * check that no undo has taken over, so a program cannot write on while its companion is frozen.
+ * The *bars* are the ranges that the agent must not write without asking again. */
 static void publish(cairn_grant *grant, const jn_writer *writer, const jn_known *file, const jn_terms *terms)
 {
     const double seconds = writer->checked_at + JN_FENCE_SECONDS - cairn_monotonic();
@@ -345,7 +357,8 @@ static void publish(cairn_grant *grant, const jn_writer *writer, const jn_known 
 
 /* Only its record tells an append from another job's. So appends get no grant if the table is in a
  * host's memory, and would be lost with that host. Nor may an append pass that could repeat what a
- * rollback has left in the file. */
+ * rollback has left in the file. Such bytes are *abandoned* once the program has taken another
+ * course. */
 static bool may_grant_appends(const cairn_journal *journal, const jn_known *file)
 {
     const jn_ahead_node *ahead = jn_ahead_find(&journal->ahead, file->path, JN_ANY_RANK);

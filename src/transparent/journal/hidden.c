@@ -3,7 +3,11 @@
  * Another rank or another job may replace such a file at any time, and this rank hears nothing of
  * that. So each answer comes from a new look at the disk: a file is hidden only while it has the
  * size and the time with which the rollback left it. Once it differs, it is visible for good. If
- * its old bytes may then still be within the program's reach, the user gets a warning. */
+ * its old bytes may then still be within the program's reach, the user gets a warning.
+ *
+ * Each such file has a node in journal->ahead, and jn_ahead_catch_up ends its hiding. The node's
+ * rank is JN_ANY_RANK if the file is another rank's. A Python cache (jn_is_cache) is never worth a
+ * warning. */
 #include "transparent/journal/hidden.h"
 
 #include "foundation/os/debug_log.h"
@@ -113,6 +117,7 @@ void jn_review_hidden(cairn_journal *journal)
     }
 }
 
+/* `visible` counts the first nodes that are known not to be hidden, so each is passed only once. */
 bool jn_has_hidden(cairn_journal *journal)
 {
     jn_ahead *ahead = &journal->ahead;

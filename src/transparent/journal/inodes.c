@@ -37,8 +37,9 @@ static bool add_path(jn_scratch_items *set, const char *path)
     return jn_items_put(set, &(jn_scratch_item){0}, path, "");
 }
 
-/* A rank follows the temporary files that it has saved. A job script, and a step's lowest rank on
- * each host, follow all that the host has. */
+/* Adds the existing paths of `set` to journal->numbered, except those that the job has not written
+ * (JN_ITEM_FOREIGN). A rank follows the temporary files that it has saved. A job script, and a
+ * step's lowest rank on each host, follow all that the host has. */
 bool jn_follow_inodes(cairn_journal *journal, const jn_scratch_items *set)
 {
     for (size_t i = 0; i < set->count; i++) {
@@ -161,6 +162,7 @@ static cairn_status follow_alias(void *context, const jn_entry *entry, const cha
         jn_entry alias = *entry;
 
         s->has_failed |= !jn_volumes_learn(&s->volumes, entry, payload);
+        /* If this host has the disk of an absent one, the entry gets this host's ids. */
         (void)jn_volumes_translate(&s->volumes, &alias);
         const uint64_t was = take_node(s, alias.node);
 
@@ -171,7 +173,8 @@ static cairn_status follow_alias(void *context, const jn_entry *entry, const cha
 }
 
 /* Follows the ALIAS entries of a log, unless it is only about another host's disks. Rank 0 undoes
- * the shared files, and the other ranks only those of their own hosts. */
+ * the shared files, and the other ranks only those of their own hosts. A log of rank 0 counts as
+ * one of its host too if that undo has finished only the host's own disks. */
 static cairn_status read_log(search *s, jn_name name, cairn_error *error)
 {
     char host[CAIRN_HOST_NAME_BYTES];

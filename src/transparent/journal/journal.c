@@ -11,7 +11,10 @@
  *                          guard for each file that is open for writing, and lets the calls go on.
  *
  * A guard is an entry that describes a file although no change follows. An undo compares the file
- * with it, and so notices if something other than the job has changed the file since. */
+ * with it, and so notices if something other than the job has changed the file since.
+ *
+ * With the option `watches_itself` (--undo-files), the journal runs in the program's own process.
+ * The filter then outlasts each rollback, so the channel to it stays open (`keeps_channel`). */
 #include "foundation/base/fail.h"
 #include "foundation/base/invariant.h"
 #include "foundation/base/parse.h"
@@ -114,8 +117,8 @@ const char *cairn_journal_of_run(const cairn_journal *journal)
     return journal->disk.run_journal;
 }
 
-/* Records how the program has left its files, and hands them and the segment over to the next
- * sync. */
+/* Records how the program has left its files, and hands them and the segment over to the next sync.
+ * While the writer *gathers*, it joins neighbouring records into one write. */
 static void retire_segment(cairn_journal *journal)
 {
     jn_recorder *recorder = &journal->recorder;
@@ -128,7 +131,7 @@ static void retire_segment(cairn_journal *journal)
     jn_writer_gather(journal->writer, false);
     journal->cost.bytes += journal->writer != NULL ? journal->writer->end : 0;
     jn_report_cost(journal);
-    jn_vouch_segment(journal);
+    jn_vouch_segment(journal); /* stores the facts about temporary files */
     jn_list_unsynced(journal);
     jn_recorder_reset(recorder);
     jn_forget_directories(&journal->disk);
@@ -153,6 +156,8 @@ bool jn_begin_segment(cairn_journal *journal, uint64_t generation, uint64_t atte
     }
     jn_watch_space(journal, writer);
     retire_segment(journal);
+    /* The segment may refer to the cut's copies of temporary files for old bytes
+     * (store/loans.h). */
     writer->loans = journal->temporary.loans;
     journal->temporary.loans = NULL;
     journal->writer = writer;
@@ -357,7 +362,8 @@ static bool has_append_flag(cairn_journal *journal, pid_t process, const char *d
            (flags & O_APPEND) != 0;
 }
 
-/* Adds a file to the lists of the cut. `descriptor` is its number, as text. */
+/* Adds a file to the lists of the cut. One that is only read is listed if it needs a claim.
+ * `descriptor` is its number, as text. */
 static cairn_status list_open_file(cairn_journal *journal, pid_t process, const char *descriptor,
                                    const jn_location *location, bool writes, cairn_error *error)
 {
@@ -392,7 +398,8 @@ static cairn_status inspect(cairn_journal *journal, pid_t process, cairn_error *
         if (status != CAIRN_OK || fstatat(entry.fd, entry.name, &about, AT_SYMLINK_NOFOLLOW) != 0) {
             continue;
         }
-        const bool writes = (about.st_mode & S_IWUSR) != 0; /* the mode of the link is that of the descriptor */
+        /* The mode of the link is that of the descriptor. */
+        const bool writes = (about.st_mode & S_IWUSR) != 0;
 
         (void)cairn_path_join(link, directory, entry.name);
         if (journal->options.is_untouched != NULL && journal->options.is_untouched(journal->options.context, link)) {
@@ -409,6 +416,7 @@ static cairn_status inspect(cairn_journal *journal, pid_t process, cairn_error *
     return status;
 }
 
+/* channel.first is the process that has installed the filter, from which all others descend. */
 static cairn_status inspect_all(cairn_journal *journal, cairn_error *error)
 {
     cairn_status status = inspect(journal, journal->channel.first, error);
@@ -436,7 +444,8 @@ static void flush_open_files(cairn_journal *journal)
         jn_state state = {.device = file->device, .inode = file->inode};
         const jn_known *known = jn_knows(&journal->recorder, &state);
 
-        /* jn_settle flushes the files that still have the path under which they were written. */
+        /* retire_segment flushes the files that still have the path under which they were written.
+         * A look at the others does it here. */
         if (known != NULL && known->is_remote && strcmp(known->path, file->path) != 0) {
             (void)files->look(files->context, file->path, true, &state);
         }
@@ -466,7 +475,8 @@ static cairn_status begin_attempt(cairn_journal *journal, uint64_t attempt, cair
     if (status != CAIRN_OK) {
         return status;
     }
-    CAIRN_ASSERT(attempt > journal->writer->name.attempt); /* or the segment might replace an earlier one */
+    /* Otherwise the segment might replace an earlier one. */
+    CAIRN_ASSERT(attempt > journal->writer->name.attempt);
     if (!jn_begin_segment(journal, journal->writer->name.generation, attempt)) {
         return cairn_fail(error, CAIRN_E_NOMEM, "no memory for the journal");
     }
@@ -567,6 +577,8 @@ static void guard_open_files(cairn_journal *journal)
             continue;
         }
         (void)jn_note_guard(&journal->recorder, file->path, file->appends ? JN_APPEND : 0);
+        /* At a stop, a *spare* hard link lets the undo bring back a file that something else
+         * removes before the resume. */
         if (journal->keeps_open_files) {
             (void)jn_note_kept(&journal->recorder, file->path, JN_SPARE);
         }
@@ -583,7 +595,9 @@ void cairn_journal_release(cairn_journal *journal)
         jn_writer_gather(journal->writer, true);
         guard_open_files(journal);
         jn_writer_gather(journal->writer, false);
-        if (jn_writer_start_over(journal->writer)) { /* the disk may have space by the next change */
+        if (jn_writer_start_over(journal->writer)) {
+            /* The guards could not be written, and are dropped. The disk may have space by the next
+             * change. */
             jn_recorder_reset(&journal->recorder);
         }
         jn_disk_forget(&journal->disk);

@@ -225,7 +225,7 @@ int cairn_journal_attach(void *journal);
  * ever, and the caller must end the program. The same holds after a failed sync. Snapshots stay
  * usable. The function never waits. */
 cairn_status cairn_journal_check(const cairn_journal *journal, cairn_error *error);
-/* The recorded processes are gone. Does nothing if the journal does not watch. */
+/* The recorded processes are gone. Ends the thread, if the journal watches, and the segment. */
 void cairn_journal_unwatch(cairn_journal *journal);
 
 /* The program has ended for good. Of what a rollback has left for others and the program has not
@@ -245,7 +245,8 @@ cairn_journal_position cairn_journal_reachable(const cairn_journal *journal, cai
 
 /* ---------------------------------------------------------------- snapshots */
 
-/* Follows each successful cairn_tree_stop, whether or not a cut comes next. Thread-safe. */
+/* Follows each successful stop of the program (cairn_tree_stop), whether or not a cut comes next.
+ * It ends the grants under which threads were writing. Thread-safe. */
 void cairn_journal_note_stop(cairn_journal *journal);
 /* Begins the segment of a new attempt, while the program is stopped for a snapshot. From now until
  * cairn_journal_release, its calls that change a file wait. CAIRN_E_STATE: its changes cannot be
@@ -281,10 +282,11 @@ void cairn_journal_prune(cairn_journal *journal, uint64_t oldest_snapshot);
 
 /* ---------------------------------------------------------------- for the supervisor and others */
 
-/* Moves the journal of a revoked step into that of its script, whose next undo to a snapshot before
- * `attempt` rolls back the step's files too. Neither of them runs, and the script has not been
- * launched since the step began. If the step has an `obstacle` to that, or its journal shows one,
- * the undo is refused with its text. An interrupted call can be repeated. */
+/* A step is *revoked* if its script rolls back, and will start it again. This moves the journal of
+ * such a step into that of its script, whose next undo to a snapshot before `attempt` rolls back
+ * the step's files too. Neither of them runs, and the script has not been launched since the step
+ * began. If the step has an `obstacle` to that, or its journal shows one, the undo is refused with
+ * its text. An interrupted call can be repeated. */
 typedef struct cairn_adoption {
     const char *script_journal, *step_journal;
     uint32_t step;

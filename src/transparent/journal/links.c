@@ -6,7 +6,7 @@
  * file's own, the working directory and the temporary ones. From there it spreads breadth first, to
  * their parents and into the subdirectories that this user owns. It ends when it has as many names
  * as the file has links, or has spent its allowance. Each name becomes an entry, and the last one
- * says whether the list is complete. */
+ * has JN_DONE if the list is complete. */
 #include "foundation/base/array.h"
 #include "foundation/os/debug_log.h"
 #include "foundation/os/dir_entry.h"
@@ -97,6 +97,7 @@ static void read_directory(search *s, const char *directory)
     add_directory(s, cairn_path_parent(path, directory), false);
 }
 
+/* `work` is the working directory, and `variable` the one that TMPDIR names. */
 static void find_names(search *s, const jn_temporary *temporary, const char *path)
 {
     char parent[CAIRN_PATH_BYTES];
@@ -113,7 +114,8 @@ static void find_names(search *s, const jn_temporary *temporary, const char *pat
 
 /* Returns the flags for a list of names that is incomplete. A snapshot's copy of a temporary file
  * can stand for it only if the missing names are temporary too. JN_OMITTED says that one of them
- * may be an output. */
+ * may be an output. That is so if the file has had names in both kinds of directories
+ * (JN_FACT_SPANS). */
 static uint32_t flags_of_incomplete(cairn_journal *journal, const char *path)
 {
     jn_found found;
@@ -125,8 +127,9 @@ static uint32_t flags_of_incomplete(cairn_journal *journal, const char *path)
     return jn_has_fact(journal, &found, JN_FACT_SPANS) ? JN_OMITTED : 0;
 }
 
-/* No snapshot has a file that was born since the cut, and inodes do not identify one that is known
- * by its path. For any other file, one search between two cuts is enough. */
+/* No snapshot has a file that the rank has created since the cut (`is_born`). Nor can inodes
+ * identify a file where each client invents its own (`is_by_path`). For any other file, one search
+ * between two cuts is enough (`has_links`). */
 static bool needs_no_search(const jn_known *known)
 {
     return known != NULL && (known->is_born || known->is_by_path || known->has_links);
@@ -159,5 +162,6 @@ int jn_find_links(cairn_journal *journal, const char *path, const jn_state *stat
     cairn_strings_free(&s.names);
     cairn_strings_free(&s.directories);
     free(s.queued.cells);
-    return failure == ENOMEM ? failure : 0; /* a name that has just gone leaves the list incomplete */
+    /* A name that has just gone only leaves the list incomplete. */
+    return failure == ENOMEM ? failure : 0;
 }

@@ -10,7 +10,11 @@
  *
  * For example, `[ -e mesh ] || generate >mesh` does not find the mesh from before the rollback, and
  * the `>` then replaces it. The recording resolves the paths anew, since a file may be gone by
- * then. */
+ * then.
+ *
+ * A lingering file (JN_LEFT_LINGERING) is one whose removal the undo has only put off, so it goes
+ * without an entry. jn_ahead_catch_up ends the hiding of a file. The scope JN_SCOPE_TREE asks for a
+ * turn that keeps all other calls on names out. */
 #include "foundation/base/invariant.h"
 #include "foundation/os/dir.h"
 #include "foundation/os/file.h"
@@ -88,6 +92,8 @@ static void warn_of_listing(const cairn_journal *journal, jn_ahead_node *node)
     node->was_seen = true;
 }
 
+/* Answers a listing if a hidden file lies below its directory. If that fails, the kernel makes the
+ * call, and the user gets a warning. */
 static void hide_in_listing(jn_request *request, const jn_operation *list)
 {
     cairn_journal *journal = request->journal;
@@ -168,8 +174,8 @@ static jn_ahead_node *find_file(jn_request *request, const jn_given_path *given,
     return jn_find_hidden(request->journal, location->path);
 }
 
-/* Those who have the file open keep its bytes. The removal is recorded like one of the program's,
- * so another rollback brings the file back. */
+/* Removes a hidden file, and returns whether it has. Those who have the file open keep its bytes.
+ * The removal is recorded like one of the program's, so another rollback brings the file back. */
 static bool remove_hidden(jn_request *request, const jn_location *location)
 {
     jn_disk *disk = &request->journal->disk;
@@ -268,8 +274,8 @@ static void clear_for_step(jn_request *request, const jn_given_path *given)
 
 typedef enum departure { IS_MOVED, IS_REMOVED_IF_EMPTY } departure;
 
-/* If the name is a directory's, other jobs lose the paths of the hidden files below it. So nothing
- * is gained by keeping those, and they go first. */
+/* The name is about to be moved or removed. If it is a directory's, other jobs lose the paths of
+ * the hidden files below it. So nothing is gained by keeping those, and they go first. */
 static void clear_out(jn_request *request, const jn_given_path *given, departure how)
 {
     cairn_journal *journal = request->journal;
@@ -344,7 +350,8 @@ static void rename_onto_hidden(jn_request *request, const jn_operation *rename)
     if (!commit(request)) {
         return;
     }
-    if (!jn_channel_is_waiting(&journal->channel, request->call)) { /* it comes again after a signal */
+    /* If a signal has ended the call's wait, the call will come again. */
+    if (!jn_channel_is_waiting(&journal->channel, request->call)) {
         request->is_answered = true;
         return;
     }

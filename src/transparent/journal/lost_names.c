@@ -26,12 +26,15 @@
 typedef struct history {
     uint64_t inode, directory;     /* the latter is the inode of its directory */
     uint64_t named_at, removed_at; /* the stamps of the newest such entries, or 0 */
-    uint64_t born_at;              /* when a new file got the name, or 0; the entries about that do not count */
+    uint64_t born_at;              /* when a new file got the name, or 0 */
     char name[NAME_MAX + 1];
 } history;
 
-/* Adds an entry to the history of a file whose inode is known, and finds its last name. The
- * `digest` of a JN_NAME is the inode that a rename brings to that name. */
+/* Adds an entry to the history of a file whose inode is known, and finds its last name. JN_SEEN
+ * says that the name in the payload, in the directory `parent`, leads to `node`. JN_NAME says that
+ * this is about to change, and its `digest` is the inode that a rename brings there. JN_KEPT goes
+ * with a removal by the job, unless it is for a *spare* link to a file that was only open at a
+ * stop. */
 static cairn_status follow_inode(void *context, const jn_entry *entry, const char *payload, uint64_t log_offset,
                                  cairn_error *error)
 {
@@ -53,7 +56,8 @@ static cairn_status follow_inode(void *context, const jn_entry *entry, const cha
     return CAIRN_OK;
 }
 
-/* The same for a file of which only the name is known. */
+/* The same for a file of which only the name is known. Entries that give the name to a new file,
+ * from `born_at` on, do not count. */
 static cairn_status follow_name(void *context, const jn_entry *entry, const char *payload, uint64_t log_offset,
                                 cairn_error *error)
 {
@@ -75,7 +79,8 @@ static cairn_status follow_name(void *context, const jn_entry *entry, const char
     return CAIRN_OK;
 }
 
-/* Reads this launch's segments of the rank itself, or of all others. Those may still be growing. */
+/* Reads this launch's segments of the rank itself, or of all others. Those may still be growing, so
+ * their last records may be torn. */
 static void read_segments(const cairn_journal *journal, const jn_listing *listing, bool is_own, jn_each follow,
                           history *file)
 {
@@ -85,7 +90,7 @@ static void read_segments(const cairn_journal *journal, const jn_listing *listin
         jn_header header;
 
         if (is_wanted && jn_read_header(journal->directory, *name, &header, &(int64_t){0}, NULL) == CAIRN_OK) {
-            (void)jn_read_entries(journal->directory, *name, &header, true /* may_be_torn */, follow, file, NULL);
+            (void)jn_read_entries(journal->directory, *name, &header, true, follow, file, NULL);
         }
     }
 }
@@ -108,7 +113,8 @@ static bool is_taken_away(cairn_journal *journal, const char *path, jn_each foll
     file->directory = about.st_ino;
     (void)jn_list(journal->directory, &listing, NULL);
     read_segments(journal, &listing, true, follow, file);
-    if (file->removed_at <= file->named_at) { /* most deleted files are the rank's own scratch files */
+    /* Most deleted files were removed by the rank itself, which spares the other segments. */
+    if (file->removed_at <= file->named_at) {
         read_segments(journal, &listing, false, follow, file);
     }
     free(listing.names);
@@ -169,8 +175,8 @@ static int create(cairn_journal *journal, const char *path, int *fd)
     if (*fd < 0) {
         return errno;
     }
-    if (jn_track(journal, path, JN_USAGE_CHANGES)) {
-        jn_own(journal, path);
+    if (jn_track(journal, path, JN_USAGE_CHANGES)) { /* it is a temporary file */
+        jn_own(journal, path);                       /* stores the fact that the job has made it */
     }
     return jn_created(&journal->recorder, path, &creation);
 }

@@ -1,5 +1,5 @@
-/* Files that lose their names by something other than the job, while the program is writing them.
- * make does that to its target at Ctrl-C. An image keeps such a file like any deleted one, and these
+/* A file may lose its name by something other than the job, while the program is writing it. make
+ * does that to its target at Ctrl-C. An image keeps such a file like any deleted one, and these
  * functions let a restore give it its name back. */
 #ifndef CAIRN_JOURNAL_LOST_NAMES_H
 #define CAIRN_JOURNAL_LOST_NAMES_H
@@ -7,9 +7,9 @@
 #include "foundation/base/limits.h"
 #include "transparent/journal/journal.h"
 
-/* After the cut of a stop. `path` is that of a deleted file, as /proc shows it.
- * Returns whether something else has removed the file, and its name is still free. It then sets
- * `name` to the file's last path. */
+/* Call this after the cut of the last snapshot before a stop. `path` is that of a deleted file, as
+ * /proc shows it. Returns whether something else has removed the file, and its name is still free.
+ * It then sets `name` to the file's last path. */
 bool cairn_journal_find_lost_name(cairn_journal *journal, const char *path, uint64_t inode,
                                   char name[static CAIRN_PATH_BYTES]);
 /* The same for a file that the job has closed, and of which the snapshot thus has no copy. If

@@ -10,7 +10,10 @@
  *                                 offset to its end. Only then may the program continue.
  *
  * A program that has mapped a file of 1 GiB thus has 1 GiB copied after each snapshot, however
- * little it changes. The ranks of a host share that work (mappers.h). */
+ * little it changes. The ranks of a host share that work (mappers.h).
+ *
+ * If the journal runs in the program's own process (`watches_itself`, for --undo-files), such a
+ * file refuses the cut. */
 #include "foundation/base/array.h"
 #include "foundation/base/fail.h"
 #include "foundation/os/file.h"
@@ -65,6 +68,7 @@ static cairn_status add_mapped(cairn_journal *journal, pid_t process, const cair
     jn_location location = {.path = path};
     const bool is_found = files->look(files->context, path, false, &location.state) == 0;
 
+    /* The file of a standard stream is saved by the journal's owner. */
     if (is_found && jn_is_owners_stream(journal, &location.state)) {
         return CAIRN_OK;
     }
@@ -117,6 +121,8 @@ static bool find_outside_container(pid_t process, const cairn_maps_entry *seen, 
            stat(outside, &about) == 0 && about.st_ino == seen->inode.number;
 }
 
+/* Lists the file of a shared mapping if the program may write to it. One without a name is left to
+ * deleted.c. */
 static cairn_status inspect_mapping(cairn_journal *journal, pid_t process, cairn_maps_entry seen, cairn_error *error)
 {
     char path[CAIRN_PATH_BYTES];
@@ -285,8 +291,9 @@ bool cairn_journal_has_mapped(cairn_journal *journal)
     return has_mapped;
 }
 
-/* Another rank may have renamed the file since the cut, so its name is taken from the descriptor. A
- * rank that has removed the file has saved it too. Returns 0 or an errno. */
+/* Saves one file. Another rank may have renamed it since the cut, so its name is taken from the
+ * descriptor. A rank that has removed the file has saved it too. Returns 0 or an errno, which
+ * without `waits` is EINPROGRESS if another rank is saving the file. */
 static int save_file(cairn_journal *journal, const jn_mapped *file, bool waits)
 {
     char link[JN_LINK_BYTES];

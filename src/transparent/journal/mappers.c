@@ -265,7 +265,8 @@ static bool has_several_ranks(const jn_mappers *mappers, const jn_shared_file *f
 
 /* If a rank has just copied the file for the snapshot, that copy has the old bytes. It is offered
  * to the segment's writer, which can then refer to it and need not store them again
- * (store/loans.h). */
+ * (store/loans.h). The copy lies in a pack of the logical host if this is a job script or a step
+ * (scratch->is_on), and otherwise in one of the rank that has made it. */
 static void borrow_copy(cairn_journal *journal, const jn_shared_file *file, const row *seen)
 {
     const jn_scratch *scratch = &journal->temporary.scratch;
@@ -378,7 +379,8 @@ cairn_status jn_mappers_cut(cairn_journal *journal, uint64_t attempt, cairn_erro
         mappers->files[i].is_mapped = false;
     }
     for (size_t i = 0; i < journal->mapped_count; i++) {
-        jn_shared_file *file = join(journal, journal->mapped[i].path); /* it may have been renamed */
+        /* The file may have been renamed, and then joins another row. */
+        jn_shared_file *file = join(journal, journal->mapped[i].path);
 
         if (file != NULL) {
             file->is_mapped = true;

@@ -36,7 +36,8 @@ typedef struct jn_mappers {
     jn_table by_path; /* the index in `files`, plus 1 */
 } jn_mappers;
 
-/* Each undo begins a new table. Every rank makes one, and then adopts that of its host's lowest. */
+/* Each undo begins a new table. Every rank makes one, and then adopts that of the lowest rank on
+ * its host. */
 void jn_mappers_create(jn_mappers *mappers);
 void jn_mappers_adopt(jn_mappers *mappers, cairn_shared_id id);
 void jn_mappers_close(jn_mappers *mappers);

@@ -16,7 +16,9 @@
 #include <sys/stat.h>
 
 /* The journal's own directory is reached through the mount view too, since it makes hard links to
- * the program's files, and those cannot cross mounts. */
+ * the program's files, and those cannot cross mounts. journal->view gets the directory that the old
+ * path must lead to. That is the place, unless the mount view covers the place itself
+ * (cairn_workdir_is_hidden). */
 cairn_status jn_workdir_open(cairn_journal *journal, cairn_error *error)
 {
     const cairn_workdir *const workdir = &journal->workdir;
@@ -30,7 +32,7 @@ cairn_status jn_workdir_open(cairn_journal *journal, cairn_error *error)
         if (strcmp(name, workdir->place) != 0) {
             (void)jn_look(cairn_workdir_is_hidden(workdir) ? name : workdir->place, &journal->view);
         }
-        jn_check_view(journal); /* a spare may have waited for long */
+        jn_check_view(journal); /* a spare rank may have been started long ago */
         jn_use_present_path(journal, journal->directory);
         jn_use_present_path(journal, journal->unclaimed);
     }
@@ -56,6 +58,7 @@ void jn_check_view(const cairn_journal *journal)
     }
 }
 
+/* Whether the user has removed or renamed DIR, so that the run takes a *detour* to a substitute. */
 bool jn_has_lost_dir(const cairn_journal *journal)
 {
     return cairn_detour_check(journal->directory) ||

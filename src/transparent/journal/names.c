@@ -5,7 +5,11 @@
  * Each function first leaves out the calls that will fail, or whose name does not roll back. It
  * then takes the steps of changes.h, and lets the recorder make the entries (core/note_names.c).
  * Other files follow names too, and are told here: temporary/ through jn_track, deleted.c through
- * jn_count_names, and sync.c through jn_follow_name and jn_follow_removal. */
+ * jn_count_names, and sync.c through jn_follow_name and jn_follow_removal.
+ *
+ * jn_announce_change tells the journal's owner. jn_announce_use, jn_announce_open and jn_end_use
+ * follow what this job shares with others (neighbours.c). jn_repeat_mkdir and jn_refuse_truncation
+ * take over a call whose effect a rollback has left in place (repeats.c). */
 #include "transparent/journal/changes.h"
 #include "transparent/journal/claims/moves.h"
 #include "transparent/journal/open_moves.h"
@@ -36,6 +40,7 @@ static bool is_existing_name(const jn_location *location)
     return location->state.mode != 0 && location->link[0] == '\0';
 }
 
+/* Takes steps 1 to 3 of changes.h. */
 static bool may_write_name(jn_request *request, const char *path, cairn_path_change change)
 {
     if (!jn_claims(request, path, JN_CLAIM_WRITE)) {
@@ -47,6 +52,8 @@ static bool may_write_name(jn_request *request, const char *path, cairn_path_cha
     return jn_may_change(request, path, change);
 }
 
+/* A call has a turn only if its name rolls back. jn_confirm_create syncs the entry, and returns
+ * ESTALE if another job has taken the name meanwhile. turns.c records the new node later. */
 void jn_create_location(jn_request *request, const jn_location *location, jn_creation creation)
 {
     if (location->state.mode != 0 || !request->has_turn) {
@@ -88,7 +95,8 @@ void jn_mkdir_location(jn_request *request, const jn_location *location)
     jn_create_location(request, location, (jn_creation){.type = S_IFDIR});
 }
 
-/* The descriptor would lead to a removed file if another part undid its creation. */
+/* In a job script or a step, claims an existing file that is opened without O_TRUNC. The descriptor
+ * would lead to a removed file if another part undid its creation. */
 static void claim_opened(jn_request *request, const jn_location *location, uint64_t flags)
 {
     const bool keeps_contents = S_ISREG(location->state.mode) && (flags & O_TRUNC) == 0;
@@ -117,6 +125,7 @@ void jn_open_location(jn_request *request, const jn_location *location, uint64_t
         (void)jn_track(journal, location->path, JN_USAGE_APPENDS);
     }
     if (is_file && location->path != NULL) {
+        /* An inode that the recorder knows under another path may be a new file by now. */
         jn_review_known(&journal->recorder, location->path, &location->state);
         jn_announce_open(journal, location, flags);
     }
@@ -163,6 +172,7 @@ static void announce_rename(const jn_request *request, const jn_location *from, 
     jn_announce_change(request, to->path, to->state.mode != 0 ? CAIRN_CHANGE_WRITES : CAIRN_CHANGE_CREATES, 0);
 }
 
+/* Tells sync.c where the nodes of a rename will be. */
 static void follow_rename(cairn_journal *journal, const jn_location *from, const jn_location *to, bool exchanges)
 {
     if (to->state.mode != 0 && (to->state.device != from->state.device || to->state.inode == from->state.inode)) {
@@ -260,7 +270,9 @@ void jn_link_location(jn_request *request, const jn_location *from, const jn_loc
     jn_announce_change(request, from->path, CAIRN_CHANGE_LINKS, 0);
     jn_announce_change(request, to->path, CAIRN_CHANGE_CREATES, 0);
     (void)jn_track(journal, to->path, JN_USAGE_CHANGES);
-    if (from->path != NULL && jn_is_from_image(journal, from->path)) { /* a restore must link both */
+    /* If the file is from the container's image, the snapshot needs both names to link them
+     * again. */
+    if (from->path != NULL && jn_is_from_image(journal, from->path)) {
         (void)jn_track(journal, from->path, JN_USAGE_CHANGES);
     }
     jn_count_names(journal, &state, true);

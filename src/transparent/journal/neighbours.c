@@ -37,7 +37,7 @@
 typedef enum need {
     NEEDS_NODE,     /* it writes to the file, locks it, or works in the directory */
     NEEDS_CONTENTS, /* it reads the file, or writes all of it again */
-    NEEDS_START,    /* it has opened the empty file with O_TRUNC, to lock it or to write it as well */
+    NEEDS_START,    /* it has opened the empty file with O_TRUNC, to lock or write it too */
     NEEDS_INODE     /* it is not known to be a job, and has the file open for reading */
 } need;
 
@@ -80,7 +80,8 @@ static int64_t time_of_submission(const char *array)
     return stat(path, &about) == 0 ? about.st_mtime : 0;
 }
 
-/* Reads /proc anew, since another job may have opened the file after the undo's check. */
+/* Reads /proc anew, since another job may have opened the file after the undo's check. The undo
+ * calls this just before it shortens a file (store/shared.c). */
 static bool has_other_writer(void *owner, const char *path)
 {
     cairn_journal *journal = owner;
@@ -189,6 +190,8 @@ static void announce_interest(cairn_journal *journal, const char *path)
     }
 }
 
+/* A file that has contents, and is not opened for appending, is needed with them. Of any other only
+ * the node is needed, or its empty start. */
 void jn_announce_open(cairn_journal *journal, const jn_location *location, uint64_t flags)
 {
     const bool is_exclusive = (flags & (O_CREAT | O_EXCL)) == (O_CREAT | O_EXCL);
@@ -271,6 +274,7 @@ static void warn_if_relied_on(cairn_journal *journal, const char *path)
     }
     const bool is_in_dir = dir[0] != '\0' && cairn_path_is_within(path, dir);
 
+    /* No result depends on a cache of Python. */
     if (jn_is_cache(path) || is_in_dir) {
         return;
     }
@@ -425,7 +429,8 @@ bool jn_is_used_by_others(cairn_journal *journal, const char *path)
     return journal->disk.files.look(&journal->disk, path, true, &state) != 0 || state.size == 0;
 }
 
-/* Returns the strongest evidence that another job relies on the file's contents. */
+/* Returns the strongest evidence that another job relies on the file's contents. It may write the
+ * whole file too (WRITES), have read or mapped it (SHOWN), or be a mere viewer (OPEN). */
 jn_interest jn_interest_of_others(cairn_journal *journal, const char *path)
 {
     if (strlen(path) >= CAIRN_PATH_BYTES || jn_is_temporary(journal, path)) {

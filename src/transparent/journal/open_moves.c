@@ -23,8 +23,8 @@ static bool may_be_on_beegfs(const jn_disk *disk, const char *path)
     return type == CAIRN_FS_BEEGFS || type == CAIRN_FS_FUSE;
 }
 
-/* Whether a regular file with one name moves to another directory, on the only file system where
- * the journal can link it. */
+/* Whether a regular file with one name moves to another directory. It must be on the journal's own
+ * file system (`shared_device`), since the journal can link no other. */
 static bool is_at_risk(const jn_disk *disk, const jn_location *from, const jn_location *to)
 {
     const bool has_one_name = S_ISREG(from->state.mode) && from->state.links == 1 && from->path != NULL;

@@ -35,7 +35,7 @@ typedef struct jn_operation {
     jn_given_path path, new_path; /* the second is that of RENAME and LINK */
     uint64_t flags;               /* O_* of READ and OPEN, RENAME_* of RENAME, IN_* of WATCH */
     int fd;                       /* LIST, BIND, LISTEN, CONNECT */
-    uint64_t address;             /* of LIST's buffer, of a socket's address, or of an attribute's name */
+    uint64_t address;             /* of LIST's buffer, a socket's address or an attribute's name */
     uint32_t bytes;               /* of that buffer or that socket's address */
     uint32_t name_offset;         /* LIST: where the name begins in a directory entry */
     uint64_t size, mode;          /* TRUNCATE, SET_MODE */

@@ -95,7 +95,7 @@ void jn_print_entry(FILE *out, const jn_entry *entry, const char *payload)
         return;
     }
     fprintf(out, "#%" PRIu64, entry->node.inode);
-    if (entry->parent.inode != 0 && entry->kind != JN_CHANGE) { /* which has a digest there */
+    if (entry->parent.inode != 0 && entry->kind != JN_CHANGE) { /* that has a digest there */
         fprintf(out, " %s #%" PRIu64, entry->kind == JN_ALIAS ? "is" : "in", entry->parent.inode);
     }
     if (payload != NULL && shown > 0) {

@@ -11,7 +11,12 @@
  * rolls back. Both lines stay, and its second `echo 7 done >>summary` writes nothing.
  *
  * Each rank loads its list from the log of the undo, and stores the rest of it again at each cut.
- * What is still ahead when the run ends gets a warning. */
+ * What is still ahead when the run ends gets a warning.
+ *
+ * A node of the list has the `bytes` that are ahead at its path, and says in `left` what else is: a
+ * directory, a hidden file, or a file that the job has created by a call that would empty it now
+ * (JN_LEFT_CREATED). After jn_ahead_catch_up only the bytes are still ahead. They are *abandoned*
+ * once too many appends in a row have not matched them. */
 #include "foundation/base/fail.h"
 #include "foundation/os/file.h"
 #include "transparent/journal/hidden.h"
@@ -31,6 +36,8 @@
 #define COPY_BYTES   ((uint64_t)64 << 20) /* at most, of a file that is copied for a reader */
 #define SEARCH_BYTES ((size_t)256 << 10)
 
+/* The `mode` of a JN_AHEAD entry is a rank. Each rank takes its own entries. It also takes the
+ * hidden files of the others, and lists those under JN_ANY_RANK. */
 static cairn_status load_entry(void *context, const jn_entry *entry, const char *payload, uint64_t log_offset,
                                cairn_error *error)
 {
@@ -39,7 +46,7 @@ static cairn_status load_entry(void *context, const jn_entry *entry, const char 
     const bool is_own = entry->mode % journal->options.ranks == journal->options.rank;
 
     (void)log_offset;
-    if (entry->kind != JN_AHEAD || (!is_own && !jn_ahead_entry_is_hidden(entry))) { /* all ranks hide a file */
+    if (entry->kind != JN_AHEAD || (!is_own && !jn_ahead_entry_is_hidden(entry))) {
         return CAIRN_OK;
     }
     (void)snprintf(path, sizeof path, "%.*s", (int)entry->payload_bytes, payload);
@@ -123,7 +130,8 @@ static char *fetch_all(jn_request *request, const jn_data *data, size_t length)
     return all;
 }
 
-/* Many programs ignore a short write, so the journal appends what the file lacks of one. */
+/* Records and makes an append for the program. If only the start of its write is ahead, the journal
+ * writes the rest, since many programs ignore a short write. Returns 0 or an errno. */
 static int append_rest(cairn_journal *journal, int fd, const jn_target *target, const char *data, size_t bytes)
 {
     const jn_entry change = {.flags = JN_WRITE | JN_APPEND | JN_DIGEST,
@@ -171,8 +179,9 @@ static void answer_append(jn_request *request, jn_ahead_node *node, const jn_tar
     }
 }
 
-/* A line that is written in pieces has begun as before, and goes on differently. Its new version
- * needs that beginning too. */
+/* The program writes a line in pieces. The first ones were ahead, and so were not written
+ * (node->line), but the present one differs. The new line needs its beginning too, so this appends
+ * those pieces. Their old copy counts as ahead again. */
 static void repeat_line(jn_request *request, jn_ahead_node *node, jn_target *target, char *buffer)
 {
     cairn_journal *journal = request->journal;
@@ -186,7 +195,8 @@ static void repeat_line(jn_request *request, jn_ahead_node *node, jn_target *tar
     if (fd >= 0 && files->read(files->context, target->access, line.from, buffer, line.to - line.from, &got) == 0 &&
         append_rest(journal, fd, &own, buffer, got) == 0) {
         node->cursor = line.from;
-        (void)jn_ranges_add(&node->bytes, line); /* without memory, the warning counts fewer bytes */
+        /* Without memory, the warning at the run's end counts fewer bytes. */
+        (void)jn_ranges_add(&node->bytes, line);
         target->state.size += got;
     }
     cairn_close(&fd);
@@ -210,7 +220,9 @@ bool jn_repeat_append(jn_request *request, jn_target *target, const char *path, 
     char *buffer = malloc(SEARCH_BYTES);
     const jn_append append = {target->access, target->state.size, all, length, buffer, SEARCH_BYTES};
 
-    jn_ahead_catch_up(node); /* the program has found the file there, and does not create it again */
+    /* The program has found the file there, and does not create it again. */
+    jn_ahead_catch_up(node);
+    /* `cursor` is the end of the last repeated bytes, and `misses` counts the appends since. */
     const bool is_first_append = node->cursor == 0 && node->misses == 0;
 
     if (is_first_append && node->bytes.count > 0) { /* this host may have cached an older state */

@@ -57,6 +57,8 @@ static uint64_t identify_files(const cairn_journal *journal, const jn_call *call
     return journal->disk.files.digest(ids, sizeof ids);
 }
 
+/* Begins to note what the call's arguments lead to. channel.peeks gets a digest of each read of the
+ * caller's memory, for as long as its `is_complete` is set. */
 void jn_prepare_for_restart(cairn_journal *journal, const jn_call *call)
 {
     journal->channel.peeks.count = 0;

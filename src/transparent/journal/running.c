@@ -37,8 +37,8 @@ void jn_free_named(jn_named_list *list)
     *list = (jn_named_list){0};
 }
 
-/* A change without a thread runs in the background, and one item stands for all such changes of a
- * file. Returns false without memory. */
+/* A change without a thread, which comes from io_submit, runs in the background. One item stands
+ * for all such changes of a file. Returns false without memory. */
 bool jn_add_running(cairn_journal *journal, jn_running running)
 {
     for (size_t i = 0; running.thread == 0 && i < journal->running_count; i++) {
@@ -124,7 +124,8 @@ static bool finish(cairn_journal *journal, size_t index, bool has_returned)
         return false;
     }
     if (call.is_counted && jn_read_counters(&journal->caller, call.thread, &now)) {
-        if (has_returned) { /* the thread's next write starts from these, and need not read them again */
+        if (has_returned) {
+            /* The thread's next write starts from these counters, and need not read them again. */
             journal->waiting = call.thread;
             journal->counters = now;
         }
@@ -144,6 +145,7 @@ static bool finish(cairn_journal *journal, size_t index, bool has_returned)
 void jn_thread_has_returned(cairn_journal *journal, pid_t thread)
 {
     journal->waiting = 0;
+    /* The recorder's look at the file that was created last is outdated from now on. */
     journal->recorder.newborn = (jn_state){0};
     if (!jn_has_asked_for_turn(journal, thread)) {
         jn_end_turn(journal, thread);
@@ -151,8 +153,9 @@ void jn_thread_has_returned(cairn_journal *journal, pid_t thread)
     for (size_t i = 0; i < journal->running_count;) {
         const jn_running *call = &journal->running[i];
         const bool is_own = call->thread == thread;
-        /* Another thread's append is examined too. A command may end after it and so make no next
-         * call, but the segment should soon say that the append was made. */
+        /* Another thread's append is examined too, if its entry promises that the next one will be
+         * durable (JN_PROMISES). A command may end after it and so make no next call, but the
+         * segment should soon say that the append was made. */
         const bool is_urgent = (journal->recorder.known[call->file].last.flags & JN_PROMISES) != 0;
         const bool is_finished = (is_own || is_urgent) && finish(journal, i, is_own);
 

@@ -11,7 +11,10 @@
  *
  * If a call can never be recorded, the journal gives its segment up, warns, and lets the call run.
  * If only the journal's disk fails, it halts instead: the call gets no answer, and the owner ends
- * the program (cairn_journal_check). That keeps the snapshots usable. */
+ * the program (cairn_journal_check). That keeps the snapshots usable.
+ *
+ * journal->is_holding is set from a cut until its release. A segment that was given up is *broken*:
+ * it takes no more entries, and no undo passes it. */
 #include "foundation/base/array.h"
 #include "foundation/base/fail.h"
 #include "foundation/os/host/features.h"
@@ -87,6 +90,7 @@ typedef enum verdict {
     HALT   /* the call gets no answer */
 } verdict;
 
+/* EXDEV and ENOLINK have the meanings that jn_resolve gives them (intercept/caller.h). */
 static void explain_failure(const jn_request *request, cairn_error *reason)
 {
     const char *const subject = request->subject[0] != '\0' ? request->subject : "an open file";
@@ -113,7 +117,8 @@ static void explain_failure(const jn_request *request, cairn_error *reason)
 
 /* Writes the call's entries, and decides what becomes of the call. A change without a record would
  * cost all snapshots. That is accepted only for a call that could never be recorded, since a
- * journal that cannot be written now may be writable after a resume. */
+ * journal that cannot be written now may be writable after a resume. `cannot_record` is set if
+ * calls may go unseen, as without a filter. */
 static verdict commit(cairn_journal *journal, const jn_request *request)
 {
     const bool cannot_record = journal->cannot_record.status != CAIRN_OK;
@@ -123,7 +128,8 @@ static verdict commit(cairn_journal *journal, const jn_request *request)
     if ((write_failure != 0 || request->failure != 0) && jn_has_lost_dir(journal)) {
         return ALLOW; /* the run has lost DIR, and will never roll back */
     }
-    if (write_failure == ECANCELED) { /* this rank was taken for dead, and its files have been rolled back */
+    /* The writer has found a fence: this rank was taken for dead, and an undo has begun. */
+    if (write_failure == ECANCELED) {
         return KILL;
     }
     if (cannot_record || (write_failure == 0 && request->failure != 0)) {
@@ -151,7 +157,9 @@ static bool is_blinded_by_host(const jn_channel *channel, const jn_request *requ
 }
 
 /* Halts the journal before a change that this host does not let it record safely. The change would
- * cost all snapshots, whereas a run that ends now can be resumed on another host. */
+ * cost all snapshots, whereas a run that ends now can be resumed on another host. The channel's
+ * `obstacle` may also have been set during the decoding, as when the owner has refused the
+ * change. */
 static bool meets_obstacle(cairn_journal *journal, const jn_request *request)
 {
     jn_channel *channel = &journal->channel;
@@ -242,7 +250,8 @@ static bool answer(cairn_journal *journal, const jn_call *call)
     if (request.waits_for_turn) {
         return false;
     }
-    if (request.must_wait) { /* it waits for a snapshot, which may need another call to get this turn */
+    if (request.must_wait) {
+        /* It waits for a snapshot, which may need another call to get this turn. */
         jn_end_turn(journal, call->thread);
         return false;
     }
@@ -257,7 +266,8 @@ static bool answer(cairn_journal *journal, const jn_call *call)
         return true;
     }
     jn_end_turn(journal, call->thread);
-    if (found == HALT) { /* the call gets no answer: a script would continue after a killed command */
+    if (found == HALT) {
+        /* The caller is left waiting, since a script would continue after a killed command. */
         jn_writer_take_back(journal->writer, log_offset);
     } else if (jn_channel_is_waiting(&journal->channel, call)) {
         (void)kill(call->thread, SIGKILL);
@@ -289,6 +299,7 @@ static bool replace_held(cairn_journal *journal, const jn_call *call)
     return false;
 }
 
+/* Takes the next call, and answers or holds it. */
 static void receive(cairn_journal *journal, int events)
 {
     jn_call call;
@@ -350,7 +361,8 @@ static void answer_held(cairn_journal *journal, bool is_review)
 }
 
 /* Tries the held calls again. Returns whether calls wait for another part, and so must be reviewed
- * soon. */
+ * soon. jn_sharing_tidy withdraws the requests to other parts that no call needs any more, and
+ * returns whether any are left. */
 static bool review_held(cairn_journal *journal, double *next_review)
 {
     const bool may_wait_for_part = journal->sharing != NULL && !journal->is_holding;
@@ -384,7 +396,8 @@ static void greet(cairn_journal *journal)
     jn_channel_reply(&journal->channel, answer);
 }
 
-/* Waits without the lock, at most until `deadline` or until a turn or a restart is due. */
+/* Waits without the lock, at most until `deadline` or until a turn or a restart is due. The records
+ * that the writer has kept back (*gathered*) are written first. */
 static int await_events(cairn_journal *journal, struct pollfd *events, size_t count, double deadline)
 {
     const double turns = jn_turns_due(journal);
@@ -439,7 +452,7 @@ void *jn_serve(void *argument)
         const bool has_paused = ready == 0 && cairn_monotonic() >= deadline;
         eventfd_t count;
 
-        if (ready < 0) { /* the worker becomes dormant */
+        if (ready < 0) { /* the thread ends while it is idle (os/worker.h) */
             break;
         }
         jn_review_restarts(journal, events[EVENT_CALL].revents != 0);

@@ -5,8 +5,8 @@
  *
  * An undo to snapshot 3, for example, reads the segments of attempt 3 and later, except those that
  * a finished undo has rolled back already. It also reads the earlier undos' logs: all of one that
- * was interrupted, and of a finished one only which nodes it gave new inodes. jn_use_of in
- * core/sources.c has that rule.
+ * was interrupted (JN_USE_ALL), and of a finished one only which nodes it gave new inodes
+ * (JN_USE_ALIASES). jn_use_of in core/sources.c has that rule.
  *
  * Undoing only some of the changes would give wrong files. So the undo is refused if a source that
  * it needs has been pruned, is marked as broken, or is missing although the index lists it. The
@@ -110,6 +110,7 @@ static cairn_status add_step(jn_sources *sources, jn_name step, cairn_error *err
     return status;
 }
 
+/* Reads the oldest attempt that the journal reaches back to, which is 0 before any pruning. */
 cairn_status jn_read_pruned(const char *directory, uint64_t *oldest, cairn_error *error)
 {
     char path[CAIRN_PATH_BYTES];
@@ -205,7 +206,8 @@ static cairn_status check_index(const jn_sources *sources, const jn_listing *ind
         if (status != CAIRN_OK && status != CAIRN_E_NOT_FOUND) {
             return status;
         }
-        name.kind = "broken"; /* a segment that was given up is not lost, and check_reach reports it */
+        /* A segment that was given up is not lost, and check_reach reports it. */
+        name.kind = "broken";
         if (header.version == 0 && access(jn_path(path, sources->directory, name), F_OK) != 0) {
             return cairn_fail(error, CAIRN_E_CORRUPT, "%s is missing or empty",
                               jn_path(path, sources->directory, index->names[i]));
@@ -242,7 +244,8 @@ static cairn_status choose(jn_sources *sources, const jn_listing *index, const j
     for (size_t i = 0; i < sources->count; i++) {
         sources->uses[i] = jn_use_of(&sources->items[i], sources->position.attempt, sources->items, undos);
         if ((sources->headers[i].flags & JN_HOST_FINISHED) != 0) {
-            sources->uses[i] = JN_USE_ALIASES; /* that undo has finished with its host's own disks */
+            /* That undo has finished with its host's own disks. */
+            sources->uses[i] = JN_USE_ALIASES;
         }
     }
 
@@ -307,6 +310,8 @@ void jn_free_sources(jn_sources *sources)
 
 /* ---------------------------------------------------------------- removing */
 
+/* Removes either the logs or all other numbered files, if they are of these attempts and of a
+ * generation before the given one. */
 static void remove_from(const char *directory, bool logs, uint64_t generation, jn_range attempts)
 {
     char path[CAIRN_PATH_BYTES];
@@ -338,6 +343,7 @@ void jn_remove_sources(const char *directory, bool logs, uint64_t generation, jn
     remove_from(directory, logs, generation, attempts);
 }
 
+/* Lowers the position's attempt to the oldest one that a later undo has gone back to. */
 cairn_journal_position jn_reachable(const char *directory, cairn_journal_position position)
 {
     jn_listing listing = {0};

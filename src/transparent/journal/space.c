@@ -27,11 +27,12 @@
 #include <unistd.h>
 
 #define TRIFLE_BYTES     ((uint64_t)256 << 10) /* a smaller journal costs no look at the disk */
-#define GRANTED_BYTES    ((uint64_t)512 << 20) /* that the agents may write unseen between two looks */
+#define GRANTED_BYTES    ((uint64_t)512 << 20) /* may be written under grants between two looks */
 #define BYTES_PER_SECOND 1e10                  /* no job is expected to fill a disk faster */
 #define REASON           "the disk was nearly full, and the program needed the space"
 
-/* The space that this rank could free by giving up all its segments. */
+/* The space that this rank could free by giving up all its segments. The present one is *broken* if
+ * it has been given up already. */
 static uint64_t held_bytes(const cairn_journal *journal)
 {
     return journal->space.earlier_bytes + (journal->writer->is_broken ? 0 : journal->writer->held);

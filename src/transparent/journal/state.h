@@ -10,7 +10,7 @@
  *
  *   moved.c     the working directory of a run that was moved
  *   inodes.c    finds the files that have other numbers than at a snapshot
- *   cost.c      reports how long the program has waited for the journal
+ *   cost.c      reports the time and the space that the journal has cost
  *   space.c     gives segments up when the program needs their space
  *   full.c      halts the journal when a full disk has cost the program a write
  *   turns.c     lets the calls on a name take turns, and records their results
@@ -36,6 +36,7 @@
  *   adopt.c     takes over the journal of a step that is revoked
  *   journal.c   opens, watches, cuts
  *
+ * The list leaves out contacts.c, links.c, open_moves.c, lost_names.c, held.c, apart.c and print.c.
  * core/ decides, store/ has the files, intercept/ stops the calls, temporary/ copies what another
  * host would lack, claims/ shares files among a job script and its steps, and undo/ rolls back on
  * all ranks together. */
@@ -64,7 +65,7 @@ typedef struct jn_running {
     pid_t thread; /* 0: it runs in the background, at most until the next cut */
     int number;
     uint32_t file;
-    bool is_counted;
+    bool is_counted; /* `before` has the thread's counters of writes before the call */
     jn_counters before;
     uint64_t bytes;
     int fd;            /* whose position a counted call moves, or -1 */
@@ -76,8 +77,8 @@ typedef struct jn_running {
 typedef struct jn_named {
     char *path;
     uint64_t device, inode;
-    bool may_be_gone;
-    bool appends; /* it is open with O_APPEND */
+    bool may_be_gone; /* it needs no sync if it is not found (sync.c) */
+    bool appends;     /* it is open with O_APPEND */
 } jn_named;
 
 typedef struct jn_named_list {
@@ -110,7 +111,8 @@ typedef struct jn_arrival {
 
 /* The journal's own record of a grant, beside the one that it shares with the agents. */
 typedef struct jn_grant {
-    enum { JN_GRANT_FREE, JN_GRANT_OPEN, JN_GRANT_PENDING } use; /* PENDING: closed during a write */
+    /* A grant is PENDING if it was closed during a write. */
+    enum { JN_GRANT_FREE, JN_GRANT_OPEN, JN_GRANT_PENDING } use;
     uint32_t file;
     uint64_t seen_from, seen_runs; /* its newest write at the last look */
 } jn_grant;
@@ -138,10 +140,10 @@ typedef struct jn_restarts {
 typedef struct jn_neighbours {
     char dir[CAIRN_PATH_BYTES];   /* DIR of the whole run, or "" */
     char links[CAIRN_PATH_BYTES]; /* the directory that the tasks of its array share, or "" */
-    jn_table announced, used;     /* digests of paths */
+    jn_table announced, used;     /* digests of paths that this task, and other jobs, need */
     jn_table found;               /* digests of the directories that a `mkdir` has found existing */
-    bool has_listed;
-    int64_t submitted; /* the time of the array, in seconds */
+    bool has_listed;              /* `used` has been filled from /proc */
+    int64_t submitted;            /* when the array was submitted, in seconds */
 } jn_neighbours;
 
 struct cairn_journal {
@@ -150,10 +152,10 @@ struct cairn_journal {
     jn_state streams[2]; /* this process's output, which does not roll back if it is a file */
     cairn_workdir workdir;
     cairn_debugging debugging;
-    jn_state view;         /* the mount view at the old path of `workdir`; `mode` is 0 without one */
+    jn_state view;         /* the mount view of `workdir`; `mode` is 0 without one */
     bool is_copy;          /* the last undo was the first in a copy of the journal */
     bool has_undone;       /* in this process */
-    jn_listing alias_logs; /* after an undo: the logs since its snapshot that give nodes other inodes */
+    jn_listing alias_logs; /* the logs since the restored snapshot that give nodes new inodes */
 
     pthread_mutex_t syncing; /* for syncing, pruning and undoing; it is taken before `lock` */
     pthread_mutex_t lock;    /* for the rest */
@@ -171,14 +173,14 @@ struct cairn_journal {
     jn_table aliased;            /* inodes that have had several names in this launch */
     jn_table threads;            /* that have a JN_PROCESS entry in the segment */
     cairn_error cannot_record;   /* why calls may go unseen, for as long as the program runs */
-    cairn_error halt;            /* why a call was not allowed; it is constant once `is_halted` is set */
+    cairn_error halt;            /* why the journal has halted; constant from then on */
     atomic_bool is_halted;
 
     jn_named_list moved;       /* the newest names that this rank has given to nodes */
     jn_table moved_by_inode;   /* the index in `moved`, plus 1 */
     bool has_unlisted;         /* some change is missing in `unsynced` */
     bool has_new_calls;        /* since the last cairn_journal_sync_all */
-    atomic_bool has_lost_data; /* `halt` says why; a later sync would succeed without the lost data */
+    atomic_bool has_lost_data; /* `halt` says why; a later sync would not notice it */
 
     jn_mapped *mapped; /* at the last cut, until they are saved */
     size_t mapped_count, mapped_capacity;
@@ -187,22 +189,23 @@ struct cairn_journal {
     jn_deleted *deleted; /* during a cut */
     size_t deleted_count, deleted_capacity;
 
-    jn_ahead ahead; /* of this rank */
+    jn_ahead ahead; /* what the last rollback has left in place, for this rank */
     jn_neighbours neighbours;
 
     jn_temporary temporary;
     jn_scratch_items numbered; /* the paths whose inodes the next snapshot notes */
     jn_sharing *sharing;       /* of a script or a step, and else NULL */
 
+    /* The thread serves calls; it is told to end; changes wait for the release of a cut. */
     bool is_watching, is_closing, is_holding;
-    bool keeps_open_files; /* of the present cut */
+    bool keeps_open_files; /* the release of the present cut links the open files */
     cairn_error overtaken; /* the result of cairn_journal_confirm */
-    bool keeps_channel;    /* between two watches of its own process */
+    bool keeps_channel;    /* the channel stays open between watches, for --undo-files */
     cairn_worker worker;
     int wake; /* an eventfd */
     jn_channel channel;
     jn_caller_cache caller;
-    pid_t waiting; /* the thread whose call is being recorded, if these are its counters */
+    pid_t waiting; /* the thread whose call is being recorded, if `counters` are its own, or 0 */
     jn_counters counters;
     jn_call *held; /* the calls that must wait */
     size_t held_count, held_capacity;
@@ -215,8 +218,8 @@ struct cairn_journal {
     char *data;              /* JN_PAYLOAD_BYTES, for the digest of a write */
 };
 
-/* A call that is being decoded and recorded. The functions that take it do nothing once it has
- * failed or must wait. A call that has waited is decoded again, with a new request. */
+/* A call that is being decoded and recorded. It gets no further entries once it has failed or must
+ * wait. A call that has waited is decoded again, with a new request. */
 typedef struct jn_request {
     cairn_journal *journal;
     const jn_call *call;
@@ -278,9 +281,10 @@ void jn_drop_cancelled_call(cairn_journal *journal, pid_t thread);
 bool jn_answer_grants(cairn_journal *journal, const jn_call *call);
 /* After a call has been recorded: answers it with a grant, if it asks for one and may have it. */
 bool jn_open_grant(cairn_journal *journal, const jn_call *call);
-/* Before any other record of the file; NULL stands for all. */
+/* Closes the grants of a file, as must be done before any other record of it. NULL stands for
+ * all. */
 void jn_close_grants(cairn_journal *journal, const jn_known *file);
-/* Closes those that are unused since the last call. Returns whether there are others. */
+/* Closes the grants that were not used since it last looked. Returns whether any was used. */
 bool jn_close_idle_grants(cairn_journal *journal);
 /* The segment ends. The program is stopped or gone. */
 void jn_end_grants(cairn_journal *journal);
@@ -326,7 +330,7 @@ void jn_end_use(cairn_journal *journal, const jn_location *location);
 void jn_warn_of_lost_directory(jn_request *request, int directory, uint64_t address);
 /* It opens an existing file for writing, with these flags. */
 void jn_announce_open(cairn_journal *journal, const jn_location *location, uint64_t flags);
-/* For the check of an undo, which jn_neighbours_forget ends. */
+/* The check of an undo asks these three. jn_neighbours_forget then drops what they have read. */
 bool jn_is_used_by_others(cairn_journal *journal, const char *path);
 jn_interest jn_interest_of_others(cairn_journal *journal, const char *path);
 bool jn_is_being_written(cairn_journal *journal, const char *path, const jn_state *seen);
@@ -359,7 +363,8 @@ bool jn_refuse_truncation(jn_request *request, const jn_location *location);
 void jn_before_new_end(jn_request *request, const jn_location *location);
 /* What is at this location is about to be opened. */
 void jn_before_fifo(jn_request *request, const jn_location *location);
-/* At a cut: the journal does not see what a script without steps opens for reading. */
+/* At a cut, the part becomes an owner of a FIFO that it has open. The journal does not see what a
+ * script without steps opens for reading. */
 void jn_note_open_fifo(cairn_journal *journal, const jn_location *location);
 void jn_before_second_name(jn_request *request, const jn_location *from, const jn_location *to);
 void jn_before_bind(jn_request *request, int fd, uint64_t pointer, uint32_t bytes);

@@ -13,7 +13,11 @@
  *      and reports errors only since Linux 5.8.
  *
  * Many files are synced as a group: on a local disk by one sync of the file system, and elsewhere
- * by several threads, since the clients of FUSE and of some others ignore such a sync. */
+ * by several threads, since the clients of FUSE and of some others ignore such a sync.
+ *
+ * The recorder's `known` are the nodes that the rank has changed since the last cut. Such a node
+ * `is_touched` if its contents were changed, `has_mode` if its mode was recorded, `is_removed` if
+ * it has lost its last name, and `is_kept` if the journal has a hard link to it. */
 #include "foundation/base/fail.h"
 #include "foundation/os/thread.h"
 #include "transparent/journal/state.h"
@@ -117,7 +121,8 @@ void jn_follow_removal(cairn_journal *journal, const jn_state *state)
     if (known == NULL && (S_ISDIR(state->mode) || state->links <= 1)) { /* the journal has a copy */
         set_name(journal, state, "", true);
     } else if (known != NULL && known->is_kept && is_at(&journal->disk.files, link, state->inode, &kept)) {
-        set_name(journal, state, link, kept.links <= 2); /* this one, and the name that it is losing */
+        /* Two links are the journal's, and the name that the node is losing. */
+        set_name(journal, state, link, kept.links <= 2);
     }
 }
 
@@ -153,6 +158,8 @@ static bool needs_no_sync(const cairn_journal *journal, const jn_known *known)
     return known->is_removed || (known->is_kept && (is_unchanged || has_no_name));
 }
 
+/* If the segment was given up (`is_broken`), changes may have gone unrecorded, and the list is
+ * incomplete. */
 void jn_list_unsynced(cairn_journal *journal)
 {
     journal->has_unlisted |= journal->writer != NULL && journal->writer->is_broken;
@@ -333,7 +340,9 @@ static void *sync_share(void *argument)
         const jn_named node = g->journal->unsynced.items[g->next++];
         const int failure = sync_node(g, &node);
 
-        if (failure != 0) { /* even after another thread's failure, since only this one may lose data */
+        if (failure != 0) {
+            /* This counts even after another thread's failure, since only this one may have lost
+             * data. */
             g->status = jn_fail_sync(g->journal, failure, node.path, g->error);
         }
     }

@@ -79,7 +79,7 @@ typedef struct jn_turn {
     bool is_wanted;      /* another call waits for it, or one of another rank may */
     double since, due;   /* the start of its phase, and its next look */
     unsigned long_waits; /* how often it has waited for LONG_WAIT */
-    uint64_t ticks;      /* of its thread in user mode at the first look, plus 1; 0 before that look */
+    uint64_t ticks;      /* its thread's user time at the first look, plus 1; 0 before that */
     watched_name names[JN_NAMES_MAX];
     size_t name_count;
     announcement announced;
@@ -126,7 +126,8 @@ static void forget_names(jn_turn *turn)
 
 /* ---------------------------------------------------------------- other ranks and parts */
 
-/* Whether no other rank or part of the run can make a call, so that the cells need no locks. */
+/* Whether no other rank or part of the run can make a call, so that the cells need no locks. A
+ * script `is_alone` if it had no running step at its last cut. */
 static bool is_only_journal(const cairn_journal *journal)
 {
     return journal->options.ranks == 1 && (journal->sharing == NULL || journal->sharing->is_alone);
@@ -212,6 +213,7 @@ static void look_for_ended_holder(const cairn_journal *journal, jn_turn *turn)
     }
 }
 
+/* Whether this host was the first to use the cells. The first one that asks makes HOST_NAME. */
 static bool is_first_host(const cairn_journal *journal)
 {
     char path[CAIRN_PATH_BYTES];
@@ -365,7 +367,7 @@ static bool has_moved_on(jn_turn *turn, jn_whereabouts found, uint64_t ticks)
 }
 
 /* Ends the turn if its call is over. It relies on has_moved_on's guess only if another call may be
- * waiting. */
+ * waiting. A call is also over if all its names show their effects. */
 static void look_for_result(cairn_journal *journal, jn_turn *turn)
 {
     uint64_t ticks = UINT64_MAX;
@@ -483,6 +485,7 @@ static bool queue_up(cairn_journal *journal, const jn_turn *turn)
     return is_behind;
 }
 
+/* Returns whether the call has its turn now. Otherwise it plans the next try. */
 static bool try_turn(cairn_journal *journal, jn_turn *turn)
 {
     if (turn->phase == RECORDING) {
@@ -543,7 +546,9 @@ static uint64_t key_of(cairn_journal *journal, const char *path, const jn_state 
     return turns->is_by_path ? disk->files.digest(path, strlen(path)) : state->inode;
 }
 
-/* Adds to the turn what the call needs of each name, and of the regular file that has the name. */
+/* Adds to the turn what the call needs of each name. It needs the regular file that has the name
+ * too, if its record reads that file's old size or bytes (`reading`). A call that moves a directory
+ * needs all cells exclusively, and one whose path leads nowhere shares them all. */
 static void find_needs(cairn_journal *journal, const jn_intent *intent, jn_turn *turn)
 {
     const jn_disk *disk = &journal->disk;

@@ -18,11 +18,13 @@
 struct jn_request;
 
 typedef struct jn_turns {
-    struct jn_turn *items; /* in the order of their arrival; a thread has one, beside a cancelled one */
+    /* These are in the order of their arrival. A thread has at most one, beside a cancelled one. */
+    struct jn_turn *items;
     size_t count, capacity;
-    enum { JN_LOCKS_UNTRIED, JN_LOCKS_WORK, JN_LOCKS_FAIL } locks; /* which keep other ranks out */
-    uint64_t remote_device;                                        /* of the last file on a network file system */
-    bool is_by_path; /* that device has no inode numbers that all hosts agree on */
+    /* Whether the locks that keep other ranks out have been found to work. */
+    enum { JN_LOCKS_UNTRIED, JN_LOCKS_WORK, JN_LOCKS_FAIL } locks;
+    uint64_t remote_device; /* of the last file on a network file system */
+    bool is_by_path;        /* that device has no inode numbers that all hosts agree on */
 } jn_turns;
 
 typedef enum jn_scope {
@@ -42,7 +44,8 @@ typedef struct jn_intent {
 /* Returns whether the look was taken in the call's turn. Otherwise the request must wait, and is to
  * be decoded again once jn_try_turn has succeeded. */
 bool jn_ask_for_turn(struct jn_request *request, const jn_intent *intent);
-/* The same for a change of an open file. `location` has a path if the record needs that. */
+/* The same for a change of an open file. `location` has a path if the record needs that. `reading`
+ * says whether the record reads the file's old size or bytes. */
 bool jn_ask_for_file(struct jn_request *request, const jn_location *location, const jn_target *file,
                      jn_reading reading);
 /* Whether the thread's call waits for its turn, or has it and is not yet resumed. */
@@ -64,7 +67,7 @@ void jn_end_cancellation(cairn_journal *journal, pid_t thread, bool is_restarted
 /* Ends the turns whose result can be seen, or all resumed ones if the program is stopped or
  * gone. */
 void jn_finish_turns(cairn_journal *journal, bool all);
-/* The same for those that are due for a look. */
+/* Looks at the resumed calls that are due for it, and ends the turns of those that are over. */
 void jn_review_turns(cairn_journal *journal);
 /* When that or jn_try_turn is due next, by cairn_monotonic; INFINITY if there is no turn. */
 double jn_turns_due(const cairn_journal *journal);

@@ -69,10 +69,13 @@ cairn_status jn_stop_writers(const jn_sources *sources, uint64_t boot, cairn_err
     bool must_wait = false;
 
     for (size_t i = 0; i < sources->count; i++) {
+        /* Only a source that was left open, and that is still to be undone, can have writers. */
         if (sources->items[i].is_ended || sources->uses[i] != JN_USE_ALL) {
             continue;
         }
-        if (sources->headers[i].boot == boot) { /* the undo must not rest on entries that may yet be lost */
+        /* If this host has written the source, it is synced now. The undo must not rest on entries
+         * that may yet be lost. */
+        if (sources->headers[i].boot == boot) {
             (void)jn_sync_path(jn_path(path, jn_source_directory(sources, i), sources->origins[i].name));
         }
         must_wait |= sources->headers[i].pid_space != here;

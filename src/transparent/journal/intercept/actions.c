@@ -124,7 +124,8 @@ bool jn_actions_answer(const jn_channel *channel, const jn_call *call)
     if (address != 0) {
         set(signal, action);
     }
-    if (!jn_channel_complete(channel, call, 0)) { /* a signal has come, and the thread will call again */
+    /* If a signal has ended the wait, the thread will call again, and must find the old action. */
+    if (!jn_channel_complete(channel, call, 0)) {
         set(signal, before);
     }
     return true;

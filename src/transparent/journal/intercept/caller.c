@@ -133,6 +133,7 @@ pid_t jn_process_of(pid_t thread)
     return process;
 }
 
+/* The states are those of ps: R runs, S sleeps, T is stopped, and Z has ended. */
 jn_whereabouts jn_find_thread(pid_t thread, int number, const uint64_t arguments[static 6], uint64_t *user_ticks)
 {
     enum { STATE = 3, USER_TICKS = 14 }; /* fields of proc_pid_stat(5) */

@@ -55,7 +55,7 @@ const char *jn_link_of(char link[static JN_LINK_BYTES], pid_t thread, int fd);
 
 /* A *location* is where a path of the caller leads. */
 typedef struct jn_location {
-    char *path;               /* absolute, without links before its end; NULL if the node has lost its name */
+    char *path;               /* absolute, with no link before its end; NULL without a name */
     jn_state state;           /* of what is there; its mode is 0 if the name is free */
     jn_state directory;       /* of the directory that has the name, if `link` is empty */
     int fd;                   /* keeps the node open, if `link` is not empty */

@@ -9,7 +9,10 @@
  *   HAS_NO_FILTER  Neither way works, so the changes of files cannot be recorded.
  *
  * The tracer may also run beside a listener, only to restart calls that a signal would make
- * fail. */
+ * fail.
+ *
+ * `opener` is the journal's process, and `first` the one that has attached. They are the same if
+ * the process *watches itself*, as with --undo-files. */
 #include "transparent/journal/intercept/channel.h"
 
 #include "foundation/base/fail.h"
@@ -47,7 +50,7 @@ typedef struct addition {
 
 #define NOTIF_RECV      _IOWR('!', 0, jn_call)
 #define NOTIF_SEND      _IOWR('!', 1, response)
-#define NOTIF_ID_VALID  _IOR('!', 2, uint64_t) /* the number of Linux 5.0, which later ones accept */
+#define NOTIF_ID_VALID  _IOR('!', 2, uint64_t) /* as in Linux 5.0; later ones accept it */
 #define NOTIF_ADDFD     _IOW('!', 3, addition)
 #define NOTIF_SET_FLAGS _IOW('!', 4, uint64_t)
 #define ADDFD_SEND      2 /* Linux 5.14 */
@@ -207,7 +210,8 @@ static int start_tracer(jn_channel *channel)
     return failure;
 }
 
-/* No call comes through the tracer before its answer. Returns 0 or an errno. */
+/* Sends the tracer a request (filter.h), and waits for its answer, which no stopped call can
+ * overtake. Returns 0 or an errno. */
 static int ask_tracer(const jn_channel *channel, uint32_t request, pid_t process)
 {
     jn_call message = {.thread = process, .flags = request, .arguments = {(uint64_t)channel->opener}};
@@ -272,7 +276,8 @@ bool jn_channel_receive(jn_channel *channel, int events, jn_call *call)
     if (channel->listener < 0 && recv(channel->tracer, call, sizeof *call, 0) == sizeof *call) {
         return true;
     }
-    if (channel->listener < 0 || (events & POLLHUP) != 0) { /* all processes are gone, or the tracer is */
+    if (channel->listener < 0 || (events & POLLHUP) != 0) {
+        /* All processes are gone, or the tracer is. */
         cairn_close(&channel->listener);
         end_tracer(channel);
     }

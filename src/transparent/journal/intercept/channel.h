@@ -36,7 +36,7 @@ typedef struct jn_channel {
     pid_t tracer_pid;
     bool is_tracer_child;
     pid_t opener;    /* the journal's process */
-    bool has_warned; /* that a process's calls cannot be restarted */
+    bool has_warned; /* that signals may make a process's calls fail */
     pid_t first;     /* the process that has attached */
 
     /* memory.h */
@@ -44,8 +44,8 @@ typedef struct jn_channel {
     jn_lent_memory *lent;
     size_t lent_count, lent_capacity;
     jn_peeks peeks;
-    bool was_denied;      /* a read, during the present call */
-    cairn_error obstacle; /* why no further change of a file may be made on this host */
+    bool was_denied;      /* a read of memory was denied during the present call */
+    cairn_error obstacle; /* why no further change of a file may be made */
 } jn_channel;
 
 cairn_status jn_channel_open(jn_channel *channel, const char *tools, cairn_error *error);

@@ -9,7 +9,8 @@
  *
  * IF(false, call) yields a number that never matches, and so turns a rule off without changing any
  * distance. A *mark* is a constant in the upper half of an argument, which the kernel ignores. By a
- * mark the agent lets one of its own calls pass (image/grants.h). */
+ * mark the agent lets one of its own calls pass (image/grants.h). An *arrival* is a call that may
+ * give a descriptor another file, which agents with grants must know. */
 #include "transparent/journal/intercept/filter.h"
 
 #include "foundation/arch/lookups.h"
@@ -27,7 +28,7 @@
 #include <unistd.h>
 
 /* The oldest supported headers lack these. */
-#define FLAG_SPEC_ALLOW    (1U << 2) /* the filter is no sandbox, so it need not slow the processor down */
+#define FLAG_SPEC_ALLOW    (1U << 2) /* no sandbox, so the processor need not be slowed down */
 #define FLAG_NEW_LISTENER  (1U << 3)
 #define FLAG_WAIT_KILLABLE (1U << 5)
 #define RETURN_USER_NOTIF  0x7fc00000U
@@ -35,19 +36,20 @@
 #define LOAD(field)     BPF_STMT(BPF_LD | BPF_W | BPF_ABS, offsetof(struct seccomp_data, field))
 #define IS(value, y, n) BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, value, y, n)
 #define HAS(bits, y, n) BPF_JUMP(BPF_JMP | BPF_JSET | BPF_K, bits, y, n)
-#define STOP            BPF_STMT(BPF_JMP | BPF_JA, 0) /* jumps to the last rules; `install` sets the distance */
+/* STOP jumps to the last rules, and `install` sets the distance. */
+#define STOP            BPF_STMT(BPF_JMP | BPF_JA, 0)
 #define ALLOW           BPF_STMT(BPF_RET | BPF_K, SECCOMP_RET_ALLOW)
 #define ABSENT          BPF_STMT(BPF_RET | BPF_K, SECCOMP_RET_ERRNO | ENOSYS)
 #define ALWAYS(call)    IS(call, 0, 1), STOP
 #define RULE(call)      ALWAYS(call),
-#define IF(is_on, call) ((is_on) ? (call) : CAIRN_ARCH_NO_CALL) /* no call with that bit gets so far */
+#define IF(is_on, call) ((is_on) ? (call) : CAIRN_ARCH_NO_CALL) /* an early rule stops that bit */
 #define LOAD_MARK(n)    BPF_STMT(BPF_LD | BPF_W | BPF_ABS, offsetof(struct seccomp_data, args[n]) + 4)
 #define ARRIVAL(call)   ALWAYS(IF(stops_arrivals, call)),
 #define LOOKUP(call)    ALWAYS(IF(stops_lookups, call)),
 #define WRITES          (O_WRONLY | O_RDWR | O_CREAT | O_TRUNC)
 
-/* `action` is what a stop means. `stops_queries` includes the calls of rt_sigaction that only
- * read. */
+/* `action` is what a stop means. `stops_queries` includes the calls of rt_sigaction that only read.
+ * It is set for the journal's own process, which has no agent and so needs no arrivals. */
 static int install(uint32_t action, unsigned flags, bool stops_queries, bool stops_vforks, jn_reads reads)
 {
     const bool stops_arrivals = action == RETURN_USER_NOTIF && !stops_queries;
@@ -85,8 +87,8 @@ static int install(uint32_t action, unsigned flags, bool stops_queries, bool sto
             LOAD_MARK(0), IS(CAIRN_MARK_AGENT, 3, 0), LOAD(args[1]), IS(0, !stops_queries, 0), STOP, ALLOW,
         ALWAYS(IF(stops_vforks, CAIRN_ARCH_SYS_VFORK)), ALWAYS(IF(stops_vforks, CAIRN_SYS_CLONE3)),
         IS(IF(stops_vforks, SYS_clone), 0, 4), LOAD(args[0]), HAS(CLONE_VFORK, 0, 1), STOP, ALLOW,
-        /* io_uring changes files without system calls. Libraries do without, as on an old
-         * kernel. */
+        /* io_uring changes files without system calls, so it gets ENOSYS. Libraries then do without
+         * it, as on an old kernel. */
         IS(CAIRN_SYS_IO_URING_SETUP, 0, 1), ABSENT,
         ALWAYS(SYS_splice), JN_FILE_CALLS(RULE)
         IS(IF(stops_arrivals, SYS_recvmsg), 0, 4), LOAD_MARK(0), IS(CAIRN_MARK_AGENT, 1, 0), STOP, ALLOW,

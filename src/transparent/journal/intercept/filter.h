@@ -9,10 +9,12 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#define JN_FICLONE      0x40049409 /* linux/fs.h cannot be included beside the C library's headers */
+/* linux/fs.h, which has these, cannot be included beside the C library's headers. */
+#define JN_FICLONE      0x40049409
 #define JN_FICLONERANGE 0x4020940d
 
-/* The calls that are always stopped, and that never wait for a pipe or a socket. */
+/* The calls that are stopped whatever they ask for, and that never wait for a pipe or a socket.
+ * Only a mark lets one pass (filter.c). */
 /* clang-format off */
 #define JN_FILE_CALLS(X)                                                                                               \
     X(SYS_pwrite64) X(SYS_pwritev) X(SYS_copy_file_range) X(SYS_io_submit) X(CAIRN_SYS_IO_URING_ENTER)                 \
@@ -52,8 +54,9 @@ enum {
     JN_REPEAT,        /* let it take its signals, and then begin the call again */
     JN_COMPLETE,      /* let its call return arguments[0] without being made */
     JN_TRACE,         /* report the calls of this process and its descendants */
-    JN_RESTART_CALLS, /* keep signals from failing the calls of this process that wait for the listener */
-    JN_FOLLOW_FORK    /* the same for the next child of this thread of process arguments[0], and its descendants */
+    JN_RESTART_CALLS, /* keep signals from failing this process's calls at the listener */
+    /* The same for the next child of this thread of process arguments[0], and its descendants. */
+    JN_FOLLOW_FORK
 };
 
 /* A process sends the journal a request by calling fchmod with a negative descriptor, which names
@@ -64,9 +67,10 @@ static inline bool jn_is_request(const jn_call *call, int request)
 }
 
 #define JN_TRACER_NAME "cairn-tracer"
-/* Its arguments. */
-#define JN_TRACER_DETACH   "detach"   /* continue in an orphan, which first sends its pid as `thread` */
-#define JN_TRACER_FEATURES "features" /* only print cairn_features_lacking(), for a rank that must not fork */
+/* With this argument it continues in an orphan, which first sends its pid as `thread`. */
+#define JN_TRACER_DETACH "detach"
+/* With this one it only prints cairn_features_lacking(), for a rank that must not fork. */
+#define JN_TRACER_FEATURES "features"
 
 /* Which of the calls that change nothing are stopped. */
 typedef enum jn_reads {

@@ -20,7 +20,8 @@
 _Static_assert(BEFORE_FORK != CAIRN_INTRODUCTION && BEFORE_FORK != CAIRN_GRANTS_REQUEST,
                "each request to the journal has a number of its own");
 
-/* fork holds the locks of malloc in its system call, which therefore must not wait for a thread. */
+/* Runs before each fork, and sends the journal a request. The fork itself is not stopped: it holds
+ * the locks of malloc, which the journal's thread would need. */
 static void announce_fork(void)
 {
     const int error_number = errno;

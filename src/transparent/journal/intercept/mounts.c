@@ -95,6 +95,7 @@ static bool is_transient(pid_t thread, const char *link)
     return (type == CAIRN_FS_TMPFS || is_in_memory(thread, device)) && !is_own_device(device);
 }
 
+/* A count of 0 links tells the callers that the node needs no entry. */
 void jn_find_across_mounts(const jn_files *files, pid_t thread, const char *link, jn_location *location)
 {
     char shown[CAIRN_PATH_BYTES] = "";
@@ -105,6 +106,8 @@ void jn_find_across_mounts(const jn_files *files, pid_t thread, const char *link
     }
 }
 
+/* ENOLINK: this process has the file system, but may not search a directory above the node. EXDEV
+ * stands for any other cause. */
 int jn_why_unreachable(const char *link, const jn_location *location)
 {
     char shown[CAIRN_PATH_BYTES] = "";

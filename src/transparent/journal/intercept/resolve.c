@@ -168,7 +168,8 @@ static int begin_at(walk *w, const char *link)
     if (w->fd >= 0) {
         return 0;
     }
-    return errno == EACCES ? EPERM : errno; /* /proc hides the caller, whose call may well succeed */
+    /* EACCES means that /proc hides the caller, whose call may well succeed. */
+    return errno == EACCES ? EPERM : errno;
 }
 
 /* Continues with `text`, and then with what was left. */
@@ -281,7 +282,8 @@ static bool look_as_caller(pid_t thread, int directory, const char *text, size_t
 }
 
 /* Finds the directory of `text` without a walk: if that has led to it before and still does, and if
- * it is still at its path. */
+ * it is still at its path. disk->reached is the one that was checked for the present call
+ * already. */
 static const jn_directory *reach_again(jn_disk *disk, pid_t thread, int directory, const char *text)
 {
     const size_t length = directory_length(text);

@@ -6,7 +6,11 @@
  *   TURNS    A turn locks the cells that it needs, shared or exclusively.
  *   WISHES   A turn that has failed locks the cell that it lacked. New turns then let it go first.
  *   HOLDERS  A step locks the byte with its number while it holds or awaits a turn, so that others
- *            can tell whom they are waiting for. */
+ *            can tell whom they are waiting for.
+ *
+ * The clocks of most changes are in further files, one for each *group* of neighbouring cells. Only
+ * a *far-reaching* change, which frees a name or an inode or concerns a directory, writes to this
+ * common file, which every turn reads. */
 #include "transparent/journal/store/cells.h"
 
 #include "foundation/os/file.h"
@@ -99,6 +103,8 @@ bool jn_cells_are_at(const jn_cells *cells, const char *path)
     return stat(path, &named) == 0 && named.st_ino == opened.st_ino;
 }
 
+/* Opens the file anew, and locks the step's byte in HOLDERS. Step 0 stands for a script, or for a
+ * run without steps, and has no byte. */
 static int open_cells(jn_cells *cells, const char *path)
 {
     const struct flock holder = {.l_type = F_RDLCK, .l_start = (off_t)HOLDERS + cells->step, .l_len = 1};

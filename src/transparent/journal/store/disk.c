@@ -97,7 +97,7 @@ static uint32_t type_of(const char *directory)
     return type;
 }
 
-/* Open MPI calls it ompi.HOST.UID. */
+/* Open MPI calls its session directory ompi.HOST.UID. */
 bool jn_is_session(const char *name, size_t length)
 {
     char end[16];
@@ -128,7 +128,8 @@ static bool was_read(const struct statx *about)
     return used.tv_sec != changed.tv_sec ? used.tv_sec > changed.tv_sec : used.tv_nsec > changed.tv_nsec;
 }
 
-/* Whether a lingering file has this path, which the check of an undo must not see. */
+/* Whether a lingering file has this path, which the check of an undo must not see. disk->unseen
+ * lists such files, and those without an inode there do not count. */
 static bool is_unseen(const jn_disk *disk, const char *path)
 {
     const jn_ahead_node *node = disk != NULL && disk->unseen != NULL ? jn_ahead_find_hidden(disk->unseen, path) : NULL;
@@ -173,7 +174,8 @@ static bool is_descriptor(const char *path)
 
 /* Whether a fresh look must first open the path's directory, which makes NFS check its cached
  * names. A local file system needs no such thing, and on FUSE it costs a request and refreshes
- * nothing. */
+ * nothing. But the type is known only for a remembered directory, and an undo that distrusts the
+ * caches (`revalidates`) always refreshes. */
 static bool needs_refresh(const jn_disk *disk, const char *path)
 {
     const jn_directory *parent = jn_directory_of(disk, path);
@@ -214,7 +216,8 @@ static int look(void *context, const char *path, bool fresh, jn_state *state)
     int failure = examine(at.directory, at.rest, flags, fresh, state);
     const bool may_wait = fresh && context != NULL;
 
-    /* After a wait the name is looked up again, until it leads to the same inode twice. */
+    /* During an undo, a name that may come from an outdated cache causes a wait (stale_names.c). It
+     * is then looked up again, until it leads to the same inode twice. */
     while (failure == 0 && may_wait && jn_await_stale_name(context, at.directory, at.rest, state)) {
         const uint64_t inode = state->inode;
 
@@ -234,6 +237,7 @@ static int look(void *context, const char *path, bool fresh, jn_state *state)
         state->inode ^= digest(target, length < 0 ? 0 : (size_t)length);
     }
     state->mode = failure == 0 ? state->mode : 0;
+    /* An undo makes the directory readable for now (permissions.c). */
     if (context != NULL && S_ISDIR(state->mode) && (~state->mode & (S_IRUSR | S_IXUSR)) != 0) {
         (void)jn_lend_permissions(context, path, state->mode);
     }
@@ -245,6 +249,8 @@ int jn_look(const char *path, jn_state *state)
     return look(NULL, path, false, state);
 }
 
+/* A file system is JN_REMOTE, and then JN_BY_PATH if each client invents its own inode numbers. Or
+ * it is a disk that other hosts cannot reach (JN_PRIVATE), and then perhaps JN_IN_MEMORY. */
 static int classify(void *context, const char *path, uint32_t *flags)
 {
     const jn_disk *disk = context;
@@ -262,6 +268,7 @@ static int classify(void *context, const char *path, uint32_t *flags)
     return failure;
 }
 
+/* Records in the journal that this host has this local disk, so that others can recognise it. */
 static int note_disk(void *context, const char *path)
 {
     return cairn_disk_note(((const jn_disk *)context)->run_journal, path);
@@ -399,6 +406,7 @@ static int resize(void *context, const char *path, uint64_t size)
     return failure != 0 ? failure : result_of(ftruncate(disk->fd, (off_t)size));
 }
 
+/* During an undo, a directory that this would make unreadable gets the mode only at the end. */
 static int set_mode(void *context, const char *path, uint32_t mode)
 {
     SPOT(at, path);

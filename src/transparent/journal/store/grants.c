@@ -7,7 +7,10 @@
  * returns two entries instead: one for the run from 0 to 300, and one for the *pending* write.
  *
  * The program can overwrite the table, and it is never synced, so nothing in it is trusted. If a
- * grant does not fit its entry, the reader returns the entry as it is. */
+ * grant does not fit its entry, the reader returns the entry as it is.
+ *
+ * A grant has two *sides*, or copies, of its newest run. The agent fills one, and then switches to
+ * it by a bit of `state`. A *seal* is a checksum of runs here. */
 #include "transparent/journal/store/grants.h"
 
 #include "foundation/base/fail.h"

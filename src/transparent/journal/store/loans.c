@@ -4,7 +4,8 @@
  * Each copy that might serve is *offered*, by the inode of its file. When the segment first saves
  * bytes of that file, it syncs the copy's pack and keeps it by a hard link. For each entry it then
  * reads the same range from the copy, and stores a reference only if the bytes are equal. After any
- * failure the entry simply keeps its payload. */
+ * failure the entry simply keeps its payload. A reference has the pack's inode as its `digest`, and
+ * the start of the copy as its `size`. */
 #include "transparent/journal/store/loans.h"
 
 #include "foundation/base/array.h"

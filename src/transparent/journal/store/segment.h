@@ -48,8 +48,8 @@
 #define JN_MAGIC   "CAIRNJNL"
 #define JN_FENCES  "fences" /* with CAIRN_DROPPED_SUFFIX */
 
-/* A writer looks for its fence if it has not for this many seconds. An undo waits a little
- * longer. */
+/* A commit looks for the fence if the last look is older than this many seconds. An undo waits a
+ * little longer. */
 #define JN_FENCE_SECONDS 0.2
 
 /* The flags of a header. */
@@ -71,7 +71,7 @@ typedef struct jn_header {
     uint64_t generation, attempt;
     uint64_t rank;
     uint64_t durable;         /* the file was synced up to here, so nothing before is torn */
-    uint64_t boot, pid_space; /* of the writer: cairn_place_host, cairn_place */
+    uint64_t boot, pid_space; /* ids of the writer's booted host, and of its PID namespace */
     char host[432];
     uint64_t mount; /* cairn_fs_mount_id of the directory; 0 in older journals */
     uint64_t check;
@@ -151,7 +151,7 @@ void jn_writer_gather(jn_writer *writer, bool gathers);
 void jn_writer_flush(jn_writer *writer);
 /* Records a process that is about to change files, so that an undo on this host can end it. */
 void jn_writer_add_process(jn_writer *writer, int64_t pid);
-/* Sets flags in the header, durably. These three return 0 or an errno. */
+/* Sets flags in the header, durably. This and the next two return 0 or an errno. */
 int jn_writer_mark(jn_writer *writer, uint32_t flags);
 /* These two give a segment up, so that no undo passes it. The first also drops all later
  * entries. */

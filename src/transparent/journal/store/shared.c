@@ -26,8 +26,9 @@
 #include <stdio.h>
 #include <unistd.h>
 
-/* Locks the file as well as its file system allows. Returns whether no append can now come before
- * the truncation. */
+/* Locks the file as well as its file system allows. That keeps out ALL other processes, or only
+ * those that take a lock too (LOCKERS), or only other RUNS of Cairn. Returns whether no append can
+ * now come before the truncation. */
 static bool keep_others_out(const jn_disk *disk, int fd, const char *path)
 {
     switch (cairn_appenders_exclude(fd, 0)) {

@@ -22,7 +22,8 @@
 #define WAITS_MAX     8
 #define SSHFS_SECONDS 22
 
-/* Waits if the inode has been seen before. Returns whether it has waited. */
+/* Waits for disk->cache_seconds, the age that the caches may reach, if the inode has been seen
+ * before. Returns whether it has waited. */
 static bool await_second_name(jn_disk *disk, const jn_state *state)
 {
     const uint32_t names = jn_table_get(&disk->names, state->device, state->inode) + 1;
@@ -51,6 +52,7 @@ bool jn_await_stale_name(jn_disk *disk, int directory, const char *name, const j
 {
     bool has_waited = false;
 
+    /* This is set only while an undo distrusts the caches. */
     if (disk->cache_seconds <= 0) {
         return false;
     }

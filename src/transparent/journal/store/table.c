@@ -212,6 +212,7 @@ static void collect(const char *path, const char *directory, jn_name segment)
     cairn_close(&fd);
 }
 
+/* Stands for this host's /dev/shm, of which a container may have its own. */
 uint64_t jn_grants_domain(void)
 {
     return cairn_place_host() ^ cairn_fs_mount_id(HOST_DIRECTORY);

@@ -5,11 +5,17 @@
  * be made. `put` reports no error: the first failure is remembered, and `commit` returns it.
  *
  * A written entry survives a kill. To survive a crash of the host it must be synced too, which is
- * slow, so `commit` syncs only if the core asks for it, or if the last sync is JN_LEASE old. It
- * also looks for the *fence* of a later undo. A rank that was taken for dead finds that, and can
- * change no more files.
+ * slow. So after the first time, `commit` syncs only if the core asks for it, or if the last sync
+ * is JN_LEASE (10 s) old. It also looks for the *fence* of a later undo, if it has not done so for
+ * JN_FENCE_SECONDS. A rank that was taken for dead finds that, and can change no more files.
  *
- * After its call an entry may be rewritten with the result, at the same log offset. */
+ * After its call an entry may be rewritten with the result, at the same log offset. While the
+ * writer *gathers*, it keeps small records in its `tail`, so that neighbours go out in one
+ * write.
+ *
+ * A segment is *broken* once it has been given up, for lack of space or because a change cannot be
+ * recorded. Its file becomes "broken-G-A-R", which no undo passes. Later entries are dropped, and
+ * `commit` lets the program go on. The writer's `owner` watches the disk space (../space.c). */
 #include "foundation/base/checksum.h"
 #include "foundation/os/dir.h"
 #include "foundation/os/file.h"
@@ -171,6 +177,8 @@ static uint64_t put(void *context, const jn_entry *entry, const void *payload, u
                         .payload_check =
                             cairn_digest_of(entry->payload_bytes > 0 ? payload : "", entry->payload_bytes).low};
 
+    /* If a snapshot's copy of a temporary file has these old bytes, the entry only refers to it,
+     * and loses its payload (loans.h). */
     jn_borrow(writer, &record.entry, payload);
     entry = &record.entry;
     const size_t bytes = entry->payload_bytes;
@@ -184,6 +192,7 @@ static uint64_t put(void *context, const jn_entry *entry, const void *payload, u
         writer->owner.before_saving(writer->owner.context, jn_record_bytes(entry));
     }
     if (is_new) {
+        /* A JN_NAME without a node announces a new name. See announce_sync. */
         writer->ends_in_new_name = entry->kind == JN_NAME && entry->node.volume == 0 && (entry->flags & JN_APPEND) == 0;
         log_offset = writer->end;
         writer->end += jn_record_bytes(entry);
