@@ -133,6 +133,24 @@ static void a_state_keeps_its_meaning(void)
                  "job=3|restarts=0|idle=0|link=2|link=1|lead=0|used=0|longest=0|later=b|jobs=x|later=a|");
 }
 
+static void paths_follow_a_move(void)
+{
+    static const char text[] =
+        "format=1\ncwd=/old\nsbatch=--chdir=/old/a\nscript=/old/b\nargument=/old/c\nlater=/old/d\n";
+    batch_submission submission = {.dir = "/old/D"};
+    cairn_workdir workdir = {.place = "/new", .moves = 1};
+    cairn_strings lines = {0};
+
+    cairn_strings_add(&workdir.names, "/old");
+    CU_ASSERT_EQUAL(fields_parse(FIELDS_OF(&submission), text, "", "submission", NULL), CAIRN_OK);
+    fields_follow_move(FIELDS_OF(&submission), &workdir);
+    fields_list(FIELDS_OF(&submission), 0, &lines);
+    expect_list(&lines, "cwd=/new|dir=/new/D|sbatch=--chdir=/new/a|script=/old/b|argument=/old/c|later=/new/d|");
+    cairn_strings_free(&lines);
+    cairn_workdir_free(&workdir);
+    FIELDS_FREE(&submission);
+}
+
 static void the_stored_sample_is_read(void)
 {
     batch_submission submission = {0};
@@ -251,7 +269,7 @@ UNIT_MAIN("sbatch", {"options end at the script", options_end_at_the_script},
           {"variables are options", variables_are_options},
           {"scripts and signals are checked", scripts_and_signals_are_checked},
           {"fields survive in a script", fields_survive_in_a_script},
-          {"a state keeps its meaning", a_state_keeps_its_meaning},
+          {"a state keeps its meaning", a_state_keeps_its_meaning}, {"paths follow a move", paths_follow_a_move},
           {"the stored sample is read", the_stored_sample_is_read},
           {"dependencies are rewritten", dependencies_are_rewritten}, {"Slurm is understood", slurm_is_understood},
           {"short jobs have time to compute", short_jobs_have_time_to_compute},
