@@ -75,8 +75,9 @@ static bool is_listed(const char *list, const char *name)
 const char *request_value(const cairn_strings *seen, const char *name)
 {
     const char *const item = cairn_strings_find(seen, name);
+    const char *const equals = item != NULL ? strchr(item, '=') : NULL;
 
-    return item != NULL ? strchr(item, '=') + 1 : NULL;
+    return equals != NULL ? equals + 1 : NULL;
 }
 
 void request_set(cairn_strings *seen, const char *name, const char *value)
