@@ -1,5 +1,5 @@
 /* The first half of an undo: reads the journal, and finds out whether the files can be rolled back.
- * None of the program's files is changed yet.
+ * None of the program's files is changed yet, except that a directory may be lent permissions.
  *
  * `load` gives the core the entries of the *sources*: the segments that the ranks have written
  * since the snapshot, and the logs of earlier undos. jn_plan_check (core/plan.h) then compares them
@@ -187,7 +187,7 @@ static bool has_copy(void *context, const char *path)
 
 /* Whether the file at this path may be the run's, although nothing records that the run has made
  * it. An undo may have been interrupted while it made the file anew. Or a program was killed during
- * the creation, and the file is then empty. */
+ * the creation, and the file is then empty. Only the last names are compared. */
 static bool may_be_half_made(const jn_plan *plan, const char *path)
 {
     struct stat about;

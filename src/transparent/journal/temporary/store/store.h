@@ -46,7 +46,7 @@ enum {
 typedef struct jn_scratch_item {
     union {
         struct {
-            uint64_t mode; /* 0: the path was removed */
+            uint64_t mode; /* 0: the path was removed, unless it has JN_ITEM_MAPPED */
             uint64_t flags, size, mtime, ctime;
             uint64_t key; /* identifies the node (jn_identify in proof.h) */
             union {
