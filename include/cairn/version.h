@@ -7,10 +7,10 @@
 CAIRN_API_BEGIN
 
 #define CAIRN_VERSION_MAJOR 0
-#define CAIRN_VERSION_MINOR 4
+#define CAIRN_VERSION_MINOR 5
 #define CAIRN_VERSION_PATCH 0
 
-/* The version of the library that the program runs with, such as "0.4.0". */
+/* The version of the library that the program runs with, such as "0.5.0". */
 const char *cairn_version(void);
 
 CAIRN_API_END

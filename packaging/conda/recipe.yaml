@@ -1,7 +1,7 @@
 # How rattler-build builds Cairn on conda-forge's packages. docs/reference/packages.md says how to use
 # it. packaging/release writes the source and the homepage.
 context:
-  version: "0.4.0"
+  version: "0.5.0"
 
 package:
   name: cairn

@@ -15,7 +15,7 @@ class Cairn(CMakePackage):
 
     license("Apache-2.0")
 
-    version("0.4.0")
+    version("0.5.0")
 
     variant("shared", default=False, description="Build a shared libcairn")
     for family in ("x86_64", "aarch64"):
