@@ -151,6 +151,15 @@ static void paths_follow_a_move(void)
     FIELDS_FREE(&submission);
 }
 
+static void a_line_without_a_value_is_absent(void)
+{
+    cairn_strings lines = {0};
+
+    cairn_strings_add(&lines, "job");
+    CU_ASSERT_PTR_NULL(request_value(&lines, "job"));
+    cairn_strings_free(&lines);
+}
+
 static void the_stored_sample_is_read(void)
 {
     batch_submission submission = {0};
@@ -270,6 +279,7 @@ UNIT_MAIN("sbatch", {"options end at the script", options_end_at_the_script},
           {"scripts and signals are checked", scripts_and_signals_are_checked},
           {"fields survive in a script", fields_survive_in_a_script},
           {"a state keeps its meaning", a_state_keeps_its_meaning}, {"paths follow a move", paths_follow_a_move},
+          {"a line without a value is absent", a_line_without_a_value_is_absent},
           {"the stored sample is read", the_stored_sample_is_read},
           {"dependencies are rewritten", dependencies_are_rewritten}, {"Slurm is understood", slurm_is_understood},
           {"short jobs have time to compute", short_jobs_have_time_to_compute},
