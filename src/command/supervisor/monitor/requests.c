@@ -137,7 +137,8 @@ static void forward(cairn_requests *requests)
                    "the snapshot is requested, but the program's libcairn is too old to confirm it: see `cairn list`");
     } else {
         requests->awaited = requests->sent.snapshots;
-        reply_with(requests, CAIRN_REPLY_PENDING, "the ranks have not reached a safe point, or are still writing");
+        reply_with(requests, CAIRN_REPLY_PENDING,
+                   "the ranks are still writing, are held, or have not reached a safe point");
     }
 }
 
