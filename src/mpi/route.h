@@ -9,6 +9,8 @@
 #define ROUTE_CURE   "; cure: "
 /* The warning of messages that cannot go directly has this, and then a colon and the cause. */
 #define ROUTE_SLOWER "go through the companions, which is slower"
+/* The note on messages that the network has lost has this. They then go directly again. */
+#define ROUTE_AGAIN "are sent again"
 
 typedef enum cairn_route {
     CAIRN_ROUTE_HOST,

@@ -357,7 +357,8 @@ static cairn_status wait_for_events(loop *l)
         return status;
     }
     if (cairn_relay_take_notice(c->relay, notice)) {
-        obstacles_warn(c, strstr(notice, ROUTE_SLOWER) != NULL ? CAIRN_WARNING : CAIRN_NOTE, notice);
+        /* Every notice but this one says that the user gets less than was asked for. */
+        obstacles_warn(c, strstr(notice, ROUTE_AGAIN) != NULL ? CAIRN_NOTE : CAIRN_WARNING, notice);
     }
     if (fds[POLL_REQUESTS].revents != 0) {
         part_read_requests(c);

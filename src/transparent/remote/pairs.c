@@ -139,7 +139,7 @@ static void end_generation(void)
 static void fail_pair(peer *p, const char *cause)
 {
     kept_failed(&pairs.own, &p->pair);
-    warn(p, kept_is_allowed(&pairs.own, &p->pair) ? "are sent again" : ROUTE_SLOWER, cause, false);
+    warn(p, kept_is_allowed(&pairs.own, &p->pair) ? ROUTE_AGAIN : ROUTE_SLOWER, cause, false);
     end_generation();
 }
 

@@ -60,4 +60,11 @@ expect_text "$err" ' 4000[0-9] messages of .*, 312.5 KiB in all' "$what"
 expect_no_text "$err" ' 0 messages' "$what"
 check_trace "$what"
 expect_text "$out" '^messages: 4000[0-9] received' "$what"
+
+what="a log says that the trace lacks a rank's second program"
+echo "- $what"
+fresh
+run "${front[@]}" --trace "${mpirun[@]}" 2 sh -c "$program burst && $program burst"
+expect_code 0 "$what"
+expect_text "$err" 'warning: --trace records only the first MPI program' "$what"
 report
