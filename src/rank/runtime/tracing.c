@@ -55,7 +55,7 @@ void cairn_tracing_restored(cairn_process *p, uint64_t snapshot)
         return;
     }
     if (p->traced != p->incarnation && begin(p) != CAIRN_OK) {
-        cairn_notify(CAIRN_NOTE, "rank %u is not traced any more: %s", p->self, p->error.text);
+        cairn_notify(CAIRN_WARNING, "rank %u is not traced any more: %s", p->self, p->error.text);
         cairn_tracing_end(p);
         return;
     }
