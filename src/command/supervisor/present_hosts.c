@@ -101,7 +101,7 @@ void cairn_supervisor_place(supervisor *s, cairn_launch_plan *plan)
     const bool has_hosts = s->hosts.hostfile != NULL && !options->kind.is_native;
 
     if (s->has_launched && has_hosts && options->layout != NULL && options->layout->renew_hosts != NULL) {
-        options->layout->renew_hosts(options->layout->context);
+        options->layout->renew_hosts(options->layout->context, &s->hosts);
     }
     if (has_hosts && s->hosts_left_out > 0 && can_try_hosts(s) && count_slots(s) < options->ranks) {
         take_back_hosts(s, plan);

@@ -6,7 +6,7 @@
 # The hosts of a hostfile are lost, return and are replaced, between launches and during them. Each
 # launch must use the hosts that the user has then. cluster.changing_nodes does it under Slurm.
 #
-#   changing_hosts.sh [FORM...]    mpirun, hydra, script, run or spellings
+#   changing_hosts.sh [FORM...]    mpirun, hydra, script, run, spellings or last_host
 #
 # SEED=n repeats a test, and ROUNDS=n extends it.
 plain_environment=yes
@@ -125,6 +125,12 @@ during_launch() {
     kill -KILL "${targets[@]}" 2>/dev/null
 }
 
+write_script() {
+    printf '#!/bin/sh\nmpirun --hostfile hosts -n %s sh rank.sh && mpirun --hostfile hosts -n %s uname -n >later\n' \
+        "$ranks" "$ranks" >"$work/job.sh"
+    chmod +x "$work/job.sh"
+}
+
 try_form() {
     local round change
     form=$1 work=$room/$1 file=hosts what="$1, the start" RANDOM=$((seed + 36#$1 % 1000))
@@ -135,9 +141,7 @@ try_form() {
     run) line=(run --transparent --hostfile hosts -n "$ranks" sh rank.sh) ;;
     esac
     mkdir "$work" && rm -f "$room"/down/*
-    printf '#!/bin/sh\nmpirun --hostfile hosts -n %s sh rank.sh && mpirun --hostfile hosts -n %s uname -n >later\n' \
-        "$ranks" "$ranks" >"$work/job.sh"
-    chmod +x "$work/job.sh"
+    write_script
     slots=([fern]=1 [reed]=$((1 + RANDOM % 2)) [moss]=$((1 + RANDOM % 2))) down=() avoided=()
     write_rank && write_hosts
     echo "- $what"
@@ -166,6 +170,26 @@ stop_on() {
     [ "${placed[*]}" = "$1" ] || fail "$what: the ranks run on ${placed[*]}"
     (cd "$work" && "$cairn" stop >/dev/null)
     finish
+}
+
+try_last_host() {
+    local targets
+    form=script work=$room/last_host file=hosts slots=([fern]=2 [reed]=1)
+    mkdir "$work" && rm -f "$room"/down/* && write_script && write_rank && write_hosts
+    what="a step loses its last host, and one that the script had lost is back"
+    stop_on "fern fern reed" ./job.sh
+    touch "$room/down/reed"
+    begin env -C "$work" "$cairn" resume
+    find_ranks
+    mv "$room/down/reed" "$room/down/fern"
+    mapfile -t targets < <(processes_on fern "$pid")
+    kill -KILL "${targets[@]}" 2>/dev/null
+    find_ranks
+    [ "${placed[*]}" = "reed reed reed" ] || fail "$what: the ranks run on ${placed[*]}"
+    ask end
+    finish
+    expect_code 0 "$what"
+    expect_ended_ranks "$out"
 }
 
 # is_refused STATUS MESSAGE COMMAND...
@@ -205,10 +229,10 @@ try_spellings() {
     what="the corrected file" && stop_on "stone stone" resume
 }
 
-[ $# -gt 0 ] || set -- mpirun hydra script run spellings
+[ $# -gt 0 ] || set -- mpirun hydra script run spellings last_host
 for form; do
-    if [ "$form" = spellings ]; then
-        try_spellings
+    if [[ $form == @(spellings|last_host) ]]; then
+        "try_$form"
     elif [ "$form" = hydra ] && ! command -v mpiexec.mpich >/dev/null; then
         left_out "Debian's MPICH is not installed"
     else

@@ -22,8 +22,9 @@ typedef struct cairn_layout {
      * that is called before each launch for which no host is lost. Otherwise NULL. */
     const char *entry_tool;
     void (*renew_job_step)(void *context);
-    /* Before a relaunch: reads the user's hostfile again, and changes the pool. May be NULL. */
-    void (*renew_hosts)(void *context);
+    /* Before a relaunch: reads the user's hostfile again, and changes the pool, also if `hosts`
+     * has lost all of it. May be NULL. */
+    void (*renew_hosts)(void *context, const cairn_hosts *hosts);
     /* Waits for the survey's launcher to exit, and passes on what it has printed. May be NULL. */
     void (*await_survey)(void *context);
     /* Changes the options after the ranks have rolled back in order to run natively. */

@@ -220,24 +220,27 @@ bool translation_renew_hosts(cairn_translation *t)
 
 /* ---------------------------------------------------------------- lost hosts */
 
-/* If no host responds, the launcher is at fault. steps/lost.c tells of a step's losses. */
+/* Hosts that were lost before are tried too, since they may be all that is left. If no host
+ * responds, the launcher is at fault. steps/lost.c tells of a step's losses. */
 bool translation_find_silent(cairn_translation *t)
 {
-    const size_t known = t->present.lost.count;
+    const cairn_nodelist *const given = &t->given.nodes;
     cairn_command command = {0};
-    cairn_nodelist left = {0};
     cairn_nodelist silent = {0};
+    bool is_new = false;
 
-    for (uint32_t i = 0; !t->present.is_allocated && i < t->given.nodes.count; i++) {
-        if (!cairn_present_is_lost(&t->present, t->given.nodes.names[i])) {
-            (void)cairn_nodelist_add(&left, t->given.nodes.names[i]);
-        }
-    }
     t->is_relaxed = true;
-    if (left.count > 1 && translation_reach_command(t, &command) == CAIRN_OK) {
-        cairn_reach_find_silent(t->request->launcher, &command, &left, &silent);
+    if (!t->present.is_allocated && given->count > 1 && translation_reach_command(t, &command) == CAIRN_OK) {
+        cairn_reach_find_silent(t->request->launcher, &command, given, &silent);
     }
-    for (uint32_t i = 0; silent.count < left.count && i < silent.count; i++) {
+    for (uint32_t i = 0; silent.count < given->count && i < silent.count; i++) {
+        is_new = is_new || !translation_avoids(t, silent.names[i]);
+    }
+    if (is_new) {
+        cairn_strings_free(&t->present.lost);
+        t->present.are_hosts_tried = true;
+    }
+    for (uint32_t i = 0; is_new && i < silent.count; i++) {
         CAIRN_DEBUG(DEBUG_FAILURE, "host %s is lost: the launcher cannot start a command there", silent.names[i]);
         cairn_strings_add(&t->present.lost, "%s", silent.names[i]);
         if (t->caller.step == 0) {
@@ -246,7 +249,6 @@ bool translation_find_silent(cairn_translation *t)
         }
     }
     cairn_nodelist_free(&silent);
-    cairn_nodelist_free(&left);
     cairn_command_free(&command);
-    return t->present.lost.count > known;
+    return is_new;
 }

@@ -101,7 +101,8 @@ bool translation_restores(const cairn_translation *t, const char *variable);
 cairn_status translation_find_hosts(cairn_translation *t, cairn_error *error);
 /* The same before a relaunch. Returns whether t->given has changed. */
 bool translation_renew_hosts(cairn_translation *t);
-/* Adds the given hosts that do not respond to the lost ones, and returns whether there are any. */
+/* Returns whether a given host that was not avoided fails to respond. The lost hosts are then
+ * those that do not respond. */
 bool translation_find_silent(cairn_translation *t);
 
 /* --- patterns.c --- */

@@ -133,14 +133,33 @@ static cairn_status write_pool(const char *path, const cairn_allocation *pool, c
     return status;
 }
 
+/* A step that has lost its last host tries those that its script has lost, since they may be back.
+ * Returns whether there are any. */
+static bool readmit_lost(cairn_translation *t, const cairn_hosts *hosts)
+{
+    const bool has_left_out = t->present.lost.count > 0;
+
+    for (uint32_t i = 0; i < t->given.nodes.count; i++) {
+        const char *const name = t->given.nodes.names[i];
+
+        if (!cairn_present_is_lost(&t->present, name) && !cairn_hosts_is_lost(hosts, name)) {
+            return false;
+        }
+    }
+    cairn_strings_free(&t->present.lost);
+    return has_left_out;
+}
+
 /* For cairn_layout.renew_hosts. After a failure the run keeps its hosts. */
-static void renew_hosts(void *context)
+static void renew_hosts(void *context, const cairn_hosts *hosts)
 {
     cairn_translation *const t = context;
     const bool has_survey = t->survey.count > 0;
+    const bool has_other_file = translation_renew_hosts(t);
+    const bool has_readmitted = readmit_lost(t, hosts);
     cairn_layout next = {.is_refitted = true};
 
-    if (translation_renew_hosts(t) &&
+    if ((has_other_file || has_readmitted) &&
         lay_out(t, has_survey ? t->survey.tasks : t->stored, has_survey ? t->survey.count : t->stored_count, &next) &&
         write_pool(t->hostfile, &next.pool, NULL) == CAIRN_OK) {
         const cairn_layout earlier = t->layout;

@@ -104,7 +104,9 @@ bool cairn_present_find_lost(cairn_present *present, const char *dir, bool asks_
     const size_t known = present->lost.count;
     cairn_hosts failed = {.hostfile = ""};
 
-    cairn_steps_read_lost(dir, &present->lost);
+    if (!present->are_hosts_tried) {
+        cairn_steps_read_lost(dir, &present->lost);
+    }
     if (asks_system && present->is_allocated && present->whole.nodes.count > 1) {
         (void)cairn_allocation_find_lost(&present->whole, &failed, &(cairn_console){.out = -1, .err = -1});
     }

@@ -19,6 +19,8 @@ typedef struct cairn_present {
     uint32_t earlier_count;
     bool has_moved; /* Cairn's hostfile has a host that it did not have when the run began */
     bool is_short;  /* it has fewer hosts than a list that it has taken over */
+    /* `lost` comes from trying each host, which overrules what other steps have noted. */
+    bool are_hosts_tried;
 } cairn_present;
 
 /* Reads the allocation from this process's environment, or from `hostfile` unless that is NULL.
