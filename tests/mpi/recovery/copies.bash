@@ -16,3 +16,16 @@ wished() {
     kill -USR1 "$pid"
     until_true 2 held "$1"
 }
+
+# Waits until `held` is true again after a recovery. A survivor's heartbeat may still be one from
+# before the failure, so each must first be written anew.
+await_held_again() {
+    local earlier
+    earlier=$(heartbeats "$dir")
+    until_true 30 has_none_of "$earlier" && until_true 30 held "$1"
+}
+
+# has_none_of HEARTBEATS
+has_none_of() {
+    ! heartbeats "$dir" | grep -qxF -- "$1"
+}

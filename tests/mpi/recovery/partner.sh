@@ -83,7 +83,7 @@ snapshot 4
 lose_parts
 must_kill "$(pid_of 2)"
 until_true 30 grep -q 'rank 2 recovered' "$err" || fail "$what: no recovery"
-until_true 30 held 4 || fail "$what: not copied again"
+await_held_again 4 || fail "$what: not copied again"
 must_kill "$(pid_of 3)"
 answered 2
 expect_text "$err" 'rank 2 .* \(from the memory of rank 3\)' "the first"
@@ -95,7 +95,7 @@ snapshot 4
 lose_parts
 must_kill "$(pid_of 1)"
 until_true 30 grep -q 'rank 1 recovered' "$err" || fail "$what: no recovery"
-until_true 30 held 4 || fail "$what: not copied again"
+await_held_again 4 || fail "$what: not copied again"
 must_kill "$(pid_of 1)"
 answered 2
 [ "$(grep -c 'rank 1 .* (from the memory of rank 2)' "$err")" -eq 2 ] || fail "$what: not from memory both times"
@@ -110,7 +110,7 @@ case $(mpirun --version 2>/dev/null) in
     lose_parts
     must_kill "$(pid_of 1)"
     until_true 30 grep -q 'rank 1 recovered' "$err" || fail "$what: no recovery"
-    until_true 30 held 3 || fail "$what: not copied again"
+    await_held_again 3 || fail "$what: not copied again"
     answered 1
     expect_text "$err" 'rank 1 .* \(from the memory of rank 2\)' "what is said"
     export CAIRN_SPAWNS=0

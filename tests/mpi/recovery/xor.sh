@@ -77,7 +77,7 @@ kills=0
 for victim in 0 3 0; do
     must_kill "$(pid_of $victim)"
     until_true 30 recovered $((++kills)) || fail "$what: process $victim was not replaced"
-    until_true 30 held 4 || fail "$what: not in the parities again"
+    await_held_again 4 || fail "$what: not in the parities again"
 done
 answered 3
 [ "$(grep -c 'from the memory of its group' "$err")" -eq 3 ] || fail "$what: not from memory each time"
@@ -117,7 +117,7 @@ case $(mpirun --version 2>/dev/null) in
     lose_parts
     must_kill "$(pid_of 1)"
     until_true 30 recovered 1 || fail "$what: no recovery"
-    until_true 30 held 4 || fail "$what: not in the parities again"
+    await_held_again 4 || fail "$what: not in the parities again"
     answered 1
     expect_text "$err" 'rank 1 .* \(from the memory of its group\)' "what is said"
     export CAIRN_SPAWNS=0
