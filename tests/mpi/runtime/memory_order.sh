@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # wide
 # covers: src/rank/channel src/rank/runtime src/transparent/port src/transparent/remote
-# covers: src/transparent/companion/relay src/mpi/front/rma src/protocols/trace
+# covers: src/transparent/companion/relay src/mpi/front/rma src/protocols/trace src/foundation/os/futex.h
 # herd7 checks the litmus tests of memory_order/ against C11's model, with the memory orders that
 # the source has. Each test must also fail when any order that it needs is weakened by one step.
 # docs/internals/memory-order.md explains their form.
