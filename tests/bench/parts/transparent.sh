@@ -121,7 +121,7 @@ transparent_recovery_round() {
     start_transparent -n 4 --interval 2 "${options[@]}" -- "$build/bin/mpi_memory" run 64
     await_job has_snapshot 1
     sleep "$((RANDOM % 2)).$((RANDOM % 10))" # between two snapshots, or during one
-    victim=$(program_pid 1)
+    victim=$(await_job program_pid 1)
     killed=$EPOCHREALTIME
     kill -KILL "$victim"
     await_job resumed_after "$killed" >/dev/null
