@@ -4,7 +4,7 @@
  * file system. Finding those takes most of the system calls of a change, and on a network file
  * system as many requests. But a program that creates out/1, out/2 and so on uses one directory
  * again and again. So the answers are kept in a small ring, where they are found by the text that
- * the program has used ("out"), or by the real path ("/work/out"). */
+ * the program has used ("out"), or by the real path ("/data/out"). */
 #include "foundation/base/array.h"
 #include "foundation/os/file.h"
 #include "foundation/os/host/filesystem.h"

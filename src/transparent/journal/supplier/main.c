@@ -1,6 +1,6 @@
 /* cairn-supplier gives a host of a job script its temporary files back, before a step starts there.
  *
- * Suppose that a script has made /tmp/work on each host, and resumes on hosts with empty disks. A
+ * Suppose that a script has made /tmp/case on each host, and resumes on hosts with empty disks. A
  * step's ranks would restore that directory (undo/steps.c). But the launcher needs it earlier, if
  * it is the step's working directory or holds its program. So the step's supervisor first has the
  * launcher run this program. STEP is the step's directory in DIR.

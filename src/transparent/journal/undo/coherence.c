@@ -5,9 +5,9 @@
  * makes a *description*: a record for each directory on a network file system, followed by one for
  * each name in it that the undo has dealt with.
  *
- *   /work      a heading, with IS_CHANGED
- *   /work/log  a regular file of 100 bytes, with the digest of four samples
- *   /work/tmp  nothing has this name
+ *   /data      a heading, with IS_CHANGED
+ *   /data/log  a regular file of 100 bytes, with the digest of four samples
+ *   /data/tmp  nothing has this name
  *
  * Each host refreshes its caches and compares, again and again, until it sees the same. */
 #include "transparent/journal/undo/coherence.h"

@@ -3,8 +3,8 @@
  * The plan is made by a pure core, which cannot write there. So this file reads the decisions from
  * the plan's slots and nodes, and changes nothing. Its lines look like these:
  *
- *   /work/tmp: removing it: the job has created it after the snapshot
- *   /work/log: truncating it from 150 to 100 bytes
+ *   /data/tmp: removing it: the job has created it after the snapshot
+ *   /data/log: truncating it from 150 to 100 bytes
  *
  * A slot's *target* is the node that it had at the snapshot, and its *occupant* the one that it has
  * now. A node *survives* if the restored files include it. Its has_size says that its contents are

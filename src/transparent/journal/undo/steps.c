@@ -6,8 +6,8 @@
  * yet. So one process opens their journals (alone.c), and undoes only what is on this host's disks.
  * That is the script's rank, or on another host the first step or cairn-supplier to arrive there.
  *
- * Suppose that step 2 was stopped while it wrote /tmp/work/a and /home/b. The resumed script rolls
- * /tmp/work/a back to the snapshot that its supervisor has named for the step (target.h). When the
+ * Suppose that step 2 was stopped while it wrote /tmp/case/a and /home/b. The resumed script rolls
+ * /tmp/case/a back to the snapshot that its supervisor has named for the step (target.h). When the
  * step's ranks start, they skip those entries (finished.c), and undo /home/b, which is on NFS. */
 #include "foundation/base/array.h"
 #include "foundation/base/fail.h"

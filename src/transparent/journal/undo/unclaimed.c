@@ -5,8 +5,8 @@
  * (core/unclaimed.c), which has nothing to do with the claims of a job script. They are kept before
  * any file changes:
  *
- *   DIR/unclaimed/DATE-XXXXXX/work/new.dat        a whole file, under its whole path
- *   DIR/unclaimed/DATE-XXXXXX/work/log/from-4096  the bytes of /work/log from that offset on
+ *   DIR/unclaimed/DATE-XXXXXX/data/new.dat        a whole file, under its whole path
+ *   DIR/unclaimed/DATE-XXXXXX/data/log/from-4096  the bytes of /data/log from that offset on
  *
  * Each undo makes a new directory for that, which nothing prunes. Only the run's owner can enter
  * it, since a file may have been private through a directory above it. A file that `force` accepts
