@@ -115,11 +115,13 @@ resumed_after() {
         END { exit !found }' "$work/err"
 }
 
+# With a spare, the first snapshot is taken at the start, before the ranks have touched their memory
+# or printed a line. So the rank is killed only after the second.
 transparent_recovery_round() {
     local job killed victim options=()
     [ "$1" = relaunch ] || options=(--spares 1)
     start_transparent -n 4 --interval 2 "${options[@]}" -- "$build/bin/mpi_memory" run 64
-    await_job has_snapshot 1
+    await_job has_snapshot 2
     sleep "$((RANDOM % 2)).$((RANDOM % 10))" # between two snapshots, or during one
     victim=$(await_job program_pid 1)
     killed=$EPOCHREALTIME
