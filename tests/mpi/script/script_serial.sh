@@ -58,7 +58,8 @@ survives "MPI programs without a launcher, which fail or run at once" 0 serial
 expect_launches 4
 
 afresh "a script that ends by its own signal is not restarted"
-run_transparent --script -- bash -c 'trap "kill 0" EXIT; sleep 1000 &'
+# The script awaits its child, since a child of bash can lose a signal that comes before its exec.
+run_transparent --script -- bash -c 'trap "kill 0" EXIT; read -r < <(sh -c "echo; exec sleep 1000")'
 expect_code 143 "$what"
 expect_launches 1
 
