@@ -101,8 +101,18 @@ clean_up_more() {
     vm_end
 }
 
+# An undo removes the entries that it has used, so advance_churn has noted them before the fault.
 describe_hang() {
     echo "This is fault $((${turn-0} + 1)) of ${case-the test}."
+    if [ ! -s "$room/before" ] || ! vm_is_on server; then
+        return
+    fi
+    echo "Before the last fault, the server had:" && cat "$room/before"
+    echo "Now it has:" && describe_files
+}
+
+describe_files() {
+    on_server 'ls -lAiR out && cairn show --journal D' 2>&1
 }
 
 # --- churn: before fault N it waits at gate 8 N + 3 for a snapshot, and at 8 N + 8 for the fault ---
@@ -147,6 +157,7 @@ advance_churn() {
         nap "0.$((RANDOM % 10))"
     else
         await_text "$err" "^gate $((8 * turn + 8))\$"
+        describe_files >"$room/before" || true # a job with named state alone has no files
     fi
 }
 
@@ -275,6 +286,7 @@ scenario() {
     echo "- $mount, ${#hosts[@]} hosts, $ranks ranks, seed $seed${is_busy:+, busy}: $case"
     power_on "${hosts[@]}"
     vm_on "${hosts[0]}" "mkdir /nfs/$((++runs))"
+    rm -f "$room/before"
     "prepare_$kind"
     launch "${hosts[@]}"
     "${kind}_works"
