@@ -12,6 +12,8 @@
 #include <sys/mman.h>
 #include <sys/un.h>
 
+#define LOCAL_PORT_RANGE 51 /* IP_LOCAL_PORT_RANGE */
+
 typedef struct address {
     socklen_t bytes;
     union {
@@ -56,7 +58,10 @@ static bool is_same(address a, address b)
 static void check_names(int last)
 {
     for (int fd = 10; fd <= last; fd++) {
-        MUST(noted[fd].bytes == 0 || is_same(noted[fd], name_of(fd)));
+        if (noted[fd].bytes != 0 && !is_same(noted[fd], name_of(fd))) {
+            dprintf(STDERR_FILENO, "descriptor %d has another name\n", fd);
+            _exit(1);
+        }
     }
 }
 
@@ -82,9 +87,14 @@ static void bind_at(int number, int type, address at)
     MUST(bind(number, &at.any, at.bytes) == 0 && (type == SOCK_DGRAM || listen(number, 7) == 0));
 }
 
+/* A TCP client is bound first. The port that connect chooses may be shared with a connection of
+ * another program, and then neither a restore nor this test could bind to it. */
 static void connect_at(int number, int type, address to)
 {
+    const address any = {.bytes = to.bytes, .local = {.sun_family = to.any.sa_family}};
+
     put(socket(to.any.sa_family, type, 0), number);
+    MUST(to.any.sa_family == AF_UNIX || type != SOCK_STREAM || bind(number, &any.any, any.bytes) == 0);
     MUST(connect(number, &to.any, to.bytes) == 0);
 }
 
@@ -539,6 +549,49 @@ static void queued_clients(void)
     bed_round_trip(queue_clients, check_queued_clients);
 }
 
+static bool limit_ports(int fd, uint32_t first, uint32_t last)
+{
+    return setsockopt(fd, IPPROTO_IP, LOCAL_PORT_RANGE, &(uint32_t){(last << 16) | first}, sizeof(uint32_t)) == 0;
+}
+
+/* Two clients wait for different listeners, and have the same port. */
+static void queue_clients_on_one_port(void)
+{
+    for (int client = 10; client <= 11; client++) {
+        const uint32_t port = client == 10 ? 0 : ntohs(name_of(10).v4.sin_port);
+
+        bind_at(client + 2, SOCK_STREAM, ipv4(INADDR_LOOPBACK, 0));
+        const address to = name_of(client + 2);
+
+        put(socket(AF_INET, SOCK_STREAM, 0), client);
+        MUST(limit_ports(client, port, port));
+        MUST(connect(client, &to.any, to.bytes) == 0);
+        MUST(limit_ports(client, 0, 0));
+    }
+    note_names(13);
+}
+
+static void check_clients_on_one_port(void)
+{
+    check_names(13);
+    MUST(option(11, IPPROTO_IP, LOCAL_PORT_RANGE) == 0);
+    MUST(takes(11, "waited") && gives(accept(13, NULL, NULL), "waited"));
+}
+
+static void queued_clients_on_one_port(void)
+{
+    bed b = {.prepare = queue_clients_on_one_port, .check = check_clients_on_one_port};
+    const int probe = socket(AF_INET, SOCK_STREAM, 0);
+
+    if (limit_ports(probe, 0, 0)) {
+        bed_expect(&b, bed_save(&b, true), CAIRN_OK, NULL);
+    } else {
+        puts("SKIPPED: a client cannot choose a shared port before Linux 6.3");
+    }
+    CU_ASSERT(close(probe) == 0);
+    free(b.section);
+}
+
 static void check_old_pair(void)
 {
     MUST(gives(10, "old") && takes(11, "new") && gives(10, "new") && option(11, SOL_SOCKET, SO_SNDBUF) == 60000);
@@ -574,4 +627,5 @@ UNIT_MAIN("descriptors: sockets", {"begin", begin}, {"Unix sockets", unix_socket
           {"a shared port", shared_port}, {"a taken port", taken_port},
           {"a connection's taken port", taken_port_of_connection}, {"an absent address", absent_address},
           {"a closed connection", closed_connection}, {"unsent data", unsent_data}, {"passing states", passing_states},
-          {"queued clients", queued_clients}, {"version 1", version_1})
+          {"queued clients", queued_clients}, {"queued clients on one port", queued_clients_on_one_port},
+          {"version 1", version_1})

@@ -32,6 +32,8 @@
 #define NO_MARK       SIZE_MAX
 #define URGENT_DATA   "a socket that holds urgent data (MSG_OOB); read that data"
 
+#define LOCAL_PORT_RANGE 51 /* IP_LOCAL_PORT_RANGE, which older headers lack */
+
 typedef struct stream {
     int from, to;
     cairn_pack data; /* what has been taken out of the connection */
@@ -373,15 +375,17 @@ void cairn_socket_receive_rest(int fd, size_t bytes)
 
 /* ---------------------------------------------------------------- a listener's queue */
 
+/* Clients of different servers may have the same port, so both addresses must fit. */
 static fd_object *find_client(const cairn_descriptors *model, int accepted)
 {
-    const fd_address address = cairn_address_of(accepted, true);
+    const fd_address client = cairn_address_of(accepted, true);
+    const fd_address server = cairn_address_of(accepted, false);
 
     for (uint32_t i = 0; i < model->object_count; i++) {
         const fd_socket *socket = cairn_fd_socket(model, i);
 
         if (socket != NULL && cairn_fd_is_tcp(socket) && socket->state == FD_WAITING &&
-            cairn_address_equal(&socket->own, &address)) {
+            cairn_address_equal(&socket->own, &client) && cairn_address_equal(&socket->remote, &server)) {
             return &model->objects[i];
         }
     }
@@ -389,8 +393,26 @@ static fd_object *find_client(const cairn_descriptors *model, int accepted)
     return NULL;
 }
 
-/* AF_UNSPEC resets a connection, and leaves its socket as new. The bind fails if the socket has
- * kept its port. It also fails if another connection shares it; the kernel then chooses one. */
+/* Connects from the socket's old port, by leaving the kernel no other choice. Unlike a bind, that
+ * works if a connection to another address shares the port. It needs Linux 6.3. */
+static bool connect_from_shared_port(int fd, const fd_socket *socket)
+{
+    const uint32_t port = cairn_address_port(&socket->own);
+    const uint32_t only_port = (port << 16) | port;
+    uint32_t range = 0;
+
+    if (getsockopt(fd, IPPROTO_IP, LOCAL_PORT_RANGE, &range, &(socklen_t){sizeof range}) != 0) {
+        return false;
+    }
+    (void)setsockopt(fd, IPPROTO_IP, LOCAL_PORT_RANGE, &only_port, sizeof only_port);
+    const bool is_connected = cairn_socket_connect(fd, &socket->remote);
+
+    (void)setsockopt(fd, IPPROTO_IP, LOCAL_PORT_RANGE, &range, sizeof range);
+    return is_connected;
+}
+
+/* AF_UNSPEC resets a connection, and leaves its socket as new. The bind fails with EINVAL if the
+ * socket has kept its port. If nothing can give it that port back, the kernel chooses another. */
 static bool connect_anew(const fd_object *client)
 {
     const fd_socket *socket = client->socket;
@@ -398,7 +420,11 @@ static bool connect_anew(const fd_object *client)
     if (connect(client->fd, &(struct sockaddr){.sa_family = AF_UNSPEC}, sizeof(struct sockaddr)) != 0) {
         return false;
     }
-    (void)bind(client->fd, &socket->own.any, socket->own.bytes);
+    const bool is_port_shared = bind(client->fd, &socket->own.any, socket->own.bytes) != 0 && errno == EADDRINUSE;
+
+    if (is_port_shared && connect_from_shared_port(client->fd, socket)) {
+        return true;
+    }
     return cairn_socket_connect(client->fd, &socket->remote);
 }
 
