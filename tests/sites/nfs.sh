@@ -25,7 +25,7 @@ case ${1-} in
     # A client caches names that a rollback removes, by default for less time than an emulated
     # relaunch may take. NFS 3 keeps a lost host's locks: here those of DIR and of an acceptor.
     # Between two snapshots, a client's pages of the file that all ranks write become stale.
-    scenarios ranks=2 vers=4.2,actimeo=600 transparent:kill io-short: vers=3 undo:none,head
+    scenarios ranks=2 vers=3 stale vers=4.2,actimeo=600 transparent:kill io-short: vers=3 undo:none,head
     ;;
 named | undo | transparent | races | store)
     cases=("$1:kill,swap,server,host,head")

@@ -4,6 +4,7 @@
 #   vers=3[,OPTION...]   mounts anew with these options; must come first
 #   MODE:FAULT,FAULT...  one run that meets these faults. It must end as an undisturbed run does.
 #   array:ROUNDS         eight tasks share files and meet random faults (array_common.sh)
+#   stale                a run resumes on a host that still shows names which the job has removed
 #   busy                 from here on, faults strike in mid-step and during a snapshot
 #   hosts=N, ranks=N     2 or 3 hosts (default 2); default 3 ranks, all of which are acceptors
 #   seed=N               chooses the workload
@@ -300,12 +301,60 @@ scenario() {
     echo "  $((SECONDS - begun)) s; processor time since the boots: $(vm_cost)"
 }
 
+# --- stale names ---
+
+# Linux leaves a word of a cached name uninitialised if the lookup finds the directory changed, and
+# the guests do not clear new memory. If that word is odd, the client later confirms the name
+# without asking the server. The journal's link keeps the file alive, so no error gives that away.
+#
+# Host b fills its free memory with odd words, and looks the files up while the server keeps
+# changing their directory. Other names in between spread them over that memory. Not all get stale.
+make_names_stale() {
+    local vm_job
+    on_server 'mkdir out && for name in out/{1..60}; do echo $name >$name; done'
+    vm_on b 'yes aaaaaaaaaaaaaaa | head -c 550M | tail -c 550M >/dev/null'
+    vm_submit server "$vm_user" "until [ -e $shared/seen ]; do
+        yes /disk/export/$runs/out | head -n 3000 | xargs touch
+    done"
+    vm_on b "cd /nfs/$runs && for number in {1..60}; do
+        for name in /disk/\$number-{1..500}; do test -e \$name; done
+        test -e out/absent; test -e out/absent # the next lookup is then the first to see a change
+        sleep 0.02
+        test -e out/\$number
+    done"
+    touch "$shared/seen"
+    vm_wait server "$vm_job"
+}
+
+stale_scenario() {
+    local begun=$SECONDS stale
+    local changes="cat out/{1..60} && rm out/{1..59..2} && mv out/{2..60..2} . && echo changed >&2"
+    local protected="cairn run --transparent --script --interval off --dir D -- bash -c"
+    protected+=" '$changes && until [ -e $shared/resumed ]; do sleep 1; done'"
+    echo "- $mount: stale names"
+    power_on a b
+    vm_on a "mkdir /nfs/$((++runs))"
+    make_names_stale
+    vm_begin a "cd /nfs/$runs && echo \$\$ >/tmp/supervisor && exec $protected"
+    await_text "$err" '^changed$'
+    vm_on a 'kill -KILL $(</tmp/supervisor)' && finish
+    # A look makes the word even, but the name stays. The undo meets names of both kinds.
+    stale=$(vm_on b "cd /nfs/$runs && ls out && ls -d out/{3..60..3} 2>/dev/null" | wc -l)
+    touch "$shared/resumed"
+    vm_run b "cd /nfs/$runs && exec $protected"
+    expect_code 0 "$case"
+    printf 'out/%s\n' {1..60} | diff - "$out" || fail "$case: the rollback has lost files"
+    rm "$shared"/{seen,resumed}
+    echo "  $((SECONDS - begun)) s; $stale of 20 names were stale"
+}
+
 scenarios() {
     local names=(a b c)
     for case; do
         case $case in
         vers=*) mount_all "$case" ;;
         array:*) array_scenario ;;
+        stale) stale_scenario ;;
         busy) is_busy=yes ;;
         hosts=*) hosts=("${names[@]:0:${case#*=}}") ;;
         ranks=*) ranks=${case#*=} ;;

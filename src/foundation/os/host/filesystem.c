@@ -79,12 +79,29 @@ void cairn_fs_refresh(int base, const char *directory)
     cairn_close(&fd);
 }
 
+/* Makes the client ask its server whether a cached name still exists. NFS decides that by the time
+ * of the directory, and by a word that Linux may leave uninitialised (d_time). So it can confirm a
+ * removed name for as long as the file has another link.
+ *
+ * NFS always asks for a call that would create the name. A hard link to a directory is such a call,
+ * and never succeeds. The statx comes first because an odd d_time counts as a delegation, which
+ * makes the client skip one request. */
+static void look_up_anew(int base, const char *path)
+{
+    struct statx about;
+
+    if (statx(base, path, AT_SYMLINK_NOFOLLOW | AT_STATX_DONT_SYNC, STATX_TYPE, &about) == 0) {
+        (void)!linkat(AT_FDCWD, "/", base, path, 0);
+    }
+}
+
 /* Opening is not enough for NFS with `nocto`, and statx is not for sshfs. */
 void cairn_fs_revalidate(int base, const char *path)
 {
     const int flags = AT_SYMLINK_NOFOLLOW | AT_STATX_FORCE_SYNC;
     struct statx about;
 
+    look_up_anew(base, path);
     if (statx(base, path, flags, STATX_BASIC_STATS, &about) != 0 || !S_ISREG(about.stx_mode)) {
         return;
     }
