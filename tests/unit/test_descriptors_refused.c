@@ -4,6 +4,7 @@
 
 #include <arpa/inet.h>
 #include <limits.h>
+#include <linux/netlink.h>
 #include <sys/epoll.h>
 #include <sys/eventfd.h>
 #include <sys/file.h>
@@ -46,7 +47,30 @@ static void open_local_connection(void)
 
 static void open_netlink(void)
 {
-    put(socket(AF_NETLINK, SOCK_DGRAM, 0), 10);
+    put(socket(AF_NETLINK, SOCK_DGRAM, NETLINK_GENERIC), 10);
+}
+
+static void ask_for_routes(void)
+{
+    put(socket(AF_NETLINK, SOCK_RAW, NETLINK_ROUTE), 10);
+}
+
+static void ask_name_server(void)
+{
+    put(socket(AF_INET, SOCK_DGRAM, 0), 10);
+    MUST(connect(10, (const struct sockaddr *)&server, sizeof server) == 0);
+}
+
+static void lookups(void)
+{
+    const int name_server = socket(AF_INET, SOCK_DGRAM, 0);
+
+    server = (struct sockaddr_in){.sin_family = AF_INET, .sin_addr = {htonl(INADDR_LOOPBACK)}};
+    MUST(bind(name_server, (const struct sockaddr *)&server, sizeof server) == 0);
+    MUST(getsockname(name_server, (struct sockaddr *)&server, &(socklen_t){sizeof server}) == 0);
+    bed_defers(ask_for_routes, NULL, "is a netlink socket; close it between uses");
+    bed_defers(ask_name_server, NULL, "is a UDP socket connected to 127.0.0.1:");
+    MUST(close(name_server) == 0);
 }
 
 static void send_empty_message(void)
@@ -367,6 +391,7 @@ static void lower_limit(void)
     free(b.section);
 }
 
-UNIT_MAIN("descriptors refused", {"begin", bed_enter}, {"sockets", sockets}, {"pipes", pipes}, {"others", others},
-          {"moved after the scan", moved_after_scan}, {"changed files", changed_files},
-          {"a foreign lock", foreign_lock}, {"a lower limit", lower_limit}, {"without kcmp", without_kcmp})
+UNIT_MAIN("descriptors refused", {"begin", bed_enter}, {"sockets", sockets}, {"the sockets of a lookup", lookups},
+          {"pipes", pipes}, {"others", others}, {"moved after the scan", moved_after_scan},
+          {"changed files", changed_files}, {"a foreign lock", foreign_lock}, {"a lower limit", lower_limit},
+          {"without kcmp", without_kcmp})

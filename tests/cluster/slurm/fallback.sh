@@ -8,7 +8,7 @@ write_unsaved() {
 #!/usr/bin/env python3
 import os, socket, sys, time
 name = sys.argv[1]
-held = socket.socket(socket.AF_NETLINK, socket.SOCK_RAW)
+held = socket.socket(socket.AF_NETLINK, socket.SOCK_RAW, 16)  # NETLINK_GENERIC
 print(name, "begins", flush=True)
 with open("results", "a") as results:
     print(name, file=results)

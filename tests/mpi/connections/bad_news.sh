@@ -73,7 +73,7 @@ cat >"$room/sudden" <<'EOF'
 import os, socket, time
 while not os.path.islink(os.environ["room"] + "/gate-0"):
     time.sleep(0.01)
-held = socket.socket(socket.AF_NETLINK, socket.SOCK_RAW)
+held = socket.socket(socket.AF_NETLINK, socket.SOCK_RAW, 16)  # NETLINK_GENERIC
 os.set_inheritable(held.fileno(), True)
 os.execl(os.environ["peers"], "peers", "alone", "unused")
 EOF

@@ -13,7 +13,7 @@ export unsaved=$room/unsaved
 cat >"$unsaved" <<'EOF'
 #!/usr/bin/python3 -S
 import os, socket
-held = socket.socket(socket.AF_NETLINK, socket.SOCK_RAW)
+held = socket.socket(socket.AF_NETLINK, socket.SOCK_RAW, 16)  # NETLINK_GENERIC
 os.set_inheritable(held.fileno(), os.environ.get("OMPI_COMM_WORLD_RANK") != "0")
 os.execl(os.environ["peers"], "peers", "pool", os.environ["server"])
 EOF

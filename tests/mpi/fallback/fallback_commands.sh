@@ -41,7 +41,7 @@ expect_no_text "$err" 'all work is lost' "$what"
 # Its obstacle is a netlink socket.
 export static=$room/static
 if cc -static -xc -o "$static" - 2>/dev/null <<<'int system(const char *), socket(int, int, int);
-    int main(int count, char **words) { return count != 2 || socket(16, 3, 0) < 0 || system(words[1]) != 0; }'; then
+    int main(int count, char **words) { return count != 2 || socket(16, 3, 16) < 0 || system(words[1]) != 0; }'; then
     chmod a+rx "$static"
     begin_case "a static program" first <<'EOF'
 "$stamp" before
@@ -70,7 +70,7 @@ export unforeseen=$room/unforeseen
 cat >"$unforeseen" <<'EOF'
 #!/usr/bin/env python3
 import os, socket, subprocess, sys
-held = socket.socket(socket.AF_NETLINK, socket.SOCK_RAW)
+held = socket.socket(socket.AF_NETLINK, socket.SOCK_RAW, 16)  # NETLINK_GENERIC
 sys.exit(subprocess.call([os.environ["change"], sys.argv[1]]))
 EOF
 chmod a+rx "$unforeseen"

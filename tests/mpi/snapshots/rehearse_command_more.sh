@@ -34,7 +34,7 @@ says 'The job has not ended'
 rehearses 5 'an endless job that is silent' --time 1 sh -c 'sleep 1000'
 
 cc -x c -o netlink - <<<'int pause(void), socket(int, int, int);
-    int main(void) { return socket(16, 3, 0) < 0 || pause(); }' || give_up 'no program with a netlink socket'
+    int main(void) { return socket(16, 3, 16) < 0 || pause(); }' || give_up 'no program with a netlink socket'
 rehearses 1 'a job that cannot be saved' --time $((2 * slowness)) sh -c './netlink; echo end'
 says '^the job cannot be saved$'
 

@@ -53,7 +53,7 @@ static void acquire(test_request *request)
     void *plugin = dlopen("./plugin.so", RTLD_NOW);
 
     EXPECT(mapped != MAP_FAILED && munmap(mapped + page, page) == 0);
-    EXPECT(socket(AF_NETLINK, SOCK_RAW, 0) >= 0 && epoll_create1(0) >= 0); /* the first is an obstacle */
+    EXPECT(socket(AF_NETLINK, SOCK_RAW, 16) >= 0 && epoll_create1(0) >= 0); /* the first is an obstacle */
     EXPECT(fopen("/proc/self/status", "r") != NULL);
     EXPECT(plugin != NULL && (*(void **)&plugin_count = dlsym(plugin, "plugin_count")) != NULL);
     filled = realloc(malloc(GUEST_FILLED_BYTES / 8), GUEST_FILLED_BYTES); // NOLINT(clang-analyzer-unix.Malloc): a test

@@ -19,7 +19,7 @@ echo '#include <stdlib.h>
 #include <sys/socket.h>
 #include <unistd.h>
 static void await(const char *name) { while (access(name, F_OK)) usleep(50000); }
-int main(void) { await("1"); int fd = atoi(getenv("OMPI_COMM_WORLD_RANK")) ? socket(AF_NETLINK, SOCK_RAW, 0) : -1;
+int main(void) { await("1"); int fd = atoi(getenv("OMPI_COMM_WORLD_RANK")) ? socket(AF_NETLINK, SOCK_RAW, 16) : -1;
     await("2"); close(fd); await("3"); return 0; }' >"$room/watcher.c"
 gcc "$room/watcher.c" -o "$room/watcher" || give_up "the program"
 

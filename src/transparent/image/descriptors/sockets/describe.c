@@ -5,6 +5,7 @@
 #include "transparent/image/descriptors/sockets/peer_mark.h"
 
 #include <errno.h>
+#include <linux/netlink.h>
 #include <poll.h>
 
 static const char *kind_of(const fd_socket *socket)
@@ -15,25 +16,35 @@ static const char *kind_of(const fd_socket *socket)
     return socket->domain == AF_UNIX ? "Unix" : (socket->domain == AF_NETLINK ? "netlink" : "network");
 }
 
-static cairn_status name_socket(const fd_socket *socket, cairn_error *error)
+static cairn_status name_socket(cairn_status status, const fd_socket *socket, cairn_error *error)
 {
     char text[FD_ADDRESS_TEXT_BYTES];
 
     if (cairn_address_text(&socket->remote, text)[0] != '\0' ||
         (socket->domain == AF_UNIX && socket->remote.bytes > 0)) {
-        return cairn_fd_refuse(socket->entry, error, "a %s socket connected to %s", kind_of(socket),
+        return cairn_fd_reject(status, socket->entry, error, "a %s socket connected to %s", kind_of(socket),
                                text[0] != '\0' ? text : "a process outside the program");
     }
     if (cairn_address_text(&socket->own, text)[0] == '\0') {
-        return cairn_fd_refuse(socket->entry, error, "a %s socket", kind_of(socket));
+        return cairn_fd_reject(status, socket->entry, error, "a %s socket", kind_of(socket));
     }
-    return cairn_fd_refuse(socket->entry, error, "a %s socket %s %s", kind_of(socket),
+    return cairn_fd_reject(status, socket->entry, error, "a %s socket %s %s", kind_of(socket),
                            socket->state == FD_LISTENING ? "that listens on" : "bound to", text);
 }
 
+static cairn_status reject(cairn_status status, const fd_socket *socket, const char *cure, cairn_error *error)
+{
+    return cairn_fd_advise(error, name_socket(status, socket, error), cure != NULL ? cure : "close it between uses");
+}
+
+/* To look up a host, the C library opens a connected UDP socket, and a netlink socket for routes.
+ * Any program may have these for a moment, and that must not cost a stop its snapshot. So both only
+ * defer it. */
 cairn_status cairn_socket_refuse(const fd_socket *socket, const char *cure, cairn_error *error)
 {
-    return cairn_fd_advise(error, name_socket(socket, error), cure != NULL ? cure : "close it between uses");
+    const bool may_be_lookup = cairn_fd_is_udp(socket) && socket->state == FD_CONNECTED;
+
+    return reject(may_be_lookup ? CAIRN_E_AGAIN : CAIRN_E_STATE, socket, cure, error);
 }
 
 static bool is_supported(const fd_socket *socket, int protocol)
@@ -79,8 +90,12 @@ cairn_status cairn_fd_add_socket(fd_scan *scan, const fd_entry *entry, cairn_err
     socket->events = cairn_socket_events(fd);
     socket->state = socket->remote.bytes > 0 ? FD_CONNECTED : FD_UNCONNECTED;
     socket->state = cairn_socket_get(fd, SO_ACCEPTCONN) == 1 ? FD_LISTENING : socket->state;
-    if (!is_supported(socket, cairn_socket_get(fd, SO_PROTOCOL))) {
-        return cairn_socket_refuse(socket, NULL, error);
+    const int protocol = cairn_socket_get(fd, SO_PROTOCOL);
+
+    if (!is_supported(socket, protocol)) {
+        const bool may_be_lookup = socket->domain == AF_NETLINK && protocol == NETLINK_ROUTE;
+
+        return reject(may_be_lookup ? CAIRN_E_AGAIN : CAIRN_E_STATE, socket, NULL, error);
     }
     if (getsockopt(fd, SOL_SOCKET, SO_GET_FILTER, NULL, &filter_length) != 0 ? errno == EACCES : filter_length > 0) {
         return cairn_fd_refuse(entry, error, "a socket with a filter (SO_ATTACH_FILTER); detach the filter");
