@@ -12,6 +12,8 @@
  * - Ranks are those of MPI_COMM_WORLD. Each ordered pair has a reliable FIFO channel, and each rank
  *   has one to itself.
  * - The front makes one call at a time, but not always from the same thread.
+ * - Only back_await waits for the program of another rank. Sends return at once, and a fetch needs
+ *   nothing but the sender's back.
  * - A call that returns has succeeded. After an error the back ends the job. After the failure of
  *   a rank it may leave any call that sends or receives by longjmp or an exception.
  * - The setup phase lasts from MPI_Init until back_events.setup_ended. A replacement rank replays
@@ -30,6 +32,7 @@
 
 #define BACK_STATE_BYTES_MIN 8    /* what back_events.save writes if there is no message */
 #define BACK_POST_BYTES      3992 /* the longest message for back_post */
+#define BACK_SHORT_BYTES     4096 /* and for back_try_send */
 
 /* Each back defines these for itself. */
 typedef struct back_sending back_sending;   /* a send that still reads the caller's buffer */
@@ -42,7 +45,7 @@ struct cairn_blocked;                       /* rundir/blocked.h */
 
 /* The front's callbacks. A back that saves the whole process, or nothing, needs only `poll`. */
 typedef struct back_events {
-    /* Receives one message of any rank with BACK_POLL, and handles it. false: there was none. */
+    /* Receives one message with back_poll, and handles it. false: there was nothing to do. */
     bool (*poll)(uint32_t from);
     /* The communicators and windows that exist now outlast a rollback. */
     void (*setup_ended)(void);
@@ -56,7 +59,7 @@ typedef struct back_events {
     /* Whether only one thread has called MPI, as a rollback in place requires. */
     bool (*is_single_threaded)(void);
     /* For a back with --watch mpi, from time to time while it waits or polls. true: sends have ceased to
-     * wait for their receives (back_needs_buffering), and a back_receive that waits returns false. */
+     * wait for their receives (back_needs_buffering), and back_await returns. */
     bool (*release_sends)(void);
     /* The messages that have left their channels but not reached the program. `save` writes them
      * with back_write; if it fails, there is no snapshot at this safe point. `load` gets NULL on
@@ -131,20 +134,17 @@ cairn_status back_write(back_sink *sink, const void *data, size_t bytes);
 
 /* ---------------------------------------------------------------- sending */
 
-/* Sends the bytes and a word of the front's. Returns when the buffer may be reused, which does not
- * depend on a receive. */
-void back_send(uint32_t to, uint32_t word, const void *data, size_t bytes);
-/* The same for a short message, which the back copies if the receiver has no space for it. The caller
- * limits how many there are. */
+/* Sends a few bytes and a word of the front's. The back copies them if the receiver has no space, so
+ * the caller limits how many such messages there are. */
 void back_post(uint32_t to, uint32_t word, const void *data, size_t bytes);
-/* back_send without waiting. Returns NULL if the send is complete; otherwise `data` is kept. */
+/* The same if the receiver is not congested, and the back need not keep `data`. false: nothing is sent. */
+bool back_try_send(uint32_t to, uint32_t word, const void *data, size_t bytes);
+/* Begins a send of any length. Returns NULL if it is complete; otherwise `data` is kept. */
 back_sending *back_send_begin(uint32_t to, uint32_t word, const void *data, size_t bytes);
 /* The same for MPI_Bsend: the send completes even if the receiver makes no call. */
 back_sending *back_send_local(uint32_t to, uint32_t word, const void *data, size_t bytes);
-/* Tests or waits. Once the send is complete, sets *sending to NULL and returns true. */
-bool back_send_complete(back_sending **sending, bool wait);
-/* Waits until the send is complete, as above. It may instead return false once BACK_POLL has a message. */
-bool back_send_await(back_sending **sending);
+/* Returns true, and frees the send, if it is complete. Sends continue in each poll and each wait. */
+bool back_send_is_complete(back_sending *sending);
 /* Whether a standard send must not wait for its receive, because the receiver may first wait for this rank in
  * a safe point or in cairn_restore. */
 bool back_needs_buffering(void);
@@ -161,34 +161,50 @@ typedef struct back_message {
     back_deferred *deferred; /* not NULL: it has left its channel without its bytes, however few */
 } back_message;
 
-typedef enum back_wait {
-    BACK_WAIT,     /* waits for a message of `from` */
-    BACK_WAIT_ANY, /* waits for `from`, but returns a message of any rank that comes first */
-    BACK_POLL      /* returns a message of any rank if there is one; `from` is the one that is needed */
-} back_wait;
-
-/* Describes the next message, and copies it to `data` if it fits and is not deferred. One that does
- * not fit stays first in its channel. false: BACK_POLL has found none, or back_events.release_sends has
- * ended the wait. */
-bool back_receive(uint32_t from, back_wait wait, void *data, size_t capacity, back_message *message);
-/* Copies a message that back_receive has not copied, or else the next one of message->from, whose
- * size the front knows. */
-void back_fetch(const back_message *message, void *data);
-/* The same, which may return before the bytes are there. NULL: they are. Otherwise `data` is kept, and the
- * front does not return to the program before back_fetch_await has returned true. */
-back_landing *back_fetch_begin(const back_message *message, void *data);
-/* Waits for the bytes. It may instead return false once BACK_POLL has a message. */
-bool back_fetch_await(back_landing *landing);
-
 typedef struct back_target {
     uint32_t word, mask;
     void *data;
     size_t capacity;
 } back_target;
 
-/* back_receive with BACK_WAIT. If the message's word equals the target's under the mask, and it fits,
- * the back may copy it to the target instead, and then returns true. */
-bool back_receive_into(uint32_t from, const back_target *target, void *data, size_t capacity, back_message *message);
+/* What the front waits for. */
+typedef struct back_need {
+    uint32_t from;          /* the rank whose message it expects, or BACK_ANY */
+    const uint32_t *others; /* whose messages would do as well */
+    size_t other_count;
+    back_sending *sending; /* or NULL; its end ends the wait too */
+    bool until_end;        /* so does it if `from` has called MPI_Finalize, and all its messages are taken */
+    /* Nothing else is pending. The back may then leave all messages in their channels but those of
+     * `from`, or all of them if there is a send. */
+    bool is_exclusive;
+    /* NULL, or for an exclusive wait: a message that fits, and whose word equals the target's under
+     * the mask, may be copied there. */
+    const back_target *target;
+} back_need;
+
+typedef enum back_outcome {
+    BACK_NOTHING, /* the send may be complete, or back_events.release_sends has ended the wait */
+    BACK_MESSAGE,
+    BACK_PLACED, /* a message, in the target */
+    BACK_ENDED   /* until_end */
+} back_outcome;
+
+/* Describes the next message of any rank, and copies it to `data` if it fits and is not deferred. One
+ * that does not fit stays first in its channel. No rank's messages starve those of another. `from` is
+ * the rank whose message is needed. false: there is none. */
+bool back_poll(uint32_t from, void *data, size_t capacity, back_message *message);
+/* The same, which waits until there is a message or the need is met. */
+back_outcome back_await(const back_need *need, void *data, size_t capacity, back_message *message);
+/* The same for the next message of `from`, which is known to have been sent. */
+void back_take_next(uint32_t from, void *data, size_t capacity, back_message *message);
+/* Copies a message that these have not copied, or else the next one of message->from, whose
+ * size the front knows. */
+void back_fetch(const back_message *message, void *data);
+/* The same, which may return before the bytes are there. NULL: they are. Otherwise `data` is kept, and the
+ * front does not return to the program before back_fetch_await has returned true. */
+back_landing *back_fetch_begin(const back_message *message, void *data);
+/* Waits for the bytes. It may instead return false once back_poll has a message. */
+bool back_fetch_await(back_landing *landing);
 
 /* Calls back_events.poll until nothing is left, or up to a limit, so that one-sided calls of other
  * ranks are served. Returns whether there was a message. */
@@ -267,14 +283,12 @@ void back_direct_end(void);
 
 /* ---------------------------------------------------------------- hints, which a back may ignore */
 
-/* The next back_receive waits for any of these ranks, or BACK_ANY. The list is kept until then. */
-void back_await_any_of(const uint32_t *senders, size_t count);
-/* A blocking collective call begins or ends. Until its end the program does not compute, so its
+/* A blocking call that sends begins or ends. Until its end the program does not compute, so its
  * sends need no thread that continues them. */
 void back_attend(bool begins);
-/* The front has yielded the core, so the next BACK_POLL that finds nothing need not. */
+/* The front has yielded the core, so the next poll that finds nothing need not. */
 void back_yielded(void);
-/* A BACK_POLL has found nothing, and the program's only thread in MPI waits for a send or another
+/* A poll has found nothing, and the program's only thread in MPI waits for a send or another
  * request that needs no message. The back may wait a moment for something to happen. */
 void back_idle(void);
 /* What back_events.describe has said is about to be wrong: a call returns, or a lock is passed on. */

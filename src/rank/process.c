@@ -13,6 +13,7 @@
 #include "foundation/rundir/originals.h"
 #include "foundation/rundir/paths.h"
 #include "rank/runtime/allowance.h"
+#include "rank/runtime/messages/flow.h"
 #include "rank/runtime/modules.h"
 #include "rank/runtime/standstill.h"
 #include "rank/runtime/tracing.h"
@@ -282,6 +283,7 @@ static cairn_status await_snapshots(cairn_process *p)
 /* Wait until no attempt is under way and all processes are here. */
 static cairn_status quiesce(cairn_process *p)
 {
+    cairn_last_is_sent(p);
     cairn_checkpoint_finish_files(p);
     cairn_set_finishing(p);
     cairn_tracing_leaves(p);

@@ -60,8 +60,8 @@ void setup_remove_record(void); /* in MPI_Finalize */
 void setup_count_send(uint32_t to, uint32_t word, const void *data, size_t bytes);
 /* While recording. */
 void setup_record(const back_message *message, const void *data);
-/* While replaying: back_receive, back_fetch, and the message that comes next, or NULL. */
-bool setup_replay(back_wait wait, void *data, size_t capacity, back_message *message);
+/* While replaying: back_poll or back_await, back_fetch, and the message that comes next, or NULL. */
+bool setup_replay(bool waits, void *data, size_t capacity, back_message *message);
 void setup_replay_fetch(void *data);
 const back_message *setup_replay_next(void);
 

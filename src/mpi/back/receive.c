@@ -37,13 +37,11 @@ struct back_deferred {
     node message;
 };
 
-static node *discarded;         /* back_discard may be called with or without the gate: they are released later */
-static unsigned misses;         /* in a row */
-static unsigned quick_polls;    /* to come, which neither drive the runtime nor read the clock */
-static double missed_at;        /* the first of them */
-static const uint32_t *awaited; /* back_await_any_of */
-static size_t awaited_count;
-static bool has_yielded; /* since the last poll */
+static node *discarded;      /* back_discard may be called with or without the gate: they are released later */
+static unsigned misses;      /* in a row */
+static unsigned quick_polls; /* to come, which neither drive the runtime nor read the clock */
+static double missed_at;     /* the first of them */
+static bool has_yielded;     /* since the last poll */
 
 void back_count_buffered(uint32_t from, size_t bytes, bool begins)
 {
@@ -224,9 +222,10 @@ _Noreturn static void give_up(uint32_t from)
 }
 
 /* A wait for anybody would give up attempts at snapshots whenever one process is slow. So this
- * polls all channels, and waits for `from` and the first `others` of `awaited` alone. */
-static bool wait_for_any(uint32_t from, size_t others, void *data, size_t capacity, back_message *out)
+ * polls all channels, and waits for the ranks that the need names alone. */
+static bool wait_for_any(const back_need *need, void *data, size_t capacity, back_message *out)
 {
+    const uint32_t from = need->from;
     double began = 0;
     double let_go_at = HELD_SECONDS;
 
@@ -248,8 +247,8 @@ static bool wait_for_any(uint32_t from, size_t others, void *data, size_t capaci
                 give_up(from);
             }
             let_go(from);
-            for (size_t i = 0; i < others; i++) {
-                stop_holding(awaited[i], began);
+            for (size_t i = 0; i < need->other_count; i++) {
+                stop_holding(need->others[i], began);
             }
             let_go_at += HELD_SECONDS;
         }
@@ -262,33 +261,6 @@ static bool wait_for_any(uint32_t from, size_t others, void *data, size_t capaci
     return true;
 }
 
-void back_await_any_of(const uint32_t *senders, size_t count)
-{
-    awaited = senders;
-    awaited_count = back_is_replaying() ? 0 : count;
-}
-
-static bool receive(uint32_t from, back_wait wait, void *data, size_t capacity, back_message *out)
-{
-    const size_t others = awaited_count;
-    cairn_message message;
-
-    awaited_count = 0;
-    if (wait == BACK_POLL) {
-        if (poll_channels(from, quick_polls == 0 || back.is_serving, data, capacity, out)) {
-            return true;
-        }
-        if (!back.is_serving) {
-            missed(from);
-        }
-        return false;
-    }
-    if ((wait == BACK_WAIT_ANY || others > 1) && from != BACK_ANY) {
-        return wait_for_any(from, others, data, capacity, out);
-    }
-    return got(cairn_recv(back.process, from, data, capacity, &message), &message, out);
-}
-
 static void record_received(const back_message *message, const void *data)
 {
     back_message noted = *message;
@@ -298,47 +270,98 @@ static void record_received(const back_message *message, const void *data)
     setup_record(&noted, data);
 }
 
+/* Follows each message that is taken. */
+static inline void record_if_copied(const back_message *message, const void *data, size_t capacity)
+{
+    if (is_in_setup() && message->bytes <= capacity && message->deferred == NULL) {
+        record_received(message, data);
+    }
+}
+
 /* A replacement rank serves only what was served the first time. Any other message must wait for
  * the call that took it then: the program may not have filled its window before. */
-static bool replay(back_wait wait, void *data, size_t capacity, back_message *out)
+static bool replay(bool waits, void *data, size_t capacity, back_message *out)
 {
-    if (back.is_serving && wait == BACK_POLL &&
+    if (back.is_serving && !waits &&
         (setup_replay_next() == NULL || (setup_replay_next()->number & NUMBER_SERVED) == 0)) {
         return false;
     }
-    if (!setup_replay(wait, data, capacity, out)) {
+    if (!setup_replay(waits, data, capacity, out)) {
         return false;
     }
     out->number &= ~NUMBER_SERVED;
     return true;
 }
 
-bool back_receive(uint32_t from, back_wait wait, void *data, size_t capacity, back_message *out)
+bool back_poll(uint32_t from, void *data, size_t capacity, back_message *message)
 {
     if (setup_state >= SETUP_REPLAYING) {
-        return replay(wait, data, capacity, out);
+        return replay(false, data, capacity, message);
     }
-    if (!receive(from, wait, data, capacity, out)) {
-        return false;
+    if (poll_channels(from, quick_polls == 0 || back.is_serving, data, capacity, message)) {
+        record_if_copied(message, data, capacity);
+        return true;
     }
-    if (is_in_setup() && out->bytes <= capacity && out->deferred == NULL) {
-        record_received(out, data);
+    if (!back.is_serving) {
+        missed(from);
     }
-    return true;
+    return false;
 }
 
-bool back_receive_into(uint32_t from, const back_target *target, void *data, size_t capacity, back_message *out)
+void back_take_next(uint32_t from, void *data, size_t capacity, back_message *message)
 {
+    cairn_message received;
+
+    if (setup_state >= SETUP_REPLAYING) {
+        (void)replay(true, data, capacity, message);
+        return;
+    }
+    (void)got(cairn_recv(back.process, from, data, capacity, &received), &received, message);
+    record_if_copied(message, data, capacity);
+}
+
+static back_outcome take_into(const back_need *need, void *data, size_t capacity, back_message *out)
+{
+    const back_target *target = need->target;
     cairn_wanted wanted = {
         .tag = target->word, .mask = target->mask, .data = target->data, .capacity = target->capacity};
     cairn_message message;
 
-    if (is_in_setup()) {
-        (void)back_receive(from, BACK_WAIT, data, capacity, out);
-        return false;
+    (void)got(cairn_recv_wanted(back.process, need->from, &wanted, data, capacity, &message), &message, out);
+    return wanted.placed ? BACK_PLACED : BACK_MESSAGE;
+}
+
+/* The wait for a send, or for a rank's end. Each gives way to a message of any rank. */
+static __attribute__((noinline)) back_outcome await_other_event(const back_need *need, void *data, size_t capacity,
+                                                                back_message *out)
+{
+    cairn_request *send = (cairn_request *)(void *)need->sending;
+    const cairn_status status = send != NULL ? cairn_await_send(back.process, send, !need->is_exclusive)
+                                             : cairn_await_last(back.process, need->from);
+
+    if (status == CAIRN_E_AGAIN) {
+        return back_poll(BACK_ANY, data, capacity, out) ? BACK_MESSAGE : BACK_NOTHING;
     }
-    (void)got(cairn_recv_wanted(back.process, from, &wanted, data, capacity, &message), &message, out);
-    return wanted.placed;
+    require(status, send != NULL ? "sending" : "MPI_Finalize");
+    return send != NULL ? BACK_NOTHING : BACK_ENDED;
+}
+
+back_outcome back_await(const back_need *need, void *data, size_t capacity, back_message *message)
+{
+    if (need->target != NULL && !is_in_setup()) {
+        return take_into(need, data, capacity, message);
+    }
+    if (need->sending != NULL || need->until_end) {
+        return await_other_event(need, data, capacity, message);
+    }
+    if (need->is_exclusive || need->from == BACK_ANY || setup_state >= SETUP_REPLAYING) {
+        back_take_next(need->from, data, capacity, message);
+    } else if (wait_for_any(need, data, capacity, message)) {
+        record_if_copied(message, data, capacity);
+    } else {
+        return BACK_NOTHING;
+    }
+    return BACK_MESSAGE;
 }
 
 void back_fetch(const back_message *message, void *data)

@@ -25,38 +25,33 @@ static inline void send_now(uint32_t to, uint32_t word, const void *data, size_t
     }
 }
 
-void back_send(uint32_t to, uint32_t word, const void *data, size_t bytes)
-{
-    send_now(to, word, data, bytes);
-}
-
 /* It fits a frame, which the link copies. */
 void back_post(uint32_t to, uint32_t word, const void *data, size_t bytes)
 {
     send_now(to, word, data, bytes);
 }
 
-static __attribute__((noinline)) back_sending *begin_long(uint32_t to, uint32_t word, const void *data, size_t bytes)
+bool back_try_send(uint32_t to, uint32_t word, const void *data, size_t bytes)
+{
+    if (bytes > BACK_POST_BYTES || back_is_congested(to, bytes)) {
+        return false;
+    }
+    send_now(to, word, data, bytes);
+    return true;
+}
+
+/* A replay has no sends to wait for. The recorded setup phase must take the same steps, so there each
+ * send is complete when it returns. The receiver's driver thread takes it, whatever its program does. */
+back_sending *back_send_begin(uint32_t to, uint32_t word, const void *data, size_t bytes)
 {
     cairn_request *request = NULL;
 
-    if (is_in_setup()) {
-        setup_count_send(to, word, data, bytes);
-        if (setup_state == SETUP_REPLAYING) {
-            return NULL;
-        }
+    if (bytes <= BACK_POST_BYTES || is_in_setup()) {
+        send_now(to, word, data, bytes);
+    } else {
+        require(cairn_isend(back.process, to, word, data, bytes, &request), "sending");
     }
-    require(cairn_isend(back.process, to, word, data, bytes, &request), "sending");
     return (back_sending *)(void *)request;
-}
-
-back_sending *back_send_begin(uint32_t to, uint32_t word, const void *data, size_t bytes)
-{
-    if (bytes > BACK_POST_BYTES) {
-        return begin_long(to, word, data, bytes);
-    }
-    send_now(to, word, data, bytes);
-    return NULL;
 }
 
 /* The receiver's driver thread takes any message. */
@@ -65,33 +60,15 @@ back_sending *back_send_local(uint32_t to, uint32_t word, const void *data, size
     return back_send_begin(to, word, data, bytes);
 }
 
-static bool sent(cairn_status status, cairn_request *request, back_sending **sending)
+bool back_send_is_complete(back_sending *sending)
 {
-    *sending = (back_sending *)(void *)request;
-    if (status == CAIRN_E_AGAIN) {
-        return false;
+    cairn_request *request = (cairn_request *)(void *)sending;
+    const cairn_status status = cairn_test(back.process, &request, NULL);
+
+    if (status != CAIRN_E_AGAIN) {
+        require(status, "sending");
     }
-    require(status, "sending");
-    return true;
-}
-
-bool back_send_complete(back_sending **sending, bool wait)
-{
-    cairn_request *request = (cairn_request *)(void *)*sending;
-    const cairn_status status =
-        wait ? cairn_wait(back.process, &request, NULL) : cairn_test(back.process, &request, NULL);
-
-    return sent(status, request, sending);
-}
-
-/* A replay has no sends to wait for, and must receive at the same places. */
-bool back_send_await(back_sending **sending)
-{
-    cairn_request *request = (cairn_request *)(void *)*sending;
-    const cairn_status status =
-        is_in_setup() ? cairn_wait(back.process, &request, NULL) : cairn_await_send(back.process, &request);
-
-    return sent(status, request, sending);
+    return status == CAIRN_OK;
 }
 
 /* The setup phase is recorded and replayed in the order of its channels. */

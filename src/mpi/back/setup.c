@@ -126,11 +126,11 @@ static void get(void *data, size_t bytes)
     }
 }
 
-bool setup_replay(back_wait wait, void *data, size_t capacity, back_message *message)
+bool setup_replay(bool waits, void *data, size_t capacity, back_message *message)
 {
     refuse_after_finalize();
     if (is_last()) {
-        if (wait != BACK_POLL) {
+        if (waits) {
             refuse("before cairn_restore this program waits for a message that it did not get the first time");
         }
         if (missed_at <= 0) {

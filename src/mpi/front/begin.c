@@ -4,6 +4,7 @@
 #include "mpi/front/fortran/fortran.h"
 #include "mpi/front/front.h"
 #include "mpi/front/p2p/audit.h"
+#include "mpi/front/p2p/await.h"
 #include "mpi/front/rma/window.h"
 #include "mpi/front/waits.h"
 
@@ -12,6 +13,7 @@ static int level; /* of threads */
 
 static void rolled_back(void)
 {
+    await_pending = 0; /* only the windows remain, and they raise it again */
     claims_forget();
     message_undone();
     communicator_undone();
@@ -30,7 +32,7 @@ static void restarted(void)
 
 int MPI_Init_thread(int *argc, char ***argv, int required, int *provided)
 {
-    static const back_events events = {.poll = message_look,
+    static const back_events events = {.poll = await_poll,
                                        .setup_ended = communicator_started,
                                        .restarted = restarted,
                                        .rolled_back = rolled_back,
@@ -77,7 +79,7 @@ int MPI_Finalize(void)
     if (finding_checks_mpi()) {
         audit_finalize();
     }
-    request_finish_left();
+    request_finalize();
     back_finalize();
     threads_end();
     time_of_life = AFTER;

@@ -3,7 +3,9 @@
  *     p2p/   MPI_Send, MPI_Wait, MPI_Probe      comm/  communicators, groups, topologies, attributes
  *     coll/  collective calls, as schedules     rma/   windows        io/  files
  *                                 |
- *     p2p/request.c     p2p/message.c: words and matching     p2p/message_state.c: snapshots
+ *     p2p/request.c     p2p/await.c: the one place that waits
+ *                                 |
+ *     p2p/message.c: words and matching     p2p/message_state.c: snapshots
  *                                 |
  *                            mpi/back.h
  *
@@ -62,7 +64,7 @@ typedef struct request {
     bool synchronous;
     bool buffered; /* a send that flow control does not defer */
     bool is_local; /* of MPI_Bsend and its variants */
-    bool deferred; /* a send of the program that it has deferred: it may wait long for its receiver */
+    bool is_freed; /* by the program, while it was active */
     bool strict;   /* it waits only because --watch mpi does not buffer */
     bool cancelled;
     unsigned open; /* events that it waits for */
@@ -117,9 +119,13 @@ void request_end(MPI_Request *handle);
 void request_free(request *r);
 /* MPI_Request_free: one that is under way is completed all the same, and freed then. */
 void request_let_go(MPI_Request *handle);
-/* A send of bytes that are from malloc, and are freed when they have gone. */
+/* A send of bytes that are from malloc, and are freed when they have gone. Unless it is made by the
+ * handler of a message, it may wait for that, so that few such bytes are kept. */
 void request_send_away(communicator *on, int to, int tag, void *data, size_t bytes);
-void request_finish_left(void); /* in MPI_Finalize: what such sends borrow */
+void request_free_sent(void); /* the bytes that have gone */
+/* Waits for those sends, and for the ones that the program has let go. */
+void request_finish_freed_sends(void);
+void request_finalize(void); /* finalize.c */
 /* Visits every request that exists, even unused ones. */
 void request_visit_all(void (*visit)(request *r));
 /* Begin what it says. Persistent ones may begin again when they are complete. */
@@ -127,16 +133,12 @@ void request_start(request *r);
 /* For MPI_Isendrecv. Both have begun; the send is freed, and the receive is complete when both
  * are. */
 void request_join(request *receive, request *send);
-/* Is it complete? wait: it is when this returns. */
-bool request_complete(request *r, bool wait);
-/* Does it wait for bytes that a send borrows, and not for a message? */
-bool request_borrows(const request *r);
-/* One round of a wait for something that is no message: other ranks and threads make progress. */
-void request_idle(void);
-/* The same for a wait that a message of this rank, or of BACK_ANY, may end too. */
-void request_poll(uint32_t from);
-/* The process whose message it waits for. */
-uint32_t request_awaits(const request *r);
+/* Whether it is null, or a persistent request that is not under way. No call waits for such a one. */
+bool request_is_idle(MPI_Request handle);
+/* Whether it is complete. The first takes no message, and the second takes those that have come. */
+bool request_is_complete(request *r);
+bool request_test(request *r);
+void request_wait(request *r);
 /* Counts how often all have gone back. What began in an earlier round is void: nothing comes of it,
  * and the program is to forget it. */
 extern unsigned request_round;
@@ -144,15 +146,14 @@ bool request_is_void(const request *r);
 /* The program waits for what is void. That is all right while it leaves the step that is undone. */
 extern bool request_leaving;
 void request_refuse(const char *call);
-/* Begin, wait and free. The error of it. */
-int request_do(request *r, MPI_Status *status);
+/* Begins a send, waits for it, and frees it. */
+void request_do_send(request *r);
 void request_status(const request *r, MPI_Status *status);
 int request_cancel(request *r); /* an error code */
 
 /* ---------------------------------------------------------------- general.c */
 
 bool general_is_complete(const struct general *general);
-bool general_complete(const struct general *general, bool wait);
 /* MPI_Request_free. A request that is not complete lives until it is. */
 int general_forget(request *req);
 /* These three call the program's callbacks, and return their error codes. */
@@ -173,27 +174,17 @@ void message_release(request *r);
 bool message_release_sends(void);
 cairn_status message_save(back_sink *sink);
 cairn_status message_load(const void *data, size_t bytes);
-/* Takes a message that has come, or else continues stalled collective calls. false: there was nothing to do. */
-bool message_look(uint32_t from);
-/* Wait until something comes: from this process, or from any if there are more receives than the
- * caller's own. */
-void message_wait(uint32_t from, unsigned own);
 
-/* A short message of this context, without a request. false: it needs one. */
-bool message_send_short(const communicator *c, uint32_t context, const void *data, int64_t count, MPI_Datatype type,
-                        int to, int tag);
-/* The same for a call that must not wait. It also needs a request if the receiver is congested. */
-bool message_post(const communicator *c, uint32_t context, const void *data, int64_t count, MPI_Datatype type, int to,
-                  int tag);
-/* message_send_short for a blocking send of the program, which may be a long one. */
-bool message_send_now(const communicator *c, const void *data, int64_t count, MPI_Datatype type, int to, int tag);
+/* Sends a short message of this context without a request, if that needs no wait. false: nothing is sent. */
+bool message_try_send(const communicator *c, uint32_t context, const void *data, int64_t count, MPI_Datatype type,
+                      int to, int tag);
+/* Sends a few bytes to a rank of MPI_COMM_WORLD even if it is congested. The caller limits how many such
+ * messages there are. */
+void message_post(uint32_t to, uint32_t context, uint32_t tag, const void *data, size_t bytes);
 bool message_is_short(uint32_t context); /* one with a few bytes and 20 bits of tag is */
 /* A blocking receive of this context. The error of it. */
 int message_receive_now(communicator *c, uint32_t context, void *buffer, int64_t count, MPI_Datatype type, int from,
                         int tag, MPI_Status *status);
-
-/* Bytes for a receive of another process, or a question to its window. They are the caller's again. */
-void message_answer(const communicator *c, uint32_t to, uint32_t tag, const void *data, size_t bytes);
 
 /* back_events.describe_queued. */
 void message_describe_queued(struct cairn_blocked *record, uint32_t from, uint32_t word, const void *data,
@@ -273,15 +264,17 @@ void window_serve(window *w, uint32_t from, const void *asks);
 
 /* ---------------------------------------------------------------- schedule.c */
 
-/* The calls whose next steps need no message, but cannot begin yet (schedule.h). While there is one,
- * every wait polls. */
+/* The calls whose next steps need no message, but cannot begin yet (schedule.h). */
 extern schedule *schedule_stalled;
-bool schedule_resume(void); /* false: none of them has advanced */
+bool schedule_has_stalled_besides(const schedule *s); /* which may be NULL */
+bool schedule_resume(void);                           /* false: none of them has advanced */
 
 void schedule_arrived(const request *r); /* this receive of r->of has its message */
-bool schedule_complete(schedule *s, bool wait);
-bool schedule_borrows(const schedule *s);
-uint32_t schedule_awaits(schedule *s);
+bool schedule_is_complete(schedule *s);
+/* Whether it cannot begin before an earlier call with its number has begun all its steps. */
+bool schedule_follows_another(const schedule *s);
+/* The first of its own sends and receives that holds it up, or NULL. */
+const request *schedule_awaits(schedule *s);
 /* Goes through the open receives for which it waits, from *at = 0 until the result is NULL. */
 const request *schedule_next_receive(const schedule *s, uint32_t *at);
 bool schedule_under_way(void); /* a nonblocking call that the program has not completed, or one of another thread */

@@ -382,8 +382,9 @@ static bool has_posted_receive(const match_head *head)
 void waits_add_message(cairn_blocked *record, const match_head *head)
 {
     /* Cairn's own waits match no MPI messages. A strict send to such a rank is only late. */
-    if (finding_checks_mpi() && has_posted_receive(head)) {
-        record->is_active = 1;
+    if (has_posted_receive(head)) {
+        record->is_active |= finding_checks_mpi();
+        return;
     }
     if (record->unmatched.count == BLOCKED_UNMATCHED_MAX || window_with(head->context) != NULL) {
         return;

@@ -22,8 +22,9 @@ typedef struct peer {
 
 struct match {
     uint32_t count;
-    uint32_t used; /* peers */
-    uint32_t open; /* posted receives */
+    uint32_t used;       /* peers */
+    uint32_t open;       /* posted receives */
+    uint32_t unanswered; /* synchronous sends */
     uint64_t order;
     uint64_t answer;
     receives from_any;
@@ -206,6 +207,7 @@ uint64_t match_send_begins(match *m, match_send *send)
     send->next = NULL;
     *(to->sends != NULL ? &to->last_send->next : &to->sends) = send;
     to->last_send = send;
+    m->unanswered++;
     return send->answer;
 }
 
@@ -232,6 +234,7 @@ match_send *match_answered(match *m, uint32_t from, uint64_t answer)
         *(before != NULL ? &before->next : &to->sends) = found->next;
         to->last_send = to->last_send == found ? before : to->last_send;
         found->next = NULL;
+        m->unanswered--;
     }
     return found;
 }
@@ -274,9 +277,15 @@ uint32_t match_posted(const match *m)
     return m->open;
 }
 
+uint32_t match_unanswered(const match *m)
+{
+    return m->unanswered;
+}
+
 void match_forget(match *m)
 {
     m->open = 0;
+    m->unanswered = 0;
     m->from_any = (receives){NULL, NULL};
     m->kept = (messages){NULL, NULL};
     for (; m->used > 0; m->used--) {

@@ -104,7 +104,8 @@ match_send *match_answered(match *m, uint32_t from, uint64_t answer);
 
 /* Kept messages in the order in which they came. */
 match_message *match_first(const match *m);
-uint32_t match_posted(const match *m); /* how many receives are */
+uint32_t match_posted(const match *m);     /* how many receives are */
+uint32_t match_unanswered(const match *m); /* how many synchronous sends are */
 /* Goes through the posted receives, from NULL to NULL. */
 match_receive *match_next_posted(const match *m, const match_receive *after);
 /* One of the posted receives, and one of the synchronous sends without an answer. NULL: none. */

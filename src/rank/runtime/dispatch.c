@@ -304,8 +304,10 @@ static void dispatch_flow(cairn_process *p, const cairn_frame *frame)
 {
     if (frame->envelope->tag == FLOW_PAYLOAD) {
         dispatch_payload(p, frame);
-    } else {
+    } else if (frame->envelope->tag == FLOW_FRAME) {
         cairn_flow_frame(p, frame);
+    } else {
+        cairn_last_frame(p, frame);
     }
 }
 

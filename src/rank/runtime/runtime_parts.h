@@ -58,8 +58,8 @@ struct cairn_request {
 };
 
 /* The tags of CAIRN_KIND_FLOW: an fc_frame, or the payload of the deferred message with this
- * sequence. */
-enum { FLOW_FRAME, FLOW_PAYLOAD };
+ * sequence, or the question and the answer of last.c. */
+enum { FLOW_FRAME, FLOW_PAYLOAD, FLOW_ASK_LAST, FLOW_LAST };
 
 /* The receive that waits. A long message that is its next one goes straight into its buffer. */
 typedef struct pending_recv {
@@ -184,6 +184,10 @@ cairn_frame cairn_spread_unpack(cairn_process *p, const cairn_frame *frame, cair
  * fills in its envelope and returns its payload, for the caller to free. Otherwise NULL. */
 void *cairn_piece_take(cairn_process *p, const cairn_frame *frame, cairn_envelope *whole);
 void cairn_pieces_free(cairn_process *p);
+
+/* --- last.c --- */
+void cairn_last_frame(cairn_process *p, const cairn_frame *frame);
+void cairn_last_forget(cairn_process *p); /* all ranks go back */
 
 /* --- flow.c --- */
 bool cairn_flow_open(cairn_process *p); /* false: no memory */

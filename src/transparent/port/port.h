@@ -35,7 +35,7 @@ typedef enum port_piece_kind {
     PIECE_REQUEST, /* with a rank of 0.2.0, for an offer's bytes; body: the value for PIECE_PAYLOAD */
     PIECE_PAYLOAD, /* the start of an offer's bytes; value: the offer's number */
     PIECE_CREDIT,  /* word 1: its body is a frame of flow control (protocols/flow); word 0: see events.h */
-    PIECE_WINDOW,  /* before the first offer; a rank of 0.2.0 requests offers up to value bytes */
+    PIECE_WINDOW,  /* a greeting (remote/greetings.c); a rank of 0.2.0 requests offers up to value bytes */
     PIECE_PROBE,   /* of a rank of 0.2.0, which looks for a cycle of waits */
     PIECE_FINAL,   /* of the barrier in MPI_Finalize; word: the round */
     PIECE_LABEL,   /* to the rank's own companion; body: an event for the trace, from an older image */

@@ -101,7 +101,7 @@ static void answer_old_request(uint32_t from, uint64_t number, const void *handl
 
 void flow_control(uint32_t from, const port_piece *piece, const void *body)
 {
-    fc_frame frame = {.kind = FC_CREDIT_SHORT};
+    fc_frame frame;
     struct {
         uint64_t window, stall;
         uint32_t origin, rest[3];
@@ -110,9 +110,10 @@ void flow_control(uint32_t from, const port_piece *piece, const void *body)
     if (piece->kind == PIECE_CREDIT) {
         memcpy(&frame, body, sizeof frame);
         acquaintances[from] = PEER_SENDS_FRAMES;
+        greetings_take_frame(from, &frame);
         fc_take_frame(&core, from, &frame);
-    } else if (piece->kind == PIECE_WINDOW) { /* a greeting, answered by an empty credit */
-        send_frame(NULL, from, &frame);
+    } else if (piece->kind == PIECE_WINDOW) {
+        greetings_take(from, piece);
     } else if (piece->kind == PIECE_REQUEST) {
         answer_old_request(from, piece->value, body);
     } else if (piece->kind == PIECE_PROBE) { /* its origin takes this for a cycle */
@@ -160,7 +161,7 @@ back_sending *flow_offer(uint32_t to, uint32_t word, const void *data, cairn_cop
     open_offers++;
     if (acquaintances[to] == PEER_UNKNOWN) {
         acquaintances[to] = PEER_GREETED;
-        outbox_post(to, PIECE_WINDOW, 0, INT64_MAX, NULL, 0);
+        greetings_send(to);
     }
     outbox_post(to, PIECE_OFFER, word, bytes, &number, sizeof number);
     fc_defer(&core, peer_of(NULL, to), &o->send);

@@ -19,6 +19,7 @@ void back_init(int *argc, char ***argv, bool threads, const void *caller, const 
     run = remote_port.header->run;
     routes_open();
     outbox_open();
+    greetings_open();
     flow_open();
     inbox_open();
     direct_open(&(direct_user){.taken = inbox_taken, .relay = routes_relay}, routes_session());
@@ -72,6 +73,7 @@ void back_finalize(void)
     findings_close();
     pulse_flush();
     stacks_finalizing();
+    greetings_end();
     await_acknowledgements();
     await_all();
     pulse_moved();

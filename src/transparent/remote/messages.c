@@ -4,7 +4,8 @@
 #include "foundation/arch/core.h"
 #include "foundation/os/time.h"
 
-static bool has_alternatives; /* back_await_any_of */
+#define WAITS_A_TURN 16U /* a rank that always has a message must not starve the others */
+
 static const back_events *front;
 
 void messages_open(const back_events *events)
@@ -20,17 +21,6 @@ static inline void leave(void)
 
 /* ---------------------------------------------------------------- sending */
 
-static void await_sending(const back_sending *sending)
-{
-    waiter w = {.awaited = sending->to, .offer = sending};
-
-    while (sending->state != SENDING_DONE) {
-        wait_step(&w);
-    }
-    wait_end(&w);
-    pulse_moved();
-}
-
 /* Counts a message. Returns false if it is for this rank, which then has it. */
 static inline __attribute__((always_inline)) bool must_leave(uint32_t to, uint32_t word, const void *data, size_t bytes)
 {
@@ -44,32 +34,34 @@ static inline __attribute__((always_inline)) bool must_leave(uint32_t to, uint32
     return true;
 }
 
-/* Returns false if the sending has to be queued. */
-static inline __attribute__((always_inline)) bool try_send(back_sending *sending, uint32_t to, uint32_t word,
-                                                           const void *data, size_t bytes)
+static inline bool is_congested(uint32_t to, size_t bytes)
 {
-    if (!must_leave(to, word, data, bytes)) {
-        return true;
+    if (!flow_is_congested(to, bytes)) {
+        return false;
     }
-    if (bytes <= REMOTE_SHORT_BYTES && !outbox_is_overloaded()) {
-        outbox_post(to, PIECE_MESSAGE, word, bytes, data, bytes);
-        return true;
-    }
-    *sending =
-        (back_sending){.kind = PIECE_MESSAGE, .to = to, .word = word, .value = bytes, .data = data, .left = bytes};
-    return outbox_try(sending);
+    (void)inbox_poll(NULL); /* a program that only sends would not see its credit */
+    return flow_is_congested(to, bytes);
 }
 
-void back_send(uint32_t to, uint32_t word, const void *data, size_t bytes)
+bool back_is_congested(uint32_t to, size_t bytes)
 {
-    back_sending sending;
-
     remote_enter();
-    if (!try_send(&sending, to, word, data, bytes)) {
-        outbox_queue(&sending);
-        await_sending(&sending);
+    const bool must_defer = is_congested(to, bytes);
+
+    remote_leave();
+    return must_defer;
+}
+
+bool back_try_send(uint32_t to, uint32_t word, const void *data, size_t bytes)
+{
+    remote_enter();
+    const bool may_copy = !is_congested(to, bytes) && !outbox_is_overloaded();
+
+    if (may_copy && must_leave(to, word, data, bytes)) {
+        outbox_post(to, PIECE_MESSAGE, word, bytes, data, bytes);
     }
     leave();
+    return may_copy;
 }
 
 void back_post(uint32_t to, uint32_t word, const void *data, size_t bytes)
@@ -92,12 +84,16 @@ static __attribute__((noinline)) back_sending *queue_kept(const back_sending *se
 
 back_sending *back_send_begin(uint32_t to, uint32_t word, const void *data, size_t bytes)
 {
-    back_sending sending;
+    back_sending now = {.kind = PIECE_MESSAGE, .to = to, .word = word, .value = bytes, .data = data, .left = bytes};
     back_sending *kept = NULL;
 
     remote_enter();
-    if (!try_send(&sending, to, word, data, bytes)) {
-        kept = queue_kept(&sending);
+    if (must_leave(to, word, data, bytes)) {
+        if (bytes <= REMOTE_SHORT_BYTES && !outbox_is_overloaded()) {
+            outbox_post(to, PIECE_MESSAGE, word, bytes, data, bytes);
+        } else if (!outbox_try(&now)) {
+            kept = queue_kept(&now);
+        }
     }
     leave();
     return kept;
@@ -124,37 +120,22 @@ back_sending *back_send_deferred(uint32_t to, uint32_t word, const void *data, s
     return sending;
 }
 
-bool back_send_complete(back_sending **sending, bool wait)
+bool back_send_is_complete(back_sending *sending)
 {
-    back_sending *s = *sending;
-
     remote_enter();
-    if (wait) {
-        await_sending(s);
-    } else if (s->state != SENDING_DONE) {
-        /* The receiver may need this rank to take pieces before it takes any itself. */
-        if (outbox_push() || inbox_poll(NULL)) {
-            wait_hit();
-        } else {
-            wait_missed(s);
-        }
-    }
-    const bool is_done = s->state == SENDING_DONE;
+    const bool is_done = sending->state == SENDING_DONE;
 
     if (is_done) {
         wait_hit();
+        wait_tested(NULL);
         pulse_moved();
-        free(s);
-        *sending = NULL;
+        routes_settle(false);
+        free(sending);
+    } else if (sending->state == SENDING_OFFERED) {
+        wait_tested(sending);
     }
-    routes_settle(false);
-    leave();
+    remote_leave();
     return is_done;
-}
-
-bool back_send_await(back_sending **sending)
-{
-    return back_send_complete(sending, true);
 }
 
 /* A receiver can look at any message without copying it, so none needs to be announced. */
@@ -165,53 +146,16 @@ bool back_is_zero_copy(uint32_t to, size_t bytes)
     return true;
 }
 
-bool back_is_congested(uint32_t to, size_t bytes)
-{
-    remote_enter();
-    bool is_congested = flow_is_congested(to, bytes);
-
-    if (is_congested) {
-        (void)inbox_poll(NULL); /* a program that only sends would not see its credit */
-        is_congested = flow_is_congested(to, bytes);
-    }
-    remote_leave();
-    return is_congested;
-}
-
 /* ---------------------------------------------------------------- receiving */
 
-/* `from` is the rank whose message is needed. */
-static bool receive(claim *wanted, uint32_t from, back_wait wait)
+/* A message that has begun to arrive is finished, which needs only its sender's back. */
+static inline void finish_claim(claim *wanted, waiter *w)
 {
-    const bool waits = wait != BACK_POLL;
-    waiter w = {.awaited = from, .has_alternatives = has_alternatives, .wanted = wanted};
-
-    has_alternatives = false;
-    remote_enter();
-    inbox_claim_queued(wanted);
-    if (!wanted->is_described && from != BACK_ANY && (waits || wanted->from != BACK_ANY)) {
-        (void)inbox_poll_lane(from, wanted);
+    while (wanted->is_described && !wanted->is_complete) {
+        w->awaited = wanted->message->from;
+        wait_step(w);
     }
-    if (!wanted->is_described && !waits) {
-        const bool has_put = outbox_push();
-
-        if (inbox_poll(wanted) || has_put) {
-            wait_hit();
-        } else {
-            wait_missed(NULL);
-            (void)front->release_sends();
-        }
-    }
-    const double since = events_are_on() && waits && !wanted->is_complete ? cairn_monotonic() : 0;
-
-    while (!wanted->is_complete && (waits || wanted->is_described)) {
-        w.awaited = wanted->is_described ? wanted->message->from : from;
-        wait_step(&w);
-        if (wait == BACK_WAIT_ANY && w.since > 0 && !wanted->is_described && front->release_sends()) {
-            break;
-        }
-    }
-    wait_end(&w);
+    wait_end(w);
     if (wanted->is_complete) {
         wait_hit();
     }
@@ -222,28 +166,113 @@ static bool receive(claim *wanted, uint32_t from, back_wait wait)
             events_receive(wanted);
         }
     }
+    routes_settle(false);
+}
+
+bool back_poll(uint32_t from, void *data, size_t capacity, back_message *message)
+{
+    claim wanted = {.from = BACK_ANY, .data = data, .capacity = capacity, .message = message};
+
+    remote_enter();
+    inbox_claim_queued(&wanted);
+    if (!wanted.is_described) {
+        const bool has_put = outbox_push();
+
+        if (inbox_poll(&wanted) || has_put) {
+            wait_hit();
+        } else {
+            wait_missed();
+            (void)front->release_sends();
+        }
+    }
+    finish_claim(&wanted, &(waiter){.awaited = from, .wanted = &wanted});
+    leave();
+    return wanted.is_complete;
+}
+
+/* Whether the wait is over although no message has come. */
+static inline bool is_met(const back_need *need)
+{
+    if (need->sending != NULL) {
+        return need->sending->state == SENDING_DONE;
+    }
+    return need->until_end && greetings_are_answered(need->from);
+}
+
+/* Looks where the message most likely is. */
+static inline void claim_likely(const back_need *need, claim *wanted)
+{
+    static unsigned waits;
+
+    inbox_claim_queued(wanted);
+    if (!wanted->is_described && need->from != BACK_ANY && (need->is_exclusive || ++waits % WAITS_A_TURN != 0)) {
+        (void)inbox_poll_lane(need->from, wanted);
+    }
+}
+
+static inline back_outcome await_claim(const back_need *need, claim *wanted)
+{
+    waiter w = {.awaited = need->sending != NULL ? need->sending->to : need->from,
+                .has_alternatives = need->other_count > 0,
+                .wanted = wanted,
+                .offer = need->sending};
+
+    claim_likely(need, wanted);
+    const double since = events_are_on() && !wanted->is_complete && need->sending == NULL ? cairn_monotonic() : 0;
+
+    while (!wanted->is_described && !is_met(need)) {
+        wait_step(&w);
+        if (!need->is_exclusive && w.since > 0 && !wanted->is_described && front->release_sends()) {
+            break;
+        }
+    }
+    finish_claim(wanted, &w);
     if (since > 0) {
         events_wait(since);
     }
-    routes_settle(false);
+    if (wanted->is_complete) {
+        return wanted->is_placed ? BACK_PLACED : BACK_MESSAGE;
+    }
+    return need->until_end && is_met(need) ? BACK_ENDED : BACK_NOTHING;
+}
+
+static __attribute__((noinline)) void await_sending(const back_sending *sending)
+{
+    waiter w = {.awaited = sending->to, .offer = sending};
+
+    while (sending->state != SENDING_DONE) {
+        wait_step(&w);
+    }
+    wait_end(&w);
+}
+
+back_outcome back_await(const back_need *need, void *data, size_t capacity, back_message *message)
+{
+    claim wanted = {.from = need->is_exclusive ? need->from : BACK_ANY,
+                    .target = need->target,
+                    .data = data,
+                    .capacity = capacity,
+                    .message = message};
+    back_outcome outcome = BACK_NOTHING;
+
+    remote_enter();
+    if (need->until_end) {
+        stacks_finalizing();
+        greetings_end();
+        greetings_ask_for_end(need->from);
+    }
+    if (need->sending != NULL && need->is_exclusive) {
+        await_sending(need->sending);
+    } else {
+        outcome = await_claim(need, &wanted);
+    }
     leave();
-    return wanted->is_complete;
+    return outcome;
 }
 
-bool back_receive(uint32_t from, back_wait wait, void *data, size_t capacity, back_message *message)
+void back_take_next(uint32_t from, void *data, size_t capacity, back_message *message)
 {
-    claim wanted = {
-        .from = wait == BACK_WAIT ? from : BACK_ANY, .data = data, .capacity = capacity, .message = message};
-
-    return receive(&wanted, from, wait);
-}
-
-bool back_receive_into(uint32_t from, const back_target *target, void *data, size_t capacity, back_message *message)
-{
-    claim wanted = {.from = from, .target = target, .data = data, .capacity = capacity, .message = message};
-
-    (void)receive(&wanted, from, BACK_WAIT);
-    return wanted.is_placed;
+    (void)back_await(&(back_need){.from = from, .is_exclusive = true}, data, capacity, message);
 }
 
 static void fetch_deferred(back_deferred *deferred, void *data)
@@ -266,12 +295,11 @@ static void fetch_deferred(back_deferred *deferred, void *data)
 void back_fetch(const back_message *message, void *data)
 {
     back_message found;
-    claim wanted = {.from = message->from, .data = data, .capacity = message->bytes, .message = &found};
 
     if (message->deferred != NULL) {
         fetch_deferred(message->deferred, data);
     } else {
-        (void)receive(&wanted, message->from, BACK_WAIT);
+        back_take_next(message->from, data, message->bytes, &found);
     }
 }
 
@@ -330,12 +358,6 @@ back_landing *back_fetch_pieces(const back_message *message, cairn_copier *copie
 }
 
 /* ---------------------------------------------------------------- hints */
-
-void back_await_any_of(const uint32_t *senders, size_t count)
-{
-    (void)senders;
-    has_alternatives = count > 1;
-}
 
 void back_yielded(void)
 {

@@ -12,6 +12,7 @@
  *   direct.c      the lane between hosts
  *   routes.c      putting one piece; waking its receiver
  *   outbox.c      sends that are cut into pieces, and wait for space
+ *   greetings.c   learning that another rank knows flow control, or has sent its last message
  *   flow.c        flow control
  *   inbox.c       taking pieces in order, into the program's buffer or a queue
  *   events.c      the events for --trace
@@ -107,6 +108,19 @@ bool outbox_push(void);
 bool outbox_is_empty(void);
 /* Whether the copies take so much memory that the next send should wait. */
 bool outbox_is_overloaded(void);
+
+/* ---------------------------------------------------------------- greetings.c */
+
+void greetings_open(void);
+void greetings_send(uint32_t to);
+/* These two handle a PIECE_WINDOW, and a frame that may be the answer to one. */
+void greetings_take(uint32_t from, const port_piece *piece);
+void greetings_take_frame(uint32_t from, const fc_frame *frame);
+/* The program sends no more. */
+void greetings_end(void);
+/* Once that rank's greetings are answered, all its messages have left their lanes. */
+void greetings_ask_for_end(uint32_t rank);
+bool greetings_are_answered(uint32_t rank);
 
 /* ---------------------------------------------------------------- flow.c */
 
@@ -247,7 +261,9 @@ void wait_step(waiter *w);
 void wait_end(waiter *w);
 /* A poll of the program has found something, or nothing. */
 void wait_hit(void);
-void wait_missed(const back_sending *offer);
+void wait_missed(void);
+/* The program has tested an offer that is still open, or with NULL a send that is complete. */
+void wait_tested(const back_sending *offer);
 void wait_yielded(void);
 void wait_before_doze(void);
 void wait_idle(void);

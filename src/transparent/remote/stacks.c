@@ -62,8 +62,8 @@ static bool has_active_thread(const cairn_blocked *b)
 
 void stacks_finalizing(void)
 {
+    state.serial += !state.is_finalizing;
     state.is_finalizing = true;
-    state.serial++;
 }
 
 void back_wait_ends(void)

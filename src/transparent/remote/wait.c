@@ -191,14 +191,18 @@ void wait_hit(void)
     }
 }
 
+void wait_tested(const back_sending *offer)
+{
+    polls.offer = offer;
+}
+
 /* A program that computes between its polls keeps the core, since a yield may cost it a time
  * slice. */
-void wait_missed(const back_sending *offer)
+void wait_missed(void)
 {
     const port_header *header = remote_port.header;
 
     routes_settle(false);
-    polls.offer = offer != NULL ? offer : polls.offer;
     if (polls.misses++ < polls.next_clock) {
         return;
     }

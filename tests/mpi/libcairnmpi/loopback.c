@@ -92,7 +92,7 @@ uint32_t back_size(void)
 
 /* ---------------------------------------------------------------- messages */
 
-void back_send(uint32_t to, uint32_t word, const void *data, size_t bytes)
+void back_post(uint32_t to, uint32_t word, const void *data, size_t bytes)
 {
     queued *one = malloc(sizeof *one + bytes);
 
@@ -107,14 +107,15 @@ void back_send(uint32_t to, uint32_t word, const void *data, size_t bytes)
     end = &one->next;
 }
 
-void back_post(uint32_t to, uint32_t word, const void *data, size_t bytes)
+bool back_try_send(uint32_t to, uint32_t word, const void *data, size_t bytes)
 {
-    back_send(to, word, data, bytes);
+    back_post(to, word, data, bytes);
+    return true;
 }
 
 back_sending *back_send_begin(uint32_t to, uint32_t word, const void *data, size_t bytes)
 {
-    back_send(to, word, data, bytes);
+    back_post(to, word, data, bytes);
     return NULL;
 }
 
@@ -138,12 +139,10 @@ void back_fetch(const back_message *message, void *data)
     free(one);
 }
 
-bool back_receive(uint32_t from, back_wait wait, void *data, size_t capacity, back_message *message)
+bool back_poll(uint32_t from, void *data, size_t capacity, back_message *message)
 {
+    (void)from;
     if (first == NULL) {
-        if (wait != BACK_POLL) {
-            back_abort(CAIRN_EXIT_FAILURE, "deadlock: nothing will come from rank %u", from);
-        }
         return false;
     }
     *message = first->message;
@@ -153,14 +152,20 @@ bool back_receive(uint32_t from, back_wait wait, void *data, size_t capacity, ba
     return true;
 }
 
-bool back_receive_into(uint32_t from, const back_target *target, void *data, size_t capacity, back_message *message)
+void back_take_next(uint32_t from, void *data, size_t capacity, back_message *message)
 {
-    const bool is_wanted = first != NULL && ((first->message.word ^ target->word) & target->mask) == 0 &&
-                           first->message.bytes <= target->capacity;
+    if (!back_poll(from, data, capacity, message)) {
+        back_abort(CAIRN_EXIT_FAILURE, "deadlock: nothing will come from rank %u", from);
+    }
+}
 
-    (void)back_receive(from, BACK_WAIT, is_wanted ? target->data : data, is_wanted ? target->capacity : capacity,
-                       message);
-    return is_wanted;
+back_outcome back_await(const back_need *need, void *data, size_t capacity, back_message *message)
+{
+    if (need->until_end && first == NULL) {
+        return BACK_ENDED;
+    }
+    back_take_next(need->from, data, capacity, message);
+    return BACK_MESSAGE;
 }
 
 bool back_serve(void)
@@ -224,7 +229,6 @@ bool back_may_defer(void) { return false; }
 bool back_takes_pieces(uint32_t peer, size_t bytes) { return false; }
 bool back_needs_buffering(void) { return false; }
 void back_count_buffered(uint32_t from, size_t bytes, bool begins) {}
-void back_await_any_of(const uint32_t *senders, size_t count) {}
 void *back_segment_create(const uint32_t *ranks, uint32_t count, size_t bytes, back_segment *segment) { return NULL; }
 void back_wait_ends(void)
 {
@@ -239,8 +243,7 @@ bool back_trace_unmatched(const back_match *message, bool is_unmatched) { return
 
 /* By back.h, the front has no reason to call these. */
 cairn_status back_write(back_sink *sink, const void *data, size_t bytes) { abort(); }
-bool back_send_complete(back_sending **sending, bool wait) { abort(); }
-bool back_send_await(back_sending **sending) { abort(); }
+bool back_send_is_complete(back_sending *sending) { abort(); }
 bool back_fetch_await(back_landing *landing) { abort(); }
 back_sending *back_send_deferred(uint32_t to, uint32_t word, const void *data, size_t bytes) { abort(); }
 back_sending *back_send_pieces(uint32_t to, uint32_t word, cairn_copier *copier, size_t bytes, bool defers) { abort(); }

@@ -15,9 +15,9 @@ static uint32_t own_host(communicator *world)
 
     if (back_is_replaying()) {
         (void)message_receive_now(world, context, &host, 1, MPI_UINT32_T, world->rank, tag, MPI_STATUS_IGNORE);
-        (void)message_send_short(world, context, &host, 1, MPI_UINT32_T, world->rank, tag);
+        message_post(back_rank(), context, (uint32_t)tag, &host, sizeof host);
     } else if (back_is_recorded()) {
-        (void)message_send_short(world, context, &host, 1, MPI_UINT32_T, world->rank, tag);
+        message_post(back_rank(), context, (uint32_t)tag, &host, sizeof host);
         (void)message_receive_now(world, context, &host, 1, MPI_UINT32_T, world->rank, tag, MPI_STATUS_IGNORE);
     }
     return host;

@@ -26,9 +26,10 @@ static void note_error(numbers *n, int error)
     n->error = error == MPI_SUCCESS ? n->error : error;
 }
 
+/* No rank gets far ahead of another in these calls, so they need no flow control. */
 static void give(const numbers *n, int to)
 {
-    (void)message_send_short(n->on, n->on->context + 1, n->sum, n->count, n->type, to, n->tag);
+    message_post(n->on->members[to], n->on->context + 1, (uint32_t)n->tag, n->sum, n->bytes);
 }
 
 static void get(numbers *n, void *into, int from)

@@ -2,6 +2,7 @@
 
 #include "mpi/front/coll/check.h"
 #include "mpi/front/finding.h"
+#include "mpi/front/p2p/await.h"
 #include "mpi/front/types.h"
 #include "mpi/front/waits.h"
 
@@ -53,7 +54,6 @@ struct schedule {
     schedule *next_stalled;
     bool is_stalled;
     bool *has_met_old; /* see schedule_greet */
-    bool is_awaited;   /* the program is in a call that returns only when this one is complete */
     step *steps;
     uint32_t count, capacity;
     unsigned at;    /* the next one to begin */
@@ -269,14 +269,6 @@ schedule *schedule_checked(schedule *s, const char *call, int *code)
 
 /* ---------------------------------------------------------------- carrying it out */
 
-/* A wait for a send serves nothing else, so no other call may need this rank meanwhile. A setup phase
- * that is recorded must send in the same order as its replay, whose sends are complete at once. No send
- * is deferred then, so the wait does not depend on the receiver's program. */
-static bool may_wait(const schedule *s)
-{
-    return (s->is_awaited && begun <= (unsigned)s->holds && !threads_many) || back_is_recorded();
-}
-
 static void communicate(schedule *s, step *one, request_kind kind, const void *buffer)
 {
     const uint32_t context = one->on->context + 1; /* apart from the program's messages */
@@ -286,8 +278,7 @@ static void communicate(schedule *s, step *one, request_kind kind, const void *b
     request *r;
 
     if (kind == REQUEST_SEND && !needs_answer &&
-        (s->holds || threads_many || begun > 0 ? message_post : message_send_short)(
-            one->on, context, buffer, one->count, one->type, one->peer, tag)) {
+        message_try_send(one->on, context, buffer, one->count, one->type, one->peer, tag)) {
         return;
     }
     r = request_new(kind, one->on, buffer, one->count, one->type, one->peer, tag);
@@ -329,13 +320,13 @@ static void carry_out(schedule *s, step *one)
 }
 
 /* Frees the requests of the steps so far. All receives are complete; false: a send is not. */
-static bool finish_begun(schedule *s, bool wait)
+static bool finish_begun(schedule *s)
 {
     for (; s->first < s->at; s->first++) {
         request *r = s->steps[s->first].request;
 
         if (r != NULL) {
-            if (!request_complete(r, wait)) {
+            if (!request_is_complete(r)) {
                 return false;
             }
             if (r->error != MPI_SUCCESS) {
@@ -374,7 +365,7 @@ static bool can_continue(schedule *s)
     }
     const bool needs_sends = s->at > 0 && s->steps[s->at - 1].kind != STEP_THEN_RECEIVED;
 
-    return finish_begun(s, needs_sends && may_wait(s)) || !needs_sends;
+    return finish_begun(s) || !needs_sends;
 }
 
 static void begin_steps(schedule *s)
@@ -385,6 +376,7 @@ static void begin_steps(schedule *s)
             s->open = 1;
             s->next_stalled = schedule_stalled;
             schedule_stalled = s;
+            await_pending++;
             return;
         }
         s->open = 1;
@@ -404,6 +396,11 @@ static void advance(schedule *s)
     }
 }
 
+bool schedule_has_stalled_besides(const schedule *s)
+{
+    return schedule_stalled != NULL && (schedule_stalled != s || s->next_stalled != NULL);
+}
+
 __attribute__((noinline)) bool schedule_resume(void)
 {
     schedule *next = schedule_stalled;
@@ -417,6 +414,7 @@ __attribute__((noinline)) bool schedule_resume(void)
         next = s->next_stalled;
         s->is_stalled = false;
         s->open = 0;
+        await_pending--;
         advance(s);
         has_advanced = has_advanced || s->at != at;
     }
@@ -466,11 +464,6 @@ void schedule_arrived(const request *r)
     }
 }
 
-bool schedule_borrows(const schedule *s)
-{
-    return s->open == 0; /* all that is left is to finish sends */
-}
-
 const request *schedule_next_receive(const schedule *s, uint32_t *at)
 {
     while (s->earlier != NULL) {
@@ -488,19 +481,26 @@ const request *schedule_next_receive(const schedule *s, uint32_t *at)
     return NULL;
 }
 
-uint32_t schedule_awaits(schedule *s)
+bool schedule_follows_another(const schedule *s)
+{
+    return s->earlier != NULL;
+}
+
+const request *schedule_awaits(schedule *s)
 {
     if (s->earlier != NULL) {
-        return BACK_ANY;
+        return NULL;
     }
-    if (s->is_stalled) {
-        return back_rank(); /* as in request_idle */
+    if (s->is_stalled || s->open == 0) { /* finish_begun has stopped at a send, unless it was not called */
+        const request *r = s->first < s->at ? s->steps[s->first].request : NULL;
+
+        return r != NULL && r->open > 0 ? r : NULL;
     }
     s->look = s->look > s->first ? s->look : s->first;
     while (s->steps[s->look].kind != STEP_RECEIVE || s->steps[s->look].request->open == 0) {
         s->look++;
     }
-    return s->steps[s->look].request->receive.envelope.from;
+    return s->steps[s->look].request;
 }
 
 /* Frees the memory that is newer than `last`. */
@@ -518,22 +518,10 @@ static void free_memory(schedule *s, const memory_of *last, bool drops_types)
     }
 }
 
-bool schedule_complete(schedule *s, bool wait)
+bool schedule_is_complete(schedule *s)
 {
-    s->is_awaited = wait;
-    while (s->open > 0) {
-        if (wait) {
-            message_wait(schedule_awaits(s), s->open);
-        } else if (!message_look(schedule_awaits(s))) {
-            return false;
-        }
-    }
-    while (!finish_begun(s, wait && may_wait(s))) {
-        if (!wait) {
-            (void)(back_is_recorded() || message_look(back_rank())); /* its replay does not get here */
-            return false;
-        }
-        request_idle();
+    if (s->open > 0 || !finish_begun(s)) {
+        return false;
     }
     if (s->holds) {
         free_memory(s, s->held_memory, false);
@@ -592,14 +580,15 @@ void schedule_run(schedule *s)
 {
     doing++;
     back_attend(!threads_many);
-    s->is_awaited = true;
     if (begun > 0) {
         follow_earlier(s);
     }
     advance(s);
     WAIT_FOR(.kind = WAIT_SCHEDULE, .schedule = s);
 
-    (void)schedule_complete(s, true);
+    while (!schedule_is_complete(s)) {
+        await_schedule(s);
+    }
     back_attend(false);
     doing--;
 }
@@ -665,7 +654,7 @@ void schedule_start(schedule *s)
         s->steps[i].request = NULL;
     }
     s->at = s->first = s->look = s->open = 0;
-    s->is_stalled = s->is_awaited = false;
+    s->is_stalled = false;
     s->error = MPI_SUCCESS;
     start_nonblocking(s);
 }

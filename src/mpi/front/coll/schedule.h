@@ -5,8 +5,8 @@
  * complete: only then may a buffer that was received into be read, or one that was sent be
  * written.
  *
- * Only the call that the program waits for may wait there for its sends. Any other one is stalled:
- * it gives way, and the program's later calls of MPI continue it. */
+ * No step waits. A call whose next steps need the end of a send is stalled, and any wait or test of
+ * the rank resumes it (p2p/await.c). */
 #ifndef CAIRN_MPI_SCHEDULE_H
 #define CAIRN_MPI_SCHEDULE_H
 

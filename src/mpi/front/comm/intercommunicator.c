@@ -41,8 +41,8 @@ static void swap_with_leader(communicator *peers, int leader, int tag, const voi
     receive->context++;
     send->context++;
     request_start(receive);
-    (void)request_do(send, MPI_STATUS_IGNORE);
-    (void)request_complete(receive, true);
+    request_do_send(send);
+    request_wait(receive);
     request_free(receive);
 }
 

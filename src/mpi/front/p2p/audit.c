@@ -272,7 +272,7 @@ void audit_kept(const message *m)
 
 /* Returns once every message to this rank has arrived. Each rank sends a last message on the channels that
  * it has used, and learns by a reduction how many it gets. One of them is its own, for which a receive is
- * posted throughout: so the rank takes messages of any sender, which may be waiting for that. */
+ * posted throughout: so the rank takes all messages in, and those without a receive are reported. */
 static void flush_channels(communicator *world)
 {
     const int tag = 1; /* all others in this context are higher */
@@ -290,11 +290,11 @@ static void flush_channels(communicator *world)
     (void)schedule_do(s, "MPI_Finalize");
     for (int i = 0; i < world->size; i++) {
         if (sends[i] != 0) {
-            (void)message_send_short(world, world->context + 1, NULL, 0, MPI_BYTE, i, tag);
+            message_post((uint32_t)i, world->context + 1, tag, NULL, 0);
         }
     }
     free(sends);
-    (void)request_complete(first, true);
+    request_wait(first);
     request_free(first);
     while (--expected > 0) {
         (void)message_receive_now(world, world->context + 1, NULL, 0, MPI_BYTE, MPI_ANY_SOURCE, tag, MPI_STATUS_IGNORE);

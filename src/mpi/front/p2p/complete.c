@@ -2,6 +2,7 @@
 #include "mpi/front/claims.h"
 #include "mpi/front/comm/communicator.h"
 #include "mpi/front/finding.h"
+#include "mpi/front/p2p/await.h"
 #include "mpi/front/waits.h"
 
 #include <stdbool.h>
@@ -11,20 +12,6 @@
 #define GET_STATUS(name, ...)                                                                                          \
     __attribute__((visibility("default"))) int name##_of_front(__VA_ARGS__) __asm__(#name);                            \
     int name##_of_front(__VA_ARGS__)
-
-/* MPI's word for what no call waits for: no request, or a persistent one that is not under way. */
-static inline bool is_idle(MPI_Request handle)
-{
-    if (handle == MPI_REQUEST_NULL) {
-        return true;
-    }
-    const request *r = request_of(handle);
-
-    if (r == NULL) { /* such as a variable that was never set */
-        fault_end(MPI_ERR_REQUEST, threads_call);
-    }
-    return !r->active || (r->persistent && request_is_void(r));
-}
 
 static void set_empty(MPI_Status *status)
 {
@@ -102,7 +89,7 @@ static inline __attribute__((always_inline)) void end_one_of_several(ending *fin
 {
     int error = MPI_SUCCESS;
 
-    if (is_idle(*handle)) {
+    if (request_is_idle(*handle)) {
         set_idle(status);
     } else {
         error = finish(handle, status, *result == MPI_SUCCESS ? call : NULL);
@@ -119,7 +106,7 @@ static inline __attribute__((always_inline)) void end_one_of_several(ending *fin
 static void release_tested(int count, const MPI_Request *handles)
 {
     for (int i = 0; finding_checks_mpi() && handles != NULL && i < count; i++) {
-        if (!is_idle(handles[i])) {
+        if (!request_is_idle(handles[i])) {
             message_release(request_of(handles[i]));
         }
     }
@@ -132,11 +119,11 @@ int MPI_Wait(MPI_Request *handle, MPI_Status *status)
     if (handle == NULL || LACKS_STATUS(status)) {
         return fault_null(MPI_ERR_REQUEST);
     }
-    if (is_idle(*handle)) {
+    if (request_is_idle(*handle)) {
         set_idle(status);
         return MPI_SUCCESS;
     }
-    (void)request_complete(request_of(*handle), true);
+    request_wait(request_of(*handle));
     return end(handle, status, "MPI_Wait");
 }
 
@@ -146,12 +133,12 @@ static inline int test_one(ending *finish, const char *call, MPI_Request *handle
         return fault_null(handle == NULL ? MPI_ERR_REQUEST : MPI_ERR_ARG);
     }
     *flag = 1;
-    if (is_idle(*handle)) {
+    if (request_is_idle(*handle)) {
         set_idle(status);
         return MPI_SUCCESS;
     }
     release_tested(1, handle);
-    *flag = request_complete(request_of(*handle), false);
+    *flag = request_test(request_of(*handle));
     return *flag ? finish(handle, status, call) : MPI_SUCCESS;
 }
 
@@ -188,8 +175,8 @@ static void await_all(int count, const MPI_Request *handles)
     WAIT_FOR(.kind = WAIT_ALL, .several = {handles, count});
 
     for (int i = 0; i < count; i++) {
-        if (!is_idle(handles[i])) {
-            (void)request_complete(request_of(handles[i]), true);
+        if (!request_is_idle(handles[i])) {
+            request_wait(request_of(handles[i]));
         }
     }
 }
@@ -212,7 +199,7 @@ static int test_all(ending *finish, const char *call, int count, MPI_Request *ha
     }
     release_tested(count, handles);
     for (int i = 0; i < count; i++) {
-        if (!is_idle(handles[i]) && !request_complete(request_of(handles[i]), false)) {
+        if (!request_is_idle(handles[i]) && !request_test(request_of(handles[i]))) {
             *flag = 0;
             return MPI_SUCCESS;
         }
@@ -237,20 +224,13 @@ GET_STATUS(MPI_Request_get_status_all, int count, MPI_Request *handles, int *fla
 
 /* ---------------------------------------------------------------- one or some of them */
 
-/* False if it is complete, or will be without a message: a send that borrows its bytes, or a
- * generalized request. */
-static bool needs_message(const request *r)
-{
-    return !request_is_void(r) && !request_borrows(r) && (r->kind == REQUEST_SCHEDULE || r->open > 0);
-}
-
 /* The first that is complete, from `at` on; count: none. *open counts those that are under way. */
 static int find_complete(int count, const MPI_Request *handles, int at, int *open)
 {
     for (; at < count; at++) {
-        if (!is_idle(handles[at])) {
+        if (!request_is_idle(handles[at])) {
             ++*open;
-            if (!needs_message(request_of(handles[at])) && request_complete(request_of(handles[at]), false)) {
+            if (request_is_complete(request_of(handles[at]))) {
                 return at;
             }
         }
@@ -269,33 +249,11 @@ static void take_messages(int count, const MPI_Request *handles)
     for (int i = 0; i < count; i++) {
         MPI_Request handle = handles[((seed >> 8) + (uint32_t)i) % (uint32_t)count];
 
-        if (!is_idle(handle) && needs_message(request_of(handle))) {
-            (void)request_complete(request_of(handle), false);
+        if (!request_is_idle(handle) && !request_is_complete(request_of(handle))) {
+            (void)request_test(request_of(handle));
             return;
         }
     }
-}
-
-/* No request is complete: wait until that may have changed. */
-static void await_any(int count, const MPI_Request *handles)
-{
-    static uint32_t *senders; /* kept, since a recovery leaves the wait by longjmp */
-    static size_t capacity;
-    size_t sender_count = 0;
-
-    memory_require(CAIRN_RESERVE(senders, capacity, (size_t)count));
-    for (int i = 0; i < count; i++) {
-        if (is_idle(handles[i])) {
-            continue;
-        }
-        if (!needs_message(request_of(handles[i]))) {
-            request_idle();
-            return;
-        }
-        senders[sender_count++] = request_awaits(request_of(handles[i]));
-    }
-    back_await_any_of(senders, sender_count);
-    message_wait(sender_count > 0 ? senders[0] : BACK_ANY, 0);
 }
 
 /* None is complete: waits until one is. */
@@ -305,7 +263,7 @@ static void await_one(int count, const MPI_Request *handles)
     int open = 0;
 
     for (;;) {
-        await_any(count, handles);
+        await_any_request(count, handles);
         if (find_complete(count, handles, 0, &open) < count) {
             return;
         }
@@ -441,7 +399,7 @@ int MPI_Cancel(MPI_Request *handle)
     if (*handle == MPI_REQUEST_NULL) {
         return no_request("MPI_Cancel");
     }
-    code = is_idle(*handle) ? MPI_SUCCESS : request_cancel(request_of(*handle));
+    code = request_is_idle(*handle) ? MPI_SUCCESS : request_cancel(request_of(*handle));
     return code == MPI_SUCCESS ? code : communicator_error(request_of(*handle)->on, code, "MPI_Cancel");
 }
 
@@ -461,8 +419,8 @@ int MPI_Request_free(MPI_Request *handle)
         *handle = MPI_REQUEST_NULL;
         return general_forget(r);
     }
-    if (r->kind == REQUEST_SCHEDULE && !is_idle(*handle)) { /* MPI forbids it */
-        (void)request_complete(r, true);
+    if (r->kind == REQUEST_SCHEDULE && !request_is_idle(*handle)) { /* MPI forbids it */
+        request_wait(r);
         request_end(handle); /* a persistent one is left */
     }
     if (*handle != MPI_REQUEST_NULL) {

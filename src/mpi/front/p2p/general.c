@@ -80,18 +80,6 @@ bool general_is_complete(const struct general *general)
     return (__atomic_load_n(&general->state, __ATOMIC_ACQUIRE) & COMPLETE) != 0;
 }
 
-/* Other ranks may need this one's progress before the request can complete. */
-bool general_complete(const struct general *general, bool wait)
-{
-    if (!wait && !general_is_complete(general)) {
-        (void)message_look(back_rank());
-    }
-    while (wait && !general_is_complete(general)) {
-        request_idle();
-    }
-    return general_is_complete(general);
-}
-
 int general_query(const struct general *general, MPI_Status *status)
 {
     STEP_OUT;

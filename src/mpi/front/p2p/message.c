@@ -14,6 +14,7 @@
  * A long message of a derived datatype is packed and unpacked in pieces, by a copier that the back calls. */
 #include "mpi/front/contents.h"
 #include "mpi/front/p2p/audit.h"
+#include "mpi/front/p2p/await.h"
 #include "mpi/front/p2p/message_parts.h"
 #include "mpi/front/types.h"
 #include "mpi/front/waits.h"
@@ -31,7 +32,6 @@
 #define WORD_BODY          0x80000001U
 #define WORD_ANSWER        0x80000002U /* the number of a synchronous send that is received */
 #define WORD_HEAD_DEFERRED 0x80000003U /* as WORD_HEAD; the message was deferred */
-#define SHORT_BYTES        4096        /* have room in the slot */
 #define LONG_BYTES         32768       /* a copy costs more than a head */
 #define PACKED_BYTES       1048576     /* a copy costs more than a look at its datatype */
 #define STUCK_SECONDS      30
@@ -61,7 +61,7 @@ typedef struct landing {
 
 match *message_core;
 static landing *landings, **landings_end = &landings;
-static _Alignas(16) char slot[SHORT_BYTES];
+static _Alignas(16) char slot[BACK_SHORT_BYTES];
 static bool chooses;        /* this program has received from MPI_ANY_SOURCE, and is traced */
 static unsigned claims;     /* messages of MPI_Mprobe that the program has not received */
 static size_t strict_sends; /* that wait for an answer */
@@ -120,7 +120,7 @@ static __attribute__((noinline)) void start_any_send(request *r)
     uint32_t word;
 
     if (needs_packing(r, bytes)) {
-        if (bytes > SHORT_BYTES && !r->is_local && back_takes_pieces(to, bytes)) {
+        if (bytes > BACK_SHORT_BYTES && !r->is_local && back_takes_pieces(to, bytes)) {
             copier = types_copier(r->buffer, bytes, r->type, true);
         }
         data = r->packed = copier != NULL ? copier : types_pack(r->buffer, r->count, r->type, &bytes);
@@ -130,10 +130,10 @@ static __attribute__((noinline)) void start_any_send(request *r)
         r->answered.to = to;
         answer = match_send_begins(message_core, &r->answered);
         r->open++;
+        await_pending++;
     }
     const bool defers = !r->buffered && back_is_congested(to, bytes);
 
-    r->deferred = defers && r->of == NULL; /* a collective call may wait while a message is taken in */
     word = r->label != NULL ? announce_labelled(r, to, answer, bytes, defers)
                             : announce(to, r->context, (uint32_t)r->tag, answer, bytes, defers);
     r->sending = copier != NULL ? back_send_pieces(to, word, copier, bytes, defers)
@@ -148,22 +148,18 @@ static __attribute__((noinline)) void start_any_send(request *r)
 }
 
 /* Most sends are short, and complete at once. */
+static inline bool try_send(uint32_t to, uint32_t context, uint32_t tag, const void *data, size_t bytes)
+{
+    return bytes <= BACK_SHORT_BYTES && has_word(context, tag) &&
+           back_try_send(to, context << TAG_BITS | tag, data, bytes);
+}
+
 inline void message_start_send(request *r)
 {
-    const uint32_t to = r->on->members[r->peer];
-    const size_t bytes = r->flat * r->count;
+    const bool is_plain = r->flat != 0 && !r->synchronous && !r->strict && r->label == NULL && r->packed == NULL;
 
-    if (bytes == 0 || bytes > SHORT_BYTES || r->synchronous || r->is_local || r->strict || r->label != NULL ||
-        r->packed != NULL || !has_word(r->context, (uint32_t)r->tag) ||
-        (!r->buffered && back_is_congested(to, bytes))) {
+    if (!is_plain || !try_send(r->on->members[r->peer], r->context, (uint32_t)r->tag, r->buffer, r->flat * r->count)) {
         start_any_send(r);
-        return;
-    }
-    back_sending *sending = back_send_begin(to, r->context << TAG_BITS | (uint32_t)r->tag, r->buffer, bytes);
-
-    if (__builtin_expect(sending != NULL, 0)) {
-        r->sending = sending;
-        r->open++;
     }
 }
 
@@ -172,61 +168,18 @@ bool message_is_short(uint32_t context)
     return context >> CONTEXT_BITS == 0;
 }
 
-bool message_send_short(const communicator *c, uint32_t context, const void *data, int64_t count, MPI_Datatype type,
-                        int to, int tag)
+bool message_try_send(const communicator *c, uint32_t context, const void *data, int64_t count, MPI_Datatype type,
+                      int to, int tag)
 {
     const size_t flat = types_flat(type);
-    const size_t bytes = flat * (size_t)count;
 
-    if (to == MPI_PROC_NULL || flat == 0 || bytes > SHORT_BYTES || !has_word(context, (uint32_t)tag)) {
-        return false;
-    }
-    const uint32_t word = context << TAG_BITS | (uint32_t)tag;
-
-    if (back_is_congested(c->members[to], bytes)) {
-        back_sending *sending = back_send_deferred(c->members[to], word, data, bytes);
-        WAIT_FOR_PEER(BLOCKED_TRANSFER, c, to, tag);
-
-        (void)back_send_complete(&sending, true);
-    } else {
-        back_send(c->members[to], word, data, bytes);
-    }
-    return true;
+    return to != MPI_PROC_NULL && flat != 0 &&
+           try_send(c->members[to], context, (uint32_t)tag, data, flat * (size_t)count);
 }
 
-bool message_post(const communicator *c, uint32_t context, const void *data, int64_t count, MPI_Datatype type, int to,
-                  int tag)
+void message_post(uint32_t to, uint32_t context, uint32_t tag, const void *data, size_t bytes)
 {
-    const size_t flat = types_flat(type);
-    const size_t bytes = flat * (size_t)count;
-
-    if (to == MPI_PROC_NULL || flat == 0 || bytes > BACK_POST_BYTES || !has_word(context, (uint32_t)tag) ||
-        back_is_congested(c->members[to], bytes)) {
-        return false;
-    }
-    back_post(c->members[to], context << TAG_BITS | (uint32_t)tag, data, bytes);
-    return true;
-}
-
-bool message_send_now(const communicator *c, const void *data, int64_t count, MPI_Datatype type, int to, int tag)
-{
-    const size_t flat = types_flat(type);
-    const size_t bytes = flat * (size_t)count;
-
-    if (to == MPI_PROC_NULL || flat == 0 || !has_word(c->context, (uint32_t)tag) ||
-        (bytes > SHORT_BYTES && (match_posted(message_core) > 0 || !back_is_zero_copy(c->members[to], bytes))) ||
-        back_is_congested(c->members[to], bytes)) {
-        return false;
-    }
-    back_send(c->members[to], c->context << TAG_BITS | (uint32_t)tag, data, bytes);
-    return true;
-}
-
-void message_answer(const communicator *c, uint32_t to, uint32_t tag, const void *data, size_t bytes)
-{
-    const uint32_t word = announce(to, c->context, tag, 0, bytes, false);
-
-    back_send(to, word, data, bytes);
+    back_post(to, announce(to, context, tag, 0, bytes, false), data, bytes);
 }
 
 /* ---------------------------------------------------------------- receiving */
@@ -368,6 +321,7 @@ void message_answered(uint32_t from, uint64_t answer)
         request *r = (request *)(void *)((char *)send - offsetof(request, answered));
 
         r->open--;
+        await_pending--;
         strict_sends -= !r->synchronous;
     }
 }
@@ -457,7 +411,7 @@ static void take_in(back_message *m)
                             .answer = wire.answer};
         m->bytes = wire.bytes;
         if (m->bytes <= sizeof slot || m->word == WORD_HEAD_DEFERRED) {
-            (void)back_receive(m->from, BACK_WAIT, slot, sizeof slot, m);
+            back_take_next(m->from, slot, sizeof slot, m);
         }
     }
     data = is_in_slot(m) ? slot : NULL;
@@ -468,6 +422,7 @@ static void take_in(back_message *m)
     }
     receive = match_arrive(message_core, &head);
     if (receive != NULL) {
+        await_pending--;
         if (label != NULL) {
             audit_matched((request *)(void *)receive, &head, label);
         }
@@ -493,7 +448,7 @@ static __attribute__((noinline)) void finish_landings(void)
             finish(first->receive, &first->head);
             free(first->copier);
             free(first);
-        } else if (back_receive(BACK_ANY, BACK_POLL, slot, sizeof slot, &m)) {
+        } else if (back_poll(BACK_ANY, slot, sizeof slot, &m)) {
             take_in(&m);
         }
     }
@@ -509,42 +464,30 @@ static inline void arrived(back_message *m)
     waits_handlers--;
 }
 
-bool message_look(uint32_t from)
+bool message_poll(uint32_t from)
 {
     back_message m;
 
-    if (!back_receive(from, BACK_POLL, slot, sizeof slot, &m)) {
-        return schedule_stalled != NULL && schedule_resume();
+    if (!back_poll(from, slot, sizeof slot, &m)) {
+        return false;
     }
-    threads_found();
     arrived(&m);
     return true;
 }
 
-/* Another receive may have to get its message, a collective call to go on, or a window to answer,
- * before `from` can send. */
-void message_wait(uint32_t from, unsigned own)
+inline back_outcome message_await(back_need *need)
 {
     back_message m;
 
-    const bool alone = match_posted(message_core) <= own && !windows_open() && strict_sends == 0;
+    if (strict_sends > 0 && need->from == BACK_ANY) { /* only a wait for one rank ends for message_release_sends */
+        need->from = back_rank();
+    }
+    const back_outcome outcome = back_await(need, slot, sizeof slot, &m);
 
-    if (threads_many) { /* another one may get what this one waits for */
-        if (!message_look(from)) {
-            waits_rest();
-        }
-        return;
-    }
-    if (schedule_stalled != NULL) { /* no message tells of the end of a send */
-        request_poll(from);
-        return;
-    }
-    if (strict_sends > 0 && from == BACK_ANY) { /* only a wait for one rank ends for message_release_sends */
-        from = back_rank();
-    }
-    if (back_receive(from, alone ? BACK_WAIT : BACK_WAIT_ANY, slot, sizeof slot, &m)) {
+    if (outcome == BACK_MESSAGE) {
         arrived(&m);
     }
+    return outcome;
 }
 
 static __attribute__((noinline)) void receive_kept(message *m, request *r)
@@ -577,15 +520,25 @@ inline void message_start_receive(request *r)
     m = match_post(message_core, &r->receive);
     if (m != NULL) {
         receive_kept((message *)(void *)m, r);
+    } else {
+        await_pending++;
     }
 }
 
-/* Nothing else can get the next message of this process: no receive that is posted, no window, no
- * other thread, no stalled collective call. And nothing that has come is for this one. */
+bool message_cancel_receive(request *r)
+{
+    if (!match_cancel(message_core, &r->receive)) {
+        return false;
+    }
+    r->open--;
+    await_pending--;
+    return true;
+}
+
+/* Nothing else can get the next message of this rank, and nothing that has come is for this receive. */
 static bool is_next(const match_envelope *envelope)
 {
-    return !threads_many && envelope->from != MATCH_ANY && match_posted(message_core) == 0 && !windows_open() &&
-           schedule_stalled == NULL && match_probe(message_core, envelope) == NULL;
+    return envelope->from != MATCH_ANY && await_is_alone(0) && match_probe(message_core, envelope) == NULL;
 }
 
 /* As it nearly always is: the next message is the one. */
@@ -616,9 +569,10 @@ int message_receive_now(communicator *c, uint32_t context, void *buffer, int64_t
         bool is_here;
 
         {
+            const back_need need = {.from = envelope.from, .is_exclusive = true, .target = &direct};
             WAIT_FOR_PEER(context == c->context ? BLOCKED_RECEIVE : BLOCKED_COLLECTIVE, c, from, tag);
 
-            is_here = back_receive_into(envelope.from, &direct, slot, sizeof slot, &m);
+            is_here = back_await(&need, slot, sizeof slot, &m) == BACK_PLACED;
         }
         if (is_here || fits(&m, envelope.from, &direct)) {
             if (!is_here && !is_in_slot(&m)) {
@@ -646,7 +600,7 @@ int message_receive_now(communicator *c, uint32_t context, void *buffer, int64_t
     if (next) {
         arrived(&m);
     }
-    (void)request_complete(r, true);
+    request_wait(r);
     request_status(r, status);
     error = r->error;
     request_free(r);

@@ -19,6 +19,11 @@ extern match *message_core;
 
 void message_start_send(request *r);
 void message_start_receive(request *r);
+/* false: it is not posted, since it has got its message. */
+bool message_cancel_receive(request *r);
+/* back_poll and back_await, for await.c. They handle the message that they get. */
+bool message_poll(uint32_t from);
+back_outcome message_await(back_need *need);
 /* There is no receive for it yet. data NULL: back_fetch is to get the bytes of `waiting`. waiting
  * NULL: it comes from a snapshot. */
 void message_keep(const match_head *head, const struct audit_label *label, size_t bytes, const void *data,

@@ -190,8 +190,8 @@ static void receive_again(void)
         open[count++] = got;
     }
     while ((posted = match_any_posted(message_core)) != NULL) {
-        (void)match_cancel(message_core, posted);
         open[count] = (request *)(void *)posted;
+        (void)message_cancel_receive(open[count]);
         if (open[count++]->of != NULL) {
             refuse_open("a nonblocking collective call");
         }

@@ -50,7 +50,7 @@ static int send_now(const char *call, enum mode mode, const void *buffer, int64_
     }
     const bool is_audited = audit_is_on() && audit_examines(count, type);
 
-    if (mode == PLAIN && !is_audited && message_send_now(c, buffer, count, type, to, tag)) {
+    if (mode == PLAIN && !is_audited && message_try_send(c, c->context, buffer, count, type, to, tag)) {
         return MPI_SUCCESS;
     }
     r = request_new(REQUEST_SEND, c, buffer, count, type, to, tag);
@@ -59,7 +59,8 @@ static int send_now(const char *call, enum mode mode, const void *buffer, int64_
     if (is_audited) {
         audit_made_blocking_send(r);
     }
-    return request_do(r, MPI_STATUS_IGNORE);
+    request_do_send(r);
+    return MPI_SUCCESS;
 }
 
 /* `handle`: NULL, or where the program gets the request. */
@@ -81,7 +82,7 @@ static int receive_rest(const char *call, request *receive, MPI_Status *status)
 {
     int code;
 
-    (void)request_complete(receive, true);
+    request_wait(receive);
     request_status(receive, status);
     code = receive->error;
     if (code != MPI_SUCCESS) {
@@ -146,7 +147,7 @@ static inline __attribute__((always_inline)) int exchange(const char *call, bool
     request *receive = receive_begin(c, in, in_count, in_type, from, in_tag, handle);
 
     if (copy != NULL || finding_checks_mpi() || handle != NULL ||
-        !message_send_short(c, c->context, out, out_count, out_type, to, out_tag)) {
+        !message_try_send(c, c->context, out, out_count, out_type, to, out_tag)) {
         request *send = copy != NULL ? request_new(REQUEST_SEND, c, copy, (int64_t)bytes, MPI_BYTE, to, out_tag)
                                      : request_new(REQUEST_SEND, c, out, out_count, out_type, to, out_tag);
 
@@ -160,7 +161,7 @@ static inline __attribute__((always_inline)) int exchange(const char *call, bool
             request_join(receive, send);
             return MPI_SUCCESS;
         }
-        (void)request_do(send, MPI_STATUS_IGNORE);
+        request_do_send(send);
     }
     return receive_rest(call, receive, status);
 }

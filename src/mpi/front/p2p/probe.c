@@ -1,6 +1,7 @@
 /* MPI's probes. A matched probe takes a message out of the core, for an MPI_Message. */
 #include "mpi/front/large.h"
 #include "mpi/front/p2p/audit.h"
+#include "mpi/front/p2p/await.h"
 #include "mpi/front/types.h"
 #include "mpi/front/waits.h"
 
@@ -53,11 +54,11 @@ static message *find(const communicator *c, int from, int tag, bool wait)
         WAIT_FOR_PEER(BLOCKED_PROBE, c, from, tag);
 
         while (m == NULL) {
-            message_wait(process, 0);
+            await_message(process);
             m = message_find(c, from, tag);
         }
     }
-    while (m == NULL && message_look(process)) {
+    while (m == NULL && await_poll(process)) {
         m = message_find(c, from, tag);
     }
     return m;

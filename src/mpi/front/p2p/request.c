@@ -1,6 +1,9 @@
 /* The life of a request: made, begun, complete, used again or freed. */
 #include "mpi/front/claims.h"
+#include "mpi/front/comm/communicator.h"
+#include "mpi/front/finding.h"
 #include "mpi/front/p2p/audit.h"
+#include "mpi/front/p2p/await.h"
 #include "mpi/front/p2p/message_parts.h"
 #include "mpi/front/types.h"
 #include "mpi/front/waits.h"
@@ -13,8 +16,15 @@
 unsigned request_round;
 bool request_leaving;
 
+/* Requests that nobody will wait for. */
+typedef struct orphans {
+    request *first;
+    size_t looks_to_skip;
+} orphans;
+
+static orphans freed;  /* the program has let them go before they were complete */
+static orphans away;   /* request_send_away */
 static request *spare; /* to be used again */
-static request *left;  /* the program has let them go before they were complete */
 static request **all;  /* that were ever allocated */
 static size_t all_count, all_capacity;
 
@@ -175,142 +185,109 @@ inline void request_start(request *r)
     }
 }
 
-/* All that is left of a standard send is to get its bytes back, which `complete` awaits for any
+/* All that is left of a standard send is to get its bytes back, which a wait does for any
  * request. */
 void request_join(request *receive, request *send)
 {
     receive->sending = send->sending;
     receive->packed = send->packed;
-    receive->deferred = send->deferred;
     receive->open += send->open;
     send->open = 0;
     request_free(send);
 }
 
-bool request_borrows(const request *r)
+inline bool request_is_idle(MPI_Request handle)
 {
-    return r->kind == REQUEST_GENERAL || (r->kind == REQUEST_SCHEDULE ? schedule_borrows(r->of) : r->sending != NULL);
-}
-
-void request_poll(uint32_t from)
-{
-    if (!message_look(from)) {
-        if (!threads_many) {
-            back_idle();
-        }
-        waits_rest();
+    if (handle == MPI_REQUEST_NULL) {
+        return true;
     }
+    const request *r = request_of(handle);
+
+    if (r == NULL) { /* such as a variable that was never set */
+        fault_end(MPI_ERR_REQUEST, threads_call);
+    }
+    return !r->active || (r->persistent && request_is_void(r));
 }
 
-void request_idle(void)
+static __attribute__((noinline)) bool examine(request *r)
 {
-    request_poll(back_rank()); /* no snapshot holds back what a process sends to itself */
-}
-
-uint32_t request_awaits(const request *r)
-{
+    if (r->round != request_round) {
+        request_refuse("MPI_Wait or a similar call");
+        return true;
+    }
+    if (r->kind == REQUEST_GENERAL) {
+        return general_is_complete(r->general);
+    }
     if (r->kind == REQUEST_SCHEDULE) {
-        return schedule_awaits(r->of);
-    }
-    return r->kind == REQUEST_RECEIVE ? r->receive.envelope.from : r->answered.to;
-}
-
-static bool was_given_back(request *r)
-{
-    r->open--;
-    free(r->packed);
-    r->packed = NULL;
-    return true;
-}
-
-/* A send that borrows its bytes. */
-static bool give_back(request *r, bool wait)
-{
-    return back_send_complete(&r->sending, wait) && was_given_back(r);
-}
-
-/* The receiver of a deferred send may itself be waiting for a receive, a window, a collective call or
- * another thread of this process, so these are served meanwhile. */
-static __attribute__((noinline)) bool complete_send(request *r, bool wait)
-{
-    while (r->deferred &&
-           (match_posted(message_core) > 0 || threads_many || windows_open() || schedule_stalled != NULL)) {
-        if (give_back(r, false)) {
-            return true;
-        }
-        if (!wait) {
-            (void)message_look(back_rank());
-            return false;
-        }
-        request_idle();
-    }
-    /* A long message for a posted receive would be buffered while this waits for the send alone. */
-    while (wait && r->of == NULL && !r->buffered && match_posted(message_core) > 0) {
-        if (back_send_await(&r->sending)) {
-            return was_given_back(r);
-        }
-        (void)message_look(back_rank());
-    }
-    return give_back(r, wait);
-}
-
-static inline bool complete(request *r, bool wait)
-{
-    if (r->kind == REQUEST_SCHEDULE) {
-        if (!schedule_complete(r->of, wait)) {
+        if (!schedule_is_complete(r->of)) {
             return false;
         }
         r->error = schedule_error(r->of);
         return true;
     }
-    if (r->kind == REQUEST_GENERAL) {
-        return general_complete(r->general, wait);
+    if (back_send_is_complete(r->sending)) {
+        free(r->packed);
+        r->packed = NULL;
+        r->sending = NULL;
+        r->open--;
     }
-    while (r->open > 0) {
-        if (r->sending != NULL) {
-            if (!complete_send(r, wait) && !(r->kind == REQUEST_RECEIVE && message_look(request_awaits(r)))) {
-                return false;
-            }
-            continue;
-        }
-        if (wait) {
-            message_wait(request_awaits(r), r->kind == REQUEST_RECEIVE);
-        } else if (!message_look(request_awaits(r))) {
+    return r->open == 0;
+}
+
+inline bool request_is_complete(request *r)
+{
+    if (r->kind <= REQUEST_SEND && r->sending == NULL && r->round == request_round) {
+        return r->open == 0;
+    }
+    return examine(r);
+}
+
+bool request_test(request *r)
+{
+    while (!request_is_complete(r)) {
+        if (!await_poll_for(r)) {
             return false;
         }
     }
     return true;
 }
 
-static bool complete_open(request *r, bool wait)
+static void await_completion(request *r)
 {
-    if (__builtin_expect(r->round != request_round, 0)) {
-        request_refuse("MPI_Wait or a similar call");
-        return true;
-    }
-    if (!wait) {
-        return complete(r, false);
-    }
     WAIT_FOR(.kind = WAIT_REQUEST, .request = r);
 
-    return complete(r, true);
+    do {
+        await_request(r);
+    } while (!request_is_complete(r));
 }
 
-inline bool request_complete(request *r, bool wait)
+inline void request_wait(request *r)
 {
-    return (r->open == 0 && r->kind <= REQUEST_SEND && r->round == request_round) || complete_open(r, wait);
+    if (!request_is_complete(r)) {
+        await_completion(r);
+    }
 }
 
-/* Those that are complete by now are freed. A long list is gone through only when it has grown by a
- * sixteenth, or a flood of sends would take quadratic time. */
-static void look_at_left(void)
+void request_do_send(request *r)
 {
-    static size_t calls_to_skip;
-    request **at = &left;
+    back_attend(!threads_many);
+    request_start(r);
+    request_wait(r);
+    back_attend(false);
+    request_free(r);
+}
+
+/* ---------------------------------------------------------------- requests that nobody waits for */
+
+/* Frees those that are complete. A long list is gone through less often, or a flood of sends would take
+ * quadratic time. */
+static __attribute__((noinline)) void free_complete(orphans *list)
+{
+    request **at = &list->first;
     size_t open = 0;
 
-    if (calls_to_skip > 0) {
-        calls_to_skip--;
+    if (list->looks_to_skip > 0) {
+        list->looks_to_skip--;
         return;
     }
     while (*at != NULL) {
@@ -318,7 +295,7 @@ static void look_at_left(void)
 
         if (request_is_void(r)) { /* as in request_end */
             *at = r->next_free;
-        } else if ((r->sending != NULL && !give_back(r, false)) || r->open > 0) {
+        } else if (!request_is_complete(r)) {
             at = &r->next_free;
             open++;
         } else {
@@ -326,7 +303,14 @@ static void look_at_left(void)
             request_free(r);
         }
     }
-    calls_to_skip = open / 16;
+    list->looks_to_skip = open / 16;
+}
+
+static void add_orphan(orphans *list, request *r)
+{
+    r->next_free = list->first;
+    list->first = r;
+    free_complete(list);
 }
 
 void request_let_go(MPI_Request *handle)
@@ -336,13 +320,12 @@ void request_let_go(MPI_Request *handle)
     message_known(r);
     r->nonblocking = false; /* a message for it is known when it comes */
     r->is_handed_out = false;
+    r->is_freed = true;
     if (r->made_by != NULL) { /* the program learns of its completion in some other way */
         claims_end(r, CLAIMS_ALL, false);
     }
-    r->next_free = left;
-    left = r;
     *handle = MPI_REQUEST_NULL;
-    look_at_left();
+    add_orphan(&freed, r);
 }
 
 /* Who waited for each would wait as often for its receiver to get a core. */
@@ -350,45 +333,48 @@ void request_send_away(communicator *on, int to, int tag, void *data, size_t byt
 {
     static unsigned in_a_row;
     request *r = request_new(REQUEST_SEND, on, data, (int64_t)bytes, MPI_BYTE, to, tag);
-    MPI_Request handle = request_handle(r);
 
     r->packed = data;
     r->buffered = true;
     request_start(r);
-    if (r->open > 0 && (bytes > AWAY_BYTES || ++in_a_row % AWAY_MOST == 0)) {
-        (void)request_complete(r, true);
+    if (r->open > 0 && waits_handlers == 0 && (bytes > AWAY_BYTES || ++in_a_row % AWAY_MOST == 0)) {
+        request_wait(r);
     }
     if (r->open == 0) {
         request_free(r);
     } else {
-        request_let_go(&handle);
+        add_orphan(&away, r);
     }
 }
 
-void request_finish_left(void)
+inline void request_free_sent(void)
 {
-    ENTER_AS("MPI_Finalize");
+    if (away.first != NULL) {
+        free_complete(&away);
+    }
+}
 
-    for (request *r = left; r != NULL; r = r->next_free) {
-        if (r->kind == REQUEST_SEND && !request_is_void(r)) {
-            (void)request_complete(r, true);
-        } else if (r->sending != NULL && !request_is_void(r)) { /* request_join */
-            (void)complete_send(r, true);
+/* Each leaves the list first, since a wait may change that. */
+static void finish_sends(orphans *list)
+{
+    while (list->first != NULL) {
+        request *r = list->first;
+        WAIT_FOR(.kind = WAIT_REQUEST, .request = r);
+
+        list->first = r->next_free;
+        while (!request_is_void(r) && !request_is_complete(r) && (r->kind == REQUEST_SEND || r->sending != NULL)) {
+            await_request(r);
         }
     }
 }
 
-int request_do(request *r, MPI_Status *status)
+void request_finish_freed_sends(void)
 {
-    int error;
-
-    request_start(r);
-    (void)request_complete(r, true);
-    request_status(r, status);
-    error = r->error;
-    request_free(r);
-    return error;
+    finish_sends(&freed);
+    finish_sends(&away);
 }
+
+/* ---------------------------------------------------------------- outcomes */
 
 void request_status(const request *r, MPI_Status *status)
 {
@@ -407,9 +393,8 @@ int request_cancel(request *r)
     if (r->kind == REQUEST_GENERAL) {
         return general_cancel(r->general);
     }
-    if (r->kind == REQUEST_RECEIVE && r->open > 0 && match_cancel(message_core, &r->receive)) {
+    if (r->kind == REQUEST_RECEIVE && r->open > 0 && message_cancel_receive(r)) {
         r->cancelled = true;
-        r->open--;
     }
     message_release(r); /* a wait for a cancelled request must not block */
     return MPI_SUCCESS;

@@ -2,6 +2,7 @@
  *
  * While a thread waits, others may send orders and free replies. So a wait holds no pointer into
  * the list of replies: it remembers how many must have arrived. */
+#include "mpi/front/p2p/await.h"
 #include "mpi/front/rma/window.h"
 #include "mpi/front/types.h"
 #include "mpi/front/waits.h"
@@ -80,7 +81,7 @@ void window_await(window *w, int rank)
         peer->unflushed = 0;
     }
     for (collect(peer); peer->received < goal; collect(peer)) {
-        message_wait(w->all->members[rank], 0);
+        await_message(w->all->members[rank]);
     }
 }
 

@@ -11,7 +11,7 @@
 
 static void confirm(const window *w, uint32_t to, uint32_t tag)
 {
-    message_answer(w->all, to, tag, NULL, 0);
+    message_post(to, w->all->context, tag, NULL, 0);
 }
 
 /* Grants the lock in the order of arrival, so that no rank starves. */

@@ -2,6 +2,7 @@
 #include "mpi/front/claims.h"
 #include "mpi/front/coll/collective.h"
 #include "mpi/front/coll/schedule.h"
+#include "mpi/front/p2p/await.h"
 #include "mpi/front/rma/window.h"
 #include "mpi/front/waits.h"
 
@@ -230,7 +231,7 @@ int MPI_Win_sync(MPI_Win handle)
     if (window_of(handle, __func__) == NULL) {
         return MPI_ERR_WIN;
     }
-    (void)message_look(BACK_ANY);
+    (void)await_poll(BACK_ANY);
     __atomic_thread_fence(__ATOMIC_SEQ_CST);
     return MPI_SUCCESS;
 }
@@ -303,7 +304,7 @@ static void await_posts(window *w)
 
     for (int i = 0; i < w->all->size; i++) {
         while (w->peers[i].posts < 0) {
-            message_wait(w->all->members[i], 0);
+            await_message(w->all->members[i]);
         }
     }
 }
@@ -364,7 +365,7 @@ static void await_completes(window *w)
 
     for (int i = 0; i < w->all->size; i++) {
         while (w->peers[i].posted && w->peers[i].completes == 0) {
-            message_wait(w->all->members[i], 0);
+            await_message(w->all->members[i]);
         }
     }
 }
@@ -386,7 +387,7 @@ static int end_exposure(MPI_Win handle, bool wait, int *ended, const char *call)
     }
     for (int i = 0; i < w->all->size; i++) {
         while (w->peers[i].posted && w->peers[i].completes == 0) {
-            if (!message_look(w->all->members[i])) {
+            if (!await_poll(w->all->members[i])) {
                 return MPI_SUCCESS;
             }
         }

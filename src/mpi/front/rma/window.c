@@ -6,6 +6,7 @@
 #include "mpi/front/coll/schedule.h"
 #include "mpi/front/comm/attribute.h"
 #include "mpi/front/finding.h"
+#include "mpi/front/p2p/await.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -123,6 +124,7 @@ void windows_undone(void)
         }
         w->holders = 0;
         w->epochs = (window_epochs){0};
+        await_pending++;
     }
     windows_restarted();
 }
@@ -233,6 +235,7 @@ static int hand_out(window *w, MPI_Win *out)
 
     w->next = windows;
     windows = w;
+    await_pending++;
     collective_tell(w->all, (const int *)(const void *)&own, sizeof own / sizeof(int), (int *)(void *)w->memories);
     if (direct_is_possible(w)) { /* back_segment_create requires it */
         barrier(w, threads_call);
@@ -341,6 +344,7 @@ int MPI_Win_free(MPI_Win *handle)
         at = &(*at)->next;
     }
     *at = w->next;
+    await_pending--;
     progress_needed(windows != NULL);
     destroy(w);
     *handle = MPI_WIN_NULL;

@@ -21,8 +21,14 @@ void cairn_flow_buffers(cairn_process *p, uint32_t from, uint64_t bytes, bool be
 /* The program has looked for a message of `from`, or CAIRN_ANY, and found none. */
 void cairn_flow_polls(cairn_process *p, uint32_t from);
 
+/* Waits until `from` sends no more, and all its messages are received (last.c). This rank must have
+ * sent its own last one. CAIRN_E_AGAIN: a message of any rank has come first. */
+cairn_status cairn_await_last(cairn_process *p, uint32_t from);
+
 /* ---------------------------------------------------------------- with the gate held */
 
+/* The program sends no more, which those that wait in cairn_await_last are told. */
+void cairn_last_is_sent(cairn_process *p);
 /* A receive returns CAIRN_E_TRUNCATED for a deferred message of any length. This consumes it without
  * its payload, and gives the caller a reference. NULL: the next message of `from` is no such one. */
 node *cairn_flow_detach(cairn_process *p, uint32_t from);

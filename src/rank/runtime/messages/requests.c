@@ -312,7 +312,18 @@ static cairn_status pause_for(cairn_process *p, const cairn_request *r, waiting 
     return r->got != NULL && r->got->transfer == NULL ? CAIRN_OK : status;
 }
 
-static cairn_status wait_for(cairn_process *p, cairn_request **request, cairn_message *message, bool gives_way)
+/* Leaves the call. */
+static cairn_status end_failed_wait(cairn_process *p, cairn_request *r, cairn_status status)
+{
+    if (status != CAIRN_E_ROLLBACK) {
+        return wait_failed(p, r, status);
+    }
+    r->is_awaited = false; /* the request goes in cairn_channels_clear */
+    cairn_exit_call(p);
+    return status;
+}
+
+cairn_status cairn_wait(cairn_process *p, cairn_request **request, cairn_message *message)
 {
     cairn_status status = cairn_enter_call(p, 0, true, request, 1, "cairn_wait");
 
@@ -327,38 +338,38 @@ static cairn_status wait_for(cairn_process *p, cairn_request **request, cairn_me
     }
     waiting w = r->receive ? cairn_waiting_for(r->peer, 0) : (waiting){0};
 
+    *request = NULL;
     r->is_awaited = true;
     while ((status = advance(p, r, message, true)) == CAIRN_E_AGAIN) {
-        if (gives_way && !p->stopped && cairn_has_message(p)) {
-            cairn_exit_call(p);
-            return CAIRN_E_AGAIN;
-        }
         status = pause_for(p, r, &w);
-        if (status == CAIRN_E_ROLLBACK) { /* the request goes in cairn_channels_clear */
-            r->is_awaited = false;
-            *request = NULL;
-            cairn_exit_call(p);
-            return status;
-        }
         if (status != CAIRN_OK) {
-            *request = NULL;
-            return wait_failed(p, r, status);
+            return end_failed_wait(p, r, status);
         }
     }
     free_request(p, r);
-    *request = NULL;
     cairn_exit_call(p);
     return status;
 }
 
-cairn_status cairn_wait(cairn_process *p, cairn_request **request, cairn_message *message)
+cairn_status cairn_await_send(cairn_process *p, cairn_request *request, bool gives_way)
 {
-    return wait_for(p, request, message, false);
-}
+    cairn_status status = cairn_enter_call(p, 0, true, request, 1, "cairn_wait");
+    waiting w = {0};
 
-cairn_status cairn_await_send(cairn_process *p, cairn_request **request)
-{
-    return wait_for(p, request, NULL, true);
+    if (status != CAIRN_OK) {
+        return status;
+    }
+    while ((status = advance(p, request, NULL, true)) == CAIRN_E_AGAIN) {
+        if (gives_way && !p->stopped && cairn_has_message(p)) {
+            break;
+        }
+        status = pause_for(p, request, &w);
+        if (status != CAIRN_OK) {
+            return end_failed_wait(p, request, status);
+        }
+    }
+    cairn_exit_call(p);
+    return status;
 }
 
 /* After a stop or an error, cairn_wait refuses the remaining requests. MPI must not go on writing to their buffers. */
@@ -439,6 +450,7 @@ cairn_status cairn_channels_clear(cairn_process *p)
         runtime_of(p)->pending_recv = (pending_recv){0};
         runtime_of(p)->wanted = NULL;
         cairn_channels_empty(p);
+        cairn_last_forget(p);
     }
     return status;
 }

@@ -13,6 +13,12 @@ typedef struct queue {
 } queue;
 
 /* Both directions between this process and another one, or itself. */
+/* What two ranks have told each other about their last messages (last.c). */
+typedef struct last_message {
+    bool is_requested, is_known; /* the peer's */
+    bool is_owed;                /* the peer has asked for this rank's */
+} last_message;
+
 typedef struct channel {
     queue box[CAIRN_STREAMS]; /* deliverable, in order */
     uint64_t sent[CAIRN_STREAMS];
@@ -21,6 +27,7 @@ typedef struct channel {
     cl_channel snapshot;
     fc_peer flow; /* each awaited node has a reference */
     uint32_t peer;
+    last_message last;
     bool gone;                 /* its process is lost */
     queue held;                /* both streams: behind the marker, this process not recorded yet */
     TAILQ_ENTRY(channel) turn; /* in channel_table.ready; tqe_prev is NULL if it is not */
@@ -33,6 +40,7 @@ typedef struct channel_table {
     /* The channels whose box has a message of the job's stream. A receive from anybody takes them in turn. */
     TAILQ_HEAD(, channel) ready;
     fc_core flow;
+    bool has_sent_last; /* the program sends no more */
 } channel_table;
 
 bool channel_table_open(channel_table *table, uint32_t processes); /* false: no memory */

@@ -81,8 +81,9 @@ cairn_status cairn_isend_pieces(cairn_process *p, bool defers, uint32_t to, uint
 /* cairn_recv_begin with a copier, for a message of either kind. If `deferred` is not NULL, it is
  * cairn_flow_fetch instead, and *landing is not set. */
 cairn_status cairn_recv_pieces(cairn_process *p, uint32_t from, node *deferred, cairn_copier *copier, node **landing);
-/* Each waits for the end of a transfer, and frees it. CAIRN_E_AGAIN: a message has come first. */
+/* Waits for the end of a transfer, and frees it. CAIRN_E_AGAIN: a message has come first. */
 cairn_status cairn_await_landing(cairn_process *p, node *landing);
-cairn_status cairn_await_send(cairn_process *p, cairn_request **request);
+/* Waits for the end of a send, which cairn_test then frees. If it `gives_way`, a message ends the wait too. */
+cairn_status cairn_await_send(cairn_process *p, cairn_request *request, bool gives_way);
 
 #endif
