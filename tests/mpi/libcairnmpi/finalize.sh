@@ -1,9 +1,11 @@
 #!/usr/bin/env bash
 # timeout: 120
-# A program that exits without MPI_Finalize fails once, as it does under mpirun: with libcairnmpi
-# preloaded, linked or absent. One that calls it from an exit handler succeeds.
+# A program that exits without MPI_Finalize fails once, as it does under mpirun: over each back, with
+# libcairnmpi linked, and with Open MPI alone. One that calls it from an exit handler succeeds.
 in_memory=yes
 . "$(dirname "$0")/../common.sh"
+# shellcheck source=tests/mpi/backs.bash
+. "$(dirname "$0")/../backs.bash"
 cd "$room" || exit
 cat >program.c <<'C'
 #include <mpi.h>
@@ -25,17 +27,33 @@ C
 mpicc program.c -o plain || give_up "plain"
 mpicc program.c -o linked -L "$build/src" -lcairnmpi "-Wl,-rpath,$build/src" || give_up "linked"
 
-for way in "-- ./plain" "--mpi=yes -- ./plain" "-- ./linked" "--spares 1 -- ./plain" "--spares 1 -- ./linked"; do
+expect_one_failure() {
+    expect_code 1 "$what"
+    expect_text "$err" '^cairn: (run: )?rank [01] exited without calling MPI_Finalize.* not restarted' "$what"
+    # mpirun 4.1 itself may crash before it names the cause. Only that is a reason to restart.
+    grep -v '^cairn: run: mpirun was killed (signal 11); restart ' "$err" >"$room/rest"
+    expect_no_text "$room/rest" '; restart |: done' "$what"
+}
+
+for back in "${backs[@]}"; do
+    for ranks in all one; do
+        what="$back: $ranks without MPI_Finalize"
+        echo "- $what"
+        run_on_back 2 -- "$room/plain" "$ranks"
+        expect_one_failure
+        [ "$back" = transparent ] || expect_text "$err" 'exited without calling "finalize"' "$what"
+    done
+    run_on_back 2 -- "$room/plain" handler
+    expect_code 0 "$back: MPI_Finalize in an exit handler"
+done
+
+for way in "-- ./plain" "-- ./linked" "--spares 1 -- ./plain" "--spares 1 -- ./linked"; do
     read -ra arguments <<<"$way"
     for ranks in all one; do
         what="$way: $ranks without MPI_Finalize"
         echo "- $what"
         run "$cairn" run --dir dir --start-over -n 2 "${arguments[@]}" "$ranks"
-        expect_code 1 "$what"
-        expect_text "$err" '^cairn: run: rank [01] exited without calling MPI_Finalize.* not restarted' "$what"
-        # mpirun 4.1 itself may crash before it names the cause. Only that is a reason to restart.
-        grep -v '^cairn: run: mpirun was killed (signal 11); restart ' "$err" >"$room/rest"
-        expect_no_text "$room/rest" '; restart |: done' "$what"
+        expect_one_failure
         # With spares mpirun outlives every failure, and prints nothing.
         [[ $way = --spares* ]] || expect_text "$err" 'exited without calling "finalize"' "$what"
     done

@@ -1,8 +1,11 @@
 #!/usr/bin/env bash
 # timeout: 120
-# Fortran programs, by mpif.h, `use mpi` and `use mpi_f08`, get the same over libcairnmpi as with Open MPI alone.
+# Fortran programs, by mpif.h, `use mpi` and `use mpi_f08`, get the same over each back as with
+# Open MPI alone.
 in_memory=yes
 . "$(dirname "$0")/../common.sh"
+# shellcheck source=tests/mpi/backs.bash
+. "$(dirname "$0")/../backs.bash"
 export OMPI_ALLOW_RUN_AS_ROOT=1 OMPI_ALLOW_RUN_AS_ROOT_CONFIRM=1
 program=$room/fortran
 
@@ -16,10 +19,13 @@ for way in 1:mpif.h '2:use mpi' '3:use mpi_f08'; do
     expect_code 0 "$what: Open MPI alone"
     sort "$out" >"$room/expected"
     [ "$(wc -l <"$room/expected")" -eq 52 ] || fail "$what: Open MPI alone: lines are missing"
-    run "$cairn" run --dir "$room/dir" --mpi=auto -n 4 --trace -- "$program"
-    expect_code 0 "$what: libcairnmpi"
-    sort "$out" | diff "$room/expected" - >"$room/difference" || show=$room/difference fail "$what: libcairnmpi gives other results"
-    run "$cairn" trace check "$room/dir"
-    expect_code 0 "$what: it went over libcairnmpi"
+    for back in "${backs[@]}"; do
+        run_on_back 4 --trace -- "$program"
+        expect_code 0 "$what, $back"
+        sort "$out" | diff "$room/expected" - >"$room/difference" ||
+            show=$room/difference fail "$what, $back: the results differ"
+        run "$cairn" trace check "$dir"
+        expect_code 0 "$what, $back: the messages went through Cairn"
+    done
 done
 report

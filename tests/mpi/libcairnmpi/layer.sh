@@ -1,10 +1,12 @@
 #!/usr/bin/env bash
 # timeout: 200
-# libcairnmpi: MPI programs that keep their calls. All that the standard fixes is as with Open MPI
-# alone; what is missing is refused by its name; a program with messages on their way at each safe
-# point is killed and stopped, and has the right answer.
+# MPI programs that keep their calls. Over each back, all that the standard fixes is as with Open MPI
+# alone, and what is missing is refused by its name. With libcairnmpi, a program with messages on
+# their way at each safe point is killed and stopped, and has the right answer.
 in_memory=yes
 . "$(dirname "$0")/../common.sh"
+# shellcheck source=tests/mpi/backs.bash
+. "$(dirname "$0")/../backs.bash"
 export OMPI_ALLOW_RUN_AS_ROOT=1 OMPI_ALLOW_RUN_AS_ROOT_CONFIRM=1
 library=$build/src/libcairnmpi.so
 
@@ -39,42 +41,53 @@ grep -Evx "$(IFS='|' && echo "${families[*]}")" "$room/refused" >"$room/unnamed"
 [ "$(grep -c '/\* + \*/' "$top/docs/named-state/mpi-programs.md")" -eq 12 ] ||
     fail "the manual's example does not take 12 lines"
 
-echo "- the same as with Open MPI alone"
-export CALLS_ROOM=$room
+echo "- Open MPI alone"
+export CALLS_ROOM=$work
 run_mpirun -n 8 "$tools/plain_calls"
 expect_code 0 "Open MPI alone"
 cp "$out" "$room/expected"
 [ "$(wc -l <"$out")" -gt 80 ] || fail "Open MPI alone: the lines are missing"
-run_mpirun -n 8 "$tools/layer_calls"
-expect_code 0 "libcairnmpi"
-diff "$room/expected" "$out" >"$room/difference" || show=$room/difference fail "libcairnmpi gives other results"
 
-echo "- threads that call MPI at once"
-run_mpirun -n 3 "$tools/layer_threads" 30
-expect_code 0 "threads"
-expect_text "$out" '^3 processes, 4 threads: all right$' "threads"
+# calls WHAT STATUS RANKS OPTION... -- PROGRAM ARG...
+calls() {
+    what="$back: $1"
+    echo "- $what"
+    run_on_back "${@:3}"
+    expect_code "$2" "$what"
+}
 
-echo "- the requests and buffers of MPI 4.1"
+for back in "${backs[@]}"; do
+    calls "the same as with Open MPI alone" 0 8 -- "$tools/layer_calls"
+    diff "$room/expected" "$out" >"$room/difference" || show=$room/difference fail "$what: the results differ"
+
+    calls "threads that call MPI at once" 0 3 -- "$tools/layer_threads" 30
+    expect_text "$out" '^3 processes, 4 threads: all right$' "$what"
+
+    calls "the requests and buffers of MPI 4.1" 0 2 -- "$tools/layer_requests"
+    expect_text "$out" '^ok$' "$what"
+    calls "MPI 4.1 under --watch mpi" 0 2 --interval off --watch mpi -- "$tools/layer_requests"
+    calls "a request that was never set" 7 1 -- "$tools/layer_requests" unset
+    expect_text "$err" '^cairn: rank 0: MPI_Wait: .*[Rr]equest' "$what"
+
+    calls "what is missing stops the program" 3 1 -- "$tools/layer_calls" missing
+    expect_text "$err" '^cairn: rank 0: Cairn does not have the function MPI_Comm_spawn\. Start the workers as ranks, as' \
+        "$what"
+
+    calls "an error of MPI has Open MPI's exit status" 6 1 -- "$tools/layer_calls" nobody
+done
+
+echo "- libcairnmpi needs no supervisor"
 run_mpirun -n 2 "$tools/layer_requests"
-expect_code 0 "MPI 4.1"
-expect_text "$out" '^ok$' "MPI 4.1"
-run "$cairn" run --quiet --dir "$room/requests" -n 2 --interval off --watch mpi -- "$tools/layer_requests"
-expect_code 0 "MPI 4.1 under --watch mpi"
-run_mpirun -n 1 "$tools/layer_requests" unset
-expect_text "$err" '^cairn: rank 0: MPI_Wait: .*[Rr]equest' "a request that was never set"
-
-echo "- what is missing stops the program"
+expect_code 0 "MPI 4.1 under mpirun"
+expect_text "$out" '^ok$' "MPI 4.1 under mpirun"
 run_mpirun -n 1 "$tools/layer_calls" missing
-expect_code 3 "a missing function"
-expect_text "$err" '^cairn: rank 0: Cairn does not have the function MPI_Comm_spawn\. Start the workers as ranks, as' \
-    "a missing function"
-
-echo "- an error of MPI has the same exit status"
+expect_code 3 "a missing function under mpirun"
 for program in plain_calls layer_calls; do
     run_mpirun -n 1 "$tools/$program" nobody
     expect_code 6 "$program: MPI_ERR_RANK"
 done
 
+rm -rf "$dir"
 job=("$tools/layer_exchange" 60 1000)
 exchange() {
     what="$*"

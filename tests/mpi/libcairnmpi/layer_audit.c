@@ -1,4 +1,5 @@
-/* Point-to-point calls for audit.sh, on three ranks.
+/* Point-to-point calls for audit.sh, on three ranks. With PLAIN it is built without Cairn, and
+ * lacks the last case.
  *
  *   layer_audit wrong      mistakes after which the job continues, each with its own tag
  *   layer_audit right      unusual uses that MPI allows
@@ -201,6 +202,7 @@ static void crossing(void)
     MPI_Recv(in, LONG, MPI_DOUBLE, 1 - rank, 0, WORLD, IGNORE);
 }
 
+#ifndef PLAIN
 /* Ranks 1 and 2 stop at their next safe point, once rank 0 is in its send. */
 static void stop_during_send(cairn_process *process)
 {
@@ -245,22 +247,27 @@ static void steps(void)
         }
     }
 }
+#endif
 
 int main(int argc, char **argv)
 {
     static const struct {
         const char *name;
         void (*run)(void);
-    } cases[] = {{"wrong", wrong},       {"right", right},     {"ring", ring},
-                 {"crossing", crossing}, {"restart", restart}, {"steps", steps}};
+    } cases[] = {{"wrong", wrong}, {"right", right}, {"ring", ring}, {"crossing", crossing}, {"restart", restart}};
 
     MPI_Init(&argc, &argv);
     MPI_Comm_rank(WORLD, &rank);
+    require(argc == 2);
+#ifndef PLAIN
+    if (strcmp(argv[1], "steps") == 0) {
+        steps();
+        return MPI_Finalize();
+    }
+    require(cairn_restore(cairn_mpi_process(), NULL) == CAIRN_OK); /* sends are buffered until then */
+#endif
     for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
-        if (argc == 2 && strcmp(argv[1], cases[i].name) == 0) {
-            if (cases[i].run != steps) { /* sends are buffered until then */
-                require(cairn_restore(cairn_mpi_process(), NULL) == CAIRN_OK);
-            }
+        if (strcmp(argv[1], cases[i].name) == 0) {
             cases[i].run();
             return MPI_Finalize();
         }

@@ -1,4 +1,5 @@
-/* The first mistakes that people make with MPI, by name, for advice.sh. It runs on three ranks. */
+/* The first mistakes that people make with MPI, by name, for advice.sh. It runs on three ranks.
+ * With PLAIN it is built without Cairn. */
 #include <cairn/cairn.h>
 #include <cairn/mpi.h>
 #include <mpi.h>
@@ -67,7 +68,9 @@ int main(int argc, char **argv)
 {
     MPI_Init(&argc, &argv);
     MPI_Comm_rank(MPI_COMM_WORLD, &rank);
+#ifndef PLAIN
     cairn_mpi_check(cairn_restore(cairn_mpi_process(), NULL)); /* until then sends are buffered */
+#endif
     mistake = argc > 1 ? argv[1] : "";
     if (strstr(mistake, "-first") != NULL) {
         exchange();

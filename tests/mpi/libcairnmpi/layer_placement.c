@@ -1,7 +1,9 @@
 /* Floating-point collective calls of every algorithm, in the setup phase and in each step. Prints a
  * digest of all their results, which must not depend on the hosts. For placement.sh.
  *
- *   layer_placement STEPS [GATE]      The last step is repeated until the file GATE exists. */
+ *   layer_placement STEPS [GATE]      The last step is repeated until the file GATE exists.
+ *
+ * With PLAIN it is built without Cairn, and has no GATE. */
 #include <cairn/mpi.h>
 #include <mpi.h>
 #include <stdio.h>
@@ -12,7 +14,7 @@
 enum { MOST = 40000, MOST_RANKS = 32, PIECE = MOST / MOST_RANKS };
 
 static double in[MOST], out[MOST];
-static uint64_t step, digest;
+static uint64_t digest;
 static int rank, size;
 
 static void note(int count)
@@ -82,6 +84,7 @@ static void compute(MPI_Comm reversed, int round)
     MPI_Barrier(reversed);
 }
 
+#ifndef PLAIN
 static int is_open(const char *gate)
 {
     int exists = gate == NULL || access(gate, F_OK) == 0;
@@ -89,12 +92,11 @@ static int is_open(const char *gate)
     MPI_Bcast(&exists, 1, MPI_INT, 0, MPI_COMM_WORLD);
     return exists;
 }
+#endif
 
 int main(int argc, char **argv)
 {
     static MPI_Comm reversed;
-    static cairn_process *process;
-    cairn_status status;
 
     MPI_Init(&argc, &argv);
     MPI_Comm_rank(MPI_COMM_WORLD, &rank);
@@ -104,6 +106,15 @@ int main(int argc, char **argv)
     }
     MPI_Comm_split(MPI_COMM_WORLD, 0, -rank, &reversed);
     compute(reversed, 0);
+#ifdef PLAIN
+    for (uint64_t step = 0; step <= strtoull(argv[1], NULL, 10); step++) {
+        compute(reversed, 1 + (int)step);
+    }
+#else
+    static uint64_t step;
+    static cairn_process *process;
+    cairn_status status;
+
     process = cairn_mpi_process();
     status = cairn_protect_array(process, "digest", CAIRN_U64, 0, NULL, &digest, NULL);
     status = status == CAIRN_OK ? cairn_protect_replicated(process, "step", CAIRN_U64, 0, NULL, &step, 0) : status;
@@ -122,6 +133,7 @@ int main(int argc, char **argv)
         }
         digest = step < last ? digest : before;
     }
+#endif
     MPI_Allreduce(MPI_IN_PLACE, &digest, 1, MPI_UINT64_T, MPI_SUM, MPI_COMM_WORLD);
     if (rank == 0) {
         printf("digest %016llx\n", (unsigned long long)digest);

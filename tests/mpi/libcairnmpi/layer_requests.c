@@ -7,23 +7,26 @@
 #define WORLD MPI_COMM_WORLD
 #define LONG  (3 << 20) /* ints; more than flow control lets a rank buffer */
 
-#ifndef MPI_BUFFER_AUTOMATIC /* libcairnmpi has these, whatever mpi.h declares */
+#ifndef MPI_BUFFER_AUTOMATIC
 #define MPI_BUFFER_AUTOMATIC ((void *)-2)
-int MPI_Isendrecv(const void *, int, MPI_Datatype, int, int, void *, int, MPI_Datatype, int, int, MPI_Comm,
-                  MPI_Request *);
-int MPI_Isendrecv_replace(void *, int, MPI_Datatype, int, int, int, int, MPI_Comm, MPI_Request *);
-int MPI_Request_get_status_all(int, const MPI_Request *, int *, MPI_Status *);
-int MPI_Request_get_status_any(int, const MPI_Request *, int *, int *, MPI_Status *);
-int MPI_Request_get_status_some(int, const MPI_Request *, int *, int *, MPI_Status *);
-int MPI_Bcast_c(void *, MPI_Count, MPI_Datatype, int, MPI_Comm);
-int MPI_Buffer_flush(void);
-int MPI_Buffer_iflush(MPI_Request *);
-int MPI_Comm_attach_buffer(MPI_Comm, void *, int);
-int MPI_Comm_attach_buffer_c(MPI_Comm, void *, MPI_Count);
-int MPI_Comm_detach_buffer(MPI_Comm, void *, int *);
-int MPI_Comm_detach_buffer_c(MPI_Comm, void *, MPI_Count *);
-int MPI_Comm_flush_buffer(MPI_Comm);
-int MPI_Comm_iflush_buffer(MPI_Comm, MPI_Request *);
+/* Cairn has these, whatever mpi.h declares. They are weak so that the plain build links with an MPI
+ * that lacks them. */
+#define WEAK __attribute__((weak))
+WEAK int MPI_Isendrecv(const void *, int, MPI_Datatype, int, int, void *, int, MPI_Datatype, int, int, MPI_Comm,
+                       MPI_Request *);
+WEAK int MPI_Isendrecv_replace(void *, int, MPI_Datatype, int, int, int, int, MPI_Comm, MPI_Request *);
+WEAK int MPI_Request_get_status_all(int, const MPI_Request *, int *, MPI_Status *);
+WEAK int MPI_Request_get_status_any(int, const MPI_Request *, int *, int *, MPI_Status *);
+WEAK int MPI_Request_get_status_some(int, const MPI_Request *, int *, int *, MPI_Status *);
+WEAK int MPI_Bcast_c(void *, MPI_Count, MPI_Datatype, int, MPI_Comm);
+WEAK int MPI_Buffer_flush(void);
+WEAK int MPI_Buffer_iflush(MPI_Request *);
+WEAK int MPI_Comm_attach_buffer(MPI_Comm, void *, int);
+WEAK int MPI_Comm_attach_buffer_c(MPI_Comm, void *, MPI_Count);
+WEAK int MPI_Comm_detach_buffer(MPI_Comm, void *, int *);
+WEAK int MPI_Comm_detach_buffer_c(MPI_Comm, void *, MPI_Count *);
+WEAK int MPI_Comm_flush_buffer(MPI_Comm);
+WEAK int MPI_Comm_iflush_buffer(MPI_Comm, MPI_Request *);
 #endif
 
 #define CHECK(condition) check(condition, #condition, __LINE__)

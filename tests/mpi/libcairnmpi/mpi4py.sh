@@ -1,8 +1,8 @@
 #!/usr/bin/env bash
 # timeout: 900
 # wide
-# covers: src/mpi
-# mpi4py's own tests over libcairnmpi: what passes with Open MPI alone passes there as well. Debian's
+# covers: src/mpi src/transparent/remote
+# mpi4py's own tests over each back: what passes with Open MPI alone passes there as well. Debian's
 # package does not have them, so pip takes the source of the version that is installed, and keeps it
 # beside the build.
 #
@@ -15,6 +15,8 @@
 in_memory=yes
 # shellcheck source-path=SCRIPTDIR source=../common.sh
 . "$(dirname "$0")/../common.sh"
+# shellcheck source=tests/mpi/backs.bash
+. "$(dirname "$0")/../backs.bash"
 for python in python3 /usr/bin/python3 none; do
     [ $python != none ] || skip "no Python here has mpi4py"
     ! version=$(cd / && $python -c 'import mpi4py; print(mpi4py.__version__)' 2>/dev/null) || break
@@ -43,22 +45,26 @@ elif [ "$*" = all ]; then
     names=()
     for file in "$tests"/test_*.py; do
         case $file in
-        */test_spawn.py | */test_dynproc.py) left_out "$(basename "$file"): libcairnmpi has no MPI_Comm_spawn and its kin" ;;
+        */test_spawn.py | */test_dynproc.py) left_out "$(basename "$file"): Cairn has no MPI_Comm_spawn and its kin" ;;
         *) names+=("$(basename "$file" .py)") ;;
         esac
     done
 fi
 
-# over HOW NAME PROCESSES: the output of each process is in HOW/RANK, and what came of it in
-# HOW.results: how many tests it ran, which of them failed, and a line for each that was skipped, so
-# that more of them are more lines.
+# over HOW NAME PROCESSES: HOW is a back, or `alone` for Open MPI alone. The output of each process
+# is in HOW/RANK, and what came of it in HOW.results: how many tests it ran, which of them failed,
+# and a line for each that was skipped, so that more of them are more lines.
 over() {
-    local how=$1 rank skipped
+    local how=$1 rank skipped job
     rm -rf "${room:?}/$how" "$room/dir" && mkdir "$room/$how"
     # shellcheck disable=SC2016
-    run "$cairn" run --quiet --mpi="$how" --restarts 0 --dir "$room/dir" -n "$3" -- \
-        sh -c 'exec "$1" "$2/runtests.py" --no-builddir --include "^$3\$" >"$4/$OMPI_COMM_WORLD_RANK" 2>&1' \
-        sh "$python" "$tests" "$2" "$room/$how"
+    job=(sh -c 'exec "$1" "$2/runtests.py" --no-builddir --include "^$3\$" >"$4/$OMPI_COMM_WORLD_RANK" 2>&1'
+        sh "$python" "$tests" "$2" "$room/$how")
+    if [ "$how" = alone ]; then
+        run "$cairn" run --quiet --mpi=no --restarts 0 --dir "$dir" -n "$3" -- "${job[@]}"
+    else
+        run_on_back "$3" --restarts 0 -- "${job[@]}"
+    fi
     for ((rank = 0; rank < $3; rank++)); do
         touch "$room/$how/$rank"
         sed -nE "s/^(Ran [0-9]+ tests?) in .*/process $rank: \1/p; s/^(ERROR|FAIL): /process $rank: failed: /p" "$room/$how/$rank"
@@ -71,8 +77,8 @@ over() {
 # What the processes together ran and skipped of it.
 count() {
     local ran skipped
-    ran=$(sed -nE 's/^process [0-9]+: Ran ([0-9]+) tests?$/\1/p' "$room/yes.results" | paste -sd+)
-    skipped=$(grep -c ': skipped: ' "$room/yes.results")
+    ran=$(sed -nE 's/^process [0-9]+: Ran ([0-9]+) tests?$/\1/p' "$room/$back.results" | paste -sd+)
+    skipped=$(grep -c ': skipped: ' "$room/$back.results")
     ran=$((${ran:-0}))
     echo "  $ran tests, $skipped skipped"
     all_ran=$((all_ran + ran)) all_skipped=$((all_skipped + skipped))
@@ -82,30 +88,38 @@ is_whole() {
     [ "$(grep -c ': Ran ' "$room/$1.results")" -eq "$processes" ]
 }
 
+# Runs the tests $name on $processes processes over $back, and with Open MPI alone if one fails.
+compare() {
+    local what="$back: $name, $processes processes"
+    echo "- $what"
+    over "$back" "$name" "$processes"
+    count
+    if is_whole "$back" && ! grep -qv ': Ran ' "$room/$back.results"; then
+        same=$((same + 1)) # nothing has failed, and nothing was skipped
+        return
+    fi
+    cp "$err" "$room/$back.err"
+    [ -e "$room/alone.results" ] || over alone "$name" "$processes"
+    if ! is_whole alone; then
+        left_out "$what: Open MPI alone does not get to the end"
+        return
+    fi
+    if is_whole "$back" && ! grep -Fvxf "$room/alone.results" "$room/$back.results" >"$room/more"; then
+        same=$((same + 1))
+        return
+    fi
+    cat "$room/$back"/* "$room/$back.err" >>"$room/more"
+    show=$room/more fail "$what: other results than with Open MPI alone"
+    [ -z "${KEEP-}" ] || { mkdir -p "$KEEP" && cp "$room/more" "$KEEP/$back-$name-$processes"; }
+}
+
 same=0 all_ran=0 all_skipped=0
 for name in "${names[@]}"; do
     for processes in "${numbers[@]}"; do
-        what="$name, $processes processes"
-        echo "- $what"
-        over yes "$name" "$processes"
-        count
-        if is_whole yes && ! grep -qv ': Ran ' "$room/yes.results"; then
-            same=$((same + 1)) # nothing has failed, and nothing was skipped
-            continue
-        fi
-        cp "$err" "$room/yes.err"
-        over no "$name" "$processes"
-        if ! is_whole no; then
-            left_out "$what: Open MPI alone does not get to the end"
-            continue
-        fi
-        if is_whole yes && ! grep -Fvxf "$room/no.results" "$room/yes.results" >"$room/more"; then
-            same=$((same + 1))
-            continue
-        fi
-        cat "$room/yes"/* "$room/yes.err" >>"$room/more"
-        show=$room/more fail "$what: other results over libcairnmpi"
-        [ -z "${KEEP-}" ] || { mkdir -p "$KEEP" && cp "$room/more" "$KEEP/$name-$processes"; }
+        rm -f "$room/alone.results"
+        for back in "${backs[@]}"; do
+            compare
+        done
     done
 done
 [ $same -gt 0 ] || fail "nothing was compared"

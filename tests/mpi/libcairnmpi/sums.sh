@@ -4,11 +4,16 @@
 in_memory=yes
 # shellcheck source-path=SCRIPTDIR source=../common.sh
 . "$(dirname "$0")/../common.sh"
+# shellcheck source=tests/mpi/backs.bash
+. "$(dirname "$0")/../backs.bash"
 export OMPI_ALLOW_RUN_AS_ROOT=1 OMPI_ALLOW_RUN_AS_ROOT_CONFIRM=1 OMPI_MCA_mpi_yield_when_idle=1
 
-for ranks in 7 21; do
-    run mpirun --oversubscribe "${raw[@]}" -x "LD_PRELOAD=$build/src/libcairnmpi.so" -n "$ranks" "$tools/plain_sums"
-    expect_code 0 "$ranks ranks"
-    grep "^$ranks ranks" "$top/tests/released/sums.want" | cmp -s - "$out" || show=$out fail "$ranks ranks: other bits"
+for back in "${backs[@]}"; do
+    for ranks in 7 21; do
+        what="$back: $ranks ranks"
+        run_on_back "$ranks" -- "$tools/plain_sums"
+        expect_code 0 "$what"
+        grep "^$ranks ranks" "$top/tests/released/sums.want" | cmp -s - "$out" || show=$out fail "$what: other bits"
+    done
 done
 report

@@ -3,8 +3,9 @@
 # The report of a deadlock, and cairn status --stacks: calls, tags, near misses and source lines.
 # shellcheck source-path=SCRIPTDIR source=../common.sh
 . "$(dirname "$0")/../common.sh"
+# shellcheck source=tests/mpi/backs.bash
+. "$(dirname "$0")/../backs.bash"
 sources=$top/tests/mpi/trace/hang
-dir=$room/dir
 cd "$room" || exit
 
 has_lines=yes
@@ -24,25 +25,30 @@ mpicc -g -O2 -shared -fPIC "$sources/exchange.c" -o libexchange.so &&
 waitall="on MPI_COMM_WORLD, at $(place waitall await_all), from $(place inlined exchange)"
 
 # Two ranks are a deadlock, so the report need not have all four.
-echo "- a halo exchange with wrong tags, in a library of a stripped program"
 strip hang -o stripped
-run "$cairn" run --quiet --dir "$dir" -n 4 --watch deadlock --trace -- ./stripped
-expect_code 86 "the halo"
-expect_text "$err" "^cairn: run: .* waits in MPI_Waitall for tag 8 from rank .* $waitall" "the halo"
-expect_text "$err" ' in exchange, from stripped\+0x[0-9a-f]+$' "the halo"
-expect_text "$err" 'near miss: .* waits for tag [78] from rank [^,]*, which has sent tag [78]$' "the halo"
-tr -d ' \n' <"$dir/deadlock.json" >json
-expect_text json '"call":"MPI_Waitall".*"kind":"receive","peer":.,"local_peer":.,"tag":8,' "deadlock.json"
-expect_text json '"near_miss":\{"differs_in":"tag","from":.,"to":.,"tag":[78],.*"function":"exchange"' "deadlock.json"
-expect_text "$dir/deadlock.html" 'id="deadlock-data">.*"cycle":\[\{"rank":.,"call":"MPI_Waitall"' "the page"
+for back in "${backs[@]}"; do
+    echo "- $back: a halo exchange with wrong tags, in a library of a stripped program"
+    run_on_back 4 --watch deadlock --trace -- "$room/stripped"
+    expect_code 86 "$back: the halo"
+    expect_text "$err" "^cairn: .* waits in MPI_Waitall for tag 8 from rank .* $waitall" "$back: the halo"
+    expect_text "$err" ' in exchange, from stripped\+0x[0-9a-f]+$' "$back: the halo"
+    expect_text "$err" 'near miss: .* waits for tag [78] from rank [^,]*, which has sent tag [78]$' "$back: the halo"
+    tr -d ' \n' <"$dir/deadlock.json" >json
+    expect_text json '"call":"MPI_Waitall".*"kind":"receive","peer":.,"local_peer":.,"tag":8,' "$back"
+    expect_text json '"near_miss":\{"differs_in":"tag","from":.,"to":.,"tag":[78],.*"function":"exchange"' "$back"
+    expect_text "$dir/deadlock.html" 'id="deadlock-data">.*"cycle":\[\{"rank":.,"call":"MPI_Waitall"' "$back: the page"
+done
 run "$cairn" status --stacks "$dir"
 expect_code 1 "a job that has ended"
 expect_text "$err" 'no job is running' "a job that has ended"
 
 echo "- Fortran's bindings and Cairn's own functions are no frames of the program"
 if mpifort -g "$sources/cross.f90" -o cross 2>/dev/null; then
-    run "$cairn" run --quiet --dir fortran -n 2 --watch deadlock -- ./cross
-    expect_text "$err" "rank 1 waits in MPI_Recv for tag 3 from rank 0 .*, at $(place fortran receive_first)" "Fortran"
+    for back in "${backs[@]}"; do
+        run_on_back 2 --watch deadlock -- "$room/cross"
+        expect_text "$err" "rank 1 waits in MPI_Recv for tag 3 from rank 0 .*, at $(place fortran receive_first)" \
+            "$back: Fortran"
+    done
 else
     left_out "Fortran: mpifort cannot compile"
 fi

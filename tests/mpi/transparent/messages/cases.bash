@@ -6,6 +6,8 @@
 . "$(dirname "${BASH_SOURCE[0]}")/../common.sh"
 # shellcheck source=tests/mpi/mpis/common.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../../mpis/common.sh"
+# shellcheck source=tests/mpi/backs.bash
+. "$(dirname "${BASH_SOURCE[0]}")/../../backs.bash"
 
 # expect_cases WHAT CASE...: the program may say in the file `waiting` what it has begun last.
 expect_cases() {
@@ -24,8 +26,7 @@ over() {
 # with_library SHARED_MEMORY
 with_library() {
     fresh
-    CAIRN_SHARED_MEMORY=$1 run env -C "$work" "$build/bin/cairn" run --mpi=yes -n "$ranks" --dir "$dir" \
-        --interval off --restarts 0 -- "$program" "${cases[@]}"
+    back=libcairnmpi CAIRN_SHARED_MEMORY=$1 run_on_back "$ranks" --interval off --restarts 0 -- "$program" "${cases[@]}"
     expect_cases "libcairnmpi, shared memory $1" "${cases[@]}"
 }
 

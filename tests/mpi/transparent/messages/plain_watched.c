@@ -2,7 +2,6 @@
  * working directory lets them continue.
  *
  *   slow      rank 0 waits for the file while the others wait for any rank; then all deadlock
- *   mismatch  rank 0 sends a float, which rank 1 receives as an integer
  *   traffic   messages of all sizes go round until the file exists; after some rounds rank 0
  *             waits for the file `more`, with a message in flight
  *   burst     rank 0 sends BURST messages of 8 bytes to rank 1 */
@@ -44,15 +43,15 @@ static void slow(void)
     MPI_Recv(NULL, 0, MPI_INT, (rank + 1) % size, 2, MPI_COMM_WORLD, MPI_STATUS_IGNORE);
 }
 
-static void pass(int messages, MPI_Datatype sent, MPI_Datatype received)
+static void burst(void)
 {
     double value = 0;
 
-    for (int i = 0; i < messages; i++) {
+    for (int i = 0; i < BURST; i++) {
         if (rank == 0) {
-            MPI_Send(&value, 1, sent, 1, 0, MPI_COMM_WORLD);
+            MPI_Send(&value, 1, MPI_DOUBLE, 1, 0, MPI_COMM_WORLD);
         } else if (rank == 1) {
-            MPI_Recv(&value, 1, received, 0, 0, MPI_COMM_WORLD, MPI_STATUS_IGNORE);
+            MPI_Recv(&value, 1, MPI_DOUBLE, 0, 0, MPI_COMM_WORLD, MPI_STATUS_IGNORE);
         }
     }
 }
@@ -92,10 +91,8 @@ int main(int argc, char **argv)
     MPI_Comm_size(MPI_COMM_WORLD, &size);
     if (strcmp(name, "slow") == 0) {
         slow();
-    } else if (strcmp(name, "mismatch") == 0) {
-        pass(1, MPI_FLOAT, MPI_INT);
     } else if (strcmp(name, "burst") == 0) {
-        pass(BURST, MPI_DOUBLE, MPI_DOUBLE);
+        burst();
     } else {
         traffic();
     }

@@ -1,10 +1,13 @@
 #!/bin/bash
 # The message path of --transparent without deaths: flow control, progress, threads, several MPI
-# programs in a rank, the environment and the trace. plain_messages.c describes the cases.
+# programs in a rank, the environment and the trace. plain_messages.c describes the cases. Those
+# that concern the front also run over libcairnmpi.
 in_memory=yes
 readme_form=yes
 # shellcheck source-path=SCRIPTDIR source=../common.sh
 . "$(dirname "$0")/../common.sh"
+# shellcheck source=tests/mpi/backs.bash
+. "$(dirname "$0")/../../backs.bash"
 
 messages=$(reachable "$build/tests/plain_messages")
 
@@ -22,6 +25,15 @@ for way in lanes fabric companions; do
     expect_cases "three programs in a row, $way" "${first[@]}" clean threads
     expect_text "$err" "MPI_Init: another process of this rank has called MPI_Init" "a second program at once"
     ! has_fabric || expect_no_text "$err" "$fallback" "$way"
+done
+
+back=libcairnmpi
+for shared in 1 0; do
+    fresh
+    CAIRN_SHARED_MEMORY=$shared run_on_back 3 --interval off -- "$messages" flood any cycle away test litter
+    expect_cases "libcairnmpi, shared memory $shared" flood any cycle away test litter
+    CAIRN_SHARED_MEMORY=$shared run_on_back 3 --interval off -- "$messages" threads
+    expect_cases "libcairnmpi with threads, shared memory $shared" threads
 done
 
 fresh

@@ -8,6 +8,7 @@
 # covers: src/mpi/front/coll src/mpi/front/p2p src/mpi/back src/transparent/remote
 # covers: tests/mpi/transparent/messages/plain_nonblocking.c
 in_memory=yes
+readme_form=yes
 # shellcheck source=tests/mpi/transparent/messages/cases.bash
 . "$(dirname "$0")/cases.bash"
 

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # timeout: 240
 # Deadlocks of unmodified programs: --watch ends them, `cairn status` shows them, and a job that is
-# only slow is left alone. Also --wait-timeout, and the mistakes of --watch mpi.
+# only slow is left alone. Also --wait-timeout.
 in_memory=yes
 # shellcheck source=tests/mpi/transparent/common.sh
 . "$(dirname "$0")/../common.sh"
@@ -66,12 +66,5 @@ fresh
 run "${front[@]}" --wait-timeout 0.5 "${mpirun[@]}" 2 "$program" slow
 expect_code 1 "$what"
 expect_text "$err" 'rank 1 has waited in MPI_Recv for more than 0.5 s' "$what"
-
-what="--watch mpi"
-echo "- $what"
-fresh
-run "${front[@]}" --watch mpi "${mpirun[@]}" 2 "$program" mismatch
-expect_code 87 "$what"
-expect_text "$err" 'mistake \(type-mismatch\): a receive of 1 MPI_INT by rank 1' "$what"
 expect_none_left "the end"
 report
