@@ -7,7 +7,7 @@
 #   library, library_over_mpi   libcairnmpi, with and without its shared memory
 #
 # FIRST=N moves all seeds by N, which must be a multiple of 100.
-in_memory=yes readme_form=yes as_caller=yes
+in_memory=${in_memory-yes} readme_form=yes as_caller=yes
 # shellcheck source=tests/mpi/transparent/common.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../transparent/common.sh"
 
@@ -39,7 +39,8 @@ run_sweep() {
     fresh
     run "${as_user[@]}" "$top/tests/mpi/progress/sweep" -j 2 "$@"
     [ "$code" -ne 0 ] || return 0
-    grep -hsv '^[0-9]* ok ' "$out" "$work"/sweep-*/launch-*/{out,err} | awk '!seen[$0]++' | head -n 60
+    grep -hsv '^[0-9]* ok ' "$out" "$work"/sweep-*/launch-*/out | awk '!seen[$0]++' | head -n 20
+    cat "$work"/sweep-*/launch-*/err 2>/dev/null | head -n 40
     return 1
 }
 
@@ -79,6 +80,9 @@ kill_any() {
 # outlives BACK FIRST KILLS SPARES [PROGRAM-OPTION...]: a hundred programs are repeated until the
 # last kill. Each comes after a new snapshot, which `cairn mpirun` takes anywhere in a scenario, and
 # libcairnmpi between two. Every line, however often it is printed, must be the oracle's.
+#
+# libcairnmpi must have no spares. Its ranks learn of a failure only in a call, so a partner that
+# waits outside MPI would never join a recovery in place.
 outlives() {
     local from=$((first_seed + $2)) options=(--dir "$dir" --interval 0.1 --restarts "$3") job count
     local ranks=$((3 + (from / 100 + 1) % 4))

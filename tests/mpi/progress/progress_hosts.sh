@@ -6,6 +6,7 @@
 # timeout: 400
 # covers: src/mpi/front src/mpi/back src/transparent/remote src/transparent/fabric
 # covers: src/transparent/companion tests/mpi/progress
+in_memory= # each host has a /dev/shm of its own
 # shellcheck source=tests/mpi/progress/common.sh
 . "$(dirname "$0")/common.sh"
 limit=150

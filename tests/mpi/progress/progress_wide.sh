@@ -40,7 +40,7 @@ kills() {
     outlives lanes 100 3 0 --threads
     outlives fabric 200 3 1
     outlives companions 300 3 1
-    outlives library 400 3 2
+    outlives library 400 3 0
     outlives library_over_mpi 500 2 0 --threads
 }
 
