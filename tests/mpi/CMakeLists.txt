@@ -30,7 +30,7 @@ add_library(calls OBJECT ${calls})
 target_link_libraries(calls PRIVATE cairn_flags MPI::MPI_C)
 target_sources(layer_calls PRIVATE $<TARGET_OBJECTS:calls>)
 # Programs that know nothing of Cairn. The first are the plain builds that backs.bash starts.
-set(twins audit beginner calls flood long placement requests semantics threads waits window)
+set(twins audit beginner calls flood long pending placement requests semantics threads waits window)
 foreach(name ${twins})
   add_executable(plain_${name} libcairnmpi/layer_${name}.c)
   target_compile_definitions(plain_${name} PRIVATE PLAIN)
