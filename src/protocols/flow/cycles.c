@@ -219,6 +219,9 @@ static double poll_seconds_for(const fc_core *core, const fc_send *send)
 
 void fc_send_waits(fc_core *core, fc_send *send, double now, double timeout)
 {
+    if (fc_follow_cycle(core, send)) {
+        return;
+    }
     send->waits_since = send->waits_since > 0.0 ? send->waits_since : now;
     const double waited = now - send->waits_since;
     const double interval = waited / 2 < TOKEN_SECONDS_MAX ? waited / 2 : TOKEN_SECONDS_MAX;

@@ -107,8 +107,9 @@ typedef struct fc_core {
     const uint64_t *activity; /* it changes whenever the program sends or receives */
     fc_held *tokens;          /* [count]; used from the start, one for each origin */
 
-    int64_t first_window;  /* 0 until fc_begin: windows have no limit */
-    int64_t unassigned[2]; /* bytes by which this receiver may still enlarge its windows */
+    int64_t first_window;   /* 0 until fc_begin: windows have no limit */
+    int64_t unassigned[2];  /* bytes by which this receiver may still enlarge its windows */
+    int64_t cycle_limit[2]; /* to which the last cycle has enlarged a window; 0 once credit has come */
     uint32_t token_count;
     uint64_t seen_activity;
     double waits_since; /* the first wait since the activity changed; 0: none */
@@ -143,7 +144,8 @@ void fc_await(fc_peer *pair, fc_awaited *message);
 fc_awaited *fc_take_awaited(fc_peer *pair, uint64_t sequence);
 void fc_fetch(fc_core *core, uint32_t from, uint64_t sequence, bool and_earlier);
 
-/* These two are for the core's own use. fc_window_frame takes the kinds up to FC_CYCLE. */
+/* These three are for the core's own use. fc_window_frame takes the kinds up to FC_CYCLE. */
+bool fc_follow_cycle(fc_core *core, fc_send *send);
 void fc_overdraw(fc_core *core, fc_send *send);
 void fc_window_frame(fc_core *core, uint32_t from, const fc_frame *frame);
 

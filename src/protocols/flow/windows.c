@@ -15,6 +15,7 @@ void fc_begin(fc_core *core)
 {
     core->first_window = larger(smaller(FC_ALL_WINDOWS / core->count, FC_WINDOW_MAX), FC_WINDOW_MIN);
     core->unassigned[0] = core->unassigned[1] = FC_ALL_WINDOWS;
+    core->cycle_limit[0] = core->cycle_limit[1] = 0;
 }
 
 void fc_peer_open(const fc_core *core, fc_peer *pair)
@@ -123,10 +124,28 @@ static void end_cycle(fc_core *core, fc_peer *pair, fc_send *send)
 
     if (fc_is_full(w)) {
         w->limit = 2 * w->owed;
+        core->cycle_limit[send->bytes > FC_SHORT_BYTES] = w->limit;
     }
     pair->needed_bytes = send->bytes > pair->needed_bytes ? send->bytes : pair->needed_bytes;
     send_payload(core, pair, send, false);
     fill_window(core, pair, w);
+}
+
+/* A program that sends to many ranks before it receives fills their windows one after the other, and
+ * would wait for a cycle at each. So until some rank receives, they get what the first one needed.
+ * Returns whether the send's window has grown. */
+bool fc_follow_cycle(fc_core *core, fc_send *send)
+{
+    fc_peer *pair = core->driver->peer(core->context, send->to);
+    fc_window *w = fc_window_of(pair, send->bytes);
+    const int64_t limit = core->cycle_limit[send->bytes > FC_SHORT_BYTES];
+
+    if (send->is_oversize || limit <= w->limit) {
+        return false;
+    }
+    w->limit = limit;
+    fill_window(core, pair, w);
+    return true;
 }
 
 void fc_window_frame(fc_core *core, uint32_t from, const fc_frame *frame)
@@ -136,6 +155,7 @@ void fc_window_frame(fc_core *core, uint32_t from, const fc_frame *frame)
     if (frame->kind <= FC_CREDIT_LONG) {
         fc_window *w = &pair->windows[frame->kind == FC_CREDIT_LONG];
 
+        core->cycle_limit[frame->kind == FC_CREDIT_LONG] = 0;
         w->limit = larger(w->limit, frame->size);
         /* Messages that a snapshot has put back, or an overdraft has written off, are not owed. */
         w->owed = larger(w->owed - (int64_t)frame->number, 0);
