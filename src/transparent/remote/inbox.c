@@ -9,6 +9,8 @@
 #include "transparent/remote/direct.h"
 #include "transparent/remote/remote.h"
 
+#define WAKE_BYTES (16U << 10) /* of space in a lane, for which its writer is worth waking */
+
 /* A queued message. Its bytes follow, unless it is deferred. */
 typedef struct queued_message {
     struct queued_message *next;
@@ -20,6 +22,7 @@ typedef struct queued_message {
 typedef struct source {
     uint32_t pieces;   /* taken so far */
     uint32_t head;     /* of its lane, as last seen */
+    uint32_t freed;    /* bytes of that lane, since its writer may have been woken */
     uint64_t messages; /* that have left the lanes */
     uint64_t sent_at;  /* the Lamport time of the next one, in a traced run */
     /* Where PIECE_MORE goes. */
@@ -431,6 +434,22 @@ static bool is_satisfied(const claim *wanted)
     return wanted != NULL && wanted->is_complete;
 }
 
+/* Wakes a writer that waits for space, once there is much or the lane is empty. On a shared core it would
+ * otherwise interrupt the reader for each short message. */
+static inline void offer_space(uint32_t from, const stamped_lane *lane, const stamped_record *taken, uint32_t bytes)
+{
+    source *s = &sources[from];
+
+    s->freed += bytes;
+    if (s->freed < WAKE_BYTES && taken->end != s->head) {
+        return;
+    }
+    s->freed = 0;
+    if (clear_waiting(&lane->control->writer_waits)) {
+        routes_wake(from);
+    }
+}
+
 bool inbox_poll_lane(uint32_t from, claim *wanted)
 {
     const stamped_lane lane = port_lane(&remote_port, from);
@@ -450,9 +469,7 @@ bool inbox_poll_lane(uint32_t from, claim *wanted)
             break;
         }
         has_taken = true;
-        if (clear_waiting(&lane.control->writer_waits)) {
-            routes_wake(from);
-        }
+        offer_space(from, &lane, &record, freed);
         if (quota <= freed) {
             break;
         }
