@@ -53,6 +53,7 @@ struct schedule {
     bool is_starting;
     schedule *next_stalled;
     bool is_stalled;
+    bool has_long_receive;
     bool *has_met_old; /* see schedule_greet */
     step *steps;
     uint32_t count, capacity;
@@ -288,7 +289,10 @@ static void communicate(schedule *s, step *one, request_kind kind, const void *b
     /* A strict send would need its receiver in finish_begun. */
     r->strict = kind == REQUEST_RECEIVE && s->at <= s->check_steps && check_is_only_wait(s->check);
     one->request = r;
-    s->open += kind == REQUEST_RECEIVE;
+    if (kind == REQUEST_RECEIVE) {
+        s->open++;
+        s->has_long_receive |= r->flat == 0 || r->flat * r->count > BACK_SHORT_BYTES;
+    }
     request_start(r);
 }
 
@@ -501,6 +505,11 @@ const request *schedule_awaits(schedule *s)
         s->look++;
     }
     return s->steps[s->look].request;
+}
+
+unsigned schedule_receives_in_turn(const schedule *s)
+{
+    return s->has_long_receive ? 1 : s->open;
 }
 
 /* Frees the memory that is newer than `last`. */
