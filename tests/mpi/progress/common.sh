@@ -11,6 +11,7 @@ in_memory=${in_memory-yes} readme_form=yes as_caller=yes
 # shellcheck source=tests/mpi/transparent/common.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../transparent/common.sh"
 
+export OMPI_ALLOW_RUN_AS_ROOT=1 OMPI_ALLOW_RUN_AS_ROOT_CONFIRM=1
 first_seed=${FIRST:-0}
 expected=$room/expected
 watchdog=(--watchdog $((10 * slowness)))
