@@ -157,7 +157,7 @@ static inline void finish_claim(claim *wanted, waiter *w)
     }
     wait_end(w);
     if (wanted->is_complete) {
-        wait_hit();
+        wait_received(wanted->message->bytes);
     }
     if (wanted->is_taken) {
         flow_received(wanted->message);

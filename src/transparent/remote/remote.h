@@ -259,6 +259,8 @@ typedef struct waiter {
  * wait_end. */
 void wait_step(waiter *w);
 void wait_end(waiter *w);
+/* A wait has ended with a message of this length. */
+void wait_received(uint64_t bytes);
 /* A poll of the program has found something, or nothing. */
 void wait_hit(void);
 void wait_missed(void);

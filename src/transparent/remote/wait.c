@@ -1,7 +1,9 @@
 /* A rank with a core of its own spins while it waits for a lane, as Open MPI does, and sleeps only
- * after a while. For a piece through the companions it sleeps at once, because its own needs the
- * core to poll. The fabric wakes nobody, so a rank with an endpoint spins for as long as no other
- * process wants its core, and otherwise sleeps for a share of the wait so far. */
+ * after a while. One that shares its core sleeps at once, unless its last message was short: the
+ * next one then tends to come in less time than a sleep costs, so it first yields the core. For a
+ * piece through the companions any rank sleeps at once, because its own needs the core to poll. The
+ * fabric wakes nobody, so a rank with an endpoint spins for as long as no other process wants its
+ * core, and otherwise sleeps for a share of the wait so far. */
 #include "transparent/remote/remote.h"
 
 #include "foundation/arch/core.h"
@@ -23,6 +25,9 @@
 #define SLEEP_SPACE_NS 1000000L /* a reader may miss a writer that starts to wait for space */
 #define SLEEP_IDLE_NS  200000L  /* another thread may complete a request without a message */
 
+#define SHORT_BYTES   1024U
+#define SHORT_SECONDS 100e-6 /* of yielding a shared core after a short message, before sleeping */
+
 #define FABRIC_SLEEP_MIN_NS 20000L
 #define FABRIC_SLEEP_MAX_NS 5000000L
 #define FABRIC_SLEEP_SHARE  (1.0 / 32)
@@ -34,6 +39,7 @@
 #define RING_MAX_SECONDS 250e-6
 
 static double shy_until;
+static bool was_short; /* the last message that a wait has received */
 
 /* The polls of the program since the last one that found something. */
 static struct {
@@ -110,6 +116,14 @@ static long fabric_pause_ns(double elapsed)
     return share < FABRIC_SLEEP_MAX_NS ? share : FABRIC_SLEEP_MAX_NS;
 }
 
+static double seconds_of_yielding(uint32_t awaited, bool may_spin)
+{
+    if (may_spin || direct_reaches(awaited)) {
+        return SPIN_SECONDS;
+    }
+    return was_short && !routes_are_relayed(awaited) ? SHORT_SECONDS : 0;
+}
+
 static void rest(waiter *w, bool may_spin, long longest_ns)
 {
     const double now = cairn_monotonic();
@@ -123,7 +137,7 @@ static void rest(waiter *w, bool may_spin, long longest_ns)
     }
     const bool may_yield = now > shy_until && !w->is_armed;
 
-    if (may_yield && (may_spin || direct_reaches(w->awaited)) && elapsed < SPIN_SECONDS) {
+    if (may_yield && elapsed < seconds_of_yielding(w->awaited, may_spin)) {
         yield(now);
         return;
     }
@@ -179,6 +193,12 @@ void wait_step(waiter *w)
     } else {
         cairn_arch_pause();
     }
+}
+
+void wait_received(uint64_t bytes)
+{
+    was_short = bytes <= SHORT_BYTES;
+    wait_hit();
 }
 
 /* ---------------------------------------------------------------- programs that poll */
