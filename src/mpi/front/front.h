@@ -67,6 +67,7 @@ typedef struct request {
     bool is_freed; /* by the program, while it was active */
     bool strict;   /* it waits only because --watch mpi does not buffer */
     bool cancelled;
+    bool is_unwanted; /* the program has tried to cancel it */
     unsigned open; /* events that it waits for */
     communicator *on;
     uint32_t context;
@@ -275,8 +276,6 @@ bool schedule_is_complete(schedule *s);
 bool schedule_follows_another(const schedule *s);
 /* The first of its own sends and receives that holds it up, or NULL. */
 const request *schedule_awaits(schedule *s);
-/* If that is a receive: how many are open if all are short, and otherwise 1. */
-unsigned schedule_receives_in_turn(const schedule *s);
 /* Goes through the open receives for which it waits, from *at = 0 until the result is NULL. */
 const request *schedule_next_receive(const schedule *s, uint32_t *at);
 bool schedule_under_way(void); /* a nonblocking call that the program has not completed, or one of another thread */

@@ -1,11 +1,13 @@
-/* layer_pending CASE: an MPI program for pending.sh, on 3 ranks. In each case rank 0 has a receive
+/* layer_pending CASE: an MPI program for pending.sh, on 3 ranks. In each case rank 0 has a request
  * that it never waits for, or not before another rank has needed it. Rank 0 prints "ok" after
  * MPI_Finalize if all is right. */
+#include <fcntl.h>
 #include <mpi.h>
 #include <stdbool.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #define WORLD MPI_COMM_WORLD
@@ -104,6 +106,82 @@ static void stream(void)
     MPI_Wait(&request, MPI_STATUS_IGNORE);
 }
 
+/* Rank 0 gathers from ranks 1 and 2, and rank 1 joins only after rank 2 has left the call. The short
+ * message of rank 2 follows so many others that it stays with its sender until it is fetched. Rank 1
+ * waits outside MPI, so that no cycle of waits shows. */
+static void congested_neighbour(void)
+{
+    enum { FLOOD = 3000, LENGTH = 1000 };
+    static MPI_Request requests[FLOOD];
+    const int senders[] = {1, 2};
+    const int first = 0;
+    MPI_Comm graph;
+
+    MPI_Dist_graph_create_adjacent(WORLD, rank == 0 ? 2 : 0, senders, senders, rank != 0, &first, senders,
+                                   MPI_INFO_NULL, 0, &graph);
+    for (int i = 0; rank == 2 && i < FLOOD; i++) {
+        MPI_Isend(buffers[0], LENGTH, MPI_INT, 0, 0, WORLD, &requests[i]);
+    }
+    while (rank == 1 && rmdir("pending.gate") != 0) {
+        (void)usleep(1000);
+    }
+    MPI_Neighbor_allgather(&rank, 1, MPI_INT, buffers[1], 1, MPI_INT, graph);
+    if (rank == 2) {
+        (void)mkdir("pending.gate", S_IRWXU);
+        MPI_Waitall(FLOOD, requests, MPI_STATUSES_IGNORE);
+    }
+    for (int i = 0; rank == 0 && i < FLOOD; i++) {
+        MPI_Recv(buffers[0], LENGTH, MPI_INT, 2, 0, WORLD, MPI_STATUS_IGNORE);
+    }
+    MPI_Comm_free(&graph);
+}
+
+/* Rank 0 cannot leave MPI-IO before the synchronous send of rank 1 is complete. It first waits for a
+ * lock of that rank, and then reads until that has written. */
+static void wait_in_file(void)
+{
+    const int one = 1;
+    int value = 0;
+    int fd = -1;
+    MPI_Request request;
+    MPI_File file;
+
+    MPI_File_open(WORLD, "pending.data", MPI_MODE_CREATE | MPI_MODE_RDWR | MPI_MODE_DELETE_ON_CLOSE, MPI_INFO_NULL,
+                  &file);
+    if (rank == 1 && ((fd = open("pending.data", O_RDWR | O_CLOEXEC)) < 0 || lockf(fd, F_LOCK, sizeof value) != 0)) {
+        MPI_Abort(WORLD, 2);
+    }
+    MPI_Barrier(WORLD);
+    if (rank == 0) {
+        post_and_free(buffers[0], 1, 1, 0);
+        post_and_free(buffers[1], 1, 1, 0);
+        MPI_File_write_at(file, 0, &value, 1, MPI_INT, MPI_STATUS_IGNORE);
+        MPI_Send(NULL, 0, MPI_INT, 1, 0, WORLD);
+        while (value == 0) {
+            MPI_File_iread_at(file, 0, &value, 1, MPI_INT, &request);
+            MPI_Wait(&request, MPI_STATUS_IGNORE); // NOLINT(clang-analyzer-optin.mpi.MPI-Checker): it knows no files
+        }
+    } else if (rank == 1) {
+        (void)usleep(100000); /* so that rank 0 has left the barrier */
+        MPI_Ssend(&one, 1, MPI_INT, 0, 0, WORLD);
+        (void)close(fd);
+        MPI_Recv(NULL, 0, MPI_INT, 0, 0, WORLD, MPI_STATUS_IGNORE);
+        MPI_Ssend(&one, 1, MPI_INT, 0, 0, WORLD);
+        MPI_File_write_at(file, 0, &one, 1, MPI_INT, MPI_STATUS_IGNORE);
+    }
+    MPI_File_close(&file);
+}
+
+/* Nobody receives this. */
+static void cancel_and_free_send(void)
+{
+    MPI_Request request;
+
+    MPI_Issend(&word, 1, MPI_INT, (rank + 1) % 3, 0, WORLD, &request);
+    MPI_Cancel(&request);
+    MPI_Request_free(&request); // NOLINT(clang-analyzer-optin.mpi.MPI-Checker): that is the subject
+}
+
 /* Ranks 1 and 2 wait for each other, after a send for which rank 0 has a receive. */
 static void deadlock_of_others(void)
 {
@@ -140,6 +218,12 @@ int main(int argc, char **argv)
         forget_receives();
     } else if (strcmp(name, "stream") == 0) {
         stream();
+    } else if (strcmp(name, "neighbour") == 0) {
+        congested_neighbour();
+    } else if (strcmp(name, "file") == 0) {
+        wait_in_file();
+    } else if (strcmp(name, "cancelled") == 0) {
+        cancel_and_free_send();
     } else if (strcmp(name, "others") == 0) {
         deadlock_of_others();
     } else if (strcmp(name, "finalize") == 0) {

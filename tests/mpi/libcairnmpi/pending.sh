@@ -1,8 +1,8 @@
 #!/usr/bin/env bash
 # timeout: 60
 # Receives that a rank does not wait for (layer_pending.c). MPI_Finalize carries out freed ones, and does
-# not hang for those that get no message. A stream of other messages does not starve one, and the report
-# of a deadlock does not call one missing.
+# not hang for those that get no message. Neither a stream of other messages, a collective call nor MPI-IO
+# starves one, and the report of a deadlock does not call one missing.
 in_memory=yes
 . "$(dirname "$0")/../common.sh"
 # shellcheck source=tests/mpi/backs.bash
@@ -24,8 +24,10 @@ for back in "${backs[@]}"; do
             expect_text "$out" '^ok$' "$what"
         done
     done
-    pending stream 0
-    expect_text "$out" '^ok$' "$what"
+    for name in stream neighbour file cancelled; do
+        pending "$name" 0
+        expect_text "$out" '^ok$' "$what"
+    done
     pending others 86 --watch deadlock
     expect_text "$err" 'each of these ranks receives before it sends' "$what"
     expect_no_text "$err" 'MPI_Ssend|a receive is missing' "$what"

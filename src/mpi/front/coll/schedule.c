@@ -53,7 +53,6 @@ struct schedule {
     bool is_starting;
     schedule *next_stalled;
     bool is_stalled;
-    bool has_long_receive;
     bool *has_met_old; /* see schedule_greet */
     step *steps;
     uint32_t count, capacity;
@@ -289,10 +288,7 @@ static void communicate(schedule *s, step *one, request_kind kind, const void *b
     /* A strict send would need its receiver in finish_begun. */
     r->strict = kind == REQUEST_RECEIVE && s->at <= s->check_steps && check_is_only_wait(s->check);
     one->request = r;
-    if (kind == REQUEST_RECEIVE) {
-        s->open++;
-        s->has_long_receive |= r->flat == 0 || r->flat * r->count > BACK_SHORT_BYTES;
-    }
+    s->open += kind == REQUEST_RECEIVE;
     request_start(r);
 }
 
@@ -505,11 +501,6 @@ const request *schedule_awaits(schedule *s)
         s->look++;
     }
     return s->steps[s->look].request;
-}
-
-unsigned schedule_receives_in_turn(const schedule *s)
-{
-    return s->has_long_receive ? 1 : s->open;
 }
 
 /* Frees the memory that is newer than `last`. */

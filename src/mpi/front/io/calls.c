@@ -3,6 +3,7 @@
  * aggregated, but its pieces are sieved like those of any independent call. */
 #include "mpi/front/io/file.h"
 #include "mpi/front/large.h"
+#include "mpi/front/p2p/await.h"
 
 #define CHUNK_ELEMENTS (1 << 30)
 
@@ -123,12 +124,16 @@ static int move(file *f, unsigned how, MPI_Offset at, const void *buffer, MPI_Co
     return move_alone(f, how, &access, status);
 }
 
-/* The request is complete. After an error there is none. */
+/* The request is complete, so its wait will serve nothing, and this call does that instead. After an
+ * error there is no request. */
 static int move_later(file *f, unsigned how, MPI_Offset at, const void *buffer, MPI_Count count, MPI_Datatype type,
                       MPI_Request *out)
 {
     if (out == NULL) {
         return f == NULL ? MPI_ERR_FILE : file_error(f, ABI_CLASS_OF_NULL(MPI_ERR_REQUEST));
+    }
+    if (f != NULL) {
+        (void)await_poll(BACK_ANY);
     }
     MPI_Status status = {0};
     const int code = move(f, how & ~(unsigned)COLLECTIVE, at, buffer, count, type, &status);

@@ -6,6 +6,7 @@
 #include "foundation/os/path.h"
 #include "foundation/os/time.h"
 #include "mpi/back.h"
+#include "mpi/front/p2p/await.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -205,6 +206,9 @@ void lock_wait_pause(lock_wait *wait, const char *name)
 {
     const double before = wait->total;
 
+    if (await_poll(BACK_ANY)) { /* the holder may need that before it can release the lock */
+        return;
+    }
     wait->pause = wait->pause <= 0 ? FIRST_PAUSE_SECONDS : wait->pause * 1.5;
     wait->pause = wait->pause < LONGEST_PAUSE_SECONDS ? wait->pause : LONGEST_PAUSE_SECONDS;
     wait->total += wait->pause;

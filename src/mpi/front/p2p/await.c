@@ -27,7 +27,7 @@
 /* What may end a wait. */
 typedef struct need {
     back_need event;
-    unsigned own;   /* how many of the pending operations need nothing before that event */
+    unsigned own;   /* how many of the pending operations wait for nothing but that event */
     bool is_silent; /* something else may end it too, of which the back does not tell */
 } need;
 
@@ -116,8 +116,6 @@ static inline need need_of_transfer(const request *r)
     return (need){.event.from = r->answered.to, .own = !r->strict};
 }
 
-/* A collective call cannot advance before all its receives are complete. While they are short, no sender
- * waits for them either, so they are taken in turn. That saves a wake-up for each. */
 static need need_of_schedule(schedule *s)
 {
     const request *r = schedule_awaits(s);
@@ -130,11 +128,7 @@ static need need_of_schedule(schedule *s)
     }
     need n = need_of_transfer(r);
 
-    if (schedule_stalled == s) {
-        n.own++;
-    } else if (r->kind == REQUEST_RECEIVE) {
-        n.own = schedule_receives_in_turn(s);
-    }
+    n.own += schedule_stalled == s;
     return n;
 }
 

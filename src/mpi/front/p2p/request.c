@@ -166,6 +166,7 @@ inline void request_start(request *r)
     }
     r->active = true;
     r->cancelled = false;
+    r->is_unwanted = false;
     r->open = 0;
     r->error = MPI_SUCCESS;
     r->source = r->kind == REQUEST_RECEIVE ? MPI_PROC_NULL : MPI_ANY_SOURCE;
@@ -354,6 +355,15 @@ inline void request_free_sent(void)
     }
 }
 
+/* A send is never cancelled, but no receive need come for one that the program has tried to cancel. */
+static bool holds_up_end(request *r)
+{
+    if (request_is_void(r) || request_is_complete(r)) {
+        return false;
+    }
+    return r->sending != NULL || (r->kind == REQUEST_SEND && !r->is_unwanted);
+}
+
 /* Each leaves the list first, since a wait may change that. */
 static void finish_sends(orphans *list)
 {
@@ -362,7 +372,7 @@ static void finish_sends(orphans *list)
         WAIT_FOR(.kind = WAIT_REQUEST, .request = r);
 
         list->first = r->next_free;
-        while (!request_is_void(r) && !request_is_complete(r) && (r->kind == REQUEST_SEND || r->sending != NULL)) {
+        while (holds_up_end(r)) {
             await_request(r);
         }
     }
@@ -396,6 +406,7 @@ int request_cancel(request *r)
     if (r->kind == REQUEST_RECEIVE && r->open > 0 && message_cancel_receive(r)) {
         r->cancelled = true;
     }
+    r->is_unwanted = true;
     message_release(r); /* a wait for a cancelled request must not block */
     return MPI_SUCCESS;
 }

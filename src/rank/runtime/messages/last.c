@@ -79,7 +79,7 @@ cairn_status cairn_await_last(cairn_process *p, uint32_t from)
         status = cairn_pause(p, &w);
     }
     if (status != CAIRN_OK) {
-        return cairn_complain(p, status, from, "MPI_Finalize");
+        return cairn_complain(p, status, from, "a receive is still posted");
     }
     cairn_exit_call(p);
     return CAIRN_OK;

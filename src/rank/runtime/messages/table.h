@@ -12,13 +12,13 @@ typedef struct queue {
     node **end;
 } queue;
 
-/* Both directions between this process and another one, or itself. */
 /* What two ranks have told each other about their last messages (last.c). */
 typedef struct last_message {
     bool is_requested, is_known; /* the peer's */
     bool is_owed;                /* the peer has asked for this rank's */
 } last_message;
 
+/* Both directions between this process and another one, or itself. */
 typedef struct channel {
     queue box[CAIRN_STREAMS]; /* deliverable, in order */
     uint64_t sent[CAIRN_STREAMS];
