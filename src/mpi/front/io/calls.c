@@ -132,9 +132,6 @@ static int move_later(file *f, unsigned how, MPI_Offset at, const void *buffer, 
     if (out == NULL) {
         return f == NULL ? MPI_ERR_FILE : file_error(f, ABI_CLASS_OF_NULL(MPI_ERR_REQUEST));
     }
-    if (f != NULL) {
-        (void)await_poll(BACK_ANY);
-    }
     MPI_Status status = {0};
     const int code = move(f, how & ~(unsigned)COLLECTIVE, at, buffer, count, type, &status);
 
@@ -146,6 +143,7 @@ static int move_later(file *f, unsigned how, MPI_Offset at, const void *buffer, 
         request_hand_out(r, out);
         request_start(r);
         r->bytes = status_bytes(&status);
+        (void)await_poll(BACK_ANY);
     }
     return code;
 }

@@ -50,37 +50,11 @@ void cairn_last_forget(cairn_process *p)
     }
 }
 
-/* A job that is being stopped has no result that could depend on further messages. */
-static bool has_ended(const cairn_process *p, const channel *c)
+void cairn_last_request(cairn_process *p, channel *c)
 {
-    return p->stopped || cairn_is_gone(p, c->peer, 0) ||
-           ((c->last.is_known || c->peer == p->self) && c->box[0].first == NULL && c->held.first == NULL);
-}
-
-cairn_status cairn_await_last(cairn_process *p, uint32_t from)
-{
-    waiting w = {.by = BLOCKED_BY_END, .outlasts_stop = true};
-
-    cairn_enter(p);
-    channel *c = channel_of(p, from);
-    cairn_status status = p->fatal;
-
     cairn_last_is_sent(p);
     if (!c->last.is_requested) {
         c->last.is_requested = true;
-        send_word(p, from, FLOW_ASK_LAST);
+        send_word(p, c->peer, FLOW_ASK_LAST);
     }
-    while (status == CAIRN_OK && !has_ended(p, c)) {
-        if (cairn_has_message(p)) {
-            cairn_exit_call(p);
-            return CAIRN_E_AGAIN;
-        }
-        cairn_unblock_held(p, CAIRN_ANY, 0, &w);
-        status = cairn_pause(p, &w);
-    }
-    if (status != CAIRN_OK) {
-        return cairn_complain(p, status, from, "a receive is still posted");
-    }
-    cairn_exit_call(p);
-    return CAIRN_OK;
 }

@@ -59,6 +59,10 @@ void cairn_consumed(cairn_process *p, channel *c, uint32_t stream, bool any, uin
  * anybody is given a moment. */
 void cairn_unblock_held(cairn_process *p, uint32_t from, uint32_t stream, const waiting *w);
 
+/* --- last.c --- */
+/* Asks the peer, once, to tell of its last message. This rank's program sends no more either. */
+void cairn_last_request(cairn_process *p, channel *c);
+
 /* --- receive.c --- */
 /* The short cut: the frame that is waited for is there, nothing is before it and no snapshot is
  * under way. It goes straight from the link into the job's buffer. No receive that was posted earlier
