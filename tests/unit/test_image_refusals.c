@@ -84,15 +84,21 @@ static void low_memory(void)
     CU_ASSERT_EQUAL(bed_finish(&bed), 0);
 }
 
-static void removed_directory(void)
+static void restores(const char *subject)
 {
     tree_bed bed;
 
-    bed_start(&bed, SUBJECT("no_directory"));
+    bed_start(&bed, SUBJECT(subject));
     CU_ASSERT_FATAL(bed_await_gate(&bed));
     BED_OK(&bed, bed_save(&bed));
     bed_restore(&bed);
     CU_ASSERT_EQUAL(bed_finish(&bed), 0);
+}
+
+static void removed_directory(void)
+{
+    restores("no_directory");
+    restores("name_taken");
 }
 
 static void failures(void)

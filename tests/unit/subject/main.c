@@ -74,6 +74,22 @@ static void case_no_directory(void)
     CHECK(access("../image_subject", X_OK) == 0);
 }
 
+/* A file and a link in a loop have taken the names of the former parents. */
+static void case_name_taken(void)
+{
+    CHECK(mkdir("file", 0700) == 0 && mkdir("file/open", 0700) == 0);
+    CHECK(mkdir("loop", 0700) == 0 && mkdir("loop/entered", 0700) == 0);
+    const int top = open(".", O_RDONLY);
+    const int held = open("file/open", O_RDONLY);
+
+    CHECK(held >= 0 && rmdir("file/open") == 0 && rmdir("file") == 0 && mknod("file", S_IFREG | 0600, 0) == 0);
+    CHECK(chdir("loop/entered") == 0 && unlinkat(top, "loop/entered", AT_REMOVEDIR) == 0);
+    CHECK(unlinkat(top, "loop", AT_REMOVEDIR) == 0 && symlinkat("loop", top, "loop") == 0);
+    gate();
+    CHECK(mkdirat(held, "inside", 0700) != 0 && errno == ENOENT);
+    CHECK(mkdir("inside", 0700) != 0 && errno == ENOENT);
+}
+
 static void case_no_agent(void)
 {
     CHECK(syscall(SYS_execve, "./image_subject", (const char *[]){"image_subject", "gate", NULL},
@@ -110,7 +126,7 @@ int main(int argc, char **argv)
                  CASE(signals),      CASE(timers),       CASE(expired_timer), CASE(signal_filter),  CASE(children),
                  CASE(own_kills),    CASE(shell),        CASE(new_ids),       CASE(shared_outside), CASE(inheritance),
                  CASE(thread_timer), CASE(no_directory), CASE(no_agent),      CASE(undumpable),     CASE(deaf),
-                 CASE(low_memory),   CASE(key),          {"gate", gate}};
+                 CASE(low_memory),   CASE(key),          CASE(name_taken),    {"gate", gate}};
 
     for (size_t i = 0; argc > 1 && i < sizeof cases / sizeof *cases; i++) {
         if (strcmp(argv[1], cases[i].name) == 0) {

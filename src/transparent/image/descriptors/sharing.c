@@ -47,12 +47,24 @@ static bool make_directory_in(const char *parent, char path[static CAIRN_PATH_BY
     return mkdtemp(path) != NULL;
 }
 
+/* Whether no directory has this path. A file or a symbolic link may have taken any of its names. A
+ * path that cannot be examined may still lead to one, unless that is known to be removed. */
+static bool is_vacated(const char *path, bool was_removed)
+{
+    struct stat about;
+
+    if (stat(path, &about) == 0) {
+        return !S_ISDIR(about.st_mode);
+    }
+    return was_removed || errno == ENOENT || errno == ENOTDIR || errno == ELOOP;
+}
+
 bool cairn_sharing_replace_directory(const char *path, char substitute[static CAIRN_PATH_BYTES])
 {
     const size_t length = strlen(path);
     const bool was_removed = length > strlen(DELETED) && strcmp(path + length - strlen(DELETED), DELETED) == 0;
 
-    if (access(path, F_OK) == 0 || errno != ENOENT || !(was_removed || sharing_of(path) != CAIRN_SHARING_NONE)) {
+    if (!is_vacated(path, was_removed) || !(was_removed || sharing_of(path) != CAIRN_SHARING_NONE)) {
         return false;
     }
     /* ".." still leads out of a removed directory, but not on a network file system. */
