@@ -7,6 +7,7 @@
 #include "transparent/journal/state.h"
 
 #include <stdlib.h>
+#include <sys/xattr.h>
 
 static char mount_point[CAIRN_PATH_BYTES];
 static jn_sources sources;
@@ -144,6 +145,25 @@ static void results_of_calls(void)
     roll_back(UNPACK("journal-3"), 0, false, "diff -r wanted mount/tmp/sample3/out");
 }
 
+/* A killed program has appended to a file with reserved blocks, changed its attribute, and removed a
+ * directory that had one. */
+static void attributes(void)
+{
+    char probe[] = "/tmp/cairn-sample-XXXXXX";
+    const int fd = mkstemp(probe);
+    const bool has_both = fsetxattr(fd, "user.state", "", 0, 0) == 0 && fallocate(fd, FALLOC_FL_KEEP_SIZE, 0, 1) == 0;
+
+    MUST(close(fd) == 0 && unlink(probe) == 0);
+    if (!has_both) {
+        printf("SKIPPED: /tmp lacks extended attributes or reserved blocks\n");
+        return;
+    }
+    root_flags = 0;
+    roll_back(UNPACK("journal-4"), 0, false,
+              "cd mount/tmp/sample4/out && diff -r ../../../../wanted . && test $(stat -c %b log) -ge 2048 && "
+              "test \"$(tar -c --xattrs log gone | grep -ac 'user.state=old')\" = 2");
+}
+
 static cairn_status keep_last(void *last, const jn_entry *entry, const char *payload, uint64_t log_offset,
                               cairn_error *error)
 {
@@ -238,4 +258,5 @@ static void what_is_ahead(void)
 }
 
 UNIT_MAIN("journal_sample", {"tallies", tallies}, {"grants", grants}, {"what is ahead", what_is_ahead},
-          {"ids by path", ids_by_path}, {"unsynced names", unsynced_names}, {"results of calls", results_of_calls})
+          {"ids by path", ids_by_path}, {"unsynced names", unsynced_names}, {"results of calls", results_of_calls},
+          {"attributes", attributes})

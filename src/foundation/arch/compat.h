@@ -2,7 +2,7 @@
 #ifndef CAIRN_ARCH_COMPAT_H
 #define CAIRN_ARCH_COMPAT_H
 
-#include "foundation/arch/arch.h"
+#include "foundation/arch/attributes.h"
 
 #include <linux/audit.h>
 #include <linux/net.h>
@@ -28,24 +28,33 @@ static inline long x86_same_call(long number)
     case 10: return SYS_unlink;
     case 14: return SYS_mknod;
     case 15: return SYS_chmod;
+    case 16: case 198: return SYS_lchown;
     case 30: return SYS_utime;
     case 38: return SYS_rename;
     case 39: return SYS_mkdir;
     case 40: return SYS_rmdir;
+    case 51: return SYS_acct;
     case 54: return SYS_ioctl;
     case 83: return SYS_symlink;
     case 92: return SYS_truncate;
     case 93: return SYS_ftruncate;
     case 94: return SYS_fchmod;
+    case 95: case 207: return SYS_fchown;
     case 146: return SYS_writev;
+    case 182: case 212: return SYS_chown;
     case 187: case 239: return SYS_sendfile;
     case 226: return SYS_setxattr;
     case 227: return SYS_lsetxattr;
     case 228: return SYS_fsetxattr;
+    case 235: return SYS_removexattr;
+    case 236: return SYS_lremovexattr;
+    case 237: return SYS_fremovexattr;
+    case 257: return SYS_remap_file_pages;
     case 271: return SYS_utimes;
     case 295: return SYS_openat;
     case 296: return SYS_mkdirat;
     case 297: return SYS_mknodat;
+    case 298: return SYS_fchownat;
     case 299: return SYS_futimesat;
     case 301: return SYS_unlinkat;
     case 302: return SYS_renameat;
@@ -54,14 +63,16 @@ static inline long x86_same_call(long number)
     case 306: return SYS_fchmodat;
     case 313: return SYS_splice;
     case 320: case 412: return SYS_utimensat;
+    case 342: return SYS_open_by_handle_at;
     case 353: return SYS_renameat2;
     case 361: return SYS_bind;
     case 377: return SYS_copy_file_range;
-    case CAIRN_SYS_OPENAT2: case CAIRN_SYS_FCHMODAT2: case CAIRN_SYS_SETXATTRAT: return number;
+    case CAIRN_SYS_OPENAT2: case CAIRN_SYS_FCHMODAT2: case CAIRN_SYS_SETXATTRAT:
+    case CAIRN_SYS_REMOVEXATTRAT: case CAIRN_SYS_FILE_SETATTR: return number;
     case 90:  /* the first mmap, with its arguments in memory */
     case 248: /* io_submit */
     case CAIRN_SYS_IO_URING_SETUP: case CAIRN_SYS_IO_URING_ENTER: return CAIRN_COMPAT_UNKNOWN;
-    default: return CAIRN_COMPAT_HARMLESS;
+    default: return number > CAIRN_SYS_LAST_KNOWN ? CAIRN_COMPAT_UNKNOWN : CAIRN_COMPAT_HARMLESS;
     }
 }
 /* clang-format on */

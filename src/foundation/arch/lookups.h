@@ -6,11 +6,13 @@
 
 #include <fcntl.h>
 
-#define CAIRN_LOOKUP_FACCESSAT2 439
+#define CAIRN_LOOKUP_FACCESSAT2   439
+#define CAIRN_LOOKUP_GETXATTRAT   464
+#define CAIRN_LOOKUP_LISTXATTRAT  465
+#define CAIRN_LOOKUP_FILE_GETATTR 468
 
 #ifdef SYS_stat
-#define CAIRN_OLDER_LOOKUPS(X)                                                                                         \
-    X(SYS_stat) X(SYS_lstat) X(SYS_access) X(SYS_getdents) X(SYS_readlink) X(SYS_chown) X(SYS_lchown)
+#define CAIRN_OLDER_LOOKUPS(X) X(SYS_stat) X(SYS_lstat) X(SYS_access) X(SYS_getdents) X(SYS_readlink)
 #else
 #define CAIRN_OLDER_LOOKUPS(X)
 #endif
@@ -18,8 +20,9 @@
 /* All but newfstatat and statx, which also examine descriptors. */
 /* clang-format off */
 #define CAIRN_LOOKUPS(X)                                                                                               \
-    X(SYS_faccessat) X(CAIRN_LOOKUP_FACCESSAT2) X(SYS_getdents64) X(SYS_readlinkat) X(SYS_statfs) X(SYS_fchownat)      \
-    X(SYS_execveat) X(SYS_getxattr) X(SYS_lgetxattr) X(SYS_listxattr) X(SYS_llistxattr) CAIRN_OLDER_LOOKUPS(X)
+    X(SYS_faccessat) X(CAIRN_LOOKUP_FACCESSAT2) X(SYS_getdents64) X(SYS_readlinkat) X(SYS_statfs) X(SYS_execveat)      \
+    X(SYS_getxattr) X(SYS_lgetxattr) X(SYS_listxattr) X(SYS_llistxattr) X(CAIRN_LOOKUP_GETXATTRAT)                     \
+    X(CAIRN_LOOKUP_LISTXATTRAT) X(CAIRN_LOOKUP_FILE_GETATTR) CAIRN_OLDER_LOOKUPS(X)
 /* clang-format on */
 
 #define CAIRN_NAME_IN_DIRENT64 19 /* offsets */
@@ -35,7 +38,6 @@ static inline cairn_arch_call cairn_arch_common_lookup(cairn_arch_call call)
 #ifdef SYS_stat
     case SYS_stat:
     case SYS_access:
-    case SYS_chown:
 #endif
     case SYS_statfs:
     case SYS_getxattr:
@@ -44,7 +46,6 @@ static inline cairn_arch_call cairn_arch_common_lookup(cairn_arch_call call)
 #ifdef SYS_stat
     case SYS_lstat:
     case SYS_readlink:
-    case SYS_lchown:
 #endif
     case SYS_lgetxattr:
     case SYS_llistxattr:
@@ -61,7 +62,7 @@ static inline cairn_arch_call cairn_arch_common_lookup(cairn_arch_call call)
         return (cairn_arch_call){SYS_newfstatat, {a[0], a[1], 0, a[3]}};
     case SYS_readlinkat: /* realpath(3) takes its EINVAL for a file */
         return (cairn_arch_call){SYS_newfstatat, {a[0], a[1], 0, AT_SYMLINK_NOFOLLOW}};
-    case SYS_fchownat:
+    case CAIRN_LOOKUP_FILE_GETATTR:
     case SYS_execveat:
         return (cairn_arch_call){SYS_newfstatat, {a[0], a[1], 0, a[4]}};
     case SYS_openat:
@@ -69,6 +70,8 @@ static inline cairn_arch_call cairn_arch_common_lookup(cairn_arch_call call)
             return call;
         }
         return (cairn_arch_call){SYS_newfstatat, {a[0], a[1], 0, (a[2] & O_NOFOLLOW) != 0 ? AT_SYMLINK_NOFOLLOW : 0}};
+    case CAIRN_LOOKUP_GETXATTRAT:
+    case CAIRN_LOOKUP_LISTXATTRAT:
     case SYS_statx:
         return (cairn_arch_call){SYS_newfstatat, {a[0], a[1], 0, a[2]}};
     default:

@@ -27,6 +27,7 @@
 #include <fcntl.h>
 #include <linux/aio_abi.h>
 #include <linux/audit.h>
+#include <linux/ioctl.h>
 #include <signal.h>
 #include <stdio.h>
 #include <sys/inotify.h>
@@ -42,14 +43,6 @@
 static bool fetch(jn_request *request, uint64_t address, void *data, size_t bytes)
 {
     return jn_succeeds(request, jn_peek(&request->journal->channel, request->call->thread, address, data, bytes));
-}
-
-/* The call will run without a record. The files then cannot roll back to earlier snapshots, but
- * later ones can still be taken. */
-static void leave_undecoded(jn_request *request, const char *kind)
-{
-    request->failure = ENOTSUP;
-    request->undecoded = kind;
 }
 
 /* ---------------------------------------------------------------- changes of contents
@@ -146,6 +139,65 @@ static void clone_blocks(jn_request *request, int fd, uint32_t command, uint64_t
     }
 }
 
+/* The older form of fallocate. A range that is relative, or that a 32-bit program has laid out, is
+ * taken to be the whole file. */
+static void clear_blocks(jn_request *request, int fd, uint32_t command, uint64_t address)
+{
+    struct {
+        int16_t type, whence;
+        uint64_t start, length, unused[3];
+    } range = {.whence = SEEK_END};
+
+    if (_IOC_SIZE(command) == sizeof range && !fetch(request, address, &range, sizeof range)) {
+        return;
+    }
+    if (range.whence == SEEK_SET) {
+        jn_change_descriptor(request, fd, (jn_entry){.offset = range.start, .length = range.length}, NULL);
+    } else {
+        jn_change_descriptor(request, fd, (jn_entry){.length = JN_END}, NULL);
+    }
+}
+
+/* An unknown request counts only on a file or directory that rolls back. */
+static void control_unknown(jn_request *request, int fd, uint32_t command)
+{
+    char link[JN_LINK_BYTES];
+    jn_state state;
+    JN_SCOPED_LOCATION(location);
+    const int failure = jn_look_through(jn_link_of(link, request->call->thread, fd), false, &state);
+
+    /* EACCES means that /proc hides the caller, and not that its call will fail. */
+    if (!jn_succeeds(request, failure == EACCES ? EPERM : failure) || (!S_ISREG(state.mode) && !S_ISDIR(state.mode))) {
+        return;
+    }
+    const uint32_t type = cairn_fs_type_at(link);
+
+    if (cairn_fs_kind_of(type) == CAIRN_FS_VIRTUAL || !jn_may_know_ioctl(type, command)) {
+        return;
+    }
+    if (jn_find_location(request, &(jn_given_path){fd, 0, AT_EMPTY_PATH}, &location) &&
+        jn_rolls_back(request->journal, &location)) {
+        jn_leave_undecoded(request, "an unknown ioctl");
+    }
+}
+
+/* Returns false if the request sets flags. */
+static bool control(jn_request *request, int fd, uint32_t command, uint64_t address)
+{
+    const jn_ioctl_kind kind = jn_ioctl_kind_of(command);
+
+    if (kind == JN_IOCTL_CLONES) {
+        clone_blocks(request, fd, command, address);
+    } else if (kind == JN_IOCTL_RESERVES) {
+        jn_change_descriptor(request, fd, allocation(FALLOC_FL_KEEP_SIZE, 0, 0), NULL);
+    } else if (kind == JN_IOCTL_CLEARS) {
+        clear_blocks(request, fd, command, address);
+    } else if (kind == JN_IOCTL_UNKNOWN) {
+        control_unknown(request, fd, command);
+    }
+    return kind != JN_IOCTL_SETS_FLAGS && kind != JN_IOCTL_SETS_XFLAGS;
+}
+
 /* Returns false if the call is of another kind. `a` has its arguments. */
 static bool decode_contents(jn_request *request, long number, const uint64_t *a)
 {
@@ -179,8 +231,7 @@ static bool decode_contents(jn_request *request, long number, const uint64_t *a)
         jn_change_descriptor(request, fd, allocation((uint32_t)a[1], a[2], a[3]), NULL);
         break;
     case SYS_ioctl:
-        clone_blocks(request, fd, (uint32_t)a[1], a[2]);
-        break;
+        return control(request, fd, (uint32_t)a[1], a[2]);
     case SYS_mmap: /* mprotect may make it writable, and mremap longer */
         jn_change_descriptor(request, (int)a[4], (jn_entry){.flags = JN_MAPPED, .offset = a[5], .length = JN_END},
                              NULL);
@@ -212,7 +263,7 @@ static bool is_in_turn(jn_request *request, uint64_t address, const jn_location 
 }
 
 /* An *effect* is what a call does to a name if it succeeds: it gives the name another node or none
- * (REPLACES), truncates the file (RESIZES), or sets its mode or time (MARKS). An *intent* has the
+ * (REPLACES), truncates the file (RESIZES), or sets an attribute (MARKS). An *intent* has the
  * locations of a call with their effects. */
 static jn_effect replaces_if(bool may_succeed)
 {
@@ -266,7 +317,7 @@ static void open_file(jn_request *request, const jn_operation *open)
     if (only_reads(open->flags)) { /* by openat2 */
         read_file(request, open);
     } else if (open->is_in_root && (open->flags & (O_CREAT | O_TRUNC)) != 0) {
-        leave_undecoded(request, "openat2 with RESOLVE_IN_ROOT");
+        jn_leave_undecoded(request, "openat2 with RESOLVE_IN_ROOT");
     } else if ((open->flags & (O_PATH | O_DIRECTORY)) == 0) {
         open_for_writing(request, &open->path, open->flags);
     }
@@ -277,13 +328,10 @@ static jn_effect effect_of(jn_operation_kind kind, const jn_state *state)
     if (kind == JN_OP_UNLINK || kind == JN_OP_RMDIR) { /* remove(3) tries both */
         return replaces_if(state->mode != 0 && S_ISDIR(state->mode) == (kind == JN_OP_RMDIR));
     }
-    if (kind == JN_OP_SET_MODE || kind == JN_OP_SET_TIME) {
-        return state->mode != 0 ? JN_EFFECT_MARKS : JN_EFFECT_NONE;
-    }
     return replaces_if(state->mode == 0);
 }
 
-/* Records an operation that makes or removes one name, or sets its mode or time. */
+/* Records an operation that makes or removes one name. */
 static void change_name(jn_request *request, jn_operation_kind kind, const jn_given_path *path)
 {
     JN_SCOPED_LOCATION(location);
@@ -303,10 +351,6 @@ static void change_name(jn_request *request, jn_operation_kind kind, const jn_gi
         jn_create_location(request, &location, (jn_creation){.type = S_IFLNK});
     } else if (kind == JN_OP_MKDIR) {
         jn_mkdir_location(request, &location);
-    } else if (kind == JN_OP_SET_MODE) {
-        jn_chmod_location(request, &location);
-    } else if (kind == JN_OP_SET_TIME) {
-        jn_change_location(request, &location, (jn_entry){.flags = JN_UNTIMED});
     } else if (effect == JN_EFFECT_REPLACES) { /* a removal that can succeed */
         jn_end_use(request->journal, &location);
         jn_remove_location(request, &location);
@@ -341,14 +385,40 @@ static void bind_socket(jn_request *request, uint64_t address, uint32_t bytes)
     }
 }
 
-/* An access list includes the mode, and `cp -p` sets the mode in this way. */
-static void set_attribute(jn_request *request, uint64_t name_address, const jn_given_path *path)
+/* Records an operation that sets the mode, the time or another attribute. */
+static void mark_node(jn_request *request, const jn_operation *operation)
 {
-    static const char access_list[] = "system.posix_acl_access";
-    char name[sizeof access_list];
+    JN_SCOPED_LOCATION(location);
 
-    if (fetch(request, name_address, name, sizeof name) && memcmp(name, access_list, sizeof name) == 0) {
-        change_name(request, JN_OP_SET_MODE, path);
+    if (!jn_find_location(request, &operation->path, &location)) {
+        return;
+    }
+    const jn_effect effect = location.state.mode != 0 ? JN_EFFECT_MARKS : JN_EFFECT_NONE;
+
+    if (!is_in_turn(request, operation->path.address, &location, effect)) {
+        return;
+    }
+    if (operation->kind == JN_OP_SET_MODE) {
+        jn_mark_location(request, &location, NULL);
+    } else if (operation->kind == JN_OP_SET_TIME && S_ISREG(location.state.mode)) {
+        jn_change_location(request, &location, (jn_entry){.flags = JN_UNTIMED});
+    } else {
+        jn_change_attribute(request, &location, operation);
+    }
+}
+
+/* A regular file that has just been written needs no search for its path. */
+static void set_time_of_descriptor(jn_request *request, jn_operation operation)
+{
+    const int fd = operation.path.directory;
+    char link[JN_LINK_BYTES];
+    jn_state state;
+
+    if (jn_look_through(jn_link_of(link, request->call->thread, fd), false, &state) != 0 || S_ISREG(state.mode)) {
+        jn_change_descriptor(request, fd, (jn_entry){.flags = JN_UNTIMED}, NULL);
+    } else {
+        operation.path.at_flags = AT_EMPTY_PATH;
+        mark_node(request, &operation);
     }
 }
 
@@ -423,11 +493,10 @@ static void record_names(jn_request *request, const jn_operation *operation)
         bind_socket(request, operation->address, operation->bytes);
     } else if (operation->kind == JN_OP_RENAME || operation->kind == JN_OP_LINK) {
         rename_or_link(request, operation);
-    } else if (operation->kind == JN_OP_SET_ATTRIBUTE) {
-        set_attribute(request, operation->address, path);
     } else if (operation->kind == JN_OP_SET_TIME && path->address == 0) {
-        /* A file that has just been written needs no search for its path. */
-        jn_change_descriptor(request, path->directory, (jn_entry){.flags = JN_UNTIMED}, NULL);
+        set_time_of_descriptor(request, *operation);
+    } else if (operation->kind >= JN_OP_SET_MODE) {
+        mark_node(request, operation);
     } else if (operation->kind != JN_OP_OTHER) {
         change_name(request, operation->kind, path);
     }
@@ -642,12 +711,15 @@ static jn_operation decode_operation(const jn_request *request, cairn_arch_call 
         return (jn_operation){JN_OP_SET_MODE, .path = {fd, a[1], (int)a[3]}, .mode = a[2]};
     case SYS_utimensat:
         return (jn_operation){JN_OP_SET_TIME, .path = {fd, a[1], (int)a[3]}};
-    case SYS_setxattr:
-        return (jn_operation){JN_OP_SET_ATTRIBUTE, .path = {AT_FDCWD, a[0], 0}, .address = a[1]};
-    case SYS_lsetxattr:
-        return (jn_operation){JN_OP_SET_ATTRIBUTE, .path = {AT_FDCWD, a[0], AT_SYMLINK_NOFOLLOW}, .address = a[1]};
-    case SYS_fsetxattr:
-        return (jn_operation){JN_OP_SET_ATTRIBUTE, .path = {fd, 0, AT_EMPTY_PATH}, .address = a[1]};
+    case SYS_fchownat:
+        return (jn_operation){JN_OP_SET_OWNER, .path = {fd, a[1], (int)a[4]}, .user = (uint32_t)a[2],
+                              .group = (uint32_t)a[3]};
+    case SYS_ioctl: /* decode_contents has dealt with all others */
+        return (jn_operation){jn_ioctl_kind_of((uint32_t)a[1]) == JN_IOCTL_SETS_FLAGS ? JN_OP_SET_FLAGS
+                                                                                      : JN_OP_SET_XFLAGS,
+                              .path = {fd, 0, AT_EMPTY_PATH}, .address = a[2]};
+    case CAIRN_SYS_FILE_SETATTR:
+        return (jn_operation){JN_OP_SET_XFLAGS, .path = {fd, a[1], (int)a[4]}, .address = a[2]};
     case CAIRN_SYS_SETXATTRAT:
         return (jn_operation){JN_OP_SET_ATTRIBUTE, .path = {fd, a[1], (int)a[2]}, .address = a[3]};
     default:
@@ -655,12 +727,32 @@ static jn_operation decode_operation(const jn_request *request, cairn_arch_call 
     }
 }
 
+/* Returns the name of a call that changes files in a way which no entry describes, or NULL. */
+static const char *name_if_undecodable(cairn_arch_call call)
+{
+    if (call.number > CAIRN_SYS_LAST_KNOWN) {
+        return "a system call that is newer than Cairn";
+    }
+    if (call.number == SYS_open_by_handle_at && (call.arguments[2] & O_TRUNC) != 0) {
+        return "open_by_handle_at with O_TRUNC";
+    }
+    if (call.number == SYS_remap_file_pages) { /* it may map bytes that were not saved */
+        return "remap_file_pages";
+    }
+    return call.number == SYS_acct ? "process accounting" : NULL;
+}
+
 static void decode_file_call(jn_request *request, cairn_arch_call call)
 {
+    if (name_if_undecodable(call) != NULL) {
+        jn_leave_undecoded(request, name_if_undecodable(call));
+        return;
+    }
     if (decode_contents(request, call.number, (const uint64_t *)call.arguments)) {
         return;
     }
-    const jn_operation operation = decode_operation(request, cairn_arch_common_lookup(call));
+    const jn_operation operation =
+        decode_operation(request, cairn_arch_common_attribute_call(cairn_arch_common_lookup(call)));
 
     if (jn_hide_files(request, &operation) || announce_if_harmless(request, &operation)) {
         return;
@@ -681,11 +773,10 @@ static void decode_compat_call(jn_request *request)
 {
     const jn_call *given = request->call;
     const cairn_arch_call call = cairn_arch_compat_call(given->architecture, given->number, given->arguments);
-    const bool is_clone = call.arguments[1] == JN_FICLONE || call.arguments[1] == JN_FICLONERANGE;
 
     if (call.number == CAIRN_COMPAT_UNKNOWN) {
-        leave_undecoded(request, "a 32-bit system call");
-    } else if (call.number != CAIRN_COMPAT_HARMLESS && (call.number != SYS_ioctl || is_clone)) {
+        jn_leave_undecoded(request, "a 32-bit system call");
+    } else if (call.number != CAIRN_COMPAT_HARMLESS) {
         decode_file_call(request, call);
     }
 }
@@ -704,6 +795,9 @@ void jn_decode(jn_request *request)
             "writes");
     } else if (call->number == SYS_rt_sigaction) {
         install_handler(request, (int)call->arguments[0], call->arguments[1]);
+    } else if (call->number == SYS_open_by_handle_at) {
+        jn_add_arrival(request->journal, call);
+        decode_file_call(request, cairn_arch_common_call(call->number, (const long *)call->arguments));
     } else if (jn_brings_descriptor(call->number)) {
         jn_add_arrival(request->journal, call);
     } else {

@@ -50,6 +50,14 @@ bool jn_succeeds(jn_request *request, int failure)
     return failure == 0;
 }
 
+/* The call will run without a record. The files then cannot roll back to earlier snapshots, but
+ * later ones can still be taken. */
+void jn_leave_undecoded(jn_request *request, const char *kind)
+{
+    request->failure = ENOTSUP;
+    request->undecoded = kind;
+}
+
 /* The journal is *holding* from a cut until its release, and the call must wait then. The first
  * call of each thread in a segment also records its process, which an undo must end before it
  * changes any file (writers.c). */

@@ -1,6 +1,6 @@
-/* Records the calls that open a file, that make, remove or move a name, or that set a mode. calls.c
- * has resolved their paths into locations, and has waited for their turn (turns.h), so what a
- * location says is still true when the kernel makes the call.
+/* Records the calls that open a file, that make, remove or move a name, or that set a mode or an
+ * attribute. calls.c has resolved their paths into locations, and has waited for their turn
+ * (turns.h), so what a location says is still true when the kernel makes the call.
  *
  * Each function first leaves out the calls that will fail, or whose name does not roll back. It
  * then takes the steps of changes.h, and lets the recorder make the entries (core/note_names.c).
@@ -10,6 +10,7 @@
  * jn_announce_change tells the journal's owner. jn_announce_use, jn_announce_open and jn_end_use
  * follow what this job shares with others (neighbours.c). jn_repeat_mkdir and jn_refuse_truncation
  * take over a call whose effect a rollback has left in place (repeats.c). */
+#include "foundation/os/host/attributes.h"
 #include "transparent/journal/changes.h"
 #include "transparent/journal/claims/moves.h"
 #include "transparent/journal/open_moves.h"
@@ -212,6 +213,18 @@ static bool prepare_rename(jn_request *request, const jn_location *from, const j
     return true;
 }
 
+/* RENAME_WHITEOUT creates a device with the number 0 in the slot that the node has just left. */
+static void note_whiteout(jn_request *request, const jn_location *from)
+{
+    jn_creation creation = {.type = S_IFCHR};
+    const jn_spot vacated = {.path = from->path, .directory = from->directory};
+
+    request->failure = jn_note_create(&request->journal->recorder, &vacated, &creation);
+    if (request->failure == 0) {
+        jn_expect_whiteout(request, &creation);
+    }
+}
+
 void jn_rename_location(jn_request *request, const jn_location *from, const jn_location *to, uint64_t flags)
 {
     cairn_journal *journal = request->journal;
@@ -238,6 +251,9 @@ void jn_rename_location(jn_request *request, const jn_location *from, const jn_l
     if (request->failure == 0) {
         follow_rename(journal, from, to, exchanges);
         jn_make_movable(request, from, to);
+    }
+    if (request->failure == 0 && (flags & RENAME_WHITEOUT) != 0) {
+        note_whiteout(request, from);
     }
 }
 
@@ -286,23 +302,60 @@ void jn_link_location(jn_request *request, const jn_location *from, const jn_loc
     jn_follow_name(journal, &state, NULL, to->path);
 }
 
-void jn_chmod_location(jn_request *request, const jn_location *location)
+/* The file has lost the name by which it was opened, but has another, which may be the journal's
+ * link. Unless the recorder knows it, an entry that changes nothing gives the undo a way to it. */
+static void mark_nameless(jn_request *request, const jn_location *location, const char *attribute)
+{
+    jn_recorder *recorder = &request->journal->recorder;
+    const jn_known *known = jn_know(recorder, NULL, &location->state, (jn_id){0}, 0);
+
+    if (known == NULL || known->needs_name) {
+        jn_change_location(request, location, (jn_entry){.flags = JN_UNTIMED});
+        known = jn_know(recorder, NULL, &location->state, (jn_id){0}, 0);
+    }
+    if (known == NULL || !jn_claims(request, known->path, JN_CLAIM_WRITE) || !jn_may_note(request, NULL)) {
+        return;
+    }
+    if (jn_may_change(request, known->path, CAIRN_PATH_WRITE)) {
+        request->failure = jn_note_attribute(recorder, &(jn_target){NULL, location->link, location->state}, attribute);
+    }
+}
+
+/* Tells those who follow the node. The journal's owner needs to know only who may use it. The time
+ * of a directory is no reason to copy it. Returns 0 or an errno. */
+static int announce_mark(jn_request *request, const jn_location *location, const char *attribute)
 {
     cairn_journal *journal = request->journal;
 
-    if (location->state.mode == 0 || S_ISLNK(location->state.mode) || !jn_name_rolls_back(request, location)) {
+    if (attribute == NULL || cairn_attribute_grants_access(attribute)) {
+        jn_announce_change(request, location->path, CAIRN_CHANGE_SETS_MODE, 0);
+    } else if (strcmp(attribute, CAIRN_ATTRIBUTE_TIME) == 0) {
+        return 0;
+    }
+    if (S_ISDIR(location->state.mode)) {
+        jn_warn_of_directory_mode(journal, location->path);
+    }
+    (void)jn_track(journal, location->path, JN_USAGE_CHANGES);
+    return jn_track_other_names(journal, location->path, &location->state);
+}
+
+void jn_mark_location(jn_request *request, const jn_location *location, const char *attribute)
+{
+    const jn_target target = {location->path, location->path, location->state};
+    const bool fails = location->state.mode == 0 || (attribute == NULL && S_ISLNK(location->state.mode));
+
+    if (fails || !jn_rolls_back(request->journal, location)) {
+        return;
+    }
+    if (location->path == NULL) {
+        mark_nameless(request, location, attribute);
         return;
     }
     if (!may_write_name(request, location->path, CAIRN_PATH_WRITE)) {
         return;
     }
-    jn_announce_change(request, location->path, CAIRN_CHANGE_SETS_MODE, 0);
-    if (S_ISDIR(location->state.mode)) {
-        jn_warn_of_directory_mode(journal, location->path);
-    }
-    (void)jn_track(journal, location->path, JN_USAGE_CHANGES);
-    request->failure = jn_track_other_names(journal, location->path, &location->state);
+    request->failure = announce_mark(request, location, attribute);
     if (request->failure == 0) {
-        request->failure = jn_note_mode(&journal->recorder, location->path);
+        request->failure = jn_note_attribute(&request->journal->recorder, &target, attribute);
     }
 }

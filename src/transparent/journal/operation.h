@@ -25,8 +25,9 @@ typedef enum jn_operation_kind {
     /* These may change names. */
     JN_OP_OPEN, JN_OP_MKNOD, JN_OP_SYMLINK, JN_OP_MKDIR, JN_OP_BIND, JN_OP_UNLINK, JN_OP_RMDIR,
     JN_OP_RENAME, JN_OP_LINK,
-    /* These change what a name leads to. */
-    JN_OP_TRUNCATE, JN_OP_SET_MODE, JN_OP_SET_TIME, JN_OP_SET_ATTRIBUTE
+    /* These change what a name leads to. Those that set an attribute come last. */
+    JN_OP_TRUNCATE, JN_OP_SET_MODE, JN_OP_SET_TIME, JN_OP_SET_ATTRIBUTE, JN_OP_SET_OWNER,
+    JN_OP_SET_FLAGS, JN_OP_SET_XFLAGS
 } jn_operation_kind;
 /* clang-format on */
 
@@ -35,10 +36,11 @@ typedef struct jn_operation {
     jn_given_path path, new_path; /* the second is that of RENAME and LINK */
     uint64_t flags;               /* O_* of READ and OPEN, RENAME_* of RENAME, IN_* of WATCH */
     int fd;                       /* LIST, BIND, LISTEN, CONNECT */
-    uint64_t address;             /* of LIST's buffer, a socket's address or an attribute's name */
+    uint64_t address;             /* of LIST's buffer, a socket's address, a name or new flags */
     uint32_t bytes;               /* of that buffer or that socket's address */
     uint32_t name_offset;         /* LIST: where the name begins in a directory entry */
     uint64_t size, mode;          /* TRUNCATE, SET_MODE */
+    uint32_t user, group;         /* SET_OWNER */
     int backlog;                  /* LISTEN */
     int target, signal;           /* KILL */
     bool is_in_root;              /* OPEN: by openat2 with RESOLVE_IN_ROOT */

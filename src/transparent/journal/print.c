@@ -14,7 +14,7 @@
 
 #include <inttypes.h>
 
-#define SHOWN_BYTES 16 /* of a file's old contents */
+#define SHOWN_BYTES 16 /* of a file's old contents, attributes or reserved blocks */
 
 /* clang-format off */
 #define KIND(name) [JN_##name] = #name
@@ -87,7 +87,8 @@ static void print_range(FILE *out, const char *label, jn_range range)
 void jn_print_entry(FILE *out, const jn_entry *entry, const char *payload)
 {
     const bool has_contents = entry->kind == JN_BYTES && jn_type(entry->node) == S_IFREG;
-    const size_t shown = has_contents ? jn_min(entry->payload_bytes, SHOWN_BYTES) : entry->payload_bytes;
+    const bool is_data = has_contents || entry->kind == JN_MODE || entry->kind == JN_FILE;
+    const size_t shown = is_data ? jn_min(entry->payload_bytes, SHOWN_BYTES) : entry->payload_bytes;
 
     fprintf(out, "%-6s ", jn_kind_name(entry->kind));
     if (entry->kind == JN_PROCESS) {

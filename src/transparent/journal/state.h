@@ -26,6 +26,7 @@
  *   repeats.c   answers the calls whose effect a rollback has left in place
  *   changes.c   turns a change of a file into entries
  *   names.c     does that for a change of a name
+ *   attributes.c finds out which attribute a call changes
  *   mapped.c    saves the files that are mapped for writing at a cut
  *   lookups.c   keeps the program from finding a hidden file
  *   calls.c     decodes system calls into such changes
@@ -385,6 +386,8 @@ void jn_change_location(jn_request *request, const jn_location *location, jn_ent
 /* Returns whether `failure` is 0. Otherwise it becomes the request's failure, unless the program's
  * call will fail for the same reason, and so needs no record. */
 bool jn_succeeds(jn_request *request, int failure);
+/* The call cannot be recorded. `kind` completes "the program may change a file by". */
+void jn_leave_undecoded(jn_request *request, const char *kind);
 /* Reads and resolves a path of the caller. Free the location whatever the result is. */
 bool jn_find_location(jn_request *request, const jn_given_path *given, jn_location *location);
 /* Precedes the functions of names.c. Returns false if the call must wait for its turn, or will
@@ -400,7 +403,11 @@ void jn_mkdir_location(jn_request *request, const jn_location *location);
 void jn_remove_location(jn_request *request, const jn_location *location);
 void jn_rename_location(jn_request *request, const jn_location *from, const jn_location *to, uint64_t flags);
 void jn_link_location(jn_request *request, const jn_location *from, const jn_location *to);
-void jn_chmod_location(jn_request *request, const jn_location *location);
+/* The call changes the attribute with this name (os/host/attributes.h), or with NULL the mode. */
+void jn_mark_location(jn_request *request, const jn_location *location, const char *attribute);
+
+/* attributes.c: for the operations from JN_OP_SET_TIME on. */
+void jn_change_attribute(jn_request *request, const jn_location *location, const jn_operation *operation);
 
 /* links.c */
 /* Precedes a change of a file with several names, and a new link. Returns 0 or an errno. */

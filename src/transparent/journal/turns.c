@@ -84,6 +84,7 @@ typedef struct jn_turn {
     size_t name_count;
     announcement announced;
     jn_creation creation;
+    bool leaves_whiteout; /* it is a rename, which also makes `creation` under its first name */
 } jn_turn;
 
 static jn_turn *find_turn(const cairn_journal *journal, pid_t thread)
@@ -324,6 +325,9 @@ static void record_result(cairn_journal *journal, const jn_turn *turn)
     if (turn->announced != CHANGE) {
         (void)jn_created(&journal->recorder, turn->names[0].path, &turn->creation);
         return;
+    }
+    if (turn->leaves_whiteout && shows_effect(&turn->names[0])) {
+        (void)jn_created(&journal->recorder, turn->names[0].path, &turn->creation);
     }
     for (const watched_name *name = turn->names; name < turn->names + turn->name_count; name++) {
         if (name->effect == JN_EFFECT_REPLACES && !shows_effect(name)) {
@@ -583,6 +587,7 @@ static bool watch_names(jn_turn *turn, const jn_intent *intent)
 {
     forget_names(turn);
     turn->scope = intent->scope;
+    turn->leaves_whiteout = false;
     turn->announced = NOTHING;
     for (size_t i = 0; i < JN_NAMES_MAX; i++) {
         const jn_location *location = intent->locations[i];
@@ -665,6 +670,15 @@ void jn_expect_creation(const jn_request *request, const jn_creation *creation, 
     turn->announced = is_temporary ? TEMPORARY_CREATION : CREATION;
     turn->creation = *creation;
     jn_need_creation(&turn->needs, creation->type);
+}
+
+void jn_expect_whiteout(const jn_request *request, const jn_creation *creation)
+{
+    jn_turn *turn = find_turn(request->journal, request->call->thread);
+
+    require(turn != NULL && turn->name_count > 0, "a whiteout is recorded out of turn");
+    turn->leaves_whiteout = true;
+    turn->creation = *creation;
 }
 
 void jn_use_turn(const jn_request *request)

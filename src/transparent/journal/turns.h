@@ -55,6 +55,8 @@ bool jn_has_asked_for_turn(const cairn_journal *journal, pid_t thread);
 bool jn_try_turn(cairn_journal *journal, pid_t thread);
 /* The call has its turn, and jn_note_create has announced its first name. */
 void jn_expect_creation(const struct jn_request *request, const jn_creation *creation, bool is_temporary);
+/* The same for the node that a rename with RENAME_WHITEOUT leaves under the old name. */
+void jn_expect_whiteout(const struct jn_request *request, const jn_creation *creation);
 /* The call is about to be resumed. A call on names keeps its turn, and one on an open file ends
  * it. */
 void jn_use_turn(const struct jn_request *request);

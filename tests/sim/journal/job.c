@@ -357,7 +357,7 @@ static int record_call(rank *r)
         target.path = jn_knows_id(recorder, &target.state) ? NULL : target.path;
         return jn_note_change(recorder, &target, change, &c->file);
     case CHMOD:
-        return jn_note_mode(recorder, c->paths[0]);
+        return jn_note_attribute(recorder, &(jn_target){.path = c->paths[0]}, NULL);
     case LINK:
         return jn_note_link(recorder, c->paths[0], NULL, c->paths[1]);
     case REMOVE:

@@ -28,7 +28,7 @@ static const struct form {
     {JN_NAME, RANK, JN_BY_PATH, 0, "a node arrives by a rename or a link"},
     {JN_RESERVED, RANK, 0, 0, "a NAME is withdrawn, as another job was faster"},
     {JN_KEPT, RANK, 0, 0, "a hard link in the journal keeps a file"},
-    {JN_MODE, BOTH, 0, JN_REMOVES, "the mode before `chmod` or a removal"},
+    {JN_MODE, BOTH, 0, JN_REMOVES, "the mode and attributes before a change or a removal"},
     {JN_FILE, RANK, 0, JN_NAMELESS | JN_DIGEST | JN_APPEND, "a file before a rank's first change"},
     {JN_FILE, RANK, JN_GUARD, JN_STILL | JN_DIGEST | JN_UNMAPPED | JN_APPEND, "a file that is open, or was mapped"},
     {JN_FILE, RANK, JN_GUARD | JN_LINKED, JN_DIGEST, "a file that KEPT keeps"},

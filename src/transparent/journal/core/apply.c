@@ -2,8 +2,8 @@
  *
  *   1. cut_back_all          takes appends back from the files that other jobs may append to.
  *   2. restore_names         empties the wrong slots, fills them from the top down, and cleans up.
- *   3. restore_all_contents  restores the sizes, bytes and times of files.
- *   4. finish_nodes          restores modes, and syncs.
+ *   3. restore_all_contents  restores the sizes, bytes, reserved blocks and times of files.
+ *   4. finish_nodes          restores attributes and modes, and syncs.
  *   5. record_ahead          logs what stays for other jobs.
  *
  * A slot's *target* is the node that it held at the snapshot, and its *occupant* the one that it
@@ -278,6 +278,9 @@ static int copy_back(jn_plan *plan, uint32_t index, const char *source, const ch
         if (failure == 0) {
             failure = files->write(files->context, goal, offset, plan->buffer, got);
         }
+    }
+    if (failure == 0) {
+        failure = jn_copy_attributes(plan, source, goal);
     }
     if (failure == 0) {
         failure = files->set_time(files->context, goal, node->state.mtime);
@@ -594,6 +597,9 @@ static bool restore_contents(jn_plan *plan, uint32_t index)
     }
     ok = ok && write_pieces(plan, node, path, &failure);
     if (ok && failure == 0) {
+        failure = jn_restore_reserved(plan, node, path);
+    }
+    if (ok && failure == 0) {
         failure = files->set_time(files->context, path, node->mtime);
         if (failure == 0 || failure == EPERM) { /* only a file's owner may set its time */
             failure = files->look(files->context, path, true, &state);
@@ -702,11 +708,35 @@ static bool restore_all_contents(jn_plan *plan)
     return true;
 }
 
+/* Sets *mode to the mode that this leaves. With `force`, what cannot be set is left out. */
+static bool restore_attributes(jn_plan *plan, uint32_t index, uint32_t *mode)
+{
+    if (!commit(plan, false)) {
+        return false;
+    }
+    char *path = jn_node_path(plan, index);
+    int failure = path == NULL ? ENOMEM : jn_restore_attributes(plan, &plan->nodes[index], path);
+    jn_state state = {0};
+
+    if (path != NULL && (failure == 0 || plan->force)) {
+        failure = plan->files->look(plan->files->context, path, true, &state);
+    }
+    *mode = state.mode;
+    return jn_end_step(plan, failure, "restore the attributes", path);
+}
+
 static bool restore_mode(jn_plan *plan, uint32_t index)
 {
     const jn_node *node = &plan->nodes[index];
+    uint32_t present = node->state.mode;
 
-    if (!node->has_mode || (node->state.mode & 07777) == node->mode || S_ISLNK(node->state.mode)) {
+    if (!node->has_mode) {
+        return true;
+    }
+    if (jn_attribute_bytes(plan, node) > 0 && !restore_attributes(plan, index, &present)) {
+        return false;
+    }
+    if (S_ISLNK(present) || (present == node->state.mode && (present & 07777) == node->mode)) {
         return true;
     }
     if (!commit(plan, false)) {

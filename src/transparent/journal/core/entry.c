@@ -108,15 +108,16 @@ bool jn_entry_is_valid(const jn_entry *entry, const char *payload)
         }
         return (is_regular || jn_type(entry->node) == S_IFLNK) && entry->length <= JN_PAYLOAD_BYTES &&
                bytes == ((entry->flags & JN_ZEROS) != 0 ? 0 : entry->length);
-    case JN_KEPT:
     case JN_FILE:
+        return is_regular;
+    case JN_KEPT:
     case JN_CHANGE:
         return is_regular && bytes == 0;
     case JN_ALIAS: /* for a node that was created anew, the payload is its mount point */
         return jn_type(entry->node) != 0 && entry->node.volume == entry->parent.volume &&
                (bytes == 0 || payload[0] == '/');
     case JN_MODE:
-        return jn_type(entry->node) != 0 && bytes == 0;
+        return jn_type(entry->node) != 0;
     case JN_PROCESS:
         return bytes == 0;
     case JN_TEMPORARY:

@@ -42,10 +42,12 @@ typedef enum jn_kind {
     JN_SEEN,     /* the slot (`parent`, payload) holds `node` */
     JN_NAME,     /* the same, but it is about to change; `digest`: the inode that moves there */
     JN_KEPT,     /* a hard link in the journal's directory keeps `node` */
-    JN_MODE,     /* `node` has `mode`, and that is about to change */
-    JN_FILE,     /* `node` has `size`, `mtime`, a sample with `digest`, and `mode` names or 0 */
-    JN_BYTES,    /* `node` has the payload at `offset`; a symbolic link has it as its target */
-    JN_CHANGE,   /* `length` bytes at `offset` are about to change, in a file of `size` */
+    JN_MODE,     /* `node` has `mode`, and the attributes in the payload, which are about to change */
+    /* `node` has `size`, `mtime`, a sample with `digest`, and `mode` names or 0. A payload lists its
+     * reserved blocks. */
+    JN_FILE,
+    JN_BYTES,  /* `node` has the payload at `offset`; a symbolic link has it as its target */
+    JN_CHANGE, /* `length` bytes at `offset` are about to change, in a file of `size` */
     /* `node` has the id `parent` now. It was created anew or, if `offset` is 1, has given its inode
      * up to a new node (reuse.c). */
     JN_ALIAS,
@@ -192,6 +194,16 @@ typedef struct jn_files {
     int (*find_data)(void *context, const char *path, uint64_t offset, jn_range *data);
     /* Calls `each` for the names in a directory, until that returns false. */
     int (*list)(void *context, const char *path, bool (*each)(void *argument, const char *name), void *argument);
+    /* Reads the attribute with this name, or with NULL all, in a form that only the driver knows.
+     * E2BIG: that needs more than `bytes`. This and the next three may be NULL together. */
+    int (*read_attributes)(void *context, const char *path, const char *name, void *data, size_t bytes, size_t *got);
+    /* Reads likewise which blocks of a file are reserved. Returns the bytes, or 0 if it cannot. */
+    size_t (*read_reserved)(void *context, const char *path, void *data, size_t bytes);
+    /* Takes results of read_attributes, of which the first about each attribute counts. It may
+     * change the mode. */
+    int (*set_attributes)(void *context, const char *path, const void *data, size_t bytes);
+    /* If it `releases`, no other blocks stay reserved. It may change the time. */
+    int (*set_reserved)(void *context, const char *path, const void *data, size_t bytes, bool releases);
     /* Only the undo calls the remaining functions. */
 
     /* Whether no process has this socket open any more. If this is NULL, no socket is removed. */

@@ -25,7 +25,7 @@
 #define SYNC_BLOCKS 16 /* a sync takes about as long as saving so many times `ahead_min` */
 #define INHERITED   (JN_OVERLAPPED | JN_RESIZED_BY_OTHER | JN_TOUCHED_BY_OTHER)
 
-static char *buffer_of(jn_recorder *recorder)
+char *jn_buffer_of(jn_recorder *recorder)
 {
     if (recorder->buffer == NULL) {
         recorder->buffer = malloc(recorder->limits.sample);
@@ -53,18 +53,30 @@ bool jn_digest_sample(const jn_files *files, const char *path, uint64_t size, ui
     return true;
 }
 
+/* Reads the reserved blocks of a file that a snapshot may have, and returns their bytes. */
+static size_t read_reserved(jn_recorder *recorder, const char *access, const jn_state *state)
+{
+    const jn_files *files = recorder->files;
+    const jn_known *known = jn_know(recorder, NULL, state, (jn_id){0}, 0);
+
+    if (files->read_reserved == NULL || recorder->buffer == NULL || (known != NULL && known->is_born)) {
+        return 0;
+    }
+    return files->read_reserved(files->context, access, recorder->buffer, recorder->limits.sample);
+}
+
 /* A file that cannot be read gets no digest; it can still be appended to. */
 void jn_describe(jn_recorder *recorder, const char *access, const jn_state *state, jn_id id, uint32_t flags)
 {
     jn_entry entry = jn_entry_of(JN_FILE, flags, id, state);
-    char *buffer = buffer_of(recorder);
+    char *buffer = jn_buffer_of(recorder);
 
     if (buffer != NULL &&
         jn_digest_sample(recorder->files, access, state->size, recorder->limits.sample, buffer, &entry.digest)) {
         entry.flags |= JN_DIGEST;
     }
     entry.mode = state->links;
-    jn_put(recorder, entry, NULL, 0);
+    jn_put(recorder, entry, buffer, (flags & JN_GUARD) == 0 ? read_reserved(recorder, access, state) : 0);
 }
 
 /* Finds or adds the record of a file, and records its name. A file without a name gets a hard link,
@@ -140,6 +152,9 @@ static int touch(jn_recorder *recorder, const jn_target *target, jn_known *known
     uncache(files, target->access, known, samples[1]);
     flags |= target->path == NULL && !known->is_born ? JN_NAMELESS : 0;
     jn_describe(recorder, target->access, state, known->id, flags);
+    if ((state->mode & (S_ISUID | S_ISGID)) != 0 && !known->has_mode) { /* a write clears these bits */
+        jn_save_mode(recorder, known, state->mode);
+    }
     known->is_touched = true;
     known->old_size = state->size;
     known->old_mtime = state->mtime;
@@ -151,7 +166,7 @@ static int touch(jn_recorder *recorder, const jn_target *target, jn_known *known
 static int save_data(jn_recorder *recorder, const char *access, jn_id id, jn_range gap)
 {
     const jn_files *files = recorder->files;
-    char *buffer = buffer_of(recorder);
+    char *buffer = jn_buffer_of(recorder);
 
     if (buffer == NULL) {
         return ENOMEM;

@@ -1,4 +1,4 @@
-/* What the recorder (recorder.h) writes about names and modes.
+/* What the recorder (recorder.h) writes about names, modes and attributes.
  *
  * Before a call changes a slot, a JN_NAME says what the slot holds. A node that loses its name is
  * preserved first: by a hard link in the journal's directory, or else by a copy. For example, a
@@ -171,15 +171,47 @@ static int note_slot(jn_recorder *recorder, const slot *found, uint32_t flags, u
     return jn_table_set(&recorder->slots, key, found->parent.inode, entry.mtime == 0) ? 0 : ENOMEM;
 }
 
-/* Writes the JN_MODE before a removal, if `flags` is JN_REMOVES, or else before the first chmod. */
-static void note_mode(jn_recorder *recorder, jn_known *known, uint32_t mode, uint32_t flags)
+/* Writes a JN_MODE, with `bytes` of attributes from the recorder's buffer. */
+static void put_mode(jn_recorder *recorder, jn_known *known, uint32_t mode, uint32_t flags, size_t bytes)
 {
-    if (flags == JN_REMOVES ? !known->has_mode : !known->has_new_mode) {
-        known->has_mode = true;
-        known->has_new_mode |= flags != JN_REMOVES;
-        recorder->must_sync |= !known->is_born;
-        jn_put(recorder, (jn_entry){.kind = JN_MODE, .flags = flags, .node = known->id, .mode = mode & 07777}, NULL, 0);
+    const jn_entry entry = {.kind = JN_MODE, .flags = flags, .node = known->id, .mode = mode & 07777};
+
+    known->has_mode = true;
+    known->has_new_mode |= flags != JN_REMOVES;
+    recorder->must_sync |= !known->is_born;
+    jn_put(recorder, entry, recorder->buffer, bytes);
+}
+
+void jn_save_mode(jn_recorder *recorder, jn_known *known, uint32_t mode)
+{
+    if (!known->has_new_mode) {
+        put_mode(recorder, known, mode, 0, 0);
     }
+}
+
+/* Reads one attribute, or with NULL all, into the recorder's buffer. */
+static int read_attributes(jn_recorder *recorder, const char *access, const char *name, size_t *bytes)
+{
+    const jn_files *files = recorder->files;
+
+    if (jn_buffer_of(recorder) == NULL) {
+        return ENOMEM;
+    }
+    return files->read_attributes(files->context, access, name, recorder->buffer, recorder->limits.sample, bytes);
+}
+
+/* Saves the mode and all attributes of a node that is about to be removed. */
+static int copy_attributes(jn_recorder *recorder, const slot *found, jn_known *known)
+{
+    const bool is_due = recorder->files->read_attributes != NULL && !known->is_born && !known->has_all;
+    size_t bytes = 0;
+    const int failure = is_due ? read_attributes(recorder, found->path, NULL, &bytes) : 0;
+
+    if (failure == 0 && (is_due || !known->has_mode)) {
+        put_mode(recorder, known, found->state.mode, JN_REMOVES, bytes);
+        known->has_all = is_due;
+    }
+    return failure;
 }
 
 /* Saves the target of a symbolic link. */
@@ -198,7 +230,11 @@ static int copy_target(jn_recorder *recorder, const slot *found)
 /* Saves what the undo needs to create a node anew. The records in recorder->known may move. */
 static int copy_node(jn_recorder *recorder, const slot *found, jn_known *known)
 {
-    note_mode(recorder, known, found->state.mode, JN_REMOVES);
+    int failure = copy_attributes(recorder, found, known);
+
+    if (failure != 0) {
+        return failure;
+    }
     if (S_ISLNK(found->state.mode)) {
         return copy_target(recorder, found);
     }
@@ -213,8 +249,8 @@ static int copy_node(jn_recorder *recorder, const slot *found, jn_known *known)
     }
     const jn_target target = {.path = found->path, .access = found->path, .state = found->state};
     uint32_t file;
-    const int failure = jn_note_change(recorder, &target, (jn_entry){.flags = JN_REMOVES, .length = JN_END}, &file);
 
+    failure = jn_note_change(recorder, &target, (jn_entry){.flags = JN_REMOVES, .length = JN_END}, &file);
     if (failure == 0) {
         jn_finish(recorder, file, JN_UNKNOWN);
     }
@@ -660,19 +696,47 @@ int jn_note_hard_link(jn_recorder *recorder, const char *path, const jn_state *s
     return 0;
 }
 
-int jn_note_mode(jn_recorder *recorder, const char *path)
+/* Saves the mode before its first change, and each attribute before its own. The mode goes with the
+ * attributes, since a new owner or access list changes it. */
+static int mark(jn_recorder *recorder, jn_known *known, const char *access, uint32_t mode, const char *name)
 {
+    if (name == NULL) {
+        jn_save_mode(recorder, known, mode);
+        return 0;
+    }
+    const uint64_t key = recorder->files->digest(name, strlen(name));
+    size_t bytes = 0;
+
+    if (jn_table_get(&known->marked, key, 0) != 0) {
+        return 0;
+    }
+    const int failure = read_attributes(recorder, access, name, &bytes);
+
+    if (failure != 0) {
+        return failure;
+    }
+    put_mode(recorder, known, mode, 0, bytes);
+    return jn_table_set(&known->marked, key, 0, 1) ? 0 : ENOMEM;
+}
+
+int jn_note_attribute(jn_recorder *recorder, const jn_target *target, const char *name)
+{
+    if (target->path == NULL) {
+        jn_known *known = jn_know(recorder, NULL, &target->state, (jn_id){0}, 0);
+
+        return known == NULL ? ENOENT : mark(recorder, known, target->access, target->state.mode, name);
+    }
     slot found;
-    int failure = examine(recorder, path, &found);
+    int failure = examine(recorder, target->path, &found);
 
     if (failure != 0 || found.state.mode == 0) {
         return failure;
     }
-    failure = jn_see(recorder, found.parent, jn_base(path), found.node);
-    jn_known *known = know(recorder, &found);
-    if (known == NULL) {
-        return ENOMEM;
+    failure = jn_see(recorder, found.parent, jn_base(target->path), found.node);
+    if (failure != 0) {
+        return failure;
     }
-    note_mode(recorder, known, found.state.mode, 0);
-    return failure;
+    jn_known *known = know(recorder, &found);
+
+    return known == NULL ? ENOMEM : mark(recorder, known, target->path, found.state.mode, name);
 }

@@ -8,7 +8,7 @@
  *   1. build   sources.c orders the entries, and makes nodes (node.h) and slots of them.
  *   2. locate  locate.c finds each node on the disk.
  *   3. check   check.c refuses if the undo would destroy a *foreign* change, one not by the job.
- *   4. apply   apply.c restores names, contents and modes.
+ *   4. apply   apply.c restores names, contents, attributes and modes.
  *
  * jn_plan_apply writes its own steps to a log before it takes them. If it is interrupted, that log
  * is one more source of the next plan, which thus tells these steps from foreign changes.
@@ -300,6 +300,12 @@ bool jn_find_pieces(jn_plan *plan, jn_node *node, bool *is_whole);
 /* Returns the bytes of a piece, in plan->payload, or NULL. Of a hole it has only the first
  * JN_PAYLOAD_BYTES. */
 const char *jn_read_piece(jn_plan *plan, const jn_piece *piece);
+/* attributes.c. The first returns 0 if the node has no attributes to restore. The others return 0 or
+ * an errno. The last copies the reserved blocks too, and uses plan->buffer. */
+size_t jn_attribute_bytes(const jn_plan *plan, const jn_node *node);
+int jn_restore_attributes(const jn_plan *plan, const jn_node *node, const char *path);
+int jn_restore_reserved(const jn_plan *plan, const jn_node *node, const char *path);
+int jn_copy_attributes(const jn_plan *plan, const char *from, const char *to);
 /* Sets *why and the evidence if a regular file holds something that the job has not put there. */
 bool jn_verify(jn_plan *plan, uint32_t node, const char **why);
 /* Follows jn_verify. Clears *why if others have only appended, and may let the file stay. */

@@ -233,6 +233,7 @@ void jn_renew(jn_known *known, jn_id id)
 {
     free(known->saved.items);
     free(known->changed.items);
+    free(known->marked.cells);
     *known = (jn_known){.id = id,
                         .device = known->device,
                         .inode = known->inode,
@@ -324,6 +325,7 @@ void jn_recorder_reset(jn_recorder *recorder)
         free(recorder->known[i].path);
         free(recorder->known[i].saved.items);
         free(recorder->known[i].changed.items);
+        free(recorder->known[i].marked.cells);
     }
     free(recorder->known);
     free(recorder->by_inode.cells);

@@ -45,6 +45,7 @@ typedef struct jn_known {
     bool has_mode;      /* it has a JN_MODE */
     bool has_shrunk;    /* it has a JN_CHANGE with JN_SHRINKS */
     bool has_new_mode;  /* its JN_MODE is not just that of a removal, which may fail */
+    bool has_all;       /* the JN_MODE of a removal has all its attributes */
     bool needs_name;    /* the name that the journal knows is gone, and no link keeps it */
     bool has_links;     /* its hard links were searched for */
     bool is_touched;    /* it has its JN_FILE entry */
@@ -53,6 +54,7 @@ typedef struct jn_known {
     int64_t old_mtime;  /* its time then */
     jn_ranges saved;    /* the old bytes that JN_BYTES entries have */
     jn_ranges changed;  /* the old bytes in JN_CHANGE entries that are never replaced */
+    jn_table marked;    /* the digests of the names of the attributes that JN_MODE entries have */
     jn_range last_save; /* sequential writing continues at its end */
     uint64_t saves;     /* their number; each has cost a sync */
     jn_entry last;      /* its newest JN_CHANGE, with flags that the log may not have yet */
@@ -164,7 +166,9 @@ int jn_note_kept(jn_recorder *recorder, const char *path, uint32_t flags);
 /* Records one name of a file that the journal cannot link. The last name may have JN_DONE or
  * JN_OMITTED (entry.h). */
 int jn_note_hard_link(jn_recorder *recorder, const char *path, const jn_state *state, uint32_t flags);
-int jn_note_mode(jn_recorder *recorder, const char *path);
+/* The call changes the attribute with this name, or with NULL only the mode. A target without a
+ * path must be known. */
+int jn_note_attribute(jn_recorder *recorder, const jn_target *target, const char *name);
 /* The file is open for writing in the snapshot of the last cut. `flags` may have JN_STILL and
  * JN_APPEND, or JN_UNMAPPED. */
 int jn_note_guard(jn_recorder *recorder, const char *path, uint32_t flags);
@@ -179,6 +183,10 @@ bool jn_digest_sample(const jn_files *files, const char *path, uint64_t size, ui
 
 /* ---------------------------------------------------------------- between the recorder's files */
 
+/* Returns space for limits.sample bytes, or NULL. */
+char *jn_buffer_of(jn_recorder *recorder);
+/* Writes the JN_MODE before the first change of a mode. */
+void jn_save_mode(jn_recorder *recorder, jn_known *known, uint32_t mode);
 /* Writes a JN_FILE. `access` is a path by which the file can be read. */
 void jn_describe(jn_recorder *recorder, const char *access, const jn_state *state, jn_id id, uint32_t flags);
 /* Stamps an entry and appends it. Returns its log offset. */

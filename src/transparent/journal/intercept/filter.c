@@ -3,9 +3,9 @@
  *
  * The program is a list of rules, with the most frequent calls first. IS(value, y, n) and HAS(bits,
  * y, n) test the word that was loaded last, and skip y instructions if the test holds, and
- * otherwise n. For example, this rule stops an ioctl only if it is FICLONE:
+ * otherwise n. For example, this rule stops an fcntl only if it is F_SETFL:
  *
- *     IS(SYS_ioctl, 0, 4), LOAD(args[1]), IS(JN_FICLONE, 0, 1), STOP, ALLOW
+ *     IS(SYS_fcntl, 0, 4), LOAD(args[1]), IS(F_SETFL, 0, 1), STOP, ALLOW
  *
  * IF(false, call) yields a number that never matches, and so turns a rule off without changing any
  * distance. A *mark* is a constant in the upper half of an argument, which the kernel ignores. By a
@@ -46,6 +46,10 @@
 #define LOAD_MARK(n)    BPF_STMT(BPF_LD | BPF_W | BPF_ABS, offsetof(struct seccomp_data, args[n]) + 4)
 #define ARRIVAL(call)   ALWAYS(IF(stops_arrivals, call)),
 #define LOOKUP(call)    ALWAYS(IF(stops_lookups, call)),
+#define ABOVE(n, y, no) BPF_JUMP(BPF_JMP | BPF_JGT | BPF_K, n, y, no)
+#define MASK(bits)      BPF_STMT(BPF_ALU | BPF_AND | BPF_K, bits)
+#define DEVICE(type)    IS((type) << 8, 0, 1), ALLOW,
+#define DEVICE_RULES    (sizeof((struct sock_filter[]){JN_DEVICE_IOCTLS(DEVICE)}) / sizeof(struct sock_filter))
 #define WRITES          (O_WRONLY | O_RDWR | O_CREAT | O_TRUNC)
 
 /* `action` is what a stop means. `stops_queries` includes the calls of rt_sigaction that only read.
@@ -60,7 +64,8 @@ static int install(uint32_t action, unsigned flags, bool stops_queries, bool sto
     struct sock_filter rules[] = {
         /* All calls of another architecture, such as those of a 32-bit program. */
         LOAD(arch), IS(CAIRN_ARCH_AUDIT, 1, 0), STOP,
-        LOAD(nr), IS(UINT32_MAX, 2, 0), HAS(CAIRN_ARCH_NO_CALL, 0, 1), STOP,
+        /* Calls that are newer than this filter, and those with CAIRN_ARCH_NO_CALL. */
+        LOAD(nr), IS(UINT32_MAX, 2, 0), ABOVE(CAIRN_SYS_LAST_KNOWN, 0, 1), STOP,
         /* Writes, unless the agent has marked them. */
         IS(SYS_write, 2, 0), IS(SYS_writev, 1, 0), IS(SYS_pwrite64, 0, 4),
             LOAD_MARK(0), IS(CAIRN_MARK_PASS, 1, 0), STOP, ALLOW,
@@ -78,10 +83,10 @@ static int install(uint32_t action, unsigned flags, bool stops_queries, bool sto
         ALWAYS(IF(stops_reads, SYS_execve)), ALWAYS(IF(stops_reads, SYS_listen)),
         ALWAYS(IF(stops_reads, SYS_connect)),
         IS(IF(stops_reads, SYS_kill), 0, 4), LOAD_MARK(1), IS(CAIRN_MARK_AGENT, 1, 0), STOP, ALLOW,
-        /* Shared mappings of files, and clones of their blocks. */
+        /* Shared mappings of files, and the ioctls that may be a file system's. */
         IS(SYS_mmap, 0, 7), LOAD(args[3]), HAS(MAP_ANONYMOUS, 4, 0), HAS(MAP_SHARED, 0, 3),
             LOAD_MARK(4), IS(CAIRN_MARK_AGENT, 1, 0), STOP, ALLOW,
-        IS(SYS_ioctl, 0, 5), LOAD(args[1]), IS(JN_FICLONE, 1, 0), IS(JN_FICLONERANGE, 0, 1), STOP, ALLOW,
+        IS(SYS_ioctl, 0, DEVICE_RULES + 3), LOAD(args[1]), MASK(0xff00), JN_DEVICE_IOCTLS(DEVICE) STOP,
         /* New signal handlers (actions.h), and new children (forks.h). */
         IS(SYS_rt_sigaction, 0, 6),
             LOAD_MARK(0), IS(CAIRN_MARK_AGENT, 3, 0), LOAD(args[1]), IS(0, !stops_queries, 0), STOP, ALLOW,
@@ -90,6 +95,7 @@ static int install(uint32_t action, unsigned flags, bool stops_queries, bool sto
         /* io_uring changes files without system calls, so it gets ENOSYS. Libraries then do without
          * it, as on an old kernel. */
         IS(CAIRN_SYS_IO_URING_SETUP, 0, 1), ABSENT,
+        IS(SYS_open_by_handle_at, 0, 4), LOAD(args[2]), HAS(O_TRUNC, 0, !stops_arrivals), STOP, ALLOW,
         ALWAYS(SYS_splice), JN_FILE_CALLS(RULE)
         IS(IF(stops_arrivals, SYS_recvmsg), 0, 4), LOAD_MARK(0), IS(CAIRN_MARK_AGENT, 1, 0), STOP, ALLOW,
         /* Lookups, while files are hidden. With AT_EMPTY_PATH the C library examines a

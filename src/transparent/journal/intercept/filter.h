@@ -4,14 +4,11 @@
 #ifndef CAIRN_JOURNAL_INTERCEPT_FILTER_H
 #define CAIRN_JOURNAL_INTERCEPT_FILTER_H
 
-#include "foundation/arch/arch.h"
+#include "foundation/arch/attributes.h"
+#include "transparent/journal/intercept/ioctls.h"
 
 #include <stdbool.h>
 #include <stdint.h>
-
-/* linux/fs.h, which has these, cannot be included beside the C library's headers. */
-#define JN_FICLONE      0x40049409
-#define JN_FICLONERANGE 0x4020940d
 
 /* The calls that are stopped whatever they ask for, and that never wait for a pipe or a socket.
  * Only a mark lets one pass (filter.c). */
@@ -21,8 +18,8 @@
     X(CAIRN_SYS_OPENAT2) X(SYS_truncate) X(SYS_ftruncate) X(SYS_fallocate)                                             \
     X(SYS_renameat) X(SYS_renameat2) X(SYS_linkat) X(SYS_symlinkat) X(SYS_mkdirat) X(SYS_mknodat) X(SYS_unlinkat)      \
     X(SYS_fchmod) X(SYS_fchmodat) X(CAIRN_SYS_FCHMODAT2) X(SYS_utimensat) X(SYS_bind)                                  \
-    X(SYS_inotify_add_watch) X(SYS_inotify_rm_watch)                                                                   \
-    X(SYS_setxattr) X(SYS_lsetxattr) X(SYS_fsetxattr) X(CAIRN_SYS_SETXATTRAT) CAIRN_ARCH_FILE_CALLS(X)
+    X(SYS_inotify_add_watch) X(SYS_inotify_rm_watch) X(SYS_acct) X(SYS_remap_file_pages)                               \
+    CAIRN_ATTRIBUTE_CALLS(X) CAIRN_ARCH_FILE_CALLS(X)
 
 /* The calls that make a descriptor which can be written to, and that never wait. They are stopped
  * where agents may remember descriptors (image/grants.h). So are accept, recvmsg, and the commands

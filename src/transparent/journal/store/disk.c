@@ -17,8 +17,10 @@
 #include "foundation/base/text.h"
 #include "foundation/os/dir.h"
 #include "foundation/os/file.h"
+#include "foundation/os/host/attributes.h"
 #include "foundation/os/host/filesystem.h"
 #include "foundation/os/host/lustre.h"
+#include "foundation/os/host/preallocated.h"
 #include "foundation/os/links.h"
 #include "foundation/os/path.h"
 #include "foundation/rundir/disks.h"
@@ -406,6 +408,73 @@ static int resize(void *context, const char *path, uint64_t size)
     return failure != 0 ? failure : result_of(ftruncate(disk->fd, (off_t)size));
 }
 
+/* Moves a pack's bytes to `data`, which has space for `bytes`. */
+static int hand_over(cairn_pack *pack, void *data, size_t bytes, size_t *got)
+{
+    int failure = 0;
+
+    *got = 0;
+    if (!cairn_pack_ok(pack)) {
+        failure = ENOMEM;
+    } else if (pack->bytes > bytes) {
+        failure = E2BIG;
+    } else if (pack->bytes > 0) {
+        memcpy(data, pack->data, pack->bytes);
+        *got = pack->bytes;
+    }
+    free(pack->data);
+    return failure;
+}
+
+static int open_node(const char *path)
+{
+    return jn_open(path, O_PATH | (is_descriptor(path) ? 0 : O_NOFOLLOW));
+}
+
+static int read_attributes(void *context, const char *path, const char *name, void *data, size_t bytes, size_t *got)
+{
+    cairn_pack rows = {0};
+    int fd = open_node(path);
+    const int failure = fd < 0 ? errno : cairn_attributes_save(fd, name, &rows);
+    const int overflow = hand_over(&rows, data, bytes, got);
+
+    (void)context;
+    cairn_close(&fd);
+    return failure != 0 ? failure : overflow;
+}
+
+static int set_attributes(void *context, const char *path, const void *data, size_t bytes)
+{
+    int fd = open_node(path);
+    const int failure = fd < 0 ? errno : cairn_attributes_restore(fd, data, bytes, false);
+
+    (void)context;
+    cairn_close(&fd);
+    return failure;
+}
+
+static size_t read_reserved(void *context, const char *path, void *data, size_t bytes)
+{
+    jn_disk *disk = context;
+    cairn_pack saved = {0};
+    size_t got;
+
+    if (open_file(disk, path, false) == 0) {
+        cairn_preallocated_save(disk->fd, &saved);
+    }
+    (void)hand_over(&saved, data, bytes, &got);
+    return got;
+}
+
+/* A file that cannot be opened for writing has had only its time set, as any other change has just
+ * been undone. */
+static int set_reserved(void *context, const char *path, const void *data, size_t bytes, bool releases)
+{
+    jn_disk *disk = context;
+
+    return open_file(disk, path, true) != 0 ? 0 : cairn_preallocated_restore(disk->fd, data, bytes, releases);
+}
+
 /* During an undo, a directory that this would make unreadable gets the mode only at the end. */
 static int set_mode(void *context, const char *path, uint32_t mode)
 {
@@ -601,6 +670,10 @@ void jn_disk_init(jn_disk *disk, uint64_t shared_device)
                              .find_data = find_data,
                              .clear = clear,
                              .list = list,
+                             .read_attributes = read_attributes,
+                             .read_reserved = read_reserved,
+                             .set_attributes = set_attributes,
+                             .set_reserved = set_reserved,
                              .is_stale_socket = cairn_link_is_stale_socket,
                              .write = write_file,
                              .resize = resize,

@@ -44,7 +44,7 @@
 #include <cairn/status.h>
 #include <stdatomic.h>
 
-#define JN_VERSION 3
+#define JN_VERSION 4
 #define JN_MAGIC   "CAIRNJNL"
 #define JN_FENCES  "fences" /* with CAIRN_DROPPED_SUFFIX */
 

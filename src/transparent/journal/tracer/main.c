@@ -97,6 +97,14 @@ static bool is_ready(pid_t thread, int fd)
     return ready;
 }
 
+static bool is_on_disk(pid_t thread, int fd)
+{
+    char link[JN_LINK_BYTES];
+    struct stat about;
+
+    return stat(jn_link_of(link, thread, fd), &about) == 0 && (S_ISREG(about.st_mode) || S_ISDIR(about.st_mode));
+}
+
 static bool is_nonblocking(pid_t thread, int fd)
 {
     char name[32];
@@ -149,7 +157,7 @@ static bool is_uninterruptible(pid_t thread, cairn_arch_call call)
     case SYS_openat:
         return !open_may_wait(thread, (int)arguments[0], arguments[1], arguments[2]);
     case SYS_ioctl:
-        return (uint32_t)arguments[1] == JN_FICLONE || (uint32_t)arguments[1] == JN_FICLONERANGE;
+        return is_on_disk(thread, (int)arguments[0]);
     case SYS_fcntl:
         return (int)arguments[1] == F_DUPFD || (int)arguments[1] == F_DUPFD_CLOEXEC || (int)arguments[1] == F_SETFL;
     case SYS_accept:
