@@ -6,8 +6,10 @@
 #include "foundation/os/dir.h"
 #include "foundation/os/durable.h"
 #include "foundation/os/file.h"
+#include "foundation/os/host/attributes.h"
 #include "foundation/os/host/copy.h"
 #include "foundation/os/host/filesystem.h"
+#include "foundation/os/host/preallocated.h"
 #include "foundation/os/time.h"
 
 #include <errno.h>
@@ -129,6 +131,48 @@ static cairn_status write_data(const char *directory, const char *path, mode_t m
                      : cairn_replace_file(data, target, (size_t)bytes, error);
 }
 
+/* Frees the pack. An empty one is not written. */
+static cairn_status write_part(const char *directory, const char *name, cairn_pack pack, cairn_error *error)
+{
+    char path[CAIRN_PATH_BYTES];
+    cairn_status status = CAIRN_OK;
+
+    (void)cairn_path_join(path, directory, name);
+    if (!cairn_pack_ok(&pack)) {
+        status = cairn_fail_errno(error, ENOMEM, path, "write");
+    } else if (pack.bytes > 0) {
+        status = cairn_replace_file(path, pack.data, pack.bytes, error);
+    }
+    free(pack.data);
+    return status;
+}
+
+static cairn_status write_attributes(const char *directory, const char *path, mode_t mode, cairn_error *error)
+{
+    cairn_pack rows = {0};
+    cairn_pack reserved = {0};
+
+    if (mode == 0) {
+        return CAIRN_OK;
+    }
+    int fd = open(path, (S_ISREG(mode) ? O_RDONLY : O_PATH) | O_NOFOLLOW | O_CLOEXEC);
+    const int failure = fd < 0 ? errno : cairn_attributes_save(fd, NULL, &rows);
+
+    if (failure == 0 && S_ISREG(mode)) {
+        cairn_preallocated_save(fd, &reserved);
+    }
+    cairn_close(&fd);
+    if (failure != 0) {
+        free(rows.data);
+        return cairn_fail_errno(error, failure, path, "save its attributes");
+    }
+    if (write_part(directory, CAIRN_ORIGINAL_RESERVED, reserved, error) != CAIRN_OK) {
+        free(rows.data);
+        return error->status;
+    }
+    return write_part(directory, CAIRN_ORIGINAL_ATTRS, rows, error);
+}
+
 /* New names are frequent, and are not synced: to lose their record only leaves a file behind. */
 static cairn_status write_about(const char *directory, const place *p, const struct stat *found, cairn_error *error)
 {
@@ -158,6 +202,7 @@ static cairn_status publish(const place *p, const struct stat *found, cairn_erro
         return cairn_fail_errno(error, errno, p->all, "create a directory in it");
     }
     if (write_data(temporary, p->path, found->st_mode, error) == CAIRN_OK &&
+        write_attributes(temporary, p->path, found->st_mode, error) == CAIRN_OK &&
         write_about(temporary, p, found, error) == CAIRN_OK) {
         if (rename(temporary, p->own) == 0) {
             return CAIRN_OK;

@@ -11,6 +11,8 @@
  *   about     "cairn-original 1 MODE INODE USER GROUP SECONDS NANOSECONDS SAVED HOST", a newline,
  *             and the path
  *   data      the contents of a regular file, or the target of a symbolic link
+ *   attrs     its attributes (os/host/attributes.h); earlier releases have not saved this
+ *   reserved  its reserved blocks (os/host/preallocated.h), if they are known
  *   node      a hard link, once the job removes the name: a stopped run knows files by their inodes
  *   appended  empty: the job has written with O_APPEND, as other jobs may have done too */
 #ifndef CAIRN_RUNDIR_ORIGINALS_H
@@ -25,6 +27,8 @@
 #define CAIRN_REHEARSAL_HOST    "host"             /* in it: the name of the host that restores */
 #define CAIRN_ORIGINALS         "originals"
 #define CAIRN_ORIGINAL_DATA     "data"
+#define CAIRN_ORIGINAL_ATTRS    "attrs"
+#define CAIRN_ORIGINAL_RESERVED "reserved"
 #define CAIRN_ORIGINAL_NODE     "node"
 #define CAIRN_ORIGINAL_APPENDED "appended"
 

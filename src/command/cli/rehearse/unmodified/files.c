@@ -4,8 +4,10 @@
 
 #include "foundation/base/array.h"
 #include "foundation/os/file.h"
+#include "foundation/os/host/attributes.h"
 #include "foundation/os/host/copy.h"
 #include "foundation/os/host/filesystem.h"
+#include "foundation/os/host/preallocated.h"
 #include "foundation/rundir/originals.h"
 
 #include <errno.h>
@@ -302,12 +304,55 @@ static cairn_status bring_back(const original *o, const struct stat *found, cair
     return CAIRN_OK;
 }
 
+static int put_reserved(const char *path, const char *saved, size_t bytes)
+{
+    int fd = open(path, O_WRONLY | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC);
+    /* The job could not have written to such a file either. */
+    const int failure = fd < 0 ? 0 : cairn_preallocated_restore(fd, saved, bytes, true);
+
+    cairn_close(&fd);
+    return failure;
+}
+
+static int put_attributes(const char *path, const char *saved, size_t bytes)
+{
+    int fd = open(path, O_PATH | O_NOFOLLOW | O_CLOEXEC);
+    const int failure = fd < 0 ? errno : cairn_attributes_restore(fd, saved, bytes, true);
+
+    cairn_close(&fd);
+    return failure;
+}
+
+/* Hands a part of the original to `put`, if it has that part. */
+static cairn_status restore_part(const original *o, const char *part, int (*put)(const char *, const char *, size_t),
+                                 cairn_error *error)
+{
+    char path[CAIRN_PATH_BYTES];
+    char *saved = NULL;
+    size_t bytes = 0;
+
+    if (access(part_of(path, o, part), F_OK) != 0 && errno == ENOENT) {
+        return CAIRN_OK;
+    }
+    if (cairn_file_read(path, SIZE_MAX, &saved, &bytes, error) != CAIRN_OK) {
+        return error->status;
+    }
+    const int failure = put(o->was.path, saved, bytes);
+
+    free(saved);
+    return failure == 0 ? CAIRN_OK : cairn_fail_errno(error, failure, o->was.path, "restore its attributes");
+}
+
 /* Only its owner can set the time of a file, which others may write all the same. */
 static cairn_status restore_attributes(const original *o, cairn_error *error)
 {
     const struct timespec times[] = {{.tv_nsec = UTIME_OMIT}, o->was.modified};
     struct stat found;
 
+    if (restore_part(o, CAIRN_ORIGINAL_RESERVED, put_reserved, error) != CAIRN_OK ||
+        restore_part(o, CAIRN_ORIGINAL_ATTRS, put_attributes, error) != CAIRN_OK) {
+        return error->status;
+    }
     if (lstat(o->was.path, &found) != 0) {
         return cairn_fail_errno(error, errno, o->was.path, "examine");
     }
