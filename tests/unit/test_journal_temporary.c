@@ -2,6 +2,8 @@
 #include "support/journal_bed.h"
 #include "transparent/journal/state.h"
 
+#include <sys/xattr.h>
+
 static void begin(const char *setup)
 {
     bed_begin(0, setup);
@@ -254,7 +256,36 @@ static void files_in_a_renamed_directory(void)
     bed_end();
 }
 
-UNIT_MAIN("journal_temporary", {"files in a renamed directory", files_in_a_renamed_directory},
+static void mark_and_reserve(void)
+{
+    const int fd = open("tmp/new/file", O_WRONLY | O_CREAT | O_CLOEXEC, 0600);
+
+    MUST(fd >= 0 && fsetxattr(fd, "user.done", "1", 1, 0) == 0 && setxattr("tmp/new", "user.done", "22", 2, 0) == 0);
+    MUST(fallocate(fd, FALLOC_FL_KEEP_SIZE, 0, 1 << 20) == 0 && fchmod(fd, 0400) == 0 && close(fd) == 0);
+}
+
+static void attributes_of_copies(void)
+{
+    begin("mkdir tmp; : >probe");
+    if (setxattr("probe", "user.done", "", 0, 0) != 0 || bed_system("fallocate -n -l 1 probe") != 0) {
+        printf("SKIPPED: /tmp lacks extended attributes or reserved blocks\n");
+        bed_end();
+        return;
+    }
+    SHELL("mkdir tmp/new");
+    CALL(mark_and_reserve);
+    const cairn_journal_position position = bed_snapshot();
+
+    USER("rm -rf tmp/new");
+    CU_ASSERT_EQUAL(bed_undo(position), CAIRN_OK);
+    CU_ASSERT_EQUAL(getxattr("tmp/new/file", "user.done", NULL, 0), 1);
+    CU_ASSERT_EQUAL(getxattr("tmp/new", "user.done", NULL, 0), 2);
+    USER("test $(stat -c %a tmp/new/file) = 400; test $(stat -c %b tmp/new/file) -ge 2048");
+    bed_end();
+}
+
+UNIT_MAIN("journal_temporary", {"attributes of copies", attributes_of_copies},
+          {"files in a renamed directory", files_in_a_renamed_directory},
           {"an output that is moved back", an_output_that_is_moved_back}, {"a damaged copy", a_damaged_copy},
           {"a large file that is rewritten", a_large_file_that_is_rewritten}, {"the reserve", the_reserve},
           {"a reused inode", a_reused_inode}, {"facts of an earlier release", facts_of_an_earlier_release},

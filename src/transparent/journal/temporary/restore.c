@@ -504,6 +504,11 @@ static cairn_status fill(restoring *r, const jn_scratch_item *item, const char *
     if (may_be_common(item)) {
         jn_mark_copy(spare, item->key);
     }
+    const int failure = jn_give_attributes(files, item, spare);
+
+    if (failure != 0 && !r->task.force) {
+        return conclude(r, item, failure);
+    }
     return conclude(r, item, set_attributes(r, item, spare, S_ISDIR(item->mode) ? S_IRWXU : 0));
 }
 

@@ -39,7 +39,7 @@ static bool is_same(const jn_scratch_item *a, const jn_scratch_item *b)
     const bool has_same_contents = a->size == b->size && a->digest == b->digest;
 
     return (a->mode & S_IFMT) == (b->mode & S_IFMT) && has_same_contents &&
-           strcmp(jn_item_target(a), jn_item_target(b)) == 0;
+           (!S_ISLNK(a->mode) || strcmp(jn_item_target(a), jn_item_target(b)) == 0);
 }
 
 /* Chooses the items of another log that this host gets and does not have yet. It refuses if this

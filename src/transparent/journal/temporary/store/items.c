@@ -2,7 +2,7 @@
  * of its paths. An item replaces an earlier one with the same path, so reading several lists into
  * one set, the oldest first, gives their sum.
  *
- * An item owns one allocation, with its path, a NUL, and the target if it is a symbolic link. */
+ * An item owns one allocation, with its path, a NUL, and a link's target or the attributes. */
 #include "foundation/base/array.h"
 #include "foundation/base/checksum.h"
 #include "foundation/base/fail.h"

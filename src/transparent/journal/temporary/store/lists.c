@@ -2,7 +2,7 @@
  *
  *   u32    the version
  *   u64    0, or for a sum of lists the number of the last one in it (scratch/log.c)
- *   items  each as the twelve u64 of jn_scratch_item, its path, and its target or ""
+ *   items  each as the twelve u64 of jn_scratch_item, its path, and a text (attributes.c)
  *   u64    the digest of all that precedes it
  *
  * A list is always written and read as a whole. A wrong digest makes all of it count as damaged. */

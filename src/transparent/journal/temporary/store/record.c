@@ -315,7 +315,14 @@ static void examine(jn_recording *r, const jn_scratch_item *wanted)
         item.flags |= JN_ITEM_OMITTED | JN_ITEM_FOREIGN;
         item.stored = 0;
     }
-    r->has_failed |= !jn_items_put(&r->list, &item, path, target);
+    if (failure != 0 || is_foreign || (!S_ISREG(item.mode) && !S_ISDIR(item.mode))) {
+        r->has_failed |= !jn_items_put(&r->list, &item, path, target);
+        return;
+    }
+    char *attributes = jn_describe_attributes(path, (uint32_t)item.mode);
+
+    r->has_failed |= attributes == NULL || !jn_items_put(&r->list, &item, path, attributes);
+    free(attributes);
 }
 
 static int smallest_first(const void *left, const void *right)

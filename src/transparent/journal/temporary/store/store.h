@@ -7,6 +7,7 @@
  *   lists.c   writes and reads their stored form
  *   packs.c   writes and reads contents
  *   older.c   reads what the ranks of release 0.3.0 and older have written
+ *   attributes.c keeps a node's attributes and reserved blocks in its item
  *   record.c  examines paths, and copies their files */
 #ifndef CAIRN_JOURNAL_TEMPORARY_STORE_STORE_H
 #define CAIRN_JOURNAL_TEMPORARY_STORE_STORE_H
@@ -61,7 +62,7 @@ typedef struct jn_scratch_item {
         };
         uint64_t words[12];
     };
-    char *path; /* the target of a symbolic link follows its NUL */
+    char *path; /* the target of a symbolic link follows its NUL, or a text of attributes.c */
 } jn_scratch_item;
 
 typedef struct jn_scratch_items {
@@ -128,6 +129,12 @@ cairn_status jn_pack_open(FILE **stream, const char *store, const jn_scratch_ite
 /* older.c: as jn_list_read, for an empty set. */
 cairn_status jn_read_older(const cairn_journal *journal, const char *directory, jn_name name, jn_scratch_items *set,
                            cairn_error *error);
+
+/* attributes.c */
+/* Returns the text for the item of a file or directory, to be freed, or NULL without memory. */
+char *jn_describe_attributes(const char *path, uint32_t mode);
+/* Gives them to a new node. It may change the mode and the time. Returns 0 or an errno. */
+int jn_give_attributes(const jn_files *files, const jn_scratch_item *item, const char *path);
 
 /* record.c */
 /* The `flags` of a path that is yet to be examined. */
