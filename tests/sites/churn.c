@@ -10,6 +10,9 @@
  *
  * Compile it as it is for --transparent, and with -DNAMED and libcairnmpi for --undo-files. With
  * SEED 0 it writes to no file, and so is a job for named state alone. */
+#ifndef _GNU_SOURCE
+#define _GNU_SOURCE
+#endif
 #include <errno.h>
 #include <fcntl.h>
 #include <inttypes.h>
@@ -20,6 +23,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
+#include <sys/xattr.h>
 #include <time.h>
 #include <unistd.h>
 #ifdef NAMED
@@ -231,6 +235,56 @@ static void replace_by_link(void)
     require(link(draft.text, name.text) == 0 && unlink(draft.text) == 0, name.text);
 }
 
+/* Not every file system has extended attributes and reserved blocks. No operation's success enters
+ * the state, so the result does not depend on that, unless a value is wrong. */
+static bool is_unsupported(void)
+{
+    return errno == ENOTSUP || errno == ENOSYS;
+}
+
+/* A directory's attribute repeats the size of its one file, so each checks the other. */
+static void advance_label(void)
+{
+    const path directory = choose("label");
+    const path mirror = path_of("%s/copy", directory.text);
+    const bool is_old = exists(directory);
+    struct stat about = {0};
+
+    require(is_old || mkdir(directory.text, 0777) == 0, directory.text);
+    const bool has_mirror = stat(mirror.text, &about) == 0;
+    const ssize_t bytes = getxattr(directory.text, "user.label", NULL, 0);
+
+    require((bytes < 0 && is_unsupported()) || bytes == (has_mirror ? about.st_size : -1), "compare a label");
+    require(!has_mirror || unlink(mirror.text) == 0, mirror.text);
+    const unsigned choice = draw(4);
+    const size_t size = 1 + draw(100);
+
+    if (choice == 0) {
+        require(rmdir(directory.text) == 0, directory.text);
+    } else if (choice == 1) {
+        require(bytes < 0 || removexattr(directory.text, "user.label") == 0, directory.text);
+    } else {
+        write_file(mirror, O_EXCL, size);
+        require(setxattr(directory.text, "user.label", (char[100]){0}, size, 0) == 0 || is_unsupported(),
+                directory.text);
+    }
+}
+
+/* It frees a block of the data by fallocate, or reserves some behind them. */
+static void change_blocks(void)
+{
+    static const char zeros[BLOCK];
+    const off_t offset = (off_t)draw(10) * BLOCK;
+
+    read_descriptor(data_fd);
+    if (draw(2) == 0) {
+        require(fallocate(data_fd, FALLOC_FL_KEEP_SIZE, offset, (off_t)16 * BLOCK) == 0 || is_unsupported(), "reserve");
+    } else if (lseek(data_fd, 0, SEEK_END) >= offset + BLOCK &&
+               fallocate(data_fd, FALLOC_FL_PUNCH_HOLE | FALLOC_FL_KEEP_SIZE, offset, BLOCK) != 0) {
+        require(is_unsupported() && pwrite(data_fd, zeros, BLOCK, offset) == BLOCK, "free a block");
+    }
+}
+
 /* A directory is created, then renamed, and then removed. */
 static void advance_directory(void)
 {
@@ -278,6 +332,8 @@ static void change_files(void)
         replace_by_rename,
         replace_by_link,
         advance_directory,
+        advance_label,
+        change_blocks,
     };
     const path frame = path_of("out/rank-%d/frame-%" PRIu64, rank, state.step);
 

@@ -153,7 +153,7 @@ static int touch(jn_recorder *recorder, const jn_target *target, jn_known *known
     flags |= target->path == NULL && !known->is_born ? JN_NAMELESS : 0;
     jn_describe(recorder, target->access, state, known->id, flags);
     if ((state->mode & (S_ISUID | S_ISGID)) != 0 && !known->has_mode) { /* a write clears these bits */
-        jn_save_mode(recorder, known, state->mode);
+        jn_put_mode(recorder, known, state->mode, 0, 0);
     }
     known->is_touched = true;
     known->old_size = state->size;

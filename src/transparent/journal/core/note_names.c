@@ -171,24 +171,6 @@ static int note_slot(jn_recorder *recorder, const slot *found, uint32_t flags, u
     return jn_table_set(&recorder->slots, key, found->parent.inode, entry.mtime == 0) ? 0 : ENOMEM;
 }
 
-/* Writes a JN_MODE, with `bytes` of attributes from the recorder's buffer. */
-static void put_mode(jn_recorder *recorder, jn_known *known, uint32_t mode, uint32_t flags, size_t bytes)
-{
-    const jn_entry entry = {.kind = JN_MODE, .flags = flags, .node = known->id, .mode = mode & 07777};
-
-    known->has_mode = true;
-    known->has_new_mode |= flags != JN_REMOVES;
-    recorder->must_sync |= !known->is_born;
-    jn_put(recorder, entry, recorder->buffer, bytes);
-}
-
-void jn_save_mode(jn_recorder *recorder, jn_known *known, uint32_t mode)
-{
-    if (!known->has_new_mode) {
-        put_mode(recorder, known, mode, 0, 0);
-    }
-}
-
 /* Reads one attribute, or with NULL all, into the recorder's buffer. */
 static int read_attributes(jn_recorder *recorder, const char *access, const char *name, size_t *bytes)
 {
@@ -208,7 +190,7 @@ static int copy_attributes(jn_recorder *recorder, const slot *found, jn_known *k
     const int failure = is_due ? read_attributes(recorder, found->path, NULL, &bytes) : 0;
 
     if (failure == 0 && (is_due || !known->has_mode)) {
-        put_mode(recorder, known, found->state.mode, JN_REMOVES, bytes);
+        jn_put_mode(recorder, known, found->state.mode, JN_REMOVES, bytes);
         known->has_all = is_due;
     }
     return failure;
@@ -701,7 +683,9 @@ int jn_note_hard_link(jn_recorder *recorder, const char *path, const jn_state *s
 static int mark(jn_recorder *recorder, jn_known *known, const char *access, uint32_t mode, const char *name)
 {
     if (name == NULL) {
-        jn_save_mode(recorder, known, mode);
+        if (!known->has_new_mode) {
+            jn_put_mode(recorder, known, mode, 0, 0);
+        }
         return 0;
     }
     const uint64_t key = recorder->files->digest(name, strlen(name));
@@ -715,7 +699,7 @@ static int mark(jn_recorder *recorder, jn_known *known, const char *access, uint
     if (failure != 0) {
         return failure;
     }
-    put_mode(recorder, known, mode, 0, bytes);
+    jn_put_mode(recorder, known, mode, 0, bytes);
     return jn_table_set(&known->marked, key, 0, 1) ? 0 : ENOMEM;
 }
 

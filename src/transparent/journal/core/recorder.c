@@ -30,6 +30,16 @@ uint64_t jn_put(jn_recorder *recorder, jn_entry entry, const void *payload, size
     return log->put(log->context, &entry, payload, 0);
 }
 
+void jn_put_mode(jn_recorder *recorder, jn_known *known, uint32_t mode, uint32_t flags, size_t bytes)
+{
+    const jn_entry entry = {.kind = JN_MODE, .flags = flags, .node = known->id, .mode = mode & 07777};
+
+    known->has_mode = true;
+    known->has_new_mode |= flags != JN_REMOVES;
+    recorder->must_sync |= !known->is_born;
+    jn_put(recorder, entry, recorder->buffer, bytes);
+}
+
 int jn_commit(jn_recorder *recorder)
 {
     const bool sync = recorder->must_sync;

@@ -185,8 +185,8 @@ bool jn_digest_sample(const jn_files *files, const char *path, uint64_t size, ui
 
 /* Returns space for limits.sample bytes, or NULL. */
 char *jn_buffer_of(jn_recorder *recorder);
-/* Writes the JN_MODE before the first change of a mode. */
-void jn_save_mode(jn_recorder *recorder, jn_known *known, uint32_t mode);
+/* Writes a JN_MODE, with `bytes` of attributes from the recorder's buffer. */
+void jn_put_mode(jn_recorder *recorder, jn_known *known, uint32_t mode, uint32_t flags, size_t bytes);
 /* Writes a JN_FILE. `access` is a path by which the file can be read. */
 void jn_describe(jn_recorder *recorder, const char *access, const jn_state *state, jn_id id, uint32_t flags);
 /* Stamps an entry and appends it. Returns its log offset. */
