@@ -134,7 +134,7 @@ cairn_tool(cairn_tracer cairn-tracer)
 set(bare_layout ${CMAKE_CURRENT_SOURCE_DIR}/${arch}/bare/layout.ld)
 if(EXISTS ${bare_layout})
   set(shared_files attach clocks continue cut guest handlers lend remainder settings state timers waits ids/clone
-                   ids/ids ids/paths)
+                   ids/ids ids/paths ids/tether)
   list(TRANSFORM shared_files REPLACE ".+" "transparent/image/agent/\\0.c")
   file(GLOB bare_files CONFIGURE_DEPENDS transparent/image/bare/agent/*.c ${arch}/agent/*.c)
   add_executable(cairn_bare ${bare_files} ${shared_files} ${arch}/bare/agent.c ${arch}/sigreturn.c)

@@ -81,6 +81,7 @@ proc src/transparent/journal/store/disk.h the journal opens the descriptors and 
 proc src/transparent/journal/tracer/main.c examines the descriptor of an interrupted write
 proc src/transparent/image/descriptors/named.c recognises the files of /proc that a program has open
 proc src/foundation/rundir/input_files/notes.c takes no file of /proc for an input
+descendants src/transparent/image/agent/ids/tether.c reads lists of children in a signal handler, without the library
 maps src/transparent/image/agent/ids/linker.c reads its own mappings without the library
 maps src/foundation/os/proc.c only searches the text for a name, and parses nothing
 children src/transparent/image/agent/ids/children.c wraps the C library's fork and posix_spawn

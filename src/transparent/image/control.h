@@ -14,6 +14,7 @@
 #include "transparent/image/pause.h"
 #include "transparent/image/reads.h"
 #include "transparent/image/renumbered.h"
+#include "transparent/image/tethers.h"
 
 #include <signal.h>
 #include <stdatomic.h>
@@ -221,6 +222,7 @@ typedef struct cairn_tree_control {
     _Atomic uint32_t resumes;           /* the restores in the history of this tree; its agents remember that */
     _Atomic int32_t owes_snapshot;      /* cairn_tree_note_attempt */
     _Atomic int32_t awaits_refusal;     /* cairn_agent_await_refusal, until the next attempt */
+    cairn_tethers tethers;
 } cairn_tree_control;
 
 /* The part of it that every agent has mapped. */

@@ -218,6 +218,7 @@ static void visit_zombie(stop_round *round, cairn_tree_process *process, int wai
     process->is_zombie = true;
     process->wait_status = wait_status;
     cairn_note_time_limit(tree->control, process->pid, cairn_tree_inner(tree, process->pid), WTERMSIG(wait_status));
+    cairn_tree_judge_tether(tree, process->pid);
     if (process->parent == CAIRN_TREE_NONE) {
         note_late(round, process->pid); /* the keeper is about to reap it */
     } else if (WIFSIGNALED(wait_status) &&

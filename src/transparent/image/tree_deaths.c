@@ -23,6 +23,35 @@ static int fatal_signal(pid_t pid)
     return WIFSIGNALED(wait_status) ? WTERMSIG(wait_status) : 0;
 }
 
+/* Whether a thread of the process has this id in the tree, and has not begun to exit. */
+static bool has_running_thread(pid_t pid, pid_t inner)
+{
+    cairn_dir threads = cairn_proc_threads(pid);
+    cairn_tree_stat stat;
+    pid_t thread = cairn_proc_next(&threads);
+
+    while (thread > 0 && cairn_proc_inner_id(thread) != inner) {
+        thread = cairn_proc_next(&threads);
+    }
+    cairn_dir_close(&threads);
+    return thread > 0 && cairn_tree_read_stat(thread, &stat) && (stat.fields[CAIRN_STAT_FLAGS] & FLAG_EXITING) == 0;
+}
+
+void cairn_tree_judge_tether(const cairn_tree *tree, pid_t pid)
+{
+    const pid_t inner = cairn_tree_inner(tree, pid);
+    const cairn_tether *const tether = inner > 0 ? cairn_tethers_find(&tree->control->tethers, inner) : NULL;
+
+    if (tether == NULL) {
+        return;
+    }
+    const pid_t parent = cairn_proc_parent(pid);
+
+    if (parent <= 0 || !has_running_thread(parent, tether->parent_thread)) {
+        tree->control->sent[inner] |= cairn_sent_bit(tether->signal);
+    }
+}
+
 static bool is_kill_of_program(const cairn_tree_control *control, pid_t group, int signal)
 {
     return cairn_signal_is_kill(signal) &&
@@ -46,6 +75,7 @@ static bool ends_tree(const cairn_tree *tree, pid_t pid)
     const pid_t group = cairn_proc_inner_group(pid);
 
     cairn_note_time_limit(control, pid, inner, signal);
+    cairn_tree_judge_tether(tree, pid);
     if (pid == cairn_tree_pid(tree)) {
         return is_kill_of_program(control, group, signal);
     }

@@ -97,6 +97,9 @@ int cairn_tree_find_external(cairn_tree_externals externals, uint64_t id);
 
 /* The id of a process or a thread as the tree's kernel calls and the control block have it. */
 pid_t cairn_tree_inner(const cairn_tree *tree, pid_t id);
+/* If the process's parent has ended, its parent-death signal counts as one that the tree has sent
+ * (tethers.h). Call it before that record is read. */
+void cairn_tree_judge_tether(const cairn_tree *tree, pid_t pid);
 bool cairn_tree_has_member(const cairn_tree *tree, pid_t pid);
 /* CAIRN_E_STATE: the process has a namespace or a root directory that its tree was not given,
  * other than those of a container with a holder. */

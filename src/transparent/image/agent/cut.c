@@ -191,6 +191,16 @@ void cairn_cut_claim(void)
 
 /* ---------------------------------------------------------------- the restore */
 
+/* The parent has been continued too, and may have ended already. */
+static void restore_death_signal(int signal, long parent)
+{
+    cairn_tether_note(signal);
+    if (CAIRN_SYSTEM_CALL(SYS_prctl, PR_SET_PDEATHSIG, signal) == 0 && CAIRN_SYSTEM_CALL(SYS_getppid) != parent) {
+        cairn_ids_note_own_signal(signal);
+        (void)cairn_kill_directly(cairn_self.pid, signal);
+    }
+}
+
 /* The kernel sends a parent-death signal when the parent's thread exits, as a restore makes a main
  * thread do that had exited before. So the signal is asked for only when all that is over, unless
  * the parent is the keeper. */
@@ -215,9 +225,8 @@ static _Noreturn void continue_thread(const cairn_thread_state *thread)
     for (uint32_t seen = control->to_threads; control->round == round; seen = control->to_threads) {
         wait_while(&control->to_threads, seen);
     }
-    if (thread->death_signal != 0 && CAIRN_SYSTEM_CALL(SYS_prctl, PR_SET_PDEATHSIG, thread->death_signal) == 0 &&
-        CAIRN_SYSTEM_CALL(SYS_getppid) != parent) {
-        (void)cairn_kill_directly(cairn_self.pid, thread->death_signal);
+    if (thread->death_signal != 0) {
+        restore_death_signal(thread->death_signal, parent);
     }
     cairn_arch_resume(thread->stack);
 }

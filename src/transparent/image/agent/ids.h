@@ -2,6 +2,8 @@
 #ifndef CAIRN_IMAGE_AGENT_IDS_H
 #define CAIRN_IMAGE_AGENT_IDS_H
 
+#include "transparent/image/control.h"
+
 #include <dirent.h>
 #include <stdbool.h>
 #include <stdint.h>
@@ -58,9 +60,18 @@ int32_t cairn_ids_session(int32_t real);
 /* The kernel's id of the process that a pidfd refers to, or 0. */
 int32_t cairn_ids_of_descriptor(int fd);
 
-/* The process is about to send itself this signal, or has asked the kernel to. A death by it is
- * then the program's own business. */
+/* The process is about to send itself this signal. A death by it is then the program's own
+ * business. */
 void cairn_ids_note_own_signal(int signal);
+/* The process of this id of the kernel's may be dying of a kill that nobody has waited for yet.
+ * Records that. `group` is as for cairn_tree_control_note_death. */
+void cairn_ids_note_dying(cairn_tree_control *control, int32_t pid, int32_t group);
+
+/* tether.c: the process is about to ask for this parent-death signal, or for none with 0. */
+void cairn_tether_note(int signal);
+/* Precedes cairn_tree_control_note_death. If the process's parent has ended, its parent-death
+ * signal counts as one that the tree has sent. */
+void cairn_tether_judge(cairn_tree_control *control, int32_t pid);
 
 /* clone.c: a restore creates a process's further threads between these two, also if there are
  * none. */

@@ -422,11 +422,9 @@ void cairn_settings_restore(const cairn_settings *of_thread)
 
 /* ---------------------------------------------------------------- what the kernel does not show */
 
-static void note_option(long option, long value)
+static void note_option(long option)
 {
-    if (option == PR_SET_PDEATHSIG) {
-        cairn_ids_note_own_signal((int)value);
-    } else if (option == PR_SET_SECCOMP) {
+    if (option == PR_SET_SECCOMP) {
         cairn_self.refusal = "has installed a seccomp filter; turn its sandbox off";
     }
 }
@@ -435,10 +433,10 @@ static void note_call(long number, const long arguments[6], long result)
 {
     switch (number) {
     case SYS_prctl:
-        note_option((int)arguments[0], arguments[1]);
+        note_option((int)arguments[0]);
         break;
     case SYS_seccomp: /* the higher operations only ask */
-        note_option((unsigned)arguments[0] <= 1 ? PR_SET_SECCOMP : 0, 0);
+        note_option((unsigned)arguments[0] <= 1 ? PR_SET_SECCOMP : 0);
         break;
     case SYS_membarrier:
         barriers |= arguments[0] & MEMBARRIER_REGISTERS;
@@ -491,6 +489,9 @@ bool cairn_settings_call(long number, const long arguments[6], long *result)
         return true;
     }
     cairn_agent_defer();
+    if (option == PR_SET_PDEATHSIG) { /* the signal may come before the call returns */
+        cairn_tether_note((int)arguments[1]);
+    }
     const bool has_id = option == PR_SET_PTRACER && arguments[1] > 0 && arguments[1] <= INT32_MAX;
     const long second = has_id ? cairn_ids_real((int32_t)arguments[1]) : arguments[1];
     const long outcome =

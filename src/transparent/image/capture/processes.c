@@ -218,6 +218,8 @@ cairn_status cairn_capture_process(cairn_image_capture *capture, size_t index)
     const cairn_tree *tree = capture->tree;
     const cairn_tree_process *member = &tree->processes[index];
     const pid_t group = getpgid(member->pid);
+
+    cairn_tree_judge_tether(tree, member->pid); /* the signal may be pending */
     const uint32_t sent = cairn_tree_control_sent_to(tree->control, cairn_tree_inner(tree, member->pid),
                                                      cairn_proc_inner_group(member->pid));
     cairn_image_process process = {.parent = member->parent,

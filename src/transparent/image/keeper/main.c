@@ -173,6 +173,20 @@ static int start_program(const keeper *self)
     return failure;
 }
 
+/* An orphan has lost its parent, so a parent-death signal is the program's own. */
+static void reap_orphan(cairn_tree_control *control, const siginfo_t *child)
+{
+    const cairn_tether *const tether = cairn_tethers_find(&control->tethers, child->si_pid);
+    const bool has_followed_parent = tether != NULL && tether->signal == child->si_status;
+
+    if (child->si_code != CLD_EXITED && !has_followed_parent) {
+        (void)cairn_tree_control_note_death(control, child->si_pid, getpgid(child->si_pid), child->si_status);
+    }
+    control->sent[child->si_pid] = 0;
+    (void)waitpid(child->si_pid, NULL, 0);
+    cairn_tethers_remove(&control->tethers, child->si_pid);
+}
+
 /* The program stays a zombie, so that its process group's id is given to no other process. In a
  * tree that outlives it, the others may be waiting for it to disappear. */
 static void reap(cairn_tree_control *control)
@@ -200,11 +214,7 @@ static void reap(cairn_tree_control *control)
             notify_owner();
             continue;
         }
-        if (child.si_code != CLD_EXITED) {
-            (void)cairn_tree_control_note_death(control, child.si_pid, getpgid(child.si_pid), child.si_status);
-        }
-        control->sent[child.si_pid] = 0;
-        (void)waitpid(child.si_pid, NULL, 0);
+        reap_orphan(control, &child);
     }
     if (control->is_program_gone && !control->has_ended && waitid(P_ALL, 0, &child, WEXITED | WNOHANG | WNOWAIT) != 0) {
         control->has_ended = true;

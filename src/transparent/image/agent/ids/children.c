@@ -66,6 +66,7 @@ static void note_watched(void)
 {
     if (cairn_self.control != NULL) {
         cairn_self.control->sent[cairn_agent_pid()] |= CAIRN_SENT_IS_WATCHED;
+        cairn_tethers_remove(&cairn_self.control->tethers, cairn_agent_pid()); /* of an earlier process */
     }
 }
 
@@ -154,9 +155,34 @@ static _Thread_local wait_result newest;
 
 static void note_death(cairn_tree_control *control, const siginfo_t *info, int32_t group)
 {
-    if (control != NULL && cairn_tree_control_note_death(control, info->si_pid, group, info->si_status)) {
+    if (control == NULL) {
+        return;
+    }
+    cairn_tether_judge(control, info->si_pid);
+    if (cairn_tree_control_note_death(control, info->si_pid, group, info->si_status)) {
         (void)cairn_kill_directly(control->keeper, SIGCHLD);
     }
+}
+
+/* A parent may end without a wait, as when a killed worker's pipe has closed. After that, the kill
+ * would pass for the worker's parent-death signal. */
+__attribute__((destructor)) static void note_dying_workers(void)
+{
+    cairn_tree_control *const control = cairn_self.control;
+
+    if (control == NULL || !control->tethers.were_used) {
+        return;
+    }
+    cairn_agent_defer();
+    for (size_t i = 0; i < CAIRN_TETHERS_MAX; i++) {
+        const int32_t pid = control->tethers.items[i].pid;
+        const int32_t thread = control->tethers.items[i].parent_thread;
+
+        if (pid != 0 && CAIRN_SYSTEM_CALL(SYS_tgkill, cairn_agent_pid(), thread, 0) == 0) {
+            cairn_ids_note_dying(control, pid, (int32_t)CAIRN_SYSTEM_CALL(SYS_getpgid, pid));
+        }
+    }
+    cairn_agent_allow();
 }
 
 void cairn_children_settle(void)
@@ -235,6 +261,7 @@ static int wait_for(idtype_t type, pid_t id, siginfo_t *info, int options, struc
     if (cairn_self.control != NULL && restores == cairn_self.restores && (options & WNOWAIT) == 0 &&
         (code == CLD_EXITED || code == CLD_KILLED || code == CLD_DUMPED)) {
         cairn_self.control->sent[own.info.si_pid] = 0; /* for the next process with this id */
+        cairn_tethers_remove(&cairn_self.control->tethers, own.info.si_pid);
         cairn_pause_after_child(began);
     }
     if (info != NULL && result == 0) {

@@ -143,9 +143,8 @@ static long own_id(long number)
     }
 }
 
-/* Hydra answers the death of a rank by killing all of them, before it waits for that one. The last
- * field of a process's stat tells of which signal it is dying already. */
-static void note_earlier_death(cairn_tree_control *control, int32_t pid)
+/* The last field of a process's stat tells of which signal it is dying already. */
+void cairn_ids_note_dying(cairn_tree_control *control, int32_t pid, int32_t group)
 {
     char path[32];
     char line[1024];
@@ -154,7 +153,8 @@ static void note_earlier_death(cairn_tree_control *control, int32_t pid)
     const int signal = last != NULL ? (int)cairn_agent_number(last + 1, 10) : 0;
 
     cairn_note_time_limit(control, pid, pid, signal);
-    if (cairn_signal_is_kill(signal) && cairn_tree_control_note_death(control, pid, pid, signal)) {
+    cairn_tether_judge(control, pid);
+    if (cairn_signal_is_kill(signal) && cairn_tree_control_note_death(control, pid, group, signal)) {
         (void)cairn_kill_directly(control->keeper, SIGCHLD);
     }
 }
@@ -166,7 +166,8 @@ static long send_signal(int32_t target, int signal)
     }
     if (cairn_self.control != NULL && cairn_self.control->native_gap[0] != '\0' && target < -1 &&
         target > -CAIRN_ID_LIMIT) {
-        note_earlier_death(cairn_self.control, -target);
+        /* Hydra answers the death of a rank by killing all of them, before it waits for that one. */
+        cairn_ids_note_dying(cairn_self.control, -target, -target);
     }
     note_signal(target, signal);
     return cairn_kill_directly(target, signal);
