@@ -13,6 +13,7 @@
 #include "foundation/os/given.h"
 #include "foundation/os/shell.h"
 #include "foundation/os/thread.h"
+#include "foundation/rundir/claim/privacy.h"
 #include "foundation/rundir/config.h"
 #include "foundation/rundir/preloads.h"
 
@@ -250,6 +251,7 @@ int main(int argc, char **argv)
     (void)signal(SIGCHLD, SIG_DFL); /* if the caller ignores it, no child's end can be observed */
     obey_sigterm_as_init();
     cairn_thread_limit_memory();
+    cairn_privacy_choose(false);
     list_commands();
     if (argc < 2) {
         fprintf(stderr, "cairn: no command: expected one to run, as in `cairn mpirun -n 4 ./solver`, or one of ");

@@ -161,6 +161,7 @@ static void private_and_versioned(void)
     size_t bytes = 0;
 
     begin();
+    cairn_modes_share(true); /* an image is private even then */
     (void)snprintf(other, sizeof other, "%s.tmp", path);
     sample_save(other, "left by a killed rank", 4);
     CU_ASSERT_EQUAL_FATAL(write_part("secret", 6, NULL), CAIRN_OK);
@@ -174,6 +175,7 @@ static void private_and_versioned(void)
 
     CU_ASSERT_EQUAL(sample_part(dir, SAMPLE_RUN, 7, 0, 1, NULL, &error), CAIRN_OK);
     CU_ASSERT_FALSE(is_private(cairn_store_part_path(copy, dir, 7, 0)));
+    cairn_modes_share(false);
     (void)umask(mask);
     end();
 }

@@ -47,7 +47,7 @@ static int watched_host(const probe *p)
 /* Returns false with errno set. */
 static bool write_in_place(const char *path, const char *text)
 {
-    int fd = open(path, O_WRONLY | O_CREAT | O_CLOEXEC, 0644);
+    int fd = open(path, O_WRONLY | O_CREAT | O_CLOEXEC, CAIRN_FILE_MODE);
     const bool is_written = fd >= 0 && cairn_write_all(fd, text, strlen(text)) && fsync(fd) == 0;
 
     cairn_close(&fd);

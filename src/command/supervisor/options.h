@@ -87,6 +87,7 @@ typedef struct cairn_run_options {
     uint32_t keep, trace_size;
     const char *incremental; /* the value of CAIRN_INCREMENTAL; NULL: neither option was given */
     bool no_copy, trace;
+    bool share;
     bool close_connections;
     const char *hook;
     double hook_timeout;

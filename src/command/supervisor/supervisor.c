@@ -32,6 +32,7 @@
 #include "foundation/os/long_wait.h"
 #include "foundation/os/time.h"
 #include "foundation/rundir/claim/owner.h"
+#include "foundation/rundir/claim/privacy.h"
 #include "foundation/rundir/config.h"
 #include "foundation/rundir/paths.h"
 #include "foundation/rundir/preloads.h"
@@ -161,6 +162,7 @@ static cairn_status claim_directory(supervisor *s, const cairn_identity *identit
     if (status != CAIRN_OK) {
         return status;
     }
+    cairn_privacy_close(dir);
     cairn_rundir_clear_status(dir);
     if (!s->options.kind.is_step) { /* a step has done so before its survey */
         (void)cairn_rundir_path(path, dir, RUNDIR_WAITING, NULL);

@@ -234,7 +234,7 @@ cairn_status cairn_publish_file(int fd, const char *temporary, const char *path,
     return status;
 }
 
-cairn_status cairn_replace_file(const char *path, const void *data, size_t bytes, cairn_error *error)
+static cairn_status replace_file(const char *path, mode_t mode, const void *data, size_t bytes, cairn_error *error)
 {
     char temporary[CAIRN_PATH_BYTES];
     cairn_status status = CAIRN_E_BUG;
@@ -243,7 +243,7 @@ cairn_status cairn_replace_file(const char *path, const void *data, size_t bytes
     if (cairn_path_format(temporary, error, "%s.tmp", path) != CAIRN_OK) {
         return CAIRN_E_INVALID;
     }
-    fd = open(temporary, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, CAIRN_FILE_MODE);
+    fd = open(temporary, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, mode);
     if (fd < 0) {
         return cairn_fail_errno(error, errno, temporary, "create");
     }
@@ -253,4 +253,14 @@ cairn_status cairn_replace_file(const char *path, const void *data, size_t bytes
         return status;
     }
     return cairn_sync_directory(cairn_path_parent(temporary, path), error);
+}
+
+cairn_status cairn_replace_file(const char *path, const void *data, size_t bytes, cairn_error *error)
+{
+    return replace_file(path, CAIRN_FILE_MODE, data, bytes, error);
+}
+
+cairn_status cairn_replace_user_file(const char *path, const void *data, size_t bytes, cairn_error *error)
+{
+    return replace_file(path, CAIRN_USER_FILE_MODE, data, bytes, error);
 }

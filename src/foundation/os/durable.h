@@ -43,5 +43,7 @@ cairn_status cairn_publish_file(int fd, const char *temporary, const char *path,
                                 cairn_error *error);
 /* Replaces a file atomically: writes PATH.tmp, syncs it, renames it and syncs the directory. */
 cairn_status cairn_replace_file(const char *path, const void *data, size_t bytes, cairn_error *error);
+/* The same for a result that the user has asked for, which is not private. */
+cairn_status cairn_replace_user_file(const char *path, const void *data, size_t bytes, cairn_error *error);
 
 #endif

@@ -37,7 +37,7 @@ static bool write_file(const char *text)
     char parent[CAIRN_PATH_BYTES];
 
     (void)cairn_make_directories_unsynced(cairn_path_parent(parent, file), &(unsigned){0}, &(cairn_error){0});
-    int fd = open(file, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0644);
+    int fd = open(file, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, CAIRN_FILE_MODE);
 
     if (fd < 0) {
         return errno != EEXIST;

@@ -65,7 +65,7 @@ bool cairn_blocked_write(const char *path, const cairn_blocked *blocked)
 
         cairn_pack_bytes(&all, &digest, sizeof digest);
     }
-    const int fd = cairn_fs_create(path, O_WRONLY, 0644);
+    const int fd = cairn_fs_create(path, O_WRONLY, CAIRN_FILE_MODE);
     const bool good =
         cairn_pack_ok(&all) && fd >= 0 && cairn_write_at(fd, all.data, all.bytes, 0, path, NULL) == CAIRN_OK;
 

@@ -29,7 +29,7 @@ static cairn_status write_line(const char *dir, cairn_rundir_entry entry, const 
     (void)cairn_detour_check(path);
     (void)cairn_rundir_path(path, dir, entry, NULL);
     (void)snprintf(line, sizeof line, "%-*.*s\n", LINE_BYTES - 1, LINE_BYTES - 1, text);
-    const int fd = cairn_fs_create(path, O_WRONLY, 0644);
+    const int fd = cairn_fs_create(path, O_WRONLY, CAIRN_FILE_MODE);
     if (fd < 0) {
         return cairn_fail_errno(error, errno, path, "open");
     }

@@ -17,7 +17,7 @@ static int open_file(const char *dir, int flags)
     char path[CAIRN_PATH_BYTES];
 
     (void)cairn_rundir_path(path, dir, RUNDIR_FINDINGS, NULL);
-    return open(path, O_RDWR | O_CLOEXEC | flags, 0644);
+    return open(path, O_RDWR | O_CLOEXEC | flags, CAIRN_FILE_MODE);
 }
 
 void cairn_findings_clear(const char *dir)

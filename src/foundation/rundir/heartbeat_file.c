@@ -58,7 +58,8 @@ static cairn_status write_to(const char *path, const cairn_heartbeat *heartbeat,
 {
     char line[CAIRN_HEARTBEAT_BYTES];
     const bool appends = *slot == CAIRN_NO_SLOT;
-    int fd = (int)TEMP_FAILURE_RETRY(open(path, O_WRONLY | O_CREAT | O_CLOEXEC | (appends ? O_APPEND : 0), 0644));
+    int fd =
+        (int)TEMP_FAILURE_RETRY(open(path, O_WRONLY | O_CREAT | O_CLOEXEC | (appends ? O_APPEND : 0), CAIRN_FILE_MODE));
     cairn_status status;
 
     if (fd < 0) {

@@ -25,7 +25,7 @@ static bool claim(const char *dir, const cairn_memory_kills *kills)
     }
     (void)cairn_rundir_numbered(path, dir, RUNDIR_MEMORY_KILL, (cairn_place_host() ^ kills->group) + kills->count,
                                 NULL);
-    int fd = open(path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0644);
+    int fd = open(path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, CAIRN_FILE_MODE);
     const bool is_new = fd >= 0;
 
     cairn_close(&fd);

@@ -160,9 +160,21 @@ static cairn_status begin_hdf5(cairn_sealed_writer *writer, file_style style, ca
     return status == CAIRN_OK ? open_file(writer, style, error) : status;
 }
 
+static cairn_status create_for_user(cairn_sealed_writer *writer, const char *path, cairn_error *error)
+{
+    const cairn_status status = prepare(writer, path, error);
+
+    if (status != CAIRN_OK) {
+        return status;
+    }
+    writer->fd = open(writer->temporary, O_RDWR | O_CREAT | O_TRUNC | O_CLOEXEC, CAIRN_USER_FILE_MODE);
+    return writer->fd < 0 ? cairn_fail_errno(error, errno, writer->temporary, "create") : CAIRN_OK;
+}
+
 static cairn_status begin(cairn_sealed_writer *writer, const char *path, file_style style, cairn_error *error)
 {
-    cairn_status status = cairn_sealed_create(writer, path, false, error);
+    cairn_status status =
+        style == STYLE_ORDERED ? create_for_user(writer, path, error) : cairn_sealed_create(writer, path, false, error);
 
     if (status == CAIRN_OK) {
         status = begin_hdf5(writer, style, error);

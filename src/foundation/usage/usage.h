@@ -20,7 +20,7 @@
 #include <stdbool.h>
 #include <stddef.h>
 
-#define CAIRN_USAGE_OPTIONS_MAX 64
+#define CAIRN_USAGE_OPTIONS_MAX 96
 
 /* The value of an option, or an operand, as a shell completes it. */
 typedef enum cairn_usage_value {

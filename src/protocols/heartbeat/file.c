@@ -97,7 +97,7 @@ static beat_publication decode(const char stored[FILE_BYTES])
 void beat_file_prepare(const char *dir)
 {
     char path[CAIRN_PATH_BYTES];
-    int fd = cairn_fs_create(path_of(path, dir, BEAT_ROOT), O_WRONLY, 0644);
+    int fd = cairn_fs_create(path_of(path, dir, BEAT_ROOT), O_WRONLY, CAIRN_FILE_MODE);
 
     cairn_close(&fd);
 }
@@ -106,7 +106,7 @@ void beat_file_write(const char *dir, uint32_t rank, const beat_publication *pub
 {
     char path[CAIRN_PATH_BYTES];
     char stored[FILE_BYTES];
-    int fd = cairn_fs_create(path_of(path, dir, rank), O_WRONLY, 0644);
+    int fd = cairn_fs_create(path_of(path, dir, rank), O_WRONLY, CAIRN_FILE_MODE);
 
     encode(stored, publication);
     if (fd >= 0) {

@@ -25,7 +25,7 @@ static void kill_self(cairn_process *p, kill_order *order)
     int fd;
 
     (void)cairn_rundir_numbered(path, p->dir, RUNDIR_KILLED, order->index, NULL);
-    fd = open(path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0644);
+    fd = open(path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, CAIRN_FILE_MODE);
     order->done = true;
     if (fd < 0 && errno == EEXIST) {
         return; /* who carried this process before has carried it out */

@@ -12,6 +12,7 @@
 #include "foundation/os/notify.h"
 #include "foundation/rundir/claim/contents.h"
 #include "foundation/rundir/claim/owner.h"
+#include "foundation/rundir/claim/privacy.h"
 #include "foundation/rundir/config.h"
 #include "foundation/rundir/paths.h"
 #include "protocols/snapshot/store/store.h"
@@ -70,6 +71,7 @@ static cairn_status keep_record(cairn_process *p, cairn_error *error)
     if (status != CAIRN_OK) {
         return status;
     }
+    cairn_privacy_close(p->dir);
     cairn_rundir_clear_status(p->dir);
     status = cairn_run_record_read(p->dir, &old, error);
     if (status != CAIRN_OK && status != CAIRN_E_NOT_FOUND) {
@@ -187,6 +189,7 @@ cairn_status cairn_open_run(cairn_process *p, uint64_t *latest)
     if (p->dir[0] == '\0') {
         return CAIRN_OK;
     }
+    cairn_privacy_choose(false);
     if (p->self == COORDINATOR) {
         facts.status = (uint64_t)find_run(p, &facts.latest);
         facts.incarnation = p->incarnation;

@@ -34,7 +34,7 @@ void cores_take_over(const companion *c)
     if (!c->process->recover || cairn_rundir_numbered(path, c->process->dir, RUNDIR_CORES, c->rank, NULL) != CAIRN_OK) {
         return;
     }
-    int fd = open(path, O_RDWR | O_CREAT | O_CLOEXEC, 0644);
+    int fd = open(path, O_RDWR | O_CREAT | O_CLOEXEC, CAIRN_FILE_MODE);
     if (fd < 0) {
         return;
     }

@@ -30,7 +30,7 @@ void effort_sample(effort *own, const char *dir, const pid_t *pids, size_t count
         return;
     }
     (void)cairn_rundir_path(path, dir, RUNDIR_COMPUTED, NULL);
-    const int fd = cairn_fs_create(path, O_WRONLY, 0644);
+    const int fd = cairn_fs_create(path, O_WRONLY, CAIRN_FILE_MODE);
 
     own->is_recorded = fd >= 0 && close(fd) == 0;
 }

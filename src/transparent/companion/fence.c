@@ -37,7 +37,7 @@ void fence_publish(const companion *c)
     (void)snprintf(line, sizeof line, PREFIX "%016" PRIx64 " pid %010d started %020" PRIu64 "\n", cairn_place(),
                    (int)keeper, stat.started);
     (void)cairn_rundir_numbered(path, c->process->dir, RUNDIR_KEEPER, c->rank, NULL);
-    int fd = open(path, O_WRONLY | O_CREAT | O_CLOEXEC, 0644);
+    int fd = open(path, O_WRONLY | O_CREAT | O_CLOEXEC, CAIRN_FILE_MODE);
     if (fd >= 0) {
         (void)cairn_write_all(fd, line, strlen(line));
     }

@@ -6,6 +6,7 @@
 #include "foundation/os/file.h"
 #include "foundation/os/notify.h"
 #include "foundation/os/time.h"
+#include "foundation/rundir/claim/privacy.h"
 #include "foundation/rundir/requests/news.h"
 #include "foundation/rundir/steps/awaited.h"
 #include "foundation/rundir/steps/provisional.h"
@@ -200,6 +201,7 @@ static void create_step(standin *self)
     section s;
 
     section_begin(&s, 0);
+    cairn_privacy_follow(s.dir);
     if (cairn_step_create(s.dir, &self->number, &s.error) == CAIRN_OK) {
         (void)cairn_mark_create(self->number, &self->mark, &s.error);
     }

@@ -29,12 +29,12 @@ refused() {
     expect_text "$err" "$whose" "$what: ${*: -4}"
 }
 
-what="a colleague, with umask 000"
+what="a colleague, with --share and umask 000"
 echo "- $what"
 project && umask 000
 dir=$work/cairn-heat
 begin "${first[@]}" LD_PRELOAD="$linger" LINGER=1000 LINGER_TIMES=1000 \
-    "$cairn" run -n 1 --interval 0.1 --grace "$patience" -- "${heat[@]}" --work 1000
+    "$cairn" run -n 1 --share --interval 0.1 --grace "$patience" -- "${heat[@]}" --work 1000
 await_snapshot
 mv "$err" "$room/first.err"
 refused 73 "${second[@]}" "$cairn" stop
@@ -130,7 +130,7 @@ for mask in 022 077 002; do
     expect_no_text "$out" "$parent" "$what: the job sees its DIR"
     run "${second[@]}" HOME=/nonexistent "$cairn" status 2
     expect_text "$out" "$parent/2: finished" "$what"
-    run "${second[@]}" "$cairn" run --transparent -n 1 --dir private -- true
+    run "${second[@]}" "$cairn" run --share --transparent -n 1 --dir private -- true
     whose="the user 12345" refused 0 "${first[@]}" "$cairn" status private
 done
 report

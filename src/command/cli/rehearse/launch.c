@@ -118,7 +118,7 @@ static cairn_status create_log(const trial *t, const char *extension, int *fd, c
     char path[CAIRN_PATH_BYTES];
 
     (void)cairn_path_format(path, NULL, "%s.%s", t->dir, extension);
-    *fd = open(path, O_RDWR | O_CREAT | O_EXCL | O_APPEND | O_CLOEXEC, 0644);
+    *fd = open(path, O_RDWR | O_CREAT | O_EXCL | O_APPEND | O_CLOEXEC, CAIRN_FILE_MODE);
     return *fd >= 0 ? CAIRN_OK : cairn_fail_errno(error, errno, path, "create");
 }
 

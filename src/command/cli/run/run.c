@@ -23,6 +23,7 @@
 #include "foundation/os/cpu/cores.h"
 #include "foundation/os/limits.h"
 #include "foundation/os/shell.h"
+#include "foundation/rundir/claim/privacy.h"
 #include "foundation/rundir/config.h"
 #include "foundation/rundir/debug.h"
 #include "foundation/rundir/originals.h"
@@ -611,6 +612,7 @@ int run_start(const run_settings *settings)
     runs_choice choice;
     cairn_error error;
 
+    cairn_privacy_choose(settings->run.share);
     cairn_build_tool_find();
     if (may_be_script(settings) && cairn_waiter_begin(settings->run.dir, &error) != CAIRN_OK) {
         return cairn_cli_fail(settings->usage->name, &error);

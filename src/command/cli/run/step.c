@@ -18,6 +18,7 @@
 #include "foundation/os/limits.h"
 #include "foundation/os/long_wait.h"
 #include "foundation/os/shell.h"
+#include "foundation/rundir/claim/privacy.h"
 #include "foundation/rundir/debug.h"
 #include "foundation/rundir/debugging.h"
 #include "foundation/rundir/paths.h"
@@ -233,6 +234,7 @@ int cairn_cli_run_step(int argc, char **argv)
         options->resume_command = cairn_shell_command(resume_command, "resume", dir);
         options->dir = step;
         options->step = (uint32_t)number;
+        cairn_privacy_follow(dir);
         start_debug_log(dir, options->step);
         options->kind = cairn_script_step;
         options->kind.outlasts_failure = number == 1 && is_only_wrapped(dir);

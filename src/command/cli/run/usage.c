@@ -34,6 +34,9 @@ static const cairn_usage_row rows[] = {
             "least 30 s. With 0 they are taken back to back"),
     STRING("dir", dir, "DIR", USAGE_DIRECTORY,
            "directory for the run's snapshots, log and state (default: ./cairn-JOBNAME)"),
+    FLAG("share", share,
+         "let other users read DIR as far as the umask allows: the command line, the logs and named state, but no "
+         "saved process"),
     INTEGER("spares", spares, "S", 0, 1e4,
             "replace a failed rank without a relaunch, if the job supports it: by one of S waiting spares, or by a "
             "spawned process when none is left"),

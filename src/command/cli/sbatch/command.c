@@ -27,6 +27,7 @@
 #include "foundation/os/shell.h"
 #include "foundation/os/time.h"
 #include "foundation/rundir/claim/owner.h"
+#include "foundation/rundir/claim/privacy.h"
 #include "foundation/rundir/config.h"
 #include "foundation/rundir/requests/stop_request.h"
 #include "foundation/rundir/state.h"
@@ -422,6 +423,7 @@ static int check_own_options(call *c)
     }
     int status = run_read_options(&settings, (int)argv.count, argv.items, NULL);
 
+    cairn_privacy_choose(settings.run.share);
     status = status == CONTINUE ? run_check_for_script(&settings) : status;
     cairn_strings_free(&settings.given);
     cairn_strings_free(&argv);

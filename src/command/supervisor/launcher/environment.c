@@ -137,6 +137,7 @@ static void describe_launch(const cairn_launch_plan *plan, cairn_command *comman
              plan->clock_gaps != NULL ? cairn_clock_gaps_format(gaps, plan->clock_gaps) : "");
     override(command, CONFIG_MAY_BE_WRAPPER,
              plan->number == 0 && plan->options->is_guess && plan->options->invocation->in_front != 0 ? "1" : "");
+    override(command, CONFIG_SHARE, cairn_modes_are_shared() ? "1" : "");
     override(command, CONFIG_SURVIVE, plan->options->survive ? "1" : "");
     override(command, CONFIG_IGNORE_CPU_FEATURES, plan->options->ignore_cpu_features ? "1" : "");
     override(command, CONFIG_SCRIPT, plan->options->kind.is_script ? "1" : "");

@@ -17,7 +17,7 @@
 /* The supervisor opens the file only to write it, so other hosts see all of it. */
 static cairn_status write_text(const char *path, cairn_pack *text, cairn_error *error)
 {
-    int fd = cairn_pack_ok(text) ? open(path, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0644) : -1;
+    int fd = cairn_pack_ok(text) ? open(path, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, CAIRN_FILE_MODE) : -1;
     const cairn_status status = fd >= 0 && cairn_write_all(fd, text->data, text->bytes)
                                     ? CAIRN_OK
                                     : cairn_fail_errno(error, errno, path, "cannot be written");

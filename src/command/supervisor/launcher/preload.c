@@ -153,7 +153,7 @@ void cairn_guard_prepare(const char *dir)
     char path[CAIRN_PATH_BYTES];
 
     (void)cairn_rundir_path(path, dir, RUNDIR_OTHER_MPI, NULL);
-    int fd = open(path, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0644);
+    int fd = open(path, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, CAIRN_FILE_MODE);
     cairn_close(&fd);
 }
 

@@ -42,7 +42,7 @@ static bool take_kill(const char *dir, uint32_t index)
     char path[CAIRN_PATH_BYTES];
 
     (void)cairn_rundir_numbered(path, dir, RUNDIR_KILLED, index, NULL);
-    int fd = open(path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0644);
+    int fd = open(path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, CAIRN_FILE_MODE);
     const bool is_taken = fd >= 0;
 
     cairn_close(&fd);

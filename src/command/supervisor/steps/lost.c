@@ -39,7 +39,7 @@ static bool note(const char *dir, const char *host)
     const bool is_new = cairn_strings_find(&known, host) == NULL;
 
     (void)cairn_rundir_path(path, dir, RUNDIR_LOST_HOSTS, NULL);
-    int fd = is_new ? open(path, O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC, 0644) : -1;
+    int fd = is_new ? open(path, O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC, CAIRN_FILE_MODE) : -1;
 
     (void)(fd >= 0 && dprintf(fd, "%s\n", host) > 0);
     cairn_close(&fd);

@@ -181,7 +181,7 @@ cairn_status cairn_catalogue_begin(const char *path, cairn_error *error)
 {
     static const char text[] = "{\"format\": \"" UNFINISHED "\"}\n";
 
-    return cairn_replace_file(path, text, sizeof text - 1, error);
+    return cairn_replace_user_file(path, text, sizeof text - 1, error);
 }
 
 cairn_status cairn_catalogue_write(const cairn_catalogue *c, const char *path, cairn_error *error)
@@ -223,7 +223,7 @@ cairn_status cairn_catalogue_write(const cairn_catalogue *c, const char *path, c
     if (text == NULL) {
         return cairn_fail(error, CAIRN_E_NOMEM, "%s: no memory to write it", path);
     }
-    status = cairn_replace_file(path, text, strlen(text), error);
+    status = cairn_replace_user_file(path, text, strlen(text), error);
     free(text);
     return status;
 }

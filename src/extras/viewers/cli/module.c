@@ -2,8 +2,23 @@
 #include "extras/viewers/cli/commands.h"
 #include "extras/viewers/export/page.h"
 #include "foundation/base/fail.h"
+#include "foundation/base/modes.h"
+#include "foundation/os/file.h"
 
 #include <errno.h>
+#include <fcntl.h>
+
+/* The page lies in DIR, so it has the mode of Cairn's own files. */
+static FILE *create_page(const char *path)
+{
+    int fd = open(path, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, CAIRN_FILE_MODE);
+    FILE *const page = fd >= 0 ? fdopen(fd, "w") : NULL;
+
+    if (page == NULL) {
+        cairn_close(&fd);
+    }
+    return page;
+}
 
 static cairn_status draw_deadlock(const char *dir, const char *run, const char *data, const char *path,
                                   cairn_error *error)
@@ -16,7 +31,7 @@ static cairn_status draw_deadlock(const char *dir, const char *run, const char *
         status = cairn_fail(error, CAIRN_E_NOMEM, "the trace");
     }
     if (status == CAIRN_OK) {
-        FILE *const page = fopen(path, "we");
+        FILE *const page = create_page(path);
 
         status = page == NULL ? CAIRN_OK : cairn_trace_draw_deadlock(&trace, &past, dir, data, page, error);
         const bool has_failed = page == NULL || ferror(page) != 0;

@@ -137,9 +137,13 @@ cairn_status cairn_rundir_check_requester(const char *dir, cairn_error *error)
 {
     uid_t owner = 0;
 
-    return geteuid() == 0 && find_owner(dir, &owner) && !is_outside_namespace(owner) && access(dir, W_OK) == 0
-               ? CAIRN_OK
-               : cairn_rundir_check_owner(dir, error);
+    if (geteuid() != 0 || !find_owner(dir, &owner) || is_outside_namespace(owner) || access(dir, W_OK) != 0) {
+        return cairn_rundir_check_owner(dir, error);
+    }
+    if (owner != 0) {
+        cairn_modes_share(true);
+    }
+    return CAIRN_OK;
 }
 
 bool cairn_rundir_is_same(const char *dir, const char *other)

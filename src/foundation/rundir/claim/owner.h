@@ -12,7 +12,8 @@
 /* CAIRN_E_ACCESS: the run in DIR is another user's, whom the message names. That also holds for
  * root, whose files would make the run unusable for its owner. A DIR without a run passes. */
 cairn_status cairn_rundir_check_owner(const char *dir, cairn_error *error);
-/* The same for a request that the run carries out itself, which root may make too. */
+/* The same for a request that the run carries out itself, which root may make too. The files
+ * that root creates from then on are not private, since the run must read them. */
 cairn_status cairn_rundir_check_requester(const char *dir, cairn_error *error);
 /* CAIRN_E_ACCESS: the modes do not let this user read the run's record. */
 cairn_status cairn_rundir_check_reader(const char *dir, cairn_error *error);
@@ -23,7 +24,7 @@ cairn_status cairn_rundir_name_owner(const char *path, cairn_error *error);
 /* Whether both paths lead to one DIR. */
 bool cairn_rundir_is_same(const char *dir, const char *other);
 
-/* Creates DIR, which only this user can write. Missing parents follow the umask, since they may be
+/* Creates DIR, with the mode of base/modes.h. Missing parents follow the umask, since they may be
  * meant for the runs of others too. DIR is not synced into its parent. */
 cairn_status cairn_rundir_make(const char *dir, cairn_error *error);
 

@@ -29,7 +29,7 @@ cairn_status cairn_run_request_write(const char *dir, const cairn_run_request *r
                    "cairn-wish 1 launch %" PRIu32 " snapshots %" PRIu32 " stop %d from %016" PRIx32 "%s",
                    request->launch, request->snapshots, stop, request->stacks, request->states ? STATES : "");
     (void)snprintf(line, sizeof line, "%-*s\n", CAIRN_RUN_REQUEST_BYTES - 1, text);
-    int fd = cairn_fs_create(path, O_WRONLY, 0644);
+    int fd = cairn_fs_create(path, O_WRONLY, CAIRN_FILE_MODE);
     if (fd < 0) {
         return cairn_fail_errno(error, errno, path, "open");
     }

@@ -49,7 +49,7 @@ void cairn_stack_reply_write(const char *dir, uint32_t rank, const cairn_stack_r
     file.reply = *reply;
     file.checksum = cairn_digest_of(&file.reply, sizeof file.reply);
     (void)cairn_rundir_numbered(path, dir, RUNDIR_STACK, rank, NULL);
-    int fd = open(path, O_WRONLY | O_CREAT | O_CLOEXEC, 0644);
+    int fd = open(path, O_WRONLY | O_CREAT | O_CLOEXEC, CAIRN_FILE_MODE);
     if (fd >= 0) {
         (void)!cairn_write_at(fd, &file, sizeof file, 0, path, NULL);
     }

@@ -47,7 +47,7 @@ static void add_address(const char *job, const struct sockaddr *address)
     const cairn_host_address own = cairn_host_address_of(&ip);
 
     if (access(address_path(path, job, &own.host), F_OK) != 0) {
-        int fd = cairn_fs_create(path, O_WRONLY, 0644);
+        int fd = cairn_fs_create(path, O_WRONLY, CAIRN_FILE_MODE);
 
         cairn_close(&fd);
     }

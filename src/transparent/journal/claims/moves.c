@@ -31,7 +31,7 @@ int jn_note_move(const cairn_journal *journal, const char *from, const char *to,
     if (sharing == NULL || sharing->is_alone || stays_in_directory) {
         return 0;
     }
-    (void)mkdir(cairn_path_join(directory, sharing->claims, MOVES), 0777);
+    (void)mkdir(cairn_path_join(directory, sharing->claims, MOVES), 0700);
     (void)cairn_path_format(path, NULL, "%s/%016" PRIx64, directory, jn_claim_key(&sharing->board, to, length));
     int fd = open(path, O_WRONLY | O_CREAT | O_NOFOLLOW | O_CLOEXEC, 0600);
     const int failure = fd >= 0 && cairn_write_all(fd, to, length) ? 0 : errno;

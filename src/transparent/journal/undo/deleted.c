@@ -38,7 +38,7 @@ static cairn_status make_anew(jn_undo *u, const char *path, uint64_t size)
 {
     const jn_files *files = &u->journal->disk.files;
     char parent[CAIRN_PATH_BYTES];
-    const cairn_status status = cairn_make_directories(cairn_path_parent(parent, path), u->error);
+    const cairn_status status = cairn_make_user_directories(cairn_path_parent(parent, path), u->error);
 
     if (status != CAIRN_OK) {
         return status;

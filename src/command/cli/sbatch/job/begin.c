@@ -25,6 +25,7 @@
 #include "foundation/os/shell.h"
 #include "foundation/rundir/claim/contents.h"
 #include "foundation/rundir/claim/owner.h"
+#include "foundation/rundir/claim/privacy.h"
 #include "foundation/rundir/state.h"
 #include "protocols/snapshot/store/store.h"
 
@@ -89,6 +90,7 @@ cairn_status job_enter_dir(job *j, cairn_error *error)
 {
     char path[CAIRN_PATH_BYTES];
 
+    cairn_privacy_choose(cairn_strings_find(&j->submission.options, "share") != NULL);
     choose_dir(j);
     const cairn_status reading = FIELDS_READ(j->dir, &j->state, error);
 

@@ -205,7 +205,7 @@ static int run_command(const scale_options *o, const command *c)
     if (make_dir(c->dir, path, &error) != CAIRN_OK) {
         return cairn_cli_fail("scale", &error);
     }
-    int output = open(path, O_RDWR | O_CREAT | O_TRUNC | O_CLOEXEC, 0644);
+    int output = open(path, O_RDWR | O_CREAT | O_TRUNC | O_CLOEXEC, CAIRN_FILE_MODE);
     if (output < 0) {
         (void)cairn_fail_errno(&error, errno, path, "cannot be written");
         return cairn_cli_fail("scale", &error);
