@@ -52,8 +52,17 @@ def _finish(process, given=None):
     return output.decode()
 
 
+def _is_held():
+    """Returns whether this thread has an open hold, or was forked within one that is still open."""
+    for holder in getattr(_this_thread, "holders", ()):
+        with contextlib.suppress(OSError):
+            os.kill(holder.pid, 0)
+            return True
+    return False
+
+
 def _request(name, wait):
-    if wait and getattr(_this_thread, "holds", 0) > 0:
+    if wait and _is_held():
         raise Error("%s() would wait for the hold() around it; give wait=False" % name)
     return _finish(_start(name) if wait else _start(name, "--timeout", "0"))
 
@@ -91,13 +100,15 @@ def hold():
     if not active():
         yield
         return
+    nested = ["--nested"] if _is_held() else []
     # A line ends the hold, because forked children may keep the pipe open.
-    holder = _start("--hold", "/bin/sh", "-c", "echo; read -r line")
+    holder = _start("--hold", *nested, "/bin/sh", "-c", "echo; read -r line")
     if not holder.stdout.readline():
         _finish(holder)
-    _this_thread.holds = getattr(_this_thread, "holds", 0) + 1
+    holders = vars(_this_thread).setdefault("holders", [])
+    holders.append(holder)
     try:
         yield
     finally:
-        _this_thread.holds -= 1
+        holders.remove(holder)
         _finish(holder, b"\n")

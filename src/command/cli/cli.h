@@ -16,8 +16,9 @@ int cairn_cli_qsub(int argc, char **argv);
 int cairn_cli_slurm_job(int argc, char **argv); /* not in the help */
 int cairn_cli_status(int argc, char **argv);
 int cairn_cli_snapshot(int argc, char **argv);
-/* Within a job: waits for a snapshot of it, or for its failure, and prints nothing. */
-void cairn_cli_snapshot_quietly(void);
+/* Within a job: asks for a snapshot of it, waits for up to `timeout` seconds, and prints nothing.
+ * Returns true if that time has passed, or if a hold has prevented the snapshot. */
+bool cairn_cli_snapshot_is_put_off(double timeout);
 int cairn_cli_rehearse(int argc, char **argv);
 int cairn_cli_check(int argc, char **argv);
 int cairn_cli_report(int argc, char **argv);

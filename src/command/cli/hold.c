@@ -14,7 +14,13 @@
 #define EXIT_NOT_EXECUTABLE 126
 #define EXIT_NOT_FOUND      127
 
+typedef struct hold_settings {
+    bool is_nested;
+} hold_settings;
+
 static const cairn_usage_row rows[] = {
+    USAGE_BOOL("nested", 0, hold_settings, is_nested,
+               "begin at once, because another process has an open hold that needs this one"),
     USAGE_HELP('h'),
     USAGE_END,
 };
@@ -36,9 +42,10 @@ static const cairn_usage_entry examples[] = {
 const cairn_usage cairn_hold_usage = {
     .name = "hold",
     .summary = "within a job: keep snapshots away from a command",
-    .synopsis = "cairn hold COMMAND [ARGS]",
+    .synopsis = "cairn hold [OPTIONS] COMMAND [ARGS]",
     .about = "Run COMMAND, and take no snapshot of the job until it has ended. A stop waits for it, but only for the "
-             "grace period. Outside a job, COMMAND just runs.\n"
+             "grace period. If a snapshot or a stop is due, COMMAND waits for that first. Outside a job, COMMAND just "
+             "runs.\n"
              "If you have a program named hold, `cairn hold` runs that. `cairn --hold` always means this command.",
     .rows = rows,
     .statuses = statuses,
@@ -86,9 +93,25 @@ static int run(const char *const *words)
     return status >= 0 ? status : CAIRN_EXIT_FAILURE;
 }
 
+/* The job gives up a snapshot that holds put off for long, so a waiting hold asks for it anew.
+ * Returns 0 or an errno. */
+static int begin_hold(cairn_hold_turn turn)
+{
+    int64_t wait_ms = 0;
+    int failure = cairn_inside_hold(turn, &wait_ms);
+
+    while (failure == EAGAIN) {
+        const bool is_put_off = cairn_cli_snapshot_is_put_off((double)wait_ms / 1000);
+
+        failure = cairn_inside_hold(is_put_off ? CAIRN_HOLD_WAITING : CAIRN_HOLD_SERVED, &wait_ms);
+    }
+    return failure;
+}
+
 int cairn_cli_hold(int argc, char **argv)
 {
-    const int status = cairn_cli_parse(&cairn_hold_usage, argc, argv, NULL);
+    hold_settings settings = {0};
+    const int status = cairn_cli_parse(&cairn_hold_usage, argc, argv, &settings);
 
     if (status >= 0) {
         return status;
@@ -96,12 +119,8 @@ int cairn_cli_hold(int argc, char **argv)
     if (optind == argc) {
         return cairn_cli_usage_error("hold", "the command is missing");
     }
-    int failure = cairn_inside_hold(true);
+    const int failure = begin_hold(settings.is_nested ? CAIRN_HOLD_NESTED : CAIRN_HOLD_NEW);
 
-    if (failure == EAGAIN) { /* or a loop of holds would never be saved */
-        cairn_cli_snapshot_quietly();
-        failure = cairn_inside_hold(false);
-    }
     if (failure != 0) {
         fprintf(stderr, "cairn: hold: cannot keep snapshots away: %s\n", strerror(failure));
         return CAIRN_EXIT_FAILURE;

@@ -10,7 +10,7 @@
 static struct {
     bool (*run_dir)(char *path);
     uint32_t (*resumes)(void);
-    int (*hold)(bool yields);
+    int (*hold)(cairn_hold_turn turn, int64_t *wait_ms);
     bool (*is_held)(void);
     void (*defer)(void);
     void (*allow)(void);
@@ -33,9 +33,9 @@ unsigned cairn_inside_resumes(void)
     return cairn_is_inside() ? agent.resumes() : 0;
 }
 
-int cairn_inside_hold(bool yields)
+int cairn_inside_hold(cairn_hold_turn turn, int64_t *wait_ms)
 {
-    return cairn_is_inside() ? agent.hold(yields) : 0;
+    return cairn_is_inside() ? agent.hold(turn, wait_ms) : 0;
 }
 
 char *cairn_inside_begin(const char *operand)

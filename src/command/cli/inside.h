@@ -7,15 +7,16 @@
 #define CAIRN_CLI_INSIDE_H
 
 #include "foundation/os/path.h"
+#include "transparent/image/hold_gate.h"
 
 #define CLI_INSIDE_HELP "Within a job, DIR is that job's by default."
 
 bool cairn_is_inside(void);
 /* How often the job has been restored; 0 outside a job. */
 unsigned cairn_inside_resumes(void);
-/* Keeps snapshots away until this process ends. Returns 0 or an errno. EAGAIN, only if it
- * `yields`: a snapshot is overdue because of an earlier hold. */
-int cairn_inside_hold(bool yields);
+/* Keeps snapshots away until this process ends. Returns 0 or an errno. EAGAIN: a snapshot is due,
+ * for which the caller is to wait for up to *wait_ms. */
+int cairn_inside_hold(cairn_hold_turn turn, int64_t *wait_ms);
 
 /* Returns DIR if the operand means the job of this process, as "" does, or NULL without CAIRN_DIR.
  * Snapshots then wait for cairn_inside_sleep or cairn_inside_end, and a restore may change the

@@ -12,6 +12,7 @@
 #include "foundation/rundir/requests/snapshot_request.h"
 #include "foundation/rundir/state.h"
 #include "foundation/rundir/steps/step.h"
+#include "transparent/image/tree.h"
 
 #include <float.h>
 #include <inttypes.h>
@@ -68,6 +69,7 @@ const cairn_usage cairn_snapshot_usage = {
 static volatile sig_atomic_t caught; /* the reply's file is removed before the signal takes effect */
 
 static bool is_quiet;
+static bool is_put_off; /* the request has failed for a hold, or for lack of time */
 
 static void catch_signal(int number)
 {
@@ -76,6 +78,7 @@ static void catch_signal(int number)
 
 static int fail(const char *dir, int exit_status, const char *text)
 {
+    is_put_off = exit_status == CAIRN_EXIT_AGAIN || strstr(text, CAIRN_TREE_HELD) != NULL;
     if (!is_quiet) {
         (void)fprintf(stderr, "cairn: snapshot: %s: %s\n", dir, text);
     }
@@ -258,15 +261,17 @@ static int take_snapshot(const char *dir, double timeout)
     return status;
 }
 
-void cairn_cli_snapshot_quietly(void)
+bool cairn_cli_snapshot_is_put_off(double timeout)
 {
     const char *const dir = cairn_inside_begin("");
 
     is_quiet = true;
+    is_put_off = false;
     if (dir != NULL) {
-        (void)take_snapshot(dir, TIMEOUT_SECONDS);
+        (void)take_snapshot(dir, timeout);
     }
     cairn_inside_end();
+    return is_put_off;
 }
 
 int cairn_cli_snapshot(int argc, char **argv)

@@ -78,6 +78,8 @@ CAIRN_MUST_CHECK cairn_status cairn_protect_captured(cairn_process *process, con
 /* For the functions of a capturer that run in the job's thread: whether the job is known to stop
  * once a snapshot is committed. */
 bool cairn_captured_is_last(const cairn_process *process);
+/* For the same functions: the newest committed snapshot, or 0. */
+uint64_t cairn_captured_newest(const cairn_process *process);
 
 /* Whether an attempt is under way or about to begin, which this rank has not recorded. The caller
  * holds the gate. */

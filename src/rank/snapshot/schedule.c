@@ -156,6 +156,9 @@ void cairn_snapshot_ended(cairn_process *p, bool committed, bool failed, uint64_
     }
     cairn_requested_ended(p, attempt, shared, committed, failed);
     own->next_snapshot = shared ? next_in_dir(p, committed, now) : own->next_snapshot;
+    if (refused.kind == REFUSAL_HELD && shared) { /* the hold may end long before the next interval does */
+        own->next_snapshot = fmin(own->next_snapshot, now + CAIRN_INTERVAL_SHORTEST);
+    }
     cairn_levels_ended(p, attempt);
     own->failures = failed ? own->failures + 1 : 0;
     if (failed && !shared && own->interval >= 0.0 && refused.kind == REFUSAL_NONE) {

@@ -140,7 +140,8 @@ static cairn_status stop_program(companion *c, uint64_t attempt, cairn_error *er
     }
     connections_before_stop(c);
     const cairn_status stopped = cairn_tree_stop(c->program.tree, error);
-    const cairn_status status = cairn_tree_note_attempt(c->program.tree, stopped, error);
+    const cairn_tree_attempt facts = {cairn_captured_newest(c->process), cairn_captured_is_last(c->process)};
+    const cairn_status status = cairn_tree_note_attempt(c->program.tree, facts, stopped, error);
 
     c->is_stopped_for_it = status == CAIRN_OK;
     if (status == CAIRN_OK) {

@@ -9,6 +9,7 @@
 #include "foundation/base/clock_gaps.h"
 #include "transparent/image/addresses.h"
 #include "transparent/image/connects.h"
+#include "transparent/image/hold_gate.h"
 #include "transparent/image/ipc/table.h"
 #include "transparent/image/output_gate.h"
 #include "transparent/image/pause.h"
@@ -223,6 +224,7 @@ typedef struct cairn_tree_control {
     _Atomic int32_t owes_snapshot;      /* cairn_tree_note_attempt */
     _Atomic int32_t awaits_refusal;     /* cairn_agent_await_refusal, until the next attempt */
     cairn_tethers tethers;
+    cairn_hold_gate hold_gate;
 } cairn_tree_control;
 
 /* The part of it that every agent has mapped. */

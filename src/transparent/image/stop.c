@@ -484,9 +484,15 @@ static cairn_status check_hold(const cairn_tree *tree, cairn_error *error)
     return cairn_tree_fail(error, CAIRN_E_BUSY, lock.l_pid, CAIRN_TREE_HELD " until its command ends");
 }
 
-cairn_status cairn_tree_note_attempt(cairn_tree *tree, cairn_status status, cairn_error *error)
+cairn_status cairn_tree_note_attempt(cairn_tree *tree, cairn_tree_attempt attempt, cairn_status status,
+                                     cairn_error *error)
 {
-    tree->control->owes_snapshot = status == CAIRN_E_BUSY;
+    if (attempt.newest != tree->newest_snapshot) {
+        tree->newest_snapshot = attempt.newest;
+        cairn_hold_gate_reset(&tree->control->hold_gate);
+    }
+    /* A hold in a held step is nested. A stop may have met the hold of another rank. */
+    tree->control->owes_snapshot = !tree->is_held && (status == CAIRN_E_BUSY || attempt.is_last);
     if (atomic_exchange(&tree->control->awaits_refusal, 0) != 0 && status == CAIRN_E_BUSY) {
         error->status = CAIRN_E_STATE;
         return CAIRN_E_STATE;

@@ -128,10 +128,17 @@ bool cairn_tree_is_foreign(const cairn_byte_source *image, uint64_t bytes);
 cairn_status cairn_tree_stop(cairn_tree *tree, cairn_error *error);
 /* It is part of the error if `cairn hold` prevents a stop. */
 #define CAIRN_TREE_HELD "keeps snapshots away"
+
+typedef struct cairn_tree_attempt {
+    uint64_t newest; /* committed snapshot; 0: none */
+    bool is_last;    /* the job is to stop */
+} cairn_tree_attempt;
+
 /* Follows the stop for a snapshot, and returns its status. If `cairn hold` has made that fail with
- * CAIRN_E_BUSY, the next hold waits for a snapshot. If the held command itself waits for this
- * attempt, no later one can succeed, so the status becomes CAIRN_E_STATE. */
-cairn_status cairn_tree_note_attempt(cairn_tree *tree, cairn_status status, cairn_error *error);
+ * CAIRN_E_BUSY, or the job is to stop, new holds wait (hold_gate.h). If the held command itself
+ * waits for this attempt, no later one can succeed, so the status becomes CAIRN_E_STATE. */
+cairn_status cairn_tree_note_attempt(cairn_tree *tree, cairn_tree_attempt attempt, cairn_status status,
+                                     cairn_error *error);
 
 /* The image of a stopped tree. Only its metadata is in memory. Any thread may read or free it, also
  * while the tree is resumed or freed, and afterwards. */

@@ -59,6 +59,7 @@ struct cairn_tree {
     cairn_pack first_cpu; /* the section CPU of the image that it was restored from */
     uint64_t loader;      /* where its restored processes have the loader; 0: there are none */
     bool translates_ids, is_held;
+    uint64_t newest_snapshot; /* at the last attempt */
     bool knows_bare_obstacle;
     const char *bare_obstacle; /* why none of its bare processes can be saved, or NULL */
 

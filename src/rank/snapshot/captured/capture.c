@@ -35,6 +35,11 @@ bool cairn_captured_is_last(const cairn_process *p)
     return p->checkpoint->stop_heard_at > 0.0;
 }
 
+uint64_t cairn_captured_newest(const cairn_process *p)
+{
+    return p->checkpoint->stats.last;
+}
+
 bool cairn_captured_is_awaited(const cairn_process *p)
 {
     const cl *const core = p->checkpoint->core;

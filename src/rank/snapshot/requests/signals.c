@@ -27,10 +27,15 @@ void cairn_divert_stop(atomic_bool *flag)
     atomic_store(&diverted, flag);
 }
 
+/* Once the job is to stop, its last snapshot serves the request. Any other would let the program go
+ * on, perhaps into a hold. */
 static void request_snapshot(cairn_process *p, const char *why)
 {
     checkpoint *own = p->checkpoint;
 
+    if (own->stop_requested) {
+        return;
+    }
     if (p->self != COORDINATOR) {
         cairn_snapshot_requested(p, why);
     } else if (own->can_snapshot && !p->finishing) {
@@ -68,13 +73,13 @@ static void obey_requests(cairn_process *p, double now)
     atomic_bool *flag = atomic_load(&diverted);
     const cairn_run_request request = *cairn_beat_request();
 
-    if (p->self == COORDINATOR && cairn_requested_is_due(p, request.snapshots, now)) {
-        request_snapshot(p, "the supervisor has requested it");
-    }
     if (request.stop && flag != NULL) {
         atomic_store(flag, true);
     } else if (p->self == cairn_coordinator(p)) {
         obey_stop(p, &request);
+    }
+    if (p->self == COORDINATOR && cairn_requested_is_due(p, request.snapshots, now)) {
+        request_snapshot(p, "the supervisor has requested it");
     }
 }
 

@@ -6,6 +6,8 @@
 #ifndef CAIRN_IMAGE_AGENT_AGENT_H
 #define CAIRN_IMAGE_AGENT_AGENT_H
 
+#include "transparent/image/hold_gate.h"
+
 #include <signal.h>
 #include <stdbool.h>
 #include <stdint.h>
@@ -67,9 +69,9 @@ pid_t cairn_agent_pid(void);
 bool cairn_agent_run_dir(char *path);
 /* How often the tree has been restored, also before this process began. */
 uint32_t cairn_agent_resumes(void);
-/* Keeps the tree from being stopped until this process ends. Returns 0 or an errno. EAGAIN, only
- * if it `yields`: an earlier hold has put off a snapshot, which could be taken now. */
-int cairn_agent_hold(bool yields);
+/* Keeps the tree from being stopped until this process ends. Returns 0 or an errno. EAGAIN: a
+ * snapshot is due, for which the caller is to wait for up to *wait_ms. */
+int cairn_agent_hold(cairn_hold_turn turn, int64_t *wait_ms);
 /* Whether an ancestor of this process has done that. */
 bool cairn_agent_is_held(void);
 /* Precedes a request for a snapshot. If this process is held, the refusal then comes at once. */

@@ -1,7 +1,8 @@
 /* What a `cairn` command within a job asks of its agent.
  *
  * A hold is a read lock on the control block, which the owner tests before and after it stops the
- * tree (image/stop.c). The kernel releases it however the holder ends. */
+ * tree (image/stop.c). The kernel releases it however the holder ends. Each hold locks the byte at
+ * its number, so that older ones can be told from newer ones (image/hold_gate.h). */
 #include "transparent/image/agent/parts.h"
 #include "transparent/image/agent/run_dir.h"
 #include "transparent/image/container/holder.h"
@@ -27,19 +28,51 @@ uint32_t cairn_agent_resumes(void)
     return cairn_self.control->resumes;
 }
 
-static long take_lock(long fd, bool yields)
+/* The kernel names any lock in a range, so the range is narrowed until it has none. */
+static uint32_t oldest_hold(long fd)
 {
-    struct flock other = {.l_type = F_WRLCK, .l_whence = SEEK_SET};
-    const struct flock lock = {.l_type = F_RDLCK, .l_whence = SEEK_SET};
+    uint32_t oldest = CAIRN_HOLD_NONE;
 
-    if (yields && cairn_self.control->owes_snapshot && CAIRN_SYSTEM_CALL(SYS_fcntl, fd, F_GETLK, &other) == 0 &&
-        other.l_type == F_UNLCK) {
+    while (oldest > 0) {
+        struct flock other = {.l_type = F_WRLCK, .l_whence = SEEK_SET, .l_len = oldest};
+
+        if (CAIRN_SYSTEM_CALL(SYS_fcntl, fd, F_GETLK, &other) != 0 || other.l_type == F_UNLCK) {
+            break;
+        }
+        oldest = (uint32_t)other.l_start;
+    }
+    return oldest;
+}
+
+/* In milliseconds. */
+static int64_t time_to_wait(long fd, cairn_hold_turn turn)
+{
+    cairn_hold_gate *const gate = &cairn_self.control->hold_gate;
+    struct timespec now = {0};
+
+    if (turn == CAIRN_HOLD_SERVED) {
+        cairn_hold_gate_reset(gate);
+    }
+    if (turn != CAIRN_HOLD_WAITING && (turn != CAIRN_HOLD_NEW || !cairn_self.control->owes_snapshot)) {
+        return 0;
+    }
+    (void)CAIRN_SYSTEM_CALL(SYS_clock_gettime, CLOCK_MONOTONIC, &now);
+    return cairn_hold_gate_wait(gate, oldest_hold(fd), (now.tv_sec * 1000) + (now.tv_nsec / 1000000));
+}
+
+static long take_lock(long fd, cairn_hold_turn turn, int64_t *wait_ms)
+{
+    *wait_ms = time_to_wait(fd, turn);
+    if (*wait_ms > 0) {
         return -EAGAIN;
     }
+    const struct flock lock = {
+        .l_type = F_RDLCK, .l_whence = SEEK_SET, .l_start = cairn_self.control->hold_gate.holds++, .l_len = 1};
+
     return CAIRN_SYSTEM_CALL(SYS_fcntl, fd, F_SETLK, &lock);
 }
 
-int cairn_agent_hold(bool yields)
+int cairn_agent_hold(cairn_hold_turn turn, int64_t *wait_ms)
 {
     cairn_agent_defer(); /* no image may have the descriptor */
     long fd = cairn_agent_open_control(find_ancestor(" (" CAIRN_KEEPER_NAME ") "));
@@ -47,7 +80,7 @@ int cairn_agent_hold(bool yields)
     if (fd < 0) { /* a container's user namespace hides the keeper's files */
         fd = cairn_agent_open_control(cairn_holder_at("/proc/self/ns/mnt"));
     }
-    const long result = fd < 0 ? fd : take_lock(fd, yields);
+    const long result = fd < 0 ? fd : take_lock(fd, cairn_agent_is_held() ? CAIRN_HOLD_NESTED : turn, wait_ms);
 
     if (result == 0) {
         (void)CAIRN_SYSTEM_CALL(SYS_prctl, PR_SET_NAME, HOLDER_NAME);
