@@ -90,6 +90,9 @@ static void auto_keeps_its_bounds(void)
     CU_ASSERT(choose(0.1, 0, 0, 0).seconds == 30.0 && choose(0.1, 0, 0, 0).bound == CAIRN_INTERVAL_BY_SHORTEST);
     CU_ASSERT_EQUAL(choose(9, 0, 0, 0).bound, CAIRN_INTERVAL_BY_SHARE);
     NEAR(choose(9, 0, 0, 0).seconds, 1791.0, 1e-9);
+    CU_ASSERT(choose(30, 0, 0, 0).seconds == 3540.0 && choose(30, 0, 0, 0).bound == CAIRN_INTERVAL_BY_RISK);
+    NEAR(choose(300, 0, 0, 0).seconds, 5700.0, 1e-9);
+    CU_ASSERT_EQUAL(choose(100, 0, 160000, 2).seconds, 3400.0); /* the optimum for these failures is longer */
     /* A run that does not fail is trusted more as it ages, up to a day. */
     NEAR(choose(0.1, 0, 36000, 0).seconds, cairn_interval_daly(0.1, 36000), 1e-12);
     NEAR(choose(2, 0, 1e7, 0).seconds, cairn_interval_daly(2, 86400), 1e-12);
@@ -97,8 +100,12 @@ static void auto_keeps_its_bounds(void)
     for (double cost = 1e-4; cost < 1e5; cost *= 1.7) {
         for (double age = 1e-2; age < 1e9; age *= 3.1) {
             const double interval = choose(cost, 0, age, 1).seconds;
+            const double share = cost / (interval + cost);
+            const double at_risk = interval + (2.0 * cost);
 
-            CU_ASSERT_TRUE(cost / (interval + cost) <= 0.005 + 1e-12 && interval >= 30.0);
+            CU_ASSERT_TRUE(interval >= 30.0 && share <= 0.05 + 1e-12);
+            CU_ASSERT_TRUE(at_risk <= 3600.0 + 1e-9 || share >= 0.05 - 1e-12);
+            CU_ASSERT_TRUE(share <= 0.005 + 1e-12 || at_risk >= 3600.0 - 1e-9);
         }
     }
 }
@@ -108,7 +115,7 @@ static void known_failures_give_the_optimum(void)
     NEAR(choose(300, 3600, 0, 0).seconds, cairn_interval_daly(300, 3600), 1e-12);
     NEAR(choose(300, 0, 7200, 2).seconds, cairn_interval_daly(300, 3600), 1e-12);
     NEAR(choose(300, 1e6, 7200, 2).seconds, cairn_interval_daly(300, 3600), 1e-12);
-    NEAR(choose(300, 0, 1e6, 2).seconds, 59700.0, 1e-9); /* they are rarer than a day */
+    NEAR(choose(300, 0, 1e6, 2).seconds, 5700.0, 1e-9); /* they are rarer than a day */
     CU_ASSERT_EQUAL(choose(10, 1e12, 0, 0).seconds, 86400.0);
     CU_ASSERT_EQUAL(choose(1e-3, 2, 0, 0).seconds, 2.0);
     /* A job that fails regularly gets a snapshot in between, if one fits. */

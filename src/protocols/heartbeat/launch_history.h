@@ -49,7 +49,8 @@ typedef enum beat_reason {
     BEAT_REASON_SHORTEST, /* that optimum is below the shortest interval */
     BEAT_REASON_SHARE,    /* at that optimum, snapshots would take too much of the job's time */
     BEAT_REASON_RETRY,    /* the last attempt has failed */
-    BEAT_REASON_REST      /* the job computes for as long as the last snapshot has held it up */
+    BEAT_REASON_REST,     /* the job computes for as long as the last snapshot has held it up */
+    BEAT_REASON_RISK      /* a longer interval would put too much work at risk */
 } beat_reason;
 
 typedef struct beat_schedule {

@@ -44,7 +44,7 @@ double cairn_interval_floor(double cost, double share)
     return cost * (1.0 - share) / share;
 }
 
-cairn_interval_choice cairn_interval_choose(const cairn_interval_facts *facts)
+static cairn_interval_choice choose_by_cost(const cairn_interval_facts *facts)
 {
     const bool is_given = facts->mtbf > 0.0;
     const double most = is_given ? facts->mtbf : CAIRN_MTBF_MAX;
@@ -60,6 +60,21 @@ cairn_interval_choice cairn_interval_choose(const cairn_interval_facts *facts)
     }
     return optimum > shortest ? (cairn_interval_choice){optimum, mtbf, CAIRN_INTERVAL_BY_OPTIMUM}
                               : (cairn_interval_choice){shortest, mtbf, CAIRN_INTERVAL_BY_SHORTEST};
+}
+
+cairn_interval_choice cairn_interval_choose(const cairn_interval_facts *facts)
+{
+    const cairn_interval_choice choice = choose_by_cost(facts);
+    const double safe = CAIRN_INTERVAL_AT_RISK - (2.0 * sane(facts->cost));
+    const double affordable = cairn_interval_floor(facts->cost, CAIRN_INTERVAL_SHARE_MAX);
+
+    if (facts->mtbf > 0.0 || choice.seconds <= fmax(safe, affordable)) {
+        return choice;
+    }
+    if (affordable > safe) {
+        return (cairn_interval_choice){affordable, choice.mtbf, CAIRN_INTERVAL_BY_SHARE};
+    }
+    return (cairn_interval_choice){safe, choice.mtbf, CAIRN_INTERVAL_BY_RISK};
 }
 
 /* ---------------------------------------------------------------- as text */

@@ -22,9 +22,11 @@ double cairn_interval_daly(double cost, double mtbf);
  * share <= 0: INFINITY (if they cost anything); share >= 1: 0. */
 double cairn_interval_floor(double cost, double share);
 
-#define CAIRN_INTERVAL_SHORTEST 30.0    /* seconds */
-#define CAIRN_INTERVAL_SHARE    0.005   /* of the time: half of the 1 % that a whole job may lose */
-#define CAIRN_MTBF_MAX          86400.0 /* the most that is inferred from a run's experience */
+#define CAIRN_INTERVAL_SHORTEST  30.0    /* seconds */
+#define CAIRN_INTERVAL_SHARE     0.005   /* of the time: half of the 1 % that a whole job may lose */
+#define CAIRN_INTERVAL_AT_RISK   3600.0  /* the seconds of work that a failure may cost, */
+#define CAIRN_INTERVAL_SHARE_MAX 0.05    /* unless snapshots would then take more of the time than this */
+#define CAIRN_MTBF_MAX           86400.0 /* the most that is inferred from a run's experience */
 
 typedef struct cairn_interval_facts {
     double cost;
@@ -36,7 +38,8 @@ typedef struct cairn_interval_facts {
 typedef enum cairn_interval_bound {
     CAIRN_INTERVAL_BY_OPTIMUM,
     CAIRN_INTERVAL_BY_SHORTEST,
-    CAIRN_INTERVAL_BY_SHARE
+    CAIRN_INTERVAL_BY_SHARE,
+    CAIRN_INTERVAL_BY_RISK
 } cairn_interval_bound;
 
 typedef struct cairn_interval_choice {
@@ -50,7 +53,10 @@ typedef struct cairn_interval_choice {
  *
  * Unless it is given, the mtbf is the run's time divided by its failures. A run that has had none
  * has shown no more than its age. The rate of failures is known once it is given, or two have been
- * seen. Until then the optimum is a guess, and snapshots take at most CAIRN_INTERVAL_SHARE. */
+ * seen. Until then the optimum is a guess, and snapshots take at most CAIRN_INTERVAL_SHARE.
+ *
+ * Without a given mtbf, CAIRN_INTERVAL_AT_RISK limits all that. The work at risk reaches from one
+ * snapshot's begin to the end of the next, so it is the interval and twice the cost. */
 cairn_interval_choice cairn_interval_choose(const cairn_interval_facts *facts);
 
 /* What CAIRN_INTERVAL and --interval say: seconds, "auto" or "off" for snapshots in DIR. Or a list

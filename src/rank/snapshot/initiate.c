@@ -100,7 +100,8 @@ static beat_reason reason_for(const checkpoint *own, double due)
 {
     static const beat_reason of_bound[] = {[CAIRN_INTERVAL_BY_OPTIMUM] = BEAT_REASON_OPTIMUM,
                                            [CAIRN_INTERVAL_BY_SHORTEST] = BEAT_REASON_SHORTEST,
-                                           [CAIRN_INTERVAL_BY_SHARE] = BEAT_REASON_SHARE};
+                                           [CAIRN_INTERVAL_BY_SHARE] = BEAT_REASON_SHARE,
+                                           [CAIRN_INTERVAL_BY_RISK] = BEAT_REASON_RISK};
 
     if (due <= 0.0) {
         return BEAT_REASON_OFF;

@@ -155,7 +155,7 @@ static void note_suspension(cairn_process *p, double now)
 }
 
 /* The lesser of two measurements counts, since a file system that has stalled once would otherwise
- * leave the job without a snapshot for 200 times as long. */
+ * leave the job without a snapshot for up to 200 times as long. */
 double cairn_pace_committed(cairn_process *p, const cut *c)
 {
     pace *own = &p->checkpoint->pace;

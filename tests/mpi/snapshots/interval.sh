@@ -30,8 +30,9 @@ stop() {
     expect_code 85 "$what"
     [ $# -eq 0 ] || expect_text "$err" "grace period $1 s" "$what"
 }
+# slow_down_snapshots [SECONDS]
 slow_down_snapshots() {
-    sed -i '/"event":"snapshot"/s/"duration":[^,}]*/"duration":600/' "$dir/log/events.jsonl"
+    sed -i '/"event":"snapshot"/s/"duration":[^,}]*/"duration":'"${1:-600}"/ "$dir/log/events.jsonl"
 }
 
 start "a small job has the shortest interval" -n 2 -- "${job[@]}"
@@ -40,13 +41,18 @@ stop 30
 
 slow_down_snapshots
 start "a resume knows the measured cost" -n 2 -- "${job[@]}"
-expect_plan "$dir" 'a cost of 10 min.*share' 'cost == 600 && interval == 120000 && seconds > 119000'
+expect_plan "$dir" 'a cost of 10 min.*share' 'cost == 600 && interval == 12000 && seconds > 11000'
 stop 1830
 
 slow_down_snapshots
 start "so does a list of levels without shared" -n 2 --interval local=2d --local "$room" -- "${job[@]}"
-expect_plan "$dir" share 'interval == 120000'
+expect_plan "$dir" share 'interval == 12000'
 stop 1830
+
+slow_down_snapshots 60
+start "at most an hour of work is at risk" -n 2 -- "${job[@]}"
+expect_plan "$dir" 'an hour of work' 'cost == 60 && interval == 3540'
+stop
 
 start "options that are given hold" -n 2 --interval 30 --grace 777 -- "${job[@]}"
 expect_plan "$dir" 'as --interval says' 'interval == 30'

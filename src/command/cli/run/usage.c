@@ -76,8 +76,8 @@ static const cairn_usage_row rows[] = {
     STRING("local", local, "PATH", USAGE_DIRECTORY,
            "absolute path of a directory on each host, such as /dev/shm or a local disk, for `--interval local=TIME`"),
     TIME("mtbf", mtbf, 1e-3, 1e12,
-         "mean time between failures of the whole job. The default interval is then the optimum for it, even if "
-         "snapshots take more than 0.5 % of the time. It is at least 30 s, unless TIME is shorter"),
+         "mean time between failures of the whole job. The default interval is then the optimum for it, whatever "
+         "that costs or puts at risk. It is at least 30 s, unless TIME is shorter"),
     INTEGER("keep", keep, "K", 1, 1e6, "number of snapshots to keep (default 2)"),
     WORD("files", files, "MODE", "auto rank host",
          "store a snapshot in one file for each `rank`, or for each `host`. The default, `auto`, chooses `host` above "

@@ -59,6 +59,10 @@ static const char *explain(char *text, size_t capacity, const launch_history *hi
     case BEAT_REASON_SHARE:
         (void)snprintf(text, capacity, "every %s, so that %s of %s is a small share of the time", period, a_cost, cost);
         return text;
+    case BEAT_REASON_RISK:
+        (void)snprintf(text, capacity, "every %s, so that at most an hour of work is at risk, at %s of %s", period,
+                       a_cost, cost);
+        return text;
     case BEAT_REASON_RETRY:
         return "the last attempt has failed";
     case BEAT_REASON_REST:
