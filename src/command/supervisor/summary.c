@@ -245,7 +245,7 @@ void cairn_summary_stopped(const cairn_run *run, const cairn_shutdown *shutdown,
         unsaved.text = failure;
         cairn_console_event(run->console, &unsaved, "%s while the job was stopping", unsaved.text);
     }
-    if (!shutdown->is_saved || unsaved.text != NULL) {
+    if ((!shutdown->is_saved && !shutdown->is_unrestored) || unsaved.text != NULL) {
         describe_loss(loss, sizeof loss, run, snapshot, unsaved.text);
     }
     if (loss[0] != '\0') {

@@ -267,18 +267,22 @@ static bool add_default(cairn_child *child, int target, int source)
 
 /* Reads the pipe, if any, to its end, and waits until the child can be reaped. Returns an errno,
  * or 0. */
-static int collect(const char *name, pid_t pid, int fd, double deadline, cairn_pack *output)
+static int collect(const cairn_child *child, pid_t pid, int fd, double deadline, cairn_pack *output)
 {
     struct pollfd readable = {.fd = fd, .events = POLLIN};
     siginfo_t ended = {0};
-    cairn_long_wait wait = {.is_quiet = !isinf(deadline)};
+    cairn_long_wait wait = {.is_quiet = !isinf(deadline) && child->awaited_in_resume == NULL};
     double pause = 0.0001; /* a child that has closed its output is usually about to exit */
     char chunk[8192];
 
     while (cairn_pack_ok(output) && cairn_monotonic() < deadline) {
         const int left_ms = cairn_ms_until(deadline);
 
-        cairn_long_wait_tick(&wait, name, pid, "to exit");
+        if (child->awaited_in_resume != NULL) {
+            cairn_long_wait_in_resume(&wait, "%s", child->awaited_in_resume);
+        } else {
+            cairn_long_wait_tick(&wait, child->argv[0], pid, "to exit");
+        }
         if (readable.fd >= 0 && poll(&readable, 1, left_ms >= 0 && left_ms < 1000 ? left_ms : 1000) > 0) {
             const ssize_t got = TEMP_FAILURE_RETRY(read(fd, chunk, sizeof chunk));
 
@@ -301,7 +305,7 @@ int cairn_child_wait_reported(pid_t pid, const char *name)
 {
     cairn_pack no_output = {0};
 
-    (void)collect(name, pid, -1, INFINITY, &no_output);
+    (void)collect(&(cairn_child){.argv = CAIRN_ARGV(name)}, pid, -1, INFINITY, &no_output);
     return cairn_child_wait(pid);
 }
 
@@ -319,8 +323,7 @@ int cairn_child_run(const cairn_child *child, bool with_stderr, double timeout, 
         (void)fail_start(child, errno, error);
     } else if (cairn_child_start(&piped, &pid, error) == CAIRN_OK) {
         cairn_close(&ends[1]);
-        const int failure =
-            collect(child->argv[0], pid, ends[0], timeout > 0 ? cairn_monotonic() + timeout : INFINITY, &text);
+        const int failure = collect(child, pid, ends[0], timeout > 0 ? cairn_monotonic() + timeout : INFINITY, &text);
         if (failure != 0) {
             (void)kill(child->new_group || child->new_session ? -pid : pid, SIGKILL);
         }

@@ -41,6 +41,8 @@ typedef struct cairn_child {
     bool default_signals;    /* signals that the parent ignores get their default action too */
     const sigset_t *blocked; /* NULL: none */
     int death_signal;        /* is sent to the child when the calling THREAD ends */
+    /* For cairn_child_run: a resume waits for this child, which a long wait calls so (long_wait.h). */
+    const char *awaited_in_resume;
     /* Runs first in the child, which shares the parent's memory and has all its descriptors. It must be
      * async-signal-safe, and returns 0 or an errno. */
     int (*before_exec)(void *context);

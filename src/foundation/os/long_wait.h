@@ -15,6 +15,8 @@
 #include <sys/types.h>
 
 #define CAIRN_LONG_WAIT_BYTES 400
+/* The one wait of a resume that comes after the programs have been continued. */
+#define CAIRN_LONG_WAIT_FOR_HOOK "the hook's `restore`"
 
 typedef struct cairn_long_wait {
     bool is_quiet;   /* it has a limit, or is often long, so there is no late message about it */

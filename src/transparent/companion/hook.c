@@ -10,9 +10,11 @@
 #include "foundation/os/debug_log.h"
 #include "foundation/os/file.h"
 #include "foundation/os/host/descendants.h"
+#include "foundation/os/long_wait.h"
 #include "foundation/os/proc.h"
 #include "foundation/rundir/closed.h"
 #include "foundation/rundir/config.h"
+#include "foundation/rundir/paths.h"
 #include "transparent/companion/connections/connections.h"
 #include "transparent/companion/native.h"
 
@@ -102,6 +104,7 @@ static int run(const companion *c, const char *event, int output, cairn_error *e
     const char *const hook = cairn_config_text(CONFIG_HOOK);
     const double timeout = cairn_config_number(CONFIG_HOOK_TIMEOUT, TIMEOUT_SECONDS);
     char shipped[CAIRN_PATH_BYTES];
+    char awaited[CAIRN_LONG_WAIT_BYTES];
     cairn_strings words = {0};
     cairn_strings variables = {0};
     int status = -1;
@@ -113,6 +116,7 @@ static int run(const companion *c, const char *event, int output, cairn_error *e
     cairn_strings_add(&variables, "%s=%d", cairn_config_name(CONFIG_HOOK_STOP), own.is_last);
     cairn_strings_add(&variables, "%s=%d", cairn_config_name(CONFIG_HOOK_AT_RISK), own.is_at_risk);
     cairn_strings_add(&variables, "%s=%g", cairn_config_name(CONFIG_HOOK_TIMEOUT), timeout);
+    (void)snprintf(awaited, sizeof awaited, CAIRN_LONG_WAIT_FOR_HOOK " (%.200s), for up to %g s", hook, timeout);
     if (words.has_failed || variables.has_failed) {
         (void)cairn_fail(error, CAIRN_E_NOMEM, "out of memory");
     } else {
@@ -122,7 +126,8 @@ static int run(const companion *c, const char *event, int output, cairn_error *e
                                    .close_others = true,
                                    .new_session = true,
                                    .default_signals = true,
-                                   .death_signal = SIGKILL};
+                                   .death_signal = SIGKILL,
+                                   .awaited_in_resume = strcmp(event, "restore") == 0 ? awaited : NULL};
 
         status = cairn_child_run(&child, false, timeout, NULL, error);
     }
@@ -296,11 +301,23 @@ static void fail_restore(companion *c, int status, const cairn_error *cause)
     ending_declare(c, &ending);
 }
 
+/* A rank that a spare has replaced may have died during its `restore`. The note of that wait would
+ * make a later stop go without a snapshot. */
+static void forget_wait(const companion *c)
+{
+    char path[CAIRN_PATH_BYTES];
+
+    if (c->rank == 0 && hook_is_on() && cairn_rundir_path(path, c->process->dir, RUNDIR_WAITING, NULL) == CAIRN_OK) {
+        (void)unlink(path);
+    }
+}
+
 void hook_begin(companion *c)
 {
     const uint8_t flags = c->snapshot > 0 && c->program.tree != NULL ? c->saved.hook : 0;
     cairn_error error;
 
+    forget_wait(c);
     memset(&own, 0, sizeof own);
     own.is_at_risk = (flags & HOOK_AT_RISK) != 0;
     const int status = flags != 0 ? call(c, "restore", &error) : 0;

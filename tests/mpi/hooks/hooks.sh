@@ -40,6 +40,9 @@ mend && stop_run "$dir"
 fault hook-restore 'echo no licence; exit 5' && resume_run && finish
 expect_text "$err" 'cannot be resumed .*restore. has failed \(exit status 5\): no licence. It is kept' "$what"
 expect_code 66 "$what"
+fault hook-restore 'exec sleep infinity' && resume_run
+await "the wait in the status" status_has "waiting for the hook's .restore"
+stop_run --strict "$dir"
 # shellcheck disable=SC2016 # for the hook
 fault hook-restore 'rm "$room/faults/hook-restore"; kill -KILL $$' && open_gates 2 3 && resume_run
 await_text "$err" 'restore. has failed \(exit status 137\)'

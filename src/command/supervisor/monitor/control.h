@@ -45,6 +45,7 @@ typedef struct cairn_shutdown {
     bool by_step;         /* a step of the script has stopped, or cannot continue */
     uint64_t received;    /* a bit for each signal that has asked for it */
     bool nothing_to_save; /* the ranks were ended by SIGTERM, without a snapshot */
+    bool is_unrestored;   /* that is because their resume had not ended, so no work is lost */
     bool is_saved;        /* the ranks have reported a last snapshot, perhaps before the request */
     cairn_on_failure on_failure;
     uint64_t earlier_misses; /* snapshots that had failed in a row when the ranks were told */

@@ -2,10 +2,13 @@
 
 #include "command/supervisor/monitor/processes.h"
 #include "foundation/os/debug_log.h"
+#include "foundation/os/file.h"
+#include "foundation/os/long_wait.h"
 #include "foundation/os/time.h"
 #include "foundation/rundir/paths.h"
 
 #include <signal.h>
+#include <string.h>
 
 #define RESTORE_SECONDS 5.0 /* a stop waits for a restore that ends sooner */
 /* One failure proves nothing: it may be that of an earlier attempt, or have made the ranks remove an
@@ -42,6 +45,16 @@ void cairn_shutdown_send(cairn_shutdown *shutdown, const cairn_evidence *evidenc
     (void)cairn_requests_send(requests, must_save ? CAIRN_REQUEST_SAVED_STOP : CAIRN_REQUEST_STOP);
 }
 
+/* The programs run meanwhile, but none can be saved until the hook has given back what it took. */
+static bool awaits_hook(const char *dir)
+{
+    char path[CAIRN_PATH_BYTES];
+    char text[CAIRN_LONG_WAIT_BYTES];
+
+    (void)cairn_rundir_path(path, dir, RUNDIR_WAITING, NULL);
+    return cairn_file_read_line(path, text, sizeof text) && strstr(text, CAIRN_LONG_WAIT_FOR_HOOK) != NULL;
+}
+
 /* Ranks that are still being restored have nothing to save. That the supervisor has not heard of
  * their start does not prove it, since they may just have begun. A wait that one of them reports
  * does, and so does a restore that is far from its end. */
@@ -51,6 +64,9 @@ static bool is_restore_slow(const cairn_evidence *evidence, const cairn_run_tran
     const cairn_ranks *const ranks = &evidence->ranks;
     const bool is_reading = transfer->kind == RUN_TRANSFER_CHECKING || transfer->kind == RUN_TRANSFER_RESTORING;
 
+    if (options->hook != NULL && awaits_hook(options->dir)) {
+        return true;
+    }
     if (!options->kind.saves_processes || ranks->joined < ranks->count || ranks->published.history.first.at > 0) {
         return false;
     }
@@ -95,6 +111,7 @@ void cairn_shutdown_review(cairn_monitor_control *control, const cairn_evidence 
         cairn_console_print(control->console, CAIRN_NOTE,
                             "the program is not restored yet, so there is nothing to save");
         shutdown->nothing_to_save = true;
+        shutdown->is_unrestored = true;
         shutdown->phase = CAIRN_SHUTDOWN_FORCED;
     }
     if (shutdown->phase != CAIRN_SHUTDOWN_SENT) {
