@@ -186,6 +186,17 @@ static void without_name(void)
     roll_back_both_ways(change_without_name);
 }
 
+/* The two names of a symbolic link and of a FIFO stay names of one node. */
+static void special_files_with_two_names(void)
+{
+    bed_begin(0, "ln -s a soft; mkfifo fifo; ln soft soft-2; ln fifo fifo-2; touch -hd @5 soft fifo");
+    bed_resume(START);
+    SHELL("touch -h soft fifo; rm soft fifo");
+    CU_ASSERT_EQUAL(bed_undo(START), CAIRN_OK);
+    USER("for f in soft fifo; do test \"$(stat -c '%i %Y' $f)\" = \"$(stat -c '%i 5' $f-2)\"; done");
+    bed_end();
+}
+
 static void change_blocks(void)
 {
     const int b = opened("b", O_RDWR);
@@ -300,4 +311,5 @@ static void unknown_calls(void)
 
 UNIT_MAIN("journal_attributes", {"changed", changed}, {"of removed nodes", removed}, {"without a name", without_name},
           {"reserved blocks", blocks}, {"whiteouts", whiteouts}, {"set by the user", set_by_user},
-          {"harmless calls", harmless_calls}, {"unknown calls", unknown_calls})
+          {"special files with two names", special_files_with_two_names}, {"harmless calls", harmless_calls},
+          {"unknown calls", unknown_calls})

@@ -111,6 +111,7 @@ bool jn_entry_is_valid(const jn_entry *entry, const char *payload)
     case JN_FILE:
         return is_regular;
     case JN_KEPT:
+        return jn_type(entry->node) != 0 && jn_type(entry->node) != S_IFDIR && bytes == 0;
     case JN_CHANGE:
         return is_regular && bytes == 0;
     case JN_ALIAS: /* for a node that was created anew, the payload is its mount point */

@@ -310,7 +310,7 @@ static bool locate_kept(jn_plan *plan, const jn_item *item)
     if (!ok) {
         return false;
     }
-    if (!S_ISREG(state.mode) || state.inode != node->id.inode) {
+    if ((state.mode & S_IFMT) != jn_type(node->id) || state.inode != node->id.inode) {
         return true;
     }
     node->names++;

@@ -328,7 +328,8 @@ bool jn_recognise_kept(jn_plan *plan, uint32_t index, const jn_state *state)
 {
     const jn_id id = jn_id_of(plan->nodes[index].id, state);
 
-    if (!S_ISREG(state->mode) || is_found(plan, index) || is_found(plan, holder_of(plan, id))) {
+    if ((state->mode & S_IFMT) != jn_type(plan->nodes[index].id) || is_found(plan, index) ||
+        is_found(plan, holder_of(plan, id))) {
         return true;
     }
     return take_for(plan, index, id);

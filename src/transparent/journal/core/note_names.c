@@ -239,6 +239,12 @@ static int copy_node(jn_recorder *recorder, const slot *found, jn_known *known)
     return failure;
 }
 
+/* A symbolic link or a FIFO is cheap to make anew, but that would part it from its other names. */
+static bool is_worth_linking(const jn_state *state)
+{
+    return S_ISREG(state->mode) || (state->links > 1 && !S_ISDIR(state->mode) && !S_ISSOCK(state->mode));
+}
+
 /* Keeps a node that is about to lose a name: by a hard link if possible, and else by a copy. Sets
  * the flags of its JN_NAME entry. If the node `stays`, its inode does not become free. */
 static int preserve(jn_recorder *recorder, const slot *found, bool stays, uint32_t *flags)
@@ -253,13 +259,13 @@ static int preserve(jn_recorder *recorder, const slot *found, bool stays, uint32
     const size_t index = (size_t)(known - recorder->known);
     const char *kept = NULL;
 
-    if (is_regular && !known->is_born && !is_by_path(found)) {
+    if (is_worth_linking(&found->state) && !known->is_born && !is_by_path(found)) {
         kept = log->keep(log->context, found->path, found->state.inode);
     }
     recorder->must_sync |= !known->is_born;
     if (kept != NULL) {
         jn_put(recorder, (jn_entry){.kind = JN_KEPT, .node = found->node}, NULL, 0);
-        if (!known->is_touched && !known->is_kept) {
+        if (is_regular && !known->is_touched && !known->is_kept) {
             jn_describe(recorder, kept, &found->state, found->node, JN_GUARD | JN_LINKED);
         }
         known->is_kept = true;
