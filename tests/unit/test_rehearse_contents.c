@@ -29,7 +29,7 @@ static void check(const sample *s, comparison_rules rules)
                                  : cairn_write_all(fds[v], *at == '~' ? "" : at, 1));
         }
     }
-    rules.span = (time_span){0x61616161, 0x61616163};
+    rules.span = (time_span){0x61616161, 0x616161a0};
     CU_ASSERT(versions_compare((const char *[]){paths[0], paths[1], paths[2]}, &rules, &found, NULL) == CAIRN_OK);
     if (found.outcome != s->expected) {
         printf("'%s' with '%s': outcome %d, %s\n", s->form, s->words[VERSION_KILLED], found.outcome, found.detail);
@@ -82,6 +82,11 @@ static void whole_texts(void)
         {OUTCOME_UNJUDGED, "star,ra\n1,12:30:0@\n", {"5", "6", "5"}},
         {OUTCOME_UNJUDGED, "event 1 pid @\n", {"211", "-13", "211"}},
         {OUTCOME_UNJUDGED, "simulated time elapsed @ years\n", {"100", "50", "100"}},
+        {OUTCOME_UNJUDGED, "battery runtime @ hours\n", {"31.5", "33.5", "31.5"}},
+        {OUTCOME_UNJUDGED, "cooling took @ s\n", {"3100", "3300", "3100"}},
+        {OUTCOME_UNJUDGED, "elapsed @:00:00\n", {"31", "33", "31"}},
+        {OUTCOME_EQUIVALENT, "cooling took @ ms\n", {"3100", "3300", "3100"}},
+        {OUTCOME_EQUIVALENT, "cpu time @ s\n", {"3100", "3300", "3200"}},
         {OUTCOME_UNJUDGED, "error rate @\n", {"0.011", "0.93", "0.012"}},
         {OUTCOME_UNJUDGED, "energy @\n", {"1", "2", "3"}},
         {OUTCOME_UNJUDGED, "Time = @\n", {"1", "2", "1"}},

@@ -141,6 +141,41 @@ static bool is_present_time(const timing_reader *reader, const char *at)
     return cairn_parse_u64(seconds, reader->span.from, reader->span.to, &(uint64_t){0});
 }
 
+/* The seconds that a number with a unit of time stands for, or a time such as 31:30:00; otherwise 0. */
+static double seconds_at(const char *at)
+{
+    static const struct {
+        const char *units;
+        double seconds;
+    } scales[] = {{"us usec microseconds", 1e-6},
+                  {"ms msec milliseconds", 1e-3},
+                  {"s sec secs second seconds", 1},
+                  {"min minutes", 60},
+                  {"hours", 3600}};
+    const char *const end = at + number_length(at);
+    const word unit = word_at(end + strspn(end, " "), "/-");
+    const double number = cairn_leading_real(at, 0);
+
+    if (match(at, "#:_9:_9") > 0) {
+        return (number * 3600) + (cairn_leading_real(end + 1, 0) * 60);
+    }
+    if (match(at, "#m#.#s") > 0) {
+        return number * 60;
+    }
+    for (size_t i = 0; i < CAIRN_COUNT_OF(scales); i++) {
+        if (is_listed(scales[i].units, &unit)) {
+            return number * scales[i].seconds;
+        }
+    }
+    return 0;
+}
+
+/* A duration that is longer than the rehearsal is a result, or a sum over many processors. */
+static timing_evidence most_evidence(const timing_reader *reader, const char *at)
+{
+    return seconds_at(at) > (double)(reader->span.to - reader->span.from) ? POSSIBLE_TIMING : CERTAIN_TIMING;
+}
+
 /* ---------------------------------------------------------------- a line */
 
 /* The words since the previous number, but for fillers. */
@@ -390,8 +425,9 @@ bool timings_read_line(timing_reader *reader, const char *line, uint64_t *shape,
             const size_t last_place = (size_t)(at - line) + length - 1;
             const timing_evidence above =
                 judge_by_heading(reader, line, is_under_timing(reader, line, columns, column, last_place));
+            const timing_evidence most = most_evidence(reader, at);
 
-            if (!add_field(fields, line, at, length, MAX(own, above))) {
+            if (!add_field(fields, line, at, length, MIN(MAX(own, above), most))) {
                 return false;
             }
             numbers += at == line || !isalpha((unsigned char)at[-1]);
