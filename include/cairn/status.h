@@ -73,7 +73,8 @@ enum {
     CAIRN_EXIT_AGAIN = 75,        /* temporary failure: a lost peer, a timeout, or overload */
     CAIRN_EXIT_STOPPED = 85,      /* stopped on request; the same command resumes */
     CAIRN_EXIT_DEADLOCK = 86,     /* cairn run --watch deadlock found a deadlock */
-    CAIRN_EXIT_MPI_MISTAKE = 87   /* libcairnmpi found a mistake in the program's use of MPI */
+    CAIRN_EXIT_MPI_MISTAKE = 87,  /* libcairnmpi found a mistake in the program's use of MPI */
+    CAIRN_EXIT_INEXACT = 88       /* the job is done, but its result can differ from that of an undisturbed run */
 };
 
 int cairn_exit_code(cairn_status status);

@@ -94,7 +94,8 @@ array_scenario() {
     run_plain_array "$room/plain" || give_up "$what: the undisturbed array"
     disturb_array "$seed" "$rounds"
     for task in "${array_tasks[@]}"; do
-        expect_task_status "$task" 0
+        until_true "$limit" test -s "${task_job[$task]}.status"
+        grep -qsx 88 "${task_job[$task]}.status" || expect_task_status "$task" 0 # the warnings say why
     done
     expect_undisturbed_array "$room/plain" "${messages[@]}"
     diff <(cd "$room/plain" && grep '' ./*.out) <(on_server "grep '' ./*.out") || fail "$what: the logs differ"

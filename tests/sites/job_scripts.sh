@@ -116,12 +116,11 @@ lost_node() {
 }
 
 # Leaves out what differs between two undisturbed jobs: times, hosts, process ids, the lines of
-# Slurm itself, and grompp's output, which has some random bytes. The warning that a step has
-# repeated such lines goes too.
+# Slurm itself, and grompp's output, which has some random bytes.
 mask() {
     find "$1" -name '*.tpr' -delete
     find "$1" -type f \( -name '*.log' -o -name 'log.*' -o -name '*.txt' -o -name '*.err' \) -exec sed -i -E '
-        /^(slurmstepd[^ ]*|srun): |warning: .* came out differently after a rollback/d
+        /^(slurmstepd[^ ]*|srun): /d
         /^ *(Dynamic load balancing report|R E A L +C Y C L E)/,/^Finished mdrun/d
         /^(Process ID|Started |Writing checkpoint|Finished (mdrun|decomposition)|DD +step|Hardware detected on host)/d
         /Core t \(s\)|^ +Time: |^Performance: |ExecutionTime|^Loop time|^Total wall time|CPU = /d

@@ -347,7 +347,7 @@ static void lingering(void)
         SHELL("test -z \"$(ls out)\"");
         USER("cd out; test \"$(echo *)\" = 'read taken'; echo other >taken");
         if (way == END) {
-            cairn_journal_end_leftovers(bed.journal);
+            cairn_journal_end_leftovers(bed.journal, true);
         } else if (way == MOVED_DIRECTORY) {
             SHELL("mv out moved; mv moved out");
         } else {

@@ -650,7 +650,7 @@ static void a_slow_or_lost_reader_loses_nothing(void)
     end();
 }
 
-static void binary_data_that_differs_is_a_failure(void)
+static void binary_data_that_differs_is_inexact(void)
 {
     begin();
     print(0, "\1\n5;\n");
@@ -660,7 +660,7 @@ static void binary_data_that_differs_is_a_failure(void)
     CU_ASSERT(shows(""));
     CU_ASSERT_EQUAL(cairn_output_sync(output, &console, NULL), CAIRN_OK);
     replace_supervisor();
-    CU_ASSERT_EQUAL(cairn_output_check_end(output, false, NULL), CAIRN_E_MISMATCH);
+    CU_ASSERT(ends_with_warning("/rank-000000"));
     redirect("log", O_TRUNC);
     CU_ASSERT_STRING_EQUAL(last_words(), "");
     CU_ASSERT(file_has("log", "\1\n6;\n"));
@@ -992,7 +992,7 @@ UNIT_MAIN("output", {"a difference in a pipe", a_pipe_is_told_of_a_difference_on
           {"the launcher's output", other_output_of_the_launcher_is_passed_on},
           {"a near rank", only_the_file_of_a_near_rank_stays_open},
           {"a slow or lost reader", a_slow_or_lost_reader_loses_nothing},
-          {"binary data", binary_data_that_differs_is_a_failure},
+          {"binary data", binary_data_that_differs_is_inexact},
           {"old positions", positions_of_earlier_releases_are_no_difference},
           {"the hash", the_hash_does_not_depend_on_the_pieces},
           {"a step's exact output", a_step_keeps_its_exact_output},

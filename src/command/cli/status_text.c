@@ -6,6 +6,7 @@
 #include "foundation/base/duration.h"
 #include "foundation/base/text.h"
 #include "foundation/os/shell.h"
+#include "foundation/rundir/inexact.h"
 #include "foundation/rundir/paths.h"
 #include "foundation/rundir/steps/step.h"
 
@@ -354,6 +355,11 @@ static void print_steps(const cairn_run_steps *steps, bool is_full, cairn_pack *
     }
 }
 
+static void print_finding(void *out, const cairn_inexact_entry *entry)
+{
+    cairn_pack_printf(out, LABEL "%s\n", "NOT EXACT", entry->text);
+}
+
 void cairn_cli_status_report(const cairn_run_status *status, bool is_full, cairn_pack *out)
 {
     char resume[CAIRN_SHELL_COMMAND_BYTES];
@@ -362,6 +368,7 @@ void cairn_cli_status_report(const cairn_run_status *status, bool is_full, cairn
     if (status->warning[0] != '\0') {
         cairn_pack_printf(out, LABEL "%s\n", "WARNING", status->warning);
     }
+    (void)cairn_inexact_list(status->dir, status->state == RUN_FINISHED, print_finding, out);
     print_progress(status, out);
     print_snapshots(status, out);
     print_outlook(status, false, out);
@@ -431,6 +438,11 @@ void cairn_cli_status_table(const cli_run *runs, size_t count, cairn_pack *out)
 
         if (runs[i].error.status == CAIRN_OK && s->warning[0] != '\0') {
             cairn_pack_printf(out, "%s%s: WARNING: %s\n", gap, s->dir, s->warning);
+            gap = "";
+        }
+        if (runs[i].error.status == CAIRN_OK && cairn_inexact_list(s->dir, s->state == RUN_FINISHED, NULL, NULL) > 0) {
+            cairn_pack_printf(out, "%s%s: " CAIRN_INEXACT_LABEL "%s names the files\n", gap, s->dir,
+                              cairn_shell_command(resume, "status", s->dir));
             gap = "";
         }
         if (runs[i].error.status == CAIRN_OK && s->is_resumable) {

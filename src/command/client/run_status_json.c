@@ -4,6 +4,7 @@
 #include "foundation/base/array.h"
 #include "foundation/os/shell.h"
 #include "foundation/os/time.h"
+#include "foundation/rundir/inexact.h"
 
 #include <math.h>
 #include <stdio.h>
@@ -176,6 +177,20 @@ static json_t *steps_json(const cairn_run_steps *steps)
                      integer_if(true, steps->ended), "failed", integer_if(true, steps->failed), "listed", listed);
 }
 
+static void add_finding(void *array, const cairn_inexact_entry *entry)
+{
+    (void)json_array_append_new(array, json_pack("{s:o, s:o, s:o}", "file", optional_text(entry->file), "exact",
+                                                 optional_text(entry->exact), "text", string_of(entry->text)));
+}
+
+static json_t *findings_json(const cairn_run_status *status)
+{
+    json_t *const array = json_array();
+
+    (void)cairn_inexact_list(status->dir, status->state == RUN_FINISHED, add_finding, array);
+    return array;
+}
+
 json_t *cairn_run_status_json(const cairn_run_status *status)
 {
     const cairn_run_record *const record = status->record;
@@ -190,6 +205,7 @@ json_t *cairn_run_status_json(const cairn_run_status *status)
         {"phase", optional_text(cairn_run_phase_names[status->phase])},
         {"reason", optional_text(status->reason)},
         {"warning", optional_text(status->warning)},
+        {"inexact", findings_json(status)},
         {"note", optional_text(status->note)},
         {"deadlock", optional_text(status->deadlock)},
         {"run", optional_text(record != NULL ? record->run : NULL)},

@@ -165,11 +165,15 @@ static int finish(supervisor *s, const cairn_evidence *evidence, const cairn_ver
         cairn_undo_files_check_used(&s->run);
     }
     const double seconds = cairn_monotonic() - s->started;
-    cairn_summary_done(&s->run, evidence, seconds, s->failure_count, journal);
+    /* A step leaves the verdict to its script, which gets the program's own status. */
+    const int exit_status = s->options.kind.is_step ? CAIRN_EXIT_OK : cairn_summary_judge(&s->console, s->options.dir);
+
+    s->is_judged = true;
+    cairn_summary_done(&s->run, evidence, seconds, s->failure_count, journal, exit_status);
     if (s->options.costs) {
         cairn_costs_report(&s->costs, seconds, s->failure_count, &s->options, &s->console);
     }
-    return CAIRN_EXIT_OK;
+    return exit_status;
 }
 
 static void announce_stop(supervisor *s, const cairn_verdict *verdict)
@@ -318,6 +322,7 @@ static int act(supervisor *s, const cairn_monitor *monitor, const cairn_verdict 
         cairn_standin_await_output(s->options.step);
         return 0;
     case CAIRN_END_SYNC_OUTPUT:
+        cairn_inexact_review(s->options.dir);
         return cairn_supervisor_sync_output(s, CAIRN_EXIT_OK);
     case CAIRN_END_TELL_SCRIPT:
         cairn_step_report(&s->run, verdict->text);

@@ -163,6 +163,9 @@ static void write_err(cairn_console *console, const char *data, size_t bytes)
                            cairn_neighbours_may_collide(console->err) &&
                            cairn_append_lock(console->err, CAIRN_APPEND_LOCK_SECONDS);
 
+    if (is_message && memmem(data, bytes, CAIRN_INEXACT_LABEL, strlen(CAIRN_INEXACT_LABEL)) != NULL) {
+        console->has_shown_finding = true;
+    }
     /* The program's own lines stay as they are. */
     if (console->timestamps && !console->err_mid_line && is_message) {
         const size_t length = strlen(cairn_timestamp(stamp, time(NULL)));
@@ -348,6 +351,16 @@ void cairn_console_print(cairn_console *console, cairn_notify_level level, const
     (void)snprintf(console->last_message, sizeof console->last_message, "%.*s", (int)(line.bytes - line.message - 1),
                    line.text + line.message);
     CAIRN_DEBUG(DEBUG_MESSAGE, "%.*s", (int)(line.bytes - line.message - 1), line.text + line.message);
+}
+
+static void warn(void *context, const char *text)
+{
+    cairn_console_print(context, CAIRN_WARNING, "%s", text);
+}
+
+cairn_inexact cairn_console_finding(cairn_console *console, const char *file, const char *exact)
+{
+    return (cairn_inexact){.dir = console->copy.dir, .file = file, .exact = exact, .warn = warn, .context = console};
 }
 
 void cairn_console_event(cairn_console *console, const cairn_run_event *event, const char *format, ...)

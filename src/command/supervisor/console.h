@@ -7,6 +7,7 @@
 #include "command/supervisor/output_copy.h"
 #include "foundation/os/notify.h"
 #include "foundation/rundir/event_log.h"
+#include "foundation/rundir/inexact.h"
 
 #include <cairn/status.h>
 #include <stdbool.h>
@@ -37,6 +38,7 @@ typedef struct cairn_console {
     cairn_output_copy copy;          /* of both streams, without the bar */
     cairn_event_log record;          /* of the run's events */
     bool has_advised_start_over;     /* in a message of its own */
+    bool has_shown_finding;          /* one that DIR could not take (rundir/inexact.h) */
     char last_message[700];          /* its beginning; it says why a supervisor ends unexpectedly */
     cairn_diversion diversion;
     cairn_messages *messages; /* if `err` is a file that the program has got; or NULL */
@@ -57,6 +59,8 @@ void cairn_console_print(cairn_console *console, cairn_notify_level level, const
  * without a message goes straight to `record`. */
 void cairn_console_event(cairn_console *console, const cairn_run_event *event, const char *format, ...)
     CAIRN_PRINTF(3, 4);
+/* A finding of this supervisor, for cairn_inexact_record. `file` and `exact` may be NULL. */
+cairn_inexact cairn_console_finding(cairn_console *console, const char *file, const char *exact);
 /* Prints a note without the log. */
 void cairn_console_print_unlogged(cairn_console *console, const char *format, ...) CAIRN_PRINTF(2, 3);
 

@@ -77,7 +77,8 @@ void cairn_launcher_call_close(cairn_launcher_call *call, const cairn_run *run, 
     cairn_step_request_free(&call->request);
     if (call->home[0] != '\0' &&
         (run->record->launches == 0 ||
-         (run->record->finished && !cairn_store_has_kept(run->options->dir, run->record->run)))) {
+         (run->record->finished && !cairn_store_has_kept(run->options->dir, run->record->run) &&
+          !cairn_inexact_exists(run->options->dir)))) {
         (void)cairn_remove_tree(call->home, NULL);
     }
 }

@@ -6,6 +6,7 @@
 #include "command/supervisor/output/pattern.h"
 #include "command/supervisor/output/rewind.h"
 #include "command/supervisor/output/slot.h"
+#include "command/supervisor/output/step_logs.h"
 #include "command/supervisor/output/takeover.h"
 #include "foundation/base/parse.h"
 #include "foundation/base/text.h"
@@ -36,6 +37,7 @@ struct cairn_job_output {
     cairn_output_slot slots[CAIRN_OUTPUT_STREAMS];
     cairn_output_phase phase;
     bool has_ended;
+    cairn_step_logs steps; /* of a script */
 
     bool passes_others;
     char line[256]; /* of the launcher's standard output */
@@ -342,6 +344,25 @@ cairn_status cairn_output_take_back(cairn_job_output *output, const uint64_t kep
     return CAIRN_OK;
 }
 
+void cairn_output_correct_steps(cairn_job_output *output)
+{
+    for (cairn_output_slot *slot = output->slots; slot < output->slots + CAIRN_OUTPUT_STREAMS; slot++) {
+        if (slot->stream != NULL && !slot->direct.has[CAIRN_DIRECT_FILE]) { /* or the stand-ins have tried it */
+            cairn_step_logs_replace(&output->steps, cairn_stream_destination(slot->stream), slot->is_errors);
+        }
+    }
+}
+
+void cairn_output_record_differences(cairn_job_output *output)
+{
+    for (cairn_output_slot *slot = output->slots; slot < output->slots + CAIRN_OUTPUT_STREAMS; slot++) {
+        if (slot->stream != NULL) {
+            cairn_output_slot_record_difference(slot);
+        }
+    }
+    cairn_step_logs_report(&output->steps, output->console, false);
+}
+
 cairn_status cairn_output_check_end(cairn_job_output *output, bool has_failed, cairn_error *error)
 {
     /* The report of a step's failure is yet to come, and would be missing from a corrected file. */
@@ -349,10 +370,11 @@ cairn_status cairn_output_check_end(cairn_job_output *output, bool has_failed, c
     cairn_status status = CAIRN_OK;
 
     for (cairn_output_slot *slot = output->slots; slot < output->slots + CAIRN_OUTPUT_STREAMS; slot++) {
-        if (slot->stream != NULL && cairn_output_slot_report(slot, may_correct, error) != CAIRN_OK) {
+        if (slot->stream != NULL && cairn_output_slot_report(slot, has_failed, may_correct, error) != CAIRN_OK) {
             status = CAIRN_E_MISMATCH;
         }
     }
+    cairn_step_logs_report(&output->steps, output->console, has_failed);
     if (status != CAIRN_OK && has_failed) {
         cairn_console_print(output->console, CAIRN_WARNING, "%s", error->text);
     }
@@ -535,7 +557,6 @@ static cairn_status open_stream(cairn_job_output *o, unsigned i, const char *dir
 
     (void)cairn_path_format(slot->directory, NULL, "%s", directory);
     slot->is_errors = i == 1;
-    slot->script_dir = options->kind.is_script && i == 0 ? options->dir : NULL;
     slot->is_quiet = options->quiet;
     slot->setup = (cairn_stream_setup){.console = o->console,
                                        .directory = slot->directory,
@@ -631,6 +652,7 @@ cairn_status cairn_output_open(cairn_job_output **out, const char *directory, co
     }
     *o = (cairn_job_output){.console = console,
                             .ranks = count_ranks(directory, options),
+                            .steps.dir = options->kind.is_script ? options->dir : NULL,
                             .slots = {{.file = -1, .direct.fd = -1}, {.file = -1, .direct.fd = -1}}};
 
     if (options->kind.is_native) {
@@ -665,6 +687,9 @@ void cairn_output_close(cairn_job_output *output)
         cairn_close(&output->slots[i].file);
         cairn_direct_close(&output->slots[i].direct);
         output->console->messages = NULL;
+    }
+    if (output != NULL) {
+        free(output->steps.replaced);
     }
     free(output);
 }

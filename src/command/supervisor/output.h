@@ -14,6 +14,8 @@
  *   output/pipe.c         decides whether a pipe gets the earlier lines again
  *   output/consumers.c    finds where a pipe leads
  *   output/exact.c        joins the ranks' files of a step
+ *   output/step_logs.c    puts that in place of the step's lines in its script's log
+ *   output/disturbed.c    tells whether a failure or a stop can have caused a difference
  *   output/destination.c  writes, and records what was shown
  *   output/batch.c        lets a file get everything exactly once
  *   output/pieces.c       knows where each piece of output has gone
@@ -82,8 +84,12 @@ cairn_status cairn_output_wait(cairn_job_output *output, cairn_error *error);
  * is NULL in a run that has none. Call it when no launch follows. */
 cairn_status cairn_output_sync(cairn_job_output *output, const cairn_console *console, cairn_error *error);
 
-/* After the run has ended, warns if what was shown is not its exact output. CAIRN_E_MISMATCH: that
- * was binary data, and the program has not failed. */
+/* For a script that is done, before CAIRN_OUTPUT_ENDED: lets its log have the steps' exact output. */
+void cairn_output_correct_steps(cairn_job_output *output);
+/* For a script whose command returns before the run ends: records what is not exact by now. */
+void cairn_output_record_differences(cairn_job_output *output);
+/* After the run has ended, records it if what was shown is not the exact output (rundir/inexact.h).
+ * CAIRN_E_MISMATCH: something else has destroyed the only copy, and the program has not failed. */
 cairn_status cairn_output_check_end(cairn_job_output *output, bool has_failed, cairn_error *error);
 /* Call it after cairn_output_sync. It makes the copy in DIR durable, unless the run is about to
  * finish for good and a file has the exact output. */

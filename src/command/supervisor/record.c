@@ -186,6 +186,10 @@ static cairn_status begin(cairn_run *run, const cairn_identity *identity, cairn_
         return status;
     }
     keep_others(run);
+    /* A run that goes on with the work of the earlier one inherits its verdict. */
+    if (!options->kind.is_step && own == 0 && !options->from_finished && !cairn_requeued_is_pending(options->dir)) {
+        cairn_inexact_clear(options->dir);
+    }
     if (options->from != NULL) {
         return cairn_branch_begin(run, error);
     }
@@ -272,6 +276,9 @@ static cairn_status resume(cairn_run *run, const cairn_identity *identity, cairn
     run->has_started = facts.has_launched;
     if (enter_identity(run, identity, cairn_run_has_snapshots(facts), error) != CAIRN_OK) {
         return error->status;
+    }
+    if (!run->options->kind.is_step && facts.has_failed && cairn_run_why_futile(facts) != NULL) {
+        cairn_inexact_clear(run->options->dir); /* this is another attempt, as it would be without Cairn */
     }
     cairn_clock_find_stop(run, point);
     announce_resume(run, point);

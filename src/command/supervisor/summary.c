@@ -19,7 +19,7 @@
 
 #include <unistd.h>
 
-#define LISTED 10 /* of the failed launches, this many first and this many last ones */
+#define LISTED 10 /* findings; and of the failed launches, this many first and this many last ones */
 
 void cairn_summary_start(cairn_console *console)
 {
@@ -115,10 +115,52 @@ static void print_account(const cairn_run *run, uint64_t snapshot)
     cairn_run_account_free(&account);
 }
 
-void cairn_summary_done(const cairn_run *run, const cairn_evidence *evidence, double seconds, uint32_t restarts,
-                        cairn_journal_cost journal)
+typedef struct finding_printer {
+    cairn_console *console;
+    size_t count;
+} finding_printer;
+
+static void print_finding(void *context, const cairn_inexact_entry *entry)
 {
-    const cairn_run_event end = end_event(run, RUN_FINISHED, CAIRN_EXIT_OK, run->newest_snapshot, NULL);
+    finding_printer *const printer = context;
+
+    if (printer->count++ < LISTED) {
+        cairn_console_print(printer->console, CAIRN_WARNING, CAIRN_INEXACT_LABEL "%s", entry->text);
+    }
+}
+
+static size_t print_findings(cairn_console *console, const char *dir, bool is_done)
+{
+    const size_t count = cairn_inexact_list(dir, is_done, print_finding, &(finding_printer){.console = console});
+
+    if (count > LISTED) {
+        cairn_console_print(console, CAIRN_WARNING, "`cairn status` lists %zu more", count - LISTED);
+    }
+    return count;
+}
+
+void cairn_summary_findings(cairn_console *console, const char *dir)
+{
+    (void)print_findings(console, dir, false);
+}
+
+int cairn_summary_judge(cairn_console *console, const char *dir)
+{
+    if (print_findings(console, dir, true) == 0 && !console->has_shown_finding) {
+        return CAIRN_EXIT_OK;
+    }
+    cairn_console_forget(console);
+    cairn_console_print(console, CAIRN_ERROR,
+                        "the job is done, but its result can differ from that of an undisturbed run, so the exit "
+                        "status is %d. Its snapshots stay in %s",
+                        CAIRN_EXIT_INEXACT, dir);
+    return CAIRN_EXIT_INEXACT;
+}
+
+void cairn_summary_done(const cairn_run *run, const cairn_evidence *evidence, double seconds, uint32_t restarts,
+                        cairn_journal_cost journal, int exit_status)
+{
+    const cairn_run_event end = end_event(run, RUN_FINISHED, exit_status, run->newest_snapshot, NULL);
     const bool has_price = !run->options->kind.is_step; /* that of a script includes its steps */
     char price[CAIRN_PRICE_TEXT_BYTES];
     char snapshot[64] = "";
@@ -136,7 +178,7 @@ void cairn_summary_done(const cairn_run *run, const cairn_evidence *evidence, do
                        (unsigned long long)run->newest_snapshot);
     }
     print_account(run, run->newest_snapshot);
-    if (run->options->quiet) {
+    if (run->options->quiet || exit_status != CAIRN_EXIT_OK) {
         cairn_event_log_add(&run->console->record, &end);
     } else {
         cairn_console_event(run->console, &end, "done in %.1f s, %u restart%s%s%s%s", seconds, restarts,

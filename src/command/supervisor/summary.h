@@ -16,8 +16,13 @@ void cairn_summary_launch(const cairn_run *run, const cairn_launch_plan *plan, u
 /* The event for a failure that has ended the launch. */
 cairn_run_event cairn_summary_failure(const cairn_evidence *evidence, const char *cause, cairn_run_recovery recovery);
 
+/* Returns the exit status of a run whose job is done. If that is not 0, it has said why. */
+int cairn_summary_judge(cairn_console *console, const char *dir);
+/* For any other end: prints what is known so far to make the result inexact. */
+void cairn_summary_findings(cairn_console *console, const char *dir);
+/* `exit_status` is that of cairn_summary_judge. */
 void cairn_summary_done(const cairn_run *run, const cairn_evidence *evidence, double seconds, uint32_t restarts,
-                        cairn_journal_cost journal);
+                        cairn_journal_cost journal, int exit_status);
 /* `failure` is what has happened instead of a last snapshot, or NULL. `of_steps` is what
  * the steps of a script have lost, or "". */
 void cairn_summary_stopped(const cairn_run *run, const cairn_shutdown *shutdown, const char *failure,

@@ -339,7 +339,8 @@ static int choose_run(supervisor *s)
     status =
         status == CAIRN_OK ? cairn_run_resume_or_begin(&s->run, &identity, s->lock.previous_holder, &error) : status;
     if (status == CAIRN_OK && s->run.record->finished) {
-        return CAIRN_EXIT_OK;
+        s->is_judged = true;
+        return options->kind.is_step ? CAIRN_EXIT_OK : cairn_summary_judge(&s->console, options->dir);
     }
     if (status == CAIRN_OK) {
         group_syncs_if_new(s);
@@ -535,7 +536,8 @@ static int conclude_part(supervisor *s, int exit_status)
     const bool is_routine = (exit_status == CAIRN_EXIT_STOPPED && s->has_launched) ||
                             (exit_status == CAIRN_EXIT_AGAIN && s->options.kind.is_step);
     /* A launcher would have said which rank has failed. */
-    const bool is_explained = s->end.has_result && !(s->options.kind.is_launcher && exit_status != CAIRN_EXIT_OK);
+    const bool is_explained =
+        s->end.has_result && !(s->options.kind.is_launcher && exit_status != CAIRN_EXIT_OK && !s->is_judged);
 
     if (!is_explained && !is_routine) {
         cairn_console_release(&s->console);
@@ -585,7 +587,7 @@ int cairn_supervise(const cairn_run_options *options)
     }
 
     cairn_monitor_control_await_steps(&s.control, false);
-    if (exit_status != CAIRN_EXIT_OK && (s.run.has_started || s.end.has_result)) {
+    if (exit_status != CAIRN_EXIT_OK && !s.is_judged && (s.run.has_started || s.end.has_result)) {
         exit_status = cairn_supervisor_sync_output(&s, exit_status);
     }
     if (s.has_launched && exit_status != CAIRN_EXIT_OK) {
@@ -602,6 +604,9 @@ int cairn_supervise(const cairn_run_options *options)
     cairn_monitor_control_hand_over(&s.control);
     cairn_summary_exit(&s.run, exit_status);
     exit_status = conclude_part(&s, exit_status);
+    if (s.has_launched && !s.is_judged && !is_step) {
+        cairn_summary_findings(&s.console, options->dir);
+    }
     cairn_build_tool_note_end(&s.console, options->dir, exit_status, s.end.has_result);
     cairn_steps_close(s.control.steps);
     cairn_output_close(s.output);

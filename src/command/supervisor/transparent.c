@@ -252,6 +252,9 @@ cairn_verdict cairn_transparent_show_rest(cairn_job_output *output, cairn_monito
     if (status == CAIRN_OK) {
         status = show_all(output, control, CAIRN_OUTPUT_PAUSED, verdict.outcome != CAIRN_OUTCOME_RESTART, &error);
     }
+    if (status == CAIRN_OK && verdict.outcome == CAIRN_OUTCOME_DONE) {
+        cairn_output_correct_steps(output);
+    }
     if (status == CAIRN_OK && has_ended) {
         status = show_all(output, control, CAIRN_OUTPUT_ENDED, true, &error);
     }
@@ -260,7 +263,7 @@ cairn_verdict cairn_transparent_show_rest(cairn_job_output *output, cairn_monito
         verdict.outcome = CAIRN_OUTCOME_ENDED;
         verdict.is_own = true;
     }
-    /* A script gets this status like a failure of its program, since a resume cannot fix it. */
+    /* This counts as a failure of the program, since a resume cannot fix it. */
     if (status == CAIRN_OK && has_ended &&
         cairn_output_check_end(output, verdict.outcome != CAIRN_OUTCOME_DONE, &error) != CAIRN_OK) {
         if (control->console->diversion.is_on && control->console->diversion.step == 0) {
@@ -291,10 +294,10 @@ static void remove_journal(const cairn_run *run)
     remove_tree(run, path_of(path, run, RUNDIR_JOURNAL));
 }
 
-/* Even a finished run may go back to a kept snapshot, or be revoked. */
+/* Even a finished run may go back to a kept snapshot, or be revoked. An inexact one keeps all. */
 static bool may_go_back(const cairn_run *run)
 {
-    return cairn_store_has_kept(run->options->dir, run->record->run) ||
+    return cairn_store_has_kept(run->options->dir, run->record->run) || cairn_inexact_exists(run->options->dir) ||
            cairn_provisional_attempt(run->options->dir) != 0;
 }
 

@@ -26,6 +26,8 @@ const cairn_usage_status cairn_usage_statuses[] = {
      "The run was stopped on request. The same command resumes it from its last snapshot, if it has one."},
     {CAIRN_EXIT_DEADLOCK, "`--watch deadlock` has found a deadlock and ended the job."},
     {CAIRN_EXIT_MPI_MISTAKE, "Cairn has found a mistake in the program's use of MPI."},
+    {CAIRN_EXIT_INEXACT, "The job is done, but after a failure or a stop its result can differ from that of an "
+                         "undisturbed run. The last messages and `cairn status` name the files."},
     {0, NULL},
 };
 

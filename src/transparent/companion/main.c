@@ -12,6 +12,7 @@
 #include "foundation/os/worker.h"
 #include "foundation/rundir/claim/owner.h"
 #include "foundation/rundir/config.h"
+#include "foundation/rundir/inexact.h"
 #include "foundation/rundir/lost.h"
 #include "foundation/rundir/members.h"
 #include "foundation/rundir/paths.h"
@@ -105,13 +106,10 @@ static cairn_sharing sharing_of(void *context, const char *path)
     const cairn_part_change change = cairn_journal_changed_by_part(c->journal, path);
 
     if (change == CAIRN_PART_CHANGED && cairn_journal_is_copy(c->journal)) {
-        char text[WARNING_BYTES];
-
-        (void)snprintf(text, sizeof text,
-                       "another part of the job has changed %.300s, which this one has open. If it has renamed that "
-                       "file, a copy of the run cannot follow it to its new name, and results may be wrong",
-                       path);
-        warn(context, text);
+        cairn_inexact_record(&(cairn_inexact){.dir = c->process->dir, .file = path},
+                             "another part of the job has changed %.300s, which this one has open. If it has renamed "
+                             "that file, a copy of the run cannot follow it to its new name",
+                             path);
     }
     if (change == CAIRN_PART_CHANGED && !c->is_script) { /* it would repeat its work on other input */
         return CAIRN_SHARING_NAME;
@@ -437,7 +435,7 @@ static void sync_if_finished(companion *c)
         return;
     }
     if (is_final || c->ending.is_own) {
-        cairn_journal_end_leftovers(c->journal);
+        cairn_journal_end_leftovers(c->journal, is_final);
     }
     const bool has_failed =
         (is_final && sync_last(c, &error) != CAIRN_OK) || cairn_journal_save_last(c->journal, &error) != CAIRN_OK;

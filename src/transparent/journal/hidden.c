@@ -16,6 +16,7 @@
 #include "foundation/os/notify.h"
 #include "foundation/os/path.h"
 #include "foundation/os/pid_handle.h"
+#include "transparent/journal/finding.h"
 
 #include <errno.h>
 #include <inttypes.h>
@@ -44,7 +45,7 @@ void jn_give_up_hidden(const cairn_journal *journal, jn_ahead_node *node)
                    "job made it again; if a program of the job has found that file, its results may be wrong",
                    node->path);
     if (!jn_is_cache(node->path)) {
-        journal->options.warn(journal->options.context, text);
+        jn_record_inexact(&journal->options, node->path, text);
     }
     jn_ahead_catch_up(node);
 }

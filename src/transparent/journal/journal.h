@@ -229,8 +229,9 @@ cairn_status cairn_journal_check(const cairn_journal *journal, cairn_error *erro
 void cairn_journal_unwatch(cairn_journal *journal);
 
 /* The program has ended for good. Of what a rollback has left for others and the program has not
- * made again, this removes the lingering files, and warns of the rest. Thread-safe. */
-void cairn_journal_end_leftovers(cairn_journal *journal);
+ * made again, this removes the lingering files, and reports the rest. That makes the run inexact
+ * if the end `is_final`, and is no failure that a resume may get past. Thread-safe. */
+void cairn_journal_end_leftovers(cairn_journal *journal, bool is_final);
 /* Whether this host lets the journal keep a file out of the program's directory listings. */
 bool cairn_journal_can_hide(void);
 /* Whether the program cannot see the file at this path. Any thread but the journal's may ask. */

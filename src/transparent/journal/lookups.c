@@ -21,6 +21,7 @@
 #include "foundation/os/path.h"
 #include "foundation/os/pid_handle.h"
 #include "foundation/rundir/paths.h"
+#include "transparent/journal/finding.h"
 #include "transparent/journal/hidden.h"
 #include "transparent/journal/intercept/memory.h"
 
@@ -80,7 +81,7 @@ static bool list_for_caller(jn_request *request, int fd, const char *directory, 
     return jn_channel_complete(&journal->channel, call, (int64_t)left);
 }
 
-static void warn_of_listing(const cairn_journal *journal, jn_ahead_node *node)
+static void record_listing(const cairn_journal *journal, jn_ahead_node *node)
 {
     char text[600];
 
@@ -88,12 +89,12 @@ static void warn_of_listing(const cairn_journal *journal, jn_ahead_node *node)
                    "%.300s was not rolled back, since others use it too, and this host cannot leave it out when the "
                    "job lists a directory; if the job skips work for that reason, its results are incomplete",
                    node->path);
-    journal->options.warn(journal->options.context, text);
+    jn_record_inexact(&journal->options, node->path, text);
     node->was_seen = true;
 }
 
 /* Answers a listing if a hidden file lies below its directory. If that fails, the kernel makes the
- * call, and the user gets a warning. */
+ * call, and the run is inexact. */
 static void hide_in_listing(jn_request *request, const jn_operation *list)
 {
     cairn_journal *journal = request->journal;
@@ -117,7 +118,7 @@ static void hide_in_listing(jn_request *request, const jn_operation *list)
         (void)lseek(fd, position, SEEK_SET);
     }
     if (!request->is_answered && !node->was_seen && jn_channel_is_waiting(&journal->channel, request->call)) {
-        warn_of_listing(journal, node);
+        record_listing(journal, node);
     }
     cairn_close(&fd);
     cairn_pid_close(&process);

@@ -6,12 +6,13 @@
  *   - An open for reading gets a copy of the file that lacks those bytes.
  *   - A mkdir of a directory that is ahead succeeds.
  *   - An open that would empty the file again halts the run, if others have appended to it.
+ *   - So does an append of other bytes than those that are ahead, unless the user gives --force.
  *
  * For example, a job appends "7 done" to a summary, another job appends "8 done", and the first
  * rolls back. Both lines stay, and its second `echo 7 done >>summary` writes nothing.
  *
  * Each rank loads its list from the log of the undo, and stores the rest of it again at each cut.
- * What is still ahead when the run ends gets a warning.
+ * What is still ahead when the run ends makes it inexact (rundir/inexact.h).
  *
  * A node of the list has the `bytes` that are ahead at its path, and says in `left` what else is: a
  * directory, a hidden file, or a file that the job has created by a call that would empty it now
@@ -19,6 +20,7 @@
  * once too many appends in a row have not matched them. */
 #include "foundation/base/fail.h"
 #include "foundation/os/file.h"
+#include "transparent/journal/finding.h"
 #include "transparent/journal/hidden.h"
 #include "transparent/journal/intercept/memory.h"
 #include "transparent/journal/state.h"
@@ -28,6 +30,7 @@
 #include <inttypes.h>
 #include <limits.h>
 #include <linux/audit.h>
+#include <stdarg.h>
 #include <stdio.h>
 #include <sys/mman.h>
 #include <sys/uio.h>
@@ -84,6 +87,23 @@ cairn_status jn_record_ahead(cairn_journal *journal, cairn_error *error)
 static jn_ahead_node *find(const cairn_journal *journal, const char *path)
 {
     return path != NULL ? jn_ahead_find(&journal->ahead, path, JN_ANY_RANK) : NULL;
+}
+
+/* The call waits for ever, as with a full journal. */
+CAIRN_PRINTF(2, 3)
+static void refuse(jn_request *request, const char *format, ...)
+{
+    cairn_journal *journal = request->journal;
+    va_list arguments;
+
+    if (!atomic_load(&journal->is_halted)) {
+        journal->halt.status = CAIRN_E_CORRUPT; /* for its exit status */
+        va_start(arguments, format);
+        (void)vsnprintf(journal->halt.text, sizeof journal->halt.text, format, arguments);
+        va_end(arguments);
+        atomic_store(&journal->is_halted, true);
+    }
+    request->is_answered = true;
 }
 
 /* ---------------------------------------------------------------- appends */
@@ -195,11 +215,32 @@ static void repeat_line(jn_request *request, jn_ahead_node *node, jn_target *tar
     if (fd >= 0 && files->read(files->context, target->access, line.from, buffer, line.to - line.from, &got) == 0 &&
         append_rest(journal, fd, &own, buffer, got) == 0) {
         node->cursor = line.from;
-        /* Without memory, the warning at the run's end counts fewer bytes. */
+        /* Without memory, fewer bytes count as ahead. */
         (void)jn_ranges_add(&node->bytes, line);
         target->state.size += got;
     }
     cairn_close(&fd);
+}
+
+/* An append matches nothing that is ahead. The old lines cannot be taken out of the file, so it would
+ * have both versions. Returns whether the append may be made. It may in a run that is inexact already,
+ * as after a rollback that could not tell whether the old lines are the job's at all. */
+static bool allow_other_bytes(jn_request *request, jn_ahead_node *node)
+{
+    const char *const dir = request->journal->options.run_dir;
+
+    node->is_accepted = request->journal->is_forced;
+    node->may_differ = node->may_differ || (dir != NULL && cairn_inexact_list(dir, false, NULL, NULL) > 0);
+    if (node->is_accepted || node->may_differ) {
+        return true;
+    }
+    refuse(request,
+           "%.200s has lines that the job appended before a rollback, from byte %" PRIu64
+           " on. They stay, since others "
+           "append there too, and now the job is about to append different ones. To keep both, resume with --force; "
+           "or rename that file, and resume",
+           node->path, jn_ranges_hull(&node->bytes).from);
+    return false;
 }
 
 bool jn_repeat_append(jn_request *request, jn_target *target, const char *path, const jn_data *data, size_t length)
@@ -222,6 +263,9 @@ bool jn_repeat_append(jn_request *request, jn_target *target, const char *path, 
 
     /* The program has found the file there, and does not create it again. */
     jn_ahead_catch_up(node);
+    if (target->state.size == 0) { /* the lines have gone with the file that had this name */
+        node->bytes.count = 0;
+    }
     /* `cursor` is the end of the last repeated bytes, and `misses` counts the appends since. */
     const bool is_first_append = node->cursor == 0 && node->misses == 0;
 
@@ -230,10 +274,11 @@ bool jn_repeat_append(jn_request *request, jn_target *target, const char *path, 
                        (jn_range){jn_ranges_hull(&node->bytes).from, target->state.size});
     }
     const jn_repeat repeat = all != NULL && buffer != NULL ? jn_ahead_match(node, files, &append) : (jn_repeat){0};
+    const bool differs = repeat.length == 0 && all != NULL && length > 0 && node->bytes.count > 0;
 
     if (repeat.length > 0) {
         answer_append(request, node, target, &append, repeat);
-    } else if (buffer != NULL && node->line.from < node->line.to) {
+    } else if ((!differs || allow_other_bytes(request, node)) && buffer != NULL && node->line.from < node->line.to) {
         repeat_line(request, node, target, buffer);
     }
     free(all);
@@ -314,7 +359,7 @@ void jn_hide_ahead(jn_request *request, const jn_given_path *given, uint64_t fla
                        "the job reads %.300s, which has lines that it appended before a rollback; if it skips work "
                        "for that reason, its results are incomplete",
                        node->path);
-        journal->options.warn(journal->options.context, text);
+        jn_record_inexact(&journal->options, node->path, text);
         node->was_seen = true;
     }
 }
@@ -354,20 +399,16 @@ bool jn_refuse_truncation(jn_request *request, const jn_location *location)
         node->bytes.count = 0;
         return false;
     }
-    if (!atomic_load(&journal->is_halted)) {
-        (void)cairn_fail(&journal->halt, CAIRN_E_CORRUPT, /* for its exit status */
-                         "the job is about to create %.250s a second time, which would erase what other jobs have "
-                         "appended since. Rename that file, and resume",
-                         location->path);
-        atomic_store(&journal->is_halted, true);
-    }
-    request->is_answered = true; /* as with a full journal, the call waits for ever */
+    refuse(request,
+           "the job is about to create %.250s a second time, which would erase what other jobs have appended since. "
+           "Rename that file, and resume",
+           location->path);
     return true;
 }
 
 /* ---------------------------------------------------------------- the end of the run */
 
-static void warn_of_node(const cairn_journal *journal, const jn_ahead_node *node)
+static void report_node(const cairn_journal *journal, const jn_ahead_node *node, bool is_final)
 {
     char text[600];
     const bool is_whole_file = jn_ahead_is_hidden(node) || (node->left == JN_LEFT_CREATED && node->size > 0);
@@ -388,7 +429,7 @@ static void warn_of_node(const cairn_journal *journal, const jn_ahead_node *node
                        "%.300s was not rolled back, since others use it too, and the job has not made it again; it "
                        "is left over from before the rollback",
                        node->path);
-    } else if (bytes > 0) {
+    } else if (bytes > 0 && !node->is_accepted) {
         (void)snprintf(text, sizeof text,
                        "%.300s has %" PRIu64 " bytes, the first at offset %" PRIu64 ", that the job has not appended "
                        "again after a rollback; they stay, since others may append to that file too. If those lines "
@@ -397,10 +438,14 @@ static void warn_of_node(const cairn_journal *journal, const jn_ahead_node *node
     } else {
         return;
     }
-    journal->options.warn(journal->options.context, text);
+    if (is_final && !journal->is_forced) {
+        jn_record_inexact(&journal->options, node->path, text);
+    } else {
+        journal->options.warn(journal->options.context, text);
+    }
 }
 
-void cairn_journal_end_leftovers(cairn_journal *journal)
+void cairn_journal_end_leftovers(cairn_journal *journal, bool is_final)
 {
     (void)pthread_mutex_lock(&journal->lock);
     jn_review_hidden(journal);
@@ -409,7 +454,7 @@ void cairn_journal_end_leftovers(cairn_journal *journal)
         jn_ahead_node *node = &journal->ahead.items[i];
 
         if (!node->is_reported && !jn_is_cache(node->path)) {
-            warn_of_node(journal, node);
+            report_node(journal, node, is_final);
         }
         node->is_reported = true;
     }

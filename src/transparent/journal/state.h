@@ -191,6 +191,7 @@ struct cairn_journal {
     size_t deleted_count, deleted_capacity;
 
     jn_ahead ahead; /* what the last rollback has left in place, for this rank */
+    bool is_forced; /* that rollback had --force */
     jn_neighbours neighbours;
 
     jn_temporary temporary;

@@ -470,8 +470,8 @@ static int await_step(standin *self)
         follow_step(self);
         const bool has_moved = move_bytes(self);
         if (is_finished(self)) {
-            output_correct(&self->outputs[0], self->number);
-            output_correct(&self->outputs[1], self->number);
+            output_correct(&self->outputs[0], self->number, self->status != 0);
+            output_correct(&self->outputs[1], self->number, self->status != 0);
             broadcast_end(&self->broadcast, self->number);
             return self->status;
         }

@@ -245,7 +245,7 @@ static bool take_back(output *o, uint64_t number)
     return true;
 }
 
-/* The script's supervisor warns of a file by that name when the script ends. */
+/* The script's supervisor reports a file by that name when the script ends. */
 static void leave_uncorrected(const output *o, uint64_t number, cairn_rundir_entry corrected)
 {
     const cairn_rundir_entry exact = o->fd == STDOUT_FILENO ? RUNDIR_STEP_EXACT_OUTPUT : RUNDIR_STEP_EXACT_ERRORS;
@@ -254,13 +254,8 @@ static void leave_uncorrected(const output *o, uint64_t number, cairn_rundir_ent
     section s;
 
     section_begin(&s, number);
-    if (o->spool.start > 0) {
-        (void)cairn_fail(&s.error, CAIRN_E_IO,
-                         "its output has differed after a rollback, and cannot be corrected since the disk was "
-                         "nearly full; the exact output is in %s",
-                         section_path(&s, corrected, from));
-    } else if (cairn_sums_remove(section_path(&s, corrected, from), NULL) != CAIRN_OK ||
-               rename(from, section_path(&s, exact, to)) != 0) {
+    if (cairn_sums_remove(section_path(&s, corrected, from), NULL) != CAIRN_OK ||
+        rename(from, section_path(&s, exact, to)) != 0) {
         (void)cairn_fail_errno(&s.error, errno, from, "rename");
     } else {
         (void)cairn_sync_directory(s.step, &s.error);
@@ -268,7 +263,45 @@ static void leave_uncorrected(const output *o, uint64_t number, cairn_rundir_ent
     section_end(&s);
 }
 
-void output_correct(output *o, uint64_t number)
+/* Whether the descriptor is the stream that the script itself was given. Call it in a section. */
+static bool is_of_script(int fd)
+{
+    struct stat own;
+    struct stat given;
+    int external = cairn_agent_open_external((uint64_t)fd);
+    const bool is_same = external >= 0 && fstat(external, &given) == 0 && fstat(fd, &own) == 0 &&
+                         own.st_dev == given.st_dev && own.st_ino == given.st_ino;
+
+    cairn_close(&external);
+    return is_same;
+}
+
+/* For output that has differed, and has not gone to a regular file. A device has discarded it. In
+ * the script's log, its supervisor can replace it (supervisor/output/step_logs.h), unless the report
+ * of a failure has followed it. */
+static void hand_over(const output *o, uint64_t number, bool has_failed)
+{
+    const bool is_output = o->fd == STDOUT_FILENO;
+    const cairn_rundir_entry exact = is_output ? RUNDIR_STEP_EXACT_OUTPUT : RUNDIR_STEP_EXACT_ERRORS;
+    const cairn_rundir_entry logged = is_output ? RUNDIR_STEP_LOGGED_OUTPUT : RUNDIR_STEP_LOGGED_ERRORS;
+    char from[CAIRN_PATH_BYTES];
+    char to[CAIRN_PATH_BYTES];
+    struct stat about;
+    section s;
+
+    section_begin(&s, number);
+    if (section_size(&s, exact) >= 0) {
+        if (fstat(o->fd, &about) == 0 && S_ISCHR(about.st_mode) && !isatty(o->fd)) {
+            (void)unlink(section_path(&s, exact, from));
+        } else if (!has_failed && is_of_script(o->fd)) {
+            (void)!link(section_path(&s, o->entry, from), section_path(&s, logged, to));
+        }
+        (void)cairn_sync_directory(s.step, NULL);
+    }
+    section_end(&s);
+}
+
+void output_correct(output *o, uint64_t number, bool has_failed)
 {
     const cairn_rundir_entry exact =
         o->fd == STDOUT_FILENO ? RUNDIR_STEP_CORRECTED_OUTPUT : RUNDIR_STEP_CORRECTED_ERRORS;
@@ -278,6 +311,7 @@ void output_correct(output *o, uint64_t number)
     const bool differs = section_size(&s, exact) >= 0;
     section_end(&s);
     if (!differs) {
+        hand_over(o, number, has_failed);
         return;
     }
     if (!take_back(o, number)) {

@@ -373,7 +373,7 @@ static void sync_journal(task *t)
 
 static void sync_all(task *t)
 {
-    cairn_journal_end_leftovers(worker.journal);
+    cairn_journal_end_leftovers(worker.journal, true);
     t->error.status = cairn_journal_sync_all(worker.journal, &t->error);
 }
 

@@ -123,6 +123,8 @@ array_warnings=(
     -e 'cairn: warning: /tmp/array-.* does no harm if it is another job'
     -e 'cairn: warning: .* was just appending when it was ended'
     -e "$doubt_warning"
+    -e 'cairn: warning: NOT EXACT: .* has not appended again after a rollback'
+    -e 'cairn: the job is done, but its result can differ'
 )
 
 # expect_undisturbed_array DIRECTORY LOG...: that has the files of the undisturbed array. No line

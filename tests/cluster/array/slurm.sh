@@ -51,7 +51,8 @@ has_left_queue() {
 # expect_task TASK LINE...: it has ended with status 0. Its log has these lines, and no error.
 expect_task() {
     id=${array}_$1 log=$work/$1.out show=$work/$array_runs/$1/log/slurm.log
-    expect_end COMPLETED
+    await_slurm 90 "$what" is_over
+    if grep -q 'NOT EXACT' "$log"; then expect_end FAILED; else expect_end COMPLETED; fi
     grep -v -e '^slurmstepd.* CANCELLED AT ' "${array_warnings[@]}" "$log" |
         cmp -s - <(printf '%s\n' "${@:2}") || show=$log fail "$what: the log of task $1"
 }

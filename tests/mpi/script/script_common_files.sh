@@ -112,7 +112,7 @@ await_text "$out" 'at last' && kill_job
 expect_text "$err" 'warning: .*/case/in is used by something other than this job' "$what"
 pass last
 resume
-expect_code 0 "$what"
+expect_code 88 "$what"
 expect_lines <(in_work 'ls case; find final -type f | wc -l') "$what: its files" in 2
 expect_text "$err" 'warning: .*/removed/tmp.* was not rolled back' "$what"
 expect_no_text "$err" 'full/new' "$what"
@@ -154,7 +154,7 @@ run_and_kill "${script[@]}"
 in_work 'echo 2 >count; touch -d "+1 hour" count; echo text >new; mv new once'
 pass end
 resume
-expect_code 0 "$what"
+expect_code 88 "$what"
 expect_lines "$work/count" "$what" 2
 expect_text "$err" 'warning: .*/count is used by something other than this job' "$what"
 expect_text "$err" 'warning: .*/once was not rolled back' "$what"
@@ -367,11 +367,11 @@ pass end
 begin_transparent "${script[@]}"
 await_text "$out" 'at step' && kill_job
 expect_lines "$work/of_step" "$what" script
-expect_text "$err" 'warning: .*/rows/tmp.* was not rolled back' "$what"
 in_work "$copy_rows"
 pass step
 resume
-expect_code 0 "$what"
+expect_code 88 "$what"
+expect_text "$err" 'NOT EXACT: .*/rows/tmp.* was not rolled back' "$what"
 expect_lines "$work/of_script" "$what" script step
 expect_text "$err" 'warning: .*/rows/tmp.* is used by something other than this job' "$what"
 

@@ -108,7 +108,7 @@ if begins "the script kills a step that has rolled back" 'seq 3 >out; pause 1; p
     reach 2 && lose_job
     rm "$room/parameters" && mkfifo -m 666 "$room/parameters"
     unset OMPI_MCA_mca_base_param_files
-    resumes 0
+    resumes 88
     expect_text "$err" "step 1 was ended before it could resume" "$what"
 fi
 unset OMPI_MCA_mca_base_param_files

@@ -342,7 +342,7 @@ EOF
     expect_file seen one two
 fi
 
-if afresh "a rollback of what the script has read is reported" <<'EOF'; then
+if afresh "a rollback of what the script has read is harmless if the same bytes come again" <<'EOF'; then
 work() { echo one >log; gate one; }
 step work &
 until grep -qs one log; do sleep 0.05; done
@@ -352,7 +352,7 @@ EOF
     start
     await_gate one && await_gate read && kill_step 1
     open_gates one read && expect_end
-    expect_text "$err" 'step 1 repeats its last changes of .*/log' "$what"
+    expect_silence
 fi
 
 if afresh "a holder that cannot be saved" <<'EOF'; then

@@ -59,7 +59,6 @@ disturb() {
     begin_logged "${@:3}"
     finish
     expect_code 0 "$1"
-    sed -i '${/came out differently after a rollback/d}' "$log" # the times of steps may have changed
     diff <(normal_form <"$room/expected") <(normal_form <"$log") >"$room/difference" ||
         show=$room/difference fail "$1: the log differs from that of an undisturbed run"
 }

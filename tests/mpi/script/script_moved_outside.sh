@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # A moved run gets back a file outside its directory, which it has removed since its snapshot.
-# A copy warns of an open file that it cannot follow.
+# A copy is inexact if it cannot follow an open file.
 readme_form=yes
 # shellcheck source=tests/mpi/script/common.sh
 . "$(dirname "$0")/common.sh"
@@ -51,6 +51,6 @@ await_text "$out" renamed && kill_job
 cp -a "$work" "$room/copy"
 : >"$open.3"
 run "${ordinary[@]}" env -C "$room/copy" "TEST_OWNER=$room" "$cairn" resume run
-expect_code 0 "$what"
-expect_text "$err" 'warning: .*/log, which this one has open' "$what"
+expect_code 88 "$what"
+expect_text "$err" 'NOT EXACT: .*/log, which this one has open' "$what"
 report

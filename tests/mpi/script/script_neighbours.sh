@@ -72,12 +72,30 @@ other shared.txt other && other made/other other
 echo 2 >"$gates/attempt"
 pass end
 resume
+expect_code 66 "$what"
+expect_text "$err" '/shared.txt has lines .* from byte 0 on.* resume with --force' "$what"
+expect_lines "$work/shared.txt" "$what: the refusal" "attempt 1" "always the same" other
+run "${as_user[@]}" "$cairn" resume --force "$dir"
 expect_code 0 "$what"
 expect_lines "$work/own.txt" "$what: a file of its own" "attempt 2" "always the same"
 expect_lines "$work/shared.txt" "$what: a shared file" "attempt 1" "attempt 2" "always the same" other
-expect_text "$err" 'warning: .*/shared.txt has 10 bytes, the first at offset 0, .* doubled' "$what"
 expect_text "$err" 'warning: .*/made was not rolled back' "$what"
 expect_no_text "$err" own.txt "$what"
+
+begin_case "a line and a directory that the job does not make again"
+write_job <<'EOF'
+[ -e "$gates/end" ] || echo own >>shared.txt
+[ -d made ] || mkdir made
+gate end
+EOF
+begin_transparent --script --interval off -- "$job"
+await_text "$out" 'at end' && kill_job
+other shared.txt other && other made/other other
+pass end
+resume
+expect_code 88 "$what"
+expect_text "$err" 'NOT EXACT: .*/shared.txt has 4 bytes, the first at offset 0' "$what"
+expect_text "$err" 'NOT EXACT: .*/made was not rolled back' "$what"
 
 begin_case "a job that never pauses after a line that others write too"
 write_job <<'EOF'
@@ -115,7 +133,7 @@ rm "$gates/begin"
 begin_transparent --script --interval off -- "$job"
 await "the gate" program_of 0 sleep && kill_job
 pass begin end
-begin_transparent --script --interval off -- "$job"
+begin_transparent --force --script --interval off -- "$job"
 await_text "$out" 'at lock'
 rmdir "$work/lock" && pass lock
 await_text "$out" 'at file'

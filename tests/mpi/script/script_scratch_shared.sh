@@ -101,7 +101,7 @@ share() {
     reach 5 && lose_job
     unsaved=()
     [ "$mode" != script ] || unsaved=("/directory .and 1 more. was written by something other than this run")
-    expect_warnings "/log on second is used by other jobs .* 5 lines" "/open on second is used by" "${unsaved[@]}"
+    expect_warnings "${unsaved[@]}"
     expect_lines "$common/log" "$what" 'first '{1,2} 'second 1' 'mine '{1..5}
     expect_lines "$common/new/log" "$what: a log whose last line was not written again" 'first 2' 'mine 2'
     [ "$(stat -c %a "$common")" = 750 ] || fail "$what: the mode of the common directory was reset"
@@ -111,7 +111,9 @@ share() {
     neighbour 'echo first 3 | tee -a log open >/dev/null; echo theirs >state; chmod 600 state'
     touch "$gates"/{1..6}
     run_transparent "${command[@]}"
-    expect_code 0 "$what"
+    expect_code 88 "$what"
+    expect_text "$err" 'NOT EXACT: .*/log on second is used by other jobs .* 5 lines' "$what"
+    expect_text "$err" 'NOT EXACT: .*/open on second is used by' "$what"
     expect_lines "$common/log" "$what: the log" 'first '{1..3} 'second 1' 'mine '{1..6}
     expect_lines "$common/open" "$what: the open log" 'first '{1,3} 'second 1' 'mine '{1..6}
     expect_text "$common/late" 'mine 6' "$what"
@@ -143,7 +145,7 @@ move_together() {
     done
     for pid in "${tasks[@]}"; do
         finish
-        expect_code 0 "$what"
+        [ "$code" = 88 ] || expect_code 0 "$what" # the second to arrive cannot tell whose lines it finds
     done
     expect_lines "$common/log" "$what" {1,2}' '{before,after}
 }

@@ -171,7 +171,7 @@ expect_lines_in_order "$out" "input" 'first one' 'second two' y y
 "${as_user[@]}" mpirun "${raw[@]}" -n 1 "$program" binary=1600000 </dev/null | cmp -s - <(gzip -d <"$work/data.gz") ||
     fail "binary output differs from that under mpirun"
 
-echo "- binary output to a pipe that differs after a rollback is a failure of its step"
+echo "- binary output to a pipe that differs after a rollback makes the run inexact"
 fresh
 write_job <<EOF
 mpirun -n 1 sh -c 'head -c 50000 /dev/urandom; exec $program gate=1' | cat >data
@@ -184,8 +184,9 @@ in_step 1 kill_program 0
 await_step 1 2
 touch "$work/1"
 finish
-expect_lines_in_order "$out" "other data" 'status 74'
-expect_text "$err" 'binary data on standard output is wrong.*exact-stdout$' "other data"
+expect_code 88 "other data"
+expect_lines_in_order "$out" "other data" 'status 0'
+expect_text "$err" 'NOT EXACT: standard output of step 1 .*exact-stdout$' "other data"
 [ "$(stat -c %s "$(step_dir 1)/exact-stdout")" = 50000 ] || fail "the exact output is not kept"
 
 expect_none_left "the end"

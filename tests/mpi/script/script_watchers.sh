@@ -66,6 +66,6 @@ expect_code 85 "$what"
 ! grep 'cannot be saved' "$err" || fail "$what: the script is not saved"
 ln -s open "$gate.5"
 run_transparent --interval off -- "$job" "$gate.5"
-expect_code 0 "$what"
-expect_text "$err" 'warning: .*watches .*sim.out for the close of a written file' "$what"
+expect_code 88 "$what"
+expect_text "$err" 'NOT EXACT: .*watches .*sim.out for the close of a written file' "$what"
 report

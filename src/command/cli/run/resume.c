@@ -19,6 +19,7 @@
 #include "foundation/os/file.h"
 #include "foundation/os/shell.h"
 #include "foundation/rundir/claim/owner.h"
+#include "foundation/rundir/inexact.h"
 #include "foundation/rundir/paths.h"
 #include "foundation/rundir/requests/command_file.h"
 #include "foundation/rundir/spool.h"
@@ -223,6 +224,12 @@ static int check_state(resumption *r)
             return report(cairn_exit_code(loss.status), "%s", loss.text);
         }
         name_output(r);
+        if (cairn_inexact_exists(r->dir)) {
+            return report(CAIRN_EXIT_INEXACT,
+                          "the run in %s is finished, but its result can differ from that of an undisturbed run. "
+                          "`cairn status` names the files, and --start-over runs it again",
+                          r->quoted_dir);
+        }
         return report(CAIRN_EXIT_OK, "the run in %s is finished: not started again. %s--start-over runs it again%s",
                       r->quoted_dir, r->stored.in_front != 0 ? "" : "--from N goes back to a snapshot, ",
                       r->record->transparent > 0 ? "" : ", and --from-finished -- PROGRAM ARGS extends it");

@@ -211,6 +211,7 @@ static const cairn_usage_status statuses[] = {
     {CAIRN_EXIT_STOPPED, "stopped on request; `cairn resume` resumes the run"},
     {CAIRN_EXIT_DEADLOCK, "--watch has found a deadlock"},
     {CAIRN_EXIT_MPI_MISTAKE, "the program has a mistake in its use of MPI"},
+    {CAIRN_EXIT_INEXACT, "the job is done, but its result can differ from that of an undisturbed run"},
     {-1, "the job's own exit status, which causes no restart unless it is 75 without --transparent"},
     {0, NULL},
 };

@@ -49,6 +49,9 @@ bool contents_is_own_status(const char *dir, int status)
     const uint32_t launches = summary_of(dir).launches;
     cairn_ending ending;
 
+    if (status == CAIRN_EXIT_INEXACT && contents_is_finished(dir)) {
+        return true;
+    }
     return launches > 0 && cairn_ending_read(dir, launches - 1, &ending) && ending.is_own && ending.status == status &&
            !cairn_requeued_is_pending(dir);
 }

@@ -3,6 +3,7 @@
 #include "command/supervisor/output/file.h"
 #include "command/supervisor/stdin/further.h"
 #include "command/supervisor/stdin/stream.h"
+#include "command/supervisor/summary.h"
 #include "command/supervisor/transparent.h"
 #include "command/supervisor/waiter.h"
 #include "foundation/os/given.h"
@@ -57,7 +58,14 @@ static cairn_status follow_end(cairn_monitor_control *control, const cairn_launc
     if (status != CAIRN_OK || control->shutdown.phase != CAIRN_SHUTDOWN_NONE) {
         return status == CAIRN_E_STOPPED ? CAIRN_OK : status;
     }
-    let_command_return(control, left.status);
+    int exit_status = left.status;
+
+    if (exit_status == CAIRN_EXIT_OK) {
+        cairn_output_record_differences(plan->output);
+        cairn_inexact_review(plan->options->dir);
+        exit_status = cairn_summary_judge(control->console, plan->options->dir);
+    }
+    let_command_return(control, exit_status);
     cairn_given_all()->unused |= ~left.streams;
     control->kept_streams = 0;
     return CAIRN_OK;

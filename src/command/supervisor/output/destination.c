@@ -117,6 +117,37 @@ cairn_status cairn_destination_refuse(const cairn_destination *d, cairn_error *e
                       d->name);
 }
 
+const char *cairn_destination_name_copies(const cairn_destination *d, char path[static CAIRN_PATH_BYTES])
+{
+    uint32_t printers = 0;
+    uint32_t last = 0;
+
+    for (uint32_t rank = 0; rank < d->count; rank++) {
+        if (d->readers[rank].shown.bytes > 0) {
+            printers++;
+            last = rank;
+        }
+    }
+    (void)cairn_rundir_child(path, d->directory, RUNDIR_RANK_OUTPUT, last, NULL);
+    if (printers > 1) {
+        memcpy(strrchr(path, '-'), "-*", sizeof "-*");
+    }
+    return path;
+}
+
+void cairn_destination_record_inexact(const cairn_destination *d, const char *why)
+{
+    char file[CAIRN_PATH_BYTES];
+    char copies[CAIRN_PATH_BYTES];
+    const bool has_path = d->is_file && cairn_proc_fd_path(d->fd, file);
+    const bool has_copy = !d->has_damaged_source && !cairn_destination_lacks_copy(d);
+    const cairn_inexact finding = cairn_console_finding(d->console, has_path ? file : NULL,
+                                                        has_copy ? cairn_destination_name_copies(d, copies) : NULL);
+
+    cairn_inexact_record(&finding, "%s%s%s %s%s", d->name, has_path ? " in " : "", has_path ? file : "", why,
+                         has_copy ? "" : "; DIR has no whole copy of the exact output");
+}
+
 bool cairn_destination_is_unused(const cairn_destination *d)
 {
     bool is_unused = true;
@@ -720,10 +751,8 @@ cairn_status cairn_destination_complete_batch(cairn_destination *d, cairn_error 
         return CAIRN_OK;
     }
     if (d->log.may_double) {
-        cairn_console_print(d->console, CAIRN_WARNING,
-                            "the file of %s may get the last lines before the failure twice, since those that it has "
-                            "may be another job's; the exact output is in %s",
-                            d->name, d->directory);
+        cairn_destination_record_inexact(
+            d, "may have the last lines before a failure twice, since those that it had may be another job's");
     }
     if (d->text.bytes > 0 && d->is_file) {
         const cairn_batch_log lost = d->log;

@@ -118,6 +118,10 @@ uint64_t cairn_destination_flags(const cairn_destination *d);
 bool cairn_destination_lacks_copy(const cairn_destination *d);
 /* Returns CAIRN_E_CORRUPT, and says that the destination needs such lines. */
 cairn_status cairn_destination_refuse(const cairn_destination *d, cairn_error *error);
+/* Names the copy of the only rank that has printed, or those of all by a pattern. Returns `path`. */
+const char *cairn_destination_name_copies(const cairn_destination *d, char path[static CAIRN_PATH_BYTES]);
+/* Records that it is not exact (rundir/inexact.h). `why` continues a sentence that begins with its name. */
+void cairn_destination_record_inexact(const cairn_destination *d, const char *why);
 /* Whether no rank's output has been shown. */
 bool cairn_destination_is_unused(const cairn_destination *d);
 /* The size of the file if only this supervisor has written to it since its size was noted. The

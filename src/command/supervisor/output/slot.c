@@ -1,6 +1,7 @@
 #include "command/supervisor/output/slot.h"
 
 #include "command/supervisor/display/bar.h"
+#include "command/supervisor/output/disturbed.h"
 #include "command/supervisor/output/exact.h"
 #include "command/supervisor/output/offer.h"
 #include "foundation/base/fail.h"
@@ -15,31 +16,16 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#define DIFFERS       " has lines that came out differently after a rollback"
-#define WRONG_DATA    "the binary data on standard output is wrong, because it differed after a rollback"
-#define NO_COPY       "%s is not exact, and its copy was dropped when the disk was nearly full: %s"
+#define DIFFERS       "has lines that came out differently after a rollback"
 #define NOT_CONTINUED "%s, where %s went before, is not continued"
-#define IS_IN         "; the exact output is in %s"
 
 /* ---------------------------------------------------------------- the exact output */
 
-/* Names the file of the only rank that has printed, or those of all by a pattern. */
 static const char *name_ranks(const cairn_output_slot *slot, char path[static CAIRN_PATH_BYTES])
 {
     const cairn_destination *const d = cairn_stream_destination(slot->stream);
-    uint32_t printers = 0;
-    uint32_t last = 0;
 
-    for (uint32_t rank = 0; rank < d->count; rank++) {
-        if (d->readers[rank].shown.bytes > 0) {
-            printers++;
-            last = rank;
-        }
-    }
-    (void)cairn_rundir_child(path, slot->directory, RUNDIR_RANK_OUTPUT, last, NULL);
-    if (printers > 1) {
-        memcpy(strrchr(path, '-'), "-*", sizeof "-*");
-    }
+    (void)cairn_destination_name_copies(d, path);
     if (cairn_destination_lacks_copy(d)) {
         (void)cairn_text_append(path, CAIRN_PATH_BYTES, ", apart from the beginning that was dropped");
     }
@@ -74,52 +60,27 @@ static const char *step_path(const cairn_output_slot *slot, bool is_for_standin,
     return path;
 }
 
-/* Names the exact output of the script's steps that have differed: one file, or all by a pattern. */
-static void name_steps(const char *dir, cairn_pack *names)
-{
-    char path[CAIRN_PATH_BYTES];
-    char steps[CAIRN_PATH_BYTES];
-    char found[CAIRN_PATH_BYTES] = "";
-    uint64_t *numbers = NULL;
-    size_t count = 0;
-
-    (void)cairn_rundir_path(steps, dir, RUNDIR_STEPS, NULL);
-    (void)cairn_rundir_list(steps, RUNDIR_STEP, &numbers, &count, NULL);
-    for (size_t i = 0; i < 2 * count; i++) {
-        (void)cairn_rundir_numbered(path, dir, i % 2 == 0 ? RUNDIR_STEP_EXACT_OUTPUT : RUNDIR_STEP_EXACT_ERRORS,
-                                    numbers[i / 2], NULL);
-        if (access(path, F_OK) != 0) {
-            continue;
-        }
-        if (found[0] != '\0') {
-            (void)cairn_path_join(found, steps, "*/exact-std*");
-            break;
-        }
-        memcpy(found, path, sizeof found);
-    }
-    free(numbers);
-    cairn_pack_printf(names, "%s%s", names->bytes > 0 && found[0] != '\0' ? " and " : "", found);
-}
-
-/* The script's supervisor reports text that has differed, in one line for all steps. */
-static cairn_status end_step(cairn_output_slot *slot, bool may_correct, cairn_error *error)
+/* The stand-in or the script's supervisor may yet correct the output, and so records the rest. */
+static void end_step(cairn_output_slot *slot, bool may_correct)
 {
     cairn_destination *const d = cairn_stream_destination(slot->stream);
-    const bool is_data = (cairn_destination_flags(d) & CAIRN_READER_IS_DATA) != 0;
-    const bool is_for_standin = may_correct && slot->is_corrected_by_standin && !d->has_damaged_source;
+    const bool is_for_standin = may_correct && slot->is_corrected_by_standin;
+    const cairn_inexact finding = cairn_console_finding(d->console, NULL, NULL);
     char path[CAIRN_PATH_BYTES];
     cairn_error failure;
 
     (void)cairn_destination_wait(d, NULL);
-    if (cairn_sums_remove(step_path(slot, is_for_standin, path), &failure) == CAIRN_OK &&
-        cairn_exact_write(d, slot->setup.label, path, &failure) == CAIRN_OK) {
+    if (d->has_damaged_source || cairn_destination_lacks_copy(d)) {
+        (void)cairn_fail(&failure, CAIRN_E_CORRUPT, "its copy is damaged, or was dropped on a nearly full disk");
+    } else if (cairn_sums_remove(step_path(slot, is_for_standin, path), &failure) == CAIRN_OK &&
+               cairn_exact_write(d, slot->setup.label, path, &failure) == CAIRN_OK) {
         if (is_for_standin) {
             cairn_sums_complete(path);
         }
-        return is_data && !is_for_standin ? cairn_fail(error, CAIRN_E_MISMATCH, WRONG_DATA IS_IN, path) : CAIRN_OK;
+        return;
     }
-    return cairn_fail(error, CAIRN_E_MISMATCH, "%s" DIFFERS "; the exact output cannot be kept: %s", slot->setup.name,
-                      failure.text);
+    cairn_inexact_record(&finding, "%s of step %u " DIFFERS ", and the exact output cannot be kept: %s",
+                         slot->setup.name, d->console->diversion.step, failure.text);
 }
 
 /* A second `cairn run ... >FILE` is refused, but its shell has emptied the file by then. */
@@ -137,44 +98,53 @@ static bool has_lost_text(cairn_destination *d)
     return has_lost;
 }
 
-cairn_status cairn_output_slot_report(cairn_output_slot *slot, bool may_correct, cairn_error *error)
+/* Nothing is wrong with lines that a device such as /dev/null has discarded. */
+static bool differs(const cairn_destination *d)
+{
+    const uint64_t flags = cairn_destination_flags(d);
+
+    return (flags & CAIRN_READER_DIFFERS_IN_FILE) != 0 ||
+           ((flags & CAIRN_READER_DIFFERS_IN_PIPE) != 0 && !cairn_direct_is_device(d->fd));
+}
+
+void cairn_output_slot_record_difference(const cairn_output_slot *slot)
+{
+    const cairn_destination *const d = cairn_stream_destination(slot->stream);
+
+    if (differs(d) && cairn_run_was_disturbed(d->console)) {
+        cairn_destination_record_inexact(d, DIFFERS);
+    }
+}
+
+cairn_status cairn_output_slot_report(cairn_output_slot *slot, bool has_failed, bool may_correct, cairn_error *error)
 {
     cairn_destination *const d = cairn_stream_destination(slot->stream);
-    const uint64_t flags = cairn_destination_flags(d);
-    const bool differs = (flags & CAIRN_READER_DIFFERS) != 0;
     char path[CAIRN_PATH_BYTES];
-    cairn_pack names = {0};
-    const bool is_changed = !differs && slot->setup.step == NULL && has_lost_text(d);
-    const bool is_accepted = d->is_forced && slot->setup.step == NULL;
 
-    if ((differs || is_changed) && !is_accepted && cairn_destination_lacks_copy(d)) {
-        return cairn_fail(error, CAIRN_E_MISMATCH, NO_COPY, slot->setup.name,
-                          differs ? "lines came out differently after a rollback"
-                                  : "something else has changed the file");
-    }
     if (slot->setup.step != NULL) {
-        return differs ? end_step(slot, may_correct, error) : CAIRN_OK;
+        if (differs(d)) {
+            end_step(slot, may_correct);
+        }
+        return CAIRN_OK;
     }
-    slot->has_warned = differs;
     warn_of_earlier_lines(slot);
-    if (is_changed) {
+    /* After a failure, a resume into a file may yet make it exact. */
+    if (differs(d) && (has_failed || !cairn_run_was_disturbed(d->console))) {
+        cairn_console_print(slot->setup.console, CAIRN_WARNING, "%s " DIFFERS "; the exact output is in %s",
+                            slot->setup.name, name_ranks(slot, path));
+    } else if (differs(d)) {
+        cairn_destination_record_inexact(d, DIFFERS);
+    } else if (has_lost_text(d)) {
+        if (cairn_destination_lacks_copy(d) && !d->is_forced) {
+            return cairn_fail(error, CAIRN_E_MISMATCH,
+                              "%s is not exact, and its copy was dropped when the disk was nearly full: something "
+                              "else has changed the file",
+                              slot->setup.name);
+        }
         cairn_console_print(slot->setup.console, CAIRN_WARNING,
-                            "something else has emptied or changed the file of %s" IS_IN, slot->setup.name,
-                            name_ranks(slot, path));
+                            "something else has emptied or changed the file of %s; the exact output is in %s",
+                            slot->setup.name, name_ranks(slot, path));
     }
-    if (differs && (flags & CAIRN_READER_IS_DATA) != 0) {
-        return cairn_fail(error, CAIRN_E_MISMATCH, WRONG_DATA IS_IN, name_ranks(slot, path));
-    }
-    cairn_pack_printf(&names, "%s", differs ? name_ranks(slot, path) : "");
-    if (slot->script_dir != NULL) {
-        name_steps(slot->script_dir, &names);
-        slot->script_dir = NULL;
-    }
-    if (names.bytes > 0 && cairn_pack_string(&names) != NULL) {
-        cairn_console_print(slot->setup.console, CAIRN_WARNING, "%s" DIFFERS IS_IN,
-                            differs ? slot->setup.name : "a step's output", (const char *)names.data);
-    }
-    free(names.data);
     return CAIRN_OK;
 }
 
@@ -221,10 +191,13 @@ static void examine_earlier(const cairn_output_slot *slot)
                                             "them, `cairn resume` prints only the new ones");
     }
     d->has_damaged_source = cairn_output_check_ranks(slot->directory, &damage) != CAIRN_OK;
-    if (d->has_damaged_source) {
-        cairn_console_print(slot->setup.console, CAIRN_WARNING, "%s, so %s", damage.text,
-                            lacks_output(d) ? "the output of this run is NOT EXACT"
-                                            : "lines that differ after a rollback cannot be corrected");
+    if (d->has_damaged_source && lacks_output(d)) {
+        const cairn_inexact finding = cairn_console_finding(d->console, NULL, NULL);
+
+        cairn_inexact_record(&finding, "%s lacks earlier lines: %s", slot->setup.name, damage.text);
+    } else if (d->has_damaged_source) {
+        cairn_console_print(slot->setup.console, CAIRN_WARNING,
+                            "%s, so lines that differ after a rollback cannot be corrected", damage.text);
     } else if (d->was_changed) {
         cairn_console_print(slot->setup.console, CAIRN_WARNING,
                             "the file of %s was changed since the run printed to it, and gets only new lines; the "
@@ -362,13 +335,26 @@ static cairn_status show_all(cairn_stream *stream, cairn_output_phase phase, cai
     return status;
 }
 
+/* A later resume can still complete the file, so only the end of the run makes this a finding. */
+static void report_incomplete(const cairn_output_slot *slot, bool has_ended, const char *exact, const char *text)
+{
+    const cairn_inexact finding = cairn_console_finding(slot->setup.console, slot->left_path, exact);
+
+    if (has_ended && !slot->setup.is_forced) {
+        cairn_inexact_record(&finding, "%s", text);
+    } else {
+        cairn_console_print(slot->setup.console, CAIRN_WARNING, "%s; the output is in %s", text, exact);
+    }
+}
+
 cairn_status cairn_output_slot_catch_up(cairn_output_slot *slot, bool has_ended, cairn_error *error)
 {
     const bool has_damaged_source = cairn_stream_destination(slot->stream)->has_damaged_source;
     const bool lacks_copy = cairn_destination_lacks_copy(cairn_stream_destination(slot->stream));
-    const bool may_be_written = has_writer(slot->left_path); /* the pipe may lead to it, as with `| tee -a` */
     char exact[CAIRN_PATH_BYTES];
+    char text[2 * CAIRN_PATH_BYTES];
     cairn_error failure = {0};
+    const bool may_be_written = has_writer(slot->left_path); /* the pipe may lead to it, as with `| tee -a` */
 
     (void)name_ranks(slot, exact);
     cairn_stream_close(slot->stream);
@@ -376,18 +362,22 @@ cairn_status cairn_output_slot_catch_up(cairn_output_slot *slot, bool has_ended,
     slot->file = open_left(slot->left_path);
     if (cairn_output_fd_size(slot->file) != slot->left_size) {
         tell(slot, slot->left_path, false);
-    } else if (has_damaged_source || may_be_written || !open_on(slot, slot->file)) {
-        cairn_console_print(slot->setup.console, CAIRN_WARNING, NOT_CONTINUED "%s; the output is in %s",
-                            slot->left_path, slot->setup.name,
-                            may_be_written ? ", because another process may be writing it" : "", exact);
+    } else if (may_be_written) {
+        cairn_console_print(slot->setup.console, CAIRN_WARNING,
+                            NOT_CONTINUED ", because another process may be writing it; the output is in %s",
+                            slot->left_path, slot->setup.name, exact);
+    } else if (has_damaged_source || !open_on(slot, slot->file)) {
+        (void)snprintf(text, sizeof text, NOT_CONTINUED, slot->left_path, slot->setup.name);
+        report_incomplete(slot, has_ended, exact, text);
         failure = slot->left_failure;
     } else if (show_all(slot->stream, CAIRN_OUTPUT_PAUSED, &failure) != CAIRN_OK ||
                (has_ended && show_all(slot->stream, CAIRN_OUTPUT_ENDED, &failure) != CAIRN_OK) ||
                cairn_destination_settle(cairn_stream_destination(slot->stream), &failure) != CAIRN_OK) {
-        cairn_console_print(slot->setup.console, CAIRN_WARNING, "%s is incomplete: %s", slot->left_path, failure.text);
+        (void)snprintf(text, sizeof text, "%s is incomplete: %s", slot->left_path, failure.text);
+        report_incomplete(slot, has_ended, exact, text);
     } else {
         tell(slot, slot->left_path, true);
-        if (has_ended && !slot->has_warned && cairn_output_slot_report(slot, false, &failure) != CAIRN_OK) {
+        if (has_ended && cairn_output_slot_report(slot, false, false, &failure) != CAIRN_OK) {
             cairn_console_print(slot->setup.console, CAIRN_WARNING, "%s", failure.text);
         }
     }

@@ -9,8 +9,7 @@ typedef struct cairn_output_slot {
     /* The caller sets these. */
     cairn_stream_setup setup;
     char directory[CAIRN_PATH_BYTES];
-    int file;               /* that the options name, or -1 */
-    const char *script_dir; /* DIR, if this stream also reports the steps of a script; or NULL */
+    int file; /* that the options name, or -1 */
     bool is_errors, is_quiet;
     bool is_corrected_by_standin; /* the script has sent this stream of a step to a regular file */
 
@@ -22,8 +21,7 @@ typedef struct cairn_output_slot {
     cairn_messages messages;          /* in the file that it writes itself */
     bool has_pipe;                    /* a script prints to a pipe or a socket, whose reader may leave */
     bool is_unread;                   /* it has, and RUNDIR_UNREAD tells the companion so */
-    bool has_warned;
-    cairn_error left_failure; /* why the file of an earlier start could not be continued */
+    cairn_error left_failure;         /* why the file of an earlier start could not be continued */
 } cairn_output_slot;
 
 /* Opens the stream. With `continues`, the file that it last went to takes the place of a terminal,
@@ -34,9 +32,11 @@ cairn_status cairn_output_slot_open(cairn_output_slot *slot, bool continues, cai
  * file is left wrong and DIR has no whole copy. */
 cairn_status cairn_output_slot_catch_up(cairn_output_slot *slot, bool has_ended, cairn_error *error);
 
-/* At the end of the run: if the destination is not exact, says where the exact output is. A step
- * only stores that, for its script to report, or with `may_correct` for its stand-in.
- * CAIRN_E_MISMATCH: the output is binary data, or the exact one cannot be kept. */
-cairn_status cairn_output_slot_report(cairn_output_slot *slot, bool may_correct, cairn_error *error);
+/* At the end of the run: records it if the destination is not exact, or only warns if the program
+ * `has_failed`. A step stores its exact output instead, for its script's supervisor, or with
+ * `may_correct` for its stand-in. CAIRN_E_MISMATCH: something else has destroyed the only copy. */
+cairn_status cairn_output_slot_report(cairn_output_slot *slot, bool has_failed, bool may_correct, cairn_error *error);
+/* Records only what has differed so far. */
+void cairn_output_slot_record_difference(const cairn_output_slot *slot);
 
 #endif

@@ -237,10 +237,10 @@ static void follow(cairn_stream *s, uint32_t rank, const cairn_output_rollback *
     s->ranks[rank].skipped = s->ranks[rank].skipped_binary = 0;
     cairn_output_follow(reader, rollback);
     if ((reader->flags & CAIRN_READER_IS_MIXED) != 0) {
-        cairn_console_print(s->setup.console, CAIRN_WARNING,
-                            "another process has also written to the file of %s, which may now get lines twice; use >> "
-                            "for a file that is shared",
-                            s->setup.name);
+        if (cairn_output_is_before(&rollback->to, &reader->shown)) {
+            cairn_destination_record_inexact(
+                &s->destination, "has lines twice, since another process has also written to it without >>");
+        }
         reader->flags = CAIRN_READER_RESTARTS;
     }
     reader->flags &= ~(uint64_t)CAIRN_READER_IS_VOID;

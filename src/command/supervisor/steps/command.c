@@ -11,6 +11,7 @@
 #include "foundation/os/notify.h"
 #include "foundation/os/proc.h"
 #include "foundation/os/time.h"
+#include "foundation/rundir/inexact.h"
 #include "foundation/rundir/paths.h"
 #include "foundation/rundir/stdin/check.h"
 #include "foundation/rundir/stdin/copy.h"
@@ -179,14 +180,14 @@ static cairn_status run_with_input(const char *step, const cairn_step_request *r
     return status;
 }
 
-static void warn_of_doubt(const char *step, const cairn_step_request *request)
+static void record_doubt(const char *step, const cairn_step_request *request)
 {
     const char *const name = cairn_path_base(request->launcher);
 
-    cairn_notify_to(CAIRN_STEP_NOTICES, CAIRN_WARNING,
-                    "%s was interrupted, and may or may not have taken effect. It is not repeated, and "
-                    "fails in the script: check the queue. Its arguments are in %s",
-                    name, step);
+    cairn_inexact_record(&(cairn_inexact){.dir = step},
+                         "%s was interrupted, and may or may not have taken effect. It is not repeated, and "
+                         "fails in the script: check the queue. Its arguments are in %s",
+                         name, step);
     (void)dprintf(STDERR_FILENO, "%s: error: interrupted\n", name);
 }
 
@@ -232,7 +233,7 @@ cairn_status cairn_step_execute(const char *step, const cairn_step_request *requ
     pass_errors(errors, watch);
     free(errors);
     if (status == CAIRN_OK && *result == IN_DOUBT) {
-        warn_of_doubt(step, request);
+        record_doubt(step, request);
         *result = CAIRN_EXIT_FAILURE;
     }
     return status;

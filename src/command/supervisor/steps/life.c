@@ -38,10 +38,12 @@ bool cairn_steps_has_file(const cairn_steps *steps, uint64_t number, cairn_rundi
 void cairn_steps_warn_if_rolled_back(const cairn_steps *steps, uint64_t number)
 {
     if (cairn_steps_has_file(steps, number, RUNDIR_STEP_ROLLED_BACK)) {
-        cairn_console_print(steps->console, CAIRN_WARNING,
-                            "step %" PRIu64 " was ended before it could resume, so its files lack what it had written "
-                            "after its last snapshot",
-                            number);
+        const cairn_inexact finding = cairn_console_finding(steps->console, NULL, NULL);
+
+        cairn_inexact_record(&finding,
+                             "step %" PRIu64 " was ended before it could resume, so its files lack what it had written "
+                             "after its last snapshot",
+                             number);
     }
 }
 

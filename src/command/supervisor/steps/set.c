@@ -167,7 +167,7 @@ cairn_status cairn_steps_open(cairn_steps **out, const cairn_run_options *option
     return CAIRN_OK;
 }
 
-/* A finished run may go back only to a snapshot that the user keeps. */
+/* A finished run may go back only to a snapshot that the user keeps, or if it is inexact. */
 static void discard_streams_if_finished(cairn_steps *steps)
 {
     const char *const dir = steps->options->dir;
@@ -175,7 +175,7 @@ static void discard_streams_if_finished(cairn_steps *steps)
     cairn_run_record *record = NULL;
 
     if (cairn_run_record_read(dir, &record, NULL) == CAIRN_OK && record->finished &&
-        !cairn_store_has_kept(dir, record->run)) {
+        !cairn_store_has_kept(dir, record->run) && !cairn_inexact_exists(dir)) {
         cairn_steps_confirm(steps, UINT64_MAX);
         cairn_steps_discard_shared(dir);
         for (size_t i = 0; i < steps->count; i++) {

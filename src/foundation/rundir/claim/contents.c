@@ -125,7 +125,7 @@ bool cairn_rundir_was_used(const char *dir)
 static bool is_listed(cairn_rundir_entry entry)
 {
     return IS_ONE_OF(entry, RUNDIR_SNAPSHOTS, RUNDIR_SNAPSHOT, RUNDIR_ASIDE, RUNDIR_INCOMING, RUNDIR_CONSENSUS,
-                     RUNDIR_TRANSPARENT, RUNDIR_STEPS, RUNDIR_STEP, RUNDIR_LOG);
+                     RUNDIR_TRANSPARENT, RUNDIR_STEPS, RUNDIR_STEP, RUNDIR_LOG, RUNDIR_INEXACT);
 }
 
 static bool identify(cairn_rundir_entry parent, const char *name, cairn_rundir_entry *entry)

@@ -14,6 +14,8 @@
 #include "foundation/os/durable.h"
 #include "foundation/os/file.h"
 #include "foundation/os/notify.h"
+#include "foundation/rundir/config.h"
+#include "foundation/rundir/inexact.h"
 
 #include <errno.h>
 #include <unistd.h>
@@ -222,8 +224,9 @@ static void apply_for_good(stream_outlet *o, const cairn_pack *patches, cairn_pa
         return;
     }
     if (mirror_has_proxy(o) && o->mirror.changed_from < mirror_base(o)) {
-        cairn_notify(CAIRN_WARNING, "%s lacks what the program has written over the text before its own output",
-                     outlet_name(o));
+        cairn_inexact_record(&(cairn_inexact){.dir = cairn_config_text(CONFIG_DIR)},
+                             "%s lacks what the program has written over the text before its own output",
+                             outlet_name(o));
     }
     outlet_write_checked(o, RUNDIR_UNPATCHED, opposite, error);
     if (error->status != CAIRN_OK) {

@@ -12,6 +12,7 @@
 #include "foundation/os/file.h"
 #include "foundation/os/notify.h"
 #include "foundation/rundir/config.h"
+#include "foundation/rundir/inexact.h"
 #include "foundation/rundir/paths.h"
 
 #include <errno.h>
@@ -146,7 +147,8 @@ void restore_users_file(stream_outlet *o, cairn_error *error)
         return;
     }
     if (record->has[CAIRN_DIRECT_PATCHED_FRONT] && !restore_preceding(o, fd, error)) {
-        cairn_notify(CAIRN_WARNING, "the text before the program's own in %s is too long to roll back", outlet_name(o));
+        cairn_inexact_record(&(cairn_inexact){.dir = cairn_config_text(CONFIG_DIR)},
+                             "the text before the program's own in %s is too long to roll back", outlet_name(o));
     }
     if (kept < end) {
         restore_copy(o, fd, kept - mirror_base(o), error);

@@ -7,6 +7,8 @@
 #include "foundation/os/file.h"
 #include "foundation/os/notify.h"
 #include "foundation/os/proc.h"
+#include "foundation/rundir/config.h"
+#include "foundation/rundir/inexact.h"
 #include "transparent/image/ipc/parts.h"
 
 #include <errno.h>
@@ -28,15 +30,15 @@ static bool is_left(uint64_t word)
 }
 
 /* The calls that an earlier tree has made on an object of someone else will be made again. */
-static void warn_of_foreign(cairn_ipc_kind kind, int id)
+static void record_foreign(cairn_ipc_kind kind, int id)
 {
     cairn_ipc_status status;
 
     if (cairn_ipc_control(kind, id, IPC_STAT, &status) == 0 || errno == EACCES) {
-        cairn_notify(CAIRN_WARNING,
-                     "the program has used %s (id %d) that its rank has not created, and that is not "
-                     "rolled back; its results may be wrong",
-                     cairn_ipc_name(kind), id);
+        cairn_inexact_record(&(cairn_inexact){.dir = cairn_config_text(CONFIG_DIR)},
+                             "the program has used %s (id %d) that its rank has not created, and that is not "
+                             "rolled back; its results may be wrong",
+                             cairn_ipc_name(kind), id);
     }
 }
 
@@ -55,7 +57,7 @@ static void follow_record(const char *at, uint64_t key)
         if (cairn_take_text(&at, " own\n")) {
             (void)cairn_ipc_control(kind, (int)id, IPC_RMID, NULL);
         } else if (cairn_take_text(&at, " foreign\n")) {
-            warn_of_foreign(kind, (int)id);
+            record_foreign(kind, (int)id);
         }
     }
 }

@@ -2,6 +2,8 @@
 #include "foundation/base/fail.h"
 #include "foundation/os/file.h"
 #include "foundation/os/proc.h"
+#include "foundation/rundir/config.h"
+#include "foundation/rundir/inexact.h"
 #include "transparent/image/descriptors/packaged.h"
 #include "transparent/image/ipc/ipc.h"
 #include "transparent/image/restore/parts.h"
@@ -51,7 +53,15 @@ cairn_status cairn_restore_open_sources(cairn_image_restore *restore, cairn_erro
     for (size_t kind = 0; status == CAIRN_OK && kind < CAIRN_DESCRIPTORS_WARNINGS; kind++) {
         const char *text = cairn_descriptors_warning(restore->descriptors, kind);
 
-        if (text[0] != '\0') {
+        if (text[0] == '\0') {
+            continue;
+        }
+        if (kind == CAIRN_DESCRIPTORS_DIRECTORY_POSITION || kind == CAIRN_DESCRIPTORS_EARLY_CLOSE) {
+            cairn_inexact_record(&(cairn_inexact){.dir = cairn_config_text(CONFIG_DIR),
+                                                  .warn = restore->options->warn,
+                                                  .context = restore->options->context},
+                                 "%s", text);
+        } else {
             cairn_restore_warn(restore, "%s", text);
         }
     }

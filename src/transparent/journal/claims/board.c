@@ -216,18 +216,23 @@ bool jn_parse_note(const char *name, jn_note *note, uint64_t *label, uint64_t *k
 }
 
 /* Leaves a note for the part that has the claim `of`. Its directory is gone if that part has just
- * ended. The text is the end of the path and serves only a message, so a note counts even if the
- * disk has no space for it. */
+ * ended. The text is the path, and a note counts even if the disk has no space for that. The claim
+ * of a directory covers all files in it, but each one that was seen needs a note of its own. */
 static int put_note(void *context, const jn_claim *of, jn_note note, const char *about)
 {
-    const size_t length = jn_min(strlen(about), 250);
+    const size_t length = strlen(about);
     char path[CAIRN_PATH_BYTES];
-    int fd = open(note_path(path, context, of, note), O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
+    jn_claim named = *of;
+
+    if (note == JN_NOTE_SEEN) {
+        named.key = cairn_digest_of(about, length).low;
+    }
+    int fd = open(note_path(path, context, &named, note), O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
 
     if (fd < 0) {
         return errno == EEXIST || errno == ENOENT || errno == ESTALE ? 0 : errno;
     }
-    (void)!write(fd, about + strlen(about) - length, length);
+    (void)!write(fd, about, length);
     cairn_close(&fd);
     return 0;
 }

@@ -5,7 +5,8 @@
  *
  *   APPENDED, CHANGED  Another part has changed a file that this one has open. The undo and the
  *                      restore of the processes must not take that for a foreign change.
- *   GROWN, SEEN        The rollback proceeds with a warning.
+ *   GROWN              The rollback proceeds, and the run is inexact (rundir/inexact.h).
+ *   SEEN               It is inexact too, unless the part writes the same bytes again.
  *   MIXED              The rollback is refused, unless the user gives --force.
  *
  * A step that rolls back will also read its inputs again. So it turns its claims for those reads
@@ -17,12 +18,14 @@
 #include "foundation/os/dir.h"
 #include "foundation/os/path.h"
 #include "foundation/os/time.h"
+#include "transparent/journal/finding.h"
 #include "transparent/journal/state.h"
 
 #include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #define REREAD_NS (60 * JN_SECOND) /* beyond twice the time that the step had taken before */
@@ -59,69 +62,67 @@ static int protect_reads(jn_sharing *sharing, uint64_t snapshot)
     return part == JN_SCRIPT ? 0 : jn_each_claim(sharing, protect_read, &u);
 }
 
-static void warn_of_note(const jn_sharing *sharing, jn_note note, const char *path)
+static void report_note(const jn_sharing *sharing, jn_note note, const char *path)
 {
     char name[JN_PART_NAME_BYTES];
     const char *own = jn_part_name(name, sharing->claimer.part);
+    cairn_inexact finding = jn_finding_of(sharing->options, path);
+    struct stat about;
     char text[600];
 
-    if (note == JN_NOTE_SEEN) {
-        (void)snprintf(
-            text, sizeof text,
-            "%s repeats its last changes of %.250s, which another part of the job may have read already; that "
-            "is harmless if it only watches the file, and otherwise its results may be wrong",
-            own, path);
-    } else if (note == JN_NOTE_GROWN) {
-        (void)snprintf(
-            text, sizeof text,
-            "%s may read %.250s again, which another part of the job has appended to since; if the step needs "
-            "the shorter file, its results may be wrong",
-            own, path);
-    } else {
-        (void)snprintf(
-            text, sizeof text,
-            "%s rolls back %.250s, as --force demands; another part of the job has changed it too, and those "
-            "changes are lost",
-            own, path);
+    if (note == JN_NOTE_GROWN) {
+        cairn_inexact_record(&finding, "%s may read %s again, which another part of the job has appended to since", own,
+                             path);
+    } else if (note == JN_NOTE_MIXED) {
+        (void)snprintf(text, sizeof text,
+                       "%s rolls back %.250s, as --force demands; another part of the job has changed it too, and "
+                       "those changes are lost",
+                       own, path);
+        sharing->options->warn(sharing->options->context, text);
+    } else if (stat(path, &about) != 0 || !S_ISDIR(about.st_mode)) { /* a listing claims nothing either */
+        finding.is_cured_by_repeat = true;
+        cairn_inexact_record(&finding,
+                             "another part of the job has read %s before a rollback of %s, which has not written the "
+                             "same bytes again",
+                             path, own);
     }
-    sharing->options->warn(sharing->options->context, text);
 }
 
-static cairn_status refuse_mixed(const char *path, cairn_error *error)
+static cairn_status refuse_if_mixed(const jn_sharing *sharing, uint64_t snapshot, cairn_error *error)
 {
-    return cairn_fail(error, CAIRN_E_MISMATCH,
-                      "%s was mapped for writing while another part of the job changed it, so neither can roll it "
-                      "back alone. Give each a file of its own, and start over",
-                      path);
-}
-
-cairn_status jn_sharing_check(const jn_sharing *sharing, cairn_error *error)
-{
-    char path[256] = "";
+    char path[CAIRN_PATH_BYTES];
     uint64_t label;
     uint64_t key;
     jn_note note;
 
     CAIRN_DIR_EACH(entry, sharing->own) {
-        if (!jn_parse_note(entry.name, &note, &label, &key) || label < sharing->restored) {
-            continue;
-        }
-        if (note == JN_NOTE_MIXED && path[0] == '\0') {
+        if (jn_parse_note(entry.name, &note, &label, &key) && label >= snapshot && note == JN_NOTE_MIXED) {
             jn_stored_path(sharing->own, entry.name, "a file", path, sizeof path);
+            return cairn_fail(error, CAIRN_E_MISMATCH,
+                              "%.250s was mapped for writing while another part of the job changed it, so neither can "
+                              "roll it back alone. Give each a file of its own, and start over",
+                              path);
         }
     }
-    return path[0] != '\0' ? refuse_mixed(path, error) : CAIRN_OK;
+    return CAIRN_OK;
 }
 
-/* Warns or refuses for the notes since the snapshot. Of each kind, the first file stands for all. A
- * note that has been reported as a warning is removed. */
+cairn_status jn_sharing_check(const jn_sharing *sharing, cairn_error *error)
+{
+    return refuse_if_mixed(sharing, sharing->restored, error);
+}
+
+/* Reports or refuses for the notes since the snapshot. A note that has been reported is removed. */
 static cairn_status report_notes(const jn_sharing *sharing, uint64_t snapshot, bool force, cairn_error *error)
 {
-    char paths[JN_NOTES][256] = {""};
+    char path[CAIRN_PATH_BYTES];
     uint64_t label;
     uint64_t key;
     jn_note note;
 
+    if (!force && refuse_if_mixed(sharing, snapshot, error) != CAIRN_OK) {
+        return CAIRN_E_MISMATCH;
+    }
     CAIRN_DIR_EACH(entry, sharing->own) {
         if (!jn_parse_note(entry.name, &note, &label, &key) || label < snapshot) {
             continue;
@@ -130,20 +131,9 @@ static cairn_status report_notes(const jn_sharing *sharing, uint64_t snapshot, b
         if (note < JN_NOTE_GROWN || note == JN_NOTES) {
             continue;
         }
-        if (paths[note][0] == '\0') {
-            jn_stored_path(sharing->own, entry.name, "a file", paths[note], sizeof paths[note]);
-        }
-        if (note != JN_NOTE_MIXED || force) {
-            (void)unlinkat(entry.fd, entry.name, 0);
-        }
-    }
-    if (paths[JN_NOTE_MIXED][0] != '\0' && !force) {
-        return refuse_mixed(paths[JN_NOTE_MIXED], error);
-    }
-    for (note = JN_NOTE_GROWN; note < JN_NOTES; note++) {
-        if (paths[note][0] != '\0') {
-            warn_of_note(sharing, note, paths[note]);
-        }
+        jn_stored_path(sharing->own, entry.name, "a file", path, sizeof path);
+        report_note(sharing, note, path);
+        (void)unlinkat(entry.fd, entry.name, 0);
     }
     return CAIRN_OK;
 }

@@ -22,6 +22,7 @@
 #include "foundation/rundir/paths.h"
 #include "foundation/rundir/steps/step.h"
 #include "transparent/journal/claims/moves.h"
+#include "transparent/journal/finding.h"
 #include "transparent/journal/state.h"
 
 #include <errno.h>
@@ -44,7 +45,8 @@
 #define SWEEP_FACTOR     50 /* so that sweeps take 2% of the time */
 #define GROUP_READS      32 /* until an extension is claimed; its directory takes 64, and so on */
 
-/* Warns that this part has stopped waiting for another, whose results that may harm. */
+/* This part has stopped waiting for another. That prevents the other's rollback, or may harm one that
+ * has happened. */
 static void breach(void *context, uint32_t part, jn_breach why, const char *path)
 {
     const jn_sharing *sharing = context;
@@ -58,7 +60,10 @@ static void breach(void *context, uint32_t part, jn_breach why, const char *path
                        "%s uses %.250s after %s, which cannot be saved; if that fails or is stopped before its next "
                        "snapshot, the run cannot be resumed",
                        own, path, other);
-    } else if (why == JN_BREACH_GROUP) {
+        sharing->options->warn(sharing->options->context, text);
+        return;
+    }
+    if (why == JN_BREACH_GROUP) {
         (void)snprintf(text, sizeof text,
                        "%s changes %.250s, among many files that %s had read before its rollback; if it has yet to "
                        "read a changed one again, its results may be wrong. Keep its input in a directory of its own",
@@ -69,7 +74,7 @@ static void breach(void *context, uint32_t part, jn_breach why, const char *path
                        "does, its results may be wrong. Give each step a file of its own",
                        own, path, other);
     }
-    sharing->options->warn(sharing->options->context, text);
+    jn_record_inexact(sharing->options, path, text);
 }
 
 /* At its first start, the script leaves the path of its working directory in the file `workdir`,

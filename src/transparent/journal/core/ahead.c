@@ -269,7 +269,7 @@ bool jn_ahead_put(const jn_ahead *ahead, const jn_log *log)
         if (STORED_FLAGS[node->left] != 0) {
             put_entry(log, node, STORED_FLAGS[node->left], (jn_range){0});
         }
-        for (jn_range range = {0}; jn_ranges_next(&node->bytes, range.to, &range);) {
+        for (jn_range range = {0}; !node->is_accepted && jn_ranges_next(&node->bytes, range.to, &range);) {
             put_entry(log, node, 0, range);
         }
         has_entries |= jn_ahead_is_due(node);

@@ -37,6 +37,8 @@ typedef struct jn_ahead_node {
     uint32_t misses;                      /* the appends in a row that have matched nothing */
     jn_range line;                        /* the repeated pieces of a line that has not ended */
     bool is_reported;                     /* any warning at the end of the run has been given */
+    bool is_accepted;                     /* the user keeps the bytes beside others, so no cut stores them */
+    bool may_differ;                      /* other bytes may be appended, since the run is inexact anyway */
     bool was_seen;                        /* a warning has said that the program could see it */
     uint32_t older_of_rank, older_of_any; /* the nodes that it has displaced in `newest` */
 } jn_ahead_node;

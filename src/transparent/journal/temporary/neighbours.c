@@ -24,6 +24,7 @@
 #include "foundation/os/long_wait.h"
 #include "foundation/os/path.h"
 #include "foundation/os/time.h"
+#include "transparent/journal/finding.h"
 #include "transparent/journal/state.h"
 
 #include <errno.h>
@@ -49,11 +50,19 @@ static void warn(const jn_clearing *clearing, const char *path, const char *what
     options->warn(options->context, text);
 }
 
-static void warn_of_surplus(const jn_clearing *clearing, const char *path)
+static void record_inexact(const jn_clearing *clearing, const char *path, const char *what)
 {
-    warn(clearing, path,
-         "may have other jobs' lines, so it stays as it is; lines that this run has appended to it after the "
-         "snapshot may be doubled");
+    const cairn_inexact finding = jn_finding_of(&clearing->journal->options, path);
+    char host[CAIRN_HOST_NAME_BYTES];
+
+    cairn_inexact_record(&finding, "%.300s on %.40s %s", path, cairn_host_name(host), what);
+}
+
+static void record_surplus(const jn_clearing *clearing, const char *path)
+{
+    record_inexact(clearing, path,
+                   "may have other jobs' lines, so it stays as it is; lines that this run has appended to it after the "
+                   "snapshot may be doubled");
 }
 
 /* Another user's directory could be a trap. It serves only if everybody may write to it, as they
@@ -150,10 +159,10 @@ void jn_take_away(jn_clearing *clearing, const jn_found *found)
     } else if (found->about.stx_size == 0 || jn_has_fact(journal, found, JN_FACT_APPENDED)) {
         stays = true; /* it may be a lock file or a log that other jobs use */
         if (!clearing->is_rolled_back && found->about.stx_size > 0) {
-            warn_of_surplus(clearing, found->path);
+            record_surplus(clearing, found->path);
         }
     } else if (jn_set_aside(clearing, found->path) != 0) {
-        warn(clearing, found->path, "is newer than the snapshot, and cannot be moved away; results may be wrong");
+        record_inexact(clearing, found->path, "is newer than the snapshot, and cannot be moved away");
     }
     CAIRN_DEBUG(DEBUG_JOURNAL, "%s is a temporary file that the snapshot lacks, and %s", found->path,
                 stays ? "stays, since others may use it" : "is taken away");
@@ -308,10 +317,10 @@ static int append_lines(const pair *p, jn_table *counts, uint64_t *appended)
 
 /* The file has more than the copy. That may be what the run wrote after the snapshot, here or on
  * the host from which another job has brought a later copy. */
-static void warn_unless_undone(const pair *p)
+static void record_unless_undone(const pair *p)
 {
     if (p->is_known ? !p->clearing->is_rolled_back : p->is_marked) {
-        warn_of_surplus(p->clearing, p->found->path);
+        record_surplus(p->clearing, p->found->path);
     }
 }
 
@@ -351,9 +360,9 @@ static cairn_status merge(const pair *p, cairn_error *error)
                        "is used by other jobs too, so it is not replaced; %" PRIu64 " lines of the snapshot's copy "
                        "are appended to it, and those that other jobs wrote may be doubled",
                        appended);
-        warn(p->clearing, p->found->path, text);
+        record_inexact(p->clearing, p->found->path, text);
     } else if (!continues) {
-        warn_unless_undone(p);
+        record_unless_undone(p);
     }
     return CAIRN_OK;
 }
@@ -379,7 +388,7 @@ static cairn_status adopt(const pair *p, const jn_scratch_item *wanted, bool has
         status = merge(p, error);
         jn_mark_copy(p->found->path, wanted->key);
     } else if (!p->is_prefix) {
-        warn_unless_undone(p);
+        record_unless_undone(p);
     }
     return status;
 }

@@ -6,13 +6,15 @@
  *
  *   PATH (and 2 more) PHRASE (expected 100 bytes, found 150 bytes). No file was touched. ADVICE
  *
- * A warning has the form "WHAT; CONSEQUENCE". A few warnings need the headers of the sources or the
- * state of the hosts, which the core lacks, so their conditions are here too. */
+ * A warning has the form "WHAT; CONSEQUENCE". One by which the job's result can differ makes the run
+ * inexact (rundir/inexact.h). A few need the headers of the sources or the state of the hosts, which
+ * the core lacks, so their conditions are here too. */
 #include "foundation/base/fail.h"
 #include "foundation/base/text.h"
 #include "foundation/os/debug_log.h"
 #include "foundation/os/notify.h"
 #include "foundation/os/time.h"
+#include "transparent/journal/finding.h"
 #include "transparent/journal/undo/undo.h"
 
 #include <errno.h>
@@ -173,6 +175,19 @@ void jn_warn(const jn_undo *u, const char *what, const char *consequence)
     u->journal->options.warn(u->journal->options.context, text);
 }
 
+/* For what a rollback cannot put right. With --force the user has accepted that. */
+static void record_inexact(const jn_undo *u, const char *file, const char *what, const char *consequence)
+{
+    if (u->force) {
+        jn_warn(u, what, consequence);
+        return;
+    }
+    const cairn_inexact finding = jn_finding_of(&u->journal->options, file);
+
+    CAIRN_DEBUG(DEBUG_JOURNAL, "%s; %s", what, consequence);
+    cairn_inexact_record(&finding, "%s; %s", what, consequence);
+}
+
 cairn_status jn_object(const jn_undo *u, const char *what, const char *cure, const char *consequence)
 {
     if (u->force) {
@@ -198,7 +213,8 @@ static void warn_of_mappings(const jn_undo *u)
         if (path != NULL) {
             (void)snprintf(text, sizeof text, "%.300s was mapped for writing on host %.100s, which has failed", path,
                            u->sources.headers[source - 1].host);
-            jn_warn(u, text, "make sure that the program no longer runs there, or it may still change that file");
+            record_inexact(u, path, text,
+                           "make sure that the program no longer runs there, or it may still change that file");
             free(path);
             return;
         }
@@ -245,7 +261,8 @@ static void warn_of_lost_names(const jn_undo *u)
             (void)snprintf(text, sizeof text,
                            "the journal may lack the last files that the job has created, as in %.300s, because %s",
                            path != NULL ? path : "?", reason);
-            jn_warn(u, text, "files without a record stay where they are, and the program may find them there");
+            record_inexact(u, path, text,
+                           "files without a record stay where they are, and the program may find them there");
             free(path);
             return;
         }
@@ -276,7 +293,8 @@ static void warn_of_unknown_links(const jn_undo *u)
     }
     if (files.count > 0) {
         describe(u, &files, text, sizeof text);
-        jn_warn(u, text, "if that link still exists, it keeps the changes, and results that use it may be wrong");
+        record_inexact(u, files.path, text,
+                       "if that link still exists, it keeps the changes, and results that use it may be wrong");
     }
     free(files.path);
 }
@@ -323,11 +341,13 @@ void jn_warn_of_doubts(const jn_undo *u)
 
     if (u->plan.doubtful.count > 0) {
         describe(u, &u->plan.doubtful, text, sizeof text);
-        jn_warn(u, text, "they may be another job's, so they stay, and some of the job's lines may be doubled");
+        record_inexact(u, u->plan.doubtful.path, text,
+                       "they may be another job's, so they stay, and some of the job's lines may be doubled");
     }
     if (u->plan.unconfirmed.count > 0) {
         describe(u, &u->plan.unconfirmed, text, sizeof text);
-        jn_warn(u, text, "it is not written again, so one line may be missing if other jobs write the very same text");
+        record_inexact(u, u->plan.unconfirmed.path, text,
+                       "it is not written again, so one line may be missing if other jobs write the very same text");
     }
 }
 

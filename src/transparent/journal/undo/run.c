@@ -57,6 +57,7 @@ static cairn_status begin_generation(jn_undo *u, uint64_t generation)
     const cairn_status status = jn_sharing_undo(u->journal->sharing, u->sources.position.attempt, u->force, u->error);
 
     u->sources.generation = generation;
+    u->journal->is_forced = u->force;
     if (status != CAIRN_OK) {
         return status;
     }

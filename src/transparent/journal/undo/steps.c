@@ -48,6 +48,7 @@ static void allow_changes(jn_alone *alone, const cairn_journal *host)
     alone->undo.is_dry = journal->temporary.is_dry = false;
     journal->options.saves_temporary = true;
     journal->options.warn = host->options.warn;
+    journal->options.run_dir = host->options.run_dir;
     journal->options.progress = host->options.progress;
     journal->recorder =
         (jn_recorder){.files = &journal->disk.files, .limits = jn_default_limits, .separates_guards = true};

@@ -87,7 +87,7 @@ reach 1 && take_snapshot
 reach 2 && kill_job
 rm "$memory/file" && open_gates
 run_transparent "${command[@]}"
-expect_code 0 "$what"
-expect_text "$err" "warning: $memory/file .* a hard link that Cairn has not found" "$what"
+expect_code 88 "$what"
+expect_text "$err" "NOT EXACT: $memory/file .* a hard link that Cairn has not found" "$what"
 chmod 700 "$memory/locked" && rm -r "$memory"
 report

@@ -14,10 +14,11 @@ save_at_first_gate() {
     take_snapshot
 }
 
+# expect_objects_left [STATUS]
 expect_objects_left() {
     open_gates
     finish
-    expect_code 0 "$what"
+    expect_code "${1:-0}" "$what"
     "${ordinary[@]}" ipcrm -Q "$key" -S "$key" -Q $((key + 1)) -S $((key + 1)) ||
         fail "$what: the program's objects are gone"
 }
@@ -33,8 +34,8 @@ save_at_first_gate "$(awk -v id="$foreign" '$2 == id { print $1 }' /proc/sysvipc
 await_text "$err" 'rank 1 is at gate 2'
 await "the end of rank 0" has_ended 0
 kill_program 1 && await_text "$err" 'rank 1 is at gate 2' 2
-expect_objects_left
-expect_text "$err" "^cairn: warning: .* message queue \(id $foreign\) .* not rolled back" "$what"
+expect_objects_left 88
+expect_text "$err" "warning: NOT EXACT: .* message queue \(id $foreign\) .* not rolled back" "$what"
 ipcrm -q "$foreign" || fail "$what: the foreign queue is gone"
 
 afresh "the whole job is killed"

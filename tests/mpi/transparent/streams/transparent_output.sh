@@ -122,7 +122,7 @@ done
 # The result is the number of files in $room/state/tries, which the test changes.
 changing='echo start; echo "result $(ls '$room'/state/tries | wc -l)"; echo aside >&2; gate go; echo end'
 
-# The second execution prints another result.
+# repeat_differently FILE WHAT [STATUS]: the second execution prints another result.
 repeat_differently() {
     await_text "$1" 'result 0'
     touch "$room/state/tries/1"
@@ -131,7 +131,7 @@ repeat_differently() {
     done
     touch "$room/state/go"
     finish
-    expect_code 0 "$2"
+    expect_code "${3:-0}" "$2"
 }
 
 prepare_changing() {
@@ -150,7 +150,7 @@ expect_file stdout "2>&1" start 'result 1' end
 [ "$(grep -c '^aside$\|; restart 1 of' "$work/log")" -eq 3 ] || show=$work/log fail "2>&1: standard error is lost"
 show=$work/log expect_no_text "$work/log" warning "2>&1"
 
-echo "- and in the file of a step; a pipe gets one line that names the exact output"
+echo "- and in the file of a step; with a pipe the run is inexact, and names the exact output"
 prepare_changing
 write_program job <<<'{ echo header; mpirun -n 1 ./changing 2>/dev/null; echo footer; } >result'
 start "run --script --dir $dir --interval off -- ./job >/dev/null"
@@ -161,9 +161,9 @@ expect_no_text "$err" warning "a step's file"
 prepare_changing
 write_program job <<<'mpirun -n 1 ./changing 2>/dev/null | cat >result'
 start "run --script --dir $dir --interval off -- ./job >/dev/null"
-repeat_differently "$work/result" "a step's pipe"
+repeat_differently "$work/result" "a step's pipe" 88
 expect_file result "a step's pipe" start 'result 0' end
-[ "$(wc -l <"$err")" -eq 1 ] || fail "a step's pipe: there is not just one line"
+expect_count "$err" warning 1
 cp "$(sed -n 's/.*warning: .*came out differently.*the exact output is in //p' "$err")" "$work/exact"
 expect_file exact "a step's pipe" start 'result 1' end
 
@@ -177,9 +177,9 @@ wait
 EOF
 start "run --script --dir $dir --interval off -- ./job >/dev/null"
 await "the script's line" test -s "$work/added"
-repeat_differently "$work/result" "a shared file"
+repeat_differently "$work/result" "a shared file" 88
 expect_file result "a shared file" start 'result 0' mine end
-expect_text "$err" "warning: a step's output .* is in $dir/steps/000001/exact-stdout$" "a shared file"
+expect_text "$err" "NOT EXACT: standard output of step 1 .* is in $dir/steps/000001/exact-stdout$" "a shared file"
 
 echo "- a program that names its state cannot print again what > has emptied"
 fresh

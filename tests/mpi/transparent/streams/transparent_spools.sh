@@ -140,8 +140,8 @@ different_output() {
     compose "${long_grace[@]}" --interval off -- sh -ec "${gate}gate half; date +%N; cat ../data; gate end"
     start_again && kill_after_snapshot
     start_again && finish
-    expect_code 74 "$what"
-    expect_count "$err" 'standard output is not exact' 1
+    expect_code 88 "$what"
+    expect_count "$err" 'NOT EXACT: standard output .* no whole copy' 1
     tail -n +2 "$small/out" | cmp - "$data" || fail "$what: lines are lost"
 }
 

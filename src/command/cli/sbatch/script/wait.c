@@ -14,6 +14,7 @@
 #include "foundation/base/text.h"
 #include "foundation/os/durable.h"
 #include "foundation/os/notify.h"
+#include "foundation/rundir/inexact.h"
 
 #include <math.h>
 #include <unistd.h>
@@ -136,21 +137,22 @@ static bool complete(const char *step, const char *id, bool may_retry, outcome *
     return true;
 }
 
-static int conclude(const char *id, outcome o)
+static int conclude(const char *step, const char *id, outcome o)
 {
     if (!o.is_known) {
-        cairn_notify_to(CAIRN_STEP_NOTICES, CAIRN_WARNING,
-                        "job %s has ended while the run was stopped, and Slurm has forgotten its exit status. The "
-                        "sbatch that waits for it fails in the script",
-                        id);
+        cairn_inexact_record(&(cairn_inexact){.dir = step},
+                             "job %s has ended while the run was stopped, and Slurm has forgotten its exit status. The "
+                             "sbatch that waits for it fails in the script",
+                             id);
         (void)dprintf(STDERR_FILENO, "sbatch: error: the exit status of job %s is unknown\n", id);
         return CAIRN_EXIT_FAILURE;
     }
     if (o.is_array && o.status == CAIRN_EXIT_OK) {
-        cairn_notify_to(CAIRN_STEP_NOTICES, CAIRN_WARNING,
-                        "without accounting, Slurm may have forgotten tasks of array %s that ended while the run was "
-                        "stopped. The status of the sbatch that waits for it covers only the others",
-                        id);
+        cairn_inexact_record(
+            &(cairn_inexact){.dir = step},
+            "without accounting, Slurm may have forgotten tasks of array %s that ended while the run was "
+            "stopped. The status of the sbatch that waits for it covers only the others",
+            id);
     }
     return o.status;
 }
@@ -165,7 +167,7 @@ static cairn_status await_job(const char *step, const char *id, int *result)
 
         highest = o.status = o.status > highest ? o.status : highest;
         if (!o.is_active && complete(step, id, ++tries < ACCOUNTING_TRIES, &o)) {
-            *result = conclude(id, o);
+            *result = conclude(step, id, o);
             return CAIRN_OK;
         }
         const cairn_status status = cairn_step_pause(step, fmin(1 + polls, POLL_SECONDS_MAX), result);
