@@ -185,6 +185,10 @@ static void announce_stop(supervisor *s, const cairn_verdict *verdict)
     } else {
         cairn_summary_stopped(&s->run, &s->control.shutdown, s->end.names_failure ? verdict->text : NULL, steps.loss);
     }
+    if (s->options.kind.is_step && s->control.shutdown.phase != CAIRN_SHUTDOWN_FORCED) {
+        (void)cairn_output_wait(s->output, NULL);
+        cairn_standin_await_output(s->options.step);
+    }
 }
 
 static bool count_failure(supervisor *s, const cairn_evidence *evidence, const cairn_verdict *verdict)

@@ -33,6 +33,7 @@ typedef struct standin {
     uint64_t number; /* of the step */
     int mark;
     cairn_awaited_step marked;
+    uint64_t passed; /* as the mark has it */
     broadcast broadcast;
     input input;
     output outputs[2];
@@ -204,6 +205,7 @@ static void create_step(standin *self)
     cairn_privacy_follow(s.dir);
     if (cairn_step_create(s.dir, &self->number, &s.error) == CAIRN_OK) {
         (void)cairn_mark_create(self->number, &self->mark, &s.error);
+        cairn_mark_note_passed(self->mark, 0);
     }
     section_end(&s);
 }
@@ -405,6 +407,22 @@ static void follow_step(standin *self)
     }
 }
 
+/* A step that stops waits for this, so that the script's last snapshot comes after its last lines. */
+static void note_passed(standin *self)
+{
+    uint64_t passed = 0;
+
+    for (size_t i = 0; i < CAIRN_COUNT_OF(self->outputs); i++) {
+        const output *const o = &self->outputs[i];
+
+        passed += o->offset - (o->end - o->start);
+    }
+    if (passed != self->passed) {
+        self->passed = passed;
+        cairn_mark_note_passed(self->mark, passed);
+    }
+}
+
 /* Returns whether any byte has moved. */
 static bool move_bytes(standin *self)
 {
@@ -423,6 +441,7 @@ static bool move_bytes(standin *self)
             queue_signal(SIGTERM);
         }
     }
+    note_passed(self);
     return has_moved;
 }
 

@@ -189,5 +189,25 @@ expect_lines_in_order "$out" "other data" 'status 0'
 expect_text "$err" 'NOT EXACT: standard output of step 1 .*exact-stdout$' "other data"
 [ "$(stat -c %s "$(step_dir 1)/exact-stdout")" = 50000 ] || fail "the exact output is not kept"
 
+echo "- the log and the files of a stopped script have all that its steps have printed"
+fresh
+write_job <<'EOF'
+count() {
+    for ((i = 1; ; i++)); do
+        echo "$i"
+        : >"$1.$i"
+    done
+}
+export -f count
+mpirun -n 1 bash -c 'count file' >file &
+mpirun -n 1 bash -c 'count log'
+EOF
+begin_transparent --script --interval off -- "$job"
+await_text "$out" '^100$'
+await_text "$work/file" '^100$'
+stop_run "$dir"
+[ ! -e "$work/log.$(($(tail -n 1 "$out") + 1))" ] || fail "the log lacks the step's last lines"
+[ ! -e "$work/file.$(($(tail -n 1 "$work/file") + 1))" ] || fail "the step's file lacks its last lines"
+
 expect_none_left "the end"
 report

@@ -227,7 +227,8 @@ static void forward_requests(cairn_monitor *m)
         control->snapshot_requested = false;
         (void)cairn_requests_send(&m->requests, CAIRN_REQUEST_SNAPSHOT);
     }
-    if (control->shutdown.phase == CAIRN_SHUTDOWN_REQUESTED) {
+    if (control->shutdown.phase == CAIRN_SHUTDOWN_REQUESTED &&
+        !cairn_shutdown_awaits_steps(control, cairn_monotonic())) {
         cairn_shutdown_send(&control->shutdown, &m->evidence, &m->requests);
     }
 }

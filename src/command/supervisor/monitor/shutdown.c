@@ -14,6 +14,7 @@
 /* One failure proves nothing: it may be that of an earlier attempt, or have made the ranks remove an
  * old snapshot. */
 #define MISSES_TO_BELIEVE 2
+#define STEPS_SHARE       0.5 /* of the grace period; the rest is for the script's own snapshot */
 
 void cairn_shutdown_announce(const cairn_monitor_control *control, cairn_evidence *evidence)
 {
@@ -32,6 +33,13 @@ void cairn_shutdown_announce(const cairn_monitor_control *control, cairn_evidenc
         plan = "stopping without a last snapshot, since the ranks' disks are full or have failed";
     }
     cairn_monitor_control_announce(control, plan);
+}
+
+bool cairn_shutdown_awaits_steps(const cairn_monitor_control *control, double now)
+{
+    const cairn_shutdown *const shutdown = &control->shutdown;
+
+    return cairn_steps_are_running(control->steps) && now - shutdown->requested_at < STEPS_SHARE * shutdown->grace;
 }
 
 void cairn_shutdown_send(cairn_shutdown *shutdown, const cairn_evidence *evidence, cairn_requests *requests)

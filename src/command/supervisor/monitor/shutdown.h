@@ -11,6 +11,8 @@
 
 /* Tells the user how the job will stop. */
 void cairn_shutdown_announce(const cairn_monitor_control *control, cairn_evidence *evidence);
+/* Whether a script is to run on for now. Its steps stop first, so that it passes their last lines on. */
+bool cairn_shutdown_awaits_steps(const cairn_monitor_control *control, double now);
 /* Asks the ranks to stop after a last snapshot. */
 void cairn_shutdown_send(cairn_shutdown *shutdown, const cairn_evidence *evidence, cairn_requests *requests);
 /* Acts on a stop whose snapshot is not needed, or has failed. Call it on every tick, once `progress`

@@ -94,12 +94,13 @@ void cairn_standin_await_output(uint64_t step)
 {
     const uint64_t total = size_of_streams();
     double deadline = cairn_monotonic() + STUCK_SECONDS;
-    cairn_awaited_step mark;
+    uint64_t passed = 0;
 
     cairn_standin_tell(step, CAIRN_NEWS_OF_STEP);
-    for (uint64_t read = 0; read < total && cairn_monotonic() < deadline && cairn_mark_find(own_standin.pid, &mark);) {
-        if (mark.offsets[0] + mark.offsets[1] > read) {
-            read = mark.offsets[0] + mark.offsets[1];
+    for (uint64_t most = 0;
+         cairn_mark_find_passed(own_standin.pid, &passed) && passed < total && cairn_monotonic() < deadline;) {
+        if (passed > most) {
+            most = passed;
             deadline = cairn_monotonic() + STUCK_SECONDS;
         }
         (void)poll(NULL, 0, LOOK_MS);

@@ -19,7 +19,7 @@ void cairn_standin_tell(uint64_t step, int news);
 bool cairn_standin_is_released(uint64_t step);
 /* Tells it if those files have grown. That takes no call to their file system. */
 void cairn_standin_tell_of_output(uint64_t step);
-/* Waits until it has read those files, or is gone or stuck. For a step that ends without a result,
+/* Waits until it has passed those files on, or is gone or stuck. For a step that ends without a result,
  * whose last lines would otherwise be shown only by a resume. */
 void cairn_standin_await_output(uint64_t step);
 /* How far it has read those two files. Returns false if it is gone. */

@@ -33,7 +33,12 @@ cairn_status cairn_mark_update(int mark, const cairn_awaited_step *step, cairn_e
     return cairn_write_at(mark, step, sizeof *step, 0, "the memfd that marks a step", error);
 }
 
-bool cairn_mark_find(pid_t pid, cairn_awaited_step *step)
+void cairn_mark_note_passed(int mark, uint64_t bytes)
+{
+    (void)cairn_write_at(mark, &bytes, sizeof bytes, sizeof(cairn_awaited_step), "", NULL);
+}
+
+static bool read_mark(pid_t pid, cairn_awaited_step *step, uint64_t *passed)
 {
     char path[CAIRN_PATH_BYTES];
 
@@ -51,11 +56,24 @@ bool cairn_mark_find(pid_t pid, cairn_awaited_step *step)
         if (fd < 0 || cairn_pread_all(fd, step, sizeof *step, 0) != (ssize_t)sizeof *step) {
             *step = (cairn_awaited_step){0};
         }
+        if (fd < 0 || cairn_pread_all(fd, passed, sizeof *passed, sizeof *step) != (ssize_t)sizeof *passed) {
+            *passed = step->offsets[0] + step->offsets[1];
+        }
         cairn_close(&fd);
         step->number = number;
         return true;
     }
     return false;
+}
+
+bool cairn_mark_find(pid_t pid, cairn_awaited_step *step)
+{
+    return read_mark(pid, step, &(uint64_t){0});
+}
+
+bool cairn_mark_find_passed(pid_t pid, uint64_t *bytes)
+{
+    return read_mark(pid, &(cairn_awaited_step){0}, bytes);
 }
 
 void cairn_awaited_pack(cairn_pack *state, const char *dir, pid_t top)

@@ -28,8 +28,12 @@ typedef struct cairn_awaited {
 /* Marks this process. *mark must stay open. */
 cairn_status cairn_mark_create(uint64_t number, int *mark, cairn_error *error);
 cairn_status cairn_mark_update(int mark, const cairn_awaited_step *step, cairn_error *error);
-/* Returns false if the process is no stand-in. */
+/* Notes how many bytes of both streams the stand-in has passed on. No snapshot stores that. */
+void cairn_mark_note_passed(int mark, uint64_t bytes);
+/* These return false if the process is no stand-in. One of an earlier release has passed on what it
+ * has read, as far as anybody knows. */
 bool cairn_mark_find(pid_t pid, cairn_awaited_step *step);
+bool cairn_mark_find_passed(pid_t pid, uint64_t *bytes);
 
 /* Writes the state for the processes below `top`, which are stopped. `dir` is the script's DIR.
  * It stays empty if they cannot be listed. */
