@@ -188,7 +188,7 @@ cairn_status cairn_identity_enter(const cairn_identity *identity, cairn_run_reco
         cairn_console_print(console, CAIRN_WARNING, "the run in %s continues with this input, although %s",
                             options->dir, difference);
     }
-    if (differ(record->program, identity->program)) {
+    if (record->transparent == 0 && differ(record->program, identity->program)) { /* else it is an input */
         cairn_console_print(console, CAIRN_WARNING,
                             "%s has been rebuilt or changed since the last launch of this run%s", identity->job[0],
                             has_state ? "; it resumes from what the earlier program saved" : "");

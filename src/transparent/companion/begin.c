@@ -1,7 +1,8 @@
 /* Brings the programs back from a snapshot. The companions have chosen and opened it
  * (rank/snapshot/storage/choose.c), and no program is running. All ranks now take four steps:
  *
- *   1. check_image      Each rank checks that its host can run its image.
+ *   1. check_image      Each rank checks that its host can run its image, and rank 0 that the work
+ *                       to be repeated will find its input files unchanged.
  *   2. roll_files_back  Together they undo all changes to files since the snapshot.
  *   3. launch_program   Each rank restores its program's processes, which stay stopped.
  *   4. resume_program   The programs continue.
@@ -21,6 +22,7 @@
 #include "foundation/os/host/digests.h"
 #include "foundation/os/notify.h"
 #include "foundation/rundir/paths.h"
+#include "foundation/rundir/steps/step.h"
 #include "rank/snapshot/captured.h"
 #include "transparent/companion/hook.h"
 #include "transparent/companion/part.h"
@@ -152,6 +154,34 @@ static bool would_repeat_script(const companion *c)
            cairn_leftovers_read(c->process->dir).exist;
 }
 
+/* The supervisor passes --force on as a file in the journal. It must be read before step 2, which
+ * removes it. */
+static bool is_forced(const companion *c)
+{
+    char path[CAIRN_PATH_BYTES];
+
+    (void)cairn_rundir_of_run(path, c->process->dir, c->process->run, RUNDIR_JOURNAL, NULL);
+    return access(cairn_path_join(path, path, "force"), F_OK) == 0;
+}
+
+/* Notes a failure if the work would be repeated on other input. The debugger's copy gives no result,
+ * and a reopened step only rolls its files back. */
+static bool lacks_inputs(companion *c, failure *own)
+{
+    const bool is_reopened = c->is_step && cairn_step_has(c->process->dir, RUNDIR_STEP_REOPENED);
+    const bool is_repeated = (c->incarnation > 0 || c->snapshot > 0) && !c->debugging.is_on && !is_reopened;
+    cairn_error error;
+
+    if (cairn_inputs_begin(c->inputs, c->saved.position.attempt, is_repeated, is_repeated && is_forced(c), &error) ==
+        CAIRN_OK) {
+        return false;
+    }
+    own->ending = ending_of_refusal(c, &error);
+    (void)snprintf(own->ending.text, sizeof own->ending.text, "%.450s; to begin anew: --start-over", error.text);
+    set_number(c, own, true);
+    return true;
+}
+
 /* Step 1 changes no file, so a run that it refuses can still be resumed on another host. */
 static cairn_status check_image(companion *c, failure *own, uint64_t *worst)
 {
@@ -171,6 +201,9 @@ static cairn_status check_image(companion *c, failure *own, uint64_t *worst)
                                      .text = "what the command had left running is lost, and was not saved. "
                                              "`cairn resume` would repeat the end of the script"};
         set_number(c, own, true);
+        return agree(c, own, worst);
+    }
+    if (lacks_inputs(c, own)) {
         return agree(c, own, worst);
     }
     /* MPI's shared windows may fail with another page size, but it is the image that tells why. */
@@ -297,16 +330,6 @@ static cairn_status give_up(companion *c, const failure *own, uint64_t worst)
     return status == CAIRN_OK ? CAIRN_E_PEER : status;
 }
 
-/* The supervisor passes --force on as a file in the journal. It must be read before step 2, which
- * removes it. */
-static void note_force(const companion *c)
-{
-    char path[CAIRN_PATH_BYTES];
-
-    (void)cairn_rundir_of_run(path, c->process->dir, c->process->run, RUNDIR_JOURNAL, NULL);
-    cairn_descriptors_force(c->snapshot > 0 && access(cairn_path_join(path, path, "force"), F_OK) == 0);
-}
-
 /* Takes steps 1 and 2. A part of a job script may have been launched only to roll its files back,
  * and then ends here. */
 static cairn_status check_and_roll_back(companion *c, failure *own, uint64_t *worst)
@@ -337,7 +360,7 @@ cairn_status begin_program(companion *c)
     c->incarnation = cairn_incarnation(c->process);
     cairn_exit_call(c->process);
 
-    note_force(c);
+    cairn_descriptors_force(c->snapshot > 0 && is_forced(c));
     cairn_outputs_begin(c->outputs, c->saved.position.attempt);
     cairn_status status = check_and_roll_back(c, &own, &worst);
 

@@ -7,6 +7,9 @@
  * meanwhile is not noted. Python's packages outside the working directory are left to the first and
  * the last rank, which skip those that their host has noted already.
  *
+ * A file is noted again after each cut, so that a rollback knows which reads it repeats
+ * (foundation/rundir/input_files/repeats.h). Installed packages are noted only once.
+ *
  * A small input that is open for writing too gets no guard in the journal until the rank writes it,
  * so that the user can save it again without making a rollback fail. */
 #include "transparent/companion/inputs.h"
@@ -14,6 +17,7 @@
 #include "foundation/base/array.h"
 #include "foundation/base/fail.h"
 #include "foundation/base/text.h"
+#include "foundation/os/host.h"
 #include "foundation/os/host/filesystem.h"
 #include "foundation/os/notify.h"
 #include "foundation/os/thread.h"
@@ -40,11 +44,15 @@
 typedef struct opened_file {
     char *path;
     uint64_t time;
+    uint64_t attempt; /* of the last cut before the open */
 } opened_file;
 
 struct cairn_inputs {
     const char *tools;
     bool notes_packages;
+    uint32_t rank;
+    cairn_note_origin reader; /* its attempt is guarded by `lock` */
+    bool is_repeated;
     dev_t dir_device;
     cairn_journal *journal;   /* of the tree that is followed */
     cairn_input_list earlier; /* read during a restore, if it needs them */
@@ -53,14 +61,21 @@ struct cairn_inputs {
     bool guards_foreign;      /* the program may not overwrite those files */
     atomic_bool has_conflict; /* it has tried to */
 
+    cairn_error misread; /* what repeated work has read; it is set before the next */
+    atomic_bool has_misread;
+
     pthread_t thread;
     atomic_bool is_ending;
 
-    pthread_mutex_t examining; /* for the next four; it is taken before `lock` */
+    pthread_mutex_t examining; /* for this paragraph; it is taken before `lock` */
     cairn_reads *reads;        /* NULL: no tree is followed */
-    uint32_t bell;             /* its count when the slots were last emptied */
     jn_table packages;         /* the rows of packages that this host had when the rank came to its first */
     bool has_packages;
+    cairn_input_list pending; /* the reads that this rank has to repeat */
+    jn_table repeated;        /* the names of those that it has */
+    jn_table measured;        /* by name, the index in `facts` plus 1 */
+    cairn_file_facts *facts;
+    size_t fact_count, fact_capacity;
     atomic_uint waiters; /* for `examining`, which the thread leaves to them */
 
     pthread_mutex_t lock; /* for the rest; the journal waits for it, and so the program */
@@ -68,7 +83,8 @@ struct cairn_inputs {
     jn_table written, appended, decks; /* names */
     jn_table rewritten;                /* those of `written` that existed before */
     jn_table modes, inodes;            /* the names of such rows */
-    jn_table seen;                     /* the paths that have been queued */
+    jn_table seen;                     /* the paths that have been queued since the last cut */
+    uint32_t bell;                     /* its count when the slots were last emptied */
     opened_file *queue;
     size_t first, count, capacity;
     bool dozes; /* the thread waits for the bell; `reads` is not NULL then */
@@ -104,6 +120,12 @@ static void insert(jn_table *set, const char *text)
     const cairn_digest key = cairn_digest_of(text, strlen(text));
 
     (void)jn_table_set(set, key.high, key.low, 1);
+}
+
+static void clear(jn_table *set)
+{
+    free(set->cells);
+    *set = (jn_table){0};
 }
 
 /* ---------------------------------------------------------------- writes */
@@ -293,7 +315,7 @@ static bool locate(const cairn_inputs *inputs, const char *path, char paths[2][C
     if (cairn_path_is_within(real, inputs->tools) || is_in_mpi_session(real)) {
         return false;
     }
-    return !cairn_place_is_system(workdir, real) && !cairn_place_is_cache(workdir, real);
+    return !cairn_place_is_system(workdir, real) && !cairn_place_is_of_tool(workdir, real);
 }
 
 static uint64_t key_of(const char *name)
@@ -349,6 +371,54 @@ static void set_place(const cairn_inputs *inputs, const char *path, cairn_input_
     }
 }
 
+/* A file that is read after each cut is digested only once. Returns false if it cannot be read. */
+static bool describe(cairn_inputs *inputs, const char *path, cairn_input_note *note)
+{
+    const cairn_digest key = cairn_digest_of(note->name, strlen(note->name));
+    size_t place = jn_table_get(&inputs->measured, key.high, key.low);
+
+    if (place > 0) {
+        const cairn_present_file file = cairn_file_look_at(path);
+
+        if (cairn_facts_are_untouched(&inputs->facts[place - 1], &file.now)) {
+            note->facts = inputs->facts[place - 1];
+            return true;
+        }
+    }
+    if (!cairn_input_describe(&inputs->notes, path, note)) {
+        return false;
+    }
+    if (place == 0 && CAIRN_RESERVE(inputs->facts, inputs->fact_capacity, inputs->fact_count + 1)) {
+        place = ++inputs->fact_count;
+        (void)jn_table_set(&inputs->measured, key.high, key.low, (uint32_t)place);
+    }
+    if (place > 0) {
+        inputs->facts[place - 1] = note->facts;
+    }
+    return true;
+}
+
+/* Whether this is a read that the rank repeats, and the file has changed since the rollback. Of an
+ * overtaken one, the program has got the earlier bytes. */
+static bool is_misread(cairn_inputs *inputs, const cairn_input_note *note)
+{
+    cairn_manifest_rows rows = cairn_manifest_find(&inputs->pending, note->name);
+
+    if (rows.begin == rows.end || contains(&inputs->repeated, note->name, strlen(note->name))) {
+        return false;
+    }
+    if (inputs->has_misread) {
+        return true;
+    }
+    if (note->kind != CAIRN_NOTED_OVERTAKEN &&
+        cairn_repeats_confirm(&inputs->notes, rows.begin, &inputs->misread) != CAIRN_OK) {
+        inputs->has_misread = true;
+        return true;
+    }
+    insert(&inputs->repeated, note->name);
+    return false;
+}
+
 static void examine(cairn_inputs *inputs, opened_file file)
 {
     char source[CAIRN_PATH_BYTES];
@@ -370,12 +440,24 @@ static void examine(cairn_inputs *inputs, opened_file file)
     if (is_own || is_noted_package(inputs, &note, paths[1])) {
         return;
     }
-    if (!cairn_input_describe(&inputs->notes, paths[1], &note)) {
+    const bool is_package = cairn_place_is_package(note.target);
+
+    if ((is_package && contains(&inputs->measured, note.name, strlen(note.name))) ||
+        !describe(inputs, paths[1], &note)) {
         return;
     }
     /* A time in the future only shows that a file server has another clock. */
     if (file.time != 0 && note.facts.modified_ns > file.time && note.facts.modified_ns <= cairn_wall_ns()) {
         note.kind = CAIRN_NOTED_OVERTAKEN;
+    }
+    if (is_misread(inputs, &note)) { /* a row would make the old file count as changed too */
+        return;
+    }
+    if (!is_package) {
+        note.origin = (cairn_note_origin){.writer = inputs->reader.writer,
+                                          .step = inputs->reader.step,
+                                          .attempt = file.attempt,
+                                          .time_ns = cairn_wall_ns()};
     }
     if (note.name[0] == '/') {
         set_place(inputs, paths[1], &note);
@@ -403,15 +485,6 @@ bool cairn_inputs_is_deck(cairn_inputs *inputs, const char *path)
     return is_deck;
 }
 
-void cairn_inputs_recall_deck(cairn_inputs *inputs, const char *path)
-{
-    char buffer[CAIRN_PATH_BYTES];
-
-    (void)pthread_mutex_lock(&inputs->lock);
-    insert(&inputs->decks, cairn_input_name_of(&inputs->notes, path, buffer));
-    (void)pthread_mutex_unlock(&inputs->lock);
-}
-
 /* The caller holds `lock`. A lack of memory fails the next flush. */
 static void enqueue(cairn_inputs *inputs, const char *path, uint64_t time)
 {
@@ -422,7 +495,7 @@ static void enqueue(cairn_inputs *inputs, const char *path, uint64_t time)
         return;
     }
     insert(&inputs->seen, path);
-    inputs->queue[inputs->count++] = (opened_file){copy, time};
+    inputs->queue[inputs->count++] = (opened_file){copy, time, inputs->reader.attempt};
 }
 
 void cairn_inputs_note_read(cairn_inputs *inputs, const char *path)
@@ -435,7 +508,7 @@ void cairn_inputs_note_read(cairn_inputs *inputs, const char *path)
     (void)pthread_mutex_unlock(&inputs->lock);
 }
 
-/* Empties the agents' slots into the queue. The caller holds both mutexes. */
+/* Empties the agents' slots into the queue. The caller holds `lock`, and keeps `reads` from changing. */
 static void collect(cairn_inputs *inputs)
 {
     cairn_reads *const reads = inputs->reads;
@@ -520,6 +593,11 @@ static void *follow(void *context)
     return NULL;
 }
 
+cairn_status cairn_inputs_check(const cairn_inputs *inputs, cairn_error *error)
+{
+    return inputs->has_misread ? cairn_fail(error, CAIRN_E_CORRUPT, "%s", inputs->misread.text) : CAIRN_OK;
+}
+
 cairn_status cairn_inputs_sync(cairn_inputs *inputs, cairn_error *error)
 {
     inputs->waiters++;
@@ -527,7 +605,42 @@ cairn_status cairn_inputs_sync(cairn_inputs *inputs, cairn_error *error)
     inputs->waiters--;
     const cairn_status status = catch_up(inputs, false, error);
     (void)pthread_mutex_unlock(&inputs->examining);
-    return status == CAIRN_OK ? cairn_input_notes_sync(&inputs->notes, error) : status;
+    if (status != CAIRN_OK) {
+        return status;
+    }
+    return inputs->has_misread ? cairn_inputs_check(inputs, error) : cairn_input_notes_sync(&inputs->notes, error);
+}
+
+/* ---------------------------------------------------------------- cuts and rollbacks */
+
+void cairn_inputs_cut(cairn_inputs *inputs, uint64_t attempt)
+{
+    (void)pthread_mutex_lock(&inputs->lock);
+    if (inputs->reads != NULL) {
+        collect(inputs);
+    }
+    clear(&inputs->seen);
+    inputs->reader.attempt = attempt;
+    (void)pthread_mutex_unlock(&inputs->lock);
+}
+
+cairn_status cairn_inputs_begin(cairn_inputs *inputs, uint64_t attempt, bool is_repeated, bool is_forced,
+                                cairn_error *error)
+{
+    const cairn_repeat repeat = {.step = inputs->reader.step, .attempt = attempt, .is_forced = is_forced};
+    uint32_t random = 0;
+
+    if (cairn_random(&random, sizeof random, error) != CAIRN_OK) {
+        return error->status;
+    }
+    cairn_inputs_cut(inputs, attempt);
+    (void)pthread_mutex_lock(&inputs->examining);
+    inputs->reader.writer = cairn_repeats_reader(random, inputs->rank);
+    inputs->is_repeated = is_repeated;
+    cairn_input_list_free(&inputs->pending);
+    clear(&inputs->repeated);
+    (void)pthread_mutex_unlock(&inputs->examining);
+    return is_repeated && inputs->rank == 0 ? cairn_repeats_prepare(inputs->notes.dir, repeat, error) : CAIRN_OK;
 }
 
 /* ---------------------------------------------------------------- trees */
@@ -537,6 +650,9 @@ cairn_status cairn_inputs_watch(cairn_inputs *inputs, cairn_tree *tree, cairn_jo
     cairn_input_list_free(&inputs->earlier);
     inputs->has_earlier = false;
     (void)pthread_mutex_lock(&inputs->examining);
+    if (inputs->is_repeated) {
+        cairn_repeats_load(&inputs->notes, inputs->reader.step, inputs->rank, &inputs->pending);
+    }
     inputs->journal = journal;
     inputs->reads = cairn_tree_reads(tree);
     inputs->is_ending = false;
@@ -561,36 +677,53 @@ void cairn_inputs_unwatch(cairn_inputs *inputs)
     (void)pthread_mutex_unlock(&inputs->examining);
 }
 
-bool cairn_inputs_is_intact(cairn_inputs *inputs, const char *path)
+static const cairn_input_list *read_earlier(cairn_inputs *inputs)
 {
-    char buffer[CAIRN_PATH_BYTES];
-
     if (!inputs->has_earlier &&
         cairn_input_list_read(inputs->notes.dir, inputs->notes.run, &inputs->earlier, NULL) != CAIRN_OK) {
         cairn_input_list_free(&inputs->earlier);
     }
     inputs->has_earlier = true;
-    return cairn_input_is_intact(&inputs->earlier, cairn_input_name_of(&inputs->notes, path, buffer), path);
+    return &inputs->earlier;
 }
 
-cairn_status cairn_inputs_open(cairn_inputs **out, const char *dir, const char *tools, bool notes_packages,
-                               cairn_error *error)
+bool cairn_inputs_is_intact(cairn_inputs *inputs, const char *path)
+{
+    char buffer[CAIRN_PATH_BYTES];
+
+    return cairn_input_is_intact(read_earlier(inputs), cairn_input_name_of(&inputs->notes, path, buffer), path);
+}
+
+bool cairn_inputs_recall_deck(cairn_inputs *inputs, const char *path)
+{
+    char buffer[CAIRN_PATH_BYTES];
+    const char *const name = cairn_input_name_of(&inputs->notes, path, buffer);
+
+    (void)pthread_mutex_lock(&inputs->lock);
+    insert(&inputs->decks, name);
+    (void)pthread_mutex_unlock(&inputs->lock);
+    return !cairn_manifest_is_written(read_earlier(inputs), name);
+}
+
+cairn_status cairn_inputs_open(cairn_inputs **out, const cairn_inputs_options *options, cairn_error *error)
 {
     cairn_inputs *const inputs = calloc(1, sizeof *inputs);
 
     if (inputs == NULL) {
         return cairn_fail(error, CAIRN_E_NOMEM, "no memory for the notes of input files");
     }
-    const cairn_status status = cairn_input_notes_open(&inputs->notes, dir, NULL, true, error);
+    const cairn_status status = cairn_input_notes_open(&inputs->notes, options->dir, NULL, true, error);
 
     if (status != CAIRN_OK) {
         cairn_input_notes_close(&inputs->notes);
         free(inputs);
         return status;
     }
-    inputs->tools = tools;
-    inputs->notes_packages = notes_packages;
-    inputs->dir_device = device_of(dir);
+    inputs->tools = options->tools;
+    inputs->notes_packages = options->notes_packages;
+    inputs->rank = options->rank;
+    inputs->reader.step = options->step;
+    inputs->dir_device = device_of(options->dir);
     read_foreign(inputs);
     (void)pthread_mutex_init(&inputs->examining, NULL);
     (void)pthread_mutex_init(&inputs->lock, NULL);

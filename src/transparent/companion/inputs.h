@@ -4,15 +4,28 @@
 #ifndef CAIRN_COMPANION_INPUTS_H
 #define CAIRN_COMPANION_INPUTS_H
 
+#include "foundation/rundir/input_files/repeats.h"
 #include "transparent/image/tree.h"
 #include "transparent/journal/journal.h"
 
 typedef struct cairn_inputs cairn_inputs;
 
-/* `dir` is the DIR of the whole run. Files in `tools` are no inputs. Without `notes_packages`,
- * installed packages outside the working directory are left to other ranks. */
-cairn_status cairn_inputs_open(cairn_inputs **out, const char *dir, const char *tools, bool notes_packages,
-                               cairn_error *error);
+typedef struct cairn_inputs_options {
+    const char *dir;   /* of the whole run */
+    const char *tools; /* the files there are no inputs */
+    uint64_t step;     /* 0 outside a step */
+    uint32_t rank;
+    bool notes_packages; /* otherwise those outside the working directory are left to other ranks */
+} cairn_inputs_options;
+
+cairn_status cairn_inputs_open(cairn_inputs **out, const cairn_inputs_options *options, cairn_error *error);
+
+/* Before each start or restore. `is_repeated`: the part has run before, and rolls back to `attempt`.
+ * Rank 0 then fails with CAIRN_E_MISMATCH if the work would read a file that has changed. */
+cairn_status cairn_inputs_begin(cairn_inputs *inputs, uint64_t attempt, bool is_repeated, bool is_forced,
+                                cairn_error *error);
+/* The program is stopped for this attempt. It is for the thread that calls cairn_inputs_watch. */
+void cairn_inputs_cut(cairn_inputs *inputs, uint64_t attempt);
 
 /* Follows a tree that was created with `notes_reads`, until the next cairn_inputs_unwatch. */
 cairn_status cairn_inputs_watch(cairn_inputs *inputs, cairn_tree *tree, cairn_journal *journal, cairn_error *error);
@@ -31,20 +44,22 @@ void cairn_inputs_note_inode(cairn_inputs *inputs, uint64_t inode);
 cairn_status cairn_inputs_check_write(cairn_inputs *inputs, const char *path, cairn_error *error);
 /* Whether that has failed. */
 bool cairn_inputs_have_conflict(const cairn_inputs *inputs);
-/* The program is about to open this absolute path for reading. The journal of a script or a step
- * sees that also in a program without an agent. */
+/* The program is about to open this absolute path for reading. The journal sees that
+ * also in a program without an agent. */
 void cairn_inputs_note_read(cairn_inputs *inputs, const char *path);
 /* Whether the real path is that of a small input that this rank has never written. Fortran
  * opens such a deck for writing too, and seldom closes it. The journal would then refuse a resume
  * even if the file was only saved again. */
 bool cairn_inputs_is_deck(cairn_inputs *inputs, const char *path);
-/* That was true of this file when the image was taken. */
-void cairn_inputs_recall_deck(cairn_inputs *inputs, const char *path);
-/* Makes the notes of all that the program has read and written so far durable. */
+/* CAIRN_E_CORRUPT: repeated work has read a changed file. The caller must end the program. */
+cairn_status cairn_inputs_check(const cairn_inputs *inputs, cairn_error *error);
+/* Makes the notes of all that the program has read and written so far durable, and then checks. */
 cairn_status cairn_inputs_sync(cairn_inputs *inputs, cairn_error *error);
 
 /* For a restore: whether the file has the contents that the job has read, whatever its times are.
  * It is for the thread that calls cairn_inputs_watch. */
 bool cairn_inputs_is_intact(cairn_inputs *inputs, const char *path);
+/* Likewise: the file was a deck when the image was taken. Returns whether no rank has written it. */
+bool cairn_inputs_recall_deck(cairn_inputs *inputs, const char *path);
 
 #endif

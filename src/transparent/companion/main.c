@@ -166,9 +166,9 @@ static bool is_untouched(void *context, const char *link)
     return given_is_untouched(cairn_streams_given(((companion *)context)->streams), link);
 }
 
-static void recall_input(void *context, const char *path)
+static bool recall_input(void *context, const char *path)
 {
-    cairn_inputs_recall_deck(((companion *)context)->inputs, path);
+    return cairn_inputs_recall_deck(((companion *)context)->inputs, path);
 }
 
 static cairn_status check_change(void *context, const char *path, cairn_error *error)
@@ -263,8 +263,12 @@ static cairn_status open_manifest(companion *c, cairn_error *error)
     uint64_t step = 0;
     const bool is_step = cairn_config_is_set(CONFIG_STEP) && cairn_step_locate(c->process->dir, of_script, &step);
     const char *const dir = is_step ? of_script : c->process->dir;
-    const bool notes_packages = c->rank == 0 || c->rank == c->count - 1;
-    const cairn_status status = cairn_inputs_open(&c->inputs, dir, c->tools, notes_packages, error);
+    const cairn_inputs_options options = {.dir = dir,
+                                          .tools = c->tools,
+                                          .step = step,
+                                          .rank = c->rank,
+                                          .notes_packages = c->rank == 0 || c->rank == c->count - 1};
+    const cairn_status status = cairn_inputs_open(&c->inputs, &options, error);
 
     return status == CAIRN_OK ? cairn_outputs_open(&c->outputs, dir, (uint32_t)step, error) : status;
 }
@@ -413,6 +417,9 @@ static cairn_status take_snapshot(companion *c, cairn_status status, const cairn
 
 static cairn_status sync_last(companion *c, cairn_error *error)
 {
+    if (!c->is_ending && cairn_inputs_check(c->inputs, error) != CAIRN_OK) {
+        return error->status;
+    }
     if (!c->is_step) {
         return cairn_journal_sync(c->journal, error);
     }

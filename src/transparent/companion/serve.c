@@ -217,6 +217,16 @@ static void fail_on_journal(companion *c, const cairn_error *cause)
     ending_declare(c, &ending);
 }
 
+/* The program has repeated a read, and has got other bytes. */
+static void fail_on_input(companion *c, const cairn_error *cause)
+{
+    cairn_ending ending = {.status = cairn_exit_code(cause->status)};
+
+    (void)snprintf(ending.text, sizeof ending.text, "%s", cause->text);
+    (void)program_end(c, NULL);
+    ending_declare(c, &ending);
+}
+
 static cairn_status finish_program(loop *l)
 {
     companion *const c = l->c;
@@ -388,6 +398,9 @@ static cairn_status act(loop *l)
     hook_review(c);
     if (!c->is_ending && cairn_journal_check(c->journal, &error) != CAIRN_OK) {
         fail_on_journal(c, &error);
+    }
+    if (!c->is_ending && cairn_inputs_check(c->inputs, &error) != CAIRN_OK) {
+        fail_on_input(c, &error);
     }
     /* A restore's warnings do not wait for a tick: in a short run, each rank would print its
      * own. */

@@ -303,6 +303,9 @@ static void open_for_writing(jn_request *request, const jn_given_path *path, uin
     const bool may_block = S_ISFIFO(location.state.mode) || S_ISCHR(location.state.mode);
     const bool needs_turn = may_change && !may_block;
 
+    if (S_ISREG(location.state.mode) && (flags & (O_ACCMODE | O_TRUNC | O_EXCL)) == O_RDWR) {
+        jn_announce_update(request, path);
+    }
     jn_before_fifo(request, &location);
     if (!needs_turn || is_in_turn(request, path->address, &location, effect_of_open(&location.state, flags))) {
         jn_open_location(request, &location, flags);

@@ -654,6 +654,20 @@ static void announce_read(const jn_request *request, int directory, const char *
     }
 }
 
+void jn_announce_update(const jn_request *request, const jn_given_path *given)
+{
+    cairn_journal *journal = request->journal;
+    char text[CAIRN_PATH_BYTES];
+
+    if (journal->options.before_read == NULL ||
+        jn_peek_string(&journal->channel, request->call->thread, given->address, text) != 0) {
+        return;
+    }
+    if (!jn_is_software(journal->sharing, text)) {
+        announce_read(request, given->directory, text);
+    }
+}
+
 /* A read needs no entry, so a path that cannot be examined is no failure of the request. */
 void jn_read_path(jn_request *request, const jn_given_path *given)
 {
@@ -662,16 +676,19 @@ void jn_read_path(jn_request *request, const jn_given_path *given)
     char text[CAIRN_PATH_BYTES];
     jn_location location = {0};
 
-    if (journal->sharing == NULL || jn_peek_string(&journal->channel, thread, given->address, text) != 0) {
+    if (jn_peek_string(&journal->channel, thread, given->address, text) != 0) {
         return;
     }
-    const bool is_data = jn_may_claim_read(journal->sharing, text);
+    const bool is_data = !jn_is_software(journal->sharing, text);
 
     if (journal->options.before_open != NULL) {
         journal->options.before_open(journal->options.context, text);
     }
     if (journal->options.before_read != NULL && is_data) {
         announce_read(request, given->directory, text);
+    }
+    if (journal->sharing == NULL) {
+        return;
     }
     /* A script that had no running step at its last cut *is alone*, and claims nothing. */
     const bool may_claim = !journal->sharing->is_alone && is_active(request) && is_data;

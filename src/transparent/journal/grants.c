@@ -250,11 +250,11 @@ static void create_table(cairn_journal *journal)
         (void)snprintf(table->watched[i], sizeof table->watched[i], "%s", path != NULL ? cairn_path_base(path) : "");
     }
     raise_epoch(&journal->grants);
-    /* An open for reading may pass if it needs no claim, as in a script without running steps
-     * (`is_alone`), and if nothing is hidden from it. Neither of these conditions can end before
-     * the segment does. */
+    /* An open for reading may pass if it needs no claim, as in a run without parts or a script
+     * without running steps (`is_alone`), and if nothing is hidden from it. Neither of these
+     * conditions can end before the segment does. */
     table->admits_reads =
-        journal->sharing != NULL && journal->sharing->is_alone && !has_anything_ahead(&journal->ahead);
+        (journal->sharing == NULL || journal->sharing->is_alone) && !has_anything_ahead(&journal->ahead);
 }
 
 /* The answer has the three numbers in the name of the table's file, which the agent then maps. */

@@ -177,9 +177,12 @@ cairn_status cairn_journal_watch(cairn_journal *journal, cairn_error *error)
         if (status != CAIRN_OK) {
             return status;
         }
-        /* Reading calls are stopped only if they need a claim, or must not see what a rollback has
-         * left in place. */
-        journal->channel.reads = journal->sharing != NULL || journal->ahead.count > 0 ? JN_READS_OPENS : JN_READS_PASS;
+        /* Reading calls are stopped only if the owner wants to know them, if they need a claim, or
+         * if they must not see what a rollback has left in place. */
+        const bool stops_reads =
+            journal->options.before_read != NULL || journal->sharing != NULL || journal->ahead.count > 0;
+
+        journal->channel.reads = stops_reads ? JN_READS_OPENS : JN_READS_PASS;
         if (jn_has_hidden(journal)) {
             journal->channel.reads = JN_READS_LOOKUPS;
         }

@@ -396,6 +396,8 @@ bool jn_find_location(jn_request *request, const jn_given_path *given, jn_locati
 bool jn_is_in_turn(jn_request *request, const jn_intent *intent);
 /* The file is about to be read or executed. Only scripts and steps need to know that. */
 void jn_read_path(jn_request *request, const jn_given_path *given);
+/* Tells the owner of an open for reading and writing, which is how Fortran reads its input. */
+void jn_announce_update(const jn_request *request, const jn_given_path *given);
 
 /* names.c: each records the call that it is named after. `flags` are those of that call. */
 void jn_open_location(jn_request *request, const jn_location *location, uint64_t flags);

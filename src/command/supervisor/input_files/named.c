@@ -1,5 +1,6 @@
 #include "command/supervisor/input_files/named.h"
 
+#include "command/start/facts.h"
 #include "command/supervisor/output/pattern.h"
 #include "command/supervisor/translation/typed.h"
 #include "foundation/base/array.h"
@@ -13,6 +14,7 @@
 #include "foundation/rundir/input_files/places.h"
 #include "foundation/rundir/paths.h"
 #include "foundation/rundir/steps/step.h"
+#include "foundation/scheduler/scheduler.h"
 
 #include <fcntl.h>
 #include <sys/stat.h>
@@ -126,6 +128,16 @@ static void add_log(cairn_input_notes *notes)
     }
 }
 
+/* The batch system writes this file anew for each allocation, so it is no input either. */
+static void add_host_file(cairn_input_notes *notes)
+{
+    const char *const path = cairn_scheduler_getenv(SCHEDULER_HOST_FILE);
+
+    if (path != NULL) {
+        add_output(notes, path);
+    }
+}
+
 /* As of `srun --output`. No journal sees these files being written. */
 static void add_step_outputs(cairn_input_notes *notes, const cairn_run_options *options)
 {
@@ -172,6 +184,20 @@ static cairn_status note_step(const cairn_run_options *options, cairn_error *err
     return store(&notes, status, error);
 }
 
+/* Without a snapshot, a command that is typed again starts on the files as they are now. So does a
+ * program that has failed by itself, whose journal is gone. */
+static bool continues_notes(const cairn_run *run)
+{
+    if (!run->options->kind.saves_processes) {
+        return false;
+    }
+    if (run->has_state) {
+        return true;
+    }
+    return run->record->launches > 0 && cairn_identity_means_to_resume(run->options) &&
+           cairn_run_facts_of(run->options->dir, run->record).has_journal;
+}
+
 cairn_status cairn_inputs_note_start(const cairn_run *run, const cairn_program *program, cairn_error *error)
 {
     const cairn_run_options *const options = run->options;
@@ -190,7 +216,7 @@ cairn_status cairn_inputs_note_start(const cairn_run *run, const cairn_program *
         (void)cairn_rundir_child(left, notes.directory, RUNDIR_LEFT_INPUT_NOTES, 0, NULL);
         status = unlink(left) == 0 || had_outputs ? cairn_sync_directory(notes.directory, error) : status;
     }
-    if (status == CAIRN_OK && !(options->kind.saves_processes && run->has_state)) {
+    if (status == CAIRN_OK && !continues_notes(run)) {
         status = cairn_remove_tree(notes.directory, error);
         add_command(&notes, options, program);
     } else if (status == CAIRN_OK) {
@@ -198,6 +224,7 @@ cairn_status cairn_inputs_note_start(const cairn_run *run, const cairn_program *
     }
     if (status == CAIRN_OK && (options->kind.saves_processes || notes.lines.bytes > 0)) {
         add_log(&notes);
+        add_host_file(&notes);
         add_step_outputs(&notes, options);
     }
     return store(&notes, status, error);

@@ -130,6 +130,7 @@ static cairn_file_use use_of_closed(const cairn_input_list *notes, const char *n
 
 typedef struct comparison {
     const char *workdir;
+    cairn_row_choice choice; /* all zeros: all inputs and outputs */
     char journal[CAIRN_PATH_BYTES];
     cairn_workdir earlier;
     double deadline; /* of the second look; 0 during the first */
@@ -263,9 +264,11 @@ static bool compare_name(comparison *c, cairn_manifest_rows rows, cairn_input_ch
 
     c->file.path = NULL;
     for (const cairn_input_note *row = rows.begin; row != rows.end; row++) {
-        judge(c, notes, use_of(c->journal, notes, row), row, &change);
+        if (c->choice.includes == NULL || c->choice.includes(c->choice.context, notes, row)) {
+            judge(c, notes, use_of(c->journal, notes, row), row, &change);
+        }
     }
-    if (cairn_manifest_output(notes, rows, &closed.facts) == CAIRN_OUTPUT_CLOSED) {
+    if (c->choice.includes == NULL && cairn_manifest_output(notes, rows, &closed.facts) == CAIRN_OUTPUT_CLOSED) {
         const bool is_cache = change.name[0] == '/' && cairn_place_is_cache(c->workdir, change.name);
 
         judge(c, notes, is_cache ? CAIRN_USE_LISTED : use_of_closed(notes, change.name, &closed.facts), &closed,
@@ -311,7 +314,13 @@ static cairn_status compare_twice(comparison *c, const char *dir, const char *ru
 cairn_status cairn_inputs_compare(const char *dir, const char *workdir, cairn_input_changes *changes,
                                   cairn_error *error)
 {
-    comparison c = {.workdir = workdir};
+    return cairn_inputs_compare_some(dir, workdir, (cairn_row_choice){0}, changes, error);
+}
+
+cairn_status cairn_inputs_compare_some(const char *dir, const char *workdir, cairn_row_choice choice,
+                                       cairn_input_changes *changes, cairn_error *error)
+{
+    comparison c = {.workdir = workdir, .choice = choice};
     cairn_run_record *record = NULL;
     cairn_status status = cairn_run_record_read(dir, &record, error);
 

@@ -21,8 +21,9 @@ typedef enum cairn_file_use {
     CAIRN_USES
 } cairn_file_use;
 
-/* Where a repeated command asks, `cairn resume` and a requeued job warn. ALONE: a task of an array
- * goes on, since the other tasks may append to the file. */
+/* Where a repeated command asks, `cairn resume` and a requeued job warn, unless they would repeat a
+ * read of the file (repeats.h). ALONE: a task of an array goes on, since the other tasks may append
+ * to the file. */
 typedef enum cairn_consequence {
     CAIRN_RESUME_GOES_ON,
     CAIRN_RESUME_WARNS_ALONE,
@@ -51,6 +52,14 @@ typedef struct cairn_input_changes {
  * `cairn resume` warns. Free the result in any case. */
 cairn_status cairn_inputs_compare(const char *dir, const char *workdir, cairn_input_changes *changes,
                                   cairn_error *error);
+/* The same for the rows of inputs that `includes` chooses, and for no output. */
+typedef struct cairn_row_choice {
+    bool (*includes)(const void *context, const cairn_input_list *notes, const cairn_input_note *row);
+    const void *context;
+} cairn_row_choice;
+
+cairn_status cairn_inputs_compare_some(const char *dir, const char *workdir, cairn_row_choice choice,
+                                       cairn_input_changes *changes, cairn_error *error);
 void cairn_input_changes_free(cairn_input_changes *changes);
 
 /* Whether the manifest proves that the file at `path` has the contents that the job has read under

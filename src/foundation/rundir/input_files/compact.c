@@ -3,6 +3,7 @@
  * more than a quarter of their rows can go. These rows stay:
  *
  *   - one of each set of equal rows, and each writer's last MOVED row of a directory;
+ *   - of a part's reads of the same contents, those after its latest cut;
  *   - open marks, the CLOSED rows that may be a name's newest, and the last one of each writer that
  *     is not retired;
  *   - each part's first and last mark and CLOSED row of a name, which a rollback needs for M3.
@@ -72,6 +73,18 @@ static bool is_in_force(const cairn_input_list *list, const cairn_input_note *ro
     return cairn_manifest_is_last(list, row) && !cairn_manifest_is_retired(list, row->origin.writer);
 }
 
+/* A rollback that takes this read back takes the later one back too. */
+static bool is_read_again(cairn_manifest_rows sorted, const cairn_input_note *row)
+{
+    const cairn_input_note *last = sorted.end - 1;
+
+    while (last->kind != row->kind || last->origin.step != row->origin.step) {
+        last--;
+    }
+    return last->origin.attempt > row->origin.attempt && last->origin.host == row->origin.host &&
+           cairn_facts_are_untouched(&row->facts, &last->facts);
+}
+
 /* Returns the number of rows that stay. */
 static size_t add_needed(cairn_input_notes *notes, const cairn_input_list *list, cairn_manifest_rows sorted)
 {
@@ -90,6 +103,8 @@ static size_t add_needed(cairn_input_notes *notes, const cairn_input_list *list,
 
         if (is_needed && row->kind == CAIRN_NOTED_MOVED) {
             is_needed = cairn_manifest_is_last(list, row);
+        } else if (is_needed && cairn_manifest_is_dated_read(row)) {
+            is_needed = !is_read_again(sorted, row);
         } else if (row->kind == CAIRN_NOTED_MARK || row->kind == CAIRN_NOTED_CLOSED) {
             is_needed = is_output && (is_first_or_last(sorted, row) || is_in_force(list, row, newest));
         }

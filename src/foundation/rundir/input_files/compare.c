@@ -146,9 +146,6 @@ cairn_difference cairn_file_compare(const cairn_file_facts *expected, cairn_pres
     const bool is_longer = now->size > expected->size;
     const cairn_difference by_time =
         cairn_fs_is_same_time(now->modified_ns, expected->modified_ns) ? CAIRN_FILE_SAME : CAIRN_FILE_RETIMED;
-    /* No program can set the time of a change back. */
-    const bool is_untouched = expected->changed_ns != 0 && now->changed_ns == expected->changed_ns &&
-                              now->modified_ns == expected->modified_ns;
 
     if (file->failure != 0) {
         return difference_of(file->failure);
@@ -159,7 +156,7 @@ cairn_difference cairn_file_compare(const cairn_file_facts *expected, cairn_pres
     if (!cairn_facts_have_digest(expected)) {
         return is_longer ? CAIRN_FILE_LONGER : by_time;
     }
-    if (is_untouched && !is_longer) {
+    if (cairn_facts_are_untouched(expected, now)) {
         return CAIRN_FILE_SAME;
     }
     const int failure = read_like(expected, file);

@@ -22,6 +22,14 @@ static inline bool cairn_facts_have_digest(const cairn_file_facts *facts)
     return !cairn_digest_equal(facts->digest, (cairn_digest){0});
 }
 
+/* Whether the size and the times prove that nothing has changed. No program can set the time of a
+ * change back. */
+static inline bool cairn_facts_are_untouched(const cairn_file_facts *then, const cairn_file_facts *now)
+{
+    return then->changed_ns != 0 && now->changed_ns == then->changed_ns && now->modified_ns == then->modified_ns &&
+           now->size == then->size;
+}
+
 /* The size and the times. Take them before you read the contents. */
 cairn_file_facts cairn_facts_of(const struct stat *about);
 

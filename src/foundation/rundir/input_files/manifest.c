@@ -124,6 +124,14 @@ bool cairn_manifest_may_follow(const cairn_input_note *row, const cairn_input_no
     return row->origin.time_ns + slack > other->origin.time_ns;
 }
 
+bool cairn_manifest_is_dated_read(const cairn_input_note *row)
+{
+    const bool is_read =
+        row->kind == CAIRN_NOTED_READ || row->kind == CAIRN_NOTED_TEMPORARY || row->kind == CAIRN_NOTED_OVERTAKEN;
+
+    return is_read && row->origin.writer != 0;
+}
+
 bool cairn_manifest_has_facts(const cairn_input_note *row)
 {
     return row->facts.size > 0 || cairn_facts_have_digest(&row->facts) || row->facts.type != CAIRN_FACTS_FILE;

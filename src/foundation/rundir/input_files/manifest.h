@@ -30,6 +30,8 @@ bool cairn_manifest_is_open_mark(const cairn_input_list *list, const cairn_input
 bool cairn_manifest_is_last(const cairn_input_list *list, const cairn_input_note *row);
 /* Whether the row may have been written after the other, as the clocks of hosts differ. */
 bool cairn_manifest_may_follow(const cairn_input_note *row, const cairn_input_note *other);
+/* Whether the row is of a read, and says after which cut that was made (repeats.h). */
+bool cairn_manifest_is_dated_read(const cairn_input_note *row);
 /* Whether the row describes a file, a link or a directory. An empty file has a digest too. */
 bool cairn_manifest_has_facts(const cairn_input_note *row);
 

@@ -208,7 +208,8 @@ void cairn_input_notes_add(cairn_input_notes *notes, const cairn_input_note *not
     cairn_pack *const lines = &notes->lines;
     const cairn_file_facts *const facts = &note->facts;
     const cairn_note_origin *const origin = &note->origin;
-    const int format = origin->host == 0 && strchr(FIRST_KINDS, (int)note->kind) != NULL ? 1 : FORMAT;
+    const bool has_origin = origin->host != 0 || origin->writer != 0;
+    const int format = !has_origin && strchr(FIRST_KINDS, (int)note->kind) != NULL ? 1 : FORMAT;
     char digest[CAIRN_DIGEST_TEXT_BYTES];
 
     if (lines->bytes == 0) {

@@ -37,7 +37,8 @@ typedef enum cairn_input_kind {
 
 #define CAIRN_NO_NAME "." /* of a row that is about no file */
 
-/* The writer of an output's row. An input has at most `host`, a cairn_disk_host. */
+/* The writer of a row. In that of an input `host` is 0 or a cairn_disk_host, and installed packages
+ * and the command's files have nothing else. */
 typedef struct cairn_note_origin {
     uint64_t host;
     uint64_t writer;  /* a random number for a rank between two rollbacks */

@@ -66,18 +66,28 @@ bool cairn_place_is_package(const char *path)
 }
 
 /* Poetry and uv keep whole environments in ~/.cache. */
-bool cairn_place_is_cache(const char *workdir, const char *path)
+static bool has_part(const char *workdir, const char *path, const char *part)
 {
-    static const char *const parts[] = {"/.cache/",      "/.ccache/",  "/.nv/",        "/.triton/",
-                                        "/.julia/logs/", "/.lsbatch/", "/.Xauthority", "/.julia/compiled/",
-                                        "/.ssh/",        "/.git/",     "/krb5cc_",     "/hsperfdata_"};
+    return strstr(path, part) != NULL && strstr(workdir, part) == NULL && !cairn_place_is_package(path);
+}
+
+bool cairn_place_is_of_tool(const char *workdir, const char *path)
+{
+    static const char *const parts[] = {"/.ccache/",  "/.nv/",        "/.triton/", "/.julia/compiled/", "/.julia/logs/",
+                                        "/.lsbatch/", "/.Xauthority", "/.ssh/",    "/krb5cc_",          "/hsperfdata_"};
 
     for (size_t i = 0; i < CAIRN_COUNT_OF(parts); i++) {
-        if (strstr(path, parts[i]) != NULL && strstr(workdir, parts[i]) == NULL && !cairn_place_is_package(path)) {
+        if (has_part(workdir, path, parts[i])) {
             return true;
         }
     }
     return strstr(path, CAIRN_PYTHON_CACHE) != NULL;
+}
+
+bool cairn_place_is_cache(const char *workdir, const char *path)
+{
+    return cairn_place_is_of_tool(workdir, path) || has_part(workdir, path, "/.cache/") ||
+           has_part(workdir, path, "/.git/");
 }
 
 bool cairn_place_is_temporary(const char *workdir, const char *path)

@@ -10,7 +10,9 @@
 
 /* Whether the file belongs to the system's packages or to Cairn, or is the state of a service. */
 bool cairn_place_is_system(const char *workdir, const char *path);
-/* Whether it is in a cache, which programs share, and fill again by themselves. */
+/* Whether it is no data, but what a tool keeps for itself: compiled code, credentials or a log. */
+bool cairn_place_is_of_tool(const char *workdir, const char *path);
+/* Whether it is that, or in a cache, which programs share, and fill again by themselves. */
 bool cairn_place_is_cache(const char *workdir, const char *path);
 /* Whether it is in a tree that a package manager has installed. */
 bool cairn_place_is_package(const char *path);

@@ -173,6 +173,7 @@ static uint64_t save_process(void)
     cairn_clocks_save();
     if (!CAIRN_IS_BARE) {
         cairn_objects_save();
+        cairn_reads_forget();
         cairn_grants_drop();
         refuse(cairn_system_v_save());
     }

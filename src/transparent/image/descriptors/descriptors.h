@@ -65,7 +65,8 @@ void cairn_descriptors_set_shared(cairn_descriptors *descriptors, const char *di
  * knowledge, and a restore hands it back. This holds for all trees of the process. */
 typedef struct cairn_writable_inputs {
     bool (*is_input)(void *context, const char *path);
-    void (*recall)(void *context, const char *path);
+    /* Returns false if some part of the job has written the file after all. */
+    bool (*recall)(void *context, const char *path);
     void *context;
 } cairn_writable_inputs;
 

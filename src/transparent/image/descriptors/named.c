@@ -169,14 +169,16 @@ cairn_status cairn_fd_describe_named(fd_scan *scan, const fd_entry *entry, bool 
     if (!S_ISREG(entry->mode) || only_path || of_kernel) {
         return CAIRN_OK;
     }
-    const cairn_status status = written ? CAIRN_OK : describe_input(scan, entry, object, error);
+    const bool is_deck =
+        written && writable_inputs.is_input != NULL && writable_inputs.is_input(writable_inputs.context, entry->link);
+    const cairn_status status = written && !is_deck ? CAIRN_OK : describe_input(scan, entry, object, error);
 
     if (written) {
         object->named.check =
             cairn_fs_kind_of(cairn_fs_type_at(entry->link)) == CAIRN_FS_LOCAL ? FD_CHECK_SCRATCH : FD_CHECK_NOTHING;
         object->named.inode = entry->inode;
     }
-    if (written && writable_inputs.is_input != NULL && writable_inputs.is_input(writable_inputs.context, entry->link)) {
+    if (is_deck) {
         object->named.check = FD_CHECK_BY_OWNER;
     }
     cairn_fd_describe_shared(entry, object);
@@ -187,11 +189,8 @@ static cairn_status check_input(const fd_object *object, const struct stat *abou
 {
     static const char cure[] = "put the old file back, or read on in this one with --force";
     static const char changed[] = "has changed since the snapshot, in which the program has it open for reading";
-    cairn_file_facts saved = {.size = object->named.size, .modified_ns = object->named.modified_ns};
-
-    if (object->named.check == FD_CHECK_DIGEST) {
-        saved.digest = object->named.digest;
-    }
+    const cairn_file_facts saved = {
+        .size = object->named.size, .modified_ns = object->named.modified_ns, .digest = object->named.digest};
     int failure = 0;
     const cairn_difference found = cairn_file_compare_open(&saved, fd, &failure);
 
@@ -232,7 +231,19 @@ static cairn_status refuse_scratch(const cairn_descriptors *model, const fd_obje
                       object->path, model->host);
 }
 
-static cairn_status check(const cairn_descriptors *model, const fd_object *object, int fd, cairn_error *error)
+/* Whether the program only reads the file. Earlier releases have kept no facts of one that is open for
+ * writing too. */
+static bool recall_input(const fd_object *object)
+{
+    if (object->named.check != FD_CHECK_BY_OWNER) {
+        return object->named.check == FD_CHECK_TIME || object->named.check == FD_CHECK_DIGEST;
+    }
+    return writable_inputs.recall != NULL && writable_inputs.recall(writable_inputs.context, object->path) &&
+           object->named.modified_ns != 0;
+}
+
+static cairn_status check(const cairn_descriptors *model, const fd_object *object, bool is_input, int fd,
+                          cairn_error *error)
 {
     struct stat about;
 
@@ -243,7 +254,7 @@ static cairn_status check(const cairn_descriptors *model, const fd_object *objec
         return cairn_fail(error, CAIRN_E_MISMATCH, "%s, which the program has open, is now another type of file",
                           object->path);
     }
-    if (object->named.check == FD_CHECK_TIME || object->named.check == FD_CHECK_DIGEST) {
+    if (is_input) {
         return check_input(object, &about, fd, error);
     }
     /* On the same disk, a file with another inode is one that the rollback has made anew. */
@@ -255,7 +266,8 @@ static cairn_status check(const cairn_descriptors *model, const fd_object *objec
     return CAIRN_OK;
 }
 
-static cairn_status open_present(cairn_descriptors *model, fd_description *description, int flags, cairn_error *error)
+static cairn_status open_present(cairn_descriptors *model, fd_description *description, bool is_input, int flags,
+                                 cairn_error *error)
 {
     const fd_object *object = &model->objects[description->object];
     char parent[CAIRN_PATH_BYTES];
@@ -275,7 +287,7 @@ static cairn_status open_present(cairn_descriptors *model, fd_description *descr
         return CAIRN_OK;
     }
     if (description->fd >= 0) {
-        const cairn_status status = check(model, object, description->fd, error);
+        const cairn_status status = check(model, object, is_input, description->fd, error);
 
         if (status == CAIRN_OK && S_ISDIR(object->named.mode)) {
             return cairn_fd_find_position(model, description, error);
@@ -319,12 +331,27 @@ void cairn_descriptors_set_packaged(cairn_descriptors *model, const cairn_mapped
     model->copies = copies;
 }
 
-/* Earlier releases kept the contents only in job scripts and their steps. */
+/* Whether the contents in the image can stand in for the file. Earlier releases kept them only in job
+ * scripts and their steps. The program may yet write to a file that is open for that. A copy would
+ * swallow those writes, which is right only if another file has taken the name, or none has it. */
+static bool has_substitute(const fd_object *object)
+{
+    struct stat about;
+
+    if (object->named.check == FD_CHECK_BY_OWNER && stat(object->path, &about) == 0 &&
+        about.st_ino == object->named.inode) {
+        return false;
+    }
+    return object->content.bytes == object->named.size &&
+           cairn_digest_equal(cairn_digest_of(object->content.data, object->content.bytes), object->named.digest);
+}
+
 cairn_status cairn_fd_open_named(cairn_descriptors *model, fd_description *description, cairn_error *error)
 {
     const fd_object *object = &model->objects[description->object];
     const int flags = (int)description->flags | (S_ISLNK(object->named.mode) ? O_NOFOLLOW : 0);
-    const cairn_status status = open_present(model, description, flags, error);
+    const bool is_input = recall_input(object);
+    const cairn_status status = open_present(model, description, is_input, flags, error);
     const bool may_be_packaged =
         status == CAIRN_E_MISMATCH && model->copies != NULL && object->named.check == FD_CHECK_TIME;
     const int packaged = may_be_packaged ? cairn_mapped_files_find_open(model->copies, object->path) : -1;
@@ -335,23 +362,18 @@ cairn_status cairn_fd_open_named(cairn_descriptors *model, fd_description *descr
         return description->fd >= 0 ? CAIRN_OK
                                     : cairn_fail_errno(error, errno, object->path, "open it for the program");
     }
+    if (status != CAIRN_E_MISMATCH || !is_input) {
+        return status;
+    }
     /* A lock on a copy would exclude nobody. */
-    if (status == CAIRN_E_MISMATCH && object->named.check == FD_CHECK_DIGEST && description->position == 0 &&
-        description->fd >= 0 && holds_lock(model, description)) {
+    if (object->named.check != FD_CHECK_TIME && description->position == 0 && description->fd >= 0 &&
+        holds_lock(model, description)) {
         return CAIRN_OK;
     }
-    const bool is_kept =
-        object->named.check == FD_CHECK_DIGEST && object->content.bytes == object->named.size &&
-        cairn_digest_equal(cairn_digest_of(object->content.data, object->content.bytes), object->named.digest);
-    const int kept = status == CAIRN_E_MISMATCH && is_kept ? cairn_fd_open_kept(object, flags) : -1;
+    const int kept = has_substitute(object) ? cairn_fd_open_kept(object, flags) : -1;
     struct stat about;
 
-    if (object->named.check == FD_CHECK_BY_OWNER && writable_inputs.recall != NULL) {
-        writable_inputs.recall(writable_inputs.context, object->path);
-    }
-    if (kept < 0 && status == CAIRN_E_MISMATCH && accepts_changed_inputs &&
-        (object->named.check == FD_CHECK_TIME || object->named.check == FD_CHECK_DIGEST) &&
-        fstat(description->fd, &about) == 0 && S_ISREG(about.st_mode)) {
+    if (kept < 0 && accepts_changed_inputs && fstat(description->fd, &about) == 0 && S_ISREG(about.st_mode)) {
         (void)cairn_fail(&model->warnings[CAIRN_DESCRIPTORS_FORCED_INPUT], CAIRN_E_MISMATCH,
                          "%s, which the program has open, has changed; as --force demands, it reads on in the new "
                          "contents, so its results may be wrong",

@@ -185,14 +185,15 @@ bool jn_sharing_owns(const jn_sharing *sharing, const char *path)
 
 /* Programs read thousands of such files, which no job changes. They are told by the text of the
  * path alone, which needs no system call. */
-static bool is_software(const jn_sharing *sharing, const char *path)
+bool jn_is_software(const jn_sharing *sharing, const char *path)
 {
     static const char *const tops[] = {"/usr/", "/lib/", "/lib64/", "/bin/", "/etc/", "/proc/", "/sys/"};
     static const char *const parts[] = {"/site-packages/",    "/lib/python",        "__pycache__/", ".so.",
                                         "/libcairn-agent.so", "/libcairn-remote.so"};
 
     for (size_t i = 0; i < CAIRN_COUNT_OF(tops); i++) {
-        if (cairn_starts_with(path, tops[i]) && !cairn_starts_with(sharing->workdirs[1], tops[i])) {
+        if (cairn_starts_with(path, tops[i]) &&
+            (sharing == NULL || !cairn_starts_with(sharing->workdirs[1], tops[i]))) {
             return true;
         }
     }
@@ -204,11 +205,6 @@ static bool is_software(const jn_sharing *sharing, const char *path)
     return cairn_starts_with(path, "/dev/") && !cairn_starts_with(path, "/dev/shm/");
 }
 
-bool jn_may_claim_read(const jn_sharing *sharing, const char *text)
-{
-    return sharing != NULL && !is_software(sharing, text);
-}
-
 /* Whether a read of this path needs a claim. Except for software, it does below the working
  * directory of this part or of the script, and for any file that has changed since the run
  * began. */
@@ -216,7 +212,7 @@ bool jn_claims_read(const jn_sharing *sharing, const char *path)
 {
     struct stat about;
 
-    if (!jn_may_claim_read(sharing, path)) {
+    if (sharing == NULL || jn_is_software(sharing, path)) {
         return false;
     }
     if (cairn_path_is_within(path, sharing->workdirs[0]) || cairn_path_is_within(path, sharing->workdirs[1])) {

@@ -164,8 +164,9 @@ cairn_status jn_sharing_open(cairn_journal *journal, cairn_error *error);
 void jn_sharing_close(cairn_journal *journal);
 /* Whether the path is among those of the script's DIR through which the parts talk. */
 bool jn_sharing_owns(const jn_sharing *sharing, const char *path);
-/* Whether a read by this unresolved path may need a claim. It makes no system call. */
-bool jn_may_claim_read(const jn_sharing *sharing, const char *text);
+/* Whether this unresolved path is of installed software, whose reads need no claim. It makes no
+ * system call, and `sharing` may be NULL. */
+bool jn_is_software(const jn_sharing *sharing, const char *path);
 /* Whether a read of this resolved path needs one. It does below the working directory of this part
  * or of the script, and for any file that has changed since the run began. */
 bool jn_claims_read(const jn_sharing *sharing, const char *path);

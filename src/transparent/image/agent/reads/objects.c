@@ -1,5 +1,8 @@
 /* The wrapper of dlopen never gets control back (dlopen.c). So the libraries that a call has
- * found are noted at the next occasion: another call, dlclose, a cut, or the exit. */
+ * found are noted at the next occasion: another call, dlclose, a cut, or the exit.
+ *
+ * Each is noted only once, since a second note would claim that it was read again after a cut. The
+ * linker appends to its list, so it is enough to count how many have been noted. */
 #include "transparent/image/agent/reads/reads.h"
 
 #include "transparent/image/agent/parts.h"
@@ -11,10 +14,12 @@
 static _Atomic uint64_t loaded_at;
 static _Atomic uint32_t restores_at_load;
 
+static _Atomic size_t noted;
+
 /* A time from before a restore says nothing about the files that are here now. */
-static void note_object(const char *name)
+static void note_object(const char *name, size_t *count)
 {
-    if (name != NULL) {
+    if (++*count > noted && name != NULL) {
         cairn_reads_note(name, restores_at_load == cairn_self.restores ? loaded_at : 0);
     }
 }
@@ -22,15 +27,17 @@ static void note_object(const char *name)
 static int visit(struct dl_phdr_info *object, size_t bytes, void *context)
 {
     (void)bytes;
-    (void)context;
-    note_object(object->dlpi_name);
+    note_object(object->dlpi_name, context);
     return 0;
 }
 
 static void note_loaded(void)
 {
+    size_t count = 0;
+
     if (loaded_at != 0) {
-        (void)dl_iterate_phdr(visit, NULL);
+        (void)dl_iterate_phdr(visit, &count);
+        noted = count;
     }
 }
 
@@ -45,17 +52,23 @@ void cairn_objects_loading(const char *name)
 CAIRN_WRAPPER int dlclose(void *handle)
 {
     note_loaded();
-    return CAIRN_NEXT(dlclose)(handle);
+    const int result = CAIRN_NEXT(dlclose)(handle);
+
+    note_loaded(); /* counts those that are left */
+    return result;
 }
 
 /* This takes no lock: a stopped thread may hold the linker's, or in a child of fork one that is
  * gone. A thread that is changing the list has noted all that was in it before. */
 __attribute__((destructor)) void cairn_objects_save(void)
 {
+    size_t count = 0;
+
     if (loaded_at != 0 && _r_debug.r_state == RT_CONSISTENT) {
         for (const struct link_map *map = _r_debug.r_map; map != NULL; map = map->l_next) {
-            note_object(map->l_name);
+            note_object(map->l_name, &count);
         }
+        noted = count;
     }
 }
 

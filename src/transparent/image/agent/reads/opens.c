@@ -1,5 +1,6 @@
-/* The filter of a job script stops opens for reading, which its steps may have to wait for. They
- * pass while the journal's table says that it has no use for them (image/grants.h). */
+/* The filter stops opens for reading, since a program may have no agent to report them, and the
+ * steps of a script may have to wait for them. Those of an agent pass while the journal's table says
+ * that it has no use for them (image/grants.h). */
 #include "transparent/image/agent/reads/reads.h"
 
 #include "transparent/image/agent/pause.h"
@@ -11,9 +12,9 @@
 #define NO_READ (O_WRONLY | O_RDWR | O_CREAT | O_TRUNC | O_PATH | O_DIRECTORY)
 
 /* It costs a system call, so each open asks only once. */
-static bool is_path_of_script(const char *path)
+static bool is_watched_path(const char *path)
 {
-    return cairn_self.control != NULL && cairn_self.control->script.dir[0] != '\0' && cairn_is_readable(path, 1);
+    return cairn_self.control != NULL && cairn_self.control->notes_reads && cairn_is_readable(path, 1);
 }
 
 /* A library between the agent and the C library must see all opens. */
@@ -43,7 +44,7 @@ int cairn_opens_at(int directory, const char *path, int flags, mode_t mode)
 {
     long result = CAIRN_NOT_MADE;
 
-    if (is_path_of_script(path)) {
+    if (is_watched_path(path)) {
         cairn_pause_before_open(path);
         result = open_unseen(directory, path, flags);
     }
@@ -56,7 +57,7 @@ FILE *cairn_opens_stream(FILE *(*next)(const char *, const char *), const char *
     const bool is_plain = mode[0] == 'r' && mode[1 + strspn(mode + 1, "bte")] == '\0';
     const bool is_of_library = next == CAIRN_NEXT_VERSION(fopen, CAIRN_ARCH_GLIBC("2.2.5"));
     const int flags = strchr(mode, 'e') != NULL ? O_RDONLY | O_CLOEXEC : O_RDONLY;
-    const bool is_candidate = is_plain && is_of_library && is_path_of_script(path);
+    const bool is_candidate = is_plain && is_of_library && is_watched_path(path);
     const long fd = is_candidate ? open_unseen(AT_FDCWD, path, flags) : CAIRN_NOT_MADE;
 
     if (fd == CAIRN_NOT_MADE) {

@@ -19,6 +19,7 @@
 
 /* The hashes of paths that the owner knows. It drops the repetitions that pass. */
 static _Atomic uint64_t recent[RECENT_PATHS];
+static _Atomic uint64_t cuts; /* is part of each hash, so that a cut outdates them all */
 
 /* Threads that fill it at once write the same. */
 static struct {
@@ -106,7 +107,7 @@ static void note(cairn_reads *reads, const char *path, const uint64_t *time)
     }
     const size_t prefix = is_relative ? working.length : 0;
     const size_t length = strlen(path);
-    const uint64_t hash = XXH3_64bits(path, length) + (is_relative ? working.hash : 0);
+    const uint64_t hash = XXH3_64bits(path, length) + cuts + (is_relative ? working.hash : 0);
 
     if (recent[hash % RECENT_PATHS] == hash || prefix + length >= CAIRN_READ_LONG_BYTES) {
         return;
@@ -200,6 +201,11 @@ void cairn_reads_note(const char *path, uint64_t time)
     if (reads != NULL && path[0] != '\0') {
         note(reads, path, &time);
     }
+}
+
+void cairn_reads_forget(void)
+{
+    cuts++;
 }
 
 void cairn_reads_note_code(const char *name)

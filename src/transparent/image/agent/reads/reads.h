@@ -29,6 +29,9 @@ void cairn_reads_note_code(const char *name);
 /* The time for cairn_reads_note. */
 uint64_t cairn_reads_now(void);
 
+/* At a cut: the owner is to hear again of each file that is opened from now on. */
+void cairn_reads_forget(void);
+
 /* Before dlopen. */
 void cairn_objects_loading(const char *name);
 /* At a cut, while all threads are stopped, and at the exit. */
