@@ -13,6 +13,7 @@
 
 #define ROLE         "terminal"
 #define SOCKET_FLAGS (SOCK_CLOEXEC | SOCK_NONBLOCK)
+#define PASSED_MAX   (1 + CAIRN_TERMINAL_MASTERS)
 #define REPLY_MS     5000 /* after this the program starts, and learns its size by SIGWINCH */
 
 /* ---------------------------------------------------------------- the handover */
@@ -57,29 +58,38 @@ int cairn_terminal_connect(const char *dir)
     return fd;
 }
 
-bool cairn_terminal_send(int socket, const int *masters, size_t count)
+bool cairn_terminal_send(int socket, int answers, const int *masters, size_t count)
 {
     char byte = 0;
-    struct msghdr message = CAIRN_PASS_MESSAGE(&byte, 1, CAIRN_PASS_FDS(CAIRN_TERMINAL_MASTERS));
+    int fds[PASSED_MAX] = {answers};
+    struct msghdr message = CAIRN_PASS_MESSAGE(&byte, 1, CAIRN_PASS_FDS(PASSED_MAX));
 
-    if (sendmsg(socket, cairn_pass_attach(&message, masters, count), MSG_NOSIGNAL) != 1) {
+    memcpy(fds + 1, masters, count * sizeof *masters);
+    if (sendmsg(socket, cairn_pass_attach(&message, fds, count + 1), MSG_NOSIGNAL) != 1) {
         return false;
     }
     (void)poll(&(struct pollfd){.fd = socket, .events = POLLIN}, 1, REPLY_MS);
     return true;
 }
 
-int cairn_terminal_receive(int socket, int masters[static CAIRN_TERMINAL_MASTERS])
+int cairn_terminal_receive(int socket, int *answers, int masters[static CAIRN_TERMINAL_MASTERS])
 {
     char byte = 0;
-    struct msghdr message = CAIRN_PASS_MESSAGE(&byte, 1, CAIRN_PASS_FDS(CAIRN_TERMINAL_MASTERS));
+    int fds[PASSED_MAX] = {-1};
+    struct msghdr message = CAIRN_PASS_MESSAGE(&byte, 1, CAIRN_PASS_FDS(PASSED_MAX));
 
     if (recvmsg(socket, &message, MSG_CMSG_CLOEXEC) < 0) {
         return errno == EAGAIN ? 0 : -1;
     }
-    const size_t count = cairn_pass_take(&message, masters, CAIRN_TERMINAL_MASTERS);
+    const size_t count = cairn_pass_take(&message, fds, PASSED_MAX);
 
-    return count > 0 ? (int)count : -1;
+    if (count < 2) {
+        cairn_close(&fds[0]);
+        return -1;
+    }
+    *answers = fds[0];
+    memcpy(masters, fds + 1, (count - 1) * sizeof *masters);
+    return (int)count - 1;
 }
 
 /* ---------------------------------------------------------------- the state */
@@ -92,6 +102,18 @@ bool cairn_terminal_has_reader(int master)
 
     cairn_close(&slave);
     return is_taken;
+}
+
+/* poll waits for the bytes that the kernel has yet to move from the master. */
+size_t cairn_terminal_unread(int master)
+{
+    int slave = ioctl(master, TIOCGPTPEER, O_RDONLY | O_NONBLOCK | O_NOCTTY | O_CLOEXEC);
+    int bytes = 0;
+
+    (void)poll(&(struct pollfd){.fd = slave, .events = POLLIN}, 1, 0);
+    (void)ioctl(slave, FIONREAD, &bytes);
+    cairn_close(&slave);
+    return (size_t)bytes;
 }
 
 bool cairn_terminal_wants_secret(int master)

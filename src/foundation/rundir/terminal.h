@@ -15,13 +15,16 @@ int cairn_terminal_listen(const char *dir);
 int cairn_terminal_accept(int listener);
 int cairn_terminal_connect(const char *dir);
 
-/* Sends the masters, and gives the supervisor a moment to set their size and close the socket. */
-bool cairn_terminal_send(int socket, const int *masters, size_t count);
+/* Sends the file of the program's answers (answers.h) and the masters. Then gives the supervisor a
+ * moment to set their size and close the socket. */
+bool cairn_terminal_send(int socket, int answers, const int *masters, size_t count);
 /* Returns the number of masters, which is 0 if none has arrived yet, or -1 if none will. */
-int cairn_terminal_receive(int socket, int masters[static CAIRN_TERMINAL_MASTERS]);
+int cairn_terminal_receive(int socket, int *answers, int masters[static CAIRN_TERMINAL_MASTERS]);
 
 /* Whether a process is blocked in a read of the terminal. */
 bool cairn_terminal_has_reader(int master);
+/* The number of bytes that a process could read from it now. */
+size_t cairn_terminal_unread(int master);
 /* Whether it is set to read lines without an echo. */
 bool cairn_terminal_wants_secret(int master);
 

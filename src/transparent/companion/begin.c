@@ -361,6 +361,7 @@ cairn_status begin_program(companion *c)
     cairn_exit_call(c->process);
 
     cairn_descriptors_force(c->snapshot > 0 && is_forced(c));
+    cairn_streams_rewind_terminal(c->streams, c->saved.position.attempt, c->debugging.is_on || is_forced(c));
     cairn_outputs_begin(c->outputs, c->saved.position.attempt);
     cairn_status status = check_and_roll_back(c, &own, &worst);
 

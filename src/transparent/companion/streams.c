@@ -116,6 +116,7 @@ cairn_status cairn_streams_open(cairn_streams **out, cairn_process *process, cai
     s->process = process;
     s->notice_interval = cairn_output_notice_interval(cairn_count(process));
     s->failed = s->wake = s->readers = s->inlet.feed.copy.data = s->inlet.feed.copy.sums = -1;
+    s->terminal.answers = -1;
     s->inlet.connection = s->terminal.connection = (stream_connection){-1, -1};
     for (unsigned i = 0; i < OUTLETS_MAX; i++) {
         s->outlets[i] = (stream_outlet){.connection = {-1, -1},
@@ -153,6 +154,7 @@ void cairn_streams_close(cairn_streams *streams)
     given_close(streams->given);
     inlet_close(&streams->inlet);
     stream_disconnect(&streams->terminal.connection);
+    cairn_close(&streams->terminal.answers);
     cairn_close(&streams->failed);
     cairn_close(&streams->wake);
     cairn_close(&streams->readers);
@@ -179,6 +181,17 @@ static int program_end_of(const stream_outlet *o, int number, bool is_restored)
     return is_device || cairn_direct_is_first(&o->mirror.record) ? given : o->connection.theirs;
 }
 
+void cairn_streams_rewind_terminal(cairn_streams *streams, uint64_t attempt, bool is_forced)
+{
+    streams->terminal.attempt = attempt;
+    streams->terminal.drops_answers = is_forced;
+}
+
+void cairn_streams_cut_terminal(const cairn_streams *streams, uint64_t attempt)
+{
+    terminal_cut(&streams->terminal, attempt);
+}
+
 cairn_status cairn_streams_begin(cairn_streams *streams, bool is_given_terminal, cairn_tree_externals *externals,
                                  cairn_error *error)
 {
@@ -199,7 +212,8 @@ cairn_status cairn_streams_begin(cairn_streams *streams, bool is_given_terminal,
             log_follow(s->logs[i], s->outlets[i].connection.ours);
         }
     }
-    terminal_begin(&s->terminal, first.has_terminal ? &first.terminal : NULL, s->outlets, given_keyboard(s->given));
+    terminal_begin(&s->terminal, first.has_terminal ? &first.terminal : NULL, s->outlets, given_keyboard(s->given),
+                   &s->error);
     /* Only one connection keeps the order in which two streams were written. */
     const int errors = s->errors == CAIRN_ERRORS_PASSED
                            ? STDERR_FILENO

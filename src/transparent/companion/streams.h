@@ -21,6 +21,11 @@ cairn_status cairn_streams_open(cairn_streams **out, cairn_process *process, cai
 /* Accepts NULL. */
 void cairn_streams_close(cairn_streams *streams);
 
+/* The first precedes cairn_streams_begin, and the second comes while the program is stopped. They
+ * tell which answers on /dev/tty must come again. `is_forced`: the program may do without those. */
+void cairn_streams_rewind_terminal(cairn_streams *streams, uint64_t attempt, bool is_forced);
+void cairn_streams_cut_terminal(const cairn_streams *streams, uint64_t attempt);
+
 /* Rolls back to the state that was loaded since the last call, or else to the start. Returns
  * externals 0 to 2 for a new tree, and its terminal if the user has one. They are valid until the
  * next call. The earlier tree must be gone. `is_given_terminal` says whether the launcher would

@@ -3,6 +3,7 @@
 #include "command/supervisor/output/file.h"
 #include "command/supervisor/terminal/modes.h"
 #include "command/supervisor/terminal/question.h"
+#include "command/supervisor/terminal/replay.h"
 #include "foundation/base/array.h"
 #include "foundation/os/file.h"
 #include "foundation/os/time.h"
@@ -28,6 +29,7 @@ typedef struct program {
     int socket; /* until the masters have arrived */
     int masters[CAIRN_TERMINAL_MASTERS];
     bool has_prompted;
+    cairn_replay replay;
     size_t input; /* the master that gets the keys, and whose modes count */
     size_t typed; /* the master of standard input, or 0; of its keys only a password comes this way */
     /* The user's terminal has echoed these keys already, so the second echo is left out. */
@@ -216,14 +218,17 @@ static bool pass_output(program *p, int master)
 
 /* ---------------------------------------------------------------- the keyboard */
 
+static bool asks(program *p)
+{
+    choose_input(p, true);
+    return p->input > 0 || cairn_question_is_open(p->masters[0], p->has_prompted);
+}
+
 static program *find_asker(void)
 {
     for (size_t i = 0; i < relay.count; i++) {
-        program *const p = &relay.programs[i];
-
-        choose_input(p, true);
-        if (p->input > 0 || cairn_question_is_open(p->masters[0], p->has_prompted)) {
-            return p;
+        if (asks(&relay.programs[i])) {
+            return &relay.programs[i];
         }
     }
     return NULL;
@@ -235,6 +240,34 @@ static bool has_keys(void)
     struct pollfd event = {.fd = relay.keyboard, .events = POLLIN};
 
     return poll(&event, 1, 0) > 0 && event.revents == POLLIN && is_in_foreground();
+}
+
+static void expect_echo(program *p, const char *keys, size_t bytes)
+{
+    p->echo_at = 0;
+    p->echo_end = bytes < sizeof p->echo ? bytes : sizeof p->echo;
+    memcpy(p->echo, keys, p->echo_end);
+}
+
+/* Returns whether the program is to get no keys from the user now. An old answer is shown only after
+ * a prompt on /dev/tty, since one on a standard stream is left out as repeated output. */
+static bool repeat_answer(program *p)
+{
+    cairn_answer given;
+    const cairn_replay_step step = cairn_replay_offer(&p->replay, p->masters[p->input], &given);
+
+    if (step == CAIRN_REPLAY_GAVE) {
+        show_prompt();
+        expect_echo(p, given.keys, p->has_prompted || p->input > 0 ? 0 : given.bytes);
+        p->has_prompted = false;
+    } else if (step == CAIRN_REPLAY_ASKS) {
+        static const char text[] =
+            "\r\ncairn: the job has rolled back, and asks again for what you typed without an echo\r\n";
+
+        (void)tcflush(relay.keyboard, TCIFLUSH); /* those keys were meant for a later question */
+        show(text, sizeof text - 1);
+    }
+    return step != CAIRN_REPLAY_HAS_NONE;
 }
 
 /* Passes on one line, since the next may be meant for standard input. */
@@ -250,15 +283,9 @@ static void answer(program *p)
     }
     show_prompt();
     p->has_prompted = false;
-    (void)!write(master, keys, (size_t)got);
-    /* Ctrl-D has ended the read. */
-    if ((modes.c_lflag & ICANON) != 0 && (got == 0 || (keys[got - 1] != '\n' && (modes.c_lflag & EXTPROC) == 0))) {
-        (void)!write(master, &modes.c_cc[VEOF], 1);
-    }
+    cairn_replay_pass(&p->replay, master, keys, (size_t)got);
     if ((modes.c_lflag & ECHO) != 0 && got > 0 && p->input == 0) {
-        memcpy(p->echo, keys, (size_t)got);
-        p->echo_at = 0;
-        p->echo_end = (size_t)got;
+        expect_echo(p, keys, (size_t)got);
         note_last_byte(keys[got - 1]);
     }
 }
@@ -267,7 +294,7 @@ bool cairn_terminal_claims_keys(void)
 {
     program *const asker = find_asker();
 
-    if (asker != NULL && has_keys()) {
+    if (asker != NULL && !repeat_answer(asker) && has_keys()) {
         answer(asker);
     }
     return asker != NULL;
@@ -284,16 +311,18 @@ static void accept_program(void)
         cairn_close(&socket);
         return;
     }
-    *p = (program){.socket = socket, .masters = {-1, -1, -1, -1}};
+    *p = (program){.socket = socket, .masters = {-1, -1, -1, -1}, .replay.answers.fd = -1};
     watch(socket, EPOLLIN);
 }
 
 /* Returns false if the companion has gone without sending them. */
 static bool receive_masters(program *p)
 {
-    const int count = cairn_terminal_receive(p->socket, p->masters);
+    int answers = -1;
+    const int count = cairn_terminal_receive(p->socket, &answers, p->masters);
 
     if (count > 0) {
+        cairn_answers_load(&p->replay.answers, answers);
         if ((cairn_terminal_state_of(p->masters[count - 1]).local_modes & EXTPROC) != 0) {
             p->typed = (size_t)count - 1;
             watch(p->masters[p->typed], EPOLLIN);
@@ -312,6 +341,7 @@ static void remove_program(program *p)
         cairn_terminal_release();
     }
     close_watched(&p->socket);
+    cairn_answers_close(&p->replay.answers);
     for (size_t i = 0; i < CAIRN_TERMINAL_MASTERS; i++) {
         close_watched(&p->masters[i]);
     }
@@ -394,6 +424,11 @@ void cairn_terminal_serve(void)
         serve_programs();
     }
     follow_modes();
+    for (size_t i = 0; i < relay.count; i++) {
+        if (cairn_replay_is_pending(&relay.programs[i].replay) && asks(&relay.programs[i])) {
+            (void)repeat_answer(&relay.programs[i]);
+        }
+    }
     if (now >= relay.prompt_due) {
         show_prompt();
     }

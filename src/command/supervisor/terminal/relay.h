@@ -1,6 +1,6 @@
 /* Connects the user's terminal with the pseudo-terminals of the programs on this host: its size,
- * and the output, the modes and the input of /dev/tty (docs/internals/terminal.md). None of this
- * passes through DIR. A process has one terminal and so one relay, which lasts as long as the
+ * and the output, the modes and the input of /dev/tty (docs/internals/terminal.md). Only the answers
+ * are kept in DIR. A process has one terminal and so one relay, which lasts as long as the
  * process. Without a terminal these functions do nothing. */
 #ifndef CAIRN_SUPERVISOR_TERMINAL_RELAY_H
 #define CAIRN_SUPERVISOR_TERMINAL_RELAY_H

@@ -194,12 +194,16 @@ typedef struct stream_terminal {
     stream_connection connection; /* not open unless the user's terminal is on this host */
     bool is_restored;
     cairn_terminal_state saved;
+    int answers;        /* RUNDIR_ANSWERS, or -1 if the rank has never had a terminal */
+    uint64_t attempt;   /* to which it is rolling back */
+    bool drops_answers; /* if it has no terminal to repeat them on */
 } stream_terminal;
 
 /* Makes a new connection after the outlets have theirs. `saved` is the snapshot's state, or NULL.
  * `keyboard` is the master of standard input, or -1. */
 void terminal_begin(stream_terminal *t, const cairn_terminal_state *saved, const stream_outlet outlets[static 2],
-                    int keyboard);
+                    int keyboard, cairn_error *error);
+void terminal_cut(const stream_terminal *t, uint64_t attempt);
 /* Sends SIGWINCH to a program that has just been restored, if the size is not the snapshot's. */
 void terminal_announce_size(const stream_terminal *t);
 

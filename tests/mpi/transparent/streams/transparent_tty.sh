@@ -131,6 +131,43 @@ start 'setsid -w cairn resume $D-batch </dev/null'
 expect_status 0
 expect_text "$screen" 'batch got 0 letters' "$what"
 
+cat >"$work/survey" <<'END'
+read -r -p 'zero? ' zero </dev/tty
+read -r -p 'one? ' one </dev/tty
+read -r -s -p 'two? ' two </dev/tty
+read -r -n 1 -p 'three? ' three </dev/tty
+read -r -p 'four? ' four </dev/tty
+echo "answers: $zero $one ${#two} $three $four."
+END
+what="answers come again after a rollback, except for a password, and need a terminal"
+echo "- $what"
+start 'cairn --dir $D --interval off bash survey'
+await_text "$screen" 'zero\? '
+enter first
+await_text "$screen" 'one\? '
+pid=$(supervisor) take_snapshot
+enter second
+await_text "$screen" 'two\? '
+await "no echo" is_silent
+enter swordfish
+await_text "$screen" 'three\? '
+press x
+await_text "$screen" 'four\? '
+kill_program 0
+await_text "$screen" 'asks again for what you typed without an echo'
+must_kill "$(supervisor)"
+expect_status 137
+await "the echo after SIGKILL" has_users_modes
+start 'setsid -w cairn resume $D </dev/null'
+expect_status 66
+start 'cairn resume $D'
+await_text "$screen" 'asks again for what you typed without an echo' 2
+enter swordfish
+await "the echo" has_users_modes
+enter last
+expect_status 0
+expect_text "$screen" 'answers: first second 9 x last\.' "$what"
+
 cat >"$work/bar" <<'END'
 printf '\rout 1' && printf '\rerr 1' >&2
 until [ -e "$1" ]; do sleep 0.1; done
