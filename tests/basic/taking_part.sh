@@ -74,7 +74,10 @@ start cairn --interval off --grace 1 "$job"
 await_text "$results" '^held'
 await "a status that names the hold ($what)" status_says 'keeps snapshots away'
 expect_said 'a stop +may take its whole grace period'
-stop_run
+"${as_user[@]}" cairn stop >"$said" 2>&1 </dev/null
+code=$?
+expect_code 73 "$what: cairn stop"
+stop_run --force
 expect_text "$err" 'no last snapshot was taken: .*keeps snapshots away' "$what"
 : >"$room/open"
 run_to 0 cairn --interval off --grace 1 "$job"

@@ -1,4 +1,7 @@
-/* `cairn stop`: asks the run in DIR to take a last snapshot and end, and waits for that. */
+/* `cairn stop`: asks the run in DIR to take a last snapshot and end, and waits for that.
+ *
+ * Without --force it ends no run that cannot be saved. It makes no request if that is known already.
+ * Otherwise the supervisor declines the request when its snapshot has failed, and records why. */
 #include "command/cli/cli.h"
 #include "command/cli/common.h"
 #include "command/cli/inside.h"
@@ -40,7 +43,7 @@ static const cairn_usage_row rows[] = {
                "wait this long for the run to end (default: its grace period and " USAGE_NUMBER(
                    MARGIN_SECONDS) " s); 0: do not wait"),
     USAGE_BOOL("withdraw", 'w', stop_settings, withdraw, "remove a request that no run has acted on yet"),
-    USAGE_BOOL("force", 'f', stop_settings, force, "on a terminal: stop the run although it cannot be saved now"),
+    USAGE_BOOL("force", 'f', stop_settings, force, "stop the run although it cannot be saved now"),
     USAGE_BOOL("strict", 0, stop_settings, strict, "exit with status 73 if the run ends without a last snapshot"),
     USAGE_STRING("url", 0, stop_settings, url, "URL", USAGE_TEXT,
                  "instead of DIR: stop the job of the `cairn serve` at URL, with the bearer token in `CAIRN_TOKEN`"),
@@ -53,7 +56,7 @@ static const cairn_usage_status statuses[] = {
     {CAIRN_EXIT_FAILURE, "DIR is not the directory of a run"},
     {CAIRN_EXIT_USAGE, "wrong usage"},
     {CAIRN_EXIT_CANNOT_WRITE, "DIR cannot be written, or is another user's; with --strict, the run has ended without a "
-                              "last snapshot; on a terminal, it cannot be saved now and goes on"},
+                              "last snapshot; the run cannot be saved now, and goes on"},
     {CAIRN_EXIT_AGAIN, "still running after the timeout; the request remains"},
     {0, NULL},
 };
@@ -78,8 +81,7 @@ const cairn_usage cairn_stop_usage = {
         "Cairn's batch scripts then do not requeue the job. The request is the file DIR/stop, so it works from any "
         "host that shares DIR. Without DIR, it is the only run here, or the only running one. " CLI_INSIDE_HELP
         " The command then returns when the job is resumed.\n"
-        "If you type this command on a terminal, and the run is known to be unable to take a snapshot, it only says "
-        "what would be lost. In a script it always stops the run.\n"
+        "If the run cannot take a last snapshot, it goes on, and this command says what a stop would lose.\n"
         "If nothing is running in DIR, the request remains, and a queued job that uses `cairn sbatch` or --obey-stop "
         "exits as soon as it starts. Starting or submitting the job yourself clears the request; a requeue by Slurm or "
         "Grid Engine does not.",
@@ -163,8 +165,30 @@ static double default_timeout(const char *dir)
     return fmax(grace + MARGIN_SECONDS, TIMEOUT_SECONDS);
 }
 
-static int await_end(const char *dir, double timeout, bool is_strict)
+static int refuse(const char *dir, const char *loss)
 {
+    char quoted[CAIRN_PATH_BYTES];
+
+    (void)cairn_shell_quote(quoted, sizeof quoted, dir);
+    fprintf(stderr, "cairn: stop: %s. The run goes on; to stop it anyway: %s stop --force %s\n", loss,
+            cairn_program_name(), quoted);
+    return CAIRN_EXIT_CANNOT_WRITE;
+}
+
+/* A request that has been forced stays so. */
+static cairn_status request(const char *dir, const stop_settings *settings, cairn_error *error)
+{
+    if (settings->force || (is_requested(dir) && !cairn_stop_must_save(dir))) {
+        return cairn_stop_write(dir, CAIRN_STOP_FOR_GOOD, error);
+    }
+    return cairn_stop_write_saved(dir, error);
+}
+
+/* The run has `declined` so many stops before this one. */
+static int await_end(const char *dir, const stop_settings *settings, size_t declined)
+{
+    char loss[CAIRN_STOP_LOSS_BYTES];
+    double timeout = settings->timeout;
     const double started = cairn_monotonic();
     cairn_rundir_holder holder;
     cairn_error error;
@@ -178,15 +202,20 @@ static int await_end(const char *dir, double timeout, bool is_strict)
                     holder.text);
             return CAIRN_EXIT_AGAIN;
         }
+        const bool is_cleared = !is_requested(dir);
+
+        if (is_cleared && !settings->force && cairn_stop_count_declined(dir, loss) > declined) {
+            return refuse(dir, loss);
+        }
         /* A run that was just starting may have cleared the request as an earlier one. */
-        if (!is_requested(dir) && cairn_stop_write(dir, CAIRN_STOP_FOR_GOOD, &error) != CAIRN_OK) {
+        if (is_cleared && request(dir, settings, &error) != CAIRN_OK) {
             return cairn_cli_fail("stop", &error);
         }
         if (!cairn_inside_sleep(POLL_SECONDS)) {
             return CAIRN_EXIT_OK; /* the job has been stopped and resumed, with this process in it */
         }
     }
-    return report_end(dir, cairn_monotonic() - started, is_strict);
+    return report_end(dir, cairn_monotonic() - started, settings->strict);
 }
 
 static void report_idle(const char *dir)
@@ -206,12 +235,26 @@ static void report_idle(const char *dir)
     cairn_run_record_free(record);
 }
 
-static int stop(const char *dir, double timeout, bool is_strict)
+/* A run that is already stopping is only awaited. */
+static bool is_known_to_lose(const char *dir, char loss[static CAIRN_STOP_LOSS_BYTES])
 {
+    if (is_requested(dir) || !cairn_stop_would_lose(dir, loss) || cairn_stop_awaits_hold(loss)) {
+        return false;
+    }
+    return cairn_rundir_is_held(dir, true, NULL);
+}
+
+static int stop(const char *dir, const stop_settings *settings)
+{
+    char loss[CAIRN_STOP_LOSS_BYTES];
+    const size_t declined = cairn_stop_count_declined(dir, loss);
     cairn_rundir_holder holder;
     cairn_error error;
 
-    if (cairn_stop_write(dir, CAIRN_STOP_FOR_GOOD, &error) != CAIRN_OK) {
+    if (!settings->force && is_known_to_lose(dir, loss)) {
+        return refuse(dir, loss);
+    }
+    if (request(dir, settings, &error) != CAIRN_OK) {
         return cairn_cli_fail("stop", &error);
     }
     if (!cairn_rundir_is_held(dir, true, &holder)) {
@@ -221,28 +264,11 @@ static int stop(const char *dir, double timeout, bool is_strict)
     if (holder.is_local && cairn_rundir_has(dir, RUNDIR_PAUSED)) {
         (void)kill(holder.pid, SIGCONT);
     }
-    if (islessgreater(timeout, 0.0)) {
-        return await_end(dir, timeout, is_strict);
+    if (islessgreater(settings->timeout, 0.0)) {
+        return await_end(dir, settings, declined);
     }
     printf("%s: stop requested (%s)\n", dir, holder.text);
     return CAIRN_EXIT_OK;
-}
-
-/* Returns whether a user at a terminal must insist, and then says why and how. */
-static bool asks_first(const char *dir)
-{
-    char loss[CAIRN_STOP_LOSS_BYTES];
-    char quoted[CAIRN_PATH_BYTES];
-    cairn_rundir_holder holder;
-
-    if (!cairn_stop_is_typed(STDERR_FILENO, getpid()) || is_requested(dir) || !cairn_stop_would_lose(dir, loss) ||
-        !cairn_rundir_is_held(dir, true, &holder)) {
-        return false;
-    }
-    (void)cairn_shell_quote(quoted, sizeof quoted, dir);
-    fprintf(stderr, "cairn: stop: %s. The run goes on; to stop it anyway: %s stop --force %s\n", loss,
-            cairn_program_name(), quoted);
-    return true;
 }
 
 static int withdraw(const char *dir)
@@ -297,8 +323,8 @@ int cairn_cli_stop(int argc, char **argv)
                 chain_is_array(dir) ? "this is an array: name one task, as in 123_4" : "not the directory of a run");
         return CAIRN_EXIT_FAILURE;
     }
-    if (!settings.withdraw && !settings.force && cairn_inside_dir() == NULL && asks_first(dir)) {
-        return CAIRN_EXIT_CANNOT_WRITE;
+    if (settings.withdraw) {
+        return withdraw(dir);
     }
-    return settings.withdraw ? withdraw(dir) : stop(dir, settings.timeout, settings.strict);
+    return stop(dir, &settings);
 }

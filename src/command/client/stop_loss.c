@@ -7,6 +7,7 @@
 #include "foundation/rundir/paths.h"
 #include "foundation/rundir/run_record.h"
 #include "foundation/rundir/steps/step.h"
+#include "transparent/image/tree.h"
 
 #include <inttypes.h>
 #include <math.h>
@@ -127,4 +128,29 @@ bool cairn_stop_would_lose(const char *dir, char text[static CAIRN_STOP_LOSS_BYT
         }
     }
     return false;
+}
+
+bool cairn_stop_awaits_hold(const char *text)
+{
+    return strstr(text, CAIRN_TREE_HELD) != NULL;
+}
+
+size_t cairn_stop_count_declined(const char *dir, char text[static CAIRN_STOP_LOSS_BYTES])
+{
+    cairn_run_record *record = NULL;
+    cairn_run_events events = {0};
+    size_t count = 0;
+
+    if (cairn_run_record_read(dir, &record, NULL) == CAIRN_OK) {
+        (void)cairn_run_events_read(dir, record->run, &events, NULL);
+    }
+    for (size_t i = 0; i < events.count; i++) {
+        if (events.of[i].kind == RUN_EVENT_WENT_ON && events.of[i].text != NULL) {
+            (void)snprintf(text, CAIRN_STOP_LOSS_BYTES, "%s", events.of[i].text);
+            count++;
+        }
+    }
+    cairn_run_events_free(&events);
+    cairn_run_record_free(record);
+    return count;
 }

@@ -31,7 +31,7 @@ typedef struct cairn_run_facts {
     bool may_have_snapshot; /* in DIR, although perhaps a damaged one */
     bool has_only_origin;   /* its newest snapshot is the one that it has begun with */
     bool may_have_local;    /* a snapshot on the hosts */
-    bool has_restart_files; /* the program's own, for --resume-with */
+    bool has_restart_files; /* the program's own, for --own-restart or --resume-with */
     bool has_journal;       /* so its next start undoes its changes to files, even without a snapshot */
     bool has_kept;          /* a snapshot that the user keeps, and that needs this journal */
     bool has_failed;        /* its last supervisor has said so, and was not stopped or killed */

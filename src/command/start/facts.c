@@ -17,14 +17,15 @@ static bool has_journal(const char *dir, const cairn_run_record *record)
     return cairn_rundir_of_run(path, dir, record->run, RUNDIR_JOURNAL, NULL) == CAIRN_OK && access(path, F_OK) == 0;
 }
 
-static bool was_given_resume_arguments(const char *dir)
+static bool continues_by_itself(const char *dir)
 {
     cairn_invocation last = {0};
-    const bool was =
-        cairn_invocation_read(dir, &last, NULL) == CAIRN_OK && cairn_strings_find(&last.options, "resume-with") != NULL;
+    const bool does = cairn_invocation_read(dir, &last, NULL) == CAIRN_OK &&
+                      (cairn_strings_find(&last.options, "resume-with") != NULL ||
+                       cairn_strings_find(&last.options, "own-restart") != NULL);
 
     cairn_invocation_free(&last);
-    return was;
+    return does;
 }
 
 /* Nobody here can look at the hosts' disks. Only a supervisor that has seen its job fail knows that
@@ -79,7 +80,7 @@ cairn_run_facts cairn_run_facts_of(const char *dir, const cairn_run_record *reco
     run.has_kept = run.has_journal && cairn_store_has_kept(dir, record->run);
     gather_leftovers(&run, dir);
     if (!run.is_finished) {
-        run.has_restart_files = run.has_launched && was_given_resume_arguments(dir);
+        run.has_restart_files = run.has_launched && continues_by_itself(dir);
         run.is_overdue = is_overdue(dir, record);
         gather_events(&run, dir, record);
     }

@@ -8,6 +8,7 @@
 #include "command/supervisor/restart/back.h"
 #include "command/supervisor/restart/connections.h"
 #include "command/supervisor/restart/own_mpi.h"
+#include "command/supervisor/restart/own_restart.h"
 #include "command/supervisor/steps/end.h"
 #include "command/supervisor/steps/files.h"
 #include "command/supervisor/steps/lost.h"
@@ -193,6 +194,9 @@ static void announce_stop(supervisor *s, const cairn_verdict *verdict)
 
 static bool count_failure(supervisor *s, const cairn_evidence *evidence, const cairn_verdict *verdict)
 {
+    if (s->options.own_restart && !s->options.kind.is_step) {
+        s->restarts.count = cairn_own_restart_failures(s->options.attempts, cairn_monotonic() - s->started);
+    }
     const bool is_allowed = cairn_restarts_note(&s->restarts, &s->run, evidence, verdict);
     const cairn_run_event failure =
         cairn_summary_failure(evidence, verdict->text, is_allowed ? RUN_RECOVERY_RELAUNCH : RUN_RECOVERY_NONE);
@@ -431,7 +435,8 @@ static void blame_tied_step(const supervisor *s, cairn_verdict *verdict)
         step = cairn_ties_find_unfinished(s->options.dir);
     }
     if (step != 0 && (has_ended || verdict->outcome == CAIRN_OUTCOME_RESTART)) {
-        *verdict = cairn_verdict_restart("step %" PRIu64 " was interrupted while it talked to another part", step);
+        *verdict = cairn_verdict_restart("step %" PRIu64 " was interrupted%s", step,
+                                         s->options.own_restart ? "" : " while it talked to another part");
     }
 }
 

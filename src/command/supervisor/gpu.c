@@ -72,13 +72,9 @@ static bool find_request(const cairn_run_options *options, char request[REQUEST_
 
 static const char *describe_saving(const cairn_program *program, const cairn_run_options *options)
 {
-    if (options->kind.is_script) {
-        return "A command that has opened one begins again after an interruption, so its work on the GPU is lost. If "
-               "it is part of a shell script, the other commands and the files are saved. " NO_DEVICE_BUFFERS;
-    }
     if (options->kind.saves_processes) {
-        return "The program is saved only while it has none open, so the work from then on is repeated after an "
-               "interruption. " NO_DEVICE_BUFFERS;
+        return "The program is saved only while it has none open. If it continues from its own restart files, add "
+               "--own-restart. " NO_DEVICE_BUFFERS;
     }
     if (program->kind == CAIRN_PROGRAM_LINKED) {
         return "Snapshots have the named state in host memory, to which the program must copy what is on the "
@@ -94,7 +90,7 @@ void cairn_gpu_warn(const cairn_program *program, const cairn_run_options *optio
     const bool has_request = !options->kind.is_step && find_request(options, request);
     const char *const saving = describe_saving(program, options);
 
-    if (program->kind == CAIRN_PROGRAM_UNMODIFIED) { /* the user has heard that it has no snapshots */
+    if (program->kind == CAIRN_PROGRAM_UNMODIFIED || options->own_restart) { /* the user expects no snapshots */
         return;
     }
     if (options->hook != NULL && strcmp(options->hook, "cuda") == 0) {

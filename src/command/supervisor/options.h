@@ -43,6 +43,7 @@ typedef struct cairn_run_options {
     /* The job. */
     const char *const *job;              /* the program and its arguments; ends with NULL */
     const char *const *resume_arguments; /* replace the arguments in a relaunch; NULL: they stay */
+    const char *const *resumed_job;      /* of saved processes: `job` with those arguments, or NULL */
     const char *resume_command;          /* the command line that resumes this run, for messages */
     const char *hint;                    /* ends a message about a program that is not saved; or NULL */
     const char *program;                 /* its path, instead of a search for job[0] */
@@ -101,9 +102,11 @@ typedef struct cairn_run_options {
     bool in_place; /* a failed rank is replaced without a relaunch */
     uint32_t spares;
     uint32_t restarts;
-    double hang_timeout; /* 0: none; < 0: the default for this program */
-    double grace;        /* seconds for the last snapshot after a request to stop; < 0: by its cost */
-    double base_grace;   /* the least that follows from the cost */
+    bool own_restart;                /* the program continues from its own files (restart/own_restart.h) */
+    struct cairn_attempts *attempts; /* for that option, unless this is a step */
+    double hang_timeout;             /* 0: none; < 0: the default for this program */
+    double grace;                    /* seconds for the last snapshot after a request to stop; < 0: by its cost */
+    double base_grace;               /* the least that follows from the cost */
 
     bool no_native; /* a launcher whose ranks cannot be saved is an error (rundir/steps/native.h) */
 

@@ -9,6 +9,7 @@
 #include "command/supervisor/restart/clock.h"
 #include "command/supervisor/restart/earlier.h"
 #include "command/supervisor/restart/origin.h"
+#include "command/supervisor/restart/own_restart.h"
 #include "foundation/base/array.h"
 #include "foundation/base/invariant.h"
 #include "foundation/base/text.h"
@@ -285,6 +286,16 @@ static cairn_status resume(cairn_run *run, const cairn_identity *identity, cairn
     return CAIRN_OK;
 }
 
+static void continue_by_own_files(const cairn_run *run)
+{
+    run->options->attempts->has_predecessor = true;
+    if (!run->options->quiet) {
+        cairn_console_print(run->console, CAIRN_NOTE,
+                            "the unfinished run in %s has --own-restart: it begins again, with its files as they are",
+                            run->options->dir);
+    }
+}
+
 static cairn_status go_back(cairn_run *run, const cairn_identity *identity, cairn_error *error)
 {
     run->has_started = run->record->launches > 0;
@@ -309,7 +320,7 @@ static cairn_start_wish wish_of(const cairn_run *run, const cairn_identity *iden
         .has_same_arguments = cairn_identity_same_arguments(identity, run->record),
         .has_same_mode = cairn_identity_check_mode(run->record, options, NULL) == CAIRN_OK,
         .is_launcher = options->kind.is_launcher,
-        .start_over = options->start_over,
+        .start_over = options->start_over || cairn_own_restart_follows(options, run->record),
         .goes_back = cairn_back_is_requested(run),
         .has_origin = options->from != NULL,
         .has_same_origin = options->from != NULL && cairn_branch_is_origin(run),
@@ -448,6 +459,9 @@ cairn_status cairn_run_resume_or_begin(cairn_run *run, const cairn_identity *ide
         cairn_console_print(run->console, CAIRN_NOTE,
                             "%s holds an unfinished run with different %s and no snapshot; a new run starts", dir,
                             start.reason == CAIRN_START_OTHER_MODE ? "options" : "arguments");
+    }
+    if (cairn_own_restart_follows(run->options, run->record) && !run->options->has_changed_mode) {
+        continue_by_own_files(run);
     }
     return begin(run, identity, facts, error);
 }

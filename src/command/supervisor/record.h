@@ -42,10 +42,10 @@ cairn_status cairn_run_count_launch(cairn_run *run, cairn_error *error);
  * if that cannot be recorded, which is printed. */
 bool cairn_run_finish(cairn_run *run);
 
-/* Whether the next launch gets the arguments of --resume-with. */
+/* Whether the next launch of this run gets the arguments of --resume-with. */
 static inline bool cairn_run_uses_resume_arguments(const cairn_run *run)
 {
-    return run->has_started && run->options->resume_arguments != NULL;
+    return run->has_started && run->options->resume_arguments != NULL && !run->options->own_restart;
 }
 
 /* For the end of a message: what the next launch begins with, or "" if that is a snapshot. */

@@ -44,6 +44,7 @@ typedef struct supervisor {
     bool only_rolls_back; /* the step is reopened, so its ranks undo their files and end */
     bool is_forced;       /* DIR may have files of --force */
     bool is_judged;       /* the job is done, and the user has been told whether its result is exact */
+    bool begins_again;    /* another attempt of --own-restart follows */
     unsigned spurious_crashes;
 } supervisor;
 

@@ -287,7 +287,7 @@ void cairn_summary_stopped(const cairn_run *run, const cairn_shutdown *shutdown,
         unsaved.text = failure;
         cairn_console_event(run->console, &unsaved, "%s while the job was stopping", unsaved.text);
     }
-    if ((!shutdown->is_saved && !shutdown->is_unrestored) || unsaved.text != NULL) {
+    if (!options->own_restart && ((!shutdown->is_saved && !shutdown->is_unrestored) || unsaved.text != NULL)) {
         describe_loss(loss, sizeof loss, run, snapshot, unsaved.text);
     }
     if (loss[0] != '\0') {
@@ -296,7 +296,10 @@ void cairn_summary_stopped(const cairn_run *run, const cairn_shutdown *shutdown,
     }
     end.warning = of_steps[0] != '\0' ? of_steps : end.warning;
     print_account(run, snapshot);
-    if (snapshot > 0) {
+    if (options->own_restart) {
+        cairn_console_event(run->console, &end, "stopped%s. To continue from the program's own files: %s", requeue,
+                            options->resume_command);
+    } else if (snapshot > 0) {
         const bool is_in_pipeline =
             run->console->is_terse && !options->is_resume && cairn_output_fd_is_pipe(run->console->out);
 

@@ -16,6 +16,7 @@
 #include "command/supervisor/restart/earlier.h"
 #include "command/supervisor/restart/experience.h"
 #include "command/supervisor/restart/force.h"
+#include "command/supervisor/restart/own_restart.h"
 #include "command/supervisor/site.h"
 #include "command/supervisor/state.h"
 #include "command/supervisor/stdin/choice.h"
@@ -354,6 +355,22 @@ static int choose_run(supervisor *s)
     return status == CAIRN_OK ? CONTINUE : fail_setup(s, status, &error);
 }
 
+/* The record and the invocation keep the command as it was typed. A script's probe stores it. */
+static int take_resumed_job(supervisor *s)
+{
+    cairn_run_options *const options = &s->options;
+    cairn_error error;
+
+    if (options->resumed_job == NULL || !options->attempts->has_predecessor) {
+        return CONTINUE;
+    }
+    options->job = options->resumed_job;
+    if (options->kind.is_script && options->launcher->probe(options, &s->program, &s->traits, &error) != CAIRN_OK) {
+        return fail(s, &error, CAIRN_EXIT_FAILURE);
+    }
+    return CONTINUE;
+}
+
 static int prepare_launches(supervisor *s)
 {
     const cairn_run_options *const options = &s->options;
@@ -393,8 +410,10 @@ typedef int setup_stage(supervisor *s);
 /* The output has a file for each rank, so that of a launcher's run must await its ranks. */
 static int set_up(supervisor *s)
 {
-    static setup_stage *const usual[] = {choose_run, open_output, reopen_output, open_run, prepare_launches, NULL};
-    static setup_stage *const of_launcher[] = {choose_run, open_run, place_ranks, open_output, prepare_launches, NULL};
+    static setup_stage *const usual[] = {choose_run, take_resumed_job, open_output, reopen_output,
+                                         open_run,   prepare_launches, NULL};
+    static setup_stage *const of_launcher[] = {choose_run,  take_resumed_job, open_run, place_ranks,
+                                               open_output, prepare_launches, NULL};
     setup_stage *const *stage = s->options.kind.is_launcher ? of_launcher : usual;
     int exit_status = CONTINUE;
     cairn_error error;
@@ -483,6 +502,36 @@ static int supervise_launch(supervisor *s, cairn_monitor *monitor, cairn_launch 
     return cairn_conclude_launch(s, monitor, cairn_mistakes_report(&s->options, verdict, &s->console));
 }
 
+/* With --own-restart a new run takes the place of a relaunch. That of a step is its script's. */
+static int end_attempt(supervisor *s)
+{
+    cairn_attempts *const attempts = s->options.attempts;
+
+    (void)cairn_transparent_show_rest(s->output, &s->control, CAIRN_VERDICT(STOPPED));
+    if (s->options.kind.is_step) {
+        return CAIRN_EXIT_AGAIN;
+    }
+    const int spent = cairn_own_restart_find_spent_input(&s->options);
+
+    if (spent >= 0) {
+        cairn_console_print(&s->console, CAIRN_ERROR,
+                            "%s; not restarted, since the command could not read descriptor %d again. Repeat its line",
+                            s->failure.text, spent);
+        return CAIRN_EXIT_GAVE_UP;
+    }
+    cairn_console_print(&s->console, CAIRN_NOTE, "%s; restart %u of %u, with the files as they are", s->failure.text,
+                        s->restarts.count, s->options.restarts);
+    if (s->input.file == STDIN_FILENO) { /* a command without a launcher has read that file itself */
+        (void)lseek(STDIN_FILENO, s->input.offset, SEEK_SET);
+    }
+    attempts->has_predecessor = true;
+    attempts->failures = s->restarts.count;
+    attempts->lost = s->hosts.lost;
+    s->hosts.lost = (cairn_nodelist){0};
+    s->begins_again = true;
+    return CAIRN_EXIT_AGAIN;
+}
+
 static int launch_once(supervisor *s)
 {
     cairn_monitor *monitor = NULL;
@@ -492,6 +541,9 @@ static int launch_once(supervisor *s)
 
     if (s->has_launched && cairn_tie_read(s->options.dir) != 0) { /* the script must roll back too */
         return CAIRN_EXIT_AGAIN;
+    }
+    if (s->options.own_restart && s->failure_count > 0) {
+        return end_attempt(s);
     }
     const int signal = s->options.kind.is_step ? cairn_step_pass_signals(s->options.dir, 0) : 0;
     if (signal != 0) {
@@ -534,7 +586,7 @@ static int launch_once(supervisor *s)
 static int conclude_part(supervisor *s, int exit_status)
 {
     const bool is_routine = (exit_status == CAIRN_EXIT_STOPPED && s->has_launched) ||
-                            (exit_status == CAIRN_EXIT_AGAIN && s->options.kind.is_step);
+                            (exit_status == CAIRN_EXIT_AGAIN && (s->options.kind.is_step || s->begins_again));
     /* A launcher would have said which rank has failed. */
     const bool is_explained =
         s->end.has_result && !(s->options.kind.is_launcher && exit_status != CAIRN_EXIT_OK && !s->is_judged);
@@ -543,6 +595,16 @@ static int conclude_part(supervisor *s, int exit_status)
         cairn_console_release(&s->console);
     }
     return s->options.kind.is_step && s->end.has_result ? cairn_step_end(&s->run, exit_status) : exit_status;
+}
+
+static void begin_attempt(supervisor *s)
+{
+    s->options.interval = "off";
+    s->options.local = NULL;
+    if (!s->options.kind.is_step) {
+        s->hosts.lost = s->options.attempts->lost;
+        s->options.attempts->lost = (cairn_nodelist){0};
+    }
 }
 
 int cairn_supervise(const cairn_run_options *options)
@@ -572,6 +634,9 @@ int cairn_supervise(const cairn_run_options *options)
                                           .started = s.started};
     cairn_monitor_control_prepare();
     cairn_choose_checks();
+    if (options->own_restart) {
+        begin_attempt(&s);
+    }
 
     int exit_status = examine(&s);
     const char *const preloads = getenv(CAIRN_PRELOAD);
@@ -643,5 +708,5 @@ int cairn_supervise(const cairn_run_options *options)
     if (preloads != NULL) { /* the job may be started again in another mode */
         (void)setenv(CAIRN_PRELOAD, preloads, 1);
     }
-    return exit_status;
+    return s.begins_again ? CAIRN_BEGINS_AGAIN : exit_status;
 }

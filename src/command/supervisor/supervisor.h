@@ -20,8 +20,9 @@
 
 #include "command/supervisor/options.h"
 
-/* Returns the exit status of `cairn run`. It takes over the process's signals, children and
- * standard streams, which must be open. Call it once, in a process without other threads. */
+/* Returns the exit status of `cairn run`, or CAIRN_BEGINS_AGAIN (restart/own_restart.h). It takes
+ * over the process's signals, children and standard streams, which must be open. Call it in a
+ * process without other threads. */
 int cairn_supervise(const cairn_run_options *options);
 
 #endif

@@ -41,7 +41,8 @@ bool cairn_transparent_resumes(const cairn_run_options *options)
 {
     const cairn_identity identity = {.job = options->job};
     cairn_run_record *record = NULL;
-    const bool resumes = !options->start_over && cairn_run_record_read(options->dir, &record, NULL) == CAIRN_OK &&
+    const bool begins_anew = options->start_over || options->own_restart;
+    const bool resumes = !begins_anew && cairn_run_record_read(options->dir, &record, NULL) == CAIRN_OK &&
                          !record->finished && record->transparent > 0 &&
                          cairn_identity_same_arguments(&identity, record) &&
                          cairn_run_facts_of(options->dir, record).may_have_snapshot;

@@ -100,7 +100,9 @@ bool cairn_ending_is_crash(const char *dir, uint32_t launches, uint32_t *rank)
     if (launches == 0 || !cairn_ending_read(dir, launches - 1, &ending)) {
         return false;
     }
-    return strstr(at, CAIRN_ENDING_CRASHED) != NULL && cairn_take_text(&at, "rank ") && cairn_take_u32(&at, rank);
+    const bool is_crash = strstr(at, CAIRN_ENDING_CRASHED) != NULL || strstr(at, CAIRN_ENDING_CRASHED_ONCE) != NULL;
+
+    return is_crash && cairn_take_text(&at, "rank ") && cairn_take_u32(&at, rank);
 }
 
 bool cairn_leftovers_write(const char *dir, const cairn_leftovers *leftovers)

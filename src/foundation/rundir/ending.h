@@ -27,7 +27,8 @@ typedef struct cairn_ending {
 } cairn_ending;
 
 /* The text of an ending has these words if the program has crashed, and has not exited. */
-#define CAIRN_ENDING_CRASHED "at the same place as before the rollback"
+#define CAIRN_ENDING_CRASHED      "at the same place as before the rollback"
+#define CAIRN_ENDING_CRASHED_ONCE "in a run with --own-restart"
 /* And these if the whole job has reached its launcher's timeout. */
 #define CAIRN_ENDING_OVERDUE ", which a resume does not extend"
 
@@ -56,6 +57,9 @@ cairn_leftovers cairn_leftovers_read(const char *dir);
  * status`. */
 void cairn_obstacle_write(const char *dir, uint32_t launch, const char *text);
 void cairn_obstacle_read(const char *dir, uint32_t launch, char *text, size_t capacity);
+
+/* The end of the first warning of an obstacle. */
+#define CAIRN_OBSTACLE_ADVICE ". If the program continues from its own restart files, add --own-restart"
 
 /* The ends of the texts of obstacles that do not prevent a last snapshot. */
 #define CAIRN_OBSTACLE_IDLE                                                                                            \

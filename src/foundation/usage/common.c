@@ -13,8 +13,9 @@ const cairn_usage_status cairn_usage_statuses[] = {
     {CAIRN_EXIT_JOB_USAGE,
      "The job needs something that Cairn lacks, such as a function of MPI, or has got wrong arguments or input."},
     {CAIRN_EXIT_DAMAGED, "`cairn verify` or `cairn data check` has found damage, or `cairn kv check` a violation."},
-    {CAIRN_EXIT_NO_SNAPSHOT, "No snapshot is usable, or the job's files have changed too much for a resume, or most "
-                             "consensus logs or replicas are lost, or a file has a newer format."},
+    {CAIRN_EXIT_NO_SNAPSHOT, "No snapshot is usable, or the job's files have changed too much for a resume, or a "
+                             "rollback would take back files that the job has finished while it could not be saved, "
+                             "or most consensus logs or replicas are lost, or a file has a newer format."},
     {CAIRN_EXIT_GAVE_UP, "The job still fails after all restarts. For `cairn kv`, no job is running in DIR."},
     {CAIRN_EXIT_BUG, "Cairn has found an internal error, and has stopped before writing anything wrong."},
     {CAIRN_EXIT_CANNOT_WRITE, "A directory is missing, not writable or not yours, or its disk is full, or the job "

@@ -118,6 +118,8 @@ typedef struct obstacle_log {
     bool is_reported, is_reported_as_lasting; /* since then */
     bool was_ever_reported;
     bool has_reported_idle;
+    bool is_marked;                      /* in the journal, as lasting */
+    bool has_cost_snapshot;              /* an attempt has failed since then */
     uint32_t found_by[OBSTACLE_KINDS];   /* the ranks whose looks find an obstacle of each kind */
     char idle[WARNING_BYTES];            /* the last one of that kind, */
     uint32_t idle_rank;                  /* and who has it */
@@ -148,6 +150,7 @@ typedef struct companion {
     bool has_run;                      /* a program was started or restored here */
     bool is_replacement;               /* it has taken over a rank, and not yet restored its program */
     bool has_signal_filter;            /* the batch system's signals reach every process of the job */
+    bool has_own_restart;              /* the run has --own-restart, and needs no snapshots */
     bool is_script;                    /* the program is a job script (script.h) */
     char script_dir[CAIRN_PATH_BYTES]; /* then the real path of DIR */
     cairn_strings renewals;            /* and what its commands get anew (rundir/steps/renewal.h) */

@@ -213,10 +213,11 @@ static bool end_on_repeated_kill(companion *c, int signal)
 }
 
 /* A first crash may be the fault of the host, but a second at the same place is the program's own
- * (the same signal at about the same age, crash.c). This then ends the run, and returns true. */
+ * (the same signal at about the same age, crash.c). This then ends the run, and returns true. With
+ * --own-restart no crash is repeated, since the next attempt would not know of this one. */
 static bool end_on_repeated_crash(companion *c, int signal)
 {
-    if (!crash_is_signal(signal) || crash_count(c) <= 1) {
+    if (!crash_is_signal(signal) || (!c->has_own_restart && crash_count(c) <= 1)) {
         return false;
     }
     if (signal == SIGSEGV && task_field(TASK_HAS_GPU) != NULL) {
@@ -227,8 +228,8 @@ static bool end_on_repeated_crash(companion *c, int signal)
     cairn_ending ending = {.status = task_status_on_signal(signal), .is_own = true};
 
     (void)snprintf(ending.text, sizeof ending.text,
-                   "rank %u crashed (signal %d, %s) " CAIRN_ENDING_CRASHED ": the program's own failure, not restarted",
-                   c->rank, signal, strsignal(signal));
+                   "rank %u crashed (signal %d, %s) %s: the program's own failure, not restarted", c->rank, signal,
+                   strsignal(signal), c->has_own_restart ? CAIRN_ENDING_CRASHED_ONCE : CAIRN_ENDING_CRASHED);
     ending_declare(c, &ending);
     return true;
 }

@@ -49,7 +49,7 @@ static uint64_t fingerprint_of(const cairn_tree *tree)
     return sum;
 }
 
-cairn_status look_for_obstacle(companion *c, cairn_error *error)
+static cairn_status inspect(companion *c, cairn_error *error)
 {
     if (part_check_ties(c, 0, error) != CAIRN_OK) {
         return error->status;
@@ -62,20 +62,42 @@ cairn_status look_for_obstacle(companion *c, cairn_error *error)
         status = program_capture(c, NULL, error);
         cairn_tree_resume(c->program.tree);
     }
-    return status == CAIRN_E_NOMEM || status == CAIRN_E_PEER ? CAIRN_OK : status;
+    return status;
+}
+
+static bool is_inconclusive(cairn_status status)
+{
+    return status == CAIRN_E_NOMEM || status == CAIRN_E_PEER;
+}
+
+cairn_status look_for_obstacle(companion *c, cairn_error *error)
+{
+    const cairn_status status = inspect(c, error);
+
+    return is_inconclusive(status) ? CAIRN_OK : status;
+}
+
+/* An obstacle that has gone with a failed process has not passed: the rollback must know of it. */
+static bool has_failed(companion *c)
+{
+    const program_state state = program_observe(c);
+
+    return state == PROGRAM_KILLED || state == PROGRAM_FAILED || c->program.missed_at > 0;
 }
 
 static void look_now(look *l, companion *c)
 {
     const double start = cairn_monotonic();
     cairn_error error;
-    const cairn_status status = look_for_obstacle(c, &error);
+    const cairn_status status = inspect(c, &error);
     const bool is_temporary = status == CAIRN_E_AGAIN || status == CAIRN_E_BUSY;
     const double now = cairn_monotonic();
 
     l->earliest = now + fmax(GAP_SECONDS, GAP_FACTOR * (now - start));
     l->latest = connections_may_change() ? l->earliest : now + (now - l->began);
-    if (status == CAIRN_OK) {
+    if (is_inconclusive(status) || has_failed(c)) {
+        l->latest = l->earliest;
+    } else if (status == CAIRN_OK) {
         l->findings = 0;
         l->obstacle.status = CAIRN_OK;
     } else if (++l->findings >= (is_temporary ? TEMPORARY_FINDINGS : LASTING_FINDINGS)) {
@@ -107,7 +129,9 @@ bool look_review(look *l, companion *c)
         l->earliest = fmax(l->earliest, now + GAP_SECONDS);
         l->latest = may_be_newer ? now : l->latest;
     } else if (c->program.state != PROGRAM_RUNS || c->program.tree == NULL) {
-        l->obstacle.status = CAIRN_OK;
+        if (!c->is_ending && !has_failed(c)) {
+            l->obstacle.status = CAIRN_OK;
+        }
     } else if (now >= l->earliest && !c->is_stopped_for_it && !c->is_ending && !is_replaced) {
         const uint64_t before = l->fingerprint;
 

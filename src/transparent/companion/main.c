@@ -525,6 +525,7 @@ static companion *new_companion(char **command)
     c->timer_slack = (unsigned long)prctl(PR_GET_TIMERSLACK);
     c->has_signal_filter = cairn_config_is_set(CONFIG_TERM);
     c->is_step = cairn_config_is_set(CONFIG_STEP);
+    c->has_own_restart = cairn_config_flag(CONFIG_OWN_RESTART);
     c->has_task = cairn_config_flag(CONFIG_TASKS);
     c->is_script = cairn_config_is_set(CONFIG_SCRIPT_COMMAND);
     return c;

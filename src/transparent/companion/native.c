@@ -15,6 +15,7 @@
 #include "foundation/rundir/steps/native.h"
 #include "protocols/snapshot/store/store.h"
 #include "transparent/companion/task.h"
+#include "transparent/journal/unsaved.h"
 
 #include <fcntl.h>
 #include <signal.h>
@@ -166,6 +167,7 @@ cairn_status native_fall_back(companion *c, uint32_t asking_rank)
     cairn_outputs_begin(c->outputs, 0);
     if (c->rank == 0) {
         cairn_outputs_inherit(c->outputs);
+        cairn_journal_unmark_unsaved(c->journal); /* nothing has failed, and the ranks could not go on */
     }
     if (cairn_journal_undo(c->journal, (cairn_journal_position){0}, &error) != CAIRN_OK ||
         (c->rank == asking_rank &&

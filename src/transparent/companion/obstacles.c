@@ -1,7 +1,12 @@
 /* Rank 0 reports what keeps snapshots from being taken: once, however many ranks and attempts meet
  * it. A lasting obstacle is reported at once. A temporary one is reported if it stays, and so is
  * any that comes after an earlier report, since a program may open a socket in every step.
- * `cairn status` shows each obstacle for as long as it lasts. */
+ * `cairn status` shows each obstacle for as long as it lasts.
+ *
+ * Rank 0 also marks the journal, so that a rollback does not take back what the job finishes
+ * meanwhile (journal/unsaved.h). An obstacle gets that mark if the looks have confirmed it, if
+ * attempts have failed for a while, or if it defeats the last snapshot of a stop. The next commit
+ * removes the mark. So does the end of an obstacle that has cost no snapshot. */
 #include "transparent/companion/look.h"
 
 #include "foundation/base/array.h"
@@ -11,6 +16,7 @@
 #include "foundation/rundir/requests/news.h"
 #include "foundation/rundir/steps/provisional.h"
 #include "transparent/companion/native.h"
+#include "transparent/journal/unsaved.h"
 
 #include <inttypes.h>
 #include <string.h>
@@ -38,6 +44,23 @@ static void publish(const companion *c, uint32_t rank, const char *cause)
     (void)cairn_news_ring(c->process->dir);
 }
 
+/* A write that has failed is repeated at the next attempt. */
+static void mark_journal(companion *c, uint64_t newest)
+{
+    if (!c->obstacles.is_marked) {
+        c->obstacles.is_marked = cairn_journal_mark_unsaved(c->journal, newest);
+    }
+}
+
+static void unmark_journal(companion *c)
+{
+    if (c->obstacles.is_marked) {
+        cairn_journal_unmark_unsaved(c->journal);
+    }
+    c->obstacles.is_marked = false;
+    c->obstacles.has_cost_snapshot = false;
+}
+
 static void note_commit(companion *c, uint64_t newest)
 {
     obstacle_log *const log = &c->obstacles;
@@ -46,6 +69,7 @@ static void note_commit(companion *c, uint64_t newest)
         return;
     }
     publish(c, 0, NULL);
+    unmark_journal(c);
     if (log->is_reported) {
         cairn_notify(CAIRN_NOTE, "snapshots are taken again: snapshot %" PRIu64 " is committed", newest);
     }
@@ -74,12 +98,13 @@ obstacle_kind obstacles_kind_of(const cairn_error *obstacle)
 
 static void report_for_script(const cairn_refusal *found)
 {
-    cairn_notify(CAIRN_WARNING,
-                 "a command cannot be saved: %s. If the job is interrupted while such a command runs, %s",
-                 found->cause.text,
-                 found->newest > 0 ? "it returns to its last snapshot before it, with its files and its log, and "
-                                     "repeats what came after. The work before that is kept"
-                                   : "it starts from the beginning, since it has no snapshot yet");
+    cairn_notify(
+        CAIRN_WARNING,
+        "a command cannot be saved: %s. If the job is interrupted while such a command runs, %s" CAIRN_OBSTACLE_ADVICE,
+        found->cause.text,
+        found->newest > 0 ? "it returns to its last snapshot before it, with its files and its log, and "
+                            "repeats what came after. The work before that is kept"
+                          : "it starts from the beginning, since it has no snapshot yet");
 }
 
 /* The user needs to know whether the rest of the job is safe. The script of a provisional step has
@@ -93,7 +118,7 @@ static void report_for_step(const companion *c, const cairn_refusal *found)
     }
     cairn_notify(CAIRN_WARNING,
                  "rank %u cannot be saved: %s. If the job is interrupted while that lasts, this step %s, with its "
-                 "files as they were then%s",
+                 "files as they were then%s" CAIRN_OBSTACLE_ADVICE,
                  found->rank, found->cause.text, then,
                  cairn_provisional_attempt(c->process->dir) == 0 ? ". The work before it is kept" : "");
 }
@@ -111,7 +136,7 @@ static void report_for_program(const companion *c, const cairn_refusal *found)
     }
     cairn_notify(CAIRN_WARNING,
                  "%s cannot be saved: %s. While that lasts, the program runs on without snapshots; after a "
-                 "failure it %s",
+                 "failure it %s" CAIRN_OBSTACLE_ADVICE,
                  who, found->cause.text, then);
 }
 
@@ -151,6 +176,18 @@ static void add_idle(companion *c, const cairn_refusal *found)
     }
 }
 
+static void note_failed_attempt(companion *c, const cairn_refusal *found, double seconds)
+{
+    obstacle_log *const log = &c->obstacles;
+    const bool is_temporary = found->cause.status == CAIRN_E_AGAIN || found->cause.status == CAIRN_E_BUSY;
+    const bool defeats_stop = found->is_last && !is_temporary;
+
+    if (!is_hold(found->cause.text) && (log->is_marked || defeats_stop || seconds > TEMPORARY_SECONDS)) {
+        mark_journal(c, found->newest);
+        log->has_cost_snapshot = true;
+    }
+}
+
 void obstacles_add(void *context, const cairn_refusal *found)
 {
     companion *const c = context;
@@ -159,11 +196,12 @@ void obstacles_add(void *context, const cairn_refusal *found)
     const double now = cairn_monotonic();
 
     note_commit(c, found->newest);
-    if (found->attempt < found->newest) {
+    if (found->attempt < found->newest || c->has_own_restart) {
         return;
     }
     log->since = log->since > 0 ? log->since : now;
     log->attempt = found->attempt;
+    note_failed_attempt(c, found, now - log->since);
     if (obstacles_kind_of(&found->cause) == OBSTACLE_IDLE) {
         add_idle(c, found);
         return;
@@ -191,6 +229,9 @@ static void add_found(companion *c, uint32_t rank, const char *cause, uint64_t n
     note_commit(c, newest);
     log->since = log->since > 0 ? log->since : cairn_monotonic();
     log->attempt = log->attempt > newest ? log->attempt : newest;
+    if (!is_hold(cause)) {
+        mark_journal(c, newest);
+    }
     if (obstacles_kind_of(&found.cause) == OBSTACLE_IDLE) {
         add_idle(c, &found);
         return;
@@ -227,6 +268,9 @@ void obstacles_note_look(companion *c, uint32_t rank, obstacle_kind before, obst
     }
     const obstacle_kind gravest = gravest_found(log);
 
+    if (gravest == OBSTACLE_NONE && !log->has_cost_snapshot) {
+        unmark_journal(c);
+    }
     if (gravest == OBSTACLE_NONE) {
         publish(c, 0, NULL);
     } else if (gravest != shown && gravest == OBSTACLE_IDLE) {
@@ -241,6 +285,7 @@ void obstacles_withdraw(companion *c)
 {
     cairn_enter(c->process);
     memset(c->obstacles.found_by, 0, sizeof c->obstacles.found_by);
+    unmark_journal(c);
     publish(c, 0, NULL);
     cairn_exit_call(c->process);
 }

@@ -31,7 +31,7 @@ static void end_pause(pauses *p, cairn_pauses *shared)
  * if it has no snapshot (ending.c). */
 static bool is_pointless(const companion *c)
 {
-    return c->program.state != PROGRAM_RUNS ||
+    return c->program.state != PROGRAM_RUNS || c->has_own_restart ||
            (cairn_monotonic() - c->program.born_at < GUESS_SECONDS && cairn_rundir_has(c->process->dir, RUNDIR_GUESS));
 }
 

@@ -16,6 +16,7 @@
 #include "transparent/companion/part.h"
 #include "transparent/companion/pause.h"
 #include "transparent/companion/script.h"
+#include "transparent/companion/unfinished.h"
 
 #include <math.h>
 #include <stddef.h>
@@ -61,6 +62,7 @@ typedef struct loop {
     double leave_at; /* the run is ending, and the others are told; 0: it is not */
     bool is_finished;
     look look;
+    unfinished unfinished;
     pauses pauses;
     step_signals signals;
     cairn_look for_signals;
@@ -335,11 +337,13 @@ static cairn_status tick(loop *l)
     if (c->is_script && !c->debugging.is_on) {
         pauses_review(&l->pauses, &l->look, c);
     }
+    unfinished_review(&l->unfinished, c, l->look.findings > 0 || c->obstacle.status != CAIRN_OK);
     cairn_status status = tell_warning(c);
     status = status == CAIRN_OK && c->is_step ? pass_signals(l) : status;
     /* A look would take what the hook releases for an obstacle, and gdb would report its signal. */
-    if (status == CAIRN_OK && c->program.state != PROGRAM_KILLED && !hook_is_on() && !c->debugging.is_on &&
-        look_review(&l->look, c)) {
+    const bool looks = !hook_is_on() && !c->debugging.is_on && !c->has_own_restart;
+
+    if (status == CAIRN_OK && c->program.state != PROGRAM_KILLED && looks && look_review(&l->look, c)) {
         status = tell_obstacle(l);
     }
     if (status != CAIRN_OK || l->has_told_mpi || l->phase == CAIRN_RELAY_NO_MPI) {
@@ -468,6 +472,11 @@ cairn_status serve_program(companion *c)
     c->stacks.request = 0; /* the new program has not been asked */
     hook_begin(c);
     const cairn_status status = cairn_serve(c->process, &handlers, &l);
+
+    if (status == CAIRN_E_STOPPED && c->obstacle.status != CAIRN_OK) {
+        unfinished_settle(&l.unfinished, c);
+    }
     free(l.signals.known);
+    unfinished_free(&l.unfinished);
     return status;
 }

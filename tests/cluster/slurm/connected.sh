@@ -1,6 +1,7 @@
 # shellcheck shell=bash disable=SC2016,SC2034,SC2154 # the variables are shared with common.sh
 # `cairn sbatch` with a script that sends numbers to a step by TCP. It waits for the gate $work.NUMBER
-# before each. The step's last rank adds them up.
+# before each. The step's last rank adds them up. It keeps the file of totals open, so that a
+# rollback does not take that for finished work.
 
 # The script listens on all addresses, or with an argument on that of its host.
 write_driver() {
@@ -9,7 +10,7 @@ write_driver() {
 import os, socket, subprocess, sys, time
 door = socket.create_server((socket.gethostname() if sys.argv[1:] else "", 0))
 add = f"""[ $SLURM_PROCID = 1 ] || exit 0
-while read -r n; do echo $((total += n)) >>totals; done </dev/tcp/{socket.gethostname()}/{door.getsockname()[1]}
+while read -r n; do echo $((total += n)); done >>totals </dev/tcp/{socket.gethostname()}/{door.getsockname()[1]}
 echo "total $total" """
 hosts = os.environ["SLURM_JOB_NUM_NODES"]
 step = subprocess.Popen(["srun", "--overcommit", "-N", hosts, "-n", "2", "bash", "-c", add])
@@ -73,10 +74,10 @@ import os, socket
 if os.environ["SLURM_PROCID"] == "0":
     door, total = socket.create_server(("", 0)), 0
     print(socket.gethostname(), door.getsockname()[1], flush=True)
+    totals = open("totals", "a")
     for line in door.accept()[0].makefile():
         total += int(line)
-        with open("totals", "a") as totals:
-            print(total, file=totals)
+        print(total, file=totals, flush=True)
     print("total", total)
 EOF
     cat >"$work/job.sh" <<'EOF'

@@ -2,7 +2,7 @@
 # `cairn sbatch` with commands that cannot be saved. The cluster's GPUs cannot be opened, so the
 # program holds a netlink socket instead.
 
-# `./unsaved NAME` appends to a file, and waits for the gate $work.NAME.
+# `./unsaved NAME` appends to a file that it leaves unfinished, and waits for the gate $work.NAME.
 write_unsaved() {
     cat >"$work/unsaved" <<'EOF'
 #!/usr/bin/env python3
@@ -10,8 +10,8 @@ import os, socket, sys, time
 name = sys.argv[1]
 held = socket.socket(socket.AF_NETLINK, socket.SOCK_RAW, 16)  # NETLINK_GENERIC
 print(name, "begins", flush=True)
-with open("results", "a") as results:
-    print(name, file=results)
+results = open("results", "a")
+print(name, file=results, flush=True)
 while not os.path.islink(os.getcwd() + "." + name):
     time.sleep(0.2)
 print(name, "ends")
@@ -60,6 +60,46 @@ never_fits() {
     done
     await_slurm 60 "$what" says 'step 1: rank 0 cannot be saved: .* has not ended within one allocation'
     took "$what"
+}
+
+# GROMACS holds a device that every host has, and that cannot be saved.
+continues_by_its_own_files() {
+    local start checkpoints=0
+    local mdrun=(gmx_mpi mdrun -deffnm water -reprod -pin off -ntomp 1 -nsteps 12000 -cpt 0.005 -cpi)
+    begin_case "GROMACS continues from its own files, through three allocations"
+    if ! command -v gmx_mpi >/dev/null; then
+        left_out "$what: gmx_mpi is not installed"
+        return
+    fi
+    cp "$top/tests/mpi/transparent/inputs/gmx/"* "$work/"
+    user sh -ec 'mkdir plain; cp water.* plain; cd plain
+        gmx_mpi solvate -cs spc216 -box 2.6 -o start.gro -p water.top
+        gmx_mpi grompp -f water.mdp -c start.gro -p water.top -o water.tpr
+        cp water.tpr ..; "$@"' sh "${mdrun[@]}" >"$work/plain.log" 2>&1 || show=$work/plain.log fail "$what: a plain run"
+    printf '%s\n' '#!/bin/bash' "srun -n 1 sh -c 'exec ${mdrun[*]} 9</proc/1/stat'" >"$work/job.sh"
+    submit_script job.sh
+    await_start 0 && await_slurm 90 "$what" has_checkpoints 2 && near_time_limit || return
+    expect_end FAILED
+    says 'has finished .* No file was touched. Add --own-restart' || show=$log fail "$what: there is no refusal"
+    id=$(user cairn sbatch --parsable --resume "$id" --own-restart) || fail "$what: it cannot be resumed"
+    for start in 1 2; do
+        await_slurm 90 "$what" has_restarted "$start" || return
+        checkpoints=$(grep -c '^Writing checkpoint' "$work/water.log")
+        await_slurm 90 "$what" has_checkpoints $((checkpoints + 2)) && near_time_limit || return
+    done
+    await_slurm 90 "$what" has_restarted 3 && await_slurm 180 "$what" test -s "$work/water.gro" || return
+    expect_end COMPLETED
+    cmp "$work/plain/water.gro" "$work/water.gro" && cmp "$work/plain/water.xtc" "$work/water.xtc" ||
+        fail "$what: the results differ from those of a plain run"
+    took "$what"
+}
+
+has_checkpoints() {
+    [ "$(grep -c '^Writing checkpoint' "$work/water.log" 2>/dev/null)" -ge "$1" ] 2>/dev/null
+}
+
+has_restarted() {
+    [ "$(grep -c '^Restarting from checkpoint' "$work/water.log")" -ge "$1" ]
 }
 
 runs_natively() {
@@ -127,6 +167,7 @@ is_requeued_natively() {
 
 beside begins_again
 beside never_fits
+beside continues_by_its_own_files
 beside runs_natively
 beside launches_below_srun
 beside is_requeued_natively "mpirun --host" COMPLETED "step begins step ends status 0"

@@ -25,7 +25,7 @@ SCRIPT
     expect_text "$log" '^3 with 0: Operation not permitted No such device' "$what"
     expect_no_text "$log" '^0$' "$what"
     expect_no_text "$work/errors" 'outside' "$what"
-    expect_count "$work/errors" 'warning: the job asks for a GPU .* A command that has opened one begins again' 1
+    expect_count "$work/errors" 'warning: the job asks for a GPU .* add --own-restart' 1
     took "$what"
 }
 

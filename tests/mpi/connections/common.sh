@@ -62,7 +62,7 @@ end_case() {
 
 # expect_unsaved_stop REASON: a connection prevents the last snapshot.
 expect_unsaved_stop() {
-    "${as_user[@]}" "$cairn" stop "$dir" >"$room/said" 2>&1
+    "${as_user[@]}" "$cairn" stop --force "$dir" >"$room/said" 2>&1
     expect_text "$room/said" "no last snapshot was taken: .* connected to .*, $1" "$what"
     finish
     expect_code 85 "$what"

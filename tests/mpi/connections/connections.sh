@@ -7,7 +7,7 @@ serve 127.0.0.1:0
 
 begin_case "stops without the option" --script -- "$peers" pool "$server"
 await_gate 1 && kill -USR1 "$pid"
-await_text "$err" "cannot be saved: .* connected to $server.* add --close-connections .* starts from the beginning$"
+await_text "$err" "cannot be saved: .* connected to $server.* add --close-connections .* starts from the beginning.*--own-restart$"
 stop_and_resume && await_closed
 open_gates 1 && await_gate 2
 stop_and_resume && await_closed 2

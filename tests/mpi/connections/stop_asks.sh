@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# On a terminal, a stop that cannot save says what would be lost and how to insist. Scripts and
-# signals stop the run at once, and so does a stop that only has to close a connection.
+# A stop that cannot save says what would be lost and how to insist. Signals stop the run at once,
+# and so does a stop that only has to close a connection.
 # shellcheck source=tests/mpi/connections/common.sh
 . "$(dirname "$0")/common.sh"
 
@@ -66,8 +66,23 @@ kill -INT "$(supervisor_of 0)"
 expect_stopped
 
 type_run "cairn stop in a script" "$unsaved" netlink
-type_stop "$cairn stop $dir; exit \$?" 0
-expect_stopped
+"${as_user[@]}" "$cairn" stop "$dir" >"$room/said" 2>&1 </dev/null
+code=$?
+show=$room/said expect_code 73 "$what"
+show=$room/said expect_text "$room/said" "would lose all work .*netlink.* stop --force $dir" "$what"
+open_gates 1 && await_gate 2
+stop_run --force "$dir"
+
+# With a hook Cairn does not look for obstacles, so only the last snapshot finds this one.
+new_case "cairn stop, and an unknown obstacle"
+begin_transparent --script --interval off --hook true -- "$unsaved"
+await_gate 1
+"${as_user[@]}" "$cairn" stop "$dir" >"$room/said" 2>&1 </dev/null
+code=$?
+show=$room/said expect_code 73 "$what"
+show=$room/said expect_text "$room/said" "would lose all work .*netlink.* stop --force $dir" "$what"
+open_gates 1 && await_gate 2
+stop_run --force "$dir"
 
 # The idle connection of rank 0 must not hide the obstacle of rank 1.
 write_job <<<"mpirun -n 2 $unsaved"

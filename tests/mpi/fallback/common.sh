@@ -70,21 +70,29 @@ is_newer() {
     [ -s "$1" ] && [ "$1" -nt "$2" ]
 }
 
-# interrupt stop|kill|power: stops and resumes the run, kills the script, or kills all of the job.
+is_unsaved() {
+    "$cairn" status "$dir" | grep -q 'cannot be saved'
+}
+
+# interrupt stop|kill|power: stops the run, kills the script, or kills all of the job. The commands
+# have finished files, so the resume needs --force.
 interrupt() {
     local ids
     touch "$room/interrupted"
     case $1 in
-    stop) stop_and_resume 2>"$room/stop.err" ;;
-    kill) kill_program 0 ;;
+    stop) stop_and_repeat 2>"$room/stop.err" ;;
+    kill)
+        await "the obstacle" is_unsaved
+        kill_program 0 && finish
+        expect_code 66 "$what: the relaunch"
+        resume_by_force
+        ;;
     power)
         mapfile -t ids < <(job_processes)
         kill -STOP "${ids[@]}" 2>/dev/null
         kill -KILL "${ids[@]}" 2>/dev/null
         finish 2>/dev/null
-        "${as_user[@]}" "$cairn" resume "$dir" >>"$out" 2>>"$err" </dev/null &
-        pid=$!
-        started+=("$pid")
+        resume_by_force
         ;;
     esac
 }

@@ -14,7 +14,7 @@ begin_case "two commands on a GPU, with a stop and a kill" first second <<'EOF'
 "$gpu" second
 EOF
 await_command first
-await_text "$err" "a command cannot be saved: .*$device.* The work before that is kept$"
+await_text "$err" "a command cannot be saved: .*$device.* The work before that is kept\. "
 interrupt stop
 expect_text "$room/stop.err" "no last snapshot was taken: a command cannot be saved: .*$device" "$what"
 await_again first
@@ -31,7 +31,7 @@ begin_case "a step on a GPU" first <<'EOF'
 mpirun -n 1 "$gpu" first
 EOF
 await_command first
-await_text "$err" 'rank 0 cannot be saved: .* this step begins again, .* The work before it is kept$'
+await_text "$err" 'rank 0 cannot be saved: .* this step begins again, .* The work before it is kept\. '
 interrupt stop
 await_again first
 let_pass first

@@ -47,7 +47,7 @@ await_text "$out" begins 2
 take_snapshot && take_snapshot && take_snapshot
 touch "$work/later"
 await_text "$out" 'has 42' 2
-stop_and_resume 2>/dev/null
+stop_and_repeat 2>/dev/null
 ln -s open "$work/whole.open"
 finish
 expect_code 0 "$what"
@@ -82,7 +82,7 @@ await_text "$out" begins
 take_snapshot && take_snapshot && take_snapshot
 touch "$work/later"
 await_text "$out" 'has 42'
-stop_and_resume 2>/dev/null
+stop_and_repeat 2>/dev/null
 ln -s open "$work/lone.open"
 finish
 expect_code 5 "$what"

@@ -51,7 +51,7 @@ EOF
 let_pass first
 await_command second
 await "the first step's journal to go" test ! -e "$(step_dir 1)/transparent"
-interrupt stop
+stop_and_resume
 let_pass second
 end_case first second
 [ "$(count_steps)" -eq 2 ] || fail "$what: a step has run twice"
@@ -70,7 +70,7 @@ mpirun -n 1 sh -c 'echo second >second.waits; sleep 1000'
 EOF
 await "the second step" test -s "$work/second.waits"
 await_text "$err" 'the job script cannot be saved, but its mpirun runs'
-interrupt stop
+stop_and_resume 2>/dev/null
 finish
 expect_code 66 "$what"
 
@@ -82,7 +82,7 @@ await_command first
 touch "$room/interrupted"
 kill_step 1
 await_again first
-interrupt stop
+stop_and_resume 2>/dev/null
 finish
 expect_code 66 "$what"
 expect_text "$err" 'step 1, begun .* cannot be undone: it has been restarted .* No file was touched. Add --force' \

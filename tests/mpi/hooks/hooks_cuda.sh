@@ -57,7 +57,7 @@ for how in crash hang; do
 done
 
 begin_gpu "a forked child keeps the device" -- "$holder" device "$gpu" fork
-stop_run "$dir"
+stop_run --force "$dir"
 show=$room/said expect_text "$room/said" 'no last snapshot was taken: .*nvidia0' "$what"
 
 # A rehearsal needs a job that takes some time by itself.

@@ -45,7 +45,7 @@ expect_unsaid 'recovered in place|; restart |is lost' "$what"
 
 begin_held "a hook that hangs" --interval off --hook "$hook" --hook-timeout 5 -- "$holder" postgres
 open_gates 0 && await_gate 1 && take_snapshot
-fault hook-save 'sleep 1000' && stop_run "$dir"
+fault hook-save 'sleep 1000' && stop_run --force "$dir"
 show=$room/said expect_text "$room/said" 'no last snapshot was taken: .*did not end within 5 s' "$what"
 mend && fault hook-restore 'sleep 1000' && resume_run && finish
 expect_text "$err" 'restore. has failed .*did not end within 5 s.* It is kept' "$what"

@@ -61,7 +61,7 @@ expect_status "$dir" '"state":"stopped"' '"warning":null'
 what="a stop without one"
 start --grace 1
 until_true 10 is_unprotected || show=$room/json fail "$what: no warning"
-"$cairn" stop "$dir" >"$room/stop" 2>&1 || fail "$what: exit status $?"
+"$cairn" stop --force "$dir" >"$room/stop" 2>&1 || fail "$what: exit status $?"
 finish
 expect_code 85 "$what"
 loss='no last snapshot was taken: .*the disk is full.*; '
@@ -73,7 +73,7 @@ expect_report "$dir" "WARNING +$loss"
 what="a strict stop without one"
 start --grace 1
 until_true 10 is_unprotected || show=$room/json fail "$what: no warning"
-"$cairn" stop --strict "$dir" >"$room/stop" 2>&1
+"$cairn" stop --force --strict "$dir" >"$room/stop" 2>&1
 code=$?
 expect_code 73 "$what"
 finish

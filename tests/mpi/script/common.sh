@@ -79,14 +79,29 @@ kill_script() {
     kill_step 0
 }
 
-# Stops the run, moves its DIR and resumes it. Its output is appended, as to the log of a job.
+# Stops the run, also one that cannot be saved, moves its DIR and resumes it with the options in
+# $resume_options. Its output is appended, as to the log of a job.
+resume_options=()
 stop_and_resume() {
-    "${as_user[@]}" "$cairn" stop "$dir" >/dev/null
+    "${as_user[@]}" "$cairn" stop --force "$dir" >/dev/null
     finish
     expect_code 85 "a stop"
     mv "$dir" "$dir+" && dir+=+
     [ -z "${readme_form-}" ] || notes=$dir/log/mpirun.log
-    "${as_user[@]}" "$cairn" resume "$dir" >>"$out" 2>>"$err" </dev/null &
+    "${as_user[@]}" "$cairn" resume "${resume_options[@]}" "$dir" >>"$out" 2>>"$err" </dev/null &
+    pid=$!
+    started+=("$pid")
+}
+
+# The same for a job that has finished files while it could not be saved, and is to repeat them.
+stop_and_repeat() {
+    local resume_options=(--force)
+    stop_and_resume
+}
+
+# The run has refused such a rollback, and has ended.
+resume_by_force() {
+    "${as_user[@]}" "$cairn" resume --force "$dir" >>"$out" 2>>"$err" </dev/null &
     pid=$!
     started+=("$pid")
 }

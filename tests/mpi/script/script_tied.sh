@@ -7,21 +7,37 @@
 . "$(dirname "$0")/connected.bash"
 
 has_engine_begun_again() {
-    [ "$(grep -c total "$work/log")" -eq 1 ]
+    [ "$(grep -sc total "$work/log")" = 1 ]
 }
 
-# interrupt COMMAND...: after the second number.
+has_begun_again_or_ended() {
+    has_engine_begun_again || is_dead "$pid"
+}
+
+kill_part() {
+    must_kill "$(find_named "$1")"
+}
+
+# interrupt COMMAND...: after the second number. The log counts as finished, so the rollback is
+# refused if the tie has lasted long enough to be known as an obstacle.
 interrupt() {
     await_sum 2 && rm "$gates/2"
     "$@"
+    await "the new beginning or a refusal" has_begun_again_or_ended
+    if ! has_engine_begun_again; then
+        finish
+        expect_code 66 "$what"
+        expect_text "$err" 'has finished .* while it could not be saved' "$what"
+        resume_by_force
+    fi
     await "the new beginning" has_engine_begun_again
 }
 
 begins_again_after_kills_and_stop() {
     await_text "$err" 'warning: .*talks to the script or to another step.*CAIRN_JOIN=1'
-    interrupt kill_named plain_engine
-    interrupt kill_named driver.py
-    interrupt stop_and_resume
+    interrupt kill_part plain_engine
+    interrupt kill_part driver.py
+    interrupt stop_and_repeat
     ends_as_without_cairn
 }
 
@@ -65,7 +81,7 @@ CAIRN_JOIN=0 mpirun -n 1 sh -c 'while read -r name; do cat "$name" >>log; done <
 while read -r number; do echo "total $number" >"in$number" && echo "in$number"; done <channel >names
 wait
 END
-    await_sum 2 && stop_and_resume
+    await_sum 2 && stop_and_repeat
     ends_as_without_cairn
     expect_no_text "$err" 'may be wrong|cannot be resumed' "$what"
 fi
@@ -83,7 +99,7 @@ cat greeting && kill -$signal \$! && flock lock echo ended
 wait
 END
     await_sum 2 && touch "$gates/1" && await_text "$out" ended
-    stop_and_resume
+    stop_and_repeat
     ends_as_without_cairn
 done
 

@@ -69,7 +69,7 @@ await_message 'not written: the journal cannot be synced'
 failed=$(sed -n 's/.*snapshot \([0-9]*\) not written.*/\1/p' "$err" | head -n 1)
 [ ! -e "$dir/snapshots/$(printf %06d "$failed")/process-000001.h5" ] || fail "$what: a part without its sync"
 mv "$control/unsynced" "$control/never"
-"$cairn" stop "$dir" >/dev/null 2>&1
+"$cairn" stop --force "$dir" >/dev/null 2>&1
 finish
 expect_text "$err" 'without a last snapshot: the program of rank 1 cannot be saved; the work since snapshot' "$what"
 
@@ -96,7 +96,7 @@ awk '$2 == "captured" && $7 > 500 * 2^20 { found = 1 } END { exit !found }' "$lo
 start "a stop when nothing can be saved" -n 2 --interval off
 await_logged 2 ' began'
 touch "$control/never"
-"$cairn" stop "$dir" >/dev/null 2>&1
+"$cairn" stop --force "$dir" >/dev/null 2>&1
 finish
 expect_text "$err" 'without a last snapshot: the program of rank 1 cannot be saved; nothing was saved' "$what"
 

@@ -13,6 +13,7 @@
 #include "command/supervisor/launcher/carrier.h"
 #include "command/supervisor/launcher/script.h"
 #include "command/supervisor/restart/origin.h"
+#include "command/supervisor/restart/own_restart.h"
 #include "command/supervisor/supervisor.h"
 #include "command/supervisor/translation/typed.h"
 #include "command/supervisor/waiter.h"
@@ -47,6 +48,7 @@ typedef struct command_line {
     char hint[RUN_LINE_BYTES];
     cairn_invocation invocation;
     char **resume_arguments;
+    cairn_strings resumed_job;
     cairn_origin origin;
     run_mode mode;
     bool implies_undo_files, implies_script;
@@ -177,6 +179,48 @@ static int leave_requeued_script(command_line *line)
         return CAIRN_EXIT_NO_SNAPSHOT;
     }
     options->start_over = requeued.is_pending;
+    return CONTINUE;
+}
+
+/* Where no process is saved, Cairn starts the program again in any case. `cairn resume` has taken
+ * the remembered options itself, and may have been told to forget this one. */
+static int resolve_own_restart(command_line *line)
+{
+    cairn_run_options *const options = &line->settings.run;
+
+    if (!options->kind.saves_processes) {
+        if (options->own_restart && options->kind.has_journal) {
+            return REFUSE("--own-restart rolls no file back, and --undo-files does: choose one");
+        }
+        options->own_restart = false;
+        return CONTINUE;
+    }
+    options->own_restart = options->own_restart || options->resume_arguments != NULL ||
+                           (!options->is_resume && cairn_own_restart_is_remembered(options));
+    return CONTINUE;
+}
+
+/* The words before the program's arguments stay, such as a launcher and its options. */
+static int make_resumed_job(command_line *line)
+{
+    cairn_run_options *const options = &line->settings.run;
+
+    if (!options->own_restart || options->resume_arguments == NULL) {
+        return CONTINUE;
+    }
+    const char *const *const program = run_program_of(options->job);
+
+    for (const char *const *word = options->job; word <= program && *word != NULL; word++) {
+        cairn_strings_add(&line->resumed_job, "%s", *word);
+    }
+    for (const char *const *word = options->resume_arguments; *word != NULL; word++) {
+        cairn_strings_add(&line->resumed_job, "%s", *word);
+    }
+    if (line->resumed_job.has_failed) {
+        return cairn_cli_fail(line->settings.usage->name,
+                              &(cairn_error){.status = CAIRN_E_NOMEM, .text = "no memory for the command"});
+    }
+    options->resumed_job = (const char *const *)line->resumed_job.items;
     return CONTINUE;
 }
 
@@ -404,6 +448,9 @@ static int check_transparent(command_line *line)
     for (uint32_t i = 0; i < options->kill_count; i++) {
         kills_by_progress = kills_by_progress || options->kills[i].is_percent;
     }
+    if (options->own_restart && (options->in_place || options->back_to > 0)) {
+        return REFUSE("%s needs a snapshot, and --own-restart takes none", options->in_place ? "--spares" : "--from");
+    }
     const struct {
         bool is_given;
         const char *option, *reason;
@@ -415,7 +462,6 @@ static int check_transparent(command_line *line)
         {options->final_snapshot, "--final-snapshot", "a saved process cannot be given more steps"},
         {kills_by_progress, "--kill RANK@PERCENT%", "the program reports no progress; use RANK@SECONDS"},
         {line->settings.mpi != NULL, "--mpi", "the program's MPI calls always go through Cairn"},
-        {options->resume_arguments != NULL, "--resume-with", "a restored program keeps its arguments"},
         {options->from != NULL, "--from PATH", "a new run cannot begin with the processes of another"},
         {options->from_finished, "--from-finished", "a new run cannot begin with the processes of another"},
     };
@@ -474,6 +520,9 @@ static int describe(command_line *line)
     if (line->implies_undo_files) {
         cairn_strings_add(&line->invocation.options, "undo-files");
     }
+    if (options->own_restart && cairn_strings_find(&line->invocation.options, "own-restart") == NULL) {
+        cairn_strings_add(&line->invocation.options, "own-restart");
+    }
     if (line->implies_script) {
         cairn_strings_add(&line->invocation.options, "script");
     }
@@ -511,10 +560,11 @@ static int take_steps(command_line *line, line_step *const *steps, size_t count)
 /* Sets *is_changed if the job is to be started again, in the new *mode. */
 static int start(const run_settings *settings, run_mode *mode, bool *is_changed)
 {
-    static line_step *const steps[] = {resolve_job,   resolve_dir,       resolve_from,    resolve_kind,
-                                       follow_origin, resolve_launcher,  check_snapshots, check_transparent,
-                                       resolve_hook,  check_undo_files,  check_others,    leave_requeued_script,
-                                       describe,      redirect_job_files};
+    static line_step *const steps[] = {
+        resolve_job,         resolve_dir,      resolve_from,          resolve_kind,      follow_origin,
+        resolve_own_restart, resolve_launcher, check_snapshots,       check_transparent, resolve_hook,
+        check_undo_files,    check_others,     leave_requeued_script, describe,          redirect_job_files,
+        make_resumed_job};
     command_line line = {.settings = *settings, .mode = *mode};
     int status = take_steps(&line, steps, CAIRN_COUNT_OF(steps));
 
@@ -525,8 +575,12 @@ static int start(const run_settings *settings, run_mode *mode, bool *is_changed)
         status = cairn_supervise(&options);
         *is_changed = status == CAIRN_EXIT_USAGE && options.kind.saves_processes && run_may_change_mode(&options) &&
                       settings->run.ranks <= 1 && (!options.kind.is_script || line.mode == RUN_AS_GUESSED_SCRIPT);
-        *mode = options.kind.is_script ? RUN_AS_RANKS : RUN_AS_SCRIPT;
+        *mode = line.mode;
+        if (*is_changed) {
+            *mode = options.kind.is_script ? RUN_AS_RANKS : RUN_AS_SCRIPT;
+        }
     }
+    cairn_strings_free(&line.resumed_job);
     cairn_job_files_release(&line.settings.run.job_files);
     cairn_allocation_free(&line.settings.run.allocation);
     cairn_invocation_free(&line.invocation);
@@ -540,6 +594,11 @@ int run_check_for_script(const run_settings *settings)
     command_line line = {.settings = *settings};
     cairn_run_options *const options = &line.settings.run;
 
+    if (settings->resume_with != NULL) {
+        return cairn_cli_usage_error(settings->usage->name,
+                                     "--resume-with does not work in a submitted job: give --own-restart, and let "
+                                     "the script look for its restart files");
+    }
     options->kind = cairn_script_run;
     options->in_place = options->spares != NO_SPARES;
     cairn_error error;
@@ -549,11 +608,20 @@ int run_check_for_script(const run_settings *settings)
     return take_steps(&line, steps, CAIRN_COUNT_OF(steps));
 }
 
+/* The next attempt of --own-restart continues the last one, and keeps its mode. */
+static void prepare_attempt(cairn_run_options *options)
+{
+    options->has_changed_mode = true;
+    options->start_over = false;
+    options->kill_count = 0;
+}
+
 /* The mode changes at most twice: from a guessed script to ranks, and from those to a script. */
 static int start_in_dir(const run_settings *settings)
 {
     run_settings next = *settings;
     run_mode mode = RUN_AS_RANKS;
+    cairn_attempts attempts = {0};
     cairn_error error;
 
     if (cairn_rundir_debug_start("supervisor", &error) != CAIRN_OK) {
@@ -565,10 +633,16 @@ static int start_in_dir(const run_settings *settings)
     }
     CAIRN_DEBUG(DEBUG_LAUNCH, "cairn %s begins as process %d (commit %s)", settings->usage->name, (int)getpid(),
                 cairn_source_commit);
+    next.run.attempts = &attempts;
     for (;;) {
         bool is_changed = false;
         const int status = start(&next, &mode, &is_changed);
 
+        if (status == CAIRN_BEGINS_AGAIN) {
+            prepare_attempt(&next.run);
+            continue;
+        }
+        cairn_nodelist_free(&attempts.lost);
         if (!is_changed) {
             CAIRN_DEBUG(DEBUG_LAUNCH, "cairn %s ends with exit status %d", settings->usage->name, status);
             cairn_debug_end();

@@ -50,10 +50,13 @@ static const cairn_usage_row rows[] = {
     FLAG("pause-clock", pause_clock,
          "with --transparent: the program's time of day stands still while the run is stopped, so that a time limit "
          "of its own does not count the wait. It may also be given first at a resume"),
+    FLAG("own-restart", own_restart,
+         "the program continues from its own restart files: take no snapshots and roll no file back, but start the "
+         "whole command again after a failure, a stop or a requeue. It may also be given first at a resume"),
     FLAG("other-input", other_input, "resume an unfinished run even if its standard input has changed"),
     FLAG("force", force,
          "resume although something else has changed or removed files of the job. Each such file gets a warning, and "
-         "the results may be wrong"),
+         "the results may be wrong. Also roll back the files that the job has finished while it could not be saved"),
     FLAG("ignore-cpu-features", ignore_cpu_features,
          "with --transparent: resume although this processor lacks a feature that the program started with, such as "
          "TSX after a microcode update. The program crashes if it uses that feature"),
@@ -157,8 +160,8 @@ static const cairn_usage_row rows[] = {
                "function that the program needs (default: auto with --trace, --watch, --costs, --clock, --spares, "
                "--kill or a timeout, otherwise no)"),
     USAGE_STRING("resume-with", 0, run_settings, resume_with, "ARGS", USAGE_TEXT,
-                 "arguments that replace the program's own in a relaunch, for example to read its own restart file; "
-                 "quoted as in a shell: `--resume-with '-in \"my restart.in\"'`"),
+                 "arguments that replace the program's own in a relaunch, for example to read its own restart file. It "
+                 "implies --own-restart, and is quoted as in a shell: `--resume-with '-in \"my restart.in\"'`"),
 
     USAGE_HEADING("Launching"),
     STRING("hostfile", hostfile, "FILE", USAGE_FILE, "hosts to run on, in mpirun's format"),
@@ -204,7 +207,7 @@ static const cairn_usage_row rows[] = {
 static const cairn_usage_status statuses[] = {
     {CAIRN_EXIT_OK, "the job is done"},
     {CAIRN_EXIT_USAGE, "wrong usage, or DIR has other files under Cairn's names"},
-    {CAIRN_EXIT_NO_SNAPSHOT, "snapshots exist but none can be used"},
+    {CAIRN_EXIT_NO_SNAPSHOT, "no snapshot can be used, or the rollback of the files is refused"},
     {CAIRN_EXIT_GAVE_UP, "still failing after all restarts"},
     {CAIRN_EXIT_CANNOT_WRITE, "DIR cannot be written, or holds another user's run"},
     {CAIRN_EXIT_IO, "standard output cannot be written"},

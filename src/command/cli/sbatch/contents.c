@@ -158,8 +158,7 @@ static bool take_computed(const char *part)
     return cairn_rundir_path(path, part, RUNDIR_COMPUTED, NULL) == CAIRN_OK && unlink(path) == 0;
 }
 
-/* A script that hangs is saved in each start too, so a new snapshot alone is no work. */
-bool contents_take_idleness(const char *dir, const char *before, const char *now)
+bool contents_take_effort(const char *dir)
 {
     char step[CAIRN_PATH_BYTES];
     bool has_computed = take_computed(dir);
@@ -167,6 +166,14 @@ bool contents_take_idleness(const char *dir, const char *before, const char *now
     for (uint64_t number = 1; find_step(step, dir, number); number++) {
         has_computed = take_computed(step) || has_computed;
     }
+    return has_computed;
+}
+
+/* A script that hangs is saved in each start too, so a new snapshot alone is no work. */
+bool contents_take_idleness(const char *dir, const char *before, const char *now)
+{
+    const bool has_computed = contents_take_effort(dir);
+
     if (before == NULL || now == NULL || cairn_leading_u64(before, 0) != cairn_leading_u64(now, 0)) {
         return false;
     }

@@ -15,6 +15,8 @@ bool contents_find_obstacle(const char *dir, char *text, size_t capacity);
 /* Whether no work was saved between two such texts, of which `before` may be NULL. It removes the
  * signs of the work, so call it once for each start. */
 bool contents_take_idleness(const char *dir, const char *before, const char *now);
+/* Instead of that: whether the script or a step has been busy since the last start. */
+bool contents_take_effort(const char *dir);
 /* Appends "snapshot 4 of step 2 at TIME", or the like. */
 void contents_describe_newest(const char *dir, char *text, size_t capacity);
 /* When the supervisor was last alive, in seconds since 1970; 0: never. */

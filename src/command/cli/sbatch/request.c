@@ -33,7 +33,8 @@ static const char with_value[] =
 static const char withheld[] =
     " array begin dependency hold open-mode parsable quiet resume signal test-only wait wrap ";
 /* Options that the messages of `cairn run` advise, and that therefore need no prefix. */
-static const char cures[] = " close-connections force ignore-cpu-features other-input pause-clock start-over ";
+static const char cures[] =
+    " close-connections force ignore-cpu-features other-input own-restart pause-clock start-over ";
 
 typedef struct known_option {
     char name[NAME_BYTES]; /* "": unknown */

@@ -125,8 +125,9 @@ void warnings_collect(const batch_submission *submission, const cairn_strings *s
         bool applies;
         const char *text;
     } rules[] = {
-        {has_gpus, "a command that uses a GPU cannot be saved, so it must fit in one allocation. After an interruption "
-                   "it begins again, with the files and the log as they were before it; the work before it is kept"},
+        {has_gpus && cairn_strings_find(&submission->options, "own-restart") == NULL,
+         "a command that uses a GPU cannot be saved. If it continues from its own restart files, add --own-restart. "
+         "Otherwise it must fit in one allocation, since it begins again after an interruption"},
         {request_has(seen, "signal") && submission->total_time == NULL,
          "--signal is not sent, since the run continues after each time limit. If the script needs it to end, give "
          "--cairn-total-time"},

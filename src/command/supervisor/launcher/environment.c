@@ -146,6 +146,7 @@ static void describe_launch(const cairn_launch_plan *plan, cairn_command *comman
     override(command, CONFIG_STEP, step);
     override(command, CONFIG_TASKS, plan->options->layout != NULL ? "1" : "");
     override(command, CONFIG_CLOSE_CONNECTIONS, plan->options->close_connections ? "1" : "");
+    override(command, CONFIG_OWN_RESTART, plan->options->own_restart ? "1" : "");
     override(command, CONFIG_HOOK, plan->options->hook != NULL ? plan->options->hook : "");
     override_number(command, CONFIG_HOOK_TIMEOUT, plan->options->hook_timeout);
     override(command, CONFIG_SPARES, spares);

@@ -58,12 +58,13 @@ static void pack_word(cairn_pack *words, const char *word)
     cairn_pack_bytes(words, word, strlen(word) + 1);
 }
 
-/* A script of `cairn sbatch` counts only the requeues that it has asked for. */
-static void pack_environment(cairn_pack *words, char *const *environment, const char *dir)
+/* A script of `cairn sbatch` counts only the requeues after which it begins again. */
+static void pack_environment(cairn_pack *words, char *const *environment, const cairn_run_options *options)
 {
+    const char *const dir = options->dir;
     const char *const restarts = cairn_scheduler_variable_name(SCHEDULER_RESTARTS);
-    const bool counts_own =
-        cairn_scheduler_current() == &cairn_slurm && cairn_rundir_has(dir, RUNDIR_SBATCH_SUBMISSION);
+    const bool counts_own = !options->own_restart && cairn_scheduler_current() == &cairn_slurm &&
+                            cairn_rundir_has(dir, RUNDIR_SBATCH_SUBMISSION);
     cairn_requeued requeued;
 
     for (char *const *variable = environment; *variable != NULL; variable++) {
@@ -100,7 +101,7 @@ static cairn_status write_command(const cairn_run_options *options, const cairn_
     for (size_t i = 0; i < count; i++) {
         pack_word(&words, i == 0 ? program->path : options->job[i]);
     }
-    pack_environment(&words, environment, options->dir);
+    pack_environment(&words, environment, options);
     cairn_close(&command_file);
     errno = ENOMEM;
     const bool is_written = cairn_pack_ok(&words) && (command_file = memfd_create("cairn-script", MFD_CLOEXEC)) >= 0 &&

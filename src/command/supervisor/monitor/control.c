@@ -293,11 +293,15 @@ bool cairn_monitor_control_withdraw(cairn_monitor_control *control, const char *
 
     CAIRN_ASSERT(control->shutdown.on_failure == CAIRN_ON_FAILURE_ASK);
     cairn_stop_describe_loss(&control->console->record.events, 0, cause, loss);
-    if (!ask_user(control, loss, now)) {
+    if (!control->shutdown.by_command && !ask_user(control, loss, now)) {
         return false;
     }
     CAIRN_DEBUG(DEBUG_LAUNCH, "the stop is withdrawn: %s", cause);
-    cairn_event_log_add(&control->console->record, &(cairn_run_event){.kind = RUN_EVENT_WENT_ON});
+    cairn_event_log_add(&control->console->record, &(cairn_run_event){.kind = RUN_EVENT_WENT_ON, .text = loss});
+    if (control->shutdown.by_command) { /* the command then looks for that event */
+        cairn_console_print(control->console, CAIRN_WARNING, "`cairn stop` is declined, since %s", loss);
+        (void)cairn_stop_clear(control->options->dir);
+    }
     control->shutdown = (cairn_shutdown){.phase = CAIRN_SHUTDOWN_NONE};
     cairn_steps_go_on(control->steps);
     return true;
@@ -316,7 +320,7 @@ static bool take_stop_signal(cairn_monitor_control *control, const struct signal
         shutdown->by_time_limit = is_from_step;
         (void)snprintf(shutdown->requester, sizeof shutdown->requester, "%s",
                        is_from_step ? "a step needs the rest of the allocation for its last snapshot; " : "");
-    } else if (info->ssi_signo != SIGINT) { /* its sender cannot be asked */
+    } else if (info->ssi_signo != SIGINT || shutdown->by_command) { /* its sender cannot be asked */
         shutdown->on_failure = CAIRN_ON_FAILURE_RETRY;
     }
     if (!cairn_waiter_is_echo(info) && is_forcing(control, info->ssi_signo, now)) {
@@ -426,6 +430,9 @@ bool cairn_monitor_control_poll(cairn_monitor_control *control, bool reads_file,
     }
     request_shutdown(control, 0, now);
     shutdown->by_command = kind == CAIRN_STOP_FOR_GOOD;
+    if (cairn_stop_must_save(control->options->dir) && !cairn_steps_are_running(control->steps)) {
+        shutdown->on_failure = CAIRN_ON_FAILURE_ASK;
+    }
     (void)snprintf(shutdown->requester, sizeof shutdown->requester, "%s (%s); ",
                    shutdown->by_command ? "stop requested by `cairn stop`" : "another `cairn run` is taking over", by);
     return true;

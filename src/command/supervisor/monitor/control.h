@@ -28,7 +28,7 @@ typedef enum cairn_shutdown_phase {
 /* What follows if the last snapshot fails. */
 typedef enum cairn_on_failure {
     CAIRN_ON_FAILURE_RETRY, /* until the grace period is over */
-    CAIRN_ON_FAILURE_ASK,   /* a user has typed Ctrl-C: the stop is withdrawn */
+    CAIRN_ON_FAILURE_ASK,   /* after a typed Ctrl-C, or `cairn stop`: the stop is withdrawn */
     CAIRN_ON_FAILURE_KILL   /* the user has been told what would be lost, and has insisted */
 } cairn_on_failure;
 
@@ -102,7 +102,7 @@ bool cairn_monitor_control_has_lost_allocation(cairn_monitor_control *control);
 /* `plan` says how the job will stop, as in "stopping after a last snapshot". */
 void cairn_monitor_control_announce(const cairn_monitor_control *control, const char *plan);
 /* Tells the user what a stop would lose for this `cause`, and withdraws the stop, of which the ranks
- * must then be told. Returns false, and does neither, if the user has left the terminal. */
+ * must then be told. Returns false, and does neither, if the user of Ctrl-C has left the terminal. */
 bool cairn_monitor_control_withdraw(cairn_monitor_control *control, const char *cause, double now);
 
 /* Reaps a child that has ended, and returns it, or 0 if there is none. */

@@ -216,7 +216,9 @@ static void forward_requests(cairn_monitor *m)
         control->snapshot_requested = false;
         forward_sigusr1(m);
     }
-    if (control->shutdown.phase == CAIRN_SHUTDOWN_REQUESTED && (ranks->joined == 0 || program->is_preloaded)) {
+    const bool has_nothing_to_save = ranks->joined == 0 || program->is_preloaded || control->options->own_restart;
+
+    if (control->shutdown.phase == CAIRN_SHUTDOWN_REQUESTED && has_nothing_to_save) {
         cairn_shutdown_terminate(&control->shutdown, &m->evidence);
         return;
     }

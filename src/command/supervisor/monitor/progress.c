@@ -118,6 +118,9 @@ static const char *find_idleness(const cairn_evidence *evidence, double now)
     const launch_history *const history = &ranks->published.history;
     const double age = now - evidence->started;
 
+    if (options->own_restart) {
+        return NULL;
+    }
     if (kind == CAIRN_PROGRAM_UNMODIFIED || (kind == CAIRN_PROGRAM_UNKNOWN && ranks->joined == 0)) {
         /* With --resume-with the program has restart files of its own. */
         return options->resume_arguments != NULL || (kind == CAIRN_PROGRAM_UNKNOWN && age < JOIN_SECONDS)

@@ -116,6 +116,10 @@ static const char *obstacle(const cairn_evidence *evidence)
     if (evidence->plan->program->kind == CAIRN_PROGRAM_UNMODIFIED) {
         return "the program protects no state, and was started without --transparent";
     }
+    /* The steps of a script cannot begin without its snapshots, although no resume uses those. */
+    if (evidence->plan->options->own_restart && !evidence->plan->options->kind.is_script) {
+        return "the run has --own-restart, and takes no snapshots";
+    }
     if (evidence->plan->options->survive && evidence->ranks.summary.lost > 0) {
         return "the job has lost a rank, and takes no more snapshots";
     }

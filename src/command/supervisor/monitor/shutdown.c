@@ -6,6 +6,7 @@
 #include "foundation/os/long_wait.h"
 #include "foundation/os/time.h"
 #include "foundation/rundir/paths.h"
+#include "foundation/rundir/requests/stop_request.h"
 
 #include <signal.h>
 #include <string.h>
@@ -15,6 +16,7 @@
  * old snapshot. */
 #define MISSES_TO_BELIEVE 2
 #define STEPS_SHARE       0.5 /* of the grace period; the rest is for the script's own snapshot */
+#define TOO_SLOW          "the last snapshot has not ended within the grace period"
 
 void cairn_shutdown_announce(const cairn_monitor_control *control, cairn_evidence *evidence)
 {
@@ -25,6 +27,8 @@ void cairn_shutdown_announce(const cairn_monitor_control *control, cairn_evidenc
     cairn_ranks_update(ranks, control->options->dir, CAIRN_RANKS_SUMMARY, cairn_monotonic());
     if (evidence->plan->program->kind == CAIRN_PROGRAM_UNMODIFIED) {
         plan = "stopping without a snapshot, since the program protects no state";
+    } else if (control->options->own_restart) {
+        plan = "stopping without a snapshot, since the run has --own-restart";
     } else if (ranks->joined == 0 && cairn_program_is_native(evidence->plan->program)) {
         plan = "stopping"; /* they may yet join, and be saved */
     } else if (ranks->joined == 0) {
@@ -90,7 +94,20 @@ static bool has_snapshot_failed(cairn_shutdown *shutdown, const cairn_evidence *
     }
     const uint64_t failures = misses - shutdown->earlier_misses;
 
-    return failures >= MISSES_TO_BELIEVE || (failures > 0 && now - shutdown->requested_at > shutdown->grace);
+    if (now - shutdown->requested_at <= shutdown->grace) {
+        return failures >= MISSES_TO_BELIEVE;
+    }
+    /* Saved processes can be told to go on, so `cairn stop` does not kill them for being late. */
+    return failures > 0 ||
+           (shutdown->by_command && !shutdown->is_saved && evidence->plan->options->kind.saves_processes);
+}
+
+/* Whether `cairn stop --force` has replaced the request. */
+static bool is_insisted_on(const char *dir)
+{
+    char by[128];
+
+    return !cairn_stop_must_save(dir) && cairn_stop_read(dir, by, sizeof by) != CAIRN_STOP_NONE;
 }
 
 static void act_on_failure(cairn_monitor_control *control, cairn_requests *requests, const char *cause, double now)
@@ -125,8 +142,11 @@ void cairn_shutdown_review(cairn_monitor_control *control, const cairn_evidence 
     if (shutdown->phase != CAIRN_SHUTDOWN_SENT) {
         return;
     }
+    if (shutdown->by_command && shutdown->on_failure == CAIRN_ON_FAILURE_ASK && is_insisted_on(control->options->dir)) {
+        shutdown->on_failure = CAIRN_ON_FAILURE_RETRY;
+    }
     if (shutdown->on_failure != CAIRN_ON_FAILURE_RETRY && has_snapshot_failed(shutdown, evidence, now)) {
-        act_on_failure(control, requests, progress->warning, now);
+        act_on_failure(control, requests, progress->warning[0] != '\0' ? progress->warning : TOO_SLOW, now);
     }
     if (requests->sent.stop_must_save && shutdown->on_failure == CAIRN_ON_FAILURE_RETRY) {
         (void)cairn_requests_send(requests, CAIRN_REQUEST_STOP);
@@ -144,7 +164,8 @@ void cairn_shutdown_terminate(cairn_shutdown *shutdown, const cairn_evidence *ev
     CAIRN_DEBUG(DEBUG_LAUNCH, "the ranks have nothing to save, and are terminated; %u have joined",
                 evidence->ranks.joined);
     shutdown->nothing_to_save = true;
-    if (plan->options->launcher->terminates_gently || plan->options->launcher->is_the_rank) {
+    if (plan->options->launcher->terminates_gently || plan->options->launcher->is_the_rank ||
+        plan->options->own_restart) {
         shutdown->phase = CAIRN_SHUTDOWN_FORCED;
         return;
     }

@@ -1,6 +1,6 @@
 /* Carries out a request to stop a launch (control.h). Ranks that can be saved stop by themselves
  * after a last snapshot. Others are terminated, and in the end the launch is killed.
- * After Ctrl-C, a last snapshot that fails leaves the job running. */
+ * After Ctrl-C or `cairn stop`, a last snapshot that fails leaves the job running. */
 #ifndef CAIRN_SUPERVISOR_MONITOR_SHUTDOWN_H
 #define CAIRN_SUPERVISOR_MONITOR_SHUTDOWN_H
 

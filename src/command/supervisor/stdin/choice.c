@@ -1,6 +1,7 @@
 #include "command/supervisor/stdin/choice.h"
 
 #include "command/start/facts.h"
+#include "command/supervisor/restart/own_restart.h"
 #include "command/supervisor/stdin/further.h"
 #include "command/supervisor/stdin/kinds.h"
 #include "command/supervisor/stdin/stream.h"
@@ -182,6 +183,9 @@ static cairn_status examine_for_checksum(cairn_job_input *input, const cairn_run
 
 static bool may_continue(const cairn_run_record *record, const cairn_run_options *options)
 {
+    if (cairn_own_restart_follows(options, record)) {
+        return false;
+    }
     return !options->start_over && !options->has_changed_mode &&
            cairn_identity_same_arguments(&(cairn_identity){.job = options->job}, record) &&
            (!record->finished || options->unless_done >= 0 || options->back_to > 0 || options->from != NULL);

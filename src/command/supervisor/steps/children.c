@@ -50,7 +50,7 @@ void cairn_steps_reaped(cairn_steps *steps, pid_t pid, int wait_status)
     cairn_standin_wake(s->life.number, steps->launcher, &s->standin, CAIRN_NEWS_OF_STEP);
     s->is_tied = cairn_tie_read(cairn_steps_path(path, steps, s->life.number)) != 0;
     const cairn_step_event event = {.kind = CAIRN_STEP_ON_CHILD_ENDED,
-                                    .is_tied = s->is_tied,
+                                    .is_tied = s->is_tied || steps->options->own_restart, /* it ends the script */
                                     .has_result = cairn_steps_has_file(steps, s->life.number, RUNDIR_STEP_RESULT),
                                     .signal = WIFSIGNALED(wait_status) ? WTERMSIG(wait_status) : 0,
                                     .exit_status = WIFEXITED(wait_status) ? WEXITSTATUS(wait_status) : 0,

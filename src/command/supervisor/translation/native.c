@@ -15,6 +15,7 @@
 #include "foundation/os/host.h"
 #include "foundation/os/notify.h"
 #include "foundation/rundir/config.h"
+#include "foundation/rundir/ending.h"
 #include "foundation/rundir/originals.h"
 #include "foundation/rundir/paths.h"
 #include "foundation/rundir/run_record.h"
@@ -318,7 +319,8 @@ static cairn_status become_native(const cairn_translation *t, const cairn_step_t
     if (t->caller.step != 0) {
         (void)snprintf(step, sizeof step, "step %u", t->caller.step);
     }
-    cairn_notify_to(t->caller.notices, CAIRN_WARNING, "%s is not saved: %s. It %s with its own launcher and MPI",
+    cairn_notify_to(t->caller.notices, CAIRN_WARNING,
+                    "%s is not saved: %s. It %s with its own launcher and MPI" CAIRN_OBSTACLE_ADVICE,
                     step[0] != '\0' ? step : "the run", t->native,
                     first->count > 0 ? "has been rolled back, and begins again" : "runs");
     return CAIRN_OK;

@@ -18,6 +18,7 @@
 #include <unistd.h>
 
 #define MAGIC      "cairn-stop 1 "
+#define SAVED      "stop-saved"
 #define LINE_BYTES 256
 
 static bool is_other_file(const char *path)
@@ -27,15 +28,14 @@ static bool is_other_file(const char *path)
     return cairn_file_read_start(path, line, sizeof line) > 0 && !cairn_starts_with(line, "cairn-stop ");
 }
 
-cairn_status cairn_stop_write(const char *dir, cairn_stop_kind kind, cairn_error *error)
+static cairn_status write_request(const char *dir, const char *kind, cairn_error *error)
 {
     char path[CAIRN_PATH_BYTES];
     char line[LINE_BYTES];
     char host[CAIRN_HOST_NAME_BYTES];
     char now[CAIRN_TIMESTAMP_BYTES];
-    const int length = snprintf(line, sizeof line, MAGIC "%s by process %ld on %s at %s\n",
-                                kind == CAIRN_STOP_YIELD ? "yield" : "stop", (long)getpid(), cairn_host_name(host),
-                                cairn_timestamp(now, time(NULL)));
+    const int length = snprintf(line, sizeof line, MAGIC "%s by process %ld on %s at %s\n", kind, (long)getpid(),
+                                cairn_host_name(host), cairn_timestamp(now, time(NULL)));
 
     (void)cairn_rundir_path(path, dir, RUNDIR_STOP, NULL);
     if (cairn_rundir_check_requester(dir, error) != CAIRN_OK) {
@@ -48,13 +48,32 @@ cairn_status cairn_stop_write(const char *dir, cairn_stop_kind kind, cairn_error
     cairn_status status = cairn_replace_file(path, line, (size_t)length, error);
 
     /* An empty file is a request too, and may still fit on a full disk. */
-    if (status == CAIRN_E_FULL && kind == CAIRN_STOP_FOR_GOOD && mknod(path, S_IFREG | CAIRN_FILE_MODE, 0) == 0) {
+    if (status == CAIRN_E_FULL && strcmp(kind, "yield") != 0 && mknod(path, S_IFREG | CAIRN_FILE_MODE, 0) == 0) {
         status = CAIRN_OK;
     }
     if (status == CAIRN_OK) {
         cairn_news_send(dir);
     }
     return status;
+}
+
+cairn_status cairn_stop_write(const char *dir, cairn_stop_kind kind, cairn_error *error)
+{
+    return write_request(dir, kind == CAIRN_STOP_YIELD ? "yield" : "stop", error);
+}
+
+cairn_status cairn_stop_write_saved(const char *dir, cairn_error *error)
+{
+    return write_request(dir, SAVED, error);
+}
+
+bool cairn_stop_must_save(const char *dir)
+{
+    char path[CAIRN_PATH_BYTES];
+    char line[LINE_BYTES];
+
+    (void)cairn_rundir_path(path, dir, RUNDIR_STOP, NULL);
+    return cairn_file_read_start(path, line, sizeof line) > 0 && cairn_starts_with(line, MAGIC SAVED " ");
 }
 
 cairn_stop_kind cairn_stop_read(const char *dir, char *by, size_t bytes)

@@ -24,6 +24,8 @@
  *   identity       tells a copy of the directory, also at the same path (undo/copied.c)
  *   target         of a step that has not run in this session: its snapshot (undo/target.c)
  *   places         the logical hosts of the last launch of a script or a step (undo/scratch.c)
+ *   unsaved        the snapshot since which the job cannot be saved (undo/unsaved.c)
+ *   unfinished-R   the files that the rank is still writing meanwhile
  *   force          made by the user: the next undo does not stop for anything
  *
  * The index is a second directory, whose name is the first one's with "-index". It gets an empty

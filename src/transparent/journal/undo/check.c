@@ -621,7 +621,7 @@ static cairn_status check(jn_undo *u)
         jn_debug_refused(u);
         return warn_if_locked_out(u) ? CAIRN_OK : jn_explain(u);
     }
-    if (check_revoked(u) != CAIRN_OK || jn_check_doubtful_disks(u) != CAIRN_OK) {
+    if (check_revoked(u) != CAIRN_OK || jn_check_doubtful_disks(u) != CAIRN_OK || jn_check_unsaved(u) != CAIRN_OK) {
         return CAIRN_E_MISMATCH;
     }
     /* New files on an absent host need no warning in two cases. A job script removes them when it

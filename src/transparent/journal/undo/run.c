@@ -344,7 +344,9 @@ cairn_status cairn_journal_undo(cairn_journal *journal, cairn_journal_position p
     }
     jn_disk_forget(&journal->disk);
     (void)pthread_mutex_unlock(&journal->syncing);
-    if (status != CAIRN_OK) {
+    if (status == CAIRN_OK) {
+        jn_forget_unsaved(journal);
+    } else {
         cairn_journal_unwatch(journal);
     }
     if (status != CAIRN_OK && u.status != CAIRN_OK) {

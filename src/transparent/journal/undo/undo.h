@@ -17,6 +17,7 @@
  *   copied.c     recognises a copy of the run, and what it shares with the original
  *   lingering.c  keeps or removes the files that earlier undos have left for their readers
  *   deleted.c    creates anew the open files that are gone
+ *   unsaved.c    refuses to take back what the job has finished while it could not be saved
  *   check.c      reads the journal, and makes a plan
  *   unclaimed.c  saves what may not be the job's
  *   apply.c      changes the files
@@ -188,6 +189,12 @@ bool jn_is_renewable_lock(const jn_plan *plan, const jn_node *node);
 /* These two follow jn_plan_apply. The second is only for an undo with `force`. */
 cairn_status jn_renew_locks(jn_undo *u);
 cairn_status jn_make_deleted(jn_undo *u);
+
+/* unsaved.c */
+/* Follows a jn_plan_check that has succeeded. */
+cairn_status jn_check_unsaved(const jn_undo *u);
+/* Each rank calls this when an undo is complete. */
+void jn_forget_unsaved(const cairn_journal *journal);
 
 /* check.c: touches none of the program's files. */
 cairn_status jn_check_undo(jn_undo *u);

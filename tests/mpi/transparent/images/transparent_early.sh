@@ -26,7 +26,7 @@ gcc "$room/watcher.c" -o "$room/watcher" || give_up "the program"
 echo "- an obstacle comes and goes"
 touch "$work/1"
 begin_transparent -n 2 --interval 1h -- "$room/watcher"
-await_text "$err" '^cairn: warning: rank 1 cannot be saved: .*netlink.* starts from the beginning$'
+await_text "$err" '^cairn: warning: rank 1 cannot be saved: .*netlink.* starts from the beginning.*--own-restart$'
 await "the warning" warns 'rank 1 cannot be saved: .*netlink'
 is_protected && fail "the JSON has no warning"
 "$cairn" status "$dir" | grep -Eq '^  a stop +may take its whole grace period' || fail "a quick stop is promised"

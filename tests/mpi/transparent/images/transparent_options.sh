@@ -15,7 +15,7 @@ refuses() {
 }
 
 echo "- options that cannot work are refused, with a reason"
-for option in --survive '--hang-timeout 5' '--kill 0@50%' '--mpi yes' '--resume-with x' --from-finished; do
+for option in --survive '--hang-timeout 5' '--kill 0@50%' '--mpi yes' --from-finished; do
     read -ra words <<<"$option"
     refuses "${words[0]}.* does not work with --transparent: [A-Za-z]" -n 2 "${words[@]}" -- "$program"
     run "${as_user[@]}" "$cairn" --dir "$dir" "${words[@]}" mpirun -n 2 "$program"

@@ -24,7 +24,7 @@ begin_transparent -n 2 --spares 1 --interval off -- "${steps[@]}" "all@1:connect
 reach 1 && take_snapshot
 reach 2 && kill -USR1 "$pid"
 await_text "$err" \
-    "^cairn: warning: rank [01] cannot be saved: .*127.0.0.1:$port.* without snapshots; .* resumes from snapshot 1$"
+    "^cairn: warning: rank [01] cannot be saved: .*127.0.0.1:$port.* without snapshots; .* resumes from snapshot 1\. "
 await "the end of the attempt" is_attempt_above 1
 kill -USR1 "$pid" && await "another attempt" is_attempt_above 2
 reach 3 && take_snapshot
@@ -38,7 +38,7 @@ afresh "a stop when nothing can be saved"
 begin_transparent -n 2 --interval off -- "${steps[@]}" "1@0:connect=$port"
 reach 2 && kill -TERM "$pid" && finish
 expect_code 85 "$what"
-expect_count "$err" '^cairn: warning: rank 1 cannot be saved: .* starts from the beginning$' 1
+expect_count "$err" '^cairn: warning: rank 1 cannot be saved: .* starts from the beginning.*--own-restart$' 1
 expect_text "$err" 'stopped without a snapshot' "$what"
 expect_no_text "$err" 'killed before' "$what"
 

@@ -44,7 +44,7 @@ what="a lone command with a GPU does not hear that its script is saved"
 fresh
 CUDA_VISIBLE_DEVICES=0 run_transparent --script -- true
 expect_code 0 "$what"
-expect_count "$err" "$asks .* so its work on the GPU is lost\. If it is part of a shell script" 1
+expect_count "$err" "$asks .* add --own-restart" 1
 
 what="a GPU that the launcher's option gives to the ranks"
 for option in "-x CUDA_VISIBLE_DEVICES=1" "-genv CUDA_VISIBLE_DEVICES 1"; do

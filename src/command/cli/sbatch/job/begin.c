@@ -202,6 +202,15 @@ static void add_ids(job *j)
     }
 }
 
+/* With --own-restart, Cairn cannot see what the program has saved. */
+static bool was_idle(const job *j, const char *progress)
+{
+    if (cairn_strings_find(&j->submission.options, "own-restart") == NULL) {
+        return contents_take_idleness(j->dir, j->state.progress, progress);
+    }
+    return !contents_take_effort(j->dir) && j->state.progress != NULL && !contents_awaits_job(j->dir);
+}
+
 /* The previous start was idle if it has saved no work, and too many of those in a row end the run.
  * A script that has requeued itself was not idle. A start whose nodes could not resume the run had
  * no chance, and leaves the count as it is. */
@@ -210,11 +219,10 @@ static void count_idle_start(job *j, bool begins_again)
     cairn_pack progress = {0};
 
     contents_progress(j->dir, &progress);
-    const bool is_idle =
-        contents_take_idleness(j->dir, j->state.progress, cairn_pack_string(&progress)) && !begins_again;
+    const bool is_idle = was_idle(j, cairn_pack_string(&progress));
 
     if (!job_follows_unfit_start(j)) {
-        j->state.idle_starts = is_idle ? j->state.idle_starts + 1 : 0;
+        j->state.idle_starts = is_idle && !begins_again ? j->state.idle_starts + 1 : 0;
     }
     FIELDS_SET(&j->state, progress, "%s", cairn_shell_text(&progress));
     free(progress.data);

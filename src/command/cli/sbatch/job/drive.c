@@ -155,7 +155,8 @@ static void name_obstacle(const job *j)
 
     if (j->state.idle_starts > 0 && j->course.exit_status == CAIRN_EXIT_GAVE_UP &&
         contents_find_obstacle(j->dir, obstacle, sizeof obstacle)) {
-        slurm_log(NULL, j->start.id, "%s. It has not ended within one allocation: resume with a longer time limit",
+        slurm_log(NULL, j->start.id,
+                  "%s. It has not ended within one allocation: resume with a longer time limit, or with --own-restart",
                   obstacle);
     }
 }

@@ -68,7 +68,10 @@ static void add_cairn(const script_call *call, cairn_strings *words)
     FIELDS_EACH(option, call->submission.options) {
         const cairn_usage_row *const row = run_find_option(option);
 
-        if (row != NULL && !run_is_one_time(row) && !cairn_starts_with(option, "base-")) {
+        /* The other job may have a program that cannot continue from its files. */
+        const bool is_for_this_job = cairn_starts_with(option, "base-") || strcmp(option, "own-restart") == 0;
+
+        if (row != NULL && !run_is_one_time(row) && !is_for_this_job) {
             cairn_strings_add(words, "--cairn-%s", option);
         }
     }
