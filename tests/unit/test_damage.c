@@ -325,7 +325,9 @@ static void no_permission(void)
 {
     char folder[PATH_ROOM];
 
+    cairn_modes_share(true); /* another user can read all the rest */
     begin();
+    cairn_modes_share(false);
     cairn_store_snapshot_path(folder, dir, 7);
     CU_ASSERT_EQUAL(chmod(part_path, 0), 0);
     CU_ASSERT_EQUAL(chmod(folder, 0555), 0);
