@@ -13,18 +13,18 @@ readme_form=yes
 export train=$room/train
 cat >"$train" <<'EOF'
 #!/bin/bash
-await() { until [ -L "$room/gate-$1" ]; do sleep 0.1; done; }
+pass() { until [ -L "$room/gate-$1" ]; do sleep 0.1; done; }
 exec 9<"$device"
 for word; do
     case $word in
     saves) date +%s%N >>epoch ;;
     edits) echo today >notes ;;
     logs) exec 8>>log && echo line >&8 ;;
-    closes) await close && exec 8>&- ;;
-    releases) await release && exec 9<&- ;;
+    closes) pass close && exec 8>&- ;;
+    releases) pass release && exec 9<&- ;;
     esac
 done
-await end
+pass end
 EOF
 chmod a+rx "$train"
 

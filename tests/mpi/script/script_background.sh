@@ -18,7 +18,7 @@ expect_state() {
 }
 
 stop_it() {
-    run "${as_user[@]}" "$cairn" stop "$dir"
+    run "${as_user[@]}" "$cairn" stop "$@" "$dir"
     expect_code 0 "$what: the stop"
     expect_state stopped
 }
@@ -155,7 +155,7 @@ take_snapshot
 printf x >"$room/status-wanted"
 finish
 expect_background 1
-stop_it
+stop_it --force
 printf xx >"$room/status-wanted"
 resume_it 2
 what="a script that has returned is repeated only on request"

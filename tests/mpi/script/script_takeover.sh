@@ -261,7 +261,8 @@ echo >"$work/go" && await "the copy" grep -qx mine "$dir"/transparent/*/output/r
 at_record 2 && kill_program 0
 open_gates && finish
 [ "$(grep -cx mine "$work/f") $(grep -c '^record 4' "$work/f")" = "1 500" ] || fail "$what: lines are lost"
-expect_text "$err" 'warning: another process' "$what"
+expect_code 88 "$what"
+expect_text "$err" 'NOT EXACT: .* another process' "$what"
 
 afresh "a file that another process prints to gets each line once"
 begin_line 'exec >f; gate 4 & $c sh -c "gate 1; gate 2; gate 3"; wait'
