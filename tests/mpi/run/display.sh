@@ -108,11 +108,11 @@ what="a long rollback"
 fresh
 head -c 8M /dev/urandom | "${as_user[@]}" tee "$work/table" >"$room/table"
 begin_transparent -n 1 --interval off -- sh -c 'echo ready; until [ -e go ]; do sleep 0.1; done
-    [ -e end ] || { : >table; echo emptied; }; until [ -e end ]; do sleep 0.1; done'
+    [ -e end ] || : >table; until [ -e end ]; do sleep 0.1; done'
 await_text "$out" ready
 take_snapshot
 touch "$work/go"
-await_text "$out" emptied
+await "the emptied file" test ! -s "$work/table"
 kill_job
 touch "$work/end"
 ration 4000000 '*/journal/segment-*'
