@@ -19,6 +19,8 @@ int cairn_cli_snapshot(int argc, char **argv);
 /* Within a job: asks for a snapshot of it, waits for up to `timeout` seconds, and prints nothing.
  * Returns true if that time has passed, or if a hold has prevented the snapshot. */
 bool cairn_cli_snapshot_is_put_off(double timeout);
+/* Asks for a snapshot of the run in `dir` and of its steps, waits for that, and prints nothing. */
+bool cairn_cli_snapshot_succeeds(const char *dir, double timeout);
 int cairn_cli_rehearse(int argc, char **argv);
 int cairn_cli_check(int argc, char **argv);
 int cairn_cli_report(int argc, char **argv);

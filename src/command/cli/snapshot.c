@@ -274,6 +274,12 @@ bool cairn_cli_snapshot_is_put_off(double timeout)
     return is_put_off;
 }
 
+bool cairn_cli_snapshot_succeeds(const char *dir, double timeout)
+{
+    is_quiet = true;
+    return take_snapshot(dir, timeout) == CAIRN_EXIT_OK;
+}
+
 int cairn_cli_snapshot(int argc, char **argv)
 {
     snapshot_settings settings = {.timeout = TIMEOUT_SECONDS};

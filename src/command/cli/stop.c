@@ -235,10 +235,14 @@ static void report_idle(const char *dir)
     cairn_run_record_free(record);
 }
 
-/* A run that is already stopping is only awaited. */
-static bool is_known_to_lose(const char *dir, char loss[static CAIRN_STOP_LOSS_BYTES])
+/* A run that is already stopping is only awaited. What is known may be outdated, as after space was
+ * freed on a full disk, and a snapshot then refutes it. */
+static bool is_known_to_lose(const char *dir, bool may_wait, char loss[static CAIRN_STOP_LOSS_BYTES])
 {
     if (is_requested(dir) || !cairn_stop_would_lose(dir, loss) || cairn_stop_awaits_hold(loss)) {
+        return false;
+    }
+    if (may_wait && cairn_cli_snapshot_succeeds(dir, default_timeout(dir))) {
         return false;
     }
     return cairn_rundir_is_held(dir, true, NULL);
@@ -247,11 +251,12 @@ static bool is_known_to_lose(const char *dir, char loss[static CAIRN_STOP_LOSS_B
 static int stop(const char *dir, const stop_settings *settings)
 {
     char loss[CAIRN_STOP_LOSS_BYTES];
+    const bool waits = islessgreater(settings->timeout, 0.0);
     const size_t declined = cairn_stop_count_declined(dir, loss);
     cairn_rundir_holder holder;
     cairn_error error;
 
-    if (!settings->force && is_known_to_lose(dir, loss)) {
+    if (!settings->force && is_known_to_lose(dir, waits, loss)) {
         return refuse(dir, loss);
     }
     if (request(dir, settings, &error) != CAIRN_OK) {
@@ -264,7 +269,7 @@ static int stop(const char *dir, const stop_settings *settings)
     if (holder.is_local && cairn_rundir_has(dir, RUNDIR_PAUSED)) {
         (void)kill(holder.pid, SIGCONT);
     }
-    if (islessgreater(settings->timeout, 0.0)) {
+    if (waits) {
         return await_end(dir, settings, declined);
     }
     printf("%s: stop requested (%s)\n", dir, holder.text);

@@ -149,7 +149,7 @@ await "the forced resume" has_computed 2
 what="a renamed DIR can still stop its run"
 mv "$dir" "$dir+"
 await_text "$err" "$lost"
-"${as_user[@]}" "$cairn" stop "$dir+" >/dev/null 2>&1
+"${as_user[@]}" "$cairn" stop --force "$dir+" >/dev/null 2>&1
 finish
 expect_code 73 "$what"
 expect_none_left "$what"
