@@ -109,9 +109,9 @@ in_step 1 kill_program 0
 await_step 1 2
 touch "$gates/go"
 finish
-expect_code 0 "a step"
+expect_code 88 "a step"
 expect_lines "$work/steps.txt" "a step" 0 1
-expect_text "$err" "warning: a step's output .*/exact-stdout$" "a step"
+expect_text "$err" "NOT EXACT: standard output of step 1 .*/exact-stdout$" "a step"
 
 expect_none_left "the end"
 report

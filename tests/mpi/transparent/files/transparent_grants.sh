@@ -56,7 +56,7 @@ reach 2 && echo neighbour >>"$work/log"
 kill_job
 truncate -s -4 "$work/rows"
 open_gates
-run "${as_user[@]}" "$cairn" resume "$dir"
+run "${as_user[@]}" "$cairn" resume --force "$dir"
 expect_code 0 "$what"
 expect_text "$err" 'output file rows has changed' "$what"
 [ "$(grep -cx 'done' "$work/log")" -eq 1 ] || fail "$what: the line is repeated"
