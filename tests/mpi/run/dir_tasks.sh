@@ -49,8 +49,11 @@ what="one task at a time"
 echo "- $what"
 fresh && task 1 && begin_and_stop "${in_task[@]}"
 SLURM_ARRAY_JOB_ID=5 expect_task 2 2/now
-SLURM_ARRAY_JOB_ID=5 THROTTLE=1 expect_task 3 1/earlier
-expect_text "$err" 'warning: the array runs one task at a time' "$what"
+task 3 && SLURM_ARRAY_JOB_ID=5 THROTTLE=1 run "${in_task[@]}" "${command[@]}"
+expect_code 2 "$what"
+expect_text "$err" 'the array runs one task at a time.* give --dir cairn-sh' "$what"
+SLURM_ARRAY_JOB_ID=5 THROTTLE=1 run "${in_task[@]}" run --dir cairn-sh "${command[@]:1}"
+expect_text "$out" '^1/earlier$' "$what: with --dir"
 
 what="a run from outside the array"
 echo "- $what"

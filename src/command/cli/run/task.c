@@ -88,8 +88,8 @@ static bool may_be_of_other(const char *dir)
     return may_be;
 }
 
-/* `--array=1-10%1` is a common way to continue one run through several time limits. */
-static bool continues_chain(const char *dir, const char *const *job)
+/* `--array=1-10%1` may be a sweep, or carry one run through several time limits. */
+static bool may_continue_chain(const char *dir, const char *const *job)
 {
     cairn_run_record *record = NULL;
     cairn_scheduler_job said;
@@ -101,28 +101,24 @@ static bool continues_chain(const char *dir, const char *const *job)
            cairn_scheduler_read_job(cairn_scheduler_this_start().id, &said) && said.is_serial;
 }
 
-bool run_choose_task_dir(char dir[CAIRN_PATH_BYTES], const char *const *job)
+run_task_dir run_choose_task_dir(char dir[CAIRN_PATH_BYTES], const char *const *job)
 {
     char own[CAIRN_PATH_BYTES];
     uint64_t task = 0;
 
     if (!cairn_scheduler_array_task(&task)) {
-        return false;
+        return RUN_TASK_DIR_USUAL;
     }
     (void)cairn_path_format(own, NULL, "%s-task-%" PRIu64, dir, task);
     if (access(own, F_OK) != 0 && !may_be_of_other(dir) && claim(dir, task)) {
-        return false;
+        return RUN_TASK_DIR_USUAL;
     }
-    if (access(own, F_OK) != 0 && continues_chain(dir, job)) {
-        fprintf(stderr,
-                "cairn: warning: the array runs one task at a time, so this one continues the run in %s. "
-                "If each task is a case of its own, give each a --dir\n",
-                dir);
-        return false;
+    if (access(own, F_OK) != 0 && may_continue_chain(dir, job)) {
+        return RUN_TASK_DIR_UNCLEAR;
     }
     (void)claim(own, task); /* the supervisor reports what is wrong with it */
     memcpy(dir, own, sizeof own);
-    return true;
+    return RUN_TASK_DIR_OWN;
 }
 
 bool run_find_task_dir(char dir[CAIRN_PATH_BYTES], const char *usual)
