@@ -177,13 +177,15 @@ temporary_files() {
     expect_text "$err" 'ranks [02] and [02] each have a file /tmp/same' "$what"
     start_script 'fern:1 reed:1 moss:1' "$script"
     reach_pause 3 && snapshot_on_hosts
-    expect_text "$err" "no longer see each other's changes" "$what"
+    expect_no_text "$err" 'NOT EXACT' "$what"
     on reed grep -qx 'of 0' /tmp/same || fail "$what: rank 1 lacks the file of rank 0"
     reach_pause 4 && fail_all
     : >"$room/home/go-4"
     start_script 'stone:2 moss:1' "$script"
     finish
-    expect_code 0 "$what"
+    expect_code 88 "$what"
+    expect_text "$err" 'NOT EXACT: the job has used /tmp/same, which is a temporary file' "$what"
+    expect_no_text "$err" 'NOT EXACT: .*/log' "$what"
     [ "$(cat "$work"/result.* | xargs)" = 'of 0 1 2 3 4 of 0 1 2 3 4 of 2 1 2 3 4' ] || fail "$what: wrong results"
 }
 

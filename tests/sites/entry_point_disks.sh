@@ -87,6 +87,8 @@ start_job 'chmod 700 /app && ln ~/early ~/link && echo more >>~/link' 'cat ~/ear
 expect_text "$err" 'warning: .*changes the mode of /app' "$what"
 run_to_end "${job[@]}"
 expect_table 'of the image more'
+expect_code 88 "$what"
+expect_text "$err" 'NOT EXACT: the job had removed or changed /app' "$what"
 
 afresh "the working directory is on no volume" 65534
 directory=/home/job run_to_end cairn true

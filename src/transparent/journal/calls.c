@@ -17,6 +17,7 @@
 #include "foundation/arch/lookups.h"
 #include "foundation/base/fail.h"
 #include "foundation/os/host/features.h"
+#include "transparent/journal/doubts.h"
 #include "transparent/journal/hidden.h"
 #include "transparent/journal/intercept/actions.h"
 #include "transparent/journal/intercept/caller.h"
@@ -757,6 +758,7 @@ static void decode_file_call(jn_request *request, cairn_arch_call call)
     const jn_operation operation =
         decode_operation(request, cairn_arch_common_attribute_call(cairn_arch_common_lookup(call)));
 
+    jn_check_doubts(request, &operation);
     if (jn_hide_files(request, &operation) || announce_if_harmless(request, &operation)) {
         return;
     }

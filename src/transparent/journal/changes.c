@@ -19,6 +19,7 @@
 #include "foundation/os/proc.h"
 #include "transparent/image/container/holder.h"
 #include "transparent/journal/copies.h"
+#include "transparent/journal/doubts.h"
 #include "transparent/journal/intercept/memory.h"
 
 #include <errno.h>
@@ -448,7 +449,11 @@ static bool find_written_file(jn_request *request, const char *link, jn_location
 {
     cairn_journal *journal = request->journal;
 
-    if (!jn_succeeds(request, jn_find_open_file(journal, link, location)) || !jn_rolls_back(journal, location)) {
+    if (!jn_succeeds(request, jn_find_open_file(journal, link, location))) {
+        return false;
+    }
+    if (!jn_rolls_back(journal, location)) {
+        jn_mark_if_log(journal, location->path);
         return false;
     }
     if (location->path != NULL && !is_stand_in(location->path)) {

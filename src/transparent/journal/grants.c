@@ -251,10 +251,10 @@ static void create_table(cairn_journal *journal)
     }
     raise_epoch(&journal->grants);
     /* An open for reading may pass if it needs no claim, as in a run without parts or a script
-     * without running steps (`is_alone`), and if nothing is hidden from it. Neither of these
-     * conditions can end before the segment does. */
-    table->admits_reads =
-        (journal->sharing == NULL || journal->sharing->is_alone) && !has_anything_ahead(&journal->ahead);
+     * without running steps (`is_alone`), and if nothing is hidden from it or in doubt. None of
+     * these conditions can end before the segment does. */
+    table->admits_reads = (journal->sharing == NULL || journal->sharing->is_alone) &&
+                          !has_anything_ahead(&journal->ahead) && journal->doubts.count == 0;
 }
 
 /* The answer has the three numbers in the name of the table's file, which the agent then maps. */

@@ -22,6 +22,7 @@
 #include "foundation/os/file.h"
 #include "foundation/os/host/descendants.h"
 #include "foundation/os/proc.h"
+#include "transparent/journal/doubts.h"
 #include "transparent/journal/hidden.h"
 #include "transparent/journal/intercept/host.h"
 #include "transparent/journal/state.h"
@@ -183,7 +184,8 @@ cairn_status cairn_journal_watch(cairn_journal *journal, cairn_error *error)
             journal->options.before_read != NULL || journal->sharing != NULL || journal->ahead.count > 0;
 
         journal->channel.reads = stops_reads ? JN_READS_OPENS : JN_READS_PASS;
-        if (jn_has_hidden(journal)) {
+        jn_load_doubts(journal);
+        if (jn_has_hidden(journal) || journal->doubts.count > 0) {
             journal->channel.reads = JN_READS_LOOKUPS;
         }
         journal->cannot_record.status = CAIRN_OK;
@@ -270,6 +272,7 @@ void cairn_journal_close(cairn_journal *journal)
     jn_free_named(&journal->long_paths);
     jn_mappers_close(&journal->mappers);
     jn_ahead_free(&journal->ahead);
+    free(journal->doubts.cells);
     jn_neighbours_close(&journal->neighbours);
     jn_sharing_close(journal);
     (void)pthread_mutex_destroy(&journal->syncing);

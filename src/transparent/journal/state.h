@@ -190,8 +190,10 @@ struct cairn_journal {
     jn_deleted *deleted; /* during a cut */
     size_t deleted_count, deleted_capacity;
 
-    jn_ahead ahead; /* what the last rollback has left in place, for this rank */
-    bool is_forced; /* that rollback had --force */
+    jn_ahead ahead;      /* what the last rollback has left in place, for this rank */
+    bool is_forced;      /* that rollback had --force */
+    jn_table doubts;     /* the paths that this rank must not rely on (doubts.h) */
+    uint64_t marked_log; /* 1 + the attempt after which the job has last written to its log by name */
     jn_neighbours neighbours;
 
     jn_temporary temporary;

@@ -31,7 +31,7 @@ stop_in() {
 
 # scratch_results PATTERN: of further lines in the log. The right results are in $work/plain.
 scratch_results() {
-    expect_end COMPLETED
+    expect_end "${2:-COMPLETED}"
     diff "$work/plain" "$work/result" || fail "$what: the results differ"
     ! grep -Ev "^phase|^cairn: resume:|resuming the unfinished run|$1" "$log" || fail "$what: the log has other lines"
     took "$what"
@@ -93,7 +93,7 @@ EOF
     scratch_job cairn,moss "$start_job" && stop_in 1
     per_node=2 scratch_job stone "cairn resume run" && stop_in 2
     scratch_job moss,stone "cairn resume run"
-    scratch_results 'have moved to|^[01]: '
+    scratch_results 'NOT EXACT: .*(has left the script|a resume could not give)|status is 88|^[01]: ' FAILED
 }
 
 beside scratch_on_other_hosts

@@ -126,6 +126,26 @@ expect_code 88 "$what"
 exact=$(sed -n 's/.*NOT EXACT: standard output .*the exact output is in //p' "$err")
 expect_exactly "$exact" 'drawn 2' 'at one' 'was 2'
 
+for is_saved in yes no; do
+    begin_case_with "the script has written to its log by name, and a snapshot has followed: $is_saved" <<'EOF'
+echo direct >>"$gates/../log"
+gate one
+EOF
+    touch "$room/log" && give "$room/log"
+    begin_logged
+    await_text "$room/log" 'at one'
+    [ "$is_saved" = no ] || ask snapshot || show=$room/answer fail "$what: no snapshot"
+    repeat_step 0 one "$room/log" 1
+    if [ "$is_saved" = yes ]; then
+        expect_exact_end
+        expect_exactly "$room/log" direct 'at one'
+    else
+        finish
+        expect_code 88 "$what"
+        expect_text "$err" "NOT EXACT: $room/log, the job's own log" "$what"
+    fi
+done
+
 for again in 1 2; do
     begin_case_with "the script has read a file of attempt 1, which its step writes again in attempt $again" <<'EOF'
 mpirun -n 1 bash -c 'mkdir meshes; echo same >meshes/a; readlink "$gates/attempt" >meshes/b; gate one' &

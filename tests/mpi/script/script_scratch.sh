@@ -94,7 +94,7 @@ echo unproven >"$scratch/outside" && echo "the job's" >"$scratch/of-4711/outside
 stop_job && clean && touch "$gates/1"
 [ "$(stat -c %a "$dir"/transparent/*/journal/scratch)" = 700 ] || fail "$what: others can read the copies"
 run_transparent "${command[@]}"
-expect_code 0 "$what"
+expect_code 88 "$what"
 expect_lines "$work/result" "$what" killed output output "the job's"
-expect_text "$err" "$scratch/outside was written by something other than this run, so it was not saved" "$what"
+expect_text "$err" "NOT EXACT: the job has used $scratch, which should have a temporary file" "$what"
 report

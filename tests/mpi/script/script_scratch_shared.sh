@@ -99,9 +99,7 @@ share() {
     begin_transparent "${command[@]}"
     reach 4 && save
     reach 5 && lose_job
-    unsaved=()
-    [ "$mode" != script ] || unsaved=("/directory .and 1 more. was written by something other than this run")
-    expect_warnings "${unsaved[@]}"
+    expect_warnings
     expect_lines "$common/log" "$what" 'first '{1,2} 'second 1' 'mine '{1..5}
     expect_lines "$common/new/log" "$what: a log whose last line was not written again" 'first 2' 'mine 2'
     [ "$(stat -c %a "$common")" = 750 ] || fail "$what: the mode of the common directory was reset"
@@ -114,6 +112,7 @@ share() {
     expect_code 88 "$what"
     expect_text "$err" 'NOT EXACT: .*/log on second is used by other jobs .* 5 lines' "$what"
     expect_text "$err" 'NOT EXACT: .*/open on second is used by' "$what"
+    expect_no_text "$err" 'a resume could not give' "$what: the job has not looked for the other jobs' files"
     expect_lines "$common/log" "$what: the log" 'first '{1..3} 'second 1' 'mine '{1..6}
     expect_lines "$common/open" "$what: the open log" 'first '{1,3} 'second 1' 'mine '{1..6}
     expect_text "$common/late" 'mine 6' "$what"

@@ -8,7 +8,8 @@
  *
  *   - The new host of rank 0 *needs* the file.
  *   - If rank 1 is now on another host, that one is *offered* the file, since rank 1 may have read
- *     it. An offered file yields to another job's file of that name.
+ *     it. An offered file yields to another job's file of that name. It does not follow later
+ *     changes, so it is in doubt (doubts.h).
  *   - Had both ranks written the file, the resume would refuse to separate them.
  *
  * The journal's file `hosts-GENERATION` has the host of each rank, as an array of uint64_t.
@@ -22,6 +23,7 @@
 #include "foundation/os/durable.h"
 #include "foundation/os/file.h"
 #include "foundation/os/path.h"
+#include "transparent/journal/doubts.h"
 #include "transparent/journal/state.h"
 
 #include <inttypes.h>
@@ -259,8 +261,8 @@ static void assign(const reading *r, copied *copies, size_t count)
     const bool is_offered = near == NULL && had_host(r, copies->origin);
     const bool may_be_doubled = !is_held && (copies->saved.flags & JN_ITEM_OMITTED) == 0;
 
-    if (is_offered) {
-        (void)cairn_path_format(temporary->catalog.parted, NULL, "%s", copies->saved.path);
+    if (is_offered && is_file) {
+        cairn_pack_bytes(&temporary->catalog.parted, copies->saved.path, strlen(copies->saved.path) + 1);
     }
     copies->is_needed = near != NULL;
     copies->is_chosen = near != NULL || (is_offered && may_be_doubled);
@@ -429,6 +431,7 @@ void jn_catalog_free(jn_catalog *catalog)
 {
     jn_items_free(&catalog->chosen);
     free(catalog->paths.cells);
+    free(catalog->parted.data);
     *catalog = (jn_catalog){0};
 }
 
@@ -457,18 +460,22 @@ cairn_status jn_catalog_check(cairn_journal *journal, const jn_plan *plan, bool 
 
 cairn_status jn_catalog_restore(cairn_journal *journal, bool force, cairn_error *error)
 {
-    const jn_catalog *catalog = &journal->temporary.catalog;
-    const cairn_status status = jn_restore(restoration_of(journal, force, error));
-    char text[600];
+    uint64_t *here = calloc(journal->options.ranks, sizeof *here);
+    size_t count = 0;
 
-    if (status == CAIRN_OK && catalog->parted[0] != '\0') {
-        (void)snprintf(text, sizeof text,
-                       "the ranks of one host are on several hosts now, and no longer see each other's changes to "
-                       "temporary files such as %.300s; if they exchange data that way, place them as before",
-                       catalog->parted);
-        journal->options.warn(journal->options.context, text);
+    if (here == NULL) {
+        return jn_scratch_no_memory(error);
     }
-    return status;
+    for (uint32_t rank = 0; rank < journal->options.ranks; rank++) {
+        if (journal->temporary.hosts[rank] == journal->disk.files.host) {
+            here[count++] = rank;
+        }
+    }
+    if (!force) {
+        jn_doubt_paths(journal, here, count, &journal->temporary.catalog.parted);
+    }
+    free(here);
+    return jn_restore(restoration_of(journal, force, error));
 }
 
 /* Tells the restore of the processes whether this host has the file as it was at the snapshot

@@ -4,10 +4,11 @@
  *
  * A resume in a new container may find the image's version of a saved file under its name. No fact
  * connects that file with the run, but replacing it loses nothing. This file recognises such nodes
- * by a change time that is older than the layer. It also warns of the changes to the image that a
- * resume does not repeat: removals, and the modes of directories. */
+ * by a change time that is older than the layer. It also marks the changes to the image that a
+ * resume does not repeat (doubts.h): removals, and the modes of directories. */
 #include "foundation/os/dir.h"
 #include "foundation/os/file.h"
+#include "transparent/journal/doubts.h"
 #include "transparent/journal/state.h"
 
 #include <fcntl.h>
@@ -84,9 +85,10 @@ static void warn(cairn_journal *journal, const char *change, const char *path)
     }
     (void)snprintf(text, sizeof text,
                    "the job %s %.300s, which is part of the container's image. A new container has the image's removed "
-                   "files and the modes of its directories again, so use a volume if the job relies on such a change",
+                   "files and the modes of its directories again, and the run is then not exact. Use a volume",
                    change, path);
     layer->has_warned = true;
+    jn_mark_image(journal, path);
     journal->options.warn(journal->options.context, text);
 }
 

@@ -22,6 +22,8 @@
 #include "foundation/base/text.h"
 #include "foundation/os/debug_log.h"
 #include "foundation/os/file.h"
+#include "transparent/journal/doubts.h"
+#include "transparent/journal/finding.h"
 #include "transparent/journal/state.h"
 
 #include <errno.h>
@@ -36,7 +38,7 @@ typedef struct restoring {
     /* Outside a job script, the undo rolls back all writers of these files, so a file that has
      * stayed on this host is right afterwards. A step may have rolled back on another host. */
     bool trusts_undo;
-    bool has_separated; /* a warning has said that a file has lost its hard links */
+    bool has_separated; /* a finding has said that a file has lost its hard links */
     jn_clearing clearing;
     jn_table twins;               /* by a linked file's key: its first name's index plus 1 */
     jn_table made;                /* the indexes of the directories that are made anew */
@@ -431,30 +433,20 @@ static bool is_lost(const restoring *r, const jn_scratch_item *item)
            ((item->flags & JN_ITEM_REWRITTEN) == 0 && !jn_is_made(r->journal, &present));
 }
 
-static void warn_of_lost(const restoring *r)
+/* Such a file may be another job's. It was this one's, as after scp, if the job looks for it. */
+static void doubt_lost(const restoring *r)
 {
-    const jn_scratch_item *first = NULL;
-    char host[CAIRN_HOST_NAME_BYTES];
-    char others[64] = "";
-    char text[800];
-    size_t count = 0;
+    cairn_pack paths = {0};
 
-    for (const jn_scratch_item *item = r->task.set->items; item < r->task.set->items + r->task.set->count; item++) {
-        if (is_lost(r, item) && count++ == 0) {
-            first = item;
+    for (size_t i = 0; !r->task.force && i < r->task.set->count; i++) {
+        const jn_scratch_item *item = &r->task.set->items[i];
+
+        if (is_lost(r, item)) {
+            cairn_pack_bytes(&paths, item->path, strlen(item->path) + 1);
         }
     }
-    if (count > 1) {
-        (void)snprintf(others, sizeof others, " (and %zu more)", count - 1);
-    }
-    if (first != NULL) {
-        (void)snprintf(text, sizeof text,
-                       "%.300s%s was written by something other than this run, so it was not saved, and %.40s lacks "
-                       "it. That does no harm if it is another job's. If scp or ssh wrote it for this one, results may "
-                       "be wrong",
-                       first->path, others, cairn_host_name(host));
-        r->journal->options.warn(r->journal->options.context, text);
-    }
+    jn_doubt_paths(r->journal, &r->journal->temporary.scratch.logical_host, 1, &paths);
+    free(paths.data);
 }
 
 /* Whether other jobs may append to the file too, as to a common log. */
@@ -579,16 +571,15 @@ static int keep_right_node(const restoring *r, const jn_scratch_item *item, cons
     return r->files->set_mode(r->files->context, item->path, item->mode & 07777);
 }
 
-static void warn_of_separation(restoring *r, const jn_scratch_item *item)
+static void record_separation(restoring *r, const jn_scratch_item *item)
 {
-    char text[600];
+    const cairn_inexact finding = jn_finding_of(&r->journal->options, item->path);
 
-    (void)snprintf(text, sizeof text,
-                   "%.300s is restored from its copy, which has no hard links outside the temporary directories. "
-                   "That matters only if the job writes to it under one name and reads it under another",
-                   item->path);
-    if (!r->has_separated) {
-        r->journal->options.warn(r->journal->options.context, text);
+    if (!r->has_separated && !r->task.force) {
+        cairn_inexact_record(&finding,
+                             "%s was restored from its copy, and has lost its hard links outside the temporary "
+                             "directories",
+                             item->path);
     }
     r->has_separated = true;
 }
@@ -628,7 +619,7 @@ static cairn_status create(restoring *r, const jn_scratch_item *item, const jn_s
     }
     debug(item, &present, found, "is restored from its copy");
     if (twin == NULL && jn_item_spans(r->journal, item)) {
-        warn_of_separation(r, item);
+        record_separation(r, item);
     }
     const int failure = make_way(r, item, found);
 
@@ -745,7 +736,7 @@ cairn_status jn_restore(jn_restoration task)
     CAIRN_ASSERT(!task.journal->temporary.is_dry);
     if (status == CAIRN_OK) {
         own_copies(&r);
-        warn_of_lost(&r);
+        doubt_lost(&r);
         clear(&r, task.parents);
         status = find_spanning(&r);
     }

@@ -51,11 +51,11 @@ typedef struct jn_unsynced_copies jn_unsynced_copies;
 /* What the lists of all ranks at one snapshot mean for this host (catalog.c). */
 typedef struct jn_catalog {
     bool is_read;
-    size_t count;                  /* of the items in all lists */
-    jn_scratch_items chosen;       /* what this host gets */
-    jn_table paths;                /* JN_LISTED and so on, by the digest of a path */
-    cairn_error conflict;          /* why the ranks cannot be placed as they are */
-    char parted[CAIRN_PATH_BYTES]; /* a file of a host whose ranks are on several now, or "" */
+    size_t count;            /* of the items in all lists */
+    jn_scratch_items chosen; /* what this host gets */
+    jn_table paths;          /* JN_LISTED and so on, by the digest of a path */
+    cairn_error conflict;    /* why the ranks cannot be placed as they are */
+    cairn_pack parted;       /* the files whose writers have left ranks of this host (doubts.h) */
 } jn_catalog;
 
 /* What the catalog knows about a path. */

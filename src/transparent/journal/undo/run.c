@@ -20,6 +20,7 @@
 #include "foundation/os/debug_log.h"
 #include "foundation/os/host/filesystem.h"
 #include "foundation/os/path.h"
+#include "transparent/journal/doubts.h"
 #include "transparent/journal/undo/undo.h"
 
 #include <errno.h>
@@ -61,6 +62,7 @@ static cairn_status begin_generation(jn_undo *u, uint64_t generation)
     if (status != CAIRN_OK) {
         return status;
     }
+    jn_review_marks(u->journal, u->sources.position.attempt, u->force);
     if (!jn_begin_segment(u->journal, generation, u->sources.position.attempt)) {
         return jn_log_failure(u, ENOMEM);
     }

@@ -23,6 +23,7 @@
 #include "foundation/rundir/steps/step.h"
 #include "foundation/rundir/sums.h"
 #include "foundation/scheduler/scheduler.h"
+#include "transparent/journal/finding.h"
 #include "transparent/journal/state.h"
 
 #include <errno.h>
@@ -127,7 +128,7 @@ static bool names_hosts(const cairn_step_request *request)
 
 /* A host's name that the script has stored keeps its meaning if that host is still present
  * (allocations.h). But the temporary files follow the position, so the two may part. */
-static void warn_of_names(const cairn_journal *journal)
+static void check_names(const cairn_journal *journal)
 {
     const jn_scratch *scratch = &journal->temporary.scratch;
     cairn_step_request request = {0};
@@ -141,7 +142,7 @@ static void warn_of_names(const cairn_journal *journal)
                        "step %" PRIu64 " selects hosts by name, and %s had another position in an earlier "
                        "allocation. Temporary files follow the position, so the step may find those of another host",
                        scratch->part, shifted);
-        journal->options.warn(journal->options.context, text);
+        jn_record_inexact(&journal->options, NULL, text);
     }
     cairn_step_request_free(&request);
     cairn_strings_free(&present);
@@ -317,7 +318,7 @@ cairn_status jn_scratch_locate(cairn_journal *journal, cairn_error *error)
         return status;
     }
     if (scratch->part != 0 && journal->options.rank == 0) {
-        warn_of_names(journal);
+        check_names(journal);
         jn_scratch_announce_outputs(journal);
     }
     scratch->session = session.id;

@@ -1,7 +1,8 @@
 /* Moves temporary files along with the ranks of a step that are on another logical host than in its
  * last launch, as after the loss of a host. The files that these ranks have written move with them.
  * Nothing shows which others they only read, so they get copies of all, except those that the
- * step's other ranks have written.
+ * step's other ranks have written. A host that lacks a file which its ranks used to see has it in
+ * doubt (doubts.h).
  *
  * Suppose that a rank has moved from logical host 3 to 2. The move has two halves:
  *
@@ -11,9 +12,11 @@
  *
  * So a kill leaves each file in at least one log, and both halves can be repeated. undo/scratch.c
  * calls them, after the two checks that can refuse a move before any file has moved. */
+#include "transparent/journal/doubts.h"
+#include "transparent/journal/finding.h"
 #include "transparent/journal/state.h"
 
-#include <stdio.h>
+#include <inttypes.h>
 
 /* Whether the item is that of a node which exists and is not another job's. It may be NULL. */
 static bool is_of_run(const jn_scratch_item *item)
@@ -124,11 +127,26 @@ cairn_status jn_scratch_check_arrival(cairn_journal *journal, uint64_t from, con
     return status;
 }
 
+/* Of `items`, the files whose writers in this step are now elsewhere than on that logical host. */
+static void doubt_absent(const cairn_journal *journal, const jn_scratch_items *items, uint64_t logical_host)
+{
+    cairn_pack paths = {0};
+
+    for (const jn_scratch_item *item = items->items; item < items->items + items->count; item++) {
+        const uint64_t writer = host_of_writer(journal, item);
+
+        if (writer != 0 && writer != logical_host) {
+            cairn_pack_bytes(&paths, item->path, strlen(item->path) + 1);
+        }
+    }
+    jn_doubt_paths(journal, &logical_host, 1, &paths);
+    free(paths.data);
+}
+
 cairn_status jn_scratch_take_over(cairn_journal *journal, uint64_t from, bool force, cairn_error *error)
 {
     jn_scratch *scratch = &journal->temporary.scratch;
-    char host[CAIRN_HOST_NAME_BYTES];
-    char text[600];
+    jn_scratch_items theirs = {0};
     jn_scratch_items chosen = {0};
     jn_scratch_log log;
 
@@ -138,13 +156,13 @@ cairn_status jn_scratch_take_over(cairn_journal *journal, uint64_t from, bool fo
     if (status == CAIRN_OK) {
         status = jn_scratch_supply(&log, &chosen, force, error);
     }
+    if (status == CAIRN_OK && !force && (status = jn_log_read(&log, false, &theirs, error)) == CAIRN_OK) {
+        doubt_absent(journal, &theirs, scratch->logical_host);
+        doubt_absent(journal, &theirs, from);
+    }
+    jn_items_free(&theirs);
     jn_log_close(&log);
     if (status == CAIRN_OK && chosen.count > 0) {
-        (void)snprintf(text, sizeof text,
-                       "ranks of this step have moved to %s, with temporary files such as %.300s; the script and "
-                       "later steps find what these ranks write only on that host",
-                       cairn_host_name(host), chosen.items[chosen.count - 1].path);
-        journal->options.warn(journal->options.context, text);
         status = jn_log_open(&log, journal, scratch->logical_host, error);
         if (status == CAIRN_OK) {
             status = jn_scratch_record(&log, &chosen, error);
@@ -203,6 +221,13 @@ cairn_status jn_scratch_hand_over(cairn_journal *journal, uint64_t from, cairn_e
     jn_scratch_log log;
     cairn_status status = find_departures(&log, journal, from, &gone, error);
 
+    /* The script is running already, and reads no new doubts. */
+    if (status == CAIRN_OK && from == JN_SCRIPT_HOST && gone.count > 0 && !journal->is_forced) {
+        const cairn_inexact finding = jn_finding_of(&journal->options, gone.items[0].path);
+
+        cairn_inexact_record(&finding, "%s has left the script's host with the rank of step %" PRIu64 " that wrote it",
+                             gone.items[0].path, scratch->part);
+    }
     /* The files are on this host's disks, and supplying their removals takes them away. */
     if (status == CAIRN_OK && from == scratch->logical_host) {
         status = jn_scratch_supply(&log, &gone, false, error);
