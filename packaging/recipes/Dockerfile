@@ -10,5 +10,6 @@ ENV PATH=/opt/cairn/bin:$PATH
 # The snapshots are kept in the working directory, so it must be a volume.
 WORKDIR /work
 # In this form no shell is in between, and Cairn gets the SIGTERM.
-ENTRYPOINT ["cairn"]
+# Each container's log gets only the new lines, so write results to a volume.
+ENTRYPOINT ["cairn", "--new-lines"]
 CMD ["python3", "/app/model.py"]

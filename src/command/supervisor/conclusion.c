@@ -155,6 +155,9 @@ static int finish(supervisor *s, const cairn_evidence *evidence, const cairn_ver
                                 : "it cannot be extended");
     }
     cairn_connections_warn_at_end(&s->run);
+    if (!s->options.kind.is_step) {
+        cairn_summary_excuse(&s->console, s->options.dir);
+    }
     const cairn_journal_cost journal = cairn_price_of_journal(&s->run);
     const bool is_finished = !s->options.kind.is_step && cairn_run_finish(&s->run);
 

@@ -66,6 +66,7 @@ typedef struct cairn_run_options {
     /* What to do about an earlier run in DIR. */
     bool start_over, other_input, from_finished, obey_stop;
     bool ignore_cpu_features;
+    bool new_lines;      /* output/pipe.h */
     bool force;          /* resume although files have changed or are missing (restart/force.h) */
     bool pause_clock;    /* the time of day leaves out the wait before a resume (restart/clock.h) */
     bool is_resume;      /* the command is `cairn resume` */

@@ -566,10 +566,13 @@ static cairn_status open_stream(cairn_job_output *o, unsigned i, const char *dir
                                        .label = options->streams.label[i],
                                        .is_of_script = options->kind.is_script,
                                        .is_forced = options->force && !options->kind.is_step,
-                                       .is_resume = options->is_resume,
+                                       .wish = options->is_resume ? CAIRN_PIPE_NEW_LINES : CAIRN_PIPE_ALL_LINES,
                                        .only_grows = options->kind.is_step && pattern == NULL,
                                        .may_be_data = i == 0 && !have_one_destination(&options->streams, o->console),
                                        .step = options->kind.is_step ? options->dir : NULL};
+    if (options->new_lines) {
+        slot->setup.wish = CAIRN_PIPE_LOG;
+    }
     if (slot->setup.only_grows) {
         read_request(slot, options->dir, i);
     }

@@ -5,6 +5,7 @@
 #include "command/supervisor/display/price.h"
 #include "command/supervisor/launcher/preload.h"
 #include "command/supervisor/monitor/launch_events.h"
+#include "command/supervisor/output/disturbed.h"
 #include "command/supervisor/output/file.h"
 #include "foundation/base/duration.h"
 #include "foundation/base/parse.h"
@@ -142,6 +143,20 @@ static size_t print_findings(cairn_console *console, const char *dir, bool is_do
 void cairn_summary_findings(cairn_console *console, const char *dir)
 {
     (void)print_findings(console, dir, false);
+}
+
+static void warn_of_finding(void *console, const cairn_inexact_entry *entry)
+{
+    cairn_console_print(console, CAIRN_WARNING, "%s", entry->text);
+}
+
+void cairn_summary_excuse(cairn_console *console, const char *dir)
+{
+    if ((console->has_shown_finding || cairn_inexact_exists(dir)) && !cairn_run_was_disturbed(console)) {
+        (void)cairn_inexact_list(dir, true, warn_of_finding, console);
+        cairn_inexact_clear(dir);
+        console->has_shown_finding = false;
+    }
 }
 
 int cairn_summary_judge(cairn_console *console, const char *dir)

@@ -20,6 +20,8 @@ cairn_run_event cairn_summary_failure(const cairn_evidence *evidence, const char
 int cairn_summary_judge(cairn_console *console, const char *dir);
 /* For any other end: prints what is known so far to make the result inexact. */
 void cairn_summary_findings(cairn_console *console, const char *dir);
+/* When the job is done: turns its findings into warnings if it has had no failure and no stop. */
+void cairn_summary_excuse(cairn_console *console, const char *dir);
 /* `exit_status` is that of cairn_summary_judge. */
 void cairn_summary_done(const cairn_run *run, const cairn_evidence *evidence, double seconds, uint32_t restarts,
                         cairn_journal_cost journal, int exit_status);

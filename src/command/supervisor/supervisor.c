@@ -339,6 +339,7 @@ static int choose_run(supervisor *s)
     status = s->is_forced ? cairn_force_begin(options->dir, &error) : status;
     status =
         status == CAIRN_OK ? cairn_run_resume_or_begin(&s->run, &identity, s->lock.previous_holder, &error) : status;
+    s->console.has_earlier_finding = !options->kind.is_step && cairn_inexact_exists(options->dir);
     if (status == CAIRN_OK && s->run.record->finished) {
         s->is_judged = true;
         return options->kind.is_step ? CAIRN_EXIT_OK : cairn_summary_judge(&s->console, options->dir);

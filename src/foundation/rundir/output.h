@@ -119,6 +119,7 @@ enum {
     CAIRN_READER_IS_DATA = 16,        /* they were binary data */
     CAIRN_READER_IS_VOID = 32,        /* nothing more is shown until the rank has rolled back */
     CAIRN_READER_IS_MIXED = 64,       /* lines of other processes are among those shown, so none is replaced */
+    CAIRN_READER_IS_WRITING = 128,    /* a pipe may have got more than is shown */
     CAIRN_READER_DIFFERS = CAIRN_READER_DIFFERS_IN_FILE | CAIRN_READER_DIFFERS_IN_PIPE
 };
 

@@ -56,6 +56,18 @@ cmp "$room/numbers" "$work/results" || fail "$what: the results differ"
 expect_count "$err" 'warning: the run is not saved: .*MPI_Comm_spawn' 1
 expect_count "$err" warning 2 # the other is that of the stop
 
+begin_case "a rollback without a failure gives a warning, and not status 88"
+write_job <<'EOF'
+mpirun -n 1 sh -c 'date +%N; until [ -L open ]; do sleep 0.05; done; "$room/aprun" true' | cat
+EOF
+begin_transparent -- "$job"
+await_text "$out" '^[0-9]+$'
+ln -s open "$work/open"
+finish
+expect_code 0 "$what"
+expect_text "$err" 'warning: standard output of step 1 has lines that came out differently' "$what"
+expect_no_text "$err" 'NOT EXACT' "$what"
+
 begin_case "refusals name the way out"
 run_transparent --no-native -n 2 -- "$room/spawn" whole
 expect_code 3 "$what"

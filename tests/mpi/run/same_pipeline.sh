@@ -5,7 +5,7 @@
 in_memory=yes
 # shellcheck source=tests/mpi/run/runs.bash
 . "$(dirname "$0")/runs.bash"
-doubt='warning: .*cannot tell whether its reader has kept the earlier ones; all lines are in .*/rank-000000$'
+doubt='warning: .*cannot tell whether its reader has kept the earlier ones. If it has, add --new-lines'
 
 # new_run WHAT: ./count prints "line N" once the file N exists, and ends when `end` does. These files
 # lie where no rollback changes them. The lines use $job for the command.
@@ -46,12 +46,12 @@ leg() {
     finish
 }
 
-# last_leg LINE: it prints one more line, and ends.
+# last_leg LINE [STATUS]: it prints one more line, and ends.
 last_leg() {
     touch "$room/state/$((printed += 1))" "$room/state/end"
     begin_line "$1"
     finish
-    expect_code 0 "$what: $1"
+    expect_code "${2:-0}" "$what: $1"
 }
 
 # expect_numbered_lines FILE [FIRST]: it has each line from that one on once, apart from Cairn's
@@ -170,7 +170,7 @@ sys.stdout.write(ours.makefile().read())
 sys.exit(command.wait())
 END
 
-new_run "where it cannot be told, only the new lines come, with a warning at the start and at the end"
+new_run "where it cannot be told, only the new lines come, and the run is not exact"
 leg 'cairn $job | gzip >out.gz'
 leg "python3 $room/sockets.py pair cairn \$job >all"
 expect_quiet all
@@ -190,18 +190,44 @@ if "${as_user[@]}" unshare --map-root-user --mount mount -t tmpfs tmpfs /run 2>/
 else
     left_out "no user namespace: the socket of systemd's journal"
 fi
-last_leg 'cairn $job | gzip >>out.gz'
+last_leg 'cairn $job | gzip >>out.gz' 88
 [ "$(gzip -dc "$work/out.gz")" = "line 1"$'\n'"line $printed" ] || fail "$what: out.gz has got earlier lines"
-expect_count "$err" "$doubt" 2
-cp "$(sed -n 's/.*all lines are in //p' "$err" | tail -n 1)" "$work/named"
+cp "$(sed -n 's/.*NOT EXACT: .* only the new lines .*the exact output is in //p' "$err")" "$work/named"
 expect_numbered_lines named
+
+new_run "--new-lines says that the reader has kept the earlier ones"
+leg 'cairn --new-lines $job | gzip >>out.gz'
+last_leg 'cairn --new-lines $job | gzip >>out.gz'
+expect_quiet out.gz
+
+new_run "the reader of another descriptor gets all bytes again, so it must not have kept them"
+sed -i 's/echo "line $n"/& | tee \/dev\/fd\/3/' "$work/count"
+leg 'cairn $job 3> >(cat >all)'
+leg 'cairn $job 3> >(cat >all)'
+expect_no_text "$err" warning "$what"
+last_leg 'cairn $job 3> >(cat >>all)' 88
+expect_text "$err" 'NOT EXACT: descriptor 3 has got its first 14 bytes again' "$what"
+
+for host in "$HOSTNAME" lost; do
+    new_run "Cairn was killed on the host $host, so its record of the pipe is whole only if that is this one"
+    begin_line 'cairn $job | tee -a log'
+    print_next
+    await_text "$work/log" 'line 1'
+    "${as_user[@]}" cairn snapshot >"$room/said" 2>&1 || show=$room/said give_up "$what: cairn snapshot"
+    kill -KILL "$(sed -n 's/.*"process \([0-9]*\) on .*/\1/p' "$work/cairn-count/log/events.jsonl")"
+    finish
+    sed -i "s/\(\"process [0-9]* on \)[^\"]*/\1$host/" "$work/cairn-count/log/events.jsonl"
+    give "$work/cairn-count/log/events.jsonl"
+    last_leg 'cairn $job | tee -a log' "$([ "$host" = lost ] && echo 88)"
+    expect_numbered_lines log
+done
 
 new_run "the lines of an earlier run are not taken for this one's"
 echo 'line 1' >"$work/log" && give "$work/log"
 leg 'cairn $job | cat'
 expect_text "$work/cairn-count/log/mpirun.log" 'To resume: repeat the whole line' "$what"
-last_leg 'cairn $job | cat >>log'
-expect_count "$err" "$doubt" 2
+last_leg 'cairn $job | cat >>log' 88
+expect_count "$err" "$doubt" 1
 
 new_run "a reader that leaves a resumed run does not end it"
 leg 'cairn $job | cat'

@@ -54,6 +54,9 @@ static const cairn_usage_row rows[] = {
          "the program continues from its own restart files: take no snapshots and roll no file back, but start the "
          "whole command again after a failure, a stop or a requeue. It may also be given first at a resume"),
     FLAG("other-input", other_input, "resume an unfinished run even if its standard input has changed"),
+    FLAG("new-lines", new_lines,
+         "the reader of the output pipe keeps the lines of earlier starts, as the log of a container does, so give it "
+         "only the new ones. If Cairn itself is killed, the last of them may come twice"),
     FLAG("force", force,
          "resume although something else has changed or removed files of the job. Each such file gets a warning, and "
          "the results may be wrong. Also roll back the files that the job has finished while it could not be saved"),

@@ -63,6 +63,7 @@ static cairn_status follow_end(cairn_monitor_control *control, const cairn_launc
     if (exit_status == CAIRN_EXIT_OK) {
         cairn_output_record_differences(plan->output);
         cairn_inexact_review(plan->options->dir);
+        cairn_summary_excuse(control->console, plan->options->dir);
         exit_status = cairn_summary_judge(control->console, plan->options->dir);
     }
     let_command_return(control, exit_status);

@@ -523,6 +523,31 @@ cairn_status cairn_destination_capacity(cairn_destination *d, size_t *bytes, cai
     return status;
 }
 
+static void record_reader(cairn_destination *d, uint32_t rank, cairn_output_reader reader)
+{
+    const cairn_output_stored_reader stored = cairn_output_store_reader(&reader);
+
+    (void)write_shown(d, &stored, sizeof stored, rank * sizeof stored);
+}
+
+/* The first record tells the next supervisor if this one is killed before the second. */
+static bool write_to_pipe(cairn_destination *d, uint32_t rank, cairn_output_position from)
+{
+    cairn_output_reader before = d->readers[rank];
+
+    before.read = before.shown = from;
+    if (!d->is_terminal) {
+        cairn_output_reader writing = before;
+
+        writing.flags |= CAIRN_READER_IS_WRITING;
+        record_reader(d, rank, writing);
+    }
+    const bool is_written = write_text(d);
+
+    record_reader(d, rank, is_written ? d->readers[rank] : before);
+    return is_written;
+}
+
 cairn_status cairn_destination_add(cairn_destination *d, uint32_t rank, cairn_output_position from, size_t start,
                                    cairn_error *error)
 {
@@ -533,15 +558,11 @@ cairn_status cairn_destination_add(cairn_destination *d, uint32_t rank, cairn_ou
         d->direct_offset = locate(d, from.bytes).offset;
     }
     if (!d->is_file && piece != NULL && cairn_pack_ok(&d->text)) {
-        const cairn_output_stored_reader stored = cairn_output_store_reader(&d->readers[rank]);
         const bool is_stored = piece->text.bytes > d->text.bytes && d->pieces.count > 0;
 
         tell_console(d);
-        const bool is_written = write_text(d);
+        const bool is_written = write_to_pipe(d, rank, from);
 
-        if (is_written) {
-            (void)write_shown(d, &stored, sizeof stored, rank * sizeof stored);
-        }
         if (is_written && !is_stored) {
             cairn_piece_list_put(&d->pieces, d->pieces.count, piece, 1);
         }

@@ -3,7 +3,7 @@
  * A regular file gets its output in batches (batch.h). A thread writes and syncs them, so that the
  * supervision never waits for a disk. A pipe or a terminal cannot tell what has arrived:
  * RUNDIR_SHOWN is updated after each write, and a supervisor that is killed in between repeats that
- * write. */
+ * write, which makes the run inexact. */
 #ifndef CAIRN_SUPERVISOR_OUTPUT_DESTINATION_H
 #define CAIRN_SUPERVISOR_OUTPUT_DESTINATION_H
 

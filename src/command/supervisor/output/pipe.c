@@ -1,6 +1,7 @@
 #include "command/supervisor/output/pipe.h"
 
 #include "command/supervisor/output/consumers.h"
+#include "command/supervisor/output/disturbed.h"
 #include "command/supervisor/output/rewind.h"
 #include "foundation/os/debug_log.h"
 #include "foundation/os/file.h"
@@ -74,10 +75,22 @@ static earlier_lines look_for_earlier_lines(cairn_destination *d)
     return found.has_lines ? ARE_THERE : ARE_MISSING;
 }
 
-cairn_status cairn_pipe_begin(cairn_destination *d, bool is_resume, cairn_error *error)
+/* RUNDIR_SHOWN follows each write to a pipe, and is synced only at the end. */
+static bool may_repeat_last_lines(cairn_destination *d)
+{
+    const bool was_writing = (cairn_destination_flags(d) & CAIRN_READER_IS_WRITING) != 0;
+
+    for (uint32_t rank = 0; rank < d->count; rank++) {
+        d->readers[rank].flags &= ~(uint64_t)CAIRN_READER_IS_WRITING;
+    }
+    return was_writing || cairn_run_has_lost_supervisor_host(d->console);
+}
+
+cairn_status cairn_pipe_begin(cairn_destination *d, cairn_pipe_wish wish, cairn_error *error)
 {
     char path[CAIRN_PATH_BYTES];
     cairn_output_file_record record;
+    const bool may_repeat = may_repeat_last_lines(d) && wish != CAIRN_PIPE_LOG && !d->is_forced;
 
     if (!cairn_output_fd_is_pipe(d->fd) && !isatty(d->fd)) {
         return cairn_destination_complete_batch(d, error);
@@ -90,10 +103,13 @@ cairn_status cairn_pipe_begin(cairn_destination *d, bool is_resume, cairn_error 
     const bool has_earlier =
         !cairn_destination_is_unused(d) && (cairn_destination_flags(d) & CAIRN_READER_RESTARTS) == 0;
     const earlier_lines lines =
-        is_resume || !has_earlier || pipe == record.pipe ? ARE_THERE : look_for_earlier_lines(d);
+        wish != CAIRN_PIPE_ALL_LINES || !has_earlier || pipe == record.pipe ? ARE_THERE : look_for_earlier_lines(d);
     const cairn_status status =
         lines == ARE_MISSING ? cairn_rewind_pipe(d, error) : cairn_destination_complete_batch(d, error);
 
+    if (status == CAIRN_OK && may_repeat && has_earlier && record.pipe != 0 && lines == ARE_THERE && !isatty(d->fd)) {
+        cairn_destination_record_inexact(d, "may have lines twice that it got just before Cairn itself was killed");
+    }
     d->may_lack_earlier = lines == ARE_IN_DOUBT;
     d->repeats_earlier = lines == ARE_MISSING;
     if (status == CAIRN_OK) {

@@ -3,14 +3,19 @@
  * a command appends to a file that has them, as `tee -a` does.
  *
  * Where that cannot be told, as when the reader is outside a container, the pipe gets only the new
- * lines, and the user is warned. Another terminal than before is such a case. `cairn resume` always
- * prints only the new lines. */
+ * lines, and the run is not exact. Another terminal than before gets the new lines and a note. */
 #ifndef CAIRN_SUPERVISOR_OUTPUT_PIPE_H
 #define CAIRN_SUPERVISOR_OUTPUT_PIPE_H
 
 #include "command/supervisor/output/destination.h"
 
+typedef enum cairn_pipe_wish {
+    CAIRN_PIPE_ALL_LINES, /* of a repeated command line, whose reader must end up with each line once */
+    CAIRN_PIPE_NEW_LINES, /* of `cairn resume` */
+    CAIRN_PIPE_LOG        /* of --new-lines, which also accepts that a crash repeats the last ones */
+} cairn_pipe_wish;
+
 /* Takes the place of cairn_rewind_begin for a destination that is no regular file. */
-cairn_status cairn_pipe_begin(cairn_destination *d, bool is_resume, cairn_error *error);
+cairn_status cairn_pipe_begin(cairn_destination *d, cairn_pipe_wish wish, cairn_error *error);
 
 #endif

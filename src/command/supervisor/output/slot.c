@@ -1,7 +1,6 @@
 #include "command/supervisor/output/slot.h"
 
 #include "command/supervisor/display/bar.h"
-#include "command/supervisor/output/disturbed.h"
 #include "command/supervisor/output/exact.h"
 #include "command/supervisor/output/offer.h"
 #include "foundation/base/fail.h"
@@ -17,6 +16,7 @@
 #include <unistd.h>
 
 #define DIFFERS       "has lines that came out differently after a rollback"
+#define UNSEEN_READER "and Cairn cannot tell whether its reader has kept the earlier ones"
 #define NOT_CONTINUED "%s, where %s went before, is not continued"
 
 /* ---------------------------------------------------------------- the exact output */
@@ -45,9 +45,9 @@ static void warn_of_earlier_lines(const cairn_output_slot *slot)
         }
     } else if (d->may_lack_earlier) {
         cairn_console_print(slot->setup.console, CAIRN_WARNING,
-                            "the pipe of %s gets only the new lines, and Cairn cannot tell whether its reader has kept "
-                            "the earlier ones; all lines are in %s",
-                            slot->setup.name, name_ranks(slot, path));
+                            "the pipe of %s gets only the new lines, " UNSEEN_READER ". If it has, add --new-lines, "
+                            "or the run is not exact",
+                            slot->setup.name);
     }
 }
 
@@ -111,8 +111,11 @@ void cairn_output_slot_record_difference(const cairn_output_slot *slot)
 {
     const cairn_destination *const d = cairn_stream_destination(slot->stream);
 
-    if (differs(d) && cairn_run_was_disturbed(d->console)) {
+    if (differs(d)) {
         cairn_destination_record_inexact(d, DIFFERS);
+    }
+    if (d->may_lack_earlier && !isatty(d->fd) && !d->is_forced) {
+        cairn_destination_record_inexact(d, "has got only the new lines after a resume, " UNSEEN_READER);
     }
 }
 
@@ -127,14 +130,17 @@ cairn_status cairn_output_slot_report(cairn_output_slot *slot, bool has_failed, 
         }
         return CAIRN_OK;
     }
-    warn_of_earlier_lines(slot);
+    if (isatty(d->fd)) {
+        warn_of_earlier_lines(slot);
+    }
     /* After a failure, a resume into a file may yet make it exact. */
-    if (differs(d) && (has_failed || !cairn_run_was_disturbed(d->console))) {
+    if (!has_failed) {
+        cairn_output_slot_record_difference(slot);
+    }
+    if (differs(d) && has_failed) {
         cairn_console_print(slot->setup.console, CAIRN_WARNING, "%s " DIFFERS "; the exact output is in %s",
                             slot->setup.name, name_ranks(slot, path));
-    } else if (differs(d)) {
-        cairn_destination_record_inexact(d, DIFFERS);
-    } else if (has_lost_text(d)) {
+    } else if (!differs(d) && has_lost_text(d)) {
         if (cairn_destination_lacks_copy(d) && !d->is_forced) {
             return cairn_fail(error, CAIRN_E_MISMATCH,
                               "%s is not exact, and its copy was dropped when the disk was nearly full: something "

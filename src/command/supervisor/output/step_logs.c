@@ -6,7 +6,6 @@
  * has its log corrected again, or else reported. */
 #include "command/supervisor/output/step_logs.h"
 
-#include "command/supervisor/output/disturbed.h"
 #include "foundation/base/array.h"
 #include "foundation/os/durable.h"
 #include "foundation/os/file.h"
@@ -194,7 +193,7 @@ static void report(const cairn_step_logs *logs, cairn_console *console, uint64_t
     (void)snprintf(clause, sizeof clause,
                    "standard %s of step %" PRIu64 " has lines that came out differently after a rollback",
                    is_errors ? "error" : "output", step);
-    if (has_failed || !cairn_run_was_disturbed(console)) {
+    if (has_failed) {
         cairn_console_print(console, CAIRN_WARNING, "%s; the exact output is in %s", clause, exact);
     } else {
         cairn_inexact_record(&finding, "%s", clause);

@@ -3,7 +3,6 @@
 #include "command/supervisor/output/amend.h"
 #include "command/supervisor/output/offer.h"
 #include "command/supervisor/output/pattern.h"
-#include "command/supervisor/output/pipe.h"
 #include "command/supervisor/output/rewind.h"
 #include "command/supervisor/output/takeover.h"
 #include "foundation/base/fail.h"
@@ -580,7 +579,7 @@ cairn_status cairn_stream_open(cairn_stream **out, const cairn_stream_setup *set
     }
     if (status == CAIRN_OK) {
         status = s->destination.is_file ? cairn_rewind_begin(&s->destination, setup->is_optional, error)
-                                        : cairn_pipe_begin(&s->destination, setup->is_resume, error);
+                                        : cairn_pipe_begin(&s->destination, setup->wish, error);
     }
     if (status != CAIRN_OK) {
         cairn_stream_close(s);

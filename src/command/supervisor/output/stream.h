@@ -4,7 +4,7 @@
 #ifndef CAIRN_SUPERVISOR_OUTPUT_STREAM_H
 #define CAIRN_SUPERVISOR_OUTPUT_STREAM_H
 
-#include "command/supervisor/output/destination.h"
+#include "command/supervisor/output/pipe.h"
 
 typedef enum cairn_output_phase {
     CAIRN_OUTPUT_RUNNING,
@@ -25,7 +25,7 @@ typedef struct cairn_stream_setup {
     bool only_grows;          /* as in cairn_destination */
     bool is_forced;           /* likewise */
     bool is_optional;         /* as for cairn_rewind_begin */
-    bool is_resume;           /* the command is `cairn resume` */
+    cairn_pipe_wish wish;     /* which lines a pipe gets */
     bool may_be_data;         /* it is standard output, and standard error goes elsewhere */
     bool is_of_script;        /* which may wait for its own log */
     bool is_watched;          /* the stand-in of this step prints to a terminal */

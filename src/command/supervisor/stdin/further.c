@@ -1,6 +1,7 @@
 #include "command/supervisor/stdin/further.h"
 
 #include "command/start/facts.h"
+#include "command/supervisor/output/consumers.h"
 #include "command/supervisor/stdin/kinds.h"
 #include "command/supervisor/waiter.h"
 #include "foundation/os/durable.h"
@@ -93,6 +94,13 @@ static cairn_status begin_source(further_pipe *p, cairn_error *error)
     return status;
 }
 
+static bool may_have_kept(int fd)
+{
+    const cairn_consumers found = cairn_consumers_find(fd, &(cairn_pack){0}, 0);
+
+    return !found.is_seen || found.has_other_text;
+}
+
 /* The reader is a new one, which has probably begun its own output anew. A run without a snapshot
  * writes all of it again, and so does not need a copy that a full disk has shortened. */
 static cairn_status begin_sink(further_pipe *p, const cairn_run *run, cairn_error *error)
@@ -122,11 +130,13 @@ static cairn_status begin_sink(further_pipe *p, const cairn_run *run, cairn_erro
         cairn_console_print(p->stream.console, CAIRN_WARNING,
                             "descriptor %d gets its output without the first %" PRId64 " bytes", p->given->number,
                             dropped);
-    } else if (feed->copy.bytes > 0) {
-        cairn_console_print(p->stream.console, CAIRN_WARNING,
-                            "descriptor %d gets its output from the beginning, with the %" PRIu64
-                            " bytes that were written before the resume",
-                            p->given->number, feed->copy.bytes);
+    } else if (feed->copy.bytes > 0 && !run->options->force && may_have_kept(p->given->fd)) {
+        const cairn_inexact finding = cairn_console_finding(p->stream.console, NULL, NULL);
+
+        cairn_inexact_record(&finding,
+                             "descriptor %d has got its first %" PRIu64 " bytes again after a resume, and its reader "
+                             "may have kept them, as with >>",
+                             p->given->number, feed->copy.bytes);
     }
     watch(p->stream.pipe, EPOLLOUT);
     return status;
