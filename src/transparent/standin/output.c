@@ -263,19 +263,6 @@ static void leave_uncorrected(const output *o, uint64_t number, cairn_rundir_ent
     section_end(&s);
 }
 
-/* Whether the descriptor is the stream that the script itself was given. Call it in a section. */
-static bool is_of_script(int fd)
-{
-    struct stat own;
-    struct stat given;
-    int external = cairn_agent_open_external((uint64_t)fd);
-    const bool is_same = external >= 0 && fstat(external, &given) == 0 && fstat(fd, &own) == 0 &&
-                         own.st_dev == given.st_dev && own.st_ino == given.st_ino;
-
-    cairn_close(&external);
-    return is_same;
-}
-
 /* For output that has differed, and has not gone to a regular file. A device has discarded it. In
  * the script's log, its supervisor can replace it (supervisor/output/step_logs.h), unless the report
  * of a failure has followed it. */
@@ -293,7 +280,7 @@ static void hand_over(const output *o, uint64_t number, bool has_failed)
     if (section_size(&s, exact) >= 0) {
         if (fstat(o->fd, &about) == 0 && S_ISCHR(about.st_mode) && !isatty(o->fd)) {
             (void)unlink(section_path(&s, exact, from));
-        } else if (!has_failed && is_of_script(o->fd)) {
+        } else if (!has_failed && cairn_agent_is_external((uint64_t)o->fd, o->fd)) {
             (void)!link(section_path(&s, o->entry, from), section_path(&s, logged, to));
         }
         (void)cairn_sync_directory(s.step, NULL);

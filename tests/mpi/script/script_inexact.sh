@@ -56,15 +56,19 @@ ask() {
 begin_case_with "a log that only the job appends to gets the steps' exact output" <<'EOF'
 echo header
 mpirun -n 1 bash -c 'draw one'
-echo between
+gate between
 mpirun -n 1 bash -c 'draw two'
 echo footer
 EOF
 begin_logged
 repeat_step 1 one "$room/log" 22
+await_text "$room/log" 'at between'
+stop_run "$dir" # a restored script has a PID namespace
+pass between
+begin_logged
 repeat_step 2 two "$room/log" 333
 expect_exact_end
-expect_exactly "$room/log" header 'drawn 22' 'at one' 'was 22' between 'drawn 333' 'at two' 'was 333' footer
+expect_exactly "$room/log" header 'drawn 22' 'at one' 'was 22' 'at between' 'drawn 333' 'at two' 'was 333' footer
 
 begin_case_with "lines that another job has appended to the log stay" <<'EOF'
 mpirun -n 1 bash -c 'draw one'

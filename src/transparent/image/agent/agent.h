@@ -33,6 +33,8 @@ pid_t cairn_agent_owner(void);
 int cairn_agent_open_memfd(pid_t pid, int fd);
 /* The same for the external with this id (image/tree.h). */
 int cairn_agent_open_external(uint64_t id);
+/* Whether the descriptor has that external's file, which need not be a memfd. */
+bool cairn_agent_is_external(uint64_t id, int fd);
 /* Returns a connection to the owner for image/container/request.h, or -1 with errno set. Keep it
  * only between cairn_agent_defer and cairn_agent_allow. */
 int cairn_agent_connect_for_container(void);

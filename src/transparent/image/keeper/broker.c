@@ -43,6 +43,16 @@ static int open_memfd(pid_t pid, int fd)
     return cairn_starts_with(target, "/memfd:") ? open(path, O_RDWR | O_CLOEXEC | O_NOCTTY | O_NONBLOCK) : -1;
 }
 
+static bool has_same_file(pid_t pid, int fd, int file)
+{
+    char path[CAIRN_PATH_BYTES];
+    struct stat theirs;
+    struct stat given;
+
+    return stat(cairn_proc_path(path, pid, "fd/%d", fd), &theirs) == 0 && fstat(file, &given) == 0 &&
+           theirs.st_dev == given.st_dev && theirs.st_ino == given.st_ino;
+}
+
 /* Makes the request its reply. Returns the reply's descriptor, or -1. */
 static int execute(cairn_broker_message *message, int file)
 {
@@ -55,6 +65,8 @@ static int execute(cairn_broker_message *message, int file)
     if (operation == CAIRN_BROKER_OPEN_MEMFD) {
         fd = open_memfd(message->values[0], message->values[1]);
         is_done = fd >= 0;
+    } else if (operation == CAIRN_BROKER_COMPARE) {
+        is_done = has_same_file(message->values[0], message->values[1], file);
     } else if (operation == CAIRN_BROKER_SET_OWNER) {
         is_done = fchownat(file, "", (uid_t)message->values[0], (gid_t)message->values[1], AT_EMPTY_PATH) == 0;
     } else if (operation == CAIRN_BROKER_GET_OWNER && fstat(file, &status) == 0) {

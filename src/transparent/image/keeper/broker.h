@@ -11,7 +11,8 @@
 typedef enum cairn_broker_operation {
     CAIRN_BROKER_OPEN_MEMFD, /* by a process id and its descriptor; the reply has a descriptor */
     CAIRN_BROKER_GET_OWNER,  /* of the request's descriptor; the reply has the user and the group */
-    CAIRN_BROKER_SET_OWNER   /* of the request's descriptor, to a user and a group */
+    CAIRN_BROKER_SET_OWNER,  /* of the request's descriptor, to a user and a group */
+    CAIRN_BROKER_COMPARE     /* succeeds if that descriptor has the same file as a process's one */
 } cairn_broker_operation;
 
 typedef struct cairn_broker_message {

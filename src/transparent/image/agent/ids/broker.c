@@ -5,6 +5,7 @@
 
 #include <fcntl.h>
 #include <string.h>
+#include <sys/stat.h>
 #include <sys/un.h>
 
 #define REPEAT(call)                                                                                                   \
@@ -87,14 +88,41 @@ int cairn_agent_connect_for_container(void)
     return (int)cairn_agent_result(result < 0 ? result : socket);
 }
 
+/* Returns the owner's descriptor, or -1. */
+static int find_external(const cairn_tree_control *control, uint64_t id)
+{
+    for (uint32_t i = 0; control != NULL && i < control->external_count; i++) {
+        if (control->externals[i].id == id) {
+            return control->externals[i].fd;
+        }
+    }
+    return -1;
+}
+
 int cairn_agent_open_external(uint64_t id)
 {
     const cairn_tree_control *control = cairn_agent_attach();
+    const int external = find_external(control, id);
 
-    for (uint32_t i = 0; control != NULL && i < control->external_count; i++) {
-        if (control->externals[i].id == id) {
-            return cairn_agent_open_memfd(control->owner, control->externals[i].fd);
-        }
+    return external >= 0 ? cairn_agent_open_memfd(control->owner, external) : (int)cairn_agent_result(-ENOENT);
+}
+
+bool cairn_agent_is_external(uint64_t id, int fd)
+{
+    const cairn_tree_control *control = cairn_agent_attach();
+    const int external = find_external(control, id);
+    char path[48];
+    struct stat theirs;
+    struct stat given;
+
+    if (external < 0) {
+        return false;
     }
-    return (int)cairn_agent_result(-ENOENT);
+    (void)cairn_agent_proc_path(path, control->owner, "/fd/");
+    *cairn_agent_digits(path + strlen(path), external) = '\0';
+    if (control->namespace.is_active || CAIRN_SYSTEM_CALL(SYS_newfstatat, AT_FDCWD, path, &theirs, 0) != 0) {
+        return cairn_broker_ask(&(cairn_broker_message){CAIRN_BROKER_COMPARE, {control->owner, external}}, fd) == 0;
+    }
+    return CAIRN_SYSTEM_CALL(SYS_fstat, fd, &given) == 0 && theirs.st_dev == given.st_dev &&
+           theirs.st_ino == given.st_ino;
 }
