@@ -11,6 +11,7 @@
 #include "foundation/base/array.h"
 #include "foundation/base/fail.h"
 #include "foundation/os/debug_log.h"
+#include "transparent/journal/finding.h"
 #include "transparent/journal/state.h"
 #include "transparent/journal/store/volumes.h"
 
@@ -330,7 +331,7 @@ cairn_renumbering cairn_journal_find_renumbered(cairn_journal *journal, cairn_un
         (void)snprintf(text, sizeof text,
                        "restored files may show other inode numbers, which can disturb a running rm, cp or tar: %s",
                        error.text);
-        journal->options.warn(journal->options.context, text);
+        jn_record_inexact(&journal->options, NULL, text);
     }
     free(s.files.items);
     free(s.aliased.items);
