@@ -1,6 +1,7 @@
 /* The sample is of a run with --pause-clock. It was resumed from snapshot 1, took snapshot 2, failed
  * over a closed connection, and began again. */
 #include "foundation/rundir/closed.h"
+#include "foundation/rundir/conversations.h"
 #include "foundation/rundir/run_record.h"
 #include "support/unit.h"
 
@@ -17,9 +18,9 @@ static void reads_the_sample(void)
     for (uint64_t snapshot = 0; snapshot <= 3; snapshot++) {
         CU_ASSERT_EQUAL(cairn_closed_is_marked(dir, NULL, snapshot), snapshot == 1 || snapshot == 2);
     }
-    CU_ASSERT(!cairn_closed_was_restored(dir, record));
-    record->back.to = 1;
-    CU_ASSERT(cairn_closed_was_restored(dir, record));
+    /* That release kept no other record of its connections. */
+    CU_ASSERT_EQUAL(cairn_conversations_check(dir, record->run, 2, "the job", NULL), CAIRN_E_MISMATCH);
+    CU_ASSERT_EQUAL(cairn_conversations_check(dir, record->run, 3, "the job", NULL), CAIRN_OK);
     cairn_run_record_free(record);
 }
 

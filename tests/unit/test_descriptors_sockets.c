@@ -390,10 +390,13 @@ static void check_closed(void)
 static void closed_connection(void)
 {
     bed b = {.check = check_closed, .section = (uint8_t *)released_connection, .bytes = sizeof released_connection - 1};
+    static const cairn_connects connects;
+    cairn_error why = {0};
 
     bed_expect(&b, bed_restore(&b), CAIRN_OK, NULL);
     CU_ASSERT(strstr(b.warnings[CAIRN_DESCRIPTORS_CLOSED], "to 127.0.0.1:5432 closed") != NULL);
-    CU_ASSERT(cairn_closed_glance() == CAIRN_CLOSED_MISREAD);
+    CU_ASSERT(cairn_closed_review(&connects, false, &why) == CAIRN_CLOSED_NEEDED);
+    CU_ASSERT(strstr(why.text, "has read from its closed connection to 127.0.0.1:5432") != NULL);
     cairn_closed_forget();
 }
 

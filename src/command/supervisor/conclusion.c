@@ -6,9 +6,9 @@
 #include "command/supervisor/launcher/layout.h"
 #include "command/supervisor/launcher/preload.h"
 #include "command/supervisor/restart/back.h"
-#include "command/supervisor/restart/connections.h"
 #include "command/supervisor/restart/own_mpi.h"
 #include "command/supervisor/restart/own_restart.h"
+#include "command/supervisor/restart/risk.h"
 #include "command/supervisor/steps/end.h"
 #include "command/supervisor/steps/files.h"
 #include "command/supervisor/steps/lost.h"
@@ -154,7 +154,6 @@ static int finish(supervisor *s, const cairn_evidence *evidence, const cairn_ver
                                 ? "--from would repeat the steps after its newest one"
                                 : "it cannot be extended");
     }
-    cairn_connections_warn_at_end(&s->run);
     if (!s->options.kind.is_step) {
         cairn_summary_excuse(&s->console, s->options.dir);
     }
@@ -528,9 +527,8 @@ int cairn_conclude_launch(supervisor *s, const cairn_monitor *monitor, cairn_ver
     }
     blame_tied_step(s, &verdict);
     if (verdict.outcome != CAIRN_OUTCOME_STOPPED && !verdict.is_requested && !verdict.is_of_output &&
-        cairn_connections_have_failed(&s->run)) {
-        verdict = cairn_verdict_restart("the program could not continue %s",
-                                        s->options.hook != NULL ? "from its snapshot" : "with a closed connection");
+        cairn_risk_has_failed(&s->run)) {
+        verdict = cairn_verdict_restart("the program could not continue from its snapshot");
     }
     if (!blame_allocation(s, &verdict)) {
         blame_cluster(s, evidence, &verdict);

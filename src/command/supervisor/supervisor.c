@@ -12,11 +12,11 @@
 #include "command/supervisor/monitor/processes.h"
 #include "command/supervisor/output/passed.h"
 #include "command/supervisor/restart/clock.h"
-#include "command/supervisor/restart/connections.h"
 #include "command/supervisor/restart/earlier.h"
 #include "command/supervisor/restart/experience.h"
 #include "command/supervisor/restart/force.h"
 #include "command/supervisor/restart/own_restart.h"
+#include "command/supervisor/restart/risk.h"
 #include "command/supervisor/site.h"
 #include "command/supervisor/state.h"
 #include "command/supervisor/stdin/choice.h"
@@ -553,7 +553,7 @@ static int launch_once(supervisor *s)
     if (s->has_launched && cairn_check_authors(&s->run, &error) != CAIRN_OK) {
         return fail(s, &error, cairn_exit_code(error.status));
     }
-    if (cairn_connections_go_back(&s->run, &error) != CAIRN_OK) {
+    if (cairn_risk_go_back(&s->run, &error) != CAIRN_OK) {
         return fail(s, &error, cairn_exit_code(error.status));
     }
     if (cairn_steps_revoke(s->control.steps, s->run.record, &error) != CAIRN_OK) {

@@ -11,9 +11,8 @@
 #include <unistd.h>
 
 #define FAILURE_BYTE 0
-#define SET          1
-#define RESTORED     2
-#define FOR_HOOK     3
+#define FAILED       1
+#define AT_RISK      3
 
 static cairn_status set_byte(const char *dir, const char *run, uint64_t offset, char value, cairn_error *error)
 {
@@ -82,22 +81,12 @@ static bool is_set(const char *dir, const char *run, uint64_t offset)
 
 cairn_status cairn_closed_mark(const char *dir, const char *run, uint64_t snapshot, cairn_error *error)
 {
-    return set_byte(dir, run, snapshot, SET, error);
-}
-
-cairn_status cairn_closed_mark_for_hook(const char *dir, const char *run, uint64_t snapshot, cairn_error *error)
-{
-    return get_byte(dir, run, snapshot) == SET ? CAIRN_OK : set_byte(dir, run, snapshot, FOR_HOOK, error);
-}
-
-cairn_status cairn_closed_mark_restored(const char *dir, const char *run, uint64_t snapshot, cairn_error *error)
-{
-    return get_byte(dir, run, snapshot) == FOR_HOOK ? CAIRN_OK : set_byte(dir, run, snapshot, RESTORED, error);
+    return set_byte(dir, run, snapshot, AT_RISK, error);
 }
 
 cairn_status cairn_closed_mark_failure(const char *dir, const char *run, cairn_error *error)
 {
-    return set_byte(dir, run, FAILURE_BYTE, SET, error);
+    return set_byte(dir, run, FAILURE_BYTE, FAILED, error);
 }
 
 bool cairn_closed_is_marked(const char *dir, const char *run, uint64_t snapshot)
@@ -119,15 +108,7 @@ uint64_t cairn_closed_newest(const char *dir, const char *run)
     return bytes > 0 ? (uint64_t)bytes - 1 : 0;
 }
 
-bool cairn_closed_was_restored(const char *dir, const cairn_run_record *record)
+bool cairn_closed_had_connections(const char *dir, const char *run, uint64_t snapshot)
 {
-    int fd = open_of_run(dir, record->run);
-    bool is_found = false;
-    char byte = 0;
-
-    for (uint64_t snapshot = 0; fd >= 0 && !is_found && read(fd, &byte, 1) == 1; snapshot++) {
-        is_found = byte == RESTORED && !cairn_run_has_left(&record->back, snapshot);
-    }
-    cairn_close(&fd);
-    return is_found;
+    return cairn_closed_is_marked(dir, run, snapshot) && get_byte(dir, run, snapshot) != AT_RISK;
 }

@@ -151,5 +151,6 @@ void cairn_obstacle_read(const char *dir, uint32_t launch, char *text, size_t ca
 
 bool cairn_obstacle_prevents_stop(const char *text)
 {
-    return text[0] != '\0' && strstr(text, CAIRN_OBSTACLE_IDLE) == NULL && strstr(text, CAIRN_OBSTACLE_HOOK) == NULL;
+    return text[0] != '\0' && strstr(text, CAIRN_OBSTACLE_CONNECTION) == NULL &&
+           strstr(text, CAIRN_OBSTACLE_HOOK) == NULL;
 }

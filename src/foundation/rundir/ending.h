@@ -61,10 +61,9 @@ void cairn_obstacle_read(const char *dir, uint32_t launch, char *text, size_t ca
 /* The end of the first warning of an obstacle. */
 #define CAIRN_OBSTACLE_ADVICE ". If the program continues from its own restart files, add --own-restart"
 
-/* The ends of the texts of obstacles that do not prevent a last snapshot. */
-#define CAIRN_OBSTACLE_IDLE                                                                                            \
-    "It is idle, so a stop saves it as closed; add --close-connections to let every snapshot do so"
-#define CAIRN_OBSTACLE_HOOK "its hook acts only at the last snapshot of a stop"
+/* Parts of the texts of obstacles that do not prevent a last snapshot. */
+#define CAIRN_OBSTACLE_CONNECTION "A stop saves it as closed, and a resume or a restart needs --close-connections"
+#define CAIRN_OBSTACLE_HOOK       "its hook acts only at the last snapshot of a stop"
 bool cairn_obstacle_prevents_stop(const char *text);
 
 #endif

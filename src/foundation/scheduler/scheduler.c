@@ -150,6 +150,18 @@ bool cairn_scheduler_has_directive(const char *script)
     return false;
 }
 
+bool cairn_scheduler_is_client(const char *name)
+{
+    for (const cairn_scheduler *const *system = cairn_schedulers; *system != NULL; system++) {
+        for (const char *const *client = (*system)->clients; *client != NULL; client++) {
+            if (strcmp(*client, name) == 0) {
+                return true;
+            }
+        }
+    }
+    return cairn_scheduler_find_command(name) != NULL;
+}
+
 /* Reads the arguments as getopt does. The operand "-" stands for standard input. */
 static bool has_operand(const char *const *argv, const char *flags)
 {

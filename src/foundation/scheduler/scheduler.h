@@ -79,6 +79,7 @@ typedef struct cairn_scheduler {
     cairn_scheduler_list notices;           /* parts of the lines that it adds to a job's log */
     const char *directive;                  /* begins a line of a script that has options for it */
     cairn_scheduler_command run_once[CAIRN_SCHEDULER_LIST];
+    cairn_scheduler_list clients; /* its other commands that call its servers */
     /* Its launchers that cannot start steps, as "EXECUTABLE" or "EXECUTABLE SUBCOMMAND". */
     cairn_scheduler_list refused_launchers;
     const struct cairn_scheduler *commands_of; /* it has that system's commands, and so its driver */
@@ -120,6 +121,9 @@ bool cairn_scheduler_has_directive(const char *script);
 /* Whether a command of any system, whose executable has this name, takes its job's script from
  * standard input. `errors` is what it has printed without any, or NULL before it has been run. */
 bool cairn_scheduler_needs_input(const char *name, const char *const *argv, const char *errors);
+
+/* Whether an executable with this name is a command of any system. */
+bool cairn_scheduler_is_client(const char *name);
 
 /* Finds a command of any system by its executable's name, or returns NULL. It is inline for the agent,
  * which links only the table. */

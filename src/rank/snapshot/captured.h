@@ -85,6 +85,10 @@ uint64_t cairn_captured_newest(const cairn_process *process);
  * holds the gate. */
 bool cairn_captured_is_awaited(const cairn_process *process);
 
+/* For rank 0, which holds the gate: makes the next periodic snapshot due now, if there are any.
+ * Returns false if an attempt is under way. */
+bool cairn_captured_advance(cairn_process *process);
+
 /* The source that `load` got is not needed any more. A new launch reports only now that it has
  * restarted. */
 void cairn_captured_unload(cairn_process *process);

@@ -2,7 +2,8 @@
  * (rank/snapshot/storage/choose.c), and no program is running. All ranks now take four steps:
  *
  *   1. check_image      Each rank checks that its host can run its image, and rank 0 that the work
- *                       to be repeated will find its input files unchanged.
+ *                       to be repeated will find its input files unchanged, and has not talked to
+ *                       a server outside the job.
  *   2. roll_files_back  Together they undo all changes to files since the snapshot.
  *   3. launch_program   Each rank restores its program's processes, which stay stopped.
  *   4. resume_program   The programs continue.
@@ -24,6 +25,7 @@
 #include "foundation/rundir/paths.h"
 #include "foundation/rundir/steps/step.h"
 #include "rank/snapshot/captured.h"
+#include "transparent/companion/connections/connections.h"
 #include "transparent/companion/hook.h"
 #include "transparent/companion/part.h"
 #include "transparent/image/descriptors/descriptors.h"
@@ -164,6 +166,22 @@ static bool is_forced(const companion *c)
     return access(cairn_path_join(path, path, "force"), F_OK) == 0;
 }
 
+/* Notes a failure if a conversation with the outside would be repeated or cut unasked. All programs
+ * are gone by now, so the record is complete. */
+static bool would_repeat_conversation(const companion *c, failure *own)
+{
+    const bool is_rollback = (c->incarnation > 0 || c->snapshot > 0) && !c->debugging.is_on;
+    cairn_error error;
+
+    if (c->rank != 0 || !is_rollback || connections_check_rollback(c, c->snapshot, &error) == CAIRN_OK) {
+        return false;
+    }
+    own->ending = (cairn_ending){.status = CAIRN_EXIT_NO_SNAPSHOT};
+    (void)snprintf(own->ending.text, sizeof own->ending.text, "%s", error.text);
+    set_number(c, own, true);
+    return true;
+}
+
 /* Notes a failure if the work would be repeated on other input. The debugger's copy gives no result,
  * and a reopened step only rolls its files back. */
 static bool lacks_inputs(companion *c, failure *own)
@@ -203,7 +221,7 @@ static cairn_status check_image(companion *c, failure *own, uint64_t *worst)
         set_number(c, own, true);
         return agree(c, own, worst);
     }
-    if (lacks_inputs(c, own)) {
+    if (would_repeat_conversation(c, own) || lacks_inputs(c, own)) {
         return agree(c, own, worst);
     }
     /* MPI's shared windows may fail with another page size, but it is the image that tells why. */
@@ -343,6 +361,7 @@ static cairn_status check_and_roll_back(companion *c, failure *own, uint64_t *wo
     if (status != CAIRN_OK || *worst != 0) {
         return status;
     }
+    connections_begin(c);
     status = roll_files_back(c, own, worst);
     if (status != CAIRN_OK || *worst != 0) {
         return status;

@@ -209,6 +209,7 @@ static cairn_status begin(void *context, uint64_t attempt)
     native_note_cut(c, attempt);
     build_tool_after_cut(c);
     cairn_streams_cut_terminal(c->streams, attempt);
+    connections_cut(attempt);
     cairn_inputs_cut(c->inputs, attempt);
     cairn_outputs_cut(c->outputs, c->journal, attempt);
     now.state = c->program.state;

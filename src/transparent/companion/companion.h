@@ -10,7 +10,8 @@
  *   cores.c      a replacement takes the cores of the lost rank
  *   task.c       in a step: what the script's launcher would have given this rank
  *   effort.c     whether the program computes, or only waits
- *   connections/ closing connections to the outside, and failures that follow from it
+ *   connections/ conversations with servers outside the job, and closing their connections
+ *   risk.c       going back from a snapshot that the hook could not restore
  *   program.c    starting, watching and ending the program; what its end means
  *   ending.c     a rank dies, or ends the run
  *   part.c       the floor of a script or a step, and a step's signals
@@ -21,6 +22,7 @@
  *   begin.c      the collective part of a start or rollback
  *   stacks.c     the reply to `cairn status --stacks`
  *   look.c       looking for obstacles between snapshots
+ *   early.c      the snapshot that follows a conversation with the outside
  *   pause.c      snapshots of a script before and after a command that cannot be saved
  *   serve.c      the event loop, and the notes that companions exchange
  *   main.c */

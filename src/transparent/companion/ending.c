@@ -21,6 +21,7 @@
 #include "rank/membership/membership.h"
 #include "transparent/companion/connections/connections.h"
 #include "transparent/companion/native.h"
+#include "transparent/companion/risk.h"
 #include "transparent/companion/task.h"
 
 #include <errno.h>
@@ -69,10 +70,11 @@ void ending_write(const companion *c)
 }
 
 /* Waits until all ranks are ending. The reason may be that Cairn has taken a job script for a
- * rank's program, or the reverse. If no snapshot has to be kept, the ranks then roll the files
- * back, so that the supervisor can start the command again in the other mode. They also do so
- * if one needs its own MPI (native.h), or has been kept from a stopped run's file: the user has
- * probably meant to resume that run, and this one may have appended to others of its files. */
+ * rank's program, or the reverse. If no snapshot has to be kept, and no conversation would be
+ * repeated, the ranks then roll the files back, so that the supervisor can start the command again
+ * in the other mode. They also do so if one needs its own MPI (native.h), or has been kept from a
+ * stopped run's file: the user has probably meant to resume that run, and this one may have
+ * appended to others of its files. */
 static cairn_status await_others(companion *c)
 {
     char path[CAIRN_PATH_BYTES];
@@ -80,12 +82,14 @@ static cairn_status await_others(companion *c)
     cairn_error error;
 
     cairn_snapshot_get_stats(c->process, &stats);
-    enum { IS_MISTAKE, HAS_SNAPSHOT, NEEDS_OWN_MPI, HAS_LOST_DIR, FLAGS };
+    enum { IS_MISTAKE, HAS_SNAPSHOT, HAS_TALKED, NEEDS_OWN_MPI, HAS_LOST_DIR, FLAGS };
     const bool may_discard =
         c->is_script && native_keeps_start(c) && !cairn_store_has_kept(c->process->dir, c->process->run);
     const bool has_conflict = !c->is_step && cairn_inputs_have_conflict(c->inputs);
     uint64_t any[FLAGS] = {[IS_MISTAKE] = c->program.is_script_after_all || has_conflict,
                            [HAS_SNAPSHOT] = (c->snapshot > 0 || stats.attempts > 0) && !may_discard,
+                           [HAS_TALKED] =
+                               c->program.is_script_after_all && connections_check_rollback(c, 0, NULL) != CAIRN_OK,
                            [NEEDS_OWN_MPI] = c->program.needs_own_mpi ? c->count - c->rank : 0,
                            [HAS_LOST_DIR] = cairn_detour_check(NULL)};
     const cairn_status status = cairn_allreduce(c->process, any, any, FLAGS, CAIRN_U64, CAIRN_MAX);
@@ -100,7 +104,7 @@ static cairn_status await_others(companion *c)
     if (status == CAIRN_OK && any[NEEDS_OWN_MPI] != 0 && c->has_task) {
         return native_fall_back(c, c->count - (uint32_t)any[NEEDS_OWN_MPI]);
     }
-    if (status != CAIRN_OK || any[IS_MISTAKE] == 0 || any[HAS_SNAPSHOT] != 0 ||
+    if (status != CAIRN_OK || any[IS_MISTAKE] == 0 || any[HAS_SNAPSHOT] != 0 || any[HAS_TALKED] != 0 ||
         cairn_journal_undo(c->journal, (cairn_journal_position){0}, &error) != CAIRN_OK) {
         return status;
     }
@@ -238,9 +242,9 @@ void ending_die(companion *c)
 {
     const int signal = c->program.signal;
 
-    /* The program has failed over a connection that its snapshot saved as closed. A spare would
-     * restore that snapshot again, so the supervisor has to decide. */
-    if (connections_have_failed()) {
+    /* The program has failed over a snapshot at risk. A spare would restore that snapshot again, so
+     * the supervisor has to decide. */
+    if (risk_has_failed()) {
         obstacles_flush_warning(c);
         ending_abort(c);
     }

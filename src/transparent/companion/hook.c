@@ -15,8 +15,8 @@
 #include "foundation/rundir/closed.h"
 #include "foundation/rundir/config.h"
 #include "foundation/rundir/paths.h"
-#include "transparent/companion/connections/connections.h"
 #include "transparent/companion/native.h"
+#include "transparent/companion/risk.h"
 
 #include <errno.h>
 #include <stdlib.h>
@@ -186,19 +186,6 @@ static void warn_if_stuck(companion *c)
     }
 }
 
-/* A script's steps must be able to go back with it. */
-static cairn_status check_risk(const companion *c, cairn_error *error)
-{
-    if (cairn_closed_has_failed(c->process->dir, c->process->run)) {
-        return cairn_fail(error, CAIRN_E_STATE, "the hook may be unable to restore it, and the run has gone back once");
-    }
-    if (c->is_script && connections_would_lose_way_back(c)) {
-        return cairn_fail(error, CAIRN_E_STATE,
-                          "the hook may be unable to restore it, and the script's steps could not be undone then");
-    }
-    return CAIRN_OK;
-}
-
 static void call_save(companion *c)
 {
     const int status = call(c, "save", &own.refusal);
@@ -208,7 +195,7 @@ static void call_save(companion *c)
     own.is_at_risk = status == STATUS_AT_RISK && own.is_last;
     if (has_declined) {
         (void)cairn_fail(&own.refusal, CAIRN_E_STATE, CAIRN_OBSTACLE_HOOK);
-    } else if (status == 0 || (own.is_at_risk && check_risk(c, &own.refusal) == CAIRN_OK)) {
+    } else if (status == 0 || (own.is_at_risk && risk_check(c, &own.refusal) == CAIRN_OK)) {
         own.refusal.status = CAIRN_OK;
     }
 }
@@ -248,7 +235,7 @@ cairn_status hook_admit(companion *c, uint64_t attempt, cairn_error *error)
         *error = own.refusal;
         return error->status;
     }
-    return own.is_at_risk ? cairn_closed_mark_for_hook(c->process->dir, c->process->run, attempt, error) : CAIRN_OK;
+    return own.is_at_risk ? cairn_closed_mark(c->process->dir, c->process->run, attempt, error) : CAIRN_OK;
 }
 
 /* The program runs between `save` and the cut, and may open something then. A stop would not try
@@ -293,7 +280,7 @@ static void fail_restore(companion *c, int status, const cairn_error *cause)
         ending_abort(c);
     }
     if (own.is_at_risk && status < STATUS_NOT_EXECUTABLE) {
-        connections_go_back(c, cause);
+        risk_go_back(c, cause);
         ending_abort(c);
     }
     const cairn_ending ending = ending_of_refusal(c, cause);

@@ -137,7 +137,7 @@ bool look_review(look *l, companion *c)
 
         l->fingerprint = fingerprint_of(c->program.tree) + is_suspended;
         l->earliest = now + fmax(GAP_SECONDS, GAP_FACTOR * (cairn_monotonic() - now));
-        if (l->fingerprint != before || now >= l->latest) {
+        if (l->fingerprint != before || now >= l->latest || connections_want_look()) {
             look_now(l, c);
         }
     }

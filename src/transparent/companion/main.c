@@ -23,6 +23,7 @@
 #include "foundation/rundir/steps/ties.h"
 #include "rank/membership/transfer_meter.h"
 #include "rank/runtime/proxy.h"
+#include "transparent/companion/connections/connections.h"
 #include "transparent/companion/cores.h"
 #include "transparent/companion/given/given.h"
 #include "transparent/companion/native.h"
@@ -343,6 +344,7 @@ static cairn_status open_parts(companion *c, cairn_error *error)
         .before_watch = cairn_descriptors_note_watch,
         .before_kill = cairn_raw_kills_note,
         .before_exec = c->is_script ? script_before_exec : NULL,
+        .before_connect = c->has_own_restart || c->debugging.is_on ? NULL : connections_before_connect,
         .is_input = is_input,
         .is_untouched = is_untouched,
         .part_dir = c->is_script || step != 0 ? c->process->dir : NULL,

@@ -14,6 +14,7 @@
 #include "foundation/rundir/steps/home.h"
 #include "foundation/rundir/steps/native.h"
 #include "protocols/snapshot/store/store.h"
+#include "transparent/companion/connections/connections.h"
 #include "transparent/companion/task.h"
 #include "transparent/journal/unsaved.h"
 
@@ -158,11 +159,16 @@ cairn_status native_fall_back(companion *c, uint32_t asking_rank)
                          cairn_store_has_kept(c->process->dir, c->process->run))) {
         floor = UINT64_MAX;
     }
-    const cairn_status status = cairn_broadcast(c->process, 0, &floor, sizeof floor);
+    uint64_t found[] = {floor, c->rank == 0 && connections_check_rollback(c, 0, NULL) != CAIRN_OK};
+    const cairn_status status = cairn_broadcast(c->process, 0, found, sizeof found);
 
-    if (status != CAIRN_OK || floor > 0) {
+    if (status != CAIRN_OK || found[0] > 0) {
         explain(c, "the script or another step has used their files, or a snapshot is kept");
         return status;
+    }
+    if (found[1] != 0) {
+        explain(c, "they have talked to a server outside the job, and only --close-connections repeats that");
+        return CAIRN_OK;
     }
     cairn_outputs_begin(c->outputs, 0);
     if (c->rank == 0) {

@@ -161,7 +161,7 @@ static bool is_hold(const char *cause)
     return strstr(cause, CAIRN_TREE_HELD) != NULL;
 }
 
-/* An idle connection must not hide an obstacle that prevents a stop too. */
+/* A connection that a stop would close must not hide an obstacle that prevents a stop too. */
 static void add_idle(companion *c, const cairn_refusal *found)
 {
     obstacle_log *const log = &c->obstacles;
@@ -203,7 +203,9 @@ void obstacles_add(void *context, const cairn_refusal *found)
     log->attempt = found->attempt;
     note_failed_attempt(c, found, now - log->since);
     if (obstacles_kind_of(&found->cause) == OBSTACLE_IDLE) {
-        add_idle(c, found);
+        if (is_lasting || now - log->since > TEMPORARY_SECONDS) {
+            add_idle(c, found);
+        }
         return;
     }
     if (is_lasting || now - log->since > TEMPORARY_SECONDS) {

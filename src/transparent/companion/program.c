@@ -16,6 +16,7 @@
 #include "foundation/rundir/unfit.h"
 #include "transparent/companion/connections/connections.h"
 #include "transparent/companion/native.h"
+#include "transparent/companion/risk.h"
 #include "transparent/companion/script.h"
 #include "transparent/companion/task.h"
 #include "transparent/image/control.h"
@@ -205,7 +206,7 @@ cairn_status program_launch(companion *c, cairn_error *error)
     own->memory_kills = c->is_script || c->has_task ? cairn_memory_kills_read("").count : 0;
     own->has_lacked_memory = false;
     own->is_kill_own = false;
-    connections_begin(c);
+    risk_begin(c);
 
     const char *const gaps = cairn_config_text(CONFIG_CLOCK_GAPS);
     if (gaps != NULL && !cairn_clock_gaps_parse(gaps, &options.clock_gaps)) {
@@ -253,6 +254,9 @@ cairn_status program_capture(companion *c, cairn_tree_image **image, cairn_error
     }
     const cairn_status status = connections_capture(c, externals, image, error);
     free_externals(externals);
+    if (status == CAIRN_OK && image != NULL) {
+        risk_end_trial();
+    }
     return status;
 }
 
@@ -603,7 +607,8 @@ program_state program_observe(companion *c)
 
     if (own->tree != NULL && (own->state == PROGRAM_RUNS || own->state == PROGRAM_LINGERS)) {
         own->state = c->is_script ? judge_script(c) : judge(c);
-        if (connections_judge(c)) {
+        connections_judge(c);
+        if (risk_judge(c)) {
             own->state = killed(own, SIGKILL);
         }
     }

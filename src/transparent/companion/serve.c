@@ -11,6 +11,8 @@
 #include "foundation/rundir/requests/news.h"
 #include "mpi/route.h"
 #include "rank/membership/membership.h"
+#include "transparent/companion/connections/connections.h"
+#include "transparent/companion/early.h"
 #include "transparent/companion/hook.h"
 #include "transparent/companion/look.h"
 #include "transparent/companion/part.h"
@@ -41,9 +43,12 @@ enum note_tag {
     /* To rank 0. number: the look's earlier kind of obstacle, and that of `warning`, as digits. */
     NOTE_OBSTACLE,
     /* From rank 0. number: the next of a step's signals. */
-    NOTE_SIGNAL
+    NOTE_SIGNAL,
+    /* To rank 0: a conversation with the outside has begun, or ended. number: the cut before it. */
+    NOTE_TALK,
+    NOTE_SILENCE
 };
-_Static_assert(NOTE_SIGNAL < CAIRN_RELAY_FIRST_TAG, "tags of notes");
+_Static_assert(NOTE_SILENCE < CAIRN_RELAY_FIRST_TAG, "tags of notes");
 
 typedef struct note {
     uint32_t launch, incarnation;
@@ -58,7 +63,7 @@ typedef struct loop {
     double tick_at;
     uint64_t ticks;
     cairn_relay_phase phase; /* when it was last looked at */
-    bool has_told_mpi, has_told_done;
+    bool has_told_mpi, has_told_done, has_told_talk;
     double leave_at; /* the run is ending, and the others are told; 0: it is not */
     bool is_finished;
     look look;
@@ -68,6 +73,7 @@ typedef struct loop {
     cairn_look for_signals;
 
     /* On rank 0. */
+    early early;
     uint32_t done;
     uint32_t with_mpi, done_without_mpi; /* any such rank */
 } loop;
@@ -107,6 +113,18 @@ static cairn_status tell_obstacle(const loop *l)
 
     (void)snprintf(n.warning.text, sizeof n.warning.text, "%s", l->look.obstacle.text);
     return cairn_send(l->c->process, 0, NOTE_OBSTACLE, &n, sizeof n);
+}
+
+static cairn_status tell_talk(loop *l)
+{
+    uint64_t attempt = 0;
+    const bool is_talking = connections_is_talking(&attempt) && l->c->program.tree != NULL;
+
+    if (is_talking == l->has_told_talk) {
+        return CAIRN_OK;
+    }
+    l->has_told_talk = is_talking;
+    return tell(l, 0, is_talking ? NOTE_TALK : NOTE_SILENCE, attempt);
 }
 
 static cairn_status tell_others(const loop *l, enum note_tag tag, uint64_t number)
@@ -169,6 +187,12 @@ static cairn_status take_note(loop *l, const cairn_message *message, const void 
         break;
     case NOTE_SIGNAL:
         step_add_signal(c, &l->signals, (uint16_t)n.number);
+        break;
+    case NOTE_TALK:
+        early_note_talk(&l->early);
+        break;
+    case NOTE_SILENCE:
+        early_note_silence(&l->early, n.number);
         break;
     case NOTE_FINISH:
         l->is_finished = true;
@@ -338,7 +362,11 @@ static cairn_status tick(loop *l)
         pauses_review(&l->pauses, &l->look, c);
     }
     unfinished_review(&l->unfinished, c, l->look.findings > 0 || c->obstacle.status != CAIRN_OK);
+    if (c->rank == 0 && !c->is_ending) {
+        early_review(&l->early, c);
+    }
     cairn_status status = tell_warning(c);
+    status = status == CAIRN_OK ? tell_talk(l) : status;
     status = status == CAIRN_OK && c->is_step ? pass_signals(l) : status;
     /* A look would take what the hook releases for an obstacle, and gdb would report its signal. */
     const bool looks = !hook_is_on() && !c->debugging.is_on && !c->has_own_restart;

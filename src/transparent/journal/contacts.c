@@ -14,6 +14,8 @@
  * The script also offers its own ends, so that a new step can run inside the script and needs no
  * tie (rundir/steps/offers.h).
  *
+ * A call of a port that no other part has is announced to the journal's owner, in any run.
+ *
  * journal->sharing is what this part knows of the others. Its `claimer.part` is this part's number,
  * which is that of the step, or JN_SCRIPT. */
 #include "foundation/base/fail.h"
@@ -28,6 +30,7 @@
 #include "transparent/journal/intercept/sockets.h"
 #include "transparent/journal/state.h"
 
+#include <errno.h>
 #include <fcntl.h>
 #include <netinet/in.h>
 #include <stddef.h>
@@ -206,15 +209,27 @@ void jn_before_second_name(jn_request *request, const jn_location *from, const j
     }
 }
 
-/* Reads a socket address from the caller's memory. Returns false if the call is of no concern
- * here. */
-static bool fetch_address(const jn_request *request, uint64_t pointer, uint32_t bytes, socket_address *address)
+/* Reads a socket address from the caller's memory. Returns 0 or an errno. */
+static int fetch_address(const jn_request *request, uint64_t pointer, uint32_t bytes, socket_address *address)
 {
     const size_t wanted = jn_min(bytes, sizeof address->local);
 
     memset(address, 0, sizeof *address);
-    return is_of_part(request) && bytes > sizeof(sa_family_t) &&
-           jn_peek(&request->journal->channel, request->call->thread, pointer, address, wanted) == 0;
+    if (bytes <= sizeof(sa_family_t)) {
+        return EINVAL;
+    }
+    return jn_peek(&request->journal->channel, request->call->thread, pointer, address, wanted);
+}
+
+/* Whether the caller's socket has this protocol, for either version of IP. */
+static bool has_protocol(const jn_request *request, int fd, const char *name)
+{
+    char link[CAIRN_PATH_BYTES];
+    char protocol[32] = "";
+
+    (void)getxattr(cairn_proc_path(link, request->call->thread, "fd/%d", fd), "system.sockprotoname", protocol,
+                   sizeof protocol - 1);
+    return cairn_starts_with(protocol, name);
 }
 
 /* Returns 0 unless it is an address of the internet. */
@@ -245,13 +260,9 @@ static void offer_port(const jn_sharing *sharing, uint16_t number)
 static void share_udp_port(jn_request *request, int fd, uint16_t number)
 {
     jn_sharing *sharing = request->journal->sharing;
-    char link[CAIRN_PATH_BYTES];
-    char protocol[32] = "";
     cairn_error error;
 
-    (void)getxattr(cairn_proc_path(link, request->call->thread, "fd/%d", fd), "system.sockprotoname", protocol,
-                   sizeof protocol - 1);
-    if (!cairn_starts_with(protocol, "UDP")) {
+    if (!has_protocol(request, fd, "UDP")) {
         return;
     }
     if (jn_end_share(sharing, jn_end_of_port(sharing, number, NULL), &error) != CAIRN_OK) {
@@ -264,7 +275,7 @@ void jn_before_bind(jn_request *request, int fd, uint64_t pointer, uint32_t byte
 {
     socket_address address;
 
-    if (!fetch_address(request, pointer, bytes, &address)) {
+    if (!is_of_part(request) || fetch_address(request, pointer, bytes, &address) != 0) {
         return;
     }
     request->journal->sharing->bound_port = port_of(&address);
@@ -334,8 +345,8 @@ static uint32_t connect_to(jn_request *request, jn_end end)
 /* A restored client remembers on which host its server was, but the server may have been restored
  * on another. The call is then redirected. The agent cannot do that, since it replaces an old
  * address only by that of the caller's own host. If it is impossible the journal halts, since the
- * server would wait for its client for ever. */
-static void connect_to_port(jn_request *request, int fd, const socket_address *address)
+ * server would wait for its client for ever. Returns whether another part has that port. */
+static bool connect_to_port(jn_request *request, int fd, const socket_address *address)
 {
     const jn_sharing *sharing = request->journal->sharing;
     const jn_end end = jn_end_of_port(sharing, port_of(address), &address->any);
@@ -345,11 +356,11 @@ static void connect_to_port(jn_request *request, int fd, const socket_address *a
     cairn_error error;
 
     if (owner == NO_CONTACT || !jn_end_has_moved(sharing, end, owner, &move)) {
-        return;
+        return owner != NO_CONTACT;
     }
     if (move.is_on_all_addresses && jn_redirect_connect(&request->journal->channel, request->call, fd, &address->any,
                                                         move.to, &request->is_answered)) {
-        return;
+        return true;
     }
     (void)cairn_fail(
         &error, CAIRN_E_MISMATCH,
@@ -357,6 +368,7 @@ static void connect_to_port(jn_request *request, int fd, const socket_address *a
         "listener on all addresses, a host name that resolves, Linux 5.6 and ptrace. Resume on the earlier hosts",
         jn_part_name(name, owner), port_of(address), move.from, move.to);
     halt(request, &error);
+    return true;
 }
 
 /* The path need not exist: the socket is missing while its owner rolls back, and the call must wait
@@ -372,18 +384,49 @@ static void connect_to_path(jn_request *request, const char *path)
     jn_location_free(&location);
 }
 
+/* The owner records a call that leads out of the job. A run that has lost DIR never rolls back. */
+static void announce_connect(jn_request *request, const struct sockaddr *server)
+{
+    const cairn_journal_options *options = &request->journal->options;
+    cairn_error error;
+
+    if (options->before_connect != NULL && !request->must_wait &&
+        options->before_connect(options->context, request->call->thread, server, &error) != CAIRN_OK &&
+        !jn_has_lost_dir(request->journal)) {
+        halt(request, &error);
+    }
+}
+
+static void connect_to_name(jn_request *request, const socket_address *address)
+{
+    if (is_abstract(address)) {
+        make_contact(request, abstract_end(request, address));
+    } else if (address->any.sa_family == AF_UNIX) {
+        connect_to_path(request, address->local.sun_path);
+    }
+}
+
 void jn_before_connect(jn_request *request, int fd, uint64_t pointer, uint32_t bytes)
 {
     socket_address address;
+    const int failure = fetch_address(request, pointer, bytes, &address);
 
-    if (!fetch_address(request, pointer, bytes, &address)) {
+    /* Of a process that cannot be examined, only the size of the address tells its kind. */
+    if (failure == EPERM && (bytes == sizeof address.inet || bytes == sizeof address.inet6)) {
+        announce_connect(request, NULL);
+    }
+    if (failure != 0) {
         return;
     }
-    if (port_of(&address) != 0) {
-        connect_to_port(request, fd, &address);
-    } else if (is_abstract(&address)) {
-        make_contact(request, abstract_end(request, &address));
-    } else if (address.any.sa_family == AF_UNIX) {
-        connect_to_path(request, address.local.sun_path);
+    if (port_of(&address) == 0) {
+        if (is_of_part(request)) {
+            connect_to_name(request, &address);
+        }
+        return;
+    }
+    const bool is_contact = is_of_part(request) && connect_to_port(request, fd, &address);
+
+    if (!is_contact && !has_protocol(request, fd, "UDP") && !has_protocol(request, fd, "PING")) {
+        announce_connect(request, &address.any);
     }
 }

@@ -47,6 +47,7 @@
 #include <sys/types.h>
 
 typedef struct cairn_journal cairn_journal;
+struct sockaddr;
 
 /* A point to which the files can roll back. It is stored in snapshots, and is the same on all
  * ranks. All zeros is the start of the run. */
@@ -130,6 +131,10 @@ typedef struct cairn_journal_options {
     /* In a job script: precedes the execution of a file, which the thread names by this path. It
      * may be NULL, and must not call the journal. */
     void (*before_exec)(void *context, pid_t thread, const char *path);
+    /* Precedes a connect of a TCP socket to another end than one of the job script's. `server` is
+     * NULL if the thread's memory cannot be read. A failure ends the program before the call. It
+     * may be NULL, and must not call the journal. */
+    cairn_status (*before_connect)(void *context, pid_t thread, const struct sockaddr *server, cairn_error *error);
     /* Whether the owner itself notices if something else changes this file, which is open for
      * writing but has only been read. The journal then writes no guard, the entry by which an undo
      * would notice that. It may be NULL, and must not call the journal. */

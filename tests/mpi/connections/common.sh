@@ -9,8 +9,6 @@ readme_form=yes
 export room peers=$room/peers
 { echo '#!/usr/bin/python3 -S' && cat "$top/tests/mpi/connections/peers.py"; } >"$peers" && chmod a+rx "$peers"
 
-doubt='warning: .*has continued with connections that Cairn had closed'
-
 # serve ADDRESS [PREFIX...]: starts a server outside the job, and sets $server to its address.
 serve() {
     rm -f "$room/address"
@@ -58,6 +56,28 @@ end_case() {
     printf '%s\n' "${@:2}" end | diff - "$work/log" || fail "$what: the log differs"
     ! cmp -s "$room/stamp" "$work/stamp0" || how=continued
     [ "$how" = "$1" ] || fail "$what: the program has $how its work"
+}
+
+# resume OPTION...
+resume() {
+    "${as_user[@]}" "$cairn" resume "$@" "$dir" >>"$out" 2>>"$err" </dev/null &
+    pid=$!
+    started+=("$pid")
+}
+
+# expect_refusal WHEN LINE...: the run ends for its conversation, and the log still has these lines.
+expect_refusal() {
+    finish
+    expect_code 66 "$what"
+    expect_text "$err" "has had a connection to $server $1.* Add --close-connections" "$what"
+    printf '%s\n' "${@:2}" | diff - "$work/log" || fail "$what: the log was rolled back"
+}
+
+# expect_finding PATTERN: the program has needed a connection that was closed.
+expect_finding() {
+    finish
+    expect_code 88 "$what"
+    expect_text "$err" "NOT EXACT: .*$server.*$1" "$what"
 }
 
 # expect_unsaved_stop REASON: a connection prevents the last snapshot.

@@ -1,48 +1,60 @@
 #!/usr/bin/env bash
-# An idle connection to a server outside the job is restored as closed. A program that cannot cope
-# with that goes back, and a connection within the job is never closed.
+# A conversation with a server outside the job is repeated or cut only with --close-connections.
+# Connections within the job never count, and are never closed.
 # shellcheck source=tests/mpi/connections/common.sh
 . "$(dirname "$0")/common.sh"
 serve 127.0.0.1:0
 
-begin_case "stops without the option" --script -- "$peers" pool "$server"
+begin_case "a kill after a request" --script -- "$peers" caller "$server"
+await_gate 1 && kill_program 0
+expect_refusal 'since its start' 'gate 1'
+run_transparent --interval off --script -- "$peers" caller "$server"
+expect_code 66 "$what: the repeated line"
+run_cairn verify "$dir"
+expect_code 66 "$what: cairn verify"
+resume --force
+expect_refusal 'since its start' 'gate 1'
+open_gates 1 2
+resume --close-connections
+end_case repeated 'gate 1' 'gate 2'
+
+new_case "a snapshot follows the request"
+begin_transparent --interval 1h -n 2 -- "$peers" caller "$server"
+await_gate 1 && await "the early snapshot" has_snapshot_above 0
+kill_program 1 && await_recoveries 1
+open_gates 1 && await_gate 2 && await "the second one" has_snapshot_above 1
+open_gates 2
+end_case continued 'gate 1' 'gate 2'
+
+begin_case "a stop with an idle connection" --script -- "$peers" pool "$server"
 await_gate 1 && kill -USR1 "$pid"
-await_text "$err" "cannot be saved: .* connected to $server.* add --close-connections .* starts from the beginning.*--own-restart$"
-stop_and_resume && await_closed
+await_text "$err" "cannot be saved: .* connected to $server.* needs --close-connections"
+stop_and_resume
+expect_refusal 'at or after snapshot' 'gate 1'
+expect_text "$err" "warning: the last snapshot has the connection to $server as closed" "$what"
+resume --close-connections && await_closed
 open_gates 1 && await_gate 2
 stop_and_resume && await_closed 2
 open_gates 2
 end_case continued 'gate 1' 'gate 2'
-expect_text "$err" "$doubt" "$what"
 
-begin_case "the reader of a stream" --script -- "$peers" reader "$server"
-await_gate 1
-stop_and_resume && await_closed
-take_snapshot && take_snapshot && take_snapshot # the journal must still reach back to the start
-kill_script && await_closed 2
-open_gates 1 2
-end_case repeated 'gate 1'
-expect_lines "$out" "$what" 'the rest: second'
-expect_text "$err" 'may take that for the end of its data' "$what"
-expect_no_text "$err" "$doubt" "$what"
-
-serve "$room/socket"
-begin_case "a program that fails" --close-connections --keep 1 --script -- "$peers" brittle "$server"
-await_gate 0 && take_snapshot
-open_gates 0 && await_gate 1
-take_snapshot && take_snapshot
+begin_case "the reader of a stream" --close-connections --script -- "$peers" reader "$server"
+await_gate 1 && take_snapshot
 kill_script && await_closed
-open_gates 1 && await_gate 2
-expect_text "$err" 'so it returns to snapshot 1, and they will not be closed again' "$what"
-kill -USR1 "$pid" && await_text "$err" "connected to $server, which cannot be saved"
-open_gates 2
-end_case continued 'gate 0' 'gate 1' 'gate 2'
+open_gates 1 2
+expect_finding 'may have taken that for the end of its data'
+
+begin_case "a program calls itself" --script -- "$peers" hermit unused
+await_gate 1 && kill_script
+open_gates 1
+end_case repeated 'gate 1'
 
 # shellcheck disable=SC2016 # for the inner shell
-begin_case "two ranks with each other" --close-connections -n 2 -- sh -c '
+begin_case "two ranks with each other" -n 2 -- sh -c '
     [ "$OMPI_COMM_WORLD_RANK" = 0 ] || exec "$peers" server 127.0.0.1:0 address
     until [ -s address ]; do sleep 0.1; done
     exec "$peers" pool "$(cat address)"'
-await_gate 1
+await_gate 1 && kill_program 0 && await_recoveries 1
+await "the new ranks" has_computed 2 && await_gate 1
 expect_unsaved_stop 'which cannot be saved'
 report

@@ -2,8 +2,8 @@
 # timeout: 240
 # wide
 # covers: src/transparent/companion/connections src/transparent/image/descriptors/sockets
-# Clients of a real PostgreSQL give the result of a plain run through kills and stops: SQLAlchemy's
-# pool, which connects again, and psql, which does not.
+# Clients of a real PostgreSQL through kills and stops: SQLAlchemy's pool connects again, and gives
+# the result of a plain run. psql has lost its session, and does not end with status 0.
 # shellcheck source=tests/mpi/connections/common.sh
 . "$(dirname "$0")/common.sh"
 
@@ -44,11 +44,10 @@ open_gates 1 2 3
 "${as_user[@]}" "${client[@]}" || give_up "the plain run fails"
 mapfile -t plain < <(head -n -1 "$work/log")
 
-# pool WHAT INTERRUPTION... : one for each gate. A kill needs the option.
+# pool WHAT INTERRUPTION... : one for each gate.
 pool() {
-    local gate=0 how options=()
-    [[ $* != *kill* ]] || options=(--close-connections)
-    begin_case "$1" "${options[@]}" --script -- "${client[@]}"
+    local gate=0 how
+    begin_case "$1" --close-connections --script -- "${client[@]}"
     for how in "${@:2}"; do
         await_gate $((++gate))
         if [ "$how" = kill ]; then take_snapshot && kill_script; else stop_and_resume; fi
@@ -71,11 +70,12 @@ create temporary table numbers as select generate_series(1, 50) n;
 select sum(n) from numbers \g | cat >>log
 \! echo end >>log
 EOF
-begin_case "psql with a temporary table" --script -- "$bin/psql" -XAtq -f "$room/session.sql"
+begin_case "psql with a temporary table" --close-connections --script -- "$bin/psql" -XAtq -f "$room/session.sql"
 await_gate 1
 stop_and_resume && await_closed
 open_gates 1
-end_case repeated 'gate 1' 1275
+finish
+[ "$code" != 0 ] || fail "$what: it has ended with status 0"
 
 begin_case "psql within a query" --script -- "$bin/psql" -Xc 'select pg_sleep(10000)'
 await_text "$err" "connected to $server, and the program waits for data"

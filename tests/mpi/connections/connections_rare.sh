@@ -2,7 +2,7 @@
 # timeout: 240
 # wide
 # covers: src/transparent/companion/connections src/transparent/image/descriptors/sockets
-# covers: src/command/supervisor/restart/connections.c
+# covers: src/foundation/rundir/conversations.c src/transparent/companion/early.c
 # The rarer cases of connections.sh.
 #   connections_rare.sh [SECTION...]      default: all
 # shellcheck source=tests/mpi/connections/common.sh
@@ -10,172 +10,120 @@
 serve 127.0.0.1:0
 
 ranks() {
-    begin_case "two ranks and a spare" --close-connections --spares 1 -n 2 -- "$peers" pool "$server"
+    begin_case "a spare after a request" --spares 1 -n 2 -- "$peers" caller "$server"
+    await_gate 1 && await_text "$work/log1" 'gate 1' && take_snapshot
+    kill_program 1 && await_recoveries 1
+    open_gates 1 && await_gate 2
+    kill_program 0
+    expect_refusal 'at or after snapshot 1' 'gate 1' 'gate 2'
+
+    begin_case "a spare with the option" --close-connections --spares 1 -n 2 -- "$peers" pool "$server"
     await_gate 1 && await_text "$work/log1" 'gate 1'
     take_snapshot && kill_program 1 && await_closed
     open_gates 1 2
     end_case continued 'gate 1' 'gate 2'
-
-    begin_case "ranks that ignore a missing reply" --spares 1 -n 2 -- "$peers" careless "$server"
-    await_gate 1 && await_text "$work/log1" 'gate 1'
-    stop_and_resume && await_closed
-    open_gates 1
-    finish
-    expect_code 0 "$what"
-    expect_lines "$work/log" "$what" 'gate 1' hello end
-    expect_lines "$work/log1" "$what" 'gate 1' hello end
 }
 
-unanswered() {
-    begin_case "a result that is only sent" --script -- "$peers" writer "$server"
-    await_gate 1
-    stop_and_resume && await_closed
-    open_gates 1
-    end_case repeated 'gate 1'
-    until_true "$limit" test -L "$room/stored" || fail "$what: the server has not got it"
-
-    begin_case "a reply that is awaited for ever" --script -- "$peers" stubborn "$server"
-    await_gate 1
-    stop_and_resume && await_closed
-    open_gates 1
-    end_case repeated 'gate 1'
-
+# begin_script WHAT OPTION... <<EOF: the script has the functions `gate` and `call`.
+begin_script() {
     write_job <<'EOF'
-exec 3<>"/dev/tcp/${server/://}"
-echo hello >&3 && read -r -n 1 <&3
-"$peers" brittle "$server"
+gate() { echo "gate $1" >>log && until [ -L "$room/gate-$1" ]; do sleep 0.1; done; }
+call() { echo hello >"/dev/tcp/${server/://}"; }
+export -f gate call
+date +%s%N >stamp0
 EOF
-    begin_case "a stop with unread data" --script -- "$job"
-    await_gate 0
-    expect_unsaved_stop 'and it has unread data'
+    cat >>"$job"
+    begin_case "$@" --script -- "$job"
+}
 
-    begin_case "a program that waits for data" --script -- "$peers" reader "$server"
+programs() {
+    if cc -static -xc -o "$room/static" - 2>/dev/null <<<"#include <arpa/inet.h>
+        int main(void) { struct sockaddr_in to = {AF_INET, htons(${server#*:}), {htonl(INADDR_LOOPBACK)}};
+        return connect(socket(AF_INET, SOCK_STREAM, 0), (void *)&to, sizeof to); }"; then
+        chmod a+rx "$room/static"
+        begin_script "a static program, and a kill of everything" <<<"$room/static && gate 1"
+        await_gate 1 && kill_job
+        resume
+        expect_refusal '' 'gate 1'
+    else
+        left_out "a static program: there is no static C library"
+    fi
+
+    cp "$BASH" "$room/squeue"
+    begin_script "a command of the batch system" <<<"$room/squeue -c call && gate 1; echo end >>log"
+    await_gate 1 && kill_script
     open_gates 1
-    await "the warning" grep -q "connected to $server, and the program waits for data" "$dir/status/obstacle"
-    kill_job
+    end_case repeated 'gate 1'
+
+    begin_script "--own-restart" --own-restart <<<'[ -e log ] || { call; gate 1; }; echo end >>log'
+    await_gate 1 && kill_program 0
+    end_case repeated 'gate 1'
+
+    serve "$room/socket"
+    begin_case "a Unix socket" --script -- "$peers" pool "$server"
+    await_gate 1
+    stop_and_resume
+    expect_refusal 'at or after snapshot' 'gate 1'
+    serve 127.0.0.1:0
+}
+
+needed() {
+    begin_case "a result that is only sent" --close-connections --script -- "$peers" writer "$server"
+    await_gate 1
+    stop_and_resume && await_closed
+    open_gates 1
+    expect_finding 'has not tried again'
+
+    begin_script "only the next command connects again" --close-connections <<<"$peers careless $server; call"
+    await_gate 1
+    stop_and_resume && await_closed
+    open_gates 1
+    expect_finding 'has not tried again'
+
+    begin_case "a stop while the program waits for data" --script -- "$peers" waiter "$server"
+    await_gate 1
+    stop_and_resume
+    expect_refusal 'at or after snapshot' 'gate 1'
+    resume --close-connections
+    expect_finding 'while it was in use'
+    expect_lines "$work/log" "$what" 'gate 1' reset end
 }
 
 steps() {
-    write_job <<'EOF'
-echo "$(mpirun -n 1 sh -c 'file=$(mktemp); echo kept >>$file; "$peers" reader "$server"; cat $file; rm $file')"
+    begin_script "a killed step" <<<'mpirun -n 1 bash -c "call; gate 1"; echo end >>log'
+    await_gate 1 && in_step 1 kill_program 0
+    expect_refusal 'since its start' 'gate 1'
+    open_gates 1
+    resume --close-connections
+    end_case continued 'gate 1'
+
+    # The script would roll its own file back before the step is launched.
+    begin_script "a step after a kill of everything" <<'EOF'
+mpirun -n 1 bash -c 'call; gate 1' &
+until [ -L "$room/gate-0" ]; do sleep 0.1; done
+echo late >other
+wait
 EOF
-    begin_case "a step reads a stream for its script" --script -- "$job"
     await_gate 1
-    stop_and_resume && await_closed
-    stop_and_resume && await_closed 2
-    open_gates 1 2
-    end_case repeated 'gate 1'
-    expect_lines "$out" "$what" 'the rest: second' kept
+    open_gates 0 && await_text "$work/other" late
+    kill_job
+    resume
+    expect_refusal 'since its start' 'gate 1'
+    expect_lines "$work/other" "$what" late
 
-    write_job <<'EOF'
-echo "$(mpirun -n 1 "$peers" careless "$server")"
+    begin_script "a step that has ended" <<<'mpirun -n 1 bash -c call; gate 1; echo end >>log'
+    await_gate 1 && kill_script
+    open_gates 1
+    end_case continued 'gate 1'
+
+    begin_script "a step that goes back with its script" <<'EOF'
+/usr/bin/python3 -S -c 'import os, socket, sys
+held = socket.socket(socket.AF_NETLINK, socket.SOCK_RAW, 16)  # NETLINK_GENERIC
+os.system(sys.argv[1])' 'mpirun -n 1 "$peers" caller "$server"'
 EOF
-    begin_case "a step passes a missing reply on" --script -- "$job"
-    await_gate 1
-    stop_and_resume && await_closed
-    open_gates 1
-    end_case repeated 'gate 1' hello
-    expect_lines "$out" "$what" 'the reply: hello'
-
-    write_job <<'EOF'
-"$peers" careless "$server"
-exec 3<>"/dev/tcp/${server/://}"
-EOF
-    begin_case "only the next command connects again" --script -- "$job"
-    await_gate 1
-    stop_and_resume && await_closed
-    open_gates 1
-    end_case repeated 'gate 1' hello
-
-    write_job <<'EOF'
-exec 3<>"/dev/tcp/${server/://}"
-echo stream >&3 && read -r line <&3
-mpirun -n 1 true
-"$peers" pool "$server"
-cat <&3
-EOF
-    begin_case "a step relies on the snapshot" --close-connections --script -- "$job"
-    await_gate 1
-    stop_and_resume
-    open_gates 1 2
-    finish
-    expect_code 66 "$what"
-    expect_text "$err" 'needs a connection that was closed, and cannot go back .* --start-over' "$what"
-}
-
-# These programs lose data, but look like pools. The warning must outlast snapshots and resumes.
-unseen() {
-    begin_case "a reader that peeks" --script -- "$peers" peeker "$server"
-    await_gate 1
-    stop_and_resume && await_closed
-    open_gates 1 && await_gate 3
-    stop_and_resume
-    open_gates 3
-    end_case continued 'gate 1' 'gate 3'
-    expect_text "$err" "$doubt" "$what"
-
-    write_job <<<"mpirun -n 1 $peers skipper $server"
-    begin_case "a step that skips a reply" --script -- "$job"
-    await_gate 1
-    stop_and_resume && await_closed
-    open_gates 1
-    end_case continued 'gate 1' ''
-    expect_text "$err" "$doubt" "$what"
-
-    begin_case "a snapshot that is never restored" --close-connections --script -- "$peers" pool "$server"
-    await_gate 1 && take_snapshot
-    open_gates 1 2
-    end_case continued 'gate 1' 'gate 2'
-    expect_no_text "$err" "$doubt" "$what"
-}
-
-# begin_connected WHAT COMMANDS: a script has a connection while it runs them, and needs it later.
-begin_connected() {
-    write_job <<'EOF'
-gate() { echo "gate $1" >>log && until [ -L "$room/gate-$1" ]; do sleep 0.1; done; }
-step() { mpirun -n 1 sh -c 'echo step >>log' 3<&-; }
-date +%s%N >stamp0
-exec 3<>"/dev/tcp/${server/://}"
-echo hello >&3 && read -r line <&3
-eval "$1"
-read -r line <&3
-echo "$line" >>log
-EOF
-    begin_case "$1" --script -- "$job" "$2"
-    await_gate 1
-}
-
-# Without the option, no step keeps its script from going back.
-way_back() {
-    begin_connected "a step after the resume" 'gate 1; step; echo end >&3'
-    stop_and_resume && await_closed
-    open_gates 1
-    end_case repeated 'gate 1' step
-
-    begin_connected "a step after a lost request" 'gate 1; echo end >&3; step'
-    stop_and_resume && await_closed
-    open_gates 1
-    end_case repeated 'gate 1' step
-
-    begin_connected "a step between two stops" 'gate 1; step; gate 2; echo end >&3'
-    stop_and_resume && await_closed
-    open_gates 1 && await_gate 2
-    stop_and_resume && await_closed 2
-    open_gates 2
-    end_case repeated 'gate 1' step 'gate 2'
-
-    # shellcheck disable=SC2016 # for the script
-    begin_connected "a step before the connection" \
-        'exec 3<&-; step; exec 3<>"/dev/tcp/${server/://}"; echo a >&3; read <&3; gate 1; step; echo end >&3'
-    stop_and_resume && await_closed
-    open_gates 1
-    end_case continued step 'gate 1' step
-
-    begin_connected "a stop within a step" 'step; export -f gate; mpirun -n 1 bash -c "gate 1" 3<&-; echo end >&3'
-    stop_and_resume
-    open_gates 1
-    end_case repeated step 'gate 1'
-    expect_text "$err" 'could not be undone .* --close-connections' "$what"
+    open_gates 1 && await_gate 2 && kill_program 0
+    expect_refusal 'since its start' 'gate 1' 'gate 2'
+    expect_text "$err" 'step 1 has had a connection' "$what"
 }
 
 # The step joins its script, so their connection is saved with both ends.
@@ -186,7 +134,7 @@ until [ -s address ]; do sleep 0.1; done
 mpirun -n 1 "$peers" pool "$(cat address)"
 kill $!
 EOF
-    begin_case "a step with its script" --close-connections --script -- "$job"
+    begin_case "a step with its script" --script -- "$job"
     await_gate 1
     stop_and_resume
     open_gates 1 2
@@ -216,7 +164,11 @@ hosts() {
     serve 10.79.8.2:0 "${far[@]}"
 
     as_user=("${near[@]}" "${user[@]}")
-    begin_case "a server on another host" --script -- "$peers" pool "$server"
+    begin_case "a call of another host" --script -- "$peers" caller "$server"
+    await_gate 1 && kill_program 0
+    expect_refusal 'since its start' 'gate 1'
+
+    begin_case "a server on another host" --close-connections --script -- "$peers" pool "$server"
     await_gate 1
     as_user=("${far[@]}" "${user[@]}")
     stop_and_resume && await_closed
@@ -229,8 +181,19 @@ hosts() {
     await_gate 1
     cp "$room"/addresses/* "$dir/status" # as a rank on that host has written them
     expect_unsaved_stop 'which cannot be saved'
+
+    serve 10.79.8.2:53 "${far[@]}"
+    begin_script "a name server, and a network without a route" <<'EOF'
+call
+server=10.79.9.2:80 call
+gate 1
+echo end >>log
+EOF
+    await_gate 1 && kill_script
+    open_gates 1
+    end_case repeated 'gate 1'
 }
 
-[ $# -gt 0 ] || set -- ranks unanswered unseen steps way_back own_server hosts
+[ $# -gt 0 ] || set -- ranks programs needed steps own_server hosts
 for section; do "$section"; done
 report

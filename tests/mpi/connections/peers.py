@@ -66,6 +66,23 @@ def connect(line=b"hello\n"):
     return link
 
 
+def caller():
+    """Has a connection only for the moment of each request."""
+    for number in 1, 2:
+        connect().close()
+        gate(number)
+
+
+def hermit():
+    """Calls a port of its own before it listens there, and afterwards."""
+    with socket.socket() as listener:
+        listener.bind(("127.0.0.1", 0))
+        assert socket.socket().connect_ex(listener.getsockname()) != 0
+        listener.listen()
+        socket.create_connection(listener.getsockname()).close()
+    gate(1)
+
+
 def pool():
     """Connects again when a request fails, or when it sees that the connection is closed."""
     link = connect()
@@ -74,14 +91,6 @@ def pool():
     gate(2)
     link = connect() if select.select([link], [], [], 0)[0] else link
     assert ask(link)
-
-
-def brittle():
-    gate(0)
-    link = connect()
-    gate(1)
-    assert not select.select([link], [], [], 0)[0], "it is closed"
-    gate(2)
 
 
 def alone():
@@ -123,29 +132,14 @@ def careless():
     log(reply)
 
 
-def peeker():
-    """Sees the end of its stream without reading it."""
+def waiter():
+    """Waits for the rest of a stream, and takes an error for its end."""
     link = connect(b"stream\n")
-    gate(1)
-    while link.recv(1, socket.MSG_PEEK):
-        log(link.recv(64).decode().strip())
-    link.close()
-    gate(3)
-
-
-def skipper():
-    """Accepts a missing reply, and connects again for its next request."""
-    careless()
-    connect()
-
-
-def stubborn():
-    """Waits for its reply, even after the end."""
-    link = connect()
-    gate(1)
-    link.sendall(b"hello\n")
-    while not os.read(link.fileno(), 6):
-        time.sleep(0.05)
+    log("gate 1")
+    try:
+        link.recv(64)
+    except ConnectionResetError:
+        log("reset")
 
 
 def writer():

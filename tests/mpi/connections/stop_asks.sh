@@ -92,12 +92,12 @@ open_gates 1 && await_gate 2
 type_stop "exec $cairn stop --force $dir" 0
 expect_stopped
 
-CAIRN_DISK_RESERVE=1e9 type_run "a full disk" "$peers brittle $server" 'space|full'
+CAIRN_DISK_RESERVE=1e9 type_run "a full disk" "$peers alone unused" 'space|full'
 await "the warning" grep -q 'the disk is full' "$dir/log/alive"
 type_stop "exec $cairn stop $dir" 73 'would lose all work .* the disk is full'
 kill_job
 
-type_run "an idle connection" "$peers pool $server" 'add --close-connections'
+type_run "an idle connection" "$peers pool $server" 'needs --close-connections'
 printf '\003' >&"$keyboard"
 expect_stopped
 expect_text "$out" 'stopped at snapshot' "$what"

@@ -22,7 +22,7 @@ started+=("$postgres")
 export PGHOST=127.0.0.1 PGPORT=$port PGUSER=test PGDATABASE=postgres
 until_true "$limit" "$bin/pg_isready" || show=$room/server.log give_up "the server does not start"
 
-carry "a session with a temporary table" --script -- "$holder" postgres
+carry "a session with a temporary table" --close-connections --script -- "$holder" postgres
 
 write_job <<'EOF'
 mpirun -n 1 "$holder" postgres
@@ -43,15 +43,15 @@ open_gates 1 2 3
 end_case continued "${results[@]}"
 expect_unsaid 'recovered in place|; restart |is lost' "$what"
 
-begin_held "a hook that hangs" --interval off --hook "$hook" --hook-timeout 5 -- "$holder" postgres
+begin_held "a hook that hangs" --close-connections --interval off --hook "$hook" --hook-timeout 5 -- "$holder" postgres
 open_gates 0 && await_gate 1 && take_snapshot
 fault hook-save 'sleep 1000' && stop_run --force "$dir"
 show=$room/said expect_text "$room/said" 'no last snapshot was taken: .*did not end within 5 s' "$what"
 mend && fault hook-restore 'sleep 1000' && resume_run && finish
 expect_text "$err" 'restore. has failed .*did not end within 5 s.* It is kept' "$what"
-mend && run_transparent --interval off -- "$holder" postgres # without the hook, nothing would regain the session
+mend && run_transparent --close-connections --interval off -- "$holder" postgres # nothing would regain the session
 expect_text "$err" 'so it needs --hook. It is kept' "$what"
-open_gates 1 2 3 && begin_transparent --interval off --hook "$hook" -- "$holder" postgres
+open_gates 1 2 3 && begin_transparent --close-connections --interval off --hook "$hook" -- "$holder" postgres
 end_case continued "${results[@]}"
 
 kill -INT "$postgres" && wait "$postgres"

@@ -5,6 +5,8 @@
 #include "command/supervisor/restart/files.h"
 #include "foundation/os/durable.h"
 #include "foundation/os/file.h"
+#include "foundation/rundir/debugging.h"
+#include "foundation/rundir/invocation.h"
 #include "foundation/rundir/lost.h"
 #include "foundation/rundir/state.h"
 #include "foundation/rundir/steps/floor.h"
@@ -53,6 +55,17 @@ static cairn_status check_parts(cairn_check *check, checked_part *part, cairn_er
     return status;
 }
 
+/* Whether `cairn resume` would have the option. */
+static bool remembers_to_close(const char *dir)
+{
+    cairn_invocation last = {0};
+    const bool does = cairn_invocation_read(dir, &last, NULL) == CAIRN_OK &&
+                      cairn_strings_find(&last.options, "close-connections") != NULL;
+
+    cairn_invocation_free(&last);
+    return does;
+}
+
 cairn_status cairn_check_run(cairn_check *check, cairn_error *error)
 {
     cairn_run_record *record = NULL;
@@ -77,6 +90,7 @@ cairn_status cairn_check_run(cairn_check *check, cairn_error *error)
         part.workdir = check_surroundings(check, record, &workdir) ? &workdir : NULL;
     }
     part.record = record;
+    check->may_repeat_conversations = remembers_to_close(check->dir);
     status = check_parts(check, &part, error);
     cairn_workdir_free(&workdir);
     cairn_run_record_free(record);
@@ -123,6 +137,7 @@ cairn_status cairn_check_before_resume(cairn_run *run, cairn_error *error)
     if (run->options->kind.is_step || run->record->launches == 0) {
         return CAIRN_OK;
     }
+    check.may_repeat_conversations = run->options->close_connections || cairn_debugging_read(check.dir).is_on;
     cairn_status status = check_parts(&check, &part, error);
 
     for (size_t i = 0; i < check.warnings.count; i++) {

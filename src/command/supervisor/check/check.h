@@ -55,7 +55,8 @@ typedef struct cairn_check {
     /* Gets each snapshot of the run and of its steps. NULL leaves them to the ranks. */
     void (*report)(void *context, uint64_t step, const cairn_snapshot_findings *findings);
     void *context;
-    bool ends_writers; /* that are left from an earlier launch, before their files are checked */
+    bool ends_writers;             /* that are left from an earlier launch, before their files are checked */
+    bool may_repeat_conversations; /* rundir/conversations.h */
 
     bool is_forced; /* files that differ from the inventory are only warned of */
     cairn_run_condition condition;

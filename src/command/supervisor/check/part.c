@@ -1,8 +1,12 @@
 /* What every run needs for a resume, and so also a job script and each of its steps. */
 #include "command/supervisor/check/parts.h"
 
+#include "command/start/point.h"
 #include "command/supervisor/restart/files.h"
+#include "command/supervisor/steps/signals.h"
 #include "foundation/base/array.h"
+#include "foundation/rundir/closed.h"
+#include "foundation/rundir/conversations.h"
 #include "foundation/rundir/direct.h"
 #include "foundation/rundir/output.h"
 #include "foundation/rundir/steps/streams.h"
@@ -228,6 +232,30 @@ static void check_call(cairn_check *check, const checked_part *part)
     }
 }
 
+/* The ranks check this too, but those of a step only after the script has rolled back. They alone
+ * know whether there is a newer snapshot than DIR shows. */
+static void check_conversations(cairn_check *check, const checked_part *part)
+{
+    const cairn_run_record *const record = part->record;
+    char server[CAIRN_SERVER_NAME_BYTES];
+    char name[NAME_BYTES];
+    cairn_error error;
+
+    if (check->may_repeat_conversations || record->transparent == 0 || record->local != NULL) {
+        return;
+    }
+    if (!cairn_conversation_find(part->dir, record->run, 0, server) &&
+        cairn_closed_newest(part->dir, record->run) == 0) {
+        return;
+    }
+    const cairn_restart_point point = cairn_restart_point_of(part->dir, record->run);
+
+    if (!point.has_undecided && !(part->point.step > 0 && cairn_step_is_killed(part->dir)) &&
+        cairn_conversations_check(part->dir, record->run, point.snapshot, name_of(name, part), &error) != CAIRN_OK) {
+        cairn_check_refuse(check, CAIRN_E_CORRUPT, "%s", error.text);
+    }
+}
+
 cairn_status check_part(cairn_check *check, checked_part *part, cairn_error *error)
 {
     const bool is_stopped = check->condition == CAIRN_RUN_STOPPED && part->record != NULL;
@@ -240,6 +268,7 @@ cairn_status check_part(cairn_check *check, checked_part *part, cairn_error *err
     check_consensus(check, part);
     check_output(check, part);
     check_call(check, part);
+    check_conversations(check, part);
     if (check_reads_all(check)) {
         check_rollback(check, part);
     }

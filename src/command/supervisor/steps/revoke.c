@@ -10,6 +10,8 @@
 #include "foundation/base/fail.h"
 #include "foundation/os/long_wait.h"
 #include "foundation/os/time.h"
+#include "foundation/rundir/conversations.h"
+#include "foundation/rundir/debugging.h"
 #include "foundation/rundir/state.h"
 #include "foundation/rundir/steps/floor.h"
 #include "foundation/rundir/steps/provisional.h"
@@ -143,6 +145,28 @@ static cairn_status end_steps(cairn_steps *steps, uint64_t snapshot, cairn_error
     return CAIRN_OK;
 }
 
+/* A revoked step repeats all that it has said to the outside, and a reopened one what has followed
+ * its snapshot. Its own ranks would notice that too late, or never. */
+static cairn_status check_conversations(const cairn_steps *steps, const step *s, uint64_t snapshot, cairn_error *error)
+{
+    char path[CAIRN_PATH_BYTES];
+    char name[32];
+    cairn_run_record *record = NULL;
+    const cairn_step_fate fate = cairn_step_fate_of(marks_of(cairn_steps_path(path, steps, s->life.number)), snapshot);
+
+    if (fate == CAIRN_STEP_STAYS || steps->options->close_connections ||
+        cairn_debugging_read(steps->options->dir).is_on || cairn_run_record_read(path, &record, NULL) != CAIRN_OK) {
+        return CAIRN_OK;
+    }
+    const uint64_t own = fate == CAIRN_STEP_IS_REVOKED ? 0 : cairn_restart_point_of(path, record->run).snapshot;
+
+    (void)snprintf(name, sizeof name, "step %" PRIu64, s->life.number);
+    const bool is_refused = cairn_conversations_check(path, record->run, own, name, error) != CAIRN_OK;
+
+    cairn_run_record_free(record);
+    return is_refused ? (error->status = CAIRN_E_CORRUPT) : CAIRN_OK; /* for its exit status */
+}
+
 /* The step's supervisor writes these, so no journal has them. */
 static bool has_output_files(const char *step_dir)
 {
@@ -259,6 +283,9 @@ cairn_status cairn_steps_revoke(cairn_steps *steps, const cairn_run_record *reco
     (void)unlink(path);
     cairn_steps_find_requests(steps);
     status = end_steps(steps, snapshot, error);
+    for (const step *s = steps->of; status == CAIRN_OK && s < steps->of + steps->count; s++) {
+        status = check_conversations(steps, s, snapshot, error);
+    }
     for (step *s = steps->of; status == CAIRN_OK && s < steps->of + steps->count; s++) {
         status = roll_back_step(steps, record->run, s, snapshot, error);
     }

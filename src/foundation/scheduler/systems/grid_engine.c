@@ -31,5 +31,6 @@ const cairn_scheduler cairn_grid_engine = {
                  {.name = "qmod"},
                  {.name = "qrsub"},
                  {.name = "qrdel"}},
+    .clients = {"qstat", "qhost", "qacct", "qconf", "qquota", "qrstat", "qrsh"},
     .refused_launchers = {"qrsh", "qsh"},
 };

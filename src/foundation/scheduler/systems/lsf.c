@@ -28,5 +28,7 @@ const cairn_scheduler cairn_lsf = {
                  {.name = "bstop"},
                  {.name = "bresume"},
                  {.name = "bswitch"}},
+    .clients = {"bjobs", "bhist", "bacct", "bhosts", "bqueues", "bpeek", "bwait", "lsid", "lshosts", "lsload",
+                "blaunch"},
     .refused_launchers = {"blaunch", "jsrun", "lsrun", "lsgrun"},
 };

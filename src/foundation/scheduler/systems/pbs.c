@@ -33,5 +33,6 @@ const cairn_scheduler cairn_pbs = {
                  {.name = "qmsg"},
                  {.name = "pbs_rsub"},
                  {.name = "pbs_rdel"}},
+    .clients = {"qstat", "qselect", "pbsnodes", "pbs_rstat", "pbsdsh", "pbs_tmrsh"},
     .refused_launchers = {"pbsdsh", "pbs_tmrsh"},
 };

@@ -39,6 +39,8 @@ const cairn_scheduler cairn_slurm = {
     .temporary_parents = {"/tmp", "/scratch", "/scratch/local", "/local", "/local/scratch", "/lscratch"},
     .notices = {"slurmstepd", "error: *** "},
     .directive = "#SBATCH",
+    .clients = {"squeue", "sinfo", "sacct", "sacctmgr", "sstat", "sprio", "sshare", "sreport", "sdiag", "srun",
+                "salloc", "sattach", "sbcast"},
     .run_once = {{"sbatch", .without_input = "Batch script is empty"},
                  {.name = "scancel"},
                  {.name = "scontrol", .subcommands = scontrol_changes, .query = "show"}},

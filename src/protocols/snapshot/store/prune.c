@@ -87,7 +87,7 @@ static bool may_go(const char *dir, const cairn_entry *entry, uint32_t usable, u
     return usable > 0;
 }
 
-/* The newest usable snapshot below `limit` that has no closed connections, or 0. */
+/* The newest usable snapshot below `limit` that is not at risk, or 0. */
 static uint64_t find_way_back(const char *dir, const char *run, uint64_t limit)
 {
     uint64_t *numbers = NULL;

@@ -40,6 +40,17 @@ uint64_t cairn_captured_newest(const cairn_process *p)
     return p->checkpoint->stats.last;
 }
 
+bool cairn_captured_advance(cairn_process *p)
+{
+    checkpoint *const own = p->checkpoint;
+
+    if (!cl_idle(own->core)) {
+        return false;
+    }
+    own->next_snapshot = cairn_monotonic();
+    return true;
+}
+
 bool cairn_captured_is_awaited(const cairn_process *p)
 {
     const cl *const core = p->checkpoint->core;

@@ -1,11 +1,25 @@
-/* When a snapshot may close the program's connections to the outside, and what follows if the
- * restored program cannot do without them (docs/internals/connections.md). */
+/* The program's connections to servers outside the job (docs/internals/connections.md). */
 #ifndef CAIRN_COMPANION_CONNECTIONS_CONNECTIONS_H
 #define CAIRN_COMPANION_CONNECTIONS_CONNECTIONS_H
 
 #include "transparent/companion/companion.h"
 
-/* Precedes each start or restore of the program. */
+/* --- talk.c: the record of conversations (foundation/rundir/conversations.h) --- */
+/* For cairn_journal_options.before_connect, with the companion as its context. */
+cairn_status connections_before_connect(void *context, pid_t thread, const struct sockaddr *server, cairn_error *error);
+/* Follows each cut, while the program is stopped. */
+void connections_cut(uint64_t attempt);
+/* While no rank has a program: fails if a rollback to this snapshot needs the user's permission. */
+cairn_status connections_check_rollback(const companion *c, uint64_t snapshot, cairn_error *error);
+/* Whether the program has called a server, and no capture has found it without a connection since.
+ * *attempt is that of the cut before its last conversation. */
+bool connections_is_talking(uint64_t *attempt);
+/* Whether its last call was a while ago, and no capture has followed. */
+bool connections_want_look(void);
+
+/* --- connections.c: saving them as closed --- */
+/* Precedes each start or restore of the program, and an agreement of all ranks must come
+ * between. */
 void connections_begin(companion *c);
 /* Precedes cairn_tree_stop, after which no thread shows what it has waited for. */
 void connections_before_stop(const companion *c);
@@ -14,15 +28,8 @@ cairn_status connections_capture(companion *c, cairn_tree_externals externals, c
                                  cairn_error *error);
 /* Whether the last capture has met a connection, whose state may change without any other sign. */
 bool connections_may_change(void);
-/* Whether a script can still go back, but could not once a marked snapshot has confirmed its steps. */
-bool connections_would_lose_way_back(const companion *c);
-
-/* Returns whether the run must go back, given program.state. If so, it has warned and recorded that,
- * and the launch must end. */
-bool connections_judge(const companion *c);
-/* Warns and records the same for another cause. The restored snapshot must be a marked one. */
-void connections_go_back(const companion *c, const cairn_error *why);
-/* Whether that has happened. */
-bool connections_have_failed(void);
+/* Makes the run inexact if the restored program has needed a closed connection, given
+ * program.state. */
+void connections_judge(const companion *c);
 
 #endif

@@ -1,5 +1,5 @@
 /* Tells whether the other end of a connection belongs to the job, which is a run with all its
- * steps. Only a connection that leads out of the job may be saved as closed.
+ * steps. Only a connection that leads out of the job is a conversation, and may be saved as closed.
  *
  * If that end is on this host, /proc is searched for a process of the job that has its socket. The
  * processes of other hosts cannot be seen, so everything on a host of the job counts as a part of
@@ -8,6 +8,7 @@
 
 #include "foundation/base/checksum.h"
 #include "foundation/os/file.h"
+#include "foundation/os/host/descendants.h"
 #include "foundation/os/host/filesystem.h"
 #include "foundation/os/proc.h"
 #include "foundation/os/uses/uses.h"
@@ -20,10 +21,12 @@
 #include <fcntl.h>
 #include <ifaddrs.h>
 #include <net/if.h>
+#include <stdatomic.h>
+#include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
-#define REMEMBERED 64 /* sockets outside the job, for which /proc need not be searched again */
+#define REMEMBERED 1024 /* sockets of either kind, for which /proc need not be searched again */
 
 static const char *job_dir(char path[static CAIRN_PATH_BYTES], const char *dir)
 {
@@ -104,18 +107,41 @@ static bool is_member(pid_t pid, const char *dir)
     return found == CAIRN_IN_THIS_RUN || found == CAIRN_IN_UNKNOWN_RUN;
 }
 
-bool members_have_socket(const char *dir, uint64_t inode)
+/* Most calls within a job stay within a rank, whose few processes are searched first. */
+static bool has_rank_socket(uint64_t inode)
 {
-    static uint64_t outsiders[REMEMBERED];
+    size_t count = 0;
+    pid_t *const pids = cairn_descendants(getpid(), &count);
+    bool is_found = false;
 
-    if (outsiders[inode % REMEMBERED] == inode) {
-        return false;
+    for (size_t i = 0; i < count && !is_found; i++) {
+        is_found = has_socket(pids[i], inode);
     }
+    free(pids);
+    return is_found;
+}
+
+static bool has_job_socket(const char *dir, uint64_t inode)
+{
     CAIRN_PROC_EACH(pid) {
         if (has_socket(pid, inode) && is_member(pid, dir)) {
             return true;
         }
     }
-    outsiders[inode % REMEMBERED] = inode;
     return false;
+}
+
+bool members_have_socket(const char *dir, uint64_t inode)
+{
+    static _Atomic uint64_t insiders[REMEMBERED];
+    static _Atomic uint64_t outsiders[REMEMBERED];
+    const size_t place = inode % REMEMBERED;
+
+    if (insiders[place] == inode || outsiders[place] == inode) {
+        return insiders[place] == inode;
+    }
+    const bool is_inside = has_rank_socket(inode) || has_job_socket(dir, inode);
+
+    (is_inside ? insiders : outsiders)[place] = inode;
+    return is_inside;
 }

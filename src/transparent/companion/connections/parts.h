@@ -2,13 +2,26 @@
 #ifndef CAIRN_COMPANION_CONNECTIONS_PARTS_H
 #define CAIRN_COMPANION_CONNECTIONS_PARTS_H
 
+#include <cairn/status.h>
 #include <netinet/in.h>
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 #include <sys/types.h>
 
-/* members.c: a job is a run with all its steps, and `dir` is the DIR of any of these parts. */
+struct companion;
+
+/* talk.c. A program begins after the cut of this attempt. */
+void talk_begin(uint64_t attempt);
+/* Records a conversation at or after the last cut. Any thread may call it. */
+cairn_status talk_record(const struct companion *c, const char *server, cairn_error *error);
+/* Whether this is the port of a name service, or the process a command of a batch system. */
+bool talk_is_exempt(pid_t process, uint16_t port);
+/* The stopped program was examined. It `is_silent` if it can be saved without closing anything. */
+void talk_note_capture(bool is_silent);
+
+/* members.c: a job is a run with all its steps, and `dir` is the DIR of any of these parts. Any
+ * thread may ask. */
 void members_add_host(const char *dir);
 bool members_have_host(const char *dir, const struct in6_addr *host);
 bool members_have_socket(const char *dir, uint64_t inode);

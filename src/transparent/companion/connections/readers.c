@@ -1,5 +1,5 @@
 /* Finds the sockets for whose data a thread waits. The program runs meanwhile, so one may be missed.
- * That costs only work, since the restored program's read is noticed (sockets/closed.h). */
+ * That does no harm, since the restored program's read is noticed (sockets/closed.h). */
 #include "transparent/companion/connections/parts.h"
 
 #include "foundation/arch/arch.h"

@@ -3,7 +3,6 @@
  * after a death may be wrong. */
 #include "foundation/os/time.h"
 #include "transparent/companion/streams/shared.h"
-#include "transparent/image/descriptors/sockets/closed.h"
 
 #include <math.h>
 #include <poll.h>
@@ -18,7 +17,6 @@
 #define GATHER_SECONDS 0.001
 /* Between two looks for a death in the tree: at least that time, and that multiple of the last
  * one's duration. */
-#define DOUBT_SECONDS    0.1
 #define LOOK_GAP_SECONDS 0.005
 #define LOOK_GAP_FACTOR  20
 /* A pause in the output of this length is a lull (STORE_GAP_SECONDS). */
@@ -48,24 +46,10 @@ static bool holds_output(const cairn_streams *s, size_t bytes)
     return s->outlets[0].held.bytes >= bytes || s->outlets[1].held.bytes >= bytes;
 }
 
-/* Output may be wrong once the program has read the end of a closed connection. If the program may
- * still recover from that, its output is only held back, and never so much that it has to wait. */
-static bool holds_back(cairn_streams *s)
-{
-    const cairn_closed_use use = holds_output(s, 1) ? cairn_closed_glance() : CAIRN_CLOSED_HARMLESS;
-
-    s->is_broken = s->is_broken || use == CAIRN_CLOSED_MISREAD;
-    return use == CAIRN_CLOSED_UNREPLACED && !holds_output(s, STREAM_HELD_BYTES);
-}
-
 /* The tree is examined after the output has been read. If it is whole then, all of that output was
  * written before any death. */
 static void store(cairn_streams *s)
 {
-    if (holds_back(s)) {
-        s->next_look = cairn_monotonic() + DOUBT_SECONDS;
-        return;
-    }
     if (s->tree != NULL && !s->is_broken && holds_output(s, 1)) {
         const double began = cairn_monotonic();
 

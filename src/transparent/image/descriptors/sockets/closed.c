@@ -14,7 +14,6 @@
 #include <linux/sock_diag.h>
 #include <linux/sockios.h>
 #include <poll.h>
-#include <pthread.h>
 #include <stdio.h>
 #include <sys/stat.h>
 #include <unistd.h>
@@ -31,10 +30,9 @@ typedef struct watch {
     int fd, stand_in;
     uint32_t connects; /* the server's counter when the connection was last seen unused */
     double sent_at;    /* when a request was first seen; 0: none was */
-    bool is_misread, is_replaced;
 } watch;
 
-static pthread_mutex_t mutex = PTHREAD_MUTEX_INITIALIZER;
+/* A connection that was busy at its cut has no descriptors here, and is only to be reported. */
 static watch *watches;
 static size_t watch_count, watch_capacity;
 
@@ -42,13 +40,27 @@ static size_t watch_count, watch_capacity;
 
 static bool add_watch(const watch *added)
 {
-    (void)pthread_mutex_lock(&mutex);
     watch *const place = CAIRN_APPEND(watches, watch_count, watch_capacity);
+
     if (place != NULL) {
         *place = *added;
     }
-    (void)pthread_mutex_unlock(&mutex);
     return place != NULL;
+}
+
+static void remove_watch(watch *w)
+{
+    cairn_close(&w->fd);
+    cairn_close(&w->stand_in);
+    *w = watches[--watch_count];
+}
+
+bool cairn_socket_note_cut(const fd_object *object)
+{
+    watch added = {.fd = -1, .stand_in = -1};
+
+    (void)snprintf(added.server.name, sizeof added.server.name, "%s", object->path);
+    return add_watch(&added);
 }
 
 bool cairn_socket_close_and_watch(const fd_object *object)
@@ -107,27 +119,20 @@ void cairn_socket_warn_of_closed(cairn_descriptors *model)
 
 bool cairn_socket_find_closed(uint64_t inode, fd_server *server)
 {
-    bool is_found = false;
-
-    (void)pthread_mutex_lock(&mutex);
     for (size_t i = 0; i < watch_count; i++) {
-        if (watches[i].inode == inode && !watches[i].is_replaced) {
+        if (watches[i].inode == inode) {
             *server = watches[i].server;
-            is_found = true;
+            return true;
         }
     }
-    (void)pthread_mutex_unlock(&mutex);
-    return is_found;
+    return false;
 }
 
 void cairn_closed_forget(void)
 {
-    (void)pthread_mutex_lock(&mutex);
-    for (; watch_count > 0; watch_count--) {
-        cairn_close(&watches[watch_count - 1].fd);
-        cairn_close(&watches[watch_count - 1].stand_in);
+    while (watch_count > 0) {
+        remove_watch(watches);
     }
-    (void)pthread_mutex_unlock(&mutex);
 }
 
 /* ---------------------------------------------------------------- the program's use */
@@ -178,30 +183,30 @@ static bool is_on_its_way(const watch *w)
     return cairn_socket_queued(w->fd, SIOCOUTQ) > 0 && (cairn_socket_events(w->stand_in) & POLLIN) == 0;
 }
 
-static cairn_closed_use follow_request(watch *w, bool has_recovered)
+typedef enum use { UNUSED, REPLACED, UNREPLACED, ABANDONED, MISREAD, CUT } use;
+
+static use follow_request(watch *w, bool has_recovered)
 {
-    w->is_replaced = has_recovered;
-    if (has_recovered || cairn_monotonic() > w->sent_at + REQUEST_SECONDS) {
+    if (has_recovered) {
+        return REPLACED;
+    }
+    if (cairn_monotonic() > w->sent_at + REQUEST_SECONDS) {
         cairn_close(&w->stand_in);
     }
-    if (!has_recovered) {
-        return cairn_monotonic() > w->sent_at + RETRY_SECONDS ? CAIRN_CLOSED_OVERDUE : CAIRN_CLOSED_UNREPLACED;
-    }
-    cairn_close(&w->fd);
-    return CAIRN_CLOSED_HARMLESS;
+    return cairn_monotonic() > w->sent_at + RETRY_SECONDS ? ABANDONED : UNREPLACED;
 }
 
 /* A client sends, reads and connects. It runs meanwhile, so these are examined in reverse order. */
-static cairn_closed_use review(watch *w, const cairn_connects *connects)
+static use review(watch *w, const cairn_connects *connects)
 {
-    if (w->is_misread || w->is_replaced) {
-        return w->is_misread ? CAIRN_CLOSED_MISREAD : CAIRN_CLOSED_HARMLESS;
+    if (w->fd < 0) {
+        return CUT;
     }
     const uint32_t count = connects->counts[w->server.counter];
     const bool has_read = has_read_end(w);
 
     if (w->sent_at <= 0 && is_on_its_way(w)) {
-        return CAIRN_CLOSED_UNREPLACED;
+        return UNREPLACED;
     }
     if (w->sent_at <= 0 && has_request(w->stand_in)) {
         w->sent_at = cairn_monotonic();
@@ -210,16 +215,18 @@ static cairn_closed_use review(watch *w, const cairn_connects *connects)
         return follow_request(w, has_read && count != w->connects);
     }
     w->connects = count;
-    w->is_misread = has_read;
-    return has_read ? CAIRN_CLOSED_MISREAD : CAIRN_CLOSED_HARMLESS;
+    return has_read ? MISREAD : UNUSED;
 }
 
-static void describe(const watch *w, cairn_error *why)
+static void describe(const watch *w, use found, cairn_error *why)
 {
-    if (w->is_misread) {
+    if (found == CUT) {
+        (void)cairn_fail(why, CAIRN_E_STATE, "a stop has cut the program's connection to %s while it was in use",
+                         w->server.name);
+    } else if (found == MISREAD) {
         (void)cairn_fail(why, CAIRN_E_STATE,
-                         "the program has read from its closed connection to %s, and may take that for the end of "
-                         "its data",
+                         "the program has read from its closed connection to %s, and may have taken that for the end "
+                         "of its data",
                          w->server.name);
     } else {
         (void)cairn_fail(why, CAIRN_E_AGAIN,
@@ -229,36 +236,23 @@ static void describe(const watch *w, cairn_error *why)
     }
 }
 
-cairn_closed_use cairn_closed_review(const cairn_connects *connects, cairn_error *why)
+cairn_closed_use cairn_closed_review(const cairn_connects *connects, bool is_final, cairn_error *why)
 {
     cairn_closed_use gravest = CAIRN_CLOSED_HARMLESS;
 
-    (void)pthread_mutex_lock(&mutex);
-    for (size_t i = 0; i < watch_count; i++) {
-        const cairn_closed_use use = review(&watches[i], connects);
+    for (size_t i = watch_count; i-- > 0;) {
+        const use found = review(&watches[i], connects);
 
-        if (use > gravest) {
-            gravest = use;
-            describe(&watches[i], why);
+        if (found == REPLACED) {
+            remove_watch(&watches[i]);
+        } else if (found == UNREPLACED && !is_final) {
+            describe(&watches[i], found, why);
+            gravest = CAIRN_CLOSED_UNREPLACED;
+        } else if (found != UNUSED) {
+            describe(&watches[i], found, why);
+            remove_watch(&watches[i]);
+            return CAIRN_CLOSED_NEEDED;
         }
     }
-    (void)pthread_mutex_unlock(&mutex);
-    return gravest;
-}
-
-cairn_closed_use cairn_closed_glance(void)
-{
-    cairn_closed_use gravest = CAIRN_CLOSED_HARMLESS;
-
-    (void)pthread_mutex_lock(&mutex);
-    for (size_t i = 0; i < watch_count && gravest != CAIRN_CLOSED_MISREAD; i++) {
-        watch *const w = &watches[i];
-
-        if (!w->is_replaced && has_read_end(w)) {
-            w->is_misread |= w->sent_at <= 0 && !is_on_its_way(w) && !has_request(w->stand_in);
-            gravest = w->is_misread ? CAIRN_CLOSED_MISREAD : CAIRN_CLOSED_UNREPLACED;
-        }
-    }
-    (void)pthread_mutex_unlock(&mutex);
     return gravest;
 }

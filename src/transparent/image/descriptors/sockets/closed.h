@@ -1,5 +1,5 @@
-/* Connections that lead out of the job. An idle one is saved as closed by its peer (outside.c), and
- * after a restore the owner watches what the program does with it (closed.c). Both hold for all
+/* Connections that lead out of the job. They are saved as closed by their peers (outside.c), and
+ * after a restore the owner watches what the program does with them (closed.c). Both hold for all
  * trees of this process. docs/internals/connections.md has the reasons. */
 #ifndef CAIRN_IMAGE_DESCRIPTORS_SOCKETS_CLOSED_H
 #define CAIRN_IMAGE_DESCRIPTORS_SOCKETS_CLOSED_H
@@ -8,12 +8,14 @@
 
 #include <cairn/status.h>
 #include <stdbool.h>
+#include <sys/types.h>
 
+/* In ascending order of gravity. */
 typedef enum cairn_connection_kind {
-    CAIRN_CONNECTION_BUSY,   /* the capture fails */
-    CAIRN_CONNECTION_IDLE,   /* the image has it as closed */
+    CAIRN_CONNECTION_NONE,
     CAIRN_CONNECTION_CLOSED, /* an earlier restore has closed it */
-    CAIRN_CONNECTION_KINDS
+    CAIRN_CONNECTION_IDLE,   /* the image has it as closed */
+    CAIRN_CONNECTION_BUSY    /* the image has it as reset */
 } cairn_connection_kind;
 
 /* What only the owner knows. Without it, every connection out of the tree is refused. */
@@ -21,27 +23,29 @@ typedef struct cairn_outside {
     /* Whether a peer is outside the job: the socket of this host with that inode, or with inode 0
      * any socket of another host. */
     bool (*has_peer)(void *context, uint64_t inode, const struct in6_addr *host);
+    /* Whether it does no harm to repeat what this process says to this port. */
+    bool (*is_exempt)(pid_t process, uint16_t port);
     /* Whether a thread was waiting to read from this socket when the tree was stopped. */
     bool (*is_awaited)(void *context, uint64_t inode);
-    /* A capture has met a connection, which `text` names with its descriptor. */
-    void (*found)(void *context, cairn_connection_kind kind, const char *text);
+    /* A capture has met a connection, which `text` describes with its descriptor. */
+    void (*found)(void *context, cairn_connection_kind kind, const char *server, const char *text);
     void *context;
 } cairn_outside;
 
 void cairn_outside_set(const cairn_outside *outside);
+/* Whether a call of this IP address would reach a server outside the job, and is not exempt. It
+ * then writes the server's name. Any thread may ask. */
+bool cairn_outside_has_server(pid_t process, const struct sockaddr *address, char *name, size_t capacity);
 
-/* In ascending order of gravity. */
 typedef enum cairn_closed_use {
-    CAIRN_CLOSED_HARMLESS,   /* it is unused, or was replaced after a request had failed */
+    CAIRN_CLOSED_HARMLESS,   /* all are unused, or were replaced after a request had failed */
     CAIRN_CLOSED_UNREPLACED, /* the program has sent data, and has not recovered from that so far */
-    CAIRN_CLOSED_OVERDUE,    /* nor for so long that it may never do so */
-    CAIRN_CLOSED_MISREAD     /* it has read the end without a request, as the reader of a stream does */
+    CAIRN_CLOSED_NEEDED      /* data may be lost. That connection is not watched any more */
 } cairn_closed_use;
 
-/* Returns the gravest use of a restored connection, and describes it unless it is harmless. */
-cairn_closed_use cairn_closed_review(const cairn_connects *connects, cairn_error *why);
-/* The same in any thread, for only those whose end was read. It notices no new replacement. */
-cairn_closed_use cairn_closed_glance(void);
+/* Returns the gravest use of a restored connection, and describes it unless it is harmless. With
+ * `is_final` the program has no more time to recover. */
+cairn_closed_use cairn_closed_review(const cairn_connects *connects, bool is_final, cairn_error *why);
 /* The restored tree is gone. */
 void cairn_closed_forget(void);
 

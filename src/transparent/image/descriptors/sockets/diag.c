@@ -100,11 +100,11 @@ static bool take_inet(void *context, cairn_unpack in)
     return true;
 }
 
-bool cairn_diag_inet(int protocol, uint16_t port, fd_inet_facts **list, size_t *count)
+static bool list_inet(int protocol, uint32_t states, uint16_t port, fd_inet_facts **list, size_t *count)
 {
     struct inet_diag_req_v2 request = {.sdiag_family = AF_INET,
                                        .sdiag_protocol = (uint8_t)protocol,
-                                       .idiag_states = UINT32_MAX,
+                                       .idiag_states = states,
                                        .id = {.idiag_sport = htons(port)}};
     inet_list found = {.port = port};
 
@@ -117,4 +117,14 @@ bool cairn_diag_inet(int protocol, uint16_t port, fd_inet_facts **list, size_t *
     *list = found.items;
     *count = found.count;
     return true;
+}
+
+bool cairn_diag_inet(int protocol, uint16_t port, fd_inet_facts **list, size_t *count)
+{
+    return list_inet(protocol, UINT32_MAX, port, list, count);
+}
+
+bool cairn_diag_listeners(uint16_t port, fd_inet_facts **list, size_t *count)
+{
+    return list_inet(IPPROTO_TCP, 1U << TCP_LISTEN, port, list, count);
 }

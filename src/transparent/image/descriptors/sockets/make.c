@@ -153,10 +153,12 @@ static bool configure(const cairn_descriptors *model, uint32_t index)
     fd_socket *socket = object->socket;
     bool ok = true;
 
-    if (cairn_fd_led_outside(socket)) {
+    if (cairn_fd_led_outside(socket) && (socket->flags & FD_WAS_RESET) == 0) {
         return cairn_socket_close_and_watch(object);
     }
-    if (socket->state == FD_CONNECTED && cairn_fd_is_udp(socket)) {
+    if (cairn_fd_led_outside(socket)) {
+        ok = cairn_socket_note_cut(object);
+    } else if (socket->state == FD_CONNECTED && cairn_fd_is_udp(socket)) {
         ok = connect(object->fd, &socket->remote.any, socket->remote.bytes) == 0;
     } else if (socket->state == FD_CONNECTED && socket->peer != FD_NONE && !cairn_fd_is_mutual(model, index)) {
         const fd_address address = cairn_socket_reach(&model->objects[socket->peer]);

@@ -1,10 +1,13 @@
-/* Finds the connections that the program has made to servers outside the job, and describes the
- * idle ones as closed. Each becomes a TCP connection on loopback, also one of a Unix socket, since
- * only TCP shows later that its end has been read (closed.c). */
+/* Finds the connections that the program has made to servers outside the job, and describes them
+ * as closed, or as reset if they are busy. Each becomes a TCP connection on loopback, also one of a
+ * Unix socket, since only TCP shows later that its end has been read (closed.c). */
+#include "foundation/base/text.h"
+#include "foundation/os/file.h"
 #include "transparent/image/descriptors/sockets/closed.h"
 #include "transparent/image/descriptors/sockets/parts.h"
 #include "transparent/image/host/caches.h"
 
+#include <errno.h>
 #include <linux/sockios.h>
 #include <netinet/tcp.h>
 #include <poll.h>
@@ -95,6 +98,79 @@ static bool leads_outside(const cairn_descriptors *model, const fd_socket *socke
     return outside.has_peer(outside.context, 0, &peer.host);
 }
 
+/* ---------------------------------------------------------------- where a new one will lead */
+
+/* Asks the routing table, by a UDP socket that sends nothing. Returns false if there is no route. A
+ * wildcard address is replaced by the one that it means. */
+static bool find_route(fd_address *server, bool *is_local)
+{
+    int probe = socket(server->any.sa_family, SOCK_DGRAM | SOCK_CLOEXEC, 0);
+    const bool is_routed = probe >= 0 && connect(probe, &server->any, server->bytes) == 0;
+    const bool has_no_route = !is_routed && (errno == ENETUNREACH || errno == EHOSTUNREACH || errno == EAFNOSUPPORT);
+
+    if (is_routed) {
+        const fd_address own = cairn_address_of(probe, false);
+        const fd_address source = cairn_address_convert(&own, own.any.sa_family, cairn_address_port(server));
+
+        *server = cairn_address_of(probe, true);
+        *is_local = cairn_address_is_loopback(server) || cairn_address_equal(&source, server);
+    }
+    cairn_close(&probe);
+    return !has_no_route;
+}
+
+/* Sets the inode of the listener that gets calls of this address, or 0. False: that is unknown. */
+static bool find_listener(const fd_address *server, uint64_t *inode)
+{
+    fd_inet_facts *list = NULL;
+    size_t count = 0;
+    const bool is_known = cairn_diag_listeners(cairn_address_port(server), &list, &count);
+
+    *inode = 0;
+    for (size_t i = 0; i < count; i++) {
+        if (cairn_address_equal(&list[i].own, server) || (*inode == 0 && cairn_address_covers(&list[i].own, server))) {
+            *inode = list[i].inode;
+        }
+    }
+    free(list);
+    return is_known;
+}
+
+/* A call without a listener fails, as when a worker waits for the job's own server. That server may
+ * also end while the owner searches, so the listener must still exist afterwards. */
+static bool has_listener_outside(const fd_address *server)
+{
+    uint64_t inode = 0;
+    uint64_t again = 0;
+
+    if (!find_listener(server, &inode)) {
+        return true;
+    }
+    if (inode == 0 || !outside.has_peer(outside.context, inode, NULL)) {
+        return false;
+    }
+    return !find_listener(server, &again) || again == inode;
+}
+
+bool cairn_outside_has_server(pid_t process, const struct sockaddr *address, char *name, size_t capacity)
+{
+    fd_address server = {.bytes = address->sa_family == AF_INET ? sizeof server.v4 : sizeof server.v6,
+                         .terminated = ""};
+    char text[FD_ADDRESS_TEXT_BYTES];
+
+    memcpy(&server.ip, address, server.bytes);
+    bool is_local = cairn_address_is_loopback(&server);
+
+    if (!is_local && !find_route(&server, &is_local)) {
+        return false;
+    }
+    const cairn_host_address peer = cairn_host_address_of(&server.ip);
+    const bool is_outside = is_local ? has_listener_outside(&server) : outside.has_peer(outside.context, 0, &peer.host);
+
+    (void)snprintf(name, capacity, "%s", cairn_address_text(&server, text));
+    return is_outside && !outside.is_exempt(process, cairn_address_port(&server));
+}
+
 /* ---------------------------------------------------------------- whether it is idle */
 
 static bool is_in_epoll_set(const cairn_descriptors *model, const fd_object *object)
@@ -141,7 +217,7 @@ static const char *why_busy(const cairn_descriptors *model, const fd_object *obj
 
 /* ---------------------------------------------------------------- its description */
 
-static cairn_status describe_as_closed(fd_object *object, const fd_server *server, cairn_error *error)
+static cairn_status describe_as_closed(fd_object *object, const fd_server *server, bool is_busy, cairn_error *error)
 {
     fd_socket *const socket = object->socket;
     char *const name = strdup(server->name);
@@ -153,7 +229,7 @@ static cairn_status describe_as_closed(fd_object *object, const fd_server *serve
     object->path = name;
     socket->domain = AF_INET;
     socket->state = FD_CONNECTED;
-    socket->flags = FD_LED_OUTSIDE;
+    socket->flags = FD_LED_OUTSIDE | (is_busy ? FD_WAS_RESET : 0);
     socket->backlog = server->counter;
     socket->peer_process = FD_NONE;
     socket->own = socket->remote = (fd_address){.terminated = ""};
@@ -173,8 +249,8 @@ static cairn_status describe(const fd_scan *scan, fd_object *object, cairn_error
 
     if (cairn_socket_find_closed(socket->entry->inode, &server)) {
         (void)cairn_fd_defer(socket->entry, &named, "a socket that was connected to %s", server.name);
-        outside.found(outside.context, CAIRN_CONNECTION_CLOSED, named.text);
-        return describe_as_closed(object, &server, error);
+        outside.found(outside.context, CAIRN_CONNECTION_CLOSED, server.name, named.text);
+        return describe_as_closed(object, &server, false, error);
     }
     if (!leads_outside(scan->model, socket)) {
         return CAIRN_OK;
@@ -183,13 +259,18 @@ static cairn_status describe(const fd_scan *scan, fd_object *object, cairn_error
 
     (void)cairn_fd_defer(socket->entry, &named, "a %s socket connected to %s", kind,
                          cairn_address_text(&socket->remote, server.name));
-    outside.found(outside.context, why != NULL ? CAIRN_CONNECTION_BUSY : CAIRN_CONNECTION_IDLE, named.text);
     if (why != NULL) {
-        return cairn_fail(error, CAIRN_E_AGAIN, "%.300s, and %s", named.text, why);
+        (void)cairn_text_append(named.text, sizeof named.text, ", and %s", why);
+    }
+    if (!outside.is_exempt(socket->entry->pid, cairn_address_port(&socket->remote))) {
+        outside.found(outside.context, why != NULL ? CAIRN_CONNECTION_BUSY : CAIRN_CONNECTION_IDLE, server.name,
+                      named.text);
+    } else if (why != NULL) { /* its answer comes soon */
+        return cairn_fail(error, CAIRN_E_AGAIN, "%s", named.text);
     }
     server.counter = cairn_connect_counter(scan->tree->known_id(scan->tree->context, socket->entry->process),
                                            &socket->remote.any, socket->remote.bytes);
-    return describe_as_closed(object, &server, error);
+    return describe_as_closed(object, &server, why != NULL, error);
 }
 
 cairn_status cairn_socket_place_outside(fd_scan *scan, cairn_error *error)

@@ -174,6 +174,8 @@ typedef struct fd_inet_facts {
 } fd_inet_facts;
 /* Lists this host's TCP or UDP sockets that have this port. The list must be freed. */
 bool cairn_diag_inet(int protocol, uint16_t port, fd_inet_facts **list, size_t *count);
+/* The same for only TCP's listeners, which the kernel finds much faster. */
+bool cairn_diag_listeners(uint16_t port, fd_inet_facts **list, size_t *count);
 
 /* queue.c */
 int cairn_socket_events(int fd);
@@ -213,6 +215,8 @@ typedef struct fd_server {
 } fd_server;
 /* Takes the socket's stand-in. False sets errno. */
 bool cairn_socket_close_and_watch(const fd_object *object);
+/* For one that is restored as reset, since it was busy. False: there is no memory. */
+bool cairn_socket_note_cut(const fd_object *object);
 void cairn_socket_warn_of_closed(cairn_descriptors *model);
 /* Whether a restore has closed this socket, and the program has not replaced it. */
 bool cairn_socket_find_closed(uint64_t inode, fd_server *server);

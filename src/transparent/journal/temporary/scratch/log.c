@@ -127,8 +127,8 @@ static bool is_permanent(const jn_scratch *scratch, jn_list_name name)
     }
     const uint64_t oldest = committed(scratch, name.part).from;
 
-    /* The program may be unable to continue from a snapshot that has closed its connections
-     * (foundation/rundir/closed.h). If even the oldest is such a one, the part may start anew. */
+    /* The program may be unable to continue from a snapshot at risk (foundation/rundir/closed.h).
+     * If even the oldest is such a one, the part may start anew. */
     return name.attempt <= oldest && !cairn_closed_is_marked(dir_of(step, scratch, name.part), NULL, oldest);
 }
 
