@@ -168,6 +168,14 @@ hosts() {
     await_gate 1 && kill_program 0
     expect_refusal 'since its start' 'gate 1'
 
+    new_case "a connection that its server has closed"
+    open_gates 2
+    begin_transparent --interval 1h --script -- "$peers" keeper "$server"
+    await_gate 1 && await "the early snapshot" has_snapshot_above 0
+    kill_script
+    open_gates 1
+    end_case continued 'gate 1' second
+
     begin_case "a server on another host" --close-connections --script -- "$peers" pool "$server"
     await_gate 1
     as_user=("${far[@]}" "${user[@]}")

@@ -132,6 +132,16 @@ def careless():
     log(reply)
 
 
+def keeper():
+    """Keeps its socket after the server has closed the connection."""
+    link = connect(b"stream\n")
+    poller = select.poll()
+    poller.register(link, select.POLLRDHUP)
+    poller.poll()
+    gate(1)
+    log(link.makefile().read().strip())
+
+
 def waiter():
     """Waits for the rest of a stream, and takes an error for its end."""
     link = connect(b"stream\n")

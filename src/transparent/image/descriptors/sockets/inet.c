@@ -19,7 +19,7 @@ static fd_socket *inet_socket(const cairn_descriptors *model, uint32_t index)
 {
     fd_socket *socket = cairn_fd_socket(model, index);
 
-    return socket != NULL && socket->domain != AF_UNIX && !cairn_fd_led_outside(socket) ? socket : NULL;
+    return socket != NULL && socket->domain != AF_UNIX && !socket->is_placed ? socket : NULL;
 }
 
 static bool is_connection(const fd_socket *socket)

@@ -11,6 +11,7 @@
 #include <linux/sockios.h>
 #include <netinet/tcp.h>
 #include <poll.h>
+#include <stdio.h>
 
 #define ALERT_BYTES 31 /* at most, in the record with which a server of TLS closes */
 
@@ -217,6 +218,18 @@ static const char *why_busy(const cairn_descriptors *model, const fd_object *obj
 
 /* ---------------------------------------------------------------- its description */
 
+static void move_to_loopback(fd_socket *socket)
+{
+    socket->domain = AF_INET;
+    socket->state = FD_CONNECTED;
+    socket->peer_process = FD_NONE;
+    socket->own = socket->remote = (fd_address){.terminated = ""};
+    socket->own.bytes = sizeof socket->own.v4;
+    socket->own.v4 = (struct sockaddr_in){.sin_family = AF_INET, .sin_addr = {htonl(INADDR_LOOPBACK)}};
+    socket->options.bytes = 0;
+    socket->is_placed = true;
+}
+
 static cairn_status describe_as_closed(fd_object *object, const fd_server *server, bool is_busy, cairn_error *error)
 {
     fd_socket *const socket = object->socket;
@@ -227,17 +240,20 @@ static cairn_status describe_as_closed(fd_object *object, const fd_server *serve
     }
     free(object->path);
     object->path = name;
-    socket->domain = AF_INET;
-    socket->state = FD_CONNECTED;
+    move_to_loopback(socket);
     socket->flags = FD_LED_OUTSIDE | (is_busy ? FD_WAS_RESET : 0);
     socket->backlog = server->counter;
-    socket->peer_process = FD_NONE;
-    socket->own = socket->remote = (fd_address){.terminated = ""};
-    socket->own.bytes = sizeof socket->own.v4;
-    socket->own.v4 = (struct sockaddr_in){.sin_family = AF_INET, .sin_addr = {htonl(INADDR_LOOPBACK)}};
-    socket->options.bytes = 0;
     socket->is_queue_dropped = true;
     return CAIRN_OK;
+}
+
+/* A server of HTTP closes an idle connection after a while, and the client's pool keeps its socket.
+ * The image then has all that is left of that connection. A server on this host shows whether it
+ * has closed its end, and that of another host is taken to have done so once it has sent its FIN. */
+static bool is_closed_by_server(const cairn_descriptors *model, const fd_socket *socket)
+{
+    return socket->domain != AF_UNIX && (socket->events & POLLRDHUP) != 0 &&
+           !cairn_address_is_local(model, &socket->remote);
 }
 
 static cairn_status describe(const fd_scan *scan, fd_object *object, cairn_error *error)
@@ -257,6 +273,10 @@ static cairn_status describe(const fd_scan *scan, fd_object *object, cairn_error
     }
     const char *const why = why_busy(scan->model, object);
 
+    if (why == NULL && is_closed_by_server(scan->model, socket)) {
+        move_to_loopback(object->socket);
+        return CAIRN_OK;
+    }
     (void)cairn_fd_defer(socket->entry, &named, "a %s socket connected to %s", kind,
                          cairn_address_text(&socket->remote, server.name));
     if (why != NULL) {
