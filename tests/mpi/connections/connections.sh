@@ -10,8 +10,8 @@ await_gate 1 && kill_program 0
 expect_refusal 'since its start' 'gate 1'
 run_transparent --interval off --script -- "$peers" caller "$server"
 expect_code 66 "$what: the repeated line"
-run_cairn verify "$dir"
-expect_code 66 "$what: cairn verify"
+"${as_user[@]}" "$cairn" verify "$dir" >"$room/said" 2>&1
+expect_text "$room/said" "connection to $server" "$what: cairn verify"
 resume --force
 expect_refusal 'since its start' 'gate 1'
 open_gates 1 2

@@ -250,8 +250,13 @@ static void check_conversations(cairn_check *check, const checked_part *part)
     }
     const cairn_restart_point point = cairn_restart_point_of(part->dir, record->run);
 
-    if (!point.has_undecided && !(part->point.step > 0 && cairn_step_is_killed(part->dir)) &&
-        cairn_conversations_check(part->dir, record->run, point.snapshot, name_of(name, part), &error) != CAIRN_OK) {
+    if (point.has_undecided || (part->point.step > 0 && cairn_step_is_killed(part->dir)) ||
+        cairn_conversations_check(part->dir, record->run, point.snapshot, name_of(name, part), &error) == CAIRN_OK) {
+        return;
+    }
+    if (check_reads_all(check)) { /* nothing is damaged */
+        cairn_check_warn(check, "%s", error.text);
+    } else {
         cairn_check_refuse(check, CAIRN_E_CORRUPT, "%s", error.text);
     }
 }
