@@ -117,6 +117,6 @@ outside = socket.create_connection(("10.79.9.1", 8000))
 print(outside.recv(99).decode(), flush=True)
 signal.pause()'
 await_text "$out" '^a server outside' && kill -USR1 "$pid"
-await_text "$err" 'cannot be saved: .* is a TCP socket connected to 10.79.9.1:8000\. It is idle'
+await_text "$err" 'cannot be saved: .* is a TCP socket connected to 10.79.9.1:8000\. A stop saves it'
 kill_job
 report
