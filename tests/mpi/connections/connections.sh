@@ -49,12 +49,16 @@ await_gate 1 && kill_script
 open_gates 1
 end_case repeated 'gate 1'
 
+has_begun_again() {
+    [ -s "$work/stamp0" ] && ! cmp -s "$room/stamp" "$work/stamp0"
+}
+
 # shellcheck disable=SC2016 # for the inner shell
 begin_case "two ranks with each other" -n 2 -- sh -c '
     [ "$OMPI_COMM_WORLD_RANK" = 0 ] || exec "$peers" server 127.0.0.1:0 address
     until [ -s address ]; do sleep 0.1; done
     exec "$peers" pool "$(cat address)"'
 await_gate 1 && kill_program 0 && await_recoveries 1
-await "the new ranks" has_computed 2 && await_gate 1
+await "the new ranks" has_begun_again && await_gate 1
 expect_unsaved_stop 'which cannot be saved'
 report
