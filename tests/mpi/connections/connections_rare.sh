@@ -19,7 +19,7 @@ ranks() {
 
     begin_case "a spare with the option" --close-connections --spares 1 -n 2 -- "$peers" pool "$server"
     await_gate 1 && await_text "$work/log1" 'gate 1'
-    take_snapshot && kill_program 1 && await_closed
+    take_snapshot && kill_program 1 && await_closed 1
     open_gates 1 2
     end_case continued 'gate 1' 'gate 2'
 }
@@ -70,13 +70,13 @@ programs() {
 needed() {
     begin_case "a result that is only sent" --close-connections --script -- "$peers" writer "$server"
     await_gate 1
-    stop_and_resume && await_closed
+    stop_and_resume && await_closed 1
     open_gates 1
     expect_finding 'has not tried again'
 
     begin_script "only the next command connects again" --close-connections <<<"$peers careless $server; call"
     await_gate 1
-    stop_and_resume && await_closed
+    stop_and_resume && await_closed 1
     open_gates 1
     expect_finding 'has not tried again'
 
@@ -179,7 +179,7 @@ hosts() {
     begin_case "a server on another host" --close-connections --script -- "$peers" pool "$server"
     await_gate 1
     as_user=("${far[@]}" "${user[@]}")
-    stop_and_resume && await_closed
+    stop_and_resume && await_closed 1
     mkdir "$room/addresses" && cp "$dir"/status/address-* "$room/addresses"
     open_gates 1 2
     end_case continued 'gate 1' 'gate 2'
